@@ -16,6 +16,7 @@ const shared = {
   dir: 'dist/test',
   globals: false,
   pool: 'forks',
+  environment: process.env['NODE_V8_COVERAGE'] ? './scripts/coverage-environment.mjs' : 'node',
   // The sources run as Node runs them, not rewritten by the test runner.
   server: { deps: { external: [COMPILED] } },
   // Failures point to the .ts line.

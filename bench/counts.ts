@@ -20,7 +20,7 @@ const HELP = `npm run bench:counts -- [OPTIONS]
   --rows A,B    only these rows, by id or start of the id: send, pull-256
   --bursts N    number of bursts of each row (24)
   --functions   show which functions allocate, instead
-  --keep        make the costs the baseline, and renew the table in docs/benchmarks.md
+  --keep        make the costs the baseline; "npm run format" then renews the manual
 
 It needs strace, and the right to trace other processes.
 `

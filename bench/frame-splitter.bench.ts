@@ -19,7 +19,7 @@ export const frameSplitting: BenchSuite = {
 }
 
 function splitting(name: string, bodyBytes: number, readBytes: number): BenchTask {
-  const received = sendFrames(FRAME_COUNT, bodyBytes)
+  const received = sendFrames(FRAME_COUNT, bodyBytes, 'realistic')
   const pieces: Buffer[] = []
   for (let at = 0; at < received.length; at += readBytes) {
     pieces.push(received.subarray(at, at + readBytes))

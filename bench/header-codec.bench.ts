@@ -1,51 +1,33 @@
 /** Times reading request headers with the generic decoder and with the scanners of hot requests. */
-import { KIB } from '../engine/base/units.ts'
+import { MIB } from '../engine/base/units.ts'
 import { LinearMemory } from '../engine/simd/linear-memory.ts'
 import { decodeHeader } from '../net/protocol/header-table.ts'
 import { PullMessageRequestHeader } from '../net/protocol/pull-message.ts'
 import { PullRequestView, scanPullRequest } from '../net/protocol/pull-message-scanner.ts'
-import { SendLayouts } from '../net/protocol/send-layouts.ts'
+import { RequestScanner } from '../net/protocol/scanner/request-scanner.ts'
 import { SendMessageRequestHeaderV2 } from '../net/protocol/send-message.ts'
-import { SendRequestView, scanSendRequest } from '../net/protocol/send-message-scanner.ts'
 import { decodeFrame, encodeFrame } from '../net/remoting/command-codec.ts'
 import type { RawFrame } from '../net/remoting/frame-splitter.ts'
+import type { RemotingCommand, SerializeType } from '../net/remoting/remoting-command.ts'
 import { pullFrames, sendFrames, splitFrames } from './sample-frames.ts'
 import type { BenchSuite, BenchTask } from './suite.ts'
 
 const FRAME_COUNT = 200
 const BODY_BYTES = 128
-const LAYOUT_BYTES = 64 * KIB
+const MEMORY_BYTES = 8 * MIB
 
 export const headerCodecs: BenchSuite = {
   name: 'request header',
   open: () => {
-    const sendBytes = sendFrames(FRAME_COUNT, BODY_BYTES)
-    const memory = LinearMemory.reserve(sendBytes.length + LAYOUT_BYTES)
-    const received = memory?.allot(sendBytes.length) ?? Buffer.alloc(sendBytes.length)
-    received.set(sendBytes)
-    const sends = splitFrames(received)
+    const json = splitFrames(sendFrames(FRAME_COUNT, BODY_BYTES, 'realistic'))
     const pulls = splitFrames(pullFrames(FRAME_COUNT))
-    const binarySends = sends.flatMap(inBinary)
-    const sendView = new SendRequestView()
-    const sendLayouts = new SendLayouts<never>(memory)
     const pullView = new PullRequestView()
+    const memory = LinearMemory.reserve(MEMORY_BYTES)
+    const scanner = memory && new RequestScanner(memory)
     return {
       tasks: [
-        overFrames('send, JSON, by layout', sends, (frame) => sendLayouts.scan(frame, sendView)),
-        overFrames('send, JSON, scanned', sends, (frame) => scanSendRequest(frame, sendView)),
-        overFrames('send, JSON, generic', sends, (frame) => {
-          return (
-            decodeHeader(SendMessageRequestHeaderV2, decodeFrame(frame).extFields) !== undefined
-          )
-        }),
-        overFrames('send, binary, scanned', binarySends, (frame) => {
-          return scanSendRequest(frame, sendView)
-        }),
-        overFrames('send, binary, generic', binarySends, (frame) => {
-          return (
-            decodeHeader(SendMessageRequestHeaderV2, decodeFrame(frame).extFields) !== undefined
-          )
-        }),
+        ...sendTasks('JSON', json.map(decodeFrame), scanner),
+        ...sendTasks('ROCKETMQ', json.map(decodeFrame), scanner),
         overFrames('pull, JSON, scanned', pulls, (frame) => scanPullRequest(frame, pullView)),
         overFrames('pull, JSON, generic', pulls, (frame) => {
           return decodeHeader(PullMessageRequestHeader, decodeFrame(frame).extFields) !== undefined
@@ -69,6 +51,20 @@ function overFrames(
   }
 }
 
-function inBinary(frame: RawFrame): RawFrame[] {
-  return splitFrames(encodeFrame({ ...decodeFrame(frame), serializeType: 'ROCKETMQ' }))
+function sendTasks(
+  serializeType: SerializeType,
+  sends: readonly RemotingCommand[],
+  scanner: RequestScanner | undefined,
+): BenchTask[] {
+  const bytes = Buffer.concat(sends.map((send) => encodeFrame({ ...send, serializeType })))
+  const generic = overFrames(`send, ${serializeType}, generic`, splitFrames(bytes), (frame) => {
+    return decodeHeader(SendMessageRequestHeaderV2, decodeFrame(frame).extFields) !== undefined
+  })
+  if (scanner === undefined) return [generic]
+  const received = scanner.memory.allot(bytes.length).fill(bytes)
+  const at = received.byteOffset
+  const scanned = overFrames(`send, ${serializeType}, scanned`, splitFrames(received), (frame) => {
+    return scanner.scanRequest(at + frame.frameStart, at + frame.bodyEnd, scanner.requestsAt) === 1
+  })
+  return [scanned, generic]
 }

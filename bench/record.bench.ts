@@ -26,9 +26,9 @@ export const records: BenchSuite = {
 function encoding(bodyBytes: number): BenchTask {
   const source = sampleSource(bodyBytes)
   const size = recordBytes(source)
-  const memory = LinearMemory.reserve(RECORD_COUNT * size + RecordEncoder.MEMORY_BYTES)
+  const memory = LinearMemory.reserve(RECORD_COUNT * size)
   const target = new ChecksumBuffer(RECORD_COUNT * size, memory)
-  const encoder = new RecordEncoder(target, memory)
+  const encoder = new RecordEncoder(target)
   return {
     name: `encode, ${bodyBytes} B body`,
     unitCount: RECORD_COUNT,

@@ -1,11 +1,9 @@
 /** Times writing responses with the generic encoder and with the builders of hot responses. */
-import { hostOf } from '../engine/format/host.ts'
 import {
   buildPullResponseHead,
   PULL_RESPONSE_HEAD_BYTES_MAX,
   PullResponseValues,
 } from '../net/protocol/pull-response-builder.ts'
-import { SendResponseBuilder, SendResponseValues } from '../net/protocol/send-response-builder.ts'
 import { encodeFrame } from '../net/remoting/command-codec.ts'
 import { createRequest, createResponse } from '../net/remoting/remoting-command.ts'
 import type { BenchSuite } from './suite.ts'
@@ -17,33 +15,10 @@ export const responses: BenchSuite = {
   name: 'response',
   open: () => ({
     tasks: [
-      { name: 'send, built', unitCount: RESPONSE_COUNT, run: sendBuilt() },
       { name: 'send, generic', unitCount: RESPONSE_COUNT, run: sendGeneric },
       { name: 'pull head, built', unitCount: RESPONSE_COUNT, run: pullBuilt() },
     ],
   }),
-}
-
-function sendBuilt(): () => void {
-  const builder = new SendResponseBuilder({
-    storeHost: hostOf('127.0.0.1', 10911),
-    regionId: 'DefaultRegion',
-    traceOn: true,
-  })
-  const values = new SendResponseValues()
-  values.transactionId = TRANSACTION_ID
-  values.transactionIdEnd = TRANSACTION_ID.length
-  values.isPlainTransactionId = true
-  const output = Buffer.alloc(RESPONSE_COUNT * builder.bytesMax(values))
-  return () => {
-    let at = 0
-    for (let index = 0; index < RESPONSE_COUNT; index++) {
-      values.opaque = 1_000_000 + index
-      values.queueOffset = 123_456 + index
-      values.physicalOffset = 987_654_321 + index
-      at = builder.build(values, output, at)
-    }
-  }
 }
 
 function sendGeneric(): void {

@@ -6,11 +6,13 @@ import {
   type RecordSource,
   recordBytes,
 } from '../engine/format/record-encoder.ts'
+import { LaneOutput } from '../net/cli/load/lane-output.ts'
+import { realisticMix } from '../net/cli/load/mix/message-mix.ts'
+import type { MixName } from '../net/cli/load/mix/mix-names.ts'
+import { topicsOf } from '../net/cli/load/mix/mix-options.ts'
 import { OPAQUE_FIRST } from '../net/cli/load/opaque-slots.ts'
 import { PullTemplate } from '../net/cli/load/pull-template.ts'
-import { createSendTemplate, stampSend } from '../net/cli/load/send-template.ts'
-import { TopicNames } from '../net/cli/load/topic-names.ts'
-import { UniqueKeys } from '../net/cli/load/unique-keys.ts'
+import { LoadKeys, SendPool } from '../net/cli/load/send-pool.ts'
 import { PULL_SYS_FLAG } from '../net/protocol/pull-message.ts'
 import { FrameSplitter, type RawFrame } from '../net/remoting/frame-splitter.ts'
 
@@ -22,25 +24,19 @@ const FRAME_BYTES_MAX = 0x100_0000
 const PROPERTIES =
   'UNIQ_KEY\u0001C0A801021F9014DAD5DC0A3B5C7D0001\u0002WAIT\u0001true\u0002TAGS\u0001TagA\u0002'
 
-/** Creates `count` frames of SEND_MESSAGE_V2. */
-export function sendFrames(count: number, bodyBytes: number): Buffer {
-  const keys = new UniqueKeys(BORN_MS, 1)
+/** Creates `count` frames of SEND_MESSAGE_V2 of a mix, with this mean body size. */
+export function sendFrames(count: number, bodyBytes: number, name: MixName = 'minimal'): Buffer {
+  const topics = topicsOf({ mix: name })
   const shape = {
-    topics: new TopicNames(TOPIC),
+    mix: { ...realisticMix(bodyBytes), name },
+    topics,
     brokerName: BROKER_NAME,
-    producerGroup: 'bench_group',
-    tag: 'TagA',
-    bodyBytes,
-    batchCount: 1,
-    queueId: 3,
+    queueCount: 8,
   }
-  const template = createSendTemplate(shape, keys)
-  const frames = Array.from({ length: count }, (_, index) => {
-    const frame = Buffer.from(template.frame)
-    stampSend(frame, 0, template, OPAQUE_FIRST + index, BORN_MS, keys)
-    return frame
-  })
-  return Buffer.concat(frames)
+  const pool = new SendPool(shape, new LoadKeys(BORN_MS))
+  const output = new LaneOutput()
+  for (let index = 0; index < count; index++) pool.write(output, OPAQUE_FIRST + index, BORN_MS, 0)
+  return Buffer.from(output.collected())
 }
 
 /** Creates `count` frames of PULL_MESSAGE. */

@@ -1,10 +1,12 @@
 /**
- * Compares Agena with Apache RocketMQ under the same load: `npm run bench:versus`. Prints medians
- * and ratios, and writes bench/results/NAME.json and NAME.svg.
+ * Compares Agena with Apache RocketMQ, Redis Streams and Kafka: `npm run bench:versus`. Prints
+ * medians, ratios and targets, and writes bench/results/NAME.json, .html and .svg.
  */
 import { existsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import process from 'node:process'
+import { chartSvg } from '../net/cli/bench/report/chart-svg.ts'
+import { htmlPage } from '../net/cli/bench/report/html-page.ts'
 import { packageRoot } from '../scripts/package-root.ts'
 import {
   formatRowList,
@@ -12,11 +14,9 @@ import {
   parseVersusArguments,
   type VersusArguments,
 } from './versus/command-line.ts'
-import { type Comparison, compare } from './versus/measures/comparison.ts'
-import { OTHER_CORES_MAX } from './versus/measures/metrics.ts'
+import { compare } from './versus/measures/comparison.ts'
 import type { RowOutcome } from './versus/outcome.ts'
 import { describeMachine, formatMachine } from './versus/report/machine.ts'
-import { drawPlot } from './versus/report/plot.ts'
 import {
   createResults,
   type Results,
@@ -24,6 +24,8 @@ import {
   writeResults,
 } from './versus/report/results-file.ts'
 import { formatTables } from './versus/report/table.ts'
+import { formatTargets } from './versus/report/targets.ts'
+import { latencyCurves, versusReport } from './versus/report/versus-report.ts'
 import { runRows } from './versus/run-rows.ts'
 
 const HELP = `npm run bench:versus -- [OPTIONS]
@@ -32,7 +34,7 @@ ${optionTexts.trimEnd()}
   --list              show the rows
   --from FILE         show earlier results
   --markdown          print the tables in Markdown
-  --name NAME         write bench/results/NAME.json and .svg (versus, or quick)
+  --name NAME         write bench/results/NAME.json, .html, .svg (versus; quick; with --rows: rows)
 `
 
 async function main(): Promise<void> {
@@ -52,8 +54,10 @@ async function main(): Promise<void> {
 async function measure(words: VersusArguments, path: string): Promise<Results> {
   const options = words.open()
   const machine = await describeMachine(options.directory)
-  const isKept = words.isContinued && existsSync(path)
-  const outcomes: RowOutcome[] = isKept ? [...readResults(path).outcomes] : []
+  const kept = words.isContinued && existsSync(path) ? readResults(path) : undefined
+  if (kept !== undefined && kept.mix === undefined)
+    throw new Error(`${path} has another message mix`)
+  const outcomes: RowOutcome[] = [...(kept?.outcomes ?? [])]
   const known = new Set(outcomes.map(({ row }) => row.id))
   const rows = words.rows.filter(({ id }) => !known.has(id))
   // Writes the file after each row, so that an interrupted run keeps its results.
@@ -64,27 +68,16 @@ async function measure(words: VersusArguments, path: string): Promise<Results> {
   return readResults(path)
 }
 
-/** Prints the tables and draws the picture. */
+/** Prints the tables, and writes the report and the picture of the sweep. */
 function show(results: Results, { name, isMarkdown }: VersusArguments): void {
-  const comparisons = results.outcomes.map(compare)
-  const tables = formatTables(comparisons, isMarkdown ? 'markdown' : 'text')
-  process.stdout.write(`${formatMachine(results.machine)}\n${tables}`)
-  const path = join(packageRoot, 'bench/results', `${name}.svg`)
-  writeFileSync(path, drawPlot(comparisons, captionOf(results, comparisons)))
-}
-
-function captionOf(results: Results, comparisons: readonly Comparison[]): string {
-  const { cores, memoryGib, node } = results.machine
-  const { rounds, durationMs } = results.options
-  const runs = `medians of ${rounds} runs of ${durationMs / 1000} s`
-  const machine = `${cores} cores shared with the load program, ${memoryGib} GiB, Node ${node}`
-  const others = comparisons.flatMap(({ contenders }) => {
-    return contenders.map(({ figures }) => figures.otherCores?.median ?? 0)
-  })
-  const most = Math.max(0, ...others)
-  const warning =
-    most < OTHER_CORES_MAX ? '' : `; other programs kept up to ${most.toFixed(1)} cores busy`
-  return `${machine}; ${runs}${warning}`
+  const tables = formatTables(results.outcomes.map(compare), isMarkdown ? 'markdown' : 'text')
+  process.stdout.write(
+    `${formatMachine(results.machine)}\n${tables}${formatTargets(results.outcomes)}`,
+  )
+  const path = join(packageRoot, 'bench/results', name)
+  writeFileSync(`${path}.html`, htmlPage(versusReport(results)))
+  const curves = latencyCurves(results.outcomes)
+  if (curves !== undefined) writeFileSync(`${path}.svg`, chartSvg(curves))
 }
 
 await main()

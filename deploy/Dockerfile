@@ -12,6 +12,16 @@ RUN npm ci --ignore-scripts --no-audit --no-fund \
   && npm pack --pack-destination /tmp \
   && npm install --global --prefix /agena --ignore-scripts --no-audit --no-fund /tmp/agena-*.tgz
 
+# For compose.yaml, whose controllers keep their state in etcd.
+FROM debian:bookworm-slim AS etcd
+RUN apt-get update \
+  && apt-get install -y --no-install-recommends etcd-server \
+  && rm -rf /var/lib/apt/lists/*
+USER etcd
+WORKDIR /var/lib/etcd
+VOLUME /var/lib/etcd
+ENTRYPOINT ["etcd"]
+
 # Of Node, only the program is needed, with the libraries that it uses.
 FROM debian:bookworm-slim
 RUN apt-get update \

@@ -14,8 +14,11 @@ const OUTPUT_BYTES_MAX = 64 * 1024 * 1024
 
 const BIOME = 'node_modules/@biomejs/biome/bin/biome check'
 const OXLINT = 'node_modules/oxlint/bin/oxlint --type-aware'
+const KNIP = 'node_modules/knip/bin/knip.js --no-progress'
 const CONFORMANCE_TABLE = 'dist/scripts/conformance-table.js'
 const REFERENCE_PAGES = 'dist/scripts/reference-pages.js'
+const BENCHMARK_TABLES = 'dist/bench/manual-tables.js'
+const API_REPORT = 'dist/scripts/api-report.js'
 const LOCK_FILE = 'scripts/complete-lock.mjs'
 
 /**
@@ -27,12 +30,15 @@ const STEPS = [
   { name: 'lint', check: `${OXLINT} --deny-warnings`, fix: `${OXLINT} --fix` },
   { name: 'format', check: `${BIOME} --error-on-warnings`, fix: `${BIOME} --write` },
   { name: 'tidy', check: 'dist/scripts/tidy.js' },
-  { name: 'unused code', check: 'node_modules/knip/bin/knip.js --no-progress' },
+  { name: 'unused code', check: KNIP },
+  { name: 'sources that only tests import', check: `${KNIP} --production --files` },
   { name: 'generated codes', check: 'dist/scripts/gen-codes.js --check' },
   { name: 'generated keys', check: 'dist/scripts/gen-keys.js --check' },
   { name: 'compiled assembly', check: 'dist/scripts/gen-assembly.js --check' },
   { name: 'conformance table', check: `${CONFORMANCE_TABLE} --check`, fix: CONFORMANCE_TABLE },
   { name: 'reference pages', check: `${REFERENCE_PAGES} --check`, fix: REFERENCE_PAGES },
+  { name: 'API report', check: `${API_REPORT} --check` },
+  { name: 'benchmark tables', check: `${BENCHMARK_TABLES} --check`, fix: BENCHMARK_TABLES },
   { name: 'package', check: 'node_modules/publint/src/cli.js --strict' },
   { name: 'lock file', check: `${LOCK_FILE} --check`, fix: LOCK_FILE },
 ]

@@ -21,9 +21,10 @@ import { packageRoot } from './package-root.ts'
 
 const FOLDER = join(packageRoot, 'docs/images')
 const PICTURES = [
-  { name: 'console', place: '/', height: 860, scheme: 'light' },
-  { name: 'console-dark', place: '/', height: 860, scheme: 'dark' },
-  { name: 'console-move', place: '/groups/billing?move=Orders', height: 760, scheme: 'light' },
+  { name: 'console', place: '/', height: 920, scheme: 'light' },
+  { name: 'console-dark', place: '/', height: 920, scheme: 'dark' },
+  { name: 'console-move', place: '/groups/billing?move=Orders', height: 800, scheme: 'light' },
+  { name: 'console-brokers', place: '/brokers', height: 620, scheme: 'light' },
   { name: 'console-message', place: '/messages?topic=Orders&at=x', height: 700, scheme: 'light' },
 ] as const
 const WIDTH = 1280
@@ -58,6 +59,7 @@ async function exampleRoutes(): Promise<WebRoutes> {
     ...(await staticRoutes()),
     '/api/about': always(about),
     '/api/groups/*': always(billingDetail),
+    '/api/settings': always([]),
     '/api/positions': always(positions),
     '/api/message': always(message),
     '/api/do/preview-move': { post: () => jsonAnswer(movePreview) },
@@ -92,7 +94,7 @@ async function take(
   await page.locator('.rail .cluster >> text=shop').waitFor()
   if (name === 'console-move') {
     await page.locator('input[type=range]').fill(String(NOW_MS - 2 * 3_600_000))
-    await page.getByText('come again').waitFor()
+    await page.getByText('will be redelivered').waitFor()
   }
   await page.evaluate('document.fonts.ready')
   const png = await page.screenshot()

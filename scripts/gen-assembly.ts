@@ -1,35 +1,42 @@
 /**
  * Compiles the folders `assembly` with AssemblyScript, and writes the WebAssembly code into
  * modules. AssemblyScript takes 100 MB on the disk, and few people change this code. So it is
- * fetched here, and is no dependency of the project.
+ * installed here, from the lockfile in assembly-compiler/, and is no dependency of the project.
  *
- *     node dist/scripts/gen-assembly.js [--check]
+ *     node dist/scripts/gen-assembly.js [--check] [--names]
+ *
+ * `--names` keeps the names of functions, for a profile.
  */
 import { spawnSync } from 'node:child_process'
-import { mkdir, readFile, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { existsSync } from 'node:fs'
+import { cp, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import process from 'node:process'
 import { type GeneratedFile, writeGenerated } from './generated-files.ts'
 import { packageRoot } from './package-root.ts'
 
-const COMPILER = 'assemblyscript@0.28.20'
+const COMPILER = join(packageRoot, 'scripts/assembly-compiler')
 const FLAGS = [
   ...['--importMemory', '--noExportMemory', '--runtime', 'stub', '--noAssert'],
   ...['--enable', 'simd', '--enable', 'bulk-memory', '-O3'],
   // Vectors as arguments: only functions of the same module have them.
   ...['--disableWarning', '112'],
+  // Positions have 32 bits: the code is never compiled for 64.
+  ...['--disableWarning', '201'],
 ]
 /** The written modules. The folder `assembly` beside each has its sources. */
 const MODULES = [
   'engine/log/series-code.ts',
   'engine/queue/digest-code.ts',
-  'net/broker/send/burst/burst-code.ts',
-  'net/broker/send/signed/signed-code.ts',
+  'engine/simd/core-code.ts',
+  'net/broker/access/frames/guard-code.ts',
+  'net/broker/send/fast/fast-code.ts',
+  'net/protocol/scanner/scanner-code.ts',
 ]
 const LINE_CHARACTERS = 92
 
-const scratch = join(tmpdir(), `agena-${COMPILER.replace('@', '-')}`)
+const names = process.argv.includes('--names') ? ['--debug'] : []
+const scratch = join(packageRoot, 'node_modules/.cache/agena/assembly-compiler')
 await installCompiler()
 const files: GeneratedFile[] = []
 for (const module of MODULES) {
@@ -44,16 +51,20 @@ ${lines.map((line) => `  '${line}',`).join('\n')}
 await writeGenerated('gen-assembly', files, process.argv.includes('--check'))
 
 async function installCompiler(): Promise<void> {
-  await mkdir(scratch, { recursive: true })
-  await writeFile(join(scratch, 'package.json'), '{}')
-  run('npm', ['install', '--no-audit', '--no-fund', '--prefer-offline', COMPILER], scratch)
+  const lockfile = 'package-lock.json'
+  const installed = join(scratch, 'installed.json')
+  const wanted = await readFile(join(COMPILER, lockfile), 'utf8')
+  if (existsSync(installed) && (await readFile(installed, 'utf8')) === wanted) return
+  await cp(COMPILER, scratch, { recursive: true })
+  run('npm', ['ci', '--no-audit', '--no-fund', '--prefer-offline', '--ignore-scripts'], scratch)
+  await cp(join(COMPILER, lockfile), installed)
 }
 
 async function compile(module: string): Promise<string> {
   const source = module.replace(/[\w-]+\.ts$/, 'assembly/index.ts')
-  const output = join(scratch, `${process.pid}.wasm`)
+  const output = join(scratch, 'module.wasm')
   const asc = join(scratch, 'node_modules/assemblyscript/bin/asc.js')
-  run(process.execPath, [asc, source, '--outFile', output, ...FLAGS], packageRoot)
+  run(process.execPath, [asc, source, '--outFile', output, ...FLAGS, ...names], packageRoot)
   return (await readFile(output)).toString('base64')
 }
 

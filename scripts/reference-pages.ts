@@ -12,9 +12,11 @@ import { clientPage } from './reference-pages/client-page.ts'
 import { commandLinePage } from './reference-pages/command-line-page.ts'
 import { requestCodesPage } from './reference-pages/request-codes-page.ts'
 import { settingFacts, settingsPage } from './reference-pages/settings-page.ts'
+import { storePage } from './reference-pages/store-page.ts'
 
 const pages = {
   'client-reference.md': clientPage(),
+  'store-reference.md': storePage(),
   'settings.md': settingsPage(),
   'command-line.md': commandLinePage(),
   'admin-reference.md': adminPage(),

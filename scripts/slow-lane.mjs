@@ -1,7 +1,7 @@
 // Runs the slow tests: node scripts/slow-lane.mjs [ARGUMENT OF THE TEST RUNNER...]
 //
-// Some of them need strace, Redis, PostgreSQL, etcd, Prometheus and Chromium. Root installs these
-// with apt-get; without them, the tests are skipped and say so.
+// Some of them need strace, Redis, PostgreSQL, MariaDB, etcd, Prometheus and Chromium. Root
+// installs these with apt-get; without them, the tests are skipped and say so.
 
 import process from 'node:process'
 import { installMissing } from './install-missing.mjs'
@@ -10,6 +10,7 @@ installMissing('slow', [
   'strace',
   'redis-server',
   'postgresql',
+  'mariadb-server-core',
   'etcd-server',
   'prometheus',
   'chromium',

@@ -4,7 +4,6 @@
  * busy, new hashes wait for up to a minute: they take memory bandwidth from it.
  */
 import { performance } from 'node:perf_hooks'
-import { Piscina } from 'piscina'
 import { describeError } from '../engine/base/errors.ts'
 import type { Logger } from '../engine/base/logger.ts'
 import { alignDown } from '../engine/base/units.ts'
@@ -15,6 +14,7 @@ import { listHashedSegments, removeStaleHashes } from '../engine/verify/block-ha
 import { type DamageReport, describeDamage } from '../engine/verify/damage-report.ts'
 import type { HashStep, ScrubStep } from '../engine/verify/scrub.ts'
 import type { CompareTask, HashTask } from './scrub-task.ts'
+import { TaskThread } from './task-thread.ts'
 import { threadScript } from './thread-script.ts'
 import { createJobWords, stopJobs } from './thread-throttle.ts'
 
@@ -57,7 +57,10 @@ export class BackgroundScrub {
   readonly #delayMs: number
   readonly #words = createJobWords()
   readonly #damaged: number[] = []
-  #pool: Piscina<HashTask | CompareTask, HashStep | ScrubStep> | undefined
+  readonly #thread = new TaskThread<HashTask | CompareTask, HashStep | ScrubStep>(
+    threadScript('scrub-task'),
+    IDLE_MS,
+  )
   /** All sealed segments before this physical offset have been handled. */
   #hashedOffset: number
   #loopUsage = performance.eventLoopUtilization()
@@ -91,7 +94,7 @@ export class BackgroundScrub {
     clearTimeout(this.#timer)
     stopJobs(this.#words)
     await this.#work
-    await this.#pool?.close()
+    await this.#thread.close()
   }
 
   #wakeIn(delayMs: number): void {
@@ -165,7 +168,7 @@ export class BackgroundScrub {
     const { config } = store
     const place = this.#place(config.blockHashBytesPerSecond)
     const task: HashTask = { kind: 'hash', ...place, trustedOffset, damaged: this.#damaged }
-    const step = await this.#perform(task)
+    const step = await this.#thread.run(task)
     if (step.kind === 'idle') {
       this.#hashedOffset = task.sealedOffset
       this.#postponedSinceMs = undefined
@@ -179,7 +182,7 @@ export class BackgroundScrub {
   async #compare(): Promise<number> {
     const { scrubBytesPerSecond, scrubIntervalMs: intervalMs } = this.#parts.store.config
     const place = this.#place(scrubBytesPerSecond)
-    const step = await this.#perform({ kind: 'compare', ...place, intervalMs })
+    const step = await this.#thread.run({ kind: 'compare', ...place, intervalMs })
     if (step.kind === 'waiting') return Math.min(Math.max(1, step.forMs), WAIT_MS_MAX)
     if (step.kind === 'scrubbed') this.#report(step.damages)
     return 0
@@ -199,17 +202,5 @@ export class BackgroundScrub {
       bytesPerSecond,
       words: this.#words,
     }
-  }
-
-  #perform(task: HashTask | CompareTask): Promise<HashStep | ScrubStep> {
-    // At most one thread, as for look-ups: ending a thread while it loads its native module would
-    // abort the process.
-    this.#pool ??= new Piscina<HashTask | CompareTask, HashStep | ScrubStep>({
-      filename: threadScript('scrub-task').href,
-      minThreads: 0,
-      maxThreads: 1,
-      idleTimeout: IDLE_MS,
-    })
-    return this.#pool.run(task)
   }
 }

@@ -13,6 +13,8 @@
  * in between. Two requests for the same block share one read. Records that lie close together are
  * read as one range.
  *
+ * Consumers that read on sequentially are then served by {@link ReadAhead} and its thread.
+ *
  * A file is opened for each block. That costs little beside the disk access, and no descriptor is
  * closed during another read or stays open after its file was deleted.
  */
@@ -23,7 +25,9 @@ import { StoreError, systemErrorCode } from '../engine/base/errors.ts'
 import { alignDown, KIB, MIB, PAGE_BYTES } from '../engine/base/units.ts'
 import type { ColdRange } from '../engine/file/cold-range.ts'
 import { disableReadAhead } from '../engine/file/posix.ts'
+import type { ReadAhead } from '../engine/read/read-ahead.ts'
 import type { ReadFailures } from '../engine/read/read-failures.ts'
+import { LoadThread } from './load-thread.ts'
 
 /** A block has at least this many times the wanted bytes, up to the largest block size. */
 const BLOCK_SHARE = 8
@@ -52,14 +56,37 @@ export class ColdReader {
   readonly #scratches: Buffer[] = []
   #readCount = 0
   readonly #failures: ReadFailures | undefined
+  readonly #sequential: ReadAhead | undefined
+  readonly #thread: LoadThread | undefined
 
-  /** @param failures is told of reads that fail on the disk */
-  constructor(failures?: ReadFailures) {
+  /**
+   * @param failures is told of reads that fail on the disk
+   * @param sequential gets a thread for its loads. @default everything is read on demand
+   */
+  constructor(failures?: ReadFailures, sequential?: ReadAhead) {
     this.#failures = failures
+    this.#sequential = sequential
+    if (sequential === undefined) return
+    this.#thread = new LoadThread(failures)
+    sequential.loader = this.#thread
   }
 
   /** @throws {StoreError} `STORE_IO_FAILED` when the disk cannot read the bytes. */
   async warm(ranges: readonly ColdRange[]): Promise<void> {
+    const loads = new Set<Promise<boolean>>()
+    const others = ranges.filter((range) => this.#sequential?.collectLoads(range, loads) !== true)
+    await this.#readNow(others)
+    const areLoaded = await Promise.all(loads)
+    // The unreadable part of a block may be outside of the ranges.
+    if (areLoaded.includes(false)) await this.#readNow(ranges)
+  }
+
+  /** Ends the thread. */
+  async close(): Promise<void> {
+    await this.#thread?.close()
+  }
+
+  async #readNow(ranges: readonly ColdRange[]): Promise<void> {
     const stretches = joinNeighbours(ranges)
     const wanted = stretches.flatMap((stretch) => this.#readBlocks(stretch))
     const last = stretches.at(-1)

@@ -5,7 +5,7 @@
 import { availableParallelism } from 'node:os'
 import { Worker } from 'node:worker_threads'
 import { MIB } from '../engine/base/units.ts'
-import { threadScript } from './thread-script.ts'
+import { threadFlags, threadScript } from './thread-script.ts'
 import { JobWord } from './thread-throttle.ts'
 
 const PROGRESS_MS = 200
@@ -59,7 +59,7 @@ export async function runJobs<Answer>(
 function runThread<Answer>(script: string, setup: JobSetup): Promise<Answer[]> {
   return new Promise((resolve, reject) => {
     const answers: Answer[] = []
-    const worker = new Worker(threadScript(script), { workerData: setup })
+    const worker = new Worker(threadScript(script), { ...threadFlags(), workerData: setup })
     worker.on('message', (answer: Answer) => answers.push(answer))
     worker.on('error', reject)
     worker.on('exit', () => resolve(answers))

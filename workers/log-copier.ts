@@ -39,8 +39,6 @@ export interface CopiedTopic {
 export class LogCopier {
   /** Topics since the first of their messages. The owner removes those that it knows. */
   readonly newTopics = new Set<CopiedTopic>()
-  /** When the first message of a queue was copied last, by topic and `performance.now()`. */
-  readonly queueStarts = new Map<string, number>()
   readonly #store: ThreadedStore
   readonly #events: LogCopierEvents
   readonly #view = createRecordView()
@@ -81,6 +79,11 @@ export class LogCopier {
   /** Physical offset of the next byte to {@link add}. */
   get receivedOffset(): number {
     return this.#receivedOffset
+  }
+
+  /** Bytes that were added and are not appended yet. */
+  get waitingBytes(): number {
+    return this.#rest.length
   }
 
   /**
@@ -145,7 +148,6 @@ export class LogCopier {
     topic.queueCount = Math.max(topic.queueCount, view.queueId + 1)
     const tail = this.#store.tail(topic.topic, view.queueId)
     if (!this.#isPrepared(tail)) return false
-    if (view.queueOffset === 0) this.queueStarts.set(topic.topic, performance.now())
     return this.#isAppended(log.copyRecord(bytes, view, tail, messageCountOf(bytes, view)))
   }
 
@@ -168,6 +170,10 @@ export class LogCopier {
   #isPrepared(tail: QueueTail): boolean {
     const { queueOffset, sysFlag } = this.#view
     const isBatch = (sysFlag & INNER_BATCH_FLAG) !== 0
+    if (this.#store.deletions.isPending(tail.topic)) {
+      this.#prepare(this.#store.deletions.whenDeleted(tail.topic))
+      return false
+    }
     if (queueOffset === 0 && tail.nextQueueOffset > 0) {
       // The topic was deleted, and this is the first message of the next one with its name.
       this.#prepare(this.#store.restartQueue(tail))

@@ -2,6 +2,7 @@
  * Messages between the threads. Offsets and counters go through the shared words instead, see
  * shared-state.ts.
  */
+import type { MessagePort } from 'node:worker_threads'
 import type { StoreErrorCode } from '../engine/base/errors.ts'
 import type { DiskSpace } from '../engine/file/disk-space.ts'
 import type { RestartOffsets } from '../engine/queue/queue-restarts.ts'
@@ -22,6 +23,31 @@ export interface WorkerSetup {
   /** Offsets at which queues of deleted topics started again from 0. */
   readonly restartOffsets: RestartOffsets
   readonly wasAborted: boolean
+  /** Other processes read up to the durable mark, so it must cover what is acknowledged. */
+  readonly hasReaders?: boolean
+}
+
+export interface ReputSetup extends WorkerSetup {
+  readonly housekeeping: MessagePort
+}
+
+export interface HousekeepingSetup extends WorkerSetup {
+  readonly fromReput: MessagePort
+}
+
+/** One of the three jobs of a store. It has the name of its script. */
+export type Job =
+  | { readonly name: 'flush-worker'; readonly setup: WorkerSetup }
+  | { readonly name: 'reput-worker'; readonly setup: ReputSetup }
+  | { readonly name: 'housekeeping-worker'; readonly setup: HousekeepingSetup }
+
+export type JobLaunch = Job & { readonly transferList: readonly MessagePort[] }
+
+/** From the event loop to a shared thread. All other messages of the job go through the port. */
+export type JobStart = Job & {
+  readonly port: MessagePort
+  /** Whether the job has the thread to itself. @default false */
+  readonly isAlone?: boolean
 }
 
 /** From any worker to the event loop. */
@@ -65,8 +91,8 @@ export type FromWorker =
 export type DeletionReport =
   /** The oldest `count` topic deletions are saved on the disk. */
   | { readonly kind: 'deletions-saved'; readonly count: number }
-  /** The queues of the oldest topic deletion are gone. */
-  | { readonly kind: 'topic-deleted' }
+  /** The queues of the oldest topic deletion are gone, except those with later messages. */
+  | { readonly kind: 'topic-deleted'; readonly keptQueueIds: readonly number[] }
   /** The oldest queue to restart is gone. */
   | { readonly kind: 'queue-deleted' }
 
@@ -92,6 +118,8 @@ export interface DeleteTopic {
   readonly topic: string
   /** Messages before this physical offset are deleted. */
   readonly untilOffset: number
+  /** End of the log at the request. A replica learns of a deletion later than it happened. */
+  readonly atOffset: number
 }
 
 /**

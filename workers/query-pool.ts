@@ -1,5 +1,4 @@
 import { setImmediate as nextTick } from 'node:timers/promises'
-import { Piscina } from 'piscina'
 import { assert } from '../engine/base/assert.ts'
 import { StoreError } from '../engine/base/errors.ts'
 import type { ColdRange } from '../engine/file/cold-range.ts'
@@ -14,13 +13,9 @@ import type { StoreConfig } from '../engine/store/store-options.ts'
 import { warmUnlessGone } from './cold-reader.ts'
 import { lookUpInMemory } from './memory-look-up.ts'
 import { lookUp, type QueryAnswer, type QueryTask } from './query-task.ts'
+import { TaskThread } from './task-thread.ts'
 import { threadScript } from './thread-script.ts'
 
-/**
- * Only one thread. A second one might still be loading its native module when the pool closes, and
- * terminating it then would abort the process.
- */
-const THREADS_MAX = 1
 const IDLE_MS = 10_000
 /** A look-up that needs more ranges than this from the disk runs in a thread. */
 const COLD_RANGES_MAX = 64
@@ -44,7 +39,7 @@ export interface QueryPoolParts {
 export class QueryPool {
   readonly #parts: QueryPoolParts
   readonly #running = new Set<Promise<QueryAnswer>>()
-  #pool: Piscina<QueryTask, QueryAnswer> | undefined
+  readonly #thread = new TaskThread<QueryTask, QueryAnswer>(threadScript('query-task'), IDLE_MS)
   #isClosed = false
 
   constructor(parts: QueryPoolParts) {
@@ -94,7 +89,7 @@ export class QueryPool {
   async close(): Promise<void> {
     this.#isClosed = true
     await Promise.allSettled(this.#running)
-    await this.#pool?.close()
+    await this.#thread.close()
   }
 
   async #run(task: QueryTask): Promise<QueryAnswer> {
@@ -124,16 +119,6 @@ export class QueryPool {
       if (end.kind === 'long') break
       await warmUnlessGone(warm([end.range]))
     }
-    return this.#findInThread(task)
-  }
-
-  #findInThread(task: QueryTask): Promise<QueryAnswer> {
-    this.#pool ??= new Piscina<QueryTask, QueryAnswer>({
-      filename: threadScript('query-task').href,
-      minThreads: 0,
-      maxThreads: THREADS_MAX,
-      idleTimeout: IDLE_MS,
-    })
-    return this.#pool.run(task)
+    return this.#thread.run(task)
   }
 }

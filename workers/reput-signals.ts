@@ -22,6 +22,8 @@ import type { SharedState } from './shared-state.ts'
  * behind.
  */
 const WAKE_BYTES = MIB
+/** A replica that stops builds no more than this. */
+const STOP_BYTES_MAX = 16 * MIB
 
 /** The event loop's side. */
 export class ReputListener {
@@ -49,11 +51,22 @@ export class ReputListener {
     return this.#isLimited
   }
 
+  /** Physical offset of the last record with a unit; -1 when unknown. */
+  get lastBuiltOffset(): number {
+    return this.#state.lastBuiltOffset
+  }
+
   /** Lets the thread build the log up to `offset`, and no further until the next call. */
   limit(offset: number): void {
     this.#isLimited = true
     this.#state.limitBuilding(offset)
     this.#wakeFor(this.#state.buildableOffset)
+  }
+
+  /** Leaves a long rebuild to the next start, if building is limited anyway. */
+  limitForStop(): void {
+    const { buildableOffset, reputOffset } = this.#state
+    if (this.#isLimited) this.limit(Math.min(buildableOffset, reputOffset + STOP_BYTES_MAX))
   }
 
   /**

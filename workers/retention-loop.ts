@@ -10,7 +10,8 @@
  *   trim        reput deletes the parts of queues and index that point before the log's new start
  */
 import { unreachable } from '../engine/base/assert.ts'
-import { describeError, type StoreError } from '../engine/base/errors.ts'
+import { type Deferred, deferred } from '../engine/base/deferred.ts'
+import { describeError, StoreError } from '../engine/base/errors.ts'
 import type { Logger } from '../engine/base/logger.ts'
 import type { CommitLog } from '../engine/log/commit-log.ts'
 import type { LogSegment } from '../engine/log/log-segment.ts'
@@ -22,6 +23,15 @@ import type { FromWorker, ToHousekeeping, ToReput } from './messages.ts'
 const TIGHT_CHECK_MS = 1_000
 /** Time between two checks while a segment is still being read, or its queues are not flushed. */
 const WAITING_CHECK_MS = 100
+/** The same while a trim waits. */
+const TRIM_CHECK_MS = 5
+
+const REASONS: Readonly<Record<DeletionReason, string>> = {
+  age: 'it has expired',
+  space: 'the disk needs free space',
+  size: 'the log exceeds its size limit',
+  trim: 'the log is trimmed',
+}
 
 type DiskCheck = Extract<FromWorker, { readonly kind: 'disk-checked' }>
 export type RetentionMessage = Extract<
@@ -35,6 +45,7 @@ export interface RetentionParts {
     /** The settings as they are now. */
     readonly config: StoreConfig
     readonly flushedOffset: number
+    readonly reputOffset: number
     /** Requests a flush of the log up to here. */
     wantFlush(offset: number): void
   }
@@ -63,6 +74,10 @@ export class RetentionLoop {
   #isShort = false
   /** Physical offset up to which {@link deleteExpired} was asked to delete. */
   #askedUntilOffset = 0
+  /** Calls of {@link deleteBefore} that wait. */
+  #trims: { readonly offset: number; readonly done: Deferred<void> }[] = []
+  /** When queues and index were last asked to be flushed, by `performance.now()`. */
+  #syncAskedMs = Number.NEGATIVE_INFINITY
   #isChecking = false
   #isClosed = false
   #timer: NodeJS.Timeout | undefined
@@ -82,6 +97,24 @@ export class RetentionLoop {
   deleteExpired(): void {
     this.#askedUntilOffset = this.#parts.store.log.writtenOffset
     this.#checkIn(0)
+  }
+
+  /**
+   * Deletes the segments that end at or before a physical offset, except the current one.
+   * @throws {StoreError} the reason of {@link failTrims}, or why a file cannot be deleted
+   */
+  deleteBefore(offset: number): Promise<void> {
+    const { log } = this.#parts.store
+    if (log.refusal !== undefined) return Promise.reject(log.refusal)
+    const done = deferred<void>()
+    this.#trims.push({ offset: Math.min(offset, log.writtenOffset), done })
+    this.#checkIn(0)
+    return done.promise
+  }
+
+  /** Rejects the calls of {@link deleteBefore} that wait. */
+  failTrims(error: StoreError): void {
+    for (const { done } of this.#trims.splice(0)) done.reject(error)
   }
 
   /** The log has grown, or failed to grow. */
@@ -113,7 +146,8 @@ export class RetentionLoop {
   }
 
   /** A removed segment whose file is not deleted yet is found again at the next start. */
-  close(): void {
+  close(reason: StoreError = new StoreError('STORE_CLOSED', 'the store is closed')): void {
+    this.failTrims(reason)
     this.#isClosed = true
     clearTimeout(this.#timer)
     this.#expiring?.segment.close()
@@ -126,8 +160,10 @@ export class RetentionLoop {
     const oldest = log.segments.first
     const { isOldestFree, isBuilt } = this.#stateOf(oldest, check)
     const isAskedFor = oldest !== undefined && oldest.endOffset <= this.#askedUntilOffset
+    const isTrimmed = this.#trims.some(({ offset }) => this.#isOldestBefore(offset))
+    const waitMs = isTrimmed ? TRIM_CHECK_MS : WAITING_CHECK_MS
     const decision = decideRetention(config, {
-      nowMs: Date.now(),
+      nowMs: log.clock(),
       space: check.space,
       queueSpace: check.queueSpace,
       reservedBytes: log.reservedBytes,
@@ -135,33 +171,62 @@ export class RetentionLoop {
       isOldestFree: isOldestFree && isBuilt,
       wantedBytes: log.hasNextSegment ? 0 : log.segments.segmentBytes,
       isAskedFor,
+      isTrimmed,
+      logBytes: log.writtenOffset - log.segments.startOffset,
     })
     this.#reportShortage(decision.shortage)
+    this.#endTrims()
     if (this.#expiring !== undefined) this.#release(this.#expiring)
     else if (decision.deletion !== undefined && oldest !== undefined) {
-      if (this.#parts.isNeeded(oldest)) this.#checkIn(WAITING_CHECK_MS)
+      if (this.#parts.isNeeded(oldest)) this.#checkIn(waitMs)
       else this.#takeOut(decision.deletion)
-    } else if (isOldestFree && !isBuilt && (decision.isTight || isAskedFor)) {
-      this.#parts.store.wantFlush(oldest?.endOffset ?? 0)
-      this.#parts.askReput({ kind: 'sync' })
-      this.#checkIn(WAITING_CHECK_MS)
+    } else if (isOldestFree && !isBuilt && (decision.isTight || isAskedFor || isTrimmed)) {
+      this.#askForSync(oldest?.endOffset ?? 0)
+      this.#checkIn(waitMs)
     } else this.#askedUntilOffset = 0
+    // A trim may have begun after this check was requested.
+    if (isTrimmed && this.#expiring === undefined) this.#checkIn(waitMs)
     this.#checkIn(decision.isTight ? TIGHT_CHECK_MS : config.cleanResourceIntervalMs)
+  }
+
+  #isOldestBefore(offset: number): boolean {
+    const { segments } = this.#parts.store.log
+    return segments.count > 1 && segments.startOffset + segments.segmentBytes <= offset
+  }
+
+  #endTrims(): void {
+    if (this.#expiring !== undefined) return
+    const ended = this.#trims.filter(({ offset }) => !this.#isOldestBefore(offset))
+    this.#trims = this.#trims.filter((trim) => !ended.includes(trim))
+    for (const { done } of ended) done.resolve()
+  }
+
+  /** Has the log, queues and index flushed, which would otherwise take up to a minute. */
+  #askForSync(untilOffset: number): void {
+    const { store, askReput } = this.#parts
+    store.wantFlush(untilOffset)
+    const isBuilding = store.reputOffset < untilOffset
+    if (isBuilding || performance.now() - this.#syncAskedMs < WAITING_CHECK_MS) return
+    this.#syncAskedMs = performance.now()
+    askReput({ kind: 'sync' })
   }
 
   /** The file is deleted, so there is more room on the disk. */
   #onDeleted(): void {
     this.#expiring = undefined
+    this.#syncAskedMs = Number.NEGATIVE_INFINITY
     if (this.#isClosed) return
     this.#parts.onRoomChange()
     this.trim()
-    // While appends are refused, they depend on this, so check again at once.
-    this.#checkIn(this.#isShort ? 0 : this.#parts.store.config.deleteSegmentIntervalMs)
+    // Rejected appends and trims depend on this, so check again at once.
+    const isUrgent = this.#isShort || this.#trims.length > 0
+    this.#checkIn(isUrgent ? 0 : this.#parts.store.config.deleteSegmentIntervalMs)
   }
 
   /** The next check tries again. Segments are deleted in order. */
   #onNotDeleted(message: string): void {
     this.#parts.logger.error(message)
+    this.failTrims(new StoreError('STORE_IO_FAILED', message))
     if (this.#expiring !== undefined) this.#expiring.isReleased = false
   }
 
@@ -187,8 +252,7 @@ export class RetentionLoop {
     const { store, logger } = this.#parts
     const segment = store.log.segments.shift()
     if (segment === undefined) return
-    const why = reason === 'age' ? 'it has expired' : 'the disk needs free space'
-    logger.info(`deleting ${segment.path}: ${why}`)
+    logger.info(`deleting ${segment.path}: ${REASONS[reason]}`)
     this.#expiring = { segment, sinceMs: performance.now(), isReleased: false }
     this.#release(this.#expiring)
   }
@@ -215,7 +279,7 @@ export class RetentionLoop {
     if (isShort === this.#isShort) return
     this.#isShort = isShort
     if (shortage === undefined) logger.warn('there is enough free disk space again')
-    else logger.error(`refusing messages for now: ${describeError(shortage)}`)
+    else logger.error(`rejecting messages for now: ${describeError(shortage)}`)
     this.#parts.onRoomChange()
   }
 

@@ -1,4 +1,5 @@
 import { systemErrorCode } from '../engine/base/errors.ts'
+import { isError } from '../engine/base/realms.ts'
 import type { FileSystem } from '../engine/file/file-system.ts'
 
 /**
@@ -19,7 +20,7 @@ const TAKES_ROOM = [
 export function isDiskFull(error: unknown): boolean {
   const code = systemErrorCode(error)
   if (code !== 'ENOSPC' && code !== 'EDQUOT') return false
-  const call = error instanceof Error && 'syscall' in error ? String(error.syscall) : ''
+  const call = isError(error) && 'syscall' in error ? String(error.syscall) : ''
   return !call.includes('sync')
 }
 

@@ -9,6 +9,7 @@
  *   FLUSHED            flush         physical offset   the log is flushed up to here
  *   FLUSHED_TIMESTAMP  flush         ms                store time of the newest flushed message
  *   REPUT              reput         physical offset   queues and index are built up to here
+ *   LAST_BUILT         reput         physical offset   the last record with a unit; -1 if unknown
  *   BUILD_LIMIT        event loop    physical offset   queues and index may be built up to here
  *
  *   FLUSH_TICK         event loop    count             changes to wake the flush worker
@@ -37,7 +38,8 @@ const Offsets = {
   FLUSHED: 3,
   FLUSHED_TIMESTAMP: 4,
   REPUT: 5,
-  BUILD_LIMIT: 6,
+  LAST_BUILT: 6,
+  BUILD_LIMIT: 7,
 } as const
 const OFFSET_COUNT = Object.keys(Offsets).length
 
@@ -54,13 +56,19 @@ const Words = {
 } as const
 const SEGMENT_FDS = Object.keys(Words).length
 /** Larger than the number of segments that can wait for their last flush at the same time. */
-const SEGMENT_FD_COUNT = 256
+export const SEGMENT_FD_COUNT = 256
 const WORD_COUNT = SEGMENT_FDS + SEGMENT_FD_COUNT
 
-/** The threads that should finish and end, in the order of a clean stop. */
-export const StopStage = { NONE: 0, REPUT: 1, FLUSH: 2 } as const
+/** The threads that should finish and end, in the order of a clean stop; or all at once. */
+export const StopStage = { NONE: 0, REPUT: 1, FLUSH: 2, ABORT: 3 } as const
 
 export type TickWord = 'FLUSH' | 'REPUT'
+
+interface RecoveredOffsets {
+  readonly endOffset: number
+  readonly redoFromOffset: number
+  readonly lastBuiltOffset?: number
+}
 
 export class SharedState {
   readonly buffer: SharedArrayBuffer
@@ -102,6 +110,10 @@ export class SharedState {
     return this.#offset(Offsets.REPUT)
   }
 
+  get lastBuiltOffset(): number {
+    return this.#offset(Offsets.LAST_BUILT)
+  }
+
   /** The part of the log that is written, and may be built. */
   get buildableOffset(): number {
     return Math.min(this.writtenOffset, this.#offset(Offsets.BUILD_LIMIT))
@@ -121,6 +133,19 @@ export class SharedState {
 
   get isReputIdle(): boolean {
     return Atomics.load(this.#words, Words.REPUT_IDLE) === 1
+  }
+
+  /** For the event loop, before the workers start: publishes the recovered log. */
+  start(
+    segments: Iterable<{ startOffset: number; sizeBytes: number; fd: number }>,
+    { endOffset, redoFromOffset, lastBuiltOffset = -1 }: RecoveredOffsets,
+  ): void {
+    for (const { startOffset, sizeBytes, fd } of segments)
+      this.setSegmentFd(startOffset / sizeBytes, fd)
+    this.publishWritten(endOffset, 0)
+    this.publishFlushed(endOffset, 0)
+    this.publishReput(redoFromOffset)
+    this.publishLastBuilt(lastBuiltOffset)
   }
 
   /** For the event loop: the log is written up to `offset`. */
@@ -174,6 +199,11 @@ export class SharedState {
     Atomics.store(this.#offsets, Offsets.REPUT, BigInt(offset))
   }
 
+  /** For the reput worker. */
+  publishLastBuilt(offset: number): void {
+    Atomics.store(this.#offsets, Offsets.LAST_BUILT, BigInt(offset))
+  }
+
   /** For the reput worker, before it reads the written offset a last time and sleeps. */
   setReputIdle(isIdle: boolean): void {
     Atomics.store(this.#words, Words.REPUT_IDLE, isIdle ? 1 : 0)
@@ -199,6 +229,18 @@ export class SharedState {
     Atomics.store(this.#words, sleeps, 1)
     Atomics.wait(this.#words, tick, seen, timeoutMs)
     Atomics.store(this.#words, sleeps, 0)
+  }
+
+  /** Like {@link sleep}, without blocking the thread. Undefined when the tick differs already. */
+  sleepAsync(worker: TickWord, seen: number, timeoutMs: number): Promise<unknown> | undefined {
+    const tick = worker === 'FLUSH' ? Words.FLUSH_TICK : Words.REPUT_TICK
+    const sleeps = worker === 'FLUSH' ? Words.FLUSH_SLEEPS : Words.REPUT_SLEEPS
+    const wakeUp = () => Atomics.store(this.#words, sleeps, 0)
+    Atomics.store(this.#words, sleeps, 1)
+    const wait = Atomics.waitAsync(this.#words, tick, seen, timeoutMs)
+    if (wait.async) return wait.value.then(wakeUp)
+    wakeUp()
+    return undefined
   }
 
   /** For the event loop: publishes the descriptor of a segment before its first write. */

@@ -1,38 +1,31 @@
 import { MessageChannel } from 'node:worker_threads'
-import type { StoreError } from '../engine/base/errors.ts'
 import type { StoreConfig } from '../engine/store/store-options.ts'
-import type { FromWorker, ToHousekeeping, ToReput, WorkerSetup } from './messages.ts'
+import type { ToHousekeeping, ToReput, WorkerSetup } from './messages.ts'
 import { type SharedState, StopStage } from './shared-state.ts'
-import { WorkerHandle } from './worker-handle.ts'
+import { WorkerHandle, type WorkerLaunch } from './worker-handle.ts'
 
 /** The threads of a store, which start together and stop in order. */
 export class StoreThreads {
   readonly #state: SharedState
+  readonly #isShared: boolean
   readonly #flush: WorkerHandle
   readonly #reput: WorkerHandle
   readonly #housekeeping: WorkerHandle
 
-  constructor(
-    state: SharedState,
-    setup: Omit<WorkerSetup, 'state'>,
-    events: { onMessage: (message: FromWorker) => void; onDeath: (cause: StoreError) => void },
-  ) {
+  constructor(state: SharedState, setup: Omit<WorkerSetup, 'state'>, launch: WorkerLaunch) {
     this.#state = state
-    const shared = { ...setup, state: state.buffer }
+    this.#isShared = launch.threads === 'shared'
+    const base = { ...setup, state: state.buffer }
     const { port1: housekeeping, port2: fromReput } = new MessageChannel()
-    this.#flush = new WorkerHandle({ ...events, name: 'flush-worker', workerData: shared })
-    this.#reput = new WorkerHandle({
-      ...events,
-      name: 'reput-worker',
-      workerData: { ...shared, housekeeping },
-      transferList: [housekeeping],
-    })
-    this.#housekeeping = new WorkerHandle({
-      ...events,
-      name: 'housekeeping-worker',
-      workerData: { ...shared, fromReput },
-      transferList: [fromReput],
-    })
+    this.#flush = new WorkerHandle({ name: 'flush-worker', setup: base, transferList: [] }, launch)
+    this.#reput = new WorkerHandle(
+      { name: 'reput-worker', setup: { ...base, housekeeping }, transferList: [housekeeping] },
+      launch,
+    )
+    this.#housekeeping = new WorkerHandle(
+      { name: 'housekeeping-worker', setup: { ...base, fromReput }, transferList: [fromReput] },
+      launch,
+    )
   }
 
   /** Resolves when all are running. If one fails to start, terminates the others and rejects. */
@@ -95,6 +88,10 @@ export class StoreThreads {
   }
 
   async terminate(): Promise<void> {
+    if (this.#isShared) {
+      this.#state.stop(StopStage.ABORT)
+      this.askHousekeeping({ kind: 'stop' })
+    }
     await Promise.all([
       this.#reput.terminate(),
       this.#flush.terminate(),

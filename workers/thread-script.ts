@@ -1,3 +1,8 @@
+import process from 'node:process'
+import type { WorkerOptions } from 'node:worker_threads'
+
+/** These threads allocate little, so a small young generation is enough. */
+const YOUNG_GENERATION_MIB = 4
 const IS_COMPILED = import.meta.url.endsWith('.js')
 
 /**
@@ -6,4 +11,20 @@ const IS_COMPILED = import.meta.url.endsWith('.js')
  */
 export function threadScript(name: string): URL {
   return new URL(IS_COMPILED ? `./${name}.bundle.js` : `./${name}.ts`, import.meta.url)
+}
+
+/** Threads inherit the flags of the process, but none can load a file with `--input-type`. */
+export function threadFlags(): { execArgv?: string[] } {
+  return process.execArgv.some((flag) => flag.startsWith('--input-type')) ? { execArgv: [] } : {}
+}
+
+/** Options of the threads that flush, build and keep house. */
+export function storeThreadOptions(name: string): WorkerOptions {
+  return {
+    ...threadFlags(),
+    name,
+    // Threads pass descriptors to each other, so a thread's end must not close them.
+    trackUnmanagedFds: false,
+    resourceLimits: { maxYoungGenerationSizeMb: YOUNG_GENERATION_MIB },
+  }
 }

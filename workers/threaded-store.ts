@@ -4,27 +4,19 @@
  */
 import { describeError, StoreError } from '../engine/base/errors.ts'
 import { Lifecycle } from '../engine/base/lifecycle.ts'
-import { type Logger, silentLogger } from '../engine/base/logger.ts'
+import type { Logger } from '../engine/base/logger.ts'
 import { MIB } from '../engine/base/units.ts'
 import type { ColdRange } from '../engine/file/cold-range.ts'
-import { loadMmapIoRegions } from '../engine/file/mmap-io-region.ts'
-import { nodeFileSystem } from '../engine/file/node-file-system.ts'
 import type { RecordSource } from '../engine/format/record-encoder.ts'
 import type { AppendOutcome } from '../engine/log/append-outcome.ts'
 import type { CommitLog } from '../engine/log/commit-log.ts'
-import type { ScannedRuns } from '../engine/log/log-run.ts'
 import type { QueueTail } from '../engine/log/queue-tail.ts'
 import type { ReadableQueue } from '../engine/queue/readable-queue.ts'
 import type { GetResult } from '../engine/read/get-result.ts'
-import type { GetRequest, MessageReader } from '../engine/read/message-reader.ts'
-import {
-  MessageStore,
-  type MessageStorePlace,
-  type PreparedStore,
-} from '../engine/store/message-store.ts'
+import { type GetRequest, type MessageReader, readAheadOf } from '../engine/read/message-reader.ts'
+import { MessageStore } from '../engine/store/message-store.ts'
 import {
   changeStoreConfig,
-  parseStoreOptions,
   type StoreConfig,
   type StoreOptions,
 } from '../engine/store/store-options.ts'
@@ -34,12 +26,12 @@ import { ColdReader } from './cold-reader.ts'
 import { CopyingReader, type ReadResult } from './copying-reader.ts'
 import { LogProgress } from './log-progress.ts'
 import type { FromWorker } from './messages.ts'
+import { prepareStore, type StoreStart } from './prepare-store.ts'
 import { QueryPool } from './query-pool.ts'
 import { ReputListener } from './reput-signals.ts'
 import { RetentionLoop } from './retention-loop.ts'
-import { scanAhead } from './scan-log.ts'
 import { SegmentAllocator } from './segment-allocator.ts'
-import { SharedState } from './shared-state.ts'
+import { SEGMENT_FD_COUNT, SharedState } from './shared-state.ts'
 import { type StoreListener, StoreListeners } from './store-listener.ts'
 import { StoreThreads } from './store-threads.ts'
 import type { ThreadedStoreOptions } from './threaded-store-options.ts'
@@ -59,6 +51,7 @@ export class ThreadedStore extends Lifecycle {
   readonly retention: RetentionLoop
   /** Can limit what is built, and so what consumers get. */
   readonly building: ReputListener
+  readonly deletions: TopicDeletions
   #config: StoreConfig
   readonly #state = new SharedState()
   readonly #store: MessageStore
@@ -72,7 +65,6 @@ export class ThreadedStore extends Lifecycle {
   #flushWokenAt = 0
   /** Whether a thread has died, possibly while the store was being closed. */
   #hasFailed = false
-  readonly #deletions: TopicDeletions
   readonly #allocator: SegmentAllocator
   #commitImmediate: NodeJS.Immediate | undefined
 
@@ -84,22 +76,12 @@ export class ThreadedStore extends Lifecycle {
    */
   static async open(
     directory: string,
-    {
-      logger = silentLogger,
-      onScanProgress,
-      isBuildingLimited,
-      ...options
-    }: ThreadedStoreOptions = {},
+    options: ThreadedStoreOptions = {},
     batchTopics: readonly string[] = [],
+    hasReaders = false,
   ): Promise<ThreadedStore> {
-    const config = parseStoreOptions(options)
-    const files = nodeFileSystem(config.mapping === 'mmap-io' ? loadMmapIoRegions() : undefined)
-    const place = { files, directory, config, logger, batchTopics }
-    const prepared = MessageStore.prepare(place)
-    const { input, scan } = prepared.plan
-    const scannedRuns = await scanAhead(input, scan, { logger, onProgress: onScanProgress })
-    const store = new ThreadedStore(place, prepared, scannedRuns)
-    if (isBuildingLimited === true) store.building.limit(0)
+    const start = await prepareStore(directory, options, batchTopics)
+    const store = new ThreadedStore(start, hasReaders)
     try {
       await store.#threads.ready()
     } catch (error) {
@@ -109,21 +91,19 @@ export class ThreadedStore extends Lifecycle {
     }
     store.markOpen()
     const { recovered } = store.#store
-    reportBuild(logger, store, recovered)
+    reportBuild(start.logger, store, recovered)
     if (!store.log.hasNextSegment) store.#allocator.request(recovered.segment.endOffset)
     store.retention.start()
     return store
   }
 
-  private constructor(place: MessageStorePlace, prepared: PreparedStore, scannedRuns: ScannedRuns) {
+  private constructor(start: StoreStart, hasReaders: boolean) {
     super()
-    const { files, directory, config, logger } = place
+    const { files, directory, config, logger } = start
     this.#config = config
     this.#logger = logger
     this.#store = MessageStore.open({
-      ...place,
-      prepared,
-      scannedRuns,
+      ...start,
       listener: {
         onWritten: (offset, timestampMs, queues) => this.#onWritten(offset, timestampMs, queues),
         onTakenBack: (offset, error) => this.#onTakenBack(offset, error),
@@ -132,23 +112,20 @@ export class ThreadedStore extends Lifecycle {
       },
       reputOffset: () => this.#state.reputOffset,
     })
-    this.#deletions = new TopicDeletions({
+    this.deletions = new TopicDeletions({
       store: this.#store,
       askReput: (message) => this.#threads.askReput(message),
       onDeleted: () => this.#listeners.onReput(this.#state.reputOffset),
     })
     const { recovered, layout, failures } = this.#store
-    this.#cold = new ColdReader(failures)
+    const isShared = start.threads === 'shared'
+    this.#cold = new ColdReader(failures, isShared ? undefined : readAheadOf(this.reader))
     const { endOffset, redoFromOffset, cutOffset, restartOffsets, wasAborted } = recovered
     const { segmentBytes } = this.log.segments
     this.building = new ReputListener(this.#state, endOffset)
     this.#flushWokenAt = endOffset
-    for (const segment of this.log.segments) {
-      this.#state.setSegmentFd(segment.startOffset / segmentBytes, segment.fd)
-    }
-    this.#state.publishWritten(endOffset, 0)
-    this.#state.publishFlushed(endOffset, 0)
-    this.#state.publishReput(redoFromOffset)
+    this.#state.start(this.log.segments, recovered)
+    if (start.isBuildingLimited) this.building.limit(0)
     const warm = this.warm.bind(this)
     this.#queries = new QueryPool({ files, layout, config, segmentBytes, warm, failures })
     this.#copies = new CopyingReader({ reader: this.reader, get: this.get.bind(this), warm })
@@ -164,8 +141,9 @@ export class ThreadedStore extends Lifecycle {
     const begin = { endOffset, redoFromOffset, cutOffset, restartOffsets, wasAborted }
     this.#threads = new StoreThreads(
       this.#state,
-      { directory, config, segmentBytes, ...begin },
+      { directory, config, segmentBytes, hasReaders, ...begin },
       {
+        threads: start.threads,
         onMessage: (message) => this.#onMessage(message),
         onDeath: (cause) => this.#refuse(cause),
       },
@@ -246,6 +224,11 @@ export class ThreadedStore extends Lifecycle {
     return this.#store.tails.tail(topic, queueId)
   }
 
+  /** The queues that were read or written since the start. */
+  get tails(): readonly QueueTail[] {
+    return this.#store.tails.all()
+  }
+
   queue(topic: string, queueId: number): ReturnType<MessageStore['queue']> {
     return this.#store.queue(topic, queueId)
   }
@@ -294,7 +277,7 @@ export class ThreadedStore extends Lifecycle {
    * an earlier topic with this name are gone.
    */
   async keepBatches(topic: string): Promise<void> {
-    await this.#deletions.whenDeleted(topic)
+    await this.deletions.whenDeleted(topic)
     this.#store.keepBatches(topic)
   }
 
@@ -333,22 +316,31 @@ export class ThreadedStore extends Lifecycle {
   /**
    * Deletes the queues of a topic; its records stay in the log until they expire. New messages for
    * the topic continue the old offsets until this resolves, and start at 0 afterwards.
+   * @param untilOffset see {@link TopicDeletions.delete}. @default the end of the log
    * @throws {StoreError} why the store is read-only, or `STORE_CLOSED`: a restart may then bring
    * the queues back.
    */
-  async deleteTopic(topic: string): Promise<void> {
+  async deleteTopic(topic: string, untilOffset?: number): Promise<void> {
     this.#commitStaged()
-    const untilOffset = this.log.writtenOffset
-    const saved = this.#deletions.begin(topic, untilOffset)
-    this.wantFlush(untilOffset)
-    await saved
-    await this.#deletions.whenDeleted(topic)
+    const deleted = this.deletions.delete(topic, untilOffset ?? this.log.writtenOffset)
+    this.wantFlush(this.log.writtenOffset)
+    await deleted
+  }
+
+  /** @deprecated Use the admin request `deleteExpiredCommitLog`. */
+  deleteExpired(): void {
+    this.retention.deleteExpired()
+  }
+
+  /** @deprecated Queues and index are trimmed after each deletion of a segment. */
+  trimQueues(): void {
+    this.retention.trim()
   }
 
   /** Deletes a queue, because a record that is copied next has the queue offset 0 again. */
   async restartQueue(tail: QueueTail): Promise<void> {
     await this.progress.whenBuilt(this.log.appendedOffset)
-    await this.#deletions.restart(tail)
+    await this.deletions.restart(tail)
   }
 
   protected override async drain(): Promise<void> {
@@ -360,10 +352,10 @@ export class ThreadedStore extends Lifecycle {
     this.log.refuse(closed)
     if (isHealthy) {
       this.progress.onReadOnly(closed)
+      this.building.limitForStop()
       await this.#threads.stop()
     }
-    const isBuilt = this.reputOffset >= this.log.writtenOffset
-    await this.#leave(closed, isHealthy && !this.#hasFailed && isBuilt)
+    await this.#leave(closed, isHealthy && !this.#hasFailed)
   }
 
   /** Written messages stay, others are lost. The next start recovers as after a kill. */
@@ -379,10 +371,13 @@ export class ThreadedStore extends Lifecycle {
     this.progress.end(reason)
     await this.#threads.terminate()
     this.#allocator.stop()
-    this.retention.close()
-    this.#deletions.fail(reason)
-    await Promise.all([this.#queries.close(), this.#scrub.close()])
-    this.#store.close({ isClean, lastRecordOffset: this.#store.lastRecordOffset })
+    this.retention.close(reason)
+    this.deletions.fail(reason)
+    await Promise.all([this.#queries.close(), this.#scrub.close(), this.#cold.close()])
+    const isBuilt = this.reputOffset >= this.log.writtenOffset
+    const isLastKnown = isBuilt && this.lastRecordOffset >= 0
+    const lastRecordOffset = isLastKnown ? this.lastRecordOffset : this.building.lastBuiltOffset
+    this.#store.close({ isClean, lastRecordOffset, isBuilt })
   }
 
   #onFirstStaged(): void {
@@ -415,6 +410,9 @@ export class ThreadedStore extends Lifecycle {
     if (current !== undefined) {
       this.#state.setSegmentFd(current.startOffset / current.sizeBytes, current.fd)
     }
+    // The flush thread finds the descriptors of only so many segments.
+    const unflushedCount = (nextStartOffset - this.flushedOffset) / this.log.segments.segmentBytes
+    if (unflushedCount > SEGMENT_FD_COUNT / 4) this.wantFlush(this.log.writtenOffset)
     this.#allocator.request(nextStartOffset)
     this.retention.checkSoon()
     this.#scrub.checkSoon()
@@ -423,7 +421,7 @@ export class ThreadedStore extends Lifecycle {
   #onMessage(message: FromWorker): void {
     switch (message.kind) {
       case 'flushed':
-        if (this.#deletions.hasUnsaved) this.#state.wake('REPUT')
+        if (this.deletions.hasUnsaved) this.#state.wake('REPUT')
         this.#listeners.onFlushed(this.#state.flushedOffset)
         break
       case 'reput':
@@ -450,7 +448,7 @@ export class ThreadedStore extends Lifecycle {
       case 'deletions-saved':
       case 'topic-deleted':
       case 'queue-deleted':
-        this.#deletions.receive(message)
+        this.deletions.receive(message)
         break
       default:
         break
@@ -494,7 +492,8 @@ export class ThreadedStore extends Lifecycle {
   }
 
   #reportReadOnly(cause: StoreError): void {
-    this.#deletions.fail(cause)
+    this.deletions.fail(cause)
+    this.retention.failTrims(cause)
     this.#listeners.onReadOnly(cause)
   }
 }

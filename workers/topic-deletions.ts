@@ -1,5 +1,7 @@
 import { type Deferred, deferred } from '../engine/base/deferred.ts'
+import { nodeFileSystem } from '../engine/file/node-file-system.ts'
 import type { QueueTail } from '../engine/log/queue-tail.ts'
+import { DeletedTopics } from '../engine/queue/deleted-topics.ts'
 import type { MessageStore } from '../engine/store/message-store.ts'
 import type { DeletionReport, ToReput } from './messages.ts'
 
@@ -24,9 +26,13 @@ export class TopicDeletions {
   readonly #unsaved: Deferred<void>[] = []
   readonly #pending: Deletion[] = []
   readonly #restarts: Deletion[] = []
+  /** The deletions from before the start, and the offsets of later ones. */
+  readonly #earlier: DeletedTopics
+  readonly #untilOffsets = new Map<string, number>()
 
   constructor(parts: TopicDeletionParts) {
     this.#parts = parts
+    this.#earlier = new DeletedTopics(nodeFileSystem(), parts.store.layout.work)
   }
 
   /** Whether a deletion waits for the log to be flushed. */
@@ -34,21 +40,29 @@ export class TopicDeletions {
     return this.#unsaved.length > 0
   }
 
+  /** The physical offset before which the messages of a topic are deleted; 0 for none. */
+  untilOffsetOf(topic: string): number {
+    return this.#untilOffsets.get(topic) ?? this.#earlier.untilOffsetOf(topic)
+  }
+
   /**
-   * Deletes the queues of a topic with all messages before `untilOffset`. Resolves when that is
-   * saved on the disk; {@link whenDeleted} waits for the queues.
+   * Deletes the queues of a topic with all messages before `untilOffset`, except queues that have
+   * later ones. Resolves when they are gone, and that is saved on the disk.
    * @throws {StoreError} why the store is read-only
    */
-  begin(topic: string, untilOffset: number): Promise<void> {
+  async delete(topic: string, untilOffset: number): Promise<void> {
     const { store, askReput } = this.#parts
     store.loadTails(topic)
-    this.#pending.push({ topic, ends: store.tails.ends(topic), done: deferred<void>() })
+    const done = deferred<void>()
+    this.#pending.push({ topic, ends: store.tails.ends(topic), done })
     const saved = deferred<void>()
-    const { refusal } = store.log
+    const { refusal, writtenOffset } = store.log
     if (refusal === undefined) this.#unsaved.push(saved)
     else saved.reject(refusal)
-    askReput({ kind: 'delete-topic', topic, untilOffset })
-    return saved.promise
+    askReput({ kind: 'delete-topic', topic, untilOffset, atOffset: writtenOffset })
+    await saved.promise
+    await done.promise
+    this.#untilOffsets.set(topic, untilOffset)
   }
 
   /** Deletes one queue, of which everything is built, and resolves when it is gone. */
@@ -65,10 +79,13 @@ export class TopicDeletions {
       for (const saved of this.#unsaved.splice(0, report.count)) saved.resolve()
       return
     }
-    const deletion =
-      report.kind === 'topic-deleted' ? this.#pending.shift() : this.#restarts.shift()
-    if (deletion !== undefined) this.#end(deletion)
+    if (report.kind === 'topic-deleted') this.#end(this.#pending.shift(), report.keptQueueIds)
+    else this.#end(this.#restarts.shift(), [])
     this.#parts.onDeleted()
+  }
+
+  isPending(topic: string): boolean {
+    return this.#pending.length > 0 && this.#pending.some((deletion) => deletion.topic === topic)
   }
 
   /** Resolves when no deletion of the topic is pending. */
@@ -80,16 +97,22 @@ export class TopicDeletions {
   /** Deletions that are not saved yet will not be saved any more. */
   fail(reason: Error): void {
     for (const saved of this.#unsaved.splice(0)) saved.reject(reason)
-    for (const { done } of [...this.#pending, ...this.#restarts]) done.resolve()
+    for (const { done } of [...this.#pending.splice(0), ...this.#restarts]) done.resolve()
   }
 
   /**
    * The queues are gone. Producers hold references to the tails, so reset these instead of creating
    * new ones.
    */
-  #end({ topic, ends, done }: Deletion): void {
-    this.#parts.store.forgetTopic(topic)
+  #end(deletion: Deletion | undefined, keptQueueIds: readonly number[]): void {
+    if (deletion === undefined) return
+    const { topic, ends, done } = deletion
+    const { store } = this.#parts
+    const keepsBatches = keptQueueIds.length > 0 && store.keepsBatches(topic)
+    store.forgetTopic(topic)
+    if (keepsBatches) store.keepBatches(topic)
     for (const [tail, end] of ends) {
+      if (keptQueueIds.includes(tail.queueId)) continue
       if (tail.nextQueueOffset === end) tail.nextQueueOffset = 0
       // The topic's next queues may be of a kind without recent records, see
       // `ThreadedStore.follow`.

@@ -4,6 +4,7 @@ import { unreachable } from '../engine/base/assert.ts'
 import { systemErrorCode } from '../engine/base/errors.ts'
 import { nodeFileSystem } from '../engine/file/node-file-system.ts'
 import type { SegmentEnding } from '../engine/log/log-verify.ts'
+import { DeletedTopics } from '../engine/queue/deleted-topics.ts'
 import { loadBlockHasher } from '../engine/verify/block-hashes.ts'
 import { verifyIndexFile } from '../engine/verify/index-verify.ts'
 import { QueueVerifier } from '../engine/verify/queue-verify.ts'
@@ -23,6 +24,7 @@ const words = new Int32Array(setup.words)
 const files = nodeFileSystem()
 const { layout } = setup
 const throttle = new ThreadThrottle(setup.words, setup.bytesPerSecond)
+const deletions = new DeletedTopics(files, layout.work)
 const hasher = await loadBlockHasher()
 
 function run(job: VerifyJob): VerifyAnswer {
@@ -43,7 +45,8 @@ function run(job: VerifyJob): VerifyAnswer {
 
 function verifySegment(startOffset: number, ending: SegmentEnding): VerifyAnswer {
   const { segmentBytes, areRecordsWanted } = setup
-  const queues = setup.queues === undefined ? undefined : new QueueVerifier(files, setup.queues)
+  const queues =
+    setup.queues === undefined ? undefined : new QueueVerifier(files, setup.queues, deletions)
   try {
     const segment = { layout, segmentBytes, startOffset, ending }
     const check = checkSegment(files, hasher, segment, {

@@ -1,19 +1,25 @@
-import type { TransferListItem } from 'node:worker_threads'
+import type { EventEmitter } from 'node:events'
 import { Worker } from 'node:worker_threads'
 import { type Deferred, deferred } from '../engine/base/deferred.ts'
 import { StoreError } from '../engine/base/errors.ts'
 import { clearArena } from '../engine/file/shared-region.ts'
-import type { FromWorker } from './messages.ts'
-import { threadScript } from './thread-script.ts'
+import type { FromWorker, JobLaunch } from './messages.ts'
+import { ReusedJob } from './reused-job.ts'
+import { SharedJob } from './shared-job.ts'
+import { storeThreadOptions, threadScript } from './thread-script.ts'
 
-/** These threads allocate little, so a small young generation is enough. */
-const YOUNG_GENERATION_MIB = 4
+/** A `Worker`, or a job in a shared one. */
+interface Thread extends EventEmitter {
+  postMessage(message: object): void
+  unref(): void
+  terminate(): Promise<unknown>
+}
+
+export type ThreadUse = 'own' | 'shared' | 'reused'
 
 export interface WorkerLaunch {
-  /** Name of the script, see {@link threadScript}; also the name of the thread. */
-  readonly name: string
-  readonly workerData: object
-  readonly transferList?: TransferListItem[]
+  /** Other stores use a `shared` thread at the same time, and a `reused` one afterwards. */
+  readonly threads: ThreadUse
   readonly onMessage: (message: FromWorker) => void
   /** The thread ended unexpectedly. */
   readonly onDeath: (cause: StoreError) => void
@@ -21,7 +27,7 @@ export interface WorkerLaunch {
 
 /** A worker thread. It reports when it is ready, and an unexpected end is noticed. */
 export class WorkerHandle {
-  readonly #worker: Worker
+  readonly #worker: Thread
   readonly #name: string
   readonly #ready: Deferred<void> = deferred()
   readonly #ended: Deferred<void> = deferred()
@@ -32,21 +38,14 @@ export class WorkerHandle {
   #isExpectedToEnd = false
   #hasFailed = false
 
-  constructor(launch: WorkerLaunch) {
-    this.#name = launch.name
-    this.#worker = new Worker(threadScript(launch.name), {
-      name: launch.name,
-      workerData: launch.workerData,
-      transferList: launch.transferList ?? [],
-      // Threads pass descriptors to each other, so a thread's end must not close them.
-      trackUnmanagedFds: false,
-      resourceLimits: { maxYoungGenerationSizeMb: YOUNG_GENERATION_MIB },
-    })
+  constructor(job: JobLaunch, launch: WorkerLaunch) {
+    this.#name = job.name
+    this.#worker = startThread(job, launch.threads)
     // When the thread is terminated early, there may be no other handler for this promise.
     this.#ready.promise.catch(() => undefined)
     this.#worker.on('message', (message: FromWorker) => this.#receive(message, launch))
-    this.#worker.on('error', (error) => this.#die(launch, 'by an error', error))
-    this.#worker.on('exit', (exitCode) => {
+    this.#worker.on('error', (error: unknown) => this.#die(launch, 'by an error', error))
+    this.#worker.on('exit', (exitCode: number) => {
       for (const arena of this.#arenas.splice(0)) clearArena(arena)
       if (!this.#isExpectedToEnd) this.#die(launch, `with code ${exitCode}`)
       this.#ended.resolve()
@@ -112,4 +111,12 @@ export class WorkerHandle {
     this.#ready.reject(error)
     launch.onDeath(error)
   }
+}
+
+function startThread(job: JobLaunch, use: ThreadUse): Thread {
+  if (use === 'shared') return new SharedJob(job)
+  if (use === 'reused') return new ReusedJob(job)
+  const { name, setup, transferList } = job
+  const options = { workerData: setup, transferList: [...transferList] }
+  return new Worker(threadScript(name), { ...storeThreadOptions(name), ...options })
 }

@@ -2,7 +2,6 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import process from 'node:process'
 import { packageRoot } from '../../scripts/package-root.ts'
-import { formatCosts, withCosts } from './costs-table.ts'
 import type { CountedCosts } from './count-costs.ts'
 
 /** The costs that later runs are compared with. */
@@ -15,18 +14,15 @@ export interface CostBaseline {
 /** The running version of Node: 20 of 20.19.1. */
 export const runningNodeVersion = Number.parseInt(process.versions.node, 10)
 
-/** The manual's page with the table. */
-export const costsPage = join(packageRoot, 'docs/benchmarks.md')
 const BASELINE = join(packageRoot, 'bench/results/counts.json')
 
 export function readCostBaseline(): CostBaseline {
   return JSON.parse(readFileSync(BASELINE, 'utf8')) as CostBaseline
 }
 
-/** Makes these costs the baseline of their rows, and renews the table in the manual. */
+/** Makes these costs the baseline of their rows. */
 export function keepCosts(costs: CountedCosts): void {
   const rows = { ...readCostBaseline().rows, ...costs }
   const baseline: CostBaseline = { nodeVersion: runningNodeVersion, rows }
   writeFileSync(BASELINE, `${JSON.stringify(baseline, undefined, 2)}\n`)
-  writeFileSync(costsPage, withCosts(readFileSync(costsPage, 'utf8'), formatCosts(rows)))
 }

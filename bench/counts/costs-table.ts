@@ -4,9 +4,6 @@ import type { CountedCosts } from './count-costs.ts'
 import { countRows, requestsOf } from './count-row.ts'
 import { EVENT_LOOP } from './thread-counters.ts'
 
-const TABLE_BEGIN = '<!-- costs of a message, by npm run bench:counts -- --keep -->'
-const TABLE_END = '<!-- end of the costs -->'
-
 const HEAD = [
   'request',
   'in flight',
@@ -15,9 +12,9 @@ const HEAD = [
   'wake-ups',
   'context switches',
   'page faults',
-  'calls a message',
-  'copied a message',
-  'allocated a message',
+  'calls/msg',
+  'copied/msg',
+  'allocated/msg',
 ]
 /** Of a number below 10 in the columns for one message. */
 const DIGITS_SMALL = 2
@@ -44,19 +41,6 @@ export function formatCosts(costs: CountedCosts): string {
     ]
   })
   return markdownTable(HEAD, lines)
-}
-
-/**
- * Puts a table between the marks of a page.
- * @throws {Error} when the marks are missing
- */
-export function withCosts(page: string, table: string): string {
-  const begin = page.indexOf(TABLE_BEGIN)
-  const end = page.indexOf(TABLE_END)
-  if (begin < 0 || end < begin) {
-    throw new Error(`the page has no "${TABLE_BEGIN}" before "${TABLE_END}"`)
-  }
-  return `${page.slice(0, begin + TABLE_BEGIN.length)}\n\n${table}\n\n${page.slice(end)}`
 }
 
 /** The calls that each burst needs, the most frequent first. */

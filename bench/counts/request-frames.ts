@@ -1,9 +1,10 @@
 import { assert } from '../../engine/base/assert.ts'
+import { LaneOutput } from '../../net/cli/load/lane-output.ts'
+import { realisticMix } from '../../net/cli/load/mix/message-mix.ts'
+import { topicsOf } from '../../net/cli/load/mix/mix-options.ts'
 import { OPAQUE_DIGITS, OPAQUE_FIRST } from '../../net/cli/load/opaque-slots.ts'
 import { PullTemplate } from '../../net/cli/load/pull-template.ts'
-import { createSendTemplate, stampSend } from '../../net/cli/load/send-template.ts'
-import { TopicNames } from '../../net/cli/load/topic-names.ts'
-import { UniqueKeys } from '../../net/cli/load/unique-keys.ts'
+import { LoadKeys, SendPool } from '../../net/cli/load/send-pool.ts'
 import { UpdateConsumerOffsetRequestHeader } from '../../net/protocol/consumer-offset.ts'
 import { encodeHeaderFields } from '../../net/protocol/header-table.ts'
 import { PULL_SYS_FLAG } from '../../net/protocol/pull-message.ts'
@@ -13,10 +14,11 @@ import { writeDigits } from '../../net/remoting/decimal.ts'
 import { createRequest } from '../../net/remoting/remoting-command.ts'
 import type { CountedRequest } from './count-row.ts'
 
-export const TOPIC = 'Counted'
+/** Sends go to the topics of the realistic mix. Pulls and acks are for the first. */
+export const TOPICS = topicsOf({ mix: 'realistic' })
+const TOPIC = TOPICS.at(0)
 export const QUEUE_COUNT = 4
 const GROUP = 'counting'
-const TAG = 'TagA'
 const BODY_BYTES = 128
 
 /**
@@ -53,17 +55,19 @@ export class RequestFrames {
   }
 }
 
+/** The mix chooses the queues. */
 function sendFrames(brokerName: string): FrameOf {
-  const keys = new UniqueKeys(Date.now(), 1)
-  const templates = Array.from({ length: QUEUE_COUNT }, (_, queueId) => {
-    const topics = new TopicNames(TOPIC, 1)
-    const shape = { topics, brokerName, queueId, producerGroup: GROUP, tag: TAG }
-    return createSendTemplate({ ...shape, bodyBytes: BODY_BYTES, batchCount: 1 }, keys)
-  })
-  return (queueId, opaque) => {
-    const template = templates[queueId]!
-    stampSend(template.frame, 0, template, opaque, Date.now(), keys)
-    return template.frame
+  const shape = {
+    mix: realisticMix(BODY_BYTES),
+    topics: TOPICS,
+    brokerName,
+    queueCount: QUEUE_COUNT,
+  }
+  const pool = new SendPool(shape, new LoadKeys(Date.now()))
+  return (_queueId, opaque) => {
+    const output = new LaneOutput()
+    pool.write(output, opaque, Date.now(), 0)
+    return output.collected()
   }
 }
 

@@ -3,7 +3,7 @@ import { RemotingClient } from '../../net/remoting/remoting-client.ts'
 import { BurstLoad } from './burst-load.ts'
 import { type CountRow, createRow, requestsOf } from './count-row.ts'
 import { CountedBroker } from './counted-broker.ts'
-import { QUEUE_COUNT, TOPIC } from './request-frames.ts'
+import { QUEUE_COUNT, TOPICS } from './request-frames.ts'
 
 /** Ticks of the event loop, and requests of each kind, after which V8 has compiled their code. */
 const WARM_UP_TICKS = 300
@@ -15,7 +15,7 @@ export async function withWarmBroker<T>(
   count: (broker: CountedBroker, load: BurstLoad) => Promise<T>,
 ): Promise<T> {
   await using broker = await CountedBroker.start()
-  const load = new BurstLoad(broker, await createTopic(broker))
+  const load = new BurstLoad(broker, await createTopics(broker))
   try {
     await warmUp(rows, load)
     return await count(broker, load)
@@ -25,11 +25,11 @@ export async function withWarmBroker<T>(
 }
 
 /** @returns the name of the broker */
-async function createTopic({ address }: CountedBroker): Promise<string> {
+async function createTopics({ address }: CountedBroker): Promise<string> {
   const client = new RemotingClient({})
   try {
     const control = new BrokerControl(client, address)
-    await control.createTopic(TOPIC, QUEUE_COUNT)
+    for (const topic of TOPICS) await control.createTopic(topic, QUEUE_COUNT)
     return (await control.settings()).get('brokerName') ?? ''
   } finally {
     await client.close()

@@ -24,7 +24,8 @@ export interface ProfileRequest {
 
 interface GivenOptions {
   readonly warmup: number
-  readonly topic: string
+  readonly mix: string
+  readonly topic?: string
   readonly topics?: number
   readonly queues: number
   readonly size: number
@@ -44,6 +45,7 @@ Examples:
   npm run bench:profile -- pull --size 1KiB
   npm run bench:profile -- send --set flushDiskType=SYNC_FLUSH --profiler v8
 `
+const NO_SINGLE_LOADS = ['run', 'compare']
 const STORED_COUNT = 400_000
 /** The profile passes those of its own broker. */
 const TARGET_OPTIONS = ['namesrv', 'broker', 'pid']
@@ -59,6 +61,7 @@ export async function runProfileCommand(
   const [name = '--help', ...flags] = words
   const given = name === 'batch' ? ['--batch', '32', ...flags] : flags
   for (const load of benchCommand().commands) {
+    if (NO_SINGLE_LOADS.includes(load.name())) continue
     if (load.name() === 'consume') load.alias('pull')
     command.addCommand(withOwnOptions(load, given, run))
   }
@@ -82,7 +85,7 @@ function withOwnOptions(
   ]
   const isReader = load.name() === 'consume'
   if (isReader) {
-    const size = new Option('--size <bytes>', 'body of the messages to pull')
+    const size = new Option('--size <bytes>', 'mean body size of the messages to pull')
     own.push(size.argParser(bytesArgument).default(128))
   }
   for (const option of own) load.addOption(option)
@@ -104,10 +107,10 @@ function withOwnOptions(
   })
 }
 
-function fillFlagsOf({ topic, topics = 1, queues, size }: GivenOptions): readonly string[] {
-  const numbers = { topics, queues, size, count: STORED_COUNT }
-  const flags = Object.entries(numbers).map(([name, number]) => `--${name}=${number}`)
-  return [`--topic=${topic}`, ...flags, '--warmup=0s', '--quiet']
+function fillFlagsOf({ mix, topic, topics, queues, size }: GivenOptions): readonly string[] {
+  const values = Object.entries({ mix, topic, topics, queues, size, count: STORED_COUNT })
+  const flags = values.flatMap(([name, value]) => (value === undefined ? [] : `--${name}=${value}`))
+  return [...flags, '--warmup=0s', '--quiet']
 }
 
 /** Removes options that have a value each, as `--name VALUE` or `--name=VALUE`. */

@@ -1,7 +1,8 @@
 import { KIB } from '../../engine/base/units.ts'
 import { type ClientWork, type Row, sizeName, sizeText } from './row.ts'
 
-const MESSAGE_COUNT = 2_000_000
+const MESSAGE_COUNT = 1_000_000
+const USUAL_IDS = ['client-send-128-256', 'client-consume-128-1']
 
 /** Rows that compare our client with the Java client. */
 export const clientRows: readonly Row[] = [
@@ -16,15 +17,17 @@ export const clientRows: readonly Row[] = [
 function clientRow(client: ClientWork): Row {
   const { kind, bodyBytes } = client
   const isSend = kind === 'send'
+  const id = `client-${kind}-${sizeName(bodyBytes)}-${isSend ? client.inFlight : client.batchMax}`
   return {
-    id: `client-${kind}-${sizeName(bodyBytes)}-${isSend ? client.inFlight : client.batchMax}`,
+    id,
     title: isSend ? 'client: send' : 'client: push consumer',
     level: isSend ? 'async' : 'read',
     size: sizeText(bodyBytes),
-    inFlight: isSend ? String(client.inFlight) : '8',
+    inFlight: isSend ? String(client.inFlight) : '32',
     batch: isSend ? 1 : client.batchMax,
     work: { kind: 'client', client },
     contenders: ['Agena', 'RocketMQ'],
-    isQuick: false,
+    run: USUAL_IDS.includes(id) ? 'usual' : 'thorough',
+    isMinor: true,
   }
 }

@@ -8,12 +8,12 @@ import type { Row } from './row.ts'
 import { chooseRows } from './rows.ts'
 
 export const optionTexts = `
-  --quick             few rows, short rounds: at most five minutes
-  --thorough          every row with five longer rounds: two hours
-  --rows A,B          rows by id or start of the id: send, send-128, e2e-10k (--list shows all)
+  --quick             few rows, short rounds: about seven minutes
+  --thorough          every row with five longer rounds: several hours
+  --rows A,B          rows by id or start of the id: send, send-128, e2e-10k (see --thorough --list)
   --rounds N          measurements of each side in each row (3, minor rows 2; thorough: 5; quick: 2)
-  --duration MS       of a measurement (4000; thorough: 6000; quick: 1500)
-  --warmup MS         before each measurement (1000; thorough: 1500; quick: 300)
+  --duration MS       of a measurement (3000; thorough: 6000; quick: 1500)
+  --warmup MS         before each measurement (700; thorough: 1500; quick: 300)
   --java-warmup MS    load on a Java broker after its start (20000)
   --java-heap SIZE    -Xms and -Xmx of the Java broker (4g; its own default is 8g)
   --data DIR          a folder on the disk to measure (the temporary folder)
@@ -39,7 +39,6 @@ const runOptions = {
 
 /** Arguments of `npm run bench:versus`. */
 export interface VersusArguments {
-  readonly isQuick: boolean
   readonly rows: readonly Row[]
   readonly isList: boolean
   readonly isHelp: boolean
@@ -59,6 +58,7 @@ export function parseVersusArguments(words: readonly string[]): VersusArguments 
   const { values } = parseArgs({ args: [...words], options: runOptions })
   const isQuick = values.quick
   const names = values.rows.split(',').filter((name) => name !== '')
+  const usualRun = values.thorough ? 'thorough' : 'usual'
   const usual = values.thorough ? thoroughTimes : usualTimes
   const times = isQuick ? quickTimes : usual
   const numbers = {
@@ -68,16 +68,17 @@ export function parseVersusArguments(words: readonly string[]): VersusArguments 
     warmupMs: numberOf('warmup', values.warmup, times.warmupMs),
     javaWarmupMs: numberOf('java-warmup', values['java-warmup'], times.javaWarmupMs),
   }
+  // A run of a few rows must not replace the results that the manual shows.
+  const wholeName = names.length === 0 || values.continue ? 'versus' : 'rows'
   const javaHeap = values['java-heap']
   return {
-    isQuick,
-    rows: chooseRows(names, isQuick),
+    rows: chooseRows(names, isQuick ? 'quick' : usualRun),
     isList: values.list,
     isHelp: values.help,
     isMarkdown: values.markdown,
     isContinued: values.continue,
     from: values.from,
-    name: values.name ?? (isQuick ? 'quick' : 'versus'),
+    name: values.name ?? (isQuick ? 'quick' : wholeName),
     open: () => ({
       ...numbers,
       javaHeap,
@@ -111,7 +112,5 @@ function numberOf(name: string, text: string | undefined, otherwise: number): nu
 
 /** The text that `--list` shows. */
 export function formatRowList(rows: readonly Row[]): string {
-  return rows
-    .map(({ id, title, isQuick }) => `${id.padEnd(24)} ${title}${isQuick ? ' (quick)' : ''}\n`)
-    .join('')
+  return rows.map(({ id, title, run }) => `${id.padEnd(24)} ${run.padEnd(9)} ${title}\n`).join('')
 }

@@ -17,15 +17,15 @@ export interface VersusOptions {
   readonly log: (line: string) => void
 }
 
-/** Every row in about 50 minutes. */
+/** The main rows of the manual in about 25 minutes. */
 export const usualTimes = {
   rounds: 3,
   minorRounds: 2,
-  durationMs: 4000,
-  warmupMs: 1000,
+  durationMs: 3000,
+  warmupMs: 700,
   javaWarmupMs: 20_000,
 }
-/** Every row in two hours. */
+/** Every row, in several hours. */
 export const thoroughTimes = {
   rounds: 5,
   minorRounds: 5,
@@ -33,7 +33,7 @@ export const thoroughTimes = {
   warmupMs: 1500,
   javaWarmupMs: 20_000,
 }
-/** The quick rows in five minutes. */
+/** The quick rows in about seven minutes. */
 export const quickTimes = {
   rounds: 2,
   minorRounds: 2,

@@ -1,9 +1,10 @@
 import type { Sample } from './measures/metrics.ts'
 import type { Contender, Row } from './row.ts'
+import { NotInstalledError } from './sides/server.ts'
 
 /** Results of a row. */
 export interface RowOutcome {
-  readonly row: Omit<Row, 'work' | 'isQuick'>
+  readonly row: Omit<Row, 'work' | 'run'>
   readonly contenders: readonly ContenderOutcome[]
 }
 
@@ -11,15 +12,20 @@ export interface RowOutcome {
 export function createOutcome(
   row: Row,
   samples: ReadonlyMap<Contender, readonly (Sample | undefined)[]>,
-  failures: ReadonlyMap<Contender, string>,
+  failures: ReadonlyMap<Contender, Error>,
 ): RowOutcome {
-  const { work: _work, isQuick: _isQuick, ...described } = row
+  const { work: _work, run: _run, ...described } = row
   return {
     row: described,
     contenders: row.contenders.map((name) => {
-      const failure = failures.get(name)
+      const error = failures.get(name)
       const outcome = { name, samples: samples.get(name) ?? [] }
-      return failure === undefined ? outcome : { ...outcome, failure }
+      if (error === undefined) return outcome
+      // Without its cause, which has folders of this machine.
+      return {
+        ...outcome,
+        [error instanceof NotInstalledError ? 'skipped' : 'failure']: error.message,
+      }
     }),
   }
 }
@@ -30,4 +36,6 @@ export interface ContenderOutcome {
   readonly samples: readonly (Sample | undefined)[]
   /** Why a round failed. */
   readonly failure?: string
+  /** What is missing on the machine for this contender. */
+  readonly skipped?: string
 }

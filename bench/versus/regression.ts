@@ -1,6 +1,6 @@
 import type { Comparison } from './measures/comparison.ts'
 import { type MetricName, metrics } from './measures/metrics.ts'
-import type { Row } from './row.ts'
+import { BROKERS, type Row } from './row.ts'
 
 /**
  * Factors by which Agena was better than Apache RocketMQ, by row. Unlike rates and times, they are
@@ -28,10 +28,13 @@ const SIGNIFICANT_DIGITS = 3
 
 /**
  * Leaves out the rows that take long: synced sends need brokers of their own, and appends in
- * process a Java program for each measurement.
+ * process a Java program for each measurement. Only RocketMQ's ratios are kept, so the other
+ * contenders are left out, too.
  */
 export function regressionRows(rows: readonly Row[]): readonly Row[] {
-  return rows.filter(({ level }) => level !== 'sync').filter(({ work }) => work.kind !== 'append')
+  return rows
+    .filter(({ level, work }) => level !== 'sync' && work.kind !== 'append')
+    .map((row) => ({ ...row, contenders: BROKERS }))
 }
 
 /** The ratios of a comparison, as a baseline for later ones. */

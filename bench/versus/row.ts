@@ -1,9 +1,15 @@
 import { KIB } from '../../engine/base/units.ts'
-import type { Copies, SideName } from './sides/side.ts'
+import type { ProtectionName } from './sides/protection.ts'
+import type { ServerName } from './sides/server.ts'
+import type { Copies } from './sides/side.ts'
 
-/** Broker or log library in a comparison. */
-export type Contender = SideName | LibraryName
+/** Server, log library or control in a comparison. */
+export type Contender = ServerName | LibraryName | Control
+/** Agena once more: with `--mix fixed`, without the row's feature, or without an index of keys. */
+export type Control = 'Agena, fixed mix' | 'Agena, plain send' | 'Agena, index off'
 export type LibraryName = 'lmdb' | 'classic-level' | 'write stream'
+
+export const BROKERS: readonly Contender[] = ['Agena', 'RocketMQ']
 
 /** Titles of the tables. Each has rows with the same durability or kind of work. */
 export const levels = {
@@ -24,12 +30,32 @@ export interface BenchLoad {
   readonly words: readonly string[]
 }
 
+/** Sends of the realistic mix. */
+export interface SendShape {
+  readonly bodyBytes: number
+  /** Messages per request. */
+  readonly batch: number
+  readonly connections: number
+  /** Requests in flight on each. */
+  readonly inFlight: number
+}
+
 /** Work that a row measures. */
 export type Work =
+  /** Sends, with more arguments of `agena bench send` in `words`. */
+  | {
+      readonly kind: 'send'
+      readonly shape: SendShape
+      readonly words: readonly string[]
+      /** Messages to send before the first round. @default none */
+      readonly fillCount?: number
+    }
   /** Loads on a broker that run at the same time, after `fill` has sent messages. */
   | { readonly kind: 'broker'; readonly loads: readonly BenchLoad[]; readonly fill?: Fill }
   /** Sends at a fixed rate, received by our push consumer in another process. */
   | { readonly kind: 'push'; readonly rate: number; readonly bodyBytes: number }
+  /** The highest end-to-end rate whose p99 latency is within a limit. */
+  | { readonly kind: 'sweep'; readonly bodyBytes: number; readonly p99LimitMs: number }
   /** A long load, with heartbeats of another client, compared with the disk's own speed. */
   | { readonly kind: 'sustained'; readonly load: BenchLoad }
   /** Reads of messages that are only on the disk. */
@@ -53,7 +79,7 @@ export type ClientWork =
       readonly bodyBytes: number
       /** Maximum number of messages per call of the listener. */
       readonly batchMax: number
-      /** Number of messages in the topic. */
+      /** Number of messages in the topics. */
       readonly messageCount: number
     }
 
@@ -72,6 +98,10 @@ export interface AppendShape {
   readonly flush: 'async' | 'sync'
 }
 
+/** Each run has the rows of those before it. */
+export const RUN_NAMES = ['quick', 'usual', 'thorough'] as const
+export type RunName = (typeof RUN_NAMES)[number]
+
 /** Row of the comparison. */
 export interface Row {
   readonly id: string
@@ -85,8 +115,8 @@ export interface Row {
   readonly batch: number
   readonly work: Work
   readonly contenders: readonly Contender[]
-  /** Whether `--quick` runs this row. */
-  readonly isQuick: boolean
+  /** The shortest run that has this row. */
+  readonly run: RunName
   /** Duration of a measurement. @default that of the run */
   readonly durationMs?: number
   /** Maximum number of rounds, for a row that writes much. */
@@ -97,6 +127,15 @@ export interface Row {
   readonly store?: string
   /** The brokers have a slave each. Such rows need a `store` of their own. @default none */
   readonly copies?: Copies
+  /** Agena checks signatures, or is reached over TLS. @default neither */
+  readonly protection?: ProtectionName
+}
+
+export function sendLoad(shape: SendShape, words: readonly string[] = []): BenchLoad {
+  const { bodyBytes: size, batch, connections, inFlight } = shape
+  const values = { size, connections, 'in-flight': inFlight, ...(batch > 1 && { batch }) }
+  const own = Object.entries(values).map(([name, value]) => `--${name}=${value}`)
+  return { benchmark: 'send', words: [...own, ...words] }
 }
 
 /** A size in bytes for ids, as `1k`. */

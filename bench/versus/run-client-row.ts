@@ -1,15 +1,15 @@
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { sendMessages } from './loads/bench-command.ts'
-import { clientTopicOf, measureClient } from './loads/client-load.ts'
+import { measureClient } from './loads/client-load.ts'
 import type { VersusOptions } from './options.ts'
 import type { RowOutcome } from './outcome.ts'
 import type { ClientWork, Row } from './row.ts'
 import { runRounds } from './run-rounds.ts'
-import { startSide, warmUp } from './sides/broker-pair.ts'
 import type { SideName } from './sides/side.ts'
+import { startSide, warmUp } from './sides/start-side.ts'
 
-/** Enough to create the topic. */
+/** Enough to create the topics. */
 const SEND_FILL_COUNT = 1000
 
 /** Measures our client and the Java client alternately, with the same broker of ours. */
@@ -23,7 +23,7 @@ export async function runClientRow(
   try {
     await warmUp(side, options)
     const count = work.kind === 'consume' ? work.messageCount : SEND_FILL_COUNT
-    const shape = { topic: clientTopicOf(work), size: work.bodyBytes, count, queues: 8 }
+    const shape = { size: work.bodyBytes, count }
     await sendMessages(
       side,
       Object.entries(shape).map(([name, value]) => `--${name}=${value}`),

@@ -8,8 +8,8 @@ import type { VersusOptions } from './options.ts'
 import type { RowOutcome } from './outcome.ts'
 import type { Row, Work } from './row.ts'
 import { roundsOf, runRounds } from './run-rounds.ts'
-import { startSide, warmUp } from './sides/broker-pair.ts'
 import type { Side, SideName } from './sides/side.ts'
+import { startSide, warmUp } from './sides/start-side.ts'
 
 type ColdWork = Extract<Work, { kind: 'cold' }>
 

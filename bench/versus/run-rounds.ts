@@ -1,10 +1,11 @@
 import { describeError } from '../../engine/base/errors.ts'
+import { OtherLoad } from '../../net/cli/bench/host/other-load.ts'
 import { type Sample, sampleText } from './measures/metrics.ts'
-import { OtherLoad } from './measures/other-load.ts'
 import type { VersusOptions } from './options.ts'
 import { createOutcome, type RowOutcome } from './outcome.ts'
 import type { Contender, Row } from './row.ts'
 import { guardedPids } from './sides/paused-processes.ts'
+import { NotInstalledError } from './sides/server.ts'
 
 /** Measures one contender once. */
 export type Measure = (contender: Contender, round: number) => Promise<Sample>
@@ -27,7 +28,7 @@ export async function runRounds(
   const { log } = options
   const rounds = roundsOf(row, options)
   const samples = new Map(row.contenders.map((name) => [name, [] as (Sample | undefined)[]]))
-  const failures = new Map<Contender, string>()
+  const failures = new Map<Contender, Error>()
   for (let round = 0; round < rounds; round++) {
     for (const name of row.contenders) {
       if (failures.has(name)) continue
@@ -39,9 +40,9 @@ export async function runRounds(
         samples.get(name)!.push(sample)
         log(`${title}: ${sampleText(sample)}`)
       } catch (error) {
-        // Without its cause, which has folders of this machine.
-        failures.set(name, error instanceof Error ? error.message : String(error))
-        log(`${title} failed: ${describeError(error)}`)
+        failures.set(name, error instanceof Error ? error : new Error(String(error)))
+        const verdict = error instanceof NotInstalledError ? 'skipped' : 'failed'
+        log(`${title} ${verdict}: ${describeError(error)}`)
       }
     }
   }

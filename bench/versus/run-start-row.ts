@@ -4,8 +4,8 @@ import { sendMessages } from './loads/bench-command.ts'
 import type { Sample } from './measures/metrics.ts'
 import type { VersusOptions } from './options.ts'
 import type { Work } from './row.ts'
-import { startSample, startSide } from './sides/broker-pair.ts'
 import type { SideName } from './sides/side.ts'
+import { startSample, startSide } from './sides/start-side.ts'
 
 type StartWork = Extract<Work, { kind: 'start' }>
 

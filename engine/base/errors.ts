@@ -1,3 +1,5 @@
+import { isError } from './realms.ts'
+
 /**
  * Base of all errors. Match on `code`: it is stable between major versions, the message is not.
  * Wrong arguments throw a plain `TypeError`.
@@ -16,6 +18,16 @@ export class AgenaError<Code extends string = string> extends Error {
 export type StoreErrorCode =
   /** An option is missing, malformed or out of range. */
   | 'STORE_OPTION_INVALID'
+  /** The operating system is not Linux. */
+  | 'STORE_PLATFORM_UNSUPPORTED'
+  /** An argument has a wrong type or value. */
+  | 'STORE_ARGUMENT_INVALID'
+  /** A queue does not end where a commit expects it to. Nothing was appended. */
+  | 'STORE_CONFLICT'
+  /** The records that a scan would return next were deleted. */
+  | 'STORE_OFFSET_GONE'
+  /** The log has reached `logBytesMax`. Trim it. */
+  | 'STORE_FULL'
   /** Another process holds the store's lock. */
   | 'STORE_LOCKED'
   /** The directory cannot be created, read or written. */
@@ -33,21 +45,21 @@ export type StoreErrorCode =
    * a disk is not mounted. Nothing was changed.
    */
   | 'STORE_LOG_MISSING'
-  /** The log is damaged in a part that had been flushed: acknowledged messages are affected. */
+  /** The log is corrupt in a part that had been flushed: acknowledged messages are affected. */
   | 'STORE_LOG_CORRUPT'
-  /** A record that was read is damaged. */
+  /** A record that was read is corrupt. */
   | 'STORE_RECORD_CORRUPT'
-  /** A message breaks a size limit: its topic, properties, body or whole record is too long. */
+  /** A message or commit is too large, or one of its fields has a wrong type or value. */
   | 'STORE_MESSAGE_ILLEGAL'
   /** The next segment is still being created: try again when the store says so. */
   | 'STORE_NOT_READY'
   /** A write, flush or worker failed earlier. The store can only be read. */
   | 'STORE_READ_ONLY'
-  /** The disk has too little free space. The store refuses messages until there is more. */
+  /** The disk has too little free space. The store rejects messages until there is more. */
   | 'STORE_SPACE_SHORT'
   /** The disk is full. */
   | 'STORE_DISK_FULL'
-  /** The operating system refused a read, write or sync. */
+  /** A read, write or sync failed in the operating system. */
   | 'STORE_IO_FAILED'
   /** A worker thread ended unexpectedly. */
   | 'STORE_WORKER_FAILED'
@@ -61,13 +73,13 @@ export class StoreError extends AgenaError<StoreErrorCode> {
 
 /** The `code` of a system error (`ENOSPC`, `EIO` …), or undefined for anything else. */
 export function systemErrorCode(error: unknown): string | undefined {
-  if (!(error instanceof Error) || !('code' in error)) return undefined
+  if (!isError(error) || !('code' in error)) return undefined
   return typeof error.code === 'string' ? error.code : undefined
 }
 
 /** The error's message in one line, with those causes that it does not mention itself. */
 export function describeError(error: unknown): string {
-  if (!(error instanceof Error)) return String(error)
+  if (!isError(error)) return String(error)
   const message = messageOf(error)
   const cause = error.cause === undefined ? '' : describeError(error.cause)
   return message.includes(cause) ? message : `${message}: ${cause}`
@@ -78,8 +90,9 @@ export function describeError(error: unknown): string {
  * message.
  */
 function messageOf(error: Error): string {
-  if (error.message !== '' || !(error instanceof AggregateError)) return error.message
-  return error.errors.map(describeError).join(', ')
+  const { errors } = error as Partial<AggregateError>
+  if (error.message !== '' || !Array.isArray(errors)) return error.message
+  return errors.map(describeError).join(', ')
 }
 
 /** The same error with its file or line in front. Errors of other kinds are returned unchanged. */

@@ -43,7 +43,7 @@ export abstract class Lifecycle implements Closable, AsyncDisposable {
     return this.#closing
   }
 
-  /** Stops at once. Pending work fails with `reason`. */
+  /** Stops at once. Pending work fails with `reason`, or with an error whose `cause` it is. */
   destroy(reason: Error): Promise<void> {
     this.#reason ??= reason
     this.#closing ??= this.#shutDown(() => this.abort(reason))

@@ -1,3 +1,5 @@
+import { printableLine } from './printable.ts'
+
 /** Receives the log lines of every layer. Never called once per message. */
 export interface Logger {
   info(message: string): void
@@ -55,12 +57,17 @@ export function isLogJson(): boolean {
   return settings.logFormat === 'json'
 }
 
-function writeLine(level: LogLevel, message: string, broker: string | undefined): void {
+/** Clients choose parts of many messages, such as their names. */
+const MESSAGE_CHARACTERS_MAX = 16_384
+
+function writeLine(level: LogLevel, text: string, broker: string | undefined): void {
   if (LOG_LEVELS.indexOf(level) < LOG_LEVELS.indexOf(settings.logLevel)) return
+  const isLong = text.length > MESSAGE_CHARACTERS_MAX
+  const message = isLong ? `${text.slice(0, MESSAGE_CHARACTERS_MAX)}…` : text
   const time = new Date().toISOString()
   const name = broker === undefined ? '' : `${broker}: `
   const line = isLogJson()
     ? JSON.stringify({ time, level, broker, message })
     : `${time} ${level.toUpperCase()} ${name}${message}`
-  process.stderr.write(`${line}\n`)
+  process.stderr.write(`${printableLine(line)}\n`)
 }

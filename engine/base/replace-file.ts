@@ -5,7 +5,7 @@ import { systemErrorCode } from './errors.ts'
 
 const TEMPORARY_SUFFIX = '.tmp'
 /** The backup of the previous contents (Java: MixAll.string2File). */
-const BACKUP_SUFFIX = '.bak'
+export const BACKUP_SUFFIX = '.bak'
 
 /**
  * Replaces the contents of a file. After a crash at any step, `path` holds either the old or the

@@ -7,6 +7,7 @@ import type { RegionProvider } from './mapped-region.ts'
 import {
   discardRange,
   readCachedBytes,
+  requireLinux,
   reserveBlocks,
   syncFileSystem,
   tryLockFirstByte,
@@ -25,8 +26,10 @@ const FILE_MODE = 0o644
 /**
  * The real disk.
  * @param regions maps files. @default `shared`
+ * @throws {StoreError} `STORE_PLATFORM_UNSUPPORTED`
  */
 export function nodeFileSystem(regions: RegionProvider = sharedRegions): FileSystem {
+  requireLinux()
   return {
     open: (path, intent) => fs.openSync(path, OPEN_FLAGS[intent], FILE_MODE),
     close: (fd) => fs.closeSync(fd),

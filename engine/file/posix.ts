@@ -7,11 +7,20 @@ import { getSystemErrorName } from 'node:util'
 import koffi from 'koffi'
 import { assert } from '../base/assert.ts'
 import { StoreError } from '../base/errors.ts'
+import { isError } from '../base/realms.ts'
 import { alignDown, MIB } from '../base/units.ts'
 
-const libc = koffi.load(null)
-// struct flock of 64-bit Linux: l_type, l_whence, l_start, l_len, l_pid.
-const flockStruct = koffi.struct('agena_flock', {
+const IS_LINUX = process.platform === 'linux'
+const PLATFORM_NAMES: Readonly<Record<string, string>> = { darwin: 'macOS', win32: 'Windows' }
+const PAGE_BYTES_USUAL = 4096
+
+/** On other systems this module loads, so that programs can use what needs no store. */
+const libc: Pick<ReturnType<typeof koffi.load>, 'func'> = IS_LINUX
+  ? koffi.load(null)
+  : { func: () => requireLinux as never }
+// struct flock of 64-bit Linux: l_type, l_whence, l_start, l_len, l_pid. It has no name, because
+// koffi's names are global to the process, and Jest loads this module again for each test file.
+const flockStruct = koffi.struct({
   type: 'int16',
   whence: 'int16',
   start: 'int64',
@@ -60,6 +69,7 @@ const WRITTEN_BYTES = MIB
 const POSIX_FADV_RANDOM = 1
 const RWF_NOWAIT = 0x8
 const F_OFD_SETLK = 37
+const F_RDLCK = 0
 const F_WRLCK = 1
 /**
  * MSG_DONTWAIT and MSG_NOSIGNAL: writing to a closed connection gives an error instead of a
@@ -75,18 +85,26 @@ const ASKED_PAGES_MAX = 1024
 /** Bit 0 of a byte from mincore: the page is in memory. */
 const PAGE_RESIDENT = 0x01
 
+/** @throws {StoreError} `STORE_PLATFORM_UNSUPPORTED` on any other system */
+export function requireLinux(): void {
+  if (IS_LINUX) return
+  const system = PLATFORM_NAMES[process.platform] ?? process.platform
+  const message = `the broker and the store need Linux: on ${system}, run them in a container or VM`
+  throw new StoreError('STORE_PLATFORM_UNSUPPORTED', message)
+}
+
 /** Undefined when the C library lacks the function: musl before 1.2.5 has no preadv2. */
 function findFunction(prototype: string): ReturnType<typeof libc.func> | undefined {
   try {
     return libc.func(prototype)
   } catch (error) {
-    if (error instanceof Error && error.message.includes('Cannot find function')) return undefined
+    if (isError(error) && error.message.includes('Cannot find function')) return undefined
     throw error
   }
 }
 
 /** Page size of the system, in bytes: 4, 16 or 64 KiB. Mappings start at a page. */
-export const systemPageBytes = Number(nativeGetpagesize())
+export const systemPageBytes = IS_LINUX ? Number(nativeGetpagesize()) : PAGE_BYTES_USUAL
 
 /** Address of the first byte of `view`, as a number (user addresses are below 2^47). */
 export function addressOf(view: Uint8Array): number {
@@ -229,10 +247,12 @@ export function isRangeResident(address: number, lengthBytes: number): boolean {
  * Takes an exclusive record lock on byte 0 of an open file, the one that Java's
  * `FileChannel.tryLock(0, 1, false)` takes and respects. The lock belongs to the open file: closing
  * another descriptor of the same file does not release it.
+ * @param kind a `shared` lock also excludes a broker, but needs no permission to write
  * @returns false when another process holds the lock
  */
-export function tryLockFirstByte(fd: number): boolean {
-  const range = { type: F_WRLCK, whence: SEEK_SET, start: 0, length: 1, pid: 0 }
+export function tryLockFirstByte(fd: number, kind: 'exclusive' | 'shared' = 'exclusive'): boolean {
+  const type = kind === 'shared' ? F_RDLCK : F_WRLCK
+  const range = { type, whence: SEEK_SET, start: 0, length: 1, pid: 0 }
   if (nativeFcntl(fd, F_OFD_SETLK, range) === 0) return true
   const errno = koffi.errno()
   if (errno === koffi.os.errno['EAGAIN'] || errno === koffi.os.errno['EACCES']) return false
@@ -325,18 +345,21 @@ function setVectors(ranges: MemoryRanges, first: number, count: number): number 
   let bytes = 0
   let last: Uint8Array | undefined
   let base = 0
+  let bufferBytes = 0
   for (let index = 0; index < count; index += 1) {
     const buffer = buffers[first + index]!
     const start = starts[first + index]!
     const length = lengths[first + index]!
-    assert(start >= 0 && length >= 0 && start + length <= buffer.length, 'range to send')
     if (buffer !== last) {
       base = sentAddress(buffer)
+      bufferBytes = buffer.length
       last = buffer
     }
+    assert(start >= 0 && length >= 0 && start + length <= bufferBytes, 'range to send')
     const address = base + start
     const at = index * WORDS_PER_VECTOR
-    sentWords[at] = address % WORD_VALUES
+    // The array keeps the low word. The operator % is slow for such large numbers.
+    sentWords[at] = address
     sentWords[at + 1] = address / WORD_VALUES
     sentWords[at + 2] = length
     bytes += length
@@ -388,7 +411,7 @@ function systemError(call: string, errno: number): NodeJS.ErrnoException {
 
 /** The StoreError for a system call on `path` that failed. */
 export function storeErrorOf(error: unknown, what: string, path: string): StoreError {
-  const code = error instanceof Error && 'code' in error ? String(error.code) : 'unknown error'
+  const code = isError(error) && 'code' in error ? String(error.code) : 'unknown error'
   const kind =
     code === 'ENOSPC' || code === 'EDQUOT'
       ? 'STORE_DISK_FULL'

@@ -1,4 +1,5 @@
 import { dirname } from 'node:path'
+import { isError } from '../base/realms.ts'
 import type { FileSystem } from './file-system.ts'
 
 /** For this many files or more, syncing the whole file system is faster than syncing each file. */
@@ -50,7 +51,7 @@ function unlessGone(act: () => void): void {
   try {
     act()
   } catch (error) {
-    if (error instanceof Error && 'code' in error && error.code === 'ENOENT') return
+    if (isError(error) && 'code' in error && error.code === 'ENOENT') return
     throw error
   }
 }

@@ -17,19 +17,19 @@
  */
 
 import { assert } from '../base/assert.ts'
-import { I16_BYTES, I32_BYTES } from '../base/units.ts'
+import { I16_BYTES } from '../base/units.ts'
+import {
+  BATCH_BODY_AT,
+  BATCH_BODY_CRC_AT,
+  BATCH_BODY_LENGTH_AT,
+  BATCH_FLAG_AT,
+  BATCH_MAGIC_AT,
+  BATCH_MESSAGE_MIN_BYTES,
+  BATCH_SIZE_AT,
+} from './batch-offsets.ts'
 import { readInt16, readInt32, writeInt16, writeInt32 } from './big-endian.ts'
 import { encodeProperties } from './properties-codec.ts'
 import { PROPERTIES_MAX_BYTES } from './record-format.ts'
-
-const SIZE_AT = 0
-const MAGIC_AT = SIZE_AT + I32_BYTES
-const BODY_CRC_AT = MAGIC_AT + I32_BYTES
-const FLAG_AT = BODY_CRC_AT + I32_BYTES
-const BODY_LENGTH_AT = FLAG_AT + I32_BYTES
-const BODY_AT = BODY_LENGTH_AT + I32_BYTES
-/** Size in bytes of a message in a batch that has neither body nor properties. */
-export const BATCH_MESSAGE_MIN_BYTES = BODY_AT + I16_BYTES
 
 /** Positions of a batch message in its buffer. Mutable: reuse one for all. */
 export interface BatchMessageView {
@@ -66,12 +66,12 @@ export function readBatchMessage(
 ): boolean {
   assert(at >= 0 && limit <= buffer.length, 'the range to read lies outside the buffer')
   if (limit - at < BATCH_MESSAGE_MIN_BYTES) return false
-  const bodyBytes = readInt32(buffer, at + BODY_LENGTH_AT)
+  const bodyBytes = readInt32(buffer, at + BATCH_BODY_LENGTH_AT)
   if (bodyBytes < 0 || bodyBytes > limit - at - BATCH_MESSAGE_MIN_BYTES) return false
   view.start = at
-  view.totalBytes = readInt32(buffer, at + SIZE_AT)
-  view.flag = readInt32(buffer, at + FLAG_AT)
-  view.bodyStart = at + BODY_AT
+  view.totalBytes = readInt32(buffer, at + BATCH_SIZE_AT)
+  view.flag = readInt32(buffer, at + BATCH_FLAG_AT)
+  view.bodyStart = at + BATCH_BODY_AT
   view.bodyEnd = view.bodyStart + bodyBytes
   const propertiesBytes = readInt16(buffer, view.bodyEnd)
   view.propertiesStart = view.bodyEnd + I16_BYTES
@@ -118,13 +118,13 @@ export function encodeBatchMessage(message: BatchMessage): Buffer {
   }
   const totalBytes = BATCH_MESSAGE_MIN_BYTES + message.body.length + properties.length
   const target = Buffer.alloc(totalBytes)
-  writeInt32(target, SIZE_AT, totalBytes)
-  writeInt32(target, MAGIC_AT, 0)
-  writeInt32(target, BODY_CRC_AT, 0)
-  writeInt32(target, FLAG_AT, message.flag ?? 0)
-  writeInt32(target, BODY_LENGTH_AT, message.body.length)
-  target.set(message.body, BODY_AT)
-  const propertiesLengthAt = BODY_AT + message.body.length
+  writeInt32(target, BATCH_SIZE_AT, totalBytes)
+  writeInt32(target, BATCH_MAGIC_AT, 0)
+  writeInt32(target, BATCH_BODY_CRC_AT, 0)
+  writeInt32(target, BATCH_FLAG_AT, message.flag ?? 0)
+  writeInt32(target, BATCH_BODY_LENGTH_AT, message.body.length)
+  target.set(message.body, BATCH_BODY_AT)
+  const propertiesLengthAt = BATCH_BODY_AT + message.body.length
   writeInt16(target, propertiesLengthAt, properties.length)
   target.set(properties, propertiesLengthAt + I16_BYTES)
   return target

@@ -32,7 +32,7 @@ export const CONSUME_QUEUE_UNIT_BYTES = UNIT_TAGS_CODE_AT + I64_BYTES
 export const CONSUME_QUEUE_FILE_BYTES_DEFAULT = 300_000 * CONSUME_QUEUE_UNIT_BYTES
 
 /** Record size in a pre-blank unit. */
-const PRE_BLANK_RECORD_BYTES = 0x7fff_ffff
+export const PRE_BLANK_RECORD_BYTES = 0x7fff_ffff
 /** tagsCodes below this are addresses of extended units. */
 const TAGS_CODE_MIN = -0x8000_0000
 

@@ -11,8 +11,8 @@
  */
 
 import { assert } from '../base/assert.ts'
-import { BytesTemplate } from '../simd/bytes-template.ts'
-import type { LinearMemory } from '../simd/linear-memory.ts'
+import { dataViewOf } from '../base/data-view.ts'
+import { I32_BYTES } from '../base/units.ts'
 
 /** Separates a property's name from its value. */
 export const NAME_VALUE_SEPARATOR = 0x01
@@ -26,11 +26,10 @@ const NUL_CHARACTER = '\0'
 
 const NAME_VALUE_CHARACTER = String.fromCharCode(NAME_VALUE_SEPARATOR)
 const PROPERTY_CHARACTER = String.fromCharCode(PROPERTY_SEPARATOR)
-
-/** Longer properties are scanned in full each time. */
-const SHAPE_BYTES_MAX = 512
-/** Bytes that cannot be part of a value. */
-const IN_NO_VALUE = { below: -0x80, first: PROPERTY_SEPARATOR, second: PROPERTY_SEPARATOR }
+const RESERVED_IN_NAME = new RegExp(
+  `[${NUL_CHARACTER}${NAME_VALUE_CHARACTER}${PROPERTY_CHARACTER}]`,
+)
+const RESERVED_IN_VALUE = new RegExp(`[${NUL_CHARACTER}${PROPERTY_CHARACTER}]`)
 
 /** A part of a buffer: `[start, end)`. Mutable: reuse one for all. */
 export interface ByteRange {
@@ -44,29 +43,29 @@ export interface ByteRange {
  */
 export function propertiesToString(properties: ReadonlyMap<string, string>): string {
   let text = ''
-  for (const [name, value] of properties) {
-    if (name.includes(NAME_VALUE_CHARACTER) || name.includes(PROPERTY_CHARACTER)) {
-      throw new TypeError(`property name holds a reserved character: ${JSON.stringify(name)}`)
-    }
-    if (value.includes(PROPERTY_CHARACTER)) {
-      throw new TypeError(`value of property ${name} holds the reserved character U+0002`)
-    }
-    if (name.includes(NUL_CHARACTER) || value.includes(NUL_CHARACTER)) {
-      throw new TypeError(`property ${JSON.stringify(name)} holds the character U+0000`)
-    }
-    text += name + NAME_VALUE_CHARACTER + value + PROPERTY_CHARACTER
-  }
+  for (const [name, value] of properties) text += propertyToString(name, value)
   return text
+}
+
+/** Encodes one property. @throws {TypeError} as {@link propertiesToString} */
+export function propertyToString(name: string, value: string): string {
+  if (RESERVED_IN_NAME.test(name) || RESERVED_IN_VALUE.test(value)) throw reservedIn(name, value)
+  return name + NAME_VALUE_CHARACTER + value + PROPERTY_CHARACTER
+}
+
+function reservedIn(name: string, value: string): TypeError {
+  if (name.includes(NAME_VALUE_CHARACTER) || name.includes(PROPERTY_CHARACTER)) {
+    return new TypeError(`property name holds a reserved character: ${JSON.stringify(name)}`)
+  }
+  if (value.includes(PROPERTY_CHARACTER)) {
+    return new TypeError(`value of property ${name} holds the reserved character U+0002`)
+  }
+  return new TypeError(`property ${JSON.stringify(name)} holds the character U+0000`)
 }
 
 /** Properties as bytes, see {@link propertiesToString}. */
 export function encodeProperties(properties: ReadonlyMap<string, string>): Buffer {
   return Buffer.from(propertiesToString(properties), 'utf8')
-}
-
-/** Whether properties contain U+0000, which cannot be stored. */
-export function holdsNul(buffer: Buffer, start: number, end: number): boolean {
-  return buffer.subarray(start, end).includes(0)
 }
 
 /** Decodes properties from a string. Malformed ones are treated as in Java. */
@@ -132,6 +131,20 @@ function endOfEntry(buffer: Buffer, at: number, end: number): number {
   return at
 }
 
+/** Skips four bytes at a time while none of them ends an entry. */
+function skipWords(view: DataView, start: number, end: number): number {
+  let at = start
+  while (at + I32_BYTES <= end && !hasPropertySeparator(view.getInt32(at, true))) at += I32_BYTES
+  return at
+}
+
+/** Whether one of the four bytes of `word` ends an entry. */
+export function hasPropertySeparator(word: number): boolean {
+  const rest = word ^ 0x0202_0202
+  // Only a byte that is zero now borrows.
+  return (((rest - 0x0101_0101) | 0) & ~rest & 0x8080_8080) !== 0
+}
+
 /** Whether an entry has a name and a value. */
 function isEntry(entryStart: number, separatorAt: number, entryEnd: number): boolean {
   return separatorAt > entryStart && separatorAt + 1 < entryEnd
@@ -145,114 +158,67 @@ function hasName(buffer: Buffer, start: number, end: number, name: Buffer): bool
   return true
 }
 
-/** Positions of the values by the index of their names; -1 for a missing one. */
-export interface PropertyPositions {
-  readonly starts: Int32Array
-  readonly ends: Int32Array
-}
-
 /** Finds a fixed set of properties in one pass, without allocation. */
 export class PropertyFinder {
   readonly #names: readonly Buffer[]
   /** Indexes of the names by length. Most entries are told apart by their length alone. */
   readonly #indexesOfLength: readonly (readonly number[])[]
-  /** Result of the last full scan. */
-  readonly #scanned: PropertyPositions
-  /**
-   * Layout of the properties in that scan, and where they started. The next message often differs
-   * only in its values.
-   */
-  readonly #shape: BytesTemplate
-  #scannedStart = 0
-  #current: PropertyPositions
+  /** Positions of the values by the index of their names; -1 for a missing one. */
+  readonly #starts: Int32Array
+  readonly #ends: Int32Array
+  /** The buffer of the last scan, which is mostly that of the next one. */
+  #buffer: Buffer = Buffer.alloc(0)
+  #view = dataViewOf(this.#buffer)
 
-  /** Bytes that a finder needs in a linear memory. */
-  static readonly MEMORY_BYTES = BytesTemplate.memoryBytes(SHAPE_BYTES_MAX)
-
-  /**
-   * @param names other methods refer to them by index
-   * @param memory holds most of the properties to scan
-   */
-  constructor(names: readonly string[], memory?: LinearMemory) {
+  /** @param names other methods refer to them by index */
+  constructor(names: readonly string[]) {
     assert(names.length > 0, 'no property to look for')
     this.#names = names.map((name) => Buffer.from(name, 'utf8'))
     const longest = Math.max(...this.#names.map((name) => name.length))
     this.#indexesOfLength = Array.from({ length: longest + 1 }, (_, length) =>
       this.#names.flatMap((name, index) => (name.length === length ? [index] : [])),
     )
-    this.#scanned = { starts: new Int32Array(names.length), ends: new Int32Array(names.length) }
-    this.#current = this.#scanned
-    this.#shape = new BytesTemplate(SHAPE_BYTES_MAX, IN_NO_VALUE, memory)
+    this.#starts = new Int32Array(names.length)
+    this.#ends = new Int32Array(names.length)
   }
 
   /** Scans the properties in `buffer[start, end)`. Replaces the previous result. */
   scan(buffer: Buffer, start: number, end: number): void {
-    if (this.#shape.fits(buffer, start, end)) this.#moveTo(start)
-    else this.#scanAll(buffer, start, end)
-    this.#current = this.#scanned
-    this.#scannedStart = start
-  }
-
-  #scanAll(buffer: Buffer, start: number, end: number): void {
-    const { starts, ends } = this.#scanned
+    const starts = this.#starts
+    const ends = this.#ends
+    if (buffer !== this.#buffer) this.#view = dataViewOf(buffer)
+    this.#buffer = buffer
     // A loop over these few words is faster than calling `fill`.
     for (let index = 0; index < starts.length; index++) {
       starts[index] = -1
       ends[index] = -1
     }
-    this.#shape.take(buffer, start, end)
-    let isRegular = true
     for (let entryStart = start; entryStart < end; ) {
       const separatorAt = endOfName(buffer, entryStart, end)
-      const entryEnd = endOfEntry(buffer, separatorAt, end)
-      if (isEntry(entryStart, separatorAt, entryEnd)) {
-        this.#shape.addHole(separatorAt + 1 - start, entryEnd - start)
-        const index = this.#indexOf(buffer, entryStart, separatorAt)
-        if (index >= 0) {
-          starts[index] = separatorAt + 1
-          ends[index] = entryEnd
-        }
-      } else isRegular = false
+      const entryEnd = endOfEntry(buffer, skipWords(this.#view, separatorAt, end), end)
+      const isWhole = isEntry(entryStart, separatorAt, entryEnd)
+      const index = isWhole ? this.#indexOf(buffer, entryStart, separatorAt) : -1
+      if (index >= 0) {
+        starts[index] = separatorAt + 1
+        ends[index] = entryEnd
+      }
       entryStart = entryEnd + 1
     }
-    if (!isRegular) this.#shape.forget()
-  }
-
-  /** Moves the previous result to properties that start elsewhere. */
-  #moveTo(start: number): void {
-    const { starts, ends } = this.#scanned
-    const moved = start - this.#scannedStart
-    for (let index = 0; index < starts.length; index++) {
-      if (starts[index]! < 0) continue
-      starts[index]! += moved
-      ends[index]! += moved
-    }
-  }
-
-  /** A copy of what the last scan found, for {@link recall}. */
-  positions(): PropertyPositions {
-    const { starts, ends } = this.#current
-    return { starts: starts.slice(), ends: ends.slice() }
-  }
-
-  /** Restores the result of an earlier scan. */
-  recall(positions: PropertyPositions): void {
-    this.#current = positions
   }
 
   /** Whether the last scan found the property with this index. */
   has(index: number): boolean {
-    return this.#current.starts[index]! >= 0
+    return this.#starts[index]! >= 0
   }
 
   /** Where the value starts in the scanned buffer, -1 without one. */
   startOf(index: number): number {
-    return this.#current.starts[index]!
+    return this.#starts[index]!
   }
 
   /** Where the value ends (exclusive) in the scanned buffer, -1 without one. */
   endOf(index: number): number {
-    return this.#current.ends[index]!
+    return this.#ends[index]!
   }
 
   #indexOf(buffer: Buffer, start: number, end: number): number {

@@ -8,20 +8,18 @@ import { dataViewOf } from '../base/data-view.ts'
 import { I16_BYTES, I32_BYTES } from '../base/units.ts'
 import { ChecksumBuffer } from '../simd/checksum-buffer.ts'
 import { copyBytes } from '../simd/copy-bytes.ts'
-import { LinearMemory } from '../simd/linear-memory.ts'
 import { writeInt32 } from './big-endian.ts'
 import {
   BLANK_MAGIC,
   BLANK_RECORD_BYTES,
   BODY_CRC_AT,
   bodyAt,
-  HOST_V4_BYTES,
   needsVersion2,
   PROPERTIES_MAX_BYTES,
   TOPIC_MAX_BYTES_V2,
   topicLengthBytes,
 } from './record-format.ts'
-import { type HeadSource, HeadTemplate, type RecordPlace, writeHead } from './record-head.ts'
+import { type HeadSource, type RecordPlace, writeHead } from './record-head.ts'
 
 /** The fields of a message that is about to be stored. Mutable: reuse one for all. */
 export interface RecordSource extends HeadSource {
@@ -74,13 +72,9 @@ export function recordBytes(source: RecordSource): number {
 
 /** Writes records into one buffer. */
 export class RecordEncoder {
-  /** Bytes that an encoder needs in a linear memory, beside its buffer. */
-  static readonly MEMORY_BYTES = HeadTemplate.MEMORY_BYTES
   readonly #checksums: ChecksumBuffer
   readonly #target: Buffer
   readonly #view: DataView
-  /** Writes heads with IPv4 hosts faster. Needs a linear memory. */
-  readonly #heads: HeadTemplate | undefined
   readonly #place: RecordPlace = {
     recordBytes: 0,
     queueOffset: 0,
@@ -88,12 +82,10 @@ export class RecordEncoder {
     storeTimestampMs: 0,
   }
 
-  /** @param memory contains the target and {@link MEMORY_BYTES} more */
-  constructor(target: ChecksumBuffer, memory?: LinearMemory) {
+  constructor(target: ChecksumBuffer) {
     this.#checksums = target
     this.#target = target.bytes
     this.#view = dataViewOf(target.bytes)
-    this.#heads = memory === undefined ? undefined : new HeadTemplate(memory, target.bytes)
   }
 
   /**
@@ -115,9 +107,7 @@ export class RecordEncoder {
     place.physicalOffset = physicalOffset
     place.storeTimestampMs = storeTimestampMs
     const { bornHost, storeHost } = source
-    const isV4 = bornHost.length === HOST_V4_BYTES && storeHost.length === HOST_V4_BYTES
-    if (isV4 && this.#heads !== undefined) this.#heads.write(at, source, place)
-    else writeHead(this.#view, at, source, place)
+    writeHead(this.#view, at, source, place)
     const bodyStart = at + bodyAt(bornHost.length, storeHost.length)
     const end = this.#encodeVariableParts(source, bodyStart)
     assert(end === at + totalBytes, 'the record does not have the size it was given')
@@ -168,9 +158,8 @@ export function encodeRecord(
   const bytes = recordBytes(source)
   assert(at >= 0 && at + bytes <= target.length, 'no room for the record')
   if (scratch === undefined || scratch.buffer.bytes.length < bytes) {
-    const memory = LinearMemory.reserve(bytes + RecordEncoder.MEMORY_BYTES)
-    const buffer = new ChecksumBuffer(bytes, memory)
-    scratch = { buffer, encoder: new RecordEncoder(buffer, memory) }
+    const buffer = new ChecksumBuffer(bytes)
+    scratch = { buffer, encoder: new RecordEncoder(buffer) }
   }
   scratch.encoder.encode(0, source, queueOffset, physicalOffset, storeTimestampMs)
   return scratch.buffer.bytes.copy(target, at, 0, bytes)

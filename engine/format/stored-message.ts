@@ -27,7 +27,7 @@ export interface StoredMessage {
   readonly bornHost: string
   /** `ip:port` of the broker. */
   readonly storeHost: string
-  /** Bits of sys-flag.ts. */
+  /** RocketMQ's `MessageSysFlag`. Bit 0 means that a producer has compressed the body. */
   readonly sysFlag: number
   /** The application's own flag. */
   readonly flag: number
@@ -82,6 +82,7 @@ export function toStoredMessage(
   buffer: Buffer,
   view: RecordView,
   texts = recordTexts(),
+  properties = decodeProperties(buffer, view.propertiesStart, view.propertiesEnd),
 ): StoredMessage {
   return {
     topic: texts.topic.read(buffer, view.topicStart, view.topicEnd),
@@ -98,7 +99,7 @@ export function toStoredMessage(
     preparedTransactionOffset: view.preparedTransactionOffset,
     bodyCrc: view.bodyCrc,
     body: buffer.subarray(view.bodyStart, view.bodyEnd),
-    properties: decodeProperties(buffer, view.propertiesStart, view.propertiesEnd),
+    properties,
     messageId: offsetMessageIdOf(
       buffer,
       view.storeHostStart,

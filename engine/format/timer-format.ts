@@ -27,9 +27,9 @@
  *     │ the master's   int64 │ state version       int64 │ changed at             int64 │
  *     ├──────────────────────┼───────────────────────────┼──────────────────────────────┤
  *     │ change counter int64 │ next slot again     int64 │ commit log offset      int64 │
- *     ├──────────────────────┼───────────────────────────┴──────────────────────────────┘
- *     │ moved offset   int64 │ 0 …
- *     └──────────────────────┘
+ *     ├──────────────────────┼───────────────────────────┼──────────────────────────────┘
+ *     │ moved offset   int64 │ commit log end      int64 │ 0 …
+ *     └──────────────────────┴───────────────────────────┘
  *
  * - second: since 1970. The slot is empty when this is another second than its own.
  * - first, last, before: positions in the timer log, -1 for none.
@@ -48,6 +48,7 @@
  *   them. They count while both slots are equal. No message of the next slot was delivered before
  *   the commit log offset. Waiting messages before the moved offset were stored again, so that
  *   their segment could be deleted.
+ * - commit log end: the timer's files refer only to the log before it; 0 when that is unknown.
  *
  * Big-endian. RocketMQ: `TimerWheel`, `Slot`, `TimerLog`, `TimerCheckpoint`.
  */
@@ -64,6 +65,8 @@ export const TIMER_SLOT_BYTES = SLOT_MAGIC_AT + I32_BYTES
 /** Seconds in 14 days. Only half of them are used at a time. */
 export const TIMER_SLOT_COUNT = 14 * 24 * 60 * 60
 export const TIMER_WHEEL_BYTES = TIMER_SLOT_COUNT * TIMER_SLOT_BYTES
+/** File name of the wheel. With `timerWheelSnapshotFlush`, it has a number. */
+export const TIMER_WHEEL_NAME = /^timerwheel(\.\d+)?$/
 
 const RECORD_BYTES_AT = 0
 const RECORD_BEFORE_AT = RECORD_BYTES_AT + I32_BYTES
@@ -96,6 +99,7 @@ const CHECK_COUNTER_AT = CHECK_CHANGED_AT + I64_BYTES
 const CHECK_NEXT_SLOT_AGAIN_AT = CHECK_COUNTER_AT + I64_BYTES
 const CHECK_COMMIT_LOG_AT = CHECK_NEXT_SLOT_AGAIN_AT + I64_BYTES
 const CHECK_MOVED_AT = CHECK_COMMIT_LOG_AT + I64_BYTES
+const CHECK_LOG_END_AT = CHECK_MOVED_AT + I64_BYTES
 /** The bytes that RocketMQ reads, and that a slave copies. */
 export const TIMER_CHECK_JAVA_BYTES = CHECK_NEXT_SLOT_AGAIN_AT
 export const TIMER_CHECK_BYTES = PAGE_BYTES
@@ -139,6 +143,8 @@ export interface TimerCheck {
   /** See above; undefined when RocketMQ wrote the file last. */
   commitLogOffset: number | undefined
   movedOffset: number
+  /** See above. @default 0 */
+  logEndOffset?: number
 }
 
 export function createTimerSlot(): TimerSlot {
@@ -223,6 +229,7 @@ export function readTimerCheck(source: Buffer): TimerCheck | undefined {
   const isOwn =
     source.length >= CHECK_MOVED_AT + I64_BYTES &&
     readInt64(source, CHECK_NEXT_SLOT_AGAIN_AT) === nextSlotMs
+  const hasLogEnd = source.length >= CHECK_LOG_END_AT + I64_BYTES
   return {
     nextSlotMs,
     logPosition: readInt64(source, CHECK_LOG_POSITION_AT),
@@ -230,6 +237,7 @@ export function readTimerCheck(source: Buffer): TimerCheck | undefined {
     counter: readInt64(source, CHECK_COUNTER_AT),
     commitLogOffset: isOwn ? readInt64(source, CHECK_COMMIT_LOG_AT) : undefined,
     movedOffset: isOwn ? readInt64(source, CHECK_MOVED_AT) : 0,
+    logEndOffset: isOwn && hasLogEnd ? readInt64(source, CHECK_LOG_END_AT) : 0,
   }
 }
 
@@ -248,6 +256,7 @@ export function encodeTimerCheck(check: Readonly<TimerCheck>, changedMs: number)
     writeInt64(bytes, CHECK_NEXT_SLOT_AGAIN_AT, check.nextSlotMs)
     writeInt64(bytes, CHECK_COMMIT_LOG_AT, check.commitLogOffset)
     writeInt64(bytes, CHECK_MOVED_AT, check.movedOffset)
+    writeInt64(bytes, CHECK_LOG_END_AT, check.logEndOffset ?? 0)
   }
   return bytes
 }

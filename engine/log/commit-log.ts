@@ -9,8 +9,13 @@
  *
  * All messages of one event-loop tick are written together. If the write fails, all of them are
  * taken back: the log restores the queue offsets and its position, and tells the listener.
+ *
+ * Earlier or smaller writes lower the throughput. A write stalls for memory (the lock of the
+ * address space, new pages of the page cache), not for the disk, so O_DIRECT or a writer thread
+ * would not help. Touching a new segment's pages ahead costs three times what it saves.
  */
 import { assert } from '../base/assert.ts'
+import { type Clock, systemClock } from '../base/clock.ts'
 import type { StoreError } from '../base/errors.ts'
 import { alignUp, MIB, PAGE_BYTES } from '../base/units.ts'
 import { type FileSystem, writeFully } from '../file/file-system.ts'
@@ -31,6 +36,7 @@ import { entersConsumeQueue } from '../format/sys-flag.ts'
 import { ChecksumBuffer } from '../simd/checksum-buffer.ts'
 import { LinearMemory } from '../simd/linear-memory.ts'
 import { AppendOutcome } from './append-outcome.ts'
+import type { CommitLogListener } from './commit-log-listener.ts'
 import type { LogSegment } from './log-segment.ts'
 import type { LogSegments } from './log-segments.ts'
 import type { QueueTail } from './queue-tail.ts'
@@ -38,29 +44,18 @@ import type { QueueTail } from './queue-tail.ts'
 /**
  * Room beside the staging buffer, see {@link CommitLog.memory}. Only the part in use takes memory.
  */
-const APPENDER_BYTES = 12 * MIB
+const APPENDER_BYTES = 24 * MIB
 const STAGING_BYTES_MIN = 4 * MIB
 /** Maximum size of a record without its body. */
 const RECORD_OVERHEAD_BYTES_MAX = 128 * 1024
 
+export type { CommitLogListener } from './commit-log-listener.ts'
+
 export interface CommitLogConfig {
   /** Longest body of a message, in bytes (`maxMessageSize`). */
   readonly messageBytesMax: number
-}
-
-/** Receives the results of writes. */
-export interface CommitLogListener {
-  /** Everything before `writtenOffset` is in the files, with new records of these queues. */
-  onWritten(writtenOffset: number, storeTimestampMs: number, queues: readonly QueueTail[]): void
-  /** Everything appended at or after `fromOffset` was taken back. */
-  onTakenBack(fromOffset: number, error: StoreError): void
-  /** Request for a segment that starts at `startOffset`. */
-  onSegmentWanted(startOffset: number): void
-  /**
-   * The first message of a tick is staged: call {@link CommitLog.commitStaged} at the end of the
-   * tick.
-   */
-  onFirstStaged(): void
+  /** @default the system's */
+  readonly clock?: Clock | undefined
 }
 
 /** Room for records that other code writes, see {@link CommitLog.findRoom}. */
@@ -75,12 +70,14 @@ export interface StagingRoom {
 
 export class CommitLog {
   readonly segments: LogSegments
+  /** The source of store timestamps. Whatever compares with them uses it too. */
+  readonly clock: Clock
   /**
-   * Contains the staging buffer and 12 MiB for the code that appends: bodies in there are staged
+   * Contains the staging buffer and room for the code that appends: bodies in there are staged
    * faster. Undefined when the process cannot reserve it.
    */
   readonly memory: LinearMemory | undefined
-  /** Position and size of the last appended record: valid until the next call. */
+  /** Position and size of the record of the last {@link append}: valid until the next call. */
   lastPhysicalOffset = 0
   lastQueueOffset = 0
   lastRecordBytes = 0
@@ -113,15 +110,16 @@ export class CommitLog {
   ) {
     this.#files = files
     this.segments = log.segments
+    this.clock = config.clock ?? systemClock
     this.#segment = log.segment
     this.#stagedStart = log.endOffset
     this.#messageBytesMax = config.messageBytesMax
     this.#listener = listener
     const stagingBytes = stagingBytesFor(config.messageBytesMax)
-    this.memory = LinearMemory.reserve(stagingBytes + RecordEncoder.MEMORY_BYTES + APPENDER_BYTES)
+    this.memory = LinearMemory.reserve(stagingBytes + APPENDER_BYTES)
     const staging = new ChecksumBuffer(stagingBytes, this.memory)
     this.#staging = staging.bytes
-    this.#encoder = new RecordEncoder(staging, this.memory)
+    this.#encoder = new RecordEncoder(staging)
   }
 
   /** End of the last appended record, as a physical offset. */
@@ -138,7 +136,7 @@ export class CommitLog {
    * Store time of the next message, in ms since 1970. Messages that are written together share it.
    */
   get nextTimestampMs(): number {
-    return this.#stagedBytes === 0 ? Date.now() : this.#storeTimestampMs
+    return this.#stagedBytes === 0 ? this.clock() : this.#storeTimestampMs
   }
 
   /** Longest body of a message, in bytes. */
@@ -155,15 +153,20 @@ export class CommitLog {
     const stagingBytes = stagingBytesFor(bytes)
     if (stagingBytes <= this.#staging.length) return
     this.commitStaged()
-    const memory = LinearMemory.reserve(stagingBytes + RecordEncoder.MEMORY_BYTES)
-    const staging = new ChecksumBuffer(stagingBytes, memory)
+    const staging = new ChecksumBuffer(stagingBytes)
     this.#staging = staging.bytes
-    this.#encoder = new RecordEncoder(staging, memory)
+    this.#encoder = new RecordEncoder(staging)
   }
 
   /** Why the log accepts no more messages; undefined while it does. */
   get refusal(): StoreError | undefined {
     return this.#refusal
+  }
+
+  /** The most that {@link makeRoom} can provide for a single write. */
+  get writeBytesMax(): number {
+    const stagedBytesMax = this.#staging.length - PAGE_BYTES
+    return Math.min(stagedBytesMax, this.segments.segmentBytes) - BLANK_RECORD_BYTES
   }
 
   /** Whether the next segment is ready. */
@@ -411,7 +414,7 @@ export class CommitLog {
   }
 
   #startWrite(): void {
-    this.#storeTimestampMs = Date.now()
+    this.#storeTimestampMs = this.clock()
     this.#listener.onFirstStaged()
   }
 

@@ -16,6 +16,7 @@ import { type LogFinding, LogScanner, ScanStep } from './log-scanner.ts'
 import { findNewestSegment } from './newest-segment.ts'
 import type { ScannedQueues } from './scanned-queues.ts'
 import type { CorruptionPolicy, SegmentListing } from './segment-listing.ts'
+import { findTornCommit } from './torn-commit.ts'
 
 export type ScanStartFacts = {
   /** `clean` when there was no abort marker: the last process stopped in order. */
@@ -154,7 +155,7 @@ export const SCAN_ENDS = new DecisionTable<
   ],
 )
 
-/** The end of the log at a clean stop. */
+/** The last record that queues and index had at a clean stop. Usually the log ends with it. */
 export interface LogEndMark {
   readonly lastRecordOffset: number
   readonly endOffset: number
@@ -225,7 +226,10 @@ export function planScan(files: FileSystem, input: LogRecoveryInput): LogScanPla
   try {
     const range = rangeOf(files, input)
     const scanStart = startOfScan(scanner, input, range)
-    return { from: startOfRebuild(scanner, scanStart.offset, input, range), scanStart, range }
+    const from = startOfRebuild(scanner, scanStart.offset, input, range)
+    const unflushed = Math.max(from, range.durableOffset)
+    const torn = input.wasAborted ? findTornCommit(scanner, unflushed, range.limit) : undefined
+    return { from, scanStart, range: { ...range, limit: torn ?? range.limit } }
   } finally {
     scanner.close()
   }
@@ -245,7 +249,7 @@ export function recoverLog(
   const scanner = scannerOf(files, input)
   try {
     const end = scanToEnd(scanner, from, { ...range, policy: input.policy }, { queues, known })
-    const isComplete = from === input.endMark?.endOffset && end.endOffset === from
+    const isComplete = from === input.endMark?.endOffset && end.lastRecordOffset < 0
     const lastRecordOffset = isComplete ? input.endMark.lastRecordOffset : end.lastRecordOffset
     return {
       ...end,
@@ -268,7 +272,7 @@ function scannerOf(files: FileSystem, { directory, listing }: LogRecoveryInput):
 
 export interface LogRange {
   readonly first: number
-  /** End of the newest segment. */
+  /** End of the newest segment, or the start of a torn commit. */
   readonly limit: number
   /** Start of the newest segment that contains data. */
   readonly lastUsed: number

@@ -3,6 +3,7 @@
  * so segments can be verified separately and in any order.
  */
 import { describeError, systemErrorCode } from '../base/errors.ts'
+import { isError } from '../base/realms.ts'
 import { type Throttle, UNTHROTTLED } from '../base/throttle.ts'
 import { KIB, MIB } from '../base/units.ts'
 import { type FileSystem, readFully } from '../file/file-system.ts'
@@ -221,12 +222,12 @@ function readIfPossible(
 /** Returns the error of a read that the disk refused. Throws any other error again. */
 function readError(error: unknown): Error {
   const code = systemErrorCode(error)
-  if (code === undefined || code === 'ENOENT' || !(error instanceof Error)) throw error
+  if (code === undefined || code === 'ENOENT' || !isError(error)) throw error
   return error
 }
 
 function describe(scanner: LogScanner, step: ScanStep | Error): string {
-  if (step instanceof Error) return `data that cannot be read: ${describeError(step)}`
+  if (isError(step)) return `data that cannot be read: ${describeError(step)}`
   return FOUND_WORDS[scanner.finding]
 }
 

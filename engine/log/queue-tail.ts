@@ -105,6 +105,11 @@ export class QueueTails {
     this.#queuesOf(topic)[queueId] = tail
   }
 
+  /** The tails that are in memory. */
+  all(): QueueTail[] {
+    return [...this.#tails.values()].flatMap((queues) => Object.values(queues) as QueueTail[])
+  }
+
   /** The known queues of a topic and their next offsets. */
   ends(topic: string): Map<QueueTail, number> {
     const known = this.#queuesOf(topic).filter((tail) => tail !== undefined)

@@ -1,5 +1,6 @@
 import { I16_BYTES } from '../base/units.ts'
 import { bodyAt, HOST_V4_BYTES, topicLengthBytes } from '../format/record-format.ts'
+import { writeHosts } from '../format/record-head.ts'
 import { copyBytes } from '../simd/copy-bytes.ts'
 import type { LinearMemory } from '../simd/linear-memory.ts'
 import type { CommitLog, StagingRoom } from './commit-log.ts'
@@ -7,17 +8,15 @@ import type { QueueTail } from './queue-tail.ts'
 import { CODE } from './series-code.ts'
 import {
   SERIES_BODIES,
-  SERIES_BORN_HOST,
   SERIES_BORN_TIMESTAMP,
   SERIES_BYTES,
   SERIES_COUNT,
   SERIES_COUNT_MAX,
+  SERIES_HOSTS,
   SERIES_PHYSICAL_OFFSET,
   SERIES_QUEUE_ID,
   SERIES_QUEUE_OFFSET,
   SERIES_START,
-  SERIES_STORE_HOST,
-  SERIES_STORE_TIMESTAMP,
   SERIES_TOPIC,
   SERIES_TOPIC_BYTES,
 } from './series-memory.ts'
@@ -58,7 +57,7 @@ export class RecordSeries {
   private constructor(log: CommitLog, memory: LinearMemory) {
     this.#log = log
     this.#memory = memory
-    this.#writeSeries = memory.load(Uint8Array.from(Buffer.from(CODE, 'base64')))['writeSeries']!
+    this.#writeSeries = memory.load<'writeSeries'>(CODE).writeSeries
     this.#bytes = memory.allot(SERIES_BYTES)
     this.#at = memory.positionOf(this.#bytes)
     const { buffer, byteOffset, length } = this.#bytes
@@ -111,9 +110,7 @@ export class RecordSeries {
     view.setInt32(SERIES_QUEUE_ID, tail.queueId, true)
     view.setInt32(SERIES_TOPIC_BYTES, topic.length, true)
     view.setFloat64(SERIES_BORN_TIMESTAMP, source.bornTimestampMs, true)
-    view.setFloat64(SERIES_STORE_TIMESTAMP, this.#room.storeTimestampMs, true)
-    copyBytes(bornHost, 0, bornHost.length, this.#bytes, SERIES_BORN_HOST)
-    copyBytes(storeHost, 0, storeHost.length, this.#bytes, SERIES_STORE_HOST)
+    writeHosts(view, SERIES_HOSTS, bornHost, this.#room.storeTimestampMs, storeHost)
     copyBytes(topic, 0, topic.length, this.#bytes, SERIES_TOPIC)
     this.#writeSeries(this.#at)
   }

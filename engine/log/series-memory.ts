@@ -8,9 +8,9 @@ export const SERIES_QUEUE_OFFSET = 16
 export const SERIES_QUEUE_ID = 24
 export const SERIES_TOPIC_BYTES = 28
 export const SERIES_BORN_TIMESTAMP = 32
-export const SERIES_STORE_TIMESTAMP = 40
-export const SERIES_BORN_HOST = 48
-export const SERIES_STORE_HOST = 56
+/** Born host, store time and store host as in a record, with IPv4 addresses. */
+export const SERIES_HOSTS = 40
+export const SERIES_HOSTS_BYTES = 24
 export const SERIES_TOPIC = 64
 /** Lengths of the bodies follow the longest topic. */
 export const SERIES_BODIES = 192

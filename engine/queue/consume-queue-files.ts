@@ -136,6 +136,21 @@ export function findUnitEnd(files: FileSystem, location: ConsumeQueueLocation): 
   return (starts.at(-1) ?? 0) / unitBytes
 }
 
+/** Physical offset of a queue's last record; -1 for a queue without units. */
+export function findLastRecord(files: FileSystem, location: ConsumeQueueLocation): number {
+  const unitBytes = unitBytesOf(location)
+  const at = (findUnitEnd(files, location) - 1) * unitBytes
+  if (at < 0) return -1
+  const position = at % location.fileBytes
+  const fd = openIfExists(files, segmentPath(location.directory, at - position), 'read')
+  if (fd === undefined) return -1
+  try {
+    return unitPhysicalOffset(readUnit(files, fd, position / unitBytes, unitBytes), 0)
+  } finally {
+    files.close(fd)
+  }
+}
+
 /** Reads a unit of a queue that stores batches whole; undefined when it was never written. */
 export function readBatch(
   files: FileSystem,

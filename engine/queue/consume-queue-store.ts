@@ -1,4 +1,4 @@
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { StoreError } from '../base/errors.ts'
 import { DescriptorCache } from '../file/descriptor-cache.ts'
 import type { FileSystem } from '../file/file-system.ts'
@@ -11,6 +11,7 @@ import {
   type ConsumeQueueLocation,
   cutConsumeQueue,
   extendedRoot,
+  findLastRecord,
   isBatchQueue,
   locateQueue,
   type QueuesPlace,
@@ -117,6 +118,25 @@ export class ConsumeQueueStore {
       descriptors.closeWhere((path) => path.startsWith(join(root, topic, '/')))
     }
     deleteConsumeQueues(files, this.#location, topic)
+  }
+
+  /**
+   * Deletes the queues of a topic that have no record from `physicalOffset` on. The others belong
+   * to the next topic of that name.
+   * @returns the ids of the others
+   */
+  deleteBefore(topic: string, physicalOffset: number): number[] {
+    const { files } = this.#tools
+    this.writeStaged()
+    const locate = (queueId: number) => locateQueue(files, this.#location, topic, queueId)
+    const queueIds = files
+      .list(dirname(locate(0).directory))
+      .map(Number)
+      .filter(Number.isInteger)
+    const kept = queueIds.filter((id) => findLastRecord(files, locate(id)) >= physicalOffset)
+    if (kept.length === 0) this.delete(topic)
+    else for (const id of queueIds) if (!kept.includes(id)) this.deleteQueue(topic, id)
+    return kept
   }
 
   /** Deletes one queue durably. Its next message starts it anew. */

@@ -43,9 +43,14 @@ export class DeletedTopics {
     return deletions.filter(([, untilOffset]) => untilOffset > offset).map(([topic]) => topic)
   }
 
+  /** The physical offset before which the messages of a topic are deleted; 0 for none. */
+  untilOffsetOf(topic: string): number {
+    return this.#untilOffsets.get(topic) ?? 0
+  }
+
   /** Whether the record at a physical offset was deleted with its topic. */
   has(topic: string, physicalOffset: number): boolean {
-    return physicalOffset < (this.#untilOffsets.get(topic) ?? 0)
+    return physicalOffset < this.untilOffsetOf(topic)
   }
 
   /** Adds deletions durably. */

@@ -6,13 +6,15 @@ export const DIGEST_RECORD_BYTES = 4
 export const DIGEST_QUEUE_OFFSET = 8
 export const DIGEST_STORE_TIMESTAMP = 16
 export const DIGEST_TAGS_CODE = 24
-/** Hashes for the index, -1 for none. */
-export const DIGEST_UNIQUE_KEY_HASH = 28
-export const DIGEST_KEY_HASH = 32
-export const DIGEST_TAG_HASH = 36
+/** The property DELAY; 0 without it. */
+export const DIGEST_DELAY_LEVEL = 28
+/** Number of hashes in the list of keys after those of this record. */
+export const DIGEST_KEYS_END = 32
 export const DIGEST_BYTES = 40
 /** Most digests of one call. */
 export const DIGEST_COUNT_MAX = 4096
+/** Room in the list of keys: unique keys, keys and tags, as hashes for the index. */
+export const KEY_COUNT_MAX = 0x8000
 
 /** An index file as the code sees it, see index-format.ts. */
 export const INDEX_SLOT_COUNT = 0
@@ -21,6 +23,7 @@ export const INDEX_ENTRY_COUNT = 4
 export const INDEX_INDEX_COUNT = 8
 export const INDEX_USED_SLOT_COUNT = 12
 export const INDEX_BEGIN_TIMESTAMP = 16
-/** End of the last message whose keys were added. */
-export const INDEX_RECORD_END = 24
-export const INDEX_BYTES = 32
+/** The last record that had keys: its physical offset and its digest. */
+export const INDEX_LAST_OFFSET = 24
+export const INDEX_LAST_DIGEST = 32
+export const INDEX_BYTES = 40

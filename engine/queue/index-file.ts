@@ -37,9 +37,6 @@ import type { RecordDigests } from './record-digests.ts'
 /** Number of bytes to reserve ahead of the newest entry. */
 const RESERVE_BYTES = 4 * MIB
 
-/** Most keys that a digested record has. */
-const KEYS_OF_DIGEST = 3
-
 export interface IndexFileSize {
   readonly slotCount: number
   readonly entryCount: number
@@ -147,7 +144,8 @@ export class IndexFile {
     const header = this.#header
     const { slotCount, entryCount } = this.#size
     if (header.indexCount === FIRST_INDEX_ENTRY) return from
-    const lastEntry = Math.min(header.indexCount + (to - from) * KEYS_OF_DIGEST, entryCount)
+    const keyCount = digests.keysEnd(to) - digests.keysEnd(from)
+    const lastEntry = Math.min(header.indexCount + keyCount, entryCount)
     this.#reserve(indexEntryAt(lastEntry, slotCount))
     const place = { slotCount, entryCount, header }
     const next = digests.index(this.#bytes, place, from, to, physicalOffset)

@@ -36,7 +36,7 @@ export interface IndexQuery {
 }
 
 export interface IndexMatches {
-  /** Physical offsets, newest message first. */
+  /** Physical offsets, newest message first. A message that repeats a key appears once. */
   readonly physicalOffsets: number[]
   /** Store time of the newest message in the index, in ms. */
   endTimestampMs: number
@@ -49,30 +49,35 @@ export interface IndexMatches {
  * caller must compare the keys.
  */
 export function queryIndex(files: FileSystem, query: IndexQuery): IndexMatches {
-  const matches = { physicalOffsets: [], endTimestampMs: 0, endPhysicalOffset: 0 }
+  const search: Search = { found: new Set(), endTimestampMs: 0, endPhysicalOffset: 0 }
   for (const path of listIndexFiles(files, query.directory).reverse()) {
     const fd = openIfExists(files, path, 'read')
     // It was deleted because the log has lost its messages. Older files are gone too.
     if (fd === undefined) break
     try {
-      queryFile(files, fd, query, matches)
+      queryFile(files, fd, query, search)
     } finally {
       files.close(fd)
     }
-    if (matches.physicalOffsets.length >= query.countMax) break
+    if (search.found.size >= query.countMax) break
   }
-  return matches
+  const { found, endTimestampMs, endPhysicalOffset } = search
+  return { physicalOffsets: [...found], endTimestampMs, endPhysicalOffset }
 }
 
-function queryFile(files: FileSystem, fd: number, query: IndexQuery, matches: IndexMatches): void {
+interface Search extends Omit<IndexMatches, 'physicalOffsets'> {
+  readonly found: Set<number>
+}
+
+function queryFile(files: FileSystem, fd: number, query: IndexQuery, search: Search): void {
   const header = createIndexHeader()
   readIndexHeader(readAt(files, fd, 0, INDEX_HEADER_BYTES), header)
-  matches.endTimestampMs = Math.max(matches.endTimestampMs, header.endTimestampMs)
-  matches.endPhysicalOffset = Math.max(matches.endPhysicalOffset, header.endPhysicalOffset)
+  search.endTimestampMs = Math.max(search.endTimestampMs, header.endTimestampMs)
+  search.endPhysicalOffset = Math.max(search.endPhysicalOffset, header.endPhysicalOffset)
   if (!overlaps(header, query)) return
   const read = (at: number, lengthBytes: number): Buffer => readAt(files, fd, at, lengthBytes)
   for (const keyHash of [query.keyHash].flat()) {
-    queryKey(keyHash, { read, header, query }, matches.physicalOffsets)
+    queryKey(keyHash, { read, header, query }, search.found)
   }
 }
 
@@ -82,19 +87,19 @@ interface QueriedFile {
   readonly query: IndexQuery
 }
 
-function queryKey(keyHash: number, { read, header, query }: QueriedFile, found: number[]): void {
+function queryKey(keyHash: number, { read, header, query }: QueriedFile, found: Set<number>): void {
   const slotAt = indexSlotAt(indexSlotOf(keyHash, query.slotCount))
   // A slot may lead to an entry that the header does not count yet. The chain continues to older
   // ones.
   let number = readIndexSlot(read(slotAt, INDEX_SLOT_BYTES), 0, query.entryCount)
   const entry = createIndexEntry()
-  while (number !== NO_INDEX_ENTRY && found.length < query.countMax) {
+  while (number !== NO_INDEX_ENTRY && found.size < query.countMax) {
     const entryAt = indexEntryAt(number, query.slotCount)
     readIndexEntry(read(entryAt, INDEX_ENTRY_BYTES), 0, entry)
     const timestampMs = indexEntryTimestampMs(entry.timeDiffSeconds, header.beginTimestampMs)
     const isCounted = number < header.indexCount
     if (isCounted && entry.keyHash === keyHash && isInRange(timestampMs, query)) {
-      found.push(entry.physicalOffset)
+      found.add(entry.physicalOffset)
     }
     if (isCounted && timestampMs < query.beginTimestampMs - SECOND_MS) return
     number = olderIndexEntry(number, entry.olderEntry)

@@ -1,7 +1,7 @@
 /**
  * Finds consume queues that do not match the log. The log is the truth, so a damaged queue never
  * prevents a start. Its files are repaired or removed, and the missing units are rebuilt from the
- * log. The examination changes nothing.
+ * log. The examination changes nothing. One thread does it: a second saved only 10-25 %.
  */
 import { dirname, join } from 'node:path'
 import { DecisionTable } from '../base/decision-table.ts'

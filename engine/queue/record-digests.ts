@@ -1,4 +1,5 @@
 import { NumberedItems } from '../base/numbered-items.ts'
+import { I32_BYTES } from '../base/units.ts'
 import type { IndexHeader } from '../format/index-format.ts'
 import type { LogScanner } from '../log/log-scanner.ts'
 import type { LinearMemory } from '../simd/linear-memory.ts'
@@ -9,21 +10,22 @@ import { CODE } from './digest-code.ts'
 import {
   DIGEST_BYTES,
   DIGEST_COUNT_MAX,
-  DIGEST_KEY_HASH,
+  DIGEST_DELAY_LEVEL,
+  DIGEST_KEYS_END,
   DIGEST_QUEUE,
   DIGEST_QUEUE_OFFSET,
   DIGEST_RECORD_BYTES,
   DIGEST_STORE_TIMESTAMP,
-  DIGEST_TAG_HASH,
   DIGEST_TAGS_CODE,
-  DIGEST_UNIQUE_KEY_HASH,
   INDEX_BEGIN_TIMESTAMP,
   INDEX_BYTES,
   INDEX_ENTRY_COUNT,
   INDEX_INDEX_COUNT,
-  INDEX_RECORD_END,
+  INDEX_LAST_DIGEST,
+  INDEX_LAST_OFFSET,
   INDEX_SLOT_COUNT,
   INDEX_USED_SLOT_COUNT,
+  KEY_COUNT_MAX,
 } from './digest-memory.ts'
 
 const TOPICS_BYTES = 0x40_0000
@@ -45,11 +47,14 @@ export interface TopicSeeds {
 
 /**
  * Reads many records in one step, with WebAssembly code: a digest has the numbers that a record's
- * unit and index entries need. It knows only queues that were written the long way before.
+ * unit and index entries need. It knows only queues that `Reputter` has written to before.
  */
 export class RecordDigests {
   static readonly MEMORY_BYTES =
-    NameTable.memoryBytes(TOPICS_BYTES) + DIGEST_COUNT_MAX * DIGEST_BYTES + 2 * INDEX_BYTES
+    NameTable.memoryBytes(TOPICS_BYTES) +
+    DIGEST_COUNT_MAX * DIGEST_BYTES +
+    KEY_COUNT_MAX * I32_BYTES +
+    2 * INDEX_BYTES
   readonly #memory: LinearMemory
   readonly #topics: NameTable
   readonly #digest: (...values: number[]) => number
@@ -58,22 +63,22 @@ export class RecordDigests {
   readonly #index: DataView
   readonly #indexAt: number
   readonly #digestsAt: number
+  readonly #keysAt: number
   readonly #ints: Int32Array
   readonly #floats: Float64Array
   readonly #writers = new NumberedItems<ConsumeQueueWriter>()
   readonly #numbers = new Map<ConsumeQueueWriter, number>()
 
-  constructor(memory: LinearMemory) {
+  constructor(memory: LinearMemory, { hasIndex }: { readonly hasIndex: boolean }) {
     this.#memory = memory
-    const { digestRecords, indexRecords, addName } = memory.load(
-      Uint8Array.from(Buffer.from(CODE, 'base64')),
-    )
-    this.#digest = digestRecords!
-    this.#indexRecords = indexRecords!
+    const { digestRecords, indexRecords } = memory.load<'digestRecords' | 'indexRecords'>(CODE)
+    this.#digest = digestRecords
+    this.#indexRecords = indexRecords
+    this.#keysAt = hasIndex ? memory.allotAt(KEY_COUNT_MAX * I32_BYTES) : 0
     const index = memory.allot(INDEX_BYTES)
     this.#indexAt = memory.positionOf(index)
     this.#index = new DataView(index.buffer, index.byteOffset, index.length)
-    this.#topics = new NameTable(memory, TOPICS_BYTES, addName!)
+    this.#topics = new NameTable(memory, TOPICS_BYTES)
     const digests = memory.allot(DIGEST_COUNT_MAX * DIGEST_BYTES)
     this.#digestsAt = memory.positionOf(digests)
     const { buffer, byteOffset, length } = digests
@@ -90,7 +95,14 @@ export class RecordDigests {
     const at = scanner.positionOf(offset)
     if (base < 0 || at < 0) return 0
     const end = at + Math.min(limit, scanner.readEnd) - offset
-    return this.#digest(base + at, base + end, offset, this.#topics.at, this.#digestsAt)
+    return this.#digest(
+      base + at,
+      base + end,
+      offset,
+      this.#topics.at,
+      this.#digestsAt,
+      this.#keysAt,
+    )
   }
 
   /** Lets later steps digest records of a queue. */
@@ -134,13 +146,20 @@ export class RecordDigests {
     place.setInt32(INDEX_USED_SLOT_COUNT, header.usedSlotCount, true)
     place.setFloat64(INDEX_BEGIN_TIMESTAMP, header.beginTimestampMs, true)
     const at = this.#digestsAt
-    const next = this.#indexRecords(at, from, to, physicalOffset, fileAt, this.#indexAt)
-    if (next === from) return from
+    const next = this.#indexRecords(
+      at,
+      this.#keysAt,
+      from,
+      to,
+      physicalOffset,
+      fileAt,
+      this.#indexAt,
+    )
+    if (this.keysEnd(next) === this.keysEnd(from)) return next
     header.indexCount = place.getInt32(INDEX_INDEX_COUNT, true)
     header.usedSlotCount = place.getInt32(INDEX_USED_SLOT_COUNT, true)
-    const recordEnd = place.getFloat64(INDEX_RECORD_END, true)
-    header.endPhysicalOffset = recordEnd - this.recordBytes(next - 1)
-    header.endTimestampMs = this.storeTimestampMs(next - 1)
+    header.endPhysicalOffset = place.getFloat64(INDEX_LAST_OFFSET, true)
+    header.endTimestampMs = this.storeTimestampMs(place.getInt32(INDEX_LAST_DIGEST, true))
     return next
   }
 
@@ -164,19 +183,19 @@ export class RecordDigests {
     return this.#int(index, DIGEST_TAGS_CODE)
   }
 
-  /** Hash of the unique key in the index; -1 without one. */
-  uniqueKeyHash(index: number): number {
-    return this.#int(index, DIGEST_UNIQUE_KEY_HASH)
+  /** The property DELAY; 0 without it. */
+  delayLevel(index: number): number {
+    return this.#int(index, DIGEST_DELAY_LEVEL)
   }
 
-  /** Hash of the only key in the index; -1 without one. */
-  keyHash(index: number): number {
-    return this.#int(index, DIGEST_KEY_HASH)
+  /** Number of keys of the first `count` digests: unique keys, keys and tags. */
+  keysEnd(count: number): number {
+    return count === 0 ? 0 : this.#int(count - 1, DIGEST_KEYS_END)
   }
 
-  /** Hash of the tags in the index; -1 without any. */
-  tagHash(index: number): number {
-    return this.#int(index, DIGEST_TAG_HASH)
+  /** Hash in the index of one of the keys of all digests. */
+  keyHash(key: number): number {
+    return this.#memory.view.getInt32(this.#keysAt + key * I32_BYTES, true)
   }
 
   #int(index: number, field: number): number {

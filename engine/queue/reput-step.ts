@@ -56,13 +56,12 @@ export interface ReputTools {
 
 export class Reputter {
   /** Bytes that it needs of a linear memory. */
-  static readonly MEMORY_BYTES =
-    LogScanner.MEMORY_BYTES + PropertyFinder.MEMORY_BYTES + RecordDigests.MEMORY_BYTES
+  static readonly MEMORY_BYTES = LogScanner.MEMORY_BYTES + RecordDigests.MEMORY_BYTES
   readonly #files: FileSystem
   readonly #log: LogLocation
   readonly #scanner: LogScanner
   readonly #tools: ReputTools
-  readonly #properties: PropertyFinder
+  readonly #properties = new PropertyFinder(PROPERTIES)
   #reputOffset: number
   #reputTimestampMs = 0
   #lastUnitOffset = 0
@@ -76,9 +75,11 @@ export class Reputter {
     this.#files = files
     this.#log = log
     const memory = tools.memory ?? LinearMemory.reserve(Reputter.MEMORY_BYTES)
-    this.#digests = memory === undefined ? undefined : new RecordDigests(memory)
+    this.#digests =
+      memory === undefined
+        ? undefined
+        : new RecordDigests(memory, { hasIndex: tools.index !== undefined })
     this.#scanner = new LogScanner(files, log, { checkCrc: false }, memory)
-    this.#properties = new PropertyFinder(PROPERTIES, memory)
     this.#tools = tools
     this.#reputOffset = log.reputOffset
     this.#skipsUntil = tools.deletedTopics?.endOffset ?? 0
@@ -136,11 +137,12 @@ export class Reputter {
     return offset
   }
 
-  /** Deletes the queues of a topic. Its next messages start new ones. */
-  forgetTopic(topic: string): void {
-    this.#tools.queues.delete(topic)
+  /** Deletes the queues of a topic, as {@link ConsumeQueueStore.deleteBefore}. */
+  forgetTopic(topic: string, untilOffset = Number.POSITIVE_INFINITY): number[] {
+    const keptQueueIds = this.#tools.queues.deleteBefore(topic, untilOffset)
     this.#seeds.remove(topic)
     this.#digests?.forget(topic)
+    return keptQueueIds
   }
 
   /** Deletes one queue. Its next message starts it anew. */
@@ -156,7 +158,7 @@ export class Reputter {
   /** Builds usual records in one go. @returns the offset after them */
   #takeDigests(startOffset: number, untilOffset: number): number {
     const digests = this.#digests
-    const { queues, index } = this.#tools
+    const { queues, index, delayLevels } = this.#tools
     const isRepeated = startOffset <= (index?.endPhysicalOffset ?? -1)
     if (digests === undefined || startOffset < this.#skipsUntil || isRepeated) return startOffset
     const count = digests.read(this.#scanner, startOffset, untilOffset)
@@ -164,13 +166,13 @@ export class Reputter {
     let offset = startOffset
     for (let at = 0; at < count; at += 1) {
       const recordBytes = digests.recordBytes(at)
-      queues.put(
-        digests.writer(at),
-        digests.queueOffset(at),
-        offset,
-        recordBytes,
-        digests.tagsCode(at),
-      )
+      const writer = digests.writer(at)
+      const level = digests.delayLevel(at)
+      const tagsCode =
+        level > 0 && writer.topic === delayLevels.topic
+          ? delayLevels.deliverTimestampMs(level, digests.storeTimestampMs(at))
+          : digests.tagsCode(at)
+      queues.put(writer, digests.queueOffset(at), offset, recordBytes, tagsCode)
       this.#lastUnitOffset = offset
       offset += recordBytes
     }
@@ -204,8 +206,7 @@ export class Reputter {
       messageCountOf(bytes, view),
     )
     this.#lastUnitOffset = view.physicalOffset
-    if (this.#digests === undefined || topic === delayLevels.topic) return
-    this.#digests.learn(this.#seeds.of(bytes, view.topicStart, view.topicEnd), writer)
+    this.#digests?.learn(this.#seeds.of(bytes, view.topicStart, view.topicEnd), writer)
   }
 
   #isSkipped(bytes: Buffer, view: RecordView): boolean {
@@ -269,8 +270,8 @@ function indexDigests(
     for (; at < next; at += 1) offset += digests.recordBytes(at)
     if (at === count) return
     const storeTimestampMs = digests.storeTimestampMs(at)
-    for (const keyHash of [digests.uniqueKeyHash(at), digests.keyHash(at), digests.tagHash(at)]) {
-      if (keyHash >= 0) index.put(keyHash, offset, storeTimestampMs)
+    for (let key = digests.keysEnd(at); key < digests.keysEnd(at + 1); key += 1) {
+      index.put(digests.keyHash(key), offset, storeTimestampMs)
     }
     offset += digests.recordBytes(at)
     at += 1

@@ -4,25 +4,17 @@
  * the ranges to warm; the same call succeeds afterwards.
  */
 import { totalmem } from 'node:os'
-import { equalBytes } from '../base/equal-bytes.ts'
 import { StoreError } from '../base/errors.ts'
 import { memoryLimit } from '../base/memory-limit.ts'
-import { DISK_BLOCK_BYTES, I32_BYTES, MIB } from '../base/units.ts'
+import { I32_BYTES, MIB } from '../base/units.ts'
 import type { ColdRange } from '../file/cold-range.ts'
-import { readInt32, readInt64 } from '../format/big-endian.ts'
+import { readInt32 } from '../format/big-endian.ts'
 import {
   CONSUME_QUEUE_UNIT_BYTES,
   type ConsumeQueueUnit,
   createConsumeQueueUnit,
   isPreBlankUnit,
 } from '../format/consume-queue-format.ts'
-import { createRecordView, RecordVerdict, readRecord } from '../format/record-decoder.ts'
-import {
-  PHYSICAL_OFFSET_AT,
-  QUEUE_ID_AT,
-  QUEUE_OFFSET_AT,
-  RECORD_SIZE_AT,
-} from '../format/record-format.ts'
 import type { CommitLog } from '../log/commit-log.ts'
 import type { QueueTail } from '../log/queue-tail.ts'
 import { BatchQueue } from '../queue/batch-queue.ts'
@@ -35,6 +27,8 @@ import { BuiltUnits } from './built-units.ts'
 import type { GetResult, LogSlice } from './get-result.ts'
 import { GetStatus } from './get-status.ts'
 import type { MessageFilter } from './message-filter.ts'
+import { ReadAhead } from './read-ahead.ts'
+import { flawOf, isRecordOf } from './record-check.ts'
 import { ResidentBlocks } from './resident-blocks.ts'
 import { UnbuiltUnits } from './unbuilt-units.ts'
 import { VerifiedRecords } from './verified-records.ts'
@@ -54,10 +48,6 @@ const RECENT_BYTES = Math.max(64 * MIB, memoryLimit() / 16)
 /** Warming a range may also read data after it, up to this distance. */
 const COLD_REACH_BYTES = 64 * MIB
 
-/** Extent of the check of a record. */
-const ALL = { checkCrc: true }
-const STRUCTURE = { checkCrc: false }
-
 export interface GetRequest {
   readonly queueOffset: number
   readonly messageCountMax: number
@@ -74,9 +64,17 @@ interface Units {
   get(index: number, unit: ConsumeQueueUnit): void
 }
 
+const readAheads = new WeakMap<MessageReader, ReadAhead>()
+
+/** The read-ahead of a reader. It is not a member, because the reader's type is public. */
+export function readAheadOf(reader: MessageReader): ReadAhead {
+  return readAheads.get(reader)!
+}
+
 export class MessageReader {
   /** Upper limits for every answer. */
   limits: AnswerLimits = ANSWER_LIMITS
+  readonly #readAhead: ReadAhead
   readonly #log: CommitLog
   /** Where this process started to write. Everything before was read from the disk. */
   readonly #ownOffset: number
@@ -86,23 +84,18 @@ export class MessageReader {
   readonly #unbuilt: UnbuiltUnits
   readonly #batches: BatchUnits
   readonly #unit = createConsumeQueueUnit()
-  readonly #view = createRecordView()
   readonly #resident = new ResidentBlocks()
   readonly #verified = new VerifiedRecords()
   /** Time of the current read, taken once for all its records. */
   #nowMs = 0
-  /**
-   * Disk blocks of the queue file, during a read: the one with the current unit, and the one with
-   * the last unit whose record was checked completely.
-   */
-  #block = 0
-  #wholeBlock = -1
   /** Number of units in the current read, and of messages in the current record. */
   #unitCount = 0
   #messageCount = 1
 
   constructor(log: CommitLog, reputOffset: () => number, delayLevels: DelayLevels) {
     this.#log = log
+    this.#readAhead = new ReadAhead(log.segments, this.#verified)
+    readAheads.set(this, this.#readAhead)
     this.#ownOffset = log.writtenOffset
     this.#built = new BuiltUnits(SCANNED_UNITS_MAX, reputOffset)
     this.#unbuilt = new UnbuiltUnits(log, reputOffset, delayLevels)
@@ -179,18 +172,10 @@ export class MessageReader {
     const batches = units === this.#batches ? this.#batches : undefined
     const unitCount = this.#unitCount
     result.status = GetStatus.NO_MATCHED_MESSAGE
-    // A read never crosses the end of a queue file.
-    const position = (queueOffset * CONSUME_QUEUE_UNIT_BYTES) % queue.location.fileBytes
-    this.#wholeBlock = -1
     let nextOffset = queueOffset
     let deletedUntil = 0
     for (let index = 0; index < unitCount; index += 1) {
       units.get(index, this.#unit)
-      // Check the records of all batches completely.
-      this.#block =
-        batches === undefined
-          ? Math.floor((position + index * CONSUME_QUEUE_UNIT_BYTES) / DISK_BLOCK_BYTES)
-          : index
       this.#messageCount = batches === undefined ? 1 : batches.at(index).messageCount
       const unitOffset = batches === undefined ? nextOffset : batches.at(index).firstOffset
       const { physicalOffset, recordBytes } = this.#unit
@@ -213,7 +198,11 @@ export class MessageReader {
     }
     result.nextBeginOffset = nextOffset
     // Records without a unit were written a moment ago.
-    if (units !== this.#unbuilt) this.#findCold(result)
+    if (units !== this.#unbuilt) {
+      this.#findCold(result)
+      const oldUntil = Math.min(this.#recentOffset(), this.#log.writtenOffset)
+      this.#readAhead.note(result.slices, result.totalBytes, oldUntil, this.#nowMs)
+    }
     if (result.coldRanges.length > 0) {
       result.status = GetStatus.COLD
       result.nextBeginOffset = queueOffset
@@ -293,9 +282,10 @@ export class MessageReader {
     const { segment, start, lengthBytes } = slice
     const end = start + lengthBytes
     if (end > segment.sizeBytes) return corrupt(slice, queue, 'no record fits there')
-    const isOld = segment.startOffset + start < this.#recentOffset()
+    const physicalOffset = segment.startOffset + start
+    const isOld = physicalOffset < this.#recentOffset()
     const isLookedInto = isOld || filter?.matchesRecord !== undefined
-    if (isLookedInto && !this.#isResident(slice)) {
+    if (isLookedInto && (this.#readAhead.isLoading(physicalOffset) || !this.#isResident(slice))) {
       if (isRuledOut(queue, queueOffset, filter)) return undefined
       result.coldRanges.push(rangeOf(slice))
       this.#add(result, slice)
@@ -308,39 +298,20 @@ export class MessageReader {
     return undefined
   }
 
-  /**
-   * Checks a record that was read from the disk against its checksum and its unit. Java checks
-   * neither in broker nor client.
-   *
-   * A record that was verified recently is checked completely only once for each answer and disk
-   * block of units. For the others the ids and offsets in the record are compared. This still finds
-   * a misplaced disk block, because all its units lead to another queue.
-   */
+  /** A checksum is verified once for all consumers, but every read compares record and unit. */
   #corruptionOf(
     queue: ReadableQueue,
     queueOffset: number,
     slice: LogSlice,
   ): StoreError | undefined {
-    const { segment, start, lengthBytes } = slice
-    const physicalOffset = segment.startOffset + start
-    const log = segment.region.bytes
-    const view = this.#view
-    const isVerified = this.#verified.has(physicalOffset, this.#nowMs)
-    const isOneOfMany = isVerified && this.#block === this.#wholeBlock
-    if (isOneOfMany && saysItsPlace(slice, queueOffset, queue.queueId)) return undefined
-    const checks = isVerified ? STRUCTURE : ALL
-    const verdict = readRecord(log, start, start + lengthBytes, view, checks)
-    if (verdict !== RecordVerdict.WHOLE) return corrupt(slice, queue, verdict)
-    const isWanted =
-      view.physicalOffset === physicalOffset &&
-      view.totalBytes === lengthBytes &&
-      view.queueOffset === queueOffset &&
-      view.queueId === queue.queueId &&
-      equalBytes(log, view.topicStart, view.topicEnd, queue.topicBytes)
-    if (!isWanted) return corrupt(slice, queue, 'there is a different record')
-    this.#wholeBlock = this.#block
-    if (!isVerified) this.#verified.add(physicalOffset, this.#nowMs)
-    return undefined
+    const physicalOffset = slice.segment.startOffset + slice.start
+    if (!this.#verified.has(physicalOffset, this.#nowMs)) {
+      const flaw = flawOf(slice)
+      if (flaw !== undefined) return corrupt(slice, queue, flaw)
+      this.#verified.add(physicalOffset, this.#nowMs)
+    }
+    if (isRecordOf(slice, queue, queueOffset)) return undefined
+    return corrupt(slice, queue, 'there is a different record')
   }
 
   /** Whether a range is in memory. Remembers the end of ranges that are not. */
@@ -412,27 +383,12 @@ export class MessageReader {
   }
 }
 
-/** Whether the record's own fields name this place in the log and in the queue. */
-function saysItsPlace(
-  { segment, start, lengthBytes }: LogSlice,
-  queueOffset: number,
-  queueId: number,
-): boolean {
-  const log = segment.region.bytes
-  return (
-    readInt32(log, start + RECORD_SIZE_AT) === lengthBytes &&
-    readInt64(log, start + PHYSICAL_OFFSET_AT) === segment.startOffset + start &&
-    readInt64(log, start + QUEUE_OFFSET_AT) === queueOffset &&
-    readInt32(log, start + QUEUE_ID_AT) === queueId
-  )
-}
-
 function corrupt(
   { segment, start }: LogSlice,
   { topic, queueId }: ReadableQueue,
   why: string,
 ): StoreError {
-  const place = `${segment.path} is damaged at byte ${start}`
+  const place = `${segment.path} is corrupt at byte ${start}`
   const message = `${place}, to which queue ${queueId} of ${topic} refers: ${why}`
   return new StoreError('STORE_RECORD_CORRUPT', message)
 }

@@ -32,6 +32,8 @@ type Answers = Float64Array
 
 export class ResidentBlocks {
   readonly #answers = new WeakMap<LogSegment, Answers>()
+  /** Consecutive calls are mostly for the same segment. */
+  #latest: { readonly segment: LogSegment; readonly answers: Answers } | undefined
 
   /** True when reading this part of the log will not wait for the disk. `nowMs` is monotonic. */
   has({ segment, start, lengthBytes }: LogSlice, nowMs: number): boolean {
@@ -55,11 +57,13 @@ export class ResidentBlocks {
   }
 
   #answersOf(segment: LogSegment): Answers {
+    if (this.#latest?.segment === segment) return this.#latest.answers
     let answers = this.#answers.get(segment)
     if (answers === undefined) {
       answers = new Float64Array(Math.ceil(segment.sizeBytes / BLOCK_BYTES))
       this.#answers.set(segment, answers)
     }
+    this.#latest = { segment, answers }
     return answers
   }
 }

@@ -45,6 +45,22 @@ export class VerifiedRecords {
     block.cells[byteOf(cell)]! |= bitOf(cell)
   }
 
+  /** False when no record of the block around a physical offset is remembered. */
+  hasAnyNear(physicalOffset: number): boolean {
+    return this.#blocks.has(blockOf(physicalOffset))
+  }
+
+  /** Forgets the records that start in a range, and at most a few around it. */
+  clear(physicalOffset: number, lengthBytes: number): void {
+    const endOffset = physicalOffset + lengthBytes
+    for (let from = physicalOffset; from < endOffset; ) {
+      const number = blockOf(from)
+      const to = Math.min(endOffset, (number + 1) * BLOCK_BYTES)
+      this.#blocks.get(number)?.cells.fill(0, byteOf(cellOf(from)), byteOf(cellOf(to - 1)) + 1)
+      from = to
+    }
+  }
+
   /** Forgets all records in the blocks that a range touches. */
   forget(physicalOffset: number, lengthBytes: number): void {
     const last = blockOf(physicalOffset + lengthBytes - 1)
@@ -70,8 +86,9 @@ function blockOf(physicalOffset: number): number {
   return Math.floor(physicalOffset / BLOCK_BYTES)
 }
 
+/** The operator % is slow for offsets beyond 2 GiB. */
 function cellOf(physicalOffset: number): number {
-  return Math.floor((physicalOffset % BLOCK_BYTES) / CELL_BYTES)
+  return Math.floor((physicalOffset - blockOf(physicalOffset) * BLOCK_BYTES) / CELL_BYTES)
 }
 
 function byteOf(cell: number): number {

@@ -22,9 +22,13 @@ const TABLE_LOOP_MAX_BYTES = 640
  * `ChecksumBuffer` computes it faster.
  */
 export function bodyCrcOf(buffer: Buffer, start: number, end: number): number {
-  if (end - start <= TABLE_LOOP_MAX_BYTES) return tableCrc(dataViewOf(buffer), start, end)
-  return plainBodyCrc(buffer, start, end)
+  if (end - start > TABLE_LOOP_MAX_BYTES) return plainBodyCrc(buffer, start, end)
+  if (latest?.buffer !== buffer) latest = { buffer, view: dataViewOf(buffer) }
+  return tableCrc(latest.view, start, end)
 }
+
+/** Scans check many records of one buffer, and creating a view takes half as long as a checksum. */
+let latest: { readonly buffer: Buffer; readonly view: DataView } | undefined
 
 /** The plain twin of {@link bodyCrcOf}, and of the checksums in a `ChecksumBuffer`. */
 export function plainBodyCrc(buffer: Buffer, start: number, end: number): number {

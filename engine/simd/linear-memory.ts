@@ -1,10 +1,8 @@
 import { assert } from '../base/assert.ts'
 import { processLimit } from '../base/process-limits.ts'
-import { COPY_FUNCTION } from './copy-code.ts'
+import { CODE } from './core-code.ts'
 import { crcTables } from './crc.ts'
-import { CRC_FUNCTION, CRC_TABLES_BYTES, CRC_TABLES_WORDS } from './crc-code.ts'
-import { FITS_FUNCTION } from './template-code.ts'
-import { type CodeFunction, moduleOf } from './wasm-code.ts'
+import { OVERRUN_BYTES } from './overrun.ts'
 
 /** A function of WebAssembly code. */
 export type Call = (...values: number[]) => number
@@ -20,7 +18,8 @@ declare const WebAssembly: {
   readonly validate: (code: Uint8Array<ArrayBuffer>) => boolean
 }
 
-const MEMORY_NAME = { module: 'linear', name: 'memory' }
+/** Sixteen tables of 256 words. */
+const CRC_TABLES_BYTES = 0x4000
 const MEMORY_PAGE_BYTES = 0x1_0000
 /** WebAssembly addresses at most 4 GiB. */
 const MEMORY_PAGES_MAX = 0x1_0000
@@ -30,28 +29,22 @@ const ALIGNMENT_BYTES = 16
 let compiled: { readonly module: object | undefined } | undefined
 
 /**
- * Memory that the WebAssembly code of this folder works on directly. Other folders reserve a
- * memory, allocate buffers in it and pass it on. Only this folder uses its other members.
+ * Memory that WebAssembly code works on directly. Its users allocate buffers in it, and load their
+ * modules into it.
  *
- *     | tables of the checksum | allocated … | free |
+ *     | tables of the checksum | allocated … | free | overrun |
  */
 export class LinearMemory {
   /** The whole memory, for writing at positions that other code has found. */
-  readonly bytes: Uint8Array
+  readonly bytes: Buffer
+  /** The same, for numbers. WebAssembly's are little-endian. */
+  readonly view: DataView
   readonly #buffer: ArrayBuffer
-  readonly #imports: Readonly<Record<string, object>>
-  /** Checksum of the bytes from `start` to `end`, see crc-code.ts. */
+  readonly #env: { readonly memory: Memory }
+  /** Checksum of the bytes from `start` to `end`, see assembly/crc.ts. */
   readonly crc: (start: number, end: number) => number
-  /** Compares bytes with a template, see template-code.ts. */
-  readonly fits: (
-    at: number,
-    length: number,
-    bytes: number,
-    mask: number,
-    below: number,
-    first: number,
-    second: number,
-  ) => number
+  /** Adds an entry to a `NameTable`. */
+  readonly addName: (table: number, entry: number) => void
   /**
    * Copies bytes from one position to another and returns the end of the copy. It needs no view of
    * the source: 13 instead of 63 ns for 128 bytes, 33 instead of 85 for 1 KiB (Node 20).
@@ -73,7 +66,9 @@ export class LinearMemory {
     if (Number.isFinite(processLimit('Max address space'))) return undefined
     compiled ??= { module: compile() }
     if (compiled.module === undefined) return undefined
-    const pageCount = Math.ceil((CRC_TABLES_BYTES + lengthBytes) / MEMORY_PAGE_BYTES)
+    const pageCount = Math.ceil(
+      (CRC_TABLES_BYTES + lengthBytes + OVERRUN_BYTES) / MEMORY_PAGE_BYTES,
+    )
     if (pageCount > MEMORY_PAGES_MAX) return undefined
     try {
       const memory = new WebAssembly.Memory({ initial: pageCount, maximum: pageCount })
@@ -86,22 +81,29 @@ export class LinearMemory {
 
   private constructor(module: object, memory: Memory) {
     this.#buffer = memory.buffer
-    this.bytes = new Uint8Array(memory.buffer)
-    const words = new Int32Array(memory.buffer, 0, CRC_TABLES_WORDS)
+    this.bytes = Buffer.from(memory.buffer)
+    this.view = new DataView(memory.buffer)
+    const words = new Int32Array(memory.buffer, 0, CRC_TABLES_BYTES / Int32Array.BYTES_PER_ELEMENT)
     for (const [index, table] of crcTables().entries()) words.set(table, index * table.length)
-    this.#imports = { [MEMORY_NAME.module]: { [MEMORY_NAME.name]: memory } }
-    const { exports } = new WebAssembly.Instance(module, this.#imports)
-    this.crc = exportOf(exports, CRC_FUNCTION)
-    this.fits = exportOf(exports, FITS_FUNCTION)
-    this.copy = exportOf(exports, COPY_FUNCTION)
+    this.#env = { memory }
+    const { addName, copy, crc } = new WebAssembly.Instance(module, { env: this.#env }).exports
+    this.addName = addName!
+    this.copy = copy!
+    this.crc = crc!
   }
 
   /** Allocates a buffer of zeros, which is never freed. */
   allot(lengthBytes: number): Buffer {
     const start = this.#free
-    assert(start + lengthBytes <= this.#buffer.byteLength, 'the memory has room for its users')
+    const end = start + lengthBytes + OVERRUN_BYTES
+    assert(end <= this.#buffer.byteLength, 'the memory has room for its users')
     this.#free = Math.ceil((start + lengthBytes) / ALIGNMENT_BYTES) * ALIGNMENT_BYTES
     return Buffer.from(this.#buffer, start, lengthBytes)
+  }
+
+  /** Like {@link allot}, but returns the position of the buffer. */
+  allotAt(lengthBytes: number): number {
+    return this.allot(lengthBytes).byteOffset
   }
 
   /** Position of `buffer` in this memory; -1 when it is elsewhere. */
@@ -114,34 +116,26 @@ export class LinearMemory {
   }
 
   /**
-   * Compiles a module for this memory, `env.memory`. It may import the functions `crc` and `fits`
-   * from `linear`.
-   * @param others functions of other modules by the module's name
+   * Compiles a module for this memory.
+   * @param code in base64, from gen-assembly.ts
+   * @param imports functions that it declares, by the name of the file that declares them
+   * @returns its functions, of which the caller names those that it uses
    */
-  load(
-    code: Uint8Array<ArrayBuffer>,
-    others: Readonly<Record<string, Readonly<Record<string, Call>>>> = {},
-  ): Readonly<Record<string, Call>> {
-    const env = this.#imports[MEMORY_NAME.module]
-    const linear = { [CRC_FUNCTION.name]: this.crc, [FITS_FUNCTION.name]: this.fits }
-    const module = new WebAssembly.Module(code)
-    return new WebAssembly.Instance(module, { env, linear, ...others }).exports
-  }
-
-  /** Compiles another function for this memory. */
-  link(code: CodeFunction): Call {
-    const module = new WebAssembly.Module(moduleOf(MEMORY_NAME, [code]))
-    return exportOf(new WebAssembly.Instance(module, this.#imports).exports, code)
+  load<Name extends string>(
+    code: string,
+    imports: Readonly<Record<string, object>> = {},
+  ): Readonly<Record<Name, Call>> {
+    const module = new WebAssembly.Module(bytesOf(code))
+    const { exports } = new WebAssembly.Instance(module, { env: this.#env, ...imports })
+    return exports
   }
 }
 
-function exportOf(exports: Readonly<Record<string, Call>>, { name }: CodeFunction): Call {
-  const call = exports[name]
-  assert(call !== undefined, 'the module exports its function')
-  return call
+function bytesOf(code: string): Uint8Array<ArrayBuffer> {
+  return Uint8Array.from(Buffer.from(code, 'base64'))
 }
 
 function compile(): object | undefined {
-  const code = moduleOf(MEMORY_NAME, [CRC_FUNCTION, FITS_FUNCTION, COPY_FUNCTION])
+  const code = bytesOf(CODE)
   return WebAssembly.validate(code) ? new WebAssembly.Module(code) : undefined
 }

@@ -43,20 +43,13 @@ export class NameTable {
     return NAME_SLOTS * WORD_BYTES + entriesBytes + 2 * ALIGNMENT
   }
 
-  /**
-   * @param entriesBytes room for all names and items
-   * @param add is `addName` of the code
-   */
-  constructor(
-    memory: LinearMemory,
-    entriesBytes: number,
-    add: (table: number, entry: number) => void,
-  ) {
+  /** @param entriesBytes room for all names and items */
+  constructor(memory: LinearMemory, entriesBytes: number) {
     this.#slots = memory.allot(NAME_SLOTS * WORD_BYTES)
     this.at = memory.positionOf(this.#slots)
     this.#entries = memory.allot(entriesBytes)
     this.#entriesAt = memory.positionOf(this.#entries)
-    this.#add = add
+    this.#add = memory.addName
   }
 
   has(name: string, item: number): boolean {
@@ -65,25 +58,19 @@ export class NameTable {
     return this.#entries.readInt32LE(at + NAME_ITEMS + item * WORD_BYTES) !== UNKNOWN_ITEM
   }
 
-  /** The second value of a name; undefined for an unknown one. */
-  secondValueOf(name: string): number | undefined {
-    const at = this.#known.get(name)
-    return at === undefined ? undefined : this.#entries.readInt32LE(at + NAME_SECOND_VALUE)
+  /** Adds a name without items. */
+  add(name: string, values: readonly [number, number]): void {
+    this.#find({ name, nameBytes: Buffer.from(name), itemCount: 0, values })
   }
 
   /** Sets the number of one item. When the table is full, it forgets all other names first. */
   set(name: TableName, item: number, number: number): void {
-    let at = this.#known.get(name.name)
-    if (at !== undefined && this.#entries.readInt32LE(at + NAME_ITEM_COUNT) <= item) {
+    const known = this.#known.get(name.name)
+    if (known !== undefined && this.#entries.readInt32LE(known + NAME_ITEM_COUNT) <= item) {
       this.remove(name.name)
-      at = undefined
     }
-    if (at === undefined) {
-      if (!this.#hasRoom(name)) this.clear()
-      if (!this.#hasRoom(name)) return
-      at = this.#append(name)
-    }
-    this.#entries.writeInt32LE(number, at + NAME_ITEMS + item * WORD_BYTES)
+    const at = this.#find(name)
+    if (at !== undefined) this.#entries.writeInt32LE(number, at + NAME_ITEMS + item * WORD_BYTES)
   }
 
   /** Its room stays taken until the table is full. */
@@ -99,6 +86,15 @@ export class NameTable {
     this.#known.clear()
     this.#end = 0
     this.#addedCount = 0
+  }
+
+  /** The entry of a name, which is added if necessary; undefined when no table has room for it. */
+  #find(name: TableName): number | undefined {
+    const at = this.#known.get(name.name)
+    if (at !== undefined) return at
+    if (entryBytes(name) > this.#entries.length) return undefined
+    if (!this.#hasRoom(name)) this.clear()
+    return this.#append(name)
   }
 
   #hasRoom(name: TableName): boolean {

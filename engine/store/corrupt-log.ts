@@ -22,10 +22,10 @@ export function corruptLogError(
   const { path, position } = placeOf(files, { directory, segmentBytes }, endOffset)
   const lostBytes = durableOffset - endOffset
   const message =
-    `the log is damaged at ${endOffset} (${path}, byte ${position}): ` +
+    `the log is corrupt at ${endOffset} (${path}, byte ${position}): ` +
     `there is ${FOUND_WORDS[finding]}. The log was flushed up to ${durableOffset}, ` +
     `so the ${lostBytes} bytes in between may contain acknowledged messages. ` +
-    `"agena store verify ${root}" lists all damage, and "agena store repair ${root} --dry-run" ` +
+    `"agena store verify ${root}" lists all corruption; "agena store repair ${root} --dry-run" ` +
     'shows the possible repair'
   return new StoreError('STORE_LOG_CORRUPT', message)
 }

@@ -4,7 +4,10 @@
  */
 import { join } from 'node:path'
 import { StoreError } from '../base/errors.ts'
-import type { FileSystem } from '../file/file-system.ts'
+import { type FileSystem, readWholeFile } from '../file/file-system.ts'
+import { storeLayout } from '../file/store-layout.ts'
+import { loadDurableMark } from './durable-mark.ts'
+import { findOtherTimerPrecision } from './timer-precision.ts'
 
 interface DataForm {
   /** Description of the data. */
@@ -26,13 +29,28 @@ const EXPORT_TABLES =
   'export them with "mqadmin rocksDBConfigToJson" into topics.json, subscriptionGroup.json and ' +
   'consumerOffset.json'
 
-const DATA_FORMS: readonly DataForm[] = [
+/** The log of a store that `agena store convert` has not finished. */
+export const CONVERTING_FOLDER = 'commitlog.converting'
+
+/** With these, the commit log is not the whole log. */
+const LOG_FORMS: readonly DataForm[] = [
   {
     data: 'the log of a DLedger group',
     setting: 'enableDLegerCommitLog=true',
-    solution: 'let RocketMQ serve it until its messages are consumed, and start with a new store',
-    find: (files, root) => files.list(root).find((name) => name.startsWith('dledger-')),
+    solution:
+      'convert the store with "agena store convert", and use elected masters ' +
+      '(enableControllerMode=true)',
+    find: (files, root) => listDLedgerFolders(files, root)[0],
   },
+  {
+    data: 'an unfinished conversion',
+    setting: 'agena store convert',
+    solution: 'wait for that command, or run it again if it was interrupted or failed',
+    find: findPath(CONVERTING_FOLDER),
+  },
+]
+
+const ROCKSDB_AND_TIERED_FORMS: readonly DataForm[] = [
   {
     data: 'topics, groups and offsets in RocksDB',
     setting: 'storeType=defaultRocksDB',
@@ -58,7 +76,7 @@ const DATA_FORMS: readonly DataForm[] = [
     find: findRocksDb('consumequeue'),
   },
   {
-    data: 'timed messages, half messages or the index in RocksDB',
+    data: 'scheduled messages, half messages or the index in RocksDB',
     setting: 'timerRocksDBEnable, transRocksDBEnable or indexRocksDBEnable',
     solution:
       'turn these settings off and let RocketMQ deliver the messages that wait there, ' +
@@ -79,20 +97,76 @@ const DATA_FORMS: readonly DataForm[] = [
       'then move the file away',
     find: findPath('config/tieredStoreMetadata.json'),
   },
+]
+
+/**
+ * Checked only until Agena has opened the store: after that, rejecting it would save nothing, and a
+ * slave of RocketMQ's master builds some of these files itself.
+ */
+const TAKEOVER_FORMS: readonly DataForm[] = [
   {
     data: 'compacted topics',
     setting: 'the attribute cleanup.policy=COMPACTION of a topic',
     solution: 'let RocketMQ serve it until they are consumed, then move the folder away',
-    find: (files, root) => {
-      const [topic] = files.list(join(root, 'compaction/commitLog'))
-      return topic === undefined ? undefined : `compaction/commitLog/${topic}`
-    },
+    find: findEntry('compaction/compactionLog', ''),
+  },
+  {
+    data: 'consume queues in RocksDB',
+    setting: 'useSeparateStorePathForRocksdbCQ=true',
+    solution: 'move the folder away: missing queue files are rebuilt from the log',
+    find: findRocksDb('consumequeue_rocksdb'),
+  },
+  {
+    data: 'the offsets of all consumer groups',
+    setting: 'enableLmq=true',
+    solution:
+      'rename it to consumerOffset.json if RocketMQ last ran with this setting, ' +
+      'otherwise move it away',
+    find: findPath('config/lmqConsumerOffset.json'),
+  },
+  {
+    data: 'a light message queue',
+    setting: 'enableLmq=true',
+    solution:
+      'let RocketMQ serve it until they are all consumed, then move the %LMQ%* folders away',
+    find: findEntry('consumequeue', '%LMQ%'),
+  },
+  {
+    data: 'the checkpoints of popped messages',
+    setting: 'POP or gRPC consumers',
+    solution:
+      'let these consumers acknowledge all messages and retries with RocketMQ, ' +
+      'then move the folder away',
+    find: findEntry('consumequeue', 'rmq_sys_REVIVE_LOG_'),
+  },
+  {
+    data: 'the queue mappings of static topics',
+    setting: 'mqadmin updateStaticTopic',
+    solution: 'let RocketMQ serve it until they are consumed, then delete these topics',
+    find: findText('config/topicQueueMapping.json', 'hostedQueues'),
+  },
+  {
+    data: 'users or ACLs in RocksDB',
+    setting: 'authenticationMetadataProvider',
+    solution:
+      'copy them to another broker with "agena admin copyUser" and "copyAcl", ' +
+      'move config/users and config/acls away, and copy them back after the start',
+    find: findRocksDbData('config/users', 'config/acls'),
+  },
+  {
+    data: 'scheduled messages in slots of another length than a second',
+    setting: 'timerPrecisionMs',
+    solution: 'let RocketMQ deliver them, then move timerwheel* and timerlog away',
+    find: findOtherTimerPrecision,
   },
 ]
 
+const OTHER_FORMS: readonly DataForm[] = [...ROCKSDB_AND_TIERED_FORMS, ...TAKEOVER_FORMS]
+const DATA_FORMS: readonly DataForm[] = [...LOG_FORMS, ...OTHER_FORMS]
+
 /** One sentence for each kind of data in the store that cannot be read. */
-export function describeForeignData(files: FileSystem, root: string): string[] {
-  return DATA_FORMS.flatMap(({ data, setting, solution, find }) => {
+export function describeForeignData(files: FileSystem, root: string, forms = DATA_FORMS): string[] {
+  return forms.flatMap(({ data, setting, solution, find }) => {
     const path = find(files, root)
     if (path === undefined) return []
     return [
@@ -106,9 +180,42 @@ export function describeForeignData(files: FileSystem, root: string): string[] {
  * @throws {StoreError} `STORE_FORM_UNSUPPORTED` with the path, RocketMQ's setting and the solution
  */
 export function checkDataForms(files: FileSystem, root: string): void {
-  const found = describeForeignData(files, root)
+  const wasOpened = loadDurableMark(files, storeLayout(root)) !== undefined
+  reject(files, root, wasOpened ? [...LOG_FORMS, ...ROCKSDB_AND_TIERED_FORMS] : DATA_FORMS)
+}
+
+/** Rejects a store whose log Agena could read only in part. @throws as {@link checkDataForms} */
+export function checkLogForm(files: FileSystem, root: string): void {
+  reject(files, root, LOG_FORMS)
+}
+
+/** Rejects a store with data that a conversion would lose. @throws as {@link checkDataForms} */
+export function checkConvertible(files: FileSystem, root: string): void {
+  reject(files, root, OTHER_FORMS)
+}
+
+/** Names of the folders `dledger-<dLegerSelfId>`. */
+export function listDLedgerFolders(files: FileSystem, root: string): string[] {
+  const names = files.list(root).filter((name) => name.startsWith('dledger-'))
+  return names.filter((name) => files.isDirectory(join(root, name)))
+}
+
+function reject(files: FileSystem, root: string, forms: readonly DataForm[]): void {
+  const found = describeForeignData(files, root, forms)
   if (found.length === 0) return
   throw new StoreError('STORE_FORM_UNSUPPORTED', `${found.join('. ')}. Nothing was changed`)
+}
+
+function findEntry(folder: string, prefix: string): DataForm['find'] {
+  return (files, root) => {
+    const name = files.list(join(root, folder)).find((one) => one.startsWith(prefix))
+    return name === undefined ? undefined : join(folder, name)
+  }
+}
+
+function findText(path: string, text: string): DataForm['find'] {
+  return (files, root) =>
+    readWholeFile(files, join(root, path))?.includes(text) ? path : undefined
 }
 
 function findPath(...paths: readonly string[]): DataForm['find'] {
@@ -120,11 +227,12 @@ function findRocksDb(...folders: readonly string[]): DataForm['find'] {
 }
 
 /** RocketMQ always creates these folders, and may leave them empty. */
-function findRocksDbData(folder: string): DataForm['find'] {
-  return (files, root) => {
-    const names = files.list(join(root, folder)).filter((name) => ROCKSDB_DATA.test(name))
-    return names.some((name) => holdsBytes(files, join(root, folder, name))) ? folder : undefined
-  }
+function findRocksDbData(...folders: readonly string[]): DataForm['find'] {
+  return (files, root) =>
+    folders.find((folder) => {
+      const names = files.list(join(root, folder)).filter((name) => ROCKSDB_DATA.test(name))
+      return names.some((name) => holdsBytes(files, join(root, folder, name)))
+    })
 }
 
 function holdsBytes(files: FileSystem, path: string): boolean {

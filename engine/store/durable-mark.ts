@@ -2,6 +2,8 @@
  * Keeps the file `agena/durable`, which records how far the log was certainly on the disk. An
  * incomplete record before that offset is damage. After it, a crash or a loss of power has torn a
  * write.
+ *
+ * The log library can also keep `agena/written` in the same format, for readers in other processes.
  */
 import { join } from 'node:path'
 import { type FileSystem, readWholeFile, writeFully } from '../file/file-system.ts'
@@ -14,9 +16,15 @@ import {
   writeDurableMark,
 } from '../format/durable-mark-format.ts'
 
+export type MarkName = 'durable' | 'written'
+
 /** Loads the mark; undefined when there is none, as in a store of Java, or when it is damaged. */
-export function loadDurableMark(files: FileSystem, layout: StoreLayout): DurableMark | undefined {
-  const content = readWholeFile(files, durableMarkPath(layout))
+export function loadDurableMark(
+  files: FileSystem,
+  layout: StoreLayout,
+  name: MarkName = 'durable',
+): DurableMark | undefined {
+  const content = readWholeFile(files, markPath(layout, name))
   return content === undefined ? undefined : readDurableMark(content)
 }
 
@@ -28,10 +36,20 @@ export function saveDurableMark(files: FileSystem, layout: StoreLayout, mark: Du
   if (isSame) return
   const content = Buffer.alloc(DURABLE_MARK_BYTES)
   writeDurableMark(content, mark)
-  replaceSmallFile(files, { path: durableMarkPath(layout), workDirectory: layout.work }, content)
+  replaceSmallFile(
+    files,
+    { path: markPath(layout, 'durable'), workDirectory: layout.work },
+    content,
+  )
 }
 
-/** Updates the mark of an open store with one write and no sync. Used by the flush thread. */
+/** The written mark of an earlier process may be ahead of what has survived. */
+export function removeWrittenMark(files: FileSystem, layout: StoreLayout): void {
+  const path = markPath(layout, 'written')
+  if (files.exists(path)) files.unlink(path)
+}
+
+/** Updates a mark of an open store with one write and no sync. */
 export class DurableMarkWriter {
   readonly #files: FileSystem
   readonly #path: string
@@ -41,9 +59,14 @@ export class DurableMarkWriter {
   #fd = -1
 
   /** @param mark the current contents of the file */
-  constructor(files: FileSystem, layout: StoreLayout, mark: DurableMark) {
+  constructor(
+    files: FileSystem,
+    layout: StoreLayout,
+    mark: DurableMark,
+    name: MarkName = 'durable',
+  ) {
     this.#files = files
-    this.#path = durableMarkPath(layout)
+    this.#path = markPath(layout, name)
     this.#segmentBytes = mark.segmentBytes
     this.#durableOffset = mark.durableOffset
   }
@@ -51,7 +74,7 @@ export class DurableMarkWriter {
   /** Records that everything before `durableOffset` is on the disk. Call it after the sync. */
   write(durableOffset: number): void {
     if (durableOffset === this.#durableOffset) return
-    if (this.#fd === -1) this.#fd = this.#files.open(this.#path, 'write')
+    if (this.#fd === -1) this.#fd = this.#files.open(this.#path, 'create')
     const content = this.#content
     writeDurableMark(content, { durableOffset, segmentBytes: this.#segmentBytes })
     const range = { start: 0, lengthBytes: DURABLE_MARK_BYTES, position: 0 }
@@ -65,6 +88,6 @@ export class DurableMarkWriter {
   }
 }
 
-function durableMarkPath(layout: StoreLayout): string {
-  return join(layout.work, 'durable')
+function markPath(layout: StoreLayout, name: MarkName): string {
+  return join(layout.work, name)
 }

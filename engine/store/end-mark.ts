@@ -1,6 +1,6 @@
 /**
- * Records the end of the log and its last record at a clean stop. Java does not update the mark, so
- * the next start checks whether it is still right.
+ * Records the last built record at a clean stop, after which the next start scans the log. Java
+ * does not update the mark, so that start checks whether it is still right.
  */
 import { join } from 'node:path'
 import { type FileSystem, readWholeFile } from '../file/file-system.ts'

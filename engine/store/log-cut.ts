@@ -37,6 +37,8 @@ export interface LogCut {
    * must be kept before it is cut.
    */
   readonly kind: 'torn' | 'damaged'
+  /** Only zeros follow this physical offset. @default unknown */
+  readonly usedUntilOffset?: number | undefined
 }
 
 interface Place {
@@ -110,7 +112,8 @@ function keep(place: Place, cut: LogCut, source: CutPlace): void {
   const target = isTorn
     ? join(layout.work, `${TORN_PREFIX}${segmentName(cut.offset)}`)
     : cutPath(place, cut.offset)
-  const restBytes = cut.segmentBytes - source.position
+  const usedBytes = (cut.usedUntilOffset ?? Number.POSITIVE_INFINITY) - cut.offset
+  const restBytes = Math.min(usedBytes, cut.segmentBytes - source.position)
   const lengthBytes = isTorn ? Math.min(restBytes, TORN_BYTES_MAX) : restBytes
   try {
     const keptBytes = copyUsed(place, source, lengthBytes, target)

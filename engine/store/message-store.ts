@@ -3,13 +3,14 @@
  * a directory. Flush and reput are separate steps that other threads run.
  */
 import { join } from 'node:path'
+import type { Clock } from '../base/clock.ts'
 import { StoreError } from '../base/errors.ts'
 import type { Logger } from '../base/logger.ts'
 import { openFilesMax } from '../base/open-files-limit.ts'
-import { DISK_BLOCK_BYTES } from '../base/units.ts'
+import { DISK_BLOCK_BYTES, I32_BYTES } from '../base/units.ts'
 import { DescriptorCache } from '../file/descriptor-cache.ts'
 import { makeDurableDirectory } from '../file/durable-directory.ts'
-import type { FileSystem } from '../file/file-system.ts'
+import { type FileSystem, readFully } from '../file/file-system.ts'
 import { storeErrorOf } from '../file/posix.ts'
 import { findSegment, type StoreLayout, storeLayout } from '../file/store-layout.ts'
 import { type StoreLock, StoreLocks } from '../file/store-lock.ts'
@@ -34,6 +35,7 @@ import type { ReadableQueue } from '../queue/readable-queue.ts'
 import type { GetResult } from '../read/get-result.ts'
 import { type GetRequest, MessageReader } from '../read/message-reader.ts'
 import { ReadFailures } from '../read/read-failures.ts'
+import { markClosed, markOpen, markUnbuilt } from './abort-marker.ts'
 import { checkDataForms } from './data-forms.ts'
 import { saveDurableMark } from './durable-mark.ts'
 import { saveEndMark } from './end-mark.ts'
@@ -59,6 +61,8 @@ export interface MessageStorePlace {
    * ones
    */
   readonly batchTopics?: readonly string[] | undefined
+  /** @default the system's */
+  readonly clock?: Clock | undefined
 }
 
 /** A locked directory with its recovery plan. Nothing in it has been changed yet. */
@@ -77,6 +81,15 @@ export interface MessageStoreParts extends MessageStorePlace {
   readonly listener: CommitLogListener
   /** Returns how far queues and index are built. */
   readonly reputOffset: () => number
+}
+
+interface StoreStop {
+  /** Whether log, queues and index are on the disk. */
+  readonly isClean: boolean
+  /** The last record that queues and index have; -1 when unknown. */
+  readonly lastRecordOffset: number
+  /** Whether they have all records. @default true */
+  readonly isBuilt?: boolean
 }
 
 export class MessageStore {
@@ -169,17 +182,15 @@ export class MessageStore {
     this.recovered = recoverStore(place, plan, scannedRuns, this.tails)
     this.#mapNewest()
     this.#warnOfSlowPreparation(logger)
-    this.log = new CommitLog(files, this.recovered, config, parts.listener)
+    const logConfig = { ...config, clock: parts.clock }
+    this.log = new CommitLog(files, this.recovered, logConfig, parts.listener)
     if (this.recovered.nextSegment !== undefined) this.log.offerSegment(this.recovered.nextSegment)
     this.reader = new MessageReader(
       this.log,
       parts.reputOffset,
       new DelayLevels(config.delayLevels),
     )
-    files.close(files.open(layout.abort, 'create'))
-    // Otherwise a loss of power could remove the marker, and the next start would assume a clean
-    // stop.
-    files.syncDirectory(layout.root)
+    markOpen(files, layout)
   }
 
   /** Maps the newest segment at once. Readers need it, and if that fails, the start should fail. */
@@ -302,31 +313,51 @@ export class MessageStore {
   }
 
   /**
-   * Closes the directory. After a clean stop (everything flushed, queues complete) it writes the
-   * marks for the next start, Java's or ours, and removes the unused next segment.
+   * Closes the directory. After a clean stop it writes the marks for the next start, Java's or
+   * ours, and removes the unused next segment.
    */
-  close({ isClean, lastRecordOffset }: { isClean: boolean; lastRecordOffset: number }): void {
+  close({ isClean, lastRecordOffset, isBuilt = true }: StoreStop): void {
     this.#descriptors.close()
     const unused = this.log.withdrawSegment()
     unused?.close()
     if (isClean) {
-      if (unused !== undefined) this.#files.unlink(unused.path)
-      this.#leaveMarks(lastRecordOffset)
+      const unusedPath = unused?.path ?? this.#findLateSegment()
+      if (unusedPath !== undefined) this.#files.unlink(unusedPath)
+      this.#leaveMarks(lastRecordOffset, isBuilt)
     }
     this.log.segments.close()
     this.#lock.release()
   }
 
-  #leaveMarks(lastRecordOffset: number): void {
-    const endOffset = this.log.writtenOffset
-    const { segmentBytes } = this.log.segments
-    saveDurableMark(this.#files, this.layout, { durableOffset: endOffset, segmentBytes })
-    if (lastRecordOffset >= 0) {
+  /** A next segment that became ready while the store was closing, so the log never got it. */
+  #findLateSegment(): string | undefined {
+    const { last } = this.log.segments
+    if (last === undefined) return undefined
+    const path = findSegment(this.#files, this.layout.logFolders, last.endOffset)
+    return this.#files.exists(path) ? path : undefined
+  }
+
+  #leaveMarks(lastRecordOffset: number, isBuilt: boolean): void {
+    const { writtenOffset, segments } = this.log
+    const { segmentBytes } = segments
+    saveDurableMark(this.#files, this.layout, { durableOffset: writtenOffset, segmentBytes })
+    const endOffset = this.#endOfRecord(lastRecordOffset)
+    if (endOffset !== undefined) {
       const queueCount = countQueues(this.#files, this.layout)
       saveEndMark(this.#files, this.layout, { lastRecordOffset, endOffset, queueCount })
     }
-    this.#files.unlink(this.layout.abort)
-    this.#files.syncDirectory(this.layout.root)
+    if (isBuilt) markClosed(this.#files, this.layout)
+    else if (endOffset !== undefined) markUnbuilt(this.#files, this.layout, writtenOffset)
+  }
+
+  /** Undefined for a record that is unknown or has expired. */
+  #endOfRecord(offset: number): number | undefined {
+    const segment = this.log.segments.find(offset)
+    if (segment === undefined) return undefined
+    const size = Buffer.alloc(I32_BYTES)
+    const position = offset - segment.startOffset
+    readFully(this.#files, segment.fd, size, { start: 0, lengthBytes: size.length, position })
+    return offset + size.readInt32BE(0)
   }
 
   #queueLocation(topic: string, queueId: number): ConsumeQueueLocation {

@@ -4,12 +4,14 @@
  */
 import { basename, join } from 'node:path'
 import { StoreError } from '../base/errors.ts'
+import { BACKUP_SUFFIX } from '../base/replace-file.ts'
 import { type FileSystem, readWholeFile } from '../file/file-system.ts'
 import { replaceSmallFile } from '../file/replace-small-file.ts'
 import { type LogFolderOptions, storeLayout } from '../file/store-layout.ts'
 import { takeStoreLock } from '../file/store-lock.ts'
 import { extendedRoot } from '../queue/consume-queue-files.ts'
 import { blockHashesPath, listHashedSegments } from '../verify/block-hashes.ts'
+import { checkLogForm } from './data-forms.ts'
 import { withKnownFolders } from './found-store.ts'
 import { isLogEmpty } from './missing-log.ts'
 
@@ -22,6 +24,8 @@ const WORK_FILES = [
   'scrub.json',
   'log-folders.json',
   'offset-resets.json',
+  'topic-deletions.json',
+  'timer-progress.json',
 ]
 /** Tables with queue offsets. The next start changes them, so they are copied. */
 const OFFSET_TABLES = ['consumerOffset.json', 'delayOffset.json']
@@ -41,13 +45,14 @@ export interface NewLogOptions {
 
 /**
  * @throws {StoreError} `STORE_LOCKED`; `STORE_FILE_INVALID` when the log contains messages;
- * `STORE_DIRECTORY_UNUSABLE` when there is nothing to move
+ * `STORE_DIRECTORY_UNUSABLE` when there is nothing to move; `STORE_FORM_UNSUPPORTED`
  */
 export function beginNewLog(
   files: FileSystem,
   directory: string,
   { isDryRun, folders = {} }: NewLogOptions,
 ): NewLog {
+  checkLogForm(files, directory)
   const layout = storeLayout(directory, withKnownFolders(files, directory, folders))
   const { work } = layout
   const hashes = listHashedSegments(files, layout).map((start) => blockHashesPath(layout, start))
@@ -57,7 +62,8 @@ export function beginNewLog(
     layout.batchConsumeQueue,
     layout.index,
     layout.checkpoint,
-    ...WORK_FILES.map((name) => join(work, name)),
+    // A table that is missing would be read from its backup.
+    ...WORK_FILES.flatMap((name) => [join(work, name + BACKUP_SUFFIX), join(work, name)]),
     ...hashes,
   ].filter((path) => files.exists(path))
   if (moved.length === 0) {

@@ -2,25 +2,24 @@
 import { join } from 'node:path'
 import { StoreError } from '../base/errors.ts'
 import type { Logger } from '../base/logger.ts'
-import type { FileSystem } from '../file/file-system.ts'
+import { type FileSystem, readWholeFile } from '../file/file-system.ts'
 import { prepareFile } from '../file/preallocator.ts'
-import {
-  findSegment,
-  type LogFolderOptions,
-  type StoreLayout,
-  segmentPath,
-  storeLayout,
-} from '../file/store-layout.ts'
+import { findSegment, type StoreLayout, segmentPath, storeLayout } from '../file/store-layout.ts'
 import { takeStoreLock } from '../file/store-lock.ts'
+import { readTimerCheck } from '../format/timer-format.ts'
+import { createEmptyQueue, type EmptyQueue } from '../queue/empty-queue.ts'
+import { queuesPlace } from '../queue/queues-place.ts'
 import { setAside } from './log-cut.ts'
 import { beginNewLog } from './new-log.ts'
 import { cutStore, type StoreCut } from './store-cut.ts'
+import { parseStoreOptions, type StoreOptions } from './store-options.ts'
 import { listStoreSegments } from './store-segments.ts'
 
 export interface ClosedStore {
   readonly files: FileSystem
   readonly directory: string
-  readonly folders: LogFolderOptions
+  /** Its settings, of which the folders and the lengths of files count. */
+  readonly options: StoreOptions
   readonly logger: Logger
 }
 
@@ -28,28 +27,33 @@ export interface ClosedStore {
  * Ends the log at an offset.
  * @throws {StoreError} `STORE_LOCKED`, `STORE_IO_FAILED`
  */
-export function endLogAt({ files, directory, folders, logger }: ClosedStore, cut: StoreCut): void {
-  const layout = storeLayout(directory, folders)
+export function endLogAt({ files, directory, options, logger }: ClosedStore, cut: StoreCut): void {
+  const layout = storeLayout(directory, options)
   const lock = takeStoreLock(files, layout.lock)
   try {
-    removeTimer(files, layout)
+    if (!isTimerBefore(files, layout, cut.offset)) removeTimer(files, layout)
     cutStore({ files, layout, logger }, listStoreSegments(files, layout), cut)
   } finally {
     lock.release()
   }
 }
 
+export interface LogStart {
+  /** The offset of the first segment. */
+  readonly offset: number
+  /** The length of the segments. @default as before */
+  readonly segmentBytes?: number | undefined
+  /** The queues whose messages all lie before the log. @default none */
+  readonly emptyQueues?: readonly EmptyQueue[] | undefined
+}
+
 /**
  * Moves the log, its queues and its index away, and begins an empty log.
- * @param start the offset of its first segment, and the length of its segments if it changes
  * @throws {StoreError} as {@link endLogAt}
  */
-export function restartLogAt(
-  store: ClosedStore,
-  start: { readonly offset: number; readonly segmentBytes?: number | undefined },
-): void {
-  const { files, directory, folders, logger } = store
-  const layout = storeLayout(directory, folders)
+export function restartLogAt(store: ClosedStore, start: LogStart): void {
+  const { files, directory, options, logger } = store
+  const layout = storeLayout(directory, options)
   const { startOffsets, segmentBytes } = listStoreSegments(files, layout)
   const lock = takeStoreLock(files, layout.lock)
   try {
@@ -61,7 +65,7 @@ export function restartLogAt(
     lock.release()
   }
   try {
-    beginNewLog(files, directory, { isDryRun: false, folders })
+    beginNewLog(files, directory, { isDryRun: false, folders: options })
   } catch (error) {
     // An attempt that was interrupted may have moved everything.
     if (!(error instanceof StoreError) || error.code !== 'STORE_DIRECTORY_UNUSABLE') throw error
@@ -73,6 +77,17 @@ export function restartLogAt(
     preparation: 'allocate',
     durable: true,
   })
+  const place = queuesPlace({ layout, config: parseStoreOptions(options) })
+  for (const queue of start.emptyQueues ?? []) {
+    createEmptyQueue(files, { ...place, workDirectory: layout.work }, queue)
+  }
+}
+
+/** Whether the timer's last save refers only to the log before an offset. */
+function isTimerBefore(files: FileSystem, { config }: StoreLayout, offset: number): boolean {
+  const check = readWholeFile(files, join(config, 'timercheck'))
+  const logEndOffset = (check && readTimerCheck(check)?.logEndOffset) ?? 0
+  return logEndOffset > 0 && logEndOffset <= offset
 }
 
 /**

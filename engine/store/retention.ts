@@ -25,6 +25,8 @@ import type { StoreConfig } from './store-options.ts'
 export type RetentionRules = Pick<
   StoreConfig,
   | 'expire'
+  | 'logBytesMax'
+  | 'whenFull'
   | 'fileReservedMs'
   | 'deleteWhen'
   | 'diskMaxUsedPercent'
@@ -53,10 +55,14 @@ export interface RetentionFacts {
   readonly wantedBytes: number
   /** An administrator has asked to delete expired segments now (DELETE_EXPIRED_COMMITLOG). */
   readonly isAskedFor: boolean
+  /** The program has trimmed the log beyond the oldest segment. @default false */
+  readonly isTrimmed?: boolean
+  /** Size of the log. @default 0 */
+  readonly logBytes?: number
 }
 
 /** Why a segment is deleted. */
-export type DeletionReason = 'age' | 'space'
+export type DeletionReason = 'age' | 'space' | 'size' | 'trim'
 
 export interface RetentionDecision {
   /** Why to delete the oldest segment now; undefined to keep it. */
@@ -99,9 +105,21 @@ export function decideRetention(rules: RetentionRules, facts: RetentionFacts): R
     parseHoursOfDay(rules.deleteWhen)?.includes(new Date(facts.nowMs).getHours()) === true
   const isExpired = facts.nowMs >= facts.oldestModifiedMs + rules.fileReservedMs
   let deletion: DeletionReason | undefined
-  if (mayGo && isDue && isExpired) deletion = 'age'
+  const isOverLimit = rules.logBytesMax > 0 && (facts.logBytes ?? 0) > rules.logBytesMax
+  const isDropping = isOverLimit && rules.whenFull === 'drop-oldest'
+  if (facts.isOldestFree && facts.isTrimmed === true) deletion = 'trim'
+  else if (facts.isOldestFree && isDropping) deletion = 'size'
+  else if (mayGo && isDue && isExpired) deletion = 'age'
   else if (mayGo && isRoomNeeded) deletion = 'space'
-  return { deletion, isTight, shortage: shortageOf(rules, facts, disk) }
+  const full = isOverLimit && !isDropping ? fullError(rules) : undefined
+  const shortage = shortageOf(rules, facts, disk) ?? full
+  return { deletion, isTight: isTight || isDropping, shortage }
+}
+
+/** The error for a message that would exceed the size limit. */
+export function fullError({ logBytesMax }: Pick<RetentionRules, 'logBytesMax'>): StoreError {
+  const message = `the log has reached its size limit of ${byteText(logBytesMax)} (logBytesMax)`
+  return new StoreError('STORE_FULL', message)
 }
 
 interface UsedDisk {

@@ -12,6 +12,8 @@ export interface StoreCut {
   readonly offset: number
   /** Store time of the last remaining record, in ms; 0 for none. */
   readonly lastTimestampMs: number
+  /** The end of the log before the cut. @default the rest of the segment is searched for data */
+  readonly usedUntilOffset?: number | undefined
 }
 
 /**
@@ -21,7 +23,7 @@ export interface StoreCut {
 export function cutStore(
   place: { readonly files: FileSystem; readonly layout: StoreLayout; readonly logger: Logger },
   { startOffsets, segmentBytes }: SegmentListing,
-  { offset, lastTimestampMs }: StoreCut,
+  { offset, lastTimestampMs, usedUntilOffset }: StoreCut,
 ): void {
   const { files, layout } = place
   const segmentStart = offset - (offset % segmentBytes)
@@ -35,7 +37,7 @@ export function cutStore(
     }
   }
   if (!startOffsets.includes(segmentStart)) lowerMark()
-  else cutSegment(place, { segmentBytes, offset, kind: 'damaged' }, lowerMark)
+  else cutSegment(place, { segmentBytes, offset, kind: 'damaged', usedUntilOffset }, lowerMark)
   clampCheckpoint(files, layout, { endOffset: offset, timestampMs: lastTimestampMs })
   // The cut segment will be written again, so its hashes are invalid.
   removeStaleHashes(files, layout, startOffsets, segmentStart)

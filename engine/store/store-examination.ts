@@ -19,6 +19,7 @@ import {
   repairQueues,
 } from '../queue/queue-recovery.ts'
 import { queuesPlace } from '../queue/queues-place.ts'
+import { loadStopOffset, markOpen } from './abort-marker.ts'
 import { loadDurableMark } from './durable-mark.ts'
 import { loadEndMark } from './end-mark.ts'
 import { setAside } from './log-cut.ts'
@@ -37,6 +38,8 @@ export interface StoreFindings {
   readonly listing: SegmentListing
   readonly wasAborted: boolean
   readonly endMark: LogEndMark | undefined
+  /** End of the log at the last stop, if that was in order and left records without units. */
+  readonly stopOffset: number | undefined
   readonly durableOffset: number | undefined
   readonly safeTimestampMs: number
   readonly safeOffset: number
@@ -59,7 +62,8 @@ export function examineStore(place: StorePlace): StoreFindings {
     policy: config.onCorruption,
   })
   const checkpoint = loadCheckpoint(files, layout)
-  const wasAborted = files.exists(layout.abort)
+  const stopOffset = findStopOffset(place, listing)
+  const wasAborted = stopOffset === undefined && files.exists(layout.abort)
   const endMark = loadEndMark(files, layout)
   const queues = examineQueues(files, queuesPlace(place))
   const index: IndexFindings = config.index
@@ -79,6 +83,7 @@ export function examineStore(place: StorePlace): StoreFindings {
     listing,
     wasAborted,
     endMark,
+    stopOffset,
     durableOffset: mark?.durableOffset ?? lostOffset(listing, newest),
     safeTimestampMs: safeTimestampMs(checkpoint, config),
     safeOffset: safeOffset(checkpoint),
@@ -99,6 +104,23 @@ export function lostOffset(
 ): number | undefined {
   const limit = (startOffsets.at(-1) ?? 0) + segmentBytes
   return newest >= limit ? newest + 1 : undefined
+}
+
+/** Programs that do not know the offset leave it in the marker, so the log must still end there. */
+function findStopOffset(
+  { files, layout }: StorePlace,
+  { startOffsets, segmentBytes }: SegmentListing,
+): number | undefined {
+  const offset = loadStopOffset(files, layout)
+  if (offset === undefined) return undefined
+  const location = { directory: layout.logFolders, segmentBytes }
+  const scanner = new LogScanner(files, location, { checkCrc: false })
+  try {
+    const step = scanner.at(offset, (startOffsets.at(-1) ?? 0) + segmentBytes)
+    return step === ScanStep.END ? offset : undefined
+  } finally {
+    scanner.close()
+  }
 }
 
 function indexLocation({ layout, config }: StorePlace): IndexLocation {
@@ -147,8 +169,7 @@ export function repairFiles(
   const repairs = [...queues.repairs, ...index.repairs]
   if (isRebuilt || repairs.length > 0) {
     clampCheckpoint(files, layout, { endOffset: 0, timestampMs: 0 })
-    files.close(files.open(layout.abort, 'create'))
-    files.syncDirectory(layout.root)
+    markOpen(files, layout)
   }
   applySegmentRepairs(files, listing, moveAside)
   repairQueues(files, queuesPlace(place), queues, moveAside)

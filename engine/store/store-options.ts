@@ -66,7 +66,7 @@ export interface StoreOptions {
   /** Longest body of a message, in bytes. @default 4_194_304 (RocketMQ `maxMessageSize`) */
   readonly messageBytesMax?: number | undefined
   /**
-   * Time between two asynchronous flushes of the log, in milliseconds, while `flushPageCountMin`
+   * Interval of asynchronous flushes of the log, in milliseconds, while `flushPageCountMin`
    * pages are new each time.
    * @default 500 (RocketMQ `flushIntervalCommitLog`)
    */
@@ -90,7 +90,7 @@ export interface StoreOptions {
    */
   readonly syncFlushTimeoutMs?: number | undefined
   /**
-   * Time between two flushes of consume queues and index, in milliseconds.
+   * Flush interval of consume queues and index, in milliseconds.
    * @default 1_000 (RocketMQ `flushIntervalConsumeQueue`)
    */
   readonly queueFlushIntervalMs?: number | undefined
@@ -112,14 +112,14 @@ export interface StoreOptions {
    */
   readonly delayLevels?: string | undefined
   /**
-   * Speed at which full segments are read and hashed in the background, in bytes a second. 0 turns
-   * it off. With the hashes, `agena store verify` and scrubbing find damage in any byte.
+   * Speed at which full segments are read and hashed in the background, in bytes per second. 0
+   * turns it off. With the hashes, `agena store verify` and scrubbing find corruption in any byte.
    * @default 67_108_864
    */
   readonly blockHashBytesPerSecond?: number | undefined
   /**
-   * Speed at which full segments are scrubbed in the background, in bytes a second: read again and
-   * compared with their hashes. 0 turns it off. Damaged blocks are logged with their file,
+   * Speed at which full segments are scrubbed in the background, in bytes per second: read again
+   * and compared with their hashes. 0 turns it off. Corrupt blocks are logged with their file,
    * position, topics and messages.
    * @default 0
    */
@@ -136,6 +136,17 @@ export interface StoreOptions {
    * @default false
    */
   readonly expire?: boolean | undefined
+  /**
+   * Size limit of the log, in bytes: at least two segments, or 0 for none. The disk also holds the
+   * unused rest of the current segment, the next segment, queues and index.
+   * @default 0
+   */
+  readonly logBytesMax?: number | undefined
+  /**
+   * At `logBytesMax`, either reject messages with `STORE_FULL` or delete the oldest segment.
+   * @default 'refuse'
+   */
+  readonly whenFull?: 'refuse' | 'drop-oldest' | undefined
   /**
    * Time to keep a segment after its last write, in milliseconds.
    * @default 259_200_000, 72 hours (RocketMQ `fileReservedTime`)
@@ -159,7 +170,7 @@ export interface StoreOptions {
    */
   readonly diskCleanForciblyPercent?: number | undefined
   /**
-   * When more than this percentage of the disk is in use, a store that deletes old segments refuses
+   * When more than this percentage of the disk is in use, a store that deletes old segments rejects
    * messages. Values outside of 35 to 90 count as the nearest of these.
    * @default 90 (RocketMQ `diskSpaceWarningLevelRatio`)
    */
@@ -170,14 +181,14 @@ export interface StoreOptions {
    */
   readonly cleanFileForcibly?: boolean | undefined
   /**
-   * With fewer free bytes on the disk, the store refuses messages, whether it deletes old segments
+   * With fewer free bytes on the disk, the store rejects messages, whether it deletes old segments
    * or not. It also creates no segment that would leave fewer, because queues, index and tables
    * need the space.
    * @default 33_554_432
    */
   readonly diskFreeBytesMin?: number | undefined
   /**
-   * Time between two searches for segments to delete, in milliseconds. While the disk is nearly
+   * Interval of retention checks, in milliseconds. While the disk is nearly
    * full, there is one every second.
    * @default 10_000 (RocketMQ `cleanResourceInterval`)
    */
@@ -199,8 +210,8 @@ export interface StoreOptions {
    */
   readonly mapping?: 'shared' | 'mmap-io' | undefined
   /**
-   * The reaction to damage in a flushed part of the log: `refuse` to open the store, or `cut` the
-   * log there, as `agena store repair` does. Acknowledged messages after the damage are then no
+   * The reaction to corruption in a flushed part of the log: `refuse` to open the store, or `cut`
+   * the log there, as `agena store repair` does. Acknowledged messages after that point are then no
    * longer served. The removed data is kept in the store's folder `agena`.
    * @default 'refuse'
    */
@@ -243,6 +254,8 @@ export const STORE_DEFAULTS = Object.freeze({
   scrubBytesPerSecond: 0,
   scrubIntervalMs: 7 * DAY_MS,
   expire: false,
+  logBytesMax: 0,
+  whenFull: 'refuse',
   fileReservedMs: 3 * DAY_MS,
   deleteWhen: '04',
   diskMaxUsedPercent: 75,
@@ -302,6 +315,7 @@ export const STORE_BOUNDS = {
   blockHashBytesPerSecond: [0, 64 * GIB],
   scrubBytesPerSecond: [0, 64 * GIB],
   scrubIntervalMs: [1_000, YEAR_DAYS * DAY_MS],
+  logBytesMax: [0, Number.MAX_SAFE_INTEGER],
   fileReservedMs: [0, 100 * YEAR_DAYS * DAY_MS],
   diskMaxUsedPercent: [0, 100],
   diskCleanForciblyPercent: [0, 100],
@@ -316,6 +330,7 @@ const CHOICES = {
   flush: ['async', 'sync'],
   segmentPreparation: ['allocate', 'write'],
   mapping: ['shared', 'mmap-io'],
+  whenFull: ['refuse', 'drop-oldest'],
   onCorruption: ['refuse', 'cut'],
 } as const
 
@@ -356,6 +371,12 @@ export function parseStoreOptions(options: StoreOptions = {}): StoreConfig {
     batchQueueFileBytes: alignUp(merged.batchQueueFileBytes!, BATCH_QUEUE_UNIT_BYTES),
     isSegmentBytesGiven: options.segmentBytes !== undefined,
   })
+}
+
+/** Takes the options that are missing or undefined from `defaults`. */
+export function withDefaults(options: StoreOptions, defaults: StoreOptions): StoreOptions {
+  const given = Object.entries(options).filter(([, value]) => value !== undefined)
+  return { ...defaults, ...Object.fromEntries(given) }
 }
 
 /**

@@ -26,7 +26,7 @@ import { BUILT_UNITS, type BuiltFacts, newestUnitOffset } from '../queue/queue-r
 import { type RestartOffsets, restartQueues } from '../queue/queue-restarts.ts'
 import { queuesPlace } from '../queue/queues-place.ts'
 import { corruptLogError } from './corrupt-log.ts'
-import { saveDurableMark } from './durable-mark.ts'
+import { removeWrittenMark, saveDurableMark } from './durable-mark.ts'
 import { cutSegment, setAside } from './log-cut.ts'
 import { newSegmentFolder } from './new-segment-folder.ts'
 import { folderState } from './retention.ts'
@@ -49,6 +49,8 @@ export interface RecoveredStore {
   readonly lastRecordOffset: number
   /** Queues and index are complete up to here. */
   readonly redoFromOffset: number
+  /** The record that ends at `redoFromOffset`; -1 when unknown. */
+  readonly lastBuiltOffset: number
   /**
    * Queues were cut here, and the index must be cut too. Their contents after this physical offset
    * may be wrong.
@@ -91,7 +93,7 @@ export function recoverStore(
 ): RecoveredStore {
   const { files, layout, logger } = place
   for (const folder of workFolders(layout)) removeUnfinishedFiles(files, folder)
-  const { listing, wasAborted } = findings
+  const { listing, wasAborted, endMark } = findings
   const queues = new ScannedQueues()
   const result = recoverLog(files, input, scan, queues, known)
   if (result.decision === 'refuse') {
@@ -103,6 +105,7 @@ export function recoverStore(
         `queues and index are rebuilt from ${result.redoFromOffset}`,
     )
   }
+  removeWrittenMark(files, layout)
   repairFiles(place, findings, result)
   cutLog(place, findings, result)
   const cutOffset = cutQueues(place, findings, result)
@@ -116,7 +119,9 @@ export function recoverStore(
   if (wasAborted) syncSegments(files, opened.segments, result.redoFromOffset)
   const { segmentBytes } = listing
   saveDurableMark(files, layout, { durableOffset: result.endOffset, segmentBytes })
-  return { ...opened, ...result, cutOffset, restartOffsets, wasAborted }
+  const isAtMark = !wasAborted && result.redoFromOffset === endMark?.endOffset
+  const lastBuiltOffset = isAtMark ? endMark.lastRecordOffset : -1
+  return { ...opened, ...result, lastBuiltOffset, cutOffset, restartOffsets, wasAborted }
 }
 
 /**
@@ -157,13 +162,13 @@ function cutQueues(
   findings: StoreFindings,
   { endOffset, redoFromOffset, scanStartOffset }: LogRecoveryResult,
 ): number {
-  const { endMark, wasAborted } = findings
+  const { endMark, wasAborted, stopOffset = endMark?.endOffset } = findings
   const { files } = place
   const location = queuesPlace(place)
   let newest = findings.newestUnitOffset
-  // After our own clean stop the queues match the end mark. Other programs may leave queues that
-  // are ahead of the log.
-  const isMarked = newest === undefined && endOffset === endMark?.endOffset
+  // After our own clean stop the queues are not ahead of the log, unless that was cut since. Other
+  // programs may leave queues that are.
+  const isMarked = newest === undefined && endOffset === stopOffset
   if (!wasAborted && !isMarked) newest ??= newestUnitOffset(files, location)
   const { decision } = BUILT_UNITS.decide({
     stop: wasAborted ? 'aborted' : 'clean',

@@ -9,6 +9,7 @@
  *
  * All steps are synchronous and get the time from the caller.
  */
+import { assert } from '../base/assert.ts'
 import {
   createTimerRecord,
   createTimerSlot,
@@ -43,6 +44,8 @@ export interface TimedMessage {
   slotMs: number
   /** The exact time of its delivery. */
   dueMs: number
+  /** The store time of its record. */
+  storedMs: number
   physicalOffset: number
   recordBytes: number
   /** Java's hash of the topic that it is for. */
@@ -50,9 +53,21 @@ export interface TimedMessage {
   isTombstone: boolean
 }
 
+/**
+ * The slot of a message, or an earlier one in which it is stored again. The last part is never
+ * short (TimerMessageStore.doEnqueue). It does not depend on the present time, so all replicas
+ * choose the same.
+ * @param rollMs messages that are due later than this are stored again in between
+ */
+export function rolledSlotMs({ slotMs, storedMs }: Readonly<TimedMessage>, rollMs: number): number {
+  const fromMs = secondOf(storedMs) * SECOND_MS
+  const beyondMs = slotMs - fromMs - rollMs
+  if (beyondMs < 0) return slotMs
+  return fromMs + (beyondMs < rollMs / 3 ? Math.floor(rollMs / 2) : rollMs)
+}
+
 export class TimerSlots {
   readonly #files: TimerFiles
-  readonly #rollMs: () => number
   readonly #heap = new DueHeap()
   /** Messages that were taken, and whose copies are not written yet. */
   readonly #taken = new DueHeap()
@@ -76,11 +91,13 @@ export class TimerSlots {
    * for. It begins empty: the caller adds those that were there before.
    */
   readonly topicCounts = new Map<number, number>()
+  /** Whether an entry is part of {@link topicCounts}. Void entries stay in the wheel until due. */
+  isCounted: (topicHash: number, physicalOffset: number) => boolean = () => true
+  /** Decrements that found a count of 0. As many tombstones leave without raising it. */
+  readonly #skipped = new Map<number, number>()
 
-  /** @param rollMs messages that are due later than this are stored again in between */
-  constructor(files: TimerFiles, nowMs: number, rollMs: () => number) {
+  constructor(files: TimerFiles, nowMs: number) {
     this.#files = files
-    this.#rollMs = rollMs
     this.#nextSecond = secondOf(files.nextSlotMs(nowMs))
     this.#loadSecond = this.#nextSecond
   }
@@ -117,14 +134,20 @@ export class TimerSlots {
 
   /**
    * Enters a message into the wheel. Call {@link write} when all that are there are entered.
+   * @param rolledMs the slot in which it is stored again, see {@link rolledSlotMs}
+   * @param isNew false when {@link topicCounts} includes it already
    * @returns false while its place in the wheel belongs to a slot that is not delivered yet, which
    *   needs a broker that was down for days
    */
-  enter(message: Readonly<TimedMessage>, nowMs: number): boolean {
+  enter(
+    message: Readonly<TimedMessage>,
+    nowMs: number,
+    rolledMs = message.slotMs,
+    isNew = true,
+  ): boolean {
     const { log, wheel } = this.#files
     const record = this.#record
     const writtenMs = secondOf(nowMs) * SECOND_MS
-    const rolledMs = this.#rolledSlotMs(message.slotMs, writtenMs)
     const second = Math.max(secondOf(rolledMs), this.#nextSecond)
     if (second - this.#nextSecond >= TIMER_SLOT_COUNT) return false
     if (log.isStageFull || log.startsFile) log.write()
@@ -140,7 +163,8 @@ export class TimerSlots {
     record.dueMs = message.dueMs
     wheel.enter(record, log.append(record))
     this.#changeCount += 1
-    this.#count(message.realTopicHash, message.isTombstone ? -1 : 1)
+    const weight = message.isTombstone ? -1 : 1
+    if (isNew) this.#count(message.realTopicHash, message.physicalOffset, weight, 1)
     const isLoaded = second < this.#loadSecond
     const isBeingLoaded = second === this.#loadSecond && this.#cursor !== undefined
     if (isLoaded || isBeingLoaded) this.#push(second)
@@ -203,6 +227,15 @@ export class TimerSlots {
     return true
   }
 
+  /** Passes all slots before a second, whose messages another broker has delivered. */
+  skipTo(second: number): void {
+    assert(this.#heap.count === 0 && this.#cursor === undefined, 'skipped slots are not loaded')
+    if (second === this.#nextSecond) return
+    this.#nextSecond = second
+    this.#loadSecond = second
+    this.#changeCount += 1
+  }
+
   /**
    * Reads the next message, with 0, or one that follows soon.
    * @returns false when there is none
@@ -225,7 +258,7 @@ export class TimerSlots {
     this.#heap.get(0, message)
     this.#heap.pop()
     this.#taken.push(message)
-    this.#count(message.topicHash, -message.weight)
+    this.#count(message.topicHash, message.physicalOffset, message.weight, -1)
     this.#changeCount += 1
     this.#takenCount += 1
     if (!this.#firstDeliveries.has(message.second)) {
@@ -238,7 +271,7 @@ export class TimerSlots {
     const message = this.#message
     this.#heap.get(0, message)
     this.#heap.pop()
-    this.#count(message.topicHash, -message.weight)
+    this.#count(message.topicHash, message.physicalOffset, message.weight, -1)
     if (message.kind === DueKind.TOMBSTONE) this.#tombstones.push({ ...message })
     this.#finish(message.second)
   }
@@ -255,7 +288,7 @@ export class TimerSlots {
   onTakenBack(): void {
     for (let index = 0; this.#taken.get(index, this.#message); index += 1) {
       this.#heap.push(this.#message)
-      this.#count(this.#message.topicHash, this.#message.weight)
+      this.#count(this.#message.topicHash, this.#message.physicalOffset, this.#message.weight, 1)
       this.#takenCount -= 1
     }
     this.#taken.clear()
@@ -328,17 +361,6 @@ export class TimerSlots {
     return position
   }
 
-  /**
-   * The slot of a message, or an earlier one in which it is stored again. The last part is never
-   * short (TimerMessageStore.doEnqueue).
-   */
-  #rolledSlotMs(slotMs: number, writtenMs: number): number {
-    const rollMs = this.#rollMs()
-    const beyondMs = slotMs - writtenMs - rollMs
-    if (beyondMs < 0) return slotMs
-    return writtenMs + (beyondMs < rollMs / 3 ? Math.floor(rollMs / 2) : rollMs)
-  }
-
   /** Adds the record that was read or entered last to the heap. */
   #push(second: number): void {
     const message = this.#message
@@ -364,10 +386,18 @@ export class TimerSlots {
     this.#pending.set(second, (this.#pending.get(second) ?? 0) + 1)
   }
 
-  /** A count may be too low at the start, but never stays below 0. */
-  #count(topicHash: number, change: number): void {
+  /**
+   * A count may be too low at the start, so a decrement stops at 0.
+   * @param direction 1 for an entry that enters the wheel, -1 for one that leaves it
+   */
+  #count(topicHash: number, physicalOffset: number, weight: number, direction: 1 | -1): void {
+    if (!this.isCounted(topicHash, physicalOffset)) return
+    const change = weight * direction
     const count = (this.topicCounts.get(topicHash) ?? 0) + change
-    this.topicCounts.set(topicHash, Math.max(0, count))
+    const skipped = this.#skipped.get(topicHash) ?? 0
+    const isSkipped = change < 0 ? count < 0 : weight < 0 && skipped > 0
+    if (isSkipped) this.#skipped.set(topicHash, skipped - change)
+    else this.topicCounts.set(topicHash, count)
   }
 
   #finish(second: number): void {

@@ -4,6 +4,7 @@
  */
 import { join } from 'node:path'
 import createXxhash from 'xxhash-wasm'
+import { isError } from '../base/realms.ts'
 import type { Throttle } from '../base/throttle.ts'
 import { I64_BYTES, KIB } from '../base/units.ts'
 import { type FileSystem, readFully, readWholeFile } from '../file/file-system.ts'
@@ -163,7 +164,7 @@ function readRange(
       const count = readFully(files, fd, bytes, { start: 0, lengthBytes, position })
       if (count < lengthBytes) return new Error(`the file ends at ${position + count}`)
     } catch (error) {
-      if (!(error instanceof Error)) throw error
+      if (!isError(error)) throw error
       return error
     }
     if (!take(bytes.subarray(0, lengthBytes))) return 'stopped'

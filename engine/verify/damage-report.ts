@@ -38,7 +38,7 @@ export function describeDamage({ file, position, ...damage }: DamageReport): str
   const lost = kind === 'record' ? 'lost' : 'in it'
   const ranges = listed.length === 0 ? '' : `; ${lost}: ${listed.join(', ')}`
   return (
-    `${file} is damaged from byte ${position} on: ${found}, ` +
+    `${file} is corrupt from byte ${position} on: ${found}, ` +
     `${endOffset - offset} bytes of the log, ${offset} to ${endOffset}${ranges}`
   )
 }

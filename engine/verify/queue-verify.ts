@@ -19,6 +19,7 @@ import {
   locateQueue,
   type QueuesPlace,
 } from '../queue/consume-queue-files.ts'
+import type { DeletedTopics } from '../queue/deleted-topics.ts'
 import { BatchQueueVerifier } from './batch-verify.ts'
 
 /** A record whose unit is missing or refers to another place. */
@@ -62,6 +63,7 @@ interface Page {
 export class QueueVerifier {
   readonly #files: FileSystem
   readonly #place: QueuesPlace
+  readonly #deletions: DeletedTopics
   readonly #root: string
   readonly #fileBytes: number
   /**
@@ -75,7 +77,8 @@ export class QueueVerifier {
   readonly #deletedTopics = new Map<string, boolean>()
   readonly #unit = createConsumeQueueUnit()
 
-  constructor(files: FileSystem, place: QueuesPlace) {
+  constructor(files: FileSystem, place: QueuesPlace, deletions: DeletedTopics) {
+    this.#deletions = deletions
     this.#files = files
     this.#place = place
     this.#root = place.root
@@ -112,6 +115,7 @@ export class QueueVerifier {
       queue.messageCount += batches === undefined ? 1 : messageCountOf(buffer, view)
       return
     }
+    if (this.#deletions.has(topic, physicalOffset)) return
     queue.damageCount += 1
     if (queue.damages.length === DAMAGES_MAX) return
     queue.damages.push({ topic, queueId, queueOffset, physicalOffset, found })

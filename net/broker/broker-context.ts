@@ -1,12 +1,19 @@
 /** The tables and services that all capabilities of a broker share. */
+
 import type { Logger } from '../../engine/base/logger.ts'
 import type { ThreadedStore } from '../../workers/threaded-store.ts'
 import type { HealthCheck } from '../protocol/health.ts'
+import { RequestScanner } from '../protocol/scanner/request-scanner.ts'
 import type { RemotingClient } from '../remoting/remoting-client.ts'
 import type { PausedCounts } from '../remoting/remoting-server.ts'
+import type { ServerList } from '../remoting/server-list.ts'
 import type { OpenTls } from '../remoting/tls/server-tls.ts'
 import { AccessGuard } from './access/access-guard.ts'
 import { AccessTables } from './access/access-tables.ts'
+import { FrameGuard } from './access/frames/frame-guard.ts'
+import { SlaveAccess } from './access/slave-access.ts'
+import { Decisions } from './base/decisions.ts'
+import { Durability } from './base/durability.ts'
 import { MessageWriter } from './base/message-writer.ts'
 import type { ClientRegistry } from './clients/client-registry.ts'
 import { openClients } from './clients/open-clients.ts'
@@ -15,10 +22,13 @@ import { ConsumerFilters } from './filter/consumer-filters.ts'
 import { ConsumerOffsets } from './offsets/consumer-offsets.ts'
 import type { BrokerConfig } from './options/broker-options.ts'
 import type { BrokerSettings } from './options/broker-settings.ts'
+import { nameServersOf } from './registration/name-servers.ts'
 import type { Divergence } from './replication/log-comparison.ts'
 import { BrokerStats } from './stats/broker-stats.ts'
 import { SubscriptionGroups } from './subscriptions/subscription-groups.ts'
+import { NewTopics } from './topics/new-topics.ts'
 import { TopicConfigs } from './topics/topic-configs.ts'
+import { TopicDeletions } from './topics/topic-deletions.ts'
 
 /** What the broker itself provides. */
 export interface BrokerSurroundings {
@@ -26,6 +36,8 @@ export interface BrokerSurroundings {
   readonly store: ThreadedStore
   /** The connections to the name servers. */
   readonly client: RemotingClient
+  /** @default a list of its own */
+  readonly nameServers?: ServerList | undefined
   readonly tls: OpenTls
   readonly logger: Logger
   /** The broker's address as records store it. */
@@ -38,8 +50,9 @@ export interface BrokerSurroundings {
   readonly pausedCounts?: (() => PausedCounts) | undefined
   /** Whether name servers know this broker. */
   readonly registrationCheck: () => HealthCheck
-  /** See `BrokerExtras`. */
+  /** The log of a slave differs from its master's. @default it copies nothing more */
   readonly onDiverged?: ((divergence: Divergence) => void) | undefined
+  /** The broker's group, if a controller elects its master. */
   readonly member?: GroupMember | undefined
 }
 
@@ -47,6 +60,7 @@ export interface BrokerSurroundings {
 export interface BrokerContext extends BrokerSurroundings {
   /** The settings. Each read gives the present value. */
   readonly config: BrokerConfig
+  readonly nameServers: ServerList
   readonly topics: TopicConfigs
   readonly groups: SubscriptionGroups
   readonly offsets: ConsumerOffsets
@@ -59,6 +73,18 @@ export interface BrokerContext extends BrokerSurroundings {
   readonly access: AccessTables
   /** Decides what requests may do. */
   readonly guard: AccessGuard
+  /** Decides which hosts may replicate the log. */
+  readonly slaveAccess: SlaveAccess
+  /** Reads requests in the receive buffer. Undefined where WebAssembly cannot run. */
+  readonly scanner: RequestScanner | undefined
+  /** Checks scanned requests. Undefined without a scanner, and while access is open to all. */
+  readonly frameGuard: FrameGuard | undefined
+  /** The deletions of topics, with their offsets in the log. */
+  readonly deletions: TopicDeletions
+  readonly newTopics: NewTopics
+  readonly decisions: Decisions
+  /** Tells when something may be acknowledged. */
+  readonly durability: Durability
   /** Stores messages that the broker makes itself. */
   readonly writer: MessageWriter
 }
@@ -70,12 +96,12 @@ export function openContext(
 ): BrokerContext {
   const { settings, store, logger } = surroundings
   const config = settings.live
+  const { nameServers = nameServersOf(config, logger) } = surroundings
   const directory = store.layout.config
   const topics = new TopicConfigs(directory, config, logger)
   const mayCreateGroup = () => config.autoCreateSubscriptionGroup
   const groups = new SubscriptionGroups(directory, mayCreateGroup, logger)
   const offsets = new ConsumerOffsets(directory, logger, store.layout.work)
-  offsets.clamp((topic, queueId) => store.maxQueueOffset(topic, queueId))
   const filters = new ConsumerFilters(directory, logger)
   const clients = openClients({ config, groups, filters, logger }, onSubscriptionChange)
   const stats = new BrokerStats({
@@ -85,8 +111,16 @@ export function openContext(
     hasGroup: (group) => groups.get(group) !== undefined,
   })
   const access = new AccessTables(store.layout.work)
-  const writer = new MessageWriter(store, surroundings.storeHost)
+  const decisions = new Decisions()
+  const durability = new Durability({ store, config, decisions })
+  const deletions = new TopicDeletions({ store, durability, logger })
+  const newTopics = new NewTopics({ topics, deletions, durability })
+  const writer = new MessageWriter(store, surroundings.storeHost, durability)
   const guard = new AccessGuard({ config, tables: access, logger })
-  const tables = { topics, groups, offsets, filters, access }
-  return { ...surroundings, ...tables, config, clients, stats, guard, writer }
+  const scanner = store.log.memory && new RequestScanner(store.log.memory)
+  const frameGuard = scanner && guard.isOn ? new FrameGuard(scanner, guard) : undefined
+  const tables = { topics, groups, offsets, filters, access, deletions }
+  const writing = { decisions, durability, newTopics, writer }
+  const checks = { guard, slaveAccess: new SlaveAccess({ config, guard }), scanner, frameGuard }
+  return { ...surroundings, ...tables, ...writing, ...checks, config, nameServers, clients, stats }
 }

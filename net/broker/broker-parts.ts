@@ -1,12 +1,15 @@
 /**
- * The capabilities of one broker. To add one, make it here and put it into the list: see the
- * README of this folder.
+ * The capabilities of one broker, by their roles. To add one, make it here and put it into the
+ * list: see the README of this folder.
  */
+
+import { assert } from '../../engine/base/assert.ts'
 import type { Closable } from '../../engine/base/lifecycle.ts'
-import { type GroupView, isMaster, mustReconnect } from '../controller/replica-rules.ts'
+import type { CopiedTopic } from '../../workers/log-copier.ts'
+import type { GroupView } from '../controller/replica-rules.ts'
 import type { Connection } from '../remoting/connection.ts'
 import type { RawFrame } from '../remoting/frame-splitter.ts'
-import type { HotOutcome, RequestHandler } from '../remoting/request-routes.ts'
+import type { HoldingHandler, HotOutcome } from '../remoting/request-routes.ts'
 import { AccessControl } from './access/access-control.ts'
 import { ActingMaster } from './acting/acting-master.ts'
 import { masterInfoRoute, slaveInfoRoute } from './acting/ha-info-route.ts'
@@ -17,32 +20,40 @@ import { healthRoute } from './admin/health-route.ts'
 import { assignmentRoutes } from './assignment/assignment-routes.ts'
 import { Capabilities } from './base/capabilities.ts'
 import type { Capability } from './base/capability.ts'
+import { whenAllFlushed } from './base/durability.ts'
 import { RequestPipeline } from './base/request-pipeline.ts'
+import { isReplicated, type ReplicatedTable, type TableRound } from './base/table.ts'
 import { type BrokerContext, type BrokerSurroundings, openContext } from './broker-context.ts'
 import { clientCallRoutes } from './client-calls/client-call-routes.ts'
 import { clientRoutes } from './clients/client-routes.ts'
 import { groupQueryRoutes } from './clients/group-query-routes.ts'
-import { Leading } from './failover/leading.ts'
+import { revokedClients } from './clients/revoked-clients.ts'
 import { makeNewTopics } from './failover/new-topics.ts'
 import { lockRoutes } from './lock/lock-routes.ts'
 import { QueueLocks } from './lock/queue-locks.ts'
 import { Metrics } from './metrics/metrics.ts'
 import { ConsumerPositions } from './offsets/consumer-positions.ts'
 import { offsetRoutes } from './offsets/offset-routes.ts'
+import { ReplicatedOffsets } from './offsets/replicated-offsets.ts'
+import { SlaveCommits } from './offsets/slave-commits.ts'
 import { topicGroupRoutes } from './offsets/topic-group-routes.ts'
 import { configRoutes } from './options/config-routes.ts'
 import { openPulls } from './pull/open-pulls.ts'
-import { MasterAdvice, RoleAdvice, SlaveAdvice } from './pull/reader-advice.ts'
+import { RoleAdvice } from './pull/reader-advice.ts'
 import { queryRoutes } from './query/query-routes.ts'
 import type { MasterAddresses } from './registration/registration-requests.ts'
-import { masterStatusRoute } from './replication/ha-status.ts'
-import { Slave } from './replication/slave.ts'
 import { replyRoutes } from './reply/reply-routes.ts'
 import { resetRoutes } from './reset/reset-routes.ts'
 import { DeadLetters } from './retry/dead-letters.ts'
 import { retryRoutes } from './retry/send-back.ts'
+import { MasterRole } from './role/master-role.ts'
+import { ReplicationRows } from './role/replication-rows.ts'
+import type { Role } from './role/role.ts'
+import { SlaveRole } from './role/slave-role.ts'
+import { DelayTables } from './schedule/delay-tables.ts'
 import { scheduleRoutes } from './schedule/schedule-routes.ts'
 import { ScheduleService } from './schedule/schedule-service.ts'
+import type { FastHooks } from './send/fast/fast-sends.ts'
 import { openSends } from './send/open-sends.ts'
 import { SendAdmission } from './send/send-admission.ts'
 import { statsRoutes } from './stats/stats-routes.ts'
@@ -51,49 +62,73 @@ import { subscriptionRoutes } from './subscriptions/subscription-routes.ts'
 import { recallRoutes } from './timer/recall.ts'
 import { TimerService } from './timer/timer-service.ts'
 import { timerSyncRoutes } from './timer/timer-sync.ts'
+import { adoptedBatchTopics } from './topics/adopted-batch-topics.ts'
 import type { TopicConfigs } from './topics/topic-configs.ts'
 import { topicRoutes } from './topics/topic-routes.ts'
+import { DecidedHalves } from './transaction/decided-halves.ts'
 import { transactionRoutes } from './transaction/transaction-routes.ts'
 import { Transactions } from './transaction/transactions.ts'
 import { waitingRoutes } from './waiting/waiting-routes.ts'
 
 export class BrokerParts implements Closable {
   readonly topics: TopicConfigs
-  /** The role: one of the two exists. */
-  leading: Leading | undefined
-  slave: Slave | undefined
   readonly metrics: Metrics
+  /** The role: one of the two exists. */
+  master: MasterRole | undefined
+  slave: SlaveRole | undefined
   readonly #context: BrokerContext
   readonly #locks = new QueueLocks()
   readonly #advice = new RoleAdvice()
+  readonly #delays: DelayTables
+  readonly #timer: TimerService
+  /** What a slave has read of the transactions. */
+  #decidedHalves: DecidedHalves | undefined
   readonly #shared: readonly Capability[]
+  readonly #tables: readonly ReplicatedTable[]
+  #role!: Role
+  /** The capabilities of the role, and all. */
+  #own!: Capabilities
+  #all: Capabilities
   #requests!: RequestPipeline
-  #all!: Capabilities
 
   constructor(surroundings: BrokerSurroundings) {
     const context = openContext(surroundings, (group, topic) => {
       this.#all.onSubscriptionChange(group, topic)
     })
+    const { config, decisions, settings, topics } = context
     this.#context = context
-    this.topics = context.topics
+    this.topics = topics
     this.metrics = new Metrics({
       ...context,
       writeOthers: (writer) => this.#all.writeMetrics(writer),
     })
+    this.#delays = new DelayTables(context)
+    this.#timer = new TimerService(context)
     this.#shared = this.#openShared(context)
-    const { settings, topics } = context
-    this.#take(context.config.brokerRole === 'SLAVE' ? this.#openSlave() : this.#openMaster())
+    this.#all = new Capabilities(this.#shared)
+    this.#tables = this.#all.tables.filter(isReplicated)
+    decisions.watch(this.#tables)
+    if (config.brokerRole === 'SLAVE') this.#openSlave()
+    else this.#openMaster()
     settings.onChange((fields) => this.#all.onSettingsChange(fields))
+    settings.onChange(() => this.#all.onAccessChange(undefined))
+    context.access.onChange((userName) => this.#all.onAccessChange(userName))
     topics.onChange((name) => this.#all.onTopicChange(name, topics.find(name) === undefined))
+  }
+
+  /** The work that a promotion would have to wait for, in bytes of the log. */
+  get backlogBytes(): number {
+    const { log, reputOffset } = this.#context.store
+    return Math.max(0, log.writtenOffset - reputOffset) + this.#timer.backlogBytes
   }
 
   /** Makes the slave a master, while clients stay connected. */
   async lead(): Promise<void> {
     const { slave } = this
-    await slave?.close()
-    if (slave !== undefined) makeNewTopics(slave.link.newTopics, this.#context)
+    assert(slave !== undefined, 'only a slave is promoted')
+    await this.#own.close()
     this.slave = undefined
-    this.#take(this.#openMaster())
+    this.#openMaster(slave.slave.link.newTopics)
   }
 
   /** Name servers know that this broker leads, so consumers find it when they ask. */
@@ -103,17 +138,12 @@ export class BrokerParts implements Closable {
 
   /** A controller has told of another master, epoch or set. */
   groupChanged(before: GroupView, after: GroupView): void {
-    if (mustReconnect(before, after)) {
-      this.slave?.follow()
-      if (isMaster(after)) this.leading?.beginEpoch()
-      else this.leading?.slaves.resign()
-    }
-    this.leading?.slaves.confirm()
+    this.#role.groupChanged(before, after)
   }
 
-  /** The capabilities of both roles. */
+  /** The capabilities of all roles. They own the replicated tables. */
   #openShared(context: BrokerContext): readonly Capability[] {
-    const { topics, groups, offsets, filters, clients, stats, member } = context
+    const { topics, deletions, filters, clients, stats, member } = context
     const positions = new ConsumerPositions(context)
     const pulls = openPulls({ ...context, positions, advice: this.#advice })
     return [
@@ -124,14 +154,21 @@ export class BrokerParts implements Closable {
       this.#locks,
       { routes: lockRoutes(this.#locks) },
       pulls,
+      revokedClients(context),
       { routes: queryRoutes({ ...context, positions }) },
-      { routes: offsetRoutes({ ...context, positions }), tables: [offsets] },
+      { routes: offsetRoutes({ ...context, positions }) },
+      // At a promotion, it looks at the deletions as they were adopted.
+      new ReplicatedOffsets(context),
       { routes: topicGroupRoutes(context) },
-      { routes: resetRoutes({ ...context, pulls }) },
-      { routes: assignmentRoutes(context) },
-      { routes: subscriptionRoutes(context), tables: [groups, filters] },
-      { routes: topicRoutes({ ...context, positions }), tables: [topics] },
+      resetRoutes({ ...context, pulls }),
+      assignmentRoutes(context),
+      subscriptionRoutes(context),
+      { tables: [filters] },
+      topicRoutes({ ...context, positions }),
+      deletions,
       topics,
+      this.#delays,
+      this.#timer,
       { routes: configRoutes(context) },
       stats,
       { routes: statsRoutes(stats), runtimeRows: () => statsRows(stats) },
@@ -146,72 +183,92 @@ export class BrokerParts implements Closable {
         ],
       },
       ...(member === undefined ? [] : [{ routes: member.routes }]),
-      new AccessControl(context),
+      new AccessControl({ ...context, isReplicated: () => this.#role.isReplicated }),
       this.metrics,
     ]
   }
 
-  #openSlave(): readonly Capability[] {
-    const context = this.#context
-    const slave = new Slave(context)
-    this.slave = slave
-    this.#advice.role = new SlaveAdvice(context.config.brokerId, slave.link)
-    const noteMaster = (addresses: MasterAddresses) => slave.noteMaster(addresses)
+  #openSlave(): void {
+    const context = { ...this.#context, delays: this.#delays, timer: this.#timer }
+    const onTablesCopied = (round: TableRound) => this.#all.onTablesCopied(round)
+    const backlogBytes = () => this.backlogBytes
+    const role = new SlaveRole({ ...context, tables: this.#tables, onTablesCopied, backlogBytes })
+    const { slave } = role
+    this.slave = role
+    this.#decidedHalves = new DecidedHalves(context)
     // A controller replaces a master for good.
     const mayAct = context.config.enableSlaveActingMaster && context.member === undefined
-    const acting = mayAct
-      ? new ActingMaster({ ...context, slave })
-      : { routes: savedProgressRoutes(context) }
-    return [slave, { routes: [slaveInfoRoute(noteMaster)] }, acting]
+    this.#take(role, [
+      slave,
+      { routes: [slaveInfoRoute((addresses) => slave.noteMaster(addresses))] },
+      new ReplicationRows({ ...context, slave }),
+      new SlaveCommits({ ...context, master: slave.master }),
+      adoptedBatchTopics(context),
+      this.#decidedHalves,
+      mayAct ? new ActingMaster({ ...context, slave }) : { routes: savedProgressRoutes(context) },
+    ])
   }
 
-  /** The capabilities that store messages. A slave has none of them. */
-  #openMaster(): readonly Capability[] {
+  /**
+   * The capabilities that store messages. A slave has none of them.
+   * @param copiedTopics see {@link makeNewTopics}
+   */
+  #openMaster(copiedTopics: Iterable<CopiedTopic> = []): void {
     const context = this.#context
-    const locks = this.#locks
-    const leading = new Leading(context)
-    const { slaves } = leading
-    this.leading = leading
-    this.#advice.role = new MasterAdvice(context)
-    const schedule = new ScheduleService(context)
-    const timer = new TimerService(context)
-    const transactions = new Transactions(context)
+    const timer = this.#timer
+    const role = new MasterRole({ ...context, tables: this.#tables })
+    const { slaves } = role
+    this.master = role
+    new Capabilities(this.#shared).onPromotion()
+    makeNewTopics(copiedTopics, context)
+    const schedule = new ScheduleService({ ...context, delays: this.#delays })
+    const transactions = new Transactions({ ...context, known: this.#decidedHalves?.known })
     const putHooks = [new DeadLetters(context), schedule.delayed, timer.timed, transactions.halves]
-    return [
-      leading,
+    const hooks: FastHooks = {
+      delayed: schedule.delayed,
+      timed: timer.timed,
+      halves: transactions.halves,
+      takeEnd: (end, connection) => transactions.endScanned(end, connection),
+    }
+    const admission = new SendAdmission(context)
+    this.#take(role, [
       slaves,
-      { routes: [masterStatusRoute(slaves), masterInfoRoute(context)] },
+      { routes: [masterInfoRoute(context)] },
+      new ReplicationRows({ ...context, slaves }),
       schedule,
       { routes: scheduleRoutes(schedule) },
-      timer,
       { routes: recallRoutes({ ...context, timer }) },
       { routes: waitingRoutes({ ...context, schedule, timer }) },
       { routes: timerSyncRoutes({ config: context.config, timer }) },
       transactions,
       { routes: transactionRoutes({ ...context, transactions }) },
-      openSends({ ...context, locks, putHooks, slaves }),
+      openSends({ ...context, admission, locks: this.#locks, putHooks, hooks }),
       { routes: retryRoutes({ ...context, putHooks }) },
-      { routes: replyRoutes({ ...context, admission: new SendAdmission(context) }) },
-    ]
+      { routes: replyRoutes({ ...context, admission }) },
+    ])
   }
 
-  #take(role: readonly Capability[]): void {
-    const capabilities = [...role, ...this.#shared]
-    this.#requests = new RequestPipeline(capabilities)
+  #take(role: Role, own: readonly Capability[]): void {
+    const capabilities = [role, ...own, ...this.#shared]
+    this.#role = role
+    this.#advice.role = role.advice
+    this.#own = new Capabilities([role, ...own])
+    assert(!this.#own.tables.some(isReplicated), 'replicated tables exist in all roles')
     this.#all = new Capabilities(capabilities)
+    this.#requests = new RequestPipeline(capabilities, (handler) => role.decide(handler))
   }
 
-  /** A name server has answered with the addresses of the master. */
+  /** A name server has responded with the addresses of the master. */
   noteMaster(addresses: MasterAddresses): void {
-    this.slave?.noteMaster(addresses)
+    this.slave?.slave.noteMaster(addresses)
   }
 
   /** By request code. */
-  get routes(): ReadonlyMap<number, RequestHandler> {
+  get routes(): ReadonlyMap<number, HoldingHandler> {
     return this.#requests.routes
   }
 
-  /** Offers a frame to the handlers of sends and pulls, which read it in place. */
+  /** Offers a frame to the handler of pulls, which reads it in place. */
   hot(frame: RawFrame, connection: Connection): HotOutcome {
     return this.#requests.hot(frame, connection)
   }
@@ -235,11 +292,14 @@ export class BrokerParts implements Closable {
   }
 
   /** Writes all changed tables to the disk. */
-  save(): Promise<void> {
-    return this.#all.save()
+  async save(): Promise<void> {
+    // Adopted progress must not get to the disk before the log that it refers to.
+    if (this.slave !== undefined && !(await whenAllFlushed(this.#context.store))) return
+    await this.#all.save()
   }
 
   close(): Promise<void> {
+    this.#context.durability.close()
     return this.#all.close()
   }
 }

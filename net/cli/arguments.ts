@@ -1,7 +1,10 @@
 /** Parsers of command line arguments. The error for an invalid one says what is allowed. */
+import { domainToASCII } from 'node:url'
 import { InvalidArgumentError } from 'commander'
 import { KIB, MIB } from '../../engine/base/units.ts'
+import { parseListener } from '../protocol/advertised-address.ts'
 import { parseAddress } from '../remoting/address.ts'
+import { isAddressServer } from '../remoting/address-server.ts'
 
 const MS_PER_UNIT: Readonly<Record<string, number>> = {
   ms: 1,
@@ -71,6 +74,32 @@ export function addressesArgument(text: string): string {
   const addresses = itemsOf(text)
   for (const address of addresses) addressArgument(address)
   return addresses.join(';')
+}
+
+/** As {@link addressesArgument}, but an item may also be the URL of an address server. */
+export function nameServersArgument(text: string): string {
+  const items = itemsOf(text)
+  for (const item of items) if (!isAddressServer(item)) addressArgument(item)
+  return items.join(';')
+}
+
+/** A further port of a name server, as `name:port`. */
+export function listenerArgument(text: string): string {
+  if (parseListener(text) !== undefined) return text
+  throw new InvalidArgumentError('It must be name:port, such as external:9877.')
+}
+
+/** A host name as browsers send it. */
+export function hostNameArgument(text: string): string {
+  const name = /[/:]/.test(text) ? '' : domainToASCII(text)
+  if (/^[\w.-]+$/.test(name)) return name
+  throw new InvalidArgumentError('It must be a host name, without scheme, port or path.')
+}
+
+/** `key=value`. */
+export function settingArgument(text: string): string {
+  if (/^[^=\s]+=/.test(text)) return text
+  throw new InvalidArgumentError('It must be key=value.')
 }
 
 /** Collects the values of an option that may occur several times. */

@@ -1,8 +1,9 @@
-import { type Command, InvalidArgumentError, Option } from 'commander'
+import type { Command } from 'commander'
 import type { BrokerConfigFile, BrokerConfigSources } from '../broker/options/broker-config.ts'
 import type { ConfigFile } from '../protocol/properties-file.ts'
-import { integerArgument, portArgument, repeated } from './arguments.ts'
+import { integerArgument, portArgument } from './arguments.ts'
 import { type LogArguments, logSettings, withLogOptions } from './log-arguments.ts'
+import { setOption } from './repeated-options.ts'
 
 /** Options of both commands that run a broker. */
 export interface BrokerArguments extends LogArguments {
@@ -26,7 +27,7 @@ export const SHARDS_HELP = `
 With --shards N, there are N brokers NAME-0, NAME-1 …, each in its own process. Their ports are 10
 apart, and their stores are DIR/shard-0, DIR/shard-1 … Clients send to all of them.
   agena ready … brokers=HOST:PORT,… data=DIR shard-pids=N,… pid=N in=MS ms
-A shard that ends is started again. If it ends within a minute seven times in a row, all shards are
+A shard that exits is restarted. If it exits within a minute seven times in a row, all shards are
 stopped, with exit code 1. SIGTERM to the process of one shard restarts it.
 `
 
@@ -45,12 +46,8 @@ export function withBrokerOptions(command: Command): Command {
       integerArgument(1, SHARD_COUNT_MAX),
     )
     .option('-c, --config <file>', "a Java broker's broker.conf")
-    .option('--keep-undelivered', 'has no effect: nothing of RocketMQ stays undelivered')
-    .addOption(
-      new Option('--set <key=value>', "a setting by RocketMQ's name; overrides all (repeatable)")
-        .argParser(repeated(settingArgument))
-        .default([], 'none'),
-    )
+    .option('--keep-undelivered', 'has no effect')
+    .addOption(setOption())
   return withLogOptions(withSettings)
 }
 
@@ -97,9 +94,4 @@ export function reachHint(host: string): string {
   if (LOOPBACK.test(host)) return `Only this machine can connect: --host 0.0.0.0 lets others in.`
   if (ANY_HOSTS.has(host)) return 'Every machine that reaches this one can connect.'
   return `Machines that reach ${host} can connect.`
-}
-
-function settingArgument(text: string): string {
-  if (/^[^=\s]+=/.test(text)) return text
-  throw new InvalidArgumentError('It must be key=value.')
 }

@@ -1,5 +1,6 @@
 import process from 'node:process'
 import type { ClientTls } from '../client/instance/client-tls.ts'
+import { accessFailureIn } from '../protocol/access-failure.ts'
 import { type Credentials, NO_CREDENTIALS } from '../protocol/request-signature.ts'
 import { givenTls } from './given-tls.ts'
 
@@ -17,6 +18,15 @@ export interface ClusterOptions {
 /** @param namesrv the argument of `-n` */
 export function clusterOptions(namesrv: string): ClusterOptions {
   return { nameServers: namesrv.split(';'), credentials: givenCredentials(), tls: givenTls() }
+}
+
+/** What to do about a request that access control has rejected; undefined for any other failure. */
+export function credentialsAdvice(failure: string): string | undefined {
+  const step = accessFailureIn(failure)
+  if (step === undefined) return undefined
+  const user =
+    step === 'authentication' ? 'a valid user and its password' : 'a user with this permission'
+  return `set ${ACCESS_KEY_VARIABLE} and ${SECRET_KEY_VARIABLE} to ${user}`
 }
 
 /** The user of the environment. */

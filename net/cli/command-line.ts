@@ -26,7 +26,7 @@ const EXAMPLES = `
 Environment:
   AGENA_ACCESS_KEY, AGENA_SECRET_KEY   user and password, for brokers with access control
   AGENA_TLS=true                       encrypt connections
-  AGENA_TLS_CA, _CERT, _KEY            PEM files: trusted issuers, own certificate and its key
+  AGENA_TLS_CA, _CERT, _KEY            PEM files: CA, and certificate and key for mutual TLS
   AGENA_TLS_SERVER_NAME                name in the certificates of the servers
   AGENA_DEBUG=1                        show the stack of an error
 `

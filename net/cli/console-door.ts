@@ -2,11 +2,11 @@
  * Listens on the port of the console beside a server, and loads the console only when a browser
  * comes:
  *
- *     first connection ──▶ stop listening ──▶ start the thread on the same port ──▶ redirect
+ *     first connection ──▶ stop listening ──▶ start the thread on the same port ──▶ forward
  *
  * So a server that nobody looks at starts as fast, and needs as little memory, as one without.
  */
-import { createServer, type Server, type Socket } from 'node:net'
+import { connect, createServer, type Server, type Socket } from 'node:net'
 import { describeError, systemErrorCode } from '../../engine/base/errors.ts'
 import type { Logger } from '../../engine/base/logger.ts'
 import type { BesideServerOptions } from '../console/console-routes.ts'
@@ -20,8 +20,6 @@ export const CONSOLE_PORT = 8082
 export const PORT_TRY_COUNT = 50
 
 const HOST = '127.0.0.1'
-/** `GET /path HTTP/1.1`. A path with two slashes would lead to another site. */
-const REQUEST_LINE = /^[A-Z]+ (\/(?!\/)\S*) HTTP/
 
 /** `Broker.serveWeb`, which adds the broker's metrics. */
 export type ServeWeb = (options: ThreadServerOptions) => Promise<unknown>
@@ -30,6 +28,8 @@ export interface ConsoleDoorOptions {
   readonly nameServers: readonly string[]
   /** The settings of the servers, which may take encrypted connections only. */
   readonly serverTls: TlsOptions
+  /** Names of the console behind a reverse proxy. @default none */
+  readonly hostNames?: readonly string[] | undefined
   readonly firstPort: number
   readonly logger: Logger
   /** Opens the console's server in a thread. @default in a thread of its own */
@@ -39,19 +39,23 @@ export interface ConsoleDoorOptions {
 export class ConsoleDoor implements Beside {
   readonly #nameServers: readonly string[]
   readonly #serverTls: TlsOptions
+  readonly #hostNames: readonly string[] | undefined
   readonly #logger: Logger
   readonly #serve: ServeWeb
   readonly #server: Server
+  /** Connections that were accepted before the thread took over the port. */
+  readonly #sockets = new Set<Socket>()
   #started: Promise<void> | undefined
   #thread: WebThread | undefined
   #port = 0
 
-  private constructor({ logger, nameServers, serve, serverTls }: ConsoleDoorOptions) {
+  private constructor({ hostNames, logger, nameServers, serve, serverTls }: ConsoleDoorOptions) {
     this.#nameServers = nameServers
     this.#serverTls = serverTls
+    this.#hostNames = hostNames
     this.#logger = logger
     this.#serve = serve ?? ((options) => this.#serveAlone(options))
-    this.#server = createServer((socket) => this.#accept(socket))
+    this.#server = createServer({ allowHalfOpen: true }, (socket) => this.#accept(socket))
     // The server beside it decides when the process ends.
     this.#server.unref()
   }
@@ -80,6 +84,7 @@ export class ConsoleDoor implements Beside {
 
   async close(): Promise<void> {
     this.#server.close()
+    for (const socket of this.#sockets) socket.destroy()
     await this.#started
     await this.#thread?.close()
   }
@@ -98,15 +103,25 @@ export class ConsoleDoor implements Beside {
   #accept(socket: Socket): void {
     // A browser that leaves is no failure.
     socket.on('error', () => undefined)
-    socket.once('data', (head) => void this.#redirect(socket, head.toString('latin1')))
+    this.#sockets.add(socket)
+    socket.once('close', () => this.#sockets.delete(socket))
+    socket.once('readable', () => {
+      // A port check closes its connection without a request.
+      if (socket.readableLength === 0) socket.destroy()
+      else void this.#forward(socket)
+    })
   }
 
-  async #redirect(socket: Socket, head: string): Promise<void> {
+  /** A redirect would not do: curl and many health checks do not follow one. */
+  async #forward(socket: Socket): Promise<void> {
     try {
       this.#started ??= this.#start()
       await this.#started
-      const [, path = '/'] = REQUEST_LINE.exec(head) ?? []
-      socket.end(answerWith('307 Temporary Redirect', `location: ${path}\r\n`, ''))
+      if (socket.destroyed) return
+      const inner = connect({ host: HOST, port: this.#port, allowHalfOpen: true })
+      inner.on('error', () => socket.destroy())
+      socket.once('close', () => inner.destroy())
+      socket.pipe(inner).pipe(socket)
     } catch (error) {
       this.#logger.error(`the console does not start: ${describeError(error)}`)
       const text = `The console does not start: ${describeError(error)}\n`
@@ -126,7 +141,7 @@ export class ConsoleDoor implements Beside {
     }
     const module = new URL('../console/console-routes.js', import.meta.url).href
     const routeSets = [{ module, options }]
-    await this.#serve({ host: HOST, port: this.#port, routeSets })
+    await this.#serve({ host: HOST, port: this.#port, hostNames: this.#hostNames, routeSets })
   }
 
   async #serveAlone(options: ThreadServerOptions): Promise<void> {

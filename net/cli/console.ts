@@ -3,6 +3,7 @@ import { stderrLogger } from '../../engine/base/logger.ts'
 import { NO_TLS } from '../client/instance/client-tls.ts'
 import { ConsoleServer } from '../console/console-server.ts'
 import { NO_CREDENTIALS } from '../protocol/request-signature.ts'
+import { formatAddress } from '../remoting/address.ts'
 import { clusterOptions } from './cluster-options.ts'
 import { CONSOLE_PORT, PORT_TRY_COUNT } from './console-door.ts'
 import { runServer } from './server-process.ts'
@@ -11,6 +12,7 @@ import { runServer } from './server-process.ts'
 export interface ConsoleArguments {
   readonly namesrv: string
   readonly host: string
+  readonly hostName: readonly string[]
   readonly port?: number
   readonly late?: number
   readonly readOnly?: boolean
@@ -27,6 +29,7 @@ export async function runConsole(given: ConsoleArguments): Promise<void> {
       isReadOnly: readOnly,
       lateMs: late,
       host,
+      hostNames: given.hostName,
       port: port ?? CONSOLE_PORT,
       portTryCount: port === undefined ? PORT_TRY_COUNT : 0,
       logger: stderrLogger,
@@ -34,7 +37,7 @@ export async function runConsole(given: ConsoleArguments): Promise<void> {
     const name = host === '0.0.0.0' || host === '::' ? '127.0.0.1' : host
     return {
       server,
-      facts: { console: `http://${name}:${server.port}` },
+      facts: { console: `http://${formatAddress(name, server.port)}` },
       hints: ['Ctrl+C stops it.'],
     }
   })

@@ -11,7 +11,7 @@ import {
 import { DeadLetterSender, originOf } from '../client/producer/dead-letter.ts'
 import { DEAD_LETTER_PREFIX } from '../protocol/system-topics.ts'
 import { clusterOptions } from './cluster-options.ts'
-import { printMessage } from './print-message.ts'
+import { printLine, printMessage, printRow } from './print-message.ts'
 
 /** Options of `agena dlq list` and `read`. */
 export interface DeadLetterArguments {
@@ -38,8 +38,8 @@ export async function listDeadLetters(group: string, options: DeadLetterArgument
     const { originTopic, originMessageId } = originOf(message)
     const storeTime = new Date(storeTimestampMs).toISOString()
     const facts = { storeTime, messageId, reconsumeTimes, originTopic, originMessageId, keys }
-    const line = Object.values({ ...facts, keys: keys.join(',') }).join(' ')
-    process.stdout.write(`${options.json === true ? JSON.stringify(facts) : line.trim()}\n`)
+    if (options.json === true) await printLine(JSON.stringify(facts))
+    else await printRow(Object.values({ ...facts, keys: keys.join(',') }))
   })
 }
 
@@ -75,7 +75,7 @@ export async function resendDeadLetters(group: string, options: ResendArguments)
   let sentCount = 0
   const isAll = await eachDeadLetter(group, options, async (message) => {
     const { offsetMessageId, queue } = await sender.send(message, group, options.toTopic === true)
-    process.stdout.write(`${message.messageId} ${queue.topic} ${offsetMessageId}\n`)
+    await printRow([message.messageId, queue.topic, offsetMessageId])
     sentCount += 1
   })
   process.stderr.write(`sent ${sentCount} dead letters of ${group} again\n`)

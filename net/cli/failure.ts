@@ -2,6 +2,7 @@ import process from 'node:process'
 import { inspect } from 'node:util'
 import { AgenaError, describeError, systemErrorCode } from '../../engine/base/errors.ts'
 import { isLogJson, stderrLogger } from '../../engine/base/logger.ts'
+import { printableLine } from '../../engine/base/printable.ts'
 
 /**
  * Prints the error of a command on standard error in one line; with AGENA_DEBUG=1 its stack too.
@@ -14,7 +15,7 @@ export function reportFailure(error: unknown): void {
 
 /** The error message, with its code for scripts and for the documentation. */
 export function failureLine(error: unknown): string {
-  const text = describeError(error).replace(/\s*\n\s*/g, ' ')
+  const text = printableLine(describeError(error).replace(/\s*\n\s*/g, ' '))
   if (error instanceof AgenaError) return `${text} (${error.code})`
   // The message of a system error contains its code.
   if (systemErrorCode(error) !== undefined) return text

@@ -7,6 +7,7 @@ import { RemotingError } from '../remoting/errors.ts'
 /** The environment variables with PEM files, by their options. */
 const FILE_VARIABLES = { ca: 'AGENA_TLS_CA', cert: 'AGENA_TLS_CERT', key: 'AGENA_TLS_KEY' }
 const SERVER_NAME_VARIABLE = 'AGENA_TLS_SERVER_NAME'
+const PASSWORD_VARIABLE = 'AGENA_TLS_KEY_PASSWORD'
 const SWITCH_VARIABLE = 'AGENA_TLS'
 const ON: ReadonlySet<string> = new Set(['true', '1', 'on', 'yes'])
 
@@ -22,7 +23,12 @@ export function givenTls(): ClientTls {
   })
   const isOn = ON.has(given.toLowerCase()) || servername !== undefined || files.length > 0
   if (!isOn) return NO_TLS
-  return { ...Object.fromEntries(files), ...(servername === undefined ? {} : { servername }) }
+  const passphrase = process.env[PASSWORD_VARIABLE]
+  return {
+    ...Object.fromEntries(files),
+    ...(servername === undefined ? {} : { servername }),
+    ...(passphrase === undefined ? {} : { passphrase }),
+  }
 }
 
 function contentOf(path: string, variable: string): Buffer {

@@ -11,6 +11,7 @@ import { ResponseCode } from '../protocol/response-code.ts'
 import { RemotingError } from '../remoting/errors.ts'
 import { RemotingClient } from '../remoting/remoting-client.ts'
 import { createRequest } from '../remoting/remoting-command.ts'
+import { ServerList } from '../remoting/server-list.ts'
 import { EXIT_FAILURE } from './exit-codes.ts'
 import { givenTls } from './given-tls.ts'
 import { printLine } from './print-message.ts'
@@ -81,9 +82,11 @@ async function askAll(options: HealthArguments): Promise<readonly ServerHealth[]
     const present = both.filter(({ isAbsent }) => !isAbsent)
     return present.length > 0 ? present : both
   }
-  const nameServers = await Promise.all(
-    namesrv.split(';').map((address) => ask('name server', address)),
-  )
+  const list = new ServerList(() => namesrv.split(';'))
+  const addresses = await list.resolve()
+  const [failure] = list.failures
+  if (failure !== undefined) throw new RemotingError('REMOTING_CONNECT_FAILED', failure)
+  const nameServers = await Promise.all(addresses.map((address) => ask('name server', address)))
   const reached = nameServers.filter(({ checks }) => checks.every(({ name }) => name !== 'answer'))
   const known = await Promise.all(reached.map(({ address }) => brokersOf(client, address, timeout)))
   const brokers = await Promise.all([...new Set(known.flat())].map((one) => ask('broker', one)))
@@ -108,7 +111,7 @@ async function askOne(
     return { ...server, ...decodeBody(Health, answer.body) }
   } catch (error) {
     if (!(error instanceof RemotingError)) throw error
-    const text = `does not answer: ${describeError(error)}`
+    const text = `does not respond: ${describeError(error)}`
     const checks = [{ name: 'answer', isHealthy: false, needsRestart: true, text }]
     return { ...server, checks, isAbsent: error.code === 'REMOTING_CONNECT_FAILED' }
   }
@@ -142,11 +145,11 @@ function summaryOf(servers: readonly ServerHealth[]): string {
   ] as const
   const parts = counts
     .filter(([count]) => count > 0)
-    .map(([count, what]) => (count === 1 ? `1 ${what} answers` : `${count} ${what}s answer`))
+    .map(([count, what]) => (count === 1 ? `1 ${what} responds` : `${count} ${what}s respond`))
   const [broker] = brokers
   if (broker !== undefined && brokers.length === 1) {
     const texts = broker.checks.map(({ text }) => text)
-    parts.push(`${titleOf(broker)} ${texts.length === 0 ? 'answers' : texts.join(', ')}`)
+    parts.push(`${titleOf(broker)} ${texts.length === 0 ? 'responds' : texts.join(', ')}`)
   }
   return parts.join('; ')
 }

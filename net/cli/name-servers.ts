@@ -1,6 +1,6 @@
 import process from 'node:process'
 import { Option } from 'commander'
-import { addressArgument, addressesArgument } from './arguments.ts'
+import { addressArgument, nameServersArgument } from './arguments.ts'
 
 /** The environment variable with the name servers of RocketMQ's clients. */
 export const NAME_SERVERS_VARIABLE = 'NAMESRV_ADDR'
@@ -9,7 +9,7 @@ const ADDRESS_DEFAULT = '127.0.0.1:9876'
 /** The option `-n` for several name servers. */
 export function nameServersOption(): Option {
   const option = new Option('-n, --namesrv <addresses>', 'name servers')
-  return withEnvironment(option.argParser(addressesArgument)).default(ADDRESS_DEFAULT)
+  return withEnvironment(option.argParser(nameServersArgument)).default(ADDRESS_DEFAULT)
 }
 
 /** The option `-n` for a command that uses one name server: the first of a list. */

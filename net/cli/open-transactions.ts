@@ -8,7 +8,7 @@ import type { BrokerAddress } from '../client/instance/route-cache.ts'
 import { DecisionOutcome, type OpenTransaction } from '../protocol/open-transaction.ts'
 import { printList } from './broker-pages.ts'
 import { clusterOptions } from './cluster-options.ts'
-import { printLine } from './print-message.ts'
+import { printLine, printRow } from './print-message.ts'
 
 /** Options of `agena transaction list`. */
 export interface OpenTransactionArguments {
@@ -32,7 +32,7 @@ export async function listTransactions(options: OpenTransactionArguments): Promi
       return { items: transactions, next: next === undefined ? undefined : String(next) }
     },
     print: (broker, transaction) => print(broker, transaction, json),
-    nothing: 'no undecided transaction found',
+    nothing: 'no open transaction found',
   })
 }
 
@@ -73,7 +73,7 @@ function print(
   if (!isJson) {
     const questions = `${questionCount} ${lastAnswer}`
     const clients = producers.length === 0 ? '-' : producers.join(',')
-    return printLine([storeTime, msgId, topic, producerGroup, questions, clients].join(' '))
+    return printRow([storeTime, msgId, topic, producerGroup, questions, clients])
   }
   const facts = {
     storeTime,

@@ -1,6 +1,7 @@
 import { isUtf8 } from 'node:buffer'
 import { once } from 'node:events'
 import process from 'node:process'
+import { printableLine, printableLines } from '../../engine/base/printable.ts'
 import type { ReceivedMessage } from '../client/index.ts'
 import { messageMembers } from './message-json.ts'
 
@@ -16,9 +17,18 @@ export async function printMessage(
   await printLine(isJson ? JSON.stringify(receivedMembers(message, more)) : message.body)
 }
 
-/** Prints a line on standard output. Waits while its reader is slower. */
+/** Prints a row of a list. Whatever its fields contain, it stays one line. */
+export function printRow(fields: readonly (string | number)[]): Promise<void> {
+  return printLine(printableLine(fields.join(' ').trimEnd()))
+}
+
+/**
+ * Prints a line on standard output. Waits while its reader is slower. A terminal gets no control
+ * characters; a pipe or file gets the exact bytes.
+ */
 export async function printLine(line: string | Uint8Array): Promise<void> {
-  const isRoomLeft = process.stdout.write(line)
+  const shown = process.stdout.isTTY ? printableLines(Buffer.from(line).toString()) : line
+  const isRoomLeft = process.stdout.write(shown)
   if (!process.stdout.write('\n') || !isRoomLeft) await once(process.stdout, 'drain')
 }
 

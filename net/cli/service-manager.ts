@@ -26,7 +26,7 @@ export async function openServiceManager(): Promise<ServiceManager | undefined> 
     try {
       sendDatagram(socket, text)
     } catch (error) {
-      stderrLogger.warn(`the service manager cannot be told "${text}": ${describeError(error)}`)
+      stderrLogger.warn(`cannot notify the service manager of "${text}": ${describeError(error)}`)
     }
   }
   const isWatched = watchdogUs !== undefined && (pid === undefined || pid === String(process.pid))

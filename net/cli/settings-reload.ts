@@ -17,7 +17,7 @@ export async function reloadFile(path: string, apply: () => Promise<ReloadOutcom
   try {
     const { changed, needRestart } = await apply()
     const changes = changed.length === 0 ? 'no setting has changed' : changed.join(' ')
-    stderrLogger.info(`${path} is read again: ${changes}`)
+    stderrLogger.info(`reloaded ${path}: ${changes}`)
     if (needRestart.length === 0) return
     stderrLogger.warn(`${path}: only a restart changes ${needRestart.join(', ')}`)
   } catch (error) {

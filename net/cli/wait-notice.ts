@@ -1,11 +1,13 @@
 import process from 'node:process'
 import { describeError } from '../../engine/base/errors.ts'
+import { printableLine } from '../../engine/base/printable.ts'
 import {
   ClientError,
   type ConsumeFrom,
   type LitePullConsumer,
   type Logger,
 } from '../client/index.ts'
+import { credentialsAdvice } from './cluster-options.ts'
 
 interface Awaited {
   readonly namesrv: string
@@ -28,6 +30,8 @@ export class WaitNotice {
     error: (message) => this.#warn(message),
   }
   #warning = ''
+  /** The first rejection by access control. Consumers only log it, and try again. */
+  #rejection: string | undefined
   readonly #awaited: Awaited
   #said = ''
   #quietPollCount = 0
@@ -42,14 +46,19 @@ export class WaitNotice {
     const { namesrv, topic } = this.#awaited
     const code = error instanceof ClientError ? error.code : undefined
     if (code === 'CLIENT_TOPIC_NOT_FOUND') {
-      this.#say(`the topic ${topic}: its first message makes it`)
+      this.#say(`the topic ${topic}: its first message creates it`)
     } else if (code === 'CLIENT_NAME_SERVER_UNREACHABLE') {
-      this.#say(`a name server: none answers at ${namesrv}`)
+      this.#say(`a name server: none responds at ${namesrv}`)
     } else this.#say(`a route to ${topic}: ${describeError(error)}`)
   }
 
-  /** Call it after each poll, with the number of its messages. */
+  /**
+   * Call it after each poll, with the number of its messages.
+   * @throws {ClientError} `CLIENT_REQUEST_REFUSED` when access control has rejected the consumer
+   */
   afterPoll(consumer: LitePullConsumer, messageCount: number): void {
+    if (this.#rejection !== undefined)
+      throw new ClientError('CLIENT_REQUEST_REFUSED', this.#rejection)
     this.#receivedCount += messageCount
     this.#quietPollCount = messageCount > 0 ? 0 : this.#quietPollCount + 1
     // Not awaited: messages may arrive while a name server does not answer.
@@ -77,9 +86,11 @@ export class WaitNotice {
   }
 
   #warn(message: string): void {
-    if (message === this.#warning) return
+    const advice = credentialsAdvice(message)
+    if (advice !== undefined) this.#rejection ??= `${message}: ${advice}`
+    if (this.#rejection !== undefined || message === this.#warning) return
     this.#warning = message
-    process.stderr.write(`agena: ${message.trim().replace(/\s*\n\s*/g, ' ')}\n`)
+    process.stderr.write(`agena: ${printableLine(message.trim().replace(/\s*\n\s*/g, ' '))}\n`)
   }
 
   #say(what: string): void {

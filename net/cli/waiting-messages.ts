@@ -9,7 +9,7 @@ import type { BrokerAddress } from '../client/instance/route-cache.ts'
 import { CancelOutcome, type WaitingMessage } from '../protocol/waiting-message.ts'
 import { brokerPages, PAGE_COUNT, type Page, printList } from './broker-pages.ts'
 import { clusterOptions } from './cluster-options.ts'
-import { printLine } from './print-message.ts'
+import { printLine, printRow } from './print-message.ts'
 
 /** Options that select messages. */
 interface Selection {
@@ -32,7 +32,7 @@ export interface CancelArguments extends Selection {
   readonly all?: boolean
 }
 
-const NOTHING = 'no waiting message found'
+const NOTHING = 'no scheduled message found'
 /** Requests at the same time. */
 const CANCELLING_MAX = 64
 
@@ -144,7 +144,7 @@ function print(
   const deliverTime = new Date(deliverTimestamp).toISOString()
   if (!isJson) {
     const level = delayLevel === 0 ? '-' : delayLevel
-    return printLine([deliverTime, msgId, topic, level, keys.join(',')].join(' ').trimEnd())
+    return printRow([deliverTime, msgId, topic, level, keys.join(',')])
   }
   const facts = {
     deliverTime,

@@ -34,6 +34,12 @@ export type { IdempotentListener } from './idempotence/idempotent-listener.ts'
 export { type MemoryStoreOptions, memoryStore } from './idempotence/memory-store.ts'
 export type { IdempotenceKey } from './idempotence/message-keys.ts'
 export {
+  type MysqlConnection,
+  type MysqlPool,
+  type MysqlStoreOptions,
+  mysqlStore,
+} from './idempotence/mysql-store.ts'
+export {
   type PostgresClient,
   type PostgresPool,
   type PostgresStoreOptions,

@@ -68,13 +68,28 @@ export interface TransactionRow {
   readonly keys: string
 }
 
+/** The beginning of a list that may be long. */
+export interface PendingList<Row> {
+  readonly rows: readonly Row[]
+  /** Whether it was cut short, so that its length is no count. */
+  readonly isCut: boolean
+}
+
 export interface Pending {
-  readonly timers: readonly TimerRow[]
-  readonly transactions: readonly TransactionRow[]
-  /** Whether there are more than these. */
-  readonly hasMore: boolean
-  /** Brokers that cannot tell, such as Java's. */
-  readonly unable: readonly string[]
+  readonly timers: PendingList<TimerRow>
+  readonly transactions: PendingList<TransactionRow>
+  /** Transactions that the broker no longer checks. They are neither committed nor rolled back. */
+  readonly abandoned: PendingList<TransactionRow>
+  /** Brokers whose messages are missing from the lists. */
+  readonly unable: readonly { readonly brokerName: string; readonly reason: string }[]
+}
+
+/** The result of a test message. */
+export interface SentMessage {
+  readonly topic: string
+  readonly messageId: string
+  /** `SEND_OK`, or the reason why the message is not yet durable. */
+  readonly status: string
 }
 
 export interface SettingRow {

@@ -51,33 +51,62 @@ export interface GroupRow {
   readonly consumesPerSecond: number | null
   /** Time until nothing waits at this rate: null when unknown, -1 for never. */
   readonly doneInMs: number | null
+  /** Whether its lag needs attention. */
   readonly isInTrouble: boolean
+  /** Whether most of its deliveries fail. Failed messages do not count as lag. */
+  readonly isFailing: boolean
 }
 
-/** A broker on the first screen. */
+/** A master or slave. */
 export interface BrokerRow {
   readonly name: string
   readonly address: string
-  /** Since when it does not answer; null while it does. */
+  readonly role: 'master' | 'slave'
+  /** Its id in the replica group, which an elected master keeps. */
+  readonly brokerId: number
+  /** Since when it has not responded; null while it responds. */
   readonly silentSinceMs: number | null
+  /** When the name servers last listed it; null while they do. Its figures are stale then. */
+  readonly missingSinceMs: number | null
   readonly version: string
   readonly diskUsedRatio: number | null
+  /** As `df` reports it; null for Java's brokers, which count reserved blocks as free. */
   readonly diskFreeBytes: number | null
-  /** Time until new messages have filled the disk at this rate; null when unknown or far away. */
+  /** Time until the disk is full at this rate if nothing expires; null when unknown or far away. */
   readonly diskFullInMs: number | null
   /** Age of the oldest message; null without one. */
   readonly oldestMessageMs: number | null
   readonly receivedPerSecond: number
   readonly deliveredPerSecond: number
+  readonly replication: Replication
+}
+
+/** The replication state of one broker. A field is null when the broker does not report it. */
+export interface Replication {
+  readonly epoch: number | null
+  /** Elections that the broker has seen since it started. */
+  readonly electionCount: number | null
+  /** Of an elected master: the broker ids in the in-sync set. */
+  readonly inSyncSet: readonly number[] | null
+  /** Of a master: itself and its connected in-sync slaves, and how many of them a send needs. */
+  readonly inSyncCount: number | null
+  readonly minInSyncCount: number | null
+  /** Of a master: `totalReplicas`, or the number of known members if that is higher. */
+  readonly replicaCount: number | null
+  /** Of a slave: bytes of the master's log that it lacks. */
+  readonly lagBytes: number | null
+  /** Of a slave: whether it is connected to its master, and whether it is in the in-sync set. */
+  readonly isConnected: boolean | null
+  readonly isInSync: boolean | null
 }
 
 /** Cluster-wide rates at one time. */
 export interface Rates {
   readonly atMs: number
-  /** Null between two times in which somebody watched. */
+  /** Null while no broker responds, and between two times in which somebody watched. */
   readonly receivedPerSecond: number | null
   readonly deliveredPerSecond: number | null
-  /** The slowest broker's 99th percentile; null when brokers do not tell. */
+  /** The slowest broker's 99th percentile; null without recent writes. */
   readonly writeP99Ms: number | null
 }
 

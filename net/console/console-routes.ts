@@ -12,10 +12,12 @@ import {
   type WebRoutes,
 } from '../web/routes.ts'
 import { accessActions, accessQuestions } from './actions/access.ts'
+import { brokerActions } from './actions/brokers.ts'
 import { deadLetterActions, deadLetterQuestions } from './actions/dead-letters.ts'
 import { groupActions } from './actions/groups.ts'
 import { pendingActions, pendingQuestions } from './actions/pending.ts'
 import { positionActions, positionQuestions } from './actions/positions.ts'
+import { sendActions } from './actions/send.ts'
 import { settingActions, settingQuestions } from './actions/settings.ts'
 import { topicActions } from './actions/topics.ts'
 import type { Actions, Questions } from './api.ts'
@@ -48,10 +50,12 @@ const QUESTIONS: Questions = {
 }
 const ACTIONS: Actions = {
   ...accessActions,
+  ...brokerActions,
   ...deadLetterActions,
   ...groupActions,
   ...pendingActions,
   ...positionActions,
+  ...sendActions,
   ...settingActions,
   ...topicActions,
 }
@@ -99,7 +103,7 @@ export async function consoleRoutes(
     '/api/do/*': {
       post: async (request) => {
         if (isReadOnly && !HARMLESS.has(request.rest)) {
-          throw new HttpError(403, 'CONSOLE_READ_ONLY', 'This console changes nothing.')
+          throw new HttpError(403, 'CONSOLE_READ_ONLY', 'This console is read-only.')
         }
         return act(sessions.workspaceOf(request), request, logger)
       },
@@ -128,22 +132,24 @@ async function act(workspace: Workspace, request: WebRequest, logger: Logger) {
   const action = Object.hasOwn(ACTIONS, rest) ? ACTIONS[rest] : undefined
   if (action === undefined) throw notFound(`There is no action ${rest}.`)
   const body = await request.json()
-  const who = `${workspace.user || 'somebody'} at ${remoteAddress}`
-  const what = `${rest} ${withoutPassword(body)}`
+  const who = `${workspace.user || 'anonymous user'} at ${remoteAddress}`
+  const what = `${rest} ${redacted(body)}`
   try {
     const result = await answer(workspace, () => action(workspace, new Input(body)))
-    if (!HARMLESS.has(rest)) logger.info(`console: ${who} did ${what}`)
+    if (!HARMLESS.has(rest)) logger.info(`console: ${who} ran ${what}`)
     return result
   } catch (error) {
-    logger.warn(`console: ${who} could not do ${what}: ${describeError(error)}`)
+    logger.warn(`console: ${who} failed to run ${what}: ${describeError(error)}`)
     throw error
   }
 }
 
 const LOGGED_MAX = 500
+/** Passwords and message bodies stay out of the log. */
+const REDACTED: ReadonlySet<string> = new Set(['password', 'body'])
 
-function withoutPassword(body: unknown): string {
-  const text = JSON.stringify(body, (name, value: unknown) => (name === 'password' ? '…' : value))
+function redacted(body: unknown): string {
+  const text = JSON.stringify(body, (name, value: unknown) => (REDACTED.has(name) ? '…' : value))
   return text.length > LOGGED_MAX ? `${text.slice(0, LOGGED_MAX)}…` : text
 }
 

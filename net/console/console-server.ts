@@ -1,6 +1,6 @@
-import { isIP } from 'node:net'
 import { Lifecycle } from '../../engine/base/lifecycle.ts'
 import type { Logger } from '../../engine/base/logger.ts'
+import { exposureWarnings, isLoopback } from '../remoting/exposure.ts'
 import { startWebServer, type WebServer } from '../web/web-server.ts'
 import { type ConsoleOptions, consoleRoutes } from './console-routes.ts'
 import { ConsoleError } from './errors.ts'
@@ -12,6 +12,8 @@ export interface ConsoleServerOptions extends ConsoleOptions {
   readonly port: number
   /** How many of the following ports to try when this one is taken. */
   readonly portTryCount?: number
+  /** Names of the console behind a reverse proxy. @default none */
+  readonly hostNames?: readonly string[] | undefined
   readonly logger: Logger
 }
 
@@ -28,12 +30,15 @@ export class ConsoleServer extends Lifecycle {
 
   /** @throws {ConsoleError} @throws {WebError} `WEB_LISTEN_FAILED` */
   static async start(options: ConsoleServerOptions): Promise<ConsoleServer> {
-    const { host, logger, port, portTryCount } = options
+    const { host, hostNames, logger, port, portTryCount } = options
     const sessions = new Sessions(options, logger)
     try {
       if (!isLoopback(host) && options.isReadOnly !== true) await checkExposed(options, sessions)
       const routes = await consoleRoutes(options, sessions, logger)
-      const web = await startWebServer({ host, port, portTryCount, routes, logger })
+      const web = await startWebServer({ host, hostNames, port, portTryCount, routes, logger })
+      for (const warning of exposureWarnings([{ ...PLAIN_HTTP, host, port: web.port }])) {
+        logger.warn(warning)
+      }
       return new ConsoleServer(web, sessions)
     } catch (error) {
       await sessions.close()
@@ -50,8 +55,10 @@ export class ConsoleServer extends Lifecycle {
   }
 }
 
-function isLoopback(host: string): boolean {
-  return host === 'localhost' || host === '::1' || (isIP(host) === 4 && host.startsWith('127.'))
+const PLAIN_HTTP = {
+  name: 'the console',
+  risk: 'sign in over plain HTTP, and read messages if it asks for no user',
+  remedy: 'put it behind a reverse proxy with TLS',
 }
 
 /** Whoever reaches a console may act, unless the brokers ask for a user. */
@@ -60,7 +67,7 @@ async function checkExposed({ credentials, host }: ConsoleServerOptions, session
   if (!isOpen) return
   const who = credentials === undefined ? 'without a password' : `as ${credentials.accessKey}`
   const message =
-    `everybody who reaches ${host} could change the cluster ${who}: use --read-only, ` +
-    'or turn on access control and let each user sign in'
+    `anyone who can reach ${host} could change the cluster ${who}: use --read-only, ` +
+    'or enable access control and let each user sign in'
   throw new ConsoleError('CONSOLE_EXPOSED', message)
 }

@@ -3,7 +3,7 @@ import type { Finding, GroupRow } from './answers.ts'
 
 export interface GroupDetail {
   readonly row: GroupRow
-  /** Null when the group keeps up. */
+  /** Its most urgent problem; null without one. */
   readonly finding: Finding | null
   readonly isOrderly: boolean
   /** Each consumer gets all messages and keeps its own offsets. */
@@ -36,7 +36,9 @@ export interface ConsumerRow {
   readonly address: string
   /** `JAVA`, `GO` … */
   readonly language: string
-  /** Null when it did not answer; the next members are then unknown, too. */
+  /** Whether the request for its state timed out. */
+  readonly isSilent: boolean
+  /** Null after a timeout, and for a client that was not asked or does not support the request. */
   readonly state: ConsumerState | null
 }
 

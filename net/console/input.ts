@@ -22,7 +22,7 @@ export class Input {
   integer(name: string): number {
     const value = this.#members[name]
     if (Number.isSafeInteger(value)) return value as number
-    throw invalid(`${name} is not a whole number.`)
+    throw invalid(`${name} is not an integer.`)
   }
 
   flag(name: string): boolean {
@@ -33,7 +33,7 @@ export class Input {
     const value = this.#members[name]
     const isList = Array.isArray(value) && value.every((item) => typeof item === 'string')
     if (isList) return value
-    throw invalid(`${name} is not a list of texts.`)
+    throw invalid(`${name} is not a list of strings.`)
   }
 
   list(name: string): readonly Input[] {

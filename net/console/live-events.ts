@@ -8,7 +8,12 @@ const texts = new WeakMap<Now, string>()
 
 export function liveAnswer(watch: ClusterWatch, signal: AbortSignal): WebAnswer {
   return {
-    headers: { 'content-type': 'text/event-stream', 'cache-control': 'no-store' },
+    // Without the last header, nginx buffers the events.
+    headers: {
+      'content-type': 'text/event-stream',
+      'cache-control': 'no-store',
+      'x-accel-buffering': 'no',
+    },
     body: events(watch, signal),
   }
 }

@@ -25,6 +25,8 @@ export interface MessagePage {
   readonly next: string | null
   /** The search has looked at everything after this time. */
   readonly reachedMs: number | null
+  /** Of a search by key: whether there may be more, because of a limit or a failed request. */
+  readonly isPartial?: boolean
 }
 
 export interface MessageDetail extends MessageRow {

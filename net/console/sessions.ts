@@ -5,6 +5,7 @@
 import { randomBytes } from 'node:crypto'
 import type { Closable } from '../../engine/base/lifecycle.ts'
 import type { Logger } from '../../engine/base/logger.ts'
+import { isError } from '../../engine/base/realms.ts'
 import { ClientError } from '../client/admin/index.ts'
 import { ResponseCode } from '../protocol/response-code.ts'
 import { HttpError } from '../web/errors.ts'
@@ -56,7 +57,7 @@ export class Sessions implements Closable {
   /** @returns the cookie to set. @throws {HttpError} 403 with the broker's own words */
   async signIn(request: WebRequest, input: Input): Promise<string> {
     if (this.#options.credentials !== undefined) {
-      throw invalid('This console has a user of its own.')
+      throw invalid('This console uses fixed credentials.')
     }
     const credentials = { accessKey: input.text('name'), secretKey: input.text('password') }
     const workspace = new Workspace({ ...this.#options, credentials }, this.#logger)
@@ -66,7 +67,7 @@ export class Sessions implements Closable {
     } catch (error) {
       await workspace.close()
       await new Promise((resolve) => setTimeout(resolve, REFUSAL_MS))
-      const message = error instanceof Error ? error.message : String(error)
+      const message = isError(error) ? error.message : String(error)
       throw new HttpError(403, 'CONSOLE_NOT_ALLOWED', message, { cause: error })
     }
     await this.#forgetOld()
@@ -112,5 +113,6 @@ function tokenIn(request: Pick<WebRequest, 'headers'>): string {
 
 function cookie(request: WebRequest, token: string, seconds: number): string {
   const words = ['HttpOnly', 'SameSite=Strict', 'Path=/', `Max-Age=${seconds}`]
+  if (request.headers['x-forwarded-proto'] === 'https') words.push('Secure')
   return [`${cookieName(request)}=${token}`, ...words].join('; ')
 }

@@ -2,6 +2,7 @@ import type { Closable } from '../../engine/base/lifecycle.ts'
 import type { Logger } from '../../engine/base/logger.ts'
 import { AdminClient, type ClientOptions, type Credentials } from '../client/admin/index.ts'
 import { DeadLetterSender } from '../client/producer/dead-letter.ts'
+import { Producer } from '../client/producer/producer.ts'
 import { MovedPositions } from './actions/moved-positions.ts'
 import { ClusterWatch } from './watch/cluster-watch.ts'
 import { MemberAnswers } from './watch/member-answers.ts'
@@ -19,6 +20,7 @@ export interface ClusterOptions {
 }
 
 const LATE_MS = 60_000
+const PRODUCER_GROUP = 'agena_console'
 
 /** A user's connections to the cluster. Brokers decide what the user may see and do. */
 export class Workspace implements Closable {
@@ -45,6 +47,11 @@ export class Workspace implements Closable {
   get deadLetterSender(): DeadLetterSender {
     this.#deadLetterSender ??= new DeadLetterSender(this.#options)
     return this.#deadLetterSender
+  }
+
+  /** A producer with the credentials of this user. The caller closes it. */
+  startProducer(): Promise<Producer> {
+    return Producer.start({ ...this.#options, group: PRODUCER_GROUP })
   }
 
   async close(): Promise<void> {

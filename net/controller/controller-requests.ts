@@ -81,7 +81,7 @@ const electMaster: ControllerHandler = async (controller, request) => {
     request,
     isSame ? ResponseCode.CONTROLLER_MASTER_STILL_EXIST : ResponseCode.SUCCESS,
     {
-      remark: isSame ? `broker ${result.master} still leads ${brokerName}` : undefined,
+      remark: isSame ? `broker ${result.master} is still the master of ${brokerName}` : undefined,
       extFields: encodeHeaderFields(MasterHeader, masterFields(result)),
       body: encodeBody(ElectMasterResponseBody, {
         brokerMemberGroup: {
@@ -98,11 +98,15 @@ const electMaster: ControllerHandler = async (controller, request) => {
 /** CONTROLLER_REGISTER_BROKER (1003). */
 const register: ControllerHandler = async (controller, request) => {
   const header = decodeHeader(RegisterBrokerToControllerRequestHeader, request.extFields)
-  const { clusterName, brokerName, brokerId, brokerAddress: address, mayLackMessages } = header
-  const registration = { brokerId, address, inSyncMin: header.minInSyncReplicas, mayLackMessages }
-  const result = await controller.change(brokerName, (state, live) =>
-    registerBroker(state, registration, live),
-  )
+  const { clusterName, brokerName, brokerId, brokerAddress: address, maxOffset = Infinity } = header
+  const registration = { brokerId, address, inSyncMin: header.minInSyncReplicas }
+  const isShort = maxOffset < controller.confirmedOffset(brokerName)
+  const result = await controller.change(brokerName, (state, live) => {
+    // A member of the set has every confirmed message, unless its store was restored or repaired.
+    const hasLost = isShort && state?.set.includes(brokerId) === true
+    const mayLackMessages = header.mayLackMessages || hasLost
+    return registerBroker(state, { ...registration, mayLackMessages }, live)
+  })
   if (result instanceof Refusal) return refusal(request, result)
   const isLed = hasLiveMaster(result, controller.liveBrokers(brokerName))
   const fields = { clusterName, brokerName, ...(isLed ? masterFields(result) : {}) }
@@ -202,7 +206,8 @@ export const heartbeat: ControllerHandler = (controller, request, connection) =>
   const { epoch = 0, maxOffset = 0, electionPriority: priority = Number.MAX_SAFE_INTEGER } = header
   const { heardMasterEpoch: heardEpoch, heartbeatTimeoutMills: timeoutMs } = header
   const beat = { brokerName, brokerId, epoch, maxOffset, priority, heardEpoch, timeoutMs }
-  controller.hear(beat, connection)
+  const { confirmOffset, lackingMasterEpoch: lackingEpoch, backlogBytes } = header
+  controller.hear({ ...beat, confirmOffset, lackingEpoch, backlogBytes }, connection)
   return createResponse(request, ResponseCode.SUCCESS)
 }
 

@@ -6,7 +6,13 @@ import { ResponseCode } from '../protocol/response-code.ts'
 import type { Connection } from '../remoting/connection.ts'
 import type { RemotingCommand } from '../remoting/remoting-command.ts'
 import { ControllerError } from './errors.ts'
-import { type Candidates, hasLiveMaster, Refusal, replaceMaster } from './group-rules.ts'
+import {
+  type Candidates,
+  deposeLacking,
+  hasLiveMaster,
+  Refusal,
+  replaceMaster,
+} from './group-rules.ts'
 import type { GroupState } from './group-state.ts'
 import { type GroupStore, NO_REVISION } from './group-store.ts'
 import { type Heartbeat, LiveBrokers } from './live-brokers.ts'
@@ -79,6 +85,11 @@ export class Controller extends Lifecycle {
     return this.#brokers.of(brokerName)
   }
 
+  /** See {@link LiveBrokers.confirmedOffset}. */
+  confirmedOffset(brokerName: string): number {
+    return this.#brokers.confirmedOffset(brokerName)
+  }
+
   /** The state of a group. @throws {ControllerError} `CONTROLLER_STORE_UNAVAILABLE` */
   async read(brokerName: string): Promise<GroupState | undefined> {
     const stored = await this.#store.read(brokerName)
@@ -118,8 +129,8 @@ export class Controller extends Lifecycle {
     if (state.epoch === (known?.epoch ?? 0)) return
     const { master, epoch, brokers } = state
     const leader =
-      master === undefined ? 'nobody' : `broker ${master} (${addressOf(state, master)})`
-    this.#logger.info(`${brokerName}: ${leader} leads in epoch ${epoch}`)
+      master === undefined ? 'no broker' : `broker ${master} (${addressOf(state, master)})`
+    this.#logger.info(`${brokerName}: ${leader} is the master in epoch ${epoch}`)
     // The first master gets the answer to its request, and may not listen yet.
     if (epoch === 1) return
     for (const brokerId of this.#brokers.of(brokerName).keys()) {
@@ -132,7 +143,9 @@ export class Controller extends Lifecycle {
     if (this.status !== 'open') return
     if (performance.now() - this.#refreshedMs >= REFRESH_MS) this.#refresh()
     for (const [brokerName, state] of this.#groups) {
-      if (!this.#isLeaderless(brokerName, state)) continue
+      const isLacking = deposeLacking(state, this.#brokers.of(brokerName)) !== state
+      if (isLacking) void this.#replaceMaster(brokerName)
+      if (isLacking || !this.#isLeaderless(brokerName, state)) continue
       const result = replaceMaster(state, this.#brokers.of(brokerName))
       if (result instanceof Refusal) this.#log.warn('no master', `${brokerName}: ${result.why}`)
       else void this.#replaceMaster(brokerName)
@@ -151,8 +164,9 @@ export class Controller extends Lifecycle {
     this.#electing.add(brokerName)
     try {
       await this.change(brokerName, (state, live) => {
-        const isLost = state !== undefined && this.#isLeaderless(brokerName, state)
-        return isLost ? replaceMaster(state, live) : (state ?? NO_GROUP)
+        if (state === undefined) return NO_GROUP
+        const isLost = this.#isLeaderless(brokerName, state)
+        return isLost ? replaceMaster(state, live) : deposeLacking(state, live)
       })
     } catch (error) {
       this.#log.error('election', `${brokerName} gets no new master: ${describeError(error)}`)

@@ -3,8 +3,10 @@ import { ResponseCode } from '../protocol/response-code.ts'
 
 /** Codes of {@link ControllerError}. */
 export type ControllerErrorCode =
-  /** No address of etcd gives an answer in time. */
+  /** No member of etcd responds in time. */
   | 'CONTROLLER_STORE_UNAVAILABLE'
+  /** etcd rejects the credentials, the user lacks a permission, or etcd's quota is used up. */
+  | 'CONTROLLER_STORE_REJECTED'
   /** Other controllers changed the same group again and again. */
   | 'CONTROLLER_BUSY'
 

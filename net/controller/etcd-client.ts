@@ -1,12 +1,21 @@
 /** The few requests of etcd's JSON gateway that the controller needs. Keys and values are texts. */
-import { describeError } from '../../engine/base/errors.ts'
-import { ControllerError } from './errors.ts'
+import type { SecureContext } from 'node:tls'
+import { ATTEMPT_MS_MAX, EtcdMembers } from './etcd-members.ts'
+import { type EtcdCredentials, EtcdSession } from './etcd-session.ts'
 
 /** Java's brokers wait for the controller for three seconds. */
 const TOTAL_MS_MAX = 2_000
-/** An address without an answer for this long is left for the next one. */
-const REQUEST_MS_MAX = 1_000
-const RETRY_MS = 50
+/** Well below the timeout of a health probe, which would count the name server as dead. */
+const CHECK_MS_MAX = 800
+/** A failover has one second, also when a member of etcd is lost together with the master. */
+const READ_HEDGE_MS = 100
+
+/** Credentials and TLS for an etcd cluster. */
+export interface EtcdAccess {
+  readonly credentials?: EtcdCredentials | undefined
+  /** Returns the current CA and client certificate. @default the CAs of Node.js */
+  readonly secureContext?: (() => SecureContext) | undefined
+}
 
 /** A key with its value. */
 export interface EtcdEntry {
@@ -16,7 +25,7 @@ export interface EtcdEntry {
   readonly revision: string
 }
 
-interface RangeAnswer {
+interface RangeResponse {
   readonly kvs?: readonly {
     readonly key: string
     readonly value: string
@@ -24,23 +33,26 @@ interface RangeAnswer {
   }[]
 }
 
-interface TransactionAnswer {
+interface TransactionResponse {
   /** Missing for false. */
   readonly succeeded?: boolean
 }
 
 /** A client of an etcd cluster. */
 export class EtcdClient {
-  readonly #addresses: readonly string[]
-  /** The address that answered last. */
-  #current = 0
+  readonly #members: EtcdMembers
+  readonly #session: EtcdSession
 
-  /** @param addresses URLs such as `http://127.0.0.1:2379` */
-  constructor(addresses: readonly string[]) {
-    this.#addresses = addresses
+  /** @param urls such as `http://127.0.0.1:2379` */
+  constructor(urls: readonly string[], { credentials, secureContext }: EtcdAccess = {}) {
+    this.#members = new EtcdMembers(urls, secureContext)
+    this.#session = new EtcdSession(this.#members, credentials)
   }
 
-  /** The entry of `key`. @throws {ControllerError} `CONTROLLER_STORE_UNAVAILABLE` */
+  /**
+   * The entry of `key`.
+   * @throws {ControllerError} `CONTROLLER_STORE_UNAVAILABLE`, `CONTROLLER_STORE_REJECTED`
+   */
   async get(key: string): Promise<EtcdEntry | undefined> {
     const [entry] = await this.#range({ key: encoded(key) })
     return entry
@@ -48,63 +60,65 @@ export class EtcdClient {
 
   /** All entries whose keys begin with `prefix`. @throws as {@link get} */
   list(prefix: string): Promise<readonly EtcdEntry[]> {
-    return this.#range({ key: encoded(prefix), range_end: encoded(endOfPrefix(prefix)) })
+    return this.#range(rangeOf(prefix))
   }
 
   /**
    * Writes `value` if the key still has this revision, `0` for a missing key. False otherwise, and
-   * also when an attempt whose answer was lost had written it.
+   * also when an attempt whose response was lost had written it.
    * @throws as {@link get}: the value may be written or not
    */
   async putIf(key: string, value: string, revision: string): Promise<boolean> {
     const name = encoded(key)
-    const answer = await this.#post<TransactionAnswer>('kv/txn', {
-      compare: [{ key: name, target: 'MOD', result: 'EQUAL', mod_revision: revision }],
-      success: [{ request_put: { key: name, value: encoded(value) } }],
+    const response = await this.#session.post<TransactionResponse>({
+      path: 'kv/txn',
+      body: {
+        compare: [{ key: name, target: 'MOD', result: 'EQUAL', mod_revision: revision }],
+        success: [{ request_put: { key: name, value: encoded(value) } }],
+      },
+      // Not hedged: the loser of two concurrent attempts would report a conflict.
+      hedgeMs: ATTEMPT_MS_MAX,
+      deadlineMs: performance.now() + TOTAL_MS_MAX,
     })
-    return answer.succeeded === true
+    return response.succeeded === true
   }
 
-  async #range(request: object): Promise<readonly EtcdEntry[]> {
-    const { kvs = [] } = await this.#post<RangeAnswer>('kv/range', request)
+  /**
+   * Checks that keys with `prefix` can be read and written, by a transaction whose condition is
+   * never true. It changes nothing, but needs a quorum, both permissions and free space.
+   * @throws as {@link get}
+   */
+  async check(prefix: string): Promise<void> {
+    const key = encoded(prefix)
+    await this.#session.post({
+      path: 'kv/txn',
+      body: {
+        compare: [{ key, target: 'VERSION', result: 'LESS', version: '0' }],
+        success: [{ request_range: rangeOf(prefix) }, { request_put: { key } }],
+      },
+      hedgeMs: READ_HEDGE_MS,
+      deadlineMs: performance.now() + CHECK_MS_MAX,
+    })
+  }
+
+  /** Closes all connections. */
+  close(): void {
+    this.#members.close()
+  }
+
+  async #range(body: object): Promise<readonly EtcdEntry[]> {
+    const { kvs = [] } = await this.#session.post<RangeResponse>({
+      path: 'kv/range',
+      body,
+      hedgeMs: READ_HEDGE_MS,
+      deadlineMs: performance.now() + TOTAL_MS_MAX,
+    })
     return kvs.map(({ key, value, mod_revision: revision }) => ({
       key: decoded(key),
       value: decoded(value),
       revision,
     }))
   }
-
-  /** Asks one address after the other until there is an answer. */
-  async #post<T>(path: string, request: object): Promise<T> {
-    const deadlineMs = performance.now() + TOTAL_MS_MAX
-    for (;;) {
-      const address = this.#addresses[this.#current]!
-      try {
-        return await post<T>(new URL(`/v3/${path}`, address), request)
-      } catch (error) {
-        this.#current = (this.#current + 1) % this.#addresses.length
-        if (performance.now() + RETRY_MS > deadlineMs) {
-          const message = `no answer from etcd at ${this.#addresses.join(', ')}`
-          throw new ControllerError(
-            'CONTROLLER_STORE_UNAVAILABLE',
-            `${message}: ${describeError(error)}`,
-          )
-        }
-      }
-      await new Promise((resolve) => setTimeout(resolve, RETRY_MS))
-    }
-  }
-}
-
-async function post<T>(url: URL, request: object): Promise<T> {
-  const response = await fetch(url, {
-    method: 'POST',
-    body: JSON.stringify(request),
-    signal: AbortSignal.timeout(REQUEST_MS_MAX),
-  })
-  const text = await response.text()
-  if (!response.ok) throw new Error(`status ${response.status}: ${text.trim()}`)
-  return JSON.parse(text) as T
 }
 
 function encoded(text: string): string {
@@ -115,7 +129,8 @@ function decoded(text: string): string {
   return Buffer.from(text, 'base64').toString()
 }
 
-/** The first key behind all that begin with `prefix`, which ends in an ASCII character. */
-function endOfPrefix(prefix: string): string {
-  return prefix.slice(0, -1) + String.fromCharCode(prefix.charCodeAt(prefix.length - 1) + 1)
+/** All keys that begin with `prefix`, which ends in an ASCII character. */
+function rangeOf(prefix: string): object {
+  const end = prefix.slice(0, -1) + String.fromCharCode(prefix.charCodeAt(prefix.length - 1) + 1)
+  return { key: encoded(prefix), range_end: encoded(end) }
 }

@@ -1,5 +1,5 @@
 import { decodeBody, encodeBody } from '../protocol/json-shape.ts'
-import { EtcdClient, type EtcdEntry } from './etcd-client.ts'
+import { type EtcdAccess, EtcdClient, type EtcdEntry } from './etcd-client.ts'
 import { GroupState } from './group-state.ts'
 import type { GroupStore, StoredGroup } from './group-store.ts'
 
@@ -12,8 +12,8 @@ export class EtcdGroupStore implements GroupStore {
    * @param addresses URLs of etcd
    * @param controllers name of the controllers that share these groups
    */
-  constructor(addresses: readonly string[], controllers: string) {
-    this.#client = new EtcdClient(addresses)
+  constructor(addresses: readonly string[], controllers: string, access?: EtcdAccess) {
+    this.#client = new EtcdClient(addresses, access)
     this.#prefix = `agena/${controllers}/groups/`
   }
 
@@ -30,6 +30,16 @@ export class EtcdGroupStore implements GroupStore {
   replace(brokerName: string, state: GroupState, revision: string): Promise<boolean> {
     const value = encodeBody(GroupState, state).toString()
     return this.#client.putIf(this.#prefix + brokerName, value, revision)
+  }
+
+  /** Resolves if groups can be read and written now. @throws as {@link read} */
+  check(): Promise<void> {
+    return this.#client.check(this.#prefix)
+  }
+
+  /** Closes all connections. */
+  close(): void {
+    this.#client.close()
   }
 }
 

@@ -8,8 +8,12 @@
  * - only a member of `set` becomes master,
  * - and a broker that may have lost messages leaves `set` before it may do anything else.
  */
+import { MIB } from '../../engine/base/units.ts'
 import { ResponseCode } from '../protocol/response-code.ts'
 import { FIRST_BROKER_ID, type GroupState } from './group-state.ts'
+
+/** A replica builds this much of its log within a fraction of a second. */
+const BACKLOG_STEP_BYTES = 64 * MIB
 
 /** A change that the rules do not allow. */
 export class Refusal {
@@ -33,6 +37,10 @@ export interface Candidate {
   readonly maxOffset: number
   /** The lowest wins when all else is equal. */
   readonly priority: number
+  /** Epoch of a master that lacks confirmed messages which it has. @default none */
+  readonly lackingEpoch?: number | undefined
+  /** Bytes of its log from which it has yet to build queues, index and timer. @default 0 */
+  readonly backlogBytes?: number | undefined
 }
 
 const UNKNOWN_PROGRESS: Candidate = Object.freeze({
@@ -119,6 +127,18 @@ function withoutMessages(state: GroupState, brokerId: number, live: Candidates):
   return { ...state, set, master, epoch: state.epoch + 1, setEpoch: state.setEpoch + 1 }
 }
 
+/**
+ * Takes a master out of the set that has lost messages without noticing, as after a restore from a
+ * backup. Only a member of the set can prove it: that one also has all that this master
+ * acknowledged.
+ * @returns the same state when nobody does
+ */
+export function deposeLacking(state: GroupState, live: Candidates): GroupState {
+  const { master, set, epoch } = state
+  const isProven = set.some((id) => id !== master && live.get(id)?.lackingEpoch === epoch)
+  return master !== undefined && isProven ? withoutMessages(state, master, live) : state
+}
+
 /** The removal of brokers that are lost for good. */
 export interface Removal {
   /** Undefined for all. */
@@ -139,7 +159,7 @@ export function removeBrokers(
   if (state === undefined) return invalidRemoval('no broker of this name has registered')
   const removed = ids ?? [...state.brokers.keys()]
   const living = removed.find((id) => live.has(id))
-  if (living !== undefined && !evenLiving) return invalidRemoval(`broker ${living} still lives`)
+  if (living !== undefined && !evenLiving) return invalidRemoval(`broker ${living} is still alive`)
   const brokers = new Map([...state.brokers].filter(([id]) => !removed.includes(id)))
   const complete = state.set.filter((id) => brokers.has(id))
   const set = complete.length > 0 ? complete : [...brokers.keys()]
@@ -183,7 +203,7 @@ export function replaceMaster(state: GroupState, live: Candidates): GroupState |
     live,
   )
   if (successor === undefined) {
-    const why = `none of the brokers ${state.set.join(', ')} lives, which alone have all messages`
+    const why = `none of the brokers ${state.set.join(', ')} (the in-sync set) is alive`
     return new Refusal(ResponseCode.CONTROLLER_ELECT_MASTER_FAILED, why)
   }
   return ledBy(state, successor, setWithout(state, master))
@@ -238,7 +258,7 @@ export function handOver(
   if (state.set.includes(brokerId) && live.has(brokerId)) {
     return ledBy(state, brokerId, setWithout(state, leaving))
   }
-  const why = `broker ${brokerId} does not live, or may lack messages`
+  const why = `broker ${brokerId} is not alive, or may lack messages`
   return new Refusal(ResponseCode.CONTROLLER_ELECT_MASTER_FAILED, why)
 }
 
@@ -289,7 +309,7 @@ function flawOf(
       return new Refusal(ResponseCode.CONTROLLER_INVALID_REPLICAS, `there is no broker ${id}`)
     }
     if (!state.set.includes(id) && !live.has(id)) {
-      return new Refusal(ResponseCode.CONTROLLER_BROKER_NOT_ALIVE, `broker ${id} does not live`)
+      return new Refusal(ResponseCode.CONTROLLER_BROKER_NOT_ALIVE, `broker ${id} is not alive`)
     }
   }
   const size = new Set(set).size
@@ -314,6 +334,15 @@ function ledBy(state: GroupState, master: number, set: readonly number[]): Group
   return { ...state, master, set, epoch: epoch + 1, setEpoch: setEpoch + 1 }
 }
 
+/** Sorts a replica that could serve consumers at once before one that has to catch up first. */
+export function compareBacklogs(
+  left: Pick<Candidate, 'backlogBytes'> | undefined,
+  right: Pick<Candidate, 'backlogBytes'> | undefined,
+): number {
+  const steps = (bytes = 0): number => Math.floor(bytes / BACKLOG_STEP_BYTES)
+  return steps(left?.backlogBytes) - steps(right?.backlogBytes)
+}
+
 /** The live broker among `ids` that should lead; undefined when none of them lives. */
 function bestOf(ids: readonly number[], live: Candidates): number | undefined {
   const candidates = ids.flatMap((id) => {
@@ -325,7 +354,9 @@ function bestOf(ids: readonly number[], live: Candidates): number | undefined {
       // Java's masters may acknowledge messages that another member of the set lacks.
       Number(left.heardEpoch === undefined) - Number(right.heardEpoch === undefined) ||
       right.epoch - left.epoch ||
+      // Otherwise the other one would have to cut its log, and sends may have to wait for it.
       right.maxOffset - left.maxOffset ||
+      compareBacklogs(left, right) ||
       left.priority - right.priority ||
       left.id - right.id,
   )

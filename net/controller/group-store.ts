@@ -11,7 +11,7 @@ export const NO_REVISION = '0'
 
 /** Keeps the state of all groups. Several controllers may share one store. */
 export interface GroupStore {
-  /** @throws {ControllerError} `CONTROLLER_STORE_UNAVAILABLE` */
+  /** @throws {ControllerError} `CONTROLLER_STORE_UNAVAILABLE`, `CONTROLLER_STORE_REJECTED` */
   read(brokerName: string): Promise<StoredGroup | undefined>
 
   /** All groups by broker name. @throws as {@link read} */

@@ -8,6 +8,8 @@ const TIMEOUT_MS_DEFAULT = 10_000
 export interface Heartbeat extends Candidate {
   readonly brokerName: string
   readonly brokerId: number
+  /** The log is confirmed up to here. */
+  readonly confirmOffset?: number | undefined
   /** The broker counts as dead after this time without a heartbeat, in milliseconds. */
   readonly timeoutMs: number | undefined
 }
@@ -56,6 +58,17 @@ export class LiveBrokers {
   /** Whether a broker ever sent a heartbeat to this controller. */
   wasHeard(brokerName: string, brokerId: number): boolean {
     return this.#groups.get(brokerName)?.has(brokerId) === true
+  }
+
+  /** How far a group's log is confirmed, by the last heartbeats of Agena's brokers. */
+  confirmedOffset(brokerName: string): number {
+    const beats = [...(this.#groups.get(brokerName)?.values() ?? [])].map(
+      ({ heartbeat }) => heartbeat,
+    )
+    const offsets = beats.map((beat) =>
+      beat.lackingEpoch === undefined ? 0 : (beat.confirmOffset ?? 0),
+    )
+    return Math.max(0, ...offsets)
   }
 
   /** The live brokers of a group. */

@@ -16,59 +16,118 @@ const GROUP = '{{ $labels.consumer_group }}'
 const TOPIC = '{{ $labels.topic }}'
 const BROKER = '{{ $labels.node_id }}'
 
+/** Slaves export the same offsets as their master, so a sum would count each message again. */
+export const ON_MASTERS = 'unless on (job, instance) agena_replication_master == 0'
+
+/**
+ * Matches while an alert is active. Joined with `or`, it keeps an alert firing after the samples
+ * that started it have left their range.
+ */
+function active(name: string): string {
+  return `last_over_time(ALERTS{alertname="${name}"}[1d])`
+}
+
 export const ALERTS: readonly Alert[] = [
   {
     name: 'BrokerDown',
     // Only targets that were brokers in the last day: this Prometheus may watch others, too.
-    expression: 'up == 0 and on (job, instance) last_over_time(rocketmq_broker_permission[1d])',
+    expression:
+      'up == 0 and on (job, instance) ' +
+      `(last_over_time(rocketmq_broker_permission[1d]) or ${active('BrokerDown')})`,
     duration: '1m',
     severity: 'critical',
-    summary: 'the broker at {{ $labels.instance }} does not answer',
-    action: 'Look at its process and its log.',
+    summary: 'the broker at {{ $labels.instance }} is down',
+    action: 'Check its process and its log.',
+  },
+  {
+    name: 'NoMaster',
+    expression: 'max by (cluster, node_id) (agena_replication_master) == 0',
+    duration: '1m',
+    severity: 'critical',
+    summary: `${BROKER} has no master, so sends fail`,
+    action: 'Check the master, the controllers and etcd: agena admin getSyncStateSet.',
+  },
+  {
+    name: 'TooFewInSyncReplicas',
+    expression: 'agena_replication_in_sync_replicas < agena_replication_min_in_sync_replicas',
+    duration: '1m',
+    severity: 'critical',
+    summary: `${BROKER} has too few in-sync replicas ({{ $value }}), so sends fail`,
+    action: 'Start its slaves, or check their logs and disks.',
+  },
+  {
+    name: 'UnderReplicated',
+    // `totalReplicas` is 1 unless it is set, so the members that are up count too.
+    expression:
+      'agena_replication_in_sync_replicas < agena_replication_total_replicas ' +
+      'or agena_replication_in_sync_replicas < on (cluster, node_id) group_left () ' +
+      'count by (cluster, node_id) (agena_replication_master)',
+    duration: '5m',
+    severity: 'warning',
+    summary: `${BROKER} is under-replicated (in-sync replicas: {{ $value }})`,
+    action: 'agena_replica_lag_bytes shows the connected slaves and their lag.',
+  },
+  {
+    name: 'ReplicationStalled',
+    expression: 'agena_replication_master_connected == 0',
+    duration: '5m',
+    severity: 'warning',
+    summary: `the slave at {{ $labels.instance }} is not replicating from ${BROKER}`,
+    action: 'agena health on that slave shows why.',
+  },
+  {
+    name: 'FrequentElections',
+    expression: 'max by (cluster, node_id) (increase(agena_replication_elections_total[15m])) > 4',
+    duration: '0m',
+    severity: 'warning',
+    summary: `the master of ${BROKER} changed {{ $value | printf "%.0f" }} times in 15 minutes`,
+    action: 'Check for overloaded hosts, or raise controllerHeartBeatTimeoutMills.',
   },
   {
     name: 'DiskFillsUp',
     // From 75 % on, the broker deletes its oldest messages. This fires when that is not enough.
+    // From 90 % on, it rejects sends, and the trend is flat.
     expression:
-      'agena_disk_used_ratio > 0.8 and predict_linear(agena_disk_free_bytes[30m], 4 * 3600) < 0',
+      'agena_disk_used_ratio >= 0.9 or (agena_disk_used_ratio > 0.8 ' +
+      'and predict_linear(agena_disk_free_bytes[30m], 4 * 3600) < 0)',
     duration: '5m',
     severity: 'critical',
-    summary: `the disk of {{ $labels.folder }} on ${BROKER} is full in less than four hours`,
-    action: 'Make room, or keep messages for a shorter time (fileReservedTime).',
+    summary: `the disk of {{ $labels.folder }} on ${BROKER} is full, or will be within four hours`,
+    action: 'Free disk space, or shorten the retention (fileReservedTime).',
   },
   {
     name: 'ConsumerStands',
     expression:
       'count by (cluster, node_id, consumer_group, topic) (agena_consumer_queue_lag_messages > 0 ' +
-      'and changes(agena_consumer_committed_offset[2m]) == 0) ' +
+      `and changes(agena_consumer_committed_offset[2m]) == 0 ${ON_MASTERS}) ` +
       'and on (cluster, node_id, consumer_group) rocketmq_consumer_connections > 0',
     duration: '5m',
     severity: 'critical',
-    summary: `${GROUP} stands still in ${TOPIC} on ${BROKER} (queues: {{ $value }})`,
-    action: 'Look which member has these queues, and what its threads do.',
+    summary: `${GROUP} is stalled on ${TOPIC} at ${BROKER} (queues: {{ $value }})`,
+    action: 'Find the consumer that is assigned these queues, and take a thread dump.',
   },
   {
     name: 'ConsumerFallsBehind',
     expression:
       'rocketmq_consumer_lag_latency_milliseconds > 300000 ' +
-      'and deriv(rocketmq_consumer_lag_latency_milliseconds[10m]) > 0',
+      `and deriv(rocketmq_consumer_lag_latency_milliseconds[10m]) > 0 ${ON_MASTERS}`,
     duration: '5m',
     severity: 'warning',
-    summary: `${GROUP} is {{ $value | printf "%.0f" }} ms behind in ${TOPIC}, and loses ground`,
-    action: 'Add members, up to the number of queues, or make the listener faster.',
+    summary: `the lag of ${GROUP} on ${TOPIC} is {{ $value | printf "%.0f" }} ms and growing`,
+    action: 'Add consumers, up to the number of queues, or make the listener faster.',
   },
   {
     name: 'NobodyConsumes',
-    // Only groups that somebody was connected for in the last three days.
+    // It starts only for groups that had a consumer in the last three days.
     expression:
-      'rocketmq_consumer_lag_messages > 0 ' +
+      `rocketmq_consumer_lag_messages > 0 ${ON_MASTERS} ` +
       'and on (cluster, node_id, consumer_group) ' +
-      'last_over_time(rocketmq_consumer_connections[3d]) ' +
+      `(last_over_time(rocketmq_consumer_connections[3d]) or ${active('NobodyConsumes')}) ` +
       'unless on (cluster, node_id, consumer_group) rocketmq_consumer_connections > 0',
     duration: '5m',
     severity: 'critical',
-    summary: `nobody of ${GROUP} is connected, and {{ $value }} messages of ${TOPIC} wait`,
-    action: 'Start its consumers, or delete the group when nobody needs it.',
+    summary: `${GROUP} has no consumer, and a lag of {{ $value | printf "%.0f" }} on ${TOPIC}`,
+    action: 'Start its consumers, or delete the group if it is unused.',
   },
   {
     name: 'SendsFail',
@@ -78,7 +137,7 @@ export const ALERTS: readonly Alert[] = [
     duration: '5m',
     severity: 'critical',
     summary: `{{ $value | humanizePercentage }} of the sends to ${BROKER} fail`,
-    action: 'agena_sends_failed_total has the topics and the reasons.',
+    action: 'agena_sends_failed_total shows the topics and response codes.',
   },
   {
     name: 'WritesAreSlow',
@@ -87,24 +146,24 @@ export const ALERTS: readonly Alert[] = [
       'sum by (cluster, node_id, le) (rate(agena_append_seconds_bucket[5m]))) > 0.1',
     duration: '5m',
     severity: 'warning',
-    summary: `one of 100 writes to the log of ${BROKER} takes {{ $value | humanizeDuration }}`,
-    action: 'Look what else uses the disk.',
+    summary: `the write latency p99 of ${BROKER} is {{ $value | humanizeDuration }}`,
+    action: 'Check for other load on the disk.',
   },
   {
     name: 'EventLoopBlocked',
     expression: 'agena_event_loop_delay_seconds{quantile="0.99"} > 0.1',
     duration: '2m',
     severity: 'warning',
-    summary: `requests to ${BROKER} wait {{ $value | humanizeDuration }} for its network thread`,
-    action: 'Look for other programs on its cores, and use more shards.',
+    summary: `the event loop delay p99 of ${BROKER} is {{ $value | humanizeDuration }}`,
+    action: 'Check for CPU contention, or add shards.',
   },
   {
     name: 'DeadLetters',
-    expression: 'increase(rocketmq_send_to_dlq_messages_total[15m]) > 0',
+    expression: `increase(rocketmq_send_to_dlq_messages_total[15m]) > 0 ${ON_MASTERS}`,
     duration: '0m',
     severity: 'warning',
-    summary: `${GROUP} has given up messages`,
-    action: 'agena dlq shows them, and sends them again.',
+    summary: `${GROUP} has new dead letters`,
+    action: 'List and resend them with agena dlq.',
   },
 ]
 

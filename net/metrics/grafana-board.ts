@@ -1,4 +1,5 @@
-/** The board that `/metrics/grafana.json` gives to Grafana. */
+/** The Grafana dashboard at `/metrics/grafana.json`. */
+import { ON_MASTERS } from './alerts.ts'
 
 interface Panel {
   readonly title: string
@@ -7,46 +8,53 @@ interface Panel {
   readonly lines: readonly (readonly [expression: string, legend: string])[]
 }
 
+const LAG = 'rocketmq_consumer_lag_messages'
 const LAG_LATENCY = 'rocketmq_consumer_lag_latency_milliseconds'
 const DEAD_LETTERS = 'rocketmq_send_to_dlq_messages_total'
 const RATE = '[$__rate_interval]'
 const MINE = '{cluster=~"$cluster", node_id=~"$broker"}'
+/** A scheduled or transactional message is first stored in a system topic, and counts twice. */
+const USER_TOPICS = '{cluster=~"$cluster", node_id=~"$broker", is_system="false"}'
 const GROUP_AND_TOPIC = '{{consumer_group}} {{topic}}'
+/** The members of a replica group share their `node_id`. */
+const MEMBER = '{{node_id}} {{instance}}'
 
-/** Two panels a row, the most important first. */
+/** Two panels per row, the most important first. */
 const PANELS: readonly Panel[] = [
   {
-    title: 'Time behind, by group',
+    title: 'Consumer lag (time)',
     unit: 'ms',
-    lines: [[`topk(10, max by (consumer_group, topic) (${LAG_LATENCY}${MINE}))`, GROUP_AND_TOPIC]],
-  },
-  {
-    title: 'Messages behind, by group',
-    unit: 'short',
     lines: [
       [
-        `topk(10, sum by (consumer_group, topic) (rocketmq_consumer_lag_messages${MINE}))`,
+        `topk(10, max by (consumer_group, topic) (${LAG_LATENCY}${MINE} ${ON_MASTERS}))`,
         GROUP_AND_TOPIC,
       ],
     ],
   },
   {
-    title: 'Messages a second',
+    title: 'Consumer lag (messages)',
     unit: 'short',
     lines: [
-      [`sum(rate(rocketmq_messages_in_total${MINE}${RATE}))`, 'received'],
-      [`sum(rate(rocketmq_messages_out_total${MINE}${RATE}))`, 'delivered'],
+      [`topk(10, sum by (consumer_group, topic) (${LAG}${MINE} ${ON_MASTERS}))`, GROUP_AND_TOPIC],
     ],
   },
   {
-    title: 'Received a second, by topic',
+    title: 'Throughput (msg/s)',
+    unit: 'short',
+    lines: [
+      [`sum(rate(rocketmq_messages_in_total${USER_TOPICS}${RATE}))`, 'in'],
+      [`sum(rate(rocketmq_messages_out_total${USER_TOPICS}${RATE}))`, 'out'],
+    ],
+  },
+  {
+    title: 'In by topic (msg/s)',
     unit: 'short',
     lines: [
       [`topk(10, sum by (topic) (rate(rocketmq_messages_in_total${MINE}${RATE})))`, '{{topic}}'],
     ],
   },
   {
-    title: 'Refused sends a second',
+    title: 'Failed sends (per second)',
     unit: 'short',
     lines: [
       [
@@ -56,7 +64,7 @@ const PANELS: readonly Panel[] = [
     ],
   },
   {
-    title: 'Time to answer a send, mean by topic',
+    title: 'Mean send latency by topic',
     unit: 's',
     lines: [
       [
@@ -67,49 +75,92 @@ const PANELS: readonly Panel[] = [
     ],
   },
   {
-    title: 'Time to write to the log',
+    title: 'Write latency',
     unit: 's',
-    lines: ['0.5', '0.99', '0.999'].map((quantile) => [
+    lines: Object.entries({ p50: 0.5, p99: 0.99, 'p99.9': 0.999 }).map(([legend, quantile]) => [
       `histogram_quantile(${quantile}, ` +
         `sum by (le) (rate(agena_append_seconds_bucket${MINE}${RATE})))`,
-      `p${Number(quantile) * 100}`,
+      legend,
     ]),
   },
   {
-    title: 'Network thread',
+    title: 'Event loop utilization',
     unit: 'percentunit',
-    lines: [[`rate(agena_event_loop_busy_seconds_total${MINE}${RATE})`, '{{node_id}} busy']],
+    lines: [[`rate(agena_event_loop_busy_seconds_total${MINE}${RATE})`, MEMBER]],
   },
   {
-    title: 'Time in the listener, by group',
+    title: 'Mean listener time',
     unit: 's',
-    lines: [[`topk(10, agena_consumer_handle_seconds${MINE})`, GROUP_AND_TOPIC]],
+    lines: [
+      [
+        `topk(10, max by (consumer_group, topic) (agena_consumer_handle_seconds${MINE}))`,
+        GROUP_AND_TOPIC,
+      ],
+    ],
   },
   {
-    title: 'Retries and dead letters a minute',
+    title: 'Failed deliveries and dead letters (per minute)',
     unit: 'short',
     lines: [
       [
         `60 * sum by (consumer_group) (rate(agena_send_backs_total${MINE}${RATE}))`,
-        '{{consumer_group}} retries',
+        '{{consumer_group}} failed',
       ],
       [
-        `60 * sum by (consumer_group) (rate(${DEAD_LETTERS}${MINE}${RATE})) > 0`,
+        `60 * sum by (consumer_group) (rate(${DEAD_LETTERS}${MINE}${RATE}) ${ON_MASTERS}) > 0`,
         '{{consumer_group}} dead letters',
       ],
     ],
   },
   {
-    title: 'Disk',
+    title: 'Disk usage',
     unit: 'percentunit',
-    lines: [[`agena_disk_used_ratio${MINE}`, '{{node_id}} {{folder}}']],
+    lines: [[`agena_disk_used_ratio${MINE}`, `${MEMBER} {{folder}}`]],
   },
   {
-    title: 'Clients',
+    title: 'Client connections to masters',
     unit: 'short',
     lines: [
-      [`sum(rocketmq_producer_connections${MINE})`, 'producers'],
-      [`sum(rocketmq_consumer_connections${MINE})`, 'consumers'],
+      [`sum(rocketmq_producer_connections${MINE} ${ON_MASTERS})`, 'producers'],
+      [`sum(rocketmq_consumer_connections${MINE} ${ON_MASTERS})`, 'consumers'],
+    ],
+  },
+  {
+    title: 'Role (1 = master, 0 = slave)',
+    unit: 'none',
+    lines: [[`agena_replication_master${MINE}`, MEMBER]],
+  },
+  {
+    title: 'Replica lag',
+    unit: 'bytes',
+    lines: [[`agena_replica_lag_bytes${MINE}`, '{{node_id}} replica {{replica}}']],
+  },
+  {
+    title: 'In-sync replicas',
+    unit: 'none',
+    lines: [
+      [`max by (node_id) (agena_replication_in_sync_replicas${MINE})`, '{{node_id}} in sync'],
+      [`max by (node_id) (agena_replication_min_in_sync_replicas${MINE})`, '{{node_id}} minimum'],
+    ],
+  },
+  {
+    title: 'In-sync set (1 = member)',
+    unit: 'none',
+    lines: [[`agena_replica_in_sync${MINE}`, '{{node_id}} replica {{replica}}']],
+  },
+  {
+    title: 'Epoch',
+    unit: 'none',
+    lines: [[`agena_replication_epoch${MINE}`, MEMBER]],
+  },
+  {
+    title: 'Elections in the last 15 minutes',
+    unit: 'none',
+    lines: [
+      [
+        `round(max by (node_id) (increase(agena_replication_elections_total${MINE}[15m])))`,
+        '{{node_id}}',
+      ],
     ],
   },
 ]

@@ -27,9 +27,9 @@ export const APPEND_BOUNDS_SECONDS = [
 
 const BUSY = 'agena_event_loop_busy_seconds_total'
 const DELAY = 'agena_event_loop_delay_seconds'
-const DELAY_HELP = 'Delay of the network thread in the last one to two minutes.'
+const DELAY_HELP = 'Event loop delay over the last one to two minutes.'
 const PAUSED = 'agena_reads_paused_seconds_total'
-const PAUSED_HELP = 'Time in which connections were not read, summed over all of them.'
+const PAUSED_HELP = 'Time that connections were paused by backpressure, summed over connections.'
 const FLUSH_BEHIND = 'rocketmq_storage_flush_behind_bytes'
 const DISPATCH_BEHIND = 'rocketmq_storage_dispatch_behind_bytes'
 const RESERVE_TIME = 'rocketmq_storage_message_reserve_time_milliseconds'
@@ -38,17 +38,17 @@ const RESERVE_TIME = 'rocketmq_storage_message_reserve_time_milliseconds'
 export const BROKER: Table = {
   labels: [],
   columns: [
-    gauge('agena_start_time_seconds', 'Time of the start, in seconds since 1970.'),
-    gauge('rocketmq_broker_permission', 'What clients may do: 4 read, 2 write, 6 both.'),
+    gauge('agena_start_time_seconds', 'Start time, in seconds since the Unix epoch.'),
+    gauge('rocketmq_broker_permission', 'Broker permission: 4 read, 2 write, 6 both.'),
     gauge('rocketmq_topic_number', 'Number of topics, system topics included.'),
     gauge('rocketmq_consumer_group_number', 'Number of consumer groups, system groups included.'),
-    stored(FLUSH_BEHIND, 'Written bytes of the log that are not flushed.'),
-    stored(DISPATCH_BEHIND, 'Written bytes that no consume queue has yet.'),
+    stored(FLUSH_BEHIND, 'Commit log bytes that are not flushed yet.'),
+    stored(DISPATCH_BEHIND, 'Commit log bytes that are not dispatched to consume queues yet.'),
     stored(RESERVE_TIME, 'Age of the oldest message.'),
     stored('rocketmq_storage_size_bytes', 'Used bytes of the file system with the log.'),
     gauge('agena_oldest_message_age_seconds', 'Age of the oldest message.'),
-    counter('agena_sends_total', 'Stored sends of messages and batches, and refused ones.'),
-    counter(BUSY, 'Time in which the network thread was busy.'),
+    counter('agena_sends_total', 'Send requests, stored or failed. A batch counts once.'),
+    counter(BUSY, 'Time that the event loop was busy.'),
     labelled(gauge(DELAY, DELAY_HELP, 'summary'), 'quantile="0.5"'),
     labelled(gauge(DELAY, DELAY_HELP, 'summary'), 'quantile="0.99"'),
     labelled(gauge(DELAY, DELAY_HELP, 'summary'), 'quantile="1"'),
@@ -62,7 +62,7 @@ export const APPENDS: Table = {
   labels: [],
   columns: histogram(
     'agena_append_seconds',
-    'Time until a message was written to the log.',
+    'Write latency of the commit log.',
     APPEND_BOUNDS_SECONDS,
   ),
 }
@@ -70,7 +70,18 @@ export const APPENDS: Table = {
 /** Requests that wait, by the names of RocketMQ's thread pools. */
 export const REQUEST_QUEUES: Table = {
   labels: ['processor'],
-  columns: [gauge('rocketmq_processor_watermark', 'Requests that wait.')],
+  columns: [gauge('rocketmq_processor_watermark', 'Queued requests.')],
+}
+
+const BY_PATH = 'agena_sends_by_path_total'
+const BY_PATH_HELP = 'Stored sends, by the path that they took. A batch counts once.'
+
+export const SEND_PATHS: Table = {
+  labels: [],
+  columns: [
+    labelled(counter(BY_PATH, BY_PATH_HELP), 'path="fast"'),
+    labelled(counter(BY_PATH, BY_PATH_HELP), 'path="slow"'),
+  ],
 }
 
 /** The file systems of the store. */
@@ -87,18 +98,18 @@ export const TOPICS: Table = {
   columns: [
     counter('rocketmq_messages_in_total', 'Stored messages.'),
     counter('rocketmq_throughput_in_total', 'Stored bytes.'),
-    ...meanOf('agena_send_seconds', 'Time from sends to their answers.'),
+    ...meanOf('agena_send_seconds', 'Send latency in the broker.'),
   ],
 }
 
 export const SEND_FAILURES: Table = {
   labels: ['topic', 'response_code'],
-  columns: [counter('agena_sends_failed_total', 'Refused sends. Unknown topics are left out.')],
+  columns: [counter('agena_sends_failed_total', 'Failed sends. The topic is empty if unknown.')],
 }
 
 export const PULL_FAILURES: Table = {
   labels: ['consumer_group', 'response_code'],
-  columns: [counter('agena_pulls_failed_total', 'Refused pulls. Unknown groups are left out.')],
+  columns: [counter('agena_pulls_failed_total', 'Rejected pulls. The group is empty if unknown.')],
 }
 
 /** What groups got of a topic. */
@@ -112,7 +123,7 @@ export const DELIVERIES: Table = {
 
 export const SEND_BACKS: Table = {
   labels: ['consumer_group', 'topic'],
-  columns: [counter('agena_send_backs_total', 'Messages that the group failed to consume.')],
+  columns: [counter('agena_send_backs_total', 'Failed deliveries that consumers sent back.')],
 }
 
 export const DEAD_LETTERS: Table = {
@@ -124,16 +135,16 @@ export const DEAD_LETTERS: Table = {
 export const PROGRESS: Table = {
   labels: ['consumer_group', 'topic', 'is_retry', 'is_system'],
   columns: [
-    gauge('rocketmq_consumer_lag_messages', 'Messages that are not consumed.'),
-    gauge('rocketmq_consumer_inflight_messages', 'Delivered messages that are not consumed.'),
-    gauge('rocketmq_consumer_ready_messages', 'Messages that are not delivered.'),
+    gauge('rocketmq_consumer_lag_messages', 'Consumer lag in messages.'),
+    gauge('rocketmq_consumer_inflight_messages', 'Delivered messages that are not committed.'),
+    gauge('rocketmq_consumer_ready_messages', 'Messages that are not delivered yet.'),
     gauge(
       'rocketmq_consumer_lag_latency_milliseconds',
-      'Age of the oldest message that is not consumed.',
+      'Consumer lag in time: age of the oldest uncommitted message.',
     ),
     gauge(
       'rocketmq_consumer_queueing_latency_milliseconds',
-      'Age of the oldest message that is not delivered.',
+      'Age of the oldest undelivered message.',
     ),
   ],
 }
@@ -142,8 +153,8 @@ export const PROGRESS: Table = {
 export const QUEUES: Table = {
   labels: ['consumer_group', 'topic', 'queue_id'],
   columns: [
-    gauge('agena_consumer_queue_lag_messages', 'Messages that are not consumed, if there are any.'),
-    gauge('agena_consumer_committed_offset', 'Committed offset of a queue with such messages.'),
+    gauge('agena_consumer_queue_lag_messages', 'Consumer lag of a queue, if it has any.'),
+    gauge('agena_consumer_committed_offset', 'Committed offset of a queue with lag.'),
   ],
 }
 
@@ -151,12 +162,12 @@ export const QUEUES: Table = {
 export const CONSUMERS: Table = {
   labels: ['consumer_group', 'topic'],
   columns: [
-    gauge('agena_consumer_done_per_second', 'Messages that listeners finished, last minute.'),
-    gauge('agena_consumer_failed_per_second', 'Messages that listeners failed, last minute.'),
-    gauge('agena_consumer_handle_seconds', 'Mean time of a listener, last minute.'),
+    gauge('agena_consumer_done_per_second', 'Consumed msg/s over the last minute.'),
+    gauge('agena_consumer_failed_per_second', 'Failed msg/s over the last minute.'),
+    gauge('agena_consumer_handle_seconds', 'Mean listener time over the last minute.'),
     gauge(
       'agena_consumer_pull_seconds',
-      'Mean time of a pull, its wait for messages included, last minute.',
+      'Mean pull latency over the last minute, including long polling.',
     ),
   ],
 }
@@ -168,21 +179,61 @@ export const CONSUMER_CONNECTIONS: Table = {
 
 export const PRODUCER_CONNECTIONS: Table = {
   labels: ['language', 'version', 'protocol_type'],
-  columns: [gauge('rocketmq_producer_connections', 'Connected producers.')],
+  columns: [
+    gauge('rocketmq_producer_connections', 'Producer connections, once per producer group.'),
+  ],
 }
 
 /** Messages that wait for their time. */
 export const TIMERS: Table = {
   labels: ['topic'],
-  columns: [stored('rocketmq_timing_messages', 'Messages that wait for a given time.')],
+  columns: [stored('rocketmq_timing_messages', 'Scheduled messages, without delay levels.')],
 }
 
 export const TRANSACTIONS: Table = {
   labels: [],
   columns: [
-    gauge('rocketmq_half_messages', 'Transactional messages without commit and rollback.'),
+    gauge('rocketmq_half_messages', 'Open transactions, without abandoned ones.'),
     counter('rocketmq_commit_messages_total', 'Committed messages.'),
     counter('rocketmq_rollback_messages_total', 'Messages that were rolled back.'),
+    counter('agena_transactions_abandoned_total', 'Transactions that ended without a decision.'),
+  ],
+}
+
+export const DELAY_LEVELS: Table = {
+  labels: [],
+  columns: [
+    counter('agena_delayed_messages_expired_total', 'Delayed messages deleted before delivery.'),
+  ],
+}
+
+/** A slave has the first two columns, a master all but the second. */
+export const REPLICATION: Table = {
+  labels: [],
+  columns: [
+    gauge('agena_replication_master', 'Role: 1 for a master, 0 for a slave.'),
+    gauge('agena_replication_master_connected', '1 while this slave replicates from its master.'),
+    gauge('agena_replication_in_sync_replicas', 'The master and its connected in-sync slaves.'),
+    gauge('agena_replication_min_in_sync_replicas', 'In-sync replicas that sends need.'),
+    gauge('agena_replication_total_replicas', 'Replicas that the group should have.'),
+  ],
+}
+
+/** Only with a controller. */
+export const ELECTIONS: Table = {
+  labels: [],
+  columns: [
+    gauge('agena_replication_epoch', 'Epoch of the current master.'),
+    counter('agena_replication_elections_total', 'Elections that this broker has seen.'),
+  ],
+}
+
+/** The connected slaves of a master, by broker id, or by host without a controller. */
+export const REPLICAS: Table = {
+  labels: ['replica'],
+  columns: [
+    gauge('agena_replica_lag_bytes', 'Replica lag: bytes that the slave has not acknowledged.'),
+    gauge('agena_replica_in_sync', '1 while the slave is in the in-sync set.'),
   ],
 }
 
@@ -205,6 +256,11 @@ export const TABLES: readonly Table[] = [
   PRODUCER_CONNECTIONS,
   TIMERS,
   TRANSACTIONS,
+  DELAY_LEVELS,
+  SEND_PATHS,
+  REPLICATION,
+  ELECTIONS,
+  REPLICAS,
 ]
 
 function gauge(metric: string, help: string, type: Column['type'] = 'gauge'): Column {

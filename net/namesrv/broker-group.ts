@@ -1,4 +1,5 @@
 import { assert } from '../../engine/base/assert.ts'
+import type { AdvertisedAddress } from '../protocol/advertised-address.ts'
 import type { DataVersion } from '../protocol/data-version.ts'
 import { MASTER_ID } from '../protocol/topic-route.ts'
 
@@ -13,6 +14,8 @@ export interface BrokerMember {
   readonly brokerName: string
   readonly brokerId: number
   readonly brokerAddress: string
+  /** For clients that do not reach `brokerAddress`. The first that matches applies. */
+  readonly advertisedAddresses?: readonly AdvertisedAddress[] | undefined
   /** The address that slaves replicate from. */
   readonly haServerAddress: string
   /** Version of its registered topics. */

@@ -1,6 +1,11 @@
 /** Requests of brokers: registration and heartbeats. */
 
 import { heartbeat } from '../controller/controller-requests.ts'
+import {
+  ADVERTISED_ADDRESSES,
+  type AdvertisedAddress,
+  parseAdvertisedAddress,
+} from '../protocol/advertised-address.ts'
 import { DataVersion, sameDataVersion } from '../protocol/data-version.ts'
 import { decodeHeader, encodeHeaderFields } from '../protocol/header-table.ts'
 import { decodeBody, encodeBody } from '../protocol/json-shape.ts'
@@ -37,8 +42,14 @@ export const registerBroker: NameServerHandler = (context, request, connection) 
   if (header.bodyCrc32 !== 0 && header.bodyCrc32 !== bodyCrc32(request.body)) {
     return refusal(request, 'the body does not have the CRC-32 of the header')
   }
-  const registration = registrationOf(request, header, connection)
+  const entries = request.extFields.get(ADVERTISED_ADDRESSES)?.split(';') ?? []
+  const advertisedAddresses = entries.flatMap((entry) => parseAdvertisedAddress(entry) ?? [])
+  if (advertisedAddresses.length < entries.length) {
+    return refusal(request, 'an advertised address is invalid')
+  }
+  const registration = { ...registrationOf(request, header, connection), advertisedAddresses }
   const { settings, table } = context
+  const rival = table.rivalOf(registration)
   const outcome = table.register(registration, settings.current.deleteTopicWithBrokerRegistration)
   const { brokerName, brokerId, brokerAddr } = header
   const who = `broker ${brokerName} (${brokerId}) at ${brokerAddr}`
@@ -52,7 +63,14 @@ export const registerBroker: NameServerHandler = (context, request, connection) 
     logger.warn(`${who} is not registered: ${brokerAddress} holds this id with a newer state`)
     return createResponse(request, ResponseCode.SUCCESS)
   }
+  if (rival !== undefined) {
+    logger.warn(
+      `${who} replaces broker ${rival.brokerId} at ${rival.brokerAddress}, which is still ` +
+        'connected: each broker of a group needs its own brokerId and address (brokerIP1)',
+    )
+  }
   if (outcome.isNew) logger.info(`${who} registered with ${registration.topics.length} topics`)
+  if (outcome.isNew) warnOfListeners(context, who, advertisedAddresses)
   context.announce(outcome.minBrokerIdChange)
   const { master } = outcome
   return createResponse(request, ResponseCode.SUCCESS, {
@@ -90,6 +108,23 @@ export const queryDataVersion: NameServerHandler = ({ table }, request) => {
     extFields: encodeHeaderFields(QueryDataVersionResponseHeader, { changed: !same }),
     body: known === undefined ? undefined : encodeBody(DataVersion, known),
   })
+}
+
+/** A misspelt name would only show as clients that time out. */
+function warnOfListeners(
+  { listenerNames, settings }: NameServerContext,
+  who: string,
+  advertised: readonly AdvertisedAddress[],
+): void {
+  const { logger } = settings.current
+  const own = [...listenerNames.values()]
+  const named = advertised.flatMap(({ listener }) => listener ?? [])
+  for (const name of own.filter((one) => !named.includes(one))) {
+    logger.warn(`${who} has no address for the listener ${name} (advertisedAddresses)`)
+  }
+  for (const name of named.filter((one) => !own.includes(one))) {
+    logger.warn(`${who} advertises an address for ${name}, but there is no such listener here`)
+  }
 }
 
 function brokerOf(

@@ -2,4 +2,8 @@
 
 export { NameServer } from './name-server.ts'
 export type { NameServerOptions } from './name-server-options.ts'
-export { parseNameServerOptions, readNameServerProperties } from './name-server-settings.ts'
+export {
+  parseNameServerOptions,
+  readNameServerProperties,
+  withOverrides,
+} from './name-server-settings.ts'

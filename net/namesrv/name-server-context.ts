@@ -10,9 +10,13 @@ import type { BrokerDeparture, MinBrokerIdChange, RouteTable } from './route-tab
 export interface NameServerContext {
   readonly settings: NameServerSettings
   readonly table: RouteTable
+  /** Names of the listeners, by their ports. */
+  readonly listenerNames: ReadonlyMap<number, string>
   readonly kvConfigs: KvConfigs
   /** Elects masters; undefined when the settings do not ask for it. */
   readonly controller: Controller | undefined
+  /** Rejects while the controller cannot use etcd; undefined without a controller. */
+  readonly checkEtcd: (() => Promise<void>) | undefined
   /** Whether it answers requests for routes yet. */
   readonly isReady: () => boolean
   /** Logs and announces that a broker is gone. */
@@ -31,5 +35,10 @@ export type NameServerHandler = (
 /** Returns the address by which the peer of `connection` reaches a broker. */
 export function addressesFor(context: NameServerContext, connection: Connection): AddressFor {
   const { brokerAddressFor } = context.settings.current
-  return (brokerAddress) => brokerAddressFor(brokerAddress, connection)
+  const listener = context.listenerNames.get(connection.localPort)
+  const client = { listener, host: connection.remoteHost }
+  return (brokerAddress, { advertisedAddresses }) => {
+    const advertised = advertisedAddresses?.find((entry) => entry.matches(client))
+    return advertised?.address ?? brokerAddressFor(brokerAddress, connection)
+  }
 }

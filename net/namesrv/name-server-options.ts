@@ -12,6 +12,10 @@ export interface NameServerOptions {
   /** Port to listen on, 0 for a free one (`listenPort`).
    *  @default 9876 */
   readonly port?: number | undefined
+  /** Further ports as `name:port`, separated by `;` in a file. Their clients get the address that a
+   *  broker advertises for this name. RocketMQ does not have this setting.
+   *  @default none */
+  readonly listeners?: readonly string[] | undefined
   /** Closes a connection after this time without traffic, in milliseconds
    *  (`serverChannelMaxIdleTimeSeconds`).
    *  @default 120000 */
@@ -23,7 +27,7 @@ export interface NameServerOptions {
    *  `configFile`.
    *  @default none */
   readonly configStorePath?: string | undefined
-  /** Time between two searches for brokers without heartbeats, in milliseconds
+  /** Interval of checks for brokers without heartbeats, in milliseconds
    *  (`scanNotActiveBrokerInterval`).
    *  @default 5000 */
   readonly scanIntervalMs?: number | undefined
@@ -36,16 +40,16 @@ export interface NameServerOptions {
   /** Adds the queue list of namespace `ORDER_TOPIC_CONFIG` to routes.
    *  @default false */
   readonly orderMessageEnable?: boolean | undefined
-  /** Answers a broker's registration with namespace `ORDER_TOPIC_CONFIG`.
+  /** Responds to a broker's registration with namespace `ORDER_TOPIC_CONFIG`.
    *  @default true */
   readonly returnOrderTopicConfigToBroker?: boolean | undefined
-  /** Answers requests for the list of all topics.
+  /** Serves requests for the list of all topics.
    *  @default true */
   readonly enableAllTopicList?: boolean | undefined
-  /** Answers requests for the other lists of topics.
+  /** Serves requests for the other lists of topics.
    *  @default true */
   readonly enableTopicList?: boolean | undefined
-  /** Refuses requests for routes until `waitForServiceMs` after the start, so that all brokers can
+  /** Rejects requests for routes until `waitForServiceMs` after the start, so that all brokers can
    *  register first.
    *  @default false */
   readonly needWaitForService?: boolean | undefined
@@ -58,7 +62,7 @@ export interface NameServerOptions {
   /** Settings that no request may change, by their names in RocketMQ.
    *  @default configBlackList, configStorePath, kvConfigPath */
   readonly configBlackList?: readonly string[] | undefined
-  /** Leaves out log lines of a lower level.
+  /** Lowest level that is logged.
    *  @default info */
   readonly logLevel?: LogSettings['logLevel'] | undefined
   /** Format of the log's lines. With `json`, each is an object with `time`, `level` and `message`.
@@ -68,6 +72,24 @@ export interface NameServerOptions {
    *  and keeps their groups there.
    *  @default none */
   readonly controllerEtcdUrls?: readonly string[] | undefined
+  /** User of etcd, with `readwrite` permission for the prefix `agena/`. A URL can also contain
+   *  user and password, percent-encoded.
+   *  @default none */
+  readonly controllerEtcdUser?: string | undefined
+  /** Password of that user. It appears in no log or response, nor in `configStorePath`.
+   *  @default none */
+  readonly controllerEtcdPassword?: string | undefined
+  /** PEM file with the CA of etcd's certificates. Without it, the CAs of Node.js are trusted.
+   *  @default none */
+  readonly controllerEtcdCaPath?: string | undefined
+  /** PEM file with the client certificate for mutual TLS with etcd. If etcd also has authentication
+   *  enabled, it accepts only a certificate without a common name (CN).
+   *  @default none */
+  readonly controllerEtcdCertPath?: string | undefined
+  /** PEM file with the private key of that certificate. All three files are reloaded when they
+   *  change.
+   *  @default none */
+  readonly controllerEtcdKeyPath?: string | undefined
   /** Name that all controllers with the same groups share (`controllerDLegerGroup`); without it,
    *  `agena`.
    *  @default none */
@@ -89,7 +111,8 @@ export interface NameServerOptions {
 export type BrokerAddressFor = (brokerAddress: string, connection: Connection) => string
 
 type PathOption = 'kvConfigPath' | 'configStorePath'
-type Optional = PathOption | 'configFile' | 'controllerEtcdUrls' | 'controllerGroup'
+type ControllerOption = Extract<keyof NameServerOptions, `controller${string}`>
+type Optional = PathOption | ControllerOption | 'configFile' | 'listeners'
 /** All settings, with defaults. */
 export type NameServerConfig = Readonly<
   {
@@ -102,6 +125,7 @@ export type NameServerConfig = Readonly<
 export const NAME_SERVER_DEFAULTS: NameServerConfig = Object.freeze({
   host: '127.0.0.1',
   port: 9876,
+  listeners: undefined,
   idleMs: 120_000,
   kvConfigPath: undefined,
   configStorePath: undefined,
@@ -120,6 +144,11 @@ export const NAME_SERVER_DEFAULTS: NameServerConfig = Object.freeze({
   logFormat: 'text',
   configFile: undefined,
   controllerEtcdUrls: undefined,
+  controllerEtcdUser: undefined,
+  controllerEtcdPassword: undefined,
+  controllerEtcdCaPath: undefined,
+  controllerEtcdCertPath: undefined,
+  controllerEtcdKeyPath: undefined,
   controllerGroup: undefined,
   tls: Object.freeze({}),
   brokerAddressFor: (brokerAddress: string) => brokerAddress,

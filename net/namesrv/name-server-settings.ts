@@ -1,13 +1,16 @@
+import { resolve } from 'node:path'
 import { didYouMean } from '../../engine/base/closest-name.ts'
 import { AgenaError, describeError } from '../../engine/base/errors.ts'
 import { replaceFile } from '../../engine/base/replace-file.ts'
 import type { JavaProperty } from '../protocol/java-properties.ts'
 import { flawOfValue, formatJavaProperties } from '../protocol/java-properties.ts'
 import { editPropertiesFile } from '../protocol/properties-edit.ts'
+import { shownValue } from '../protocol/secrets.ts'
 import { unmetSecurity } from '../remoting/security-settings.ts'
-import { checkTlsOptions } from '../remoting/tls/tls-options.ts'
-import { readTlsSetting } from '../remoting/tls/tls-settings.ts'
+import { checkTlsOptions, type TlsOptions } from '../remoting/tls/tls-options.ts'
+import { readTlsSetting, TLS_SETTINGS } from '../remoting/tls/tls-settings.ts'
 import { NameServerError } from './errors.ts'
+import { resolveEtcdOptions } from './etcd-options.ts'
 import {
   NAME_SERVER_DEFAULTS,
   type NameServerConfig,
@@ -19,6 +22,7 @@ import {
   checkSetting,
   expectedOf,
   isLiveSetting,
+  isSecretSetting,
   JAVA_KEYS,
   JAVA_ONLY_KEYS,
   readSetting,
@@ -30,11 +34,15 @@ import {
 /** Settings that no request may change, in addition to `configBlackList`. */
 const ALWAYS_PROTECTED = ['configBlackList', 'configStorePath', 'kvConfigPath', 'rocketmqHome']
 
+const HINTS = new Map([
+  ['enableControllerInNamesrv', ': the controller needs etcd (controllerEtcdUrls, --controller)'],
+])
+
 /** A property that has no effect here. */
 export interface IgnoredProperty extends JavaProperty {
   /** Whether Java's name server has this setting. */
   readonly isKnown: boolean
-  /** `: did you mean …?`, or nothing. */
+  /** `: did you mean …?`, the setting to use instead, or nothing. */
   readonly hint: string
 }
 
@@ -55,27 +63,47 @@ export function readNameServerProperties(
   const ignored: IgnoredProperty[] = []
   const place = path === undefined ? 'line' : `${path} line`
   for (const property of properties) {
-    const unmet = unmetSecurity(property.key, property.value)
-    if (unmet !== undefined) {
-      throw new NameServerError('NAMESRV_OPTION_INVALID', `${place} ${property.line}: ${unmet}`)
-    }
-    const given = checked(`${place} ${property.line}`, () => {
-      return readTlsSetting(property.key, property.value)
-    })
-    if (given !== undefined) {
-      options['tls'] = Object.assign(options['tls'] ?? {}, given)
-      continue
-    }
-    const name = settingOf(property.key)
-    if (name === undefined) {
-      const isKnown = JAVA_ONLY_KEYS.has(property.key)
-      const hint = isKnown ? '' : didYouMean(property.key, JAVA_KEYS)
-      ignored.push({ ...property, isKnown, hint })
-      continue
-    }
-    options[name] = readValue(name, property.key, property.value, `${place} ${property.line}: `)
+    if (gather(options, property, `${place} ${property.line}`)) continue
+    const isKnown = JAVA_ONLY_KEYS.has(property.key)
+    const hint = isKnown ? (HINTS.get(property.key) ?? '') : didYouMean(property.key, JAVA_KEYS)
+    ignored.push({ ...property, isKnown, hint })
   }
   return { options, ignored }
+}
+
+/**
+ * `options` with the settings of `--set`, each `key=value`.
+ * @throws {NameServerError} `NAMESRV_OPTION_INVALID`, also for a key that has no effect
+ */
+export function withOverrides(
+  options: NameServerOptions,
+  overrides: readonly string[],
+): NameServerOptions {
+  const gathered: Record<string, unknown> = { ...options }
+  for (const override of overrides) {
+    const [key = '', ...value] = override.split('=')
+    if (gather(gathered, { key, value: value.join('=') }, '--set')) continue
+    const why = JAVA_ONLY_KEYS.has(key)
+      ? `it has no effect here${HINTS.get(key) ?? ''}`
+      : `there is no such setting${didYouMean(key, [...JAVA_KEYS, ...TLS_SETTINGS.keys()])}`
+    throw new NameServerError('NAMESRV_OPTION_INVALID', `--set ${key}: ${why}`)
+  }
+  return gathered
+}
+
+/** Adds a setting to `options`; false for a key that has no effect. */
+function gather(
+  options: Record<string, unknown>,
+  { key, value }: Pick<JavaProperty, 'key' | 'value'>,
+  where: string,
+): boolean {
+  const unmet = unmetSecurity(key, value)
+  if (unmet !== undefined) throw new NameServerError('NAMESRV_OPTION_INVALID', `${where}: ${unmet}`)
+  const tls = checked(where, () => readTlsSetting(key, value))
+  const name = settingOf(key)
+  if (tls !== undefined) options['tls'] = { ...(options['tls'] as TlsOptions | undefined), ...tls }
+  else if (name !== undefined) options[name] = readValue(name, key, value, `${where}: `)
+  return tls !== undefined || name !== undefined
 }
 
 /**
@@ -93,7 +121,7 @@ export function parseNameServerOptions(options: NameServerOptions): NameServerCo
   })
   for (const name of SETTING_NAMES) checkOption(config, name)
   checked('TLS', () => checkTlsOptions(config.tls))
-  return config
+  return resolveEtcdOptions(config)
 }
 
 /** What `check` returns. Its error becomes that of an option at `where`. */
@@ -110,7 +138,7 @@ function checked<T>(where: string, check: () => T): T {
 function checkOption(config: NameServerConfig, name: SettingName): void {
   const value = config[name]
   if (value === NAME_SERVER_DEFAULTS[name] || checkSetting(name, value)) return
-  const message = `option ${name} cannot be ${String(value)}`
+  const message = `option ${name} cannot be ${shownValue(name, String(value))}`
   throw new NameServerError('NAMESRV_OPTION_INVALID', message)
 }
 
@@ -200,9 +228,10 @@ function startOnly(name: string): NameServerError {
 
 function readValue(name: SettingName, key: string, text: string, where = ''): unknown {
   const value = readSetting(name, text)
-  const flaw = flawOfValue(text.trim())
+  const flaw = isSecretSetting(name) ? undefined : flawOfValue(text.trim())
   if (value !== undefined && flaw === undefined) return value
-  const message = `${where}${key} cannot be "${text}", but must be ${expectedOf(name)}`
+  const shown = shownValue(key, text)
+  const message = `${where}${key} cannot be "${shown}", but must be ${expectedOf(name)}`
   const hint = flaw === undefined ? '' : `: ${flaw}`
   throw new NameServerError('NAMESRV_OPTION_INVALID', message + hint)
 }
@@ -213,9 +242,10 @@ async function save(config: NameServerConfig, changes: ReadonlyMap<string, strin
   const path = configStorePath ?? configFile?.path
   if (path === undefined) return
   try {
-    if (configStorePath !== undefined) {
-      await replaceFile(path, formatJavaProperties(writeSettings(config)))
-    } else await editPropertiesFile(path, changes, configFile?.properties ?? [])
+    // The file that was read is only edited: a list of all settings has no passwords, and no TLS.
+    if (configFile !== undefined && resolve(configFile.path) === resolve(path)) {
+      await editPropertiesFile(path, changes, configFile.properties)
+    } else await replaceFile(path, formatJavaProperties(writeSettings(config)))
   } catch (error) {
     const message = `the settings cannot be written to ${path}`
     throw new NameServerError('NAMESRV_CHANGE_NOT_SAVED', message, { cause: error })

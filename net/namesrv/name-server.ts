@@ -2,13 +2,15 @@ import { assert } from '../../engine/base/assert.ts'
 import { describeError } from '../../engine/base/errors.ts'
 import { Lifecycle } from '../../engine/base/lifecycle.ts'
 import { Controller } from '../controller/controller.ts'
-import { EtcdGroupStore } from '../controller/etcd-group-store.ts'
+import { parseListener } from '../protocol/advertised-address.ts'
 import { encodeHeaderFields } from '../protocol/header-table.ts'
 import { NotifyMinBrokerIdChangeRequestHeader } from '../protocol/min-broker-id.ts'
 import { RequestCode } from '../protocol/request-code.ts'
+import { exposureWarnings, isMutualTls } from '../remoting/exposure.ts'
 import { RemotingClient } from '../remoting/remoting-client.ts'
 import { createRequest, type RemotingCommand } from '../remoting/remoting-command.ts'
 import { RemotingServer } from '../remoting/remoting-server.ts'
+import type { RequestRoutes } from '../remoting/request-routes.ts'
 import { loadTls } from '../remoting/tls/load-tls.ts'
 import type { OpenTls, ServerTls } from '../remoting/tls/server-tls.ts'
 import { NameServerError } from './errors.ts'
@@ -16,9 +18,18 @@ import { KvConfigs } from './kv-configs.ts'
 import type { NameServerContext } from './name-server-context.ts'
 import type { NameServerConfig, NameServerOptions } from './name-server-options.ts'
 import { NameServerSettings, parseNameServerOptions } from './name-server-settings.ts'
+import type { OpenEtcd } from './open-etcd.ts'
 import { nameServerHandlers } from './request-table.ts'
 import type { BrokerDeparture, MinBrokerIdChange } from './route-table.ts'
 import { RouteTable } from './route-table.ts'
+
+const CONTROLLER_GROUP_DEFAULT = 'agena'
+
+/** Opened before the name server, and closed with it. */
+interface Resources {
+  readonly tls: OpenTls
+  readonly etcd: OpenEtcd | undefined
+}
 
 /**
  * Tells clients which brokers have which topics. Several name servers know nothing of each other:
@@ -28,37 +39,45 @@ export class NameServer extends Lifecycle {
   readonly #context: NameServerContext
   readonly #client: RemotingClient
   readonly #startedMs = performance.now()
-  #server: RemotingServer | undefined
+  /** The first has the main port. */
+  readonly #servers: RemotingServer[] = []
+  readonly #listenerNames = new Map<number, string>()
   #scanTimer: NodeJS.Timeout | undefined
 
   /**
    * Reads the KV configs, listens, and resolves when requests are answered.
    * @throws {NameServerError} `NAMESRV_OPTION_INVALID`, `NAMESRV_KV_CONFIG_UNREADABLE`
-   * @throws {RemotingError} `REMOTING_LISTEN_FAILED`
+   * @throws {RemotingError} `REMOTING_LISTEN_FAILED`, `REMOTING_TLS_INVALID`
    */
   static async start(options: NameServerOptions = {}): Promise<NameServer> {
     const config = parseNameServerOptions(options)
     const kvConfigs = await KvConfigs.open(config.kvConfigPath)
     const tls = await loadTls(config.tls, config.logger)
-    const server = new NameServer(config, tls, kvConfigs)
+    let etcd: OpenEtcd | undefined
     try {
+      etcd = await loadEtcd(config)
+      const server = new NameServer(config, { tls, etcd }, kvConfigs)
       await server.#listen(tls.server)
       return server
     } catch (error) {
+      await etcd?.close()
       await tls.close()
       throw error
     }
   }
 
-  private constructor(config: NameServerConfig, tls: OpenTls, kvConfigs: KvConfigs) {
+  private constructor(config: NameServerConfig, { tls, etcd }: Resources, kvConfigs: KvConfigs) {
     super()
     this.attach(tls)
+    if (etcd !== undefined) this.attach(etcd)
     this.#client = new RemotingClient({ logger: config.logger, tls: tls.client })
     this.#context = {
       settings: new NameServerSettings(config),
       table: new RouteTable(() => performance.now()),
+      listenerNames: this.#listenerNames,
       kvConfigs,
-      controller: this.#controllerFor(config),
+      controller: etcd && this.#controllerFor(config, etcd),
+      checkEtcd: etcd && (() => etcd.store.check()),
       isReady: () => this.#isReady(),
       departed: (departure, why) => this.#departed(departure, why),
       announce: (change) => this.#announce(change),
@@ -68,6 +87,11 @@ export class NameServer extends Lifecycle {
   /** The port it listens on. */
   get port(): number {
     return this.#listening.port
+  }
+
+  /** The ports of the option `listeners`, by name. */
+  get listenerPorts(): ReadonlyMap<string, number> {
+    return new Map([...this.#listenerNames].map(([port, name]) => [name, port]))
   }
 
   /** The `host:port` it listens on. */
@@ -85,43 +109,50 @@ export class NameServer extends Lifecycle {
 
   protected override async drain(): Promise<void> {
     clearTimeout(this.#scanTimer)
-    await this.#server?.close()
+    await Promise.all(this.#servers.map((server) => server.close()))
     await this.#finish()
   }
 
   protected override async abort(reason: Error): Promise<void> {
     clearTimeout(this.#scanTimer)
-    await this.#server?.destroy(reason)
+    await Promise.all(this.#servers.map((server) => server.destroy(reason)))
     await this.#finish()
   }
 
   override destroy(reason: Error): Promise<void> {
     // A close in progress waits for the server: without it the close ends too.
-    void this.#server?.destroy(reason)
+    for (const server of this.#servers) void server.destroy(reason)
     return super.destroy(reason)
   }
 
   get #listening(): RemotingServer {
-    assert(this.#server !== undefined, 'start() returns a name server that listens')
-    return this.#server
+    const [main] = this.#servers
+    assert(main !== undefined, 'start() returns a name server that listens')
+    return main
   }
 
   async #listen(tls: ServerTls | undefined): Promise<void> {
-    const { host, port, idleMs, logger } = this.#context.settings.current
+    const { host, port, listeners = [], idleMs, logger } = this.#context.settings.current
     const handlers = nameServerHandlers(this.#context)
+    const routes: RequestRoutes = {
+      route: (code) => handlers.get(code),
+      onClose: (connection) => {
+        this.#context.controller?.connectionClosed(connection)
+        const departures = this.#context.table.ownerGone(connection)
+        for (const departure of departures) this.#departed(departure, 'its connection is gone')
+      },
+    }
+    const options = { host, idleMs, logger, tls }
     try {
-      this.#server = await RemotingServer.listen(
-        { host, port, idleMs, logger, tls },
-        {
-          route: (code) => handlers.get(code),
-          onClose: (connection) => {
-            this.#context.controller?.connectionClosed(connection)
-            const departures = this.#context.table.ownerGone(connection)
-            for (const departure of departures) this.#departed(departure, 'its connection is gone')
-          },
-        },
-      )
+      this.#servers.push(await RemotingServer.listen({ ...options, port }, routes))
+      for (const listener of listeners.flatMap((text) => parseListener(text) ?? [])) {
+        const server = await RemotingServer.listen({ ...options, port: listener.port }, routes)
+        this.#servers.push(server)
+        this.#listenerNames.set(server.port, listener.name)
+        logger.info(`the listener ${listener.name} is at ${server.address}`)
+      }
     } catch (error) {
+      await Promise.all(this.#servers.map((server) => server.close()))
       await this.#context.controller?.close()
       await this.#client.close()
       throw error
@@ -129,6 +160,21 @@ export class NameServer extends Lifecycle {
     this.#context.settings.listensOn(this.port)
     this.#scheduleScan()
     this.markOpen()
+    this.#warnIfExposed()
+  }
+
+  /** A name server has no users, so only client certificates protect it. */
+  #warnIfExposed(): void {
+    const { host, logger, tls } = this.#context.settings.current
+    if (isMutualTls(tls)) return
+    const port = {
+      name: 'the name server',
+      host,
+      port: this.port,
+      risk: 'change routes and settings',
+      remedy: 'require mutual TLS, or restrict it with a firewall',
+    }
+    for (const warning of exposureWarnings([port])) logger.warn(warning)
   }
 
   /** Waits for changes in progress, which are still written. */
@@ -138,13 +184,11 @@ export class NameServer extends Lifecycle {
     await this.#client.close()
   }
 
-  #controllerFor(config: NameServerConfig): Controller | undefined {
-    const { controllerEtcdUrls, controllerGroup: name = 'agena', logger } = config
-    if (controllerEtcdUrls === undefined) return undefined
+  #controllerFor(config: NameServerConfig, { store }: OpenEtcd): Controller {
+    const { controllerGroup: name = CONTROLLER_GROUP_DEFAULT, logger } = config
     const send = (address: string, request: RemotingCommand): void => {
       if (this.status === 'open') void this.#send(address, request)
     }
-    const store = new EtcdGroupStore(controllerEtcdUrls, name)
     return this.attach(new Controller({ name, store, logger, send }))
   }
 
@@ -165,7 +209,7 @@ export class NameServer extends Lifecycle {
     const { table } = this.#context
     for (const departure of table.expire()) {
       const { owner, heartbeatTimeoutMs } = departure.member
-      const why = `not heard of for ${heartbeatTimeoutMs} ms`
+      const why = `no heartbeat for ${heartbeatTimeoutMs} ms`
       this.#departed(departure, why)
       // Another broker of the same process may still use this connection.
       if (!table.hasBrokerOf(owner)) {
@@ -206,4 +250,12 @@ export class NameServer extends Lifecycle {
       logger.warn(`${address} was not told of its group's change: ${describeError(error)}`)
     }
   }
+}
+
+/** Without a controller it loads no code, for a quick start. */
+async function loadEtcd(config: NameServerConfig): Promise<OpenEtcd | undefined> {
+  const { controllerEtcdUrls, controllerGroup = CONTROLLER_GROUP_DEFAULT } = config
+  if (controllerEtcdUrls === undefined) return undefined
+  const { openEtcd } = await import('./open-etcd.ts')
+  return openEtcd(controllerEtcdUrls, controllerGroup, config)
 }

@@ -1,4 +1,5 @@
 import { CONTROLLER_HANDLERS, type ControllerHandler } from '../controller/controller-requests.ts'
+import { checkRequestBody } from '../protocol/body-limits.ts'
 import { RequestCode } from '../protocol/request-code.ts'
 import { ResponseCode } from '../protocol/response-code.ts'
 import { createResponse } from '../remoting/remoting-command.ts'
@@ -80,7 +81,10 @@ export function nameServerHandlers(
   return new Map(
     [...NAME_SERVER_HANDLERS].map(([code, handler]): [number, RequestHandler] => [
       code,
-      (request, connection) => handler(context, request, connection),
+      (request, connection) => {
+        checkRequestBody(request)
+        return handler(context, request, connection)
+      },
     ]),
   )
 }

@@ -1,7 +1,7 @@
 /** Builds the routes, addresses and groups for clients from the route table. */
 import type { BrokerData, QueueData, TopicRouteData } from '../protocol/topic-route.ts'
 import { MASTER_ID, PERMISSION } from '../protocol/topic-route.ts'
-import type { BrokerGroup } from './broker-group.ts'
+import type { BrokerGroup, BrokerMember } from './broker-group.ts'
 import type { RouteTable } from './route-table.ts'
 
 /** Brokers of one group find each other by such a topic, so its route shows no acting master
@@ -9,7 +9,7 @@ import type { RouteTable } from './route-table.ts'
 const MEMBER_GROUP_TOPIC_PREFIX = 'rmq_sys_SYNC_BROKER_MEMBER_'
 
 /** Returns the address by which the client reaches a broker. */
-export type AddressFor = (brokerAddress: string) => string
+export type AddressFor = (brokerAddress: string, member: BrokerMember) => string
 
 export interface RouteQuestion {
   readonly addressFor: AddressFor
@@ -55,7 +55,7 @@ export function brokerDataOf(group: BrokerGroup, addressFor: AddressFor): Broker
 /** Addresses by broker id, as the client reaches them. */
 export function addressesOf(group: BrokerGroup, addressFor: AddressFor): Map<number, string> {
   return new Map(
-    [...group.addresses()].map(([brokerId, address]) => [brokerId, addressFor(address)]),
+    group.members().map((member) => [member.brokerId, addressFor(member.brokerAddress, member)]),
   )
 }
 
@@ -86,7 +86,7 @@ function filterServersOf(group: BrokerGroup, addressFor: AddressFor): [string, s
   return group
     .members()
     .filter(({ filterServers }) => filterServers.length > 0)
-    .map(({ brokerAddress, filterServers }) => [addressFor(brokerAddress), [...filterServers]])
+    .map((member) => [addressFor(member.brokerAddress, member), [...member.filterServers]])
 }
 
 /** Shows a slave as the master, but only for a read-only topic: clients must not write to it. */

@@ -59,15 +59,19 @@ export const getBrokerClusterInfo: NameServerHandler = (context, request, connec
   return createResponse(request, ResponseCode.SUCCESS, { body })
 }
 
-/** GET_BROKER_MEMBER_GROUP (901): an unknown group has no members. */
+/**
+ * GET_BROKER_MEMBER_GROUP (901): an unknown group has no members. Only brokers send it, so it has
+ * no advertised addresses.
+ */
 export const getBrokerMemberGroup: NameServerHandler = (context, request, connection) => {
   const header = decodeHeader(GetBrokerMemberGroupRequestHeader, request.extFields)
   const { clusterName, brokerName } = header
   const group = context.table.group(brokerName)
+  const { brokerAddressFor } = context.settings.current
   const brokerAddrs =
     group === undefined
       ? new Map<number, string>()
-      : addressesOf(group, addressesFor(context, connection))
+      : addressesOf(group, (address) => brokerAddressFor(address, connection))
   const brokerMemberGroup = { brokerAddrs, brokerName, cluster: clusterName }
   const body = encodeBody(BrokerMemberGroupBody, { brokerMemberGroup })
   return createResponse(request, ResponseCode.SUCCESS, { body })

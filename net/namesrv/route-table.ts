@@ -143,6 +143,23 @@ export class RouteTable {
     }
   }
 
+  /**
+   * The member that a registration would replace because both have the same id or the same address.
+   * Undefined if it is the same broker, or if an election explains the change.
+   */
+  rivalOf(registration: BrokerRegistration): BrokerMember | undefined {
+    const { brokerName, brokerId, brokerAddress, dataVersion, owner } = registration
+    return this.#groups
+      .get(brokerName)
+      ?.members()
+      .find(
+        (member) =>
+          (member.brokerId === brokerId) !== (member.brokerAddress === brokerAddress) &&
+          member.owner !== owner &&
+          member.dataVersion.stateVersion >= dataVersion.stateVersion,
+      )
+  }
+
   /** Removes a broker; undefined for an unknown one. */
   unregister(brokerName: string, brokerAddress: string): BrokerDeparture | undefined {
     const group = this.#groups.get(brokerName)
@@ -252,6 +269,7 @@ function memberOf(
     brokerName,
     brokerId,
     brokerAddress,
+    advertisedAddresses: registration.advertisedAddresses,
     haServerAddress,
     dataVersion: registration.dataVersion,
     filterServers: registration.filterServers ?? previous?.filterServers ?? [],

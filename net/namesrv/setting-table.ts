@@ -3,6 +3,7 @@
  * NettyServerConfig): a row for each setting, a codec for each kind of value.
  */
 import { LOG_LEVELS } from '../../engine/base/logger.ts'
+import { parseListener } from '../protocol/advertised-address.ts'
 import type { NameServerConfig } from './name-server-options.ts'
 
 export type SettingName = Exclude<
@@ -16,8 +17,10 @@ type SettingKind =
   | 'seconds'
   | 'port'
   | 'text'
+  | 'secret'
   | 'list'
   | 'urls'
+  | 'listeners'
   | 'logLevel'
   | 'logFormat'
 
@@ -32,6 +35,7 @@ interface Setting {
 const SETTINGS: Readonly<Record<SettingName, Setting>> = Object.freeze({
   host: fixed('bindAddress', 'text'),
   port: fixed('listenPort', 'port'),
+  listeners: fixed('listeners', 'listeners'),
   idleMs: fixed('serverChannelMaxIdleTimeSeconds', 'seconds'),
   kvConfigPath: fixed('kvConfigPath', 'text'),
   configStorePath: fixed('configStorePath', 'text'),
@@ -49,6 +53,11 @@ const SETTINGS: Readonly<Record<SettingName, Setting>> = Object.freeze({
   logLevel: live('logLevel', 'logLevel'),
   logFormat: live('logFormat', 'logFormat'),
   controllerEtcdUrls: fixed('controllerEtcdUrls', 'urls'),
+  controllerEtcdUser: fixed('controllerEtcdUser', 'text'),
+  controllerEtcdPassword: fixed('controllerEtcdPassword', 'secret'),
+  controllerEtcdCaPath: fixed('controllerEtcdCaPath', 'text'),
+  controllerEtcdCertPath: fixed('controllerEtcdCertPath', 'text'),
+  controllerEtcdKeyPath: fixed('controllerEtcdKeyPath', 'text'),
   controllerGroup: fixed('controllerDLegerGroup', 'text'),
 })
 
@@ -58,6 +67,9 @@ export const JAVA_ONLY_KEYS: ReadonlySet<string> = new Set([
   'clientRequestThreadPoolNums',
   'clientRequestThreadPoolQueueCapacity',
   'clusterTest',
+  'controllerDLegerPeers',
+  'controllerDLegerSelfId',
+  'controllerStorePath',
   'defaultThreadPoolNums',
   'defaultThreadPoolQueueCapacity',
   'enableControllerInNamesrv',
@@ -103,6 +115,13 @@ interface KindCodec {
   write(value: never): string
 }
 
+const TEXT: KindCodec = {
+  expected: 'some text',
+  isValid: (value) => typeof value === 'string' && value !== '',
+  read: (text) => text,
+  write: (value: string) => value,
+}
+
 const CODECS: Readonly<Record<SettingKind, KindCodec>> = Object.freeze({
   boolean: {
     expected: 'true or false',
@@ -131,12 +150,8 @@ const CODECS: Readonly<Record<SettingKind, KindCodec>> = Object.freeze({
     read: readDecimal,
     write: (value: number) => String(value),
   },
-  text: {
-    expected: 'some text',
-    isValid: (value) => typeof value === 'string' && value !== '',
-    read: (text) => text,
-    write: (value: string) => value,
-  },
+  text: TEXT,
+  secret: TEXT,
   list: {
     expected: 'names separated by ;',
     isValid: (value) => Array.isArray(value) && value.every((item) => typeof item === 'string'),
@@ -146,6 +161,12 @@ const CODECS: Readonly<Record<SettingKind, KindCodec>> = Object.freeze({
   urls: {
     expected: 'URLs such as http://127.0.0.1:2379, separated by ;',
     isValid: (value) => Array.isArray(value) && value.length > 0 && value.every(isHttpUrl),
+    read: (text) => Object.freeze(listOf(text)),
+    write: (value: readonly string[]) => value.join(LIST_SEPARATOR),
+  },
+  listeners: {
+    expected: 'name:port such as external:9877, with different names, separated by ;',
+    isValid: areListeners,
     read: (text) => Object.freeze(listOf(text)),
     write: (value: readonly string[]) => value.join(LIST_SEPARATOR),
   },
@@ -173,6 +194,11 @@ export function isLiveSetting(name: SettingName): boolean {
   return SETTINGS[name].isLive
 }
 
+/** Whether the setting is a password. */
+export function isSecretSetting(name: SettingName): boolean {
+  return SETTINGS[name].kind === 'secret'
+}
+
 /** The value of `text` from Java's properties; undefined for an invalid one. */
 export function readSetting(name: SettingName, text: string): unknown {
   const codec = CODECS[SETTINGS[name].kind]
@@ -185,9 +211,9 @@ export function expectedOf(name: SettingName): string {
   return CODECS[SETTINGS[name].kind].expected
 }
 
-/** All settings as Java's name server lists them: sorted, without missing ones. */
+/** All settings as Java's name server lists them: sorted, without missing ones and passwords. */
 export function writeSettings(config: NameServerConfig): [string, string][] {
-  return SETTING_NAMES.filter((name) => config[name] !== undefined)
+  return SETTING_NAMES.filter((name) => config[name] !== undefined && !isSecretSetting(name))
     .map((name): [string, string] => {
       const { javaKey, kind } = SETTINGS[name]
       return [javaKey, CODECS[kind].write(config[name] as never)]
@@ -221,8 +247,17 @@ function isDuration(value: unknown): boolean {
   return isInteger(value) && value > 0
 }
 
+function areListeners(value: unknown): boolean {
+  if (!Array.isArray(value)) return false
+  const names = value.flatMap((item) => parseListener(String(item))?.name ?? [])
+  return new Set(names).size === value.length
+}
+
 function isHttpUrl(value: unknown): boolean {
-  return typeof value === 'string' && /^https?:/.test(value) && URL.canParse(value)
+  if (typeof value !== 'string' || !/^https?:/.test(value) || !URL.canParse(value)) return false
+  // With an unescaped / ? or # in a password, its parts would pass for a port and a path.
+  const { pathname, search, hash } = new URL(value)
+  return !(pathname + search + hash).includes('@')
 }
 
 function readDecimal(text: string): number | undefined {

@@ -43,9 +43,9 @@ export const getTopicsByCluster: NameServerHandler = (context, request) => {
 export const getSystemTopicList: NameServerHandler = (context, request, connection) => {
   const { table } = context
   const names = [...table.clusters()].flatMap(([cluster, brokers]) => [cluster, ...brokers])
-  const address = table.groups()[0]?.members()[0]?.brokerAddress
+  const member = table.groups()[0]?.members()[0]
   const addressFor = addressesFor(context, connection)
-  return topicList(request, names, address === undefined ? undefined : addressFor(address))
+  return topicList(request, names, member && addressFor(member.brokerAddress, member))
 }
 
 /** GET_UNIT_TOPIC_LIST (311). */

@@ -29,10 +29,3 @@ export function nameBytes(name: string): Buffer {
   bytes.write(name, I16_BYTES)
   return bytes
 }
-
-/** A whole ext field. */
-export function fieldBytes(name: string, value: string): Buffer {
-  const length = Buffer.alloc(I32_BYTES)
-  length.writeInt32BE(Buffer.byteLength(value))
-  return Buffer.concat([nameBytes(name), length, Buffer.from(value)])
-}

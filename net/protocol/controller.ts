@@ -92,6 +92,8 @@ export const RegisterBrokerToControllerRequestHeader = {
   minInSyncReplicas: optional('int32'),
   /** After a power loss, the end of the log may be missing. */
   mayLackMessages: withDefault('boolean', false),
+  /** End of the broker's log. */
+  maxOffset: optional('int64'),
 } as const
 
 /** Java: RegisterBrokerToControllerResponseHeader. The body is the {@link SyncStateSet}. */
@@ -110,11 +112,15 @@ export const GetMetaDataResponseHeader = {
   peers: required('string'),
 } as const
 
-/** Java's heartbeat, and a field that only Agena's brokers send. */
+/** Java's heartbeat, and fields that only Agena's brokers send. */
 export const ControllerHeartbeatHeader = {
   ...BrokerHeartbeatRequestHeader,
   /** Epoch of the master that this slave hears; 0 when it hears none. */
   heardMasterEpoch: optional('int32'),
+  /** Epoch of a master that lacks confirmed messages which this slave has; 0 for none. */
+  lackingMasterEpoch: optional('int32'),
+  /** Bytes of its log from which it has yet to build queues, index and timer. */
+  backlogBytes: optional('int64'),
 } as const
 
 /** The body of code 1006's request: names of groups. */
@@ -128,7 +134,7 @@ export interface ReplicaIdentity {
   readonly alive: boolean
 }
 
-/** A group in the answer to code 1006 (Java: BrokerReplicasInfo.ReplicasInfo). */
+/** A group in the response to code 1006 (Java: BrokerReplicasInfo.ReplicasInfo). */
 export interface ReplicasInfo {
   readonly masterBrokerId: number | undefined
   readonly masterAddress: string | undefined

@@ -12,3 +12,9 @@ export const ExchangeHaInfoHeader = {
   /** `host:port` of the master for clients. */
   masterAddress: optional('string'),
 } as const
+
+/**
+ * Agena's own field in the request of a slave: the `host:port` from which it has connected to the
+ * replication port. The signature of the request then authenticates that connection.
+ */
+export const SLAVE_SOCKET_FIELD = 'slaveHaSocket'

@@ -12,8 +12,10 @@
  * a `Map`. A plain object is written as ordinary JSON, a `Map` with its keys as they are: numbers
  * bare, objects as objects.
  */
+
 import { assert } from '../../engine/base/assert.ts'
 import { ProtocolError } from './errors.ts'
+import { mentionsSecret } from './secrets.ts'
 
 export type LooseValue =
   | null
@@ -33,12 +35,32 @@ const DEPTH_MAX = 64
 
 /** @throws {ProtocolError} `PROTOCOL_BODY_INVALID` */
 export function parseLooseJson(text: string): LooseValue {
+  // `JSON.parse` has no limit. The other parser reports where it is exceeded.
+  if (nestsTooDeep(text)) return new LooseParser(text).parse()
   try {
     return JSON.parse(text) as LooseValue
   } catch {
     // Either fastjson's dialect or an error.
     return new LooseParser(text).parse()
   }
+}
+
+const [QUOTE, BACKSLASH, OPEN_ARRAY, CLOSE_ARRAY, OPEN_OBJECT, CLOSE_OBJECT] =
+  Buffer.from('"\\[]{}')
+
+/** Exact for ordinary JSON, and for the beginning of a text that `JSON.parse` would read. */
+function nestsTooDeep(text: string): boolean {
+  let depth = 0
+  let isQuoted = false
+  for (let at = 0; at < text.length; at += 1) {
+    const code = text.charCodeAt(at)
+    if (code === QUOTE) isQuoted = !isQuoted
+    else if (isQuoted) at += code === BACKSLASH ? 1 : 0
+    else if (code === CLOSE_ARRAY || code === CLOSE_OBJECT) depth -= 1
+    else if (code === OPEN_ARRAY || code === OPEN_OBJECT) depth += 1
+    if (depth > DEPTH_MAX) return true
+  }
+  return false
 }
 
 /** `undefined` members of objects are left out. */
@@ -115,9 +137,11 @@ class LooseParser {
   }
 
   #value(depth: number): LooseValue {
-    if (depth > DEPTH_MAX) throw this.#invalid('values nested too deep')
     this.#skipSpace()
     const first = this.#text[this.#at]
+    if (depth >= DEPTH_MAX && (first === '{' || first === '[')) {
+      throw this.#invalid(`values nested too deep (more than ${DEPTH_MAX} levels)`)
+    }
     if (first === '{') return this.#object(depth)
     if (first === '[') return this.#array(depth)
     if (first === '"' || first === "'") return this.#quoted(first)
@@ -204,11 +228,18 @@ class LooseParser {
   }
 
   #invalid(why: string): ProtocolError {
-    const before = this.#text.slice(0, this.#at).split('\n')
-    const line = before.length > 1 ? `line ${before.length}, ` : ''
-    const place = `${line}character ${(before.at(-1)?.length ?? 0) + 1}`
+    let lineNumber = 1
+    let lineStart = 0
+    for (let at = 0; at < this.#at; at += 1) {
+      if (this.#text[at] !== '\n') continue
+      lineNumber += 1
+      lineStart = at + 1
+    }
+    const line = lineNumber > 1 ? `line ${lineNumber}, ` : ''
+    const place = `${line}character ${this.#at - lineStart + 1}`
     const found = this.#text.slice(this.#at, this.#at + FOUND_CHARACTERS).split(/[\r\n]/, 1)[0]
-    const message = `it is not JSON: ${why} at ${place}${found === '' ? '' : `, but ${found}`}`
+    const quote = found === '' || mentionsSecret(this.#text) ? '' : `, but ${found}`
+    const message = `it is not JSON: ${why} at ${place}${quote}`
     return new ProtocolError('PROTOCOL_BODY_INVALID', '', message)
   }
 }

@@ -5,13 +5,25 @@
 import type { HeaderOf } from './header-table.ts'
 import { optional, required, withDefault } from './header-table.ts'
 import type { ShapeOf } from './json-shape.ts'
-import { int32, int64, list, object, optional as optionalMember, text } from './json-shape.ts'
+import {
+  boolean,
+  int32,
+  int64,
+  list,
+  object,
+  optional as optionalMember,
+  text,
+} from './json-shape.ts'
 
 export const ListOpenTransactionsRequestHeader = {
   /** Only messages for this topic. */
   topic: optional('string'),
   /** Only those of this group. */
   producerGroup: optional('string'),
+  /** Only those with this key or unique id. */
+  key: optional('string'),
+  /** Lists those that the broker has abandoned and no longer checks, instead of the open ones. */
+  isAbandoned: withDefault('boolean', false),
   maxNum: withDefault('int32', 100),
   /** `next` of the answer before. */
   position: withDefault('int64', 0),
@@ -42,6 +54,8 @@ export const OpenTransactions = object({
   transactions: list(OpenTransaction),
   /** Where to go on; missing at the end. */
   next: optionalMember(int64),
+  /** True in response to `isAbandoned`. An older broker ignores that field, and omits this one. */
+  isAbandoned: optionalMember(boolean),
 })
 
 export const DecideTransactionRequestHeader = {

@@ -3,6 +3,7 @@ import { readFile } from 'node:fs/promises'
 import { failureAt } from '../../engine/base/errors.ts'
 import { type Logger, stderrLogger } from '../../engine/base/logger.ts'
 import { type JavaProperty, parseJavaProperties } from './java-properties.ts'
+import { shownValue } from './secrets.ts'
 import { decodeText } from './text-encoding.ts'
 
 /** A properties file of RocketMQ, such as `broker.conf`. */
@@ -61,5 +62,6 @@ function warnOfEncoding(
 ): void {
   if (!BEYOND_ASCII.test(value)) return
   const escapes = 'letters as \\uXXXX are the same in every encoding'
-  logger.warn(`${path} line ${line}: ${key} is read in ${encoding}: ${value} (${escapes})`)
+  const shown = shownValue(key, value)
+  logger.warn(`${path} line ${line}: ${key} is read in ${encoding}: ${shown} (${escapes})`)
 }

@@ -23,7 +23,7 @@ import {
   REMARK_AT,
   REMARK_LENGTH_AT,
   VERSION_AT,
-} from '../remoting/header-binary.ts'
+} from '../remoting/frame-offsets.ts'
 import { languageCode } from '../remoting/language-code.ts'
 import { FLAG_RESPONSE, REMOTING_LANGUAGE, REMOTING_VERSION } from '../remoting/remoting-command.ts'
 import { nameBytes, writeBytes, writeNumberField } from './binary-fields.ts'

@@ -23,7 +23,7 @@ export interface RecallHandle {
   readonly messageId: string
 }
 
-const VERSION = 'v1'
+export const RECALL_HANDLE_VERSION = 'v1'
 const SEPARATOR = ' '
 /** By the number of characters after the last whole group of four, which is never 1. */
 const PADDINGS = ['', '', '==', '=']
@@ -31,7 +31,7 @@ const PADDINGS = ['', '', '==', '=']
 /** As in RecallMessageHandle.HandleV1.buildHandle. */
 export function encodeRecallHandle(handle: RecallHandle): string {
   const { topic, brokerName, timestampMs, messageId } = handle
-  const text = `${VERSION} ${topic} ${brokerName} ${timestampMs} ${messageId}`
+  const text = `${RECALL_HANDLE_VERSION} ${topic} ${brokerName} ${timestampMs} ${messageId}`
   const encoded = Buffer.from(text).toString('base64url')
   // Java pads it, which Node does not.
   return encoded + PADDINGS[encoded.length % 4]!
@@ -41,7 +41,7 @@ export function encodeRecallHandle(handle: RecallHandle): string {
 export function decodeRecallHandle(text: string): RecallHandle | undefined {
   const fields = Buffer.from(text, 'base64url').toString('utf8').split(SEPARATOR)
   const [version, topic, brokerName, timestamp, messageId] = fields
-  if (version !== VERSION || fields.length !== 5) return undefined
+  if (version !== RECALL_HANDLE_VERSION || fields.length !== 5) return undefined
   if (topic === undefined || brokerName === undefined || timestamp === undefined) return undefined
   if (messageId === undefined || !/^\d{1,15}$/.test(timestamp)) return undefined
   return { topic, brokerName, timestampMs: Number(timestamp), messageId }

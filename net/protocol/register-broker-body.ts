@@ -13,6 +13,8 @@
  */
 import { crc32, deflateSync, inflateSync, constants as zlibConstants } from 'node:zlib'
 import { I32_BYTES, MIB } from '../../engine/base/units.ts'
+import { FRAME_BYTES_DEFAULT } from '../remoting/frame-format.ts'
+import { checkJsonSize } from './body-limits.ts'
 import { DataVersion } from './data-version.ts'
 import { ProtocolError } from './errors.ts'
 import { parseInt32 } from './field-value.ts'
@@ -95,10 +97,10 @@ function encodeTopicLine(topic: TopicConfig): string {
 }
 
 function decodeTopicLine(line: string): TopicConfig {
-  const fields = line.split(' ')
+  const fields = line.split(' ', FIELD_COUNT_MIN)
   if (fields.length < FIELD_COUNT_MIN) throw invalid(`a topic config is "${line}"`)
-  const [topicName = '', read = '', write = '', perm = '', topicFilterType = '', ...json] = fields
-  const attributes = json.join(' ') || '{}'
+  const [topicName = '', read = '', write = '', perm = '', topicFilterType = ''] = fields
+  const attributes = line.slice(fields.join(' ').length + 1) || '{}'
   return {
     attributes: decodeBody(Attributes, Buffer.from(attributes)),
     order: false,
@@ -148,9 +150,11 @@ class BlockReader {
 
   block(): Buffer {
     const length = this.int32()
-    if (length > this.#bytes.length - this.#at) throw invalid(`a block has ${length} bytes`)
+    const lengthMax = Math.min(this.#bytes.length - this.#at, FRAME_BYTES_DEFAULT)
+    if (length > lengthMax) throw invalid(`a block has ${length} bytes`)
     const block = this.#bytes.subarray(this.#at, this.#at + length)
     this.#at += length
+    checkJsonSize(block)
     return block
   }
 }

@@ -2,8 +2,8 @@ import { equalBytes } from '../../engine/base/equal-bytes.ts'
 import { I16_BYTES } from '../../engine/base/units.ts'
 import { asciiBytes } from '../remoting/ascii-bytes.ts'
 import { SERIALIZE_TYPE_JSON } from '../remoting/frame-format.ts'
-import type { RawFrame } from '../remoting/frame-splitter.ts'
-import { CODE_AT } from '../remoting/header-binary.ts'
+import { CODE_AT } from '../remoting/frame-offsets.ts'
+import type { HeaderFrame } from '../remoting/header-reader.ts'
 
 const DIGIT_0 = 0x30
 const DIGIT_9 = 0x39
@@ -19,7 +19,7 @@ export const CODE_UNKNOWN = -1
  * The code of `frame`, without reading the whole header: every known client puts it first.
  * {@link CODE_UNKNOWN} when another member comes first. A response has a code too.
  */
-export function peekRequestCode(frame: RawFrame): number {
+export function peekRequestCode(frame: HeaderFrame): number {
   const { buffer, headerStart, headerEnd } = frame
   if (frame.serializeType !== SERIALIZE_TYPE_JSON) {
     if (headerEnd - headerStart < CODE_AT + I16_BYTES) return CODE_UNKNOWN

@@ -177,6 +177,7 @@ export const RequestCode = {
   DECIDE_TRANSACTION: 30004,
   GET_CANCELLED_DELAYS: 30005,
   GET_HEALTH: 30006,
+  SYNC_TABLES: 30007,
 } as const
 
 export type RequestCode = (typeof RequestCode)[keyof typeof RequestCode]

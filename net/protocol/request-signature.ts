@@ -12,7 +12,7 @@ export const SIGNATURE = 'Signature'
 
 /** Up to V4_9_3, clients did not sign this field. */
 export const UNSIGNED_BEFORE = '_UNIQUE_KEY_QUERY'
-const V4_9_3 = 395
+const V4_9_3 = 399
 
 /** A user's name and password, as clients give them. */
 export interface Credentials {
@@ -39,7 +39,8 @@ export function signRequest(
 ): void {
   const { extFields } = request
   extFields.set(ACCESS_KEY, accessKey)
-  if (securityToken !== undefined) extFields.set(SECURITY_TOKEN, securityToken)
+  const hasToken = securityToken !== undefined && securityToken !== null
+  if (hasToken) extFields.set(SECURITY_TOKEN, String(securityToken))
   extFields.set(SIGNATURE, signatureOf(request, secretKey).toString('base64'))
 }
 

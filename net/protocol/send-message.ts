@@ -5,6 +5,7 @@
  */
 
 import type { ReceivedCommand } from '../remoting/command-reader.ts'
+import type { CommandParts } from '../remoting/remoting-command.ts'
 import { fieldMissing } from './errors.ts'
 import { parseInt32, parseInt64 } from './field-value.ts'
 import type { HeaderField, HeaderOf } from './header-table.ts'
@@ -87,6 +88,7 @@ export type StoredMessageHeader = Pick<
 >
 
 const INT32_MAX = 0x7fff_ffff
+const NEEDS_NO_ESCAPE = /^[\w%|.:-]*$/
 
 /**
  * Reads a {@link SendMessageResponseHeader} without the map and the table of {@link decodeHeader}.
@@ -137,7 +139,7 @@ export interface SendHeaderDefaults {
   readonly defaultTopicQueueNums: number
 }
 
-/** Writes the ext fields of codes 310 and 320 as JSON, faster than by a map and a table. */
+/** Writes the ext fields of codes 310 and 320 mostly as JSON, faster than by a map and a table. */
 export class SendHeaderWriter {
   readonly #group: string
   readonly #defaults: string
@@ -147,19 +149,29 @@ export class SendHeaderWriter {
     this.#defaults = `,"c":${JSON.stringify(defaultTopic)},"d":"${defaultTopicQueueNums}","e":"`
   }
 
-  /** The members of the JSON object, in the table's order. */
-  write(header: Omit<SendMessageRequestHeader, keyof SendHeaderDefaults>): string {
+  /** The parts of a request with this header and body. */
+  write(
+    header: Omit<SendMessageRequestHeader, keyof SendHeaderDefaults>,
+    body: Buffer,
+  ): CommandParts {
     const { properties, maxReconsumeTimes, bname } = header
-    const text = properties === undefined ? '' : `,"i":${JSON.stringify(properties)}`
+    // The properties need escapes, which cost least while the frame is written.
+    const extFields = new Map<string, string>()
+    if (properties !== undefined) extFields.set('i' satisfies ShortName, properties)
     const times = maxReconsumeTimes === undefined ? '' : `,"l":"${maxReconsumeTimes}"`
-    const name = bname === undefined ? '' : `,"n":${JSON.stringify(bname)}`
-    return (
-      `${this.#group}${JSON.stringify(header.topic)}${this.#defaults}${header.queueId}` +
-      `","f":"${header.sysFlag}","g":"${header.bornTimestamp}","h":"${header.flag}"${text}` +
+    const name = bname === undefined ? '' : `,"n":${jsonText(bname)}`
+    const extFieldsJson =
+      `${this.#group}${jsonText(header.topic)}${this.#defaults}${header.queueId}` +
+      `","f":"${header.sysFlag}","g":"${header.bornTimestamp}","h":"${header.flag}"` +
       `,"j":"${header.reconsumeTimes ?? 0}","k":"${header.unitMode}"${times}` +
       `,"m":"${header.batch}"${name}`
-    )
+    return { extFieldsJson, extFields, body }
   }
+}
+
+/** `JSON.stringify`, faster for the usual names of topics and brokers. */
+function jsonText(name: string): string {
+  return NEEDS_NO_ESCAPE.test(name) ? `"${name}"` : JSON.stringify(name)
 }
 
 function shortTable(): HeaderV2Table {

@@ -7,7 +7,7 @@ import {
   SERIALIZE_TYPE_JSON,
   writeFrameWords,
 } from '../remoting/frame-format.ts'
-import { OPAQUE_AT } from '../remoting/header-binary.ts'
+import { OPAQUE_AT } from '../remoting/frame-offsets.ts'
 import { createResponse } from '../remoting/remoting-command.ts'
 import { writeBytes } from './binary-fields.ts'
 import { ResponseCode } from './response-code.ts'

@@ -38,6 +38,8 @@ export const SYSTEM_TOPICS: ReadonlySet<string> = new Set([
 ])
 const NOT_FOR_SENDERS: ReadonlySet<string> = new Set([
   SCHEDULE_TOPIC,
+  // Java allows it for the sake of other brokers, see `net/broker/send/rolled-send.ts`.
+  TIMER_TOPIC,
   TRANSACTION_HALF_TOPIC,
   TRANSACTION_OP_TOPIC,
   TRANSACTION_CHECK_TOPIC,
@@ -62,6 +64,11 @@ export function isNotAllowedSendTopic(topic: string): boolean {
 /** The topic of messages that a group retries (MixAll.getRetryTopic). */
 export function retryTopicOf(group: string): string {
   return RETRY_PREFIX + group
+}
+
+/** The topic that replies name (MixAll.getReplyTopic). */
+export function replyTopicOf(clusterName: string): string {
+  return `${clusterName}_REPLY_TOPIC`
 }
 
 /** The topic of a group's dead letters (MixAll.getDLQTopic). */

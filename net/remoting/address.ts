@@ -4,16 +4,22 @@ import { RemotingError } from './errors.ts'
 export interface Address {
   readonly host: string
   readonly port: number
+  /** The DNS name that `host` is one address of. TLS checks it against the certificate. */
+  readonly hostName?: string
 }
 
 const PORT_MAX = 0xffff
+const RESOLVED = /^([\w.-]+)\/([\d.]+:\d+|\[.*)$/
 const V4_IN_V6 = /^::ffff:(\d+\.\d+\.\d+\.\d+)$/i
 
 /**
- * Reads `host:port` or `[v6]:port`.
+ * Reads `host:port` or `[v6]:port`, or `name/ip:port` for one of the addresses of a DNS name.
  * @throws {RemotingError} `REMOTING_ADDRESS_INVALID`
  */
 export function parseAddress(text: string): Address {
+  const [, hostName, resolved] = RESOLVED.exec(text) ?? []
+  if (hostName !== undefined && resolved !== undefined)
+    return { ...parseAddress(resolved), hostName }
   const bracketed = /^\[([^\]]+)\]:(\d+)$/.exec(text)
   const plain = /^([^:[\]\s]+):(\d+)$/.exec(text)
   const [, host, portText] = bracketed ?? plain ?? []
@@ -22,6 +28,16 @@ export function parseAddress(text: string): Address {
     throw new RemotingError('REMOTING_ADDRESS_INVALID', `"${text}" is not host:port or [v6]:port`)
   }
   return { host, port }
+}
+
+/** Whether `value` is a `host:port` to connect to. */
+export function isAddress(value: unknown): value is string {
+  try {
+    return typeof value === 'string' && parseAddress(value).port > 0
+  } catch {
+    // It only throws for a text that is not an address.
+    return false
+  }
 }
 
 /** `host:port`, with brackets around an IPv6 address. */

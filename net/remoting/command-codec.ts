@@ -26,27 +26,17 @@ export function decodeFrame(frame: RawFrame): RemotingCommand {
   return READER.command()
 }
 
-/** An encoded header. JSON stays a string, which is written straight into the frame. */
-export type EncodedHeader = Buffer | string
-
-/** Most bytes of UTF-8 for one character of a string. */
-const UTF8_BYTES_MAX = 3
-
-/** Most bytes that `header` takes in a frame. */
-export function headerBytesMax(header: EncodedHeader): number {
-  return typeof header === 'string' ? header.length * UTF8_BYTES_MAX : header.length
-}
-
-/** The header of `command` in its own encoding. @throws {RemotingError} as {@link encodeFrame} */
-export function encodeHeader(command: RemotingCommand): EncodedHeader {
+/**
+ * The header of `command` in its own encoding, valid until the next call.
+ * @throws {RemotingError} as {@link encodeFrame}
+ */
+export function encodeHeader(command: RemotingCommand): Buffer {
   const isComplete = command.serializeType === 'JSON' || command.extFieldsJson === undefined
   assert(isComplete, 'only a JSON header can carry extFieldsJson')
   const header =
     command.serializeType === 'ROCKETMQ' ? encodeHeaderBinary(command) : encodeHeaderJson(command)
-  if (headerBytesMax(header) <= HEADER_BYTES_MAX) return header
-  const bytes = typeof header === 'string' ? Buffer.byteLength(header) : header.length
-  if (bytes <= HEADER_BYTES_MAX) return header
-  throw new RemotingError('REMOTING_HEADER_INVALID', `a header has ${bytes} bytes`)
+  if (header.length <= HEADER_BYTES_MAX) return header
+  throw new RemotingError('REMOTING_HEADER_INVALID', `a header has ${header.length} bytes`)
 }
 
 /** Writes length word, header word and header at `at`; returns the position of the body. */
@@ -54,18 +44,15 @@ export function writeFrameHead(
   buffer: Buffer,
   at: number,
   head: {
-    header: EncodedHeader
+    header: Buffer
     serializeType: RemotingCommand['serializeType']
     bodyBytes: number
   },
 ): number {
   const { header, serializeType, bodyBytes } = head
-  const headerBytes =
-    typeof header === 'string'
-      ? buffer.write(header, at + HEADER_AT)
-      : header.copy(buffer, at + HEADER_AT)
+  buffer.set(header, at + HEADER_AT)
   const type = serializeType === 'ROCKETMQ' ? SERIALIZE_TYPE_ROCKETMQ : SERIALIZE_TYPE_JSON
-  const headerEnd = at + HEADER_AT + headerBytes
+  const headerEnd = at + HEADER_AT + header.length
   writeFrameWords(buffer, at, type, headerEnd, bodyBytes)
   return headerEnd
 }
@@ -77,8 +64,8 @@ export function writeFrameHead(
 export function encodeFrame(command: RemotingCommand): Buffer {
   const { body, serializeType } = command
   const header = encodeHeader(command)
-  const frame = Buffer.allocUnsafe(FRAME_PREFIX_BYTES + headerBytesMax(header) + body.length)
+  const frame = Buffer.allocUnsafe(FRAME_PREFIX_BYTES + header.length + body.length)
   const bodyAt = writeFrameHead(frame, 0, { header, serializeType, bodyBytes: body.length })
   frame.set(body, bodyAt)
-  return frame.subarray(0, bodyAt + body.length)
+  return frame
 }

@@ -62,8 +62,9 @@ export class ConnectionGroup implements ConnectionHost {
     return this.#bufferedBytes
   }
 
-  /** Accepts frames up to this length, also on open connections. */
+  /** Raises the limit of frames, also on open connections. */
   acceptFrames(frameBytesMax: number): void {
+    if (frameBytesMax <= this.config.frameBytesMax) return
     this.config = Object.freeze({ ...this.config, frameBytesMax })
     for (const connection of this.#connections) connection.acceptFrames(frameBytesMax)
   }
@@ -112,7 +113,7 @@ export class ConnectionGroup implements ConnectionHost {
     for (const connection of stalled) {
       if (excessBytes <= 0) return
       excessBytes -= connection.unsentBytes
-      const why = `it takes nothing, and all may leave ${bytesMax} bytes unread`
+      const why = `it reads nothing, and all connections may leave ${bytesMax} bytes unread`
       connection.cut('REMOTING_OVERLOADED', why)
     }
   }

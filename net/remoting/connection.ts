@@ -75,7 +75,13 @@ export interface Connection {
    */
   invokeOneway(request: RemotingCommand): void
 
-  /** Offers held frames to the hot handler again. Must not be called from that handler. */
+  /** Makes {@link close} wait for a response that is sent after its handler has returned. */
+  deferResponse(): void
+
+  /** Ends one {@link deferResponse}. Send the response in the same tick. */
+  completeResponse(): void
+
+  /** Offers held frames to their handler again. Must not be called from that handler. */
   retryHeld(): void
 
   /** Ends the connection of a peer that does not read its responses, with a warning in the log. */

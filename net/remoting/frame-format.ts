@@ -12,29 +12,31 @@
  * 0 is JSON, 1 is RocketMQ's binary header.
  */
 import { assert } from '../../engine/base/assert.ts'
-import { I32_BYTES, MIB } from '../../engine/base/units.ts'
+import { I32_BYTES, KIB, MIB } from '../../engine/base/units.ts'
+import {
+  FRAME_PREFIX_BYTES,
+  HEADER_AT,
+  HEADER_LENGTH_MASK,
+  HEADER_WORD_AT,
+  LENGTH_WORD_AT,
+  SERIALIZE_TYPE_SHIFT,
+} from './frame-offsets.ts'
 
-export const LENGTH_WORD_AT = 0
-export const HEADER_WORD_AT = LENGTH_WORD_AT + I32_BYTES
-export const HEADER_AT = HEADER_WORD_AT + I32_BYTES
-
-/** Bytes before the header: the length word and the header word. */
-export const FRAME_PREFIX_BYTES = HEADER_AT
-/** The least value of the length word: the header word alone. */
-export const LENGTH_WORD_MIN = I32_BYTES
-
-/** Encodings of the header, as the byte in the header word (Java: SerializeType). */
-export const SERIALIZE_TYPE_JSON = 0
-export const SERIALIZE_TYPE_ROCKETMQ = 1
-
-const SERIALIZE_TYPE_SHIFT = 24
-const HEADER_LENGTH_MASK = 0xff_ffff
+export * from './frame-offsets.ts'
 
 /** The first byte of a TLS record that opens a handshake. */
 export const TLS_HANDSHAKE_BYTE = 0x16
 
 /** A frame of this size could not be told from TLS: its length word begins with the same byte. */
 export const FRAME_BYTES_LIMIT = TLS_HANDSHAKE_BYTE * 2 ** SERIALIZE_TYPE_SHIFT
+/** Largest frame that RocketMQ's clients accept by default (`frameMaxLength`). */
+export const FRAME_BYTES_DEFAULT = 16 * MIB
+/**
+ * Room that a frame needs besides a body: for its header, and the record's fields and properties.
+ */
+export const FRAME_OVERHEAD_BYTES = 64 * KIB
+/** Most bytes of several records in one response. */
+export const RESPONSE_RECORDS_BYTES_MAX = FRAME_BYTES_DEFAULT - FRAME_OVERHEAD_BYTES
 /** Longest header that is parsed. Escaped properties of 32 KiB fit in. */
 export const HEADER_BYTES_MAX = MIB
 

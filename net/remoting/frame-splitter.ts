@@ -2,8 +2,10 @@ import { assert } from '../../engine/base/assert.ts'
 import { KIB } from '../../engine/base/units.ts'
 import { RemotingError } from './errors.ts'
 import {
+  FRAME_BYTES_LIMIT,
   FRAME_PREFIX_BYTES,
   HEADER_AT,
+  HEADER_BYTES_MAX,
   HEADER_WORD_AT,
   headerBytesOf,
   LENGTH_WORD_MIN,
@@ -34,6 +36,11 @@ export interface FrameSink {
   /** Takes one frame. False holds the frame and all bytes after it until
    *  {@link FrameSplitter.retry}. */
   onFrame(frame: RawFrame): boolean
+  /**
+   * Like {@link onFrame} for a frame over the limit. It comes without its body, which is skipped.
+   * @default such a frame is an error
+   */
+  onOversized?(head: RawFrame, frameBytes: number): boolean
 }
 
 const NO_BYTES = Buffer.alloc(0)
@@ -50,13 +57,15 @@ const BUFFER_BYTES_RETAINED = 16 * KIB
  *             empty, or one unfinished frame, or a held frame and all bytes after it
  */
 export class FrameSplitter {
-  readonly #sink: FrameSink
-  /** A longer frame is an error. */
+  /** It may be raised at any time. */
   frameBytesMax: number
+  readonly #sink: FrameSink
   readonly #frame: RawFrame
   #buffer: Buffer = NO_BYTES
   #bufferedStart = 0
   #bufferedEnd = 0
+  /** Bytes of an oversized frame that are still to be skipped. */
+  #skipBytes = 0
   #held = false
   #dispatching = false
 
@@ -80,7 +89,7 @@ export class FrameSplitter {
 
   /** True while a frame is unfinished. */
   get isMidFrame(): boolean {
-    return !this.#held && this.#bufferedEnd > this.#bufferedStart
+    return !this.#held && (this.#bufferedEnd > this.#bufferedStart || this.#skipBytes > 0)
   }
 
   /** Size of the buffer for unfinished and held frames. */
@@ -150,6 +159,12 @@ export class FrameSplitter {
     this.#dispatching = true
     try {
       while (at < end) {
+        if (this.#skipBytes > 0) {
+          const skipped = Math.min(this.#skipBytes, end - at)
+          this.#skipBytes -= skipped
+          at += skipped
+          continue
+        }
         at = this.#sink.onBurst?.(buffer, at, end) ?? at
         if (at === end) break
         const frameBytes = this.#measure(buffer, at, end)
@@ -162,10 +177,16 @@ export class FrameSplitter {
         frame.bodyEnd = at + frameBytes
         frame.serializeType = serializeTypeOf(word)
         assert(frame.headerEnd <= frame.bodyEnd, 'a header lies inside its frame')
-        if (!this.#sink.onFrame(frame)) {
+        const announcedBytes = HEADER_WORD_AT + buffer.readUInt32BE(at)
+        const isTaken =
+          announcedBytes === frameBytes
+            ? this.#sink.onFrame(frame)
+            : this.#sink.onOversized?.(frame, announcedBytes)
+        if (isTaken !== true) {
           this.#held = true
           break
         }
+        this.#skipBytes = announcedBytes - frameBytes
         at += frameBytes
       }
     } finally {
@@ -175,7 +196,8 @@ export class FrameSplitter {
   }
 
   /**
-   * Size of the frame at `at`, or of the words that say it while they have not arrived.
+   * Size of the frame at `at`, or of the words that say it while they have not arrived. Of an
+   * oversized frame, only the words and the header count.
    * @throws {RemotingError} for words that no frame has
    */
   #measure(buffer: Buffer, at: number, end: number): number {
@@ -189,9 +211,9 @@ export class FrameSplitter {
     if (have < HEADER_WORD_AT) return HEADER_WORD_AT
     const length = buffer.readUInt32BE(at)
     const frameBytes = HEADER_WORD_AT + length
-    if (frameBytes > this.frameBytesMax) {
-      const message = `a frame of ${frameBytes} bytes, ${this.frameBytesMax} are accepted`
-      throw new RemotingError('REMOTING_FRAME_TOO_LARGE', message)
+    const isOversized = frameBytes > this.frameBytesMax
+    if (isOversized && (this.#sink.onOversized === undefined || frameBytes >= FRAME_BYTES_LIMIT)) {
+      throw frameTooLarge(frameBytes, this.frameBytesMax)
     }
     if (length < LENGTH_WORD_MIN) throw invalid(`a frame of length ${length}`)
     if (have < FRAME_PREFIX_BYTES) return FRAME_PREFIX_BYTES
@@ -202,7 +224,10 @@ export class FrameSplitter {
     if (FRAME_PREFIX_BYTES + headerBytesOf(word) > frameBytes) {
       throw invalid(`a header of ${headerBytesOf(word)} bytes in a frame of ${frameBytes}`)
     }
-    return frameBytes
+    if (!isOversized) return frameBytes
+    const headBytes = FRAME_PREFIX_BYTES + headerBytesOf(word)
+    if (headerBytesOf(word) <= HEADER_BYTES_MAX && headBytes < frameBytes) return headBytes
+    throw frameTooLarge(frameBytes, this.frameBytesMax)
   }
 
   /** Appends `start..end` of `received`; `frameBytes` caps the growth when it is known. */
@@ -234,6 +259,11 @@ export class FrameSplitter {
     assert(this.#bufferedEnd <= this.#buffer.length, 'buffered bytes lie in their buffer')
     assert(!this.#held || this.#bufferedEnd > this.#bufferedStart, 'a held frame is buffered')
   }
+}
+
+export function frameTooLarge(frameBytes: number, frameBytesMax: number): RemotingError {
+  const message = `a frame of ${frameBytes} bytes exceeds the limit of ${frameBytesMax} bytes`
+  return new RemotingError('REMOTING_FRAME_TOO_LARGE', `${message} (frameMaxLength)`)
 }
 
 function invalid(what: string): RemotingError {

@@ -11,21 +11,20 @@
  * An ext field is an int16 name length, the name in UTF-8, an int32 value length and the value in
  * UTF-8. Java cuts a larger code to 16 bits, which is another code; here that is an error.
  */
-import { I8_BYTES, I16_BYTES, I32_BYTES } from '../../engine/base/units.ts'
+import { I16_BYTES, I32_BYTES } from '../../engine/base/units.ts'
 import { RemotingError } from './errors.ts'
+import {
+  BINARY_HEADER_BYTES_MIN,
+  CODE_AT,
+  FLAG_AT,
+  LANGUAGE_AT,
+  OPAQUE_AT,
+  REMARK_AT,
+  REMARK_LENGTH_AT,
+  VERSION_AT,
+} from './frame-offsets.ts'
 import { languageCode } from './language-code.ts'
 import type { RemotingCommand } from './remoting-command.ts'
-
-export const CODE_AT = 0
-export const LANGUAGE_AT = CODE_AT + I16_BYTES
-export const VERSION_AT = LANGUAGE_AT + I8_BYTES
-export const OPAQUE_AT = VERSION_AT + I16_BYTES
-export const FLAG_AT = OPAQUE_AT + I32_BYTES
-export const REMARK_LENGTH_AT = FLAG_AT + I32_BYTES
-export const REMARK_AT = REMARK_LENGTH_AT + I32_BYTES
-
-/** Bytes of a header without remark and ext fields. */
-export const BINARY_HEADER_BYTES_MIN = REMARK_AT + I32_BYTES
 
 /** Largest code that the binary header carries. */
 export const CODE_MAX = 0x7fff

@@ -8,32 +8,66 @@
  * `serializeTypeCurrentRPC` and add members of their own: all that is accepted.
  */
 
+import { asciiBytes } from './ascii-bytes.ts'
 import { RemotingError } from './errors.ts'
+import { JsonWriter } from './json-writer.ts'
 import type { RemotingCommand } from './remoting-command.ts'
 import { EMPTY_BODY, REMOTING_LANGUAGE } from './remoting-command.ts'
 
 const INT32_MAX = 0x7fff_ffff
 const INT32_MIN = -INT32_MAX - 1
 
-/** The header of `command` as JSON text, keys in the order in which Java writes them. */
-export function encodeHeaderJson(command: RemotingCommand): string {
-  const { code, flag, language, opaque, remark, version } = command
-  const fields = extFieldsText(command)
-  const fieldsPart = fields === '' ? '' : `,"extFields":{${fields}}`
-  const remarkPart = remark === undefined ? '' : `,"remark":${JSON.stringify(remark)}`
-  return (
-    `{"code":${code}${fieldsPart},"flag":${flag},"language":${JSON.stringify(language)},` +
-    `"opaque":${opaque}${remarkPart},"serializeTypeCurrentRPC":"JSON","version":${version}}`
-  )
+const COMMA = 0x2c
+const COLON = 0x3a
+const BRACE_CLOSE = 0x7d
+const CODE = asciiBytes('{"code":')
+const EXT_FIELDS = asciiBytes(',"extFields":{')
+const FLAG = asciiBytes(',"flag":')
+const LANGUAGE = asciiBytes(',"language":')
+const OPAQUE = asciiBytes(',"opaque":')
+const REMARK = asciiBytes(',"remark":')
+const VERSION = asciiBytes(',"serializeTypeCurrentRPC":"JSON","version":')
+
+const json = new JsonWriter()
+
+/**
+ * The header of `command`, keys in the order in which Java writes them. The bytes are valid until
+ * the next call.
+ */
+export function encodeHeaderJson(command: RemotingCommand): Buffer {
+  json.reset()
+  json.bytes(CODE)
+  json.integer(command.code)
+  writeExtFields(command)
+  json.bytes(FLAG)
+  json.integer(command.flag)
+  json.bytes(LANGUAGE)
+  json.text(command.language)
+  json.bytes(OPAQUE)
+  json.integer(command.opaque)
+  if (command.remark !== undefined) {
+    json.bytes(REMARK)
+    json.text(command.remark)
+  }
+  json.bytes(VERSION)
+  json.integer(command.version)
+  json.byte(BRACE_CLOSE)
+  return json.written()
 }
 
-function extFieldsText({ extFields, extFieldsJson = '' }: RemotingCommand): string {
-  let text = extFieldsJson
+function writeExtFields({ extFields, extFieldsJson = '' }: RemotingCommand): void {
+  let isFirst = extFieldsJson === ''
+  if (isFirst && extFields.size === 0) return
+  json.bytes(EXT_FIELDS)
+  if (!isFirst) json.raw(extFieldsJson)
   for (const [name, value] of extFields) {
-    const member = `${JSON.stringify(name)}:${JSON.stringify(value)}`
-    text = text === '' ? member : `${text},${member}`
+    if (!isFirst) json.byte(COMMA)
+    isFirst = false
+    json.text(name)
+    json.byte(COLON)
+    json.text(value)
   }
-  return text
+  json.byte(BRACE_CLOSE)
 }
 
 /**

@@ -9,7 +9,6 @@ import { equalBytes } from '../../engine/base/equal-bytes.ts'
 import { I16_BYTES, I32_BYTES } from '../../engine/base/units.ts'
 import { asciiBytes } from './ascii-bytes.ts'
 import { SERIALIZE_TYPE_JSON } from './frame-format.ts'
-import type { RawFrame } from './frame-splitter.ts'
 import {
   BINARY_HEADER_BYTES_MIN,
   CODE_AT,
@@ -19,7 +18,8 @@ import {
   REMARK_AT,
   REMARK_LENGTH_AT,
   VERSION_AT,
-} from './header-binary.ts'
+} from './frame-offsets.ts'
+import type { RawFrame } from './frame-splitter.ts'
 import { BEYOND_ASCII, ESCAPED, HeaderFields, textAt, UNCHECKED } from './header-fields.ts'
 import { escapeBytes } from './json-escape.ts'
 import { languageOf } from './language-code.ts'

@@ -1,15 +1,10 @@
 /** Escapes in JSON texts, on bytes. */
 
-const SPACE = 0x20
-const QUOTE = 0x22
-const DIGIT_0 = 0x30
 const BACKSLASH = 0x5c
-const LOWER_A = 0x61
 const LOWER_U = 0x75
 const NON_ASCII = 0x80
 
 const UNICODE_DIGIT_COUNT = 4
-const HEX_LETTER_VALUE = 10
 const HEX_DIGIT_BITS = 4
 
 const SURROGATE_HIGH = 0xd800
@@ -69,52 +64,6 @@ export function unescapeJson(
   return to
 }
 
-/**
- * Writes `start..end` of `buffer` as a JSON text without quotes; returns the position after it.
- */
-export function escapeJson(
-  buffer: Uint8Array,
-  start: number,
-  end: number,
-  target: Uint8Array,
-  at: number,
-): number {
-  let to = at
-  for (let from = start; from < end; from += 1) {
-    const code = buffer[from]!
-    if (code >= SPACE && code !== QUOTE && code !== BACKSLASH) {
-      target[to] = code
-      to += 1
-      continue
-    }
-    target[to] = BACKSLASH
-    if (code >= SPACE) {
-      target[to + 1] = code
-      to += 2
-      continue
-    }
-    target[to + 1] = LOWER_U
-    target[to + 2] = DIGIT_0
-    target[to + 3] = DIGIT_0
-    target[to + 4] = hexDigit(code >> HEX_DIGIT_BITS)
-    target[to + 5] = hexDigit(code & 0xf)
-    to += 2 + UNICODE_DIGIT_COUNT
-  }
-  return to
-}
-
-/** Whether every byte of `start..end` is ASCII and stands for itself in JSON. */
-export function isPlainJson(buffer: Uint8Array, start: number, end: number): boolean {
-  for (let at = start; at < end; at += 1) {
-    const code = buffer[at]!
-    if (code < SPACE || code >= NON_ASCII || code === QUOTE || code === BACKSLASH) return false
-  }
-  return true
-}
-
-/** Most bytes that {@link escapeJson} writes for one byte. */
-export const ESCAPED_BYTES_PER_BYTE = 2 + UNICODE_DIGIT_COUNT
-
 /** The value of the four hexadecimal digits at `at`, or a negative number. */
 function hexUnit(buffer: Uint8Array, at: number, end: number): number {
   if (at + UNICODE_DIGIT_COUNT > end) return -1
@@ -161,10 +110,6 @@ function writeUtf8(target: Uint8Array, at: number, point: number): number {
   target[at + 2] = 0x80 | ((point >> 6) & 0x3f)
   target[at + 3] = 0x80 | (point & 0x3f)
   return at + 4
-}
-
-function hexDigit(value: number): number {
-  return value < HEX_LETTER_VALUE ? DIGIT_0 + value : LOWER_A + value - HEX_LETTER_VALUE
 }
 
 function hexValues(): Int8Array {

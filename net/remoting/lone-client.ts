@@ -1,6 +1,6 @@
 import { availableParallelism } from 'node:os'
 
-/** Longest time between two requests of a client that is waited for. */
+/** Longest time between two requests of a client that is waited for. 60 µs miss too many. */
 const GAP_MS_MAX = 0.1
 /** A quick request gives a point, a late one takes some. With enough, the loop stays awake. */
 const POINTS_TO_POLL = 64

@@ -1,7 +1,10 @@
 /** Larger lists are freed after use. */
 const REUSED_COUNT_MAX = 4096
 
-/** Ranges of memory to send, in order. */
+/**
+ * Ranges of memory to send, in order. They are kept by address: V8 copies out of a shared mapping
+ * word by word, and a `Buffer` for each record costs as much as that copy.
+ */
 export class OutputRanges {
   buffers: Buffer[] = []
   starts: number[] = []

@@ -128,7 +128,8 @@ export class PendingRequests {
     if (earliestMs !== Number.POSITIVE_INFINITY) this.#arm(earliestMs)
     for (const pending of late) this.#remove(pending)
     for (const { code, timeoutMs, waiter } of late) {
-      const message = `no response to request ${code} from ${this.#peer} in ${timeoutMs} ms`
+      const limit = `${Math.round(timeoutMs)} ms`
+      const message = `no response to request ${code} from ${this.#peer} in ${limit}`
       waiter.reject(new RemotingError('REMOTING_TIMEOUT', message))
     }
   }

@@ -215,7 +215,7 @@ function withDeadline<T>(promise: Promise<T>, timeoutMs: number, late: () => Err
 }
 
 function timedOut(address: string, timeoutMs: number): RemotingError {
-  return new RemotingError('REMOTING_TIMEOUT', `no answer from ${address} in ${timeoutMs} ms`)
+  return new RemotingError('REMOTING_TIMEOUT', `no response from ${address} in ${timeoutMs} ms`)
 }
 
 function clientClosed(): RemotingError {

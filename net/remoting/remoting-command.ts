@@ -1,3 +1,5 @@
+import { FLAG_ONEWAY, FLAG_RESPONSE } from './frame-offsets.ts'
+
 /** How a command's header is encoded (Java: SerializeType). */
 export type SerializeType = 'JSON' | 'ROCKETMQ'
 
@@ -35,9 +37,7 @@ export const REMOTING_VERSION = 513
 /** The language that this side announces: the oldest clients know it too. */
 export const REMOTING_LANGUAGE = 'OTHER'
 
-/** Bits of `flag` (Java: RemotingCommand.RPC_TYPE, RPC_ONEWAY). */
-export const FLAG_RESPONSE = 1 << 0
-export const FLAG_ONEWAY = 1 << 1
+export { FLAG_ONEWAY, FLAG_RESPONSE }
 
 export const EMPTY_BODY: Buffer = Buffer.alloc(0)
 

@@ -4,15 +4,15 @@ import { silentLogger } from '../../engine/base/logger.ts'
 import { openFilesMax } from '../../engine/base/open-files-limit.ts'
 import { KIB, MIB } from '../../engine/base/units.ts'
 import { RemotingError } from './errors.ts'
-import { FRAME_BYTES_LIMIT } from './frame-format.ts'
+import { FRAME_BYTES_DEFAULT, FRAME_BYTES_LIMIT } from './frame-format.ts'
 import { type RangeSender, sendNoRanges } from './output-ranges.ts'
 import type { RemotingCommand } from './remoting-command.ts'
 import type { ServerTls } from './tls/server-tls.ts'
 
 /** Limits of every connection, server or client side. */
 export interface ConnectionOptions {
-  /** Largest frame that is accepted, in bytes.
-   *  @default 16777216 (RocketMQ `com.rocketmq.remoting.frameMaxLength`) */
+  /** Largest frame that is accepted, in bytes. A longer request is skipped and rejected.
+   *  @default 16777216 (RocketMQ `com.rocketmq.remoting.frameMaxLength`); a client accepts all */
   readonly frameBytesMax?: number | undefined
   /** Closes a connection after this time without traffic in either direction, or when a frame takes
    *  as long to arrive, in milliseconds.
@@ -95,7 +95,7 @@ export type RemotingServerConfig = Filled<RemotingServerOptions>
 export type RemotingClientConfig = Filled<RemotingClientOptions>
 
 const CONNECTION_DEFAULTS = Object.freeze({
-  frameBytesMax: 16 * MIB,
+  frameBytesMax: FRAME_BYTES_DEFAULT,
   idleMs: 120_000,
   outputBytesHigh: 4 * MIB,
   outputBytesMax: 128 * MIB,
@@ -122,6 +122,8 @@ export const SERVER_DEFAULTS: RemotingServerConfig = Object.freeze({
 
 export const CLIENT_DEFAULTS: RemotingClientConfig = Object.freeze({
   ...CONNECTION_DEFAULTS,
+  // The server decides how long messages may be. One that cannot be received blocks its queue.
+  frameBytesMax: FRAME_BYTES_LIMIT - 1,
   connectTimeoutMs: 3_000,
   isBackground: false,
   tls: undefined,

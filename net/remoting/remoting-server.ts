@@ -6,7 +6,6 @@ import { formatAddress } from './address.ts'
 import type { Connection } from './connection.ts'
 import { ConnectionGroup } from './connection-group.ts'
 import { RemotingError } from './errors.ts'
-import { FRAME_BYTES_LIMIT } from './frame-format.ts'
 import type { RemotingServerConfig, RemotingServerOptions } from './remoting-options.ts'
 import { parseServerOptions } from './remoting-options.ts'
 import type { RequestRoutes } from './request-routes.ts'
@@ -88,10 +87,9 @@ export class RemotingServer extends Lifecycle {
     return this.#group.inflight.totalBytes
   }
 
-  /** Accepts frames up to this length too, also on open connections. */
-  acceptFrames(frameBytes: number): void {
-    const frameBytesMax = Math.max(this.#group.config.frameBytesMax, frameBytes)
-    this.#group.acceptFrames(Math.min(frameBytesMax, FRAME_BYTES_LIMIT - 1))
+  /** Raises the limit of frames, also on open connections. */
+  acceptFrames(frameBytesMax: number): void {
+    this.#group.acceptFrames(frameBytesMax)
   }
 
   protected override async drain(): Promise<void> {
@@ -147,7 +145,7 @@ export class RemotingServer extends Lifecycle {
   #accept(accepted: Socket): void {
     const count = this.#group.connections.size + (this.#entrance?.waitingCount ?? 0)
     if (this.status !== 'open' || count >= this.#config.connectionCountMax) {
-      this.#group.log.warn('REMOTING_OVERLOADED', `a connection was refused, ${count} are open`)
+      this.#group.log.warn('REMOTING_OVERLOADED', `a connection was rejected, ${count} are open`)
       accepted.destroy()
       return
     }

@@ -1,15 +1,22 @@
 import { describeError } from '../../engine/base/errors.ts'
 import type { LimitedLogger } from '../../engine/base/limited-logger.ts'
+import { isError, isPromise } from '../../engine/base/realms.ts'
+import { KIB } from '../../engine/base/units.ts'
 import type { Connection } from './connection.ts'
 import { CODE_MAX } from './header-binary.ts'
 import type { AdmissionWaiter, InflightBytes } from './inflight-bytes.ts'
 import type { RemotingCommand } from './remoting-command.ts'
 import { createResponse, isOneway } from './remoting-command.ts'
-import type { RequestRoutes } from './request-routes.ts'
+import { HELD, type RequestRoutes } from './request-routes.ts'
 
 /** Response codes of the remoting layer itself (Java: RemotingSysResponseCode). */
 const SYSTEM_ERROR = 1
 const REQUEST_CODE_NOT_SUPPORTED = 3
+/** Java: ResponseCode.MESSAGE_ILLEGAL. Producers do not retry after it. */
+const MESSAGE_ILLEGAL = 13
+
+/** A request in progress counts as at least this much, for the objects of its handler. */
+const INFLIGHT_BYTES_MIN = 4 * KIB
 
 /** Longest remark that is made of an error, in characters. */
 const REMARK_CHARS_MAX = 512
@@ -32,36 +39,50 @@ export class RequestDispatcher {
     this.#log = log
   }
 
-  /** Handles one request. Its `frameBytes` count as in progress while the handler is waiting. */
-  dispatch(requester: Requester, request: RemotingCommand, frameBytes: number): void {
+  /**
+   * Handles one request. Its `frameBytes` count as in progress while the handler is waiting.
+   * @returns false when the handler holds it
+   */
+  dispatch(requester: Requester, request: RemotingCommand, frameBytes: number): boolean {
     const handler = this.#routes.route(request.code)
     if (handler === undefined) {
       const remark = ` request type ${request.code} not supported`
       const refusal = createResponse(request, REQUEST_CODE_NOT_SUPPORTED, { remark })
       this.#answer(requester, request, refusal)
-      return
+      return true
     }
     let result: ReturnType<typeof handler>
     try {
       result = handler(request, requester)
     } catch (error) {
       this.#answerError(requester, request, error)
-      return
+      return true
     }
-    if (!(result instanceof Promise)) {
+    if (result === HELD) return false
+    if (!isPromise(result)) {
       this.#answer(requester, request, result)
-      return
+      return true
     }
-    this.#inflight.add(requester, frameBytes)
+    const inflightBytes = Math.max(frameBytes, INFLIGHT_BYTES_MIN)
+    this.#inflight.add(requester, inflightBytes)
     result
       .then(
         (response) => this.#answer(requester, request, response),
         (error: unknown) => this.#answerError(requester, request, error),
       )
       .finally(() => {
-        this.#inflight.remove(requester, frameBytes)
+        this.#inflight.remove(requester, inflightBytes)
         requester.onHandled()
       })
+    return true
+  }
+
+  /** Responds to a request whose body was skipped. It is logged, since it may be one-way. */
+  rejectOversized(connection: Connection, request: RemotingCommand, error: Error): void {
+    const { message: remark } = error
+    const what = `request ${request.code} from ${connection.remoteAddress}`
+    this.#log.warn('oversized', `${what} is rejected: ${remark}`)
+    this.#answer(connection, request, createResponse(request, MESSAGE_ILLEGAL, { remark }))
   }
 
   #answer(
@@ -82,7 +103,7 @@ export class RequestDispatcher {
     const given = responseCodeOf(error)
     const text = describeError(error)
     if (given === undefined) {
-      const kind = error instanceof Error ? error.name : typeof error
+      const kind = isError(error) ? error.name : typeof error
       const message = `request ${request.code} from ${connection.remoteAddress} failed: ${text}`
       this.#log.error(`${kind} in ${request.code}`, message)
     }
@@ -94,7 +115,7 @@ export class RequestDispatcher {
 
 /** The `responseCode` of an error that has a valid one. */
 function responseCodeOf(error: unknown): number | undefined {
-  if (!(error instanceof Error) || !('responseCode' in error)) return undefined
+  if (!isError(error) || !('responseCode' in error)) return undefined
   const { responseCode } = error
   const fits = Number.isInteger(responseCode) && Math.abs(Number(responseCode)) <= CODE_MAX
   return fits ? Number(responseCode) : undefined

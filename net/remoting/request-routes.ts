@@ -14,15 +14,21 @@ export type RequestHandler = (
   connection: Connection,
 ) => RemotingCommand | undefined | Promise<RemotingCommand | undefined>
 
+/** The connection keeps the frame, and reads no further until {@link Connection.retryHeld}. */
+export const HELD: unique symbol = Symbol('held')
+
+/** A {@link RequestHandler} that applies backpressure when it has no room. */
+export type HoldingHandler = (
+  request: RemotingCommand,
+  connection: Connection,
+) => ReturnType<RequestHandler> | typeof HELD
+
 /** The result of a {@link HotHandler}. */
 export const HotOutcome = Object.freeze({
   /** The handler answers the request, now or later. */
   HANDLED: 0,
   /** The frame goes to the handler of its request code. */
   DECLINED: 1,
-  /** The handler has no room. The connection holds the frame and reads no further until
-   *  {@link Connection.retryHeld}. */
-  HELD: 2,
 } as const)
 export type HotOutcome = (typeof HotOutcome)[keyof typeof HotOutcome]
 
@@ -46,7 +52,7 @@ export type BurstHandler = (
 /** The handlers of a server or client. */
 export interface RequestRoutes {
   /** The handler of a request code. Without one, the answer is REQUEST_CODE_NOT_SUPPORTED. */
-  route(code: number): RequestHandler | undefined
+  route(code: number): HoldingHandler | undefined
   readonly hot?: HotHandler
   readonly burst?: BurstHandler
   /** Name of the peer, to log beside its address. */

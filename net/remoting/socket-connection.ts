@@ -3,9 +3,10 @@ import { assert } from '../../engine/base/assert.ts'
 import { deferred } from '../../engine/base/deferred.ts'
 import { AgenaError, describeError } from '../../engine/base/errors.ts'
 import { Lifecycle } from '../../engine/base/lifecycle.ts'
+import { isError } from '../../engine/base/realms.ts'
 import { KIB } from '../../engine/base/units.ts'
 import { formatAddress, normaliseHost } from './address.ts'
-import { encodeHeader, headerBytesMax, writeFrameHead } from './command-codec.ts'
+import { encodeHeader, writeFrameHead } from './command-codec.ts'
 import type { ReceivedCommand } from './command-reader.ts'
 import type { ConnectionHost } from './connection-host.ts'
 import type { BufferPart, Reservation } from './connection-output.ts'
@@ -13,7 +14,7 @@ import { ConnectionOutput } from './connection-output.ts'
 import { RemotingError } from './errors.ts'
 import { FRAME_PREFIX_BYTES } from './frame-format.ts'
 import type { FrameSink, RawFrame } from './frame-splitter.ts'
-import { FrameSplitter } from './frame-splitter.ts'
+import { FrameSplitter, frameTooLarge } from './frame-splitter.ts'
 import { PendingRequests, type ResponseWaiter } from './pending-requests.ts'
 import type { RemotingCommand } from './remoting-command.ts'
 import { markOneway } from './remoting-command.ts'
@@ -26,11 +27,12 @@ import { TrafficWatch } from './traffic-watch.ts'
 /**
  * A client sends its requests at this size, so that the server works on them while the client makes
  * the next ones. A server sends all its responses together, see {@link SharedOutput}.
+ * Half and twice this size were slower.
  */
 const CLIENT_EARLY_BYTES = 32 * KIB
 /** Reasons to stop reading a connection, as bits. */
 const PAUSED_BY_OUTPUT = 1
-const PAUSED_BY_HOT_HANDLER = 2
+const PAUSED_BY_HANDLER = 2
 const PAUSED_BY_ADMISSION = 4
 const PAUSED_BY_CLOSE = 8
 /**
@@ -70,6 +72,7 @@ export class SocketConnection extends Lifecycle implements Requester, FrameSink 
   /** Unsent bytes as the host counted them last. */
   #countedBytes = 0
   #frameCount = 0
+  #deferredCount = 0
   #endReason: Error | undefined
   #onIdle: (() => void) | undefined
 
@@ -97,7 +100,7 @@ export class SocketConnection extends Lifecycle implements Requester, FrameSink 
     this.markOpen()
   }
 
-  /** Accepts frames up to this length from now on. */
+  /** Accepts frames up to this size from now on. */
   acceptFrames(frameBytesMax: number): void {
     this.#splitter.frameBytesMax = frameBytesMax
   }
@@ -122,7 +125,7 @@ export class SocketConnection extends Lifecycle implements Requester, FrameSink 
   /** Why it is not read at the moment; undefined while it is. */
   get pausedBy(): PauseReason | undefined {
     if ((this.#paused & PAUSED_BY_OUTPUT) !== 0) return 'answers'
-    if ((this.#paused & PAUSED_BY_HOT_HANDLER) !== 0) return 'sends'
+    if ((this.#paused & PAUSED_BY_HANDLER) !== 0) return 'sends'
     return (this.#paused & PAUSED_BY_ADMISSION) === 0 ? undefined : 'requests'
   }
 
@@ -147,7 +150,7 @@ export class SocketConnection extends Lifecycle implements Requester, FrameSink 
     const header = encodeHeader(command)
     const { body, serializeType } = command
     const bodyBytes = body.length
-    const { buffer, at } = this.#output.reserve(FRAME_PREFIX_BYTES + headerBytesMax(header))
+    const { buffer, at } = this.#output.reserve(FRAME_PREFIX_BYTES + header.length)
     this.#output.commit(writeFrameHead(buffer, at, { header, serializeType, bodyBytes }) - at)
     if (bodyBytes > 0) this.#output.append(body)
     this.#checkOutput()
@@ -197,8 +200,17 @@ export class SocketConnection extends Lifecycle implements Requester, FrameSink 
     this.send(markOneway(request))
   }
 
+  deferResponse(): void {
+    this.#deferredCount += 1
+  }
+
+  completeResponse(): void {
+    this.#deferredCount -= 1
+    this.#noteIdle()
+  }
+
   retryHeld(): void {
-    this.#resume(PAUSED_BY_HOT_HANDLER)
+    this.#resume(PAUSED_BY_HANDLER)
   }
 
   admit(): void {
@@ -228,15 +240,7 @@ export class SocketConnection extends Lifecycle implements Requester, FrameSink 
   onFrame(frame: RawFrame): boolean {
     if (this.#paused !== 0 || this.#discarding) return false
     this.#frameCount += 1
-    const { hot } = this.#host.routes
-    if (hot !== undefined) {
-      const outcome = hot(frame, this)
-      if (outcome === HotOutcome.HANDLED) return true
-      if (outcome === HotOutcome.HELD) {
-        this.#pause(PAUSED_BY_HOT_HANDLER)
-        return false
-      }
-    }
+    if (this.#host.routes.hot?.(frame, this) === HotOutcome.HANDLED) return true
     const { received } = this.#host
     received.read(frame)
     if (received.isResponse) {
@@ -249,7 +253,19 @@ export class SocketConnection extends Lifecycle implements Requester, FrameSink 
       return false
     }
     const frameBytes = frame.bodyEnd - frame.frameStart
-    this.#host.dispatcher.dispatch(this, received.command(), frameBytes)
+    if (this.#host.dispatcher.dispatch(this, received.command(), frameBytes)) return true
+    this.#pause(PAUSED_BY_HANDLER)
+    return false
+  }
+
+  onOversized(head: RawFrame, frameBytes: number): boolean {
+    if (this.#paused !== 0 || this.#discarding) return false
+    this.#frameCount += 1
+    const { config, dispatcher, received } = this.#host
+    const error = frameTooLarge(frameBytes, config.frameBytesMax)
+    received.read(head)
+    if (received.isResponse) throw error
+    dispatcher.rejectOversized(this, received.command(), error)
     return true
   }
 
@@ -265,7 +281,7 @@ export class SocketConnection extends Lifecycle implements Requester, FrameSink 
       frameMark: this.#splitter.isMidFrame ? this.#frameCount : undefined,
     })
     if (verdict === 'stalled') {
-      this.cut('REMOTING_OUTPUT_STALLED', `it took nothing for ${outputStallMs} ms`)
+      this.cut('REMOTING_OUTPUT_STALLED', `it read nothing for ${outputStallMs} ms`)
     } else if (verdict === 'unfinished') {
       const size = `${this.#bufferedBytes} bytes and more`
       const why = `a frame of ${size} is unfinished after ${idleMs} ms`
@@ -321,7 +337,7 @@ export class SocketConnection extends Lifecycle implements Requester, FrameSink 
     const message = `connection of ${this.remoteAddress} ended: ${describeError(error)}`
     if (error instanceof AgenaError) this.#host.log.warn(error.code, message)
     else this.#host.log.error('receive', message)
-    void this.destroy(error instanceof Error ? error : new Error(message))
+    void this.destroy(isError(error) ? error : new Error(message))
   }
 
   #countBuffered(): void {
@@ -390,7 +406,7 @@ export class SocketConnection extends Lifecycle implements Requester, FrameSink 
   }
 
   #noteIdle(): void {
-    const waits = this.#host.side === 'client' ? this.#pending.size : 0
+    const waits = this.#host.side === 'client' ? this.#pending.size : this.#deferredCount
     if (this.inflightBytes === 0 && waits === 0) this.#onIdle?.()
   }
 

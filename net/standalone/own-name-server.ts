@@ -11,6 +11,8 @@ export interface OwnNameServerOptions {
   readonly config: BrokerConfig
   /** @default 9876 */
   readonly port: number | undefined
+  /** See `NameServerOptions`. @default none */
+  readonly listeners?: readonly string[] | undefined
   readonly logger: Logger
   /** The port of the broker that registered with this address; undefined for another broker. */
   readonly portOf: (brokerAddress: string) => number | undefined
@@ -23,11 +25,12 @@ export interface OwnNameServerOptions {
  * the address by which this client reached it, since the brokers listen there too.
  */
 export function startOwnNameServer(options: OwnNameServerOptions): Promise<NameServer> {
-  const { config, port, logger, portOf, controllerEtcdUrls } = options
+  const { config, port, listeners, logger, portOf, controllerEtcdUrls } = options
   const { logFormat, logLevel } = config
   return NameServer.start({
     host: config.listenHost,
     port,
+    listeners,
     tls: config.tls,
     // In the store's folder `agena`, which RocketMQ ignores.
     kvConfigPath: join(storeLayout(config.storeDirectory).work, 'kvConfig.json'),

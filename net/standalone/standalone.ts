@@ -29,6 +29,8 @@ export interface StandaloneOptions {
   readonly host?: string | undefined
   /** Port of the name server, 0 for a free one. @default 9876 */
   readonly namesrvPort?: number | undefined
+  /** Further ports of the name server as `name:port`, for `advertisedAddresses`. @default none */
+  readonly listeners?: readonly string[] | undefined
   /** Port of the broker, 0 for a free one. @default 10911 */
   readonly brokerPort?: number | undefined
   /** Further options of the broker. @default {} */
@@ -48,6 +50,7 @@ const OPTION_NAMES: { readonly [name in keyof Required<StandaloneOptions>]: true
   temporary: true,
   host: true,
   namesrvPort: true,
+  listeners: true,
   brokerPort: true,
   broker: true,
   configFile: true,
@@ -142,6 +145,7 @@ async function start(options: StandaloneOptions, data?: Closable): Promise<Stand
   const nameServer = await startOwnNameServer({
     config,
     port: options.namesrvPort,
+    listeners: options.listeners,
     logger,
     portOf: (address) => (address === broker?.address ? broker.port : undefined),
   })

@@ -26,7 +26,7 @@ export function findRoute(
   const isRead = method === 'GET' || method === 'HEAD'
   const handler = isRead ? route.get : method === 'POST' ? route.post : undefined
   if (handler === undefined) {
-    throw new HttpError(405, 'WEB_METHOD_NOT_ALLOWED', `${path} does not answer ${method}`)
+    throw new HttpError(405, 'WEB_METHOD_NOT_ALLOWED', `${path} does not support ${method}`)
   }
   if (!isRead && headers[ACTION_HEADER] === undefined) {
     throw new HttpError(403, 'WEB_ACTION_FOREIGN', `a ${method} needs the header ${ACTION_HEADER}`)
@@ -72,5 +72,6 @@ function checkHost(header: string | undefined, hostNames: ReadonlySet<string>): 
   const host = (header ?? '').replace(/:\d+$/, '').toLowerCase()
   const isAddress = isIP(host.replace(/^\[(.*)\]$/, '$1')) !== 0
   if (isAddress || host === 'localhost' || hostNames.has(host)) return
-  throw new HttpError(403, 'WEB_HOST_FOREIGN', `this server is not known as ${host}`)
+  const hint = 'allow the name with --host-name, or --console-host-name of agena standalone'
+  throw new HttpError(403, 'WEB_HOST_FOREIGN', `this server is not known as ${host}: ${hint}`)
 }

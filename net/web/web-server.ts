@@ -18,10 +18,7 @@ export interface WebPlace {
   readonly port: number
   /** How many of the following ports to try when this one is taken. @default 0 */
   readonly portTryCount?: number | undefined
-  /**
-   * Names besides localhost under which the server may be asked.
-   * @default the name of this machine
-   */
+  /** Names in the Host header besides localhost, `host` and this machine's. @default none */
   readonly hostNames?: readonly string[] | undefined
 }
 
@@ -51,7 +48,7 @@ export class WebServer implements Closable {
   /** Use {@link startWebServer}. */
   constructor(options: WebServerOptions) {
     this.#options = options
-    const names = options.hostNames ?? [hostname()]
+    const names = [hostname(), options.host, ...(options.hostNames ?? [])]
     this.#hostNames = new Set(names.map((name) => name.toLowerCase()))
     this.#server = createServer((request, response) => void this.#serve(request, response))
     this.#server.maxConnections = CONNECTION_COUNT_MAX

@@ -1,6 +1,6 @@
 /** What an example cluster answers, for the pictures of the manual. */
 import type { MovePreview, PositionHistory } from '../../net/console/action-answers.ts'
-import type { GroupRow, Now, NowWithHistory, Rates } from '../../net/console/answers.ts'
+import type { BrokerRow, GroupRow, Now, NowWithHistory, Rates } from '../../net/console/answers.ts'
 import type { ConsumerRow, GroupDetail, QueueRow } from '../../net/console/group-answers.ts'
 import type { MessageDetail } from '../../net/console/message-answers.ts'
 
@@ -25,6 +25,7 @@ function group(name: string, topic: string, figures: Partial<GroupRow> = {}): Gr
     consumesPerSecond: 481,
     doneInMs: 1000,
     isInTrouble: false,
+    isFailing: false,
     ...figures,
   }
 }
@@ -50,6 +51,39 @@ function ratesAt(atMs: number): Rates {
   }
 }
 
+/** A member of an elected group of three, in which id 2 leads. */
+function replica(brokerId: number): BrokerRow {
+  const isMaster = brokerId === 2
+  const ofMaster = <T>(value: T): T | null => (isMaster ? value : null)
+  const ofSlave = <T>(value: T): T | null => (isMaster ? null : value)
+  return {
+    name: 'broker-a',
+    address: `10.0.0.${brokerId}:10911`,
+    role: isMaster ? 'master' : 'slave',
+    brokerId,
+    silentSinceMs: null,
+    missingSinceMs: null,
+    version: 'V5_5_0',
+    diskUsedRatio: 0.61,
+    diskFreeBytes: 4.1e11,
+    diskFullInMs: 9 * DAY_MS,
+    oldestMessageMs: 2 * DAY_MS + 4 * HOUR_MS,
+    receivedPerSecond: isMaster ? 12_400 : 0,
+    deliveredPerSecond: isMaster ? 36_800 : 0,
+    replication: {
+      epoch: 4,
+      electionCount: 1,
+      inSyncSet: ofMaster([1, 2, 3]),
+      inSyncCount: ofMaster(3),
+      minInSyncCount: ofMaster(2),
+      replicaCount: ofMaster(3),
+      lagBytes: ofSlave((brokerId - 1) * 9_200),
+      isConnected: ofSlave(true),
+      isInSync: ofSlave(true),
+    },
+  }
+}
+
 const now: Now = {
   atMs: NOW_MS,
   cluster: 'shop',
@@ -60,20 +94,23 @@ const now: Now = {
       isUrgent: true,
       says: [
         billing,
-        ' is ',
-        late('14 minutes behind'),
+        ' has a ',
+        late('lag of 14 minutes'),
         ' on ',
         orders,
-        ': the listener of ',
+        ': the listener on ',
         { text: '10.0.0.7', to: '/groups/billing?client=10.0.0.7@1' },
-        ' has not finished a message since ',
+        ' has been stalled since ',
         { timeMs: STUCK_MS },
         '.',
       ],
-      detail: ['It has had 1,000 of them for 14 minutes.'],
+      detail: [
+        'It has completed no message for 14 minutes, ',
+        'and has 250 messages of this queue in flight.',
+      ],
       steps: [
-        { text: 'Its threads', to: '/groups/billing?client=10.0.0.7@1&threads' },
-        { text: 'The first message', to: '/messages?topic=Orders&at=broker-a:3:812400' },
+        { text: 'Thread dump', to: '/groups/billing?client=10.0.0.7@1&threads' },
+        { text: 'Oldest message', to: '/messages?topic=Orders&at=broker-a:3:812400' },
       ],
     },
     {
@@ -81,11 +118,11 @@ const now: Now = {
       isUrgent: false,
       says: [
         { text: 'search', to: '/groups/search' },
-        ' is ',
-        late('3 minutes behind'),
+        ' has a ',
+        late('lag of 3 minutes'),
         ' on ',
         { text: 'Products', to: '/topics/Products' },
-        ' and catches up in about 5 minutes.',
+        ' and will catch up in about 5 minutes.',
       ],
       detail: [],
       steps: [],
@@ -93,18 +130,7 @@ const now: Now = {
   ],
   calm: [],
   rates: ratesAt(NOW_MS),
-  brokers: ['broker-a', 'broker-b'].map((name, index) => ({
-    name,
-    address: `10.0.0.${index + 1}:10911`,
-    silentSinceMs: null,
-    version: 'V5_5_0',
-    diskUsedRatio: 0.61 - index * 0.04,
-    diskFreeBytes: 4.1e11 + index * 4e10,
-    diskFullInMs: 9 * DAY_MS,
-    oldestMessageMs: 2 * DAY_MS + 4 * HOUR_MS,
-    receivedPerSecond: 6200,
-    deliveredPerSecond: 18_400,
-  })),
+  brokers: [2, 1, 3].map(replica),
   groups: [
     billingRow,
     group('search', 'Products', {
@@ -130,8 +156,8 @@ const queues = Array.from({ length: 8 }, (_, index): QueueRow => {
   const isOfFirst = index < 4
   return {
     topic: 'Orders',
-    brokerName: isOfFirst ? 'broker-a' : 'broker-b',
-    queueId: index % 4,
+    brokerName: 'broker-a',
+    queueId: index,
     waitingCount: isOfFirst ? 100_800 + index * 3 : 0,
     behindMs: isOfFirst ? NOW_MS - STUCK_MS : 0,
     committed: 812_400 + index * 11,
@@ -147,6 +173,7 @@ const consumers = ['10.0.0.7', '10.0.0.8'].map(
     name: host,
     address: `${host}:51002`,
     language: 'JAVA',
+    isSilent: false,
     state: {
       version: 'V5_5_0',
       startedMs: NOW_MS - 3 * DAY_MS,
@@ -201,14 +228,18 @@ export const message: MessageDetail = {
     {
       timeMs: STUCK_MS + 2,
       kind: 'done',
-      says: ['Stored in queue 3 of broker-a as number 812400'],
+      says: ['Stored in queue 3 of broker-a at offset 812400'],
     },
     {
       timeMs: STUCK_MS + 10_250,
       kind: 'failed',
-      says: [{ text: 'invoices', to: '/groups/invoices' }, ' failed 1 time, and got it again'],
+      says: ['Retried after ', { text: 'invoices', to: '/groups/invoices' }, ' had failed 1 time'],
     },
-    { timeMs: null, kind: 'done', says: [{ text: 'shipping', to: '/x' }, ' is past it'] },
-    { timeMs: null, kind: 'waits', says: [billing, ' has it, and is not done with it'] },
+    {
+      timeMs: null,
+      kind: 'done',
+      says: [{ text: 'shipping', to: '/x' }, ' has committed an offset past it'],
+    },
+    { timeMs: null, kind: 'waits', says: [billing, ' has received it and not committed it yet'] },
   ],
 }

@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process'
 import { chmodSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import process from 'node:process'
-import { bundleThreads, threadBundles } from './bundle-step.mjs'
+import { bundle, bundlesOf } from './bundle-step.mjs'
 import { EnsureError } from './ensure-error.mjs'
 import { installMark } from './install-step.mjs'
 import { fileMark, readStamp, writeStamp } from './stamp.mjs'
@@ -22,7 +22,7 @@ export async function ensureBuilt(root) {
   const outputs = listFiles(root, 'dist')
   const before = readStamp(root, STAMP)
   const stems = sources.paths.map(stemOf)
-  const isWhole = hasScripts([...stems, ...threadBundles(stems)], outputs)
+  const isWhole = hasScripts([...stems, ...bundlesOf(stems)], outputs)
   if (isWhole && before === `${sources.settings}${sources.marks}`) return
 
   removeOrphans(root, sources, outputs)
@@ -32,7 +32,7 @@ export async function ensureBuilt(root) {
   const isIncremental = before?.startsWith(sources.settings) && hasScripts(built, outputs)
   compile(root, isIncremental ? ['-b'] : ['-b', '--force'])
   allowCommands(root)
-  await bundleThreads(root, stems)
+  await bundle(root, stems)
   writeStamp(root, STAMP, `${sources.settings}${sources.marks}`)
 }
 

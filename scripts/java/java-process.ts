@@ -37,6 +37,8 @@ export interface JavaProgram {
   readonly heapMib?: number
   /** Options for heap, collector and compiler. @default for a program that runs for seconds */
   readonly machineOptions?: readonly string[]
+  /** A program that starts the JVM, with its arguments. @default none */
+  readonly under?: readonly string[]
   /** Opens standard input for {@link JavaProcess.writeLine}. @default false */
   readonly hasInput?: boolean
   /** Time until {@link runJava} kills the program, in milliseconds. @default 120000 */
@@ -67,7 +69,12 @@ export class JavaProcess {
     this.logPath = join(program.scratch, `${program.mainClass.split('.').at(-1)}.log`)
     this.#rocketmqLogPath = join(program.scratch, 'rocketmq.log')
     const log = openSync(this.logPath, 'a')
-    this.#child = spawn('java', commandLine(toolchain, program), {
+    const [command, ...words] = [
+      ...(program.under ?? []),
+      'java',
+      ...commandLine(toolchain, program),
+    ]
+    this.#child = spawn(command!, words, {
       cwd: program.scratch,
       env: { ...process.env, ROCKETMQ_HOME: program.scratch, HOME: program.scratch },
       stdio: [program.hasInput === true ? 'pipe' : 'ignore', 'pipe', log],

@@ -34,13 +34,12 @@ export async function missingJavaTools(): Promise<readonly string[]> {
 export async function resolveJavaToolchain(): Promise<JavaToolchain> {
   await mkdir(CACHE, { recursive: true })
   const jars = await resolveJars()
-  const classes = await compile(jars)
+  const classes = await compileJava(join(SOURCES, 'src'), jars)
   return { classPath: [classes, join(SOURCES, 'resources'), jars].join(delimiter) }
 }
 
-/** Class path with the jars of Apache RocketMQ and their dependencies. */
-export async function resolveJars(): Promise<string> {
-  const pom = join(SOURCES, 'pom.xml')
+/** Class path with the dependencies of a Maven project. @param pom @default Apache RocketMQ's */
+export async function resolveJars(pom = join(SOURCES, 'pom.xml')): Promise<string> {
   const cached = join(CACHE, `jars-${hashOf([await readFile(pom)])}.txt`)
   if (existsSync(cached)) {
     const jars = await readFile(cached, 'utf8')
@@ -60,8 +59,8 @@ export async function resolveJars(): Promise<string> {
 }
 
 /** Compiles into a folder named after the hash of the sources, so an existing folder is current. */
-async function compile(jars: string): Promise<string> {
-  const sources = await javaSources(join(SOURCES, 'src'))
+export async function compileJava(folder: string, jars: string): Promise<string> {
+  const sources = await javaSources(folder)
   const texts = await Promise.all(sources.map((path) => readFile(path)))
   const classes = join(CACHE, `classes-${hashOf([jars, ...texts])}`)
   if (existsSync(classes)) return classes

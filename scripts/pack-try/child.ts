@@ -71,7 +71,7 @@ export class Child {
   }
 }
 
-const COMMAND_LIMIT_MS = 180_000
+const COMMAND_LIMIT_MS = 480_000
 
 /** Runs a command and returns its standard output. Throws unless the exit code is 0. */
 export async function run(

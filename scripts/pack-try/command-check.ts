@@ -1,5 +1,6 @@
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { freePort } from '../java/free-ports.ts'
 import { packageRoot } from '../package-root.ts'
 import { Child, run } from './child.ts'
 
@@ -21,7 +22,9 @@ export async function checkCommand(folder: string): Promise<void> {
 /** Starts a standalone broker, waits for its ready line and expects exit code 0 after SIGTERM. */
 export async function checkStandalone(folder: string): Promise<void> {
   const data = join(folder, 'data')
-  const ports = ['--broker-port', '0', '--namesrv-port', '0']
+  // Other servers on this machine compete for the console's usual port.
+  const consolePort = String(await freePort())
+  const ports = ['--broker-port', '0', '--namesrv-port', '0', '--console-port', consolePort]
   const child = new Child('npx', ['agena', 'standalone', ...ports, '--data', data], folder)
   try {
     const [, namesrvPort, brokerPort, place, pid] = await child.waitFor(READY, READY_LIMIT_MS)
@@ -29,8 +32,9 @@ export async function checkStandalone(folder: string): Promise<void> {
     if (namesrvPort === '0' || brokerPort === '0') throw new Error('prints port 0')
     const [, url = ''] = await child.waitFor(CONSOLE, READY_LIMIT_MS)
     for (const path of CONSOLE_FILES) {
-      const { status } = await fetch(url + path)
-      if (status !== 200) throw new Error(`${path} of the console answers ${status}`)
+      const response = await fetch(url + path)
+      if (response.status === 200) continue
+      throw new Error(`${path} of the console returns ${response.status}: ${await response.text()}`)
     }
     process.kill(Number(pid), 'SIGTERM')
     const code = await child.exit(STOP_LIMIT_MS)
@@ -38,4 +42,12 @@ export async function checkStandalone(folder: string): Promise<void> {
   } finally {
     child.kill()
   }
+}
+
+/** Runs a short benchmark, which starts processes and builds a page from files of the package. */
+export async function checkBenchmark(folder: string): Promise<void> {
+  const short = ['--only=send', '--rounds=1', '--duration=200ms', '--warmup=0s']
+  await run('npx', ['agena', 'bench', 'run', ...short, '--out=report'], folder)
+  const page = await readFile(join(folder, 'report.html'), 'utf8')
+  if (!page.includes('acknowledged messages arrived')) throw new Error('its report has no results')
 }

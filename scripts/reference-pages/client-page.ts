@@ -45,6 +45,10 @@ const SECTIONS: Readonly<Record<string, readonly string[]>> = {
     'PostgresStoreOptions',
     'PostgresPool',
     'PostgresClient',
+    'mysqlStore',
+    'MysqlStoreOptions',
+    'MysqlPool',
+    'MysqlConnection',
     'ClaimStore',
     'KeyClaim',
     'KeyState',
@@ -138,7 +142,7 @@ ${sections.join('\n\n')}
 }
 
 /** The members of the class that all clients extend. */
-function inheritedMembers(): Exported {
+export function inheritedMembers(): Exported {
   const lifecycle = readExports('engine/base/lifecycle.ts', ['engine/base']).get('Lifecycle')
   if (lifecycle === undefined) throw new Error('clients extend another class now')
   return lifecycle

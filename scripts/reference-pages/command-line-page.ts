@@ -13,13 +13,13 @@ Every command with its \`--help\`. Results go to standard output, everything els
 
 - Without \`-n\`, the name servers of \`${NAME_SERVERS_VARIABLE}\` count; for \`agena broker\`
   only if its settings file names none.
-- Exit code 1: the command failed. Exit code 2: the command line cannot be understood.`
+- Exit code 1: the command failed. Exit code 2: invalid arguments.`
 
 /** Texts beside the help, by command. */
 const NOTES: Readonly<Record<string, string>> = {
   'agena standalone': `The settings of \`-c\` and \`--set\` are in [Settings](settings.md).`,
-  'agena produce': `When a message is refused, or you interrupt the command, it says what was sent
-and where to go on.`,
+  'agena produce': `When a message is rejected, or you interrupt the command, it says what was sent
+and where to continue.`,
   'agena consume': `Times for \`--from\` are ${TIME_EXAMPLES}; without a zone they are
 local. With \`--wait\`, standard error says what it waits for.`,
   'agena store inspect': `On a narrow terminal some columns are left out; \`--json\` has them all.`,

@@ -114,7 +114,7 @@ function memberOf(
       if (doc.text === '') return []
       return [{ ...base, signature: annotationOf(file, node.typeAnnotation), isMethod: false }]
     case 'MethodDefinition': {
-      if (node.kind === 'constructor' || doc.text === '') return []
+      if (node.kind === 'constructor' || /^$|^@internal/.test(doc.text)) return []
       const { params, returnType } = node.value
       if (node.kind === 'get') {
         return [{ ...base, signature: annotationOf(file, returnType), isMethod: false }]
@@ -187,7 +187,7 @@ function docAt(file: SourceFile, start: number): DocText {
   return {
     text: paragraphsOf(text.replaceAll(/@param (\w+)/g, '`$1`:')),
     defaultText: tagOf('@default'),
-    throwsText: tagOf('@throws').replace('{ClientError} ', ''),
+    throwsText: tagOf('@throws').replace(/^\{(Client|Store)Error\} /, ''),
   }
 }
 

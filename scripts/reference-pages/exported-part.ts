@@ -9,14 +9,14 @@ export function partOf(name: string, all: Exports): string {
   const exported = all.get(name)
   if (exported === undefined) throw new Error(`the package does not export ${name}`)
   const { baseType, members, text, throwsText, type } = exported
-  const isErrorCode = name === 'ClientErrorCode'
+  const isErrorCode = name.endsWith('ErrorCode')
   const fields = members.filter(({ isMethod }) => !isMethod)
   return paragraphs([
     `### ${name}`,
     type === '' || isErrorCode ? '' : typeLink(type, all),
     linked(text, all),
     baseType === '' ? '' : inheritance(baseType, all),
-    isErrorCode ? errorTable(fields) : fieldTable(fields, all),
+    isErrorCode ? errorTable(name, fields) : fieldTable(fields, all),
     isErrorCode ? '' : notes(type, throwsText, all),
     ...members.filter(({ isMethod }) => isMethod).map((method) => methodPart(method, all)),
   ])
@@ -67,8 +67,12 @@ function fieldTable(fields: readonly ExportedMember[], all: Exports): string {
   return markdownTable(haveTexts ? [...head, 'meaning'] : head, rows)
 }
 
-/** Splits the comment of each code: the first sentence is the cause, the rest says what to do. */
-function errorTable(codes: readonly ExportedMember[]): string {
+/** The first sentence on a client's code is the cause, and the rest says what to do. */
+function errorTable(typeName: string, codes: readonly ExportedMember[]): string {
+  if (typeName !== 'ClientErrorCode') {
+    const causes = codes.map(({ name, text }) => [`\`${name}\``, text].map(cell))
+    return markdownTable(['code', 'cause'], causes)
+  }
   const rows = codes.map(({ name, text }) => {
     const [cause = '', remedy] = text.split(/(?<=\.) (.*)/)
     if (remedy === undefined) throw new Error(`the comment of ${name} does not say what to do`)

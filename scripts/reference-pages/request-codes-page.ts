@@ -4,8 +4,8 @@ import { codesByServer } from './answered-codes.ts'
 
 const INTRODUCTION = `# Request codes
 
-The request codes of Apache RocketMQ 5.5.0 and of Agena, and who answers them. Those of a client
-come from brokers. A broker or name server answers every other code with
+The request codes of Apache RocketMQ 5.5.0 and of Agena, and who handles them. Clients get
+their requests from brokers. A broker or name server responds to every other code with
 \`REQUEST_CODE_NOT_SUPPORTED\` (3), and so does RocketMQ with Agena's own, from 30001 on.`
 
 /** The text of docs/request-codes.md. */
@@ -19,11 +19,11 @@ export async function requestCodesPage(): Promise<string> {
   const unanswered = rows.filter(([, , by]) => by === '').map(([code, name]) => [code, name])
   return `${INTRODUCTION}
 
-## Answered
+## Supported
 
 ${markdownTable(['code', 'name', 'by'], answered)}
 
-## Not answered
+## Not supported
 
 ${markdownTable(['code', 'name'], unanswered)}
 `

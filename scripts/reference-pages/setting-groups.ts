@@ -7,6 +7,7 @@ export const SETTING_GROUPS: Readonly<Record<string, readonly string[]>> = {
     'listenPort',
     'brokerIP1',
     'brokerIP2',
+    'advertisedAddresses',
     'serverChannelMaxIdleTimeSeconds',
     'channelExpiredTimeout',
     'configBlackList',
@@ -19,7 +20,11 @@ export const SETTING_GROUPS: Readonly<Record<string, readonly string[]>> = {
     'slaveOf',
     'haMasterAddress',
     'haListenPort',
+    'haListenEnable',
+    'haAllowedHosts',
     'inSyncReplicas',
+    'enableAutoInSyncReplicas',
+    'totalReplicas',
     'slaveTimeout',
     'slaveReadEnable',
     'haMaxGapNotInSync',
@@ -62,6 +67,7 @@ export const SETTING_GROUPS: Readonly<Record<string, readonly string[]>> = {
   ],
   Sending: [
     'maxMessageSize',
+    'frameMaxLength',
     'brokerFastFailureEnable',
     'waitTimeMillsInSendQueue',
     'sendThreadPoolQueueCapacity',
@@ -81,6 +87,7 @@ export const SETTING_GROUPS: Readonly<Record<string, readonly string[]>> = {
   ],
   Pulling: [
     'longPollingEnable',
+    'waitingPullsPerConnectionMax',
     'shortPollingTimeMills',
     'maxTransferCountOnMessageInMemory',
     'maxTransferBytesOnMessageInMemory',
@@ -129,7 +136,7 @@ export const SETTING_GROUPS: Readonly<Record<string, readonly string[]>> = {
     'flushConsumeQueueLeastPages',
     'flushConsumeQueueThoroughInterval',
   ],
-  Damage: ['onCorruption', 'blockHashBytesPerSecond', 'scrubBytesPerSecond', 'scrubIntervalMs'],
+  Corruption: ['onCorruption', 'blockHashBytesPerSecond', 'scrubBytesPerSecond', 'scrubIntervalMs'],
 }
 
 /**

@@ -36,7 +36,7 @@ export function settingsPage(): string {
   return `# Settings
 
 \`-c FILE\` reads the properties file of a Java broker or name server as it is, and
-\`--set key=value\` of a broker wins over it. Names and units are RocketMQ's.
+\`--set key=value\` wins over it. Names and units are RocketMQ's.
 
 - **live**: the setting [can change while the server runs](operating.md#changing-settings). The
   others are read at the start.
@@ -48,17 +48,17 @@ export function settingsPage(): string {
 
 ${groups.join('\n\n')}
 
-## Encrypted connections
+## TLS
 
-Of brokers and name servers. [Encrypted connections](tls.md) explains them.
+Of brokers and name servers. [TLS](tls.md) explains them.
 
 ${markdownTable(['setting', 'default', 'meaning'], tlsRows())}
 
 ## Settings that stop a start
 
-With any other value a broker does not start, since Agena does not have what it asks for. The
+With any other value a broker does not start, since Agena does not support it. The
 settings of access control stop a name server too, also \`authenticationEnabled=true\` and
-\`authorizationEnabled=true\`, because it checks nobody.
+\`authorizationEnabled=true\`, because it has no users.
 
 ${markdownTable(['setting', 'allowed', 'why'], soleValues())}
 
@@ -145,7 +145,7 @@ function soleValues(): string[][] {
   })
   const unmet = [...SECURITY_DEMANDS].filter(([key]) => !SETTINGS.has(key))
   const ofSecurity = unmet.map(([key, demand]) => {
-    const why = `Agena does not have ${demand.protection} yet`
+    const why = `Agena does not have ${demand.protection}`
     return [key, demand.offValues.filter((word) => word !== ''), why] as const
   })
   return [...ofData, ...ofSecurity].map(([key, words, why]) => {

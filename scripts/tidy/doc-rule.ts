@@ -1,6 +1,14 @@
+import { posix } from 'node:path'
 import type { ClassBody, Program, TSInterfaceBody } from 'oxc-parser'
-import { ENTRY_POINTS, resolveFrom } from './module-graph.ts'
 import type { Finding, SourceFile } from './source-file.ts'
+
+/** The modules in `exports` of package.json. */
+const ENTRY_POINTS = [
+  'net/client/index.ts',
+  'net/client/admin/index.ts',
+  'workers/index.ts',
+  'net/standalone/index.ts',
+]
 
 type Files = ReadonlyMap<string, SourceFile>
 type Statement = Program['body'][number]
@@ -124,4 +132,9 @@ function declaredBy(file: SourceFile, statement: Statement): Declared[] {
     default:
       return []
   }
+}
+
+/** The path of the source that a relative import names. */
+function resolveFrom(path: string, request: string): string {
+  return posix.join(posix.dirname(path), request)
 }

@@ -37,6 +37,11 @@ const BANNED_TEXTS: readonly BannedText[] = [
     pattern: /\b[Ii]ssues? #?\d+\b|\bwork[t]rees?\b|\bthe br[i]ef\b/,
     instead: 'readers cannot look this up: say the fact itself',
   },
+  {
+    pattern: /\binstanceof Erro[r]\b/,
+    instead: "under Jest this is false for Node's own errors: use isError of engine/base/realms.ts",
+    where: /^(?!engine\/base\/realms|net\/console\/page)(engine|workers|net)\/.*\.ts$/,
+  },
   { pattern: /@ts-(ignore|nocheck|expect-error)/, instead: 'correct the type' },
 ]
 

@@ -46,7 +46,7 @@ test('serves its clients while others open too many connections', async () => {
   try {
     expect((await send()).code).toBe(0)
     sockets.push(...(await openMany(broker.address)), ...(await openMany(broker.nameServer)))
-    await broker.process.printed(/a connection was refused, \d+ are open/)
+    await broker.process.printed(/a connection was rejected, \d+ are open/)
     for (let count = 1; count < SENDS; count += 1) expect((await send()).code).toBe(0)
     expect(await broker.endOf('T', 0)).toBe(SENDS)
     const pulled = await broker.ask(RequestCode.PULL_MESSAGE, WAITING_PULL)

@@ -16,7 +16,7 @@ function namesLike(pattern: RegExp) {
 }
 
 test('the tables have every series', () => {
-  const tables = page.slice(page.indexOf('## Series'), page.indexOf('## Boards'))
+  const tables = page.slice(page.indexOf('## Series'), page.indexOf('## Dashboards'))
   const named = [...tables.matchAll(/`((?:agena|rocketmq)_\w+[a-z])`/g)].map(([, name]) => name)
   const series = TABLES.flatMap(({ columns }) => columns.map(({ metric }) => metric))
   expect(new Set(named)).toEqual(new Set(series))

@@ -13,6 +13,7 @@ import { Producer, PushConsumer, TransactionProducer } from '../../net/client/in
 import { type Standalone, startStandalone } from '../../net/standalone/index.ts'
 import { packageRoot } from '../../scripts/package-root.ts'
 import { AgenaProcess } from '../helpers/agena-process.ts'
+import { MARIADB_MISSING, MariadbServer } from '../helpers/mariadb-server.ts'
 import { POSTGRES_MISSING, PostgresServer } from '../helpers/postgres-server.ts'
 import { REDIS_MISSING, RedisServer } from '../helpers/redis-server.ts'
 import { RunningStandalone, SMALL_STORE } from '../helpers/running-standalone.ts'
@@ -107,17 +108,22 @@ function linePattern(text: string): unknown {
 }
 
 const usesRedis = (code: string): boolean => code.includes("from 'ioredis'")
+const usesMysql = (code: string): boolean => code.includes("from 'mysql2/promise'")
 const usesPostgres = (code: string): boolean => code.includes("from 'pg'")
 
 /** Reason to skip a snippet on this machine, or an empty text. */
 function missingFor(code: string): string {
   if (usesRedis(code)) return REDIS_MISSING
+  if (usesMysql(code)) return MARIADB_MISSING
   return usesPostgres(code) ? POSTGRES_MISSING : ''
 }
 
 /** Starts the database that a snippet uses. */
-async function databaseFor(code: string): Promise<RedisServer | PostgresServer | undefined> {
+async function databaseFor(
+  code: string,
+): Promise<RedisServer | MariadbServer | PostgresServer | undefined> {
   if (usesRedis(code)) return RedisServer.start()
+  if (usesMysql(code)) return MariadbServer.start()
   return usesPostgres(code) ? PostgresServer.start() : undefined
 }
 

@@ -13,6 +13,8 @@ export interface AgenaEnd {
 }
 
 export interface AgenaSpawnOptions {
+  /** Longest wait for an expected output. @default 20000 */
+  readonly waitMs?: number
   /** Standard input. @default '' */
   readonly input?: string | Buffer
   readonly cwd?: string
@@ -26,6 +28,7 @@ export interface AgenaSpawnOptions {
 /** `agena` command, or another module, in a process of its own. */
 export class AgenaProcess implements AsyncDisposable {
   readonly child: ChildProcess
+  readonly #waitMs: number
   stdout = ''
   stderr = ''
   /** Resolves when the process has ended and all its output has been read. */
@@ -39,6 +42,7 @@ export class AgenaProcess implements AsyncDisposable {
       env: { ...process.env, NO_COLOR: '1', ...env },
     })
     this.child = child
+    this.#waitMs = options.waitMs ?? READY_MS_MAX
     child.stdout.on('data', (chunk) => {
       this.stdout += String(chunk)
     })
@@ -59,7 +63,7 @@ export class AgenaProcess implements AsyncDisposable {
     const over = (): void => {
       isOver = true
     }
-    const timer = setTimeout(over, READY_MS_MAX)
+    const timer = setTimeout(over, this.#waitMs)
     this.ended.then(over, over)
     try {
       for (;;) {

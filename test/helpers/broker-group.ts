@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import type { Logger } from '../../engine/base/logger.ts'
 import { Broker } from '../../net/broker/broker.ts'
 import { parseBrokerConfig } from '../../net/broker/options/broker-config.ts'
-import { ReplicaBroker } from '../../net/broker/replica-broker.ts'
+import { RequestCode } from '../../net/protocol/request-code.ts'
 import { RemotingClient } from '../../net/remoting/remoting-client.ts'
 import type { RemotingCommand } from '../../net/remoting/remoting-command.ts'
 import { freeBrokerPort } from '../../scripts/java/free-ports.ts'
@@ -25,9 +25,10 @@ export class BrokerGroup implements AsyncDisposable {
   /** What the brokers have logged. */
   readonly log: string[] = []
   /** By the name of their folder. */
-  readonly brokers = new Map<string, ReplicaBroker>()
+  readonly brokers = new Map<string, Broker>()
   readonly #ports = new Map<string, number>()
-  readonly #controller: LiveController
+  #controller: LiveController
+  #skippedMs = 0
 
   static async start(names: readonly string[], overrides: readonly string[] = []) {
     const store = new MemoryGroupStore()
@@ -40,13 +41,17 @@ export class BrokerGroup implements AsyncDisposable {
   private constructor(controller: LiveController, store: MemoryGroupStore) {
     this.#controller = controller
     this.#store = store
-    controller.onNotice = ({ address, request }) => {
+    this.#passNotices()
+  }
+
+  #passNotices(): void {
+    this.#controller.onNotice = ({ address, request }) => {
       // A broker that was killed gets no notice.
       this.client.invokeOneway(address, request).catch(() => undefined)
     }
   }
 
-  async startBroker(name: string, overrides: readonly string[] = []): Promise<ReplicaBroker> {
+  async startBroker(name: string, overrides: readonly string[] = []): Promise<Broker> {
     const port = this.#ports.get(name) ?? (await freeBrokerPort())
     this.#ports.set(name, port)
     const note = (text: string) => void this.log.push(`${name}: ${text}`)
@@ -58,7 +63,7 @@ export class BrokerGroup implements AsyncDisposable {
       `controllerAddr=${this.#controller.address}`,
     ]
     const { config } = parseBrokerConfig({ defaults: DEFAULTS, overrides: [...own, ...overrides] })
-    const broker = await ReplicaBroker.start(config, { logger })
+    const broker = await Broker.start(config, { logger, clock: () => Date.now() + this.#skippedMs })
     this.brokers.set(name, broker)
     return broker
   }
@@ -71,8 +76,8 @@ export class BrokerGroup implements AsyncDisposable {
 
   /** Names of the brokers that are masters by their own opinion. */
   get leaders(): string[] {
-    return [...this.brokers].flatMap(([name, { broker }]) =>
-      broker?.isLeading === true ? [name] : [],
+    return [...this.brokers].flatMap(([name, broker]) =>
+      broker.isLeading && broker.store.status === 'open' ? [name] : [],
     )
   }
 
@@ -85,6 +90,49 @@ export class BrokerGroup implements AsyncDisposable {
     return this.#store.state(GROUP)?.epoch ?? 0
   }
 
+  get setEpoch(): number {
+    return this.#store.state(GROUP)?.setEpoch ?? 0
+  }
+
+  /** Sets the clocks of all brokers forward. */
+  skip(ms: number): void {
+    this.#skippedMs += ms
+  }
+
+  /** Elects a broker, as `mqadmin electMaster` does. */
+  elect(brokerId: number): Promise<void> {
+    const fields = { brokerId, designateElect: true }
+    return this.#askController(RequestCode.CONTROLLER_ELECT_MASTER, fields)
+  }
+
+  /** Forgets a broker, as `mqadmin cleanBrokerMetadata` does. */
+  remove(brokerId: number): Promise<void> {
+    const fields = { brokerControllerIdsToClean: brokerId, isCleanLivingBroker: true }
+    return this.#askController(RequestCode.CLEAN_BROKER_DATA, fields)
+  }
+
+  async #askController(code: number, fields: Fields): Promise<void> {
+    const request = requestOf(code, { clusterName: 'c', brokerName: GROUP, ...fields })
+    const response = await this.client.invoke(this.#controller.address, request, TIMEOUT_MS)
+    if (response.code !== 0) throw new Error(`${response.code}: ${response.remark}`)
+  }
+
+  stopController(): Promise<void> {
+    return this.#controller[Symbol.asyncDispose]()
+  }
+
+  /** Starts another controller on the same state, for brokers that start later. */
+  async restartController(): Promise<void> {
+    await this.stopController()
+    this.#controller = await LiveController.start(this.#store)
+    this.#passNotices()
+  }
+
+  async stop(name: string): Promise<void> {
+    await this.brokers.get(name)?.close()
+    this.brokers.delete(name)
+  }
+
   /** Waits until a number of brokers have all messages. */
   whole(count: number): Promise<void> {
     return until(() => this.set.length === count)
@@ -94,7 +142,8 @@ export class BrokerGroup implements AsyncDisposable {
   async kill(name: string): Promise<void> {
     const broker = this.brokers.get(name)
     this.brokers.delete(name)
-    await broker?.destroy(new Error('killed'))
+    const reason = new Error('killed')
+    await Promise.all([broker?.store.destroy(reason), broker?.destroy(reason)])
   }
 
   ask(name: string, code: number, fields: Fields, body?: Buffer): Promise<RemotingCommand> {

@@ -4,7 +4,6 @@ import type { Logger } from '../../engine/base/logger.ts'
 import type { StoreOptions } from '../../engine/store/store-options.ts'
 import { Broker } from '../../net/broker/broker.ts'
 import { parseBrokerConfig } from '../../net/broker/options/broker-config.ts'
-import { ReplicaBroker } from '../../net/broker/replica-broker.ts'
 import { HaStatus } from '../../net/protocol/ha-status.ts'
 import { decodeBody } from '../../net/protocol/json-shape.ts'
 import { RequestCode } from '../../net/protocol/request-code.ts'
@@ -27,7 +26,7 @@ export class BrokerPair implements AsyncDisposable {
   /** What slaves have logged. */
   readonly log: string[] = []
   master!: Broker
-  slave!: ReplicaBroker
+  slave!: Broker
   readonly #ports = new Map<string, number>()
 
   /** Starts a master, or starts it again. */
@@ -47,11 +46,11 @@ export class BrokerPair implements AsyncDisposable {
     return master
   }
 
-  async startSlave(overrides: readonly string[] = []): Promise<ReplicaBroker> {
+  async startSlave(overrides: readonly string[] = []): Promise<Broker> {
     const note = (text: string) => void this.log.push(text)
     const logger: Logger = { info: note, warn: note, error: note }
     const config = await this.#config('slave', [`slaveOf=${this.masterAddress}`, ...overrides])
-    this.slave = await ReplicaBroker.start(config, { logger })
+    this.slave = await Broker.start(config, { logger })
     return this.slave
   }
 
@@ -84,9 +83,9 @@ export class BrokerPair implements AsyncDisposable {
   /** Waits until the slave has all of the master's log. */
   async caughtUp(): Promise<void> {
     await until(() => {
-      const store = this.slave.broker?.store
+      const { store } = this.slave
       const { log } = this.master.store
-      return store !== undefined && store.log.writtenOffset === log.appendedOffset
+      return store.status === 'open' && store.log.writtenOffset === log.appendedOffset
     })
   }
 

@@ -37,15 +37,15 @@ export class Issuer {
     return join(this.folder, 'ca.pem')
   }
 
-  /** Makes or replaces `NAME.pem` and `NAME.key`, for the common name `name`. */
+  /** Makes or replaces `NAME.pem` and `NAME.key`, by default for the common name `name`. */
   async issue(
     name: string,
-    { alternative = `DNS:${name}` } = {},
+    { alternative = `DNS:${name}`, subject = `/CN=${name}` } = {},
   ): Promise<{ certPath: string; keyPath: string }> {
     const [certPath, keyPath, requestPath, extensionPath] = ['pem', 'key', 'csr', 'ext'].map(
       (ending) => join(this.folder, `${name}.${ending}`),
     ) as [string, string, string, string]
-    const request = ['-keyout', keyPath, '-out', requestPath, '-subj', `/CN=${name}`]
+    const request = ['-keyout', keyPath, '-out', requestPath, '-subj', subject]
     await run('openssl', ['req', ...NEW_KEY, ...request])
     await writeFile(extensionPath, `subjectAltName=${alternative}\n`)
     const issuer = ['-CA', this.caPath, '-CAkey', join(this.folder, 'ca.key'), '-CAcreateserial']

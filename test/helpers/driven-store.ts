@@ -28,15 +28,23 @@ export class DrivenStore {
   isFlushStuck = false
   /** Tells the reader which parts of a segment are not in memory. */
   isCold: (start: number) => boolean = () => false
-  /** Called when the reader needs parts that are not in memory. */
-  onWarm: (ranges: readonly ColdRange[]) => Promise<void> = () => Promise.resolve()
+  /** Called when the reader needs parts that are not in memory. The system may evict any page. */
+  onWarm: (ranges: readonly ColdRange[]) => Promise<void> = async (ranges) => {
+    for (const { path, position, lengthBytes } of ranges) {
+      const fd = this.#files.open(path, 'read')
+      this.#files.read(fd, Buffer.alloc(lengthBytes), 0, lengthBytes, position)
+      this.#files.close(fd)
+    }
+  }
   readonly progress = new LogProgress(this)
   readonly #listeners: StoreListener[] = [this.progress]
+  readonly #files: FileSystem
   readonly #copies: CopyingReader
   #wantedFlushOffset = 0
   #isReputWanted = false
 
   constructor(files: FileSystem, directory: string, options: StoreOptions) {
+    this.#files = files
     this.config = parseStoreOptions(options)
     const seen = withColdRegions(files, (start) => this.isCold(start))
     this.stepped = new SteppedStore(seen, directory, options, {

@@ -3,9 +3,9 @@ import { freePort } from '../../scripts/java/free-ports.ts'
 import { findProgram, ServerProgram } from './server-program.ts'
 import { type TemporaryFolder, temporaryFolder } from './temporary-folder.ts'
 
-const PROGRAM = findProgram('etcd')
+export const ETCD_PROGRAM = findProgram('etcd')
 /** Reason to skip tests with etcd, or an empty text. */
-export const ETCD_MISSING = PROGRAM === undefined ? ' (skipped: no etcd here)' : ''
+export const ETCD_MISSING = ETCD_PROGRAM === undefined ? ' (skipped: no etcd here)' : ''
 
 /** A single etcd on loopback, which keeps its data over restarts. */
 export class EtcdServer implements AsyncDisposable {
@@ -28,7 +28,7 @@ export class EtcdServer implements AsyncDisposable {
 
   async start(): Promise<void> {
     const words = etcdArguments(this.#folder.path, this.url, this.#peerUrl)
-    this.#program = await ServerProgram.start(PROGRAM!, words, {
+    this.#program = await ServerProgram.start(ETCD_PROGRAM!, words, {
       cwd: this.#folder.path,
       ready: /ready to serve client requests/,
       signal: 'SIGKILL',

@@ -123,6 +123,10 @@ export class FakeCluster implements AsyncDisposable {
     this.#topics.set(topic, queues)
   }
 
+  removeTopic(topic: string): void {
+    this.#topics.delete(topic)
+  }
+
   /** Fixes the queues that a topic is written to, as `mqadmin updateOrderConf` does. */
   setOrder(topic: string, order: string): void {
     this.#orders.set(topic, order)

@@ -11,7 +11,11 @@ const NOBODY = 65_534
 
 /** The path of an installed program, or undefined. */
 export function findProgram(name: string): string | undefined {
-  const folders = [...(process.env['PATH'] ?? '').split(delimiter), ...postgresFolders()]
+  const folders = [
+    ...(process.env['PATH'] ?? '').split(delimiter),
+    '/usr/sbin',
+    ...postgresFolders(),
+  ]
   return folders.map((folder) => join(folder, name)).find(isExecutable)
 }
 
@@ -89,6 +93,11 @@ export class ServerProgram implements AsyncDisposable {
       child.once('close', fail)
     })
     return server
+  }
+
+  /** Sends a signal, such as SIGSTOP. */
+  signal(signal: NodeJS.Signals): void {
+    this.#child.kill(signal)
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

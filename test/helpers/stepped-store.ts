@@ -40,6 +40,10 @@ export interface SteppedMessage {
   readonly keys?: string | undefined
   readonly tags?: string | undefined
   readonly uniqueKey?: string | undefined
+  /** Further properties, as a record has them. */
+  readonly properties?: string
+  readonly sysFlag?: number
+  readonly bornHost?: Buffer | undefined
   /** Bodies of a batch for a batch consume queue, instead of `body`. */
   readonly batch?: readonly string[]
 }
@@ -143,7 +147,8 @@ export class SteppedStore {
     source.topic = Buffer.from(topic)
     source.topicEnd = source.topic.length
     source.queueId = queueId
-    source.bornHost = HOST
+    source.sysFlag = message.sysFlag ?? 0
+    source.bornHost = message.bornHost ?? HOST
     source.storeHost = HOST
     source.body = batch === undefined ? Buffer.from(body) : encodeBatch(batch.map(plainMessage))
     source.bodyEnd = source.body.length
@@ -153,7 +158,10 @@ export class SteppedStore {
     if (uniqueKey !== undefined) {
       properties.set(PropertyName.UNIQ_CLIENT_MESSAGE_ID_KEYIDX, uniqueKey)
     }
-    source.properties = encodeProperties(properties)
+    source.properties = Buffer.concat([
+      encodeProperties(properties),
+      Buffer.from(message.properties ?? ''),
+    ])
     source.propertiesEnd = source.properties.length
     const tail = this.store.tails.tail(topic, queueId)
     const { log } = this.store

@@ -140,7 +140,7 @@ describeEachSide('access control', (side) => {
   })
 
   test('agena health needs no user, and accounts of RocketMQ 4 are imported', async () => {
-    expect(await healthOf(suite)).toMatch(/^healthy: 1 name server answers; broker /)
+    expect(await healthOf(suite)).toMatch(/^healthy: 1 name server responds; broker /)
     expect(await sendAsImported(suite)).toBeUndefined()
   })
 
@@ -173,7 +173,7 @@ async function sendAsImported(suite: Suite): Promise<unknown> {
   expect(imported).toMatchObject({ created: ['carol', 'chief'], existing: [] })
   const acl = await admin.access.acl(broker, 'User:carol')
   expect(acl?.policies.map(({ entries, policyType }) => [policyType, entries.length])).toEqual([
-    ['Custom', 3],
+    ['Custom', 4],
     ['Default', 1],
   ])
   await suite.createTopic('Carols', 1)

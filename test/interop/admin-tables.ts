@@ -47,6 +47,7 @@ const VOLATILE_KEYS: readonly RegExp[] = [
   /^earliestMessageTimeStamp$/,
   /HeadWaitTimeMills$/,
   /^pageCacheLockTimeMills$/,
+  /^remainHowManyDataToFlush$/,
   /^(get|put)MessageEntireTimeMax$/,
   /^putMessageDistributeTime$/,
   /^putLatency/,
@@ -55,7 +56,10 @@ const VOLATILE_KEYS: readonly RegExp[] = [
   /^brokerVersionDesc$/,
   // Only Agena has this row. RocketMQ dropped it after 5.3.3, but its exporter needs it.
   /^brokerVersion$/,
-  /^commitLogDirCapacity$/,
+  // Rows that Agena adds.
+  /^(fast|slow)PathSends$/,
+  /^replication/,
+  /^commitLogDir(Capacity|AvailableBytes)$/,
   /DiskRatio/,
 ]
 

@@ -28,6 +28,15 @@ const STANDING = 'standing'
 const GONE = 'gone'
 const WAIT = { timeout: 120_000, interval: 500 }
 const TEST_MS_MAX = 240_000
+/** These need a stopped broker, or a replica group. */
+const NOT_STAGED = new Set([
+  'BrokerDown',
+  'NoMaster',
+  'TooFewInSyncReplicas',
+  'UnderReplicated',
+  'ReplicationStalled',
+  'FrequentElections',
+])
 
 /** An alert of Prometheus' API. */
 interface FiringAlert {
@@ -158,7 +167,7 @@ test.skipIf(MISSING !== '')(
       using _faults = stage(running, disk.path)
       const dead = { group: STANDING, offset: 0, delayLevel: -1, originTopic: TOPIC }
       await running.ask(RequestCode.CONSUMER_SEND_MSG_BACK, dead)
-      const others = ALERTS.map(({ name }) => name).filter((name) => name !== 'BrokerDown')
+      const others = ALERTS.map(({ name }) => name).filter((name) => !NOT_STAGED.has(name))
       await expect.poll(namesOfFired, WAIT).toEqual(others.sort())
     }
     await running.server.close()

@@ -5,9 +5,9 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { silentLogger } from '../../net/client/index.ts'
-import type { Piece } from '../../net/console/answers.ts'
 import { ConsoleServer } from '../../net/console/console-server.ts'
 import type { GroupDetail } from '../../net/console/group-answers.ts'
+import { textOf } from '../net/console/live-view.ts'
 import { describeEachSide } from './lane.ts'
 import { numbered, Suite } from './suite.ts'
 
@@ -17,11 +17,11 @@ const CAUSE_MS_MAX = 150_000
 const SEND_EVERY_MS = 500
 
 const CAUSES = [
-  ['G-hangs', 'Hangs', /: the listener of \S+ has not finished a message since …/],
-  ['G-one', 'One', /: the listener of \S+ does not finish one message/],
-  ['G-gone', 'Gone', /: none of its consumers is connected/],
-  ['G-off', 'Off', /: consuming is switched off for this group/],
-  ['G-differ', 'Differ', /: only 1 of its 2 consumers subscribes to this topic/],
+  ['G-hangs', 'Hangs', /: the listener on \S+ has been stalled since …/],
+  ['G-one', 'One', /: the listener on \S+ is stuck on one message/],
+  ['G-gone', 'Gone', /: no consumer is connected/],
+  ['G-off', 'Off', /: consumption is disabled for this group/],
+  ['G-differ', 'Differ', /: this topic is subscribed by only 1 of its 2 consumers/],
 ] as const
 
 describeEachSide('the console', (side) => {
@@ -74,9 +74,3 @@ describeEachSide('the console', (side) => {
     await expect.poll(sentence, { timeout: CAUSE_MS_MAX, interval: 1000 }).toMatch(cause)
   })
 })
-
-function textOf(pieces: readonly Piece[]): string {
-  return pieces
-    .map((piece) => (typeof piece === 'string' ? piece : 'text' in piece ? piece.text : '…'))
-    .join('')
-}

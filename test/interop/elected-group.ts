@@ -2,8 +2,8 @@
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { segmentName } from '../../engine/format/segment-name.ts'
+import { Broker } from '../../net/broker/broker.ts'
 import { parseBrokerConfig } from '../../net/broker/options/broker-config.ts'
-import { startBroker } from '../../net/broker/replica-broker.ts'
 import { LitePullConsumer, Producer } from '../../net/client/index.ts'
 import { ClusterInfo } from '../../net/protocol/cluster-info.ts'
 import { BrokerReplicasInfo, type ReplicasInfo } from '../../net/protocol/controller.ts'
@@ -88,7 +88,7 @@ export async function startAgenaBroker(
     ...{ storePathRootDir: join(folder, 'store'), listenPort: String(port) },
   }
   const overrides = Object.entries(settings).map(([key, value]) => `${key}=${value}`)
-  return startBroker(parseBrokerConfig({ overrides }).config, {})
+  return Broker.start(parseBrokerConfig({ overrides }).config, {})
 }
 
 /** The log of a broker as far as it is used. */

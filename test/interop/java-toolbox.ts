@@ -172,10 +172,14 @@ export class JavaToolbox implements AsyncDisposable {
     this.#channel = new RequestChannel(process)
   }
 
-  /** @param properties further system properties of the JVM */
+  /**
+   * @param properties further system properties of the JVM
+   * @param under a program that starts the JVM, with its arguments
+   */
   static async start(
     scratch: string,
     properties: Readonly<Record<string, string>> = {},
+    under: readonly string[] = [],
   ): Promise<JavaToolbox> {
     const process = new JavaProcess(await javaToolchain(), {
       mainClass: 'agena.interop.Toolbox',
@@ -185,6 +189,7 @@ export class JavaToolbox implements AsyncDisposable {
         ...properties,
       },
       hasInput: true,
+      under,
     })
     await process.waitForLine((line) => line === 'ready', READY_TIMEOUT_MS)
     return new JavaToolbox(process)
@@ -220,7 +225,13 @@ export class JavaToolbox implements AsyncDisposable {
   /** Returns all received messages, when there are `count` or the time has passed. */
   awaitMessages(
     consumer: string,
-    wait: { readonly count: number; readonly timeoutMs: number; readonly quietMs: number },
+    wait: {
+      readonly count: number
+      readonly timeoutMs: number
+      readonly quietMs: number
+      /** Number of the first messages to leave out. @default 0 */
+      readonly skip?: number
+    },
   ): Promise<readonly ReceivedMessage[]> {
     return this.ask('consumerAwait', { consumer, ...wait }) as Promise<ReceivedMessage[]>
   }

@@ -1,6 +1,7 @@
 /**
  * Apache RocketMQ's slave copies the store of Agena's master, and the other way round. The files of
- * log and consume queues are equal in the end, although the slave was killed in between.
+ * log and consume queues are equal in the end, although the slave was killed in between. Agena's
+ * master enforces access control, so RocketMQ's slave has to authenticate.
  */
 import { readdirSync, readFileSync } from 'node:fs'
 import { mkdir } from 'node:fs/promises'
@@ -9,6 +10,7 @@ import { expect, test } from 'vitest'
 import { LitePullConsumer, Producer } from '../../net/client/index.ts'
 import { decodeBody } from '../../net/protocol/json-shape.ts'
 import { RequestCode } from '../../net/protocol/request-code.ts'
+import { signerOf } from '../../net/protocol/request-signature.ts'
 import { KVTable } from '../../net/protocol/runtime-info.ts'
 import { RemotingClient } from '../../net/remoting/remoting-client.ts'
 import { createRequest } from '../../net/remoting/remoting-command.ts'
@@ -23,9 +25,21 @@ const TEST_TIMEOUT_MS = 180_000
 /** Java's slave connects to its master only every ten seconds. */
 const WAIT = { timeout: 60_000, interval: 200 }
 const SLAVE = { brokerRole: 'SLAVE', brokerId: '1', slaveReadEnable: 'true' }
+const credentials = { accessKey: 'brokers', secretKey: 'brokers-password' }
+/** RocketMQ's broker does not start with credentials, but without this. */
+const USER_STORE = {
+  authenticationMetadataProvider:
+    'org.apache.rocketmq.auth.authentication.provider.LocalAuthenticationMetadataProvider',
+}
+const SIGNED = { innerClientAuthenticationCredentials: JSON.stringify(credentials) }
 
 async function send({ nameServer }: Cluster, name: string): Promise<void> {
-  const options = { nameServers: [nameServer], group: 'writers', sendTimeoutMs: 20_000 }
+  const options = {
+    nameServers: [nameServer],
+    group: 'writers',
+    sendTimeoutMs: 20_000,
+    credentials,
+  }
   await using producer = await Producer.start(options)
   const sends = Array.from({ length: MESSAGE_COUNT }, (_, at) =>
     producer.send({ topic: `Pair-${at % 2}`, body: `${name} ${at} ${BODY}`, keys: `k-${at}` }),
@@ -66,18 +80,19 @@ interface Stores {
  */
 async function replicate(sides: { readonly master: Side; readonly slave: Side }): Promise<Stores> {
   await using scratch = await makeScratch(`pair-${sides.master}`)
-  await using client = new RemotingClient()
+  await using client = new RemotingClient({ sign: signerOf(credentials) })
   const folders = ['master', 'slave'].map((name) => join(scratch.path, name))
   for (const folder of folders) await mkdir(folder)
   const [masterFolder = '', slaveFolder = ''] = folders
   const ports = { nameServer: await freePort(), broker: await freeBrokerPort() }
-  const master = await startCluster(sides.master, { scratch: masterFolder, ports })
+  const settings = sides.master === 'agena' ? { ...SIGNED, accessControl: 'enforce' } : {}
+  const master = await startCluster(sides.master, { scratch: masterFolder, ports, settings })
   const { nameServer } = master
   const slaveOptions = {
     scratch: slaveFolder,
     nameServer,
     ports: { nameServer: 0, broker: await freeBrokerPort() },
-    settings: SLAVE,
+    settings: { ...SLAVE, ...(sides.slave === 'java' ? { ...SIGNED, ...USER_STORE } : {}) },
   }
   let slave: Cluster | undefined
   try {
@@ -103,6 +118,7 @@ async function replicate(sides: { readonly master: Side; readonly slave: Side })
 async function readAll(nameServer: string): Promise<void> {
   await using consumer = await LitePullConsumer.start({
     nameServers: [nameServer],
+    credentials,
     group: 'readers',
     subscriptions: { 'Pair-0': '*' },
     consumeFrom: 'first',

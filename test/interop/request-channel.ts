@@ -29,6 +29,7 @@ export class RequestChannel {
     this.#process = process
     process.onLine((line) => this.#settle(line))
     void process.exited.then(async () => {
+      if (this.#pending.size === 0) return
       const error = new Error(`the process ended: ${await process.logTail()}`)
       for (const { reject } of this.#pending.values()) reject(error)
     })

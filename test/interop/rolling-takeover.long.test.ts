@@ -2,7 +2,7 @@
  * Goal: a running pair of Apache RocketMQ's brokers becomes one of Agena's, one process after the
  * other, while producers and consumers of both kinds work: nothing acknowledged is lost, and the
  * messages of a key stay in order.
- * Method: the steps of "Replacing the brokers of a running pair" in docs/operating.md.
+ * Method: the steps of "Rolling migration" in docs/migration.md.
  */
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'

@@ -31,8 +31,7 @@ describeWithJava('Agena’s store library and Apache RocketMQ’s store', () => 
     toolbox = await JavaToolbox.start(join(scratch.path, 'toolbox'))
   })
   afterAll(async () => {
-    await toolbox?.[Symbol.asyncDispose]()
-    await scratch?.[Symbol.asyncDispose]()
+    for (const part of [toolbox, scratch]) await part?.[Symbol.asyncDispose]()
   })
 
   test.each(storeFixtureNames)('Java reads its store %s after Agena’s appends', async (name) => {
@@ -43,17 +42,12 @@ describeWithJava('Agena’s store library and Apache RocketMQ’s store', () => 
     await expectLookUps(store, expected)
     await append(store, ADDED)
     await store.close()
-
     const report = await toolbox.readStore({ root: directory, settings: smallSegments })
     expect(bodiesOf(report).slice(0, -ADDED)).toEqual(bodiesOf(expected))
-    expect(report.messages.slice(-ADDED).map(({ topic }) => topic)).toEqual(
-      Array(ADDED).fill('Added'),
-    )
-    expect(report.queues.find(({ topic }) => topic === 'Added')).toMatchObject({
-      minOffset: 0,
-      maxOffset: ADDED,
-      readable: ADDED,
-    })
+    const topics = report.messages.slice(-ADDED).map(({ topic }) => topic)
+    expect(topics).toEqual(Array(ADDED).fill('Added'))
+    const added = report.queues.find(({ topic }) => topic === 'Added')
+    expect(added).toMatchObject({ minOffset: 0, maxOffset: ADDED, readable: ADDED })
   })
 
   test('Java reads several segments that Agena has written', async () => {
@@ -67,6 +61,12 @@ describeWithJava('Agena’s store library and Apache RocketMQ’s store', () => 
     expect(report.queues).toMatchObject([{ topic: 'Added', maxOffset: 900, readable: 900 }])
     expect(new Set(report.index.map(({ key }) => key)).size).toBe(900)
     expect(report.index.every(({ physicalOffsets }) => physicalOffsets.length === 1)).toBe(true)
+  })
+
+  test('Java reads a backup with commits and positions', async () => {
+    const root = await backUpCommits(scratch.path)
+    const { queues } = await toolbox.readStore({ root, settings: smallSegments })
+    expect(queues.map(({ readable }) => readable)).toEqual([100, 100, 100])
   })
 
   test('both read and write a log that is spread over two folders', async () => {
@@ -91,6 +91,17 @@ describeWithJava('Agena’s store library and Apache RocketMQ’s store', () => 
     expect(readable).toBe(report.messages.length)
   })
 })
+
+/** Returns the folder of the backup. */
+async function backUpCommits(parent: string): Promise<string> {
+  await using store = await openStore(join(parent, 'committed'), smallStoreOptions)
+  for (let sent = 0; sent < 100; sent += 1) {
+    const messages = [0, 1].map((queueId) => ({ topic: 'Added', queueId, body: `订单 ${sent}` }))
+    await store.commit(messages, { positions: { sent } })
+  }
+  await store.backup(join(parent, 'copy'))
+  return join(parent, 'copy')
+}
 
 /** Appends to a log in these folders with Agena, Java and Agena again. Returns Java's report. */
 async function fillByTurns(

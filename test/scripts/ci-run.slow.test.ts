@@ -10,7 +10,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { packageRoot } from '../../scripts/package-root.ts'
 
 const CI_RUN = join(packageRoot, '.ci/run')
-const TOOLS = ['bash', 'dirname', 'mktemp', 'rm', 'tee', 'timeout']
+const TOOLS = ['bash', 'cat', 'dirname', 'mktemp', 'nice', 'rm', 'tee', 'timeout']
 
 /** Behaviour of the fake npm for a lane. */
 interface Act {
@@ -19,12 +19,25 @@ interface Act {
   readonly exitCode?: number
 }
 
-/** The fake npm looks up the act of the script and writes its report to `--outputFile.json`. */
+/** Reports version 24, and marks the programs that it runs. */
+const NODE_24 = `#!/bin/sh
+[ "$1" = --version ] && echo v24.0.0 || IS_NODE_24=1 exec ${process.execPath} "$@"`
+
+/**
+ * The fake npm looks up the act of the script and writes its report to `--outputFile.json`. It runs
+ * on the first Node in PATH, like the real one; on Node 24 the acts are called `SCRIPT@24`.
+ */
 const NPM = `
-const { writeFileSync } = require('node:fs')
+const { mkdirSync, writeFileSync } = require('node:fs')
 const words = process.argv.slice(2)
 const script = words.find((word) => !word.startsWith('-') && word !== 'run')
-const act = JSON.parse(process.env.ACTS)[script] ?? { print: '1 passed, 0 failed' }
+const name = process.env.IS_NODE_24 ? script + '@24' : script
+const act = JSON.parse(process.env.ACTS)[name] ?? { print: '1 passed, 0 failed' }
+if (script === 'install' && !act.exitCode) {
+  const bin = words[2] + '/node_modules/' + words.at(-1).split('@')[0] + '/bin'
+  mkdirSync(bin, { recursive: true })
+  writeFileSync(bin + '/node', ${JSON.stringify(NODE_24)}, { mode: 0o755 })
+}
 const place = words.find((word) => word.startsWith('--outputFile.json='))?.split('=')[1]
 if (act.report) writeFileSync(place, JSON.stringify(act.report))
 if (act.print) console.log(act.print)
@@ -35,7 +48,7 @@ let folder: string
 
 beforeEach(async () => {
   folder = await mkdtemp(join(tmpdir(), 'agena-ci-'))
-  await writeFile(join(folder, 'npm'), `#!${process.execPath}\n${NPM}`, { mode: 0o755 })
+  await writeFile(join(folder, 'npm'), `#!/usr/bin/env node\n${NPM}`, { mode: 0o755 })
   await symlink(process.execPath, join(folder, 'node'))
   for (const tool of [...TOOLS, 'mvn', 'c++', 'python3'])
     await symlink(findTool(tool), join(folder, tool))
@@ -86,6 +99,23 @@ test('fails when a test has failed', () => {
   const { code, lines } = runLanes({ test: { report: report([10, 2, 0]), exitCode: 1 } })
   expect(lines.at(-1)).toMatch(/^\d+ passed, 2 failed, 0 skipped$/)
   expect(code).toBe(1)
+})
+
+test('runs the unit tests and the package check on Node 24 too', () => {
+  const { code, lines } = runLanes({
+    'test@24': { report: report([9, 1, 0]), exitCode: 1 },
+    'check:pack@24': { print: 'pack: 7 passed, 0 failed' },
+  })
+  expect(lines).toContainEqual(expect.stringMatching(/^tests-node24: 9 passed, 1 failed, /))
+  expect(lines).toContainEqual(expect.stringMatching(/^pack-node24: 7 passed, 0 failed, /))
+  expect(lines.at(-1)).toMatch(/^\d+ passed, 1 failed, 0 skipped$/)
+  expect(code).toBe(1)
+})
+
+test('names Node 24 as skipped when it cannot be installed', () => {
+  const { code, lines } = runLanes({ install: { exitCode: 1 } })
+  expect(lines).toContainEqual(expect.stringMatching(/^node24: SKIPPED, npm cannot install node-/))
+  expect(code).toBe(0)
 })
 
 test('counts a test file that cannot be loaded as a failure', () => {

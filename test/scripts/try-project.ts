@@ -33,7 +33,7 @@ export class TryProject implements AsyncDisposable {
       await cp(join(packageRoot, path), project.path(path), { recursive: true })
     }
     await mkdir(project.path('node_modules'))
-    for (const name of ['typescript', '@typescript', 'esbuild', '@esbuild']) {
+    for (const name of ['typescript', '@typescript', 'rolldown']) {
       const target = join(packageRoot, 'node_modules', name)
       await symlink(target, project.path(`node_modules/${name}`))
     }

@@ -96,7 +96,7 @@ test('a changed byte is logged, and the pass continues', async () => {
   await scrub.close()
   expect(errors).toHaveLength(1)
   expect(errors[0]).toMatch(
-    /^\/.* is damaged from byte 0 on: a block that does not match its hash.*; in it: topic /,
+    /^\/.* is corrupt from byte 0 on: a block that does not match its hash.*; in it: topic /,
   )
   expect(errors[0]).toContain(file)
 })

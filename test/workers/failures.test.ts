@@ -92,6 +92,7 @@ function startThreads(directory: string, segmentFd: number, segmentBytes = SEGME
       wasAborted: false,
     },
     {
+      threads: 'own',
       onMessage: (received) => messages.push(received.kind),
       onDeath: (cause) => deaths.push(cause),
     },
@@ -164,9 +165,9 @@ describe('a log with damage in front of the reput thread', () => {
 describe('a thread that ends unexpectedly', () => {
   it('is reported with its name', async () => {
     const deaths: StoreError[] = []
-    const handle = new WorkerHandle({
-      name: 'no-such-worker',
-      workerData: {},
+    const job = { name: 'no-such-worker', setup: {}, transferList: [] } as never
+    const handle = new WorkerHandle(job, {
+      threads: 'own',
       onMessage: () => undefined,
       onDeath: (cause) => deaths.push(cause),
     })

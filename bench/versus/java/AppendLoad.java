@@ -3,8 +3,6 @@ import java.io.File;
 import java.lang.management.ManagementFactory;
 import java.net.InetSocketAddress;
 import java.util.ArrayList;
-import java.util.Arrays;
-import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
@@ -29,28 +27,25 @@ import org.apache.rocketmq.store.stats.BrokerStatsManager;
  * Appends to Apache RocketMQ's store in this process, from one thread with several appends in
  * flight. Prints rate, CPU time and latency as one JSON object.
  *
- * Arguments: folder, body bytes, messages per append, appends in flight, sync or async, warm-up ms,
+ * Arguments: folder, file of the mix, messages per append, appends in flight, sync or async, warm-up ms,
  * measured ms.
  */
 public final class AppendLoad {
-    private static final String TOPIC = "AgenaBench";
-    private static final int QUEUES = 8;
     private static final InetSocketAddress HOST = new InetSocketAddress("127.0.0.1", 10911);
     /** Each bucket counts latencies of 100 ns, up to a second. The last one has all above. */
     private static final int BUCKET_NANOS = 100;
     private static final int BUCKETS = 10_000_000;
 
     private final DefaultMessageStore store;
-    private final byte[] body;
+    private final MessageMix mix;
     private final int batch;
     private final int inFlight;
     private final AtomicLongArray buckets = new AtomicLongArray(BUCKETS + 1);
     private final AtomicLong failures = new AtomicLong();
 
-    private AppendLoad(DefaultMessageStore store, int bodyBytes, int batch, int inFlight) {
+    private AppendLoad(DefaultMessageStore store, MessageMix mix, int batch, int inFlight) {
         this.store = store;
-        this.body = new byte[bodyBytes];
-        Arrays.fill(body, (byte) 'x');
+        this.mix = mix;
         this.batch = batch;
         this.inFlight = inFlight;
     }
@@ -70,7 +65,7 @@ public final class AppendLoad {
     private static void measure(String[] words) throws Exception {
         boolean isSync = words[4].equals("sync");
         DefaultMessageStore store = open(new File(words[0]), isSync);
-        AppendLoad load = new AppendLoad(store, Integer.parseInt(words[1]),
+        AppendLoad load = new AppendLoad(store, new MessageMix(words[1]),
             Integer.parseInt(words[2]), Integer.parseInt(words[3]));
         load.run(Long.parseLong(words[5]));
         OperatingSystemMXBean system =
@@ -120,14 +115,14 @@ public final class AppendLoad {
         Semaphore free = new Semaphore(inFlight);
         AtomicLong acked = new AtomicLong();
         long end = System.nanoTime() + durationMs * 1_000_000;
-        for (int sent = 0; ; sent++) {
+        while (true) {
             free.acquire();
             long since = System.nanoTime();
             if (since >= end) {
                 free.release();
                 break;
             }
-            append(sent % QUEUES).whenComplete((result, error) -> {
+            append().whenComplete((result, error) -> {
                 if (error == null && result.isOk()) {
                     acked.addAndGet(batch);
                 } else {
@@ -141,22 +136,30 @@ public final class AppendLoad {
         return acked.get();
     }
 
-    private CompletableFuture<PutMessageResult> append(int queueId) {
+    private CompletableFuture<PutMessageResult> append() {
+        int queueId = mix.queueId();
         if (batch == 1) {
             MessageExtBrokerInner message = new MessageExtBrokerInner();
-            message.setBody(body);
+            MessageAccessor.setProperties(message, new HashMap<>());
+            mix.fill(message);
+            message.setPropertiesString(MessageDecoder.messageProperties2String(message.getProperties()));
             return store.asyncPutMessage(stamp(message, queueId));
         }
-        List<Message> messages = new ArrayList<>(Collections.nCopies(batch, new Message(TOPIC, body)));
+        List<Message> messages = new ArrayList<>(batch);
+        for (int at = 0; at < batch; at++) {
+            Message message = new Message();
+            MessageAccessor.setProperties(message, new HashMap<>());
+            messages.add(mix.fill(message));
+        }
         MessageExtBatch together = new MessageExtBatch();
+        MessageAccessor.setProperties(together, new HashMap<>());
+        together.setPropertiesString("");
+        together.setTopic(messages.get(0).getTopic());
         together.setBody(MessageDecoder.encodeMessages(messages));
         return store.asyncPutMessages((MessageExtBatch) stamp(together, queueId));
     }
 
     private static MessageExtBrokerInner stamp(MessageExtBrokerInner message, int queueId) {
-        MessageAccessor.setProperties(message, new HashMap<>());
-        message.setPropertiesString("");
-        message.setTopic(TOPIC);
         message.setQueueId(queueId);
         message.setBornTimestamp(System.currentTimeMillis());
         message.setBornHost(HOST);

@@ -1,6 +1,5 @@
 import com.sun.management.OperatingSystemMXBean;
 import java.lang.management.ManagementFactory;
-import java.util.Arrays;
 import java.util.Locale;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
@@ -20,27 +19,27 @@ import org.apache.rocketmq.common.message.Message;
  * Runs Apache RocketMQ's Java client under load, as client-peer.ts runs ours. Prints rate and CPU
  * time of this process as one JSON object.
  *
- * Arguments: send or consume, name server, topic, warm-up ms, measured ms. For sends also body
- * bytes and messages in flight, for consuming also messages per call of the listener and messages
- * in the topic.
+ * Arguments: send or consume, name server, topics with commas between them, warm-up ms, measured
+ * ms. For sends also the file of the mix and messages in flight, for consuming also messages per
+ * call of the listener and messages in the topics.
  */
 public final class ClientLoad {
     private static final OperatingSystemMXBean SYSTEM =
         (OperatingSystemMXBean) ManagementFactory.getOperatingSystemMXBean();
 
     private final String nameServer;
-    private final String topic;
+    private final String[] topics;
 
-    private ClientLoad(String nameServer, String topic) {
+    private ClientLoad(String nameServer, String[] topics) {
         this.nameServer = nameServer;
-        this.topic = topic;
+        this.topics = topics;
     }
 
     public static void main(String[] words) throws Exception {
-        ClientLoad load = new ClientLoad(words[1], words[2]);
+        ClientLoad load = new ClientLoad(words[1], words[2].split(","));
         long warmupMs = Long.parseLong(words[3]);
         if (words[0].equals("send")) {
-            load.measureSends(warmupMs, Long.parseLong(words[4]), Integer.parseInt(words[5]),
+            load.measureSends(warmupMs, Long.parseLong(words[4]), new MessageMix(words[5]),
                 Integer.parseInt(words[6]));
         } else {
             load.measureConsuming(warmupMs, Integer.parseInt(words[5]), Long.parseLong(words[6]));
@@ -61,19 +60,17 @@ public final class ClientLoad {
         }
     }
 
-    private void measureSends(long warmupMs, long durationMs, int bodyBytes, int inFlight)
+    private void measureSends(long warmupMs, long durationMs, MessageMix mix, int inFlight)
         throws Exception {
         DefaultMQProducer producer = new DefaultMQProducer("client-load");
         producer.setNamesrvAddr(nameServer);
         producer.start();
-        byte[] body = new byte[bodyBytes];
-        Arrays.fill(body, (byte) 'x');
-        sendFor(producer, warmupMs, body, inFlight);
-        System.out.println(sendFor(producer, durationMs, body, inFlight));
+        sendFor(producer, warmupMs, mix, inFlight);
+        System.out.println(sendFor(producer, durationMs, mix, inFlight));
         producer.shutdown();
     }
 
-    private String sendFor(DefaultMQProducer producer, long ms, byte[] body, int inFlight)
+    private String sendFor(DefaultMQProducer producer, long ms, MessageMix mix, int inFlight)
         throws Exception {
         Semaphore free = new Semaphore(inFlight);
         AtomicLong acked = new AtomicLong();
@@ -95,7 +92,9 @@ public final class ClientLoad {
         long end = System.nanoTime() + ms * 1_000_000;
         while (System.nanoTime() < end) {
             free.acquire();
-            producer.send(new Message(topic, "TagA", body), callback);
+            Message message = new Message();
+            message.setWaitStoreMsgOK(true);
+            producer.send(mix.fill(message), callback);
         }
         free.acquire(inFlight);
         return measurement.end(acked.get());
@@ -109,7 +108,7 @@ public final class ClientLoad {
         System.out.println(consumeAll(batchMax, messages));
     }
 
-    /** Reads the whole topic with a new group. The measurement begins with its first message. */
+    /** Reads all topics with a new group. The measurement begins with its first message. */
     private String consumeAll(int batchMax, long messages) throws Exception {
         AtomicReference<Measurement> measurement = new AtomicReference<>();
         AtomicLong count = new AtomicLong();
@@ -119,7 +118,9 @@ public final class ClientLoad {
         consumer.setNamesrvAddr(nameServer);
         consumer.setConsumeFromWhere(ConsumeFromWhere.CONSUME_FROM_FIRST_OFFSET);
         consumer.setConsumeMessageBatchMaxSize(batchMax);
-        consumer.subscribe(topic, "*");
+        for (String topic : topics) {
+            consumer.subscribe(topic, "*");
+        }
         consumer.registerMessageListener((MessageListenerConcurrently) (received, context) -> {
             if (measurement.get() == null) {
                 measurement.compareAndSet(null, new Measurement());

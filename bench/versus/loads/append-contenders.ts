@@ -4,23 +4,23 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import type { BenchReport } from '../../../net/cli/load/bench-report.ts'
 import { runJavaOrFail } from '../../../scripts/java/java-process.ts'
-import { packageRoot } from '../../../scripts/package-root.ts'
 import { commandLinePath } from '../../agena-program.ts'
 import type { Sample } from '../measures/metrics.ts'
 import type { VersusOptions } from '../options.ts'
-import type { AppendShape, Contender, LibraryName } from '../row.ts'
+import type { AppendShape, LibraryName } from '../row.ts'
 import { javaToolchain, machineOptions } from '../sides/java.ts'
+import type { SideName } from '../sides/side.ts'
 import { runForJson } from './child-report.ts'
 import { ensureLibraries } from './library-install.ts'
 import type { LibraryRequest } from './library-peer.ts'
+import { writeMixFile } from './mix-file.ts'
 
-const JAVA_PROGRAM = join(packageRoot, 'bench/versus/java/AppendLoad.java')
 /** Time until a virtual machine that only appends has compiled its code. */
 const JAVA_WARMUP_MS_MIN = 4000
 
 /** Measures one contender's appends to an empty store, in a process of its own. */
 export async function measureAppend(
-  contender: Contender,
+  contender: SideName | LibraryName,
   append: AppendShape,
   options: VersusOptions,
 ): Promise<Sample> {
@@ -60,9 +60,10 @@ async function measureJava(append: AppendShape, options: VersusOptions): Promise
   const folder = mkdtempSync(join(options.directory, 'java-append-'))
   try {
     const warmupMs = Math.max(options.warmupMs, JAVA_WARMUP_MS_MIN)
-    const shape = [bodyBytes, batch, inFlight / batch, flush, warmupMs, options.durationMs]
+    const mixFile = writeMixFile(folder, bodyBytes, batch)
+    const shape = [mixFile, batch, inFlight / batch, flush, warmupMs, options.durationMs]
     const { stdout } = await runJavaOrFail(await javaToolchain(), {
-      mainClass: JAVA_PROGRAM,
+      mainClass: 'AppendLoad',
       arguments: [join(folder, 'store'), ...shape.map(String)],
       scratch: join(folder, 'home'),
       machineOptions: machineOptions(options.javaHeap),

@@ -5,7 +5,7 @@ import type { BenchReport } from '../../../net/cli/load/bench-report.ts'
 import { commandLinePath } from '../../agena-program.ts'
 import type { Sample } from '../measures/metrics.ts'
 import type { BenchLoad } from '../row.ts'
-import type { BrokerPlace } from '../sides/side.ts'
+import type { BrokerPlace } from '../sides/server.ts'
 import { runForJson } from './child-report.ts'
 
 /** Duration of a load, after a warm-up that is not measured. */
@@ -55,7 +55,7 @@ export async function runReportedLoad(
 /** The arguments of the row come last, so they win over the others. */
 function runLoad(
   { benchmark, words }: BenchLoad,
-  { broker, brokerPid, dataDirectory }: BrokerPlace,
+  { broker, brokerPid, dataDirectory, environment }: BrokerPlace,
   { durationMs, warmupMs }: LoadTimes,
   log?: string,
 ): Promise<BenchReport> {
@@ -63,7 +63,7 @@ function runLoad(
   const how = ['--duration', `${durationMs}ms`, '--warmup', `${warmupMs}ms`]
   const output = ['--json', '--quiet', ...(log === undefined ? [] : ['--hlog', log])]
   const command = ['bench', benchmark, ...where, ...how, ...output, ...words]
-  return runForJson(process.execPath, [commandLinePath, ...command])
+  return runForJson(process.execPath, [commandLinePath, ...command], environment)
 }
 
 /**

@@ -7,10 +7,17 @@ const OUTPUT_BYTES_MAX = 16 * 1024 * 1024
 const TIMEOUT_MS = 300_000
 
 /** Runs a program and parses its standard output as JSON. */
-export async function runForJson<T>(command: string, words: readonly string[]): Promise<T> {
+export async function runForJson<T>(
+  command: string,
+  words: readonly string[],
+  environment: Readonly<Record<string, string>> = {},
+): Promise<T> {
   const options = { maxBuffer: OUTPUT_BYTES_MAX, timeout: TIMEOUT_MS, encoding: 'utf8' as const }
   try {
-    const { stdout } = await run(command, [...words], options)
+    const { stdout } = await run(command, [...words], {
+      ...options,
+      env: { ...process.env, ...environment },
+    })
     return JSON.parse(stdout) as T
   } catch (cause) {
     throw new Error(reasonOf(cause), { cause })

@@ -2,16 +2,16 @@
  * Compares our client with Apache RocketMQ's Java client. Each runs in a process of its own, with
  * the same broker of ours. The CPU time is that of the client's process, with all threads.
  */
-import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { topicsOf } from '../../../net/cli/load/mix/mix-options.ts'
 import { runJavaOrFail } from '../../../scripts/java/java-process.ts'
-import { packageRoot } from '../../../scripts/package-root.ts'
 import type { Sample } from '../measures/metrics.ts'
 import type { ClientWork } from '../row.ts'
 import { javaToolchain } from '../sides/java.ts'
 import type { Side, SideName } from '../sides/side.ts'
 import type { LoadTimes } from './bench-command.ts'
 import { runForJson } from './child-report.ts'
+import { writeMixFile } from './mix-file.ts'
 
 /** Argument of client-peer.ts. */
 export interface ClientRequest {
@@ -26,16 +26,10 @@ export interface ClientTimes extends LoadTimes {
   readonly scratch: string
 }
 
-const JAVA_PROGRAM = join(packageRoot, 'bench/versus/java/ClientLoad.java')
 /** Time until a Java virtual machine has compiled the client's code. */
 const JAVA_WARMUP_MS_MIN = 12_000
 const WARMUP_MS_MIN = 3000
 const JAVA_HEAP_OPTIONS = ['-server', '-Xms1g', '-Xmx1g', '-XX:+UseG1GC']
-
-/** The topic of a load. */
-export function clientTopicOf({ kind, bodyBytes }: ClientWork): string {
-  return `Client-${kind}-${bodyBytes}`
-}
 
 /** Runs one client once. */
 export async function measureClient(
@@ -57,10 +51,13 @@ export async function measureClient(
   }
   const ms = [Math.max(warmupMs, JAVA_WARMUP_MS_MIN), durationMs]
   const shape =
-    work.kind === 'send' ? [work.bodyBytes, work.inFlight] : [work.batchMax, work.messageCount]
+    work.kind === 'send'
+      ? [writeMixFile(scratch, work.bodyBytes, 1), work.inFlight]
+      : [work.batchMax, work.messageCount]
+  const topics = [...topicsOf({ mix: 'realistic' })].join(',')
   const { stdout } = await runJavaOrFail(await javaToolchain(), {
-    mainClass: JAVA_PROGRAM,
-    arguments: [work.kind, nameServer, clientTopicOf(work), ...[...ms, ...shape].map(String)],
+    mainClass: 'ClientLoad',
+    arguments: [work.kind, nameServer, topics, ...[...ms, ...shape].map(String)],
     scratch,
     machineOptions: JAVA_HEAP_OPTIONS,
   })

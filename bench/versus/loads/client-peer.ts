@@ -2,12 +2,17 @@
  * Runs our client under load. Its argument is a `ClientRequest` as JSON, its output a `Sample` as
  * JSON. ClientLoad.java does the same with the Java client.
  */
-import { Producer, PushConsumer } from '../../../net/client/index.ts'
+
+import { realisticMix } from '../../../net/cli/load/mix/message-mix.ts'
+import { MessageSource } from '../../../net/cli/load/mix/message-source.ts'
+import { topicsOf } from '../../../net/cli/load/mix/mix-options.ts'
+import { type Message, Producer, PushConsumer } from '../../../net/client/index.ts'
 import type { Sample } from '../measures/metrics.ts'
 import type { ClientWork } from '../row.ts'
-import { type ClientRequest, clientTopicOf } from './client-load.ts'
+import type { ClientRequest } from './client-load.ts'
 
 const US_PER_MS = 1000
+const TOPICS = topicsOf({ mix: 'realistic' })
 
 type SendWork = Extract<ClientWork, { kind: 'send' }>
 type ConsumeWork = Extract<ClientWork, { kind: 'consume' }>
@@ -27,16 +32,27 @@ class Measurement {
   }
 }
 
+/** The messages of the mix. A producer takes properties as objects, each of which is made once. */
+function createMessages(bodyBytes: number): () => Message {
+  const source = new MessageSource(realisticMix(bodyBytes), TOPICS, 1)
+  const objects = new Map<unknown, Message['properties']>()
+  return () => {
+    const { topic, body, keys, tags, properties } = source.next()
+    if (!objects.has(properties))
+      objects.set(properties, properties && Object.fromEntries(properties))
+    return { topic, body, keys, tags, properties: objects.get(properties) }
+  }
+}
+
 /** Sends with `inFlight` callers, each of which waits for its message before it sends the next. */
 async function measureSends(work: SendWork, request: ClientRequest): Promise<Sample> {
   const { durationMs, nameServer, warmupMs } = request
   await using producer = await Producer.start({ nameServers: [nameServer], group: 'client-load' })
-  const topic = clientTopicOf(work)
-  const body = Buffer.alloc(work.bodyBytes, 'x')
+  const nextMessage = createMessages(work.bodyBytes)
   let ackCount = 0
   const sendUntil = async (endMs: number): Promise<void> => {
     while (performance.now() < endMs) {
-      const { status } = await producer.send({ topic, tags: 'TagA', body })
+      const { status } = await producer.send(nextMessage())
       if (status === 'SEND_OK') ackCount += 1
     }
   }
@@ -51,7 +67,7 @@ async function measureSends(work: SendWork, request: ClientRequest): Promise<Sam
   return await run(durationMs)
 }
 
-/** Reads the whole topic with a new group. The measurement begins with its first message. */
+/** Reads all topics with a new group. The measurement begins with its first message. */
 async function consumeAll(work: ConsumeWork, nameServer: string): Promise<Sample> {
   let count = 0
   let measurement: Measurement | undefined
@@ -62,7 +78,7 @@ async function consumeAll(work: ConsumeWork, nameServer: string): Promise<Sample
   await using _consumer = await PushConsumer.start({
     nameServers: [nameServer],
     group: `client-load-${process.pid}-${performance.now().toFixed(0)}`,
-    subscriptions: { [clientTopicOf(work)]: '*' },
+    subscriptions: Object.fromEntries(Array.from(TOPICS, (topic) => [topic, '*'])),
     consumeFrom: 'first',
     batchSizeMax: work.batchMax,
     onMessage: async (messages) => {

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { BenchLoad, Fill } from '../row.ts'
-import type { BrokerPlace } from '../sides/side.ts'
+import type { BrokerPlace } from '../sides/server.ts'
 import { runReportedLoad, UNTIMED } from './bench-command.ts'
 
 /** Time for a broker to build its queues: RocketMQ creates 400 a second. */

@@ -6,6 +6,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { LatencyLog } from '../../../net/cli/load/latency-log.ts'
 import type { LoadFigures } from '../../../net/cli/load/load-meter.ts'
+import { realisticMix } from '../../../net/cli/load/mix/message-mix.ts'
 import { AppendLoad } from '../../../net/cli/load/run-append.ts'
 import type { Sample } from '../measures/metrics.ts'
 import type { AppendShape, LibraryName } from '../row.ts'
@@ -42,11 +43,12 @@ async function run(
   const folder = mkdtempSync(join(directory, 'library-'))
   try {
     const log = await openLibrary(library, folder, append.flush)
-    const { bodyBytes: size, batch } = append
-    const shape = { size, batch, inFlight: append.inFlight / batch, queues: 1 }
+    const { bodyBytes, batch, inFlight } = append
+    const shape = { mix: realisticMix(bodyBytes, batch), inFlight: inFlight / batch, queues: 1 }
     const bounds = { durationMs, messageCountMax: Number.POSITIVE_INFINITY }
+    const load = new AppendLoad(log, shape, bounds)
     const cpuStart = process.cpuUsage()
-    const figures = await new AppendLoad(log, shape, bounds).run(latencies, () => undefined)
+    const figures = await load.run(latencies, () => undefined)
     // The measured time includes work that the library does later.
     await log.close()
     const { user, system } = process.cpuUsage(cpuStart)

@@ -6,6 +6,7 @@ import { deferred } from '../../../engine/base/deferred.ts'
 import { CpuAccount } from '../../../net/cli/load/cpu-account.ts'
 import { LatencyLog } from '../../../net/cli/load/latency-log.ts'
 import { LoadMeter } from '../../../net/cli/load/load-meter.ts'
+import { sampleOf } from '../measures/load-sample.ts'
 import type { Sample } from '../measures/metrics.ts'
 import { RouteLane, type RouteLaneOwner } from './route-lane.ts'
 
@@ -82,19 +83,7 @@ async function measure(request: RouteRequest): Promise<Sample> {
     cpu.start()
     const meter = await load.run(request.durationMs)
     cpu.stopGenerator()
-    const { messageCount, elapsedMs, latency, refusals } = meter.figures()
-    const { brokerUs = 0, generatorUs } = cpu.figures()
-    return {
-      ratePerSecond: (messageCount * 1000) / elapsedMs,
-      cpuUs: brokerUs / messageCount,
-      p50Us: latency.p50Us,
-      p99Us: latency.p99Us,
-      p999Us: latency.p999Us,
-      rssAnonBytes: cpu.brokerRssAnonBytes ?? 0,
-      generatorUs: generatorUs / messageCount,
-      generatorCores: generatorUs / (1000 * elapsedMs),
-      refusalCount: Object.values(refusals).reduce((sum, count) => sum + count, 0),
-    }
+    return sampleOf(meter.figures(), cpu)
   } finally {
     load.close()
   }

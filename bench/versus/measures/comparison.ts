@@ -1,7 +1,7 @@
+import { ratioOf, type Spread, spreadOf } from '../../../net/cli/bench/statistics.ts'
 import type { ContenderOutcome, RowOutcome } from '../outcome.ts'
 import type { Contender } from '../row.ts'
 import { type MetricName, metricNames, metrics } from './metrics.ts'
-import { ratioOf, type Spread, spreadOf } from './statistics.ts'
 
 export type Figures = Partial<Readonly<Record<MetricName, Spread>>>
 
@@ -17,6 +17,7 @@ export interface ComparedContender {
   /** Factor by which Agena is better. Empty for Agena itself. */
   readonly advantages: Figures
   readonly failure?: string
+  readonly skipped?: string
 }
 
 /** Metrics of a broker, and not of the load or the machine. */
@@ -42,6 +43,7 @@ export function compare({ row, contenders }: RowOutcome): Comparison {
       name: contender.name,
       figures: figuresOf(contender),
       advantages: ours === undefined || ours === contender ? {} : advantagesOf(ours, contender),
+      ...(contender.skipped === undefined ? {} : { skipped: contender.skipped }),
       ...(contender.failure === undefined ? {} : { failure: contender.failure }),
     })),
   }

@@ -1,7 +1,11 @@
+import type { Step } from '../../../net/cli/bench/scenarios/rate-search.ts'
 import type { Level } from '../row.ts'
 
 /** Result of one measurement, with the metrics that apply. */
-export type Sample = Partial<Readonly<Record<MetricName, number>>>
+export type Sample = Partial<Readonly<Record<MetricName, number>>> & {
+  /** The steps of a sweep. */
+  readonly steps?: readonly Step[]
+}
 
 export interface Metric {
   readonly heading: string
@@ -52,7 +56,7 @@ export const metrics = {
   generatorUs: { heading: 'generator µs', isGain: false, format: (us) => us.toFixed(2) },
   generatorCores: { heading: 'its cores', isGain: false, format: (cores) => cores.toFixed(2) },
   otherCores: { heading: 'others busy', isGain: false, format: (cores) => cores.toFixed(2) },
-  refusalCount: { heading: 'refused', isGain: false, format: (count) => String(count) },
+  refusalCount: { heading: 'rejected', isGain: false, format: (count) => String(count) },
 } as const satisfies Record<string, Metric>
 
 export type MetricName = keyof typeof metrics

@@ -1,45 +1,39 @@
 import { spawnSync } from 'node:child_process'
 import { mkdirSync } from 'node:fs'
-import { availableParallelism, cpus, release, totalmem } from 'node:os'
-import { GIB } from '../../../engine/base/units.ts'
-import { probeSync } from '../../../net/cli/load/sync-probe.ts'
-import { sequentialWriteRate } from '../measures/disk-rate.ts'
-import { type HostLimits, measureHostLimits } from '../measures/host-limits.ts'
+import { Cleanup } from '../../../net/cli/bench/cleanup.ts'
+import { describeHost, type Host } from '../../../net/cli/bench/host/host-description.ts'
+import { type HostLimits, measureHostLimits } from '../../../net/cli/bench/host/host-limits.ts'
+import { kafkaVersion } from '../sides/kafka.ts'
+import { redisVersion } from '../sides/redis.ts'
 
-/** Hardware and software of a comparison. */
-export interface Machine {
-  readonly cores: number
-  readonly processor: string
-  readonly memoryGib: number
-  readonly kernel: string
-  readonly node: string
+type Latencies = Pick<HostLimits, 'roundTripUs' | 'restedSyncUs'>
+
+/** The host of a comparison, with its limits and the versions of the contenders. */
+export interface Machine
+  extends Omit<Host, 'fileSystem' | 'agena'>,
+    Omit<HostLimits, keyof Latencies> {
   readonly java: string
-  /** Time of a write of 4 KiB with fdatasync. */
-  readonly syncP50Us: number
-  readonly syncP99Us: number
-  /** Speed of the disk when one file is written past the page cache. */
-  readonly writeBytesPerSecond: number
+  /** Undefined in older results, and for a Redis that is not installed. */
+  readonly redis?: string | undefined
+  readonly kafka?: string | undefined
   /** Undefined in older results. */
-  readonly limits?: HostLimits
+  readonly limits?: Latencies
 }
 
-const WRITTEN_BYTES = GIB
+const PROBE_MS = 1500
 
 /** Describes the machine, and measures its limits, with the disk of `directory`. */
 export async function describeMachine(directory: string): Promise<Machine> {
   mkdirSync(directory, { recursive: true })
-  const sync = probeSync(directory)
+  const limits = await measureHostLimits(directory, PROBE_MS, new Cleanup())
+  const { roundTripUs, restedSyncUs, ...disk } = limits
   return {
-    cores: availableParallelism(),
-    processor: cpus()[0]?.model ?? 'unknown',
-    memoryGib: Math.round(totalmem() / GIB),
-    kernel: release(),
-    node: process.versions.node,
+    ...describeHost(directory),
     java: javaVersion(),
-    syncP50Us: sync.p50Us,
-    syncP99Us: sync.p99Us,
-    writeBytesPerSecond: sequentialWriteRate(directory, WRITTEN_BYTES),
-    limits: await measureHostLimits(directory),
+    redis: redisVersion(),
+    kafka: kafkaVersion(),
+    ...disk,
+    limits: { roundTripUs, restedSyncUs },
   }
 }
 
@@ -55,7 +49,7 @@ export function formatMachine(machine: Machine): string {
   ].join('\n')
 }
 
-function formatLimits({ roundTripUs, restedSyncUs }: HostLimits): string {
+function formatLimits({ roundTripUs, restedSyncUs }: Latencies): string {
   const [trip, sync] = [roundTripUs, restedSyncUs].map((us) => `${us.toFixed(0)} µs`)
   return `round trip between two Node processes ${trip}, fdatasync after a pause ${sync}`
 }

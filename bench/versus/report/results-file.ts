@@ -11,6 +11,8 @@ export interface Results {
   readonly format: number
   /** End of the run, in ISO 8601. */
   readonly date: string
+  /** Undefined in results of the minimal mix. */
+  readonly mix?: 'realistic'
   readonly machine: Machine
   readonly options: Omit<VersusOptions, 'directory' | 'log'>
   readonly outcomes: readonly RowOutcome[]
@@ -21,7 +23,14 @@ export function createResults(
   { directory: _directory, log: _log, ...options }: VersusOptions,
   outcomes: readonly RowOutcome[],
 ): Results {
-  return { format: FORMAT, date: new Date().toISOString(), machine, options, outcomes }
+  return {
+    format: FORMAT,
+    date: new Date().toISOString(),
+    mix: 'realistic',
+    machine,
+    options,
+    outcomes,
+  }
 }
 
 export function writeResults(path: string, results: Results): void {

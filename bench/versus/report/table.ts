@@ -1,4 +1,6 @@
-import Table from 'cli-table3'
+import { type Table, tableText } from '../../../net/cli/bench/report/report.ts'
+import { type Spread, spreadPercent } from '../../../net/cli/bench/statistics.ts'
+import { markdownTable } from '../../../scripts/markdown-table.ts'
 import type { ComparedContender, Comparison, Figures } from '../measures/comparison.ts'
 import {
   isOfLevel,
@@ -7,30 +9,38 @@ import {
   metricNames,
   metrics,
 } from '../measures/metrics.ts'
-import { type Spread, spreadPercent } from '../measures/statistics.ts'
 import { type Level, levels } from '../row.ts'
 
 export type TableStyle = 'text' | 'markdown'
 
 const ROW_HEADINGS = ['what', 'body', 'in flight', 'batch', 'who']
 
-/** Formats one table for each level, since figures of different levels are not comparable. */
 export function formatTables(comparisons: readonly Comparison[], style: TableStyle): string {
-  return (Object.keys(levels) as Level[])
-    .map((level) => comparisons.filter(({ row }) => row.level === level))
-    .filter((own) => own.length > 0)
-    .map((own) => formatTable(own, style))
-    .join('\n')
+  const texts = levelTables(comparisons).map(({ title, table }) => {
+    if (style === 'text') return `\n${title}\n${tableText(table)}`
+    return `${title}:\n\n${markdownTable(table.head, table.rows)}\n`
+  })
+  return texts.join('\n')
 }
 
-function formatTable(comparisons: readonly Comparison[], style: TableStyle): string {
-  const { level } = comparisons[0]!.row
+/** One table for each level, since figures of different levels are not comparable. */
+export function levelTables(
+  comparisons: readonly Comparison[],
+): { readonly title: string; readonly table: Table }[] {
+  return (Object.keys(levels) as Level[]).flatMap((level) => {
+    const own = comparisons.filter(({ row }) => row.level === level)
+    return own.length === 0 ? [] : { title: levels[level], table: tableOf(own, level) }
+  })
+}
+
+function tableOf(comparisons: readonly Comparison[], level: Level): Table {
   const own = metricNames.filter((name) => isOfLevel(name, level))
   const names = own.filter((name) => comparisons.some((one) => isMeasured(one, name)))
-  const head = [...ROW_HEADINGS, ...names.map((name) => metrics[name].heading)]
-  const lines = comparisons.flatMap((comparison) => comparisonLines(comparison, names))
-  const title = levels[level]
-  return style === 'markdown' ? toMarkdown(title, head, lines) : toText(title, head, lines)
+  return {
+    head: [...ROW_HEADINGS, ...names.map((name) => metrics[name].heading)],
+    rows: comparisons.flatMap((comparison) => comparisonLines(comparison, names)),
+    textColumns: [...ROW_HEADINGS.keys()],
+  }
 }
 
 function isMeasured({ contenders }: Comparison, name: MetricName): boolean {
@@ -51,7 +61,7 @@ function comparisonLines(
 }
 
 function contenderLines(
-  { name, figures, advantages, failure }: ComparedContender,
+  { name, figures, advantages, failure, skipped }: ComparedContender,
   names: readonly MetricName[],
 ): readonly (readonly string[])[] {
   const lines: string[][] = []
@@ -59,6 +69,7 @@ function contenderLines(
     lines.push([name, ...names.map((metric) => figureText(metric, figures[metric]))])
   }
   if (failure !== undefined) lines.push([`${name} failed: ${failure}`, ...names.map(() => '')])
+  if (skipped !== undefined) lines.push([`${name} skipped: ${skipped}`, ...names.map(() => '')])
   if (Object.keys(advantages).length > 0) {
     lines.push([`Agena : ${name}`, ...names.map((metric) => advantageText(advantages, metric))])
   }
@@ -79,26 +90,6 @@ function advantageText(advantages: Figures, name: MetricName): string {
   return `${times(median)} × (${times(min)}-${times(max)})`
 }
 
-function times(value: number): string {
+export function times(value: number): string {
   return value.toFixed(value < 10 ? 1 : 0)
-}
-
-function toText(title: string, head: readonly string[], lines: readonly (readonly string[])[]) {
-  const table = new Table({
-    head: [...head],
-    colAligns: head.map((_, index) => (index < ROW_HEADINGS.length ? 'left' : 'right')),
-    style: { head: [], border: [], compact: true },
-  })
-  table.push(...lines.map((line) => [...line]))
-  return `\n${title}\n${table.toString()}\n`
-}
-
-function toMarkdown(
-  title: string,
-  head: readonly string[],
-  lines: readonly (readonly string[])[],
-): string {
-  const rule = head.map((_, index) => (index < ROW_HEADINGS.length ? '---' : '--:'))
-  const rows = [head, rule, ...lines].map((cells) => `| ${cells.join(' | ')} |`)
-  return `${title}:\n\n${rows.join('\n')}\n`
 }

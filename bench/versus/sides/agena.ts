@@ -2,16 +2,20 @@ import { join } from 'node:path'
 import { freeBrokerPort } from '../../../scripts/java/free-ports.ts'
 import { AgenaProgram } from '../../agena-program.ts'
 import { pauseProcesses, resumeProcesses } from './paused-processes.ts'
+import { createProtection } from './protection.ts'
 import { brokerSettings, type Side, type SideOptions, whenCopied } from './side.ts'
 
 /** Starts a name server and a broker of Agena, each in a process of its own. */
 export async function startAgena(options: SideOptions): Promise<Side> {
   const { dataDirectory, scratch } = options
+  const protection = options.protection && createProtection(options.protection, scratch)
   const nameServerProgram = await AgenaProgram.start(['namesrv', '-p', '0'], scratch)
   const nameServer = nameServerProgram.fact('namesrv')
-  const settings = Object.entries(brokerSettings(options)).flatMap(([key, value]) => {
-    return ['--set', `${key}=${value}`]
-  })
+  const settings = Object.entries({ ...brokerSettings(options), ...protection?.settings }).flatMap(
+    ([key, value]) => {
+      return ['--set', `${key}=${value}`]
+    },
+  )
   // Slaves need a fixed port beside the one for clients.
   const port = options.copies === undefined ? 0 : await freeBrokerPort()
   const place = ['-n', nameServer, '--data', dataDirectory, '--broker-port', String(port)]
@@ -31,6 +35,7 @@ export async function startAgena(options: SideOptions): Promise<Side> {
     broker: broker.fact('broker'),
     brokerPid: broker.pid,
     dataDirectory,
+    environment: protection?.admit(broker.fact('broker')),
     readyMs,
     resume: () => resumeProcesses(programs),
     pause: () => pauseProcesses(programs),

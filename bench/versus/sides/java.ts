@@ -1,13 +1,17 @@
 import { mkdir, writeFile } from 'node:fs/promises'
-import { join } from 'node:path'
+import { delimiter, join } from 'node:path'
 import { freeBrokerPort, freePort } from '../../../scripts/java/free-ports.ts'
 import { JavaProcess } from '../../../scripts/java/java-process.ts'
 import {
+  compileJava,
   type JavaToolchain,
   missingJavaTools,
+  resolveJars,
   resolveJavaToolchain,
 } from '../../../scripts/java/java-toolchain.ts'
+import { packageRoot } from '../../../scripts/package-root.ts'
 import { guard, pauseProcesses, release, resumeProcesses } from './paused-processes.ts'
+import { NotInstalledError } from './server.ts'
 import { brokerSettings, type Side, type SideOptions, whenCopied } from './side.ts'
 
 const READY_MS_MAX = 120_000
@@ -34,16 +38,23 @@ export function machineOptions(size: string): readonly string[] {
 
 let toolchainPromise: Promise<JavaToolchain> | undefined
 
-/** Apache RocketMQ's jars and our Java programs. @throws {Error} without Java or Maven */
+/** Apache RocketMQ's jars and our Java programs. @throws {NotInstalledError} */
 export function javaToolchain(): Promise<JavaToolchain> {
   toolchainPromise ??= findToolchain()
   return toolchainPromise
 }
 
-async function findToolchain(): Promise<JavaToolchain> {
+/** @throws {NotInstalledError} without Java or Maven */
+export async function assertJavaTools(): Promise<void> {
   const missing = await missingJavaTools()
-  if (missing.length > 0) throw new Error(`no ${missing.join(', ')} on this machine`)
-  return resolveJavaToolchain()
+  if (missing.length > 0) throw new NotInstalledError(`no ${missing.join(', ')} on this machine`)
+}
+
+async function findToolchain(): Promise<JavaToolchain> {
+  await assertJavaTools()
+  const { classPath } = await resolveJavaToolchain()
+  const loads = await compileJava(join(packageRoot, 'bench/versus/java'), await resolveJars())
+  return { classPath: [loads, classPath].join(delimiter) }
 }
 
 /** Starts a name server and a broker of Apache RocketMQ, each in a process of its own. */
@@ -158,7 +169,7 @@ async function writeBrokerConfig(
   return path
 }
 
-function propertiesText(settings: Readonly<Record<string, string>>): string {
+export function propertiesText(settings: Readonly<Record<string, string>>): string {
   return Object.entries(settings)
     .map(([key, value]) => `${key}=${value}\n`)
     .join('')

@@ -1,5 +1,6 @@
 import { execFileSync } from 'node:child_process'
 import { closeSync, ftruncateSync, openSync, readFileSync } from 'node:fs'
+import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import { GIB, KIB, MIB } from '../../../engine/base/units.ts'
 
@@ -22,7 +23,12 @@ export function useFreeMemory(directory: string): void {
   } finally {
     closeSync(fd)
   }
-  execFileSync('dd', [`if=${path}`, 'of=/dev/null', 'bs=1M'], { stdio: 'ignore' })
+  // Each core reads a part, since the time goes into faults of the host.
+  const coreCount = availableParallelism()
+  const partMib = Math.ceil(bytes / MIB / coreCount)
+  const input = Array.from({ length: coreCount }, (_, core) => core * partMib).join('\n')
+  const read = ['dd', `if=${path}`, 'of=/dev/null', 'bs=1M', 'skip={}', `count=${partMib}`]
+  execFileSync('xargs', ['-P', String(coreCount), '-I{}', ...read], { input, stdio: 'pipe' })
 }
 
 function freeBytes(): number {

@@ -4,50 +4,45 @@ import { decodeBody } from '../../../net/protocol/json-shape.ts'
 import { RequestCode } from '../../../net/protocol/request-code.ts'
 import { RemotingClient } from '../../../net/remoting/remoting-client.ts'
 import { createRequest } from '../../../net/remoting/remoting-command.ts'
+import type { ProtectionName } from './protection.ts'
+import type { Server } from './server.ts'
 
 /** RocketMQ's slaves can take a minute to find their master. */
 const COPIED_MS_MAX = 120_000
 const POLL_MS = 100
 
-/** Broker to measure. */
-export interface BrokerPlace {
-  /** `host:port`. */
-  readonly broker: string
-  readonly brokerPid: number
-  /** Folder of its store. */
-  readonly dataDirectory: string
-}
-
 /** Running name server and broker of Agena or RocketMQ. */
-export interface Side extends BrokerPlace {
+export interface Side extends Server {
   readonly name: SideName
   /** `host:port` of the name server. */
   readonly nameServer: string
   readonly nameServerPid: number
   /** Time from the start of the broker's process until it is ready. */
   readonly readyMs: number
-  /** Lets the processes continue. */
-  resume(): void
-  /** Stops the processes, so that they take no CPU time from the other side. */
-  pause(): void
   /** Shuts down cleanly, for a store that is opened again. */
   stop(): Promise<void>
-  /** Kills the processes, for a store that is removed. */
-  kill(): Promise<void>
 }
 
 export type SideName = 'Agena' | 'RocketMQ'
 
-export interface SideOptions {
+export interface SideOptions extends SideShape {
   /** Folder of the broker's store. */
   readonly dataDirectory: string
   /** Folder for logs and settings. */
   readonly scratch: string
+}
+
+/** The settings in which brokers of the comparison differ. */
+export interface SideShape {
   readonly flush: 'async' | 'sync'
   /** Size of the commit log's files. @default 1 GiB */
   readonly segmentBytes?: number | undefined
   /** See {@link Copies}. @default none */
   readonly copies?: Copies | undefined
+  /** Whether messages can be looked up by key. @default true */
+  readonly isIndexed?: boolean
+  /** Only for Agena. @default none */
+  readonly protection?: ProtectionName
 }
 
 /**
@@ -61,7 +56,7 @@ export const brokerName = 'versus-a'
 
 /** The settings of both brokers, by RocketMQ's names. All others have their defaults. */
 export function brokerSettings(options: SideOptions): Readonly<Record<string, string>> {
-  const { flush, segmentBytes, copies } = options
+  const { flush, segmentBytes, copies, isIndexed = true } = options
   return {
     brokerClusterName: clusterName,
     brokerName,
@@ -69,7 +64,7 @@ export function brokerSettings(options: SideOptions): Readonly<Record<string, st
     brokerIP2: '127.0.0.1',
     bindAddress: '127.0.0.1',
     flushDiskType: flush === 'sync' ? 'SYNC_FLUSH' : 'ASYNC_FLUSH',
-    messageIndexEnable: 'true',
+    messageIndexEnable: String(isIndexed),
     ...(segmentBytes === undefined ? {} : { mappedFileSizeCommitLog: String(segmentBytes) }),
     ...(copies === 'sync' ? { brokerRole: 'SYNC_MASTER', inSyncReplicas: '2' } : {}),
   }

@@ -1,13 +1,12 @@
-/** Records with IPv4 hosts, see record-format.ts. */
-import { I8_BYTES, I16_BYTES, I64_BYTES } from '../../base/units.ts'
-import { write32, write64 } from '../../simd/assembly/bytes.ts'
+/** Writes the heads of records, see record-format.ts. */
+import { I8_BYTES, I16_BYTES } from '../../base/units.ts'
+import { copyExactly, write32, write64 } from '../../simd/assembly/bytes.ts'
 import {
   BODY_AFTER_STORE_HOST,
   BODY_LENGTH_AFTER_STORE_HOST,
   BORN_HOST_AT,
   BORN_TIMESTAMP_AT,
   FLAG_AT,
-  HOST_V4_BYTES,
   MAGIC_AT,
   PHYSICAL_OFFSET_AT,
   PREPARED_TRANSACTION_OFFSET_AFTER_STORE_HOST,
@@ -19,24 +18,24 @@ import {
   SYS_FLAG_AT,
 } from '../record-offsets.ts'
 
-export const STORE_TIMESTAMP_AT = BORN_HOST_AT + HOST_V4_BYTES
-export const STORE_HOST_AT = STORE_TIMESTAMP_AT + I64_BYTES
-const STORE_HOST_END = STORE_HOST_AT + HOST_V4_BYTES
-export const RECONSUME_TIMES_AT = STORE_HOST_END + RECONSUME_TIMES_AFTER_STORE_HOST
-export const PREPARED_OFFSET_AT = STORE_HOST_END + PREPARED_TRANSACTION_OFFSET_AFTER_STORE_HOST
-export const BODY_LENGTH_AT = STORE_HOST_END + BODY_LENGTH_AFTER_STORE_HOST
-export const BODY_AT = STORE_HOST_END + BODY_AFTER_STORE_HOST
 /** Of the lengths of topic and properties. */
 export const LENGTHS_BYTES = I8_BYTES + I16_BYTES
 
-/** Values of a record's head. Hosts are as in the record. */
-export let flag: i32 = 0
-export let sysFlag: i32 = 0
-export let bornTimestampMs: i64 = 0
-export let bornHost: i64 = 0
-export let storeTimestampMs: i64 = 0
-export let storeHost: i64 = 0
-export let reconsumeTimes: i32 = 0
+/** Length of everything before the body. */
+export let headBytes: usize = 0
+let hosts: usize = 0
+let hostsBytes: usize = 0
+let flag: i32 = 0
+let sysFlag: i32 = 0
+let bornTimestampMs: i64 = 0
+let reconsumeTimes: i32 = 0
+
+/** Sets born host, store time and store host, which `writeHosts` has written to `at`. */
+export function setHosts(at: usize, length: usize): void {
+  hosts = at
+  hostsBytes = length
+  headBytes = BORN_HOST_AT + length + BODY_AFTER_STORE_HOST
+}
 
 /** Sets what consecutive records often have in common. */
 export function setHead(
@@ -49,13 +48,6 @@ export function setHead(
   sysFlag = itsSysFlag
   bornTimestampMs = itsBornTimestampMs
   reconsumeTimes = itsReconsumeTimes
-}
-
-/** Sets what all records of one write have in common. */
-export function setHosts(itsBornHost: i64, itsStoreHost: i64, itsStoreTimestampMs: i64): void {
-  bornHost = itsBornHost
-  storeHost = itsStoreHost
-  storeTimestampMs = itsStoreTimestampMs
 }
 
 /** Writes everything before the body, except for the checksum. */
@@ -75,10 +67,8 @@ export function writeHead(
   write64(record + PHYSICAL_OFFSET_AT, physicalOffset)
   write32(record + SYS_FLAG_AT, sysFlag)
   write64(record + BORN_TIMESTAMP_AT, bornTimestampMs)
-  store<i64>(record + BORN_HOST_AT, bornHost)
-  write64(record + STORE_TIMESTAMP_AT, storeTimestampMs)
-  store<i64>(record + STORE_HOST_AT, storeHost)
-  write32(record + RECONSUME_TIMES_AT, reconsumeTimes)
-  store<i64>(record + PREPARED_OFFSET_AT, 0)
-  write32(record + BODY_LENGTH_AT, bodyBytes)
+  const hostsEnd = inline.always(copyExactly(record + BORN_HOST_AT, hosts, hostsBytes))
+  write32(hostsEnd + RECONSUME_TIMES_AFTER_STORE_HOST, reconsumeTimes)
+  store<i64>(hostsEnd + PREPARED_TRANSACTION_OFFSET_AFTER_STORE_HOST, 0)
+  write32(hostsEnd + BODY_LENGTH_AFTER_STORE_HOST, bodyBytes)
 }

@@ -2,15 +2,14 @@
 import { read32, write32, write64 } from '../../simd/assembly/bytes.ts'
 import {
   DIGEST_BYTES,
-  DIGEST_KEY_HASH,
+  DIGEST_KEYS_END,
   DIGEST_RECORD_BYTES,
   DIGEST_STORE_TIMESTAMP,
-  DIGEST_TAG_HASH,
-  DIGEST_UNIQUE_KEY_HASH,
   INDEX_BEGIN_TIMESTAMP,
   INDEX_ENTRY_COUNT,
   INDEX_INDEX_COUNT,
-  INDEX_RECORD_END,
+  INDEX_LAST_DIGEST,
+  INDEX_LAST_OFFSET,
   INDEX_SLOT_COUNT,
   INDEX_USED_SLOT_COUNT,
 } from '../digest-memory.ts'
@@ -18,7 +17,6 @@ import {
 const HEADER_BYTES: usize = 40
 const SLOT_BYTES: usize = 4
 const ENTRY_BYTES: usize = 20
-const KEYS_MAX = 3
 const TIME_DIFF_MAX: i64 = 0x7fff_ffff
 const MS_PER_SECOND: i64 = 1000
 
@@ -36,6 +34,7 @@ let seen: i32 = 0
  */
 export function indexRecords(
   digests: usize,
+  keys: usize,
   from: i32,
   to: i32,
   physicalOffset: f64,
@@ -45,40 +44,44 @@ export function indexRecords(
   file = fileAt
   index = indexAt
   slotCount = load<i32>(index, INDEX_SLOT_COUNT)
-  lookAhead(digests + from * DIGEST_BYTES, digests + to * DIGEST_BYTES)
+  let key = keysEndOf(digests, from)
+  lookAhead(keys + (key << 2), keys + (keysEndOf(digests, to) << 2))
   let offset = <i64>physicalOffset
   let at = from
   for (; at < to; at += 1) {
+    const keysEnd = keysEndOf(digests, at + 1)
     const count = load<i32>(index, INDEX_INDEX_COUNT)
-    if (count + KEYS_MAX > load<i32>(index, INDEX_ENTRY_COUNT)) break
+    if (count + keysEnd - key > load<i32>(index, INDEX_ENTRY_COUNT)) break
     const digest = digests + at * DIGEST_BYTES
     const seconds = secondsOf(<i64>load<f64>(digest, DIGEST_STORE_TIMESTAMP))
-    put(load<i32>(digest, DIGEST_UNIQUE_KEY_HASH), offset, seconds)
-    put(load<i32>(digest, DIGEST_KEY_HASH), offset, seconds)
-    put(load<i32>(digest, DIGEST_TAG_HASH), offset, seconds)
+    if (key < keysEnd) store<f64>(index, <f64>offset, INDEX_LAST_OFFSET)
+    if (key < keysEnd) store<i32>(index, at, INDEX_LAST_DIGEST)
+    for (; key < keysEnd; key += 1) put(load<i32>(keys + (key << 2)), offset, seconds)
     offset += load<i32>(digest, DIGEST_RECORD_BYTES)
   }
-  store<f64>(index, <f64>offset, INDEX_RECORD_END)
   return at
 }
 
+/** Number of keys of the first `count` digests. */
+function keysEndOf(digests: usize, count: i32): i32 {
+  return count === 0 ? 0 : load<i32>(digests + (count - 1) * DIGEST_BYTES, DIGEST_KEYS_END)
+}
+
 /**
- * Reads all slots of unique keys. They lie anywhere in twenty megabytes, and the processor fetches
+ * Reads the slots of all keys. They lie anywhere in twenty megabytes, and the processor fetches
  * several at a time when no step between them waits for one.
  */
-function lookAhead(digest: usize, end: usize): void {
-  for (; digest < end; digest += DIGEST_BYTES) {
-    const hash = load<i32>(digest, DIGEST_UNIQUE_KEY_HASH)
-    if (hash >= 0) seen += load<i32>(slotOf(hash))
-  }
+function lookAhead(key: usize, end: usize): void {
+  let sum = 0
+  for (; key < end; key += 4) sum += load<i32>(slotOf(load<i32>(key)))
+  seen += sum
 }
 
 function slotOf(hash: i32): usize {
-  return file + HEADER_BYTES + <usize>(hash % slotCount) * SLOT_BYTES
+  return file + HEADER_BYTES + <usize>(<u32>hash % <u32>slotCount) * SLOT_BYTES
 }
 
 function put(hash: i32, offset: i64, seconds: i32): void {
-  if (hash < 0) return
   const number = load<i32>(index, INDEX_INDEX_COUNT)
   const slot = slotOf(hash)
   let older = read32(slot)

@@ -1,4 +1,4 @@
-/** The search in a NameTable. */
+/** The search in a NameTable. It overruns the names, see bytes.ts. */
 import {
   NAME_BYTES,
   NAME_HASH,
@@ -6,6 +6,7 @@ import {
   NAME_ITEMS,
   NAME_SLOTS,
 } from '../name-table-memory.ts'
+import { readWord } from './bytes.ts'
 
 const FACTOR: u64 = ((<u64>0x9e37_79b9) << 32) | 0x7f4a_7c15
 
@@ -33,9 +34,14 @@ export function addName(table: usize, entry: usize): void {
 function hashOf(name: usize, bytes: usize): u32 {
   const end = name + bytes
   let hash: u64 = bytes
-  for (; name + 8 <= end; name += 8) hash = (hash ^ load<u64>(name)) * FACTOR
-  for (; name < end; name += 1) hash = (hash ^ load<u8>(name)) * FACTOR
-  return <u32>(hash >> 32)
+  for (; name < end; name += 8) hash = rotl((hash ^ readWord(name, end - name)) * FACTOR, 32)
+  return <u32>((hash * FACTOR) >> 32)
+}
+
+/** The number of an item of an entry; negative for an unknown one. */
+export function itemOf(entry: usize, item: i32): i32 {
+  if (<u32>item >= load<u32>(entry, NAME_ITEM_COUNT)) return -1
+  return load<i32>(entry + ((<usize>item) << 2), NAME_ITEMS)
 }
 
 function addressOf(table: usize, slot: u32): usize {
@@ -54,12 +60,8 @@ function isNamed(entry: usize, hash: u32, name: usize, bytes: usize): bool {
   if (load<u32>(entry, NAME_HASH) !== hash) return false
   if (load<u32>(entry, NAME_BYTES) !== <u32>bytes) return false
   let own = nameOf(entry)
-  const end = name + bytes
-  for (; name + 8 <= end; name += 8, own += 8) {
-    if (load<u64>(name) !== load<u64>(own)) return false
-  }
-  for (; name < end; name += 1, own += 1) {
-    if (load<u8>(name) !== load<u8>(own)) return false
+  for (const end = name + bytes; name < end; name += 8, own += 8) {
+    if (readWord(name, end - name) !== readWord(own, end - name)) return false
   }
   return true
 }

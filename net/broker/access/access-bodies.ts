@@ -2,9 +2,10 @@
 import { type AclInfo, AclInfos, type UserInfo, UserInfos } from '../../protocol/access.ts'
 import { decodeBody, type JsonShape } from '../../protocol/json-shape.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
+import { isAddressRange } from '../../remoting/address-ranges.ts'
 import { BrokerError } from '../base/broker-error.ts'
-import { ACTIONS, type AccessTables, type AccessUser } from './access-tables.ts'
-import { isAddressRange, type Policies, type PolicyEntry } from './decision.ts'
+import { ACTIONS, type AccessTables, type AccessUser, encodeAccess } from './access-tables.ts'
+import type { Policies, PolicyEntry } from './decision.ts'
 
 /** Words of requests, which may be in upper or lower case. */
 const USER_TYPES = ['Super', 'Normal'] as const
@@ -78,14 +79,14 @@ export function policiesOf({ policies }: AclInfo): Policies {
 }
 
 /**
- * Takes over the users and policies of another broker, as its answers have them.
+ * A snapshot of another broker's users and policies, from its lists of them.
  * @throws {BrokerError} NO_PERMISSION
  */
-export function adoptAccess(tables: AccessTables, users: Buffer, acls: Buffer): Promise<void> {
-  const policies = listIn(AclInfos, acls).map(
-    (acl) => [acl.subject ?? '', policiesOf(acl)] as const,
-  )
-  return tables.adopt(listIn(UserInfos, users).map(userOf), new Map(policies))
+export function snapshotOfLists(users: Buffer, acls: Buffer): Buffer {
+  const policies = listIn(AclInfos, acls).map((acl) => {
+    return { subject: acl.subject ?? '', ...policiesOf(acl) }
+  })
+  return encodeAccess({ users: listIn(UserInfos, users).map(userOf), policies })
 }
 
 /** An answer without anything has no body. */

@@ -1,60 +1,70 @@
-import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import type { Credentials } from '../../protocol/request-signature.ts'
 import type { Capability } from '../base/capability.ts'
 import type { FrameCheck, RequestCheck, Route } from '../base/routes.ts'
 import type { RuntimeRows } from '../base/runtime-rows.ts'
+import type { Table } from '../base/table.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import type { AccessGuard } from './access-guard.ts'
-import { accessRoutes } from './access-routes.ts'
+import { accessChanges, accessRoutes } from './access-routes.ts'
 import type { AccessTables } from './access-tables.ts'
-import { FrameGuard } from './frame-guard.ts'
+import type { FrameGuard } from './frames/frame-guard.ts'
+import { replicatedAccess } from './replicated-access.ts'
+import type { SlaveAccess } from './slave-access.ts'
 
 export interface AccessControlParts {
   readonly config: BrokerConfig
   readonly access: AccessTables
   readonly guard: AccessGuard
+  readonly slaveAccess: SlaveAccess
+  /** Undefined while access is open to all, and where WebAssembly cannot run. */
+  readonly frameGuard: FrameGuard | undefined
+  /** Whether this broker has a master or slaves. */
+  readonly isReplicated: () => boolean
   readonly logger: Logger
 }
 
 /** Users, their policies, and the check of each request. */
 export class AccessControl implements Capability {
   readonly routes: readonly Route[]
+  readonly decisionRoutes: readonly Route[]
+  readonly tables: readonly Table[]
   /** Missing while access is open to all. */
   readonly checkRequest?: RequestCheck
   readonly checkFrame?: FrameCheck
-  /** The code that stores them applies the same rules, see `SendChecks`. */
+  /** The fast path of sends asks the same {@link FrameGuard}. */
   readonly guardsBursts?: boolean
   readonly #parts: AccessControlParts
-  readonly #frameGuard: FrameGuard | undefined
 
   constructor(parts: AccessControlParts) {
-    const { config, access, guard, logger } = parts
+    const { config, access, guard, frameGuard, logger } = parts
     this.#parts = parts
-    this.routes = accessRoutes(access).map(([code, answer]): Route => {
-      return [
-        code,
-        (request, connection) => {
-          guard.checkAdministration(request, connection)
-          return answer(request, connection)
-        },
-      ]
-    })
+    const guarded = ([code, answer]: Route): Route => [
+      code,
+      (request, connection) => {
+        guard.checkAdministration(request, connection)
+        return answer(request, connection)
+      },
+    ]
+    this.routes = accessRoutes(access).map(guarded)
+    this.decisionRoutes = accessChanges(access, parts.isReplicated).map(guarded)
+    this.tables = [replicatedAccess(parts)]
     for (const credentials of [config.initAuthenticationUser, config.innerClientCredentials]) {
       makeSuperUser(access, credentials, logger)
     }
     if (!guard.isOn) return
     this.guardsBursts = true
-    const frameGuard = new FrameGuard(access, guard)
-    this.#frameGuard = frameGuard
-    this.checkRequest = (request, connection) => guard.check(request, connection)
-    this.checkFrame = (frame, connection) => frameGuard.passes(frame, connection)
+    this.checkRequest = (request, connection) => {
+      guard.check(request, connection)
+      parts.slaveAccess.noteRequest(request, connection)
+    }
+    this.checkFrame = (frame, connection) => frameGuard?.passes(frame, connection) ?? false
     this.#warnWithoutAdministrator()
   }
 
   /** `accessControl` may change to `enforce`, and the whitelists may change. */
   onSettingsChange(fields: ReadonlySet<string>): void {
-    this.#frameGuard?.forget()
+    this.#parts.frameGuard?.forget()
     if (fields.has('accessControl')) this.#warnWithoutAdministrator()
   }
 
@@ -67,7 +77,7 @@ export class AccessControl implements Capability {
     const { access, logger } = this.#parts
     if (access.hasAdministrator) return
     logger.warn(
-      'access is controlled, but no Super user exists, so nobody can make users or permissions: ' +
+      'access control is on, but no Super user exists to create users and ACLs: ' +
         'set initAuthenticationUser',
     )
   }
@@ -80,9 +90,6 @@ function makeSuperUser(
   logger: Logger,
 ): void {
   if (name === '' || tables.user(name) !== undefined) return
-  const saved = tables.putUser({ name, password, type: 'Super', status: 'enable' })
-  saved.catch((error: unknown) => {
-    logger.error(`user ${name} is not saved: ${describeError(error)}`)
-  })
-  logger.info(`user ${name} is made, who may do everything`)
+  tables.putUser({ name, password, type: 'Super', status: 'enable' })
+  logger.info(`created the Super user ${name}`)
 }

@@ -1,5 +1,5 @@
 /**
- * Lets requests through whose signature is right and whose user may do what they ask for
+ * Authenticates requests by their signature, and authorizes them by the policies of their user
  * (AuthenticationEvaluator, AuthorizationEvaluator).
  */
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
@@ -12,19 +12,17 @@ import { isSystemTopic } from '../../protocol/system-topics.ts'
 import type { Connection } from '../../remoting/connection.ts'
 import type { RemotingCommand } from '../../remoting/remoting-command.ts'
 import { BrokerError } from '../base/broker-error.ts'
-import {
-  type Need,
-  needToRead,
-  needToSend,
-  type Permission,
-  permissionFor,
-} from '../base/permissions.ts'
+import { connectionState, type Sender, type Signer } from '../base/connection-state.ts'
+import { type Need, needToRead, type Permission, permissionFor } from '../base/permissions.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import { type AccessTables, type AccessUser, subjectOf } from './access-tables.ts'
 import { decidingEntry, type PolicyEntry } from './decision.ts'
 
 /** The parts of a request that permissions depend on. */
 type AskedFor = Pick<RemotingCommand, 'code' | 'extFields' | 'body'>
+
+/** An authenticated user, or the reason why authentication failed. */
+type Identity = AccessUser | string
 
 export interface AccessGuardParts {
   readonly config: BrokerConfig
@@ -34,22 +32,16 @@ export interface AccessGuardParts {
 
 export class AccessGuard {
   readonly #parts: AccessGuardParts
-  readonly #log: LimitedLogger
-  /** Requests that were refused, or would have been. */
+  /** Separate, so that many unauthenticated clients cannot hide a missing permission. */
+  readonly #authenticationLog: LimitedLogger
+  readonly #authorizationLog: LimitedLogger
+  /** Requests that were rejected, or would have been. */
   refusedCount = 0
 
   constructor(parts: AccessGuardParts) {
     this.#parts = parts
-    this.#log = new LimitedLogger(parts.logger)
-  }
-
-  /**
-   * Checks a request. With `accessControl=report`, refusals are only logged.
-   * @throws {BrokerError} NO_PERMISSION
-   */
-  check(request: RemotingCommand, connection: Connection): void {
-    const refusal = this.#refusalOf(request, connection, this.#permissionFor(request.code))
-    this.#refuse(refusal, request, connection)
+    this.#authenticationLog = new LimitedLogger(parts.logger)
+    this.#authorizationLog = new LimitedLogger(parts.logger)
   }
 
   /** Whether requests are checked. Only a start changes that. */
@@ -62,103 +54,170 @@ export class AccessGuard {
     return this.#parts.tables.version
   }
 
-  /** The user in a request, if he may send it when he has signed it. */
+  /**
+   * Checks a request, and records its signer with the connection. With `accessControl=report`,
+   * rejections are only logged.
+   * @throws {BrokerError} NO_PERMISSION
+   */
+  check(request: RemotingCommand, connection: Connection): void {
+    const identity = this.#authenticate(request, connection)
+    const user = typeof identity === 'string' ? undefined : identity
+    connectionState(connection).signer = user
+    const permission = this.#permissionFor(request.code)
+    const needs = () => this.#needsOf(permission, request)
+    const rejection = this.#rejectionOf(identity, request.code, permission, needs, connection)
+    this.#reject(rejection, user === undefined ? this.#authenticationLog : this.#authorizationLog)
+  }
+
+  /** Records the signer of a request that has passed without {@link check}. */
+  noteSigner(name: string, connection: Connection): void {
+    connectionState(connection).signer = this.#parts.tables.user(name)
+  }
+
+  /** The user in a request, if the request passes when its signature is valid. */
   permittedUser(request: AskedFor, connection: Connection): AccessUser | undefined {
-    const user = this.#parts.tables.user(nameIn(request))
-    if (user === undefined || user.status === 'disable') return undefined
-    const limit = this.#limitOf(user, this.#permissionFor(request.code), request, connection)
-    return limit === undefined ? user : undefined
+    const user = this.#enabledUser(nameIn(request))
+    if (typeof user === 'string') return undefined
+    const permission = this.#permissionFor(request.code)
+    const needs = () => this.#needsOf(permission, request)
+    const rejection = this.#rejectionOf(user, request.code, permission, needs, connection)
+    return rejection === undefined ? user : undefined
   }
 
   /**
-   * Checks a request about users and permissions. As soon as there is an administrator, nobody else
-   * may see passwords or make users, whatever `accessControl` says: it may be `enforce` tomorrow.
+   * Why the sender of an earlier request is rejected now; undefined when it is not. For everything
+   * that outlasts {@link check}: held requests, group memberships, and data sent to clients.
+   * @param needs instead of those that the permission of `code` reads from a request
+   */
+  recheck(
+    { connection, signer }: Sender,
+    code: number,
+    needs: readonly Need[],
+  ): string | undefined {
+    if (!this.#isEnforced) return undefined
+    const identity = this.#reauthenticate(signer)
+    return this.#rejectionOf(identity, code, this.#permissionFor(code), () => needs, connection)
+  }
+
+  /** Whether the signer of an earlier request is a Super user now. */
+  isSuper(signer: Signer | undefined): boolean {
+    const identity = this.#reauthenticate(signer)
+    return typeof identity !== 'string' && identity.type === 'Super'
+  }
+
+  /**
+   * Checks a request about users and policies. As soon as there is a Super user, nobody else may
+   * read passwords or create users, whatever `accessControl` says: it may be `enforce` tomorrow.
    * @throws {BrokerError} NO_PERMISSION
    */
   checkAdministration(request: RemotingCommand, connection: Connection): void {
-    if (!this.#parts.tables.hasAdministrator) return
-    const refusal = this.#refusalOf(request, connection, permissionFor(request.code))
-    if (refusal !== undefined) throw new BrokerError(ResponseCode.NO_PERMISSION, refusal)
+    const rejection = this.administrationRejection(request, connection)
+    if (rejection !== undefined) throw new BrokerError(ResponseCode.NO_PERMISSION, rejection)
+  }
+
+  /** Why {@link checkAdministration} rejects a request; undefined when it does not. */
+  administrationRejection(request: RemotingCommand, connection: Connection): string | undefined {
+    if (!this.#parts.tables.hasAdministrator) return undefined
+    const permission = permissionFor(request.code)
+    const needs = () => this.#needsOf(permission, request)
+    const identity = this.#authenticate(request, connection)
+    return this.#rejectionOf(identity, request.code, permission, needs, connection)
   }
 
   /**
-   * A record that a request names by its place in the log, if its sender may read the topic. The
-   * topic that such a request names may be another one.
+   * A record that a request names by its offset, if the sender may read its topic. The topic in the
+   * request may be another one.
    */
   readable(
     record: Buffer | undefined,
     request: RemotingCommand,
     connection: Connection,
   ): Buffer | undefined {
-    if (record === undefined || !this.#needsPermission(request)) return record
-    const refusal = this.#denialOf(request, [needToRead(topicOf(record))], connection)
-    if (refusal === undefined) return record
-    this.#note(refusal, request, connection)
-    return this.#parts.config.accessControl === 'enforce' ? undefined : record
+    const name = nameIn(request)
+    if (record === undefined || !this.#isLimited(name, request.code)) return record
+    const denial = this.#denialOf(name, [needToRead(topicOf(record))], connection)
+    if (denial === undefined) return record
+    this.#note(denial, this.#authorizationLog)
+    return this.#isEnforced ? undefined : record
   }
 
   /**
-   * Checks that the sender of a request may end a transaction.
-   * @param readHalf reads its half message
+   * Checks a request that changes the message at an offset. The topic in the request may be another
+   * one than that of the message.
    * @throws {BrokerError} NO_PERMISSION
    */
-  async checkEnd(
-    readHalf: () => Promise<Buffer | undefined>,
+  async checkRecord(
+    read: () => Promise<Buffer | undefined>,
+    needOf: (topic: string) => Need,
     request: RemotingCommand,
     connection: Connection,
   ): Promise<void> {
-    if (!this.#needsPermission(request)) return
-    const half = await readHalf()
-    if (half === undefined) return
-    const refusal = this.#denialOf(request, [needToSend(topicOf(half))], connection)
-    this.#refuse(refusal, request, connection)
-  }
-
-  #refuse(refusal: string | undefined, request: RemotingCommand, connection: Connection): void {
-    if (refusal === undefined) return
-    this.#note(refusal, request, connection)
-    if (this.#parts.config.accessControl !== 'enforce') return
-    throw new BrokerError(ResponseCode.NO_PERMISSION, refusal)
-  }
-
-  /** Counts a refusal. With `accessControl=report`, only the log tells of it. */
-  #note(refusal: string, { code, extFields }: RemotingCommand, connection: Connection): void {
-    this.refusedCount += 1
-    if (this.#parts.config.accessControl === 'enforce') return
-    const user = extFields.get(ACCESS_KEY) ?? connection.remoteAddress
-    this.#log.warn(`${user} ${code}`, `would be refused: ${refusal}`)
-  }
-
-  /** Explains why a request may not pass. */
-  #refusalOf(
-    request: RemotingCommand,
-    connection: Connection,
-    permission: Permission,
-  ): string | undefined {
-    const { tables, config } = this.#parts
-    const { code } = request
-    if (permission === 'anyone') return undefined
-    if (permission === 'user' && config.authenticationWhitelist.includes(code)) return undefined
     const name = nameIn(request)
-    if (name === '')
-      return `request ${code} from ${connection.remoteHost} is not signed (AccessKey)`
-    const user = tables.user(name)
-    if (user === undefined) return `there is no user ${name}`
-    if (user.status === 'disable') return `user ${name} is disabled`
-    if (!isSignedWith(request, user.password)) return `the signature of ${name} is wrong`
-    return this.#limitOf(user, permission, request, connection)
+    if (!this.#isLimited(name, request.code)) return
+    const record = await read()
+    if (record === undefined) return
+    const denial = this.#denialOf(name, [needOf(topicOf(record))], connection)
+    this.#reject(denial, this.#authorizationLog)
   }
 
-  /** Explains why a user may not send a request that he has signed. */
-  #limitOf(
-    { name, type }: AccessUser,
+  /** Whether the user of an authenticated request also has this permission, in any mode. */
+  allows(name: string, code: number, need: Need, connection: Connection): boolean {
+    return !this.#isLimited(name, code) || this.#denialOf(name, [need], connection) === undefined
+  }
+
+  get #isEnforced(): boolean {
+    return this.#parts.config.accessControl === 'enforce'
+  }
+
+  #reject(rejection: string | undefined, log: LimitedLogger): void {
+    if (rejection === undefined) return
+    this.#note(rejection, log)
+    if (this.#isEnforced) throw new BrokerError(ResponseCode.NO_PERMISSION, rejection)
+  }
+
+  /** Logs in both modes, because the sender of a one-way request gets no response. */
+  #note(rejection: string, log: LimitedLogger): void {
+    this.refusedCount += 1
+    const line = `${this.#isEnforced ? 'rejected' : 'would be rejected'}: ${rejection}`
+    log.warn(line, line)
+  }
+
+  #authenticate(request: RemotingCommand, { remoteHost }: Connection): Identity {
+    const name = nameIn(request)
+    if (name === '') return `request ${request.code} from ${remoteHost} is not signed (AccessKey)`
+    const user = this.#enabledUser(name)
+    if (typeof user === 'string') return user
+    return isSignedWith(request, user.password) ? user : wrongSignature(name)
+  }
+
+  #reauthenticate(signer: Signer | undefined): Identity {
+    if (signer === undefined) return 'the request is not signed by a valid user'
+    const user = this.#enabledUser(signer.name)
+    if (typeof user === 'string') return user
+    return user.password === signer.password ? user : wrongSignature(signer.name)
+  }
+
+  #enabledUser(name: string): Identity {
+    const user = this.#parts.tables.user(name)
+    if (user === undefined) return `there is no user ${name}`
+    return user.status === 'disable' ? `user ${name} is disabled` : user
+  }
+
+  #rejectionOf(
+    identity: Identity,
+    code: number,
     permission: Permission,
-    request: AskedFor,
+    needs: () => readonly Need[],
     connection: Connection,
   ): string | undefined {
-    if (type === 'Super' || permission === 'user' || permission === 'anyone') return undefined
-    if (permission === 'super') return `${name} is no Super user, as request ${request.code} needs`
-    return this.#denialOf(request, permission(request), connection)
+    const { authenticationWhitelist } = this.#parts.config
+    if (permission === 'anyone') return undefined
+    if (permission === 'user' && authenticationWhitelist.includes(code)) return undefined
+    if (typeof identity === 'string') return identity
+    const { name, type } = identity
+    if (type === 'Super' || permission === 'user') return undefined
+    if (permission === 'super') return `${name} is not a Super user, which request ${code} requires`
+    return this.#denialOf(name, needs(), connection)
   }
 
   /** What a request needs with the present settings. */
@@ -170,29 +229,29 @@ export class AccessGuard {
     return typeof permission === 'function' && !authorizationEnabled ? 'user' : permission
   }
 
-  /** Whether a request that {@link check} has passed comes from a user with limits. */
-  #needsPermission(request: RemotingCommand): boolean {
-    const { config, tables } = this.#parts
-    if (config.accessControl === 'off') return false
-    const user = tables.user(nameIn(request))
-    const isLimited = user !== undefined && user.type !== 'Super'
-    return isLimited && typeof this.#permissionFor(request.code) === 'function'
+  #needsOf(permission: Permission, request: AskedFor): readonly Need[] {
+    return typeof permission === 'string' ? [] : permission(request, this.#parts.config.clusterName)
+  }
+
+  /** Whether policies apply to a request that has passed. Its user may have been deleted since. */
+  #isLimited(name: string, code: number): boolean {
+    if (!this.isOn || name === '' || this.#parts.tables.user(name)?.type === 'Super') return false
+    return typeof this.#permissionFor(code) === 'function'
   }
 
   #denialOf(
-    request: AskedFor,
+    name: string,
     needs: readonly Need[],
     { remoteHost: sourceIp }: Connection,
   ): string | undefined {
     const { tables, config } = this.#parts
-    const name = nameIn(request)
     const policies = tables.policiesOf(subjectOf(name))
     for (const need of needs) {
       const entry = decidingEntry(need, { policies, sourceIp, clusterName: config.clusterName })
       if (entry?.decision === 'Allow') continue
       const what = `${need.actions.join(' or ')} to ${need.type}:${need.name || config.clusterName}`
       const all = [...policies.custom, ...policies.defaults]
-      return `${name} may not ${what} from ${sourceIp}: ${reasonOf(entry, all)}`
+      return `${name} may not ${what} from ${sourceIp}: ${reasonOf(need, entry, all)}`
     }
     return undefined
   }
@@ -202,15 +261,20 @@ function nameIn({ extFields }: Pick<RemotingCommand, 'extFields'>): string {
   return extFields.get(ACCESS_KEY) ?? ''
 }
 
-/** Messages that wait for their delivery are in topics of the broker, and name their own. */
+function wrongSignature(name: string): string {
+  return `the signature of ${name} is wrong`
+}
+
+/** Scheduled and half messages are stored in internal topics, and name their own. */
 function topicOf(record: Buffer): string {
   const { topic, properties } = decodeMessage(record)
   return isSystemTopic(topic) ? (properties.get(PropertyName.REAL_TOPIC) ?? topic) : topic
 }
 
-function reasonOf(entry: PolicyEntry | undefined, all: readonly PolicyEntry[]): string {
+function reasonOf(need: Need, entry: PolicyEntry | undefined, all: readonly PolicyEntry[]): string {
   if (entry !== undefined) return `the policy for ${entry.resource} denies it`
   if (all.length === 0) return 'there are no policies for this user'
+  if (need.isExact === true) return 'it holds messages of other topics, so no wildcard covers it'
   const resources = all.map(({ resource }) => resource).join(', ')
   return `none of ${all.length} policies covers it (${resources})`
 }

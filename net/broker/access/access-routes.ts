@@ -31,17 +31,33 @@ import {
 import { type AccessTables, type AccessUser, subjectOf } from './access-tables.ts'
 import { NO_POLICIES, type Policies, type PolicyEntry } from './decision.ts'
 
-export function accessRoutes(tables: AccessTables): readonly Route[] {
-  const done = async (request: RemotingCommand, change: Promise<void>) => {
-    await change
+/**
+ * The requests that change users and policies. `mqadmin` sends each to the slaves too, which
+ * forward it: so where `isReplicated`, a change that is already made succeeds again.
+ */
+export function accessChanges(tables: AccessTables, isReplicated: () => boolean): readonly Route[] {
+  const changing = (change: (request: RemotingCommand) => void) => (request: RemotingCommand) => {
+    change(request)
     return createResponse(request, ResponseCode.SUCCESS)
   }
+  return [
+    [RequestCode.AUTH_CREATE_USER, changing((request) => putUser(tables, request, true))],
+    [RequestCode.AUTH_UPDATE_USER, changing((request) => putUser(tables, request, false))],
+    [RequestCode.AUTH_DELETE_USER, changing((request) => deleteUser(tables, request))],
+    [RequestCode.AUTH_CREATE_ACL, changing((request) => putPolicies(tables, request))],
+    [RequestCode.AUTH_UPDATE_ACL, changing((request) => putPolicies(tables, request))],
+    [
+      RequestCode.AUTH_DELETE_ACL,
+      changing((request) => deletePolicies(tables, request, isReplicated())),
+    ],
+  ]
+}
+
+/** The requests that show users and policies. */
+export function accessRoutes(tables: AccessTables): readonly Route[] {
   const shown = (request: RemotingCommand, body?: Buffer) =>
     createResponse(request, ResponseCode.SUCCESS, { body })
   return [
-    [RequestCode.AUTH_CREATE_USER, (request) => done(request, putUser(tables, request, true))],
-    [RequestCode.AUTH_UPDATE_USER, (request) => done(request, putUser(tables, request, false))],
-    [RequestCode.AUTH_DELETE_USER, (request) => done(request, deleteUser(tables, request))],
     [
       RequestCode.AUTH_GET_USER,
       (request) => {
@@ -60,9 +76,6 @@ export function accessRoutes(tables: AccessTables): readonly Route[] {
         )
       },
     ],
-    [RequestCode.AUTH_CREATE_ACL, (request) => done(request, putPolicies(tables, request))],
-    [RequestCode.AUTH_UPDATE_ACL, (request) => done(request, putPolicies(tables, request))],
-    [RequestCode.AUTH_DELETE_ACL, (request) => done(request, deletePolicies(tables, request))],
     [
       RequestCode.AUTH_GET_ACL,
       (request) => {
@@ -92,11 +105,7 @@ function nameIn({ extFields }: RemotingCommand): string {
 }
 
 /** In a change, what is missing stays. */
-async function putUser(
-  tables: AccessTables,
-  request: RemotingCommand,
-  isNew: boolean,
-): Promise<void> {
+function putUser(tables: AccessTables, request: RemotingCommand, isNew: boolean): void {
   const name = nameIn(request)
   const known = tables.user(name)
   const given = decodeBody(UserInfo, request.body)
@@ -105,12 +114,11 @@ async function putUser(
     ...withoutGaps(given),
     username: name,
   })
-  // `mqadmin` asks a slave, too, which may have copied the user already.
   if (isNew && known !== undefined && isDeepStrictEqual(known, user)) return
   if (isNew && known !== undefined) throw failed('The user is existed')
   if (!isNew && known === undefined) throw failed('The user is not exist')
   assertMayChange(tables, request, [known, user])
-  await tables.putUser(user)
+  tables.putUser(user)
 }
 
 function withoutGaps(info: UserInfo): Partial<UserInfo> {
@@ -119,10 +127,10 @@ function withoutGaps(info: UserInfo): Partial<UserInfo> {
   )
 }
 
-async function deleteUser(tables: AccessTables, request: RemotingCommand): Promise<void> {
+function deleteUser(tables: AccessTables, request: RemotingCommand): void {
   const name = nameIn(request)
   assertMayChange(tables, request, [tables.user(name)])
-  await tables.removeUser(name)
+  tables.removeUser(name)
 }
 
 /** Only a Super user may make, change or delete one, as far as requests are signed. */
@@ -138,7 +146,7 @@ function assertMayChange(
 }
 
 /** The entries of a request replace those with the same resource. */
-async function putPolicies(tables: AccessTables, request: RemotingCommand): Promise<void> {
+function putPolicies(tables: AccessTables, request: RemotingCommand): void {
   const subject = subjectIn(tables, request)
   if (subject === undefined) {
     const { subject: unknown } = decodeHeader(SubjectHeader, request.extFields)
@@ -146,7 +154,7 @@ async function putPolicies(tables: AccessTables, request: RemotingCommand): Prom
   }
   const given = policiesOf(decodeBody(AclInfo, request.body))
   const { custom, defaults } = tables.policiesOf(subject)
-  await tables.putPolicies(subject, {
+  tables.putPolicies(subject, {
     custom: merged(custom, given.custom),
     defaults: merged(defaults, given.defaults),
   })
@@ -161,11 +169,14 @@ function merged(
 }
 
 /** Without a resource, all entries of the subject go. */
-async function deletePolicies(tables: AccessTables, request: RemotingCommand): Promise<void> {
+function deletePolicies(tables: AccessTables, request: RemotingCommand, mayRepeat: boolean): void {
   const subject = knownSubject(tables, request)
   const { policyType, resource } = decodeHeader(DeleteAclHeader, request.extFields)
-  if (!tables.subjects.includes(subject)) throw failed('The acl is not exist.')
-  if (resource === '') return tables.putPolicies(subject, NO_POLICIES)
+  if (!mayRepeat && !tables.subjects.includes(subject)) throw failed('The acl is not exist.')
+  if (resource === '') {
+    tables.putPolicies(subject, NO_POLICIES)
+    return
+  }
   const unwanted = resourceOf(resource)
   const without = (entries: readonly PolicyEntry[]) =>
     entries.filter((entry) => entry.resource !== unwanted)
@@ -174,7 +185,7 @@ async function deletePolicies(tables: AccessTables, request: RemotingCommand): P
     policyTypeOf(policyType) === 'Custom'
       ? { custom: without(custom), defaults }
       : { custom, defaults: without(defaults) }
-  return tables.putPolicies(subject, next)
+  tables.putPolicies(subject, next)
 }
 
 /** The user whose permissions a request is about. @throws {BrokerError} NO_PERMISSION */

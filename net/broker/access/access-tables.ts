@@ -6,6 +6,7 @@ import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { replaceFile } from '../../../engine/base/replace-file.ts'
 import {
+  decodeBody,
   decodeFile,
   encodeBody,
   type JsonShape,
@@ -15,9 +16,11 @@ import {
 } from '../../protocol/json-shape.ts'
 import { ConfigFileError } from '../base/config-file-error.ts'
 import type { Action } from '../base/permissions.ts'
+import { TableJournal } from '../base/table-journal.ts'
 import { NO_POLICIES, type Policies, type PolicyEntry } from './decision.ts'
 
 const FILE_MODE = 0o600
+const SUBJECT_PREFIX = 'User:'
 
 /** A user. `Super` users may do everything. */
 export interface AccessUser {
@@ -47,22 +50,25 @@ const SavedAccess: JsonShape<SavedAccess> = object({
   policies: list(object({ subject: text, custom: entries, defaults: entries })),
 })
 
+/** @param userName the user whose account or policies have changed; undefined for any user */
+type AccessListener = (userName: string | undefined) => void
+
 export class AccessTables {
   readonly #path: string
   readonly #users = new Map<string, AccessUser>()
   /** By subject, such as `User:alice`. */
   readonly #policies = new Map<string, Policies>()
   #saving: Promise<void> = Promise.resolve()
+  #isSaved = true
+  readonly #listeners: AccessListener[] = []
+  readonly journal = new TableJournal()
   /** Changes with every change of a user or policy. */
   version = 0
 
   /** @throws {ConfigFileError} `BROKER_TABLE_UNREADABLE` */
   constructor(workDirectory: string) {
     this.#path = join(workDirectory, 'access.json')
-    if (!existsSync(this.#path)) return
-    const saved = this.#read()
-    for (const user of saved.users) this.#users.set(user.name, user)
-    for (const { subject, ...policies } of saved.policies) this.#policies.set(subject, policies)
+    if (existsSync(this.#path)) this.#take(this.#read())
   }
 
   /** Sorted by name, as RocketMQ shows them. */
@@ -80,6 +86,10 @@ export class AccessTables {
     return this.users.some(({ type, status }) => type === 'Super' && status === 'enable')
   }
 
+  onChange(listener: AccessListener): void {
+    this.#listeners.push(listener)
+  }
+
   user(name: string): AccessUser | undefined {
     return this.#users.get(name)
   }
@@ -88,59 +98,88 @@ export class AccessTables {
     return this.#policies.get(subject) ?? NO_POLICIES
   }
 
-  putUser(user: AccessUser): Promise<void> {
+  putUser(user: AccessUser): void {
     this.#users.set(user.name, user)
-    return this.#save()
+    this.#changed(user.name)
   }
 
-  removeUser(name: string): Promise<void> {
+  removeUser(name: string): void {
     this.#users.delete(name)
     this.#policies.delete(subjectOf(name))
-    return this.#save()
+    this.#changed(name)
   }
 
   /** Without any entry, the subject goes. */
-  putPolicies(subject: string, policies: Policies): Promise<void> {
+  putPolicies(subject: string, policies: Policies): void {
     const isEmpty = policies.custom.length + policies.defaults.length === 0
     if (isEmpty) this.#policies.delete(subject)
     else this.#policies.set(subject, policies)
-    return this.#save()
+    this.#changed(subject.slice(SUBJECT_PREFIX.length))
   }
 
-  /** Takes over all users and policies of a master. */
-  adopt(users: readonly AccessUser[], policies: ReadonlyMap<string, Policies>): Promise<void> {
+  /** All users and policies, as in the file. */
+  snapshot(): Buffer {
+    const policies = [...this.#policies].map(([subject, own]) => ({ subject, ...own }))
+    return encodeAccess({ users: this.users, policies })
+  }
+
+  /** Takes over a {@link snapshot}. One without users would end all access, and is ignored. */
+  adopt(snapshot: Buffer): void {
+    const adopted = decodeBody(SavedAccess, snapshot)
+    if (adopted.users.length === 0) return
+    this.#take(adopted)
+    this.#apply(undefined)
+  }
+
+  /** Writes all changes to the disk. One save follows the other, and writes the newest tables. */
+  save(): Promise<void> {
+    const saved = this.#saving.then(async () => {
+      if (this.#isSaved) return
+      this.#isSaved = true
+      await replaceFile(this.#path, this.snapshot(), FILE_MODE)
+    })
+    // The caller gets the error. The next save tries again.
+    this.#saving = saved.catch(() => {
+      this.#isSaved = false
+    })
+    return saved
+  }
+
+  #take({ users, policies }: SavedAccess): void {
     this.#users.clear()
     for (const user of users) this.#users.set(user.name, user)
     this.#policies.clear()
-    for (const [subject, own] of policies) this.#policies.set(subject, own)
-    return this.#save()
+    for (const { subject, ...own } of policies) this.#policies.set(subject, own)
   }
 
   #read(): SavedAccess {
     try {
       return decodeFile(SavedAccess, readFileSync(this.#path))
     } catch (cause) {
-      const message = `${this.#path} cannot be read, and without it nobody would be let in`
+      const message = `${this.#path} cannot be read, and no user can authenticate without it`
       throw new ConfigFileError('BROKER_TABLE_UNREADABLE', message, { cause })
     }
   }
 
-  /** One save after the other. Each writes the newest tables. */
-  #save(): Promise<void> {
+  #changed(userName: string): void {
+    this.journal.note()
+    this.#apply(userName)
+  }
+
+  #apply(userName: string | undefined): void {
     this.version += 1
-    const saved = this.#saving.then(async () => {
-      const policies = [...this.#policies].map(([subject, own]) => ({ subject, ...own }))
-      const contents = encodeBody(SavedAccess, { users: this.users, policies })
-      await replaceFile(this.#path, contents, FILE_MODE)
-    })
-    // The caller gets the error. The next save only waits for the end.
-    this.#saving = saved.catch(() => undefined)
-    return saved
+    this.#isSaved = false
+    for (const listener of this.#listeners) listener(userName)
   }
 }
 
+/** The content of the file, and of a snapshot. */
+export function encodeAccess(access: SavedAccess): Buffer {
+  return encodeBody(SavedAccess, access)
+}
+
 export function subjectOf(userName: string): string {
-  return `User:${userName}`
+  return SUBJECT_PREFIX + userName
 }
 
 export const ACTIONS: readonly (Action | 'All')[] = [

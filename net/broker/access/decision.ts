@@ -3,7 +3,7 @@
  * the entries that match, the most specific one decides, and among equals a denial. Default entries
  * count only when no custom one matches.
  */
-import { BlockList, isIP, isIPv4 } from 'node:net'
+import { isWithin } from '../../remoting/address-ranges.ts'
 import type { Action, Need, ResourceType } from '../base/permissions.ts'
 
 export interface PolicyEntry {
@@ -34,26 +34,51 @@ export interface Asker {
 /** The entry that decides about a need; undefined when none covers it, which means no. */
 export function decidingEntry(need: Need, asker: Asker): PolicyEntry | undefined {
   const { custom, defaults } = asker.policies
-  return bestOf(custom, need, asker) ?? bestOf(defaults, need, asker)
+  const applying = (entries: readonly PolicyEntry[]) =>
+    entries.filter((entry) => applies(entry, need, asker))
+  const own = applying(custom)
+  return bestOf(own, [], need, asker) ?? bestOf(applying(defaults), own, need, asker)
 }
 
+/** Whether an entry is about the action and the source address. */
+function applies({ actions, sourceIps }: PolicyEntry, need: Need, { sourceIp }: Asker): boolean {
+  return (
+    need.actions.some((action) => actions.includes(action) || actions.includes('All')) &&
+    (sourceIps.length === 0 || isWithin(sourceIp, sourceIps))
+  )
+}
+
+/** @param overriding entries that come before all `entries` */
 function bestOf(
   entries: readonly PolicyEntry[],
+  overriding: readonly PolicyEntry[],
   need: Need,
-  { sourceIp, clusterName }: Asker,
+  { clusterName }: Asker,
 ): PolicyEntry | undefined {
   const name = need.type === 'Cluster' && need.name === '' ? clusterName : need.name
-  const matching = entries.filter(
-    ({ resource, actions, sourceIps }) =>
-      matchesResource(resource, need.type, name) &&
-      need.actions.some((action) => actions.includes(action) || actions.includes('All')) &&
-      (sourceIps.length === 0 || isWithin(sourceIp, sourceIps)),
-  )
+  const matching = entries.filter((entry) => {
+    if (!matchesResource(entry.resource, need.type, name)) return false
+    if (need.isExact !== true || !entry.resource.endsWith('*')) return true
+    return !need.actions.includes('Pub') && allowsAllTopics(entry, entries, overriding)
+  })
   return matching.sort(
     (left, right) =>
       precisionOf(right.resource) - precisionOf(left.resource) ||
       Number(right.decision === 'Deny') - Number(left.decision === 'Deny'),
   )[0]
+}
+
+/** A user who may consume every topic learns nothing from one that holds messages of others. */
+function allowsAllTopics(
+  { decision, resource }: PolicyEntry,
+  peers: readonly PolicyEntry[],
+  overriding: readonly PolicyEntry[],
+): boolean {
+  if (decision !== 'Allow' || (resource !== '*' && resource !== 'Topic:*')) return false
+  const stronger = peers.filter((peer) => precisionOf(peer.resource) >= precisionOf(resource))
+  return ![...overriding, ...stronger].some((other) => {
+    return other.decision === 'Deny' && /^(\*$|Topic:)/.test(other.resource)
+  })
 }
 
 function matchesResource(resource: string, type: ResourceType, name: string): boolean {
@@ -73,35 +98,4 @@ function precisionOf(resource: string): number {
 function splitResource(resource: string): readonly [type: string, pattern: string] {
   const colon = resource.indexOf(':')
   return [resource.slice(0, colon), resource.slice(colon + 1)]
-}
-
-/** The parsed addresses of entries, which never change. */
-const parsedRanges = new WeakMap<readonly string[], BlockList>()
-
-/** @param ranges addresses, and networks such as `10.0.0.0/8` */
-function isWithin(address: string, ranges: readonly string[]): boolean {
-  let list = parsedRanges.get(ranges)
-  if (list === undefined) {
-    list = new BlockList()
-    for (const range of ranges) {
-      const [network = '', bits] = range.split('/')
-      const family = familyOf(network)
-      if (bits === undefined) list.addAddress(network, family)
-      else list.addSubnet(network, Number(bits), family)
-    }
-    parsedRanges.set(ranges, list)
-  }
-  return list.check(address, familyOf(address))
-}
-
-function familyOf(address: string): 'ipv4' | 'ipv6' {
-  return isIPv4(address) ? 'ipv4' : 'ipv6'
-}
-
-/** Whether a text is an address, or a network such as `10.0.0.0/8`. */
-export function isAddressRange(text: string): boolean {
-  const [address = '', bits, ...more] = text.split('/')
-  const bitsMax = { 0: -1, 4: 32, 6: 128 }[isIP(address)] ?? -1
-  if (bitsMax < 0 || more.length > 0) return false
-  return bits === undefined || (/^\d{1,3}$/.test(bits) && Number(bits) <= bitsMax)
 }

@@ -1,26 +1,22 @@
-import type { Logger } from '../../../engine/base/logger.ts'
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
 import type { RemotingClient } from '../../remoting/remoting-client.ts'
+import type { ServerList } from '../../remoting/server-list.ts'
 import { Capabilities } from '../base/capabilities.ts'
 import type { ConsumerOffsets } from '../offsets/consumer-offsets.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
-import { ScheduleService } from '../schedule/schedule-service.ts'
-import type { BrokerStats } from '../stats/broker-stats.ts'
+import { ScheduleService, type ScheduleServiceParts } from '../schedule/schedule-service.ts'
 import { EscapeBridge } from './escape-bridge.ts'
 import { EscapeScheduler } from './escape-scheduler.ts'
 import { TimedDeliveries } from './timed-deliveries.ts'
 import { UndecidedHalves } from './undecided-halves.ts'
 import type { WaitingTimers } from './waiting-timers.ts'
 
-export interface ActingDeliveriesParts {
+export interface ActingDeliveriesParts extends Omit<ScheduleServiceParts, 'scheduler'> {
   readonly config: BrokerConfig
   readonly client: RemotingClient
-  readonly store: ThreadedStore
+  readonly nameServers: ServerList
   readonly offsets: ConsumerOffsets
-  readonly stats: BrokerStats
   /** The master's messages with a delivery time. */
   readonly waiting: WaitingTimers
-  readonly logger: Logger
 }
 
 /**

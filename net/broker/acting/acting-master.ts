@@ -13,22 +13,24 @@ import type { Capability } from '../base/capability.ts'
 import type { Route } from '../base/routes.ts'
 import type { RuntimeRows } from '../base/runtime-rows.ts'
 import type { Slave } from '../replication/slave.ts'
+import type { TimerProgressTable } from '../timer/timer-progress.ts'
 import { type ActingDeliveriesParts, startDeliveries } from './acting-deliveries.ts'
 import { groupMembers } from './group-members.ts'
-import { MasterTimer } from './master-timer.ts'
 import { savedProgressRoutes } from './saved-progress.ts'
+import { WaitingTimers } from './waiting-timers.ts'
 
 /** How long deliveries rest after a master has asked how far they are, in ms. */
 const YIELD_MS = 10_000
 
 export interface ActingMasterParts extends Omit<ActingDeliveriesParts, 'waiting'> {
-  readonly slave: Pick<Slave, 'link' | 'ask' | 'isActing'>
+  readonly slave: Pick<Slave, 'link' | 'isActing'>
+  readonly timer: { readonly progress: TimerProgressTable }
 }
 
 export class ActingMaster implements Capability {
   readonly routes: readonly Route[]
   readonly #parts: ActingMasterParts
-  readonly #timer: MasterTimer | undefined
+  readonly #waiting: WaitingTimers | undefined
   #deliveries: Capabilities | undefined
   /** Resolves when deliveries that were stopped are saved. */
   #stopped: Promise<void> = Promise.resolve()
@@ -38,7 +40,10 @@ export class ActingMaster implements Capability {
 
   constructor(parts: ActingMasterParts) {
     this.#parts = parts
-    if (parts.config.enableRemoteEscape) this.#timer = new MasterTimer(parts)
+    const waiting = parts.config.enableRemoteEscape
+      ? new WaitingTimers(parts.store, parts.logger)
+      : undefined
+    this.#waiting = waiting
     this.routes = [
       [
         RequestCode.NOTIFY_MIN_BROKER_ID_CHANGE,
@@ -47,7 +52,7 @@ export class ActingMaster implements Capability {
           return createResponse(request, ResponseCode.SUCCESS)
         },
       ],
-      ...savedProgressRoutes({ ...parts, timedProgress: this.#timer?.progress }).map(
+      ...savedProgressRoutes({ ...parts, timedProgress: waiting && (() => waiting.progress) }).map(
         ([code, answer]): Route => {
           return [
             code,
@@ -63,8 +68,13 @@ export class ActingMaster implements Capability {
 
   everySecond(nowMs: number): void {
     this.#deliveries?.everySecond(nowMs)
-    this.#timer?.everySecond()
+    this.#waiting?.refresh()
     this.#lookAgain()
+  }
+
+  onTablesCopied(): void {
+    // A master without progress has delivered nothing.
+    this.#waiting?.noteMaster(this.#parts.timer.progress.value ?? { nextSlotMs: 0, queueOffset: 0 })
   }
 
   onTopicChange(topic: string, isDeleted: boolean): void {
@@ -80,7 +90,7 @@ export class ActingMaster implements Capability {
     this.#yieldUntilMs = Number.POSITIVE_INFINITY
     await this.#looking
     await this.#stopDeliveries()
-    await this.#timer?.close()
+    await this.#waiting?.close()
   }
 
   #lookAgain(): void {
@@ -94,7 +104,7 @@ export class ActingMaster implements Capability {
       // Without an answer nobody knows, so nothing changes.
       if (members !== undefined) await this.#change(this.#isNext(members))
     } catch (error) {
-      logger.error(`cannot stand in for the master: ${describeError(error)}`)
+      logger.error(`cannot become the acting master: ${describeError(error)}`)
     } finally {
       this.#looking = undefined
     }
@@ -115,14 +125,14 @@ export class ActingMaster implements Capability {
       slave.isActing = isActing
       logger.info(
         isActing
-          ? `${config.brokerName} has no master: this slave stands in for it`
-          : `${config.brokerName} has a master again, or another slave stands in for it`,
+          ? `${config.brokerName} has no master: this slave is the acting master`
+          : `${config.brokerName} has a master again, or another acting master`,
       )
     }
     if (!isActing || slave.link.isConnected) return this.#stopDeliveries()
-    if (this.#timer === undefined || performance.now() < this.#yieldUntilMs) return
+    if (this.#waiting === undefined || performance.now() < this.#yieldUntilMs) return
     await this.#stopped
-    this.#deliveries ??= startDeliveries({ ...this.#parts, waiting: this.#timer.waiting })
+    this.#deliveries ??= startDeliveries({ ...this.#parts, waiting: this.#waiting })
   }
 
   /** A master that returns asks how far deliveries are. From then on they are its own. */

@@ -7,6 +7,7 @@ import { SendMessageRequestHeaderV2, toShortNames } from '../../protocol/send-me
 import { AUTO_CREATE_TOPIC } from '../../protocol/system-topics.ts'
 import type { RemotingClient } from '../../remoting/remoting-client.ts'
 import { createRequest, type RemotingCommand } from '../../remoting/remoting-command.ts'
+import type { ServerList } from '../../remoting/server-list.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import { EscapeRoutes, type EscapeTarget } from './escape-routes.ts'
 import type { EscapedMessage } from './escaped-message.ts'
@@ -24,6 +25,7 @@ const STORED_CODES: ReadonlySet<number> = new Set([
 export interface EscapeBridgeParts {
   readonly config: BrokerConfig
   readonly client: RemotingClient
+  readonly nameServers: ServerList
   readonly logger: Logger
 }
 
@@ -65,7 +67,7 @@ export class EscapeBridge {
       const request = this.#request(target, message)
       const answer = await this.#parts.client.invoke(target.address, request, TIMEOUT_MS)
       if (STORED_CODES.has(answer.code)) return undefined
-      return `${target.brokerName} refuses: ${answer.remark ?? `code ${answer.code}`}`
+      return `${target.brokerName} rejected the send: ${answer.remark ?? `code ${answer.code}`}`
     } catch (error) {
       return describeError(error)
     }

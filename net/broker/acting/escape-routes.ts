@@ -10,6 +10,7 @@ import {
 } from '../../protocol/topic-route.ts'
 import type { RemotingClient } from '../../remoting/remoting-client.ts'
 import { createRequest } from '../../remoting/remoting-command.ts'
+import type { ServerList } from '../../remoting/server-list.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 
 const TIMEOUT_MS = 3_000
@@ -18,7 +19,8 @@ const KNOWN_MS = 30_000
 const UNKNOWN_MS = 1_000
 
 export interface EscapeRoutesParts {
-  readonly config: Pick<BrokerConfig, 'namesrvAddresses' | 'brokerName'>
+  readonly config: Pick<BrokerConfig, 'brokerName'>
+  readonly nameServers: ServerList
   readonly client: Pick<RemotingClient, 'invoke'>
 }
 
@@ -61,13 +63,13 @@ export class EscapeRoutes {
   }
 
   async #ask(topic: string): Promise<readonly EscapeTarget[]> {
-    const { config, client } = this.#parts
+    const { nameServers, client } = this.#parts
     const extFields = encodeHeaderFields(GetRouteInfoRequestHeader, {
       topic,
       acceptStandardJsonOnly: true,
     })
     const request = createRequest(RequestCode.GET_ROUTEINFO_BY_TOPIC, { extFields })
-    for (const address of config.namesrvAddresses) {
+    for (const address of nameServers.addresses) {
       try {
         const { code, body } = await client.invoke(address, request, TIMEOUT_MS)
         if (code === ResponseCode.SUCCESS) return this.#targetsIn(decodeBody(TopicRouteData, body))

@@ -8,12 +8,14 @@ import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import type { RemotingClient } from '../../remoting/remoting-client.ts'
 import { createRequest } from '../../remoting/remoting-command.ts'
+import type { ServerList } from '../../remoting/server-list.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 
 const TIMEOUT_MS = 3_000
 
 export interface GroupMembersParts {
-  readonly config: Pick<BrokerConfig, 'namesrvAddresses' | 'clusterName' | 'brokerName'>
+  readonly config: Pick<BrokerConfig, 'clusterName' | 'brokerName'>
+  readonly nameServers: ServerList
   readonly client: Pick<RemotingClient, 'invoke'>
 }
 
@@ -24,10 +26,8 @@ export interface GroupMembersParts {
 export async function groupMembers(
   parts: GroupMembersParts,
 ): Promise<ReadonlyMap<number, string> | undefined> {
-  const { config } = parts
-  const answers = await Promise.allSettled(
-    config.namesrvAddresses.map((address) => membersAt(address, parts)),
-  )
+  const addresses = await parts.nameServers.resolve()
+  const answers = await Promise.allSettled(addresses.map((address) => membersAt(address, parts)))
   const known = answers.filter((answer) => answer.status === 'fulfilled')
   if (known.length === 0) return undefined
   return new Map(known.flatMap(({ value }) => [...value]))

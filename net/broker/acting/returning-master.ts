@@ -18,6 +18,7 @@ import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import type { RemotingClient } from '../../remoting/remoting-client.ts'
 import { createRequest } from '../../remoting/remoting-command.ts'
+import type { ServerList } from '../../remoting/server-list.ts'
 import { ConsumerOffsets } from '../offsets/consumer-offsets.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import { DelayOffsets } from '../schedule/delay-offsets.ts'
@@ -29,6 +30,7 @@ const TIMEOUT_MS = 3_000
 export interface ReturningMasterParts {
   readonly config: BrokerConfig
   readonly client: RemotingClient
+  readonly nameServers: ServerList
   readonly store: ThreadedStore
   readonly logger: Logger
 }
@@ -41,7 +43,7 @@ export async function takeOverFromSlaves(parts: ReturningMasterParts): Promise<v
   if (config.namesrvAddresses.length === 0) return
   const members = await groupMembers(parts)
   if (members === undefined) {
-    logger.warn('no name server answers: what slaves did meanwhile is not taken over')
+    logger.warn('no name server responds: the offsets of slaves are not taken over')
   }
   for (const [brokerId, address] of members ?? []) {
     // The name servers may still know this broker from before.
@@ -69,11 +71,11 @@ async function takeOverFrom(
   }
   // This question ends the slave's deliveries, so what it answers afterwards is final.
   const delivered = decodeBody(DelayOffsetTable, await ask(RequestCode.GET_ALL_DELAY_OFFSET))
-  const delays = new DelayOffsets(store.layout.config, logger)
+  const delays = new DelayOffsets(store.layout.config, logger, async () => true)
   for (const [level, offset] of delivered.offsetTable) {
     if (offset > delays.get(level)) delays.set(level, offset)
   }
-  await delays.save(async () => true)
+  await delays.save()
 
   await takeOverTimer(await ask(RequestCode.GET_TIMER_CHECK_POINT), store.layout)
 

@@ -1,25 +1,20 @@
 /**
- * A slave's answers about deliveries, from its files: GET_ALL_DELAY_OFFSET (45) and
+ * A slave's responses about deliveries: GET_ALL_DELAY_OFFSET (45) and
  * GET_TIMER_CHECK_POINT (60). A master that returns asks for both.
  */
-import { join } from 'node:path'
-import { readWholeFile } from '../../../engine/file/file-system.ts'
-import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
 import { encodeTimerCheck } from '../../../engine/format/timer-format.ts'
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
-import { DelayOffsetTable } from '../../protocol/delay-offset.ts'
-import { encodeBody } from '../../protocol/json-shape.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { createResponse } from '../../remoting/remoting-command.ts'
 import type { Route } from '../base/routes.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
+import type { DelayTables } from '../schedule/delay-tables.ts'
 import type { DeliveredElsewhere } from '../timer/delivered-elsewhere.ts'
 import { timerSyncRoutes } from '../timer/timer-sync.ts'
 
 export interface SavedProgressParts {
   readonly config: Pick<BrokerConfig, 'timerWheelEnable'>
-  readonly store: ThreadedStore
+  readonly delays: Pick<DelayTables, 'offsets'>
   /** How far this slave has delivered timed messages. @default not at all */
   readonly timedProgress?: (() => DeliveredElsewhere) | undefined
 }
@@ -27,16 +22,14 @@ export interface SavedProgressParts {
 const NOTHING: DeliveredElsewhere = { fromMs: 0, untilMs: 0, queueOffset: 0 }
 
 export function savedProgressRoutes(parts: SavedProgressParts): readonly Route[] {
-  const { config, store, timedProgress = () => NOTHING } = parts
-  const path = join(store.layout.config, 'delayOffset.json')
+  const { config, delays, timedProgress = () => NOTHING } = parts
   return [
     [
       RequestCode.GET_ALL_DELAY_OFFSET,
-      (request) => {
-        const nothing = { dataVersion: undefined, offsetTable: new Map() }
-        const saved = readWholeFile(nodeFileSystem(), path)
-        const body = saved ?? encodeBody(DelayOffsetTable, nothing)
-        return createResponse(request, ResponseCode.SUCCESS, { body })
+      async (request) => {
+        // RocketMQ's master takes over only a newer version, which a save makes.
+        await delays.offsets.save()
+        return createResponse(request, ResponseCode.SUCCESS, { body: delays.offsets.snapshot() })
       },
     ],
     ...timerSyncRoutes({

@@ -12,8 +12,11 @@ import { createDueMessage, type DueMessage } from '../../../engine/timer/due-hea
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
 import type { Capability } from '../base/capability.ts'
 import { DeliverOutcome, type DeliverySource } from '../base/delivery-scheduler.ts'
-import { OriginalMessage } from '../base/original-message.ts'
-import type { BrokerStats } from '../stats/broker-stats.ts'
+import {
+  type DeliveryContext,
+  type OriginalMessage,
+  originalMessageOf,
+} from '../base/original-message.ts'
 import { TimedRecord } from '../timer/timed-record.ts'
 import type { EscapeScheduler } from './escape-scheduler.ts'
 import type { WaitingTimers } from './waiting-timers.ts'
@@ -25,9 +28,8 @@ const TIMER_MS_MAX = 500
 /** Pause after a failure, in ms. */
 const RETRY_MS = 500
 
-export interface TimedDeliveriesParts {
+export interface TimedDeliveriesParts extends DeliveryContext {
   readonly store: ThreadedStore
-  readonly stats: BrokerStats
   readonly waiting: WaitingTimers
   readonly scheduler: EscapeScheduler
   readonly logger: Logger
@@ -45,12 +47,8 @@ export class TimedDeliveries implements Capability {
   #isClosed = false
 
   constructor(parts: TimedDeliveriesParts) {
-    const { store, stats } = parts
     this.#parts = parts
-    this.#original = new OriginalMessage({
-      tail: (topic, queueId) => store.tail(topic, queueId),
-      stats: (topic) => stats.sendStats(topic),
-    })
+    this.#original = originalMessageOf(parts)
     this.#lanes = Array.from({ length: LANE_COUNT }, () => new Lane(this))
     this.wake()
   }
@@ -62,7 +60,7 @@ export class TimedDeliveries implements Capability {
 
   everySecond(): void {
     const { waiting } = this.#parts
-    waiting.pass(Date.now())
+    waiting.pass(this.#parts.store.log.clock())
     // Messages may have been read since.
     this.wake()
   }
@@ -78,7 +76,7 @@ export class TimedDeliveries implements Capability {
     while (!scheduler.isLimitReached) {
       if (this.#isReading || !waiting.isReady || !waiting.hasCaughtUp) return DeliverOutcome.IDLE
       if (!waiting.get(next)) return DeliverOutcome.IDLE
-      const leftMs = next.dueMs - Date.now()
+      const leftMs = next.dueMs - this.#parts.store.log.clock()
       if (leftMs > 0) return this.#waitFor(leftMs)
       const slice = store.reader.slice(next.physicalOffset, next.recordBytes)
       if (slice !== undefined && !store.reader.isInMemory(slice)) return this.#readFromDisk(slice)
@@ -87,7 +85,7 @@ export class TimedDeliveries implements Capability {
       if (fault === undefined) return DeliverOutcome.IDLE
       if (fault !== '') {
         const { physicalOffset } = next
-        const message = `the timed message at offset ${physicalOffset} is not delivered`
+        const message = `the scheduled message at offset ${physicalOffset} is not delivered`
         this.#parts.logger.error(`${message}: ${fault}`)
       }
       waiting.drop()
@@ -109,7 +107,7 @@ export class TimedDeliveries implements Capability {
     this.#isClosed = true
     clearTimeout(this.#timer)
     await this.#parts.scheduler.close()
-    this.#parts.waiting.pass(Date.now())
+    this.#parts.waiting.pass(this.#parts.store.log.clock())
   }
 
   /**
@@ -124,6 +122,7 @@ export class TimedDeliveries implements Capability {
     if (verdict !== RecordVerdict.WHOLE) return verdict
     this.#record.read(bytes, this.#view)
     if (waiting.isVoid(this.#record, this.#next.physicalOffset)) return ''
+    if (this.#original.isOrphaned(bytes, this.#view)) return ''
     if (this.#original.take(bytes, this.#view) === undefined) {
       return 'it has no valid REAL_TOPIC and REAL_QID'
     }
@@ -150,7 +149,7 @@ export class TimedDeliveries implements Capability {
     this.#parts.store.warm(ranges).then(
       () => resume(0),
       (error: unknown) => {
-        this.#parts.logger.error(`cannot read timed messages: ${describeError(error)}`)
+        this.#parts.logger.error(`cannot read scheduled messages: ${describeError(error)}`)
         resume(RETRY_MS)
       },
     )

@@ -14,7 +14,7 @@ import { InternalQueue, QueueStep } from '../base/internal-queue.ts'
 import { setQueue, sourceOfRecord } from '../base/message-source.ts'
 import type { ConsumerOffsets } from '../offsets/consumer-offsets.ts'
 import { offsetsIn } from '../transaction/op-messages.ts'
-import { TRANSACTION_GROUP, TransactionProgress } from '../transaction/transaction-progress.ts'
+import { savedTransactionOffsets, TRANSACTION_GROUP } from '../transaction/transaction-progress.ts'
 import type { EscapeScheduler } from './escape-scheduler.ts'
 
 /** Pause after a failure, in ms. */
@@ -43,7 +43,7 @@ export class UndecidedHalves implements Capability, DeliverySource {
 
   constructor({ store, offsets, scheduler, logger }: UndecidedHalvesParts) {
     this.#scheduler = scheduler
-    const start = new TransactionProgress(store, offsets).load()
+    const start = savedTransactionOffsets(store, offsets)
     const parts = {
       store,
       logger,

@@ -4,6 +4,8 @@
  * gone.
  */
 import { setTimeout as delay, setImmediate as nextTick } from 'node:timers/promises'
+import { describeError } from '../../../engine/base/errors.ts'
+import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { MIB } from '../../../engine/base/units.ts'
 import { SECOND_MS, type TimerCheck } from '../../../engine/format/timer-format.ts'
@@ -32,11 +34,12 @@ interface Newer {
 
 export class WaitingTimers {
   readonly #store: ThreadedStore
+  readonly #log: LimitedLogger
   readonly #queue: InternalQueue
   readonly #record = new TimedRecord()
   readonly #heap = new DueHeap()
   readonly #first = createDueMessage()
-  /** By unique key. */
+  /** By `TimedRecord.key`. */
   readonly #newer = new Map<string, Newer>()
   /** Messages on their way to another broker. */
   readonly #sending = new Set<DueMessage>()
@@ -53,6 +56,7 @@ export class WaitingTimers {
 
   constructor(store: ThreadedStore, logger: Logger) {
     this.#store = store
+    this.#log = new LimitedLogger(logger)
     this.#saved = readDeliveredElsewhere(store.layout.work)
     this.#fromMs = this.#saved?.fromMs
     this.#nextSlotMs = this.#saved?.untilMs ?? 0
@@ -98,12 +102,16 @@ export class WaitingTimers {
     this.#forgetOld()
   }
 
-  /** Reads the messages that are stored and not read yet. */
-  read(): Promise<void> {
-    this.#reading ??= this.#readAll().finally(() => {
-      this.#reading = undefined
-    })
-    return this.#reading
+  /** Reads the messages that are stored and not read yet, and saves the progress. */
+  refresh(): void {
+    this.#reading ??= this.#readAll()
+      .then(() => this.#save())
+      .catch((error: unknown) => {
+        this.#log.warn('timers', `cannot follow the master's timer: ${describeError(error)}`)
+      })
+      .finally(() => {
+        this.#reading = undefined
+      })
   }
 
   /** Reads the message that is due next. @returns false when none waits */
@@ -112,8 +120,8 @@ export class WaitingTimers {
   }
 
   /** Whether a message was recalled, or stored again. */
-  isVoid({ uniqueKey }: TimedRecord, physicalOffset: number): boolean {
-    const newer = this.#newer.get(uniqueKey ?? '')
+  isVoid({ key }: TimedRecord, physicalOffset: number): boolean {
+    const newer = this.#newer.get(key)
     return newer !== undefined && physicalOffset < newer.physicalOffset
   }
 
@@ -152,7 +160,7 @@ export class WaitingTimers {
   }
 
   /** Saves what a restart, or the next master on this store, has to know. */
-  async save(): Promise<void> {
+  async #save(): Promise<void> {
     const { progress } = this
     const { fromMs, untilMs, queueOffset } = this.#saved ?? { fromMs: -1 }
     const isSaved = progress.fromMs === fromMs && progress.untilMs === untilMs
@@ -165,6 +173,7 @@ export class WaitingTimers {
     this.#isClosed = true
     this.#resume(0)
     await this.#reading
+    await this.#save()
   }
 
   async #readAll(): Promise<void> {
@@ -194,9 +203,9 @@ export class WaitingTimers {
     if (!record.describe(view)) return
     const { slotMs, dueMs, physicalOffset, recordBytes } = record.message
     if (slotMs < this.#nextSlotMs && view.queueOffset < this.#doneOffset) return
-    const key = record.cancelledKey ?? (record.isCopy ? record.uniqueKey : undefined)
-    if (key !== undefined) this.#newer.set(key, { slotMs, physicalOffset })
-    if (record.cancelledKey !== undefined) return
+    const { isTombstone, isCopy } = record
+    if (isTombstone || isCopy) this.#newer.set(record.key, { slotMs, physicalOffset })
+    if (isTombstone) return
     this.#heap.push({ ...createDueMessage(), dueMs, physicalOffset, recordBytes })
   }
 

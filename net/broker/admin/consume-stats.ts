@@ -66,9 +66,10 @@ export async function allConsumeStats(
   for (const { groupName } of [...parts.groups.values()]) {
     const ofGroup: ConsumeStats[] = []
     for (const topic of subscribedTopics(parts, groupName, topicsOf.get(groupName) ?? [])) {
-      const config = parts.topics.find(topic)?.config
-      if (config === undefined || (orderedOnly && !config.order)) continue
-      ofGroup.push(await topicProgress(parts, groupName, topic, config.writeQueueNums))
+      const found = parts.topics.find(topic)
+      if (found === undefined || (orderedOnly && !found.config.order)) continue
+      // Java lists only write queues, which hides the lag in queues that are being drained.
+      ofGroup.push(await topicProgress(parts, groupName, topic, found.queueCount))
     }
     for (const [, offset] of ofGroup.flatMap(({ offsetTable }) => offsetTable)) {
       totalDiff += offset.brokerOffset - offset.consumerOffset
@@ -134,9 +135,8 @@ function subscribedTopics(
   group: string,
   candidates: readonly string[],
 ): readonly string[] {
-  const subscriptions = clients.consumerGroup(group)?.subscriptions
-  if (subscriptions === undefined || subscriptions.size === 0) return candidates
-  return candidates.filter((name) => subscriptions.has(name))
+  const connected = clients.consumerGroup(group)
+  return candidates.filter((name) => connected?.hasLeftTopic(name) !== true)
 }
 
 async function queueProgress(

@@ -24,7 +24,7 @@ export async function consumeTimeSpans(
   parts: TimeSpanParts,
   { topic, group }: QueryConsumeTimeSpanRequestHeader,
 ): Promise<QueueTimeSpan[]> {
-  const queueCount = parts.topics.existing(topic).config.writeQueueNums
+  const { queueCount } = parts.topics.existing(topic)
   const spans: QueueTimeSpan[] = []
   for (let queueId = 0; queueId < queueCount; queueId += 1) {
     const offset = parts.offsets.get(group, topic, queueId)

@@ -71,7 +71,7 @@ function switchTimerEngine(
   if (engine === FILE_ENGINE) return done(request, 'switch timer engine success')
   throw invalid(
     engine === ROCKSDB_ENGINE
-      ? 'this broker keeps timed messages in files only (engine F), and nothing in RocksDB'
+      ? 'this broker keeps scheduled messages in files only (engine F), and nothing in RocksDB'
       : `${TIMER_ENGINE} is ${engine}, but must be ${FILE_ENGINE}`,
   )
 }

@@ -36,12 +36,12 @@ function storeCheck({ isBuilding, isFlushing, log }: ThreadedStore): HealthCheck
   const { obstacle, refusal } = log
   const name = 'store'
   const ailing = { name, isHealthy: false, needsRestart: true }
-  if (!isFlushing) return { ...ailing, text: 'writes nothing to the disk any more: see its log' }
-  if (!isBuilding) return { ...ailing, text: 'hands out no new messages any more: see its log' }
+  if (!isFlushing) return { ...ailing, text: 'has stopped flushing: see its log' }
+  if (!isBuilding) return { ...ailing, text: 'has stopped building consume queues: see its log' }
   if (obstacle === undefined) {
-    return { name, isHealthy: true, needsRestart: false, text: 'takes messages' }
+    return { name, isHealthy: true, needsRestart: false, text: 'accepts messages' }
   }
-  const text = `refuses messages: ${describeError(obstacle)}`
+  const text = `rejects messages: ${describeError(obstacle)}`
   return { ...ailing, needsRestart: refusal !== undefined, text }
 }
 

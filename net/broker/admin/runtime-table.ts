@@ -79,6 +79,7 @@ async function diskRows(layout: StoreLayout): Promise<RuntimeRows> {
     [layout.root, layout.consumeQueue, ...layout.logFolders].map(diskUsage),
   )
   const logRatios = logs.map((log) => log?.usedRatio ?? NOTHING_STORED)
+  const emptiest = logs[logRatios.indexOf(Math.min(...logRatios))]
   const total = byteCountText(root?.totalBytes ?? 0)
   const free = byteCountText(root?.freeBytes ?? 0)
   return [
@@ -88,5 +89,7 @@ async function diskRows(layout: StoreLayout): Promise<RuntimeRows> {
     ['commitLogDiskRatio', doubleText(Math.min(...logRatios))],
     ['consumeQueueDiskRatio', doubleText(queues?.usedRatio ?? NOTHING_STORED)],
     ['commitLogDirCapacity', `Total : ${total}, Free : ${free}.`],
+    // Java's "Free" includes blocks that are reserved for root. This row matches `df`.
+    ['commitLogDirAvailableBytes', emptiest?.availableBytes ?? NOTHING_STORED],
   ]
 }

@@ -18,8 +18,7 @@ import { ResponseCode } from '../../protocol/response-code.ts'
 import { RETRY_PREFIX } from '../../protocol/system-topics.ts'
 import { createResponse, type RemotingCommand } from '../../remoting/remoting-command.ts'
 import { BrokerError } from '../base/broker-error.ts'
-import type { Route } from '../base/routes.ts'
-import { savedResponse } from '../base/saved-response.ts'
+import type { Capability } from '../base/capability.ts'
 import type { ClientRegistry } from '../clients/client-registry.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import type { SubscriptionGroups } from '../subscriptions/subscription-groups.ts'
@@ -38,7 +37,7 @@ const STRATEGIES: ReadonlyMap<string, Share> = new Map([
 ])
 
 export interface AssignmentRouteParts extends TopicQueuesParts {
-  readonly config: TopicQueuesParts['config'] & Pick<BrokerConfig, 'serverLoadBalancerEnable'>
+  readonly config: Pick<BrokerConfig, 'serverLoadBalancerEnable'>
   readonly store: Pick<ThreadedStore, 'layout'>
   readonly clients: ClientRegistry
   readonly topics: TopicConfigs
@@ -51,14 +50,17 @@ interface AssignmentParts extends AssignmentRouteParts {
 }
 
 /** @throws {ConfigFileError} `BROKER_TABLE_UNREADABLE` */
-export function assignmentRoutes(given: AssignmentRouteParts): readonly Route[] {
+export function assignmentRoutes(given: AssignmentRouteParts): Capability {
   const modes = new MessageRequestModes(given.store.layout.config, given.logger)
   const parts = { ...given, modes, queues: new TopicQueues(given) }
-  return [
-    [RequestCode.QUERY_ASSIGNMENT, (request) => queryAssignment(parts, request)],
-    [RequestCode.SET_MESSAGE_REQUEST_MODE, (request) => setMode(parts, request)],
-    [RequestCode.GET_ALL_MESSAGE_REQUEST_MODE, (request) => allModes(modes, request)],
-  ]
+  return {
+    tables: [modes],
+    decisionRoutes: [[RequestCode.SET_MESSAGE_REQUEST_MODE, (request) => setMode(parts, request)]],
+    routes: [
+      [RequestCode.QUERY_ASSIGNMENT, (request) => queryAssignment(parts, request)],
+      [RequestCode.GET_ALL_MESSAGE_REQUEST_MODE, (request) => allModes(modes, request)],
+    ],
+  }
 }
 
 async function queryAssignment(
@@ -91,7 +93,7 @@ async function allocateQueues(
   return index === -1 ? [] : share(all.toSorted(compareQueues), index, clientIds.length)
 }
 
-function setMode(parts: AssignmentParts, request: RemotingCommand): Promise<RemotingCommand> {
+function setMode(parts: AssignmentParts, request: RemotingCommand): RemotingCommand {
   const { topics, groups, modes } = parts
   const mode = decodeBody(MessageRequestMode, request.body)
   if (mode.topic.startsWith(RETRY_PREFIX)) {
@@ -109,7 +111,7 @@ function setMode(parts: AssignmentParts, request: RemotingCommand): Promise<Remo
     throw new BrokerError(ResponseCode.INVALID_PARAMETER, `mode ${mode.mode} is not supported yet`)
   }
   modes.put(mode)
-  return savedResponse(request, modes)
+  return createResponse(request, ResponseCode.SUCCESS)
 }
 
 function allModes(modes: MessageRequestModes, request: RemotingCommand): RemotingCommand {

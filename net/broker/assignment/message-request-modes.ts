@@ -5,9 +5,23 @@
 import { join } from 'node:path'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { type MessageRequestMode, MessageRequestModeTable } from '../../protocol/assignment.ts'
+import { decodeBody, encodeBody } from '../../protocol/json-shape.ts'
+import { RequestCode } from '../../protocol/request-code.ts'
+import { createRequest } from '../../remoting/remoting-command.ts'
 import { ConfigFile } from '../base/config-file.ts'
+import {
+  entriesOf,
+  type PolledMaster,
+  type ReplicatedTable,
+  replaceEntries,
+  type TableKeys,
+} from '../base/table.ts'
+import { TableJournal } from '../base/table-journal.ts'
 
-export class MessageRequestModes {
+export class MessageRequestModes implements ReplicatedTable {
+  readonly kind = 'decisions'
+  readonly name = 'request-modes'
+  readonly journal = new TableJournal()
   readonly #file: ConfigFile<MessageRequestModeTable>
   /** By topic, then by group. */
   readonly #modes: MessageRequestModeTable['messageRequestModeMap']
@@ -18,6 +32,7 @@ export class MessageRequestModes {
       path: join(configDirectory, 'messageRequestMode.json'),
       shape: MessageRequestModeTable,
       content: () => this.table(),
+      isOptional: true,
       logger,
     })
     this.#modes = this.#file.load()?.messageRequestModeMap ?? new Map()
@@ -27,6 +42,22 @@ export class MessageRequestModes {
     const groups = this.#modes.get(mode.topic) ?? new Map<string, MessageRequestMode>()
     this.#modes.set(mode.topic, groups.set(mode.consumerGroup, mode))
     this.#file.noteChange()
+    this.journal.note(mode.topic)
+  }
+
+  snapshot(keys: TableKeys): Buffer {
+    const messageRequestModeMap = entriesOf(this.#modes, keys)
+    return encodeBody(MessageRequestModeTable, { messageRequestModeMap })
+  }
+
+  adopt(snapshot: Buffer, keys: TableKeys): void {
+    const { messageRequestModeMap } = decodeBody(MessageRequestModeTable, snapshot)
+    replaceEntries(this.#modes, messageRequestModeMap, keys)
+    this.#file.noteChange()
+  }
+
+  async poll(master: PolledMaster): Promise<Buffer> {
+    return (await master.ask(createRequest(RequestCode.GET_ALL_MESSAGE_REQUEST_MODE))).body
   }
 
   /** @returns false when the changes could not be written to the disk */

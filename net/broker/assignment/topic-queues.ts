@@ -12,13 +12,13 @@ import { ResponseCode } from '../../protocol/response-code.ts'
 import { GetRouteInfoRequestHeader, TopicRouteData } from '../../protocol/topic-route.ts'
 import type { RemotingClient } from '../../remoting/remoting-client.ts'
 import { createRequest } from '../../remoting/remoting-command.ts'
-import type { BrokerConfig } from '../options/broker-options.ts'
+import type { ServerList } from '../../remoting/server-list.ts'
 import { isReadablePermission } from '../topics/permission.ts'
 
 const ROUTE_TIMEOUT_MS = 3_000
 
 export interface TopicQueuesParts {
-  readonly config: Pick<BrokerConfig, 'namesrvAddresses'>
+  readonly nameServers: ServerList
   readonly client: Pick<RemotingClient, 'invoke'>
   readonly logger: Logger
 }
@@ -34,7 +34,7 @@ export class TopicQueues {
 
   /** The readable queues; undefined when no broker has the topic. */
   async find(topic: string): Promise<readonly MessageQueue[] | undefined> {
-    for (const address of this.#parts.config.namesrvAddresses) {
+    for (const address of this.#parts.nameServers.addresses) {
       try {
         const queues = await this.#ask(address, topic)
         if (queues === undefined) this.#known.delete(topic)

@@ -4,6 +4,7 @@ import type { HealthCheck } from '../../protocol/health.ts'
 import type { Connection } from '../../remoting/connection.ts'
 import type { Capability } from './capability.ts'
 import type { RuntimeRows } from './runtime-rows.ts'
+import type { Table, TableRound } from './table.ts'
 
 /** Calls all capabilities of a broker, in the order of their list. */
 export class Capabilities implements Closable {
@@ -11,6 +12,18 @@ export class Capabilities implements Closable {
 
   constructor(list: readonly Capability[]) {
     this.#list = list
+  }
+
+  get tables(): readonly Table[] {
+    return this.#list.flatMap((capability) => capability.tables ?? [])
+  }
+
+  onPromotion(): void {
+    for (const capability of this.#list) capability.onPromotion?.()
+  }
+
+  onTablesCopied(round: TableRound): void {
+    for (const capability of this.#list) capability.onTablesCopied?.(round)
   }
 
   onTopicChange(topic: string, isDeleted: boolean): void {
@@ -23,6 +36,10 @@ export class Capabilities implements Closable {
 
   onSettingsChange(fields: ReadonlySet<string>): void {
     for (const capability of this.#list) capability.onSettingsChange?.(fields)
+  }
+
+  onAccessChange(userName: string | undefined): void {
+    for (const capability of this.#list) capability.onAccessChange?.(userName)
   }
 
   onConnectionClosed(connection: Connection): void {
@@ -47,8 +64,7 @@ export class Capabilities implements Closable {
 
   /** Writes all changed tables to the disk. */
   async save(): Promise<void> {
-    const tables = this.#list.flatMap((capability) => capability.tables ?? [])
-    await Promise.all(tables.map((table) => table.save()))
+    await Promise.all(this.tables.map((table) => table.save()))
   }
 
   /** Closes all capabilities, and then saves the tables, which the last work may have changed. */

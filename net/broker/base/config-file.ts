@@ -25,19 +25,19 @@ export interface ConfigFileParts<T> {
    * @default the file is replaced for every change
    */
   readonly additions?: (names: readonly string[]) => TableAdditions
+  /** Whether the file is created only for the first change. @default false */
+  readonly isOptional?: boolean
   readonly logger: Logger
 }
 
 export class ConfigFile<T> {
   readonly #parts: ConfigFileParts<T>
   /** The table has changes that neither the file nor a save in progress has. */
-  #isStale = true
+  #isStale: boolean
   /** The save in progress. */
   #saving: Promise<boolean> | undefined
   /** The save that begins when {@link #saving} has ended. */
   #next: Promise<boolean> | undefined
-  #changeCount = 0
-  #triedCount = 0
   /** Room in the file for further entries. */
   #room: TableRoom | undefined
   /** The entries that the next save has to write; undefined when it has to write everything. */
@@ -45,6 +45,7 @@ export class ConfigFile<T> {
 
   constructor(parts: ConfigFileParts<T>) {
     this.#parts = parts
+    this.#isStale = parts.isOptional !== true
   }
 
   /**
@@ -67,6 +68,7 @@ export class ConfigFile<T> {
       throw new ConfigFileError('BROKER_TABLE_UNREADABLE', problems.join('; '))
     }
     logger.warn(`${own.problem ?? `${path} is missing or empty`}: its backup is used`)
+    this.#isStale = true
     // The next save backs up the file at this path, which must not be the broken one.
     if (existsSync(path)) renameSync(path, `${path}${BROKEN_SUFFIX}`)
     return backup.table
@@ -75,19 +77,11 @@ export class ConfigFile<T> {
   /**
    * Marks the table as changed.
    * @param entry name of the only entry that was added or changed. @default anything may differ
-   * @returns the change's number, from 1 on
    */
-  noteChange(entry?: string): number {
+  noteChange(entry?: string): void {
     if (entry === undefined) this.#changedEntries = undefined
     else this.#changedEntries?.add(entry)
     this.#isStale = true
-    this.#changeCount += 1
-    return this.#changeCount
-  }
-
-  /** Whether a change is on the disk, or an attempt to write it has failed. */
-  isSettled(change: number): boolean {
-    return change <= this.#triedCount
   }
 
   /**
@@ -114,7 +108,6 @@ export class ConfigFile<T> {
 
   async #saveOnce(): Promise<boolean> {
     const { path, logger } = this.#parts
-    const count = this.#changeCount
     const changed = this.#changedEntries
     this.#isStale = false
     this.#changedEntries = new Set()
@@ -126,8 +119,6 @@ export class ConfigFile<T> {
       this.#changedEntries = undefined
       logger.error(`cannot save ${path}: ${describeError(error)}`)
       return false
-    } finally {
-      this.#triedCount = count
     }
   }
 

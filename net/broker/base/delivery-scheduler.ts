@@ -8,6 +8,7 @@ import type { RecordSource } from '../../../engine/format/record-encoder.ts'
 import { AppendOutcome } from '../../../engine/log/append-outcome.ts'
 import type { QueueTail } from '../../../engine/log/queue-tail.ts'
 import type { StoreListener, ThreadedStore } from '../../../workers/threaded-store.ts'
+import { appendAgain } from './stored-again.ts'
 
 /** Limits for one tick of the event loop: well under a millisecond, at about 1.5 µs a message. */
 const TICK_MESSAGES_MAX = 256
@@ -74,7 +75,7 @@ export class DeliveryScheduler implements StoreListener {
 
   /** Appends one message for a source, and calls its `onWritten` when it is written. */
   append(source: DeliverySource, record: RecordSource, tail: QueueTail): AppendOutcome {
-    return this.#noteAppend(source, this.#store.append(record, tail))
+    return this.#noteAppend(source, appendAgain(this.#store, record, tail))
   }
 
   /** Like {@link append}, for messages that have to leave a segment before it is deleted. */
@@ -83,23 +84,14 @@ export class DeliveryScheduler implements StoreListener {
     record: RecordSource,
     tail: QueueTail,
   ): AppendOutcome {
-    return this.#noteAppend(source, this.#store.log.appendDespiteShortage(record, tail))
+    const { log } = this.#store
+    const despiteShortage = { log, append: log.appendDespiteShortage.bind(log) }
+    return this.#noteAppend(source, appendAgain(despiteShortage, record, tail))
   }
 
   /** Counts work that appended nothing, such as skipping a message. */
   countSkipped(): void {
     this.#messagesLeft -= 1
-  }
-
-  /**
-   * Resolves once everything that is written now is flushed; with false when that is impossible.
-   */
-  flushed(): Promise<boolean> {
-    const { progress, log } = this.#store
-    return progress.whenFlushed(log.writtenOffset).then(
-      () => true,
-      () => false,
-    )
   }
 
   /** Stops deliveries. Resolves when the messages that were appended are written. */

@@ -88,6 +88,8 @@ export class InternalQueue {
   readonly unit: ConsumeQueueUnit = createConsumeQueueUnit()
   /** The fields of the next message's record, after {@link read}. It lies in {@link bytes}. */
   readonly view = createRecordView()
+  /** Messages that retention has deleted before they were read. */
+  expiredCount = 0
   readonly #place: InternalQueuePosition
   readonly #topicBytes: Buffer
   readonly #parts: InternalQueueParts
@@ -156,7 +158,7 @@ export class InternalQueue {
       this.#pageCount = count
       if (count > 0) continue
       if (store.maxQueueOffset(topic, queueId) <= this.#nextOffset) return QueueStep.EMPTY
-      if (!this.#skipExpired()) return QueueStep.UNBUILT
+      if (!this.skipExpired()) return QueueStep.UNBUILT
     }
   }
 
@@ -171,7 +173,7 @@ export class InternalQueue {
     const slice = isBlank ? undefined : reader.slice(physicalOffset, recordBytes)
     if (slice === undefined) {
       // Java, too, loses a record that expires before its message is due.
-      if (!this.#skipExpired()) this.skip()
+      if (!this.skipExpired()) this.skip()
       return QueueStep.SKIPPED
     }
     const isInMemory = this.#isFresh(physicalOffset) || reader.isInMemory(slice)
@@ -219,13 +221,8 @@ export class InternalQueue {
     this.#nextOffset = this.#finishedOffset
   }
 
-  #isFresh(physicalOffset: number): boolean {
-    const { store, freshBytes = 0 } = this.#parts
-    return physicalOffset >= Math.max(this.#ownOffset, store.log.writtenOffset - freshBytes)
-  }
-
   /** Goes on at the oldest message that still exists. @returns false when the next one exists */
-  #skipExpired(): boolean {
+  skipExpired(): boolean {
     const { store, logger } = this.#parts
     const { name, topic, queueId } = this.#place
     const minOffset = store.minQueueOffset(topic, queueId)
@@ -234,8 +231,14 @@ export class InternalQueue {
       `${name}: the messages ${this.#nextOffset} to ${minOffset - 1} expired before they were ` +
         'delivered',
     )
+    this.expiredCount += minOffset - this.#nextOffset
     this.#moveTo(minOffset)
     return true
+  }
+
+  #isFresh(physicalOffset: number): boolean {
+    const { store, freshBytes = 0 } = this.#parts
+    return physicalOffset >= Math.max(this.#ownOffset, store.log.writtenOffset - freshBytes)
   }
 
   /** Moves without an append. Earlier appends may still have to be written. */

@@ -6,7 +6,9 @@ import type { RecordSource } from '../../../engine/format/record-encoder.ts'
 import { AppendOutcome } from '../../../engine/log/append-outcome.ts'
 import type { QueueTail } from '../../../engine/log/queue-tail.ts'
 import type { StoreListener, ThreadedStore } from '../../../workers/threaded-store.ts'
+import type { Durability, LateAnswer } from './durability.ts'
 import { outcomeError } from './store-failure.ts'
+import { appendAgain } from './stored-again.ts'
 
 /** The position of a written message. */
 export interface WrittenMessage {
@@ -14,22 +16,31 @@ export interface WrittenMessage {
   readonly queueOffset: number
   /** Size of its record. */
   readonly bytes: number
+  /** Why it is not durable; undefined when it is. See `assertDurable`. */
+  readonly late: LateAnswer | undefined
 }
 
 export class MessageWriter implements StoreListener {
   readonly #store: ThreadedStore
   readonly #storeHost: Buffer
+  readonly #durability: Pick<Durability, 'whenDurable'>
   readonly #held: (() => void)[] = []
 
   /** @param storeHost the broker's address as records store it */
-  constructor(store: ThreadedStore, storeHost: Buffer) {
+  constructor(
+    store: ThreadedStore,
+    storeHost: Buffer,
+    durability: Pick<Durability, 'whenDurable'>,
+  ) {
+    this.#durability = durability
     this.#store = store
     this.#storeHost = storeHost
     store.listen(this)
   }
 
   /**
-   * Appends a message, and resolves with its position when it is written.
+   * Appends a message, and resolves with its position when it is durable, or is written and
+   * cannot become durable in time.
    * @param place fills `source` and returns its queue. Called again after waiting for room in the
    *   log, because buffers that it borrowed may have changed meanwhile
    * @throws {StoreError} when the log refuses appends, or the write failed
@@ -39,22 +50,18 @@ export class MessageWriter implements StoreListener {
     const { log } = this.#store
     source.storeHost = this.#storeHost
     for (;;) {
-      const outcome = this.#store.append(source, place())
+      const outcome = appendAgain(this.#store, source, place())
       if (outcome === AppendOutcome.APPENDED) break
       if (outcome !== AppendOutcome.NOT_READY) throw outcomeError(outcome, this.#store)
       await new Promise<void>((resolve) => this.#held.push(resolve))
     }
     const { lastPhysicalOffset, lastQueueOffset, lastRecordBytes } = log
-    // As in Java, these messages wait for no flush (`WAIT` is false).
-    const { progress, building } = this.#store
-    const endOffset = log.appendedOffset
-    await progress.whenWritten(endOffset)
-    // If a controller elects the master, the next one may lack what is not built yet.
-    if (building.isLimited) await progress.whenBuilt(endOffset)
+    const late = await this.#durability.whenDurable(log.appendedOffset)
     return {
       physicalOffset: lastPhysicalOffset,
       queueOffset: lastQueueOffset,
       bytes: lastRecordBytes,
+      late,
     }
   }
 

@@ -35,11 +35,30 @@ export interface DeliveryTarget {
   readonly topic: string
   readonly tail: QueueTail
   readonly stats: PutCounter
+  /** Messages stored before this physical offset were for an earlier topic of that name. */
+  readonly deletedOffset: number
 }
 
 export interface OriginalMessageParts {
   readonly tail: (topic: string, queueId: number) => QueueTail
   readonly stats: (topic: string) => PutCounter
+  /** See {@link DeliveryTarget.deletedOffset}. @default no topic was deleted */
+  readonly deletedOffset?: (topic: string) => number
+}
+
+/** What an {@link OriginalMessage} needs of a broker. */
+export interface DeliveryContext {
+  readonly store: { tail(topic: string, queueId: number): QueueTail }
+  readonly stats: { sendStats(topic: string): PutCounter }
+  readonly deletions: { offsetOf(topic: string): number }
+}
+
+export function originalMessageOf({ store, stats, deletions }: DeliveryContext): OriginalMessage {
+  return new OriginalMessage({
+    tail: (topic, queueId) => store.tail(topic, queueId),
+    stats: (topic) => stats.sendStats(topic),
+    deletedOffset: (topic) => deletions.offsetOf(topic),
+  })
 }
 
 /** One instance serves all records, because its buffers are reused. */
@@ -86,6 +105,11 @@ export class OriginalMessage {
     return target
   }
 
+  /** Whether a record was for a topic that has been deleted since. It is then dropped. */
+  isOrphaned(bytes: Buffer, view: RecordView): boolean {
+    return view.physicalOffset < (this.#target(bytes, view)?.deletedOffset ?? 0)
+  }
+
   /** Forgets what is cached of a topic. */
   forget(topic: string): void {
     this.#targets.removeWhere((target) => target.topic === topic)
@@ -107,6 +131,7 @@ export class OriginalMessage {
       topic,
       tail: this.#parts.tail(topic, queueId),
       stats: this.#parts.stats(topic),
+      deletedOffset: this.#parts.deletedOffset?.(topic) ?? 0,
     }
     this.#targets.set(bytes, start, end, queueId, target)
     return target

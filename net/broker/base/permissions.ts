@@ -10,7 +10,14 @@ import {
 import { decodeBody } from '../../protocol/json-shape.ts'
 import { LockBatchRequestBody } from '../../protocol/lock.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
-import { groupOfRetryTopic } from '../../protocol/system-topics.ts'
+import {
+  groupOfRetryTopic,
+  replyTopicOf,
+  SCHEDULE_TOPIC,
+  TIMER_TOPIC,
+  TRANSACTION_CHECK_TOPIC,
+  TRANSACTION_HALF_TOPIC,
+} from '../../protocol/system-topics.ts'
 import type { RemotingCommand } from '../../remoting/remoting-command.ts'
 
 export type Action = 'Pub' | 'Sub' | 'Create' | 'Update' | 'Delete' | 'Get' | 'List'
@@ -22,6 +29,8 @@ export interface Need {
   /** Empty for the broker's own cluster. */
   readonly name: string
   readonly actions: readonly Action[]
+  /** Only a policy with the full name counts, or for reading one for all topics. @default false */
+  readonly isExact?: boolean
 }
 
 export type Permission =
@@ -32,10 +41,21 @@ export type Permission =
   /** For administrators (users of the type Super), and other brokers. */
   | 'super'
   /** For users whose policies allow all of this. */
-  | ((request: Pick<RemotingCommand, 'extFields' | 'body'>) => readonly Need[])
+  | ((request: Pick<RemotingCommand, 'extFields' | 'body'>, clusterName: string) => readonly Need[])
 
 const READ: readonly Action[] = ['Sub', 'Get']
 const COMMIT: readonly Action[] = ['Sub', 'Update']
+
+/**
+ * They hold messages of other topics. Consuming from them, or sending to them, would bypass the
+ * policies for those.
+ */
+const CARRIER_TOPICS: ReadonlySet<string> = new Set([
+  SCHEDULE_TOPIC,
+  TIMER_TOPIC,
+  TRANSACTION_HALF_TOPIC,
+  TRANSACTION_CHECK_TOPIC,
+])
 
 const seeCluster = onCluster('Get')
 const changeCluster = onCluster('Update')
@@ -51,10 +71,11 @@ const PERMISSIONS = {
   [RequestCode.SEND_MESSAGE]: sendTo('topic'),
   [RequestCode.SEND_MESSAGE_V2]: sendTo('b'),
   [RequestCode.SEND_BATCH_MESSAGE]: sendTo('b'),
-  // They go to the client that asked, and to no queue of a topic.
-  [RequestCode.SEND_REPLY_MESSAGE]: 'user',
-  [RequestCode.SEND_REPLY_MESSAGE_V2]: 'user',
-  [RequestCode.END_TRANSACTION]: sendTo('topic'),
+  [RequestCode.SEND_REPLY_MESSAGE]: replyTo('topic'),
+  [RequestCode.SEND_REPLY_MESSAGE_V2]: replyTo('b'),
+  // `AccessGuard.checkRecord` checks the message's own topic. The header names none in Java 4, and
+  // the half topic when Java 5 responds to a check.
+  [RequestCode.END_TRANSACTION]: () => [],
   [RequestCode.RECALL_MESSAGE]: sendTo('topic'),
 
   [RequestCode.PULL_MESSAGE]: consume,
@@ -119,6 +140,7 @@ const PERMISSIONS = {
   ),
   [RequestCode.INVOKE_BROKER_TO_GET_CONSUMER_STATUS]: both(seeTopic, onGroup('group', ['Get'])),
   [RequestCode.CLONE_GROUP_OFFSET]: both(onGroup('destGroup', ['Update']), changeTopicIfNamed),
+  // `AccessGuard.checkRecord` checks the message's own topic, too.
   [RequestCode.RESUME_CHECK_HALF_MESSAGE]: onTopic('topic', ['Update']),
 
   // Their headers name no resource.
@@ -144,12 +166,13 @@ const PERMISSIONS = {
   [RequestCode.LIST_WAITING_MESSAGES]: seeCluster,
   [RequestCode.LIST_OPEN_TRANSACTIONS]: seeCluster,
 
-  [RequestCode.AUTH_CREATE_USER]: changeCluster,
-  [RequestCode.AUTH_UPDATE_USER]: changeCluster,
-  [RequestCode.AUTH_DELETE_USER]: changeCluster,
-  [RequestCode.AUTH_CREATE_ACL]: changeCluster,
-  [RequestCode.AUTH_UPDATE_ACL]: changeCluster,
-  [RequestCode.AUTH_DELETE_ACL]: changeCluster,
+  // RocketMQ accepts Update on the cluster, with which a user can grant itself any permission.
+  [RequestCode.AUTH_CREATE_USER]: 'super',
+  [RequestCode.AUTH_UPDATE_USER]: 'super',
+  [RequestCode.AUTH_DELETE_USER]: 'super',
+  [RequestCode.AUTH_CREATE_ACL]: 'super',
+  [RequestCode.AUTH_UPDATE_ACL]: 'super',
+  [RequestCode.AUTH_DELETE_ACL]: 'super',
   [RequestCode.AUTH_GET_ACL]: seeCluster,
   [RequestCode.AUTH_LIST_ACL]: seeCluster,
   // Their answers have passwords.
@@ -168,6 +191,7 @@ const PERMISSIONS = {
   [RequestCode.GET_ALL_CONSUMER_OFFSET]: 'super',
   [RequestCode.GET_ALL_DELAY_OFFSET]: 'super',
   [RequestCode.GET_CANCELLED_DELAYS]: 'super',
+  [RequestCode.SYNC_TABLES]: 'super',
   [RequestCode.GET_ALL_MESSAGE_REQUEST_MODE]: 'super',
   [RequestCode.GET_TIMER_CHECK_POINT]: 'super',
   [RequestCode.GET_TIMER_METRICS]: 'super',
@@ -195,6 +219,17 @@ export function needToRead(topic: string): Need {
 /** What sending to a topic needs. */
 export function needToSend(topic: string): Need {
   return topicNeed(topic, ['Pub'])
+}
+
+/** What changing a topic, or the state of one of its messages, needs. */
+export function needToUpdate(topic: string): Need {
+  return topicNeed(topic, ['Update'])
+}
+
+/** What a group needs to consume these topics. */
+export function needsToConsume(group: string, topics: readonly string[]): readonly Need[] {
+  const ofTopics = topics.map((topic) => topicNeed(topic, ['Sub']))
+  return [{ type: 'Group', name: group, actions: ['Sub'] }, ...ofTopics]
 }
 
 function onCluster(action: Action): Permission {
@@ -229,7 +264,11 @@ function onEach(field: string, separator: string, type: 'Topic' | 'Group'): Need
 /** The retry topic of a group belongs to it: who may consume also sends there. */
 function topicNeed(topic: string, actions: readonly Action[]): Need {
   const group = groupOfRetryTopic(topic)
-  if (group === undefined) return { type: 'Topic', name: topic, actions }
+  if (group === undefined) {
+    const isExact =
+      CARRIER_TOPICS.has(topic) && actions.every((one) => one === 'Pub' || one === 'Sub')
+    return { type: 'Topic', name: topic, actions, isExact }
+  }
   const ofGroup = actions.map((action) => (action === 'Pub' ? 'Sub' : action))
   return { type: 'Group', name: group, actions: ofGroup }
 }
@@ -249,21 +288,30 @@ function sendTo(field: string): Needs {
   }
 }
 
+/**
+ * As in RocketMQ, every user may reply through the reply topic of the cluster. Without permission,
+ * such a reply is delivered but not stored: see `reply-routes.ts`.
+ */
+function replyTo(field: string): Needs {
+  return ({ extFields }, clusterName) => {
+    const name = extFields.get(field) ?? ''
+    return name === replyTopicOf(clusterName) ? [] : [needToSend(name)]
+  }
+}
+
 function both(...parts: readonly Needs[]): Needs {
-  return (request) => parts.flatMap((part) => part(request))
+  return (request, clusterName) => parts.flatMap((part) => part(request, clusterName))
 }
 
 function heartbeatNeeds({ body }: Pick<RemotingCommand, 'body'>): readonly Need[] {
   const { consumerDataSet } = decodeBody(HeartbeatData, body)
-  return consumerDataSet.flatMap((group: ConsumerData): readonly Need[] => [
-    { type: 'Group', name: group.groupName, actions: ['Sub'] },
-    ...group.subscriptionDataSet.map((own: SubscriptionData) => topicNeed(own.topic, ['Sub'])),
-  ])
+  return consumerDataSet.flatMap(({ groupName, subscriptionDataSet }: ConsumerData) => {
+    const topics = subscriptionDataSet.map(({ topic }: SubscriptionData) => topic)
+    return needsToConsume(groupName, topics)
+  })
 }
 
 function lockNeeds({ body }: Pick<RemotingCommand, 'body'>): readonly Need[] {
-  const { consumerGroup: name, mqSet } = decodeBody(LockBatchRequestBody, body)
-  const topics = new Set(mqSet.map((queue) => queue.topic))
-  const ofTopics = [...topics].map((topic) => topicNeed(topic, ['Sub']))
-  return [{ type: 'Group', name, actions: ['Sub'] }, ...ofTopics]
+  const { consumerGroup, mqSet } = decodeBody(LockBatchRequestBody, body)
+  return needsToConsume(consumerGroup, [...new Set(mqSet.map((queue) => queue.topic))])
 }

@@ -4,14 +4,13 @@
  * order, and the first one that takes the message decides. They see what clients send, and what
  * consumers send back.
  *
- * Sends skip all hooks for ordinary messages. A hook for a new kind of message adds a field to
- * {@link PutMessage}. `#redirect` in `send/send-appender.ts` has to set it, and must not return
- * early for that kind.
+ * The fast path of sends applies the rules of each {@link FastHook} itself, and skips the others.
+ * So the property that a new hook looks for also goes into `send/fast/fast-texts.ts`, as unusual.
  */
 import type { RecordSource } from '../../../engine/format/record-encoder.ts'
 import type { QueueTail } from '../../../engine/log/queue-tail.ts'
 
-/** A message on its way into the log. Senders reuse one object for all. */
+/** A message on its way into the log. */
 export interface PutMessage {
   readonly source: RecordSource
   /**
@@ -19,6 +18,8 @@ export interface PutMessage {
    * messages.
    */
   deadLetterGroup: string | undefined
+  /** It is a dead letter because it has no room for the properties of a retry. @default false */
+  isTooLongToRetry?: boolean
   /** The level by which the message is delayed (`DELAY`); 0 when it is not. */
   delayLevel: number
   /** The message is the first half of a transaction (`TRAN_MSG`). */
@@ -29,7 +30,8 @@ export interface PutMessage {
 
 /** Counts the messages that are stored in one topic. */
 export interface PutCounter {
-  count(messageCount: number, byteCount: number): void
+  /** @param sendCount a batch is one. @default 1 */
+  count(messageCount: number, byteCount: number, sendCount?: number): void
   latencyOf(queueId: number): LatencyCounter
 }
 
@@ -56,6 +58,30 @@ export interface PutHook {
    * @returns undefined for a message that it does not take
    */
   redirect(message: PutMessage): PutPlace | undefined
+}
+
+/** A message that the fast path has stored for a hook. One object serves all. */
+export interface FastPut {
+  queueId: number
+  queueOffset: number
+  physicalOffset: number
+  storedMs: number
+  /** The real topic of a scheduled message, or the producer group of a half message. */
+  readonly bytes: Buffer
+  nameStart: number
+  nameEnd: number
+  /** The delivery time of a scheduled message; the immunity of a half message, or -1. In ms. */
+  timeMs: number
+}
+
+/** A hook whose usual messages the fast path stores, see `send/fast/assembly/hooks.ts`. */
+export interface FastHook extends PutHook {
+  /**
+   * One of its queues, until a setting changes.
+   * @returns undefined while its messages have to take the slow path
+   */
+  fastPlace(queueId: number): PutPlace | undefined
+  onFastPut(put: FastPut): void
 }
 
 /**

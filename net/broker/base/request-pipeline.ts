@@ -6,11 +6,13 @@
  * {@link FrameCheck}. Without a check this is two look-ups by code.
  */
 import { assert } from '../../../engine/base/assert.ts'
+import { checkRequestBody } from '../../protocol/body-limits.ts'
 import { peekRequestCode } from '../../protocol/request-code-peek.ts'
 import type { Connection } from '../../remoting/connection.ts'
 import type { RawFrame } from '../../remoting/frame-splitter.ts'
 import {
   type BurstHandler,
+  type HoldingHandler,
   type HotHandler,
   HotOutcome,
   type RequestHandler,
@@ -20,27 +22,37 @@ import type { FrameCheck, RequestCheck } from './routes.ts'
 
 type RequestRows = Pick<
   Capability,
-  'routes' | 'hotRoutes' | 'takeBurst' | 'checkRequest' | 'checkFrame' | 'guardsBursts'
+  | 'routes'
+  | 'decisionRoutes'
+  | 'hotRoutes'
+  | 'takeBurst'
+  | 'checkRequest'
+  | 'checkFrame'
+  | 'guardsBursts'
 >
 
 export class RequestPipeline {
   /** By request code. */
-  readonly routes: ReadonlyMap<number, RequestHandler>
+  readonly routes: ReadonlyMap<number, HoldingHandler>
   readonly #hotRoutes: ReadonlyMap<number, HotHandler>
   readonly #frameChecks: readonly FrameCheck[]
   /** Takes nothing when a check does not hold in bursts. */
   readonly burst: BurstHandler
 
-  constructor(capabilities: readonly RequestRows[]) {
+  /** @param decide wraps the handlers of {@link Capability.decisionRoutes} */
+  constructor(
+    capabilities: readonly RequestRows[],
+    decide: (handler: RequestHandler) => RequestHandler,
+  ) {
     const checking = capabilities.filter(({ checkRequest }) => checkRequest !== undefined)
     const checks = checking.flatMap(({ checkRequest }) => checkRequest ?? [])
     this.#frameChecks = checking.flatMap(({ checkFrame }) => checkFrame ?? [])
-    const routes = capabilities.flatMap((capability) => capability.routes ?? [])
+    const routes = capabilities.flatMap(({ routes: plain = [], decisionRoutes = [] }) => [
+      ...plain,
+      ...decisionRoutes.map(([code, handler]) => [code, decide(handler)] as const),
+    ])
     const hotRoutes = capabilities.flatMap((capability) => capability.hotRoutes ?? [])
-    const isChecked = checks.length > 0
-    this.routes = tableOf(
-      isChecked ? routes.map(([code, handler]) => [code, checked(handler, checks)]) : routes,
-    )
+    this.routes = tableOf(routes.map(([code, handler]) => [code, checked(handler, checks)]))
     const canCheckFrames = this.#frameChecks.length === checking.length
     this.#hotRoutes = tableOf(canCheckFrames ? hotRoutes : [])
     const canCheckBursts = checking.every(({ guardsBursts }) => guardsBursts === true)
@@ -59,9 +71,10 @@ export class RequestPipeline {
   }
 }
 
-function checked(handler: RequestHandler, checks: readonly RequestCheck[]): RequestHandler {
-  return async (request, connection) => {
-    for (const check of checks) await check(request, connection)
+function checked(handler: HoldingHandler, checks: readonly RequestCheck[]): HoldingHandler {
+  return (request, connection) => {
+    checkRequestBody(request)
+    for (const check of checks) check(request, connection)
     return handler(request, connection)
   }
 }

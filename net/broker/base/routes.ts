@@ -5,7 +5,7 @@ import type { HotHandler, RequestHandler } from '../../remoting/request-routes.t
 import type { GuardedCode } from './permissions.ts'
 
 /** A request code whose permission is stated (`permissions.ts`), and its handler. */
-export type Route = readonly [code: GuardedCode, handler: RequestHandler]
+export type Route<Handler = RequestHandler> = readonly [code: GuardedCode, handler: Handler]
 
 /** A request code and the handler that sees its frames before they are decoded. */
 export type HotRoute = readonly [code: number, handler: HotHandler]
@@ -16,8 +16,8 @@ export type HotRoute = readonly [code: number, handler: HotHandler]
  */
 export type FrameCheck = (frame: RawFrame, connection: Connection) => boolean
 
-/** Sees every request before its handler does, and throws a `BrokerError` to refuse it. */
-export type RequestCheck = (
-  request: RemotingCommand,
-  connection: Connection,
-) => Promise<void> | void
+/**
+ * Sees every request before its handler does, and throws a `BrokerError` to refuse it. It cannot
+ * wait, because later sends of the connection would overtake the request.
+ */
+export type RequestCheck = (request: RemotingCommand, connection: Connection) => void

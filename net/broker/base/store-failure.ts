@@ -1,8 +1,10 @@
 import { describeError, StoreError } from '../../../engine/base/errors.ts'
+import { isError } from '../../../engine/base/realms.ts'
 import { AppendOutcome } from '../../../engine/log/append-outcome.ts'
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { BrokerError } from './broker-error.ts'
+import { GROWTH_BYTES } from './stored-again.ts'
 
 /** The error for the sender of a message that was not appended. */
 export function outcomeError(outcome: AppendOutcome, store: ThreadedStore): Error {
@@ -17,7 +19,8 @@ export function outcomeError(outcome: AppendOutcome, store: ThreadedStore): Erro
     case AppendOutcome.SEGMENT_TOO_SMALL: {
       const { segmentBytes } = log.segments
       const limit = `a segment of ${segmentBytes} bytes (mappedFileSizeCommitLog)`
-      return illegal(`the message, or what a batch has in all, does not fit into ${limit}`)
+      const reserve = `${GROWTH_BYTES} bytes for later copies`
+      return illegal(`the message or batch, with ${reserve}, does not fit into ${limit}`)
     }
     default:
       return log.obstacle ?? new StoreError('STORE_NOT_READY', 'the log cannot be written now')
@@ -30,7 +33,7 @@ export function storeFailure(error: unknown): { responseCode: number; message: s
     const message = `service not available now: ${describeError(error)} (${error.code})`
     return { responseCode: ResponseCode.SERVICE_NOT_AVAILABLE, message }
   }
-  const code = error instanceof Error && 'responseCode' in error ? error.responseCode : undefined
+  const code = isError(error) && 'responseCode' in error ? error.responseCode : undefined
   const responseCode = typeof code === 'number' ? code : ResponseCode.SYSTEM_ERROR
   return { responseCode, message: describeError(error) }
 }

@@ -1,4 +1,9 @@
-import type { DataVersion } from '../../protocol/data-version.ts'
+import { DataVersion, sameDataVersion } from '../../protocol/data-version.ts'
+import { decodeBody, object, optional } from '../../protocol/json-shape.ts'
+import { createRequest } from '../../remoting/remoting-command.ts'
+import type { PolledMaster } from './table.ts'
+
+const Versioned = object({ dataVersion: optional(DataVersion) })
 
 /** The version of a table that name servers and `mqadmin` compare (DataVersion). */
 export class TableVersion {
@@ -18,4 +23,20 @@ export class TableVersion {
     const { counter } = this.#version
     this.#version = { counter: counter + 1, stateVersion, timestamp: Date.now() }
   }
+}
+
+/**
+ * Polls a large table: first a page with one entry, which has the version too.
+ * @returns undefined when the master has the `known` version
+ */
+export async function pollVersioned(
+  master: PolledMaster,
+  known: DataVersion,
+  { code, smallPage }: { readonly code: number; readonly smallPage: Record<string, string> },
+): Promise<Buffer | undefined> {
+  const extFields = new Map(Object.entries(smallPage))
+  const page = await master.ask(createRequest(code, { extFields }))
+  const { dataVersion } = decodeBody(Versioned, page.body)
+  if (dataVersion !== undefined && sameDataVersion(known, dataVersion)) return undefined
+  return (await master.ask(createRequest(code))).body
 }

@@ -13,6 +13,7 @@ import type { Connection } from '../../remoting/connection.ts'
 import type { RemotingCommand } from '../../remoting/remoting-command.ts'
 import type { AccessGuard } from '../access/access-guard.ts'
 import { BrokerError } from '../base/broker-error.ts'
+import { readLiveRecord } from '../base/messages-by-key.ts'
 import type { Route } from '../base/routes.ts'
 import type { ClientRegistry } from '../clients/client-registry.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
@@ -23,7 +24,7 @@ import { consumerStatus } from './consumer-status.ts'
 
 export interface ClientCallParts {
   readonly config: Pick<BrokerConfig, 'brokerName'>
-  readonly store: Pick<ThreadedStore, 'readRecord'>
+  readonly store: Pick<ThreadedStore, 'readRecord' | 'deletions'>
   readonly clients: ClientRegistry
   readonly topics: TopicConfigs
   readonly groups: SubscriptionGroups
@@ -72,7 +73,7 @@ async function recordOf(
   messageId: string,
 ): Promise<Buffer | undefined> {
   const physicalOffset = parseOffsetMessageId(messageId)?.physicalOffset
-  return physicalOffset === undefined ? undefined : store.readRecord(physicalOffset)
+  return physicalOffset === undefined ? undefined : readLiveRecord(store, physicalOffset)
 }
 
 function notFound(messageId: string): BrokerError {

@@ -2,8 +2,10 @@
  * INVOKE_BROKER_TO_GET_CONSUMER_STATUS: asks each consumer of a group for its offsets
  * (Broker2Client.getConsumeStatus).
  */
+
 import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
+import { checkJsonSize } from '../../protocol/body-limits.ts'
 import {
   GetConsumerStatusBody,
   GetConsumerStatusRequestHeader,
@@ -69,9 +71,10 @@ async function statusOf(
   try {
     const answer = await connection.invoke(question, STATUS_TIMEOUT_MS)
     if (answer.code !== ResponseCode.SUCCESS || answer.body.length === 0) return undefined
+    checkJsonSize(answer.body)
     return decodeBody(GetConsumerStatusBody, answer.body).messageQueueTable
   } catch (error) {
-    logger.warn(`${clientId} of ${group} did not answer with its offsets: ${describeError(error)}`)
+    logger.warn(`${clientId} of ${group} did not report its offsets: ${describeError(error)}`)
     return undefined
   }
 }

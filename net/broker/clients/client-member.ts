@@ -1,11 +1,10 @@
 import type { ClientConnection } from '../../protocol/connections.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
-import type { Connection } from '../../remoting/connection.ts'
 import { BrokerError } from '../base/broker-error.ts'
+import type { Sender } from '../base/connection-state.ts'
 
 /** A client as a member of one group (Java: ClientChannelInfo). */
-export interface ClientMember {
-  readonly connection: Connection
+export interface ClientMember extends Sender {
   readonly clientId: string
   /** A name of Java's LanguageCode. */
   readonly language: string

@@ -127,7 +127,10 @@ export class ClientRegistry implements Capability {
       this.#producers.set(group, members)
     }
     members.set(member.connection, member)
-    this.#producersById.set(member.clientId, member)
+    // Replies are addressed by client id, so another user must not take over one that is in use.
+    const owner = this.#producersById.get(member.clientId) ?? member
+    const isSameUser = owner.signer === undefined || owner.signer.name === member.signer?.name
+    if (isSameUser) this.#producersById.set(member.clientId, member)
     this.#membershipsOf(member.connection).producerGroups.add(group)
   }
 

@@ -58,6 +58,11 @@ export class ConsumerGroupInfo {
     return [...new Set([...this.#members.values()].map(({ clientId }) => clientId))]
   }
 
+  /** Whether its members no longer consume a topic. Pull consumers may declare no subscriptions. */
+  hasLeftTopic(topic: string): boolean {
+    return this.#subscriptions.size > 0 && !this.#subscriptions.has(topic)
+  }
+
   memberOf(connection: Connection): ClientMember | undefined {
     return this.#members.get(connection)
   }
@@ -93,6 +98,11 @@ export class ConsumerGroupInfo {
       if (subscriptions !== undefined) all.push({ clientId, subscriptions })
     }
     return all
+  }
+
+  /** The topics that one member subscribes to. */
+  topicsOf(connection: Connection): string[] {
+    return (this.#memberSubscriptions.get(connection) ?? []).map(({ topic }) => topic)
   }
 
   noteSubscriptions(connection: Connection, subscriptions: readonly SubscriptionData[]): void {

@@ -10,6 +10,7 @@ import { decodeBody } from '../../protocol/json-shape.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import type { Connection } from '../../remoting/connection.ts'
 import { createResponse, type RemotingCommand } from '../../remoting/remoting-command.ts'
+import { currentSigner } from '../base/connection-state.ts'
 import type { SubscriptionGroups } from '../subscriptions/subscription-groups.ts'
 import type { TopicConfigs } from '../topics/topic-configs.ts'
 import type { ClientMember } from './client-member.ts'
@@ -39,7 +40,8 @@ export class HeartbeatHandler {
     const data = decodeBody(HeartbeatData, request.body)
     const { language, version } = request
     const seenMs = performance.now()
-    const member = { connection, clientId: data.clientID, language, version, seenMs }
+    const signer = currentSigner(connection)
+    const member = { connection, signer, clientId: data.clientID, language, version, seenMs }
     // Clients of version 1 have to send everything each time.
     const isFirstVersion = data.heartbeatFingerprint === 0
     let wantsSubscriptions = isFirstVersion

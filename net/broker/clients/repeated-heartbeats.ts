@@ -1,4 +1,5 @@
 import type { Connection } from '../../remoting/connection.ts'
+import { currentSigner } from '../base/connection-state.ts'
 import type { ClientMember } from './client-member.ts'
 
 /** Longer bodies are not kept, to bound the memory for thousands of clients. */
@@ -30,6 +31,7 @@ export class RepeatedHeartbeats {
     if (last === undefined || last.version !== this.#version() || !last.body.equals(body)) {
       return false
     }
+    if (last.member.signer !== currentSigner(connection)) return false
     last.member.seenMs = performance.now()
     return true
   }

@@ -23,7 +23,7 @@ export class SubscriptionConsistency {
       this.#logger.warn(difference)
       this.#logged.set(group, difference)
     } else {
-      this.#logger.info(`the consumers of ${group.name} subscribe to the same again`)
+      this.#logger.info(`the consumers of ${group.name} have consistent subscriptions again`)
       this.#logged.delete(group)
     }
   }

@@ -21,6 +21,7 @@ import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import type { RemotingClient } from '../../remoting/remoting-client.ts'
 import { createRequest, type RemotingCommand } from '../../remoting/remoting-command.ts'
+import { ServerList } from '../../remoting/server-list.ts'
 import { ReplicationError } from '../replication/replication-error.ts'
 
 const TIMEOUT_MS = 1_000
@@ -38,7 +39,7 @@ export class ControllerRefusal extends Error {
   readonly code: ResponseCode
 
   constructor(code: number, remark: string | undefined) {
-    super(remark ?? `the controller answers with code ${code}`)
+    super(remark ?? `the controller responded with code ${code}`)
     this.code = code as ResponseCode
   }
 }
@@ -50,17 +51,21 @@ interface GroupName {
 
 export class Controllers {
   readonly #client: RemotingClient
-  readonly #addresses: readonly string[]
+  readonly #servers: ServerList
   readonly #group: GroupName
-  /** The next one to ask. */
-  #leader: string
+  #preferred = ''
 
   /** @param addresses at least one `host:port` */
   constructor(client: RemotingClient, addresses: readonly string[], group: GroupName) {
     this.#client = client
-    this.#addresses = addresses
+    this.#servers = new ServerList(() => addresses)
     this.#group = { clusterName: group.clusterName, brokerName: group.brokerName }
-    this.#leader = addresses[0] ?? ''
+  }
+
+  /** The next one to ask. */
+  get #leader(): string {
+    const { addresses } = this.#servers
+    return addresses.includes(this.#preferred) ? this.#preferred : (addresses[0] ?? '')
   }
 
   /** The id for the next new broker (CONTROLLER_GET_NEXT_BROKER_ID). @throws as {@link ask} */
@@ -85,9 +90,16 @@ export class Controllers {
   ): Promise<GroupReport> {
     const header = { ...this.#group, ...broker }
     const extFields = encodeHeaderFields(RegisterBrokerToControllerRequestHeader, header)
-    return reportOf(
-      await this.ask(createRequest(RequestCode.CONTROLLER_REGISTER_BROKER, { extFields })),
-    )
+    const request = createRequest(RequestCode.CONTROLLER_REGISTER_BROKER, { extFields })
+    try {
+      return reportOf(await this.ask(request))
+    } catch (cause) {
+      if (!(cause instanceof ControllerRefusal)) throw cause
+      const message =
+        `the controller rejects this broker: ${cause.message}. If it was removed from its group, ` +
+        'start it with an empty folder: see "Replacing a lost node" in the manual'
+      throw new ReplicationError('REPLICATION_REFUSED', message, { cause })
+    }
   }
 
   /**
@@ -146,9 +158,11 @@ export class Controllers {
     onFailure: (failure: string) => void,
   ): void {
     const extFields = encodeHeaderFields(ControllerHeartbeatHeader, { ...this.#group, ...broker })
-    for (const address of this.#addresses) {
+    void this.#servers.resolve()
+    for (const address of this.#servers.addresses) {
       const request = createRequest(RequestCode.BROKER_HEARTBEAT, { extFields })
       this.#client.invokeOneway(address, request).catch((error: unknown) => {
+        void this.#servers.refresh()
         onFailure(`controller ${address}: ${describeError(error)}`)
       })
     }
@@ -162,7 +176,7 @@ export class Controllers {
    */
   async ask(request: RemotingCommand): Promise<RemotingCommand> {
     const failures: string[] = []
-    for (const _ of this.#addresses) {
+    for (const _ of await this.#servers.resolve()) {
       try {
         return await this.#askAt(this.#leader, request)
       } catch (error) {
@@ -185,15 +199,19 @@ export class Controllers {
       throw unreachable(`${address}: ${remark ?? `code ${code}`}`)
     } catch (error) {
       if (error instanceof ControllerRefusal) throw error
-      const next = (this.#addresses.indexOf(address) + 1) % this.#addresses.length
-      this.#leader = this.#addresses[next] ?? address
+      const { addresses } = this.#servers
+      this.#preferred = addresses[(addresses.indexOf(address) + 1) % addresses.length] ?? address
+      void this.#servers.refresh()
       throw error
     }
   }
 }
 
 function unreachable(why: string): ReplicationError {
-  return new ReplicationError('REPLICATION_CONTROLLER_UNREACHABLE', `no controller decides: ${why}`)
+  return new ReplicationError(
+    'REPLICATION_CONTROLLER_UNREACHABLE',
+    `no controller is available: ${why}`,
+  )
 }
 
 /** A controller that is not the leading one, or fails itself, decides nothing. */

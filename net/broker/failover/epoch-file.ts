@@ -2,7 +2,8 @@
  * The epochs of a log in RocketMQ's file `epochFileCheckpoint` (EpochFileCache, CheckpointFile):
  * the number of lines, their CRC-32, and a line `epoch-offset` for each epoch.
  */
-import { closeSync, fsyncSync, openSync, readFileSync, renameSync, writeSync } from 'node:fs'
+import { readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import { systemErrorCode } from '../../../engine/base/errors.ts'
@@ -15,6 +16,8 @@ const CRC_MASK = 0x7fffffff
 export class EpochFile {
   readonly #path: string
   #epochs: readonly EpochStart[]
+  /** The content of the file that {@link prepare} has written. */
+  #prepared: string | undefined
 
   /** @param onDamaged called when the file cannot be used. The log is then compared without it */
   constructor(storeDirectory: string, onDamaged: (path: string) => void) {
@@ -35,6 +38,17 @@ export class EpochFile {
     this.#save(beginEpoch(this.#epochs, epoch))
   }
 
+  /**
+   * Writes the file for a {@link begin} ahead, without blocking the event loop. On a busy disk, the
+   * sync can take longer than a new master may be silent.
+   */
+  async prepare(epoch: EpochStart): Promise<void> {
+    const text = formatEpochs(beginEpoch(cutEpochs(this.#epochs, epoch.start), epoch))
+    this.#prepared = undefined
+    await writeFile(`${this.#path}.next`, text, { flush: true })
+    this.#prepared = text
+  }
+
   /** The log ends at an offset now. */
   cut(endOffset: number): void {
     this.#save(cutEpochs(this.#epochs, endOffset))
@@ -42,14 +56,11 @@ export class EpochFile {
 
   #save(epochs: readonly EpochStart[]): void {
     if (sameEpochs(epochs, this.#epochs)) return
-    const temporary = `${this.#path}.tmp`
-    const file = openSync(temporary, 'w')
-    try {
-      writeSync(file, formatEpochs(epochs))
-      fsyncSync(file)
-    } finally {
-      closeSync(file)
-    }
+    const text = formatEpochs(epochs)
+    const isPrepared = text === this.#prepared
+    const temporary = `${this.#path}.${isPrepared ? 'next' : 'tmp'}`
+    if (isPrepared) this.#prepared = undefined
+    else writeFileSync(temporary, text, { flush: true })
     renameSync(temporary, this.#path)
     this.#epochs = epochs
   }

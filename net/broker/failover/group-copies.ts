@@ -1,20 +1,24 @@
-import { confirmableEnd, maySend, type ReplicaReport } from '../../controller/replica-rules.ts'
+import {
+  confirmableEnd,
+  isMaster,
+  maySend,
+  type ReplicaReport,
+} from '../../controller/replica-rules.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { BrokerError } from '../base/broker-error.ts'
-import type { CopyRule } from '../replication/copy-rule.ts'
+import { DEPOSED } from '../base/durability.ts'
+import type { Copies, CopyRule } from '../replication/copy-rule.ts'
 import {
   type ElectedMaster,
   EpochFeedProtocol,
   type FeedProtocol,
 } from '../replication/feed-protocol.ts'
-import type { SlaveFeed } from '../replication/slave-feed.ts'
 import type { GroupMember } from './group-member.ts'
-
-export const NO_LONGER_MASTER = 'another broker leads this group now: ask a name server for it'
 
 /** The rule of a group with a controller: all members of the in-sync set have every message. */
 export class GroupCopies implements CopyRule {
   readonly areWaitedFor = true
+  readonly isElected = true
   readonly #member: GroupMember
   readonly #inSyncMin: number
   readonly #master: ElectedMaster
@@ -39,12 +43,24 @@ export class GroupCopies implements CopyRule {
     }
   }
 
-  get isAlone(): boolean {
+  get isDeposed(): boolean {
+    return !isMaster(this.#member.view)
+  }
+
+  isAlone(): boolean {
     return this.#member.view.set.length === 1
   }
 
-  confirmedEnd(writtenOffset: number, feeds: ReadonlySet<SlaveFeed>): number {
-    return confirmableEnd(this.#member.view, writtenOffset, reportsOf(feeds))
+  confirmedEnd(writtenOffset: number, copies: Copies): number {
+    return confirmableEnd(this.#member.view, writtenOffset, reportsOf(copies))
+  }
+
+  /** The same rule, with the number of a decision in place of an offset. */
+  confirmedDecision(copies: Copies): number {
+    const reports = new Map<number, ReplicaReport>()
+    for (const [id, { epoch, decision }] of reportsOf(copies))
+      reports.set(id, { epoch, end: decision })
+    return confirmableEnd(this.#member.view, Number.POSITIVE_INFINITY, reports)
   }
 
   /** A member that does not answer is taken out of the set, so waiting is not in vain. */
@@ -54,8 +70,7 @@ export class GroupCopies implements CopyRule {
 
   get refusal(): BrokerError | undefined {
     const { isTakingMessages, view } = this.#member
-    if (!isTakingMessages)
-      return new BrokerError(ResponseCode.SERVICE_NOT_AVAILABLE, NO_LONGER_MASTER)
+    if (!isTakingMessages) return new BrokerError(DEPOSED.code, DEPOSED.remark)
     if (maySend(view, this.#inSyncMin)) return undefined
     const remark =
       `in-sync replicas not enough: brokers ${view.set.join(', ')} have all messages, ` +
@@ -68,11 +83,23 @@ export class GroupCopies implements CopyRule {
   }
 }
 
-/** The newest report of each slave. */
-export function reportsOf(feeds: ReadonlySet<SlaveFeed>): Map<number, ReplicaReport> {
-  const reports = new Map<number, ReplicaReport>()
+export interface SlaveReport extends ReplicaReport {
+  /**
+   * Its latest decision; infinite for a slave that only polls tables, which nobody can wait for.
+   */
+  readonly decision: number
+}
+
+/**
+ * The newest report of each slave. One that lacks the tables of this epoch does not count: it may
+ * have decisions of the last master that this one never had.
+ */
+export function reportsOf({ feeds, tableReplicas }: Copies): Map<number, SlaveReport> {
+  const reports = new Map<number, SlaveReport>()
   for (const { slaveId, epoch, reportedOffset: end, hasReported } of feeds) {
-    if (slaveId !== undefined && hasReported) reports.set(slaveId, { epoch, end })
+    if (slaveId === undefined || !hasReported) continue
+    const decision = tableReplicas.get(slaveId)?.decision ?? Number.POSITIVE_INFINITY
+    if (decision > 0) reports.set(slaveId, { epoch, end, decision })
   }
   return reports
 }

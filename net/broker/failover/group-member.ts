@@ -4,6 +4,7 @@
  * end and start again to change its log.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
+import { assert } from '../../../engine/base/assert.ts'
 import { describeError } from '../../../engine/base/errors.ts'
 import { Lifecycle } from '../../../engine/base/lifecycle.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
@@ -26,20 +27,25 @@ import { RemotingClient } from '../../remoting/remoting-client.ts'
 import { createResponse, type RemotingCommand } from '../../remoting/remoting-command.ts'
 import { loadTls } from '../../remoting/tls/load-tls.ts'
 import type { OpenTls } from '../../remoting/tls/server-tls.ts'
+import { type Periodic, startPeriodic } from '../base/periodic.ts'
 import type { Route } from '../base/routes.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import type { ElectedGroup } from '../replication/elected-group.ts'
 import type { MasterGreeting } from '../replication/epoch-frames.ts'
 import { brokerIdOf } from './broker-identity.ts'
+import { ConfirmedMark } from './confirmed-mark.ts'
 import { ControllerRefusal, Controllers, type GroupReport, reportOf } from './controllers.ts'
 import { EpochFile } from './epoch-file.ts'
-import { mayLackMessages, noteBoot } from './lost-tail.ts'
+import { isSameBoot, mayLackMessages, noteBoot } from './lost-tail.ts'
 
 /** Time between two heartbeats. A broker counts as dead when three are missing. */
 const BEAT_MS = 250
 /** Time between two questions about the group, in case that a notice got lost. */
 const REFRESH_MS = 1_000
 const RETRY_MS = 200
+/** The saved confirmed offset lags by this much, at least. Every replica flushes sooner. */
+const MARK_MS = 10_000
+const RECENT_MARK_MS = 100
 /** A start waits this long for a controller. */
 const JOIN_MS_MAX = 30_000
 /** Longest wait until another broker has taken over. */
@@ -54,11 +60,16 @@ export interface MemberLog {
   readonly confirmedOffset: number
   /** Whether the master of the present epoch has been heard a moment ago. */
   readonly isMasterHeard: boolean
+  /** Bytes of the log from which queues, index and timer are yet to be built. */
+  readonly backlogBytes?: number
 }
 
 export class GroupMember extends Lifecycle implements ElectedGroup {
   readonly id: number
   readonly epochs: EpochFile
+  readonly confirmed: ConfirmedMark
+  /** Number of elections that this broker has heard of. The loss of a master is not one. */
+  electionCount = 0
   /** The notice of a controller that there is a new master. */
   readonly routes: readonly Route[]
   /** Called when the group has changed. */
@@ -70,9 +81,13 @@ export class GroupMember extends Lifecycle implements ElectedGroup {
   readonly #log: LimitedLogger
   readonly #controllers: Controllers
   readonly #mayLackMessages: boolean
+  readonly #hadEpochs: boolean
   #view: GroupView
   #masterAddress = ''
   #isLeaving = false
+  /** The epoch whose master lacks confirmed messages; 0 for none. */
+  #lackingEpoch = 0
+  readonly #savingMarks: Periodic[] = []
   #requestCount = 0
   readonly #timers: NodeJS.Timeout[] = []
 
@@ -115,9 +130,11 @@ export class GroupMember extends Lifecycle implements ElectedGroup {
     this.attach(parts.tls)
     this.attach(parts.client)
     this.#mayLackMessages = mayLackMessages(config)
+    this.confirmed = new ConfirmedMark(config.storeDirectory, isSameBoot(config.storeDirectory))
     this.epochs = new EpochFile(config.storeDirectory, (path) => {
-      logger.warn(`${path} is damaged: the logs are compared without it`)
+      logger.warn(`${path} is corrupt: the logs are compared without it`)
     })
+    this.#hadEpochs = this.epochs.epochs.length > 0
     const hearNotice = (request: RemotingCommand): undefined => {
       // Notices have no signature, so anybody could send them.
       if (config.accessControl !== 'off') void this.refresh()
@@ -157,6 +174,12 @@ export class GroupMember extends Lifecycle implements ElectedGroup {
     return epochs.length === 0 && end !== undefined ? Number.POSITIVE_INFINITY : end
   }
 
+  objectToMaster(): void {
+    if (this.#lackingEpoch === this.#view.epoch) return
+    this.#lackingEpoch = this.#view.epoch
+    this.#beat()
+  }
+
   /** Registers, and resolves when it is known who leads. */
   async start(): Promise<void> {
     const end = performance.now() + JOIN_MS_MAX
@@ -173,6 +196,11 @@ export class GroupMember extends Lifecycle implements ElectedGroup {
     this.#timers.push(
       setInterval(() => this.#beat(), BEAT_MS),
       setInterval(() => void this.refresh(), REFRESH_MS),
+    )
+    const task = 'saving the confirmed offset'
+    this.#savingMarks.push(
+      startPeriodic(task, MARK_MS, () => this.confirmed.saveEarlier(), this.#logger),
+      startPeriodic(task, RECENT_MARK_MS, () => this.confirmed.saveRecent(), this.#logger),
     )
     this.#beat()
     await this.#findMaster()
@@ -200,7 +228,7 @@ export class GroupMember extends Lifecycle implements ElectedGroup {
       const news = await this.#controllers.alterSet({ master: this.id, epoch, setEpoch, set })
       this.#hear({ news, masterAddress: this.#masterAddress })
     } catch (error) {
-      this.#log.warn('set', `the in-sync set stays as it is: ${describeError(error)}`)
+      this.#log.warn('set', `cannot change the in-sync set: ${describeError(error)}`)
       if (error instanceof ControllerRefusal) {
         this.#change(askFailed(this.#view, request, error.code))
       }
@@ -217,18 +245,26 @@ export class GroupMember extends Lifecycle implements ElectedGroup {
     }
   }
 
-  /** Lets another member of the set lead. @param slaves ids of the connected slaves */
+  /** Lets another member of the set lead. @param slaves ids of the candidates, the best first */
   async handOver(slaves: readonly number[]): Promise<void> {
-    const others = this.#view.set.filter((id) => slaves.includes(id))
+    const others = slaves.filter((id) => this.#view.set.includes(id))
     if (!isMaster(this.#view) || others.length === 0) return
+    try {
+      await this.#settleLogs()
+      await this.#electOneOf(others)
+    } finally {
+      this.#isLeaving = false
+    }
+  }
+
+  async #electOneOf(others: readonly number[]): Promise<void> {
     const end = performance.now() + HAND_OVER_MS_MAX
-    await this.#settleLogs()
     for (const id of others) {
       try {
         this.#hear(await this.#controllers.elect(id, this.id))
         if (!isMaster(this.#view)) return
       } catch (error) {
-        this.#logger.warn(`broker ${id} does not take over: ${describeError(error)}`)
+        this.#logger.warn(`broker ${id} cannot take over: ${describeError(error)}`)
       }
       if (performance.now() > end) return
     }
@@ -250,18 +286,38 @@ export class GroupMember extends Lifecycle implements ElectedGroup {
     return this.log !== undefined && this.log.confirmedOffset < this.log.endOffset
   }
 
+  /** The log is closed by now. */
   protected override async drain(): Promise<void> {
+    await this.abort()
+    if (this.#savingMarks.length === 0) return
+    await this.confirmed.saveFinal().catch((error: unknown) => {
+      this.#logger.warn(`cannot save the confirmed offset: ${describeError(error)}`)
+    })
+  }
+
+  protected override async abort(): Promise<void> {
     for (const timer of this.#timers) clearInterval(timer)
+    await Promise.all(this.#savingMarks.map((periodic) => periodic.stop()))
   }
 
   async #register(): Promise<void> {
     const { brokerIP1, listenPort, minInSyncReplicas } = this.#config
+    const maxOffset = this.log?.endOffset ?? 0
+    const isShort = maxOffset < this.confirmed.offset
+    if (isShort) {
+      const ends = `this log ends at ${maxOffset}, but was confirmed up to ${this.confirmed.offset}`
+      this.#log.warn('lost', `${ends}: it replicates the rest before it can be elected`)
+    }
+    // Earlier releases saved no mark.
+    const isEmptied = !this.confirmed.isSaved && maxOffset === 0 && this.#hadEpochs
     const report = await this.#controllers.register({
       brokerId: this.id,
       brokerAddress: formatAddress(brokerIP1, listenPort),
       minInSyncReplicas,
-      mayLackMessages: this.#mayLackMessages,
+      mayLackMessages: this.#mayLackMessages || isShort || isEmptied,
+      maxOffset,
     })
+    await this.confirmed.lower(maxOffset)
     await noteBoot(this.#config)
     this.#hear(report)
   }
@@ -293,9 +349,11 @@ export class GroupMember extends Lifecycle implements ElectedGroup {
         heartbeatTimeoutMills: controllerHeartbeatTimeoutMs,
         electionPriority: this.id,
         heardMasterEpoch: isMasterHeard ? this.#view.epoch : 0,
+        lackingMasterEpoch: this.#lackingEpoch,
+        backlogBytes: this.log.backlogBytes,
       },
       (failure) => {
-        if (this.status === 'open') this.#log.warn('beat', `no heartbeat: ${failure}`)
+        if (this.status === 'open') this.#log.warn('beat', `heartbeat failed: ${failure}`)
       },
     )
   }
@@ -318,8 +376,8 @@ export class GroupMember extends Lifecycle implements ElectedGroup {
     if (this.#view.epoch === 0 && news.epoch > 0 && news.epoch < logEpoch) {
       this.#log.error(
         'epoch',
-        `the controller tells of epoch ${news.epoch}, but this log has epoch ${logEpoch}: if the ` +
-          'data of the controller was lost, see "A node that is lost for good" in the manual',
+        `the controller reports epoch ${news.epoch}, but this log has epoch ${logEpoch}: if the ` +
+          'data of the controller was lost, see "Replacing a lost node" in the manual',
       )
       return
     }
@@ -333,9 +391,13 @@ export class GroupMember extends Lifecycle implements ElectedGroup {
     const before = this.#view
     if (next === before) return
     this.#view = next
+    assert(next.epoch >= before.epoch, 'epochs never go back')
+    const isElection = next.master !== undefined && next.master !== before.master
+    if (before.epoch > 0 && isElection) this.electionCount += 1
     if (next.epoch !== before.epoch) {
-      const who = isMaster(next) ? 'this broker leads' : `broker ${next.master ?? 'nobody'} leads`
-      this.#logger.info(`${who} ${this.#config.brokerName} in epoch ${next.epoch}`)
+      const other = next.master === undefined ? 'no broker' : `broker ${next.master}`
+      const who = isMaster(next) ? 'this broker' : other
+      this.#logger.info(`${who} is the master of ${this.#config.brokerName} in epoch ${next.epoch}`)
     }
     this.onChange(before, next)
   }

@@ -17,8 +17,13 @@ export function mayLackMessages({
   store,
 }: Pick<BrokerConfig, 'storeDirectory' | 'store'>): boolean {
   if (store.flush === 'sync' || !existsSync(storeLayout(storeDirectory).abort)) return false
+  return !isSameBoot(storeDirectory)
+}
+
+/** Whether the machine has kept running since the last {@link noteBoot}. */
+export function isSameBoot(storeDirectory: string): boolean {
   const path = pathOf(storeDirectory)
-  return !existsSync(path) || readFileSync(path, 'utf8') !== bootId()
+  return existsSync(path) && readFileSync(path, 'utf8') === bootId()
 }
 
 /** The controller knows what {@link mayLackMessages} has said. */

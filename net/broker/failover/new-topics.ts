@@ -9,26 +9,29 @@ import type { TopicConfigs } from '../topics/topic-configs.ts'
 
 /**
  * Makes the topics that the last master made just before its end. Their messages are here, but the
- * slaves copy the table of topics only once a second.
+ * table of topics may have been polled, or its master did not wait for this slave.
  */
 export function makeNewTopics(
   copied: Iterable<CopiedTopic>,
   parts: {
     readonly topics: TopicConfigs
+    readonly deletions: { offsetOf(topic: string): number }
     readonly store: ThreadedStore
     readonly config: BrokerConfig
     readonly logger: Logger
   },
 ): void {
-  const { topics, store, config, logger } = parts
+  const { topics, deletions, store, config, logger } = parts
   for (const { topic, queueCount } of copied) {
-    if (topics.find(topic) !== undefined) continue
+    if (topics.find(topic) !== undefined || deletions.offsetOf(topic) > 0) continue
     const isOfGroup = topic.startsWith(RETRY_PREFIX) || topic.startsWith(DEAD_LETTER_PREFIX)
     const count = isOfGroup ? queueCount : Math.max(queueCount, config.defaultTopicQueueNums)
     const attributes = store.keepsBatches(topic)
       ? new Map(WHOLE_BATCHES)
       : new Map<string, string>()
     topics.put({ ...topicConfig(topic, count), attributes })
-    logger.warn(`the last master made topic ${topic} just before its end: it has ${count} queues`)
+    logger.warn(
+      `the previous master created topic ${topic} just before the failover: it has ${count} queues`,
+    )
   }
 }

@@ -25,6 +25,8 @@ export interface ConsumerFilter {
 }
 
 export class ConsumerFilters {
+  /** Every broker learns them from heartbeats. */
+  readonly kind = 'local'
   readonly #file: ConfigFile<ConsumerFilterTable>
   readonly #logger: Logger
   readonly #now: () => number

@@ -27,6 +27,7 @@ export interface BrokerRowsParts {
 
 const DISK_CHECK_MS = 10_000
 const SECOND_MS = 1000
+const NO_MESSAGE = { offset: -1, storedMs: Number.NaN }
 
 /** Figures of the whole broker. */
 export class BrokerRows {
@@ -39,7 +40,7 @@ export class BrokerRows {
   #usedBytes = Number.NaN
   #diskCheckMs = Number.NEGATIVE_INFINITY
   /** Start of the log, and the time of the message there. */
-  #oldest = { offset: -1, storedMs: Number.NaN }
+  #oldest = NO_MESSAGE
 
   constructor(parts: BrokerRowsParts) {
     this.#parts = parts
@@ -81,7 +82,7 @@ export class BrokerRows {
       ageMs,
       this.#usedBytes,
       ageMs / SECOND_MS,
-      stats.put.sum.callCount + stats.putFailedCount,
+      stats.storedSendCount + stats.putFailedCount,
       loop.busySeconds,
       loop.delaySeconds(0.5),
       loop.delaySeconds(0.99),
@@ -127,7 +128,9 @@ export class BrokerRows {
     const log = await diskUsage(store.layout.commitLog)
     if (log !== undefined) this.#usedBytes = log.totalBytes - log.freeBytes
     const { startOffset } = store.log.segments
-    if (startOffset === this.#oldest.offset || startOffset === store.log.writtenOffset) return
+    if (startOffset === this.#oldest.offset) return
+    this.#oldest = NO_MESSAGE
+    if (startOffset === store.log.writtenOffset) return
     const record = await store.readRecord(startOffset)
     if (record === undefined) return
     this.#oldest = { offset: startOffset, storedMs: decodeMessage(record).storeTimestampMs }

@@ -1,5 +1,6 @@
 import type { Closable } from '../../../engine/base/lifecycle.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
+import { WebError } from '../../web/errors.ts'
 import type { RouteSet } from '../../web/routes.ts'
 import type { ThreadServerOptions } from '../../web/thread-messages.ts'
 import type { WebThread } from '../../web/web-thread.ts'
@@ -8,6 +9,7 @@ import type { WebThread } from '../../web/web-thread.ts'
 export class BrokerWeb implements Closable {
   readonly #logger: Logger
   #thread: Promise<WebThread> | undefined
+  #isClosed = false
 
   constructor(logger: Logger) {
     this.#logger = logger
@@ -19,6 +21,7 @@ export class BrokerWeb implements Closable {
    * @throws {WebError} as `WebThread.serve`
    */
   async serve(options: ThreadServerOptions, metrics: RouteSet): Promise<number> {
+    if (this.#isClosed) throw new WebError('WEB_CLOSED', 'the web server is closed')
     this.#thread ??= this.#start()
     const thread = await this.#thread
     const { port } = await thread.serve({
@@ -29,6 +32,7 @@ export class BrokerWeb implements Closable {
   }
 
   async close(): Promise<void> {
+    this.#isClosed = true
     const thread = await this.#thread
     await thread?.close()
   }

@@ -1,6 +1,7 @@
 import { CONSUMER_CONNECTIONS, PRODUCER_CONNECTIONS } from '../../metrics/series.ts'
 import type { SnapshotWriter } from '../../metrics/snapshot-writer.ts'
 import { versionName } from '../../protocol/version-name.ts'
+import { languageCode, languageOf } from '../../remoting/language-code.ts'
 import type { ClientMember } from '../clients/client-member.ts'
 import type { ClientRegistry } from '../clients/client-registry.ts'
 import { isSystemGroup } from '../subscriptions/subscription-groups.ts'
@@ -27,7 +28,7 @@ export function* clientRows(writer: SnapshotWriter, clients: ClientRegistry): Ge
     for (const { language, version, count } of kindsOf(members)) {
       if (!writer.row(CONSUMER_CONNECTIONS)) continue
       writer.label(name)
-      writer.label(MODES.get(consumeType) ?? consumeType.toLowerCase())
+      writer.label(MODES.get(consumeType) ?? 'other')
       writer.label(language)
       writer.label(version)
       writer.label(PROTOCOL)
@@ -58,7 +59,8 @@ function kindsOf(members: Iterable<ClientMember>): Iterable<Kind> {
 
 function addKinds(kinds: Map<string, Kind>, members: Iterable<ClientMember>): void {
   for (const member of members) {
-    const language = member.language.toLowerCase()
+    // Clients could otherwise invent any number of series.
+    const language = languageOf(languageCode(member.language)).toLowerCase()
     const version = versionName(member.version).toLowerCase()
     const key = `${language} ${version}`
     const kind = kinds.get(key) ?? { language, version, count: 0 }

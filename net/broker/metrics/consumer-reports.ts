@@ -2,8 +2,10 @@
  * What consumers tell about their listeners (GET_CONSUMER_RUNNING_INFO, 307): each is asked once a
  * minute, a part of them in each second.
  */
+
 import { CONSUMERS } from '../../metrics/series.ts'
 import type { SnapshotWriter } from '../../metrics/snapshot-writer.ts'
+import { checkJsonSize } from '../../protocol/body-limits.ts'
 import { ConsumeStatus } from '../../protocol/consumer-running-info.ts'
 import { decodeBody, object, textMap } from '../../protocol/json-shape.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
@@ -67,8 +69,11 @@ export class ConsumerReports {
 
   write(writer: SnapshotWriter): void {
     for (const [group, members] of this.#reports) {
-      if (this.#parts.clients.consumerGroup(group) === undefined) continue
-      for (const [topic, sum] of sumsOf(members.values())) {
+      const clientIds = this.#parts.clients.consumerGroup(group)?.clientIds ?? []
+      const reports = clientIds.flatMap((clientId) => members.get(clientId) ?? [])
+      for (const [topic, sum] of sumsOf(reports)) {
+        // A report may name any topics.
+        if (this.#parts.clients.subscriptionOf(group, topic) === undefined) continue
         if (!writer.row(CONSUMERS)) return
         const { doneRate, failedRate, handleMs, pullRate, pullMs } = sum
         writer.label(group)
@@ -113,6 +118,7 @@ export class ConsumerReports {
     try {
       const { code, remark, body } = await callConsumer(clients, request, group, clientId)
       if (code !== ResponseCode.SUCCESS) throw new Error(remark)
+      checkJsonSize(body)
       const { statusTable } = decodeBody(Report, body)
       this.#reports.get(group)?.set(clientId, statusTable)
     } catch {

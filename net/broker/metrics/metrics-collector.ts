@@ -1,3 +1,4 @@
+import { deferred } from '../../../engine/base/deferred.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import { allocateMetrics } from '../../metrics/snapshot-layout.ts'
 import { SnapshotWriter } from '../../metrics/snapshot-writer.ts'
@@ -26,6 +27,9 @@ export interface MetricsCollectorParts
 export class MetricsCollector {
   readonly memory = allocateMetrics()
   readonly #writer = new SnapshotWriter(this.memory)
+  readonly #first = deferred<void>()
+  /** Resolves when a snapshot is published, or the collector is closed. */
+  readonly firstSnapshot = this.#first.promise
   readonly #parts: MetricsCollectorParts
   readonly #log: LimitedLogger
   readonly #broker: BrokerRows
@@ -64,6 +68,7 @@ export class MetricsCollector {
     clearImmediate(this.#next)
     this.#steps = undefined
     this.#broker.close()
+    this.#first.resolve()
   }
 
   #continue(): void {
@@ -94,7 +99,8 @@ export class MetricsCollector {
     yield* clientRows(writer, clients)
     this.#consumers.write(writer)
     writer.publish()
+    this.#first.resolve()
     if (!writer.isFull) return
-    this.#log.warn('metrics', 'there are more series than fit into memory: some are left out')
+    this.#log.warn('metrics', 'there are more series than fit into memory: some are omitted')
   }
 }

@@ -41,6 +41,8 @@ export class Metrics implements Capability {
     const collector = new MetricsCollector(this.#parts)
     this.#started = collector
     collector.collect(performance.now())
+    // The first scrape must not be empty.
+    await collector.firstSnapshot
     return collector
   }
 }

@@ -3,6 +3,7 @@ import type { ThreadedStore } from '../../../workers/threaded-store.ts'
 import { DEAD_LETTERS, PROGRESS, QUEUES } from '../../metrics/series.ts'
 import type { SnapshotWriter } from '../../metrics/snapshot-writer.ts'
 import { deadLetterTopicOf, groupOfRetryTopic } from '../../protocol/system-topics.ts'
+import type { ClientRegistry } from '../clients/client-registry.ts'
 import { type ConsumerOffsets, topicAndGroup } from '../offsets/consumer-offsets.ts'
 import type { BrokerStats } from '../stats/broker-stats.ts'
 import { isSystemGroup, type SubscriptionGroups } from '../subscriptions/subscription-groups.ts'
@@ -14,6 +15,7 @@ export interface ProgressRowsParts {
   readonly topics: TopicConfigs
   readonly groups: SubscriptionGroups
   readonly offsets: ConsumerOffsets
+  readonly clients: ClientRegistry
   readonly stats: BrokerStats
   readonly logger: Logger
 }
@@ -50,7 +52,7 @@ export class ProgressRows {
   }
 
   *write(writer: SnapshotWriter): Generator<void> {
-    const { offsets, topics, groups } = this.#parts
+    const { clients, offsets, topics, groups } = this.#parts
     const before = this.#progress
     const present = new Map<string, GroupProgress>()
     const consuming = new Set<string>()
@@ -59,8 +61,9 @@ export class ProgressRows {
       const progress = before.get(key) ?? this.#describe(key)
       const found = topics.find(progress.topic)
       if (found === undefined || groups.get(progress.group) === undefined) continue
-      present.set(key, progress)
       consuming.add(progress.group)
+      if (clients.consumerGroup(progress.group)?.hasLeftTopic(progress.topic) === true) continue
+      present.set(key, progress)
       this.#writeGroup(writer, progress, committed, found.queueCount)
       yield
     }
@@ -99,8 +102,10 @@ export class ProgressRows {
     let ready = 0
     let lagSinceMs = Number.POSITIVE_INFINITY
     let readySinceMs = Number.POSITIVE_INFINITY
-    for (const [queueId, offset] of committed) {
+    for (const [queueId, committedOffset] of committed) {
       if (queueId >= queueCount) continue
+      // Expired messages can no longer be consumed.
+      const offset = Math.max(committedOffset, store.minQueueOffset(topic, queueId))
       const endOffset = store.maxQueueOffset(topic, queueId)
       if (offset >= endOffset) {
         if (queues.size > 0) queues.delete(queueId)
@@ -119,7 +124,7 @@ export class ProgressRows {
       writer.label(topic)
       writer.label(queue.queueText)
       writer.value(endOffset - offset)
-      writer.value(offset)
+      writer.value(committedOffset)
     }
     if (!writer.row(PROGRESS)) return
     writer.label(group)
@@ -142,12 +147,13 @@ export class ProgressRows {
 
   /** The topic of dead letters counts them, so the number stays over a restart. */
   *#writeDeadLetters(writer: SnapshotWriter, consuming: ReadonlySet<string>): Generator<void> {
-    const { groups, topics, store } = this.#parts
+    const { clients, groups, topics, store } = this.#parts
     for (const { groupName } of groups.values()) {
       const topic = deadLetterTopicOf(groupName)
       const isDead = topics.find(topic) !== undefined
       // Groups without any have the number 0, so that the first one is an increase.
-      if ((!isDead && !consuming.has(groupName)) || isSystemGroup(groupName)) continue
+      const isUsed = consuming.has(groupName) || clients.consumerGroup(groupName) !== undefined
+      if ((!isDead && !isUsed) || isSystemGroup(groupName)) continue
       if (!writer.row(DEAD_LETTERS)) return
       writer.label(groupName)
       writer.label('false')

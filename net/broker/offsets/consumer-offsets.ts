@@ -5,7 +5,18 @@
 import { join } from 'node:path'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { ConsumerOffsetTable } from '../../protocol/consumer-offset.ts'
+import { decodeBody, encodeBody } from '../../protocol/json-shape.ts'
+import { RequestCode } from '../../protocol/request-code.ts'
+import { createRequest } from '../../remoting/remoting-command.ts'
 import { ConfigFile } from '../base/config-file.ts'
+import {
+  entriesOf,
+  type PolledMaster,
+  type ReplicatedTable,
+  replaceEntries,
+  type TableKeys,
+} from '../base/table.ts'
+import { TableJournal } from '../base/table-journal.ts'
 import { TableVersion } from '../base/table-version.ts'
 import { needsMove, OffsetResets } from './offset-resets.ts'
 
@@ -14,13 +25,19 @@ const SEPARATOR = '@'
 /** The answer for a queue that a group has never committed. */
 export const OFFSET_UNKNOWN = -1
 
-export class ConsumerOffsets {
+export class ConsumerOffsets implements ReplicatedTable {
+  readonly kind = 'progress'
+  readonly name = 'offsets'
+  /** By `topic@group`. */
+  readonly journal = new TableJournal()
+  /** Resets that the consumers do not know yet. Removals of offsets count as its changes too. */
+  readonly resets: OffsetResets
+  /** Called for each commit that changes an offset. */
+  onCommit: ((key: string, queueId: number, offset: number) => void) | undefined
   readonly #file: ConfigFile<ConsumerOffsetTable>
   readonly #logger: Logger
   /** `topic@group` → queue id → offset. */
   readonly #offsets: Map<string, Map<number, number>>
-  /** Resets that the consumers do not know yet. */
-  readonly #resets: OffsetResets
   readonly #version = new TableVersion()
   /** There are changes since the last version. */
   #isChanged = false
@@ -42,12 +59,12 @@ export class ConsumerOffsets {
     this.#version.restore(saved?.dataVersion)
     const resetsPath =
       workDirectory === undefined ? undefined : join(workDirectory, 'offset-resets.json')
-    this.#resets = new OffsetResets(resetsPath, logger)
+    this.resets = new OffsetResets(resetsPath, logger)
   }
 
   /** The next offset for the group, or {@link OFFSET_UNKNOWN}. */
   get(group: string, topic: string, queueId: number): number {
-    const reset = this.#resets.get(group, topic, queueId)
+    const reset = this.resets.get(group, topic, queueId)
     if (reset !== undefined && reset.isUpperLimit !== true) return reset.offset
     return this.#offsets.get(topic + SEPARATOR + group)?.get(queueId) ?? OFFSET_UNKNOWN
   }
@@ -60,9 +77,10 @@ export class ConsumerOffsets {
     offset: number,
     clientAddress: string,
   ): void {
-    const reset = this.#resets.get(group, topic, queueId)
+    const reset = this.resets.get(group, topic, queueId)
     if (reset !== undefined && (reset.isUpperLimit !== true || needsMove(reset, offset))) return
-    const queues = queuesOf(this.#offsets, topic + SEPARATOR + group)
+    const key = topic + SEPARATOR + group
+    const queues = queuesOf(this.#offsets, key)
     const before = queues.get(queueId)
     if (before === offset) return
     if (before !== undefined && offset < before) {
@@ -72,7 +90,8 @@ export class ConsumerOffsets {
       )
     }
     queues.set(queueId, offset)
-    this.#isChanged = true
+    this.#noteChange(key)
+    this.onCommit?.(key, queueId, offset)
   }
 
   /**
@@ -80,9 +99,9 @@ export class ConsumerOffsets {
    * one of them pulls from there, see {@link pendingReset} (assignResetOffset).
    */
   reset(group: string, topic: string, queueId: number, offset: number): void {
-    this.#resets.set(group, topic, queueId, { offset })
+    this.resets.set(group, topic, queueId, { offset })
     queuesOf(this.#offsets, topic + SEPARATOR + group).set(queueId, offset)
-    this.#isChanged = true
+    this.#noteChange(topic + SEPARATOR + group)
   }
 
   /**
@@ -92,18 +111,18 @@ export class ConsumerOffsets {
   startOver(readers: Iterable<string>, topic: string, queueCount: number): void {
     for (const reader of readers) {
       for (let queueId = 0; queueId < queueCount; queueId += 1) {
-        this.#resets.set(reader, topic, queueId, { offset: 0 })
+        this.resets.set(reader, topic, queueId, { offset: 0 })
       }
     }
   }
 
   isReset(reader: string, topic: string, queueId: number): boolean {
-    return this.#resets.get(reader, topic, queueId) !== undefined
+    return this.resets.get(reader, topic, queueId) !== undefined
   }
 
   /** Whether some reader of the topic does not know of its reset yet. */
   hasResets(topic: string): boolean {
-    return this.#resets.concerns(topic)
+    return this.resets.concerns(topic)
   }
 
   /**
@@ -112,10 +131,10 @@ export class ConsumerOffsets {
    * RocketMQ tells it once (queryThenEraseResetOffset).
    */
   pendingReset(reader: string, topic: string, queueId: number, offset: number): number | undefined {
-    const reset = this.#resets.get(reader, topic, queueId)
+    const reset = this.resets.get(reader, topic, queueId)
     if (reset === undefined) return undefined
     if (needsMove(reset, offset)) return reset.offset
-    this.#resets.remove(reader, topic, queueId)
+    this.resets.remove(reader, topic, queueId)
     return undefined
   }
 
@@ -123,9 +142,9 @@ export class ConsumerOffsets {
   clone(sourceGroup: string, targetGroup: string, topic: string): void {
     const queues = this.#offsets.get(topic + SEPARATOR + sourceGroup)
     if (queues === undefined) return
-    for (const queueId of queues.keys()) this.#resets.remove(targetGroup, topic, queueId)
+    for (const queueId of queues.keys()) this.resets.remove(targetGroup, topic, queueId)
     this.#offsets.set(topic + SEPARATOR + targetGroup, new Map(queues))
-    this.#isChanged = true
+    this.#noteDecision(topic + SEPARATOR + targetGroup)
   }
 
   /** All committed offsets. {@link topicAndGroup} reads the keys. */
@@ -138,21 +157,31 @@ export class ConsumerOffsets {
     return this.#offsets.get(topic + SEPARATOR + group) ?? new Map<number, number>()
   }
 
-  /** Takes over the offsets of the master. Those of groups that it does not know stay. */
-  adopt({ offsetTable, dataVersion }: ConsumerOffsetTable): void {
-    for (const [key, queues] of offsetTable) this.#offsets.set(key, queues)
+  snapshot(keys: TableKeys): Buffer {
+    const { dataVersion, offsetTable } = this.table()
+    const entries = entriesOf(offsetTable, keys)
+    return encodeBody(ConsumerOffsetTable, { dataVersion, offsetTable: entries })
+  }
+
+  adopt(snapshot: Buffer, keys: TableKeys): void {
+    const { offsetTable, dataVersion } = decodeBody(ConsumerOffsetTable, snapshot)
+    replaceEntries(this.#offsets, offsetTable, keys)
     this.#version.restore(dataVersion)
     this.#file.noteChange()
   }
 
+  async poll(master: PolledMaster): Promise<Buffer> {
+    return (await master.ask(createRequest(RequestCode.GET_ALL_CONSUMER_OFFSET))).body
+  }
+
   /** Takes over the offsets of another broker that are larger than those here. */
-  advance({ offsetTable }: ConsumerOffsetTable): void {
+  advance({ offsetTable }: Pick<ConsumerOffsetTable, 'offsetTable'>): void {
     for (const [key, queues] of offsetTable) {
       const own = queuesOf(this.#offsets, key)
       for (const [queueId, offset] of queues) {
         if (offset <= (own.get(queueId) ?? OFFSET_UNKNOWN)) continue
         own.set(queueId, offset)
-        this.#isChanged = true
+        this.#noteChange(key)
       }
     }
   }
@@ -167,20 +196,26 @@ export class ConsumerOffsets {
     return this.#partners(topic, 0, 1)
   }
 
-  removeTopic(topic: string): void {
+  /** Removes the offsets of a topic, and keeps its resets. */
+  removeOffsetsOf(topic: string): void {
     this.#removeWhere((key) => key.startsWith(topic + SEPARATOR))
-    this.#resets.removeTopic(topic)
+  }
+
+  removeTopic(topic: string): void {
+    this.removeOffsetsOf(topic)
+    this.resets.removeTopic(topic)
   }
 
   removeGroup(group: string): void {
     this.#removeWhere((key) => key.endsWith(SEPARATOR + group))
-    this.#resets.removeReader(group)
+    this.resets.removeReader(group)
   }
 
   /**
    * Moves offsets beyond the end of their queue back to the end: those messages were lost in a
    * crash. Consumers that still pull from beyond the end are sent back too, to read the messages
-   * that take the place of the lost ones.
+   * that take the place of the lost ones. Only a master may do that: a slave's queues may still
+   * grow to those offsets.
    */
   clamp(endOf: (topic: string, queueId: number) => number): void {
     for (const [key, queues] of this.#offsets) {
@@ -190,9 +225,9 @@ export class ConsumerOffsets {
         if (offset <= end) continue
         this.#logger.warn(`${key} queue ${queueId} goes back from ${offset} to the end at ${end}`)
         const group = key.slice(topic.length + SEPARATOR.length)
-        this.#resets.set(group, topic, queueId, { offset: end, isUpperLimit: true })
+        this.resets.set(group, topic, queueId, { offset: end, isUpperLimit: true })
         queues.set(queueId, end)
-        this.#isChanged = true
+        this.#noteChange(key)
       }
     }
   }
@@ -202,7 +237,7 @@ export class ConsumerOffsets {
    */
   async save(): Promise<boolean> {
     this.#noteVersion()
-    const saved = await Promise.all([this.#file.save(), this.#resets.save()])
+    const saved = await Promise.all([this.#file.save(), this.resets.save()])
     return saved.every(Boolean)
   }
 
@@ -213,6 +248,19 @@ export class ConsumerOffsets {
   table(): ConsumerOffsetTable {
     this.#noteVersion()
     return { dataVersion: this.#version.value, offsetTable: this.#offsets }
+  }
+
+  #noteChange(key: string): void {
+    this.#isChanged = true
+    this.journal.note(key)
+  }
+
+  /**
+   * A change that may not lag, unlike a commit: replicas get all offsets with the next decision.
+   */
+  #noteDecision(key: string): void {
+    this.#noteChange(key)
+    this.resets.journal.note(topicAndGroup(key)[0])
   }
 
   #noteVersion(): void {
@@ -236,7 +284,7 @@ export class ConsumerOffsets {
     for (const key of [...this.#offsets.keys()]) {
       if (!matches(key)) continue
       this.#offsets.delete(key)
-      this.#isChanged = true
+      this.#noteDecision(key)
     }
   }
 }

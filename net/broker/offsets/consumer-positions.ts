@@ -13,6 +13,7 @@ import { BrokerError } from '../base/broker-error.ts'
 import type { ClientRegistry } from '../clients/client-registry.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import type { TopicConfigs } from '../topics/topic-configs.ts'
+import type { TopicDeletions } from '../topics/topic-deletions.ts'
 import type { ConsumerOffsets } from './consumer-offsets.ts'
 import { type QueuePosition, StalePositions } from './stale-positions.ts'
 
@@ -28,6 +29,7 @@ const VERSION_TIME_MS_MIN = Date.UTC(2012, 0)
 export interface ConsumerPositionsParts {
   readonly store: ThreadedStore
   readonly topics: TopicConfigs
+  readonly deletions: Pick<TopicDeletions, 'isPending'>
   readonly offsets: ConsumerOffsets
   readonly clients: ClientRegistry
   readonly config: Pick<BrokerConfig, 'brokerRole'>
@@ -48,8 +50,6 @@ export class ConsumerPositions {
   readonly #parts: ConsumerPositionsParts
   /** Undefined when the store had messages at the start of this process, or copies a master's. */
   readonly #stale: StalePositions | undefined
-  /** The topics whose messages are being deleted, with the latest deletion of each. */
-  readonly #deletions = new Map<string, Promise<void>>()
 
   constructor(parts: ConsumerPositionsParts) {
     this.#parts = parts
@@ -80,7 +80,7 @@ export class ConsumerPositions {
    */
   correctedStart(position: ConsumerPosition, pull: PullKind): number | undefined {
     const { topic } = position
-    if (this.#deletions.has(topic)) {
+    if (this.#parts.deletions.isPending(topic)) {
       const remark = `topic[${topic}] is still being deleted, try again`
       throw new BrokerError(ResponseCode.TOPIC_NOT_EXIST, remark)
     }
@@ -120,9 +120,8 @@ export class ConsumerPositions {
   /**
    * Removes the offsets of a deleted topic. Its connected consumers will start at the first message
    * of the next topic of that name.
-   * @param deletion ends when its messages are gone
    */
-  removeTopic(topic: string, queueCount: number, deletion: Promise<void>): void {
+  removeTopic(topic: string, queueCount: number): void {
     const { clients, offsets } = this.#parts
     const groups = new Set([...clients.groupsOf(topic), ...offsets.groupsOf(topic)])
     const readers = new Set<string>()
@@ -134,11 +133,6 @@ export class ConsumerPositions {
     this.#stale?.forgetTopic(topic)
     offsets.removeTopic(topic)
     offsets.startOver(readers, topic, queueCount)
-    this.#deletions.set(topic, deletion)
-    const forget = () => {
-      if (this.#deletions.get(topic) === deletion) this.#deletions.delete(topic)
-    }
-    deletion.then(forget, forget)
   }
 
   /** The owner of offsets: a group, or each member of a broadcasting group. */

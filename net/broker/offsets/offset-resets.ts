@@ -6,8 +6,19 @@
  * A reader is a group, or one member of a group that broadcasts, see {@link ConsumerPositions}.
  */
 import type { Logger } from '../../../engine/base/logger.ts'
-import { boolean, int64, numberMap, object, optional, textMap } from '../../protocol/json-shape.ts'
+import {
+  boolean,
+  decodeBody,
+  encodeBody,
+  int64,
+  numberMap,
+  object,
+  optional,
+  textMap,
+} from '../../protocol/json-shape.ts'
 import { ConfigFile } from '../base/config-file.ts'
+import { entriesOf, replaceEntries, type TableKeys } from '../base/table.ts'
+import { TableJournal } from '../base/table-journal.ts'
 
 export interface OffsetReset {
   /** Where consumers go on. */
@@ -29,7 +40,8 @@ const TOPIC_COUNT_MAX = 10_000
 export class OffsetResets {
   readonly #file: ConfigFile<Map<string, Map<string, QueueResets>>> | undefined
   readonly #topics: Map<string, Map<string, QueueResets>>
-  #isChanged = false
+  /** By topic. */
+  readonly journal = new TableJournal()
 
   /**
    * @param path undefined keeps them in memory
@@ -38,7 +50,9 @@ export class OffsetResets {
   constructor(path: string | undefined, logger: Logger) {
     const content = () => this.#topics
     this.#file =
-      path === undefined ? undefined : new ConfigFile({ path, shape: ResetTable, content, logger })
+      path === undefined
+        ? undefined
+        : new ConfigFile({ path, shape: ResetTable, content, isOptional: true, logger })
     this.#topics = this.#file?.load() ?? new Map()
   }
 
@@ -58,7 +72,7 @@ export class OffsetResets {
       readers = new Map()
       this.#topics.set(topic, readers)
       const [oldest] = this.#topics.keys()
-      if (oldest !== undefined && this.#topics.size > TOPIC_COUNT_MAX) this.#topics.delete(oldest)
+      if (oldest !== undefined && this.#topics.size > TOPIC_COUNT_MAX) this.removeTopic(oldest)
     }
     let queues = readers.get(reader)
     if (queues === undefined) {
@@ -66,7 +80,7 @@ export class OffsetResets {
       readers.set(reader, queues)
     }
     queues.set(queueId, reset)
-    this.#noteChange()
+    this.#noteChange(topic)
   }
 
   /** The reader knows of its reset. */
@@ -76,31 +90,39 @@ export class OffsetResets {
     if (readers === undefined || queues?.delete(queueId) !== true) return
     if (queues.size === 0) readers.delete(reader)
     if (readers.size === 0) this.#topics.delete(topic)
-    this.#noteChange()
+    this.#noteChange(topic)
   }
 
   removeTopic(topic: string): void {
-    if (this.#topics.delete(topic)) this.#noteChange()
+    if (this.#topics.delete(topic)) this.#noteChange(topic)
   }
 
   removeReader(reader: string): void {
     for (const [topic, readers] of [...this.#topics]) {
       if (!readers.delete(reader)) continue
       if (readers.size === 0) this.#topics.delete(topic)
-      this.#noteChange()
+      this.#noteChange(topic)
     }
+  }
+
+  snapshot(keys: TableKeys): Buffer {
+    return encodeBody(ResetTable, entriesOf(this.#topics, keys))
+  }
+
+  adopt(snapshot: Buffer, keys: TableKeys): void {
+    const adopted = decodeBody(ResetTable, snapshot)
+    if (adopted.size + this.#topics.size > 0) this.#file?.noteChange()
+    replaceEntries(this.#topics, adopted, keys)
   }
 
   /** @returns false when that failed, see {@link ConfigFile.save} */
   save(): Promise<boolean> {
-    // Most brokers never reset anything, and need no file.
-    if (this.#file === undefined || !this.#isChanged) return Promise.resolve(true)
-    return this.#file.save()
+    return this.#file?.save() ?? Promise.resolve(true)
   }
 
-  #noteChange(): void {
-    this.#isChanged = true
+  #noteChange(topic: string): void {
     this.#file?.noteChange()
+    this.journal.note(topic)
   }
 }
 

@@ -1,11 +1,13 @@
+import { existsSync } from 'node:fs'
 import { homedir, hostname } from 'node:os'
-import { join } from 'node:path'
+import { join, resolve } from 'node:path'
 import { didYouMean } from '../../../engine/base/closest-name.ts'
 import { AgenaError, describeError } from '../../../engine/base/errors.ts'
 import type { StoreOptions } from '../../../engine/store/store-options.ts'
 import { parseStoreOptions } from '../../../engine/store/store-options.ts'
 import { flawOfValue, type JavaProperty } from '../../protocol/java-properties.ts'
 import { NO_CREDENTIALS } from '../../protocol/request-signature.ts'
+import { shownValue } from '../../protocol/secrets.ts'
 import { unmetSecurity } from '../../remoting/security-settings.ts'
 import { checkTlsOptions, type TlsOptions } from '../../remoting/tls/tls-options.ts'
 import { readTlsSetting, TLS_SETTINGS } from '../../remoting/tls/tls-settings.ts'
@@ -51,6 +53,11 @@ export interface Gathered {
 }
 
 const OVERRIDE = /^([^=\s]+)=(.*)$/s
+/** Files of an elected broker, by the settings with which RocketMQ moves them. */
+const GROUP_FILES = new Map([
+  ['storePathBrokerIdentity', 'brokerIdentity'],
+  ['storePathEpochFile', 'epochFileCheckpoint'],
+])
 const BROKER_NAME_DEFAULT = 'DEFAULT_BROKER'
 
 /**
@@ -72,14 +79,20 @@ export function parseBrokerConfig(sources: BrokerConfigSources = {}): ParsedBrok
   }
   for (const override of sources.overrides ?? []) {
     const [, key = '', value = ''] = OVERRIDE.exec(override) ?? []
-    if (key === '') throw invalid(`--set ${override}: write key=value`)
+    if (key === '') throw invalid(`--set ${shownValue('', override)}: write key=value`)
     assertSecure(key, value, '--set')
     if (gatherTls(gathered, { key, value, where: '--set' })) continue
     const setting = SETTINGS.get(key) ?? DATA_FORM_SETTINGS.get(key)
-    if (setting === undefined) throw invalid(`--set ${override}: ${whyNot(key)}`)
+    // Without its value: the key may be a misspelt one for a password.
+    if (setting === undefined) throw invalid(`--set ${key}: ${whyNot(key)}`)
     gather(gathered, setting, readSetting(setting, value, '--set: '))
   }
   const config = complete(gathered)
+  if (config.enableControllerMode) assertGroupFilesInRoot(config, sources.file)
+  const givenId = Number(gathered.broker.get('brokerId') ?? 0)
+  if (config.brokerRole !== 'SLAVE' && givenId !== 0) {
+    warnings.push(`brokerId=${givenId} has no effect: a master always has the id 0`)
+  }
   const { metricsExporterType } = config
   if (metricsExporterType === 'OTLP_GRPC' || metricsExporterType === 'LOG') {
     warnings.push(
@@ -123,6 +136,18 @@ export function whyNot(key: string): string {
   if (JAVA_KEYS.has(key)) return 'RocketMQ has this setting, Agena does not support it yet'
   const known = [...SETTINGS.keys(), ...TLS_SETTINGS.keys(), ...JAVA_KEYS]
   return `there is no such setting${didYouMean(key, known)}`
+}
+
+/** Without these files, the broker would join its group as a new member with an unknown history. */
+function assertGroupFilesInRoot({ storeDirectory }: BrokerConfig, file?: BrokerConfigFile): void {
+  for (const { key, value, line } of file?.properties ?? []) {
+    const name = GROUP_FILES.get(key)
+    if (name === undefined || value.trim() === '') continue
+    const path = resolve(storeDirectory, name)
+    if (existsSync(path) || !existsSync(value.trim())) continue
+    const solution = `move the file to ${path}, and remove the setting`
+    throw invalid(`${file?.path} line ${line}: ${key} is not supported: ${solution}`)
+  }
 }
 
 function assertSecure(key: string, value: string, where: string): void {
@@ -195,6 +220,7 @@ const FIELDS: ReadonlyMap<string, BrokerField> = new Map(
 function complete({ broker, store, tls }: Gathered): BrokerConfig {
   checked('TLS', () => checkTlsOptions(tls))
   const given: BrokerOptions = Object.fromEntries(broker)
+  checkReplicationPort(given)
   const merged = { ...BROKER_DEFAULTS, ...given } as BrokerConfig
   const reachable = reachableAddress(merged.listenHost)
   const isBrokerIP1Auto = given.brokerIP1 === AUTO
@@ -235,29 +261,47 @@ function accessOf(
   return { accessControl, authorizationEnabled: accessControl !== 'off' }
 }
 
+/** @throws {BrokerOptionError} `BROKER_OPTION_INVALID` when sends would wait for slaves in vain */
+function checkReplicationPort(given: BrokerOptions): void {
+  if (given.haListenEnable !== false) return
+  if (given.enableControllerMode !== true && roleOf(given).inSyncReplicas === 1) return
+  throw invalid(
+    'haListenEnable=false closes the replication port, but this broker needs slaves ' +
+      '(enableControllerMode, SYNC_MASTER or inSyncReplicas)',
+  )
+}
+
+type GroupPlace = Pick<BrokerConfig, 'brokerRole' | 'brokerId' | 'inSyncReplicas' | 'totalReplicas'>
+
 /**
  * The role of a broker and its id, which must match: the name server shows id 0 as the master.
  * @throws {BrokerOptionError} `BROKER_OPTION_INVALID`
  */
-function roleOf(
-  given: BrokerOptions,
-): Pick<BrokerConfig, 'brokerRole' | 'brokerId' | 'inSyncReplicas'> {
+function roleOf(given: BrokerOptions): GroupPlace {
   const { slaveOf = '', haMasterAddress = '' } = given
   if (given.enableControllerMode === true) return electedRole(given)
   const brokerRole = given.brokerRole ?? (slaveOf === '' ? 'ASYNC_MASTER' : 'SLAVE')
   const isSlave = brokerRole === 'SLAVE'
-  const brokerId = given.brokerId ?? (isSlave ? 1 : 0)
-  const inSyncReplicas = given.inSyncReplicas ?? (brokerRole === 'SYNC_MASTER' ? 2 : 1)
-  if (isSlave && brokerId === 0) throw invalid('a SLAVE needs a brokerId of 1 or more')
-  if (!isSlave && brokerId > 0) {
-    throw invalid(
-      `a ${brokerRole} has the brokerId 0, not ${brokerId}: is it a SLAVE (brokerRole)?`,
-    )
+  // As in Java, a master has the id 0 whatever its file says.
+  const isNamedMaster = !isSlave && given.brokerRole !== undefined
+  const brokerId = isNamedMaster ? 0 : (given.brokerId ?? (isSlave ? 1 : 0))
+  const inSyncReplicas =
+    given.inSyncReplicas ??
+    (brokerRole === 'SYNC_MASTER' ? Math.min(2, given.totalReplicas ?? 2) : 1)
+  if (isSlave && brokerId <= 0) throw invalid('a SLAVE needs a brokerId of 1 or more')
+  if (!isSlave && brokerId !== 0) {
+    // It is probably meant as a slave, and would replace its master at the name servers.
+    throw invalid(`a master has the brokerId 0, not ${brokerId}: is it a SLAVE? Set brokerRole`)
   }
   if (!isSlave && (slaveOf !== '' || haMasterAddress !== '')) {
     throw invalid(`a master (${brokerRole}) has no master: leave slaveOf and haMasterAddress out`)
   }
-  return { brokerRole, brokerId, inSyncReplicas }
+  return {
+    brokerRole,
+    brokerId,
+    inSyncReplicas,
+    totalReplicas: given.totalReplicas ?? inSyncReplicas,
+  }
 }
 
 /**
@@ -269,7 +313,9 @@ function electedRole({
   slaveOf = '',
   controllerAddresses = [],
   listenPort,
-}: BrokerOptions): Pick<BrokerConfig, 'brokerRole' | 'brokerId' | 'inSyncReplicas'> {
+  minInSyncReplicas = 1,
+  totalReplicas = minInSyncReplicas,
+}: BrokerOptions): GroupPlace {
   if (controllerAddresses.length === 0) {
     throw invalid('enableControllerMode needs the addresses of the controllers (controllerAddr)')
   }
@@ -277,7 +323,7 @@ function electedRole({
     throw invalid('with enableControllerMode, controllers name the master: leave slaveOf out')
   if (listenPort === 0)
     throw invalid('with enableControllerMode, a broker needs a fixed listenPort')
-  return { brokerRole: 'SLAVE', brokerId: 1, inSyncReplicas: 1 }
+  return { brokerRole: 'SLAVE', brokerId: 1, inSyncReplicas: 1, totalReplicas }
 }
 
 /** Sets the replicas' port when the clients' port is known. */

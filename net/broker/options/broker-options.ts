@@ -18,25 +18,33 @@ export interface BrokerOptions {
   /** Name of the cluster (`brokerClusterName`).
    *  @default 'DefaultCluster' */
   readonly clusterName?: string | undefined
-  /** Tells the brokers of one name apart: 0 for the master, another number for each slave
-   *  (`brokerId`).
+  /** Identifies a broker in its group: 0 for the master, another number for each slave
+   *  (`brokerId`). With `enableControllerMode`, the controller assigns it.
    *  @default 0, 1 for a slave */
   readonly brokerId?: number | undefined
-  /** A slave copies its master. A `SYNC_MASTER` acknowledges a message when enough slaves have it
-   *  (`brokerRole`).
+  /** A slave replicates its master. A `SYNC_MASTER` acknowledges a message when enough slaves have
+   *  it (`brokerRole`).
    *  @default 'ASYNC_MASTER', SLAVE with `slaveOf` */
   readonly brokerRole?: 'ASYNC_MASTER' | 'SYNC_MASTER' | 'SLAVE' | undefined
   /** Address of the master for clients, `host:port`. Without it, a slave learns it from the name
    *  servers.
    *  @default '' */
   readonly slaveOf?: string | undefined
-  /** Address of the master for slaves, `host:port`, where it cannot be learnt (`haMasterAddress`).
+  /** Address of the master for slaves, `host:port`, if it cannot be discovered (`haMasterAddress`).
    *  @default '' */
   readonly haMasterAddress?: string | undefined
   /** Brokers that must have a message before a `SYNC_MASTER` acknowledges it, itself included
    *  (`inSyncReplicas`).
    *  @default 2 for a `SYNC_MASTER`, otherwise 1 */
   readonly inSyncReplicas?: number | undefined
+  /** Lets a `SYNC_MASTER` wait only for the slaves that are in sync, down to `minInSyncReplicas`
+   *  (`enableAutoInSyncReplicas`).
+   *  @default false */
+  readonly enableAutoInSyncReplicas?: boolean | undefined
+  /** Brokers that the group should have, the master included (`totalReplicas`). Monitoring reports
+   *  a group with fewer. With 1, a `SYNC_MASTER` waits for no slave unless `inSyncReplicas` is set.
+   *  @default as many as sends need */
+  readonly totalReplicas?: number | undefined
   /** Sends consumers to a slave for messages that are not in the master's memory any more
    *  (`slaveReadEnable`). A slave serves readers in any case.
    *  @default false */
@@ -44,28 +52,28 @@ export interface BrokerOptions {
   /** How long a send waits for slaves, in milliseconds (`slaveTimeout`).
    *  @default 3000 */
   readonly slaveTimeoutMs?: number | undefined
-  /** A slave that is further behind, in bytes, does not count as one that keeps up
-   *  (`haMaxGapNotInSync`).
+  /** Replica lag, in bytes, above which a slave is not in sync (`haMaxGapNotInSync`).
    *  @default 268435456 */
   readonly haGapBytesMax?: number | undefined
-  /** Time between two signs of life of master and slave, in milliseconds
+  /** Heartbeat interval between master and slave, in milliseconds
    *  (`haSendHeartbeatInterval`).
    *  @default 5000 */
   readonly haHeartbeatMs?: number | undefined
-  /** Master and slave disconnect after this time without a sign of life, in milliseconds
+  /** Master and slave disconnect after this time without a heartbeat, in milliseconds
    *  (`haHousekeepingInterval`).
    *  @default 20000 */
   readonly haSilenceMs?: number | undefined
-  /** While a group has no master, the slave with the lowest id stands in for it: clients read there
+  /** While a group has no master, the slave with the lowest id is the acting master: clients read
+   *  there
    *  and commit offsets. Set it on master and slaves, and `supportActingMaster` on the name servers
    *  (`enableSlaveActingMaster`).
    *  @default false */
   readonly enableSlaveActingMaster?: boolean | undefined
-  /** A slave that stands in for its master sends delayed messages that are due to other masters of
-   *  the cluster, and undecided transactions, too (`enableRemoteEscape`).
+  /** An acting master forwards due delayed messages and open transactions to other masters of the
+   *  cluster (`enableRemoteEscape`).
    *  @default false */
   readonly enableRemoteEscape?: boolean | undefined
-  /** With `enableSlaveActingMaster`, name servers forget a broker after so long without a
+  /** With `enableSlaveActingMaster`, name servers forget a broker after this time without a
    *  heartbeat, in milliseconds (`brokerNotActiveTimeoutMillis`).
    *  @default 10000 */
   readonly brokerNotActiveTimeoutMs?: number | undefined
@@ -79,24 +87,23 @@ export interface BrokerOptions {
    *  (`controllerHeartBeatTimeoutMills`, 10000 in RocketMQ).
    *  @default 750 */
   readonly controllerHeartbeatTimeoutMs?: number | undefined
-  /** With a controller, brokers that must have a message before it is acknowledged, the master
-   *  included (`minInSyncReplicas`). With fewer, the master takes no messages.
+  /** With a controller or `enableAutoInSyncReplicas`, the fewest brokers that must have a message
+   *  before it is acknowledged, the master included (`minInSyncReplicas`).
    *  @default 1 */
   readonly minInSyncReplicas?: number | undefined
-  /** With a controller, a slave that is behind for this long is not waited for any more, in
+  /** With a controller, a slave that lags for this long leaves the in-sync set, in
    *  milliseconds (`haMaxTimeSlaveNotCatchup`, 15000 in RocketMQ).
    *  @default 500 */
   readonly haLagMsMax?: number | undefined
-  /** Whether requests need the signature of a user and his permission. `report` lets all of them
-   *  pass, and logs what `enforce` would refuse. While the broker runs, it only changes between
-   *  these two.
+  /** Turns on authentication and authorization. `report` lets all requests pass, and logs what
+   *  `enforce` would reject. While the broker runs, it only changes between these two.
    *  @default 'off', 'enforce' with `authenticationEnabled` or `authorizationEnabled` */
   readonly accessControl?: 'off' | 'report' | 'enforce' | undefined
-  /** Turns access control on (`authenticationEnabled`). Without `authorizationEnabled` and
+  /** Turns on authentication (`authenticationEnabled`). Without `authorizationEnabled` and
    *  `accessControl`, a valid signature is enough for what needs no Super user.
    *  @default false */
   readonly authenticationEnabled?: boolean | undefined
-  /** Turns access control on, permissions included (`authorizationEnabled`).
+  /** Turns on authentication, and authorization by ACLs (`authorizationEnabled`).
    *  @default false, true with `accessControl` */
   readonly authorizationEnabled?: boolean | undefined
   /** Request codes that need no signature, if they need no permission either
@@ -106,25 +113,29 @@ export interface BrokerOptions {
   /** Request codes that need no permission (`authorizationWhitelist`).
    *  @default [] */
   readonly authorizationWhitelist?: readonly number[] | undefined
-  /** A user who may do everything. The broker makes him at its start, unless it has a user of that
-   *  name (`initAuthenticationUser`).
+  /** A Super user, which the broker creates at startup unless a user of that name exists
+   *  (`initAuthenticationUser`).
    *  @default nobody */
   readonly initAuthenticationUser?: Credentials | undefined
-  /** The user as which this broker asks others, for example a slave its master. It is made like
-   *  that of `initAuthenticationUser` (`innerClientAuthenticationCredentials`).
+  /** Credentials for requests to other brokers, for example from a slave to its master. The user
+   *  is created like that of `initAuthenticationUser` (`innerClientAuthenticationCredentials`).
    *  @default nobody */
   readonly innerClientCredentials?: Credentials | undefined
   /** Encrypted connections (`tls.server.mode` and others).
    *  @default {} */
   readonly tls?: TlsOptions | undefined
-  /** Address under which clients reach the broker, also in the ids of its messages (`brokerIP1`).
-   *  With `auto`, the name server of the same process gives each client the address by which that
-   *  client reached it, and message ids have the default.
+  /** Host name or IP address at which clients reach the broker; message ids contain the IP address
+   *  (`brokerIP1`). With `auto`, the name server of the same process gives each client the address
+   *  by which that client reached it, and message ids have the default.
    *  @default `listenHost`; where that is every address, the first that is not a loopback's */
   readonly brokerIP1?: string | undefined
   /** Address under which replicas reach the broker (`brokerIP2`).
    *  @default as of `brokerIP1` */
   readonly brokerIP2?: string | undefined
+  /** Addresses for clients that cannot reach `brokerIP1`: `listener=host:port` for a listener of
+   *  the name server, or `10.8.0.0/16=host:port` for a client network. The first match applies.
+   *  @default [] */
+  readonly advertisedAddresses?: readonly string[] | undefined
   /** Address to listen on (`bindAddress`, all addresses in RocketMQ, 0.0.0.0).
    *  @default '127.0.0.1' */
   readonly listenHost?: string | undefined
@@ -134,7 +145,15 @@ export interface BrokerOptions {
   /** Port for replicas, 0 for the one after `listenPort` (`haListenPort`).
    *  @default 0 */
   readonly haListenPort?: number | undefined
-  /** Name servers as `host:port` (`namesrvAddr`).
+  /** Whether a master opens the replication port, `haListenPort`.
+   *  @default true */
+  readonly haListenEnable?: boolean | undefined
+  /** IP addresses and networks of slaves that replicate without authentication. With this list, or
+   *  with `accessControl=enforce`, all other slaves have to authenticate.
+   *  @default [] */
+  readonly haAllowedHosts?: readonly string[] | undefined
+  /** Name servers as `host:port`, or the URL of an address server. A DNS name stands for all its
+   *  addresses (`namesrvAddr`).
    *  @default [] */
   readonly namesrvAddresses?: readonly string[] | undefined
   /** Folder of the store and of the broker's tables (`storePathRootDir`).
@@ -158,6 +177,9 @@ export interface BrokerOptions {
   /** Lets a pull that finds nothing wait for as long as its client asks (`longPollingEnable`).
    *  @default true */
   readonly longPollingEnable?: boolean | undefined
+  /** Most pulls of one connection that wait for messages. A consumer has one per queue.
+   *  @default 50000 */
+  readonly waitingPullsPerConnectionMax?: number | undefined
   /** How long a pull that finds nothing waits without long polling, in milliseconds
    *  (`shortPollingTimeMills`).
    *  @default 1000 */
@@ -189,7 +211,7 @@ export interface BrokerOptions {
   /** Stores replies, besides handing them to the client that asked (`storeReplyMessageEnable`).
    *  @default true */
   readonly storeReplyMessageEnable?: boolean | undefined
-  /** Region that a send's answer and a message's trace carry (`regionId`).
+  /** Region that a send's response and a message's trace carry (`regionId`).
    *  @default 'DefaultRegion' */
   readonly regionId?: string | undefined
   /** Tells clients to trace their messages (`traceOn`).
@@ -201,10 +223,10 @@ export interface BrokerOptions {
   /** Name of the topic for traces (`msgTraceTopicName`).
    *  @default 'RMQ_SYS_TRACE_TOPIC' */
   readonly msgTraceTopicName?: string | undefined
-  /** Accepts messages that are to be delivered at a given time (`timerWheelEnable`).
+  /** Accepts scheduled messages, which have a delivery time (`timerWheelEnable`).
    *  @default true */
   readonly timerWheelEnable?: boolean | undefined
-  /** How far ahead the time of a message may be, in seconds (`timerMaxDelaySec`).
+  /** Maximum delay of a scheduled message, in seconds (`timerMaxDelaySec`).
    *  @default 259200 */
   readonly timerMaxDelaySeconds?: number | undefined
   /** A message whose time is further ahead is stored again in between, after so many seconds, or
@@ -214,25 +236,24 @@ export interface BrokerOptions {
   /** Length of the files in `timerlog`, in bytes, unless there are some (`mappedFileSizeTimerLog`).
    *  @default 104857600 */
   readonly timerLogFileBytes?: number | undefined
-  /** Lets producers recall messages that wait for their time (`recallMessageEnable`, false in
+  /** Lets producers recall scheduled messages (`recallMessageEnable`, false in
    *  RocketMQ).
    *  @default true */
   readonly recallMessageEnable?: boolean | undefined
-  /** Has no effect: Agena delivers everything that RocketMQ left in a store.
+  /** Has no effect: a store with data that Agena cannot deliver is rejected at the start.
    *  @default 'refuse' */
   readonly undeliveredMessages?: 'refuse' | 'keep' | undefined
-  /** Refuses transactional messages (`rejectTransactionMessage`).
+  /** Rejects transactional messages (`rejectTransactionMessage`).
    *  @default false */
   readonly rejectTransactionMessage?: boolean | undefined
-  /** How long a transactional message may be without commit and rollback before its producers are
-   *  asked about it, in milliseconds (`transactionTimeOut`).
+  /** Time before the first check of an open transaction, in milliseconds (`transactionTimeOut`).
    *  @default 6000 */
   readonly transactionTimeoutMs?: number | undefined
-  /** Time between two questions about a transactional message, in milliseconds
+  /** Interval between the checks of an open transaction, in milliseconds
    *  (`transactionCheckInterval`).
    *  @default 30000 */
   readonly transactionCheckIntervalMs?: number | undefined
-  /** Most questions about a transactional message. Then it goes to the topic
+  /** Maximum number of transaction checks. Then the message goes to the topic
    *  TRANS_CHECK_MAX_TIME_TOPIC (`transactionCheckMax`).
    *  @default 15 */
   readonly transactionCheckMax?: number | undefined
@@ -243,36 +264,40 @@ export interface BrokerOptions {
   /** Allows topics for messages of all types, `+message.type=MIXED` (`enableMixedMessageType`).
    *  @default false */
   readonly enableMixedMessageType?: boolean | undefined
-  /** Refuses sends that have waited too long, with SYSTEM_BUSY, the cause and the numbers;
+  /** Rejects sends that have waited too long, with SYSTEM_BUSY, the cause and the numbers;
    *  otherwise they wait for as long as it takes (`brokerFastFailureEnable`).
    *  @default true */
   readonly brokerFastFailureEnable?: boolean | undefined
-  /** How long a send may wait to be taken, in milliseconds (`waitTimeMillsInSendQueue`, 200 in
-   *  RocketMQ).
+  /** How long a send may wait under backpressure, in milliseconds (`waitTimeMillsInSendQueue`, 200
+   *  in RocketMQ).
    *  @default 1000 */
   readonly waitTimeInSendQueueMs?: number | undefined
   /** With a synchronous flush, the most sends that wait for the disk; further ones wait until some
-   *  of them are answered (`sendThreadPoolQueueCapacity`).
+   *  of them are acknowledged (`sendThreadPoolQueueCapacity`).
    *  @default 10000 */
   readonly sendThreadPoolQueueCapacity?: number | undefined
   /** With a synchronous flush, the most bytes that are written and not flushed; further sends wait.
    *  One connection may have a quarter of it.
    *  @default 134217728 */
   readonly sendBytesWaitingMax?: number | undefined
-  /** Time between two writes of the consumers' offsets, in milliseconds
+  /** Upper bound for requests, in bytes, which may have 64 KiB more than `maxMessageSize`, and at
+   *  least 16 MiB. With 16777216, the broker stores nothing that Java's consumers cannot receive.
+   *  @default 125829120 */
+  readonly frameBytesMax?: number | undefined
+  /** Interval at which consumer offsets are saved, in milliseconds
    *  (`flushConsumerOffsetInterval`).
    *  @default 5000 */
   readonly flushConsumerOffsetIntervalMs?: number | undefined
-  /** Time between two writes of how far delayed delivery has come, in milliseconds
+  /** Interval at which delay offsets are saved, in milliseconds
    *  (`flushDelayOffsetInterval`, 10,000 in RocketMQ). After a kill, what was delivered since the
    *  last one is delivered again.
    *  @default 1000 */
   readonly flushDelayOffsetIntervalMs?: number | undefined
-  /** Time between two registrations with the name servers, in milliseconds; more than 60,000 counts
+  /** Interval of registrations with the name servers, in milliseconds; more than 60,000 counts
    *  as that (`registerNameServerPeriod`).
    *  @default 30000 */
   readonly registerIntervalMs?: number | undefined
-  /** How long a registration waits for its answer, in milliseconds (`registerBrokerTimeoutMills`).
+  /** Timeout of a registration request, in milliseconds (`registerBrokerTimeoutMills`).
    *  @default 24000 */
   readonly registerTimeoutMs?: number | undefined
   /** Registers at every interval; otherwise only with a name server that knows other topics
@@ -282,14 +307,14 @@ export interface BrokerOptions {
   /** Compresses registrations, which old name servers understand too (`compressedRegister`).
    *  @default false */
   readonly compressedRegister?: boolean | undefined
-  /** Closes a connection after so long without traffic, in milliseconds
+  /** Closes a connection after this time without traffic, in milliseconds
    *  (`serverChannelMaxIdleTimeSeconds`).
    *  @default 120000 */
   readonly idleMs?: number | undefined
-  /** Forgets a client after so long without a heartbeat, in milliseconds (`channelExpiredTimeout`).
+  /** Heartbeat timeout of clients, in milliseconds (`channelExpiredTimeout`).
    *  @default 120000 */
   readonly clientExpiryMs?: number | undefined
-  /** Leaves out log lines of a lower level.
+  /** Lowest level that is logged.
    *  @default 'info' */
   readonly logLevel?: LogLevel | undefined
   /** Format of the log's lines. With `json`, each is an object with `time`, `level` and `message`.
@@ -327,6 +352,7 @@ export type DerivedField =
   | 'brokerId'
   | 'brokerRole'
   | 'inSyncReplicas'
+  | 'totalReplicas'
   | 'brokerIP1'
   | 'brokerIP2'
   | 'storeDirectory'
@@ -340,6 +366,7 @@ export const BROKER_DEFAULTS = Object.freeze({
   clusterName: 'DefaultCluster',
   slaveOf: '',
   haMasterAddress: '',
+  enableAutoInSyncReplicas: false,
   slaveReadEnable: false,
   slaveTimeoutMs: 3_000,
   haGapBytesMax: 256 * MIB,
@@ -359,7 +386,10 @@ export const BROKER_DEFAULTS = Object.freeze({
   haLagMsMax: 500,
   listenHost: '127.0.0.1',
   listenPort: 10_911,
+  advertisedAddresses: Object.freeze([] as string[]),
   haListenPort: 0,
+  haListenEnable: true,
+  haAllowedHosts: Object.freeze([]),
   namesrvAddresses: Object.freeze([] as string[]),
   store: Object.freeze({}),
   autoCreateTopicEnable: true,
@@ -367,6 +397,7 @@ export const BROKER_DEFAULTS = Object.freeze({
   defaultTopicQueueNums: 8,
   brokerPermission: 6,
   longPollingEnable: true,
+  waitingPullsPerConnectionMax: 50_000,
   shortPollingTimeMs: 1_000,
   transferCountInMemoryMax: ANSWER_LIMITS.inMemory.countMax,
   transferBytesInMemoryMax: ANSWER_LIMITS.inMemory.bytesMax,
@@ -395,6 +426,7 @@ export const BROKER_DEFAULTS = Object.freeze({
   waitTimeInSendQueueMs: 1_000,
   sendThreadPoolQueueCapacity: 10_000,
   sendBytesWaitingMax: 128 * MIB,
+  frameBytesMax: 120 * MIB,
   flushConsumerOffsetIntervalMs: 5_000,
   flushDelayOffsetIntervalMs: 1_000,
   registerIntervalMs: 30_000,

@@ -152,7 +152,7 @@ export class BrokerSettings {
     } catch (error) {
       const message =
         `no setting has changed, because ${path} cannot be written: edit it where it comes from, ` +
-        'and let the broker read it again (SIGHUP)'
+        'and reload it (SIGHUP)'
       throw new BrokerOptionError('BROKER_CHANGE_NOT_SAVED', message, { cause: error })
     }
   }

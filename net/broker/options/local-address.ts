@@ -1,5 +1,8 @@
 import { isIP } from 'node:net'
 import { networkInterfaces } from 'node:os'
+import { describeError } from '../../../engine/base/errors.ts'
+import type { Logger } from '../../../engine/base/logger.ts'
+import { addressesOfHost } from '../../remoting/host-lookup.ts'
 
 const LOOPBACK = '127.0.0.1'
 
@@ -21,6 +24,24 @@ export function reachableAddress(listenHost: string): string {
     .filter(({ internal, address }) => !internal && !SELF_GIVEN.test(address))
   const chosen = usable.find(({ family }) => family === 'IPv4') ?? usable[0]
   return chosen?.address ?? LOOPBACK
+}
+
+/**
+ * The IP address that records and message ids have for a broker: their format has no room for a
+ * host name. A name that only clients can resolve is replaced by an address of this host.
+ */
+export async function storeAddress(
+  { brokerIP1, listenHost }: { readonly brokerIP1: string; readonly listenHost: string },
+  logger: Logger,
+): Promise<string> {
+  try {
+    return (await addressesOfHost(brokerIP1))[0] ?? LOOPBACK
+  } catch (error) {
+    const own = reachableAddress(isIP(listenHost) === 0 ? '0.0.0.0' : listenHost)
+    const reason = describeError(error)
+    logger.warn(`cannot resolve ${brokerIP1} (brokerIP1), so message ids contain ${own}: ${reason}`)
+    return own
+  }
 }
 
 /**

@@ -1,6 +1,10 @@
 /** Kinds of settings: their text in Java's properties, and their allowed values. */
+
+import { parseAdvertisedAddress } from '../../protocol/advertised-address.ts'
 import { type Credentials, NO_CREDENTIALS } from '../../protocol/request-signature.ts'
-import { parseAddress } from '../../remoting/address.ts'
+import { isAddress } from '../../remoting/address.ts'
+import { isAddressRange } from '../../remoting/address-ranges.ts'
+import { isAddressServer } from '../../remoting/address-server.ts'
 
 /** The only value of a setting. */
 export interface SoleValue {
@@ -115,12 +119,35 @@ export const addresses: SettingKind = {
   write: writeList,
 }
 
+/** As {@link addresses}, but an item may also be the URL of an address server. */
+export const nameServers: SettingKind = {
+  ...addresses,
+  accepts: (value) =>
+    Array.isArray(value) && value.every((item) => isAddress(item) || isAddressServer(item)),
+}
+
+/** Addresses for some clients, separated by semicolons. */
+export const advertised: SettingKind = {
+  ...addresses,
+  expected: 'listener=host:port or network/bits=host:port, several of them separated by ;',
+  accepts: (value) =>
+    Array.isArray(value) && value.every((item) => parseAdvertisedAddress(String(item))),
+}
+
 /** `host:port`, or nothing. */
 export const addressOrNone: SettingKind = {
   expected: 'host:port, or empty',
   read: (given) => given,
   accepts: (value) => value === '' || isAddress(value),
   write: String,
+}
+
+/** IP addresses and networks, separated by semicolons. */
+export const addressRanges: SettingKind = {
+  expected: 'IP addresses or networks such as 10.0.0.0/8, separated by ;',
+  read: (given) => readList(given),
+  accepts: (value) => Array.isArray(value) && value.every((item) => isAddressRange(String(item))),
+  write: writeList,
 }
 
 /** Labels of metrics: names and values. */
@@ -202,7 +229,7 @@ export function only<T>(word: string, value: T, why: string): SettingKind {
 }
 
 function readWholeNumber(given: string): number | undefined {
-  return /^\d+$/.test(given) ? Number(given) : undefined
+  return /^(\d+|-[1-9]\d*)$/.test(given) ? Number(given) : undefined
 }
 
 function readObject(given: string): Readonly<Record<string, unknown>> {
@@ -216,16 +243,6 @@ function readObject(given: string): Readonly<Record<string, unknown>> {
 
 function isWithin(value: unknown, least: number, most: number): boolean {
   return typeof value === 'number' && value >= least && value <= most
-}
-
-function isAddress(value: unknown): boolean {
-  if (typeof value !== 'string') return false
-  try {
-    return parseAddress(value).port > 0
-  } catch {
-    // It only throws for a text that is not an address.
-    return false
-  }
 }
 
 /** Paths that are separated like addresses would be one strange folder. */

@@ -2,6 +2,7 @@
  * The settings of a broker, one row for each: Java's name (BrokerConfig, MessageStoreConfig,
  * NettyServerConfig) and ours, which states the unit.
  */
+import { MIB } from '../../../engine/base/units.ts'
 import { TIMER_SLOT_COUNT } from '../../../engine/format/timer-format.ts'
 import { parseHoursOfDay } from '../../../engine/store/hours-of-day.ts'
 import type { StoreOptions } from '../../../engine/store/store-options.ts'
@@ -16,6 +17,8 @@ import {
   account,
   addresses,
   addressOrNone,
+  addressRanges,
+  advertised,
   anyCase,
   choice,
   flag,
@@ -25,6 +28,7 @@ import {
   labels,
   milliseconds,
   name,
+  nameServers,
   names,
   port,
   requestCodes,
@@ -63,11 +67,13 @@ const PERMISSION_MAX = 15
 const BROKER_SETTINGS: Readonly<Record<BrokerField, readonly [key: string, row: Row]>> = {
   brokerName: ['brokerName', fixed(name)],
   clusterName: ['brokerClusterName', fixed(name)],
-  brokerId: ['brokerId', fixed(wholeNumber(0))],
+  brokerId: ['brokerId', fixed(wholeNumber(-1))],
   brokerRole: ['brokerRole', fixed(choice(BROKER_ROLES))],
   slaveOf: ['slaveOf', fixed(addressOrNone)],
   haMasterAddress: ['haMasterAddress', fixed(addressOrNone)],
   inSyncReplicas: ['inSyncReplicas', fixed(wholeNumber(1))],
+  enableAutoInSyncReplicas: ['enableAutoInSyncReplicas', fixed(flag)],
+  totalReplicas: ['totalReplicas', fixed(wholeNumber(1))],
   slaveReadEnable: ['slaveReadEnable', live(flag)],
   slaveTimeoutMs: ['slaveTimeout', live(milliseconds)],
   haGapBytesMax: ['haMaxGapNotInSync', live(wholeNumber(1))],
@@ -93,15 +99,19 @@ const BROKER_SETTINGS: Readonly<Record<BrokerField, readonly [key: string, row: 
   haLagMsMax: ['haMaxTimeSlaveNotCatchup', live(milliseconds)],
   brokerIP1: ['brokerIP1', fixed(host)],
   brokerIP2: ['brokerIP2', fixed(host)],
+  advertisedAddresses: ['advertisedAddresses', fixed(advertised)],
   listenHost: ['bindAddress', fixed(host)],
   listenPort: ['listenPort', fixed(port)],
   haListenPort: ['haListenPort', fixed(port)],
-  namesrvAddresses: ['namesrvAddr', live(addresses)],
+  haListenEnable: ['haListenEnable', fixed(flag)],
+  haAllowedHosts: ['haAllowedHosts', live(addressRanges)],
+  namesrvAddresses: ['namesrvAddr', live(nameServers)],
   storeDirectory: ['storePathRootDir', fixed(text)],
   autoCreateTopicEnable: ['autoCreateTopicEnable', live(flag)],
   autoCreateSubscriptionGroup: ['autoCreateSubscriptionGroup', live(flag)],
   defaultTopicQueueNums: ['defaultTopicQueueNums', fixed(wholeNumber(1))],
   brokerPermission: ['brokerPermission', live(wholeNumber(0, PERMISSION_MAX))],
+  waitingPullsPerConnectionMax: ['waitingPullsPerConnectionMax', live(wholeNumber(1))],
   longPollingEnable: ['longPollingEnable', live(flag)],
   shortPollingTimeMs: ['shortPollingTimeMills', live(milliseconds)],
   transferCountInMemoryMax: ['maxTransferCountOnMessageInMemory', live(wholeNumber(0))],
@@ -130,6 +140,8 @@ const BROKER_SETTINGS: Readonly<Record<BrokerField, readonly [key: string, row: 
   brokerFastFailureEnable: ['brokerFastFailureEnable', live(flag)],
   waitTimeInSendQueueMs: ['waitTimeMillsInSendQueue', live(milliseconds)],
   sendThreadPoolQueueCapacity: ['sendThreadPoolQueueCapacity', live(wholeNumber(1))],
+  // A response must stay below the unsent bytes at which a connection is closed.
+  frameBytesMax: ['frameMaxLength', fixed(wholeNumber(16 * MIB, 120 * MIB))],
   sendBytesWaitingMax: ['sendBytesWaitingMax', live(wholeNumber(1))],
   flushConsumerOffsetIntervalMs: ['flushConsumerOffsetInterval', fixed(milliseconds)],
   flushDelayOffsetIntervalMs: ['flushDelayOffsetInterval', fixed(milliseconds)],
@@ -204,13 +216,21 @@ export const OWN_KEYS: ReadonlySet<string> = new Set([
   'onCorruption',
   'diskFreeBytesMin',
   'sendBytesWaitingMax',
+  'frameMaxLength',
+  'waitingPullsPerConnectionMax',
   'undeliveredMessages',
   'slaveOf',
+  'haListenEnable',
+  'haAllowedHosts',
+  'advertisedAddresses',
   'accessControl',
   'logLevel',
   'logFormat',
 ])
 
+const IN_ROOT = 'this file is always in storePathRootDir; an elected broker asks to move it there'
+const TURN_OFF = 'turn it off before RocketMQ opens this store, or it discards the new messages'
+const ALL_ADDRESSES = 'a DNS name always stands for all its addresses'
 const ACCESS_FILE = 'users and policies are always in agena/access.json'
 
 /** Settings of RocketMQ that have no effect here, with the reason. */
@@ -221,6 +241,13 @@ export const MEANINGLESS_KEYS: ReadonlyMap<string, string> = new Map([
     'osPageCacheBusyTimeOutMills',
     'one thread writes, so no send waits for a lock; see sendBytesWaitingMax',
   ],
+  ['timerPrecisionMs', 'Agena delivers to the millisecond; RocketMQ needs 1000 for this store'],
+  ['forceVerifyPropCRC', `Agena writes no checksum into the properties: ${TURN_OFF}`],
+  ['duplicationEnable', `Agena assigns queue offsets and replicates by itself: ${TURN_OFF}`],
+  ['fetchNameSrvAddrByDnsLookup', ALL_ADDRESSES],
+  ['fetchControllerAddrByDnsLookup', ALL_ADDRESSES],
+  ['fetchNamesrvAddrByAddressServer', "put the address server's URL into namesrvAddr"],
+  ['fetchNamesrvAddrInterval', 'the name servers are looked up every 10 s, and after failures'],
   // Many files have these settings, but no version of RocketMQ reads them.
   ['storePathConsumeQueue', 'as in RocketMQ, consume queues are always in storePathRootDir'],
   ['storePathIndex', 'as in RocketMQ, index files are always in storePathRootDir'],
@@ -233,7 +260,11 @@ export const MEANINGLESS_KEYS: ReadonlyMap<string, string> = new Map([
   ['authorizationMetadataProvider', ACCESS_FILE],
   ['authorizationStrategy', 'every request is checked'],
   ['metricsOtelCardinalityLimit', 'there is no limit'],
-  ['storePathDLedgerCommitLog', 'it is for enableDLegerCommitLog, whose log Agena cannot read'],
+  ['allAckInSyncStateSet', 'an elected master always waits for its whole in-sync set'],
+  ['appendTopicForTimerDeleteKey', 'Agena reads recalls of both forms, and writes the default one'],
+  ['storePathBrokerIdentity', IN_ROOT],
+  ['storePathEpochFile', IN_ROOT],
+  ['storePathDLedgerCommitLog', 'it is for DLedger: only "agena store convert" reads it'],
 ])
 
 /** Every setting, by Java's name. */

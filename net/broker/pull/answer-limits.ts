@@ -1,13 +1,17 @@
 import type { AnswerLimits } from '../../../engine/read/answer-limits.ts'
+import { RESPONSE_RECORDS_BYTES_MAX } from '../../remoting/frame-format.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 
-/** The largest answer to one pull, by the present settings. */
+/** The largest answer to one pull, by the present settings. It always fits into a frame. */
 export function answerLimitsOf(config: BrokerConfig): AnswerLimits {
   return {
     inMemory: {
       countMax: config.transferCountInMemoryMax,
-      bytesMax: config.transferBytesInMemoryMax,
+      bytesMax: Math.min(config.transferBytesInMemoryMax, RESPONSE_RECORDS_BYTES_MAX),
     },
-    onDisk: { countMax: config.transferCountOnDiskMax, bytesMax: config.transferBytesOnDiskMax },
+    onDisk: {
+      countMax: config.transferCountOnDiskMax,
+      bytesMax: Math.min(config.transferBytesOnDiskMax, RESPONSE_RECORDS_BYTES_MAX),
+    },
   }
 }

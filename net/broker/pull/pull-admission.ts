@@ -26,6 +26,8 @@ import type { Pull } from './pull-request.ts'
  * group.
  */
 const FILTERS_KEPT_MAX = 1000
+/** Their expressions together have at most this length. */
+const FILTER_CHARACTERS_KEPT_MAX = 1_000_000
 /**
  * Pulls with a newer subscription than the last heartbeat are refused for this time, in ms, because
  * the heartbeat is usually on its way. Java's consumers come back after three seconds.
@@ -52,6 +54,7 @@ export interface PullAdmissionParts {
 export class PullAdmission {
   readonly #parts: PullAdmissionParts
   readonly #expressionFilters = new Map<string, MessageFilter | undefined>()
+  #expressionCharacters = 0
   readonly #tagFilters = new WeakMap<
     SubscriptionData,
     { readonly filter: MessageFilter | undefined }
@@ -131,7 +134,12 @@ export class PullAdmission {
     const filter = isTagType(expressionType)
       ? tagFilter(expression)
       : propertyFilter(expressionType, expression)
-    if (this.#expressionFilters.size >= FILTERS_KEPT_MAX) this.#expressionFilters.clear()
+    this.#expressionCharacters += key.length
+    const isLong = this.#expressionCharacters > FILTER_CHARACTERS_KEPT_MAX
+    if (isLong || this.#expressionFilters.size >= FILTERS_KEPT_MAX) {
+      this.#expressionFilters.clear()
+      this.#expressionCharacters = key.length
+    }
     this.#expressionFilters.set(key, filter)
     return filter
   }

@@ -1,4 +1,5 @@
 /** PULL_MESSAGE (11) and LITE_PULL_MESSAGE (361), with long polling (PullMessageProcessor). */
+
 import { describeError } from '../../../engine/base/errors.ts'
 import type { LogSegment } from '../../../engine/log/log-segment.ts'
 import type { QueueTail } from '../../../engine/log/queue-tail.ts'
@@ -15,7 +16,10 @@ import { SERIALIZE_TYPE_JSON } from '../../remoting/frame-format.ts'
 import type { RawFrame } from '../../remoting/frame-splitter.ts'
 import { createResponse, type RemotingCommand } from '../../remoting/remoting-command.ts'
 import { HotOutcome } from '../../remoting/request-routes.ts'
+import type { AccessGuard } from '../access/access-guard.ts'
 import type { Capability } from '../base/capability.ts'
+import { isAffected } from '../base/connection-state.ts'
+import { needsToConsume } from '../base/permissions.ts'
 import type { HotRoute, Route } from '../base/routes.ts'
 import { storeFailure } from '../base/store-failure.ts'
 import type { ConsumerOffsets } from '../offsets/consumer-offsets.ts'
@@ -41,6 +45,8 @@ const BUILD_WAIT_MS = 100
  * answer.
  */
 const WARM_ATTEMPTS_MAX = 8
+/** Most pulls that wait for the disk. */
+const COLD_COUNT_MAX = 50_000
 
 export interface PullParts {
   readonly store: ThreadedStore
@@ -50,6 +56,7 @@ export interface PullParts {
   readonly positions: Pick<ConsumerPositions, 'resetOf' | 'correctedStart'>
   readonly stats: BrokerStats
   readonly advice: ReaderAdvice
+  readonly guard: Pick<AccessGuard, 'recheck'>
 }
 
 export class PullHandler implements StoreListener, Capability {
@@ -135,6 +142,19 @@ export class PullHandler implements StoreListener, Capability {
     this.#holder.releaseGroup(group, topic)
     for (const pull of this.#cold) {
       if (pull.topic === topic && pull.group === group) pull.suspendMs = 0
+    }
+  }
+
+  /** Rejects the waiting pulls whose sender has lost the permission. */
+  onAccessChange(userName: string | undefined): void {
+    for (const pull of [...this.#holder.pulls, ...this.#cold]) {
+      if (!isAffected(pull, userName)) continue
+      const needs = needsToConsume(pull.group, [pull.topic])
+      const rejection = this.#parts.guard.recheck(pull, pull.code, needs)
+      if (rejection === undefined) continue
+      this.#holder.unpark(pull)
+      this.#cold.delete(pull)
+      this.#answerError(pull, ResponseCode.NO_PERMISSION, rejection)
     }
   }
 
@@ -258,11 +278,11 @@ export class PullHandler implements StoreListener, Capability {
 
   /** @returns false when messages came meanwhile: read again */
   #park(pull: Pull, waitMs: number, seenReputOffset: number): boolean {
-    const { store } = this.#parts
+    const { config, store } = this.#parts
     if (pull.deadlineMs === 0) pull.deadlineMs = deadlineAfter(waitMs)
     const tail = store.tail(pull.topic, pull.queueId)
     store.follow(tail)
-    this.#holder.park(pull, tail)
+    this.#holder.park(pull, tail, config.waitingPullsPerConnectionMax)
     if (tail.announces(pull.offset) || store.wantReput(seenReputOffset)) return true
     this.#holder.unpark(pull)
     return false
@@ -298,6 +318,11 @@ export class PullHandler implements StoreListener, Capability {
 
   async #serveCold(pull: Pull, maySuspend: boolean): Promise<void> {
     const { store } = this.#parts
+    if (this.#cold.size >= COLD_COUNT_MAX) {
+      const remark = `${COLD_COUNT_MAX} pulls are waiting for the disk: pull again`
+      this.#answerError(pull, ResponseCode.SYSTEM_BUSY, remark)
+      return
+    }
     this.#cold.add(pull)
     try {
       for (let attempt = 0; attempt < WARM_ATTEMPTS_MAX; attempt += 1) {

@@ -6,8 +6,11 @@
  * its queue, asks for an event from reput and then checks the reput offset again, see
  * {@link PullHandler}.
  */
+import { getHeapStatistics } from 'node:v8'
 import type { QueueTail } from '../../../engine/log/queue-tail.ts'
+import { ResponseCode } from '../../protocol/response-code.ts'
 import type { Connection } from '../../remoting/connection.ts'
+import { BrokerError } from '../base/broker-error.ts'
 import type { Pull } from './pull-request.ts'
 
 /** Waits that end within the same step are answered together. */
@@ -19,6 +22,11 @@ const LONG_STEP_MS = 1_000
 const ANSWERS_MAX = 500
 /** The longest time that a timer takes. */
 const WAIT_MS_MAX = 2 ** 31 - 1
+/** Estimates of the heap that a waiting pull takes, and each character of its own filter. */
+const PULL_BYTES = 512
+const EXPRESSION_CHARACTER_BYTES = 16
+/** All waiting pulls together may take a quarter of the heap. */
+const BYTES_MAX = getHeapStatistics().heap_size_limit / 4
 
 /** When a wait ends that begins now, by `performance.now()`. */
 export function deadlineAfter(waitMs: number): number {
@@ -36,6 +44,7 @@ export class PullHolder {
   readonly #byConnection = new Map<Connection, Map<Pull, ParkedQueue>>()
   readonly #onDue: (pull: Pull) => void
   #count = 0
+  #bytes = 0
   #timer: NodeJS.Timeout | undefined
   /** When the timer fires. No pull is due before. */
   #wakeMs = Number.POSITIVE_INFINITY
@@ -50,7 +59,22 @@ export class PullHolder {
     return this.#count
   }
 
-  park(pull: Pull, tail: QueueTail): void {
+  /** The waiting pulls. */
+  get pulls(): Pull[] {
+    return [...this.#byConnection.values()].flatMap((parked) => [...parked.keys()])
+  }
+
+  /**
+   * @param countMax most waiting pulls of its connection
+   * @throws {BrokerError} SYSTEM_BUSY over a limit. Consumers pull again after a pause.
+   */
+  park(pull: Pull, tail: QueueTail, countMax: number): void {
+    if ((this.#byConnection.get(pull.connection)?.size ?? 0) >= countMax) {
+      throw busy(`${countMax} pulls of this connection are waiting (waitingPullsPerConnectionMax)`)
+    }
+    if (this.#bytes + bytesOf(pull) > BYTES_MAX) {
+      throw busy(`${this.#count} waiting pulls take a quarter of the heap (--max-old-space-size)`)
+    }
     let queue = this.#queues.get(tail)
     if (queue === undefined) {
       queue = { tail, pulls: new Set() }
@@ -64,6 +88,7 @@ export class PullHolder {
     }
     parked.set(pull, queue)
     this.#count += 1
+    this.#bytes += bytesOf(pull)
     if (pull.deadlineMs < this.#wakeMs) this.#wakeAt(pull.deadlineMs)
   }
 
@@ -77,6 +102,7 @@ export class PullHolder {
     queue.pulls.delete(pull)
     if (queue.pulls.size === 0) this.#queues.delete(queue.tail)
     this.#count -= 1
+    this.#bytes -= bytesOf(pull)
   }
 
   /**
@@ -156,6 +182,15 @@ export class PullHolder {
       this.#onDue(pull)
     }
   }
+}
+
+function bytesOf({ expression, expressionType }: Pull): number {
+  const characters = (expression?.length ?? 0) + expressionType.length
+  return PULL_BYTES + characters * EXPRESSION_CHARACTER_BYTES
+}
+
+function busy(why: string): BrokerError {
+  return new BrokerError(ResponseCode.SYSTEM_BUSY, `the pull cannot wait for messages: ${why}`)
 }
 
 function collectArrived({ tail, pulls }: ParkedQueue, arrived: Pull[]): void {

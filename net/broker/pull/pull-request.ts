@@ -8,6 +8,7 @@ import type { Connection } from '../../remoting/connection.ts'
 import { SERIALIZE_TYPE_JSON, SERIALIZE_TYPE_ROCKETMQ } from '../../remoting/frame-format.ts'
 import { unescapeJson } from '../../remoting/json-escape.ts'
 import type { RemotingCommand } from '../../remoting/remoting-command.ts'
+import { currentSigner, type Sender } from '../base/connection-state.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 
 /** The {@link Pull.admittedVersion} of a pull that was not admitted yet. */
@@ -16,8 +17,8 @@ const NOT_ADMITTED = -1
 const TAG_TYPE = new NameTable([EXPRESSION_TYPE_TAG])
 
 /** One pull. It is kept while it waits for the disk or for a message. */
-export interface Pull {
-  readonly connection: Connection
+export interface Pull extends Sender {
+  readonly code: number
   readonly opaque: number
   readonly serializeType: number
   readonly group: string
@@ -58,6 +59,8 @@ export function pullOf(
   const suspendMs = config.longPollingEnable ? view.suspendTimeoutMs : config.shortPollingTimeMs
   return {
     connection,
+    signer: currentSigner(connection),
+    code: view.code,
     opaque: view.opaque,
     serializeType: view.serializeType,
     group: buffer.toString('utf8', view.consumerGroupStart, view.consumerGroupEnd),

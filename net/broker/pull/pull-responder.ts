@@ -84,7 +84,7 @@ export class PullResponder {
       [...this.#loans].filter((loan) => loan.segment === segment).map((loan) => loan.connection),
     )
     for (const connection of readers) {
-      connection.cut('REMOTING_OUTPUT_STALLED', 'what it asked for and did not take has expired')
+      connection.cut('REMOTING_OUTPUT_STALLED', 'its unread responses refer to an expired segment')
     }
   }
 

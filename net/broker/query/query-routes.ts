@@ -2,6 +2,7 @@
  * Look-ups: by key (12), by id (33), offsets of a queue by time and at its ends (29-32), and its
  * units (321) (QueryMessageProcessor, AdminBrokerProcessor).
  */
+import { setImmediate as nextTick } from 'node:timers/promises'
 import { indexKeyHash, indexTagHash } from '../../../engine/format/index-format.ts'
 import { decodeMessage } from '../../../engine/format/stored-message.ts'
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
@@ -22,10 +23,12 @@ import {
   ViewMessageRequestHeader,
 } from '../../protocol/view-message.ts'
 import type { Connection } from '../../remoting/connection.ts'
+import { RESPONSE_RECORDS_BYTES_MAX } from '../../remoting/frame-format.ts'
 import { createResponse, type RemotingCommand } from '../../remoting/remoting-command.ts'
 import type { RequestHandler } from '../../remoting/request-routes.ts'
 import type { AccessGuard } from '../access/access-guard.ts'
 import { BrokerError } from '../base/broker-error.ts'
+import { readLiveRecord } from '../base/messages-by-key.ts'
 import { whenCaughtUp } from '../base/reput-wait.ts'
 import type { Route } from '../base/routes.ts'
 import type { ConsumerPositions } from '../offsets/consumer-positions.ts'
@@ -48,14 +51,14 @@ export function queryRoutes(parts: QueryRouteParts): readonly Route[] {
   return [
     [
       RequestCode.QUERY_MESSAGE,
-      async (request, connection) => {
+      inTurn(async (request, connection) => {
         await whenCaughtUp(parts.store)
         return queryMessage(parts, request, connection)
-      },
+      }),
     ],
     [
       RequestCode.VIEW_MESSAGE_BY_ID,
-      (request, connection) => viewMessage(parts, request, connection),
+      inTurn((request, connection) => viewMessage(parts, request, connection)),
     ],
     [RequestCode.SEARCH_OFFSET_BY_TIMESTAMP, placing(parts, searchOffset)],
     [RequestCode.GET_MAX_OFFSET, placing(parts, maxOffset)],
@@ -63,6 +66,27 @@ export function queryRoutes(parts: QueryRouteParts): readonly Route[] {
     [RequestCode.GET_EARLIEST_MSG_STORETIME, (request) => earliestTime(parts, request)],
     [RequestCode.QUERY_CONSUME_QUEUE, (request) => queryQueueUnits(parts, request)],
   ]
+}
+
+type LookUp = (request: RemotingCommand, connection: Connection) => Promise<RemotingCommand>
+
+/**
+ * Serializes the look-ups of each connection. They copy whole messages, so a burst of small
+ * requests would otherwise take gigabytes before the connection's output limit applies.
+ */
+function inTurn(lookUp: LookUp): RequestHandler {
+  const latest = new WeakMap<Connection, Promise<unknown>>()
+  return (request, connection) => {
+    const run = async () =>
+      connection.status === 'closed' ? undefined : lookUp(request, connection)
+    const response = latest.get(connection)?.then(run) ?? run()
+    // The dispatcher reports a failure. The response leaves at the end of its tick.
+    latest.set(
+      connection,
+      Promise.allSettled([response]).then(() => nextTick()),
+    )
+    return response
+  }
 }
 
 /** A request by which consumers find their first offset in a queue. */
@@ -96,10 +120,15 @@ async function queryMessage(
     countMax: Math.max(0, Math.min(countMax, QUERY_COUNT_MAX)),
   })
   const records: Buffer[] = []
-  for (const offset of matches.physicalOffsets.sort((left, right) => left - right)) {
+  let byteCount = 0
+  // The newest first, as many as fit into a frame.
+  for (const offset of matches.physicalOffsets.sort((left, right) => right - left)) {
     // Another topic may have a key with the same hash.
-    const record = guard.readable(await store.readRecord(offset), request, connection)
-    if (record !== undefined) records.push(record)
+    const record = guard.readable(await readLiveRecord(store, offset), request, connection)
+    if (record === undefined) continue
+    byteCount += record.length
+    if (records.length > 0 && byteCount > RESPONSE_RECORDS_BYTES_MAX) break
+    records.unshift(record)
   }
   // RocketMQ sends the end of the index only with messages.
   const isFound = matches.physicalOffsets.length > 0
@@ -113,7 +142,8 @@ async function queryMessage(
       body: Buffer.concat(records),
     })
   }
-  const remark = 'can not find message, maybe time range not correct'
+  const hint = store.config.index ? 'maybe time range not correct' : 'messageIndexEnable is false'
+  const remark = `can not find message, ${hint}`
   return createResponse(request, ResponseCode.QUERY_NOT_FOUND, { extFields, remark })
 }
 
@@ -122,8 +152,10 @@ async function viewMessage(
   request: RemotingCommand,
   connection: Connection,
 ): Promise<RemotingCommand> {
-  const { offset } = decodeHeader(ViewMessageRequestHeader, request.extFields)
-  const record = guard.readable(await store.readRecord(offset), request, connection)
+  const { offset, topic } = decodeHeader(ViewMessageRequestHeader, request.extFields)
+  // Slaves name no topic. They compare logs, and would truncate theirs at a hidden record.
+  const read = topic === undefined ? store.readRecord(offset) : readLiveRecord(store, offset)
+  const record = guard.readable(await read, request, connection)
   if (record !== undefined) return createResponse(request, ResponseCode.SUCCESS, { body: record })
   throw new BrokerError(ResponseCode.SYSTEM_ERROR, `can not find message by the offset, ${offset}`)
 }
@@ -154,7 +186,10 @@ function maxOffset(parts: QueryRouteParts, request: RemotingCommand): RemotingCo
 function minOffset(parts: QueryRouteParts, request: RemotingCommand): RemotingCommand {
   const { topic, queueId } = decodeHeader(GetMinOffsetRequestHeader, request.extFields)
   if (!hasQueue(parts, topic, queueId)) return offsetResponse(request, 0)
-  return offsetResponse(request, parts.store.minQueueOffset(topic, queueId))
+  const { store } = parts
+  // Java's batch queue has no minimum before its first message (BatchConsumeQueue).
+  const isUnused = store.keepsBatches(topic) && store.maxQueueOffset(topic, queueId) === 0
+  return offsetResponse(request, isUnused ? NOT_FOUND : store.minQueueOffset(topic, queueId))
 }
 
 async function earliestTime(

@@ -4,6 +4,7 @@ import { BrokerHeartbeatRequestHeader } from '../../protocol/register-broker.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import type { RemotingClient } from '../../remoting/remoting-client.ts'
 import { createRequest } from '../../remoting/remoting-command.ts'
+import type { ServerList } from '../../remoting/server-list.ts'
 import { type Periodic, startPeriodic } from '../base/periodic.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 
@@ -13,6 +14,7 @@ const INTERVAL_MS = 1_000
 export interface HeartbeatParts {
   readonly config: BrokerConfig
   readonly client: RemotingClient
+  readonly nameServers: ServerList
   /** `host:port` under which clients reach the broker. */
   readonly brokerAddress: () => string
   readonly logger: Logger
@@ -23,12 +25,12 @@ export interface HeartbeatParts {
  * master that hangs (BROKER_HEARTBEAT, 904).
  */
 export function startHeartbeats(parts: HeartbeatParts): Periodic {
-  const { config, client, brokerAddress, logger } = parts
+  const { config, client, nameServers, brokerAddress, logger } = parts
   return startPeriodic(
     'sending heartbeats',
     INTERVAL_MS,
     async () => {
-      const { clusterName, brokerName, brokerId, namesrvAddresses } = config
+      const { clusterName, brokerName, brokerId } = config
       const extFields = encodeHeaderFields(BrokerHeartbeatRequestHeader, {
         clusterName,
         brokerName,
@@ -38,7 +40,7 @@ export function startHeartbeats(parts: HeartbeatParts): Periodic {
       const request = createRequest(RequestCode.BROKER_HEARTBEAT, { extFields })
       // The registration reports name servers that cannot be reached.
       await Promise.allSettled(
-        namesrvAddresses.map((address) => client.invokeOneway(address, request)),
+        nameServers.addresses.map((address) => client.invokeOneway(address, request)),
       )
     },
     logger,

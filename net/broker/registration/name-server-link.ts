@@ -252,6 +252,6 @@ export class NameServerLink {
   }
 
   #refusal({ code, remark }: RemotingCommand): string {
-    return `name server ${this.#address} refuses this broker: ${remark ?? `code ${code}`}`
+    return `name server ${this.#address} rejects this broker: ${remark ?? `code ${code}`}`
   }
 }

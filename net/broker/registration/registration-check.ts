@@ -12,9 +12,9 @@ export function registrationCheck(failures: readonly string[]): HealthCheck {
   const knownCount = failures.filter((failure) => failure === '').length
   const failed = failures.find((failure) => failure !== '')
   if (failed === undefined) {
-    return { ...check, isHealthy: true, text: `is known to ${countOf(knownCount)}` }
+    return { ...check, isHealthy: true, text: `is registered with ${countOf(knownCount)}` }
   }
-  const text = `is known to ${knownCount} of ${countOf(failures.length)}: ${failed}`
+  const text = `is registered with ${knownCount} of ${countOf(failures.length)}: ${failed}`
   return { ...check, isHealthy: false, text }
 }
 

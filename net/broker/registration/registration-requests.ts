@@ -1,3 +1,4 @@
+import { ADVERTISED_ADDRESSES } from '../../protocol/advertised-address.ts'
 import { DataVersion } from '../../protocol/data-version.ts'
 import { encodeHeaderFields } from '../../protocol/header-table.ts'
 import { encodeBody } from '../../protocol/json-shape.ts'
@@ -75,6 +76,8 @@ export class RegistrationRequests {
       compressed: config.compressedRegister,
       bodyCrc32: bodyCrc32(body),
     })
+    const advertised = config.advertisedAddresses.join(';')
+    if (advertised !== '') extFields.set(ADVERTISED_ADDRESSES, advertised)
     return createRequest(RequestCode.REGISTER_BROKER, { extFields, body })
   }
 

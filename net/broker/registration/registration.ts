@@ -3,8 +3,9 @@ import { Lifecycle } from '../../../engine/base/lifecycle.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { MASTER_ID } from '../../protocol/topic-route.ts'
 import type { RemotingClient } from '../../remoting/remoting-client.ts'
+import type { ServerList } from '../../remoting/server-list.ts'
 import { settledBefore } from '../../remoting/settled-before.ts'
-import type { Periodic } from '../base/periodic.ts'
+import { type Periodic, startPeriodic } from '../base/periodic.ts'
 import { startHeartbeats } from './heartbeats.ts'
 import type { NameServerLinkParts } from './name-server-link.ts'
 import { NameServerLink } from './name-server-link.ts'
@@ -17,9 +18,12 @@ const START_WAIT_MS = 3_000
 const SETTLE_WAIT_MS = 3_000
 /** Longest wait for them when the broker closes, in milliseconds. */
 const CLOSE_WAIT_MS = 2_000
+/** Interval at which the links follow the list of name servers, in milliseconds. */
+const FOLLOW_MS = 1_000
 
 export interface RegistrationParts extends RegistrationSource {
   readonly client: RemotingClient
+  readonly nameServers: ServerList
   readonly logger: Logger
   /** Called with the addresses of the master, if a name server knows one. @default ignored */
   readonly onMaster?: (addresses: MasterAddresses) => void
@@ -32,6 +36,10 @@ export interface RegistrationParts extends RegistrationSource {
 export class Registration extends Lifecycle {
   readonly #parts: NameServerLinkParts
   readonly #links = new Map<string, NameServerLink>()
+  readonly #nameServers: ServerList
+  /** The entry of `namesrvAddr` that each link comes from. */
+  #sources: ReadonlyMap<string, string> = new Map()
+  readonly #following: Periodic
   readonly #heartbeats: Periodic | undefined
   #isChangePending = false
   /** Topics that were added or changed in this tick; undefined when anything else has changed. */
@@ -57,12 +65,16 @@ export class Registration extends Lifecycle {
   private constructor(parts: RegistrationParts) {
     super()
     this.#parts = { ...parts, requests: new RegistrationRequests(parts) }
+    this.#nameServers = parts.nameServers
+    const follow = () => this.#follow()
+    this.#following = startPeriodic('looking up name servers', FOLLOW_MS, follow, parts.logger)
     if (parts.config.enableSlaveActingMaster) this.#heartbeats = startHeartbeats(parts)
   }
 
   /** Why each name server does not know this broker, empty for those that do. */
   get failures(): readonly string[] {
-    return [...this.#links.values()].map(({ failure }) => failure)
+    const ofLinks = [...this.#links.values()].map(({ failure }) => failure)
+    return [...ofLinks, ...this.#nameServers.failures]
   }
 
   /**
@@ -99,26 +111,49 @@ export class Registration extends Lifecycle {
   }
 
   protected override async drain(): Promise<void> {
+    void this.#following.stop()
     void this.#heartbeats?.stop()
     await Promise.all([...this.#links.values()].map((link) => link.close(CLOSE_WAIT_MS)))
   }
 
   protected override async abort(): Promise<void> {
+    void this.#following.stop()
     void this.#heartbeats?.stop()
     for (const link of this.#links.values()) link.abort()
   }
 
   async #registerAll(): Promise<void> {
-    const addresses = new Set(this.#parts.config.namesrvAddresses)
-    for (const [address, link] of this.#links) {
-      if (addresses.has(address)) continue
-      this.#links.delete(address)
-      void link.close(CLOSE_WAIT_MS)
-    }
-    for (const address of addresses) {
-      if (this.#links.has(address)) continue
-      this.#links.set(address, new NameServerLink(address, this.#parts))
-    }
+    await this.#nameServers.resolve()
+    this.#updateLinks()
     await Promise.all([...this.#links.values()].map((link) => link.register()))
+  }
+
+  /** Registers with name servers that have appeared behind a DNS name or an address server. */
+  async #follow(): Promise<void> {
+    const hasFailure = this.failures.some((failure) => failure !== '')
+    await (hasFailure ? this.#nameServers.refresh() : this.#nameServers.resolve())
+    for (const link of this.#updateLinks()) void link.register()
+  }
+
+  /** @returns the new links */
+  #updateLinks(): readonly NameServerLink[] {
+    if (this.status !== 'open') return []
+    const { sources } = this.#nameServers
+    for (const [address, link] of this.#links) {
+      if (sources.has(address)) continue
+      this.#links.delete(address)
+      // A server that a lookup no longer lists may still be one of the others under another name,
+      // or still have clients. Its registration expires.
+      const isConfigured = this.#parts.config.namesrvAddresses.includes(this.#sources.get(address)!)
+      if (isConfigured) link.abort()
+      else void link.close(CLOSE_WAIT_MS)
+    }
+    this.#sources = sources
+    const added = [...sources.keys()].filter((address) => !this.#links.has(address))
+    return added.map((address) => {
+      const link = new NameServerLink(address, this.#parts)
+      this.#links.set(address, link)
+      return link
+    })
   }
 }

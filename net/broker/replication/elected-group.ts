@@ -11,6 +11,10 @@ export interface ElectedGroup {
   readonly masterAddress: string
   /** Who wrote which part of this log. */
   readonly epochs: { begin(epoch: EpochStart): void }
+  /** How far this log holds confirmed messages. It is never cut before that. */
+  readonly confirmed: { readonly offset: number; raise(offset: number): void }
+  /** Tells the controllers that the present master lacks confirmed messages. */
+  objectToMaster(): void
   /**
    * The offset up to which the log of a slave equals its master's.
    * @param endOffset of this log

@@ -15,6 +15,8 @@ export interface LogChange {
   readonly divergence: Divergence
   /** Length of the segments after a restart. @default as before */
   readonly segmentBytes?: number | undefined
+  /** The end of the log before a cut. @default unknown */
+  readonly usedUntilOffset?: number | undefined
 }
 
 /** @throws {StoreError} as {@link endLogAt} and {@link restartLogAt} */
@@ -32,9 +34,10 @@ export async function finishLogChange(store: ClosedStore): Promise<void> {
   if (text !== undefined) await finish(store, JSON.parse(text) as LogChange)
 }
 
-async function finish(store: ClosedStore, { divergence, segmentBytes }: LogChange): Promise<void> {
-  if (divergence.kind === 'cut') endLogAt(store, divergence)
-  else restartLogAt(store, { offset: divergence.offset, segmentBytes })
+async function finish(store: ClosedStore, change: LogChange): Promise<void> {
+  const { divergence, segmentBytes, usedUntilOffset } = change
+  if (divergence.kind === 'cut') endLogAt(store, { ...divergence, usedUntilOffset })
+  else restartLogAt(store, { ...divergence, segmentBytes })
   await unlink(pathIn(store))
 }
 

@@ -6,6 +6,7 @@ import { setImmediate as nextTick } from 'node:timers/promises'
 import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
 import { decodeMessage } from '../../../engine/format/stored-message.ts'
 import { LogScanner, ScanStep } from '../../../engine/log/log-scanner.ts'
+import type { EmptyQueue } from '../../../engine/queue/empty-queue.ts'
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
 import type { LogRange, Master } from './master.ts'
 import { ReplicationError } from './replication-error.ts'
@@ -18,7 +19,11 @@ export type Divergence =
   /** End it at `offset`. What follows is not in the master's log. */
   | { readonly kind: 'cut'; readonly offset: number; readonly lastTimestampMs: number }
   /** Begin again at `offset`, because the logs have nothing in common. */
-  | { readonly kind: 'restart'; readonly offset: number }
+  | {
+      readonly kind: 'restart'
+      readonly offset: number
+      readonly emptyQueues?: readonly EmptyQueue[]
+    }
 
 /** A record of this log. */
 interface Place {
@@ -108,15 +113,21 @@ async function search(
   isEqual: (offset: number) => Promise<boolean>,
 ): Promise<Place | undefined> {
   const { segments, writtenOffset } = store.log
-  const starts = [...segments]
-    .map(({ startOffset }) => startOffset)
+  // In an elected group the last built record is confirmed, so only the few after it are read.
+  const starts = [
+    store.building.lastBuiltOffset,
+    ...Array.from(segments, ({ startOffset }) => startOffset),
+  ]
     .filter((offset) => offset >= theirs.startOffset && offset < writtenOffset)
-  const segment = await lastWhere(starts, isEqual)
-  if (segment === undefined) return undefined
-  const records = await recordsFrom(store, segment)
+    .sort((left, right) => left - right)
+  const start = await lastWhere(starts, isEqual)
+  if (start === undefined) return undefined
+  const records = await recordsFrom(store, start)
   const common = await lastWhere(records, ({ offset }) => isEqual(offset))
   if (common === undefined) return undefined
-  return { ...common, isLast: segment === starts.at(-1) && common === records.at(-1) }
+  const { segmentBytes } = segments
+  const isInLastSegment = start - (start % segmentBytes) + segmentBytes >= writtenOffset
+  return { ...common, isLast: isInLastSegment && common === records.at(-1) }
 }
 
 /** The last item for which `holds` is true, if it is true for all items up to some place. */
@@ -134,7 +145,7 @@ async function lastWhere<T>(
   return items[low - 1]
 }
 
-/** All records of the segment that starts at an offset. */
+/** The records from an offset to the end of its segment. */
 async function recordsFrom(
   { layout, log }: ThreadedStore,
   start: number,
@@ -142,7 +153,7 @@ async function recordsFrom(
   const { segmentBytes } = log.segments
   const location = { directory: layout.logFolders, segmentBytes }
   const scanner = new LogScanner(nodeFileSystem(), location, { checkCrc: false })
-  const limit = Math.min(log.writtenOffset, start + segmentBytes)
+  const limit = Math.min(log.writtenOffset, start - (start % segmentBytes) + segmentBytes)
   const records: Omit<Place, 'isLast'>[] = []
   let sliceEndMs = performance.now() + SLICE_MS
   try {

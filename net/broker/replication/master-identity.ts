@@ -1,6 +1,9 @@
 import { readFile } from 'node:fs/promises'
+import { join } from 'node:path'
 import { describeError, systemErrorCode } from '../../../engine/base/errors.ts'
+import type { Logger } from '../../../engine/base/logger.ts'
 import { replaceFile } from '../../../engine/base/replace-file.ts'
+import { storeLayout } from '../../../engine/file/store-layout.ts'
 import {
   formatJavaProperties,
   parseJavaProperties,
@@ -8,6 +11,7 @@ import {
 } from '../../protocol/java-properties.ts'
 import { signerOf } from '../../protocol/request-signature.ts'
 import { RemotingClient } from '../../remoting/remoting-client.ts'
+import { loadTls } from '../../remoting/tls/load-tls.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import { Master } from './master.ts'
 import { ReplicationError } from './replication-error.ts'
@@ -17,15 +21,16 @@ const SHARED_KEYS = ['brokerName', 'brokerClusterName', 'mappedFileSizeCommitLog
 
 /**
  * The settings of a slave with the names and the segment length of its master. They are saved in
- * `path`, so that the slave also starts while the master is down.
+ * `agena/master.properties`, so that the slave also starts while the master is down.
  * @throws {ReplicationError} `REPLICATION_MASTER_UNKNOWN` when this master never answered;
  * `REPLICATION_REFUSED` when it is a slave itself
  */
 export async function withMasterIdentity(
   config: BrokerConfig,
-  path: string,
+  logger: Logger,
 ): Promise<BrokerConfig> {
-  const settings = await sharedSettings(config, path)
+  if (config.slaveOf === '') return config
+  const settings = await sharedSettings(config, logger)
   const segmentBytes = Number(settings.get('mappedFileSizeCommitLog'))
   return Object.freeze({
     ...config,
@@ -35,17 +40,31 @@ export async function withMasterIdentity(
   })
 }
 
-/** The name of the master whose slave a store was last; undefined for other stores. */
-export async function savedMasterName(path: string): Promise<string | undefined> {
-  return (await readSaved(path))?.get('brokerName')
+/** Warns when a store that was a slave starts as a master with another name. */
+export async function warnOfOtherName(config: BrokerConfig, logger: Logger): Promise<void> {
+  const copied = (await readSaved(pathOf(config)))?.get('brokerName')
+  if (copied === undefined || copied === config.brokerName) return
+  logger.warn(
+    `this store was a slave of ${copied}, and starts as ${config.brokerName}: clients find their ` +
+      `offsets only with brokerName=${copied}`,
+  )
+}
+
+function pathOf({ storeDirectory }: BrokerConfig): string {
+  return join(storeLayout(storeDirectory).work, 'master.properties')
 }
 
 async function sharedSettings(
   config: BrokerConfig,
-  path: string,
+  logger: Logger,
 ): Promise<ReadonlyMap<string, string>> {
   const { slaveOf, innerClientCredentials } = config
-  await using client = new RemotingClient({ sign: signerOf(innerClientCredentials) })
+  const path = pathOf(config)
+  const tls = await loadTls(config.tls, logger)
+  await using client = new RemotingClient({
+    sign: signerOf(innerClientCredentials),
+    tls: tls.client,
+  })
   try {
     const all = await new Master(config, client).settings()
     const shared = [...all].filter(([key]) => SHARED_KEYS.includes(key))
@@ -57,9 +76,11 @@ async function sharedSettings(
     if (saved?.get('slaveOf') === slaveOf) return saved
     const earlier = saved?.get('slaveOf')
     const other = earlier === undefined ? '' : ` (this store is a copy of ${earlier})`
-    const message = `the master ${slaveOf} does not answer, and never did${other}`
+    const message = `the master ${slaveOf} has never responded${other}`
     const why = `${message}: ${describeError(cause)}`
     throw new ReplicationError('REPLICATION_MASTER_UNKNOWN', why, { cause })
+  } finally {
+    await tls.close()
   }
 }
 

@@ -7,12 +7,15 @@ import { connect, type Socket } from 'node:net'
 import type { ConnectionOptions } from 'node:tls'
 import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
+import { toError } from '../../../engine/base/realms.ts'
+import { MIB } from '../../../engine/base/units.ts'
 import { type CopiedTopic, LogCopier } from '../../../workers/log-copier.ts'
 import type { StoreListener, ThreadedStore } from '../../../workers/threaded-store.ts'
 import { parseAddress } from '../../remoting/address.ts'
 import type { OpenTls } from '../../remoting/tls/server-tls.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import type { ElectedGroup } from './elected-group.ts'
+import { emptyQueuesOf } from './empty-queues.ts'
 import { EPOCH_HEAD, encodeEpochReport } from './epoch-frames.ts'
 import { type Divergence, describeDivergence, findDivergence } from './log-comparison.ts'
 import type { Master } from './master.ts'
@@ -27,6 +30,10 @@ const FIRST_RETRY_MS = 100
 /** In a group with a controller, a new master is about to listen. */
 const ELECTED_RETRY_MS = 30
 const CONNECT_TIMEOUT_MS = 5_000
+/**
+ * While records wait, for a queue or a segment, the link reads on up to this, for confirmations.
+ */
+const WAITING_BYTES_MAX = 2 * MIB
 
 export interface MasterLinkParts {
   readonly config: BrokerConfig
@@ -36,6 +43,8 @@ export interface MasterLinkParts {
   readonly tls: Pick<OpenTls, 'replication'>
   /** The group, if a controller elects its master. */
   readonly member?: ElectedGroup | undefined
+  /** Introduces the slave for its tables. Returns what starts their copy for one connection. */
+  readonly prepareTables: () => Promise<(signal: AbortSignal) => void>
   /** The logs differ. This one has to be cut, which is only possible while it is closed. */
   readonly onDiverged?: ((divergence: Divergence) => void) | undefined
 }
@@ -45,6 +54,8 @@ export class MasterLink implements StoreListener {
   readonly #parts: MasterLinkParts
   readonly #copier: LogCopier
   #socket: Socket | undefined
+  /** Aborts when the present attempt is over. */
+  #attempt = new AbortController()
   #isCopying = false
   /** This log cannot take more at present, so nothing is read from the socket. */
   #isPaused = false
@@ -80,9 +91,9 @@ export class MasterLink implements StoreListener {
     return this.#copier.newTopics
   }
 
-  /** See {@link LogCopier}. */
-  get queueStarts(): ReadonlyMap<string, number> {
-    return this.#copier.queueStarts
+  /** Why the log is not copied; empty while it is, and before the first attempt. */
+  get failure(): string {
+    return this.#failure ?? ''
   }
 
   /** End of this log. */
@@ -112,6 +123,7 @@ export class MasterLink implements StoreListener {
   /** Leaves the master at once. The next attempt goes to the one that is known by then. */
   restart(): void {
     this.#isCopying = false
+    this.#attempt.abort()
     this.#socket?.destroy(new ReplicationError('REPLICATION_LOST', 'there was an election'))
   }
 
@@ -122,6 +134,7 @@ export class MasterLink implements StoreListener {
 
   close(): void {
     this.#isClosed = true
+    this.#attempt.abort()
     clearTimeout(this.#timer)
     this.#socket?.destroy()
   }
@@ -141,7 +154,10 @@ export class MasterLink implements StoreListener {
     this.rate.sweep(nowMs)
     if (!this.#isCopying) return
     const { haHeartbeatMs, haSilenceMs } = this.#parts.config
-    if (nowMs - this.#lastHeardMs > haSilenceMs && !this.#isPaused) {
+    // A paused slave may wait for a confirmation that it does not read. A new connection begins
+    // with it.
+    const isWaitingForRoom = this.#isPaused && this.#parts.store.log.obstacle !== undefined
+    if (nowMs - this.#lastHeardMs > haSilenceMs && !isWaitingForRoom) {
       const message = `the master has sent nothing for ${haSilenceMs} ms`
       this.#socket?.destroy(new ReplicationError('REPLICATION_LOST', message))
     } else if (nowMs - this.#lastReportMs >= haHeartbeatMs) {
@@ -159,7 +175,7 @@ export class MasterLink implements StoreListener {
     } catch (error) {
       if (this.#isClosed) return
       const failure = describeError(error)
-      if (failure !== this.#failure) logger.warn(`the log is not copied at present: ${failure}`)
+      if (failure !== this.#failure) logger.warn(`replication stalled: ${failure}`)
       this.#timer = setTimeout(() => void this.#run(), this.#retryMs)
       this.#failure = failure
     }
@@ -177,9 +193,12 @@ export class MasterLink implements StoreListener {
    * @returns the difference when there is one
    */
   async #copyLog(): Promise<Divergence> {
-    const { master, store } = this.#parts
-    const address = await master.replicationAddress()
-    if (this.#isClosed) throw new ReplicationError('REPLICATION_LOST', 'the slave is closed')
+    const { master, store, prepareTables } = this.#parts
+    const attempt = new AbortController()
+    this.#attempt = attempt
+    // The master has to know of the tables before it counts a report.
+    const asked = Promise.all([master.replicationAddress(), prepareTables()])
+    const [address, copyTables] = await Promise.race([asked, whenAborted(attempt.signal)])
     const { replication } = this.#parts.tls
     const socket =
       replication === undefined
@@ -197,14 +216,18 @@ export class MasterLink implements StoreListener {
         once(socket, replication === undefined ? 'connect' : 'secureConnect'),
       ])
       clearTimeout(timer)
+      await Promise.race([ended, master.authenticate(socket, address)])
       const untilOffset = await Promise.race([ended, this.#greet(socket)])
       const divergence = await Promise.race([ended, findDivergence(store, master, untilOffset)])
-      if (divergence !== undefined) return divergence
+      if (divergence !== undefined) return await Promise.race([ended, this.#accept(divergence)])
       await Promise.race([ended, this.#prepare(socket)])
+      if (attempt.signal.aborted) await whenAborted(attempt.signal)
       this.#follow(socket, address)
+      copyTables(attempt.signal)
       return await ended
     } finally {
       clearTimeout(timer)
+      attempt.abort()
       this.#isCopying = false
       this.#isPaused = false
       socket.destroy()
@@ -221,9 +244,32 @@ export class MasterLink implements StoreListener {
     if (member === undefined) return Number.POSITIVE_INFINITY
     const greeting = await greetMaster(socket, member.id)
     const offset = member.sharedEnd(store.log.writtenOffset, greeting, master.isAgena)
-    if (offset !== undefined) return offset
-    const message = `the master leads in epoch ${greeting.epoch}, not in ${member.view.epoch}`
-    throw new ReplicationError('REPLICATION_REFUSED', message)
+    if (offset === undefined) {
+      const message = `the master has epoch ${greeting.epoch}, not ${member.view.epoch}`
+      throw new ReplicationError('REPLICATION_REFUSED', message)
+    }
+    if (greeting.log.end < member.confirmed.offset) throw objection(member, greeting.log.end)
+    return offset
+  }
+
+  /**
+   * Completes a difference with what the change of the log needs.
+   * @throws {ReplicationError} `REPLICATION_MASTER_LACKS_MESSAGES` when it would discard confirmed
+   *   messages
+   */
+  async #accept(divergence: Divergence): Promise<Divergence> {
+    const { master, member, store } = this.#parts
+    const { kind, offset } = divergence
+    if (member !== undefined && offset < member.confirmed.offset) {
+      const { segmentBytes } = store.log.segments
+      const segmentEnd = offset - (offset % segmentBytes) + segmentBytes
+      // The blank at the end of a segment is confirmed, too.
+      const isOnlyBlank =
+        member.confirmed.offset === segmentEnd && !(await store.readRecord(offset))
+      if (!isOnlyBlank) throw objection(member, offset)
+    }
+    if (kind === 'cut' || offset === 0) return divergence
+    return { kind, offset, emptyQueues: await emptyQueuesOf(master) }
   }
 
   /** Makes the end of this log as safe as a report promises. */
@@ -248,11 +294,11 @@ export class MasterLink implements StoreListener {
   #follow(socket: Socket, address: string): void {
     const onLogBytes = (bytes: Buffer): void => {
       this.rate.add(bytes.length)
-      if (this.#copier.add(bytes)) return
+      if (this.#copier.add(bytes) || this.#copier.waitingBytes < WAITING_BYTES_MAX) return
       this.#isPaused = true
       socket.pause()
     }
-    const { member, store } = this.#parts
+    const { master, member, store } = this.#parts
     const frames =
       member === undefined
         ? new FrameReader(PLAIN_HEAD, { onFrame: (head) => this.#expect(head), onLogBytes })
@@ -261,6 +307,9 @@ export class MasterLink implements StoreListener {
               this.#expect(head)
               if (head.lengthBytes > 0) member.epochs.begin(head.epoch)
               store.building.limit(head.confirmedOffset)
+              // RocketMQ's masters also confirm what the next one may lack.
+              const confirmedOffset = Math.min(head.confirmedOffset, store.log.writtenOffset)
+              if (master.isAgena) member.confirmed.raise(confirmedOffset)
             },
             onLogBytes,
           })
@@ -269,7 +318,7 @@ export class MasterLink implements StoreListener {
     this.#isCopying = true
     this.#lastHeardMs = performance.now()
     const offset = this.#copier.restart()
-    this.#parts.logger.info(`copying the log of ${address} from ${offset} on`)
+    this.#parts.logger.info(`replicating from ${address} at offset ${offset}`)
     this.#report(offset, true)
     socket.on('data', (bytes: Buffer) => {
       if (socket.destroyed) return
@@ -300,6 +349,21 @@ export class MasterLink implements StoreListener {
   }
 }
 
+function objection(member: ElectedGroup, sharedOffset: number): ReplicationError {
+  member.objectToMaster()
+  const message =
+    `the master lacks the confirmed messages from offset ${sharedOffset} to ` +
+    `${member.confirmed.offset}, so this broker keeps its log and does not follow it: see ` +
+    '"A master that has lost messages" in the manual'
+  return new ReplicationError('REPLICATION_MASTER_LACKS_MESSAGES', message)
+}
+
+/** Rejects when an attempt is given up, because of an election or because the slave closes. */
+async function whenAborted(signal: AbortSignal): Promise<never> {
+  if (!signal.aborted) await once(signal, 'abort')
+  throw new ReplicationError('REPLICATION_LOST', 'the connection to the master was given up')
+}
+
 /** Loads the code for TLS with the first connection. */
 async function connectSecurely(
   address: { readonly host: string; readonly port: number },
@@ -327,5 +391,5 @@ function timestampOf(momentMs: number): number {
 }
 
 function asError(error: unknown): Error {
-  return error instanceof Error ? error : new Error(String(error))
+  return toError(error)
 }

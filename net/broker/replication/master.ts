@@ -1,5 +1,8 @@
+import type { Socket } from 'node:net'
 import { readInt32 } from '../../../engine/format/big-endian.ts'
 import { BLANK_MAGIC, MAGIC_AT, RECORD_MIN_BYTES } from '../../../engine/format/record-format.ts'
+import { SLAVE_SOCKET_FIELD } from '../../protocol/exchange-ha-info.ts'
+import { HaStatus } from '../../protocol/ha-status.ts'
 import { encodeHeaderFields } from '../../protocol/header-table.ts'
 import { parseJavaProperties, propertiesToMap } from '../../protocol/java-properties.ts'
 import { decodeBody } from '../../protocol/json-shape.ts'
@@ -7,7 +10,7 @@ import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { KVTable } from '../../protocol/runtime-info.ts'
 import { ViewMessageRequestHeader } from '../../protocol/view-message.ts'
-import { formatAddress, parseAddress } from '../../remoting/address.ts'
+import { formatAddress, normaliseHost, parseAddress } from '../../remoting/address.ts'
 import type { RemotingClient } from '../../remoting/remoting-client.ts'
 import { createRequest, type RemotingCommand } from '../../remoting/remoting-command.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
@@ -32,7 +35,7 @@ export class Master {
   readonly #config: Pick<BrokerConfig, 'slaveOf' | 'haMasterAddress'>
   readonly #client: RemotingClient
   #found: MasterAddresses = {}
-  /** Whether the last {@link settings} were those of an Agena broker. */
+  /** Whether the master of the last connection is an Agena broker. */
   isAgena = false
 
   constructor(config: Pick<BrokerConfig, 'slaveOf' | 'haMasterAddress'>, client: RemotingClient) {
@@ -82,6 +85,18 @@ export class Master {
     throw new ReplicationError('REPLICATION_REFUSED', message)
   }
 
+  /**
+   * Authenticates a connection to the replication port. Only necessary when that port has another
+   * address than the client port, because the master may then see another source address, too.
+   */
+  async authenticate(socket: Socket, replicationAddress: string): Promise<void> {
+    const isSameHost = parseAddress(replicationAddress).host === parseAddress(this.address).host
+    if (isSameHost || !this.isAgena) return
+    const source = formatAddress(normaliseHost(socket.localAddress ?? ''), socket.localPort ?? 0)
+    const extFields = new Map([[SLAVE_SOCKET_FIELD, source]])
+    await this.ask(createRequest(RequestCode.EXCHANGE_BROKER_HA_INFO, { extFields }))
+  }
+
   async logRange(): Promise<LogRange> {
     const { body } = await this.ask(createRequest(RequestCode.GET_BROKER_RUNTIME_INFO))
     const { table } = decodeBody(KVTable, body)
@@ -89,6 +104,13 @@ export class Master {
       return Math.max(0, Number(table.get(key) ?? 0))
     }) as [number, number]
     return { startOffset: start, endOffset: end }
+  }
+
+  /** End of the master's log. Cheaper than {@link logRange}, except with RocketMQ 4. */
+  async endOffset(): Promise<number> {
+    const { code, body } = await this.invoke(createRequest(RequestCode.GET_BROKER_HA_STATUS))
+    if (code === ResponseCode.SUCCESS) return decodeBody(HaStatus, body).masterCommitLogMaxOffset
+    return (await this.logRange()).endOffset
   }
 
   /**
@@ -101,11 +123,11 @@ export class Master {
       offset: physicalOffset,
     })
     const request = createRequest(RequestCode.VIEW_MESSAGE_BY_ID, { extFields })
-    const answer = await this.#client.invoke(this.address, request, TIMEOUT_MS)
+    const answer = await this.invoke(request)
     const { code, remark, body } = answer
     // After any other failure, nobody knows whether the logs differ.
     if (code === ResponseCode.SYSTEM_ERROR && NO_RECORD.test(remark ?? '')) return undefined
-    if (code !== ResponseCode.SUCCESS) throw this.#refusal(request, answer)
+    if (code !== ResponseCode.SUCCESS) throw this.refusal(request, answer)
     const isRecord = body.length >= RECORD_MIN_BYTES && readInt32(body, MAGIC_AT) !== BLANK_MAGIC
     return isRecord ? body : undefined
   }
@@ -115,14 +137,20 @@ export class Master {
    * @throws {RemotingError}
    */
   async ask(request: RemotingCommand): Promise<RemotingCommand> {
-    const answer = await this.#client.invoke(this.address, request, TIMEOUT_MS)
+    const answer = await this.invoke(request)
     if (answer.code === ResponseCode.SUCCESS) return answer
-    throw this.#refusal(request, answer)
+    throw this.refusal(request, answer)
   }
 
-  #refusal(request: RemotingCommand, { code, remark }: RemotingCommand): ReplicationError {
+  /** @throws as {@link ask}, but not for the code of a response */
+  async invoke(request: RemotingCommand): Promise<RemotingCommand> {
+    return this.#client.invoke(this.address, request, TIMEOUT_MS)
+  }
+
+  /** The error for a response that is no success. */
+  refusal(request: RemotingCommand, { code, remark }: RemotingCommand): ReplicationError {
     const reason = remark ?? `code ${code}`
-    const message = `the master ${this.address} refuses request ${request.code}: ${reason}`
+    const message = `the master ${this.address} rejects request ${request.code}: ${reason}`
     return new ReplicationError('REPLICATION_REFUSED', message)
   }
 }

@@ -10,6 +10,10 @@ export type ReplicationErrorCode =
   | 'REPLICATION_LOG_DIFFERS'
   /** The connection ended, or the master was silent for too long. */
   | 'REPLICATION_LOST'
+  /** The slave cannot write the tables of its master to its disk. */
+  | 'REPLICATION_TABLES_UNSAVED'
+  /** The master lacks confirmed messages, which this slave therefore keeps. */
+  | 'REPLICATION_MASTER_LACKS_MESSAGES'
   /** No controller decides about the group. */
   | 'REPLICATION_CONTROLLER_UNREACHABLE'
 

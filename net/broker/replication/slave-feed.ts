@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net'
+import { assert } from '../../../engine/base/assert.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { MIB } from '../../../engine/base/units.ts'
 import { sendRanges } from '../../../engine/file/posix.ts'
@@ -32,6 +33,7 @@ export interface SlaveFeedParts {
 
 /** The master's end of the connection to one slave: sends the log from the slave's end on. */
 export class SlaveFeed {
+  readonly host: string
   readonly address: string
   readonly rate = new TransferRate()
   readonly #parts: SlaveFeedParts
@@ -52,7 +54,8 @@ export class SlaveFeed {
   constructor(socket: Socket, parts: SlaveFeedParts) {
     this.#socket = socket
     this.#parts = parts
-    this.address = formatAddress(normaliseHost(socket.remoteAddress ?? ''), socket.remotePort ?? 0)
+    this.host = normaliseHost(socket.remoteAddress ?? '')
+    this.address = formatAddress(this.host, socket.remotePort ?? 0)
     this.#output = new ConnectionOutput(socket, parts.output, {
       sendRanges,
       earlyBytes: Number.POSITIVE_INFINITY,
@@ -159,6 +162,7 @@ export class SlaveFeed {
       this.close(`it reports ${offset}, but was sent the log up to ${this.#nextOffset} only`)
       return
     }
+    assert(offset <= this.#parts.store.log.writtenOffset, 'a slave has no more than its master')
     this.#reportedOffset = offset
     this.#parts.onReport()
     if (isFirst) this.push()
@@ -181,7 +185,7 @@ export class SlaveFeed {
       this.close(`its log ends at ${endOffset}, but this one begins at ${startOffset} by now`)
       return false
     }
-    this.#parts.logger.info(`slave ${this.address} gets the log from ${this.#nextOffset} on`)
+    this.#parts.logger.info(`slave ${this.address} replicates from offset ${this.#nextOffset}`)
     return true
   }
 

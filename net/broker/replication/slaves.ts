@@ -2,21 +2,28 @@
  * The slaves of a master: sends each the log, and tells how far enough of them have it
  * (DefaultHAService, GroupTransferService).
  */
+
 import { once } from 'node:events'
 import { createServer, type Server, type Socket } from 'node:net'
+import { assert } from '../../../engine/base/assert.ts'
 import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { KIB } from '../../../engine/base/units.ts'
 import type { StoreListener, ThreadedStore } from '../../../workers/threaded-store.ts'
 import { formatAddress } from '../../remoting/address.ts'
+import type { Connection } from '../../remoting/connection.ts'
 import { RemotingError } from '../../remoting/errors.ts'
 import { SharedOutput } from '../../remoting/shared-output.ts'
 import type { OpenTls } from '../../remoting/tls/server-tls.ts'
 import type { BrokerError } from '../base/broker-error.ts'
 import type { Capability } from '../base/capability.ts'
+import type { Replicas } from '../base/durability.ts'
+import type { Route } from '../base/routes.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
-import { type CopyRule, CountedCopies } from './copy-rule.ts'
+import { type Copies, type CopyRule, CountedCopies } from './copy-rule.ts'
 import { SlaveFeed } from './slave-feed.ts'
+import { SlaveGate, type SlaveGateParts } from './slave-gate.ts'
+import { TableFeeds, type TableFeedsParts, type TableReplica } from './table-feeds.ts'
 
 /**
  * A slave that no send waits for gets what was written in this time, in ms, in one piece, or sooner
@@ -27,7 +34,9 @@ const GATHER_BYTES = 256 * KIB
 /** Longest wait for slaves when the master closes, in ms. */
 const SETTLE_MS_MAX = 1_000
 
-export interface SlavesParts {
+export interface SlavesParts
+  extends Omit<TableFeedsParts, 'onAcknowledged'>,
+    Pick<SlaveGateParts, 'slaveAccess'> {
   readonly config: BrokerConfig
   readonly store: ThreadedStore
   readonly logger: Logger
@@ -36,15 +45,20 @@ export interface SlavesParts {
   readonly copies?: CopyRule | undefined
 }
 
-export class Slaves implements Capability, StoreListener {
+export class Slaves implements Capability, StoreListener, Replicas, Copies {
+  readonly routes: readonly Route[]
+  readonly #tables: TableFeeds
+  readonly #gate: SlaveGate
   readonly #parts: SlavesParts
   readonly #output = new SharedOutput()
   readonly #feeds = new Set<SlaveFeed>()
   readonly #listeners: ((confirmedOffset: number) => void)[] = []
   readonly #copies: CopyRule
-  readonly #resignListeners: (() => void)[] = []
+  readonly #changeListeners: (() => void)[] = []
   #server: Server | undefined
   #confirmedOffset = 0
+  /** The highest confirmed offset of any epoch. */
+  #irrevocableOffset = 0
   /** Slaves were sent the log up to here, as far as they took it. */
   #pushedOffset = 0
   #timer: NodeJS.Timeout | undefined
@@ -52,10 +66,11 @@ export class Slaves implements Capability, StoreListener {
   #onProgress: () => void = () => undefined
 
   constructor(parts: SlavesParts) {
-    const { brokerRole, inSyncReplicas } = parts.config
     this.#parts = parts
-    const neededCount = brokerRole === 'SYNC_MASTER' ? inSyncReplicas - 1 : 0
-    this.#copies = parts.copies ?? new CountedCopies(neededCount)
+    this.#copies = parts.copies ?? new CountedCopies(parts.config)
+    this.#tables = new TableFeeds({ ...parts, onAcknowledged: () => this.confirm() })
+    this.routes = this.#tables.routes
+    this.#gate = new SlaveGate({ ...parts, feed: (socket) => this.#feed(socket) })
     parts.store.listen(this)
   }
 
@@ -79,10 +94,34 @@ export class Slaves implements Capability, StoreListener {
     return this.areWaitedFor ? this.#confirmedOffset : Number.POSITIVE_INFINITY
   }
 
-  /** Why sends cannot be confirmed at present; undefined when enough slaves keep up. */
+  get irrevocableOffset(): number {
+    return this.#copies.isElected ? this.#irrevocableOffset : Number.POSITIVE_INFINITY
+  }
+
+  get confirmedDecision(): number {
+    return this.#copies.confirmedDecision(this)
+  }
+
+  get tableReplicas(): ReadonlyMap<number, TableReplica> {
+    return this.#tables.replicas
+  }
+
+  get nearCount(): number {
+    let count = 0
+    for (const feed of this.#feeds) if (this.isInSync(feed)) count += 1
+    return count
+  }
+
   get shortage(): string | undefined {
-    const nearCount = [...this.#feeds].filter((feed) => this.isInSync(feed)).length
-    return this.#copies.shortage(this.#feeds, nearCount)
+    return this.#copies.shortage(this)
+  }
+
+  get refusal(): BrokerError | undefined {
+    return this.#copies.refusal
+  }
+
+  get isDeposed(): boolean {
+    return this.#copies.isDeposed
   }
 
   /** Whether a slave is close enough to the end of the log to be counted (haMaxGapNotInSync). */
@@ -116,26 +155,26 @@ export class Slaves implements Capability, StoreListener {
   async #createServer(): Promise<Server> {
     const { tls, logger } = this.#parts
     if (tls.replication === undefined) {
-      return createServer({ noDelay: true }, (socket) => this.#accept(socket))
+      return createServer({ noDelay: true }, (socket) => this.#gate.accept(socket))
     }
     const { server: serverTls } = tls.replication
     const { createSecureServer, flawOfPeer } = await import('../../remoting/tls/secure-server.ts')
     const refuse = (socket: Socket, why: string): void => {
-      logger.warn(`slave ${socket.remoteAddress} is refused, it needs TLS: ${why}`)
+      logger.warn(`slave ${socket.remoteAddress} is rejected, it needs TLS: ${why}`)
       socket.destroy()
     }
     const server = createSecureServer(serverTls)
     server.on('tlsClientError', (error, socket) => refuse(socket, describeError(error)))
     server.on('secureConnection', (socket) => {
       const flaw = flawOfPeer(socket, serverTls)
-      if (flaw === undefined) this.#accept(socket.setNoDelay(true))
+      if (flaw === undefined) this.#gate.accept(socket.setNoDelay(true))
       else refuse(socket, flaw)
     })
     return server
   }
 
   onWritten(writtenOffset: number): void {
-    if (this.#copies.isAlone) this.confirm()
+    if (this.#copies.isAlone(this)) this.confirm()
     if (this.#feeds.size === 0) return
     if (this.areWaitedFor || writtenOffset - this.#pushedOffset >= GATHER_BYTES) this.#push()
     else this.#timer ??= setTimeout(() => this.#push(), GATHER_MS)
@@ -144,26 +183,19 @@ export class Slaves implements Capability, StoreListener {
   /** Looks again how much is confirmed: a slave has reported, or the rule has changed. */
   confirm(): void {
     if (!this.areWaitedFor) return
-    const confirmed = this.#copies.confirmedEnd(this.writtenOffset, this.#feeds)
-    if (confirmed <= this.#confirmedOffset) return
-    this.#confirmedOffset = confirmed
-    for (const listener of this.#listeners) listener(confirmed)
+    const confirmed = this.#copies.confirmedEnd(this.writtenOffset, this)
+    assert(confirmed <= this.writtenOffset, 'only written messages are confirmed')
+    if (confirmed > this.#confirmedOffset) {
+      assert(!this.isDeposed, 'a deposed master confirms nothing')
+      this.#confirmedOffset = confirmed
+      this.#irrevocableOffset = Math.max(this.#irrevocableOffset, confirmed)
+      for (const listener of this.#listeners) listener(confirmed)
+    }
+    for (const listener of this.#changeListeners) listener()
   }
 
-  /** Why no messages are taken at present; undefined while they are. */
-  get refusal(): BrokerError | undefined {
-    return this.#copies.refusal
-  }
-
-  /** Calls `listener` when this broker is no longer the master. */
-  onResigned(listener: () => void): void {
-    this.#resignListeners.push(listener)
-  }
-
-  /** This broker is no longer the master. */
-  resign(): void {
-    this.restart()
-    for (const listener of this.#resignListeners) listener()
+  onChange(listener: () => void): void {
+    this.#changeListeners.push(listener)
   }
 
   /** Disconnects all slaves. What they have reported counts no more. */
@@ -171,9 +203,20 @@ export class Slaves implements Capability, StoreListener {
     this.#confirmedOffset = 0
     for (const feed of this.#feeds) feed.close()
     this.#feeds.clear()
+    this.#tables.restart()
+  }
+
+  onConnectionClosed(connection: Connection): void {
+    this.#tables.connectionClosed(connection)
+    this.#forgetAbsent()
+  }
+
+  onAccessChange(): void {
+    this.#gate.recheck()
   }
 
   everySecond(nowMs: number): void {
+    this.#gate.sweep(nowMs)
     for (const feed of this.#feeds) feed.sweep(nowMs, this.#parts.config)
   }
 
@@ -181,11 +224,16 @@ export class Slaves implements Capability, StoreListener {
   async close(): Promise<void> {
     this.#push()
     await this.#settled()
+    this.#gate.close()
     for (const feed of this.#feeds) feed.close()
     if (this.#server === undefined) return
     const closed = once(this.#server, 'close')
     this.#server.close()
     await closed
+  }
+
+  #forgetAbsent(): void {
+    this.#tables.forgetAbsent((id) => [...this.#feeds].some(({ slaveId }) => slaveId === id))
   }
 
   #settled(): Promise<void> {
@@ -208,7 +256,7 @@ export class Slaves implements Capability, StoreListener {
     for (const feed of this.#feeds) feed.push()
   }
 
-  #accept(socket: Socket): void {
+  #feed(socket: Socket): void {
     const { store, logger } = this.#parts
     const feed = new SlaveFeed(socket, {
       store,
@@ -221,6 +269,8 @@ export class Slaves implements Capability, StoreListener {
       },
       onClosed: () => {
         this.#feeds.delete(feed)
+        this.#forgetAbsent()
+        this.confirm()
         this.#onProgress()
       },
     })

@@ -58,9 +58,9 @@ export async function pushReply(
   try {
     const answer = await connection.invoke(push, PUSH_TIMEOUT_MS)
     if (answer.code === ResponseCode.SUCCESS) return undefined
-    logger.warn(`${clientId} refused a reply: ${answer.remark ?? ''} (${answer.code})`)
+    logger.warn(`${clientId} rejected a reply: ${answer.remark ?? ''} (${answer.code})`)
   } catch (error) {
-    logger.warn(`${clientId} did not take a reply: ${describeError(error)}`)
+    logger.warn(`${clientId} did not acknowledge a reply: ${describeError(error)}`)
   }
   return `push reply message to ${clientId}fail.`
 }

@@ -2,24 +2,26 @@
  * SEND_REPLY_MESSAGE (324) and SEND_REPLY_MESSAGE_V2 (325): sends a reply to the client that waits
  * for it, and stores it like any other message (ReplyMessageProcessor).
  */
+
 import { describeError } from '../../../engine/base/errors.ts'
 import { offsetMessageIdOf } from '../../../engine/format/message-id.ts'
 import { createRecordSource } from '../../../engine/format/record-encoder.ts'
 import { INNER_BATCH_FLAG } from '../../../engine/format/sys-flag.ts'
-import { encodeHeaderFields } from '../../protocol/header-table.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
-import { SendMessageResponseHeader } from '../../protocol/send-message.ts'
-import type { SendRequestView } from '../../protocol/send-message-scanner.ts'
+import type { SendMessageRequestHeader } from '../../protocol/send-message.ts'
 import type { Connection } from '../../remoting/connection.ts'
 import { createResponse, type RemotingCommand } from '../../remoting/remoting-command.ts'
-import { connectionState } from '../base/connection-state.ts'
+import type { AccessGuard } from '../access/access-guard.ts'
+import { connectionState, currentSigner } from '../base/connection-state.ts'
+import { setProperties } from '../base/message-source.ts'
 import type { MessageWriter, WrittenMessage } from '../base/message-writer.ts'
+import { needToSend } from '../base/permissions.ts'
 import type { Route } from '../base/routes.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
-import { setRequest } from '../send/request-source.ts'
 import type { SendAdmission } from '../send/send-admission.ts'
-import { headerOfCommand, viewOfHeader } from '../send/send-command.ts'
+import { sendHeaderOf, setSend } from '../send/send-request.ts'
+import { sendResponseFields } from '../send/send-response.ts'
 import type { SendTarget } from '../send/send-target.ts'
 import { pushReply, type ReplyPushParts } from './reply-push.ts'
 
@@ -30,6 +32,7 @@ export interface ReplyParts extends ReplyPushParts {
   readonly config: Pick<BrokerConfig, 'regionId' | 'traceOn' | 'storeReplyMessageEnable'>
   readonly admission: SendAdmission
   readonly writer: MessageWriter
+  readonly guard: Pick<AccessGuard, 'recheck'>
 }
 
 export function replyRoutes(parts: ReplyParts): readonly Route[] {
@@ -44,25 +47,29 @@ async function sendReply(
   request: RemotingCommand,
   sender: Connection,
 ): Promise<RemotingCommand> {
-  const { config, storeHost } = parts
-  const header = headerOfCommand(request)
-  const view = viewOfHeader(request, header)
-  const target = await parts.admission.admitSettled(view, sender)
-  const queueId = target.queueIdFor(view, sender)
+  const { config, guard, storeHost } = parts
+  const header = sendHeaderOf(request)
+  parts.admission.checkBody(request.body)
+  const from = { connection: sender, signer: currentSigner(sender) }
+  const target = await parts.admission.admitSettled(header, sender)
+  const queueId = target.queueIdFor(header, sender)
   const failure = await pushReply(parts, header, request.body, sender)
-  const stored = config.storeReplyMessageEnable
-    ? await store(parts, view, target, queueId, sender)
-    : undefined
-  const extFields = encodeHeaderFields(SendMessageResponseHeader, {
-    msgId:
-      stored === undefined
-        ? NOT_STORED_ID
-        : offsetMessageIdOf(storeHost, 0, storeHost.length, stored.physicalOffset),
-    queueId,
-    queueOffset: stored?.queueOffset ?? 0,
-    MSG_REGION: config.regionId,
-    TRACE_ON: String(config.traceOn),
-  })
+  const mayStore = guard.recheck(from, request.code, [needToSend(target.name)]) === undefined
+  const stored =
+    config.storeReplyMessageEnable && mayStore
+      ? await store(parts, header, request.body, { target, queueId }, sender)
+      : undefined
+  const extFields = sendResponseFields(
+    {
+      msgId:
+        stored === undefined
+          ? NOT_STORED_ID
+          : offsetMessageIdOf(storeHost, 0, storeHost.length, stored.physicalOffset),
+      queueId,
+      queueOffset: stored?.queueOffset ?? 0,
+    },
+    config,
+  )
   const code = failure === undefined ? ResponseCode.SUCCESS : ResponseCode.SYSTEM_ERROR
   return createResponse(request, code, { extFields, remark: failure })
 }
@@ -70,17 +77,16 @@ async function sendReply(
 /** Stores a reply. A failure is only logged, because the client already has the reply. */
 async function store(
   { writer, logger }: ReplyParts,
-  view: SendRequestView,
-  target: SendTarget,
-  queueId: number,
+  header: SendMessageRequestHeader,
+  body: Buffer,
+  { target, queueId }: { readonly target: SendTarget; readonly queueId: number },
   sender: Connection,
 ): Promise<WrittenMessage | undefined> {
   const source = createRecordSource()
-  setRequest(source, view, target, queueId, connectionState(sender).bornHost)
-  source.sysFlag = view.sysFlag & ~INNER_BATCH_FLAG
-  source.properties = view.buffer
-  source.propertiesStart = view.propertiesStart
-  source.propertiesEnd = view.propertiesEnd
+  setSend(source, header, body, { target, queueId })
+  setProperties(source, Buffer.from(header.properties ?? ''))
+  source.bornHost = connectionState(sender).bornHost
+  source.sysFlag = header.sysFlag & ~INNER_BATCH_FLAG
   try {
     const written = await writer.put(source, () => target.tail(queueId))
     target.stats.count(1, written.bytes)

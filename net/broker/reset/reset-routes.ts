@@ -15,8 +15,7 @@ import {
 } from '../../protocol/reset-offset.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { createResponse, type RemotingCommand } from '../../remoting/remoting-command.ts'
-import type { Route } from '../base/routes.ts'
-import { savedResponse } from '../base/saved-response.ts'
+import type { Capability } from '../base/capability.ts'
 import { resetInBroker } from './broker-reset.ts'
 import { resetInClients } from './client-reset.ts'
 import type { ResetParts } from './reset-parts.ts'
@@ -25,12 +24,14 @@ import type { ResetParts } from './reset-parts.ts'
 const LANGUAGE_C = 'CPP'
 const GROUP_SEPARATOR = ','
 
-export function resetRoutes(parts: ResetParts): readonly Route[] {
-  return [
-    [RequestCode.INVOKE_BROKER_TO_RESET_OFFSET, (request) => resetOffsets(parts, request)],
-    [RequestCode.CLONE_GROUP_OFFSET, (request) => cloneOffsets(parts, request)],
-    [RequestCode.QUERY_CORRECTION_OFFSET, (request) => correctionOffsets(parts, request)],
-  ]
+export function resetRoutes(parts: ResetParts): Capability {
+  return {
+    decisionRoutes: [
+      [RequestCode.INVOKE_BROKER_TO_RESET_OFFSET, (request) => resetOffsets(parts, request)],
+      [RequestCode.CLONE_GROUP_OFFSET, (request) => cloneOffsets(parts, request)],
+    ],
+    routes: [[RequestCode.QUERY_CORRECTION_OFFSET, (request) => correctionOffsets(parts, request)]],
+  }
 }
 
 async function resetOffsets(parts: ResetParts, request: RemotingCommand): Promise<RemotingCommand> {
@@ -38,13 +39,12 @@ async function resetOffsets(parts: ResetParts, request: RemotingCommand): Promis
   const offsetTable = parts.config.useServerSideResetOffset
     ? await resetInBroker(parts, asked)
     : await resetInClients(parts, asked, request.language === LANGUAGE_C)
-  const response = await savedResponse(request, parts.offsets)
-  response.body = encodeBody(ResetOffsetBody, { offsetTable })
-  return response
+  const body = encodeBody(ResetOffsetBody, { offsetTable })
+  return createResponse(request, ResponseCode.SUCCESS, { body })
 }
 
 /** Clones the offsets of all topics when none is named. Java's broker then clones nothing. */
-function cloneOffsets(parts: ResetParts, request: RemotingCommand): Promise<RemotingCommand> {
+function cloneOffsets(parts: ResetParts, request: RemotingCommand): RemotingCommand {
   const { offsets, topics, clients } = parts
   const header = decodeHeader(CloneGroupOffsetRequestHeader, request.extFields)
   const { srcGroup, destGroup, topic = '', offline } = header
@@ -56,7 +56,7 @@ function cloneOffsets(parts: ResetParts, request: RemotingCommand): Promise<Remo
     if (!offline && isConnected && !subscribed.has(name)) continue
     offsets.clone(srcGroup, destGroup, name)
   }
-  return savedResponse(request, offsets)
+  return createResponse(request, ResponseCode.SUCCESS)
 }
 
 /**

@@ -4,13 +4,18 @@
  */
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
+import { PropertyName } from '../../../engine/format/message-const.ts'
+import type { CommitLog } from '../../../engine/log/commit-log.ts'
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
-import {
-  MAX_RECONSUME_TIMES_UNSET,
-  type SendRequestView,
-} from '../../protocol/send-message-scanner.ts'
+import type { SendMessageRequestHeader } from '../../protocol/send-message.ts'
 import { setQueue } from '../base/message-source.ts'
-import type { PutHook, PutMessage, PutPlace } from '../base/put-hooks.ts'
+import { type PutHook, type PutMessage, type PutPlace, redirect } from '../base/put-hooks.ts'
+import {
+  DISPENSABLE_PROPERTIES,
+  hasRoomToGrow,
+  hasTooLongProperties,
+  shrinkToFit,
+} from '../base/stored-again.ts'
 import type { QueueLocks } from '../lock/queue-locks.ts'
 import type { BrokerStats } from '../stats/broker-stats.ts'
 import type { SubscriptionGroups } from '../subscriptions/subscription-groups.ts'
@@ -18,6 +23,22 @@ import type { TopicConfigs } from '../topics/topic-configs.ts'
 
 /** Each group has one queue of dead letters (DLQ_NUMS_PER_GROUP). */
 const QUEUE_ID = 0
+/** `maxReconsumeTimes` of a consumer that leaves the limit to its group. */
+const UNSET = -1
+/** All that consumers and brokers add to a failed message, the least useful first. */
+const ADDED_PROPERTIES = [
+  PropertyName.CONSUME_START_TIMESTAMP,
+  PropertyName.MIN_OFFSET,
+  PropertyName.MAX_OFFSET,
+  ...DISPENSABLE_PROPERTIES,
+  PropertyName.DELAY_TIME_LEVEL,
+  PropertyName.REAL_TOPIC,
+  PropertyName.REAL_QUEUE_ID,
+  PropertyName.RECONSUME_TIME,
+  PropertyName.MAX_RECONSUME_TIMES,
+  PropertyName.ORIGIN_MESSAGE_ID,
+  PropertyName.RETRY_TOPIC,
+]
 
 export interface DeadLettersParts {
   readonly store: ThreadedStore
@@ -36,16 +57,41 @@ export class DeadLetters implements PutHook {
     this.#log = new LimitedLogger(parts.logger)
   }
 
-  /** Takes dead letters. Their properties do not change. */
-  redirect({ source, deadLetterGroup }: PutMessage): PutPlace | undefined {
+  /** Takes dead letters. One that is too long loses added properties, but none of its own. */
+  redirect({ source, deadLetterGroup, isTooLongToRetry }: PutMessage): PutPlace | undefined {
     if (deadLetterGroup === undefined) return undefined
     const { topics, store, stats } = this.#parts
     const { name, nameBytes } = topics.createDeadLetterTopic(deadLetterGroup)
     setQueue(source, nameBytes, QUEUE_ID)
-    const message = `a message of group ${deadLetterGroup} goes to its dead letters in ${name}`
-    this.#log.warn(deadLetterGroup, message)
+    shrinkToFit(source, store.log, ADDED_PROPERTIES)
+    const message = `a message of group ${deadLetterGroup} goes to the dead-letter queue ${name}`
+    const why = isTooLongToRetry === true ? ': it is too long for the properties of a retry' : ''
+    this.#log.warn(deadLetterGroup + why, message + why)
     return { tail: store.tail(name, QUEUE_ID), stats: stats.sendStats(name) }
   }
+}
+
+/**
+ * Like {@link redirect}, for a message that a group has failed to consume. One that is too long for
+ * a retry becomes a dead letter, because a rejection would block the group's offset.
+ */
+export function redirectFailed(
+  hooks: readonly PutHook[],
+  message: PutMessage,
+  group: string,
+  log: CommitLog,
+): PutPlace | undefined {
+  if (message.deadLetterGroup !== undefined) return redirect(hooks, message)
+  const { source } = message
+  if (!hasTooLongProperties(source)) {
+    const given = { ...source }
+    const place = redirect(hooks, message)
+    if (!hasTooLongProperties(source) && hasRoomToGrow(source, log)) return place
+    Object.assign(source, given)
+  }
+  message.deadLetterGroup = group
+  message.isTooLongToRetry = true
+  return redirect(hooks, message)
 }
 
 /** The tables that {@link isDeadLetter} needs. */
@@ -65,10 +111,9 @@ export interface RetryRules {
 export function isDeadLetter(
   { groups, locks }: RetryRules,
   group: string,
-  view: SendRequestView,
+  { reconsumeTimes = 0, maxReconsumeTimes = UNSET }: SendMessageRequestHeader,
 ): boolean {
   const { retryMaxTimes } = groups.existing(group)
-  const requested = view.maxReconsumeTimes
-  const retriesMax = requested === MAX_RECONSUME_TIMES_UNSET ? retryMaxTimes : requested
-  return view.reconsumeTimes > retriesMax || locks.isHeld(group, performance.now())
+  const retriesMax = maxReconsumeTimes === UNSET ? retryMaxTimes : maxReconsumeTimes
+  return reconsumeTimes > retriesMax || locks.isHeld(group, performance.now())
 }

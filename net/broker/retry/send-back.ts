@@ -17,16 +17,19 @@ import type { Connection } from '../../remoting/connection.ts'
 import { createResponse, type RemotingCommand } from '../../remoting/remoting-command.ts'
 import type { AccessGuard } from '../access/access-guard.ts'
 import { BrokerError } from '../base/broker-error.ts'
+import { assertDurable } from '../base/durability.ts'
 import { setProperties, setQueue, sourceOfRecord } from '../base/message-source.ts'
 import type { MessageWriter } from '../base/message-writer.ts'
-import { type PutHook, type PutPlace, redirect } from '../base/put-hooks.ts'
+import type { PutCounter, PutHook } from '../base/put-hooks.ts'
 import type { Route } from '../base/routes.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import type { BrokerStats } from '../stats/broker-stats.ts'
 import type { SubscriptionGroups } from '../subscriptions/subscription-groups.ts'
+import type { NewTopics } from '../topics/new-topics.ts'
 import { isWritablePermission, sendingForbidden } from '../topics/permission.ts'
 import type { Topic } from '../topics/topic.ts'
 import type { TopicConfigs } from '../topics/topic-configs.ts'
+import { redirectFailed } from './dead-letters.ts'
 
 /** From this version on clients send their maximum number of retries (MQVersion.V3_4_9). */
 const VERSION_WITH_MAX_TIMES = 121
@@ -37,6 +40,7 @@ export interface SendBackParts {
   readonly config: BrokerConfig
   readonly store: ThreadedStore
   readonly topics: TopicConfigs
+  readonly newTopics: Pick<NewTopics, 'settled'>
   readonly groups: SubscriptionGroups
   readonly stats: BrokerStats
   readonly putHooks: readonly PutHook[]
@@ -88,9 +92,9 @@ async function takeBack(
     // As in Java, whatever the reason: the client then sends the message itself.
     throw new BrokerError(ResponseCode.SYSTEM_ERROR, describeError(error))
   }
-  // The retry topic may be new. Until it is on the disk, a kill would lose it, and nobody would
-  // find the message.
-  await parts.topics.settled()
+  // The retry topic may be new. Until it is durable, a kill or a failover would lose it, and
+  // nobody would find the message.
+  await parts.newTopics.settled()
   return createResponse(request, ResponseCode.SUCCESS)
 }
 
@@ -119,18 +123,21 @@ async function storeAgain(parts: SendBackParts, record: Buffer, retry: Retry): P
   const source = sourceOfRecord(record, view)
   source.reconsumeTimes += 1
   const deadLetterGroup = isDead ? retry.group : undefined
-  let place: PutPlace | undefined
-  const { bytes } = await writer.put(source, () => {
+  let counter: PutCounter | undefined
+  const { bytes, late } = await writer.put(source, () => {
     setProperties(source, properties)
     setQueue(source, retry.topic.nameBytes, queueId)
-    const kind = { isHalf: false, isTimed: false }
-    place = redirect(putHooks, { source, deadLetterGroup, delayLevel, ...kind })
+    const failed = { source, deadLetterGroup, delayLevel, isHalf: false, isTimed: false }
+    const place = redirectFailed(putHooks, failed, retry.group, store.log)
+    // As in Java, dead letters that consumers send back do not count for their topic.
+    counter = failed.deadLetterGroup === undefined ? place?.stats : undefined
     return place?.tail ?? store.tail(retry.topic.name, queueId)
   })
-  // As in Java, dead letters that consumers send back do not count for their topic.
-  if (!isDead) place?.stats.count(1, bytes)
+  counter?.count(1, bytes)
   const origin = message.properties.get(PropertyName.RETRY_TOPIC) ?? message.topic
   stats.sentBack(retry.group, origin, bytes)
+  // Without any slave, an error would only make the consumer store further copies here.
+  if (late?.code !== ResponseCode.SLAVE_NOT_AVAILABLE) assertDurable(late)
 }
 
 /** The original topic and message id are kept over all retries. */

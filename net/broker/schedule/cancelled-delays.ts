@@ -8,20 +8,21 @@
  * The commit log has no place for this. RocketMQ would deliver a tombstone in a level's queue as a
  * message, and one elsewhere would have to be found before its message is due, whichever of the two
  * is read first. RocketMQ ignores this file: when it takes over the store, it delivers the
- * cancelled messages that still wait. Slaves copy it.
+ * cancelled messages that still wait.
  */
 import { fdatasync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { replaceFile } from '../../../engine/base/replace-file.ts'
+import { describeError } from '../../../engine/base/errors.ts'
+import type { Logger } from '../../../engine/base/logger.ts'
 import { readWholeFile, writeFully } from '../../../engine/file/file-system.ts'
 import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
 import { replaceSmallFile } from '../../../engine/file/replace-small-file.ts'
+import type { TableKeys } from '../base/table.ts'
+import { TableJournal } from '../base/table-journal.ts'
 
 const NAME = 'cancelled-delays'
 const LINE = /^(\d+) (\d+) (\d+)$/
-
-const NOTHING = Buffer.alloc(0)
 
 const syncFile = promisify(fdatasync)
 
@@ -31,66 +32,93 @@ export interface DelayedPosition {
   readonly storeTimestampMs: number
 }
 
-/** Store times by level and queue offset. */
-type CancelledLevels = Map<number, Map<number, number>>
+interface Cancellation extends DelayedPosition {
+  readonly level: number
+}
 
 export class CancelledDelays {
+  /** By line. */
+  readonly journal = new TableJournal()
   readonly #files = nodeFileSystem()
   readonly #directory: string
   readonly #path: string
-  readonly #levels: CancelledLevels = new Map()
+  readonly #deliveredOffset: (level: number) => number
+  /** By line. */
+  readonly #cancelled = new Map<string, Cancellation>()
+  /** Adopted lines that the file lacks. */
+  #unsaved: string[] = []
   #fd: number | undefined
   #writtenBytes = 0
 
   /**
    * @param directory the store's folder for files that RocketMQ does not know
-   * @param deliveredOffset the queue offset up to which a level is delivered
+   * @param deliveredOffset the queue offset up to which a level is delivered, as saved
    */
   constructor(directory: string, deliveredOffset: (level: number) => number) {
     this.#directory = directory
     this.#path = join(directory, NAME)
+    this.#deliveredOffset = deliveredOffset
     const content = readWholeFile(this.#files, this.#path)
     if (content === undefined) return
-    noteLines(this.#levels, content, deliveredOffset)
-    this.#rewrite()
+    this.#note(content)
+    // Removes the lines of messages that are delivered, and a last one without its end.
+    const rest = this.snapshot(undefined)
+    replaceSmallFile(this.#files, { path: this.#path, workDirectory: directory }, rest)
+    this.#writtenBytes = rest.length
   }
 
-  /** A line for each message, as in the file. */
-  get content(): Buffer {
-    return contentOf(this.#levels)
-  }
-
-  has(level: number, { queueOffset, storeTimestampMs }: DelayedPosition): boolean {
-    if (this.#levels.size === 0) return false
-    return this.#levels.get(level)?.get(queueOffset) === storeTimestampMs
+  has(level: number, position: DelayedPosition): boolean {
+    return this.#cancelled.size > 0 && this.#cancelled.has(lineOf(level, position))
   }
 
   /**
    * Cancels a message at once. Resolves when that is on the disk.
    * @throws the system's error. The message is not cancelled when its line could not be written
    */
-  async add(level: number, position: DelayedPosition): Promise<void> {
-    const line = Buffer.from(lineOf(level, position.queueOffset, position.storeTimestampMs))
-    this.#fd ??= this.#open()
-    // After an error, the next line replaces what was written of this one.
-    const range = { start: 0, lengthBytes: line.length, position: this.#writtenBytes }
-    writeFully(this.#files, this.#fd, line, range)
-    this.#writtenBytes += line.length
-    note(this.#levels, level, position)
-    await syncFile(this.#fd)
+  async add(level: number, { queueOffset, storeTimestampMs }: DelayedPosition): Promise<void> {
+    const line = lineOf(level, { queueOffset, storeTimestampMs })
+    const fd = this.#append([line])
+    this.#cancelled.set(line, { level, queueOffset, storeTimestampMs })
+    this.journal.note(line)
+    await syncFile(fd)
+  }
+
+  /** These lines, or all, as in the file. */
+  snapshot(lines: TableKeys): Buffer {
+    const known = lines?.filter((line) => this.#cancelled.has(line)) ?? this.#cancelled.keys()
+    return contentOf([...known])
+  }
+
+  /**
+   * Adds the lines of a master. Those that it lacks stay: it forgets the messages that it has
+   * passed, and this broker may be behind it when it takes its place.
+   */
+  adopt(snapshot: Buffer): void {
+    this.#unsaved = this.#unsaved.concat(this.#note(snapshot))
+  }
+
+  /** Writes the adopted lines. @returns false when that failed */
+  async save(logger: Logger): Promise<boolean> {
+    const lines = this.#unsaved
+    if (lines.length === 0) return true
+    this.#unsaved = []
+    try {
+      await syncFile(this.#append(lines))
+      return true
+    } catch (error) {
+      this.#unsaved = lines.concat(this.#unsaved)
+      logger.error(`cannot save ${this.#path}: ${describeError(error)}`)
+      return false
+    }
   }
 
   /** Forgets messages that no restart will read again. @param offsets by level */
   forgetBefore(offsets: ReadonlyMap<number, number>): void {
-    if (this.#levels.size === 0) return
-    for (const [level, messages] of this.#levels) {
-      const deliveredOffset = offsets.get(level) ?? 0
-      for (const queueOffset of messages.keys()) {
-        if (queueOffset < deliveredOffset) messages.delete(queueOffset)
-      }
-      if (messages.size === 0) this.#levels.delete(level)
+    if (this.#cancelled.size === 0) return
+    for (const [line, { level, queueOffset }] of this.#cancelled) {
+      if (queueOffset < (offsets.get(level) ?? 0)) this.#cancelled.delete(line)
     }
-    if (this.#levels.size > 0 || this.#fd === undefined) return
+    if (this.#cancelled.size > 0 || this.#fd === undefined) return
     this.#files.setLength(this.#fd, 0)
     this.#writtenBytes = 0
   }
@@ -100,6 +128,16 @@ export class CancelledDelays {
     this.#fd = undefined
   }
 
+  /** After an error, the next lines replace what was written of these. @returns the file */
+  #append(lines: readonly string[]): number {
+    const content = contentOf(lines)
+    this.#fd ??= this.#open()
+    const range = { start: 0, lengthBytes: content.length, position: this.#writtenBytes }
+    writeFully(this.#files, this.#fd, content, range)
+    this.#writtenBytes += content.length
+    return this.#fd
+  }
+
   #open(): number {
     this.#files.makeDirectory(this.#directory)
     const fd = this.#files.open(this.#path, 'create')
@@ -107,62 +145,25 @@ export class CancelledDelays {
     return fd
   }
 
-  /** Removes the lines of messages that are delivered, and a last one without its end. */
-  #rewrite(): void {
-    const { content } = this
-    const place = { path: this.#path, workDirectory: this.#directory }
-    replaceSmallFile(this.#files, place, content)
-    this.#writtenBytes = content.length
+  /** @returns the lines that are new, and whose messages are not delivered */
+  #note(content: Buffer): string[] {
+    return content
+      .toString('latin1')
+      .split('\n')
+      .filter((line) => {
+        const [level, queueOffset, storeTimestampMs] = (LINE.exec(line) ?? []).slice(1).map(Number)
+        if (level === undefined || queueOffset === undefined) return false
+        if (queueOffset < this.#deliveredOffset(level) || this.#cancelled.has(line)) return false
+        this.#cancelled.set(line, { level, queueOffset, storeTimestampMs: storeTimestampMs! })
+        return true
+      })
   }
 }
 
-/**
- * Adds the cancelled messages of a master to the file of a slave. Those that the master has passed
- * stay, because the slave may be behind it when it takes its place.
- * @param content the master's lines
- * @param deliveredOffset as the slave has saved it
- */
-export async function copyCancelledDelays(
-  directory: string,
-  content: Buffer,
-  deliveredOffset: (level: number) => number,
-): Promise<void> {
-  const path = join(directory, NAME)
-  const own = readWholeFile(nodeFileSystem(), path)
-  const levels: CancelledLevels = new Map()
-  for (const lines of [own, content]) {
-    if (lines !== undefined) noteLines(levels, lines, deliveredOffset)
-  }
-  const merged = contentOf(levels)
-  if (!merged.equals(own ?? NOTHING)) await replaceFile(path, merged)
+function contentOf(lines: readonly string[]): Buffer {
+  return Buffer.from(lines.map((line) => `${line}\n`).join(''))
 }
 
-function noteLines(
-  levels: CancelledLevels,
-  lines: Buffer,
-  deliveredOffset: (level: number) => number,
-): void {
-  for (const line of lines.toString('latin1').split('\n')) {
-    const [level, queueOffset, storeTimestampMs] = (LINE.exec(line) ?? []).slice(1).map(Number)
-    if (level === undefined || queueOffset === undefined || storeTimestampMs === undefined) continue
-    if (queueOffset >= deliveredOffset(level))
-      note(levels, level, { queueOffset, storeTimestampMs })
-  }
-}
-
-function note(levels: CancelledLevels, level: number, position: DelayedPosition): void {
-  const messages = levels.get(level) ?? new Map<number, number>()
-  messages.set(position.queueOffset, position.storeTimestampMs)
-  levels.set(level, messages)
-}
-
-function contentOf(levels: CancelledLevels): Buffer {
-  const lines = [...levels].flatMap(([level, messages]) =>
-    [...messages].map(([queueOffset, storedMs]) => lineOf(level, queueOffset, storedMs)),
-  )
-  return Buffer.from(lines.join(''))
-}
-
-function lineOf(level: number, queueOffset: number, storeTimestampMs: number): string {
-  return `${level} ${queueOffset} ${storeTimestampMs}\n`
+function lineOf(level: number, { queueOffset, storeTimestampMs }: DelayedPosition): string {
+  return `${level} ${queueOffset} ${storeTimestampMs}`
 }

@@ -9,20 +9,32 @@
 import { join } from 'node:path'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { DelayOffsetTable } from '../../protocol/delay-offset.ts'
+import { decodeBody, encodeBody } from '../../protocol/json-shape.ts'
+import { RequestCode } from '../../protocol/request-code.ts'
+import { createRequest } from '../../remoting/remoting-command.ts'
 import { ConfigFile } from '../base/config-file.ts'
+import type { PolledMaster, ReplicatedTable } from '../base/table.ts'
+import { TableJournal } from '../base/table-journal.ts'
 import { TableVersion } from '../base/table-version.ts'
 
-export class DelayOffsets {
+export class DelayOffsets implements ReplicatedTable {
+  readonly kind = 'progress'
+  readonly name = 'delay-offsets'
+  readonly journal = new TableJournal()
   readonly #file: ConfigFile<DelayOffsetTable>
   readonly #version = new TableVersion()
-  /** The present offsets. */
-  readonly #offsets: Map<number, number>
+  readonly #flushed: () => Promise<boolean>
+  #offsets: Map<number, number>
   /** The offsets that may be saved, because their messages are flushed. */
   #durable: ReadonlyMap<number, number>
   #isChanged = false
 
-  /** @throws {ConfigFileError} `BROKER_TABLE_UNREADABLE` */
-  constructor(configDirectory: string, logger: Logger) {
+  /**
+   * @param flushed resolves once everything is flushed that was written before the call; with false
+   *   when that is impossible
+   * @throws {ConfigFileError} `BROKER_TABLE_UNREADABLE`
+   */
+  constructor(configDirectory: string, logger: Logger, flushed: () => Promise<boolean>) {
     this.#file = new ConfigFile({
       path: join(configDirectory, 'delayOffset.json'),
       shape: DelayOffsetTable,
@@ -30,9 +42,15 @@ export class DelayOffsets {
       logger,
     })
     const saved = this.#file.load()
+    this.#flushed = flushed
     this.#offsets = new Map(saved?.offsetTable)
     this.#durable = new Map(this.#offsets)
     this.#version.restore(saved?.dataVersion)
+  }
+
+  /** The offsets that the last {@link save} has written. */
+  get saved(): ReadonlyMap<number, number> {
+    return this.#durable
   }
 
   /** Queue offset of the next message of a level; 0 for a level that was never delivered. */
@@ -44,6 +62,7 @@ export class DelayOffsets {
     if (this.#offsets.get(level) === offset) return
     this.#offsets.set(level, offset)
     this.#isChanged = true
+    this.journal.note()
   }
 
   /** The next offset of each level that ever had a message, as code 45 returns it. */
@@ -51,17 +70,25 @@ export class DelayOffsets {
     return { dataVersion: this.#version.value, offsetTable: new Map(this.#offsets) }
   }
 
-  /**
-   * Writes all changes to the disk.
-   * @param flushed resolves once everything is flushed that was written before the call; with false
-   *   when that is impossible
-   * @returns false when the table was not saved. The next call tries again
-   */
-  async save(flushed: () => Promise<boolean>): Promise<boolean> {
+  snapshot(): Buffer {
+    return encodeBody(DelayOffsetTable, this.table())
+  }
+
+  adopt(snapshot: Buffer): void {
+    this.#offsets = decodeBody(DelayOffsetTable, snapshot).offsetTable
+    this.#isChanged = true
+  }
+
+  async poll(master: PolledMaster): Promise<Buffer> {
+    return (await master.ask(createRequest(RequestCode.GET_ALL_DELAY_OFFSET))).body
+  }
+
+  /** @returns false when the table was not saved. The next call tries again */
+  async save(): Promise<boolean> {
     if (this.#isChanged) {
       this.#isChanged = false
       const offsets = new Map(this.#offsets)
-      if (!(await flushed())) {
+      if (!(await this.#flushed())) {
         this.#isChanged = true
         return false
       }

@@ -14,7 +14,7 @@ import type { RecordSource } from '../../../engine/format/record-encoder.ts'
 import { PROPERTIES_MAX_BYTES, TOPIC_MAX_BYTES_V2 } from '../../../engine/format/record-format.ts'
 import { SCHEDULE_TOPIC } from '../../protocol/system-topics.ts'
 import { DECIMAL_BYTES_MAX, writeDecimal } from '../../remoting/decimal.ts'
-import type { PutHook, PutMessage, PutPlace } from '../base/put-hooks.ts'
+import type { FastHook, FastPut, PutMessage, PutPlace } from '../base/put-hooks.ts'
 
 /** Properties that are replaced or removed. A message with one of them takes the slow way. */
 const REAL_NAMES = [PropertyName.REAL_TOPIC, PropertyName.REAL_QUEUE_ID] as const
@@ -48,12 +48,12 @@ export interface DelayedMessagesParts {
   readonly levelMax: number
   /** A queue of the schedule topic. */
   readonly place: (queueId: number) => PutPlace
-  /** Called for every delayed message before it is stored. */
+  /** Called for every delayed message that is stored. */
   readonly onDelayed: (level: number) => void
 }
 
 /** One instance serves all messages, because its buffers are reused. */
-export class DelayedMessages implements PutHook {
+export class DelayedMessages implements FastHook {
   readonly #parts: DelayedMessagesParts
   /** By queue id. */
   readonly #places: (PutPlace | undefined)[] = []
@@ -80,6 +80,14 @@ export class DelayedMessages implements PutHook {
     source.queueId = queueIdOf(level)
     this.#parts.onDelayed(level)
     return this.#place(source.queueId)
+  }
+
+  fastPlace(queueId: number): PutPlace | undefined {
+    return queueId < this.#parts.levelMax ? this.#place(queueId) : undefined
+  }
+
+  onFastPut({ queueId }: FastPut): void {
+    this.#parts.onDelayed(queueId + 1)
   }
 
   /** Copies the properties, and appends the topic and queue. */

@@ -29,7 +29,7 @@ const SPACING_MS = 5
  * Longest timer, in milliseconds. The clock is read again then, because it may have been set, and
  * timers stand still while a machine is suspended.
  */
-const TIMER_MS_MAX = 5_000
+const TIMER_MS_MAX = 1_000
 /** Pause after a failure that may pass, in milliseconds. */
 const RETRY_MS = 500
 
@@ -77,13 +77,25 @@ export class LevelQueue implements DeliverySource {
       logger,
       onResume: (afterMs) => this.#resume(afterMs),
       onFinished: (finishedOffset) => parts.onDelivered(level, finishedOffset),
-      isSoon: ({ tagsCode }) => tagsCode <= Date.now(),
+      isSoon: ({ tagsCode }) => tagsCode <= store.log.clock(),
     })
   }
 
   /** Queue offset of the next message to deliver. */
   get nextOffset(): number {
     return this.#queue.nextOffset
+  }
+
+  /** Messages that retention has deleted before their delivery, since the start. */
+  get expiredCount(): number {
+    return this.#queue.expiredCount
+  }
+
+  /**
+   * Logs and counts the messages that retention has deleted, without waiting until they are due.
+   */
+  skipExpired(): void {
+    this.#queue.skipExpired()
   }
 
   /** A message of this level is about to be stored. */
@@ -133,7 +145,8 @@ export class LevelQueue implements DeliverySource {
     if (isTimeLost && this.#waitsUntil(storeTimestampMs + this.#delayMs)) {
       return DeliverOutcome.IDLE
     }
-    if (this.#parts.cancelled.has(this.level, queue.view)) {
+    const { cancelled, original } = this.#parts
+    if (cancelled.has(this.level, queue.view) || original.isOrphaned(queue.bytes, queue.view)) {
       queue.skip()
       scheduler.countSkipped()
       return undefined
@@ -171,8 +184,8 @@ export class LevelQueue implements DeliverySource {
       case AppendOutcome.READ_ONLY:
         return DeliverOutcome.IDLE
       default:
-        // It was stored when maxMessageSize was larger. Keeping it would block the level.
-        return this.#refuse('it is longer than maxMessageSize allows now', scheduler)
+        // It was stored without room to grow, by RocketMQ. Keeping it would block the level.
+        return this.#refuse('it does not fit into a segment', scheduler)
     }
   }
 

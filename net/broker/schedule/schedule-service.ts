@@ -1,28 +1,35 @@
 /**
  * Delayed delivery by level (ScheduleMessageService): stores delayed messages, delivers them when
- * they are due, and saves how far it has come.
+ * they are due, and notes how far it has come.
  */
 import type { Logger } from '../../../engine/base/logger.ts'
 import { DelayLevels } from '../../../engine/queue/delay-levels.ts'
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import { DELAY_LEVELS } from '../../metrics/series.ts'
+import type { SnapshotWriter } from '../../metrics/snapshot-writer.ts'
 import type { DelayOffsetTable } from '../../protocol/delay-offset.ts'
 import { SCHEDULE_TOPIC } from '../../protocol/system-topics.ts'
 import type { Capability } from '../base/capability.ts'
 import { DeliveryScheduler } from '../base/delivery-scheduler.ts'
-import { OriginalMessage } from '../base/original-message.ts'
-import { type Periodic, startPeriodic } from '../base/periodic.ts'
+import {
+  type DeliveryContext,
+  type OriginalMessage,
+  originalMessageOf,
+} from '../base/original-message.ts'
 import type { RuntimeRows } from '../base/runtime-rows.ts'
-import type { BrokerConfig } from '../options/broker-options.ts'
 import type { BrokerStats } from '../stats/broker-stats.ts'
-import { CancelledDelays, type DelayedPosition } from './cancelled-delays.ts'
-import { DelayOffsets } from './delay-offsets.ts'
+import type { CancelledDelays, DelayedPosition } from './cancelled-delays.ts'
+import type { DelayOffsets } from './delay-offsets.ts'
+import type { DelayTables } from './delay-tables.ts'
 import { DelayedMessages, queueIdOf } from './delayed-messages.ts'
+import { DeliveredOffsets, type DeliveredOffsetsParts } from './delivered-offsets.ts'
 import { LevelQueue } from './level-queue.ts'
 
-export interface ScheduleServiceParts {
-  readonly config: Pick<BrokerConfig, 'flushDelayOffsetIntervalMs'>
+export interface ScheduleServiceParts extends DeliveryContext {
   readonly store: ThreadedStore
   readonly stats: BrokerStats
+  readonly delays: Pick<DelayTables, 'offsets' | 'cancelled'>
+  readonly durability: DeliveredOffsetsParts['durability']
   readonly logger: Logger
   /** Stores the messages that are due. @default in this broker */
   readonly scheduler?: DeliveryScheduler
@@ -38,29 +45,26 @@ export class ScheduleService implements Capability {
   readonly #original: OriginalMessage
   /** Level 1 is at index 0. */
   readonly #levels: readonly LevelQueue[]
-  readonly #saving: Periodic
+  /** Where the log started when the levels were last checked for expired messages. */
+  #logStartOffset = 0
 
-  /**
-   * Starts delivery.
-   * @throws {ConfigFileError} `BROKER_TABLE_UNREADABLE`, or an error of the operating system
-   */
-  constructor({ config, store, stats, logger, scheduler }: ScheduleServiceParts) {
+  /** Starts delivery. */
+  constructor(given: ScheduleServiceParts) {
+    const { store, stats, logger, scheduler, delays } = given
     const { delaysMs, levelMax } = new DelayLevels(store.config.delayLevels)
     this.#store = store
-    this.#offsets = new DelayOffsets(store.layout.config, logger)
-    this.#cancelled = new CancelledDelays(store.layout.work, (level) => this.#offsets.get(level))
+    this.#offsets = delays.offsets
+    this.#cancelled = delays.cancelled
     this.#scheduler = scheduler ?? new DeliveryScheduler(store)
-    this.#original = new OriginalMessage({
-      tail: (topic, queueId) => store.tail(topic, queueId),
-      stats: (topic) => stats.sendStats(topic),
-    })
+    this.#original = originalMessageOf(given)
+    const delivered = new DeliveredOffsets({ ...given, offsets: delays.offsets })
     const parts = {
       store,
       scheduler: this.#scheduler,
       original: this.#original,
       cancelled: this.#cancelled,
       logger,
-      onDelivered: (level: number, offset: number) => this.#offsets.set(level, offset),
+      onDelivered: (level: number, offset: number) => delivered.note(level, offset),
     }
     this.#levels = delaysMs.map((delayMs, index) => {
       const level = index + 1
@@ -73,15 +77,6 @@ export class ScheduleService implements Capability {
       onDelayed: (level) => this.#noteMessage(level),
     })
     for (const level of this.#levels) this.#scheduler.schedule(level)
-    this.#saving = startPeriodic(
-      'saving delay offsets',
-      config.flushDelayOffsetIntervalMs,
-      async () => {
-        const { offsetTable } = this.#offsets.table()
-        if (await this.save()) this.#cancelled.forgetBefore(offsetTable)
-      },
-      logger,
-    )
   }
 
   /** The offsets of all levels, as code 45 and `delayOffset.json` have them. */
@@ -91,7 +86,7 @@ export class ScheduleService implements Capability {
 
   /** The cancelled messages, as `agena/cancelled-delays` has them. */
   get cancelledDelays(): Buffer {
-    return this.#cancelled.content
+    return this.#cancelled.snapshot(undefined)
   }
 
   /** Queue offset of the next message to deliver at each level, from level 1 on. */
@@ -121,21 +116,26 @@ export class ScheduleService implements Capability {
     })
   }
 
+  everySecond(): void {
+    const { startOffset } = this.#store.log.segments
+    if (startOffset === this.#logStartOffset) return
+    this.#logStartOffset = startOffset
+    for (const level of this.#levels) level.skipExpired()
+  }
+
+  writeMetrics(writer: SnapshotWriter): void {
+    if (!writer.row(DELAY_LEVELS)) return
+    writer.value(this.#levels.reduce((sum, { expiredCount }) => sum + expiredCount, 0))
+  }
+
   onTopicChange(topic: string): void {
     this.#original.forget(topic)
   }
 
-  /** Saves how far delivery has come. @returns false when that failed: try again */
-  save(): Promise<boolean> {
-    return this.#offsets.save(() => this.#scheduler.flushed())
-  }
-
-  /** Stops delivery, and saves how far it has come. */
+  /** Stops delivery. */
   async close(): Promise<void> {
     for (const level of this.#levels) level.close()
-    await Promise.all([this.#saving.stop(), this.#scheduler.close()])
-    await this.save()
-    this.#cancelled.close()
+    await this.#scheduler.close()
   }
 
   #noteMessage(level: number): void {

@@ -5,13 +5,14 @@ import {
   readBatchMessage,
 } from '../../../engine/format/batch-format.ts'
 import { BATCH_MESSAGE_COUNT_MAX } from '../../../engine/format/batch-queue-format.ts'
-import { holdsNul } from '../../../engine/format/properties-codec.ts'
 import { type RecordSource, recordBytes } from '../../../engine/format/record-encoder.ts'
 import { AppendOutcome } from '../../../engine/log/append-outcome.ts'
 import type { CommitLog } from '../../../engine/log/commit-log.ts'
 import type { QueueTail } from '../../../engine/log/queue-tail.ts'
 import { appendWholeBatch } from '../../../engine/log/whole-batch.ts'
+import { hasRoomToGrow } from '../base/stored-again.ts'
 import { unsupportedRemark } from './send-failure.ts'
+import { SendProperties } from './send-properties.ts'
 
 /** The result of appending a batch: all of it, or nothing. */
 export interface BatchAppend {
@@ -25,9 +26,6 @@ export interface BatchAppend {
   readonly physicalOffsets: readonly number[]
 }
 
-/** Names a feature that the properties ask for and that this broker does not have. */
-type FeatureOf = (bytes: Buffer, start: number, end: number) => string | undefined
-
 const TOO_MANY_MESSAGES = `a batch of this topic has at most ${BATCH_MESSAGE_COUNT_MAX} messages`
 const NOT_A_BATCH = 'the body of the batch is no sequence of messages'
 export const NUL_IN_PROPERTIES = 'the properties hold the character U+0000'
@@ -39,17 +37,12 @@ const view = createBatchMessageView()
  * (CommitLog.DefaultAppendMessageCallback.doAppend for MessageExtBatch). `source` has the batch's
  * own fields; its body and properties are set to those of each message in turn.
  */
-export function appendBatch(
-  log: CommitLog,
-  source: RecordSource,
-  tail: QueueTail,
-  featureOf: FeatureOf,
-): BatchAppend {
+export function appendBatch(log: CommitLog, source: RecordSource, tail: QueueTail): BatchAppend {
   const { body, bodyStart: start, bodyEnd: end } = source
   source.properties = body
   const messageCount = countBatchMessages(body, start, end, view)
   if (messageCount <= 0) return faulty(NOT_A_BATCH)
-  const fault = faultIn(source, start, end, featureOf)
+  const fault = faultIn(source, start, end)
   if (fault !== undefined) return faulty(fault)
   const outcome = measure(log, source, start, end)
   const queueOffset = tail.nextQueueOffset
@@ -72,16 +65,17 @@ export function appendBatchWhole(
   log: CommitLog,
   source: RecordSource,
   tail: QueueTail,
-  featureOf: FeatureOf,
 ): BatchAppend {
   const { body, bodyStart: start, bodyEnd: end } = source
   const messageCount = countBatchMessages(body, start, end, view)
   if (messageCount <= 0) return faulty(NOT_A_BATCH)
   if (messageCount > BATCH_MESSAGE_COUNT_MAX) return faulty(TOO_MANY_MESSAGES)
-  const fault = faultIn({ ...source, properties: body }, start, end, featureOf)
+  const fault = faultIn({ ...source, properties: body }, start, end)
   if (fault !== undefined) return faulty(fault)
   const queueOffset = tail.nextQueueOffset
-  const outcome = appendWholeBatch(log, source, tail, messageCount)
+  const outcome = hasRoomToGrow(source, log)
+    ? appendWholeBatch(log, source, tail, messageCount)
+    : AppendOutcome.SEGMENT_TOO_SMALL
   const physicalOffsets = outcome === AppendOutcome.APPENDED ? [log.lastPhysicalOffset] : []
   return { outcome, messageCount, fault, queueOffset, physicalOffsets }
 }
@@ -94,23 +88,20 @@ function measure(log: CommitLog, source: RecordSource, start: number, end: numbe
     take(source, at, end)
     const outcome = log.admit(source)
     if (outcome !== AppendOutcome.APPENDED) return outcome
+    if (!hasRoomToGrow(source, log)) return AppendOutcome.SEGMENT_TOO_SMALL
     bytes += recordBytes(source)
   }
   return log.makeRoom(bytes)
 }
 
 /** The reason for refusing the batch because of one of its messages. */
-function faultIn(
-  source: RecordSource,
-  start: number,
-  end: number,
-  featureOf: FeatureOf,
-): string | undefined {
+function faultIn(source: RecordSource, start: number, end: number): string | undefined {
   for (let at = start; at < end; at += view.totalBytes) {
     take(source, at, end)
     const { body, propertiesStart, propertiesEnd } = source
-    if (holdsNul(body, propertiesStart, propertiesEnd)) return NUL_IN_PROPERTIES
-    const feature = featureOf(body, propertiesStart, propertiesEnd)
+    const properties = new SendProperties(body.toString('latin1', propertiesStart, propertiesEnd))
+    if (properties.holdsNul) return NUL_IN_PROPERTIES
+    const feature = properties.featureOfSingles
     if (feature !== undefined) return unsupportedRemark(feature)
   }
   return undefined

@@ -21,8 +21,6 @@ export class HeldSends {
   readonly #parts: HeldSendsParts
   /** The one that has waited longest is first. */
   #connections = new Set<Connection>()
-  /** Retries of sends that were decoded. */
-  readonly #retries: (() => void)[] = []
   #timer: NodeJS.Timeout | undefined
 
   constructor(parts: HeldSendsParts) {
@@ -31,7 +29,7 @@ export class HeldSends {
 
   /** Number of sends that wait. */
   get count(): number {
-    return this.#connections.size + this.#retries.length
+    return this.#connections.size
   }
 
   /** Waiting time of the oldest, in ms; 0 when none waits. */
@@ -41,11 +39,17 @@ export class HeldSends {
   }
 
   /**
-   * Notes that a send of the connection has to wait.
+   * Keeps a connection, whose first frame has to wait, until {@link retryAll}.
    * @param why the reason, with its numbers
    * @throws {BrokerError} SYSTEM_BUSY when the connection has waited too long
    */
-  note(connection: Connection, why: () => string): void {
+  hold(connection: Connection, why: () => string): void {
+    this.#checkWait(connection, why)
+    this.#connections.add(connection)
+    this.#watchTime()
+  }
+
+  #checkWait(connection: Connection, why: () => string): void {
     const { config, log } = this.#parts
     const nowMs = performance.now()
     const state = connectionState(connection)
@@ -57,7 +61,7 @@ export class HeldSends {
     const waitedMs = Math.floor(nowMs - state.heldSinceMs)
     if (!brokerFastFailureEnable || waitedMs < waitTimeInSendQueueMs) return
     const cause = why()
-    log.warn('SYSTEM_BUSY', `sends are refused, ${connection.remoteAddress} first: ${cause}`)
+    log.warn('SYSTEM_BUSY', `sends are rejected, ${connection.remoteAddress} first: ${cause}`)
     // Begin with Java's text, because people search their logs for it.
     const remark =
       '[TIMEOUT_CLEAN_QUEUE]broker busy, start flow control for a while, ' +
@@ -65,21 +69,8 @@ export class HeldSends {
     throw new BrokerError(ResponseCode.SYSTEM_BUSY, remark)
   }
 
-  /** Keeps the connection, whose first frame waits, until {@link retryAll}. */
-  hold(connection: Connection): void {
-    this.#connections.add(connection)
-    this.#watchTime()
-  }
-
-  /** Resolves at the next {@link retryAll}. */
-  wait(): Promise<void> {
-    this.#watchTime()
-    return new Promise((resolve) => this.#retries.push(resolve))
-  }
-
   /** Tries all sends again. Those that still have to wait are held again. */
   retryAll(): void {
-    for (const resolve of this.#retries.splice(0)) resolve()
     const held = [...this.#connections]
     this.#connections.clear()
     for (const connection of held) connection.retryHeld()

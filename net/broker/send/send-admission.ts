@@ -8,57 +8,84 @@ import {
   TRANSACTION_NOT_TYPE,
   transactionTypeOf,
 } from '../../../engine/format/sys-flag.ts'
+import { AppendOutcome } from '../../../engine/log/append-outcome.ts'
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
-import type { SendRequestView } from '../../protocol/send-message-scanner.ts'
+import type { SendMessageRequestHeader } from '../../protocol/send-message.ts'
 import {
   groupOfRetryTopic,
   isNotAllowedSendTopic,
   RETRY_PREFIX,
 } from '../../protocol/system-topics.ts'
 import type { Connection } from '../../remoting/connection.ts'
+import { FRAME_OVERHEAD_BYTES } from '../../remoting/frame-format.ts'
 import { BrokerError } from '../base/broker-error.ts'
+import { outcomeError } from '../base/store-failure.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import type { BrokerStats } from '../stats/broker-stats.ts'
 import type { SubscriptionGroups } from '../subscriptions/subscription-groups.ts'
+import type { NewTopics } from '../topics/new-topics.ts'
 import { isWritablePermission, sendingForbidden } from '../topics/permission.ts'
 import type { Topic } from '../topics/topic.ts'
 import type { TopicConfigs } from '../topics/topic-configs.ts'
 import { validateTopicName } from '../topics/topic-validator.ts'
 import { unsupportedRemark } from './send-failure.ts'
-import { type SendProperties, TRANSACTIONAL_BATCH } from './send-properties.ts'
+import type { SendProperties } from './send-properties.ts'
 import { SendTarget } from './send-target.ts'
 
 export interface SendAdmissionParts {
   readonly config: BrokerConfig
   readonly store: ThreadedStore
   readonly topics: TopicConfigs
+  readonly newTopics: NewTopics
   readonly groups: SubscriptionGroups
   readonly stats: BrokerStats
 }
 
 export class SendAdmission {
   readonly #parts: SendAdmissionParts
+  readonly #targets = new Map<string, SendTarget>()
 
   constructor(parts: SendAdmissionParts) {
     this.#parts = parts
   }
 
-  /** Resolves when the topics made so far are on the disk: see {@link admit}. */
+  /** Resolves when the topics made so far are durable: see {@link admit}. */
   settled(): Promise<void> {
-    return this.#parts.topics.settled()
+    return this.#parts.newTopics.settled()
   }
 
   /**
-   * Checks the name of a topic that is sent to for the first time, and makes the topic if that is
-   * allowed.
-   * @returns undefined until a new topic is on the disk. When it cannot be written there, which is
-   *   logged, sends go on without, as in Java (TopicConfigManager.persist).
+   * Finds the topic of a send, and creates it if that is allowed.
+   * @returns undefined until a new topic is durable, see {@link NewTopics}
    * @throws {BrokerError} with RocketMQ's code and remark.
    */
-  admit(view: SendRequestView, connection: Connection): SendTarget | undefined {
+  admit(header: SendMessageRequestHeader, connection: Connection): SendTarget | undefined {
+    const name = header.topic
+    return this.#targets.get(name) ?? this.#check(name, () => this.#find(header, connection))
+  }
+
+  /** Like {@link admit} for a topic that exists; undefined for one that it would reject. */
+  existing(name: string): SendTarget | undefined {
+    const topic = this.#parts.topics.find(name)
+    if (topic === undefined) return undefined
+    try {
+      return this.#targets.get(name) ?? this.#check(name, () => topic)
+    } catch (error) {
+      // The sender gets this error from `admit`.
+      if (error instanceof BrokerError) return undefined
+      throw error
+    }
+  }
+
+  /** Checks a topic again before its next message. @param topic all topics without it */
+  forget(topic?: string): void {
+    if (topic === undefined) this.#targets.clear()
+    else this.#targets.delete(topic)
+  }
+
+  #check(name: string, find: () => Topic): SendTarget | undefined {
     const { config, stats, store } = this.#parts
-    const name = view.buffer.toString('utf8', view.topicStart, view.topicEnd)
     // Clients learn from the route that a broker accepts no sends. As in Java, those that send
     // anyway are served, except for ordered topics: clients that know the new route already use
     // another broker.
@@ -71,57 +98,93 @@ export class SendAdmission {
       const remark = `Sending message to topic[${name}] is forbidden.`
       throw new BrokerError(ResponseCode.NO_PERMISSION, remark)
     }
-    const topic = this.#find(name, view, connection)
+    const topic = find()
     const retryGroup = groupOfRetryTopic(name)
-    if (retryGroup === undefined && view.topicEnd - view.topicStart > TOPIC_MAX_BYTES_V1) {
+    if (retryGroup === undefined && topic.nameBytes.length > TOPIC_MAX_BYTES_V1) {
       const remark = `message topic length too long, at most ${TOPIC_MAX_BYTES_V1} bytes`
       throw new BrokerError(ResponseCode.MESSAGE_ILLEGAL, remark)
     }
-    if (!this.#parts.topics.isSettled(topic)) return undefined
-    return new SendTarget(topic, {
+    if (!this.#parts.newTopics.isSettled(topic)) return undefined
+    const target = new SendTarget(topic, {
       retryGroup,
       stats: stats.sendStats(name),
       findTail: (queueId) => store.tail(name, queueId),
     })
+    this.#targets.set(name, target)
+    return target
   }
 
-  /** Like {@link admit}, but waits until a new topic is on the disk. */
-  async admitSettled(view: SendRequestView, connection: Connection): Promise<SendTarget> {
+  /** Like {@link admit}, but waits until a new topic is durable. */
+  async admitSettled(
+    header: SendMessageRequestHeader,
+    connection: Connection,
+  ): Promise<SendTarget> {
     for (;;) {
-      const target = this.admit(view, connection)
+      const target = this.admit(header, connection)
       if (target !== undefined) return target
       await this.settled()
     }
   }
 
   /**
+   * Rejects a body that the log does not take, or that consumers could not receive.
+   * @throws {BrokerError} MESSAGE_ILLEGAL
+   */
+  checkBody({ length }: Buffer): void {
+    const { config, store } = this.#parts
+    const bytesMax = config.frameBytesMax - FRAME_OVERHEAD_BYTES
+    if (length > store.log.messageBytesMax) {
+      throw outcomeError(AppendOutcome.MESSAGE_TOO_LARGE, store)
+    }
+    if (length <= bytesMax) return
+    const remark = `message body is longer than ${bytesMax} bytes, which fit into a frame`
+    throw new BrokerError(ResponseCode.MESSAGE_ILLEGAL, `${remark} (frameMaxLength)`)
+  }
+
+  /**
    * Refuses messages with properties that exclude each other.
    * @throws {BrokerError} MESSAGE_ILLEGAL
    */
-  checkFeatures(view: SendRequestView, properties: SendProperties): void {
-    this.#checkTransaction(view, properties)
-    const isInnerBatch = view.isBatch || (view.sysFlag & INNER_BATCH_FLAG) !== 0
-    if (properties.countsMessages && !isInnerBatch) {
+  checkFeatures(header: SendMessageRequestHeader, properties: SendProperties): void {
+    this.#checkTransaction(header, properties)
+    if (properties.countsMessages && !header.batch && !isWholeBatch(header)) {
       const remark = 'the message has the property INNER_NUM, but is no batch'
       throw new BrokerError(ResponseCode.MESSAGE_ILLEGAL, remark)
     }
+  }
+
+  /** @throws {BrokerError} MESSAGE_ILLEGAL for a batch with a feature of single messages */
+  checkBatch(
+    header: SendMessageRequestHeader,
+    properties: SendProperties,
+    target: SendTarget,
+  ): void {
+    const feature = properties.featureOfSingles
+    let remark: string | undefined
+    if (target.retryGroup !== undefined) {
+      remark = `batch request does not support retry group ${target.name}`
+    } else if (feature !== undefined) {
+      remark = unsupportedRemark(feature)
+    } else if (isWholeBatch(header) && !target.keepsBatches) {
+      remark = `the topic[${target.name}] keeps no batches whole (queue.type)`
+    }
+    if (remark !== undefined) throw new BrokerError(ResponseCode.MESSAGE_ILLEGAL, remark)
   }
 
   /**
    * RocketMQ loses messages that are delayed and in a transaction, and those whose flag says that
    * they are in one while their properties do not.
    */
-  #checkTransaction(view: SendRequestView, properties: SendProperties): void {
+  #checkTransaction(header: SendMessageRequestHeader, properties: SendProperties): void {
     if (!properties.isTransactional) {
-      if (transactionTypeOf(view.sysFlag) === TRANSACTION_NOT_TYPE) return
+      if (transactionTypeOf(header.sysFlag) === TRANSACTION_NOT_TYPE) return
       throw illegal('the flag of a transactional message, but not its property TRAN_MSG')
     }
-    if (!isHalfMessage(view, properties)) return
-    if (view.isBatch || (view.sysFlag & INNER_BATCH_FLAG) !== 0) {
-      throw new BrokerError(ResponseCode.MESSAGE_ILLEGAL, unsupportedRemark(TRANSACTIONAL_BATCH))
-    }
-    if (properties.isDelayed) {
-      throw illegal('both a transaction (TRAN_MSG) and a delay or a time of delivery')
+    if (!isHalfMessage(header, properties)) return
+    // `checkBatch` rejects batches.
+    if (header.batch || isWholeBatch(header)) return
+    if (properties.delayLevel !== 0 || properties.isTimed) {
+      throw illegal('both a transaction (TRAN_MSG) and a delay or a delivery time')
     }
     const { brokerIP1, rejectTransactionMessage } = this.#parts.config
     if (!rejectTransactionMessage) return
@@ -129,22 +192,22 @@ export class SendAdmission {
     throw new BrokerError(ResponseCode.NO_PERMISSION, remark)
   }
 
-  #find(name: string, view: SendRequestView, connection: Connection): Topic {
+  #find(header: SendMessageRequestHeader, connection: Connection): Topic {
+    const { topic: name, defaultTopic } = header
     const { topics, groups } = this.#parts
     const known = topics.find(name)
     if (known !== undefined) return known
-    const defaultTopic = view.buffer.toString('utf8', view.defaultTopicStart, view.defaultTopicEnd)
     const made = topics.createForSend({
       topic: name,
       defaultTopic,
-      queueNums: view.defaultTopicQueueNums,
+      queueNums: header.defaultTopicQueueNums,
       remoteAddress: connection.remoteAddress,
-      isUnit: view.unitMode,
+      isUnit: header.unitMode,
     })
     if (made !== undefined) return made
     if (name.startsWith(RETRY_PREFIX)) {
       const group = name.slice(RETRY_PREFIX.length)
-      return topics.createRetryTopic(group, groups.existing(group).retryQueueNums, view.unitMode)
+      return topics.createRetryTopic(group, groups.existing(group).retryQueueNums, header.unitMode)
     }
     const remark = `topic[${name}] not exist, apply first please!`
     throw new BrokerError(ResponseCode.TOPIC_NOT_EXIST, remark)
@@ -155,8 +218,18 @@ export class SendAdmission {
  * Whether a message is the first half of a transaction. Clients before 4.6.1 leave the property in
  * messages that they send back for another attempt.
  */
-export function isHalfMessage(view: SendRequestView, properties: SendProperties): boolean {
-  return properties.isTransactional && !(view.reconsumeTimes > 0 && properties.delayLevel > 0)
+export function isHalfMessage(
+  header: SendMessageRequestHeader,
+  properties: SendProperties,
+): boolean {
+  return (
+    properties.isTransactional && !((header.reconsumeTimes ?? 0) > 0 && properties.delayLevel > 0)
+  )
+}
+
+/** Whether the sender has marked the message as a batch to be kept whole. */
+export function isWholeBatch({ sysFlag }: SendMessageRequestHeader): boolean {
+  return (sysFlag & INNER_BATCH_FLAG) !== 0
 }
 
 function illegal(combination: string): BrokerError {

@@ -1,384 +1,244 @@
 /**
- * Appends the messages of sends to the log, straight from the bytes of their requests
- * (SendMessageProcessor.sendMessage, sendBatchMessage).
+ * The slow path, and the reference for the fast one: appends the messages of one decoded send to
+ * the log, or says why not (SendMessageProcessor.sendMessage, sendBatchMessage).
  */
-import { BytesMap } from '../../../engine/base/bytes-map.ts'
 import { PropertyName } from '../../../engine/format/message-const.ts'
-import { decodeProperties, encodeProperties } from '../../../engine/format/properties-codec.ts'
-import { createRecordSource, type RecordSource } from '../../../engine/format/record-encoder.ts'
+import { offsetMessageIdOf, type UniqueMessageIds } from '../../../engine/format/message-id.ts'
 import {
-  INNER_BATCH_FLAG,
-  TRANSACTION_NOT_TYPE,
-  withTransactionType,
-} from '../../../engine/format/sys-flag.ts'
+  decodeProperties,
+  encodeProperties,
+  propertiesToString,
+} from '../../../engine/format/properties-codec.ts'
+import { createRecordSource, type RecordSource } from '../../../engine/format/record-encoder.ts'
+import { PROPERTIES_MAX_BYTES } from '../../../engine/format/record-format.ts'
+import { TRANSACTION_NOT_TYPE, withTransactionType } from '../../../engine/format/sys-flag.ts'
 import { AppendOutcome } from '../../../engine/log/append-outcome.ts'
-import { copyBytes } from '../../../engine/simd/copy-bytes.ts'
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
-import type { SendLayout } from '../../protocol/send-layout.ts'
-import type { SendRequestView } from '../../protocol/send-message-scanner.ts'
+import type { SendMessageRequestHeader } from '../../protocol/send-message.ts'
 import type { Connection } from '../../remoting/connection.ts'
+import { createResponse, isOneway, type RemotingCommand } from '../../remoting/remoting-command.ts'
 import { BrokerError } from '../base/broker-error.ts'
-import { type ConnectionState, connectionState } from '../base/connection-state.ts'
+import { connectionState } from '../base/connection-state.ts'
+import type { Durability } from '../base/durability.ts'
 import { setProperties } from '../base/message-source.ts'
-import {
-  type LatencyCounter,
-  type PutCounter,
-  type PutHook,
-  type PutMessage,
-  type PutPlace,
-  redirect,
-} from '../base/put-hooks.ts'
-import { isDeadLetter, type RetryRules } from '../retry/dead-letters.ts'
-import type { BrokerStats } from '../stats/broker-stats.ts'
+import { type PutHook, type PutMessage, type PutPlace, redirect } from '../base/put-hooks.ts'
+import { outcomeError } from '../base/store-failure.ts'
+import { hasRoomToGrow } from '../base/stored-again.ts'
+import type { BrokerConfig } from '../options/broker-options.ts'
+import { isDeadLetter, type RetryRules, redirectFailed } from '../retry/dead-letters.ts'
 import { appendBatch, appendBatchWhole, NUL_IN_PROPERTIES } from './batch-append.ts'
-import type { SendBursts } from './burst/send-bursts.ts'
-import { setRequest } from './request-source.ts'
-import { NO_BATCH, type PendingAck, type SendAcks } from './send-acks.ts'
-import { isHalfMessage, type SendAdmission } from './send-admission.ts'
+import { unwrapRolled } from './rolled-send.ts'
+import type { SendAcks } from './send-acks.ts'
+import { isHalfMessage, isWholeBatch, type SendAdmission } from './send-admission.ts'
 import type { SendBacklog } from './send-backlog.ts'
-import { unsupportedRemark } from './send-failure.ts'
-import {
-  type CachedProperties,
-  DELAYED_BATCH,
-  type SendProperties,
-  TIMED_BATCH,
-} from './send-properties.ts'
-import type { SendSafety } from './send-safety.ts'
+import { SendProperties, stampOf } from './send-properties.ts'
+import { setSend } from './send-request.ts'
+import { sendResponseFields } from './send-response.ts'
 import type { SendTarget } from './send-target.ts'
 
-const BAD_DELAY = 'the delay level (DELAY) is no number'
+/** Longer unique keys are left out of the response. */
+const UNIQUE_KEY_BYTES_MAX = 256
 
-/**
- * Why a message has to wait: its topic is not on the disk yet, the flush is behind, or the next
- * segment is not ready.
- */
-type Obstacle = 'topic' | 'flush' | 'segment'
+/** What a send has to wait for: its new topic to be saved, a flush, or the next segment. */
+export type Obstacle = 'topic' | 'flush' | 'segment'
 
 export interface SendAppenderParts extends RetryRules {
+  readonly config: BrokerConfig
   readonly store: ThreadedStore
   readonly admission: SendAdmission
-  readonly properties: SendProperties
   readonly acks: SendAcks
   readonly backlog: SendBacklog
-  readonly safety: SendSafety
+  readonly durability: Durability
   readonly putHooks: readonly PutHook[]
-  readonly stats: BrokerStats
-  readonly bursts: SendBursts | undefined
+  /** For messages without a unique key. */
+  readonly uniqueIds: UniqueMessageIds
   /** The broker's address as records store it. */
   readonly storeHost: Buffer
 }
 
+/** A send that has passed all checks. */
+interface Send {
+  readonly header: SendMessageRequestHeader
+  readonly properties: SendProperties
+  readonly target: SendTarget
+  readonly queueId: number
+  readonly uniqueKey: string | undefined
+}
+
+/** Where the messages of a send are. */
+interface Stored {
+  readonly place: PutPlace
+  readonly messageCount: number
+  readonly queueOffset: number
+  /** Of each record. */
+  readonly physicalOffsets: readonly number[]
+  /** The batch is one record. */
+  readonly isWhole: boolean
+}
+
 export class SendAppender {
+  /** Stored sends since the start. A batch is one. */
+  sendCount = 0
   readonly #parts: SendAppenderParts
-  /** Called when sends that waited for a new topic should be tried again. */
-  readonly #onTopicsReady: () => void
   readonly #source = createRecordSource()
-  readonly #targets = new BytesMap<SendTarget>()
-  readonly #message: PutMessage = {
-    source: this.#source,
-    deadLetterGroup: undefined,
-    delayLevel: 0,
-    isHalf: false,
-    isTimed: false,
-  }
-  /** Why the last message had to wait. */
-  #obstacle: Obstacle = 'segment'
-  #isAwaitingTopics = false
-  /** Number of messages that are appended and not written yet, and the time of the first append. */
-  #unwrittenCount = 0
-  #firstAppendMs = 0
-  readonly #featureOf = (bytes: Buffer, start: number, end: number) =>
-    this.#parts.properties.missingFeatureOf(bytes, start, end)
+  readonly #stamp: string
 
-  constructor(parts: SendAppenderParts, onTopicsReady: () => void) {
+  constructor(parts: SendAppenderParts) {
     this.#parts = parts
-    this.#onTopicsReady = onTopicsReady
     this.#source.storeHost = parts.storeHost
-    this.configured()
-  }
-
-  /** Caches settings that every message needs. */
-  configured(): void {
-    this.#parts.safety.configured()
-    this.#parts.backlog.configured()
+    this.#stamp = stampOf(parts.config)
   }
 
   /**
    * Appends the message or batch of one request, and adds its acknowledgement.
-   * @returns `NOT_READY` when it has to wait, see {@link describeObstacle}
+   * @returns what it has to wait for; undefined when it is appended
    * @throws {BrokerError} with RocketMQ's code and remark
+   * @throws {StoreError} when the log takes no messages
    */
   append(
-    view: SendRequestView,
+    request: RemotingCommand,
+    sent: SendMessageRequestHeader,
     connection: Connection,
-    layout?: SendLayout<CachedProperties>,
-  ): AppendOutcome {
-    if (this.#parts.safety.isWaitedFor) this.#parts.safety.check()
-    const target = this.#target(view, connection)
-    if (target === undefined) return this.#notReady('topic')
-    const state = connectionState(connection)
-    if (this.#parts.backlog.isFull(state.waitingBytes)) return this.#notReady('flush')
-    let queueId = target.queueIdFor(view, connection)
-    const { properties } = this.#parts
-    if (!properties.take(view, layout)) return AppendOutcome.PROPERTIES_TOO_LONG
-    const { priority } = properties
-    if (priority >= 0 && !view.isBatch) queueId = target.queueIdOfPriority(priority)
-    if (properties.holdsNul) throw new BrokerError(ResponseCode.MESSAGE_ILLEGAL, NUL_IN_PROPERTIES)
-    this.#parts.admission.checkFeatures(view, properties)
+  ): Obstacle | undefined {
+    const { admission, backlog, durability, store } = this.#parts
+    if (durability.isWaitedFor) durability.check()
+    const header = unwrapRolled(sent)
+    const target = admission.admit(header, connection)
+    if (target === undefined) return 'topic'
+    if (backlog.isFull(connectionState(connection).waitingBytes)) return 'flush'
+    const send = this.#prepare(header, request.body, target, connection)
+    const stored = header.batch || isWholeBatch(header) ? this.#storeBatch(send) : this.#store(send)
+    if (stored === AppendOutcome.NOT_READY) return 'segment'
+    if (typeof stored === 'number') throw outcomeError(stored, store)
+    this.#acknowledge(request, connection, send, stored)
+    return undefined
+  }
+
+  /** Checks a send, and fills the source of its record. */
+  #prepare(
+    header: SendMessageRequestHeader,
+    body: Buffer,
+    target: SendTarget,
+    connection: Connection,
+  ): Send {
+    const { admission, store, uniqueIds } = this.#parts
+    admission.checkBody(body)
+    const askedId = target.queueIdFor(header, connection)
+    const properties = new SendProperties(header.properties ?? '')
+    // Java makes a key for single messages only. A batch has the key of its sender, or none.
+    const made = properties.uniqueKey === undefined && !header.batch ? uniqueIds.next() : undefined
+    const keys = new Map(
+      made === undefined ? [] : [[PropertyName.UNIQ_CLIENT_MESSAGE_ID_KEYIDX, made]],
+    )
+    const bytes = properties.stored(this.#stamp + propertiesToString(keys))
+    // The properties of a failed message are shortened when it becomes a dead letter.
+    const isFailed = target.retryGroup !== undefined && properties.delayLevel > 0
+    if (bytes.length > PROPERTIES_MAX_BYTES && !isFailed) {
+      throw outcomeError(AppendOutcome.PROPERTIES_TOO_LONG, store)
+    }
+    if (properties.holdsNul) throw illegal(NUL_IN_PROPERTIES)
+    admission.checkFeatures(header, properties)
+    const priority = header.batch ? undefined : properties.priority
+    const queueId = priority === undefined ? askedId : target.queueIdOfPriority(priority)
+    const send = { header, properties, target, queueId, uniqueKey: made ?? properties.uniqueKey }
     const source = this.#source
-    setRequest(source, view, target, queueId, state.bornHost)
+    setSend(source, header, body, send)
+    setProperties(source, bytes)
+    source.bornHost = connectionState(connection).bornHost
     // As in Java, the property alone decides. With the flag, no queue would get the message.
     source.sysFlag = withTransactionType(source.sysFlag, TRANSACTION_NOT_TYPE)
-    source.properties = properties.bytes
-    source.propertiesStart = 0
-    source.propertiesEnd = properties.end
-    // From here on only a missing segment makes a message wait.
-    this.#obstacle = 'segment'
-    if (view.isBatch || isInnerBatch(view)) {
-      return this.#appendBatch(view, target, queueId, connection)
-    }
-    const { store } = this.#parts
-    const place = this.#redirect(view, target)
-    const outcome = store.append(source, place?.tail ?? target.tail(queueId))
+    return send
+  }
+
+  #store(send: Send): Stored | AppendOutcome {
+    const { log } = this.#parts.store
+    const message = this.#putMessage(send)
+    const place: PutPlace = this.#redirect(message, send) ?? ownPlace(send)
+    const isFinal = message.deadLetterGroup !== undefined
+    if (!isFinal && !hasRoomToGrow(this.#source, log)) return AppendOutcome.SEGMENT_TOO_SMALL
+    const outcome = log.append(this.#source, place.tail)
     if (outcome !== AppendOutcome.APPENDED) return outcome
-    if (place === undefined) this.#teachBursts(view, target, queueId, connection, layout)
-    place?.onAppended?.()
-    const { log } = store
-    // As in Java, a message counts for the topic that it is stored in.
-    const stats = place?.stats ?? target.stats
-    this.#count(stats, 1, log.lastRecordBytes)
-    const ack = this.#park(view, connection, stats.latencyOf(queueId), log.lastRecordBytes)
-    if (ack !== undefined) {
-      ack.queueId = queueId
-      ack.queueOffset = log.lastQueueOffset
-      ack.physicalOffset = log.lastPhysicalOffset
-      ack.recallHandle = place?.recallHandle
+    const { lastPhysicalOffset, lastQueueOffset: queueOffset } = log
+    place.onAppended?.()
+    return {
+      place,
+      messageCount: 1,
+      queueOffset,
+      physicalOffsets: [lastPhysicalOffset],
+      isWhole: false,
     }
-    return outcome
   }
 
-  /**
-   * Appends the usual sends at the start of `buffer[start, end)` in one step, see
-   * {@link SendBursts}.
-   * @returns the position of the first frame that it leaves to {@link append}
-   */
-  appendBurst(buffer: Buffer, start: number, end: number, connection: Connection): number {
-    const { bursts, safety, backlog, acks, store } = this.#parts
-    const state = connectionState(connection)
-    const mayWait = safety.isWaitedFor
-    if (bursts === undefined || backlog.isFull(state.waitingBytes)) return start
-    if (mayWait && safety.refusal !== undefined) return start
-    const beforeOffset = store.log.appendedOffset
-    const taken = bursts.take(buffer, start, end, state.bornHost)
-    if (taken === start) return start
-    state.heldSinceMs = 0
-    this.#countUnwritten(bursts.messageCount)
-    const { appendedOffset } = store.log
-    const ack = acks.add(appendedOffset, mayWait)
-    ack.connection = connection
-    ack.latency = undefined
-    acks.countBurst(ack, bursts.messageCount, mayWait)
-    bursts.prepare(ack)
-    this.#time(ack, state, mayWait ? appendedOffset - beforeOffset : 0)
-    return taken
-  }
-
-  /** The reason for a SYSTEM_BUSY. */
-  readonly describeObstacle = (): string => {
-    const { backlog, store } = this.#parts
-    if (this.#obstacle === 'flush') return backlog.describe(performance.now())
-    if (this.#obstacle === 'topic') return 'the topic is new and not on the disk yet'
-    return `the next segment of the log, of ${store.log.segments.segmentBytes} bytes, is not ready`
-  }
-
-  /** The appended messages are written. */
-  written(): void {
-    if (this.#unwrittenCount === 0) return
-    const elapsedMs = performance.now() - this.#firstAppendMs
-    this.#parts.stats.putTimes.record(elapsedMs, this.#unwrittenCount)
-    this.#unwrittenCount = 0
-  }
-
-  /** The appended messages were taken back. */
-  takenBack(): void {
-    this.#unwrittenCount = 0
-  }
-
-  /** Checks a topic again before its next message. @param topic all topics without it */
-  forgetTopic(topic?: string): void {
-    this.#targets.removeWhere(({ name }) => topic === undefined || name === topic)
-    this.#parts.bursts?.forgetTopic(topic)
-  }
-
-  /** Lets bursts take the next messages like this one. */
-  #teachBursts(
-    view: SendRequestView,
-    target: SendTarget,
-    queueId: number,
-    connection: Connection,
-    layout: SendLayout<CachedProperties> | undefined,
-  ): void {
-    const { bursts } = this.#parts
-    if (bursts === undefined || layout?.kept === undefined || !layout.kept.areOrdinary) return
-    if (view.isOneway || target.retryGroup !== undefined || view.queueId < 0) return
-    bursts.learn(layout, target, queueId, connection)
-  }
-
-  #notReady(obstacle: Obstacle): AppendOutcome {
-    this.#obstacle = obstacle
-    if (obstacle === 'flush') this.#parts.backlog.watch()
-    return AppendOutcome.NOT_READY
+  #putMessage({ header, properties, target: { retryGroup } }: Send): PutMessage {
+    const { delayLevel, isTimed } = properties
+    const isDead = retryGroup !== undefined && isDeadLetter(this.#parts, retryGroup, header)
+    if (Number.isNaN(delayLevel) && !isDead) throw illegal('the delay level (DELAY) is no number')
+    if (isDead) markDeadLetter(this.#source)
+    return {
+      source: this.#source,
+      deadLetterGroup: isDead ? retryGroup : undefined,
+      delayLevel,
+      isHalf: isHalfMessage(header, properties),
+      isTimed,
+    }
   }
 
   /** Lets the hooks decide. @returns undefined when the message goes to its own queue */
-  #redirect(view: SendRequestView, { retryGroup }: SendTarget): PutPlace | undefined {
-    const { properties, putHooks } = this.#parts
-    const { delayLevel, isTimed } = properties
-    const isDead = retryGroup !== undefined && isDeadLetter(this.#parts, retryGroup, view)
-    const isHalf = isHalfMessage(view, properties)
-    // Most messages are ordinary, and no hook takes them.
-    if (delayLevel === 0 && !isTimed && !isDead && !isHalf) return undefined
-    if (Number.isNaN(delayLevel) && !isDead) {
-      throw new BrokerError(ResponseCode.MESSAGE_ILLEGAL, BAD_DELAY)
-    }
-    const message = this.#message
-    message.deadLetterGroup = isDead ? retryGroup : undefined
-    message.delayLevel = delayLevel
-    message.isHalf = isHalf
-    message.isTimed = isTimed
-    const place = redirect(putHooks, message)
-    if (isDead) markDeadLetter(message.source)
-    return place
+  #redirect(message: PutMessage, { target: { retryGroup } }: Send): PutPlace | undefined {
+    const { putHooks, store } = this.#parts
+    return retryGroup !== undefined && message.delayLevel > 0
+      ? redirectFailed(putHooks, message, retryGroup, store.log)
+      : redirect(putHooks, message)
   }
 
-  #appendBatch(
-    view: SendRequestView,
-    target: SendTarget,
-    queueId: number,
-    connection: Connection,
-  ): AppendOutcome {
-    const { log } = this.#parts.store
-    if (target.retryGroup !== undefined) {
-      const remark = `batch request does not support retry group ${target.name}`
-      throw new BrokerError(ResponseCode.MESSAGE_ILLEGAL, remark)
-    }
-    if (this.#parts.properties.delayLevel !== 0) {
-      throw new BrokerError(ResponseCode.MESSAGE_ILLEGAL, unsupportedRemark(DELAYED_BATCH))
-    }
-    if (this.#parts.properties.isTimed) {
-      throw new BrokerError(ResponseCode.MESSAGE_ILLEGAL, unsupportedRemark(TIMED_BATCH))
-    }
-    if (isInnerBatch(view) && !target.keepsBatches) {
-      const remark = `the topic[${target.name}] keeps no batches whole (queue.type)`
-      throw new BrokerError(ResponseCode.MESSAGE_ILLEGAL, remark)
-    }
-    const { uniqueKeyStart, uniqueKeyEnd } = this.#parts.properties
+  #storeBatch(send: Send): Stored | AppendOutcome {
+    const place = ownPlace(send)
     // As in Java: old clients send batches without a key, and cannot split one that is kept whole.
-    const isWhole = target.keepsBatches && uniqueKeyEnd > uniqueKeyStart
+    const isWhole = send.target.keepsBatches && send.uniqueKey !== undefined
+    this.#parts.admission.checkBatch(send.header, send.properties, send.target)
     const append = isWhole ? appendBatchWhole : appendBatch
-    const batch = append(log, this.#source, target.tail(queueId), this.#featureOf)
-    if (batch.fault !== undefined) {
-      throw new BrokerError(ResponseCode.MESSAGE_ILLEGAL, batch.fault)
-    }
-    if (batch.outcome !== AppendOutcome.APPENDED) return batch.outcome
-    const { physicalOffsets } = batch
-    const byteCount = log.appendedOffset - physicalOffsets[0]!
-    this.#count(target.stats, batch.messageCount, byteCount)
-    const ack = this.#park(view, connection, target.stats.latencyOf(queueId), byteCount)
-    if (ack !== undefined) {
-      ack.queueId = queueId
-      ack.queueOffset = batch.queueOffset
-      ack.batchOffsets = physicalOffsets
-      ack.isWholeBatch = isWhole
-    }
-    return batch.outcome
+    const batch = append(this.#parts.store.log, this.#source, place.tail)
+    if (batch.fault !== undefined) throw illegal(batch.fault)
+    return batch.outcome === AppendOutcome.APPENDED ? { ...batch, place, isWhole } : batch.outcome
   }
 
-  /**
-   * Adds the acknowledgement of a message, to which the caller adds the message's position.
-   * @returns undefined for a one-way send
-   */
-  #park(
-    view: SendRequestView,
-    connection: Connection,
-    latency: LatencyCounter,
-    bytes: number,
-  ): PendingAck | undefined {
-    const { properties, acks, store, safety } = this.#parts
-    const state = connectionState(connection)
-    state.heldSinceMs = 0
-    if (view.isOneway) {
-      latency.count(0)
-      return undefined
-    }
-    const waitsForSafety = safety.isWaitedFor && properties.waitsForFlush
-    const ack = acks.add(store.log.appendedOffset, waitsForSafety)
-    ack.connection = connection
-    ack.latency = latency
-    ack.serializeType = view.serializeType
-    ack.opaque = view.opaque
-    ack.batchOffsets = NO_BATCH
-    ack.isWholeBatch = false
-    ack.recallHandle = undefined
-    const { uniqueKeyStart, uniqueKeyEnd } = properties
-    const isKept = uniqueKeyEnd - uniqueKeyStart <= ack.uniqueKey.length
-    ack.uniqueKeyBytes = isKept
-      ? copyBytes(properties.bytes, uniqueKeyStart, uniqueKeyEnd, ack.uniqueKey, 0)
-      : 0
-    ack.isPlainKey = properties.arePlain
-    this.#time(ack, state, waitsForSafety ? bytes : 0)
-    return ack
-  }
-
-  /** @param waitingBytes of messages that wait until they are safe, else 0 */
-  #time(ack: PendingAck, state: ConnectionState, waitingBytes: number): void {
-    ack.parkedAtMs = this.#firstAppendMs
-    if (waitingBytes === 0) return
-    ack.bytes = waitingBytes
-    ack.parkedAtMs = performance.now()
-    ack.deadlineMs = ack.parkedAtMs + this.#parts.safety.timeoutMs
-    state.waitingBytes += waitingBytes
-  }
-
-  /** Returns undefined until a new topic is on the disk. */
-  #target(view: SendRequestView, connection: Connection): SendTarget | undefined {
-    const { buffer, topicStart, topicEnd } = view
-    const known = this.#targets.get(buffer, topicStart, topicEnd, 0)
-    if (known !== undefined) return known
-    const target = this.#parts.admission.admit(view, connection)
-    if (target === undefined) {
-      void this.#awaitTopics()
-      return undefined
-    }
-    this.#targets.set(buffer, topicStart, topicEnd, 0, target)
-    return target
-  }
-
-  /** Tries all waiting sends again once the new topics are on the disk. */
-  async #awaitTopics(): Promise<void> {
-    if (this.#isAwaitingTopics) return
-    this.#isAwaitingTopics = true
-    await this.#parts.admission.settled()
-    this.#isAwaitingTopics = false
-    this.#onTopicsReady()
-  }
-
-  #count(stats: PutCounter, messageCount: number, byteCount: number): void {
-    stats.count(messageCount, byteCount)
-    this.#countUnwritten(messageCount)
-  }
-
-  /** Counts messages that are appended and not written yet. */
-  #countUnwritten(messageCount: number): void {
-    if (this.#unwrittenCount === 0) this.#firstAppendMs = performance.now()
-    this.#unwrittenCount += messageCount
+  #acknowledge(request: RemotingCommand, connection: Connection, send: Send, stored: Stored): void {
+    const { acks, config, durability, store, storeHost } = this.#parts
+    const { place, messageCount, queueOffset, physicalOffsets } = stored
+    const byteCount = store.log.appendedOffset - physicalOffsets[0]!
+    // As in Java, a message counts for the topic that it is stored in.
+    place.stats.count(messageCount, byteCount)
+    this.sendCount += 1
+    const waits = durability.isWaitedFor && send.properties.waitsForFlush && !isOneway(request)
+    const ack = acks.add(connection, waits, 1, messageCount, byteCount)
+    ack.countLatency(place.stats.latencyOf(place.tail.queueId), 1)
+    if (isOneway(request)) return
+    const isKept = Buffer.byteLength(send.uniqueKey ?? '') <= UNIQUE_KEY_BYTES_MAX
+    const key = isKept ? send.uniqueKey : undefined
+    const ids = physicalOffsets.map((at) => offsetMessageIdOf(storeHost, 0, storeHost.length, at))
+    const extFields = sendResponseFields(
+      {
+        msgId: ids.join(','),
+        queueId: send.queueId,
+        queueOffset,
+        transactionId: key,
+        // By this a client recognises a batch that is one record.
+        batchUniqId: stored.isWhole ? key : undefined,
+        recallHandle: place.recallHandle,
+      },
+      config,
+    )
+    ack.response = createResponse(request, ResponseCode.SUCCESS, { extFields })
   }
 }
 
-/** Whether the sender has marked the message as a batch to be kept whole. */
-function isInnerBatch({ sysFlag }: SendRequestView): boolean {
-  return (sysFlag & INNER_BATCH_FLAG) !== 0
+function ownPlace({ target, queueId }: Send): PutPlace {
+  return { tail: target.tail(queueId), stats: target.stats }
+}
+
+function illegal(remark: string): BrokerError {
+  return new BrokerError(ResponseCode.MESSAGE_ILLEGAL, remark)
 }
 
 /** Marks a message like Java when its group has used up its retries. */

@@ -3,9 +3,9 @@
  * messages themselves are in the files of the log (Java: the capacity of the send queue).
  */
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import type { Durability } from '../base/durability.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import type { SendAcks } from './send-acks.ts'
-import type { SendSafety } from './send-safety.ts'
 
 /** Largest share of the bytes for one connection, so that others are served beside it. */
 const CONNECTION_SHARE = 0.25
@@ -14,7 +14,7 @@ export interface SendBacklogParts {
   readonly store: Pick<ThreadedStore, 'config' | 'flushedOffset' | 'log' | 'wantFlush'>
   readonly config: Pick<BrokerConfig, 'sendBytesWaitingMax' | 'sendThreadPoolQueueCapacity'>
   readonly acks: Pick<SendAcks, 'waiterCount' | 'waitMs'>
-  readonly safety: Pick<SendSafety, 'isWaitedFor'>
+  readonly durability: Pick<Durability, 'isWaitedFor'>
 }
 
 export class SendBacklog {
@@ -46,8 +46,8 @@ export class SendBacklog {
    * in Java.
    */
   isFull(waitingBytes: number): boolean {
-    const { store, config, acks, safety } = this.#parts
-    if (!safety.isWaitedFor) return false
+    const { store, config, acks, durability } = this.#parts
+    if (!durability.isWaitedFor) return false
     const { sendBytesWaitingMax: bytesMax } = config
     if (acks.waiterCount >= config.sendThreadPoolQueueCapacity) return true
     if (waitingBytes > bytesMax * CONNECTION_SHARE) return true

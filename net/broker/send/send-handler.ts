@@ -1,32 +1,34 @@
 /**
- * SEND_MESSAGE (10, 310) and SEND_BATCH_MESSAGE (320): appends messages from the receive buffer to
- * the log, and answers when they are written or flushed (SendMessageProcessor).
+ * SEND_MESSAGE (10, 310) and SEND_BATCH_MESSAGE (320): appends messages to the log, and responds
+ * when they are written or safe (SendMessageProcessor).
+ *
+ * {@link FastSends} takes the usual sends from the receive buffer. All others are decoded and go to
+ * {@link SendAppender}. Both append at once, so the sends of a connection keep their order.
  */
-import type { StoreError } from '../../../engine/base/errors.ts'
-import { AppendOutcome } from '../../../engine/log/append-outcome.ts'
-import type { StoreListener } from '../../../workers/threaded-store.ts'
-import { REQUEST_QUEUES } from '../../metrics/series.ts'
+import { StoreError } from '../../../engine/base/errors.ts'
+import type { StoreListener, ThreadedStore } from '../../../workers/threaded-store.ts'
+import { REQUEST_QUEUES, SEND_PATHS } from '../../metrics/series.ts'
 import type { SnapshotWriter } from '../../metrics/snapshot-writer.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
-import { ResponseCode } from '../../protocol/response-code.ts'
-import { SendLayouts } from '../../protocol/send-layouts.ts'
-import { SendRequestView } from '../../protocol/send-message-scanner.ts'
 import type { Connection } from '../../remoting/connection.ts'
-import { SERIALIZE_TYPE_JSON } from '../../remoting/frame-format.ts'
-import type { RawFrame } from '../../remoting/frame-splitter.ts'
-import { createResponse, type RemotingCommand } from '../../remoting/remoting-command.ts'
-import { HotOutcome } from '../../remoting/request-routes.ts'
+import type { RemotingCommand } from '../../remoting/remoting-command.ts'
+import { HELD, type HoldingHandler } from '../../remoting/request-routes.ts'
+import { BrokerError } from '../base/broker-error.ts'
 import type { Capability } from '../base/capability.ts'
-import type { HotRoute, Route } from '../base/routes.ts'
+import { connectionState } from '../base/connection-state.ts'
+import { DEPOSED, type Durability } from '../base/durability.ts'
+import type { Route } from '../base/routes.ts'
 import { type RuntimeRows, requestQueueRows } from '../base/runtime-rows.ts'
-import { outcomeError, storeFailure } from '../base/store-failure.ts'
+import { storeFailure } from '../base/store-failure.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
-import type { SendBursts } from './burst/send-bursts.ts'
+import type { BrokerStats } from '../stats/broker-stats.ts'
+import type { FastSends } from './fast/fast-sends.ts'
 import type { HeldSends } from './held-sends.ts'
-import { SendAppender, type SendAppenderParts } from './send-appender.ts'
-import { viewOfCommand } from './send-command.ts'
-import type { CachedProperties } from './send-properties.ts'
-import type { ConfirmingSlaves } from './send-safety.ts'
+import type { SendAcks } from './send-acks.ts'
+import type { SendAdmission } from './send-admission.ts'
+import type { Obstacle, SendAppender } from './send-appender.ts'
+import type { SendBacklog } from './send-backlog.ts'
+import { sendHeaderOf } from './send-request.ts'
 
 const SEND_CODES = [
   RequestCode.SEND_MESSAGE,
@@ -34,127 +36,102 @@ const SEND_CODES = [
   RequestCode.SEND_BATCH_MESSAGE,
 ]
 const EXPIRY_SWEEP_MS = 100
+/** A request lacks at most its permission and those of the next three, its queue and its hook. */
+const LOOKUPS_MAX = 8
 
-export interface SendParts extends SendAppenderParts {
+export interface SendParts {
   readonly config: Pick<BrokerConfig, 'sendThreadPoolQueueCapacity'>
-  readonly held: HeldSends
-  readonly slaves: ConfirmingSlaves
+  readonly store: ThreadedStore
+  readonly stats: BrokerStats
+  readonly admission: SendAdmission
+  readonly appender: SendAppender
   /** Undefined where its WebAssembly code cannot run. */
-  readonly bursts: SendBursts | undefined
+  readonly fast: FastSends | undefined
+  readonly acks: SendAcks
+  readonly backlog: SendBacklog
+  readonly durability: Durability
+  readonly held: HeldSends
 }
 
 export class SendHandler implements StoreListener, Capability {
-  readonly routes: readonly Route[] = SEND_CODES.map((code) => [
+  readonly routes: readonly Route<HoldingHandler>[] = SEND_CODES.map((code) => [
     code,
-    (request, connection) => this.handle(request, connection),
-  ])
-  readonly hotRoutes: readonly HotRoute[] = SEND_CODES.map((code) => [
-    code,
-    (frame, connection) => this.hot(frame, connection),
+    (request, connection) => this.#handle(request, connection),
   ])
   readonly #parts: SendParts
-  readonly #view = new SendRequestView()
-  readonly #layouts: SendLayouts<CachedProperties>
-  readonly #appender: SendAppender
+  #isAwaitingTopics = false
   #expiryTimer: NodeJS.Timeout | undefined
 
   constructor(parts: SendParts) {
     this.#parts = parts
-    const { bursts, store } = parts
-    this.#layouts = new SendLayouts(store.log.memory, (slot) => bursts?.forgetLayout(slot))
-    this.#appender = new SendAppender(parts, () => this.onReady())
     parts.store.listen(this)
-    parts.slaves.onConfirmed(() => this.#acknowledge())
-    // Their producers send again, to the new master.
-    parts.slaves.onResigned(() => {
-      parts.acks.fail(0, ResponseCode.SERVICE_NOT_AVAILABLE, 'another broker leads this group now')
-    })
+    parts.durability.onChange(() => this.#acknowledge())
   }
 
   onConfigured(): void {
-    this.#appender.configured()
+    this.#parts.backlog.configured()
   }
 
   /** Sends that wait for the disk or to be accepted. */
   runtimeRows(): RuntimeRows {
-    const { acks, held, config } = this.#parts
+    const { acks, appender, config, fast, held } = this.#parts
     const nowMs = performance.now()
-    return requestQueueRows('send', {
+    const queue = requestQueueRows('send', {
       size: acks.waiterCount + held.count,
       capacity: config.sendThreadPoolQueueCapacity,
       headWaitMs: Math.max(acks.waitMs(nowMs), held.oldestWaitMs(nowMs)),
     })
+    return [
+      ...queue,
+      ['fastPathSends', fast?.sendCount ?? 0],
+      ['slowPathSends', appender.sendCount],
+    ]
   }
 
   writeMetrics(writer: SnapshotWriter): void {
-    if (!writer.row(REQUEST_QUEUES)) return
-    writer.label('send')
-    writer.value(this.#parts.acks.waiterCount + this.#parts.held.count)
+    const { acks, appender, fast, held } = this.#parts
+    if (writer.row(REQUEST_QUEUES)) {
+      writer.label('send')
+      writer.value(acks.waiterCount + held.count)
+    }
+    if (writer.row(SEND_PATHS)) {
+      writer.value(fast?.sendCount ?? 0)
+      writer.value(appender.sendCount)
+    }
   }
 
-  /** Stores usual sends at the start of the stretch in one step, see {@link SendBursts}. */
+  /** Offers the requests at the start of received bytes to the fast path. */
   takeBurst(buffer: Buffer, start: number, end: number, connection: Connection): number {
-    return this.#appender.appendBurst(buffer, start, end, connection)
-  }
-
-  /** Reads a frame in place. Unusual frames are decoded, and come to {@link handle}. */
-  hot(frame: RawFrame, connection: Connection): HotOutcome {
-    const view = this.#view
-    if (!this.#layouts.scan(frame, view)) return HotOutcome.DECLINED
-    try {
-      const outcome = this.#appender.append(view, connection, this.#layouts.current)
-      if (outcome === AppendOutcome.APPENDED) return HotOutcome.HANDLED
-      if (outcome === AppendOutcome.NOT_READY) {
-        this.#parts.held.note(connection, this.#appender.describeObstacle)
-        this.#parts.held.hold(connection)
-        return HotOutcome.HELD
-      }
-      throw outcomeError(outcome, this.#parts.store)
-    } catch (error) {
-      this.#refuse(view, connection, error)
-      return HotOutcome.HANDLED
+    const { backlog, fast, durability } = this.#parts
+    if (fast === undefined || (durability.isWaitedFor && durability.refusal !== undefined))
+      return start
+    const state = connectionState(connection)
+    let at = start
+    for (let lookups = 0; lookups < LOOKUPS_MAX && !backlog.isFull(state.waitingBytes); ) {
+      const next = fast.take(buffer, at, end, connection, durability.isWaitedFor)
+      const hasTaken = next > at
+      at = next
+      lookups = hasTaken ? 0 : lookups + 1
+      if (!fast.mayContinue(hasTaken)) break
     }
-  }
-
-  /** Handles a decoded request. The acknowledgement is sent like that of the others. */
-  async handle(request: RemotingCommand, connection: Connection): Promise<undefined> {
-    const view = viewOfCommand(request)
-    const { held, store } = this.#parts
-    try {
-      for (;;) {
-        const outcome = this.#appender.append(view, connection)
-        if (outcome === AppendOutcome.APPENDED) return undefined
-        if (outcome !== AppendOutcome.NOT_READY) throw outcomeError(outcome, store)
-        held.note(connection, this.#appender.describeObstacle)
-        await held.wait()
-      }
-    } catch (error) {
-      this.#countFailure(view, storeFailure(error).responseCode)
-      throw error
-    }
+    return at
   }
 
   onWritten(writtenOffset: number): void {
-    this.#appender.written()
     this.#parts.acks.written(writtenOffset)
     if (this.#parts.held.count > 0) this.#parts.backlog.watch()
     if (this.#parts.acks.waiterCount === 0) return
-    const { acks, safety } = this.#parts
-    const shortage = safety.shortage
+    const { acks, durability } = this.#parts
+    const shortage = durability.shortage
     if (shortage !== undefined) {
       acks.giveUp(writtenOffset, shortage)
       return
     }
-    safety.want(acks.wantedOffset)
+    durability.want(acks.wantedOffset)
     this.#expiryTimer ??= setInterval(() => this.#expire(), EXPIRY_SWEEP_MS).unref()
   }
 
-  onFlushed(): void {
-    this.#acknowledge()
-  }
-
   onTakenBack(fromOffset: number, error: StoreError): void {
-    this.#appender.takenBack()
     const { responseCode, message } = storeFailure(error)
     this.#parts.acks.fail(fromOffset, responseCode, message)
   }
@@ -172,11 +149,13 @@ export class SendHandler implements StoreListener, Capability {
 
   /** Forgets all topics, because their checks depend on settings. */
   onSettingsChange(): void {
-    this.#appender.forgetTopic()
+    this.#parts.admission.forget()
+    this.#parts.fast?.forgetTopic()
   }
 
   onTopicChange(name: string): void {
-    this.#appender.forgetTopic(name)
+    this.#parts.admission.forget(name)
+    this.#parts.fast?.forgetTopic(name)
   }
 
   close(): void {
@@ -186,30 +165,57 @@ export class SendHandler implements StoreListener, Capability {
 
   /** More of the log is flushed, or on the slaves. */
   #acknowledge(): void {
-    const { acks, safety, held } = this.#parts
-    acks.safe(safety.offset)
+    const { acks, durability, held } = this.#parts
+    // Their producers send again, to the new master.
+    if (durability.isDeposed) acks.fail(0, DEPOSED.code, DEPOSED.remark)
+    acks.safe(durability.offset)
     if (held.count > 0) held.retryAll()
   }
 
   #expire(): void {
-    const { acks, safety } = this.#parts
-    acks.expire(performance.now(), (untilOffset) => safety.lateAnswer(untilOffset))
+    const { acks, durability } = this.#parts
+    acks.expire(performance.now(), (untilOffset) => durability.lateAnswer(untilOffset))
     if (acks.waiterCount > 0) return
     clearInterval(this.#expiryTimer)
     this.#expiryTimer = undefined
   }
 
-  #refuse(view: SendRequestView, connection: Connection, error: unknown): void {
-    const { responseCode, message } = storeFailure(error)
-    this.#countFailure(view, responseCode)
-    if (view.isOneway) return
-    const serializeType = view.serializeType === SERIALIZE_TYPE_JSON ? 'JSON' : 'ROCKETMQ'
-    const request = { opaque: view.opaque, serializeType } as const
-    connection.send(createResponse(request, responseCode, { remark: message }))
+  /** The slow path. The response is sent with the acknowledgement. */
+  #handle(request: RemotingCommand, connection: Connection): typeof HELD | undefined {
+    const header = sendHeaderOf(request)
+    try {
+      const obstacle = this.#parts.appender.append(request, header, connection)
+      if (obstacle === undefined) return undefined
+      this.#hold(connection, obstacle)
+      return HELD
+    } catch (error) {
+      const { responseCode, message } = storeFailure(error)
+      this.#parts.stats.sendFailures.count(header.topic, responseCode)
+      throw error instanceof StoreError ? new BrokerError(responseCode, message) : error
+    }
   }
 
-  #countFailure({ buffer, topicStart, topicEnd }: SendRequestView, responseCode: number): void {
-    const topic = buffer.toString('utf8', topicStart, topicEnd)
-    this.#parts.stats.sendFailures.count(topic, responseCode)
+  /** @throws {BrokerError} SYSTEM_BUSY when the connection has waited too long */
+  #hold(connection: Connection, obstacle: Obstacle): void {
+    const { backlog, held } = this.#parts
+    if (obstacle === 'flush') backlog.watch()
+    if (obstacle === 'topic') void this.#awaitTopics()
+    held.hold(connection, () => this.#describe(obstacle))
+  }
+
+  #describe(obstacle: Obstacle): string {
+    const { backlog, store } = this.#parts
+    if (obstacle === 'flush') return backlog.describe(performance.now())
+    if (obstacle === 'topic') return 'the topic is new and not durable yet'
+    return `the next segment of the log, of ${store.log.segments.segmentBytes} bytes, is not ready`
+  }
+
+  /** Tries all waiting sends again once the new topics are durable. */
+  async #awaitTopics(): Promise<void> {
+    if (this.#isAwaitingTopics) return
+    this.#isAwaitingTopics = true
+    await this.#parts.admission.settled()
+    this.#isAwaitingTopics = false
+    this.onReady()
   }
 }

@@ -1,17 +1,14 @@
 import { MULTI_TAGS_FLAG } from '../../../engine/format/sys-flag.ts'
 import type { QueueTail } from '../../../engine/log/queue-tail.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
-import type { SendRequestView } from '../../protocol/send-message-scanner.ts'
+import type { SendMessageRequestHeader } from '../../protocol/send-message.ts'
 import type { Connection } from '../../remoting/connection.ts'
 import { BrokerError } from '../base/broker-error.ts'
 import type { TopicSendStats } from '../stats/traffic-stats.ts'
 import type { Topic } from '../topics/topic.ts'
 import { wantsWholeBatches } from '../topics/topic-attributes.ts'
 
-/**
- * What the send path needs to know of a topic. It is made for the first send, and later found by
- * the bytes of its name.
- */
+/** What the send path needs to know of a topic. */
 export class SendTarget {
   readonly name: string
   readonly nameBytes: Buffer
@@ -51,8 +48,8 @@ export class SendTarget {
    * The queue that a request names; a random one when it names none.
    * @throws {BrokerError} INVALID_PARAMETER for a queue that the topic does not have.
    */
-  queueIdFor(view: SendRequestView, connection: Connection): number {
-    const { queueId } = view
+  queueIdFor(header: SendMessageRequestHeader, connection: Connection): number {
+    const { queueId } = header
     if (queueId < 0) return Math.floor(Math.random() * Math.max(1, this.#writeQueueNums))
     if (queueId < this.queueCount) return queueId
     const remark =

@@ -51,6 +51,8 @@ export class BrokerStats implements Capability {
   readonly sendFailures: FailureCounts
   /** Refused pulls, by group. */
   readonly pullFailures: FailureCounts
+  /** Sends of clients that were appended and have not failed since. A batch counts once. */
+  storedSendCount = 0
   #getMissCount = 0
 
   readonly #clusterName: string
@@ -95,6 +97,12 @@ export class BrokerStats implements Capability {
   /** Number of messages that were refused or not written. */
   get putFailedCount(): number {
     return this.sendFailures.total
+  }
+
+  /** Sends have failed after their messages were appended. Their topics are no longer known. */
+  storedSendsFailed(responseCode: number, sendCount: number): void {
+    this.storedSendCount -= sendCount
+    this.sendFailures.count('', responseCode, sendCount)
   }
 
   /** The counters of sends to a topic. Keep them until the topic is deleted. */

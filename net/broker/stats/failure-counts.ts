@@ -9,15 +9,15 @@ export class FailureCounts {
     this.#isKnown = isKnown
   }
 
-  count(name: string, responseCode: number): void {
-    this.total += 1
+  count(name: string, responseCode: number, times = 1): void {
+    this.total += times
     const known = this.#isKnown(name) ? name : ''
     let codes = this.#counts.get(known)
     if (codes === undefined) {
       codes = new Map()
       this.#counts.set(known, codes)
     }
-    codes.set(responseCode, (codes.get(responseCode) ?? 0) + 1)
+    codes.set(responseCode, (codes.get(responseCode) ?? 0) + times)
   }
 
   forget(name: string): void {

@@ -24,6 +24,8 @@ export function statsRows(stats: BrokerStats): RuntimeRows {
     ['putMessageAverageSize', doubleText(byteCount / divisor)],
     ['putLatency99', putTimes.percentileMs(0.99).toFixed(2)],
     ['putLatency999', putTimes.percentileMs(0.999).toFixed(2)],
+    // Java's percentiles have a resolution of 1 ms, which most writes are far below.
+    ['putLatencyBuckets', putTimes.all.text()],
     // This broker has no buffer for dispatching, and does not time pulls.
     ['dispatchMaxBuffer', 0],
     ['getMessageEntireTimeMax', 0],

@@ -30,4 +30,13 @@ export class TimeHistogram {
     }
     return total
   }
+
+  /** The cumulative counts by upper bound in milliseconds: `0.1=17,0.2=20,…,Infinity=21`. */
+  text(): string {
+    const buckets: string[] = []
+    this.cumulate((count) => {
+      buckets.push(`${this.#boundsMs[buckets.length] ?? Number.POSITIVE_INFINITY}=${count}`)
+    })
+    return buckets.join(',')
+  }
 }

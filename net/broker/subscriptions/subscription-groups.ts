@@ -5,7 +5,8 @@
 import { join } from 'node:path'
 import type { Logger } from '../../../engine/base/logger.ts'
 import type { DataVersion } from '../../protocol/data-version.ts'
-import { encodeBody } from '../../protocol/json-shape.ts'
+import { decodeBody, encodeBody } from '../../protocol/json-shape.ts'
+import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import {
   defaultSubscriptionGroup,
@@ -14,7 +15,15 @@ import {
 } from '../../protocol/subscription-group.ts'
 import { BrokerError } from '../base/broker-error.ts'
 import { ConfigFile } from '../base/config-file.ts'
-import { TableVersion } from '../base/table-version.ts'
+import {
+  entriesOf,
+  type PolledMaster,
+  type ReplicatedTable,
+  replaceEntries,
+  type TableKeys,
+} from '../base/table.ts'
+import { TableJournal } from '../base/table-journal.ts'
+import { pollVersioned, TableVersion } from '../base/table-version.ts'
 import { PERM_READ } from '../topics/permission.ts'
 import { flawOfGroupName } from '../topics/topic-validator.ts'
 
@@ -36,13 +45,16 @@ export function isSystemGroup(group: string): boolean {
   return group.startsWith(SYSTEM_GROUP_PREFIX)
 }
 
-export class SubscriptionGroups {
+export class SubscriptionGroups implements ReplicatedTable {
+  readonly kind = 'decisions'
+  readonly name = 'groups'
+  readonly journal = new TableJournal()
   readonly #file: ConfigFile<SubscriptionGroupTable>
   readonly #mayCreate: () => boolean
   readonly #logger: Logger
   readonly #groups = new Map<string, SubscriptionGroupConfig>()
   readonly #version = new TableVersion()
-  #forbidden: SubscriptionGroupTable['forbiddenTable'] = new Map()
+  readonly #forbidden: SubscriptionGroupTable['forbiddenTable']
 
   /**
    * @param mayCreate whether unknown groups are created when they are first used
@@ -67,7 +79,7 @@ export class SubscriptionGroups {
     for (const group of SYSTEM_GROUPS) this.#groups.set(group, defaultSubscriptionGroup(group))
     const saved = this.#file.load()
     for (const [name, config] of saved?.subscriptionGroupTable ?? []) this.#groups.set(name, config)
-    this.#forbidden = saved?.forbiddenTable ?? this.#forbidden
+    this.#forbidden = saved?.forbiddenTable ?? new Map()
     this.#version.restore(saved?.dataVersion)
   }
 
@@ -130,29 +142,49 @@ export class SubscriptionGroups {
     else topics.set(topic, forbidden)
     if (topics.size === 0) this.#forbidden.delete(group)
     else this.#forbidden.set(group, topics)
-    this.#changed()
+    this.#changed(group)
   }
 
   put(config: SubscriptionGroupConfig): void {
     this.#groups.set(config.groupName, config)
-    this.#changed(config.groupName)
+    this.#changed(config.groupName, config.groupName)
   }
 
   /** @returns false when the group does not exist. */
   remove(group: string): boolean {
     if (!this.#groups.delete(group)) return false
     this.#forbidden.delete(group)
-    this.#changed()
+    this.#changed(group)
     return true
   }
 
-  /** Replaces the table by the one of the master. */
-  adopt({ subscriptionGroupTable, forbiddenTable, dataVersion }: SubscriptionGroupTable): void {
-    this.#groups.clear()
-    for (const [name, config] of subscriptionGroupTable) this.#groups.set(name, config)
-    this.#forbidden = forbiddenTable
-    this.#changed()
-    this.#version.restore(dataVersion)
+  snapshot(keys: TableKeys): Buffer {
+    return encodeBody(SubscriptionGroupTable, {
+      dataVersion: this.dataVersion,
+      forbiddenTable: entriesOf(this.#forbidden, keys),
+      subscriptionGroupTable: entriesOf(this.#groups, keys),
+    })
+  }
+
+  adopt(snapshot: Buffer, keys: TableKeys): void {
+    const adopted = decodeBody(SubscriptionGroupTable, snapshot)
+    const { subscriptionGroupTable: groups, forbiddenTable: forbidden } = adopted
+    const isPlain = (group: string) => {
+      return groups.has(group) && !forbidden.has(group) && !this.#forbidden.has(group)
+    }
+    for (const group of keys ?? [undefined]) {
+      this.#file.noteChange(group !== undefined && isPlain(group) ? group : undefined)
+    }
+    replaceEntries(this.#groups, groups, keys)
+    replaceEntries(this.#forbidden, forbidden, keys)
+    this.#version.restore(adopted.dataVersion)
+  }
+
+  poll(master: PolledMaster): Promise<Buffer | undefined> {
+    return pollVersioned(master, this.dataVersion, {
+      code: RequestCode.GET_ALL_SUBSCRIPTIONGROUP_CONFIG,
+      smallPage: { groupSeq: '0', maxGroupNum: '1' },
+    })
   }
 
   /**
@@ -171,10 +203,11 @@ export class SubscriptionGroups {
     }
   }
 
-  /** @param group the only one that was added or changed. @default anything may differ */
-  #changed(group?: string): void {
+  /** @param entry see {@link ConfigFile.noteChange} */
+  #changed(group: string, entry?: string): void {
     this.#version.next()
-    this.#file.noteChange(group)
+    this.#file.noteChange(entry)
+    this.journal.note(group)
     void this.save()
   }
 }

@@ -15,8 +15,7 @@ import {
 import { createResponse, type RemotingCommand } from '../../remoting/remoting-command.ts'
 import { attributeChangesOf, changedAttributes } from '../base/attributes.ts'
 import { BrokerError } from '../base/broker-error.ts'
-import type { Route } from '../base/routes.ts'
-import { type SavedTable, savedResponse } from '../base/saved-response.ts'
+import type { Capability } from '../base/capability.ts'
 import { pageOf } from '../base/table-page.ts'
 import { validateGroupName } from '../topics/topic-validator.ts'
 import { GROUP_ATTRIBUTES } from './group-attributes.ts'
@@ -24,45 +23,47 @@ import type { SubscriptionGroups } from './subscription-groups.ts'
 
 export interface SubscriptionRouteParts {
   readonly groups: SubscriptionGroups
-  readonly offsets: SavedTable & { removeGroup(group: string): void }
+  readonly offsets: { removeGroup(group: string): void }
   readonly stats: { forgetGroup(group: string): void }
 }
 
-export function subscriptionRoutes(parts: SubscriptionRouteParts): readonly Route[] {
+export function subscriptionRoutes(parts: SubscriptionRouteParts): Capability {
   const { groups } = parts
-  return [
-    [RequestCode.UPDATE_AND_CREATE_SUBSCRIPTIONGROUP, (request) => putGroup(groups, request)],
-    [RequestCode.UPDATE_AND_CREATE_SUBSCRIPTIONGROUP_LIST, (request) => putGroups(groups, request)],
-    [RequestCode.DELETE_SUBSCRIPTIONGROUP, (request) => deleteGroup(parts, request)],
-    [RequestCode.GET_ALL_SUBSCRIPTIONGROUP_CONFIG, (request) => allGroups(groups, request)],
-    [RequestCode.GET_SUBSCRIPTIONGROUP_CONFIG, (request) => oneGroup(groups, request)],
-    [RequestCode.UPDATE_AND_GET_GROUP_FORBIDDEN, (request) => permitRead(groups, request)],
-  ]
+  return {
+    tables: [groups],
+    decisionRoutes: [
+      [RequestCode.UPDATE_AND_CREATE_SUBSCRIPTIONGROUP, (request) => putGroup(groups, request)],
+      [
+        RequestCode.UPDATE_AND_CREATE_SUBSCRIPTIONGROUP_LIST,
+        (request) => putGroups(groups, request),
+      ],
+      [RequestCode.DELETE_SUBSCRIPTIONGROUP, (request) => deleteGroup(parts, request)],
+      [RequestCode.UPDATE_AND_GET_GROUP_FORBIDDEN, (request) => permitRead(groups, request)],
+    ],
+    routes: [
+      [RequestCode.GET_ALL_SUBSCRIPTIONGROUP_CONFIG, (request) => allGroups(groups, request)],
+      [RequestCode.GET_SUBSCRIPTIONGROUP_CONFIG, (request) => oneGroup(groups, request)],
+    ],
+  }
 }
 
-async function putGroup(
-  groups: SubscriptionGroups,
-  request: RemotingCommand,
-): Promise<RemotingCommand> {
+function putGroup(groups: SubscriptionGroups, request: RemotingCommand): RemotingCommand {
   return putAll(groups, request, [decodeBody(SubscriptionGroupConfig, request.body)])
 }
 
-async function putGroups(
-  groups: SubscriptionGroups,
-  request: RemotingCommand,
-): Promise<RemotingCommand> {
+function putGroups(groups: SubscriptionGroups, request: RemotingCommand): RemotingCommand {
   return putAll(groups, request, decodeBody(SubscriptionGroupList, request.body).groupConfigList)
 }
 
 /** Creates or changes groups: all of them, or none if one of them is invalid. */
-async function putAll(
+function putAll(
   groups: SubscriptionGroups,
   request: RemotingCommand,
   asked: readonly SubscriptionGroupConfig[],
-): Promise<RemotingCommand> {
+): RemotingCommand {
   const configs = asked.map((config) => changedConfig(groups, config))
   for (const config of configs) groups.put(config)
-  return savedResponse(request, groups)
+  return createResponse(request, ResponseCode.SUCCESS)
 }
 
 function changedConfig(
@@ -75,15 +76,15 @@ function changedConfig(
   return { ...config, attributes: changedAttributes(GROUP_ATTRIBUTES, current, changes) }
 }
 
-async function deleteGroup(
+function deleteGroup(
   { groups, offsets, stats }: SubscriptionRouteParts,
   request: RemotingCommand,
-): Promise<RemotingCommand> {
+): RemotingCommand {
   const header = decodeHeader(DeleteSubscriptionGroupRequestHeader, request.extFields)
   groups.remove(header.groupName)
   stats.forgetGroup(header.groupName)
   if (header.cleanOffset) offsets.removeGroup(header.groupName)
-  return savedResponse(request, groups, offsets)
+  return createResponse(request, ResponseCode.SUCCESS)
 }
 
 function allGroups(groups: SubscriptionGroups, request: RemotingCommand): RemotingCommand {
@@ -122,14 +123,11 @@ function oneGroup(groups: SubscriptionGroups, request: RemotingCommand): Remotin
  * Allows or forbids a group to read a topic. Java's broker forgets at a restart what was allowed
  * again.
  */
-async function permitRead(
-  groups: SubscriptionGroups,
-  request: RemotingCommand,
-): Promise<RemotingCommand> {
+function permitRead(groups: SubscriptionGroups, request: RemotingCommand): RemotingCommand {
   const header = decodeHeader(UpdateGroupForbiddenRequestHeader, request.extFields)
   const { group, topic, readable } = header
   if (readable !== undefined) groups.permitRead(group, topic, readable)
-  const response = await savedResponse(request, groups)
+  const response = createResponse(request, ResponseCode.SUCCESS)
   response.body = encodeBody(GroupForbidden, {
     group,
     readable: groups.mayRead(group, topic),

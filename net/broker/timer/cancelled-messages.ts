@@ -1,5 +1,5 @@
 /**
- * The keys of recalled messages whose slots are not done yet.
+ * The keys (`timed-key.ts`) of recalled messages whose slots are not done yet.
  *
  * After a broker was down for long, a tombstone may be read before a copy of its message is entered
  * into the wheel, which then goes to a later slot. So the keys of a slot are forgotten when all
@@ -36,7 +36,7 @@ export class CancelledMessages {
 
   /** Whether the message of a record is recalled. */
   covers(record: TimedRecord, physicalOffset: number): boolean {
-    const recall = this.#recalls.get(record.uniqueKey ?? '')
+    const recall = this.#recalls.get(record.key)
     return recall !== undefined && (record.isCopy || physicalOffset < recall.physicalOffset)
   }
 
@@ -56,7 +56,7 @@ export class CancelledMessages {
 
   /** A message is entered into the slot of a second. */
   noteMessage(record: TimedRecord, physicalOffset: number, second: number): void {
-    const recall = this.#recalls.get(record.uniqueKey ?? '')
+    const recall = this.#recalls.get(record.key)
     if (recall === undefined || !this.covers(record, physicalOffset)) return
     recall.second = Math.max(second, recall.second)
   }

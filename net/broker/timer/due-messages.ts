@@ -29,11 +29,12 @@ import {
 import { setProperties, setQueue, sourceOfRecord } from '../base/message-source.ts'
 import type { OriginalMessage } from '../base/original-message.ts'
 import type { PutPlace } from '../base/put-hooks.ts'
+import { DISPENSABLE_PROPERTIES, shrinkToFit } from '../base/stored-again.ts'
 import type { CancelledMessages } from './cancelled-messages.ts'
 import type { FinishedMessages } from './finished-messages.ts'
 import type { MovedMessages } from './moved-messages.ts'
 import { TimedRecord } from './timed-record.ts'
-import { WheelTimes } from './wheel-times.ts'
+import { WHEEL_TIMES, WheelTimes } from './wheel-times.ts'
 
 /** Slots are loaded in steps of this many messages, so that requests are served in between. */
 const LOADED_PER_TICK = 2048
@@ -49,6 +50,7 @@ const DISK_FAILURES_MAX = 3
 const DISK_READS_MAX = 8
 
 const TOPIC_BYTES = Buffer.from(TIMER_TOPIC)
+const DISPENSABLE_AT_DELIVERY = [...WHEEL_TIMES, ...DISPENSABLE_PROPERTIES]
 
 export interface DueMessagesParts {
   readonly store: ThreadedStore
@@ -65,6 +67,8 @@ export interface DueMessagesParts {
   readonly hasCaughtUp: () => boolean
   /** Queue offset up to which the messages of the timer topic are in the wheel. */
   readonly enteredOffset: () => number
+  /** Called when slots were passed. */
+  readonly onPassed: () => void
   /** Returns the queue of the timer topic, because a message is about to be stored there. */
   readonly place: () => PutPlace
 }
@@ -124,18 +128,20 @@ export class DueMessages implements DeliverySource {
   }
 
   #pass(): void {
-    const { store, slots, cancelled, finished, enteredOffset } = this.#parts
+    const { store, slots, cancelled, finished, enteredOffset, hasCaughtUp, onPassed } = this.#parts
     cancelled.noteEntered(enteredOffset())
-    if (!slots.pass(Date.now())) return
+    if (!slots.pass(this.#parts.store.log.clock())) return
     cancelled.noteDone(slots.nextSecond, store.maxQueueOffset(TIMER_TOPIC, 0))
-    finished.forgetBefore(slots.nextSecond)
+    // Messages that are not entered yet may be among the finished ones, whatever their slot.
+    if (hasCaughtUp()) finished.forgetBefore(slots.nextSecond)
+    onPassed()
   }
 
   /** Loads the slots of the next seconds. */
   #load(): LoadStep {
     const { slots, logger } = this.#parts
     try {
-      const step = slots.load(Date.now(), LOADED_PER_TICK)
+      const step = slots.load(this.#parts.store.log.clock(), LOADED_PER_TICK)
       if (step === LoadStep.COLD) this.#readFromDisk([slots.coldRange])
       return step
     } catch (error) {
@@ -178,19 +184,22 @@ export class DueMessages implements DeliverySource {
   }
 
   #deliverRecord(bytes: Buffer, scheduler: DeliveryScheduler): DeliverOutcome | undefined {
-    const { slots, cancelled, finished } = this.#parts
+    const { slots, cancelled, finished, original } = this.#parts
     const next = this.#next
     const record = this.#record
+    if (original.isOrphaned(bytes, this.#view)) {
+      slots.drop()
+      scheduler.countSkipped()
+      return undefined
+    }
     const isTombstone = next.weight < 0
     if (isTombstone || !cancelled.isEmpty || !finished.isEmpty) {
       record.read(bytes, this.#view)
       // Also one that is stored again: its message may be due before the copy is entered.
       const { kind, physicalOffset } = next
-      if (isTombstone) {
-        cancelled.add(record.cancelledKey ?? '', this.#lastSecond(), physicalOffset)
-      }
+      if (isTombstone) cancelled.add(record.key, this.#lastSecond(), physicalOffset)
       const isDelivery = kind === DueKind.DELIVER
-      if (isDelivery && cancelled.isUndecided(record.uniqueKey ?? '')) return this.#waitFor(1)
+      if (isDelivery && cancelled.isUndecided(record.key)) return this.#waitFor(1)
       const isCancelled = isDelivery && cancelled.covers(record, physicalOffset)
       const isOver = kind === DueKind.TOMBSTONE || isCancelled
       if (isOver || finished.has(record, this.#view)) {
@@ -216,8 +225,9 @@ export class DueMessages implements DeliverySource {
     const target = original.take(bytes, this.#view)
     if (target === undefined)
       return this.#lose('it has no valid REAL_TOPIC and REAL_QID', scheduler)
-    this.#times.addTo(original.source, this.#next.writtenMs, Date.now())
+    this.#times.addTo(original.source, this.#next.writtenMs, this.#parts.store.log.clock())
     const { log } = this.#parts.store
+    shrinkToFit(original.source, log, DISPENSABLE_AT_DELIVERY)
     const logOffset = log.appendedOffset
     const outcome = scheduler.append(this, original.source, target.tail)
     if (outcome !== AppendOutcome.APPENDED) return this.#refused(outcome, scheduler)
@@ -237,6 +247,7 @@ export class DueMessages implements DeliverySource {
     properties.set(PropertyName.TIMER_ROLL_TIMES, String(rollTimes))
     setProperties(source, encodeProperties(properties))
     setQueue(source, TOPIC_BYTES, 0)
+    shrinkToFit(source, store.log, DISPENSABLE_PROPERTIES)
     const { tail, stats } = place()
     const logOffset = store.log.appendedOffset
     const outcome = scheduler.append(this, source, tail)
@@ -255,8 +266,8 @@ export class DueMessages implements DeliverySource {
       case AppendOutcome.READ_ONLY:
         return DeliverOutcome.IDLE
       default:
-        // It was stored when maxMessageSize was larger. Keeping it would block all others.
-        return this.#lose('it is longer than maxMessageSize allows now', scheduler)
+        // It was stored without room to grow, by RocketMQ. Keeping it would block all others.
+        return this.#lose('it does not fit into a record or a segment', scheduler)
     }
   }
 
@@ -264,7 +275,7 @@ export class DueMessages implements DeliverySource {
     const { slots, logger } = this.#parts
     const { physicalOffset } = this.#next
     this.#diskFailureCount = 0
-    logger.error(`the timed message at offset ${physicalOffset} is not delivered: ${why}`)
+    logger.error(`the scheduled message at offset ${physicalOffset} is not delivered: ${why}`)
     slots.drop()
     scheduler.countSkipped()
   }
@@ -297,7 +308,7 @@ export class DueMessages implements DeliverySource {
     this.#parts.store.warm(ranges).then(
       () => this.#resume(0),
       (error: unknown) => {
-        this.#parts.logger.error(`cannot read timed messages: ${describeError(error)}`)
+        this.#parts.logger.error(`cannot read scheduled messages: ${describeError(error)}`)
         // A mapped page that the disk cannot return is never touched: that would end the process.
         this.#diskReadCount = 0
         this.#diskFailureCount += 1

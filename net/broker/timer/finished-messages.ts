@@ -1,8 +1,10 @@
 /**
- * The messages that an earlier process delivered after it had last saved how far it was. They are
- * found in the commit log, so that none comes twice after a kill.
+ * The messages that an earlier master delivered after its last progress. They are found in the
+ * commit log, so that none comes twice after a kill or a failover.
  */
-import type { FileSystem } from '../../../engine/file/file-system.ts'
+import { setImmediate as nextTick } from 'node:timers/promises'
+import { KIB } from '../../../engine/base/units.ts'
+import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
 import type { RecordView } from '../../../engine/format/record-decoder.ts'
 import { SECOND_MS } from '../../../engine/format/timer-format.ts'
 import { LogScanner, ScanStep } from '../../../engine/log/log-scanner.ts'
@@ -12,6 +14,9 @@ import { TIMER_TOPIC } from '../../protocol/system-topics.ts'
 import type { DeliveredElsewhere } from './delivered-elsewhere.ts'
 import { TimedRecord } from './timed-record.ts'
 
+/** Bytes of the log that are read before other work gets its turn. */
+const BYTES_PER_TICK = 512 * KIB
+
 export class FinishedMessages {
   /** With the place of the newest copy in the commit log. */
   readonly #keys = new Map<string, number>()
@@ -19,16 +24,26 @@ export class FinishedMessages {
    * The last slot with one of them. It can lie after the start of this process, when the clock was
    * set back in between.
    */
-  #lastSecond: number
+  #lastSecond = 0
   #scannedFrom = Number.POSITIVE_INFINITY
   /** Waiting messages before this offset were stored again, see `MovedMessages`. */
   movedOffset = 0
   #elsewhere: DeliveredElsewhere | undefined
+  #isStopped = false
 
   /** @param elsewhere messages that another broker delivered. @default none */
-  constructor(startMs: number, elsewhere?: DeliveredElsewhere) {
+  begin(startMs: number, elsewhere?: DeliveredElsewhere): void {
     this.#lastSecond = secondOf(startMs)
     this.#elsewhere = elsewhere
+  }
+
+  get isStopped(): boolean {
+    return this.#isStopped
+  }
+
+  /** Ends the {@link scan}. */
+  stop(): void {
+    this.#isStopped = true
   }
 
   /** A place in the commit log before every copy of such a message; infinite without any. */
@@ -45,8 +60,7 @@ export class FinishedMessages {
    * send a message that it received once more, with the same key: that one has no copy after it.
    */
   has(record: TimedRecord, { physicalOffset, queueOffset }: RecordView): boolean {
-    const { uniqueKey, rollTimes, cancelledKey } = record
-    const copyOffset = this.#keys.get(nameOf(uniqueKey, rollTimes, cancelledKey)) ?? 0
+    const copyOffset = this.#keys.get(nameOf(record, record.rollTimes)) ?? 0
     return copyOffset > physicalOffset || this.#isElsewhere(record.slotMs, queueOffset)
   }
 
@@ -64,16 +78,22 @@ export class FinishedMessages {
   }
 
   /** Looks through the commit log from `fromOffset` on, which is the start of a record. */
-  scan(files: FileSystem, { log, layout }: ThreadedStore, fromOffset: number): void {
+  async scan({ log, layout }: ThreadedStore, fromOffset: number): Promise<void> {
     const { segmentBytes, startOffset } = log.segments
     const location = { directory: layout.logFolders, segmentBytes }
-    const scanner = new LogScanner(files, location, { checkCrc: false })
+    const scanner = new LogScanner(nodeFileSystem(), location, { checkCrc: false })
     const timerTopic = Buffer.from(TIMER_TOPIC)
     const record = new TimedRecord()
     const end = log.writtenOffset
     this.#scannedFrom = fromOffset
     try {
-      for (let offset = Math.max(fromOffset, startOffset); offset < end; ) {
+      let offset = Math.max(fromOffset, startOffset)
+      let pauseOffset = offset + BYTES_PER_TICK
+      while (offset < end && !this.#isStopped) {
+        if (offset >= pauseOffset) {
+          await nextTick()
+          pauseOffset = offset + BYTES_PER_TICK
+        }
         const step = scanner.at(offset, end)
         if (step === ScanStep.SEGMENT_END) offset = scanner.segmentEnd(offset)
         else if (step !== ScanStep.RECORD) return
@@ -82,8 +102,7 @@ export class FinishedMessages {
           offset += view.totalBytes
           record.read(buffer, view)
           if (!record.isTimed) continue
-          const { uniqueKey, cancelledKey, rollTimes } = record
-          const { movedFrom } = record
+          const { movedFrom, rollTimes } = record
           const isWaiting = timerTopic.compare(buffer, view.topicStart, view.topicEnd) === 0
           // Delivered messages keep the property, and may be sent on to another broker.
           if (isWaiting && movedFrom !== undefined) {
@@ -92,7 +111,7 @@ export class FinishedMessages {
           // A message that was stored again has replaced the one before.
           const times = isWaiting ? rollTimes - 1 : rollTimes
           if (times >= 0) {
-            this.#keys.set(nameOf(uniqueKey, times, cancelledKey), view.physicalOffset)
+            this.#keys.set(nameOf(record, times), view.physicalOffset)
             this.#lastSecond = Math.max(this.#lastSecond, secondOf(record.slotMs) || 0)
           }
         }
@@ -103,7 +122,7 @@ export class FinishedMessages {
   }
 }
 
-/** A tombstone has the unique key of the message that it cancels. */
-function nameOf(key: string | undefined, rollTimes: number, cancelledKey?: string): string {
-  return `${cancelledKey === undefined ? '' : 'cancel '}${rollTimes} ${key}`
+/** A tombstone has the key of the message that it cancels. */
+function nameOf({ key, isTombstone }: TimedRecord, rollTimes: number): string {
+  return `${isTombstone ? 'cancel ' : ''}${rollTimes} ${key}`
 }

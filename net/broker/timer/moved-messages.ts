@@ -27,8 +27,11 @@ import {
   type DeliverySource,
 } from '../base/delivery-scheduler.ts'
 import { setProperties, setQueue, sourceOfRecord } from '../base/message-source.ts'
+import type { OriginalMessage } from '../base/original-message.ts'
 import type { PutPlace } from '../base/put-hooks.ts'
+import { DISPENSABLE_PROPERTIES, shrinkToFit } from '../base/stored-again.ts'
 import { MOVED_FROM } from './timed-record.ts'
+import type { TimerMetrics } from './timer-metrics.ts'
 
 /** Pause while the next messages are about to be delivered, and after failures. */
 const RETRY_MS = 200
@@ -43,7 +46,11 @@ export interface MovedMessagesParts {
   readonly storeHost: Buffer
   /** Whether all messages of the timer topic are entered into the wheel. */
   readonly areAllEntered: () => boolean
+  /** False on a slave, which waits until its master has moved the messages. */
+  readonly mayCopy: () => boolean
+  readonly original: Pick<OriginalMessage, 'isOrphaned'>
   readonly place: () => PutPlace
+  readonly metrics: Pick<TimerMetrics, 'discount'>
 }
 
 export class MovedMessages implements DeliverySource {
@@ -56,6 +63,8 @@ export class MovedMessages implements DeliverySource {
   /** {@link #offset} up to which all copies are written. */
   #writtenOffset: number
   #wantedEnd = 0
+  /** Entries whose copies are not written yet. Each copy then counts instead of its entry. */
+  #copied: (readonly [topicHash: number, weight: number])[] = []
   /** Bytes of the copies for the segment that is to be deleted. */
   #copiedBytes = 0
   #timer: NodeJS.Timeout | undefined
@@ -72,6 +81,12 @@ export class MovedMessages implements DeliverySource {
   /** Entries for messages before this offset are void, because there are copies. */
   get offset(): number {
     return this.#writtenOffset
+  }
+
+  /** Another master has moved the messages before an offset. */
+  raise(offset: number): void {
+    this.#offset = Math.max(this.#offset, offset)
+    this.#writtenOffset = Math.max(this.#writtenOffset, offset)
   }
 
   /** Whether the copy of a message is not written yet: then it has to wait. */
@@ -98,10 +113,13 @@ export class MovedMessages implements DeliverySource {
   }
 
   onWritten(): void {
+    for (const [topicHash, weight] of this.#copied) this.#parts.metrics.discount(topicHash, weight)
+    this.#copied = []
     this.#writtenOffset = this.#offset
   }
 
   onTakenBack(): void {
+    this.#copied = []
     this.#offset = this.#writtenOffset
     this.#position = this.#parts.files.log.startPosition
   }
@@ -129,7 +147,7 @@ export class MovedMessages implements DeliverySource {
     const isDone = entry.physicalOffset < this.#offset || second < slots.nextSecond
     if (!isDone) {
       // It will be delivered in a few seconds.
-      if (second < slots.loadSecond) return this.#wait()
+      if (second < slots.loadSecond || !this.#parts.mayCopy()) return this.#wait()
       const outcome = this.#copy(scheduler)
       if (outcome !== undefined) return outcome
     }
@@ -152,19 +170,22 @@ export class MovedMessages implements DeliverySource {
     const view = this.#view
     const verdict = readRecord(bytes, start, start + lengthBytes, view, { checkCrc: true })
     if (verdict !== RecordVerdict.WHOLE) {
-      logger.error(`the timed message at offset ${physicalOffset} is damaged: ${verdict}`)
+      logger.error(`the scheduled message at offset ${physicalOffset} is corrupt: ${verdict}`)
       return undefined
     }
+    if (this.#parts.original.isOrphaned(bytes, view)) return undefined
     const source = sourceOfRecord(bytes, view)
     source.storeHost = storeHost
     const properties = decodeProperties(bytes, view.propertiesStart, view.propertiesEnd)
     properties.set(MOVED_FROM, String(physicalOffset))
     setProperties(source, encodeProperties(properties))
     setQueue(source, TOPIC_BYTES, 0)
+    shrinkToFit(source, store.log, DISPENSABLE_PROPERTIES)
     const outcome = scheduler.appendDespiteShortage(this, source, place().tail)
     if (outcome === AppendOutcome.NOT_READY) return DeliverOutcome.NOT_READY
     if (outcome !== AppendOutcome.APPENDED) return this.#wait()
     this.#copiedBytes += store.log.lastRecordBytes
+    this.#copied.push([this.#entry.realTopicHash, this.#entry.isTombstone ? -1 : 1])
     this.#offset = physicalOffset + 1
     return undefined
   }
@@ -191,7 +212,7 @@ export class MovedMessages implements DeliverySource {
     store.warm(ranges).then(
       () => scheduler.schedule(this),
       (error: unknown) => {
-        logger.error(`cannot read timed messages: ${describeError(error)}`)
+        logger.error(`cannot read scheduled messages: ${describeError(error)}`)
         this.#wait()
       },
     )

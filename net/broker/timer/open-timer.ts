@@ -1,4 +1,4 @@
-/** Opens the timer's files, and finds out what an earlier process did after its last save. */
+/** Opens the timer's files, and finds where the deliveries after a save begin. */
 import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
 import {
   createRecordView,
@@ -9,14 +9,6 @@ import type { TimerCheck } from '../../../engine/format/timer-format.ts'
 import { TimerFiles } from '../../../engine/timer/timer-files.ts'
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
 import { TIMER_TOPIC } from '../../protocol/system-topics.ts'
-import { readDeliveredElsewhere } from './delivered-elsewhere.ts'
-import { FinishedMessages } from './finished-messages.ts'
-
-export interface OpenedTimer {
-  readonly files: TimerFiles
-  /** Messages that are delivered already. */
-  readonly finished: FinishedMessages
-}
 
 /**
  * Whether the store has or had messages with a delivery time. RocketMQ makes a wheel without them,
@@ -26,10 +18,10 @@ export function hasTimer(store: ThreadedStore): boolean {
   return store.maxQueueOffset(TIMER_TOPIC, 0) > 0
 }
 
-export function openTimer(store: ThreadedStore, nowMs: number, logFileBytes: number): OpenedTimer {
+export function openTimerFiles(store: ThreadedStore, logFileBytes: number): TimerFiles {
   const files = nodeFileSystem()
   const view = createRecordView()
-  const timerFiles = new TimerFiles(
+  return new TimerFiles(
     { files, layout: store.layout, logFileBytes },
     {
       endOffset: store.log.writtenOffset,
@@ -43,18 +35,12 @@ export function openTimer(store: ThreadedStore, nowMs: number, logFileBytes: num
       },
     },
   )
-  const finished = new FinishedMessages(nowMs, readDeliveredElsewhere(store.layout.work))
-  finished.movedOffset = timerFiles.saved?.movedOffset ?? 0
-  if (store.maxQueueOffset(TIMER_TOPIC, 0) > 0) {
-    finished.scan(files, store, firstDeliveryOffset(store, timerFiles.saved))
-  }
-  return { files: timerFiles, finished }
 }
 
 /** A place in the commit log before all deliveries that are not saved. */
-function firstDeliveryOffset(
+export function firstDeliveryOffset(
   { log }: ThreadedStore,
-  saved: Readonly<TimerCheck> | undefined,
+  saved: Pick<TimerCheck, 'nextSlotMs' | 'commitLogOffset'> | undefined,
 ): number {
   if (saved === undefined) return log.segments.startOffset
   if (saved.commitLogOffset !== undefined) return saved.commitLogOffset

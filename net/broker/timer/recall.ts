@@ -2,11 +2,14 @@
  * RECALL_MESSAGE (370): cancels a message that waits for its delivery time
  * (RecallMessageProcessor).
  *
- * Success means that the message will not be delivered. Java also answers so for messages that it
- * never had or has already delivered.
+ * Success means that the message will not be delivered. Like Java, the broker accepts every handle
+ * whose time is still ahead, whether or not it has such a message. The index only refines this: it
+ * allows a recall in the last second, and makes a repeated recall store nothing.
  */
 import { PropertyName } from '../../../engine/format/message-const.ts'
 import type { StoredMessage } from '../../../engine/format/stored-message.ts'
+import { SECOND_MS } from '../../../engine/format/timer-format.ts'
+import { secondOf } from '../../../engine/timer/timer-wheel.ts'
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
 import { decodeHeader, encodeHeaderFields } from '../../protocol/header-table.ts'
 import {
@@ -22,14 +25,19 @@ import type { Connection } from '../../remoting/connection.ts'
 import { createResponse, type RemotingCommand } from '../../remoting/remoting-command.ts'
 import { BrokerError } from '../base/broker-error.ts'
 import { connectionState } from '../base/connection-state.ts'
+import { assertDurable, type Durability } from '../base/durability.ts'
 import type { MessageWriter } from '../base/message-writer.ts'
 import { messagesByKey } from '../base/messages-by-key.ts'
 import { whenCaughtUp } from '../base/reput-wait.ts'
 import type { Route } from '../base/routes.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import type { TopicConfigs } from '../topics/topic-configs.ts'
+import type { TopicDeletions } from '../topics/topic-deletions.ts'
+import { slotMsOf } from './delivery-time.ts'
+import { isTombstone, timedKey, timedKeyOf } from './timed-key.ts'
+import { MOVED_FROM } from './timed-record.ts'
 import type { TimerService } from './timer-service.ts'
-import { storeTombstone } from './tombstone.ts'
+import { type Canceller, isTimedWaiting, storeTombstone } from './tombstone.ts'
 
 /** Messages with the same unique key: resent ones, tombstones, and copies of those due late. */
 const MATCHES_MAX = 64
@@ -38,6 +46,8 @@ export interface RecallParts {
   readonly config: BrokerConfig
   readonly store: ThreadedStore
   readonly topics: TopicConfigs
+  readonly deletions: Pick<TopicDeletions, 'offsetOf'>
+  readonly durability: Pick<Durability, 'whenDurable'>
   readonly writer: MessageWriter
   readonly timer: TimerService
 }
@@ -64,33 +74,57 @@ async function recall(
   if (handle === undefined) throw refused('recall handle is invalid')
   if (handle.topic !== header.topic) throw refused('topic not match')
   if (handle.brokerName !== config.brokerName) throw refused('broker service not available')
-  const waiting = await find(parts, handle)
-  if (waiting === undefined) throw refused('the message is delivered or does not exist')
-  const canceller = {
-    group: header.producerGroup ?? '',
-    bornHost: connectionState(connection).bornHost,
-  }
-  await storeTombstone(parts, { ...handle, waiting }, canceller, () => {
-    return refused('the message is delivered')
-  })
+  const { bornHost } = connectionState(connection)
+  await cancel(parts, handle, { group: header.producerGroup ?? '', bornHost })
   const extFields = encodeHeaderFields(RecallMessageResponseHeader, { msgId: handle.messageId })
   return createResponse(request, ResponseCode.SUCCESS, { extFields })
 }
 
-/** Finds the newest copy of a message. */
+/** @throws {BrokerError} ILLEGAL_OPERATION when it is too late */
+async function cancel(
+  parts: RecallParts,
+  handle: RecallHandle,
+  canceller: Canceller,
+): Promise<void> {
+  const { config, deletions, durability, store, timer } = parts
+  const records = await find(store, handle)
+  const decisive = records.find((record) => isTombstone(record) || !isCopy(record))
+  if (decisive !== undefined && isTombstone(decisive)) {
+    // The earlier recall may have timed out while it waited for the disk or a slave.
+    assertDurable(await durability.whenDurable(store.log.appendedOffset))
+    return
+  }
+  const newest = records.find((record) => !isTombstone(record))
+  if (newest === undefined) {
+    const leftMs = () => handle.timestampMs - store.log.clock()
+    if (leftMs() > config.timerMaxDelaySeconds * SECOND_MS) throw refused('timestamp invalid')
+    // After the clock was set back, a slot may be done before its time.
+    const isWaiting = () =>
+      leftMs() > 0 && secondOf(slotMsOf(handle.timestampMs)) >= timer.nextSecond
+    const late = () => refused('the delivery time has passed, or is less than a second away')
+    await storeTombstone(parts, { ...handle, isWaiting }, canceller, late)
+    return
+  }
+  const isWaiting = () => isTimedWaiting(timer, newest)
+  // It was dropped with its topic. A tombstone would count against the next topic of that name.
+  if (newest.physicalOffset < deletions.offsetOf(handle.topic) && isWaiting()) return
+  const late = () => refused('the message is delivered')
+  await storeTombstone(parts, { ...handle, isWaiting }, canceller, late)
+}
+
+/** Finds the copies and tombstones of a message in the index, newest first. */
 async function find(
-  { store }: RecallParts,
-  { topic, messageId }: RecallHandle,
-): Promise<StoredMessage | undefined> {
+  store: ThreadedStore,
+  { topic, messageId, timestampMs }: RecallHandle,
+): Promise<StoredMessage[]> {
   await whenCaughtUp(store)
+  const key = timedKey(topic, slotMsOf(timestampMs), messageId)
   const messages = await messagesByKey(store, TIMER_TOPIC, messageId, MATCHES_MAX)
-  return messages.find(({ properties }) => {
-    return (
-      properties.get(PropertyName.UNIQ_CLIENT_MESSAGE_ID_KEYIDX) === messageId &&
-      properties.get(PropertyName.REAL_TOPIC) === topic &&
-      !properties.has(PropertyName.TIMER_DEL_UNIQKEY)
-    )
-  })
+  return messages.filter((message) => timedKeyOf(message) === key)
+}
+
+function isCopy({ properties }: StoredMessage): boolean {
+  return properties.has(PropertyName.TIMER_ROLL_TIMES) || properties.has(MOVED_FROM)
 }
 
 function refused(why: string): BrokerError {

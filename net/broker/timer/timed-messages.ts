@@ -3,13 +3,14 @@
  * queue that they are for, and the second and millisecond of their delivery
  * (HookUtils.transformTimerMessage).
  */
+import { PROPERTIES_MAX_BYTES } from '../../../engine/format/record-format.ts'
 import { SECOND_MS } from '../../../engine/format/timer-format.ts'
 import { encodeRecallHandle } from '../../protocol/recall-message.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { RETRY_PREFIX, TIMER_TOPIC } from '../../protocol/system-topics.ts'
 import { BrokerError } from '../base/broker-error.ts'
 import { setQueue } from '../base/message-source.ts'
-import type { PutHook, PutMessage, PutPlace } from '../base/put-hooks.ts'
+import type { FastHook, FastPut, PutMessage, PutPlace } from '../base/put-hooks.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import { slotMsOf } from './delivery-time.ts'
 import { TimedProperties } from './timed-properties.ts'
@@ -17,6 +18,8 @@ import { TimedProperties } from './timed-properties.ts'
 const TOPIC_BYTES = Buffer.from(TIMER_TOPIC)
 /** The handle names a time in the slot, not its start, which would belong to the slot before. */
 const HANDLE_MS = 1
+/** Leaves room for TIMER_ROLL_TIMES and TIMER_MOVED_FROM, which a waiting message may get. */
+const PROPERTIES_BYTES_MAX = PROPERTIES_MAX_BYTES - 64
 
 export interface TimedMessagesParts {
   readonly config: Pick<BrokerConfig, 'brokerName' | 'timerMaxDelaySeconds' | 'timerWheelEnable'>
@@ -24,9 +27,12 @@ export interface TimedMessagesParts {
   readonly nowMs: () => number
   /** Returns the queue of the timer topic, to store a message there that is due at `dueMs`. */
   readonly place: (dueMs: number) => PutPlace
+  /** Whether the timer has its files, so that {@link place} cannot fail. */
+  readonly isRunning: () => boolean
+  readonly announce: (put: FastPut) => void
 }
 
-export class TimedMessages implements PutHook {
+export class TimedMessages implements FastHook {
   readonly #parts: TimedMessagesParts
   readonly #properties = new TimedProperties()
 
@@ -49,7 +55,7 @@ export class TimedMessages implements PutHook {
       throw new BrokerError(ResponseCode.SYSTEM_ERROR, remark)
     }
     const maxMs = config.timerMaxDelaySeconds * SECOND_MS
-    if (!(deliveryMs - now <= maxMs)) {
+    if (!(deliveryMs - now <= maxMs) || (deliveryMs <= now && properties.isTombstone)) {
       const limit = `should not be bigger than the max delay ${maxMs}ms`
       const rest = 'or if set del msg, the delay time should be bigger than the current time'
       const remark = `timer message illegal, the delay time ${limit}; ${rest}`
@@ -60,11 +66,24 @@ export class TimedMessages implements PutHook {
     const topic = source.topic.toString('utf8', source.topicStart, source.topicEnd)
     const messageId = properties.uniqueKey
     properties.addTo(source, deliveryMs, slotMs)
+    if (source.propertiesEnd - source.propertiesStart > PROPERTIES_BYTES_MAX) {
+      const limit = `longer than ${PROPERTIES_BYTES_MAX} bytes`
+      const remark = `the message is illegal: the properties of a scheduled message are ${limit}`
+      throw new BrokerError(ResponseCode.MESSAGE_ILLEGAL, remark)
+    }
     setQueue(source, TOPIC_BYTES, 0)
     if (messageId === undefined || topic.startsWith(RETRY_PREFIX)) return place(deliveryMs)
     const { brokerName } = config
     const timestampMs = slotMs + HANDLE_MS
     const recallHandle = encodeRecallHandle({ topic, brokerName, timestampMs, messageId })
     return { ...place(deliveryMs), recallHandle }
+  }
+
+  fastPlace(): PutPlace | undefined {
+    return this.#parts.isRunning() ? this.#parts.place(Number.POSITIVE_INFINITY) : undefined
+  }
+
+  onFastPut(put: FastPut): void {
+    this.#parts.announce(put)
   }
 }

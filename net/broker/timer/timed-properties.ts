@@ -22,12 +22,14 @@ const TIMES = [
 ] as const
 const DELIVER = 2
 const UNIQUE_KEY = TIMES.length
-const OUT = UNIQUE_KEY + 1
+const DELETE_KEY = UNIQUE_KEY + 1
+const OUT = DELETE_KEY + 1
 /** Properties that clients do not set themselves. A message with one of them takes the slow way. */
 const REPLACED = [PropertyName.REAL_TOPIC, PropertyName.REAL_QUEUE_ID, MOVED_FROM]
 const NAMES = [
   ...TIMES.map(({ name }) => name),
   PropertyName.UNIQ_CLIENT_MESSAGE_ID_KEYIDX,
+  PropertyName.TIMER_DEL_UNIQKEY,
   PropertyName.TIMER_OUT_MS,
   ...REPLACED,
 ]
@@ -55,6 +57,11 @@ export class TimedProperties {
   /** Whether the message was delivered before, and an application sends it on. */
   get isDelivered(): boolean {
     return this.#finder.has(OUT)
+  }
+
+  /** Whether the message cancels another one. */
+  get isTombstone(): boolean {
+    return this.#finder.has(DELETE_KEY)
   }
 
   get uniqueKey(): string | undefined {

@@ -6,6 +6,7 @@ import type { RecordView } from '../../../engine/format/record-decoder.ts'
 import type { TimedMessage } from '../../../engine/timer/timer-slots.ts'
 import { readDecimal } from '../../remoting/decimal.ts'
 import { exactTimeOf } from './delivery-time.ts'
+import { cancelledTimedKey, timedKey } from './timed-key.ts'
 
 /** Our own property: the offset of the message of which this one is a copy. */
 export const MOVED_FROM = 'TIMER_MOVED_FROM'
@@ -32,6 +33,7 @@ export class TimedRecord {
   readonly message: TimedMessage = {
     slotMs: 0,
     dueMs: 0,
+    storedMs: 0,
     physicalOffset: 0,
     recordBytes: 0,
     realTopicHash: 0,
@@ -49,12 +51,13 @@ export class TimedRecord {
   }
 
   /** Fills {@link message}. @returns false when the record has no valid time */
-  describe({ physicalOffset, totalBytes }: RecordView): boolean {
+  describe({ physicalOffset, totalBytes, storeTimestampMs }: RecordView): boolean {
     const { message } = this
     const slotMs = this.#number(OUT)
     if (!(slotMs >= 0)) return false
     message.slotMs = slotMs
     message.dueMs = exactTimeOf(slotMs, this.#number(DELIVER))
+    message.storedMs = storeTimestampMs
     message.physicalOffset = physicalOffset
     message.recordBytes = totalBytes
     message.isTombstone = this.#finder.has(DELETE_KEY)
@@ -62,13 +65,16 @@ export class TimedRecord {
     return true
   }
 
-  /** The key of the message that this tombstone cancels; undefined for any other record. */
-  get cancelledKey(): string | undefined {
-    return this.#text(DELETE_KEY)
+  get isTombstone(): boolean {
+    return this.#finder.has(DELETE_KEY)
   }
 
-  get uniqueKey(): string | undefined {
-    return this.#text(UNIQUE_KEY)
+  /** The {@link timedKey} of the message, or of the message that this tombstone cancels. */
+  get key(): string {
+    const topic = this.realTopic ?? ''
+    const deleteKey = this.#text(DELETE_KEY)
+    if (deleteKey !== undefined) return cancelledTimedKey(topic, this.slotMs, deleteKey)
+    return timedKey(topic, this.slotMs, this.#text(UNIQUE_KEY) ?? '')
   }
 
   get realTopic(): string | undefined {

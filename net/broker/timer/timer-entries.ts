@@ -5,7 +5,7 @@
 import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { MIB } from '../../../engine/base/units.ts'
-import type { TimerSlots } from '../../../engine/timer/timer-slots.ts'
+import type { TimedMessage, TimerSlots } from '../../../engine/timer/timer-slots.ts'
 import { secondOf } from '../../../engine/timer/timer-wheel.ts'
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
 import { TIMER_TOPIC } from '../../protocol/system-topics.ts'
@@ -14,11 +14,16 @@ import {
   type DeliveryScheduler,
   type DeliverySource,
 } from '../base/delivery-scheduler.ts'
+import type { Durability } from '../base/durability.ts'
 import { InternalQueue, QueueStep } from '../base/internal-queue.ts'
+import type { FastPut } from '../base/put-hooks.ts'
+import { AnnouncedMessages } from './announced-messages.ts'
 import type { CancelledMessages } from './cancelled-messages.ts'
 import type { FinishedMessages } from './finished-messages.ts'
+import type { RollWindows } from './roll-windows.ts'
 import { TimedRecord } from './timed-record.ts'
 import type { TimerMetrics } from './timer-metrics.ts'
+import type { TimerProgress } from './timer-progress.ts'
 
 /** Pause after a failure that may pass, or while the wheel has no place, in milliseconds. */
 const RETRY_MS = 500
@@ -34,12 +39,14 @@ const SPACING_MS = 20
 export interface TimerEntriesParts {
   readonly store: ThreadedStore
   readonly scheduler: DeliveryScheduler
+  readonly durability: Pick<Durability, 'irrevocableOffset'>
   readonly slots: TimerSlots
   /** Messages that an earlier process delivered. */
   readonly finished: FinishedMessages
   readonly cancelled: CancelledMessages
   readonly logger: Logger
   readonly metrics: TimerMetrics
+  readonly rolls: RollWindows
   /** Called when messages were entered. */
   readonly onEntered: () => void
 }
@@ -48,8 +55,12 @@ export class TimerEntries implements DeliverySource {
   readonly #parts: TimerEntriesParts
   readonly #queue: InternalQueue
   readonly #record = new TimedRecord()
-  /** Queue offset at the start: the messages before it may have tombstones that are not entered. */
-  readonly #startEndOffset: number
+  readonly #announced = new AnnouncedMessages()
+  /** Queue offset at the promotion: earlier messages may have tombstones that are not entered. */
+  #startEndOffset = Number.POSITIVE_INFINITY
+  /** Messages from here on are not entered yet. Infinite on a master. */
+  #untilOffset = 0
+  #done: Pick<TimerProgress, 'nextSlotMs' | 'queueOffset'> = { nextSlotMs: 0, queueOffset: 0 }
   #timer: NodeJS.Timeout | undefined
   /** It waits after a failure. New messages change nothing about that. */
   #isFailing = false
@@ -60,8 +71,8 @@ export class TimerEntries implements DeliverySource {
   constructor(offset: number, parts: TimerEntriesParts) {
     this.#parts = parts
     const { store, logger } = parts
-    this.#startEndOffset = store.maxQueueOffset(TIMER_TOPIC, 0)
-    const start = Math.min(offset, this.#startEndOffset)
+    const oldest = offset === 0 ? Math.max(0, store.minQueueOffset(TIMER_TOPIC, 0)) : offset
+    const start = Math.min(oldest, store.maxQueueOffset(TIMER_TOPIC, 0))
     const place = { name: 'the timer topic', topic: TIMER_TOPIC, queueId: 0, offset: start }
     this.#queue = new InternalQueue(place, {
       store,
@@ -74,7 +85,24 @@ export class TimerEntries implements DeliverySource {
       isSoon: () => true,
       freshBytes: FRESH_BYTES,
     })
-    parts.scheduler.schedule(this)
+  }
+
+  /** Messages that a master has finished are not entered. */
+  skipDone({ nextSlotMs, queueOffset }: TimerProgress): void {
+    this.#done = { nextSlotMs, queueOffset }
+  }
+
+  /** Enters the messages before a queue offset, as a slave. */
+  enterUntil(offset: number): void {
+    this.#untilOffset = offset
+    if (offset > this.offset && !this.#isFailing) this.#resume(0)
+  }
+
+  /** Enters all messages from now on, as the master. */
+  enterAll(): void {
+    this.#startEndOffset = this.#parts.store.maxQueueOffset(TIMER_TOPIC, 0)
+    this.#untilOffset = Number.POSITIVE_INFINITY
+    this.#resume(0)
   }
 
   /** Queue offset of the next message to enter. */
@@ -82,17 +110,32 @@ export class TimerEntries implements DeliverySource {
     return this.#queue.finishedOffset
   }
 
-  /** Whether all messages are entered that were there at the start. */
+  /** Whether all messages are entered that were there at the promotion. */
   get hasCaughtUp(): boolean {
     return this.offset >= this.#startEndOffset
   }
 
   /** A message is about to be stored in the timer topic, to be delivered at `dueMs`. */
-  noteMessage(dueMs: number): void {
+  noteMessage(dueMs: number, nowMs = this.#parts.store.log.clock()): void {
     if (dueMs < this.#firstDueMs) this.#firstDueMs = dueMs
     if (this.#isClosed || this.#isFailing) return
-    if (dueMs - Date.now() < SOON_MS) this.#parts.scheduler.schedule(this)
+    if (dueMs - nowMs < SOON_MS) this.#parts.scheduler.schedule(this)
     else if (this.#timer === undefined) this.#resume(SPACING_MS)
+  }
+
+  /** The fast path of sends has stored a message in the timer topic. */
+  announce(put: FastPut): void {
+    const { metrics } = this.#parts
+    const topicHash = this.#announced.add(put)
+    if (!metrics.hasTopic(topicHash)) {
+      metrics.noteTopic(topicHash, put.bytes.toString('utf8', put.nameStart, put.nameEnd))
+    }
+    this.noteMessage(put.timeMs, put.storedMs)
+  }
+
+  /** The log has taken messages back. */
+  forgetAnnounced(): void {
+    this.#announced.clear()
   }
 
   deliver(scheduler: DeliveryScheduler): DeliverOutcome {
@@ -124,12 +167,14 @@ export class TimerEntries implements DeliverySource {
    * when the message is due.
    */
   async finish(): Promise<void> {
-    const { store, scheduler } = this.#parts
+    const { store, scheduler, durability } = this.#parts
     const startMs = performance.now()
     this.#firstDueMs = Number.NEGATIVE_INFINITY
     scheduler.schedule(this)
     while (
+      this.#untilOffset === Number.POSITIVE_INFINITY &&
       this.offset < store.maxQueueOffset(TIMER_TOPIC, 0) &&
+      durability.irrevocableOffset >= store.log.writtenOffset &&
       store.log.refusal === undefined &&
       !this.#isFailing &&
       performance.now() - startMs < FINISH_MS_MAX
@@ -141,14 +186,23 @@ export class TimerEntries implements DeliverySource {
   }
 
   #enterAll(scheduler: DeliveryScheduler): DeliverOutcome {
+    const { store, rolls } = this.#parts
+    const nowMs = store.log.clock()
+    const isMaster = this.#untilOffset === Number.POSITIVE_INFINITY
+    if (isMaster) rolls.decideFrom(Math.max(this.offset, this.#done.queueOffset))
     while (!scheduler.isLimitReached) {
+      if (this.#queue.nextOffset >= this.#untilOffset) return DeliverOutcome.IDLE
       const found = this.#queue.find()
-      const step = found === QueueStep.READY ? this.#queue.read() : found
+      const announced = found === QueueStep.READY ? this.#findAnnounced() : undefined
+      const step = found === QueueStep.READY && announced === undefined ? this.#queue.read() : found
       if (step === QueueStep.UNBUILT) return this.#waitForUnits()
       if (step === QueueStep.EMPTY) this.#firstDueMs = Number.POSITIVE_INFINITY
       if (step === QueueStep.EMPTY || step === QueueStep.READING) return DeliverOutcome.IDLE
       scheduler.countSkipped()
-      if (step === QueueStep.READY && !this.#enter()) {
+      if (step !== QueueStep.READY) continue
+      if (
+        !(announced === undefined ? this.#enter(nowMs) : this.#enterAnnounced(announced, nowMs))
+      ) {
         this.#retry()
         return DeliverOutcome.IDLE
       }
@@ -158,7 +212,7 @@ export class TimerEntries implements DeliverySource {
 
   /** Asking for units wakes the thread that builds them, which is worth it for urgent messages. */
   #waitForUnits(): DeliverOutcome {
-    if (this.#firstDueMs - Date.now() < SOON_MS) return DeliverOutcome.UNBUILT
+    if (this.#firstDueMs - this.#parts.store.log.clock() < SOON_MS) return DeliverOutcome.UNBUILT
     this.#resume(SPACING_MS)
     return DeliverOutcome.IDLE
   }
@@ -168,9 +222,24 @@ export class TimerEntries implements DeliverySource {
     this.#resume(RETRY_MS)
   }
 
+  /** Recalls and the deliveries of an earlier process are matched by the record's key. */
+  #findAnnounced(): TimedMessage | undefined {
+    const { cancelled, finished } = this.#parts
+    if (!cancelled.isEmpty || !finished.isEmpty) return undefined
+    return this.#announced.find(this.#queue.nextOffset, this.#queue.unit)
+  }
+
+  #enterAnnounced(message: TimedMessage, nowMs: number): boolean {
+    const { slots, rolls } = this.#parts
+    if (!slots.enter(message, nowMs, rolls.slotMsOf(message, this.#queue.nextOffset))) return false
+    this.#queue.advance()
+    this.#queue.onWritten()
+    return true
+  }
+
   /** @returns false while the wheel has no place for the message */
-  #enter(): boolean {
-    const { slots, finished, cancelled, metrics } = this.#parts
+  #enter(nowMs: number): boolean {
+    const { slots, finished, cancelled, metrics, rolls } = this.#parts
     const queue = this.#queue
     const record = this.#record
     record.read(queue.bytes, queue.view)
@@ -178,14 +247,18 @@ export class TimerEntries implements DeliverySource {
       queue.refuse('it has no valid TIMER_OUT_MS')
       return true
     }
-    const isFinished = !finished.isEmpty && finished.has(record, queue.view)
-    if (!isFinished && !slots.enter(record.message, Date.now())) return false
-    const { cancelledKey, message } = record
+    const { message } = record
+    const slotMs = rolls.slotMsOf(message, queue.nextOffset)
+    const isCounted = queue.nextOffset < this.#done.queueOffset
+    const isDone = isCounted && slotMs < this.#done.nextSlotMs
+    metrics.noteTopic(message.realTopicHash, record.hashedTopic)
+    if (!isDone && (finished.isEmpty || !finished.has(record, queue.view))) {
+      if (!slots.enter(message, nowMs, slotMs, !isCounted)) return false
+    }
     const second = Math.max(secondOf(message.slotMs), slots.nextSecond)
     if (!cancelled.isEmpty) cancelled.noteMessage(record, message.physicalOffset, second)
-    metrics.noteTopic(message.realTopicHash, record.hashedTopic)
-    if (cancelledKey !== undefined && secondOf(message.slotMs) >= slots.loadSecond) {
-      cancelled.forget(cancelledKey)
+    if (message.isTombstone && secondOf(message.slotMs) >= slots.loadSecond) {
+      cancelled.forget(record.key)
     }
     queue.advance()
     queue.onWritten()

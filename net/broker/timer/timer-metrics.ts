@@ -8,17 +8,20 @@ import type { Logger } from '../../../engine/base/logger.ts'
 import { javaHash } from '../../../engine/format/java-hash.ts'
 import { TimerMetricsTable } from '../../protocol/timer-metrics.ts'
 import { ConfigFile } from '../base/config-file.ts'
+import type { LocalTable } from '../base/table.ts'
 import { TableVersion } from '../base/table-version.ts'
 
 type Metric = { readonly count: number; readonly timeStamp: number }
 
-export class TimerMetrics {
+export class TimerMetrics implements LocalTable {
+  /** Derived from the wheel. Slaves get the counts with the timer's progress. */
+  readonly kind = 'local'
   readonly #file: ConfigFile<TimerMetricsTable>
   readonly #version = new TableVersion()
   readonly #metrics: Map<string, Metric>
   /** The wheel knows only Java's hashes of the topics' names. */
   readonly #topics = new Map<number, string>()
-  #counts: ReadonlyMap<number, number> = new Map()
+  #counts = new Map<number, number>()
 
   constructor(configDirectory: string, logger: Logger) {
     this.#file = new ConfigFile({
@@ -42,22 +45,49 @@ export class TimerMetrics {
     this.#counts = counts
   }
 
+  /** By topic. */
+  get counts(): Map<string, number> {
+    return new Map([...this.#topics].map(([hash, topic]) => [topic, this.#countOf(hash)]))
+  }
+
+  /** Takes over the {@link counts} of a master. */
+  adopt(counts: ReadonlyMap<string, number>): void {
+    this.#counts.clear()
+    for (const [topic, count] of counts) {
+      this.#topics.set(javaHash(topic), topic)
+      this.#counts.set(javaHash(topic), count)
+    }
+  }
+
+  /** A message has a copy, which counts instead. Until that is entered, the sum may be < 0. */
+  discount(hash: number, weight: number): void {
+    this.#counts.set(hash, (this.#counts.get(hash) ?? 0) - weight)
+  }
+
+  topicOf(hash: number): string | undefined {
+    return this.#topics.get(hash)
+  }
+
+  hasTopic(hash: number): boolean {
+    return this.#topics.has(hash)
+  }
+
   /** A message for this topic is in the wheel. */
   noteTopic(hash: number, topic: string): void {
     if (!this.#topics.has(hash)) this.#topics.set(hash, topic)
   }
 
-  /** The topic is deleted. */
+  /** The topic is deleted. Its name stays known, because its entries stay in the wheel. */
   forget(topic: string): void {
-    this.#topics.delete(javaHash(topic))
+    this.#counts.delete(javaHash(topic))
     if (this.#metrics.delete(topic)) this.#file.noteChange()
   }
 
   table(): TimerMetricsTable {
     let isChanged = false
     for (const [hash, topic] of this.#topics) {
-      const count = this.#counts.get(hash) ?? 0
-      if (this.#metrics.get(topic)?.count === count) continue
+      const count = this.#countOf(hash)
+      if ((this.#metrics.get(topic)?.count ?? 0) === count) continue
       this.#metrics.set(topic, { count, timeStamp: Date.now() })
       isChanged = true
     }
@@ -71,6 +101,10 @@ export class TimerMetrics {
   save(): Promise<boolean> {
     this.table()
     return this.#file.save()
+  }
+
+  #countOf(hash: number): number {
+    return Math.max(0, this.#counts.get(hash) ?? 0)
   }
 
   /** Messages are delivered without the counts, so a broken file does not stop the broker. */

@@ -5,9 +5,11 @@ import { createRecordSource } from '../../../engine/format/record-encoder.ts'
 import type { StoredMessage } from '../../../engine/format/stored-message.ts'
 import { secondOf } from '../../../engine/timer/timer-wheel.ts'
 import { TIMER_TOPIC } from '../../protocol/system-topics.ts'
+import { assertDurable, type LateAnswer } from '../base/durability.ts'
 import { setProperties, setQueue } from '../base/message-source.ts'
 import type { MessageWriter } from '../base/message-writer.ts'
 import { slotMsOf } from './delivery-time.ts'
+import { timedKey } from './timed-key.ts'
 import type { TimerService } from './timer-service.ts'
 
 const RECALL_TAG = '_RECALL_TAG_'
@@ -20,8 +22,8 @@ export interface CancelledMessage {
   readonly messageId: string
   /** A time in its slot, in ms since 1970. */
   readonly timestampMs: number
-  /** Its newest copy in the timer topic. */
-  readonly waiting: StoredMessage
+  /** Whether it is not delivered yet. Asked again right before the tombstone is appended. */
+  readonly isWaiting: () => boolean
 }
 
 /** The client that cancels it. */
@@ -38,23 +40,24 @@ export function isTimedWaiting(timer: TimerService, message: StoredMessage): boo
 }
 
 /**
- * Stores a tombstone for a message. Until it is written, the message is not delivered.
+ * Stores a tombstone for a message. Until it is durable, the message is not delivered.
  * @param refusal makes the error when the message has been delivered meanwhile
  */
 export async function storeTombstone(
   { writer, timer }: { readonly writer: MessageWriter; readonly timer: TimerService },
-  { topic, messageId, timestampMs, waiting }: CancelledMessage,
+  { topic, messageId, timestampMs, isWaiting }: CancelledMessage,
   { group, bornHost }: Canceller,
   refusal: () => Error,
 ): Promise<void> {
   const nowMs = Date.now()
+  const slotMs = slotMsOf(timestampMs)
   const properties = encodeProperties(
     new Map<string, string>([
       [PropertyName.TAGS, RECALL_TAG],
       [PropertyName.TIMER_DEL_UNIQKEY, messageId],
       [PropertyName.UNIQ_CLIENT_MESSAGE_ID_KEYIDX, messageId],
       [PropertyName.TIMER_DELIVER_MS, String(timestampMs)],
-      [PropertyName.TIMER_OUT_MS, String(slotMsOf(timestampMs))],
+      [PropertyName.TIMER_OUT_MS, String(slotMs)],
       [PropertyName.BORN_TIMESTAMP, String(nowMs)],
       [PropertyName.PRODUCER_GROUP, group],
       [PropertyName.REAL_TOPIC, topic],
@@ -67,15 +70,18 @@ export async function storeTombstone(
   source.body = BODY
   source.bodyStart = 0
   source.bodyEnd = BODY.length
-  const second = secondOf(Number(waiting.properties.get(PropertyName.TIMER_OUT_MS)))
-  await timer.cancelled.decide(messageId, Math.max(second, timer.nextSecond), async () => {
+  const second = Math.max(secondOf(slotMs), timer.nextSecond)
+  let late: LateAnswer | undefined
+  await timer.cancelled.decide(timedKey(topic, slotMs, messageId), second, async () => {
     const written = await writer.put(source, () => {
-      if (!isTimedWaiting(timer, waiting)) throw refusal()
+      if (!isWaiting()) throw refusal()
       setProperties(source, properties)
       setQueue(source, TOPIC_BYTES, 0)
       return timer.place().tail
     })
     timer.place().stats.count(1, written.bytes)
+    late = written.late
     return written
   })
+  assertDurable(late)
 }

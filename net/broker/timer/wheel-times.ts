@@ -8,6 +8,8 @@ import type { RecordSource } from '../../../engine/format/record-encoder.ts'
 import { PROPERTIES_MAX_BYTES } from '../../../engine/format/record-format.ts'
 import { copyBytes } from '../../../engine/simd/copy-bytes.ts'
 
+export const WHEEL_TIMES = [PropertyName.TIMER_ENQUEUE_MS, PropertyName.TIMER_DEQUEUE_MS]
+
 /** One instance serves all messages, because its buffers are reused. */
 export class WheelTimes {
   readonly #properties = Buffer.alloc(PROPERTIES_MAX_BYTES)

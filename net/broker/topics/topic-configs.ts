@@ -4,7 +4,8 @@ import { isDeepStrictEqual } from 'node:util'
 import { BytesMap } from '../../../engine/base/bytes-map.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import type { DataVersion } from '../../protocol/data-version.ts'
-import { encodeBody } from '../../protocol/json-shape.ts'
+import { decodeBody, encodeBody } from '../../protocol/json-shape.ts'
+import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import {
   AUTO_CREATE_TOPIC,
@@ -18,7 +19,15 @@ import { TopicConfig, TopicConfigTable } from '../../protocol/topic-config.ts'
 import { BrokerError } from '../base/broker-error.ts'
 import type { Capability } from '../base/capability.ts'
 import { ConfigFile } from '../base/config-file.ts'
-import { TableVersion } from '../base/table-version.ts'
+import {
+  entriesOf,
+  type PolledMaster,
+  type ReplicatedTable,
+  type Table,
+  type TableKeys,
+} from '../base/table.ts'
+import { TableJournal } from '../base/table-journal.ts'
+import { pollVersioned, TableVersion } from '../base/table-version.ts'
 import type { BrokerField } from '../options/settings-table.ts'
 import { type SystemTopicOptions, systemTopics, topicConfig } from './first-topics.ts'
 import { isInheritedPermission, PERM_INHERIT } from './permission.ts'
@@ -40,7 +49,11 @@ export interface TopicForSend {
   readonly isUnit: boolean
 }
 
-export class TopicConfigs implements Capability {
+export class TopicConfigs implements Capability, ReplicatedTable {
+  readonly kind = 'decisions'
+  readonly name = 'topics'
+  readonly journal = new TableJournal()
+  readonly tables: readonly Table[] = [this]
   readonly #file: ConfigFile<TopicConfigTable>
   readonly #options: SystemTopicOptions
   readonly #logger: Logger
@@ -53,8 +66,6 @@ export class TopicConfigs implements Capability {
   readonly #madeListeners: ((config: TopicConfig) => void)[] = []
   /** Whether there was a saved table at the start. */
   readonly hadTable: boolean
-  /** The newest topic. */
-  #newest: Topic | undefined
 
   /**
    * Reads the table, and adds missing system topics.
@@ -128,52 +139,50 @@ export class TopicConfigs implements Capability {
   put(config: TopicConfig): Topic {
     const isNew = this.find(config.topicName) === undefined
     const topic = this.#set(config)
-    const change = this.#noteChange(config.topicName)
+    this.#noteChange(config.topicName)
+    if (isNew) topic.madeByChange = this.journal.count
     this.#announce(config.topicName)
-    if (isNew) {
-      topic.madeByChange = change
-      this.#newest = topic
-    }
     return topic
-  }
-
-  /**
-   * Whether a topic is on the disk, or an attempt to write it has failed, which is logged. Before
-   * that a kill would lose the topic, and nobody would find the messages sent to it.
-   */
-  isSettled(topic: Topic): boolean {
-    return this.#file.isSettled(topic.madeByChange)
-  }
-
-  /** Resolves when all topics so far are settled. */
-  async settled(): Promise<void> {
-    if (this.#newest !== undefined && !this.isSettled(this.#newest)) await this.save()
   }
 
   remove(name: string): void {
     if (!this.#topics.delete(name)) return
     this.#byBytes.removeWhere((topic) => topic.name === name)
-    this.#noteChange()
+    this.#noteChange(name)
     this.#announce(name)
   }
 
-  /**
-   * Replaces the table by the one of the master.
-   * @returns the names of topics that are not in it
-   */
-  adopt({ topicConfigTable, dataVersion }: TopicConfigTable): string[] {
-    const deleted = [...this.#topics.keys()].filter((name) => !topicConfigTable.has(name))
-    for (const name of deleted) this.remove(name)
+  snapshot(keys: TableKeys): Buffer {
+    const configs = [...entriesOf(this.#topics, keys)].map(([name, { config }]) => {
+      return [name, config] as const
+    })
+    const { dataVersion } = this
+    return encodeBody(TopicConfigTable, { dataVersion, topicConfigTable: new Map(configs) })
+  }
+
+  adopt(snapshot: Buffer, keys: TableKeys): void {
+    const { topicConfigTable, dataVersion } = decodeBody(TopicConfigTable, snapshot)
+    for (const name of keys ?? [...this.#topics.keys()]) {
+      if (!topicConfigTable.has(name)) this.remove(name)
+    }
     for (const [name, config] of topicConfigTable) {
       if (!isDeepStrictEqual(this.find(name)?.config, config)) this.put(config)
     }
     this.#version.restore(dataVersion)
-    return deleted
+  }
+
+  poll(master: PolledMaster): Promise<Buffer | undefined> {
+    return pollVersioned(master, this.dataVersion, {
+      code: RequestCode.GET_ALL_TOPIC_CONFIG,
+      smallPage: { topicSeq: '0', maxTopicNum: '1' },
+    })
   }
 
   /** The next version of the table comes from the master of a new epoch (`stateVersion`). */
   enterEpoch(epoch: number): void {
     this.#version.next(epoch)
+    // No topic has this name: slaves get only the version.
+    this.journal.note('')
   }
 
   /**
@@ -274,12 +283,12 @@ export class TopicConfigs implements Capability {
     return topic
   }
 
-  /** @param topic the only one that was added or changed. @default any topic may differ */
-  #noteChange(topic?: string): number {
+  /** @param topic the only one that was added, changed or removed. @default any may differ */
+  #noteChange(topic?: string): void {
     this.#version.next()
-    const change = this.#file.noteChange(topic)
+    this.#file.noteChange(topic !== undefined && this.#topics.has(topic) ? topic : undefined)
+    this.journal.note(topic)
     void this.save()
-    return change
   }
 
   #announce(topic: string): void {

@@ -1,5 +1,6 @@
 /** Requests that create, show and delete topics (AdminBrokerProcessor). */
 import { isDeepStrictEqual } from 'node:util'
+import type { Logger } from '../../../engine/base/logger.ts'
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
 import { type AttributeChange, parseAttributeChanges } from '../../protocol/attribute-changes.ts'
 import { decodeHeader } from '../../protocol/header-table.ts'
@@ -20,40 +21,49 @@ import {
 import { createResponse, type RemotingCommand } from '../../remoting/remoting-command.ts'
 import { attributeChangesOf, changedAttributes } from '../base/attributes.ts'
 import { BrokerError } from '../base/broker-error.ts'
-import type { Route } from '../base/routes.ts'
-import { type SavedTable, savedResponse } from '../base/saved-response.ts'
+import type { Capability } from '../base/capability.ts'
 import { pageOf } from '../base/table-page.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import { checkTopicFeatures, TOPIC_ATTRIBUTES, wantsWholeBatches } from './topic-attributes.ts'
 import type { TopicConfigs } from './topic-configs.ts'
+import type { TopicDeletions } from './topic-deletions.ts'
 import { validateTopicName } from './topic-validator.ts'
 
 const QUEUE_NUMS_MAX = 0xffff
 
 export interface TopicRouteParts {
   readonly topics: TopicConfigs
+  readonly logger: Logger
   /** The committed offsets of consumer groups. */
-  readonly offsets: SavedTable & { groupsOf(topic: string): readonly string[] }
-  /** Removes the offsets of a deleted topic. Its messages are gone when `deletion` ends. */
-  readonly positions: {
-    removeTopic(topic: string, queueCount: number, deletion: Promise<void>): void
+  readonly offsets: {
+    groupsOf(topic: string): readonly string[]
+    removeOffsetsOf(topic: string): void
   }
-  readonly store: Pick<ThreadedStore, 'deleteTopic' | 'keepBatches'>
+  readonly positions: { removeTopic(topic: string, queueCount: number): void }
+  readonly deletions: Pick<TopicDeletions, 'delete' | 'whenDone'>
+  readonly store: Pick<ThreadedStore, 'keepBatches'>
   readonly config: Pick<BrokerConfig, 'enableMixedMessageType'>
   /** Resolves when the name servers know of all changes, see `Registration.settled`. */
   readonly registered: () => Promise<void>
 }
 
-export function topicRoutes(parts: TopicRouteParts): readonly Route[] {
+export function topicRoutes(parts: TopicRouteParts): Capability {
   const { topics } = parts
-  return [
-    [RequestCode.UPDATE_AND_CREATE_TOPIC, (request) => createTopic(parts, request)],
-    [RequestCode.UPDATE_AND_CREATE_TOPIC_LIST, (request) => createTopics(parts, request)],
-    [RequestCode.DELETE_TOPIC_IN_BROKER, (request) => deleteTopic(parts, request)],
-    [RequestCode.GET_ALL_TOPIC_CONFIG, (request) => allTopics(topics, request)],
-    [RequestCode.GET_TOPIC_CONFIG, (request) => oneTopic(topics, request)],
-    [RequestCode.GET_SYSTEM_TOPIC_LIST_FROM_BROKER, (request) => systemTopicList(topics, request)],
-  ]
+  return {
+    decisionRoutes: [
+      [RequestCode.UPDATE_AND_CREATE_TOPIC, (request) => createTopic(parts, request)],
+      [RequestCode.UPDATE_AND_CREATE_TOPIC_LIST, (request) => createTopics(parts, request)],
+      [RequestCode.DELETE_TOPIC_IN_BROKER, (request) => deleteTopic(parts, request)],
+    ],
+    routes: [
+      [RequestCode.GET_ALL_TOPIC_CONFIG, (request) => allTopics(topics, request)],
+      [RequestCode.GET_TOPIC_CONFIG, (request) => oneTopic(topics, request)],
+      [
+        RequestCode.GET_SYSTEM_TOPIC_LIST_FROM_BROKER,
+        (request) => systemTopicList(topics, request),
+      ],
+    ],
+  }
 }
 
 async function createTopic(
@@ -102,7 +112,8 @@ async function changeTopics(
   request: RemotingCommand,
   asked: readonly AskedTopic[],
 ): Promise<RemotingCommand> {
-  const { topics, store } = parts
+  const { deletions, topics, store } = parts
+  for (const { config } of asked) await deletions.whenDone(config.topicName)
   const configs = asked.map((topic) => changedConfig(parts, topic))
   for (const config of configs.filter(wantsWholeBatches)) await store.keepBatches(config.topicName)
   for (const config of configs) {
@@ -110,10 +121,9 @@ async function changeTopics(
     if (isDeepStrictEqual(topics.find(config.topicName)?.config, config)) continue
     topics.put(config)
   }
-  const response = await savedResponse(request, topics)
   // The client will send to the new topic next, and needs its route.
   await parts.registered()
-  return response
+  return createResponse(request, ResponseCode.SUCCESS)
 }
 
 function changedConfig(parts: TopicRouteParts, { config, changes }: AskedTopic): TopicConfig {
@@ -129,11 +139,10 @@ function changedConfig(parts: TopicRouteParts, { config, changes }: AskedTopic):
 
 /**
  * Deletes a topic together with its retry topics for groups that pop
- * (AdminBrokerProcessor.deleteTopic). The answer comes when the deletion would survive a kill and a
- * power loss.
+ * (AdminBrokerProcessor.deleteTopic).
  */
 async function deleteTopic(
-  { topics, offsets, positions, store }: TopicRouteParts,
+  { topics, offsets, positions, deletions, logger }: TopicRouteParts,
   request: RemotingCommand,
 ): Promise<RemotingCommand> {
   const { topic } = decodeHeader(DeleteTopicRequestHeader, request.extFields)
@@ -141,15 +150,18 @@ async function deleteTopic(
   checkNotSystem(topics, topic)
   const retries = offsets.groupsOf(topic).flatMap((group) => popRetryTopicsOf(topic, group))
   const known = retries.filter((retry) => topics.find(retry) !== undefined)
-  const deletions = [topic, ...known].map((name) => {
+  const deleted = [topic, ...known].map((name) => {
     const queueCount = topics.find(name)?.queueCount ?? 0
+    const deletion = deletions.delete(name)
     topics.remove(name)
-    const deletion = store.deleteTopic(name)
-    positions.removeTopic(name, queueCount, deletion)
+    if (queueCount > 0) logger.info(`topic ${name} is deleted`)
+    // A repeated deletion keeps the resets with which the first has sent consumers to the start.
+    if (queueCount > 0) positions.removeTopic(name, queueCount)
+    else offsets.removeOffsetsOf(name)
     return deletion
   })
-  await Promise.all(deletions)
-  return savedResponse(request, topics, offsets)
+  await Promise.all(deleted)
+  return createResponse(request, ResponseCode.SUCCESS)
 }
 
 function allTopics(topics: TopicConfigs, request: RemotingCommand): RemotingCommand {

@@ -10,7 +10,7 @@ const NAME_PATTERN = /^[%|a-zA-Z0-9_-]+$/
 
 /** @throws {BrokerError} INVALID_PARAMETER saying what is wrong with the name. */
 export function validateTopicName(topic: string): void {
-  const flaw = flawOfName('topic', topic) ?? flawOfTopicLength(topic)
+  const flaw = flawOfTopicName(topic)
   if (flaw !== undefined) throw new BrokerError(ResponseCode.INVALID_PARAMETER, flaw)
 }
 
@@ -25,6 +25,11 @@ export function flawOfGroupName(group: string): string | undefined {
   const flaw = flawOfName('group', group)
   if (flaw !== undefined || group.length <= GROUP_LENGTH_MAX) return flaw
   return `The specified group: ${group}, is longer than group max length: ${GROUP_LENGTH_MAX}`
+}
+
+/** Like {@link flawOfGroupName}. */
+export function flawOfTopicName(topic: string): string | undefined {
+  return flawOfName('topic', topic) ?? flawOfTopicLength(topic)
 }
 
 function flawOfName(kind: 'topic' | 'group', name: string): string | undefined {

@@ -4,11 +4,15 @@ import { SUCCESS_BYTES_MAX, writeSuccess } from '../../protocol/success-response
 import type { Connection } from '../../remoting/connection.ts'
 import { SERIALIZE_TYPE_JSON } from '../../remoting/frame-format.ts'
 import { createResponse } from '../../remoting/remoting-command.ts'
-import { BrokerError } from '../base/broker-error.ts'
+import { assertDurable, type Durability, type LateAnswer } from '../base/durability.ts'
 import { HalfState, type HalfTable } from './half-table.ts'
 
-const { SERVICE_NOT_AVAILABLE } = ResponseCode
-const LOST = 'the end of the transaction could not be stored: the log of the broker says why'
+const LOST: LateAnswer = {
+  code: ResponseCode.SERVICE_NOT_AVAILABLE,
+  remark: 'the end of the transaction could not be stored: the log of the broker says why',
+}
+
+export type EndDurability = Pick<Durability, 'isWaitedFor' | 'whenDurable'>
 
 /** A producer that waits for the response to its commit or rollback. */
 export interface WaitingProducer {
@@ -19,16 +23,18 @@ export interface WaitingProducer {
   opaque: number
 }
 
-/** Producers and administrators that wait until the end of a transaction is written. */
+/** Producers and administrators that wait until the end of a transaction is durable. */
 export class EndWaiters {
   readonly #store: ThreadedStore
   readonly #table: HalfTable
+  readonly #durability: EndDurability
   /** The first {@link #producerCount} wait. The other objects are reused. */
   readonly #producers: WaitingProducer[] = []
   #producerCount = 0
   #resolvers: (() => void)[] = []
 
-  constructor(store: ThreadedStore, table: HalfTable) {
+  constructor(store: ThreadedStore, table: HalfTable, durability: EndDurability) {
+    this.#durability = durability
     this.#store = store
     this.#table = table
   }
@@ -42,14 +48,14 @@ export class EndWaiters {
   }
 
   /**
-   * Resolves when the end of a transaction is written.
-   * @throws {BrokerError} SERVICE_NOT_AVAILABLE when it was lost: its producer will be asked
+   * Resolves when the end of a transaction is durable.
+   * @throws {BrokerError} when it was lost, or may be: its producer will be asked
    */
   async whenEnded(offset: number): Promise<void> {
     while (this.#state(offset) === HalfState.ENDING) {
       await new Promise<void>((resolve) => this.#resolvers.push(resolve))
     }
-    if (this.#state(offset) !== HalfState.ENDED) throw new BrokerError(SERVICE_NOT_AVAILABLE, LOST)
+    assertDurable(this.#state(offset) === HalfState.ENDED ? await this.#whenDurable() : LOST)
   }
 
   /** Call it when decisions were written or lost. */
@@ -58,32 +64,38 @@ export class EndWaiters {
     this.#resolvers = []
     for (const resolve of resolvers) resolve()
     const producers = this.#producers
+    const ended: WaitingProducer[] = []
     let waitingCount = 0
     for (let index = 0; index < this.#producerCount; index += 1) {
       const producer = producers[index]!
-      if (this.#answer(producer)) continue
+      if (this.#answer(producer, ended)) continue
       producers[index] = producers[waitingCount]!
       producers[waitingCount] = producer
       waitingCount += 1
     }
     this.#producerCount = waitingCount
+    if (ended.length === 0) return
+    void this.#whenDurable().then((late) => {
+      for (const producer of ended) respond(producer, late)
+    })
   }
 
-  /** @returns false when the producer has to wait longer */
-  #answer(producer: WaitingProducer): boolean {
+  /** Never rejects: what it waits for is written. */
+  #whenDurable(): Promise<LateAnswer | undefined> {
+    return this.#durability.whenDurable(this.#store.log.writtenOffset)
+  }
+
+  /**
+   * @param ended gets the producer if its decision is written, but has to become durable
+   * @returns false when the decision is not written yet
+   */
+  #answer(producer: WaitingProducer, ended: WaitingProducer[]): boolean {
     const state = this.#state(producer.offset)
     if (state === HalfState.ENDING) return false
-    const { connection, opaque } = producer
+    if (state !== HalfState.ENDED) respond(producer, LOST)
+    else if (this.#durability.isWaitedFor) ended.push({ ...producer })
+    else respond(producer, undefined)
     producer.connection = undefined
-    if (connection === undefined) return true
-    if (state === HalfState.ENDED) {
-      const { buffer, at } = connection.reserve(SUCCESS_BYTES_MAX)
-      connection.commit(writeSuccess(buffer, at, producer.serializeType, opaque) - at)
-    } else {
-      const serializeType = producer.serializeType === SERIALIZE_TYPE_JSON ? 'JSON' : 'ROCKETMQ'
-      const request = { opaque, serializeType } as const
-      connection.send(createResponse(request, SERVICE_NOT_AVAILABLE, { remark: LOST }))
-    }
     return true
   }
 
@@ -95,4 +107,16 @@ export class EndWaiters {
     const isStopped = this.#store.log.refusal !== undefined
     return state === HalfState.ENDING && isStopped ? HalfState.OPEN : state
   }
+}
+
+function respond(producer: WaitingProducer, late: LateAnswer | undefined): void {
+  const { connection, opaque } = producer
+  if (connection === undefined) return
+  if (late === undefined) {
+    const { buffer, at } = connection.reserve(SUCCESS_BYTES_MAX)
+    connection.commit(writeSuccess(buffer, at, producer.serializeType, opaque) - at)
+    return
+  }
+  const serializeType = producer.serializeType === SERIALIZE_TYPE_JSON ? 'JSON' : 'ROCKETMQ'
+  connection.send(createResponse({ opaque, serializeType }, late.code, { remark: late.remark }))
 }

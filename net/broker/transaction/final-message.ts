@@ -35,6 +35,11 @@ export class FinalMessage {
     return target
   }
 
+  /** See {@link OriginalMessage.isOrphaned}. */
+  isOrphaned(bytes: Buffer, view: RecordView): boolean {
+    return this.#original.isOrphaned(bytes, view)
+  }
+
   /** Removes the topic and queue from the properties. Mostly they are the last two. */
   #removeTarget(source: RecordSource): void {
     const { entriesStart } = this.#original

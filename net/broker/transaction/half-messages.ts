@@ -18,7 +18,8 @@ import { TRANSACTION_HALF_TOPIC } from '../../protocol/system-topics.ts'
 import { DECIMAL_BYTES_MAX, writeDecimal } from '../../remoting/decimal.ts'
 import { BrokerError } from '../base/broker-error.ts'
 import { setQueue } from '../base/message-source.ts'
-import type { PutHook, PutMessage, PutPlace } from '../base/put-hooks.ts'
+import type { FastHook, FastPut, PutMessage, PutPlace } from '../base/put-hooks.ts'
+import type { BrokerConfig } from '../options/broker-options.ts'
 import {
   type HalfProperties,
   REAL_QUEUE_ID,
@@ -27,6 +28,7 @@ import {
   UNIQUE_KEY,
 } from './half-properties.ts'
 import type { HalfTable } from './half-table.ts'
+import type { ProducerGroups } from './producer-groups.ts'
 
 const NAME_END = String.fromCharCode(NAME_VALUE_SEPARATOR)
 const TRANSACTION_ID_NAME = Buffer.from(PropertyName.TRANSACTION_ID + NAME_END)
@@ -44,7 +46,9 @@ const TOPIC_BYTES = Buffer.from(TRANSACTION_HALF_TOPIC)
 const NO_GROUP = 'a transactional message needs the producer group in its property PGROUP'
 
 export interface HalfMessagesParts {
+  readonly config: Pick<BrokerConfig, 'rejectTransactionMessage' | 'transactionTimeoutMs'>
   readonly table: HalfTable
+  readonly groups: ProducerGroups
   readonly properties: HalfProperties
   readonly log: CommitLog
   /** The half topic's queue. */
@@ -52,7 +56,7 @@ export interface HalfMessagesParts {
 }
 
 /** One instance serves all messages, because its buffers are reused. */
-export class HalfMessages implements PutHook {
+export class HalfMessages implements FastHook {
   readonly #parts: HalfMessagesParts
   readonly #place: PutPlace
   readonly #scratch = Buffer.alloc(SCRATCH_BYTES)
@@ -83,6 +87,20 @@ export class HalfMessages implements PutHook {
     source.propertiesEnd = end
     setQueue(source, TOPIC_BYTES, 0)
     return this.#place
+  }
+
+  fastPlace(): PutPlace | undefined {
+    return this.#parts.config.rejectTransactionMessage ? undefined : this.#place
+  }
+
+  onFastPut(put: FastPut): void {
+    const { config, groups, table } = this.#parts
+    table.open(put.queueOffset, {
+      physicalOffset: put.physicalOffset,
+      storedMs: put.storedMs,
+      dueMs: performance.now() + (put.timeMs >= 0 ? put.timeMs : config.transactionTimeoutMs),
+      group: groups.numberOf(put.bytes, put.nameStart, put.nameEnd),
+    })
   }
 
   #noteAppended(): void {

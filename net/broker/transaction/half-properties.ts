@@ -1,4 +1,5 @@
 /** Reads the properties of half messages that transactions need. */
+import { type Clock, systemClock } from '../../../engine/base/clock.ts'
 import { PropertyName } from '../../../engine/format/message-const.ts'
 import { PropertyFinder } from '../../../engine/format/properties-codec.ts'
 import type { RecordView } from '../../../engine/format/record-decoder.ts'
@@ -30,9 +31,15 @@ export class HalfProperties {
   readonly finder = new PropertyFinder(NAMES)
   readonly #groups: ProducerGroups
   readonly #config: Pick<BrokerConfig, 'transactionTimeoutMs'>
+  readonly #clock: Clock
   #bytes: Buffer = Buffer.alloc(0)
 
-  constructor(groups: ProducerGroups, config: Pick<BrokerConfig, 'transactionTimeoutMs'>) {
+  constructor(
+    groups: ProducerGroups,
+    config: Pick<BrokerConfig, 'transactionTimeoutMs'>,
+    clock: Clock = systemClock,
+  ) {
+    this.#clock = clock
     this.#groups = groups
     this.#config = config
   }
@@ -66,7 +73,7 @@ export class HalfProperties {
     this.scan(bytes, view.propertiesStart, view.propertiesEnd)
     const { physicalOffset, storeTimestampMs } = view
     // At most its whole patience is left, also when the clock was set back since.
-    const waitedMs = Math.max(0, Date.now() - storeTimestampMs)
+    const waitedMs = Math.max(0, this.#clock() - storeTimestampMs)
     const dueMs = performance.now() + this.patienceMs - waitedMs
     return { physicalOffset, storedMs: storeTimestampMs, dueMs, group: this.group }
   }

@@ -81,7 +81,7 @@ export class HalfTable {
     this.#start = start
     this.#end = start
     this.#undecidedCount = 0
-    this.#extendTo(end)
+    this.extendTo(end)
   }
 
   /** Queue offset of the oldest undecided message; {@link end} when there is none. */
@@ -107,7 +107,7 @@ export class HalfTable {
 
   /** Adds a new message, or the record of an unread one. */
   open(offset: number, half: OpenHalf): void {
-    this.#extendTo(offset + 1)
+    this.extendTo(offset + 1)
     const at = this.#at(offset)
     const columns = this.#columns
     assert(columns.states[at] === HalfState.UNREAD, 'a half message is opened once')
@@ -118,6 +118,16 @@ export class HalfTable {
     columns.questionCounts[at] = 0
     columns.unknownSeconds[at] = 0
     columns.states[at] = HalfState.OPEN
+  }
+
+  /** Adds unread messages up to a queue offset. */
+  extendTo(end: number): void {
+    if (end <= this.#end) return
+    if (end - this.#start > this.#capacity) this.#grow(end - this.#start)
+    for (; this.#end < end; this.#end += 1) {
+      this.#columns.states[this.#at(this.#end)] = HalfState.UNREAD
+      this.#undecidedCount += 1
+    }
   }
 
   /** An open message is decided. {@link ended} or {@link reopen} follows. */
@@ -197,15 +207,6 @@ export class HalfTable {
 
   #at(offset: number): number {
     return offset % this.#capacity
-  }
-
-  #extendTo(end: number): void {
-    if (end <= this.#end) return
-    if (end - this.#start > this.#capacity) this.#grow(end - this.#start)
-    for (; this.#end < end; this.#end += 1) {
-      this.#columns.states[this.#at(this.#end)] = HalfState.UNREAD
-      this.#undecidedCount += 1
-    }
   }
 
   #grow(count: number): void {

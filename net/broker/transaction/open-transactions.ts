@@ -1,6 +1,10 @@
 /** Shows undecided transactions to the people who operate the broker, and lets them decide. */
-import { PropertyName } from '../../../engine/format/message-const.ts'
-import { decodeMessage, type StoredMessage } from '../../../engine/format/stored-message.ts'
+import { KEY_SEPARATOR, PropertyName } from '../../../engine/format/message-const.ts'
+import {
+  decodeMessage,
+  messagesIn,
+  type StoredMessage,
+} from '../../../engine/format/stored-message.ts'
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
 import type { EndTransactionRequestHeader } from '../../protocol/end-transaction.ts'
 import {
@@ -21,7 +25,7 @@ import { HalfEnd, type TransactionEnds } from './transaction-ends.ts'
 const MATCHES_MAX = 64
 const TOPICS = [TRANSACTION_HALF_TOPIC, TRANSACTION_CHECK_TOPIC]
 
-const { KEYS, REAL_TOPIC, UNIQ_CLIENT_MESSAGE_ID_KEYIDX } = PropertyName
+const { KEYS, PRODUCER_GROUP, REAL_TOPIC, UNIQ_CLIENT_MESSAGE_ID_KEYIDX } = PropertyName
 
 export interface OpenTransactionsParts {
   readonly store: ThreadedStore
@@ -41,6 +45,7 @@ export interface OpenPage {
   readonly transactions: OpenTransaction[]
   /** Where the next request goes on; undefined at the end. */
   readonly next: number | undefined
+  readonly isAbandoned: true | undefined
 }
 
 export class OpenTransactions {
@@ -62,6 +67,7 @@ export class OpenTransactions {
   async list(header: ListOpenTransactionsRequestHeader): Promise<OpenPage> {
     const { store, table, whenRead } = this.#parts
     await whenRead()
+    if (header.isAbandoned) return this.#listAbandoned(header)
     const budget = new ReadBudget()
     const transactions: OpenTransaction[] = []
     let offset = Math.max(header.position, table.start)
@@ -76,7 +82,28 @@ export class OpenTransactions {
       const described = this.#describe(offset, decodeMessage(record))
       if (described !== undefined && isWanted(described, header)) transactions.push(described)
     }
-    return { transactions, next: offset < table.end ? offset : undefined }
+    return { transactions, next: offset < table.end ? offset : undefined, isAbandoned: undefined }
+  }
+
+  /** A copy stays in the check topic after its transaction was resumed, and is skipped then. */
+  async #listAbandoned(header: ListOpenTransactionsRequestHeader): Promise<OpenPage> {
+    const { store } = this.#parts
+    await whenCaughtUp(store)
+    const budget = new ReadBudget()
+    const transactions: OpenTransaction[] = []
+    const end = store.maxQueueOffset(TRANSACTION_CHECK_TOPIC, 0)
+    let offset = Math.max(header.position, store.minQueueOffset(TRANSACTION_CHECK_TOPIC, 0))
+    for (; offset < end && transactions.length < header.maxNum && !budget.isSpent; offset += 1) {
+      const request = { queueOffset: offset, messageCountMax: 1 }
+      const [message] = messagesIn((await store.read(TRANSACTION_CHECK_TOPIC, 0, request)).records)
+      await budget.spendMessage(message?.totalBytes ?? 0)
+      if (message === undefined) continue
+      const described = this.#described(message, message.properties.get(PRODUCER_GROUP) ?? '')
+      if (!isWanted(described, header)) continue
+      const newest = (await this.#find(described.msgId)) ?? message
+      if (newest.physicalOffset === message.physicalOffset) transactions.push(described)
+    }
+    return { transactions, next: offset < end ? offset : undefined, isAbandoned: true }
   }
 
   /**
@@ -102,20 +129,29 @@ export class OpenTransactions {
 
   /** Undefined when the message was decided while its record was read. */
   #describe(offset: number, message: StoredMessage): OpenTransaction | undefined {
-    const { clients, groups, table } = this.#parts
+    const { groups, table } = this.#parts
     if (!this.#isOpen(offset)) return undefined
+    return {
+      ...this.#described(message, groups.nameOf(table.groupOf(offset))),
+      questionCount: table.questionCountOf(offset),
+      nextQuestionTimestamp: Math.round(Date.now() + table.dueMsOf(offset) - performance.now()),
+      unknownTimestamp: table.unknownMsOf(offset),
+    }
+  }
+
+  /** Without the state of its checks. */
+  #described(message: StoredMessage, producerGroup: string): OpenTransaction {
     const { messageId, properties, storeTimestampMs } = message
-    const producerGroup = groups.nameOf(table.groupOf(offset))
-    const producers = clients.producers(producerGroup) ?? []
+    const producers = this.#parts.clients.producers(producerGroup) ?? []
     return {
       topic: properties.get(REAL_TOPIC) ?? '',
       producerGroup,
       msgId: uniqueIdOf(message) ?? messageId,
       offsetMsgId: messageId,
       storeTimestamp: storeTimestampMs,
-      questionCount: table.questionCountOf(offset),
-      nextQuestionTimestamp: Math.round(Date.now() + table.dueMsOf(offset) - performance.now()),
-      unknownTimestamp: table.unknownMsOf(offset),
+      questionCount: 0,
+      nextQuestionTimestamp: 0,
+      unknownTimestamp: 0,
       producers: producers.map(({ clientId }) => clientId),
       keys: properties.get(KEYS) ?? '',
     }
@@ -145,7 +181,9 @@ export class OpenTransactions {
 }
 
 function isWanted(transaction: OpenTransaction, header: ListOpenTransactionsRequestHeader) {
-  const { producerGroup, topic } = header
+  const { key, producerGroup, topic } = header
+  const keys = [transaction.msgId, ...transaction.keys.split(KEY_SEPARATOR)]
+  if (key !== undefined && !keys.includes(key)) return false
   const isOfTopic = topic === undefined || topic === transaction.topic
   return isOfTopic && (producerGroup === undefined || producerGroup === transaction.producerGroup)
 }

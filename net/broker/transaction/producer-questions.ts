@@ -16,9 +16,11 @@ import { CheckTransactionStateRequestHeader } from '../../protocol/check-transac
 import { encodeHeaderFields } from '../../protocol/header-table.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { TRANSACTION_CHECK_TOPIC, TRANSACTION_HALF_TOPIC } from '../../protocol/system-topics.ts'
-import type { Connection } from '../../remoting/connection.ts'
 import { createRequest, type RemotingCommand } from '../../remoting/remoting-command.ts'
+import type { AccessGuard } from '../access/access-guard.ts'
 import type { OriginalMessage } from '../base/original-message.ts'
+import { needToSend } from '../base/permissions.ts'
+import type { ClientMember } from '../clients/client-member.ts'
 import type { ClientRegistry } from '../clients/client-registry.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import { topicConfig } from '../topics/first-topics.ts'
@@ -45,6 +47,7 @@ export interface ProducerQuestionsParts {
   readonly config: BrokerConfig
   readonly topics: TopicConfigs
   readonly clients: ClientRegistry
+  readonly guard: Pick<AccessGuard, 'recheck'>
   readonly table: HalfTable
   readonly groups: ProducerGroups
   readonly properties: HalfProperties
@@ -72,19 +75,20 @@ interface Pass {
 
 /** The connected producers of a group during one pass. */
 interface Askable {
-  readonly connections: readonly Connection[]
+  readonly members: readonly ClientMember[]
   count: number
 }
 
 export class ProducerQuestions {
   readonly #parts: ProducerQuestionsParts
   readonly #view = createRecordView()
-  readonly #startedMs = Date.now()
+  readonly #startedMs: number
   #turn = 0
   #isAsking = false
 
   constructor(parts: ProducerQuestionsParts) {
     this.#parts = parts
+    this.#startedMs = parts.store.log.clock()
   }
 
   /** Asks about all messages that are due. Never runs twice at the same time. */
@@ -102,21 +106,37 @@ export class ProducerQuestions {
         await nextTick()
       }
     } catch (error) {
-      this.#parts.logger.error(`producers cannot be asked: ${describeError(error)}`)
+      this.#parts.logger.error(`transaction check failed: ${describeError(error)}`)
     } finally {
       this.#isAsking = false
     }
   }
 
+  /** Stores an open half message again, because retention is about to delete its segment. */
+  evict(offset: number): void {
+    if (this.#hasAgedWhileDown(offset, this.#oldestMs)) this.#parts.ends.add(offset, HalfEnd.RENEW)
+    else this.#giveUp(offset, 'retention deletes its segment')
+  }
+
+  /** Messages from before this time are about to expire. */
+  get #oldestMs(): number {
+    const { config, log } = this.#parts.store
+    return config.expire ? log.clock() - config.fileReservedMs : 0
+  }
+
+  /** Nobody could be asked while the broker did not run. */
+  #hasAgedWhileDown(offset: number, oldestMs: number): boolean {
+    return this.#parts.table.storedMsOf(offset) < Math.min(oldestMs, this.#startedMs)
+  }
+
   #startPass(): Pass {
-    const { store, table } = this.#parts
+    const { table } = this.#parts
     const { end, start, undecidedCount } = table
     const isSparse = end - start > TABLE_COUNT_MAX && undecidedCount < (end - start) / 2
-    const { expire, fileReservedMs } = store.config
     return {
       end,
       nowMs: performance.now(),
-      oldestMs: expire ? Date.now() - fileReservedMs : 0,
+      oldestMs: this.#oldestMs,
       renewalsLeft: isSparse ? MOVED_MAX : 0,
       askable: new Map(),
     }
@@ -124,20 +144,25 @@ export class ProducerQuestions {
 
   /** Finds the messages to ask about in `[first, end)`, and moves those that wait in vain. */
   #due(first: number, end: number, pass: Pass): number[] {
-    const { config, ends, table } = this.#parts
+    const { config, ends, store, table } = this.#parts
     const { askable, nowMs, oldestMs } = pass
+    const { startOffset } = store.log.segments
     const due: number[] = []
     for (let offset = first; offset < end; offset += 1) {
-      if (table.state(offset) !== HalfState.OPEN || table.dueMsOf(offset) > nowMs) continue
-      const storedMs = table.storedMsOf(offset)
-      const isOld = storedMs < oldestMs
-      // Nobody could be asked while the broker did not run.
-      const isFromBefore = isOld && storedMs < this.#startedMs
-      if (isFromBefore || pass.renewalsLeft > 0) {
+      if (table.state(offset) !== HalfState.OPEN) continue
+      if (table.physicalOffsetOf(offset) < startOffset) {
+        this.#expire(offset)
+        continue
+      }
+      if (table.dueMsOf(offset) > nowMs) continue
+      const checkCount = table.questionCountOf(offset)
+      if (this.#hasAgedWhileDown(offset, oldestMs) || pass.renewalsLeft > 0) {
         pass.renewalsLeft -= 1
         ends.add(offset, HalfEnd.RENEW)
-      } else if (isOld || table.questionCountOf(offset) >= config.transactionCheckMax) {
-        this.#giveUp(offset, isOld)
+      } else if (table.storedMsOf(offset) < oldestMs) {
+        this.#giveUp(offset, 'it is older than fileReservedTime')
+      } else if (checkCount >= config.transactionCheckMax) {
+        this.#giveUp(offset, `its producers did not decide after ${checkCount} checks`)
       } else if (this.#mayAsk(table.groupOf(offset), askable)) {
         due.push(offset)
       }
@@ -145,18 +170,24 @@ export class ProducerQuestions {
     return due
   }
 
-  #giveUp(offset: number, isOld: boolean): void {
-    const { ends, groups, logger, table, topics } = this.#parts
+  #giveUp(offset: number, why: string): void {
+    const { ends, logger, topics } = this.#parts
     if (topics.find(TRANSACTION_CHECK_TOPIC) === undefined) {
       topics.put(topicConfig(TRANSACTION_CHECK_TOPIC, 1))
     }
-    const group = groups.nameOf(table.groupOf(offset))
-    const why = isOld
-      ? 'it is older than fileReservedTime'
-      : `its producers did not decide after ${table.questionCountOf(offset)} questions`
-    const what = `half message ${offset} of producer group ${group}`
-    logger.error(`${what} goes to ${TRANSACTION_CHECK_TOPIC}: ${why}`)
+    logger.error(`${this.#describe(offset)} goes to ${TRANSACTION_CHECK_TOPIC}: ${why}`)
     ends.add(offset, HalfEnd.GIVE_UP)
+  }
+
+  #expire(offset: number): void {
+    const { ends, logger } = this.#parts
+    logger.error(`${this.#describe(offset)} expired before it was committed or rolled back`)
+    ends.add(offset, HalfEnd.EXPIRE)
+  }
+
+  #describe(offset: number): string {
+    const { groups, table } = this.#parts
+    return `half message ${offset} of producer group ${groups.nameOf(table.groupOf(offset))}`
   }
 
   #mayAsk(group: number, askable: Map<number, Askable>): boolean {
@@ -164,41 +195,46 @@ export class ProducerQuestions {
     if (known === undefined) {
       const { clients, groups } = this.#parts
       const members = clients.producers(groups.nameOf(group)) ?? []
-      const connections = members.map(({ connection }) => connection)
-      known = { connections: connections.filter(({ callable }) => callable), count: 0 }
+      known = { members: members.filter(isCallable), count: 0 }
       askable.set(group, known)
     }
-    if (known.connections.length === 0 || known.count >= GROUP_QUESTIONS_MAX) return false
+    if (known.members.length === 0 || known.count >= GROUP_QUESTIONS_MAX) return false
     known.count += 1
     return true
   }
 
   async #askAbout(offset: number, askable: Map<number, Askable>): Promise<void> {
-    const { config, ends, logger, store, table } = this.#parts
+    const { config, guard, store, table } = this.#parts
     const record = await store.readRecord(table.physicalOffsetOf(offset))
     // It may have been decided meanwhile.
     if (table.state(offset) !== HalfState.OPEN) return
     if (record === undefined) {
-      logger.error(`half message ${offset} expired before it was committed or rolled back`)
-      ends.add(offset, HalfEnd.ROLLBACK)
+      this.#expire(offset)
       return
     }
     table.postpone(offset, performance.now() + config.transactionCheckIntervalMs)
     const question = this.#question(record)
-    const connections = askable.get(table.groupOf(offset))!.connections.filter(isCallable)
-    const connection = connections[this.#turn % connections.length]
+    if (question === undefined) return
+    // Every user can join any producer group, and the request contains the message.
+    const needs = [needToSend(question.topic)]
+    const members = askable
+      .get(table.groupOf(offset))!
+      .members.filter(isCallable)
+      .filter((member) => guard.recheck(member, RequestCode.END_TRANSACTION, needs) === undefined)
+    const member = members[this.#turn % members.length]
     this.#turn += 1
-    if (question === undefined || connection === undefined) return
-    connection.invokeOneway(question)
+    if (member === undefined) return
+    member.connection.invokeOneway(question.request)
     table.countQuestion(offset)
   }
 
   /** @returns undefined for a half message without a valid queue to go to */
-  #question(record: Buffer): RemotingCommand | undefined {
+  #question(record: Buffer): { request: RemotingCommand; topic: string } | undefined {
     const { config, original, properties } = this.#parts
     const view = this.#view
     readRecord(record, 0, record.length, view, { checkCrc: false })
-    if (original.take(record, view) === undefined) return undefined
+    const target = original.take(record, view)
+    if (target === undefined) return undefined
     const { source } = original
     const { physicalOffset, queueOffset, storeTimestampMs } = view
     const body = Buffer.alloc(recordBytes(source))
@@ -222,10 +258,11 @@ export class ProducerQuestions {
       ),
       bname: config.brokerName,
     })
-    return createRequest(RequestCode.CHECK_TRANSACTION_STATE, { extFields, body })
+    const request = createRequest(RequestCode.CHECK_TRANSACTION_STATE, { extFields, body })
+    return { request, topic: target.topic }
   }
 }
 
-function isCallable({ callable }: Connection): boolean {
-  return callable
+function isCallable({ connection }: ClientMember): boolean {
+  return connection.callable
 }

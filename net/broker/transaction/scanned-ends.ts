@@ -1,69 +1,132 @@
 import {
+  createRecordView,
+  RecordVerdict,
+  readRecord,
+} from '../../../engine/format/record-decoder.ts'
+import {
   TRANSACTION_COMMIT_TYPE,
   TRANSACTION_ROLLBACK_TYPE,
 } from '../../../engine/format/sys-flag.ts'
 import type { LinearMemory } from '../../../engine/simd/linear-memory.ts'
-import { EndTransactionLayouts } from '../../protocol/end-transaction-layouts.ts'
-import { EndTransactionView } from '../../protocol/end-transaction-scanner.ts'
+import { RequestCode } from '../../protocol/request-code.ts'
+import {
+  REQUEST_FLAG,
+  REQUEST_OPAQUE,
+  REQUEST_SERIALIZE_TYPE,
+} from '../../protocol/scanner/scanned-request.ts'
 import type { Connection } from '../../remoting/connection.ts'
-import type { RawFrame } from '../../remoting/frame-splitter.ts'
-import { HotOutcome } from '../../remoting/request-routes.ts'
+import { FLAG_ONEWAY } from '../../remoting/frame-format.ts'
+import type { AccessGuard } from '../access/access-guard.ts'
+import type { OriginalMessage } from '../base/original-message.ts'
+import { needToSend } from '../base/permissions.ts'
+import type { HalfRecords } from './half-records.ts'
 import { HalfState, type HalfTable } from './half-table.ts'
 import type { ProducerGroups } from './producer-groups.ts'
 import { HalfEnd, type TransactionEnds } from './transaction-ends.ts'
+
+/** An END_TRANSACTION request that the scanner has read. One object serves all. */
+export class ScannedEnd {
+  /** Contains the request and the two names. */
+  readonly memory: LinearMemory
+  requestAt = 0
+  /** Of the half message. */
+  queueOffset = 0
+  physicalOffset = 0
+  decision = 0
+  groupStart = 0
+  groupEnd = 0
+  /** With access control, the user who has signed it. */
+  userStart = 0
+  userEnd = 0
+
+  constructor(memory: LinearMemory) {
+    this.memory = memory
+  }
+
+  /** `endTransaction` of the fast path: fills this object, and lets `take` decide. */
+  reader(take: () => boolean): (...values: number[]) => boolean {
+    return (request, queueOffset, physicalOffset, decision, group, groupBytes, user, userBytes) => {
+      this.requestAt = request
+      this.queueOffset = queueOffset
+      this.physicalOffset = physicalOffset
+      this.decision = decision
+      this.groupStart = group
+      this.groupEnd = group + groupBytes
+      this.userStart = user
+      this.userEnd = user + userBytes
+      return take()
+    }
+  }
+}
 
 export interface ScannedEndsParts {
   readonly table: HalfTable
   readonly groups: ProducerGroups
   readonly ends: TransactionEnds
-  /** The linear memory that most frames are received in. */
-  readonly memory: LinearMemory | undefined
+  readonly records: HalfRecords
+  readonly original: OriginalMessage
+  readonly guard: Pick<AccessGuard, 'isOn' | 'allows'>
 }
 
 /**
- * Takes commits and rollbacks from the receive buffer. Most are about a message that the table
- * knows: then its record is not needed to check them. All others are left to the command codec and
+ * Takes commits and rollbacks from the fast path. Most are about a message that the table knows:
+ * then its record is not needed to check them. All others are left to the command codec and
  * `DecisionCheck`.
  */
 export class ScannedEnds {
   readonly #parts: ScannedEndsParts
-  readonly #view = new EndTransactionView()
-  readonly #layouts: EndTransactionLayouts
+  readonly #view = createRecordView()
 
   constructor(parts: ScannedEndsParts) {
     this.#parts = parts
-    this.#layouts = new EndTransactionLayouts(parts.memory)
   }
 
-  take(frame: RawFrame, connection: Connection): HotOutcome {
-    const view = this.#view
-    if (!this.#layouts.scan(frame, view)) return HotOutcome.DECLINED
-    const isCommit = view.commitOrRollback === TRANSACTION_COMMIT_TYPE
-    const isDecided = isCommit || view.commitOrRollback === TRANSACTION_ROLLBACK_TYPE
-    if (!isDecided || !this.#isOfOpenHalf(view)) return HotOutcome.DECLINED
+  /** @returns false for a request that it leaves to the slow path */
+  take(end: ScannedEnd, connection: Connection): boolean {
+    const isCommit = end.decision === TRANSACTION_COMMIT_TYPE
+    if (!isCommit && end.decision !== TRANSACTION_ROLLBACK_TYPE) return false
+    if (!this.#isOfOpenHalf(end) || !this.#isPermitted(end, connection)) return false
     const { ends } = this.#parts
-    ends.add(view.tranStateTableOffset, isCommit ? HalfEnd.COMMIT : HalfEnd.ROLLBACK)
-    // Java's producers send it one-way, Agena's wait for the answer.
-    if (!view.isOneway) {
-      const producer = ends.waiters.addProducer()
-      producer.offset = view.tranStateTableOffset
-      producer.connection = connection
-      producer.serializeType = frame.serializeType
-      producer.opaque = view.opaque
-    }
-    return HotOutcome.HANDLED
+    ends.add(end.queueOffset, isCommit ? HalfEnd.COMMIT : HalfEnd.ROLLBACK)
+    const { view } = end.memory
+    // Java's producers send it one-way, Agena's wait for the response.
+    if ((view.getInt32(end.requestAt + REQUEST_FLAG, true) & FLAG_ONEWAY) !== 0) return true
+    const producer = ends.waiters.addProducer()
+    producer.offset = end.queueOffset
+    producer.connection = connection
+    producer.serializeType = view.getInt32(end.requestAt + REQUEST_SERIALIZE_TYPE, true)
+    producer.opaque = view.getInt32(end.requestAt + REQUEST_OPAQUE, true)
+    return true
   }
 
-  #isOfOpenHalf(view: EndTransactionView): boolean {
+  #isOfOpenHalf({
+    memory,
+    queueOffset,
+    physicalOffset,
+    groupStart,
+    groupEnd,
+  }: ScannedEnd): boolean {
     const { groups, table } = this.#parts
-    const offset = view.tranStateTableOffset
     return (
-      offset >= table.start &&
-      offset < table.end &&
-      table.state(offset) === HalfState.OPEN &&
-      table.physicalOffsetOf(offset) === view.commitLogOffset &&
-      table.groupOf(offset) ===
-        groups.find(view.buffer, view.producerGroupStart, view.producerGroupEnd)
+      queueOffset >= table.start &&
+      queueOffset < table.end &&
+      table.state(queueOffset) === HalfState.OPEN &&
+      table.physicalOffsetOf(queueOffset) === physicalOffset &&
+      table.groupOf(queueOffset) === groups.find(memory.bytes, groupStart, groupEnd)
     )
+  }
+
+  /** The permission is that for the message's own topic, whichever the request names. */
+  #isPermitted(end: ScannedEnd, connection: Connection): boolean {
+    const { guard, original, records } = this.#parts
+    if (!guard.isOn) return true
+    const slice = records.inMemory(end.physicalOffset)
+    if (slice === undefined) return false
+    const { bytes } = slice.segment.region
+    const verdict = readRecord(bytes, slice.start, bytes.length, this.#view, { checkCrc: false })
+    const target = verdict === RecordVerdict.WHOLE ? original.take(bytes, this.#view) : undefined
+    const user = end.memory.bytes.toString('utf8', end.userStart, end.userEnd)
+    if (target === undefined) return false
+    return guard.allows(user, RequestCode.END_TRANSACTION, needToSend(target.topic), connection)
   }
 }

@@ -23,7 +23,8 @@ import {
   TRANSACTION_OP_TOPIC,
 } from '../../protocol/system-topics.ts'
 import { outcomeError } from '../base/store-failure.ts'
-import { EndWaiters } from './end-waiters.ts'
+import { appendAgain } from '../base/stored-again.ts'
+import { type EndDurability, EndWaiters } from './end-waiters.ts'
 import { type FinalMessage, movedHalf } from './final-message.ts'
 import type { HalfProperties } from './half-properties.ts'
 import type { HalfRecords } from './half-records.ts'
@@ -42,6 +43,8 @@ export const HalfEnd = {
   GIVE_UP: 2,
   /** It goes to the end of the half topic, and waits there. */
   RENEW: 3,
+  /** Retention has deleted it. */
+  EXPIRE: 4,
 } as const
 export type HalfEnd = (typeof HalfEnd)[keyof typeof HalfEnd]
 
@@ -52,6 +55,9 @@ export interface TransactionEndsParts {
   readonly records: HalfRecords
   readonly properties: HalfProperties
   readonly final: FinalMessage
+  readonly durability: EndDurability
+  /** The op messages that are read already. @default none */
+  readonly ops?: OpProgress | undefined
   readonly logger: Logger
 }
 
@@ -84,11 +90,13 @@ class EndedHalves {
 
 export class TransactionEnds implements StoreListener {
   /** Tells which op messages a restart needs. */
-  readonly progress = new OpProgress()
+  readonly progress: OpProgress
   readonly waiters: EndWaiters
   /** Decisions since the start. */
   commitCount = 0
   rollbackCount = 0
+  /** Transactions that were given up or have expired. */
+  abandonedCount = 0
   readonly #parts: TransactionEndsParts
   readonly #halfTail: QueueTail
   readonly #opTail: QueueTail
@@ -106,7 +114,8 @@ export class TransactionEnds implements StoreListener {
   constructor(parts: TransactionEndsParts) {
     const { store, storeHost, table } = parts
     this.#parts = parts
-    this.waiters = new EndWaiters(store, table)
+    this.progress = parts.ops ?? new OpProgress()
+    this.waiters = new EndWaiters(store, table, parts.durability)
     this.#halfTail = store.tail(TRANSACTION_HALF_TOPIC, 0)
     this.#opTail = store.tail(TRANSACTION_OP_TOPIC, 0)
     this.#opMessage = new OpMessage(storeHost)
@@ -122,6 +131,7 @@ export class TransactionEnds implements StoreListener {
   add(offset: number, end: HalfEnd): void {
     if (end === HalfEnd.COMMIT) this.commitCount += 1
     else if (end === HalfEnd.ROLLBACK) this.rollbackCount += 1
+    else if (end !== HalfEnd.RENEW) this.abandonedCount += 1
     this.#parts.table.ending(offset)
     this.#queue(offset, end)
   }
@@ -181,7 +191,7 @@ export class TransactionEnds implements StoreListener {
 
   /** @returns false when the log has no room at the moment */
   #end(offset: number, end: HalfEnd): boolean {
-    if (end === HalfEnd.ROLLBACK) {
+    if (end === HalfEnd.ROLLBACK || end === HalfEnd.EXPIRE) {
       this.#unnamed.add(offset, 0)
       return true
     }
@@ -223,6 +233,10 @@ export class TransactionEnds implements StoreListener {
   #replace(bytes: Buffer, start: number, offset: number, end: HalfEnd): boolean {
     const { store, logger } = this.#parts
     const verdict = readRecord(bytes, start, bytes.length, this.#view, { checkCrc: true })
+    if (verdict === RecordVerdict.WHOLE && this.#parts.final.isOrphaned(bytes, this.#view)) {
+      this.#unnamed.add(offset, 0)
+      return true
+    }
     const outcome = verdict === RecordVerdict.WHOLE ? this.#append(bytes, end) : undefined
     if (outcome === AppendOutcome.NOT_READY) return false
     if (outcome === AppendOutcome.APPENDED) {
@@ -231,7 +245,7 @@ export class TransactionEnds implements StoreListener {
     }
     const cause =
       outcome === undefined
-        ? new StoreError('STORE_RECORD_CORRUPT', `its record is damaged (${verdict})`)
+        ? new StoreError('STORE_RECORD_CORRUPT', `its record is corrupt (${verdict})`)
         : outcomeError(outcome, store)
     logger.error(`half message ${offset} cannot be ended: ${describeError(cause)}`)
     this.#reopen(offset)
@@ -246,12 +260,12 @@ export class TransactionEnds implements StoreListener {
     if (end === HalfEnd.COMMIT) {
       const target = final.take(bytes, view)
       if (target === undefined) return undefined
-      const outcome = store.append(final.source, target.tail)
+      const outcome = appendAgain(store, final.source, target.tail)
       if (outcome === AppendOutcome.APPENDED) target.stats.count(1, store.log.lastRecordBytes)
       return outcome
     }
     const topic = end === HalfEnd.RENEW ? TRANSACTION_HALF_TOPIC : TRANSACTION_CHECK_TOPIC
-    const outcome = store.append(movedHalf(bytes, view, topic), store.tail(topic, 0))
+    const outcome = appendAgain(store, movedHalf(bytes, view, topic), store.tail(topic, 0))
     if (outcome === AppendOutcome.APPENDED && end === HalfEnd.RENEW) this.#openAgain(bytes)
     return outcome
   }

@@ -1,6 +1,9 @@
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
 import { TRANSACTION_HALF_TOPIC, TRANSACTION_OP_TOPIC } from '../../protocol/system-topics.ts'
+import type { Durability } from '../base/durability.ts'
 import type { ConsumerOffsets } from '../offsets/consumer-offsets.ts'
+
+type ProgressDurability = Pick<Durability, 'irrevocableOffset' | 'whenSettled'>
 
 /** The group with which RocketMQ saves its offsets in both topics. */
 export const TRANSACTION_GROUP = 'CID_RMQ_SYS_TRANS'
@@ -13,30 +16,51 @@ export interface TransactionOffsets {
   readonly op: number
 }
 
+/** The saved offsets, as far as their messages still exist. */
+export function savedTransactionOffsets(
+  store: ThreadedStore,
+  offsets: ConsumerOffsets,
+): TransactionOffsets {
+  const load = (topic: string): number => {
+    const saved = offsets.get(TRANSACTION_GROUP, topic, 0)
+    const offset = Math.max(saved, store.minQueueOffset(topic, 0), 0)
+    return Math.min(offset, store.maxQueueOffset(topic, 0))
+  }
+  return { half: load(TRANSACTION_HALF_TOPIC), op: load(TRANSACTION_OP_TOPIC) }
+}
+
 /**
- * Saves the offsets where RocketMQ has them, too. They are never ahead of the log on the disk:
- * otherwise a power loss could take a final message and leave its half message behind as decided.
+ * Saves the offsets where RocketMQ has them, too. They are never ahead of the log on the disk and
+ * on the replicas: otherwise a power loss or a failover could take a final message and leave its
+ * half message behind as decided.
  */
 export class TransactionProgress {
   readonly #store: ThreadedStore
   readonly #offsets: ConsumerOffsets
+  readonly #durability: ProgressDurability
   /** Offsets that may be saved when the log is flushed up to `logOffset`. */
   #next: (TransactionOffsets & { readonly logOffset: number }) | undefined
 
-  constructor(store: ThreadedStore, offsets: ConsumerOffsets) {
+  constructor(store: ThreadedStore, offsets: ConsumerOffsets, durability: ProgressDurability) {
+    this.#durability = durability
     this.#store = store
     this.#offsets = offsets
   }
 
-  /** The saved offsets, as far as their messages still exist. */
+  /** See {@link savedTransactionOffsets}. */
   load(): TransactionOffsets {
-    return { half: this.#load(TRANSACTION_HALF_TOPIC), op: this.#load(TRANSACTION_OP_TOPIC) }
+    const { half, op } = savedTransactionOffsets(this.#store, this.#offsets)
+    // After a crash the offsets may have been set back to the queues' ends. Nobody else reads here.
+    this.#offsets.pendingReset(TRANSACTION_GROUP, TRANSACTION_HALF_TOPIC, 0, half)
+    this.#offsets.pendingReset(TRANSACTION_GROUP, TRANSACTION_OP_TOPIC, 0, op)
+    return { half, op }
   }
 
   /** Notes the present offsets. They are saved by a later call, after a flush. */
   note(offsets: TransactionOffsets): void {
     const { flushedOffset, log } = this.#store
-    if (this.#next !== undefined && flushedOffset >= this.#next.logOffset) this.#saveNext()
+    const settledOffset = Math.min(flushedOffset, this.#durability.irrevocableOffset)
+    if (this.#next !== undefined && settledOffset >= this.#next.logOffset) this.#saveNext()
     this.#next ??= { ...offsets, logOffset: log.writtenOffset }
   }
 
@@ -45,22 +69,9 @@ export class TransactionProgress {
     const isSaved =
       this.#isSaved(TRANSACTION_HALF_TOPIC, offsets.half) &&
       this.#isSaved(TRANSACTION_OP_TOPIC, offsets.op)
-    if (isSaved) return
-    await this.#store.progress.whenFlushed(this.#store.log.writtenOffset)
+    if (isSaved || !(await this.#durability.whenSettled())) return
     this.#next = { ...offsets, logOffset: 0 }
     this.#saveNext()
-  }
-
-  #load(topic: string): number {
-    const end = this.#store.maxQueueOffset(topic, 0)
-    const saved = Math.max(
-      this.#offsets.get(TRANSACTION_GROUP, topic, 0),
-      this.#store.minQueueOffset(topic, 0),
-    )
-    const offset = Math.min(Math.max(saved, 0), end)
-    // After a crash the offset may have been set back to the queue's end. Nobody else reads here.
-    this.#offsets.pendingReset(TRANSACTION_GROUP, topic, 0, offset)
-    return offset
   }
 
   #saveNext(): void {

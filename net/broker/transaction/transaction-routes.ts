@@ -2,6 +2,7 @@
  * END_TRANSACTION (37) and RESUME_CHECK_HALF_MESSAGE (323), and two requests that RocketMQ does not
  * have.
  */
+
 import { parseOffsetMessageId } from '../../../engine/format/message-id.ts'
 import {
   TRANSACTION_COMMIT_TYPE,
@@ -20,9 +21,11 @@ import {
 import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { ResumeCheckHalfMessageRequestHeader } from '../../protocol/resume-check-half-message.ts'
+import type { Connection } from '../../remoting/connection.ts'
 import { createResponse, isOneway, type RemotingCommand } from '../../remoting/remoting-command.ts'
 import type { AccessGuard } from '../access/access-guard.ts'
 import { BrokerError } from '../base/broker-error.ts'
+import { needToSend, needToUpdate } from '../base/permissions.ts'
 import type { Route } from '../base/routes.ts'
 import type { Transactions } from './transactions.ts'
 
@@ -32,7 +35,7 @@ const LIST_COUNT_MAX = 1000
 export interface TransactionRouteParts {
   readonly transactions: Transactions
   readonly store: Pick<ThreadedStore, 'readRecord'>
-  readonly guard: Pick<AccessGuard, 'checkEnd'>
+  readonly guard: Pick<AccessGuard, 'checkRecord'>
 }
 
 export function transactionRoutes(parts: TransactionRouteParts): readonly Route[] {
@@ -43,12 +46,14 @@ export function transactionRoutes(parts: TransactionRouteParts): readonly Route[
       async (request, connection) => {
         const { commitLogOffset } = decodeHeader(EndTransactionRequestHeader, request.extFields)
         const readHalf = () => store.readRecord(commitLogOffset)
-        // The header may name a topic that is not the transaction's.
-        await guard.checkEnd(readHalf, request, connection)
+        await guard.checkRecord(readHalf, needToSend, request, connection)
         return end(transactions, request)
       },
     ],
-    [RequestCode.RESUME_CHECK_HALF_MESSAGE, (request) => resume(transactions, request)],
+    [
+      RequestCode.RESUME_CHECK_HALF_MESSAGE,
+      (request, connection) => resume(parts, request, connection),
+    ],
     [RequestCode.LIST_OPEN_TRANSACTIONS, (request) => list(transactions, request)],
     [RequestCode.DECIDE_TRANSACTION, (request) => decide(transactions, request)],
   ]
@@ -86,14 +91,17 @@ async function answer(
 
 /** AdminBrokerProcessor.resumeCheckHalfMessage. */
 async function resume(
-  transactions: Transactions,
+  { guard, store, transactions }: TransactionRouteParts,
   request: RemotingCommand,
+  connection: Connection,
 ): Promise<RemotingCommand> {
   const { msgId } = decodeHeader(ResumeCheckHalfMessageRequestHeader, request.extFields)
   const id = parseOffsetMessageId(msgId)
   if (id === undefined) {
     throw new BrokerError(ResponseCode.SYSTEM_ERROR, `${msgId} is no offset message id`)
   }
+  const readHalf = () => store.readRecord(id.physicalOffset)
+  await guard.checkRecord(readHalf, needToUpdate, request, connection)
   await transactions.resume(id.physicalOffset)
   return createResponse(request, ResponseCode.SUCCESS)
 }

@@ -10,7 +10,6 @@ import type { ThreadedStore } from '../../../workers/threaded-store.ts'
 import { TRANSACTIONS } from '../../metrics/series.ts'
 import type { SnapshotWriter } from '../../metrics/snapshot-writer.ts'
 import type { EndTransactionRequestHeader } from '../../protocol/end-transaction.ts'
-import { RequestCode } from '../../protocol/request-code.ts'
 import {
   ROCKSDB_HALF_TOPIC,
   TRANSACTION_CHECK_TOPIC,
@@ -18,19 +17,24 @@ import {
   TRANSACTION_OP_TOPIC,
 } from '../../protocol/system-topics.ts'
 import type { Connection } from '../../remoting/connection.ts'
-import type { RawFrame } from '../../remoting/frame-splitter.ts'
-import { HotOutcome } from '../../remoting/request-routes.ts'
+import type { AccessGuard } from '../access/access-guard.ts'
 import type { Capability } from '../base/capability.ts'
+import { assertDurable, type Durability } from '../base/durability.ts'
 import type { MessageWriter } from '../base/message-writer.ts'
-import { OriginalMessage } from '../base/original-message.ts'
-import type { HotRoute } from '../base/routes.ts'
+import {
+  type DeliveryContext,
+  type OriginalMessage,
+  originalMessageOf,
+} from '../base/original-message.ts'
 import type { RuntimeRows } from '../base/runtime-rows.ts'
 import type { ClientRegistry } from '../clients/client-registry.ts'
 import type { ConsumerOffsets } from '../offsets/consumer-offsets.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import type { BrokerStats } from '../stats/broker-stats.ts'
 import type { TopicConfigs } from '../topics/topic-configs.ts'
+import type { KnownDecisions } from './decided-halves.ts'
 import { DecisionCheck, halfMissing } from './decision-check.ts'
+import { ExpiringHalves } from './expiring-halves.ts'
 import { FinalMessage, movedHalf } from './final-message.ts'
 import { HalfMessages } from './half-messages.ts'
 import { HalfProperties } from './half-properties.ts'
@@ -40,11 +44,18 @@ import { OpenTransactions } from './open-transactions.ts'
 import { ProducerGroups } from './producer-groups.ts'
 import { ProducerQuestions } from './producer-questions.ts'
 import { TransactionRestore } from './restore-transactions.ts'
-import { ScannedEnds } from './scanned-ends.ts'
+import { type ScannedEnd, ScannedEnds } from './scanned-ends.ts'
 import { HalfEnd, TransactionEnds } from './transaction-ends.ts'
-import { type TransactionOffsets, TransactionProgress } from './transaction-progress.ts'
+import {
+  TRANSACTION_GROUP,
+  type TransactionOffsets,
+  TransactionProgress,
+} from './transaction-progress.ts'
 
-export interface TransactionsParts {
+export interface TransactionsParts extends DeliveryContext {
+  /** What the broker has read as a slave. @default nothing */
+  readonly known?: KnownDecisions | undefined
+  readonly durability: Durability
   readonly store: ThreadedStore
   readonly config: BrokerConfig
   readonly storeHost: Buffer
@@ -53,6 +64,7 @@ export interface TransactionsParts {
   readonly clients: ClientRegistry
   readonly stats: BrokerStats
   readonly writer: MessageWriter
+  readonly guard: AccessGuard
   readonly logger: Logger
 }
 
@@ -61,9 +73,6 @@ export class Transactions implements Capability {
   readonly halves: HalfMessages
   /** Shows undecided transactions, and decides them. */
   readonly open: OpenTransactions
-  readonly hotRoutes: readonly HotRoute[] = [
-    [RequestCode.END_TRANSACTION, (frame, connection) => this.#endScanned(frame, connection)],
-  ]
   readonly #parts: TransactionsParts
   readonly #table: HalfTable
   readonly #records: HalfRecords
@@ -77,37 +86,47 @@ export class Transactions implements Capability {
   readonly #restore: TransactionRestore
   /** Resolves when all earlier decisions are known. */
   readonly #restored: Promise<void>
+  readonly #unlisten: () => void
   #isRestored = false
+  /** Whether the half messages from before the start are in the table. */
+  #isRead = false
   #isClosed = false
 
   constructor(parts: TransactionsParts) {
-    const { store, stats, offsets, logger } = parts
+    const { store, stats, offsets, durability, known, logger } = parts
     this.#parts = parts
-    this.#progress = new TransactionProgress(store, offsets)
+    this.#progress = new TransactionProgress(store, offsets, durability)
+    this.#warnOfExpired()
     const start = this.#progress.load()
     const halfEnd = store.maxQueueOffset(TRANSACTION_HALF_TOPIC, 0)
-    const table = new HalfTable(start.half, halfEnd)
+    const table = known?.table ?? new HalfTable(start.half, halfEnd)
+    table.extendTo(halfEnd)
     const groups = new ProducerGroups()
-    const properties = new HalfProperties(groups, parts.config)
-    const original = new OriginalMessage({
-      tail: (topic, queueId) => store.tail(topic, queueId),
-      stats: (topic) => stats.sendStats(topic),
-    })
+    const properties = new HalfProperties(groups, parts.config, store.log.clock)
+    const original = originalMessageOf(parts)
     const final = new FinalMessage(original)
     const records = new HalfRecords(store)
-    const ends = new TransactionEnds({ ...parts, table, records, properties, final })
+    const ends = new TransactionEnds({
+      ...parts,
+      table,
+      records,
+      properties,
+      final,
+      ops: known?.ops,
+    })
     this.#table = table
     this.#records = records
     this.#properties = properties
     this.#original = original
     this.#ends = ends
-    this.#scannedEnds = new ScannedEnds({ table, groups, ends, memory: store.log.memory })
+    this.#scannedEnds = new ScannedEnds({ ...parts, table, groups, ends, records, original })
     this.#check = new DecisionCheck(properties)
     this.#questions = new ProducerQuestions({ ...parts, table, groups, properties, original, ends })
     this.halves = new HalfMessages({
+      config: parts.config,
       table,
-      // Sent messages have other properties than stored ones, and each finder expects its own.
-      properties: new HalfProperties(groups, parts.config),
+      groups,
+      properties,
       log: store.log,
       place: {
         tail: store.tail(TRANSACTION_HALF_TOPIC, 0),
@@ -115,7 +134,7 @@ export class Transactions implements Capability {
       },
     })
     this.#restore = new TransactionRestore({ store, table, ends, properties, logger })
-    this.#restored = this.#restoreOps(start)
+    this.#restored = this.#restoreOps(known?.opOffset ?? start.op)
     const read = this.#restoreHalves(halfEnd)
     this.open = new OpenTransactions({
       ...parts,
@@ -126,6 +145,9 @@ export class Transactions implements Capability {
       whenEnded: (offset) => this.whenEnded(offset),
       resume: (physicalOffset) => this.resume(physicalOffset),
     })
+    this.#unlisten = store.listen(
+      new ExpiringHalves({ store, table, questions: this.#questions, isRead: () => this.#isRead }),
+    )
     this.#warnOfRocksDb()
   }
 
@@ -139,6 +161,11 @@ export class Transactions implements Capability {
     if (slice === undefined) return this.#endLater(header)
     this.#end(slice.segment.region.bytes, slice.start, header)
     return undefined
+  }
+
+  /** Like {@link end}, for the fast path. @returns false when it leaves the request to that */
+  endScanned(end: ScannedEnd, connection: Connection): boolean {
+    return this.#isRestored && this.#scannedEnds.take(end, connection)
   }
 
   /** {@link EndWaiters.whenEnded} */
@@ -162,12 +189,14 @@ export class Transactions implements Capability {
     const tail = store.tail(TRANSACTION_HALF_TOPIC, 0)
     const written = await writer.put(source, () => tail)
     const half = this.#properties.describe(record, view)
-    this.#table.open(written.queueOffset, {
-      ...half,
-      physicalOffset: written.physicalOffset,
-      storedMs: Date.now(),
-      dueMs: performance.now(),
-    })
+    const { queueOffset, late } = written
+    const table = this.#table
+    // Its producer may have decided meanwhile.
+    if (queueOffset >= table.end || table.state(queueOffset) === HalfState.UNREAD) {
+      const times = { storedMs: store.log.clock(), dueMs: performance.now() }
+      table.open(queueOffset, { ...half, physicalOffset: written.physicalOffset, ...times })
+    }
+    assertDurable(late)
   }
 
   everySecond(): void {
@@ -191,11 +220,13 @@ export class Transactions implements Capability {
     writer.value(this.#table.undecidedCount)
     writer.value(this.#ends.commitCount)
     writer.value(this.#ends.rollbackCount)
+    writer.value(this.#ends.abandonedCount)
   }
 
   /** Writes all decisions, and saves from where the next start has to read. */
   async close(): Promise<void> {
     this.#isClosed = true
+    this.#unlisten()
     this.#restore.stop()
     this.#ends.flush()
     const { log, progress } = this.#parts.store
@@ -213,10 +244,6 @@ export class Transactions implements Capability {
     const half = this.#table.start
     const opEnd = this.#parts.store.maxQueueOffset(TRANSACTION_OP_TOPIC, 0)
     return { half, op: this.#ends.progress.firstNeeded(half, opEnd) }
-  }
-
-  #endScanned(frame: RawFrame, connection: Connection): HotOutcome {
-    return this.#isRestored ? this.#scannedEnds.take(frame, connection) : HotOutcome.DECLINED
   }
 
   async #endLater(header: EndTransactionRequestHeader): Promise<void> {
@@ -239,9 +266,9 @@ export class Transactions implements Capability {
     this.#ends.add(offset, isCommit ? HalfEnd.COMMIT : HalfEnd.ROLLBACK)
   }
 
-  async #restoreOps(start: TransactionOffsets): Promise<void> {
+  async #restoreOps(opOffset: number): Promise<void> {
     // Without half messages there is nothing to know about them.
-    if (this.#table.start < this.#table.end) await this.#restore.readOps(start.op)
+    if (this.#table.start < this.#table.end) await this.#restore.readOps(opOffset)
     this.#isRestored = true
   }
 
@@ -252,7 +279,18 @@ export class Transactions implements Capability {
     } catch (error) {
       if (this.#isClosed) return
       this.#parts.logger.error(`open transactions cannot be read: ${describeError(error)}`)
+    } finally {
+      this.#isRead = true
     }
+  }
+
+  /** A slave or RocketMQ deletes segments without looking at transactions. */
+  #warnOfExpired(): void {
+    const { logger, offsets, store } = this.#parts
+    const saved = offsets.get(TRANSACTION_GROUP, TRANSACTION_HALF_TOPIC, 0)
+    const first = store.minQueueOffset(TRANSACTION_HALF_TOPIC, 0)
+    if (saved < 0 || saved >= first) return
+    logger.warn(`half messages ${saved} to ${first - 1} have expired, possibly while undecided`)
   }
 
   #warnOfRocksDb(): void {

@@ -6,12 +6,13 @@ import { SCHEDULE_TOPIC } from '../../protocol/system-topics.ts'
 import { CancelOutcome, type WaitingMessage } from '../../protocol/waiting-message.ts'
 import { BrokerError } from '../base/broker-error.ts'
 import type { MessageWriter } from '../base/message-writer.ts'
-import { storeTombstone } from '../timer/tombstone.ts'
+import { isTimedWaiting, storeTombstone } from '../timer/tombstone.ts'
 import { uniqueIdOf } from './stored-waiting.ts'
-import type { WaitingListParts } from './waiting-list.ts'
+import { listWaiting, type WaitingListParts } from './waiting-list.ts'
 
 /** The group in tombstones, which RocketMQ expects there. */
 const GROUP = 'agena_admin'
+const PAGE_COUNT = 100
 
 export interface CancelParts extends WaitingListParts {
   readonly writer: MessageWriter
@@ -30,7 +31,7 @@ export async function cancelWaiting(
   bornHost: Buffer,
 ): Promise<Cancellation> {
   const { stored } = parts
-  const all = (await stored.find(msgId)) ?? []
+  const all = (await stored.find(msgId)) ?? (await scanFor(parts, msgId, topic))
   const found = all.filter((message) => {
     const isNamed = uniqueIdOf(message) === msgId || message.messageId === msgId.toUpperCase()
     return isNamed && (topic === undefined || stored.describe(message).topic === topic)
@@ -49,6 +50,25 @@ export async function cancelWaiting(
     outcome: isDelivered ? CancelOutcome.DELIVERED : CancelOutcome.CANCELLED_BEFORE,
     messages,
   }
+}
+
+/** Finds the waiting messages with a unique id without the index, by reading all of them. */
+async function scanFor(
+  parts: CancelParts,
+  key: string,
+  topic: string | undefined,
+): Promise<StoredMessage[]> {
+  const range = { beginTimestamp: 0, endTimestamp: Number.MAX_SAFE_INTEGER }
+  const found: StoredMessage[] = []
+  let position: string | undefined
+  do {
+    const page = await listWaiting(parts, { key, topic, ...range, position, maxNum: PAGE_COUNT })
+    for (const { offsetMsgId } of page.messages) {
+      found.push(...((await parts.stored.find(offsetMsgId)) ?? []))
+    }
+    position = page.next
+  } while (position !== undefined)
+  return found
 }
 
 /** @returns false when the message was delivered meanwhile */
@@ -73,7 +93,12 @@ async function cancel(
   const timestampMs = Number(properties.get(PropertyName.TIMER_OUT_MS)) + 1
   const delivered = new BrokerError(ResponseCode.ILLEGAL_OPERATION, 'the message is delivered')
   try {
-    const message = { topic, messageId, timestampMs, waiting }
+    const message = {
+      topic,
+      messageId,
+      timestampMs,
+      isWaiting: () => isTimedWaiting(timer, waiting),
+    }
     await storeTombstone({ timer, writer }, message, { group: GROUP, bornHost }, () => delivered)
     return true
   } catch (error) {

@@ -10,22 +10,25 @@ import type { WaitingMessage } from '../../protocol/waiting-message.ts'
 import { messageAt, messagesByKey } from '../base/messages-by-key.ts'
 import { whenCaughtUp } from '../base/reput-wait.ts'
 import type { ScheduleService } from '../schedule/schedule-service.ts'
-import { exactTimeOf } from '../timer/delivery-time.ts'
+import { exactTimeOf, slotMsOf } from '../timer/delivery-time.ts'
+import { isTombstone, timedKey, timedKeyOf } from '../timer/timed-key.ts'
 import type { TimerService } from '../timer/timer-service.ts'
 import { isTimedWaiting } from '../timer/tombstone.ts'
+import type { TopicDeletions } from '../topics/topic-deletions.ts'
 
 /** Messages that a look-up by key reads at most, of each topic. */
 const MATCHES_MAX = 1000
 /** Unique ids of one look-up in the index. */
 const LOOKED_UP_TOGETHER = 64
 
-const { KEYS, REAL_QUEUE_ID, REAL_TOPIC, TAGS, TIMER_DEL_UNIQKEY } = PropertyName
+const { KEYS, REAL_QUEUE_ID, REAL_TOPIC, TAGS } = PropertyName
 const { TIMER_DELIVER_MS, TIMER_OUT_MS, UNIQ_CLIENT_MESSAGE_ID_KEYIDX } = PropertyName
 
 export interface StoredWaitingParts {
   readonly store: ThreadedStore
   readonly schedule: ScheduleService
   readonly timer: TimerService
+  readonly deletions: Pick<TopicDeletions, 'offsetOf'>
 }
 
 export class StoredWaiting {
@@ -68,7 +71,9 @@ export class StoredWaiting {
 
   /** Whether a message is still to be delivered, unless it is {@link withoutRecalled recalled}. */
   isUndelivered(message: StoredMessage): boolean {
-    const { schedule, timer } = this.#parts
+    const { schedule, timer, deletions } = this.#parts
+    const topic = message.properties.get(REAL_TOPIC) ?? ''
+    if (message.physicalOffset < deletions.offsetOf(topic)) return false
     if (message.topic === SCHEDULE_TOPIC) return schedule.isWaiting(message.queueId + 1, message)
     return isTimedWaiting(timer, message)
   }
@@ -78,7 +83,7 @@ export class StoredWaiting {
     const { store, timer } = this.#parts
     const timed = messages.filter(({ delayLevel }) => delayLevel === 0)
     const known = new Set(timed.map((message) => physicalOffsetOf(message)))
-    const recalled = new Set<string | undefined>()
+    const recalled = new Set<string>()
     for (let first = 0; first < timed.length; first += LOOKED_UP_TOGETHER) {
       const some = timed.slice(first, first + LOOKED_UP_TOGETHER)
       const { physicalOffsets } = await store.queries.findByKey({
@@ -91,31 +96,32 @@ export class StoredWaiting {
         if (known.has(physicalOffset)) continue
         // It is a tombstone, or another copy of a message.
         const record = await store.readRecord(physicalOffset)
-        if (record !== undefined) {
-          recalled.add(decodeMessage(record).properties.get(TIMER_DEL_UNIQKEY))
-        }
+        const message = record && decodeMessage(record)
+        if (message !== undefined && isTombstone(message)) recalled.add(timedKeyOf(message))
       }
     }
-    return messages.filter(({ delayLevel, msgId }) => {
-      return delayLevel > 0 || !(recalled.has(msgId) || timer.cancelled.has(msgId))
+    return messages.filter(({ delayLevel, deliverTimestamp, msgId, topic }) => {
+      const key = timedKey(topic, slotMsOf(deliverTimestamp), msgId)
+      return delayLevel > 0 || !(recalled.has(key) || timer.cancelled.has(key))
     })
   }
 
   /**
    * Finds the messages with a unique id, offset message id or key, whether they still wait or not.
    * Of a message that was stored again, it finds the newest copy.
-   * @returns undefined when there are too many to read at once
+   * @returns undefined when there are too many to read at once, or it takes an index that is off
    */
   async find(id: string): Promise<readonly StoredMessage[] | undefined> {
     const { store } = this.#parts
     const exact = await messageAt(store, [TIMER_TOPIC, SCHEDULE_TOPIC], id)
     if (exact?.topic === SCHEDULE_TOPIC) return [exact]
+    if (!store.config.index) return exact && [exact]
     const key = exact === undefined ? id : (uniqueIdOf(exact) ?? id)
     const timed = await messagesByKey(store, TIMER_TOPIC, key, MATCHES_MAX)
     const newest = new Map<string, StoredMessage>()
     for (const message of timed) {
-      const name = uniqueIdOf(message) ?? message.messageId
-      const isOther = newest.has(name) || message.properties.has(TIMER_DEL_UNIQKEY)
+      const name = timedKeyOf(message)
+      const isOther = newest.has(name) || isTombstone(message)
       if (!isOther && hasKey(message, key)) newest.set(name, message)
     }
     if (exact !== undefined) return newest.size === 0 ? [exact] : [...newest.values()]

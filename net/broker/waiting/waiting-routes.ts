@@ -1,6 +1,5 @@
 /** LIST_WAITING_MESSAGES and CANCEL_WAITING_MESSAGE, which RocketMQ does not have. */
 import { setTimeout as wait } from 'node:timers/promises'
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
 import { decodeHeader } from '../../protocol/header-table.ts'
 import { encodeBody } from '../../protocol/json-shape.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
@@ -14,13 +13,12 @@ import {
 } from '../../protocol/waiting-message.ts'
 import { createResponse } from '../../remoting/remoting-command.ts'
 import { connectionState } from '../base/connection-state.ts'
+import { assertDurable, type Durability } from '../base/durability.ts'
 import type { MessageWriter } from '../base/message-writer.ts'
 import { whenCaughtUp } from '../base/reput-wait.ts'
 import type { Route } from '../base/routes.ts'
-import type { ScheduleService } from '../schedule/schedule-service.ts'
-import type { TimerService } from '../timer/timer-service.ts'
 import { cancelWaiting } from './cancel-waiting.ts'
-import { StoredWaiting } from './stored-waiting.ts'
+import { StoredWaiting, type StoredWaitingParts } from './stored-waiting.ts'
 import { listWaiting } from './waiting-list.ts'
 
 const COUNT_MAX = 1000
@@ -28,10 +26,8 @@ const COUNT_MAX = 1000
 const ENTRY_WAITS_MAX = 100
 const ENTRY_WAIT_MS = 5
 
-export interface WaitingRouteParts {
-  readonly store: ThreadedStore
-  readonly schedule: ScheduleService
-  readonly timer: TimerService
+export interface WaitingRouteParts extends StoredWaitingParts {
+  readonly durability: Pick<Durability, 'whenDecided'>
   readonly writer: MessageWriter
 }
 
@@ -55,6 +51,7 @@ export function waitingRoutes(given: WaitingRouteParts): readonly Route[] {
         const header = decodeHeader(CancelWaitingMessageRequestHeader, request.extFields)
         await whenCaughtUp(store)
         const cancelled = await cancelWaiting(parts, header, connectionState(connection).bornHost)
+        assertDurable(await given.durability.whenDecided())
         const body = encodeBody(CancelledMessages, cancelled)
         return createResponse(request, ResponseCode.SUCCESS, { body })
       },

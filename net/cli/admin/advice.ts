@@ -1,20 +1,18 @@
 /** Says what to do about a failed request. */
+
 import { describeError } from '../../../engine/base/errors.ts'
 import { ClientError, type ClientErrorCode } from '../../client/admin/index.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
+import { credentialsAdvice } from '../cluster-options.ts'
 import type { Subcommand } from './subcommand.ts'
 
 const BY_CODE: Readonly<Partial<Record<ClientErrorCode, string>>> = {
   CLIENT_NAME_SERVER_UNREACHABLE: 'name one that runs with -n, or in NAMESRV_ADDR',
   CLIENT_BROKER_UNREACHABLE: 'agena admin clusterList shows the brokers',
-  CLIENT_TIMEOUT: 'it accepts connections but does not answer: look at its log and its disk',
+  CLIENT_TIMEOUT: 'it accepts connections but does not respond: check its log and its disk',
   CLIENT_TOPIC_NOT_FOUND: 'agena admin topicList shows the topics',
 }
 const BY_RESPONSE: ReadonlyMap<number, string> = new Map([
-  [
-    ResponseCode.NO_PERMISSION,
-    'set AGENA_ACCESS_KEY and AGENA_SECRET_KEY to a user with this permission',
-  ],
   [ResponseCode.TOPIC_NOT_EXIST, 'agena admin topicList shows the topics'],
   [ResponseCode.SUBSCRIPTION_GROUP_NOT_EXIST, 'agena admin consumerProgress shows the groups'],
 ])
@@ -27,7 +25,9 @@ export function withAdvice(error: unknown, { javaFeature }: Subcommand): unknown
   const advice =
     isUnsupported && javaFeature !== undefined
       ? `only brokers of Apache RocketMQ have ${javaFeature}`
-      : (BY_RESPONSE.get(responseCode ?? 0) ?? BY_CODE[code])
+      : (credentialsAdvice(describeError(error)) ??
+        BY_RESPONSE.get(responseCode ?? 0) ??
+        BY_CODE[code])
   if (advice === undefined) return error
   return new ClientError(code, `${describeError(error)}: ${advice}`, { responseCode })
 }

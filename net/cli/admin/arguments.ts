@@ -20,7 +20,7 @@ const COMMON = {
     ...optional('n', 'namesrvAddr', 'name servers', NAME_SERVERS),
     alias: 'nameserverAddr',
   },
-  $json: flag('', 'json', 'print JSON, one value on each line'),
+  $json: flag('', 'json', 'print JSON, one value per line'),
   $help: flag('h', 'help', 'show help'),
 } as const
 

@@ -16,7 +16,7 @@ export function overview(families: readonly Family[], width: number): string {
   })
   return `Usage: agena admin <command> [options]
 
-${wrapped('Asks and changes a cluster, with the commands, options and tables of mqadmin.', width)}
+${wrapped('Administers a cluster, with the commands, options and tables of mqadmin.', width)}
 
 ${sections.join('\n\n')}
 

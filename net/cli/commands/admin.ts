@@ -14,7 +14,7 @@ Examples:
 /** `agena admin`, which parses its arguments itself. */
 export function adminCommand(): Command {
   return new Command('admin')
-    .description('Ask and change a cluster, as with mqadmin.')
+    .description('Administer a cluster, as with mqadmin.')
     .usage('[subcommand] [options]')
     .argument('[words...]')
     .allowUnknownOption()

@@ -17,15 +17,21 @@ import type {
   TimedBenchOptions,
 } from '../load/bench-options.ts'
 import type { BenchReport } from '../load/bench-report.ts'
+import { DEFAULT_SEED, MIX_NAMES } from '../load/mix/mix-names.ts'
 import { nameServerOption } from '../name-servers.ts'
 import { outputWidth } from '../output-width.ts'
+import { benchCompareCommand, benchRunCommand } from './bench-run.ts'
 
 const CONSUMER_GROUP = 'agena_bench_consumer'
+const SEED_MAX = 0xffff_ffff
 const DESCRIPTION =
   'Measure a RocketMQ broker over the network, or the log library in this process.'
 const EXAMPLES = `
 Examples:
+  agena bench run                                  this host in two minutes, with an HTML report
   agena bench send --size 128                      16 connections, 16 requests in flight on each
+  agena bench send --mix minimal                   equal messages without keys or properties
+  agena bench send --payload-file order.json       your own body, with the headers of the mix
   agena bench send --size 1KiB --connections 1 --in-flight 1 --duration 10s
   agena bench send --rate 20000 --pid $(pgrep -f BrokerStartup) --json
   agena bench send -n java-host:9876 --batch 32    a broker in another process, by its name server
@@ -36,6 +42,10 @@ Examples:
   agena bench timed --rate 20000                   how late messages with a delivery time come
   agena bench timed --rate 1000000 --duration 1s --warmup 0s --delay 60s    a million at once
   agena bench append --size 1KiB --flush sync      the log library, without a broker
+
+The realistic mix has keys, tags and 0 to 10 properties of varying length, some with Chinese text or
+JSON, and bodies of varying size. Without --topic or --topics it uses four topics whose names start
+with AgenaBench. The fixed mix is its control: the same mean sizes, but fixed widths and only ASCII.
 
 With --rate, requests follow a schedule, and latency counts from the time when each was due, so that
 a broker which stalls cannot slow the measurement down. The load generator then uses a whole core.
@@ -48,6 +58,8 @@ export function benchCommand(): Command {
   return new Command('bench')
     .description(DESCRIPTION)
     .addHelpText('after', EXAMPLES)
+    .addCommand(benchRunCommand())
+    .addCommand(benchCompareCommand())
     .addCommand(sendCommand())
     .addCommand(consumeCommand())
     .addCommand(endToEndCommand())
@@ -56,15 +68,15 @@ export function benchCommand(): Command {
 }
 
 function sendCommand(): Command {
-  return withSendOptions(benchmark('send', 'measure rate, latency and CPU time of sends', 16))
+  return withSendOptions(benchmark('send', 'measure throughput, latency and CPU time of sends', 16))
     .option('--batch <n>', 'messages in each request', integerArgument(1), 1)
     .addOption(
       new Option('--transactional', 'send each message in a transaction, and commit it').conflicts(
         'batch',
       ),
     )
-    .option('--topics <n>', 'number of topics, TOPIC-0, TOPIC-1 …', integerArgument(1, 100_000), 1)
-    .option('--rate <n>', 'messages a second, on a schedule', integerArgument(1))
+    .option('--topics <n>', 'number of topics, TOPIC-0, TOPIC-1 …', integerArgument(1, 100_000))
+    .option('--rate <n>', 'messages per second, on a schedule', integerArgument(1))
     .addOption(
       new Option('--delay <time>', 'time until each message is to be delivered')
         .argParser(durationArgument)
@@ -79,8 +91,9 @@ function sendCommand(): Command {
 
 function consumeCommand(): Command {
   return withGroupOptions(benchmark('consume', 'measure pulls of the messages in a topic', 1))
-    .option('--topics <n>', 'number of topics, TOPIC-0, TOPIC-1 …', integerArgument(1, 100_000), 1)
-    .option('--tags <expression>', 'filter by tags, "a || b"; those of "send" have TagA')
+    .option('--topics <n>', 'number of topics, TOPIC-0, TOPIC-1 …', integerArgument(1, 100_000))
+    .addOption(mixOption('read the topics of this mix'))
+    .option('--tags <expression>', 'filter by tags, "a || b"; "send" uses TagA and others')
     .addOption(new Option('--sql <condition>', 'filter by properties').conflicts('tags'))
     .action(async (options: ConsumeBenchOptions) => {
       const { runConsume } = await import('../load/run-consume.ts')
@@ -92,7 +105,7 @@ function endToEndCommand(): Command {
   return withGroupOptions(
     withSendOptions(benchmark('e2e', 'measure the latency from a send to a consumer', 16)),
   )
-    .option('--rate <n>', 'messages a second, on a schedule', integerArgument(1), 1000)
+    .option('--rate <n>', 'messages per second, on a schedule', integerArgument(1), 1000)
     .action(async (options: Omit<EndToEndBenchOptions, 'batch'>) => {
       const { runEndToEnd } = await import('../load/run-end-to-end.ts')
       await report(options, await runEndToEnd({ ...options, batch: 1 }))
@@ -103,7 +116,7 @@ function timedCommand(): Command {
   return withSendOptions(
     benchmark('timed', 'measure how late messages with a delivery time come', 16),
   )
-    .option('--rate <n>', 'messages that are due a second', integerArgument(1), 20_000)
+    .option('--rate <n>', 'messages that are due per second', integerArgument(1), 20_000)
     .addOption(timeOption('--delay <time>', 'time until the first is due', 10_000))
     .action(async (options: Omit<TimedBenchOptions, 'batch'>) => {
       const { runTimed } = await import('../load/run-timed.ts')
@@ -113,12 +126,11 @@ function timedCommand(): Command {
 
 function appendCommand(): Command {
   return withMeasureOptions(
-    new Command('append')
+    withSendOptions(new Command('append'))
       .description('measure the log library in this process')
-      .option('--size <bytes>', 'body of each message', bytesArgument, 128)
       .option('--batch <n>', 'messages in each append', integerArgument(1), 1)
       .option('--in-flight <n>', 'appends in flight', integerArgument(1, 1_000_000), 1024)
-      .option('--queues <n>', 'queues of the topic', integerArgument(1, 1024), 8)
+      .option('--queues <n>', 'queues of each topic', integerArgument(1, 1024), 8)
       .addOption(
         new Option('--flush <mode>', 'complete appends before (async) or after (sync) a flush')
           .choices(['async', 'sync'])
@@ -143,7 +155,7 @@ function benchmark(name: string, description: string, inFlightCount: number): Co
     .description(description)
     .addOption(nameServerOption())
     .option('-b, --broker <host:port>', 'use only this broker', addressArgument)
-    .option('-t, --topic <name>', 'topic, created if missing', 'AgenaBench')
+    .option('-t, --topic <name>', 'topic, created if missing (default: those of the mix)')
     .option('--queues <n>', 'queues of a new topic', integerArgument(1, 1024), 8)
     .option('--connections <n>', 'connections', integerArgument(1, 10_000), 16)
     .option(
@@ -178,7 +190,15 @@ function timeOption(flags: string, description: string, defaultMs: number): Opti
 }
 
 function withSendOptions(command: Command): Command {
-  return command.option('--size <bytes>', 'body of each message', bytesArgument, 128)
+  return command
+    .option('--size <bytes>', 'mean size of the bodies', bytesArgument, 128)
+    .addOption(mixOption('messages to send'))
+    .option('--seed <n>', 'seed of the mix', integerArgument(0, SEED_MAX), DEFAULT_SEED)
+    .addOption(new Option('--payload-file <file>', 'body of every message').conflicts('size'))
+}
+
+function mixOption(description: string): Option {
+  return new Option('--mix <name>', description).choices(MIX_NAMES).default('realistic')
 }
 
 function withGroupOptions(command: Command): Command {

@@ -2,7 +2,7 @@ import { Command } from 'commander'
 import type { Lifecycle } from '../../../engine/base/lifecycle.ts'
 import { stderrLogger } from '../../../engine/base/logger.ts'
 import type { BrokerConfig, BrokerConfigFile } from '../../broker/options/broker-config.ts'
-import { addressesArgument } from '../arguments.ts'
+import { nameServersArgument } from '../arguments.ts'
 import {
   type BrokerArguments,
   brokerSources,
@@ -21,12 +21,12 @@ Examples:
   agena broker -n 127.0.0.1:9876                      one name server
   agena broker -n 'ns1:9876;ns2:9876' --host 0.0.0.0  two, also of RocketMQ
   agena broker -c /etc/rocketmq/broker.conf           the settings of a RocketMQ broker
-  agena broker --slave-of 10.0.0.1:10911              a slave, which copies that broker
+  agena broker --slave-of 10.0.0.1:10911              a slave that replicates that broker
 
 When it accepts requests, it prints one line on standard output:
   agena ready broker=HOST:PORT data=DIR pid=N in=MS ms
-SIGTERM and Ctrl+C stop it. Acknowledged messages are on the disk before it ends.
-SIGHUP makes it read the file of -c again; without one, it stops the broker, too.
+SIGTERM and Ctrl+C stop it. Acknowledged messages are flushed before it exits.
+SIGHUP reloads the file of -c; without one, it stops the broker, too.
 ${SHARDS_HELP}`
 
 interface BrokerCommandArguments extends BrokerArguments {
@@ -37,9 +37,9 @@ interface BrokerCommandArguments extends BrokerArguments {
 export function brokerCommand(): Command {
   const command = new Command('broker')
     .description('Run a broker that registers with name servers.')
-    .option('-n, --namesrv <addresses>', "name servers, separated by ';'", addressesArgument)
+    .option('-n, --namesrv <addresses>', "name servers, separated by ';'", nameServersArgument)
   return withBrokerOptions(command)
-    .option('--slave-of <address>', 'copy the master at this address (its port for clients)')
+    .option('--slave-of <address>', 'replicate the master at this address (its client port)')
     .addHelpText('after', EXAMPLES)
     .action(async (options: BrokerCommandArguments) => {
       const { runServer } = await import('../server-process.ts')
@@ -95,10 +95,10 @@ async function startOne(
   config: BrokerConfig,
   configFile: BrokerConfigFile | undefined,
 ): Promise<StartedBrokers> {
-  const { startBroker } = await import('../../broker/replica-broker.ts')
+  const { Broker } = await import('../../broker/broker.ts')
   const { checkUnsharded } = await import('../shards/shard-directories.ts')
   await checkUnsharded(config.storeDirectory)
-  const server = await startBroker(config, {
+  const server = await Broker.start(config, {
     configFile,
     logger: stderrLogger,
     onScanProgress: createScanProgress(),

@@ -14,7 +14,7 @@ Examples:
 /** `agena completion`. */
 export function completionCommand(): Command {
   return new Command('completion')
-    .description('Print a program that completes commands in your shell.')
+    .description('Print a completion script for your shell.')
     .addArgument(new Argument('<shell>', 'the shell').choices(SHELLS))
     .argument('[words...]', 'print what continues this command line instead')
     .addHelpText('after', EXAMPLES)

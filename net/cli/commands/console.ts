@@ -2,6 +2,7 @@ import { Command } from 'commander'
 import { durationArgument, portArgument } from '../arguments.ts'
 import type { ConsoleArguments } from '../console.ts'
 import { nameServersOption } from '../name-servers.ts'
+import { hostNameOption } from '../repeated-options.ts'
 
 const EXAMPLES = `
 Examples:
@@ -18,9 +19,10 @@ then asks for a user. So without that, --host needs --read-only.
 /** `agena console`. */
 export function consoleCommand(): Command {
   return new Command('console')
-    .description('Show a cluster in the browser, and what is wrong with it.')
+    .description('Serve the web console, which monitors and administers a cluster.')
     .addOption(nameServersOption())
     .option('--host <address>', 'address to listen on', '127.0.0.1')
+    .addOption(hostNameOption('--host-name'))
     .option(
       '-p, --port <port>',
       'port, 0 for a free one (default: 8082, or the next)',
@@ -28,10 +30,10 @@ export function consoleCommand(): Command {
     )
     .option(
       '--late <duration>',
-      'how far behind a group needs attention (default: 1m)',
+      'consumer lag that counts as a problem (default: 1m)',
       durationArgument,
     )
-    .option('--read-only', 'refuse every change')
+    .option('--read-only', 'reject every change')
     .addHelpText('after', EXAMPLES)
     .action(async (options: ConsoleArguments) => {
       const { runConsole } = await import('../console.ts')

@@ -21,13 +21,13 @@ Examples:
 /** `agena consume`. */
 export function consumeCommand(): Command {
   return new Command('consume')
-    .description('Print messages as they arrive, one a line, until Ctrl+C.')
+    .description('Print messages as they arrive, one per line, until Ctrl+C.')
     .requiredOption('-t, --topic <name>', 'topic')
     .addOption(nameServersOption())
     .option('-g, --group <name>', 'consumer group (default: none)')
     .option('--from <place>', "'first', 'last' or a time such as -1h", fromArgument, 'last')
     .option('--tags <expression>', "only messages with these tags, 'a || b'", '*')
-    .option('--count <n>', 'end after this number of messages', integerArgument(1))
+    .option('--count <n>', 'stop after this number of messages', integerArgument(1))
     .option('--wait', 'wait until the name server and the topic exist')
     .option('--json', 'print each message as a JSON object')
     .addHelpText('after', EXAMPLES)

@@ -24,7 +24,7 @@ in order gets no retries: use --to-topic.
 /** `agena dlq`. */
 export function dlqCommand(): Command {
   return new Command('dlq')
-    .description('List, read and send again the dead letters of a consumer group.')
+    .description('List, read and resend the dead letters of a consumer group.')
     .addCommand(
       printingCommand('list', 'List dead letters with their origins.').action(
         async (group: string, options: DeadLetterArguments) => {
@@ -42,7 +42,7 @@ export function dlqCommand(): Command {
       ),
     )
     .addCommand(
-      groupCommand('resend', 'Send dead letters again.')
+      groupCommand('resend', 'Resend dead letters.')
         .option('--all', 'all dead letters of the group')
         .option('--to-topic', 'to their original topic, for all its groups')
         .addHelpText('after', RESEND_HELP)
@@ -64,6 +64,6 @@ function groupCommand(name: string, description: string): Command {
 
 function printingCommand(name: string, description: string): Command {
   return groupCommand(name, description)
-    .option('--count <n>', 'end after this number', integerArgument(1))
+    .option('--count <n>', 'stop after this number', integerArgument(1))
     .option('--json', 'print each message as a JSON object')
 }

@@ -6,21 +6,21 @@ import { nameServersOption } from '../name-servers.ts'
 const TIMEOUT_MS_DEFAULT = 3_000
 
 const EXAMPLES = `
-Prints a sentence, and ends with exit code 0 if all is well, otherwise with 1. It needs no user,
-also with access control. Brokers and name servers of RocketMQ only have to answer.
+Prints a sentence, and exits with 0 if all servers are healthy, otherwise with 1. It needs no user,
+also with access control. Brokers and name servers of RocketMQ only have to respond.
 
 Examples:
   agena health                             a name server, and all brokers that it knows
   agena health --broker 127.0.0.1:10911    this broker only
   agena health --local                     name server and broker of this machine or container
   agena health --local --liveness          exit code 1 only if a restart may help
-  agena health --local --wait 60s          waits until all is well, for scripts
+  agena health --local --wait 60s          waits until they are healthy, for scripts
 `
 
 /** `agena health`. */
 export function healthCommand(): Command {
   return new Command('health')
-    .description('Tell whether name servers and brokers do their work.')
+    .description('Check the health of name servers and brokers.')
     .addOption(nameServersOption())
     .addOption(
       new Option('-b, --broker <addresses>', "only these brokers, separated by ';'").argParser(
@@ -35,8 +35,8 @@ export function healthCommand(): Command {
     )
     .option('--liveness', 'ignore what no restart can improve, such as a full disk')
     .option('--json', 'print an object with all checks')
-    .option('--timeout <time>', 'longest wait for an answer', durationArgument, TIMEOUT_MS_DEFAULT)
-    .option('--wait <time>', 'ask again until all is well, for so long', durationArgument)
+    .option('--timeout <time>', 'timeout of each request', durationArgument, TIMEOUT_MS_DEFAULT)
+    .option('--wait <time>', 'retry for this long until all are healthy', durationArgument)
     .addHelpText('after', EXAMPLES)
     .action(async (options: HealthArguments) => {
       const { runHealth } = await import('../health.ts')

@@ -1,9 +1,13 @@
-import { Command } from 'commander'
+import process from 'node:process'
+import { Command, Option } from 'commander'
 import { stderrLogger } from '../../../engine/base/logger.ts'
+import { shellWord } from '../../console/text/shell-word.ts'
 import type { NameServerOptions } from '../../namesrv/index.ts'
+import { withoutCredentials } from '../../protocol/secrets.ts'
 import { portArgument, urlsArgument } from '../arguments.ts'
 import { configFileOf } from '../broker-arguments.ts'
 import { beginLog, type LogArguments, logSettings, withLogOptions } from '../log-arguments.ts'
+import { listenerOption, setOption } from '../repeated-options.ts'
 import type { ServerProcess } from '../server-process.ts'
 
 const EXAMPLES = `
@@ -11,40 +15,68 @@ Examples:
   agena namesrv                                on 127.0.0.1:9876
   agena namesrv --host 0.0.0.0                 for other machines too
   agena namesrv -c /etc/rocketmq/namesrv.conf  the settings of a RocketMQ name server
+  agena namesrv --listener external:9877       a second port, for clients outside a NAT
   agena namesrv --controller http://127.0.0.1:2379
       also elects the masters of brokers with enableControllerMode=true
+  AGENA_ETCD_PASSWORD=… agena namesrv --controller https://etcd-1:2379 \\
+      --etcd-user agena --etcd-ca ca.pem --etcd-cert c.pem --etcd-key c.key
+      the same with authentication and mutual TLS
 
 When it accepts requests, it prints one line on standard output:
   agena ready namesrv=HOST:PORT pid=N in=MS ms
-SIGTERM and Ctrl+C stop it. SIGHUP makes it read the file of -c again; without one, it stops, too.
+SIGTERM and Ctrl+C stop it. SIGHUP reloads the file of -c; without one, it stops, too.
 KV configs are in memory only, unless the file of -c sets kvConfigPath.
 `
 
 interface NameServerArguments extends LogArguments {
   readonly host?: string
   readonly port?: number
+  readonly listener: readonly string[]
   readonly config?: string
+  readonly set: readonly string[]
   readonly controller?: readonly string[]
+  readonly etcdUser?: string
+  readonly etcdCa?: string
+  readonly etcdCert?: string
+  readonly etcdKey?: string
 }
 
 /** `agena namesrv`. */
 export function namesrvCommand(): Command {
   const command = new Command('namesrv')
-    .description('Run a name server, which tells clients the brokers of each topic.')
+    .description('Run a name server, which serves the routes of topics to clients.')
     .option('--host <address>', 'address to listen on (default: 127.0.0.1)')
     .option('-p, --port <port>', 'port, 0 for a free one (default: 9876)', portArgument)
+    .addOption(listenerOption())
     .option('-c, --config <file>', "a RocketMQ name server's properties file")
+    .addOption(setOption())
     .option(
       '--controller <urls>',
       "elect masters, with the groups in etcd at these URLs, separated by ';'",
       urlsArgument,
     )
+    .addOption(etcdOption('user <name>', 'etcd user, with the password in AGENA_ETCD_PASSWORD'))
+    .addOption(etcdOption('ca <file>', "CA of etcd's certificates"))
+    .addOption(etcdOption('cert <file>', 'client certificate for etcd'))
+    .addOption(etcdOption('key <file>', 'private key of that certificate'))
+    .addOption(new Option('--etcd-password <password>').hideHelp())
+    .configureOutput({ outputError: (text, write) => write(withoutCredentials(text)) })
+  // As an unknown option, it would be quoted with its value.
+  command.on('option:etcd-password', () => {
+    command.error('error: other users can read arguments: set AGENA_ETCD_PASSWORD instead')
+  })
   return withLogOptions(command)
     .addHelpText('after', EXAMPLES)
     .action(async (options: NameServerArguments) => {
       const { runServer } = await import('../server-process.ts')
       await runServer(() => startNameServer(options), options)
     })
+}
+
+/** `--etcd-NAME`, or the environment variable `AGENA_ETCD_NAME`. */
+function etcdOption(usage: string, description: string): Option {
+  const [name = ''] = usage.split(' ')
+  return new Option(`--etcd-${usage}`, description).env(`AGENA_ETCD_${name.toUpperCase()}`)
 }
 
 async function startNameServer(given: NameServerArguments): Promise<ServerProcess> {
@@ -56,7 +88,11 @@ async function startNameServer(given: NameServerArguments): Promise<ServerProces
   return {
     server,
     facts: { namesrv: server.address },
-    hints: ['', `In a second terminal: agena broker -n ${server.address}`, 'Ctrl+C stops it.'],
+    hints: [
+      '',
+      `In a second terminal: agena broker -n ${shellWord(server.address)}`,
+      'Ctrl+C stops it.',
+    ],
     reload: async () => {
       const { nameServerDifference } = await import('../../namesrv/settings-difference.ts')
       const next = parseNameServerOptions(await readOptions(given))
@@ -69,22 +105,30 @@ async function startNameServer(given: NameServerArguments): Promise<ServerProces
 }
 
 async function readOptions(given: NameServerArguments): Promise<NameServerOptions> {
-  const { readNameServerProperties } = await import('../../namesrv/index.ts')
+  const { readNameServerProperties, withOverrides } = await import('../../namesrv/index.ts')
   const { config, controller, host, port } = given
   const configFile = await configFileOf(given)
   const { options, ignored } = readNameServerProperties(configFile?.properties ?? [], config)
   const all = { ...options, ...logSettings(given) }
-  beginLog(all)
+  beginLog(withOverrides(all, given.set))
   for (const { key, line, isKnown, hint } of ignored) {
-    const why = isKnown ? 'it has no effect here' : `there is no such setting${hint}`
-    stderrLogger.warn(`${config} line ${line}: ${key}: ${why}`)
+    const why = isKnown ? 'it has no effect here' : 'there is no such setting'
+    stderrLogger.warn(`${config} line ${line}: ${key}: ${why}${hint}`)
   }
-  return {
+  const named = {
     ...all,
     host: host ?? options.host,
     port: port ?? options.port,
+    listeners: given.listener.length > 0 ? given.listener : options.listeners,
     controllerEtcdUrls: controller ?? options.controllerEtcdUrls,
+    // An empty environment variable counts as unset.
+    controllerEtcdUser: given.etcdUser || options.controllerEtcdUser,
+    controllerEtcdPassword: process.env['AGENA_ETCD_PASSWORD'] || options.controllerEtcdPassword,
+    controllerEtcdCaPath: given.etcdCa || options.controllerEtcdCaPath,
+    controllerEtcdCertPath: given.etcdCert || options.controllerEtcdCertPath,
+    controllerEtcdKeyPath: given.etcdKey || options.controllerEtcdKeyPath,
     configFile,
     logger: stderrLogger,
   }
+  return withOverrides(named, given.set)
 }

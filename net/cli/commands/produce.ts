@@ -50,7 +50,7 @@ export function produceCommand(): Command {
     .addOption(
       new Option('--file <path...>', 'send each file as one message instead').conflicts('count'),
     )
-    .option('--in-flight <n>', 'sends at the same time', integerArgument(1, 10_000), 32)
+    .option('--in-flight <n>', 'sends in flight', integerArgument(1, 10_000), 32)
     .option('--json', 'print the result of each send as a JSON object')
     .addHelpText('after', EXAMPLES)
     .action(async (options: ProduceArguments) => {

@@ -2,6 +2,7 @@ import { Command, Option } from 'commander'
 import type { Lifecycle } from '../../../engine/base/lifecycle.ts'
 import { stderrLogger } from '../../../engine/base/logger.ts'
 import type { BrokerConfig, ParsedBrokerConfig } from '../../broker/options/broker-config.ts'
+import { shellWord } from '../../console/text/shell-word.ts'
 import type { ConfigFile } from '../../protocol/properties-file.ts'
 import { parseAddress } from '../../remoting/address.ts'
 import { integerArgument, portArgument } from '../arguments.ts'
@@ -14,6 +15,7 @@ import {
   withBrokerOptions,
 } from '../broker-arguments.ts'
 import type { ServeWeb } from '../console-door.ts'
+import { hostNameOption, listenerOption } from '../repeated-options.ts'
 import { createScanProgress } from '../scan-progress.ts'
 import type { ServerProcess } from '../server-process.ts'
 import { brokerReload, type ConfigurableServer } from '../settings-reload.ts'
@@ -29,31 +31,33 @@ Examples:
   agena standalone --namesrv-port 0 --broker-port 0    free ports, for a test
   agena standalone --shards 4                          four brokers, to use more cores
   agena standalone --replicas 2                        a master and two slaves
-  agena standalone --cluster 3                         three brokers that replace a dead master
+  agena standalone --cluster 3                         three brokers with automatic failover
   agena standalone -c broker.conf                      the settings of a RocketMQ broker
   agena standalone --set flushDiskType=SYNC_FLUSH --set longPollingEnable=false
   agena standalone --host 0.0.0.0 --set brokerIP1=192.0.2.7  the broker's address for clients
 
 When clients can send and consume, it prints one line on standard output:
   agena ready namesrv=HOST:PORT broker=HOST:PORT data=DIR pid=N in=MS ms
-SIGTERM and Ctrl+C stop it. Acknowledged messages are on the disk before it ends.
-SIGHUP makes it read the file of -c again; without one, it stops the broker, too.
+SIGTERM and Ctrl+C stop it. Acknowledged messages are flushed before it exits.
+SIGHUP reloads the file of -c; without one, it stops the broker, too.
 
 With --replicas N, a master and N slaves run in processes of their own, to try out what happens when
-one of them is killed: it is started again after half a second. The slaves' ports are 10 apart, and
+one of them is killed: it is restarted after half a second. The slaves' ports are 10 apart, and
 their stores are DIR/replica-1, DIR/replica-2 … With --set brokerRole=SYNC_MASTER, a message is
 acknowledged when a slave has it, too.
   agena ready … broker=HOST:PORT slaves=HOST:PORT,… broker-pid=N slave-pids=N,…
 
 With --cluster N, a controller elects the master among N brokers. It needs the program etcd. A
-message is acknowledged when most brokers have it. Kill one by its pid, and watch the clients go on:
+message is acknowledged when most brokers have it. Kill one by its pid, and watch the failover:
 the log names the new master.
   agena ready … brokers=HOST:PORT,… broker-pids=N,…
 ${SHARDS_HELP}`
 
 interface StandaloneArguments extends BrokerArguments {
   readonly namesrvPort?: number
+  readonly listener: readonly string[]
   readonly consolePort?: number
+  readonly consoleHostName: readonly string[]
   readonly replicas?: number
   readonly cluster?: number
 }
@@ -63,19 +67,21 @@ export function standaloneCommand(): Command {
   const command = new Command('standalone')
     .description('Run a name server and a broker in one process.')
     .option('--namesrv-port <port>', 'port, 0 for a free one (default: 9876)', portArgument)
+    .addOption(listenerOption())
     .option(
       '--console-port <port>',
       'port of the console, 0 for none (default: 8082, or the next)',
       portArgument,
     )
+    .addOption(hostNameOption('--console-host-name'))
   return withBrokerOptions(command)
     .addOption(
-      new Option('--replicas <n>', 'number of slaves, which copy the broker, for development')
+      new Option('--replicas <n>', 'number of slaves that replicate the broker, for development')
         .argParser(integerArgument(1, REPLICA_COUNT_MAX))
         .conflicts('shards'),
     )
     .addOption(
-      new Option('--cluster <n>', 'number of brokers that elect their master, for development')
+      new Option('--cluster <n>', 'number of brokers with automatic failover, for development')
         .argParser(integerArgument(CLUSTER_COUNT_MIN, REPLICA_COUNT_MAX))
         .conflicts(['shards', 'replicas']),
     )
@@ -95,7 +101,7 @@ interface ServerWithWeb extends ServerProcess {
 /** Adds a console, which is loaded when somebody opens it. */
 function withConsole(
   { serveWeb, tls: serverTls, ...started }: ServerWithWeb,
-  { consolePort }: StandaloneArguments,
+  { consoleHostName, consolePort }: StandaloneArguments,
 ): ServerProcess {
   if (consolePort === 0) return started
   const openBeside = async () => {
@@ -104,6 +110,7 @@ function withConsole(
     return ConsoleDoor.open({
       nameServers,
       serverTls,
+      hostNames: consoleHostName,
       firstPort: consolePort ?? CONSOLE_PORT,
       logger: stderrLogger,
       serve: serveWeb,
@@ -169,6 +176,7 @@ async function startOne(
     dataDirectory: data,
     host,
     namesrvPort,
+    listeners: options.listener,
     brokerPort,
     configFile,
     overrides: brokerSources(options, configFile).overrides,
@@ -186,7 +194,7 @@ async function startOne(
 
 /** Starts only the name server in this process, which therefore loads no broker's code. */
 async function startShards(
-  { namesrvPort }: StandaloneArguments,
+  { listener, namesrvPort }: StandaloneArguments,
   config: BrokerConfig,
   shardCount: number,
 ): Promise<StartedStandalone> {
@@ -196,6 +204,7 @@ async function startShards(
     config,
     shardCount,
     namesrvPort,
+    listeners: listener,
     logger: stderrLogger,
   })
   const facts = shardFacts(server.shards, config.storeDirectory)
@@ -204,7 +213,7 @@ async function startShards(
 
 /** Starts only the name server in this process, too. */
 async function startReplicas(
-  { cluster, namesrvPort, replicas = 0 }: StandaloneArguments,
+  { cluster, listener, namesrvPort, replicas = 0 }: StandaloneArguments,
   config: BrokerConfig,
 ): Promise<StartedStandalone> {
   const { ReplicatedStandalone, replicaFacts, clusterFacts } = await import(
@@ -219,6 +228,7 @@ async function startReplicas(
     brokerCount: cluster ?? replicas + 1,
     isElected,
     namesrvPort,
+    listeners: listener,
     logger: stderrLogger,
   })
   const facts = (isElected ? clusterFacts : replicaFacts)(server, config.storeDirectory)
@@ -227,7 +237,7 @@ async function startReplicas(
 
 function hintsOf(nameServerAddress: string): string[] {
   const { host } = parseAddress(nameServerAddress)
-  const names = `-n ${reachable(nameServerAddress)}`
+  const names = `-n ${shellWord(reachable(nameServerAddress))}`
   return [
     '',
     reachHint(host),

@@ -5,8 +5,8 @@ import { COMING_TIME_EXAMPLES, comingTimeOf } from '../time-argument.ts'
 import type { CancelArguments, WaitingArguments } from '../waiting-messages.ts'
 
 const EXAMPLES = `
-These are messages with a delivery time of their own, and messages at a delay level, among them
-those that consumer groups retry.
+These are messages with a delivery time, and messages at a delay level, including the retries of
+consumer groups.
 
 Examples:
   agena timer list                            time, id, topic, delay level and keys of each
@@ -18,8 +18,8 @@ Examples:
 `
 
 const CANCEL_HELP = `
-A cancelled message never comes, also after a restart. Without an id and without --all, the command
-only counts the messages.
+A cancelled message is never delivered, even after a restart. Without an id and without --all, the
+command only counts the messages.
 `
 
 const COUNT_DEFAULT = 100
@@ -28,11 +28,11 @@ const DURATION = /^\+?(\d+(?:\.\d+)?(?:ms|[smhd]))$/
 /** `agena timer`. */
 export function timerCommand(): Command {
   return new Command('timer')
-    .description('List and cancel messages that wait for their delivery.')
+    .description('List and cancel scheduled messages.')
     .addCommand(
-      waitingCommand('list', 'List waiting messages, the next ones first.')
-        .option('--count <n>', 'end after this number', integerArgument(1), COUNT_DEFAULT)
-        .option('--after <place>', 'go on where a list ended, as it says there')
+      waitingCommand('list', 'List scheduled messages, the next ones first.')
+        .option('--count <n>', 'stop after this number', integerArgument(1), COUNT_DEFAULT)
+        .option('--after <place>', 'continue a list, with the position that it printed')
         .option('--json', 'print each message as a JSON object')
         .action(async (options: WaitingArguments) => {
           const { listWaiting } = await import('../waiting-messages.ts')
@@ -40,7 +40,7 @@ export function timerCommand(): Command {
         }),
     )
     .addCommand(
-      waitingCommand('cancel', 'Cancel waiting messages.')
+      waitingCommand('cancel', 'Cancel scheduled messages.')
         .argument('[id...]', 'message ids')
         .option('--all', 'all messages that the options select')
         .addHelpText('after', CANCEL_HELP)

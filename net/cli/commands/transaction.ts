@@ -5,22 +5,22 @@ import type { OpenTransactionArguments } from '../open-transactions.ts'
 
 const EXAMPLES = `
 A transactional message waits until its producer commits it or rolls it back. When that does not
-happen, the broker asks the connected producers of its group.
+happen, the broker sends transaction checks to the connected producers of its group.
 
 Examples:
   agena transaction list --group payers
   agena transaction commit 7F00…            consumers get the message
-  agena transaction rollback 7F00… 7F01…    nobody gets them
+  agena transaction rollback 7F00… 7F01…    the messages are discarded
 `
 
 const LIST_HELP = `
-Each line has the time of the send, the message id, the topic, the producer group, how often the
-broker asked since it started, the last answer (unknown, or none), and the clients that it asks.
+Each line has the time of the send, the message id, the topic, the producer group, the number of
+checks since the broker started, the last result (unknown, or none), and the connected producers.
 `
 
 const DECISION_HELP = `
-Ask the application's database first: the broker does not know how the transaction ended. A decided
-transaction stays as it is. This also decides transactions that the broker has given up.
+Check the application's database first: the broker does not know how the transaction ended.
+A decided transaction stays as it is. This also decides transactions that the broker has abandoned.
 `
 
 const COUNT_DEFAULT = 100
@@ -28,15 +28,15 @@ const COUNT_DEFAULT = 100
 /** `agena transaction`. */
 export function transactionCommand(): Command {
   return new Command('transaction')
-    .description('List undecided transactions, and commit them or roll them back.')
+    .description('List open transactions, and commit them or roll them back.')
     .addCommand(
       new Command('list')
-        .description('List undecided transactions, the oldest first.')
+        .description('List open transactions, the oldest first.')
         .addOption(nameServersOption())
         .option('--topic <topic>', 'only for this topic')
         .option('--group <group>', 'only of this producer group')
-        .option('--count <n>', 'end after this number', integerArgument(1), COUNT_DEFAULT)
-        .option('--after <place>', 'go on where a list ended, as it says there')
+        .option('--count <n>', 'stop after this number', integerArgument(1), COUNT_DEFAULT)
+        .option('--after <place>', 'continue a list, with the position that it printed')
         .option('--json', 'print each transaction as a JSON object')
         .addHelpText('after', LIST_HELP)
         .action(async (options: OpenTransactionArguments) => {
@@ -45,7 +45,9 @@ export function transactionCommand(): Command {
         }),
     )
     .addCommand(decisionCommand('commit', 'Commit transactions: consumers get their messages.'))
-    .addCommand(decisionCommand('rollback', 'Roll transactions back: nobody gets their messages.'))
+    .addCommand(
+      decisionCommand('rollback', 'Roll transactions back: their messages are discarded.'),
+    )
     .addHelpText('after', EXAMPLES)
 }
 

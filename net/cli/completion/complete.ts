@@ -1,12 +1,13 @@
 /** The work of `agena completion`, when a shell asks for words. */
 import process from 'node:process'
 import type { Command } from 'commander'
+import { printableLine } from '../../../engine/base/printable.ts'
 import { ClientError } from '../../client/admin/index.ts'
 import { adminOffer } from './admin-offer.ts'
 import type { Candidate } from './candidate.ts'
 import { clusterNames } from './cluster-names.ts'
 import { commandOffer } from './command-offer.ts'
-import { type Shell, shownIn } from './shells.ts'
+import { type Shell, shownIn, unquoted } from './shells.ts'
 
 /** Prints the words that continue a command line. */
 export async function printCandidates(
@@ -26,10 +27,15 @@ export async function candidatesFor(
 ): Promise<readonly Candidate[]> {
   const isAdmin = words[0] === 'admin' && words.length > 1
   const offer = isAdmin ? adminOffer(words.slice(1)) : commandOffer(program, words)
-  const begin = words.at(-1) ?? ''
+  const begin = unquoted(words.at(-1) ?? '')
   const isNamed = typeof offer !== 'string'
-  const candidates = isNamed ? offer : offer === 'files' ? [] : await named(offer, words)
-  return candidates.filter(({ value }) => value.startsWith(begin))
+  const candidates = isNamed
+    ? offer
+    : offer === 'files'
+      ? []
+      : await named(offer, words.map(unquoted))
+  // Brokers register under any name. One with a line break would be offered as two words.
+  return candidates.filter(({ value }) => value.startsWith(begin) && printableLine(value) === value)
 }
 
 async function named(

@@ -10,8 +10,7 @@ export const SCRIPTS: Readonly<Record<Shell, string>> = {
   local words line="\${COMP_LINE:0:COMP_POINT}"
   read -ra words <<< "$line"
   [[ $line == *' ' ]] && words+=('')
-  local IFS=$'\\n'
-  COMPREPLY=($(agena completion bash -- "\${words[@]:1}" 2> /dev/null))
+  mapfile -t COMPREPLY < <(agena completion bash -- "\${words[@]:1}" 2> /dev/null)
 }
 complete -o default -o nosort -F _agena agena
 `,
@@ -38,18 +37,31 @@ complete -c agena -f -a '(__agena_complete)'
 `,
 }
 
+/** The text of a word as it was typed so far, without its quotes and backslashes. */
+export function unquoted(word: string): string {
+  return word.replaceAll(/\\(.?)|['"]/g, '$1')
+}
+
 /**
- * A line for a shell.
+ * A line for a shell. Zsh and fish quote what they insert, and bash does not.
  * @param word the word that it replaces
  */
 export function shownIn(shell: Shell, { about, value }: Candidate, word: string): string {
   switch (shell) {
     case 'bash':
-      // Bash replaces only the part after a colon or an equals sign.
-      return value.slice(Math.max(word.lastIndexOf(':'), word.lastIndexOf('=')) + 1)
+      return shownInBash(value, word)
     case 'zsh':
-      return `${value.replaceAll(':', '\\:')}:${about}`
+      return `${value.replaceAll(/[:\\]/g, '\\$&')}:${about}`
     case 'fish':
       return `${value}\t${about}`
   }
+}
+
+/** Bash replaces only the part after an opening quote, a colon or an equals sign. */
+function shownInBash(value: string, word: string): string {
+  if (word.startsWith("'")) return value.replaceAll("'", `'\\''`)
+  if (word.startsWith('"')) return value.replaceAll(/["$`\\]/g, '\\$&').replaceAll('!', '"\\!"')
+  const typed = unquoted(word)
+  const rest = value.slice(Math.max(typed.lastIndexOf(':'), typed.lastIndexOf('=')) + 1)
+  return rest.replaceAll(/[^\w%+,./:=@\P{ASCII}-]/gu, '\\$&')
 }

@@ -8,9 +8,9 @@ export function formatRepair(
 ): string {
   const lines = [
     `the log was on the disk up to ${durableOffset}`,
-    ...problems.map((problem) => `DAMAGE: ${problem}`),
+    ...problems.map((problem) => `CORRUPT: ${problem}`),
     ...damages.flatMap(({ endOffset, found, offset, path, position }) => [
-      `DAMAGE: ${path} from byte ${position} on: ${found}`,
+      `CORRUPT: ${path} from byte ${position} on: ${found}`,
       `  ${endOffset - offset} bytes of the log, ${offset} to ${endOffset}`,
     ]),
     ...(cut === undefined ? [] : describeCut(cut)),
@@ -19,7 +19,7 @@ export function formatRepair(
     lines.push(
       damages.length === 0
         ? 'nothing to repair'
-        : 'nothing to repair: a start meets the damage only where it builds queues or the index ' +
+        : 'nothing to repair: a start reads the corrupt part only to build queues or the index ' +
             'again (--all cuts the log there)',
     )
   } else lines.push(isDryRun ? 'dry run: nothing was changed' : 'repaired')

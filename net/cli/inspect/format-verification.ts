@@ -11,7 +11,7 @@ export function formatVerification(report: VerificationReport): string {
     ...tailLines(report),
     ...report.notes.map((note) => `NOTE: ${note}`),
     summary(report),
-    report.isDamaged ? 'DAMAGED' : 'no damage',
+    report.isDamaged ? 'DAMAGED' : 'no corruption',
   ]
   return `${lines.join('\n')}\n`
 }
@@ -20,7 +20,7 @@ function damageLines(damage: DamageReport): string[] {
   const { kind, file, position, offset, endOffset, found, messages } = damage
   const verb = kind === 'record' ? 'lost' : 'in it'
   return [
-    `DAMAGE: ${file} from byte ${position} on: ${found}`,
+    `CORRUPT: ${file} from byte ${position} on: ${found}`,
     `  ${endOffset - offset} bytes of the log, ${offset} to ${endOffset}`,
     ...messages.map((range) => `  ${verb}: ${describeRange(range)}`),
   ]
@@ -30,22 +30,22 @@ function queueLines({ directory, queueDamages, queueDamageCount }: VerificationR
   if (queueDamageCount === 0) return []
   const lines = queueDamages.map(({ topic, queueId, queueOffset, physicalOffset, found }) => {
     const place = `topic ${topic}, queue ${queueId}, offset ${queueOffset}`
-    return `DAMAGE: ${place} should lead to the record at ${physicalOffset}: ${found}`
+    return `CORRUPT: ${place} should lead to the record at ${physicalOffset}: ${found}`
   })
   lines.push(...moreLines(queueDamageCount - queueDamages.length))
   const folder = join(directory, 'consumequeue')
-  lines.push(`Queues are built from the log: without ${folder} the next start makes them anew.`)
+  lines.push(`Queues are built from the log: without ${folder} the next start rebuilds them.`)
   return lines
 }
 
 function indexLines({ directory, indexDamages, indexDamageCount }: VerificationReport): string[] {
   if (indexDamageCount === 0) return []
   const lines = indexDamages.map(({ file, entry, physicalOffset, found }) => {
-    return `DAMAGE: ${file} has for entry ${entry}, of the record at ${physicalOffset}: ${found}`
+    return `CORRUPT: ${file} has for entry ${entry}, of the record at ${physicalOffset}: ${found}`
   })
   lines.push(...moreLines(indexDamageCount - indexDamages.length))
   const folders = `${join(directory, 'index')} and ${join(directory, 'consumequeue')}`
-  lines.push(`The index is built from the log: without ${folders} the next start makes it anew.`)
+  lines.push(`The index is built from the log: without ${folders} the next start rebuilds it.`)
   return lines
 }
 
@@ -57,7 +57,7 @@ function tailLines({ tornTail }: VerificationReport): string[] {
   if (tornTail === undefined) return []
   const { file, position, found } = tornTail
   return [
-    `NOTE: ${file} ends at byte ${position} with ${found}, half of a write: the next start cuts it`,
+    `NOTE: ${file} ends at byte ${position} with ${found}, a torn write: the next start cuts it`,
   ]
 }
 

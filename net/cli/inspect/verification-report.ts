@@ -80,7 +80,7 @@ function notesOf(verification: StoreVerification): string[] {
   for (const { startOffset, hashes, hashedAtMs, damages } of verification.segments) {
     const hashFile = blockHashesPath(layout, startOffset)
     if (hashes === 'damaged') {
-      notes.push(`${hashFile} is damaged itself: the records were read instead`)
+      notes.push(`${hashFile} is corrupt itself: the records were read instead`)
     }
     if (!damages.some(({ kind }) => kind === 'block')) continue
     const file = findSegment(nodeFileSystem(), layout.logFolders, startOffset)

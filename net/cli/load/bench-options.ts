@@ -1,3 +1,5 @@
+import type { MixName } from './mix/mix-names.ts'
+
 /** Options of every benchmark. */
 export interface MeasureOptions {
   /** Messages to measure. */
@@ -30,15 +32,33 @@ export function measureLimits({ count, duration }: MeasureOptions): PhaseLimits 
   return { messageCountMax: count, durationMs: Number.POSITIVE_INFINITY }
 }
 
+/** Options that determine the topics. */
+export interface TopicOptions {
+  readonly mix: MixName
+  /** @default the topics of the mix */
+  readonly topic?: string | undefined
+  /** Number of topics with that name and a number. */
+  readonly topics?: number
+}
+
+/** Options that determine the messages. */
+export interface MessageOptions {
+  readonly mix: MixName
+  readonly seed: number
+  /** Mean size of the bodies. */
+  readonly size: number
+  /** File with the body of every message. */
+  readonly payloadFile?: string
+  /** Messages in each request. */
+  readonly batch: number
+}
+
 /** Options of every benchmark of a broker. */
-export interface BenchOptions extends MeasureOptions {
+export interface BenchOptions extends MeasureOptions, TopicOptions {
   /** `host:port` of a name server. */
   readonly namesrv: string
   /** `host:port` of the broker. @default all brokers of the name server */
   readonly broker?: string
-  readonly topic: string
-  /** Number of topics with that name and a number. @default 1 */
-  readonly topics?: number
   /** Queues of a new topic. */
   readonly queues: number
   readonly connections: number
@@ -49,10 +69,8 @@ export interface BenchOptions extends MeasureOptions {
   readonly durability?: string
 }
 
-export interface SendBenchOptions extends BenchOptions {
-  readonly size: number
-  readonly batch: number
-  /** Messages a second. */
+export interface SendBenchOptions extends BenchOptions, MessageOptions {
+  /** Messages per second. */
   readonly rate?: number
   /** Whether each body begins with the time when it was due. */
   readonly stamp?: boolean
@@ -86,9 +104,7 @@ export interface TimedBenchOptions extends SendBenchOptions {
 }
 
 /** Options of the benchmark of the log library. */
-export interface AppendBenchOptions extends MeasureOptions {
-  readonly size: number
-  readonly batch: number
+export interface AppendBenchOptions extends MeasureOptions, MessageOptions {
   /** Appends in flight, each of a message or a batch. */
   readonly inFlight: number
   readonly queues: number

@@ -3,6 +3,7 @@ import { labelledLines } from '../output-width.ts'
 import type { DiskFigures } from './disk-account.ts'
 import type { LatencySummary } from './latency-log.ts'
 import type { LoadFigures } from './load-meter.ts'
+import type { MixName } from './mix/mix-names.ts'
 import type { SyncProbe } from './sync-probe.ts'
 
 /** The measurements of one phase, and the rates that follow from them. */
@@ -19,8 +20,14 @@ export interface BenchReport extends MeasuredRates {
   readonly topic: string
   /** @default 1 */
   readonly topicCount?: number
-  /** Size of a message's body; 0 for a consumer, which does not know it. */
+  /** The messages that were sent; undefined for a consumer, which does not know them. */
+  readonly mix?: MixName
+  readonly seed?: number
+  readonly payloadFile?: string | undefined
+  /** Mean size of a message's body; 0 for a consumer. */
   readonly messageBytes: number
+  /** Mean size of a send request, with its header. */
+  readonly meanRequestBytes?: number
   /** Messages in each request. */
   readonly batchCount: number
   /** Whether each message was committed after its ack. */
@@ -42,6 +49,7 @@ export interface BenchReport extends MeasuredRates {
     | undefined
   /** CPU time of the broker's processes, until queues and index have caught up. */
   readonly brokerCpuUsPerMessage?: number | undefined
+  /** The highest of the samples that were taken during the measurement and after it. */
   readonly brokerRssAnonBytes?: number | undefined
   /** Work of the disk during the measurement, for all processes. */
   readonly disk?: DiskFigures | undefined
@@ -90,6 +98,7 @@ function reportRows(report: BenchReport): [string, string][] {
   const rows: [string, string][] = [
     ['benchmark', `${report.benchmark}: ${report.target}, ${topicsOf(report)}`],
     ['conditions', formatConditions(report)],
+    ...mixRows(report),
     ['durability', report.durability],
     ['host fdatasync', formatSync(report.hostSync)],
     ['messages', `${formatCount(report.messageCount)} in ${seconds(report.elapsedMs)}`],
@@ -98,7 +107,7 @@ function reportRows(report: BenchReport): [string, string][] {
   ]
   if (report.endToEnd !== undefined) rows.push(['end to end', formatLatency(report.endToEnd)])
   if (report.brokerCpuUsPerMessage !== undefined) {
-    rows.push(['broker CPU', `${report.brokerCpuUsPerMessage.toFixed(2)} µs a message`])
+    rows.push(['broker CPU', `${report.brokerCpuUsPerMessage.toFixed(2)} µs per message`])
   }
   if (report.stored !== undefined) rows.push(['stored', formatStored(report.stored)])
   if (report.brokerRssAnonBytes !== undefined) {
@@ -106,16 +115,26 @@ function reportRows(report: BenchReport): [string, string][] {
   }
   if (report.disk !== undefined) rows.push(['disk', formatDisk(report, report.disk)])
   const ownCpu = report.benchmark === 'append' ? 'CPU' : 'generator CPU'
-  rows.push([ownCpu, `${report.generatorCpuUsPerMessage.toFixed(2)} µs a message`])
+  rows.push([ownCpu, `${report.generatorCpuUsPerMessage.toFixed(2)} µs per message`])
   for (const [code, count] of Object.entries(report.refusals)) {
-    rows.push(['refused', `${formatCount(count)} requests with code ${code}`])
+    rows.push(['rejected', `${formatCount(count)} requests with code ${code}`])
   }
   return rows
 }
 
+function mixRows({ mix, seed, payloadFile, meanRequestBytes }: BenchReport): [string, string][] {
+  if (mix === undefined) return []
+  const parts = [
+    mix === 'minimal' ? mix : `${mix}, seed ${seed}`,
+    ...(payloadFile === undefined ? [] : [`bodies from ${payloadFile}`]),
+    ...(meanRequestBytes === undefined ? [] : [`mean request ${formatCount(meanRequestBytes)} B`]),
+  ]
+  return [['message mix', parts.join(', ')]]
+}
+
 function formatStored(stored: NonNullable<BenchReport['stored']>): string {
   const { ratePerSecond, latency, brokerCpuUsPerMessage: cpuUs } = stored
-  const cpu = cpuUs === undefined ? '' : `, broker CPU ${cpuUs.toFixed(2)} µs a message`
+  const cpu = cpuUs === undefined ? '' : `, broker CPU ${cpuUs.toFixed(2)} µs per message`
   return `${formatCount(ratePerSecond)} messages/s, ${formatLatency(latency)}${cpu}`
 }
 
@@ -138,7 +157,7 @@ function formatDisk(report: BenchReport, { flushCount, writtenBytes }: DiskFigur
   const perAck = (flushCount * report.batchCount) / report.messageCount
   const elapsedSeconds = report.elapsedMs / MS_PER_SECOND
   const rate = (writtenBytes / MIB / elapsedSeconds).toFixed(1)
-  const flushes = `${formatCount(flushCount)} flushes, ${perAck.toFixed(4)} an ack`
+  const flushes = `${formatCount(flushCount)} flushes, ${perAck.toFixed(4)} per ack`
   const log = report.logBytes
   const share = log === undefined ? '' : `, log ${(log / MIB / elapsedSeconds).toFixed(1)} MiB/s`
   return `${flushes}, ${rate} MiB/s written${share}`
@@ -159,5 +178,5 @@ function seconds(ms: number): string {
 }
 
 function topicsOf({ topic, topicCount = 1 }: BenchReport): string {
-  return topicCount === 1 ? `topic ${topic}` : `${topicCount} topics ${topic}-…`
+  return topicCount === 1 ? `topic ${topic}` : `${topicCount} topics ${topic}…`
 }

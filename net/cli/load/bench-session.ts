@@ -12,12 +12,14 @@ import { LoadError } from './errors.ts'
 import { LatencyLog } from './latency-log.ts'
 import type { LoadFigures } from './load-meter.ts'
 import { findTargets, type LoadTarget } from './load-target.ts'
+import { topicsOf } from './mix/mix-options.ts'
 import { probeSync, type SyncProbe } from './sync-probe.ts'
-import { TopicNames } from './topic-names.ts'
+import type { TopicNames } from './topic-names.ts'
 
 /** The tools of every benchmark of a broker. */
 export interface BenchSession {
   readonly targets: readonly LoadTarget[]
+  readonly topics: TopicNames
   /** The addresses of the targets, for the report. */
   readonly target: string
   readonly durability: string
@@ -35,6 +37,7 @@ export async function withSession<T>(
   run: (session: BenchSession) => Promise<T>,
 ): Promise<T> {
   const cpu = new CpuAccount(options.pid)
+  const topics = topicsOf(options)
   const tls = connectionTls(givenTls())
   const client = new RemotingClient({ sign: signerOf(givenCredentials()), tls })
   const progress = await createProgressView(process.stderr, options.quiet === true)
@@ -42,12 +45,13 @@ export async function withSession<T>(
     const targets = await findTargets(client, {
       namesrvAddress: options.namesrv,
       brokerAddress: options.broker,
-      topics: new TopicNames(options.topic, options.topics),
+      topics,
       queueCount: options.queues,
     })
     assertAllDriven(targets, options.connections)
     return await run({
       targets,
+      topics,
       target: targets.map(({ control }) => control.address).join(', '),
       durability: options.durability ?? durabilityOf(targets),
       hostSync: probeSync(options.data),
@@ -75,15 +79,15 @@ function assertAllDriven(targets: readonly LoadTarget[], connectionCount: number
 /** The part of a report that all benchmarks of a broker have in common. */
 export function sessionReport(
   options: BenchOptions,
-  { cpu, durability, hostSync, target }: BenchSession,
+  { cpu, durability, hostSync, target, topics }: BenchSession,
   figures: LoadFigures,
 ): Omit<BenchReport, 'benchmark' | 'messageBytes' | 'batchCount'> {
   const { brokerUs, generatorUs } = cpu.figures()
   const { messageCount } = figures
   return {
     target,
-    topic: options.topic,
-    topicCount: options.topics ?? 1,
+    topic: topics.name,
+    topicCount: topics.count,
     connectionCount: options.connections,
     inFlightCount: options.connections * options.inFlight,
     durability,

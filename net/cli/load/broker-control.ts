@@ -7,6 +7,7 @@ import {
 } from '../../protocol/header-table.ts'
 import { parseJavaProperties, propertiesToMap } from '../../protocol/java-properties.ts'
 import { decodeBody } from '../../protocol/json-shape.ts'
+import { DeleteTopicFromNamesrvRequestHeader } from '../../protocol/name-server-topic.ts'
 import {
   PULL_SYS_FLAG,
   PullMessageRequestHeader,
@@ -20,8 +21,10 @@ import {
 import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { KVTable } from '../../protocol/runtime-info.ts'
+import { DeleteSubscriptionGroupRequestHeader } from '../../protocol/subscription-group.ts'
 import {
   CreateTopicRequestHeader,
+  DeleteTopicRequestHeader,
   GetTopicConfigRequestHeader,
   TopicConfig,
 } from '../../protocol/topic-config.ts'
@@ -74,6 +77,27 @@ export class BrokerControl {
     succeeded(await this.#invoke(request), `creating the topic ${topic}`)
   }
 
+  async deleteTopic(topic: string): Promise<void> {
+    const request = requestOf(RequestCode.DELETE_TOPIC_IN_BROKER, DeleteTopicRequestHeader, {
+      topic,
+    })
+    succeeded(await this.#invoke(request), `deleting the topic ${topic}`)
+  }
+
+  /** Deletes the route of a topic from this name server. */
+  async deleteRoute(topic: string): Promise<void> {
+    const code = RequestCode.DELETE_TOPIC_IN_NAMESRV
+    const request = requestOf(code, DeleteTopicFromNamesrvRequestHeader, { topic })
+    succeeded(await this.#invoke(request), `deleting the route of ${topic}`)
+  }
+
+  async deleteGroup(groupName: string): Promise<void> {
+    const code = RequestCode.DELETE_SUBSCRIPTIONGROUP
+    const header = { groupName, cleanOffset: true }
+    const request = requestOf(code, DeleteSubscriptionGroupRequestHeader, header)
+    succeeded(await this.#invoke(request), `deleting the group ${groupName}`)
+  }
+
   /** Queue offset after the newest message that a consumer can read. */
   async maxOffset(topic: string, queueId: number): Promise<number> {
     const header = { topic, queueId, committed: true }
@@ -85,7 +109,7 @@ export class BrokerControl {
   async minOffset(topic: string, queueId: number): Promise<number> {
     const header = { topic, queueId }
     const request = requestOf(RequestCode.GET_MIN_OFFSET, GetMinOffsetRequestHeader, header)
-    return offsetOf(await this.#invoke(request))
+    return Math.max(0, offsetOf(await this.#invoke(request)))
   }
 
   /** Reads the next messages of a queue. */
@@ -128,13 +152,17 @@ export class BrokerControl {
   }
 
   /**
-   * Physical offset after the log's newest message; undefined when the broker does not say.
-   * Apache RocketMQ refuses the request while some of its files do not exist yet.
+   * The broker's runtime information; empty when it does not show it. Apache RocketMQ rejects the
+   * request while some of its files do not exist yet.
    */
-  async logEndOffset(): Promise<number | undefined> {
+  async runtime(): Promise<ReadonlyMap<string, string>> {
     const response = await this.#runtimeInfo()
-    if (response.code !== ResponseCode.SUCCESS) return undefined
-    const text = runtimeTable(response).get('commitLogMaxOffset')
+    return response.code === ResponseCode.SUCCESS ? runtimeTable(response) : new Map()
+  }
+
+  /** Physical offset after the log's newest message; undefined when the broker does not say. */
+  async logEndOffset(): Promise<number | undefined> {
+    const text = (await this.runtime()).get('commitLogMaxOffset')
     return text === undefined ? undefined : Number(text)
   }
 

@@ -1,5 +1,6 @@
 import { execFileSync } from 'node:child_process'
-import { readFileSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
+import { systemErrorCode } from '../../../engine/base/errors.ts'
 import { KIB } from '../../../engine/base/units.ts'
 import { LoadError } from './errors.ts'
 
@@ -22,16 +23,31 @@ export class BrokerProcess {
 
   /** CPU time in microseconds, in steps of a clock tick (usually 10 ms). */
   usedUs(): number {
-    const fields = this.#read('stat')
-      .replace(/^.*\) /s, '')
-      .split(' ')
-    const ticks = Number(fields[USER_TICKS_FIELD]) + Number(fields[SYSTEM_TICKS_FIELD])
-    return ticks * this.#usPerTick
+    return this.#usOf(this.#read('stat'))
+  }
+
+  /** CPU time of each thread in microseconds, by its id. */
+  threadsUs(): Map<string, number> {
+    const threads = new Map<string, number>()
+    for (const id of readdirSync(`/proc/${this.#pid}/task`)) {
+      try {
+        threads.set(id, this.#usOf(readFileSync(`/proc/${this.#pid}/task/${id}/stat`, 'latin1')))
+      } catch (error) {
+        const hasEnded = ['ENOENT', 'ESRCH'].includes(systemErrorCode(error) ?? '')
+        if (!hasEnded) throw error
+      }
+    }
+    return threads
   }
 
   /** Anonymous memory: heaps and stacks, but no mapped files. */
   rssAnonBytes(): number {
     return Number(/^RssAnon:\s*(\d+) kB$/m.exec(this.#read('status'))?.[1]) * KIB
+  }
+
+  #usOf(stat: string): number {
+    const fields = stat.replace(/^.*\) /s, '').split(' ')
+    return (Number(fields[USER_TICKS_FIELD]) + Number(fields[SYSTEM_TICKS_FIELD])) * this.#usPerTick
   }
 
   #read(name: string): string {
@@ -44,6 +60,9 @@ export class BrokerProcess {
   }
 }
 
+let knownTicksPerSecond: number | undefined
+
 function ticksPerSecond(): number {
-  return Number(execFileSync('getconf', ['CLK_TCK'], { encoding: 'latin1' }))
+  knownTicksPerSecond ??= Number(execFileSync('getconf', ['CLK_TCK'], { encoding: 'latin1' }))
+  return knownTicksPerSecond
 }

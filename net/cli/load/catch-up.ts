@@ -5,14 +5,16 @@ import type { LoadTarget } from './load-target.ts'
 const POLL_MS = 50
 const CATCH_UP_MS_MAX = 120_000
 /** Time for the last flush, after the queues are complete. */
-const TAIL_MS = 500
+export const TAIL_MS = 500
 
 /**
  * Waits until the brokers have no more work with the messages that they acknowledged: until queues,
  * index and timer wheel are complete, and a little longer.
  * @throws {LoadError} `LOAD_STALLED`
  */
-export async function waitUntilCaughtUp(targets: readonly LoadTarget[]): Promise<void> {
+export async function waitUntilCaughtUp(
+  targets: readonly Pick<LoadTarget, 'control'>[],
+): Promise<void> {
   const endMs = performance.now() + CATCH_UP_MS_MAX
   for (const { control } of targets) {
     for (;;) {

@@ -12,8 +12,24 @@ export type LoadErrorCode =
   | 'LOAD_NO_BROKER'
   /** There are fewer connections than brokers. */
   | 'LOAD_CONNECTIONS_TOO_FEW'
+  /** The payload file is unreadable, empty or too large, or bodies cannot hold a timestamp. */
+  | 'LOAD_PAYLOAD_INVALID'
   /** There is no such process, or it cannot be read. */
   | 'LOAD_PROCESS_UNKNOWN'
+  /** The temporary broker or a load generator process has ended. */
+  | 'LOAD_PROCESS_ENDED'
+  /** The disk has too little free space for the run. */
+  | 'LOAD_DISK_SHORT'
+  /** The directory to measure does not exist. */
+  | 'LOAD_NO_DIRECTORY'
+  /** The consumers did not receive exactly the messages that were acknowledged. */
+  | 'LOAD_DELIVERY_MISMATCH'
+  /** A workload file is unreadable, or has an invalid value. */
+  | 'LOAD_WORKLOAD_INVALID'
+  /** A file does not hold the results of `agena bench run`, or they have nothing in common. */
+  | 'LOAD_RESULTS_INVALID'
+  /** A comparison found a figure that is worse than its threshold allows. */
+  | 'LOAD_REGRESSION'
 
 /** The failure of a benchmark. */
 export class LoadError extends AgenaError<LoadErrorCode> {

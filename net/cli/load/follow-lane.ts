@@ -10,22 +10,26 @@ import { ResponseCode } from '../../protocol/response-code.ts'
 import { type FrameSink, FrameSplitter, type RawFrame } from '../../remoting/frame-splitter.ts'
 import { LoadError } from './errors.ts'
 import { closeLaneSocket, type LaneOwner, openLaneSocket } from './lane-socket.ts'
-import type { LoadTarget } from './load-target.ts'
-import { fromMachineMs } from './machine-clock.ts'
+import type { QueuePosition } from './load-target.ts'
 import { OpaqueSlots } from './opaque-slots.ts'
 import { PullTemplate } from './pull-template.ts'
 import { isQueueEnd, ResponseHeader, readNextBeginOffset } from './response-header.ts'
 
 export interface FollowLaneOwner {
-  /** Called for each message: `sinceMs` is the time in its body, `nowMs` that of its arrival. */
-  onMessage(sinceMs: number, nowMs: number): void
+  /**
+   * Called for each message.
+   * @param stampMs the time in its body, by the machine's clock
+   * @param nowMs the time of its arrival, by `performance.now()`
+   */
+  onMessage(stampMs: number, nowMs: number): void
   onFailure(error: Error): void
 }
 
-/** The topic to follow on one broker, from the ends of its queues on. */
+/** The queues to follow on one broker. */
 export interface FollowShape {
-  readonly target: LoadTarget
-  readonly topic: string
+  readonly address: string
+  readonly brokerName: string
+  readonly queues: readonly QueuePosition[]
   readonly consumerGroup: string
   readonly messageCountPerPull: number
 }
@@ -49,7 +53,7 @@ export class FollowLane implements LaneOwner, FrameSink {
   readonly #header = new ResponseHeader()
   readonly #view = createRecordView()
   #readMs = 0
-  #isClosed = false
+  #isPaused = false
   #socket: Socket | undefined
 
   private constructor(queues: readonly FollowedQueue[], owner: FollowLaneOwner) {
@@ -58,12 +62,10 @@ export class FollowLane implements LaneOwner, FrameSink {
     this.#slots = new OpaqueSlots(queues.length)
   }
 
-  /** Connects and waits after the newest message of every queue. */
+  /** Connects, and pulls from every queue. */
   static async open(shape: FollowShape, owner: FollowLaneOwner): Promise<FollowLane> {
-    const { target, topic, consumerGroup, messageCountPerPull } = shape
-    const { brokerName, control, queueCount } = target
-    const queues: FollowedQueue[] = []
-    for (let queueId = 0; queueId < queueCount; queueId++) {
+    const { address, brokerName, consumerGroup, messageCountPerPull } = shape
+    const queues = shape.queues.map(({ topic, queueId, queueOffset }): FollowedQueue => {
       const template = new PullTemplate({
         topic,
         brokerName,
@@ -73,10 +75,10 @@ export class FollowLane implements LaneOwner, FrameSink {
         sysFlag: PULL_SYS_FLAG.SUBSCRIPTION | PULL_SYS_FLAG.SUSPEND,
         suspendMs: SUSPEND_MS,
       })
-      queues.push({ template, queueOffset: await control.maxOffset(topic, queueId) })
-    }
+      return { template, queueOffset }
+    })
     const lane = new FollowLane(queues, owner)
-    lane.#socket = await openLaneSocket(control.address, lane)
+    lane.#socket = await openLaneSocket(address, lane)
     lane.#pull()
     return lane
   }
@@ -84,7 +86,7 @@ export class FollowLane implements LaneOwner, FrameSink {
   onBytes(received: Buffer, length: number): void {
     this.#readMs = performance.now()
     this.#splitter.feed(received, length)
-    if (!this.#isClosed) this.#pull()
+    if (!this.#isPaused) this.#pull()
   }
 
   onFailure(error: Error): void {
@@ -105,17 +107,29 @@ export class FollowLane implements LaneOwner, FrameSink {
     return true
   }
 
+  /** Sends no more pulls. Those in flight are still answered. */
+  pause(): void {
+    this.#isPaused = true
+  }
+
+  resume(): void {
+    this.#isPaused = false
+    this.#pull()
+  }
+
   close(): void {
-    this.#isClosed = true
+    this.pause()
     if (this.#socket !== undefined) closeLaneSocket(this.#socket)
   }
 
   #pull(): void {
+    this.#socket?.cork()
     while (!this.#slots.isFull) {
       const slot = this.#slots.take()
       const { template, queueOffset } = this.#queues[slot]!
       this.#socket?.write(template.frame(this.#slots.opaqueOf(slot), queueOffset))
     }
+    this.#socket?.uncork()
   }
 
   #readRecords(buffer: Buffer, start: number, end: number): void {
@@ -126,7 +140,7 @@ export class FollowLane implements LaneOwner, FrameSink {
         throw new LoadError('LOAD_REFUSED', `the broker answers a pull with no record: ${verdict}`)
       }
       if (view.bodyEnd - view.bodyStart < I64_BYTES) continue
-      this.#owner.onMessage(fromMachineMs(buffer.readDoubleBE(view.bodyStart)), this.#readMs)
+      this.#owner.onMessage(buffer.readDoubleBE(view.bodyStart), this.#readMs)
     }
   }
 }

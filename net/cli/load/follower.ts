@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { FollowLane, type FollowLaneOwner, type FollowShape } from './follow-lane.ts'
 import type { LatencyLog, LatencySummary } from './latency-log.ts'
+import { fromMachineMs } from './machine-clock.ts'
 
 /** Longest wait for the last message after the last ack. */
 const ARRIVAL_MS_MAX = 5000
@@ -25,7 +26,7 @@ export class Follower implements FollowLaneOwner {
     this.#latencies = latencies
   }
 
-  /** Waits at the ends of all queues, with one connection to each broker. */
+  /** Opens one connection for each of `shapes`. */
   static async open(shapes: readonly FollowShape[], latencies: LatencyLog): Promise<Follower> {
     const follower = new Follower(latencies)
     try {
@@ -64,7 +65,8 @@ export class Follower implements FollowLaneOwner {
     for (const lane of this.#lanes.splice(0)) lane.close()
   }
 
-  onMessage(sinceMs: number, nowMs: number): void {
+  onMessage(stampMs: number, nowMs: number): void {
+    const sinceMs = fromMachineMs(stampMs)
     // Messages of other producers have no such time in their bodies.
     if (!(sinceMs >= this.#sinceMs && sinceMs <= nowMs)) return
     this.#messageCount += 1

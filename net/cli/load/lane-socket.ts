@@ -1,5 +1,6 @@
 import { connect, type Socket } from 'node:net'
 import type { ConnectionOptions } from 'node:tls'
+import { toError } from '../../../engine/base/realms.ts'
 import { KIB } from '../../../engine/base/units.ts'
 import { connectionTls } from '../../client/instance/client-tls.ts'
 import { parseAddress } from '../../remoting/address.ts'
@@ -62,7 +63,7 @@ function receive(owner: LaneOwner, received: Buffer, length: number): void {
   try {
     owner.onBytes(received, length)
   } catch (error) {
-    owner.onFailure(error instanceof Error ? error : new Error(String(error)))
+    owner.onFailure(toError(error))
   }
 }
 

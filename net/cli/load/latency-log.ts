@@ -4,6 +4,7 @@ import * as hdr from 'hdr-histogram-js'
 /** Latencies are recorded in nanoseconds, with three significant digits, up to this. */
 const LATENCY_NS_MAX = 600 * 10 ** 9
 const SIGNIFICANT_DIGITS = 3
+const BUCKET_BITS = 64
 const NS_PER_MS = 10 ** 6
 const NS_PER_US = 1000
 const MS_PER_SECOND = 1000
@@ -17,6 +18,9 @@ export interface LatencySummary {
   readonly p999Us: number
   readonly maxUs: number
 }
+
+/** An HDR histogram of latencies in its binary encoding, which can be sent to another process. */
+export type Latencies = Uint8Array
 
 /** Records latencies in an HDR histogram, and by interval for a `.hlog` file. */
 export class LatencyLog {
@@ -75,24 +79,62 @@ export class LatencyLog {
     return summarise(this.#total)
   }
 
+  /** Removes and returns the latencies since the last call, or since {@link start}. */
+  take(): Latencies {
+    this.#total.add(this.#interval)
+    const latencies = this.#total.encode()
+    this.#total.reset()
+    this.#interval.reset()
+    return latencies
+  }
+
   /** Writes the intervals as an HdrHistogram log (values in nanoseconds, maxima in ms). */
   writeFile(path: string): void {
     writeFileSync(path, this.#lines.join(''))
   }
 }
 
-function createHistogram(): hdr.Histogram {
-  return hdr.build({
+/** Adds up histograms. */
+export function mergeLatencies(parts: readonly Latencies[]): Latencies {
+  return withSum(parts, (sum) => sum.encode())
+}
+
+export function summariseLatencies(latencies: Latencies): LatencySummary {
+  return withSum([latencies], summarise)
+}
+
+/** The latency at each of `percentiles`, in microseconds. */
+export function latenciesAt(latencies: Latencies, percentiles: readonly number[]): number[] {
+  return withSum([latencies], (sum) => percentiles.map((percentile) => usAt(sum, percentile)))
+}
+
+/** Histograms live in WebAssembly memory, which the garbage collector does not free. */
+function withSum<T>(parts: readonly Latencies[], read: (sum: hdr.WasmHistogram) => T): T {
+  hdr.initWebAssemblySync()
+  const sum = createHistogram()
+  try {
+    for (const part of parts) {
+      const histogram = hdr.WasmHistogram.decode(part, BUCKET_BITS, LATENCY_NS_MAX)
+      sum.add(histogram as hdr.WasmHistogram)
+      histogram.destroy()
+    }
+    return read(sum)
+  } finally {
+    sum.destroy()
+  }
+}
+
+function createHistogram(): hdr.WasmHistogram {
+  return hdr.WasmHistogram.build({
     lowestDiscernibleValue: 1,
     highestTrackableValue: LATENCY_NS_MAX,
     numberOfSignificantValueDigits: SIGNIFICANT_DIGITS,
-    bitBucketSize: 64,
-    useWebAssembly: true,
+    bitBucketSize: BUCKET_BITS,
   })
 }
 
 function summarise(histogram: hdr.Histogram): LatencySummary {
-  const at = (percentile: number): number => histogram.getValueAtPercentile(percentile) / NS_PER_US
+  const at = (percentile: number): number => usAt(histogram, percentile)
   return {
     count: histogram.totalCount,
     p50Us: at(50),
@@ -101,4 +143,9 @@ function summarise(histogram: hdr.Histogram): LatencySummary {
     p999Us: at(99.9),
     maxUs: histogram.maxValue / NS_PER_US,
   }
+}
+
+/** A histogram returns the upper bound of a bucket, which can exceed the largest value in it. */
+function usAt(histogram: hdr.Histogram, percentile: number): number {
+  return Math.min(histogram.getValueAtPercentile(percentile), histogram.maxValue) / NS_PER_US
 }

@@ -1,45 +1,26 @@
-import { assert } from '../../../engine/base/assert.ts'
-import { BytesTemplate } from '../../../engine/simd/bytes-template.ts'
-import { FrameSignature, SigningKey } from '../../protocol/frame-signature.ts'
+/**
+ * Signs the requests of a load, see request-signature.ts. HMAC-SHA1 is computed as the two hashes
+ * that it consists of (RFC 2104), since `createHmac` spends most of its time on its set-up.
+ */
+import { hash } from 'node:crypto'
 import { ACCESS_KEY, SIGNATURE } from '../../protocol/request-signature.ts'
-import { type SignedText, signedTextOf } from '../../protocol/signed-text.ts'
-import {
-  FRAME_PREFIX_BYTES,
-  HEADER_AT,
-  HEADER_WORD_AT,
-  headerBytesOf,
-  SERIALIZE_TYPE_JSON,
-} from '../../remoting/frame-format.ts'
-import type { RawFrame } from '../../remoting/frame-splitter.ts'
-import { HeaderReader } from '../../remoting/header-reader.ts'
 import { givenCredentials } from '../cluster-options.ts'
 
-/** Has the length of a signature. */
-const SIGNATURE_MARK = 'A'.repeat(28)
+const BLOCK_BYTES = 64
+const DIGEST_BYTES = 20
+const INNER_PAD = 0x36
+const OUTER_PAD = 0x5c
 
-/** The load writes only digits and letters into its headers. */
-const NOTHING_FORBIDDEN = { below: 0, first: 0, second: 0 }
+/** Position of the first value in the input of the signer. */
+export const SIGNED_VALUES_AT = BLOCK_BYTES
+/** Stands for the signature in a frame that is not signed yet. */
+export const SIGNATURE_MARK = '?'.repeat(28)
 
-/** A value in a frame. */
-export interface FramePart {
-  readonly at: number
-  readonly bytes: number
-}
-
-/** Signs the frames of a load, which are not built anew for each request. */
 export class LoadSigner {
   readonly #accessKey: string
-  readonly #key: SigningKey
-  readonly #header = new HeaderReader()
-  #signature = new FrameSignature()
-  readonly #frame: RawFrame = {
-    buffer: Buffer.alloc(0),
-    frameStart: 0,
-    headerStart: 0,
-    headerEnd: 0,
-    bodyEnd: 0,
-    serializeType: SERIALIZE_TYPE_JSON,
-  }
+  readonly #innerBlock: Uint8Array
+  /** The outer block, and the inner hash of the current request. */
+  readonly #outer = Buffer.alloc(BLOCK_BYTES + DIGEST_BYTES)
 
   /** Signs as the user of the environment; undefined without one. */
   static given(): LoadSigner | undefined {
@@ -48,50 +29,37 @@ export class LoadSigner {
   }
 
   constructor(accessKey: string, secretKey: string) {
+    const secret = Buffer.from(secretKey)
+    const key = new Uint8Array(BLOCK_BYTES)
+    key.set(secret.length > BLOCK_BYTES ? hash('sha1', secret, 'buffer') : secret)
     this.#accessKey = accessKey
-    this.#key = new SigningKey(secretKey)
+    this.#innerBlock = key.map((byte) => byte ^ INNER_PAD)
+    this.#outer.set(key.map((byte) => byte ^ OUTER_PAD))
   }
 
-  /** Adds the fields that {@link sign} needs in the header of a frame. */
+  /** Adds the access key and {@link SIGNATURE_MARK} to the fields of a request. */
   prepare(extFields: Map<string, string>): void {
     extFields.set(ACCESS_KEY, this.#accessKey).set(SIGNATURE, SIGNATURE_MARK)
   }
 
   /**
-   * The signed text of a send with only these changing values in its header, which makes
-   * {@link sign} faster; undefined for other requests.
+   * The input of {@link sign} for a request without its body: a block of the key, and the values of
+   * the fields. The caller appends the body, and may change values in place.
    */
-  textOf(frame: Buffer, bodyAt: number, changing: readonly FramePart[]): SignedText | undefined {
-    const template = new BytesTemplate(bodyAt - HEADER_AT, NOTHING_FORBIDDEN)
-    template.take(frame, HEADER_AT, bodyAt)
-    for (const { at, bytes } of changing) {
-      template.addHole(at - HEADER_AT, at - HEADER_AT + bytes)
-    }
-    return signedTextOf(template)
+  textOf(extFields: ReadonlyMap<string, string>): Buffer {
+    const names = [...extFields.keys()].filter((name) => name !== SIGNATURE).sort()
+    const values = names.map((name) => extFields.get(name)).join('')
+    return Buffer.concat([this.#innerBlock, Buffer.from(values)])
   }
 
-  /**
-   * Writes the signature of the frame at `start..end`, after its last change.
-   * @param text from {@link textOf}
-   */
-  sign(buffer: Buffer, start: number, end: number, text?: SignedText): void {
-    const bytes = end - start
-    if (bytes > this.#signature.bytesMax) this.#signature = new FrameSignature(bytes)
-    const frame = this.#frame
-    frame.buffer = buffer
-    frame.frameStart = start
-    frame.headerStart = start + HEADER_AT
-    frame.headerEnd = start + HEADER_AT + headerBytesOf(buffer.readUInt32BE(start + HEADER_WORD_AT))
-    frame.bodyEnd = end
-    assert(frame.headerStart === start + FRAME_PREFIX_BYTES, 'a header follows the length words')
-    if (text !== undefined) {
-      const signature = this.#signature.signatureWith(frame, text, this.#key)
-      buffer.write(signature, frame.headerStart + text.signatureAt, 'latin1')
-      return
-    }
-    assert(this.#header.read(frame), 'a load has readable headers')
-    const { fields } = this.#header
-    const signature = this.#signature.signatureOf(frame, fields, this.#key)
-    buffer.write(signature, fields.start(fields.find(SIGNATURE)), 'latin1')
+  /** Writes the signature of `text` at `at`. */
+  sign(text: Uint8Array, target: Buffer, at: number): void {
+    copyCharacters(hash('sha1', text, 'binary'), this.#outer, BLOCK_BYTES)
+    copyCharacters(hash('sha1', this.#outer, 'base64'), target, at)
   }
+}
+
+/** For so few characters, a loop is faster than `Buffer.write`. */
+function copyCharacters(text: string, target: Buffer, at: number): void {
+  for (let index = 0; index < text.length; index++) target[at + index] = text.charCodeAt(index)
 }

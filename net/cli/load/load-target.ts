@@ -6,6 +6,8 @@ import type { TopicNames } from './topic-names.ts'
 
 /** Number of topics to create at the same time. */
 const CREATED_AT_ONCE = 16
+/** Number of queue offsets to request at the same time. */
+const REQUESTED_AT_ONCE = 256
 
 /** A broker, with the number of queues that every topic has there. */
 export interface LoadTarget {
@@ -13,6 +15,13 @@ export interface LoadTarget {
   readonly brokerName: string
   readonly queueCount: number
   readonly settings: ReadonlyMap<string, string>
+}
+
+/** A position in a queue of a broker. */
+export interface QueuePosition {
+  readonly topic: string
+  readonly queueId: number
+  readonly queueOffset: number
 }
 
 /** The brokers and topics of a load. */
@@ -45,7 +54,29 @@ export async function findTargets(
   return targets
 }
 
-async function brokerAddresses(client: RemotingClient, request: TargetRequest): Promise<string[]> {
+/** The position after the newest message of each queue of `topics`. */
+export async function queueEnds(
+  { control, queueCount }: LoadTarget,
+  topics: Iterable<string>,
+): Promise<QueuePosition[]> {
+  const queues = [...topics].flatMap((topic) => {
+    return Array.from({ length: queueCount }, (_, queueId) => ({ topic, queueId }))
+  })
+  const ends: QueuePosition[] = []
+  for (let index = 0; index < queues.length; index += REQUESTED_AT_ONCE) {
+    const some = queues.slice(index, index + REQUESTED_AT_ONCE).map(async ({ topic, queueId }) => {
+      return { topic, queueId, queueOffset: await control.maxOffset(topic, queueId) }
+    })
+    ends.push(...(await Promise.all(some)))
+  }
+  return ends
+}
+
+/** @throws {LoadError} `LOAD_NO_BROKER` */
+export async function brokerAddresses(
+  client: RemotingClient,
+  request: Pick<TargetRequest, 'brokerAddress' | 'namesrvAddress'>,
+): Promise<string[]> {
   if (request.brokerAddress !== undefined) return [request.brokerAddress]
   const masters = await new BrokerControl(client, request.namesrvAddress).masters()
   if (masters.length === 0) {
@@ -56,7 +87,10 @@ async function brokerAddresses(client: RemotingClient, request: TargetRequest): 
 }
 
 /** Creates missing topics; returns the number of queues of the topic with the fewest. */
-async function ensureTopics(control: BrokerControl, request: TargetRequest): Promise<number> {
+export async function ensureTopics(
+  control: BrokerControl,
+  request: Pick<TargetRequest, 'topics' | 'queueCount'>,
+): Promise<number> {
   const names = request.topics[Symbol.iterator]()
   let fewest = Number.POSITIVE_INFINITY
   const ensureOthers = async (): Promise<void> => {

@@ -11,7 +11,7 @@ import { RequestCode } from '../../protocol/request-code.ts'
 import { encodeFrame } from '../../remoting/command-codec.ts'
 import { writeDigits } from '../../remoting/decimal.ts'
 import { createRequest } from '../../remoting/remoting-command.ts'
-import { LoadSigner } from './load-signer.ts'
+import { LoadSigner, SIGNATURE_MARK } from './load-signer.ts'
 import { OPAQUE_DIGITS, OPAQUE_FIRST } from './opaque-slots.ts'
 
 /** The filter of a pull. */
@@ -43,10 +43,21 @@ interface PullFrame {
   readonly frame: Buffer
   readonly opaqueAt: number
   readonly queueOffsetAt: number
+  /** Undefined for a load that is not signed. */
+  readonly signed: SignedPull | undefined
+}
+
+interface SignedPull {
+  /** The input of the signer, and the position of the offset in it. */
+  readonly text: Buffer
+  readonly queueOffsetAt: number
+  /** In the frame. */
+  readonly signatureAt: number
 }
 
 const PULL_BYTES_MAX = 256 * 1024
-const DECIMAL = 10
+/** Stands for each digit of the offset. No name or filter has this character. */
+const OFFSET_MARK = '\u007F'
 
 /** The frames of one queue's pulls. A frame is valid until the next one of the same queue. */
 export class PullTemplate {
@@ -62,10 +73,13 @@ export class PullTemplate {
   frame(opaque: number, queueOffset: number): Buffer {
     const digitCount = String(queueOffset).length
     this.#frames[digitCount] ??= createPullFrame(this.#shape, digitCount, this.#signer)
-    const { frame, opaqueAt, queueOffsetAt } = this.#frames[digitCount]
+    const { frame, opaqueAt, queueOffsetAt, signed } = this.#frames[digitCount]
     writeDigits(frame, opaqueAt, opaque, OPAQUE_DIGITS)
     writeDigits(frame, queueOffsetAt, queueOffset, digitCount)
-    this.#signer?.sign(frame, 0, frame.length)
+    if (signed !== undefined) {
+      writeDigits(signed.text, signed.queueOffsetAt, queueOffset, digitCount)
+      this.#signer?.sign(signed.text, frame, signed.signatureAt)
+    }
     return frame
   }
 }
@@ -76,12 +90,12 @@ function createPullFrame(
   signer: LoadSigner | undefined,
 ): PullFrame {
   const { expression, expressionType } = shape.filter ?? EVERYTHING
-  const queueOffset = digitCount === 1 ? 0 : DECIMAL ** (digitCount - 1)
+  const offsetMark = OFFSET_MARK.repeat(digitCount)
   const extFields = encodeHeaderFields(PullMessageRequestHeader, {
     consumerGroup: shape.consumerGroup,
     topic: shape.topic,
     queueId: shape.queueId,
-    queueOffset,
+    queueOffset: 0,
     maxMsgNums: shape.messageCountMax,
     sysFlag: shape.sysFlag,
     commitOffset: 0,
@@ -91,14 +105,20 @@ function createPullFrame(
     expressionType,
     maxMsgBytes: PULL_BYTES_MAX,
     bname: shape.brokerName,
-  })
+  }).set('queueOffset', offsetMark)
   signer?.prepare(extFields)
+  const text = signer?.textOf(extFields)
   const request = createRequest(RequestCode.PULL_MESSAGE, { extFields })
   const frame = encodeFrame({ ...request, language: 'JAVA', opaque: OPAQUE_FIRST })
   return {
     frame,
     opaqueAt: placeBehind(frame, '"opaque":'),
     queueOffsetAt: placeBehind(frame, '"queueOffset":"'),
+    signed: text && {
+      text,
+      queueOffsetAt: text.lastIndexOf(offsetMark),
+      signatureAt: frame.lastIndexOf(SIGNATURE_MARK),
+    },
   }
 }
 

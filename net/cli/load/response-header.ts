@@ -1,23 +1,13 @@
 /**
- * Finds the few fields of a response's JSON header that a load generator needs, without reading all
- * of it:
- *
- *   {"code":0,"extFields":{…},"flag":1,"language":"JAVA","opaque":1000005,"serialize…"}
- *    ^ first                                           ^ as far from the end as in the last one
- *
- * Any other header is read in full.
+ * Reads the few fields of a response's JSON header that a load generator needs. Only the header of
+ * a failure is parsed in full.
  */
-import { equalBytes } from '../../../engine/base/equal-bytes.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { CommandReader } from '../../remoting/command-reader.ts'
-import { readDecimal } from '../../remoting/decimal.ts'
 import { SERIALIZE_TYPE_JSON } from '../../remoting/frame-format.ts'
-import { OPAQUE_DIGITS } from './opaque-slots.ts'
+import { ResponseField } from './response-field.ts'
 
-const CODE_0 = Buffer.from('{"code":0,')
-const OPAQUE = Buffer.from('"opaque":')
-const NEXT_BEGIN_OFFSET = Buffer.from('"nextBeginOffset":"')
-const QUOTE = 0x22
+const nextBeginOffset = new ResponseField('nextBeginOffset')
 
 /** Reads the headers of one connection. */
 export class ResponseHeader {
@@ -25,29 +15,20 @@ export class ResponseHeader {
   opaque = 0
   /** Reason of a failure, for people; empty with code 0. */
   remark = ''
-  #opaqueFromEnd = 0
+  readonly #code = new ResponseField('code')
+  readonly #opaque = new ResponseField('opaque')
   readonly #reader = new CommandReader()
 
   /** Reads the header at `start..end`. @throws {RemotingError} `REMOTING_HEADER_INVALID` */
   read(buffer: Buffer, start: number, end: number): void {
-    const isSuccess = equalBytes(buffer, start, start + CODE_0.length, CODE_0)
-    if (!isSuccess || !this.#readOpaque(buffer, start, end)) {
+    const opaque = this.#opaque.integerIn(buffer, start, end)
+    if (Number.isNaN(opaque) || this.#code.integerIn(buffer, start, end) !== 0) {
       this.#parse(buffer, start, end)
       return
     }
     this.code = 0
+    this.opaque = opaque
     this.remark = ''
-  }
-
-  #readOpaque(buffer: Buffer, start: number, end: number): boolean {
-    let at = end - this.#opaqueFromEnd
-    if (at - OPAQUE.length < start || !equalBytes(buffer, at - OPAQUE.length, at, OPAQUE)) {
-      at = findBehind(buffer, start, end, OPAQUE)
-      if (at === -1) return false
-      this.#opaqueFromEnd = end - at
-    }
-    this.opaque = readDecimal(buffer, at, at + OPAQUE_DIGITS)
-    return !Number.isNaN(this.opaque)
   }
 
   #parse(buffer: Buffer, start: number, end: number): void {
@@ -68,11 +49,8 @@ export class ResponseHeader {
 
 /** `nextBeginOffset` of a pull response's header at `start..end`, or -1 without one. */
 export function readNextBeginOffset(buffer: Buffer, start: number, end: number): number {
-  const at = findBehind(buffer, start, end, NEXT_BEGIN_OFFSET)
-  if (at === -1) return -1
-  let digitsEnd = at
-  while (digitsEnd < end && buffer[digitsEnd] !== QUOTE) digitsEnd += 1
-  return readDecimal(buffer, at, digitsEnd)
+  const offset = nextBeginOffset.integerIn(buffer, start, end)
+  return Number.isNaN(offset) ? -1 : offset
 }
 
 /** Whether the code of a pull's response means that there is no message at its offset. */
@@ -82,12 +60,4 @@ export function isQueueEnd(code: number): boolean {
     code === ResponseCode.PULL_RETRY_IMMEDIATELY ||
     code === ResponseCode.PULL_OFFSET_MOVED
   )
-}
-
-/** The position after the last `text` in `start..end`, or -1. */
-function findBehind(buffer: Buffer, start: number, end: number, text: Buffer): number {
-  for (let at = end; at - text.length >= start; at--) {
-    if (equalBytes(buffer, at - text.length, at, text)) return at
-  }
-  return -1
 }

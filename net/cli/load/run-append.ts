@@ -13,20 +13,22 @@ import { createProgressView, type ProgressView } from './bench-progress.ts'
 import { type BenchReport, ratesOf } from './bench-report.ts'
 import { LatencyLog } from './latency-log.ts'
 import { type LoadFigures, type LoadMeter, measurePhase, type OnProgress } from './load-meter.ts'
+import type { MixShape } from './mix/message-mix.ts'
+import { MessageSource } from './mix/message-source.ts'
+import { mixReport, mixShapeOf, topicsOf } from './mix/mix-options.ts'
 import { probeSync } from './sync-probe.ts'
 
-const TOPIC = 'AgenaBench'
-const FILLER = 'x'
 /** The clock is read once for this number of acks: for each, it would cost a tenth of an append. */
 const ACKS_PER_RECORD = 32
 
 /** `agena bench append`: the log library in this process, with temporary stores. */
 export async function runAppend(options: AppendBenchOptions): Promise<BenchReport> {
   mkdirSync(options.data, { recursive: true })
+  const mix = mixShapeOf(options)
   const hostSync = probeSync(options.data)
   const latencies = await LatencyLog.create(options.hlog !== undefined)
   const progress = await createProgressView(process.stderr, options.quiet === true)
-  const phases = new AppendPhases(options, latencies, progress)
+  const phases = new AppendPhases(options, mix, latencies, progress)
   try {
     if (options.warmup > 0) await phases.warmUp()
     const measured = await phases.measure()
@@ -40,11 +42,18 @@ export async function runAppend(options: AppendBenchOptions): Promise<BenchRepor
 /** The phases, each with its own store, so that the memory of the first is free for the next. */
 class AppendPhases {
   readonly #options: AppendBenchOptions
+  readonly #mix: MixShape
   readonly #latencies: LatencyLog
   readonly #progress: ProgressView
 
-  constructor(options: AppendBenchOptions, latencies: LatencyLog, progress: ProgressView) {
+  constructor(
+    options: AppendBenchOptions,
+    mix: MixShape,
+    latencies: LatencyLog,
+    progress: ProgressView,
+  ) {
     this.#options = options
+    this.#mix = mix
     this.#latencies = latencies
     this.#progress = progress
   }
@@ -55,13 +64,14 @@ class AppendPhases {
 
   async measure(): Promise<Omit<BenchReport, 'hostSync'>> {
     const { batch, flush, segmentPreparation } = this.#options
+    const topics = topicsOf(this.#options)
     const { figures, cpuUs } = await this.#run('measure', measureLimits(this.#options))
     return {
       benchmark: 'append',
       target: `the log library in this process, ${batch === 1 ? 'append' : 'appendBatch'}()`,
-      topic: TOPIC,
-      messageBytes: this.#options.size,
-      batchCount: batch,
+      topic: topics.name,
+      topicCount: topics.count,
+      ...mixReport(this.#options, this.#mix),
       connectionCount: 0,
       inFlightCount: this.#options.inFlight,
       durability: `${flush} flush, segments prepared by "${segmentPreparation}"`,
@@ -76,9 +86,9 @@ class AppendPhases {
     try {
       const settings = { flush, index, segmentPreparation, segmentBytes }
       await using store = await openStore(directory, settings)
+      const load = new AppendLoad(store, { ...this.#options, mix: this.#mix }, limits)
       this.#progress.begin({ name, ...limits })
       const cpuStart = process.cpuUsage()
-      const load = new AppendLoad(store, this.#options, limits)
       const figures = await load.run(this.#latencies, this.#progress.show)
       // Closing completes queues and index, whose CPU time belongs to the messages.
       await store.close()
@@ -98,18 +108,18 @@ export interface AppendTarget {
 }
 
 /** The messages of an append load. */
-export type AppendLoadShape = Pick<AppendBenchOptions, 'size' | 'batch' | 'inFlight' | 'queues'>
+export interface AppendLoadShape extends Pick<AppendBenchOptions, 'inFlight' | 'queues'> {
+  readonly mix: MixShape
+}
 
 /**
  * Appends a number of messages or batches at the same time, and the next ones when all are done.
  */
 export class AppendLoad {
   readonly #store: AppendTarget
-  readonly #messages: readonly LogMessage[]
-  readonly #batches: readonly (readonly LogMessage[])[]
+  readonly #source: MessageSource
   readonly #limits: PhaseLimits
   readonly #batchCount: number
-  readonly #bytesPerAppend: number
   readonly #inFlightMax: number
   #running: { readonly meter: LoadMeter; readonly done: Deferred<void> } | undefined
   #endMs = 0
@@ -118,17 +128,15 @@ export class AppendLoad {
   #startedCount = 0
   #finishedCount = 0
   #recordedCount = 0
+  /** Size of the bodies that were appended since the last record. */
+  #bodyBytes = 0
 
   constructor(store: AppendTarget, options: AppendLoadShape, limits: PhaseLimits) {
     this.#store = store
     this.#limits = limits
-    const body = Buffer.alloc(options.size, FILLER)
-    this.#messages = Array.from({ length: options.queues }, (_, queueId) => {
-      return { topic: TOPIC, queueId, body }
-    })
-    this.#batches = this.#messages.map((message) => Array(options.batch).fill(message))
-    this.#batchCount = options.batch
-    this.#bytesPerAppend = options.batch * options.size
+    const { mix, queues } = options
+    this.#source = new MessageSource(mix, topicsOf({ mix: mix.name }), queues)
+    this.#batchCount = mix.batchCount
     this.#inFlightMax = options.inFlight
   }
 
@@ -147,17 +155,21 @@ export class AppendLoad {
     const leftCount = this.#startMs < this.#endMs ? appendCountMax - this.#startedCount : 0
     const count = Math.min(this.#inFlightMax, leftCount)
     for (let index = 0; index < count; index += 1) {
-      const queueIndex = this.#startedCount % this.#messages.length
       this.#startedCount += 1
-      this.#append(queueIndex).then(this.#onAppended, done.reject)
+      this.#append().then(this.#onAppended, done.reject)
     }
     if (count === 0) done.resolve()
   }
 
-  #append(queueIndex: number): Promise<unknown> {
-    return this.#batchCount === 1
-      ? this.#store.append(this.#messages[queueIndex]!)
-      : this.#store.appendBatch(this.#batches[queueIndex]!)
+  #append(): Promise<unknown> {
+    if (this.#batchCount === 1) {
+      const message = this.#source.next()
+      this.#bodyBytes += message.body.length
+      return this.#store.append(message)
+    }
+    const messages = this.#source.nextBatch()
+    for (const { body } of messages) this.#bodyBytes += body.length
+    return this.#store.appendBatch(messages)
   }
 
   readonly #onAppended = (): void => {
@@ -173,7 +185,7 @@ export class AppendLoad {
     const count = this.#finishedCount - this.#recordedCount
     this.#recordedCount = this.#finishedCount
     const messageCount = count * this.#batchCount
-    const bytes = count * this.#bytesPerAppend
-    meter.record(messageCount, bytes, this.#startMs, performance.now(), count)
+    meter.record(messageCount, this.#bodyBytes, this.#startMs, performance.now(), count)
+    this.#bodyBytes = 0
   }
 }

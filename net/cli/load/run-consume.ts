@@ -10,14 +10,13 @@ import { type BenchSession, sessionReport, withSession } from './bench-session.t
 import type { LoadFigures } from './load-meter.ts'
 import { PullLoad } from './pull-load.ts'
 import type { PullFilter } from './pull-template.ts'
-import { TopicNames } from './topic-names.ts'
 
 /** `agena bench consume`: rate, latency and CPU time of pulls. */
 export function runConsume(options: ConsumeBenchOptions): Promise<BenchReport> {
   return withSession(options, async (session) => {
     const load = await PullLoad.open({
       targets: session.targets,
-      topics: new TopicNames(options.topic, options.topics),
+      topics: session.topics,
       consumerGroup: options.group,
       messageCountPerPull: options.pull,
       connectionCount: options.connections,

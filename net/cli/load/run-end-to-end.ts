@@ -7,9 +7,11 @@ import {
 import type { BenchReport } from './bench-report.ts'
 import { type BenchSession, withSession } from './bench-session.ts'
 import { LoadError } from './errors.ts'
+import type { FollowShape } from './follow-lane.ts'
 import { Follower, type FollowFigures } from './follower.ts'
 import { LatencyLog } from './latency-log.ts'
 import type { LoadFigures, LoadProgress } from './load-meter.ts'
+import { queueEnds } from './load-target.ts'
 import { planSendLanes, sendPhase, sendReport } from './run-send.ts'
 import { SendLoad } from './send-load.ts'
 
@@ -19,7 +21,7 @@ export function runEndToEnd(options: EndToEndBenchOptions): Promise<BenchReport>
     const arrivals = await LatencyLog.create(options.hlog !== undefined)
     const follower = await openFollower(options, session, arrivals)
     try {
-      const load = await SendLoad.open(planSendLanes(options, session))
+      const load = await SendLoad.open(planSendLanes({ ...options, stamp: true }, session))
       try {
         return await measure(options, session, { load, follower, arrivals })
       } finally {
@@ -37,13 +39,21 @@ interface EndToEndParts {
   readonly arrivals: LatencyLog
 }
 
-function openFollower(
+/** Waits at the ends of all queues, with one connection for each topic and broker. */
+async function openFollower(
   options: EndToEndBenchOptions,
-  { targets }: BenchSession,
+  { targets, topics }: BenchSession,
   arrivals: LatencyLog,
 ): Promise<Follower> {
-  const { topic, group: consumerGroup, pull: messageCountPerPull } = options
-  const shapes = targets.map((target) => ({ target, topic, consumerGroup, messageCountPerPull }))
+  const { group: consumerGroup, pull: messageCountPerPull } = options
+  const shapes: FollowShape[] = []
+  for (const target of targets) {
+    const broker = { address: target.control.address, brokerName: target.brokerName }
+    for (const topic of topics) {
+      const queues = await queueEnds(target, [topic])
+      shapes.push({ ...broker, queues, consumerGroup, messageCountPerPull })
+    }
+  }
   return Follower.open(shapes, arrivals)
 }
 
@@ -62,7 +72,7 @@ async function measure(
     const onProgress = (seen: LoadProgress): void => {
       progress.show({ ...seen, latency: follower.endInterval() })
     }
-    const phase = sendPhase(options, session, name, { ...limits, isBodyStamped: true, onProgress })
+    const phase = sendPhase(options, session, name, { ...limits, onProgress })
     const sent = await load.run(phase)
     const followed = await follower.finish(sent.messageCount)
     progress.end()
@@ -77,6 +87,6 @@ async function measure(
     const lost = sent.messageCount - followed.messageCount
     throw new LoadError('LOAD_STALLED', `${lost} acknowledged messages did not arrive`)
   }
-  const report = sendReport(options, session, sent)
+  const report = sendReport(options, session, load, sent)
   return { ...report, benchmark: 'e2e', endToEnd: followed.latency }
 }

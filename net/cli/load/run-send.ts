@@ -7,14 +7,14 @@ import {
 import type { BenchReport } from './bench-report.ts'
 import { type BenchSession, sessionReport, withSession } from './bench-session.ts'
 import { waitUntilCaughtUp } from './catch-up.ts'
+import type { DueTimes } from './due-times.ts'
 import type { LoadFigures } from './load-meter.ts'
+import { LoadSigner } from './load-signer.ts'
 import { toMachineMs } from './machine-clock.ts'
+import { assertStampable, mixReport, mixShapeOf } from './mix/mix-options.ts'
 import type { SendLaneShape } from './send-lane.ts'
 import { SendLoad, type SendPhase } from './send-load.ts'
-import { TopicNames } from './topic-names.ts'
-
-const PRODUCER_GROUP = 'agena_bench_producer'
-const TAG = 'TagA'
+import { LoadKeys, SendPool } from './send-pool.ts'
 
 /** `agena bench send`: rate, latency and CPU time of sends. */
 export function runSend(options: SendBenchOptions): Promise<BenchReport> {
@@ -50,7 +50,7 @@ async function measure(
   if (options.hlog !== undefined) latencies.writeFile(options.hlog)
   const logBytes = (await logEnd(session)) - logStart
   return {
-    ...sendReport(options, session, figures),
+    ...sendReport(options, session, load, figures),
     measuredFromMs: options.stamp === true ? measuredFromMs : undefined,
     logBytes: Number.isNaN(logBytes) ? undefined : logBytes,
   }
@@ -72,7 +72,6 @@ export function sendPhase(
 ): SendPhase {
   const phase: SendPhase = {
     ratePerSecond: options.rate,
-    isBodyStamped: options.stamp === true,
     waiting: options.stamp === true ? 'nap' : 'spin',
     latencies: session.latencies,
     onProgress: session.progress.show,
@@ -82,45 +81,46 @@ export function sendPhase(
   return phase
 }
 
-/** Distributes the connections over the brokers, and their slots over the queues. */
+/**
+ * Builds the frames for each broker, and distributes the connections over the brokers.
+ * @throws {LoadError} `LOAD_PAYLOAD_INVALID`
+ */
 export function planSendLanes(
   options: SendBenchOptions,
-  { targets }: BenchSession,
+  { targets, topics }: BenchSession,
+  dueTimes?: DueTimes,
 ): SendLaneShape[] {
-  const topics = new TopicNames(options.topic, options.topics)
-  return Array.from({ length: options.connections }, (_, connection) => {
-    const target = targets[connection % targets.length]!
-    const { queueCount } = target
-    return {
-      address: target.control.address,
-      brokerName: target.brokerName,
-      topics,
-      firstTopic: Math.floor((connection * topics.count) / options.connections),
-      queueIds: Array.from({ length: queueCount }, (_unused, queue) => {
-        return (connection + queue) % queueCount
-      }),
-      producerGroup: PRODUCER_GROUP,
-      tag: TAG,
-      bodyBytes: options.size,
-      batchCount: options.batch,
-      isTransactional: options.transactional === true,
-      delayMs: options.delay,
-      slotCount: options.inFlight,
-    }
+  const mix = mixShapeOf(options)
+  if (options.stamp === true) assertStampable(mix)
+  const common = {
+    mix,
+    topics,
+    dueTimes,
+    isTransactional: options.transactional,
+    delayMs: options.delay,
+    isBodyStamped: options.stamp,
+    signer: LoadSigner.given(),
+  }
+  const keys = new LoadKeys(Date.now())
+  const lanes = targets.map(({ control, brokerName, queueCount }) => {
+    const pool = new SendPool({ ...common, brokerName, queueCount }, keys)
+    return { address: control.address, pool, slotCount: options.inFlight }
   })
+  return Array.from({ length: options.connections }, (_, index) => lanes[index % lanes.length]!)
 }
 
 /** The report of a phase that sent. */
 export function sendReport(
   options: SendBenchOptions,
   session: BenchSession,
+  load: SendLoad,
   figures: LoadFigures,
 ): BenchReport {
   return {
     benchmark: 'send',
     isTransactional: options.transactional === true ? true : undefined,
-    messageBytes: options.size,
-    batchCount: options.batch,
+    ...mixReport(options, load.mix),
+    meanRequestBytes: load.meanRequestBytes,
     scheduledRatePerSecond: options.rate,
     ...sessionReport(options, session, figures),
     disk: session.disk.figures(),

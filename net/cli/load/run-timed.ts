@@ -26,8 +26,7 @@ const STALL_MS = 60_000
 export function runTimed(options: TimedBenchOptions): Promise<BenchReport> {
   return withSession(options, async (session) => {
     const dueTimes = new DueTimes(options.rate)
-    const shapes = planSendLanes(options, session).map((shape) => ({ ...shape, dueTimes }))
-    const load = await SendLoad.open(shapes)
+    const load = await SendLoad.open(planSendLanes(options, session, dueTimes))
     try {
       return await measure(options, session, load, dueTimes)
     } finally {
@@ -46,7 +45,7 @@ async function measure(
   const { rate, delay, warmup, duration } = options
   const measuredCount = options.count ?? Math.ceil((rate * duration) / 1000)
   const count = measuredCount + Math.ceil((rate * warmup) / 1000)
-  const queues = await queueStarts(options.topic, session)
+  const queues = await queueStarts(session)
   const firstMs = Date.now() + delay
   dueTimes.begin(firstMs)
   cpu.start()
@@ -57,7 +56,7 @@ async function measure(
   progress.end()
   cpu.stopGenerator()
   await waitUntilCaughtUp(targets)
-  const stored = sendReport(options, session, sent)
+  const stored = sendReport(options, session, load, sent)
   if (Date.now() > firstMs) {
     const message = `storing ${count} messages took longer than ${delay} ms: see --delay`
     throw new LoadError('LOAD_STALLED', message)
@@ -65,52 +64,48 @@ async function measure(
   const measuredFromMs = firstMs + warmup
   await sleep(measuredFromMs - Date.now())
   cpu.start()
-  await untilDelivered(options.topic, queues, sent.messageCount)
+  await untilDelivered(queues, sent.messageCount)
   await waitUntilCaughtUp(targets)
   cpu.stopGenerator()
-  const delivered = await record(latencies, () =>
-    readDelivered(options.topic, queues, measuredFromMs, latencies),
-  )
+  const delivered = await record(latencies, () => readDelivered(queues, measuredFromMs, latencies))
   if (options.hlog !== undefined) latencies.writeFile(options.hlog)
   const { messageCount, lastMs } = delivered
   const figures = {
     ...sent,
     messageCount,
-    bytes: messageCount * options.size,
+    bytes: messageCount * load.mix.bodyBytes,
     elapsedMs: Math.max(1, lastMs - measuredFromMs),
     latency: latencies.summary(),
   }
   const { ratePerSecond, latency, brokerCpuUsPerMessage } = stored
   return {
-    ...sendReport(options, session, figures),
+    ...sendReport(options, session, load, figures),
     benchmark: 'timed',
     disk: undefined,
     stored: { ratePerSecond, latency, brokerCpuUsPerMessage },
   }
 }
 
-/** The ends of all queues of the topic, before the first message is delivered. */
-async function queueStarts(topic: string, { targets }: BenchSession): Promise<QueueStart[]> {
+/** The ends of all queues of the topics, before the first message is delivered. */
+async function queueStarts({ targets, topics }: BenchSession): Promise<QueueStart[]> {
   const queues: QueueStart[] = []
   for (const { control, queueCount } of targets) {
-    for (let queueId = 0; queueId < queueCount; queueId += 1) {
-      queues.push({ control, queueId, offset: await control.maxOffset(topic, queueId) })
+    for (const topic of topics) {
+      for (let queueId = 0; queueId < queueCount; queueId += 1) {
+        queues.push({ control, topic, queueId, offset: await control.maxOffset(topic, queueId) })
+      }
     }
   }
   return queues
 }
 
-/** Waits until so many messages are in the topic. @throws {LoadError} `LOAD_STALLED` */
-async function untilDelivered(
-  topic: string,
-  queues: readonly QueueStart[],
-  count: number,
-): Promise<void> {
+/** Waits until so many messages are in the queues. @throws {LoadError} `LOAD_STALLED` */
+async function untilDelivered(queues: readonly QueueStart[], count: number): Promise<void> {
   let seenCount = 0
   let changedMs = performance.now()
   for (;;) {
     const ends = await Promise.all(
-      queues.map(({ control, queueId }) => control.maxOffset(topic, queueId)),
+      queues.map(({ control, topic, queueId }) => control.maxOffset(topic, queueId)),
     )
     const deliveredCount = ends.reduce((sum, end, at) => sum + end - queues[at]!.offset, 0)
     if (deliveredCount >= count) return

@@ -2,25 +2,25 @@ import type { Deferred } from '../../../engine/base/deferred.ts'
 import type { PhaseLimits } from './bench-options.ts'
 import type { LatencyLog } from './latency-log.ts'
 import { type LoadFigures, type LoadMeter, measurePhase, type OnProgress } from './load-meter.ts'
+import type { MixShape } from './mix/message-mix.ts'
 import { SendLane, type SendLaneOwner, type SendLaneShape } from './send-lane.ts'
 import { SendSchedule, type Waiting } from './send-schedule.ts'
-import { UniqueKeys } from './unique-keys.ts'
 
 export interface SendPhase extends PhaseLimits {
   /** Messages a second, on a schedule; undefined sends as fast as acks come back. */
   readonly ratePerSecond: number | undefined
-  /** Whether bodies begin with the start of their latency. */
-  readonly isBodyStamped: boolean
   /** How to wait for the next scheduled request. @default spin */
   readonly waiting?: Waiting | undefined
   readonly latencies: LatencyLog
   readonly onProgress: OnProgress
+  /** Called for each acknowledged request, with the start of its latency. */
+  readonly onAck?: (sinceMs: number) => void
 }
 
 /** A phase in progress. */
 interface RunningPhase {
-  readonly phase: SendPhase
   readonly meter: LoadMeter
+  readonly onAck: SendPhase['onAck']
   readonly schedule: SendSchedule | undefined
   readonly requestCountMax: number
   readonly endMs: number
@@ -32,25 +32,27 @@ interface RunningPhase {
 
 /** Sends over many connections at once, in phases: a warm-up, a measurement. */
 export class SendLoad implements SendLaneOwner {
+  /** Mean size of the requests, with their headers. */
+  readonly meanRequestBytes: number
+  readonly mix: MixShape
   readonly #lanes: SendLane[] = []
   readonly #batchCount: number
-  readonly #bytesPerRequest: number
   #running: RunningPhase | undefined
   #failure: Error | undefined
   #laneIndex = 0
 
-  private constructor(batchCount: number, bodyBytes: number) {
-    this.#batchCount = batchCount
-    this.#bytesPerRequest = batchCount * bodyBytes
+  private constructor(shapes: readonly SendLaneShape[]) {
+    const bytes = shapes.reduce((sum, { pool }) => sum + pool.meanRequestBytes, 0)
+    this.meanRequestBytes = bytes / shapes.length
+    this.mix = shapes[0]!.pool.shape.mix
+    this.#batchCount = this.mix.batchCount
   }
 
   /** Connects one lane for each of `shapes`. @throws {RemotingError} `REMOTING_CONNECT_FAILED` */
   static async open(shapes: readonly SendLaneShape[]): Promise<SendLoad> {
-    const { batchCount = 1, bodyBytes = 0 } = shapes[0] ?? {}
-    const load = new SendLoad(batchCount, bodyBytes)
-    const keys = new UniqueKeys(Date.now(), 1)
+    const load = new SendLoad(shapes)
     try {
-      for (const shape of shapes) load.#lanes.push(await SendLane.open(shape, keys, load))
+      for (const shape of shapes) load.#lanes.push(await SendLane.open(shape, load))
     } catch (error) {
       load.close()
       throw error
@@ -73,14 +75,24 @@ export class SendLoad implements SendLaneOwner {
     }
   }
 
+  /** Ends the running phase early: it sends nothing more, not even requests that are overdue. */
+  stop(): void {
+    if (this.#running === undefined) return
+    this.#running.isOver = true
+    this.#endWhenAnswered(this.#running)
+  }
+
   close(): void {
     for (const lane of this.#lanes.splice(0)) lane.close()
   }
 
-  onAck(code: number, remark: string, sinceMs: number, nowMs: number): void {
-    const meter = this.#running?.meter
-    if (code === 0) meter?.record(this.#batchCount, this.#bytesPerRequest, sinceMs, nowMs)
-    else meter?.refuse(code, remark, nowMs)
+  onAck(bodyBytes: number, sinceMs: number, nowMs: number): void {
+    this.#running?.meter.record(this.#batchCount, bodyBytes, sinceMs, nowMs)
+    this.#running?.onAck?.(sinceMs)
+  }
+
+  onRefusal(code: number, remark: string, nowMs: number): void {
+    this.#running?.meter.refuse(code, remark, nowMs)
   }
 
   onAcks(lane: SendLane): void {
@@ -100,9 +112,9 @@ export class SendLoad implements SendLaneOwner {
     const startMs = performance.now()
     const requestRate = ratePerSecond === undefined ? undefined : ratePerSecond / this.#batchCount
     return {
-      phase,
       meter,
       done,
+      onAck: phase.onAck,
       schedule:
         requestRate === undefined ? undefined : new SendSchedule(requestRate, startMs, waiting),
       requestCountMax: Math.ceil(messageCountMax / this.#batchCount),
@@ -116,9 +128,8 @@ export class SendLoad implements SendLaneOwner {
   #refill(lane: SendLane, running: RunningPhase): void {
     const nowMs = performance.now()
     const wallMs = Date.now()
-    const stamp = running.phase.isBodyStamped ? 'stamp-body' : 'plain-body'
     while (!lane.isFull && this.#hasMore(running, nowMs)) {
-      lane.send(nowMs, wallMs, stamp)
+      lane.send(nowMs, wallMs)
       running.sentCount += 1
     }
     lane.flush()
@@ -129,11 +140,10 @@ export class SendLoad implements SendLaneOwner {
     if (this.#running !== running) return
     const nowMs = performance.now()
     const wallMs = Date.now()
-    const stamp = running.phase.isBodyStamped ? 'stamp-body' : 'plain-body'
     while (schedule.nextMs <= nowMs && this.#hasMore(running, schedule.nextMs)) {
       const lane = this.#nextFreeLane()
       if (lane === undefined) break
-      lane.send(schedule.nextMs, wallMs, stamp)
+      lane.send(schedule.nextMs, wallMs)
       running.sentCount += 1
       schedule.advance()
     }

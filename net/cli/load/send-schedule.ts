@@ -5,6 +5,7 @@ import { writeFileSync } from 'node:fs'
 const SPIN_MS = 2
 /** The longest nap: acks that arrive meanwhile are read late by it. */
 const NAP_MS_MAX = 0.5
+const TICK_MS = 0.1
 /** Delay of a nap's end with {@link sharpenNaps}: the core has to wake up. */
 const NAP_LATE_MS = 0.03
 /** How late the kernel may end a sleep of this thread (proc(5)). */
@@ -12,8 +13,12 @@ const TIMER_SLACK_PATH = '/proc/self/timerslack_ns'
 const TIMER_SLACK_NS = '1'
 const MS_PER_SECOND = 1000
 
-/** How to wait for the next request: `spin` uses a whole core, `nap` leaves it to others. */
-export type Waiting = 'spin' | 'nap'
+/**
+ * How to wait for the next request. `spin` uses a whole core. `nap` sleeps until just before the
+ * request is due, which at high rates is the same. `tick` sleeps for {@link TICK_MS} at any rate,
+ * so the CPU time follows the load; sends and acks are late by at most that time.
+ */
+export type Waiting = 'spin' | 'nap' | 'tick'
 
 /**
  * The times at which requests are due: the nth at n / rate after the start. Latency counts from
@@ -31,7 +36,7 @@ export class SendSchedule {
     this.#intervalMs = MS_PER_SECOND / requestsPerSecond
     this.#startMs = startMs
     this.#waiting = waiting
-    if (waiting === 'nap') sharpenNaps()
+    if (waiting !== 'spin') sharpenNaps()
   }
 
   /** Time of the next request. */
@@ -51,8 +56,8 @@ export class SendSchedule {
       setTimeout(wake, restMs - SPIN_MS)
       return
     }
-    const napMs = Math.min(restMs - NAP_LATE_MS, NAP_MS_MAX)
-    if (this.#waiting === 'nap' && napMs > 0) Atomics.wait(this.#never, 0, 0, napMs)
+    const napMs = this.#waiting === 'tick' ? TICK_MS : Math.min(restMs - NAP_LATE_MS, NAP_MS_MAX)
+    if (this.#waiting !== 'spin' && napMs > 0) Atomics.wait(this.#never, 0, 0, napMs)
     setImmediate(wake)
   }
 }

@@ -1,207 +1,220 @@
 /**
  * The request of one send, byte for byte as the Java client 5.5.0 writes it (with the JSON header
- * of SEND_MESSAGE_V2, 310, or SEND_BATCH_MESSAGE, 320). These values change with each send:
+ * of SEND_MESSAGE_V2, 310, or SEND_BATCH_MESSAGE, 320). A few values change with each send:
  *
- *   …,"g":"1795233623639",…,"i":"UNIQ_KEY\u0001<32 digits>\u0002WAIT\u0001true\u0002…
- *   …"opaque":1000005,"serializeTypeCurrentRPC":"JSON","version":513}<body>
+ *   …,"b":"Orders-07",…,"g":"1795233623639",…,"i":"KEYS\u0001SO261104123456789\u0002UNIQ_KEY\u0001…
+ *                 ~~         ~~~~~~~~~~~~~                            ~~~~~~~~~
+ *   …0A3B5C7D0001\u0002…"opaque":1000005,"serializeTypeCurrentRPC":"JSON","version":513}<body>
+ *    ~~~~~~~~~~~~                ~~~~~~~
  *
- * Each has a fixed width, so a frame is built once, and then only these bytes are written again.
+ * Each has a fixed width. So a frame is built once, with marks in their places, and a send copies
+ * it and stamps these bytes.
  */
-import { assert } from '../../../engine/base/assert.ts'
-import { encodeBatch } from '../../../engine/format/batch-format.ts'
+import { I64_BYTES } from '../../../engine/base/units.ts'
+import {
+  createBatchMessageView,
+  encodeBatch,
+  readBatchMessage,
+} from '../../../engine/format/batch-format.ts'
 import { PropertyName } from '../../../engine/format/message-const.ts'
 import { propertiesToString } from '../../../engine/format/properties-codec.ts'
 import { TRANSACTION_PREPARED_TYPE } from '../../../engine/format/sys-flag.ts'
 import { encodeHeaderFields } from '../../protocol/header-table.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { SendMessageRequestHeaderV2, toShortNames } from '../../protocol/send-message.ts'
-import type { SignedText } from '../../protocol/signed-text.ts'
 import { encodeFrame } from '../../remoting/command-codec.ts'
-import { writeDigits } from '../../remoting/decimal.ts'
 import { FRAME_PREFIX_BYTES } from '../../remoting/frame-format.ts'
 import { createRequest } from '../../remoting/remoting-command.ts'
-import type { LoadSigner } from './load-signer.ts'
+import { inJavaFieldOrder, inJavaMapOrder } from './java-map-order.ts'
+import { type LoadSigner, SIGNATURE_MARK, SIGNED_VALUES_AT } from './load-signer.ts'
+import { keysText, SERIAL_DIGITS } from './mix/key-serials.ts'
+import type { MixMessage } from './mix/message-mix.ts'
+import type { RoutedRequest } from './mix/message-source.ts'
 import { OPAQUE_DIGITS, OPAQUE_FIRST } from './opaque-slots.ts'
-import type { TopicNames } from './topic-names.ts'
-import { UNIQUE_KEY_BYTES, type UniqueKeys } from './unique-keys.ts'
+import { UNIQUE_KEY_CHANGING_BYTES } from './unique-keys.ts'
 
-/** The sends to one queue. */
+/** What all sends of a load to one broker have in common. */
 export interface SendShape {
-  readonly topics: TopicNames
   readonly brokerName: string
-  readonly queueId: number
-  readonly producerGroup: string
-  readonly tag: string
-  /** Size of each message's body. */
-  readonly bodyBytes: number
-  /** Messages in each request. */
-  readonly batchCount: number
+  /** The part of UNIQ_KEY that never changes. */
+  readonly uniqueKeyPrefix: string
+  /** Number of digits at the end of the topic's name that change with each send. */
+  readonly topicDigitCount: number
   /** Whether each message waits for the commit of its transaction. */
-  readonly isTransactional?: boolean
+  readonly isTransactional?: boolean | undefined
   /** Time until each message is to be delivered. */
   readonly delayMs?: number | undefined
-  /** Whether each message has a time of its own, see {@link stampDueTime}. */
-  readonly isTimed?: boolean
+  /** Whether each message has a delivery time of its own. */
+  readonly isTimed?: boolean | undefined
+  /** Whether each body begins with the time when its send was due. */
+  readonly isBodyStamped?: boolean | undefined
   /** Signs each frame. @default they are not signed */
   readonly signer?: LoadSigner | undefined
 }
 
-/** One frame, with the positions of the values that change. */
+/** The values that change with each send, besides the opaque and the signature. */
+export const Stamp = { TOPIC: 0, BORN: 1, UNIQUE_KEY: 2, SERIAL: 3, DUE: 4, BODY: 5 } as const
+export type Stamp = (typeof Stamp)[keyof typeof Stamp]
+
+/** The place of such a value. */
+export interface StampPlace {
+  readonly stamp: Stamp
+  readonly at: number
+  readonly bytes: number
+  /** Its position in {@link SendTemplate.signedText}. */
+  readonly signedAt: number
+}
+
+/** One frame, with the places of the values that change. */
 export interface SendTemplate {
   readonly frame: Buffer
   readonly opaqueAt: number
-  readonly bornTimestampAt: number
-  /** The digits at the end of the topic's name; none for a load of one topic. */
-  readonly topicDigitsAt: number
-  readonly topicDigitCount: number
-  /** -1 for messages without a time of their own. */
-  readonly dueTimeAt: number
-  readonly uniqueKeysAt: readonly number[]
-  /** The body of the request: a message's body, or a batch. */
-  readonly bodyAt: number
-  /** Undefined for batches and for a load that is not signed. */
-  readonly signedText: SignedText | undefined
+  readonly places: readonly StampPlace[]
+  /** The input of the signer; undefined for a load that is not signed. */
+  readonly signedText: Buffer | undefined
+  readonly signatureAt: number
+  readonly topicIndex: number
+  readonly producerGroup: string
+  /** Size of the bodies of its messages. */
+  readonly bodyBytes: number
 }
 
-const TIMESTAMP_DIGITS = 13
-const BORN_TIMESTAMP_MARK = 10 ** (TIMESTAMP_DIGITS - 1)
-const DUE_TIME_MARK = BORN_TIMESTAMP_MARK + 1
-const UNIQUE_KEY_MARK = '!'.repeat(UNIQUE_KEY_BYTES)
-/** Fills the bodies. Printable, for consumers that print them. */
-const FILLER = 'x'
+export const TIMESTAMP_DIGITS = 13
+/** No name or value of a load has such runs of characters. */
+const TOPIC_MARK = '\u007F'
+const SERIAL_MARK = '^'
+const BORN_MARK = '~'.repeat(TIMESTAMP_DIGITS)
+const DUE_MARK = '`'.repeat(TIMESTAMP_DIGITS)
+const UNIQUE_KEY_MARK = '!'.repeat(UNIQUE_KEY_CHANGING_BYTES)
+const MARKS: readonly (readonly [Stamp, string])[] = [
+  [Stamp.BORN, BORN_MARK],
+  [Stamp.UNIQUE_KEY, UNIQUE_KEY_MARK],
+  [Stamp.SERIAL, SERIAL_MARK.repeat(SERIAL_DIGITS)],
+  [Stamp.DUE, DUE_MARK],
+]
 
-/** Builds the frame of `shape`. @throws {TypeError} for a topic or tag with reserved characters */
-export function createSendTemplate(shape: SendShape, keys: UniqueKeys): SendTemplate {
-  const isBatch = shape.batchCount > 1
-  const body = Buffer.alloc(shape.bodyBytes, FILLER)
-  const messageProperties = messagePropertiesOf(shape)
-  const message = { body, properties: messageProperties }
-  const requestBody = isBatch ? encodeBatch(Array(shape.batchCount).fill(message)) : body
+type Mark = Omit<StampPlace, 'signedAt'>
+
+/** Builds the frame of a request. */
+export function createSendTemplate(request: RoutedRequest, shape: SendShape): SendTemplate {
+  const { topicIndex, producerGroup, messages } = request
+  const isBatch = messages.length > 1
+  const encoded = messages.map((message) => {
+    return { body: message.body, properties: propertiesOf(message, producerGroup, shape) }
+  })
+  const body = isBatch ? encodeBatch(encoded) : encoded[0]!.body
+  const properties = isBatch ? batchProperties(shape) : encoded[0]!.properties
+  const extFields = headerFields(request, properties, shape)
   const code = isBatch ? RequestCode.SEND_BATCH_MESSAGE : RequestCode.SEND_MESSAGE_V2
-  const extFields = headerFields(shape, isBatch ? propertiesOf(undefined) : messageProperties)
-  shape.signer?.prepare(extFields)
-  const request = createRequest(code, { extFields, body: requestBody })
-  const frame = encodeFrame({ ...request, language: 'JAVA', opaque: OPAQUE_FIRST })
-  const bodyAt = frame.length - requestBody.length
-  const uniqueKeysAt = findAll(frame, UNIQUE_KEY_MARK)
-  assert(uniqueKeysAt.length === (isBatch ? 1 + shape.batchCount : 1), 'each message has its key')
-  for (const at of uniqueKeysAt) keys.writePrefix(frame, at)
-  const topicDigitsAt = onlyPlace(frame, `"b":"${shape.topics.at(0)}`, shape.topics.digitCount)
-  const bornTimestampAt = onlyPlace(frame, `"g":"${BORN_TIMESTAMP_MARK}`, TIMESTAMP_DIGITS)
-  const dueTimeAt =
-    shape.isTimed === true ? onlyPlace(frame, String(DUE_TIME_MARK), TIMESTAMP_DIGITS) : -1
-  const signedText = shape.signer?.textOf(frame, bodyAt, [
-    { at: topicDigitsAt, bytes: shape.topics.digitCount },
-    { at: bornTimestampAt, bytes: TIMESTAMP_DIGITS },
-    ...(dueTimeAt < 0 ? [] : [{ at: dueTimeAt, bytes: TIMESTAMP_DIGITS }]),
-    ...uniqueKeysAt.filter((at) => at < bodyAt).map((at) => ({ at, bytes: UNIQUE_KEY_BYTES })),
-  ])
+  const command = createRequest(code, { extFields, body })
+  const frame = encodeFrame({ ...command, language: 'JAVA', opaque: OPAQUE_FIRST })
+  const bodyAt = frame.length - body.length
+  const values = shape.signer?.textOf(extFields)
+  const inHeader = findMarks(frame, FRAME_PREFIX_BYTES, bodyAt, shape)
+  const inValues =
+    values === undefined ? [] : findMarks(values, SIGNED_VALUES_AT, values.length, shape)
+  const places = [
+    ...inHeader.map(({ stamp, at, bytes }, index) => {
+      return { stamp, at, bytes, signedAt: inValues[index]?.at ?? 0 }
+    }),
+    ...bodyMarks(body, isBatch, shape).map(({ stamp, at, bytes }) => {
+      return { stamp, at: bodyAt + at, bytes, signedAt: (values?.length ?? 0) + at }
+    }),
+  ]
   return {
     frame,
-    opaqueAt: onlyPlace(frame.subarray(0, bodyAt), `"opaque":${OPAQUE_FIRST}`, OPAQUE_DIGITS),
-    bornTimestampAt,
-    topicDigitsAt,
-    topicDigitCount: shape.topics.digitCount,
-    dueTimeAt,
-    uniqueKeysAt,
-    bodyAt,
-    signedText,
+    opaqueAt: frame.lastIndexOf(String(OPAQUE_FIRST), bodyAt - OPAQUE_DIGITS),
+    places,
+    signedText: values === undefined ? undefined : Buffer.concat([values, body]),
+    signatureAt: values === undefined ? 0 : frame.indexOf(SIGNATURE_MARK),
+    topicIndex,
+    producerGroup,
+    bodyBytes: messages.reduce((sum, message) => sum + message.body.length, 0),
   }
 }
 
-/** Sets the topic of this send, by its number. */
-export function stampTopic(
-  target: Buffer,
-  frameAt: number,
-  { topicDigitsAt, topicDigitCount }: SendTemplate,
-  topicIndex: number,
-): void {
-  writeDigits(target, frameAt + topicDigitsAt, topicIndex, topicDigitCount)
-}
-
-/** Sets the time at which the message is to be delivered, in ms since 1970. */
-export function stampDueTime(
-  target: Buffer,
-  frameAt: number,
-  { dueTimeAt }: SendTemplate,
-  dueMs: number,
-): void {
-  writeDigits(target, frameAt + dueTimeAt, dueMs, TIMESTAMP_DIGITS)
-}
-
-/** Writes the values of this send. */
-export function stampSend(
-  target: Buffer,
-  frameAt: number,
-  template: SendTemplate,
-  opaque: number,
-  nowMs: number,
-  keys: UniqueKeys,
-): void {
-  writeDigits(target, frameAt + template.opaqueAt, opaque, OPAQUE_DIGITS)
-  writeDigits(target, frameAt + template.bornTimestampAt, nowMs, TIMESTAMP_DIGITS)
-  for (let index = 0; index < template.uniqueKeysAt.length; index++) {
-    keys.writeNext(target, frameAt + template.uniqueKeysAt[index]!, nowMs)
-  }
-}
-
-function messagePropertiesOf(shape: SendShape): Map<string, string> {
-  const properties = propertiesOf(shape.tag)
-  if (shape.isTimed === true) properties.set(PropertyName.TIMER_DELIVER_MS, String(DUE_TIME_MARK))
+/** The properties are put into the map in the order in which application and client set them. */
+function propertiesOf(
+  message: MixMessage,
+  producerGroup: string,
+  shape: SendShape,
+): Map<string, string> {
+  const { tag, keyPrefixes } = message
+  const properties = new Map<string, string>()
+  if (tag !== undefined) properties.set(PropertyName.TAGS, tag)
+  if (keyPrefixes.length > 0) properties.set(PropertyName.KEYS, keysText(keyPrefixes, SERIAL_MARK))
+  properties.set(PropertyName.WAIT_STORE_MSG_OK, 'true')
+  for (const [name, value] of message.properties) properties.set(name, value)
+  if (shape.isTimed === true) properties.set(PropertyName.TIMER_DELIVER_MS, DUE_MARK)
   else if (shape.delayMs !== undefined) {
     properties.set(PropertyName.TIMER_DELAY_MS, String(shape.delayMs))
   }
-  if (shape.isTransactional !== true) return properties
-  return properties
-    .set(PropertyName.TRANSACTION_PREPARED, 'true')
-    .set(PropertyName.PRODUCER_GROUP, shape.producerGroup)
+  if (shape.isTransactional === true) {
+    properties.set(PropertyName.TRANSACTION_PREPARED, 'true')
+    properties.set(PropertyName.PRODUCER_GROUP, producerGroup)
+  }
+  return withUniqueKey(properties, shape)
 }
 
-function propertiesOf(tag: string | undefined): Map<string, string> {
-  const properties = new Map([
-    [PropertyName.UNIQ_CLIENT_MESSAGE_ID_KEYIDX as string, UNIQUE_KEY_MARK],
-    [PropertyName.WAIT_STORE_MSG_OK, 'true'],
-  ])
-  if (tag !== undefined) properties.set(PropertyName.TAGS, tag)
-  return properties
+function batchProperties(shape: SendShape): Map<string, string> {
+  return withUniqueKey(new Map([[PropertyName.WAIT_STORE_MSG_OK, 'true']]), shape)
+}
+
+function withUniqueKey(properties: Map<string, string>, shape: SendShape): Map<string, string> {
+  const key = shape.uniqueKeyPrefix + UNIQUE_KEY_MARK
+  return inJavaMapOrder(properties.set(PropertyName.UNIQ_CLIENT_MESSAGE_ID_KEYIDX, key))
 }
 
 /** The fields that the Java client sends. */
 function headerFields(
-  shape: SendShape,
+  { topic, queueId, producerGroup, messages }: RoutedRequest,
   properties: ReadonlyMap<string, string>,
+  { topicDigitCount, isTransactional, brokerName, signer }: SendShape,
 ): Map<string, string> {
   const header = toShortNames({
-    producerGroup: shape.producerGroup,
-    topic: shape.topics.at(0),
+    producerGroup,
+    topic: topic.slice(0, topic.length - topicDigitCount) + TOPIC_MARK.repeat(topicDigitCount),
     defaultTopic: 'TBW102',
     defaultTopicQueueNums: 4,
-    queueId: shape.queueId,
-    sysFlag: shape.isTransactional === true ? TRANSACTION_PREPARED_TYPE : 0,
-    bornTimestamp: BORN_TIMESTAMP_MARK,
+    queueId,
+    sysFlag: isTransactional === true ? TRANSACTION_PREPARED_TYPE : 0,
+    bornTimestamp: 0,
     flag: 0,
     properties: propertiesToString(properties),
     reconsumeTimes: 0,
     unitMode: false,
-    batch: shape.batchCount > 1,
+    batch: messages.length > 1,
     maxReconsumeTimes: undefined,
-    bname: shape.brokerName,
+    bname: brokerName,
   })
-  return encodeHeaderFields(SendMessageRequestHeaderV2, header)
+  const extFields = encodeHeaderFields(SendMessageRequestHeaderV2, header).set('g', BORN_MARK)
+  signer?.prepare(extFields)
+  return inJavaFieldOrder(extFields)
 }
 
-/** The position of the last `width` bytes of `text`, which occurs once. */
-function onlyPlace(frame: Buffer, text: string, width: number): number {
-  const places = findAll(frame, text)
-  assert(places.length === 1, `${text} occurs once`)
-  return places[0]! + Buffer.byteLength(text) - width
-}
-
-function findAll(frame: Buffer, text: string): number[] {
-  const places: number[] = []
-  for (let at = frame.indexOf(text, FRAME_PREFIX_BYTES); at !== -1; ) {
-    places.push(at)
-    at = frame.indexOf(text, at + text.length)
+/** The marks in the body of a request. A message's own body may hold any bytes. */
+function bodyMarks(body: Buffer, isBatch: boolean, shape: SendShape): Mark[] {
+  const timeAt = (at: number): Mark[] =>
+    shape.isBodyStamped === true ? [{ stamp: Stamp.BODY, at, bytes: I64_BYTES }] : []
+  if (!isBatch) return timeAt(0)
+  const marks: Mark[] = []
+  const view = createBatchMessageView()
+  for (let at = 0; readBatchMessage(body, at, body.length, view); at += view.totalBytes) {
+    const inProperties = findMarks(body, view.propertiesStart, view.propertiesEnd, shape)
+    marks.push(...timeAt(view.bodyStart), ...inProperties)
   }
-  return places
+  return marks
+}
+
+/** The marks at `start..end`, by their kind and then by their position. */
+function findMarks(bytes: Buffer, start: number, end: number, shape: SendShape): Mark[] {
+  const text = bytes.toString('latin1', start, end)
+  const topicMark = [Stamp.TOPIC, TOPIC_MARK.repeat(shape.topicDigitCount)] as const
+  const marks: Mark[] = []
+  for (const [stamp, mark] of shape.topicDigitCount > 0 ? [topicMark, ...MARKS] : MARKS) {
+    for (let at = text.indexOf(mark); at !== -1; at = text.indexOf(mark, at + mark.length)) {
+      marks.push({ stamp, at: start + at, bytes: mark.length })
+    }
+  }
+  return marks
 }

@@ -6,6 +6,7 @@ import type { LatencyLog } from './latency-log.ts'
 /** A queue, and its end before the benchmark. */
 export interface QueueStart {
   readonly control: BrokerControl
+  readonly topic: string
   readonly queueId: number
   readonly offset: number
 }
@@ -18,14 +19,13 @@ export interface DeliveredFigures {
 
 /** Reads the messages that were due at `fromMs` or later, and records how late each was. */
 export async function readDelivered(
-  topic: string,
   queues: readonly QueueStart[],
   fromMs: number,
   latencies: LatencyLog,
 ): Promise<DeliveredFigures> {
   let messageCount = 0
   let lastMs = fromMs
-  const readQueue = async ({ control, queueId, offset }: QueueStart): Promise<void> => {
+  const readQueue = async ({ control, topic, queueId, offset }: QueueStart): Promise<void> => {
     const end = await control.maxOffset(topic, queueId)
     for (let next = offset; next < end; ) {
       const { records, nextOffset } = await control.pull(topic, queueId, next)

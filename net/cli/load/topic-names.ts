@@ -1,19 +1,24 @@
-/** The topics of a load: one topic, or many whose names end with a number. */
+/** The topics of a load: one, many whose names end with a number, or a few with given endings. */
 export class TopicNames {
+  /** The start of all names. */
+  readonly name: string
   readonly count: number
-  /** Number of digits at the end of each name; 0 for a single topic. */
+  /** Number of digits at the end of each name; 0 unless the topics are numbered. */
   readonly digitCount: number
-  readonly #name: string
+  readonly #suffixes: readonly string[]
 
-  constructor(name: string, count = 1) {
-    this.#name = name
-    this.count = count
-    this.digitCount = count === 1 ? 0 : String(count - 1).length
+  /** @param topics their number, or the endings of their names */
+  constructor(name: string, topics: number | readonly string[] = 1) {
+    const isNumber = typeof topics === 'number'
+    this.name = name
+    this.count = isNumber ? topics : topics.length
+    this.digitCount = isNumber && topics > 1 ? String(topics - 1).length : 0
+    this.#suffixes = isNumber ? [''] : topics
   }
 
   at(index: number): string {
-    if (this.digitCount === 0) return this.#name
-    return `${this.#name}-${String(index).padStart(this.digitCount, '0')}`
+    if (this.digitCount === 0) return this.name + this.#suffixes[index]!
+    return `${this.name}-${String(index).padStart(this.digitCount, '0')}`
   }
 
   [Symbol.iterator](): Iterator<string> {

@@ -10,8 +10,8 @@ const TIME_DIGITS = 8
 const COUNTER_DIGITS = 4
 const PREFIX_DIGITS = 2 * ADDRESS_BYTES + PID_DIGITS + LOADER_DIGITS
 
-/** Length of a unique key in characters. */
-export const UNIQUE_KEY_BYTES = PREFIX_DIGITS + TIME_DIGITS + COUNTER_DIGITS
+/** Length of the part of a unique key that follows its prefix. */
+export const UNIQUE_KEY_CHANGING_BYTES = TIME_DIGITS + COUNTER_DIGITS
 
 /**
  * Unique message keys as the Java client makes them (MessageClientIDSetter), in hexadecimal:
@@ -20,31 +20,28 @@ export const UNIQUE_KEY_BYTES = PREFIX_DIGITS + TIME_DIGITS + COUNTER_DIGITS
  *   address  pid  loader   time     counter      time: ms since the start of the month
  */
 export class UniqueKeys {
-  readonly #prefix: Buffer
+  /** The part that never changes. */
+  readonly prefix: string
   readonly #monthStartMs: number
   #counter = 0
 
   /** @param loader a number for each generator in this process (Java: hash of the class loader) */
   constructor(nowMs: number, loader: number) {
-    this.#prefix = Buffer.alloc(PREFIX_DIGITS)
+    const prefix = Buffer.alloc(PREFIX_DIGITS)
     const [first = 127, second = 0, third = 0, fourth = 1] = ownAddress()
     const address = (first << 24) | (second << 16) | (third << 8) | fourth
-    writeHexadecimal(this.#prefix, 0, 2 * ADDRESS_BYTES, address)
-    writeHexadecimal(this.#prefix, 2 * ADDRESS_BYTES, PID_DIGITS, pid)
-    writeHexadecimal(this.#prefix, 2 * ADDRESS_BYTES + PID_DIGITS, LOADER_DIGITS, loader)
+    writeHexadecimal(prefix, 0, 2 * ADDRESS_BYTES, address)
+    writeHexadecimal(prefix, 2 * ADDRESS_BYTES, PID_DIGITS, pid)
+    writeHexadecimal(prefix, 2 * ADDRESS_BYTES + PID_DIGITS, LOADER_DIGITS, loader)
+    this.prefix = prefix.toString('latin1')
     const now = new Date(nowMs)
     this.#monthStartMs = new Date(now.getFullYear(), now.getMonth()).getTime()
   }
 
-  /** Writes the part that never changes. */
-  writePrefix(target: Buffer, at: number): void {
-    target.set(this.#prefix, at)
-  }
-
-  /** Completes the key at `at`, which then is a new one. */
+  /** Writes the part after the prefix at `at`, which makes the key a new one. */
   writeNext(target: Buffer, at: number, nowMs: number): void {
-    writeHexadecimal(target, at + PREFIX_DIGITS, TIME_DIGITS, nowMs - this.#monthStartMs)
-    writeHexadecimal(target, at + PREFIX_DIGITS + TIME_DIGITS, COUNTER_DIGITS, this.#counter)
+    writeHexadecimal(target, at, TIME_DIGITS, nowMs - this.#monthStartMs)
+    writeHexadecimal(target, at + TIME_DIGITS, COUNTER_DIGITS, this.#counter)
     this.#counter += 1
   }
 }

@@ -20,7 +20,7 @@ export class EtcdError extends AgenaError<EtcdErrorCode> {
 }
 
 const HOW_TO_INSTALL =
-  '--cluster needs the program etcd, which keeps who leads: install it with ' +
+  '--cluster needs the program etcd for elections: install it with ' +
   '"apt-get install etcd-server" or "micromamba install -c conda-forge etcd"'
 const START_MS_MAX = 15_000
 const POLL_MS = 20
@@ -70,7 +70,7 @@ export class LocalEtcd extends Lifecycle {
     })
     child.on('exit', (code, signal) => {
       this.#end = `etcd ended: ${signal ?? `exit code ${code}`}`
-      if (this.status === 'open') logger.error(`${this.#end}: no master is replaced from now on`)
+      if (this.status === 'open') logger.error(`${this.#end}: there is no failover from now on`)
     })
   }
 
@@ -97,7 +97,7 @@ export class LocalEtcd extends Lifecycle {
       await sleep(POLL_MS)
     }
     this.kill()
-    throw new EtcdError('ETCD_FAILED', `etcd did not answer within ${START_MS_MAX} ms`)
+    throw new EtcdError('ETCD_FAILED', `etcd did not respond within ${START_MS_MAX} ms`)
   }
 }
 

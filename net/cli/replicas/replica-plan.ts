@@ -11,14 +11,20 @@
  * DIR/broker-1 and so on.
  */
 import { once } from 'node:events'
-import { type AddressInfo, createServer, type Server } from 'node:net'
+import { createServer } from 'node:net'
 import { join } from 'node:path'
+import { systemErrorCode } from '../../../engine/base/errors.ts'
 import { BrokerOptionError } from '../../broker/options/broker-option-error.ts'
 import type { BrokerConfig } from '../../broker/options/broker-options.ts'
+import { shiftAdvertisedPorts } from '../../protocol/advertised-address.ts'
 import { formatAddress } from '../../remoting/address.ts'
 
 /** Distance between the ports of two brokers: a RocketMQ broker uses PORT - 2 to PORT + 1. */
 const PORT_STRIDE = 10
+const PORT_STEPS = [-2, 0, 1]
+/** Below the ports of outgoing connections, which could take one while its broker is down. */
+const FREE_PORTS_START = 12_000
+const FREE_PORTS_COUNT = 7000
 const PORT_MAX = 0xffff
 const PORT_ATTEMPTS = 50
 const ANY_HOSTS: Readonly<Record<string, string>> = { '0.0.0.0': '127.0.0.1', '::': '::1' }
@@ -51,6 +57,7 @@ export async function planReplicas(config: BrokerConfig, slaveCount: number): Pr
       inSyncReplicas: 1,
       listenPort: listenPort + brokerId * PORT_STRIDE,
       haListenPort: haListenPort + brokerId * PORT_STRIDE,
+      advertisedAddresses: shiftAdvertisedPorts(master.advertisedAddresses, brokerId * PORT_STRIDE),
       metricsPromExporterPort: metricsPort(master, brokerId),
       storeDirectory: join(master.storeDirectory, `replica-${brokerId}`),
       store: Object.freeze(store),
@@ -77,6 +84,7 @@ export async function planCluster(config: BrokerConfig, count: number): Promise<
       minInSyncReplicas: Math.max(first.minInSyncReplicas, majorityOf(count)),
       listenPort,
       haListenPort: first.haListenPort + distance,
+      advertisedAddresses: shiftAdvertisedPorts(first.advertisedAddresses, distance),
       metricsPromExporterPort: metricsPort(first, index),
       storeDirectory: join(first.storeDirectory, `broker-${index + 1}`),
       store: Object.freeze(store),
@@ -97,7 +105,7 @@ function majorityOf(count: number): number {
 
 /** The settings with ports for the first broker that leave room for all. */
 async function withPortsFor(config: BrokerConfig, count: number): Promise<BrokerConfig> {
-  const first = config.listenPort === 0 ? await withFreePorts(config) : config
+  const first = config.listenPort === 0 ? await withFreePorts(config, count) : config
   const { listenPort, haListenPort } = first
   const needed = Math.max(listenPort, haListenPort) + (count - 1) * PORT_STRIDE
   if (needed <= PORT_MAX) return first
@@ -106,30 +114,31 @@ async function withPortsFor(config: BrokerConfig, count: number): Promise<Broker
 }
 
 /** Other brokers have to find a restarted one again, so it gets fixed ports. */
-async function withFreePorts(config: BrokerConfig): Promise<BrokerConfig> {
+async function withFreePorts(config: BrokerConfig, count: number): Promise<BrokerConfig> {
+  const distances = Array.from({ length: count }, (_, index) => index * PORT_STRIDE)
   for (let attempt = 0; attempt < PORT_ATTEMPTS; attempt += 1) {
-    const first = await listen(config.listenHost, 0)
-    const { port } = first.address() as AddressInfo
-    // If another program has the second port, the next attempt gets others.
-    const second = await listen(config.listenHost, port + 1).catch(() => undefined)
-    for (const server of [first, second]) if (server !== undefined) await close(server)
-    if (second !== undefined) {
-      return Object.freeze({ ...config, listenPort: port, haListenPort: port + 1 })
+    const listenPort = FREE_PORTS_START + Math.floor(Math.random() * FREE_PORTS_COUNT)
+    const ports = distances.flatMap((distance) =>
+      PORT_STEPS.map((step) => listenPort + distance + step),
+    )
+    const found = await Promise.all(ports.map((port) => isFree(config.listenHost, port)))
+    if (found.every(Boolean)) {
+      return Object.freeze({ ...config, listenPort, haListenPort: listenPort + 1 })
     }
   }
-  throw invalid('there are no two free ports side by side: name one with --broker-port')
+  throw invalid(`found no free ports for ${count} brokers: name the first with --broker-port`)
 }
 
-async function listen(host: string, port: number): Promise<Server> {
+async function isFree(host: string, port: number): Promise<boolean> {
   const server = createServer().listen({ host, port })
-  await once(server, 'listening')
-  return server
-}
-
-async function close(server: Server): Promise<void> {
-  const closed = once(server, 'close')
-  server.close()
-  await closed
+  try {
+    await once(server, 'listening')
+  } catch (error) {
+    if (systemErrorCode(error) === 'EADDRINUSE') return false
+    throw error
+  }
+  await once(server.close(), 'close')
+  return true
 }
 
 function invalid(message: string): BrokerOptionError {

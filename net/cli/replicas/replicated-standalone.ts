@@ -18,6 +18,8 @@ export interface ReplicatedStandaloneOptions {
   readonly isElected: boolean
   /** @default 9876 */
   readonly namesrvPort: number | undefined
+  /** Further ports of the name server. @default none */
+  readonly listeners?: readonly string[] | undefined
   readonly logger: Logger
 }
 
@@ -41,14 +43,14 @@ export class ReplicatedStandalone extends Lifecycle {
    *   then all are stopped
    */
   static async start(options: ReplicatedStandaloneOptions): Promise<ReplicatedStandalone> {
-    const { config, brokerCount, isElected, logger, namesrvPort: port } = options
+    const { config, brokerCount, isElected, listeners, logger, namesrvPort: port } = options
     if (!isElected) {
       const plan = await planReplicas(config, brokerCount - 1)
-      return ReplicatedStandalone.#start(plan, { config, port, logger })
+      return ReplicatedStandalone.#start(plan, { config, port, listeners, logger })
     }
     const plan = await planCluster(config, brokerCount)
     const etcd = await LocalEtcd.start(join(config.storeDirectory, 'etcd'), logger)
-    return ReplicatedStandalone.#start(plan, { config, port, logger, etcd })
+    return ReplicatedStandalone.#start(plan, { config, port, listeners, logger, etcd })
   }
 
   static async #start(
@@ -56,6 +58,7 @@ export class ReplicatedStandalone extends Lifecycle {
     options: {
       readonly config: BrokerConfig
       readonly port: number | undefined
+      readonly listeners: readonly string[] | undefined
       readonly logger: Logger
       readonly etcd?: LocalEtcd
     },

@@ -8,7 +8,6 @@ import { deferred } from '../../../engine/base/deferred.ts'
 import { AgenaError, describeError } from '../../../engine/base/errors.ts'
 import { namedStderrLogger } from '../../../engine/base/logger.ts'
 import type { Broker } from '../../broker/broker.ts'
-import type { ReplicaBroker } from '../../broker/replica-broker.ts'
 import type { TopicConfig } from '../../protocol/topic-config.ts'
 import { EXIT_FAILURE } from '../exit-codes.ts'
 import { ignoreOutputErrors, STOP_SIGNALS } from '../stop-signals.ts'
@@ -16,7 +15,7 @@ import type { FromShard, ShardSettings, ToShard } from './shard-messages.ts'
 
 const settings = deferred<ShardSettings>()
 const stopped = deferred<void>()
-const started = deferred<Broker | ReplicaBroker>()
+const started = deferred<Broker>()
 
 listenToCommand()
 await run(await Promise.race([settings.promise, stopped.promise.then(() => undefined)]))
@@ -55,7 +54,7 @@ async function run(given: ShardSettings | undefined): Promise<void> {
   if (given === undefined) return process.exit(0)
   const broker = await open(given)
   // A slave has the topics of its master.
-  if ('onTopicMade' in broker) {
+  if (broker.isLeading) {
     broker.onTopicMade((topic) => void tell({ kind: 'topic-made', topic }))
   }
   started.resolve(broker)
@@ -66,17 +65,17 @@ async function run(given: ShardSettings | undefined): Promise<void> {
   await stopServer(broker)
 }
 
-function addTopic(broker: Broker | ReplicaBroker, topic: TopicConfig): void {
-  if ('addTopic' in broker) broker.addTopic(topic)
+function addTopic(broker: Broker, topic: TopicConfig): void {
+  if (broker.isLeading) broker.addTopic(topic)
 }
 
 /** Loads the broker's code only now, after the listeners that stop this process. */
-async function open({ config, name }: ShardSettings): Promise<Broker | ReplicaBroker> {
-  const { startBroker } = await import('../../broker/replica-broker.ts')
+async function open({ config, name }: ShardSettings): Promise<Broker> {
+  const { Broker } = await import('../../broker/broker.ts')
   const { createScanProgress } = await import('../scan-progress.ts')
   const title = name ?? config.brokerName
   try {
-    return await startBroker(config, {
+    return await Broker.start(config, {
       logger: namedStderrLogger(title),
       onScanProgress: createScanProgress(title),
     })

@@ -14,6 +14,7 @@
 import type { StoreOptions } from '../../../engine/store/store-options.ts'
 import { BrokerOptionError } from '../../broker/options/broker-option-error.ts'
 import type { BrokerConfig } from '../../broker/options/broker-options.ts'
+import { shiftAdvertisedPorts } from '../../protocol/advertised-address.ts'
 import { shardDirectory } from './shard-directories.ts'
 
 /** Distance between the ports of two shards: a RocketMQ broker uses PORT - 2 to PORT + 1. */
@@ -27,7 +28,8 @@ const PORT_MAX = 0xffff
  */
 export function planShards(config: BrokerConfig, count: number): BrokerConfig[] {
   if (config.brokerRole === 'SLAVE') {
-    const message = 'a SLAVE copies a single broker: start one slave for each shard of the master'
+    const message =
+      'a SLAVE replicates a single broker: start one slave for each shard of the master'
     throw new BrokerOptionError('BROKER_OPTION_INVALID', message)
   }
   return Array.from({ length: count }, (_, index) => {
@@ -36,6 +38,10 @@ export function planShards(config: BrokerConfig, count: number): BrokerConfig[] 
       brokerName: `${config.brokerName}-${index}`,
       listenPort: shardPort(config.listenPort, index),
       haListenPort: shardPort(config.haListenPort, index),
+      advertisedAddresses: shiftAdvertisedPorts(
+        config.advertisedAddresses,
+        index * SHARD_PORT_STRIDE,
+      ),
       metricsPromExporterPort: shardPort(config.metricsPromExporterPort, index),
       storeDirectory: shardDirectory(config.storeDirectory, index),
       store: shardStore(config.store, index),

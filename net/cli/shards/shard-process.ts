@@ -8,7 +8,7 @@ import type { TopicConfig } from '../../protocol/topic-config.ts'
 import { ShardError } from './errors.ts'
 import type { FromShard, ShardAddress, ShardSettings, ToShard } from './shard-messages.ts'
 
-const PROGRAM = fileURLToPath(new URL('./shard-main.js', import.meta.url))
+const PROGRAM = fileURLToPath(new URL('../bundle/shard-main.js', import.meta.url))
 const STDERR_FD = 2
 
 /**

@@ -88,11 +88,11 @@ export class Shard {
       const name = `${this.#process.title} (pid ${this.pid}) ${how}`
       const waitMs = this.#restarts.afterEnd(this.#process.ranMs)
       if (waitMs === undefined) {
-        const message = `${name}; it has ended too often to be started again`
+        const message = `${name}; it has exited too often to be restarted`
         onGivenUp(new ShardError('SHARD_FAILED', message))
         return
       }
-      logger.error(`${name}; it is started again in ${waitMs} ms`)
+      logger.error(`${name}; restarting it in ${waitMs} ms`)
       await this.#pause(waitMs)
       if (this.#isStopping) return
       await this.#startAgain()

@@ -8,6 +8,8 @@ import { ShardGroup, type ShardGroupOptions } from './shard-group.ts'
 export interface ShardedStandaloneOptions extends ShardGroupOptions {
   /** @default 9876 */
   readonly namesrvPort: number | undefined
+  /** Further ports of the name server. @default none */
+  readonly listeners?: readonly string[] | undefined
 }
 
 /** A name server in this process, with brokers in their own processes. */
@@ -20,10 +22,10 @@ export class ShardedStandalone extends Lifecycle {
    * @throws {AgenaError} as {@link NameServer.start} and {@link ShardGroup.start}
    */
   static async start(options: ShardedStandaloneOptions): Promise<ShardedStandalone> {
-    const { config, logger, namesrvPort: port } = options
+    const { config, listeners, logger, namesrvPort: port } = options
     let shards: ShardGroup | undefined
     const portOf = (address: string) => shards?.portOf(address)
-    const nameServer = await startOwnNameServer({ config, port, logger, portOf })
+    const nameServer = await startOwnNameServer({ config, port, listeners, logger, portOf })
     try {
       const namesrvAddresses = [nameServer.address, ...config.namesrvAddresses]
       shards = await ShardGroup.start({ ...options, config: { ...config, namesrvAddresses } })

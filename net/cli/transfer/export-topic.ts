@@ -1,6 +1,5 @@
 /** Prints the messages of a topic from a store, without a broker. */
-import { once } from 'node:events'
-import process from 'node:process'
+
 import { StoreError } from '../../../engine/base/errors.ts'
 import { DescriptorCache } from '../../../engine/file/descriptor-cache.ts'
 import type { FileSystem } from '../../../engine/file/file-system.ts'
@@ -20,6 +19,7 @@ import { checkDataForms } from '../../../engine/store/data-forms.ts'
 import { findStore } from '../../../engine/store/found-store.ts'
 import { assertLogIsThere } from '../../../engine/store/missing-log.ts'
 import { listStoreSegments } from '../../../engine/store/store-segments.ts'
+import { printLine } from '../print-message.ts'
 import { exportedLine } from './exported-message.ts'
 import { TransferError } from './transfer-error.ts'
 
@@ -45,10 +45,7 @@ const OPEN_FILES_MAX = 100
  * Prints each message as a line. @throws {TransferError} @throws {StoreError} as a store's reader
  */
 export async function exportTopic(request: ExportRequest): Promise<void> {
-  for (const message of messagesOf(request)) {
-    const isRoomLeft = process.stdout.write(`${await exportedLine(message)}\n`)
-    if (!isRoomLeft) await once(process.stdout, 'drain')
-  }
+  for (const message of messagesOf(request)) await printLine(await exportedLine(message))
 }
 
 /**
@@ -125,7 +122,7 @@ function rangeOf(
 }
 
 function damaged(physicalOffset: number): StoreError {
-  const message = `no whole record at ${physicalOffset}: "agena store verify" shows what is damaged`
+  const message = `no whole record at ${physicalOffset}: "agena store verify" shows what is corrupt`
   return new StoreError('STORE_RECORD_CORRUPT', message)
 }
 

@@ -7,7 +7,9 @@ import { MIB } from '../../../engine/base/units.ts'
 import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
 import type { LogFolderOptions } from '../../../engine/file/store-layout.ts'
 import { withKnownFolders } from '../../../engine/store/found-store.ts'
-import { type LogMessage, type LogStore, openStore } from '../../../workers/index.ts'
+import type { LogMessage } from '../../../workers/index.ts'
+import { LogStore } from '../../../workers/library/log-store.ts'
+import { openEngine } from '../../../workers/library/open-engine.ts'
 import { TextEncodingError } from '../../protocol/text-encoding.ts'
 import { inputLines } from '../input-lines.ts'
 import { existingSizes } from './existing-sizes.ts'
@@ -35,7 +37,7 @@ export interface ImportOptions extends LogFolderOptions {
  * @returns the number of appended messages, which are all on the disk
  * @throws {TransferError} `TRANSFER_LINE_INVALID` with the line's number, `TRANSFER_INTERRUPTED`:
  *   all earlier lines are appended
- * @throws {StoreError} as {@link openStore} and `append`
+ * @throws {StoreError} as `openStore` and `append`
  */
 export async function importMessages(
   input: Readable,
@@ -45,7 +47,8 @@ export async function importMessages(
 ): Promise<number> {
   const known = withKnownFolders(nodeFileSystem(), directory, folders)
   const sizes = { ...existingSizes(directory), messageBytesMax: BODY_BYTES_MAX }
-  await using store = await openStore(directory, { ...sizes, ...known })
+  // The store is for a broker, so it does not get the library's retention rule.
+  await using store = await LogStore.open(await openEngine(directory, { ...sizes, ...known }), {})
   const appender = new BatchAppender(store, onAppended)
   if (signal !== undefined) addAbortSignal(signal, input)
   const unknown = new Set<string>()

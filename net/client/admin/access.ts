@@ -9,11 +9,12 @@ import {
   UserInfo,
   UserInfos,
 } from '../../protocol/access.ts'
-import { encodeHeaderFields } from '../../protocol/header-table.ts'
-import { decodeBody, encodeBody, type JsonShape } from '../../protocol/json-shape.ts'
+import { decodeBody, type JsonShape } from '../../protocol/json-shape.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
+import { requireOptions } from '../instance/option-merge.ts'
 import { readAnswer } from '../instance/remote-failure.ts'
+import { requestBody, requestFields } from '../instance/request-content.ts'
 import { type AdminCalls, addressOf, type BrokerTarget, isRefusal } from './admin-calls.ts'
 
 /** Options of `access.acls`. */
@@ -47,19 +48,19 @@ export class AccessAdmin {
 
   /** Deletes a user. */
   async deleteUser(broker: BrokerTarget, username: string): Promise<void> {
-    const extFields = encodeHeaderFields(UserHeader, { username })
+    const extFields = requestFields(UserHeader, { username })
     await this.#calls.broker(broker, RequestCode.AUTH_DELETE_USER, { extFields })
   }
 
   /** A user; undefined when there is none of this name. */
-  user(broker: BrokerTarget, username: string): Promise<UserInfo | undefined> {
-    const extFields = encodeHeaderFields(UserHeader, { username })
+  async user(broker: BrokerTarget, username: string): Promise<UserInfo | undefined> {
+    const extFields = requestFields(UserHeader, { username })
     return this.#find(broker, RequestCode.AUTH_GET_USER, extFields, UserInfo)
   }
 
   /** The users whose names contain `filter`. */
   async users(broker: BrokerTarget, filter = ''): Promise<readonly UserInfo[]> {
-    const extFields = encodeHeaderFields(ListUsersHeader, { filter })
+    const extFields = requestFields(ListUsersHeader, { filter })
     return (await this.#find(broker, RequestCode.AUTH_LIST_USER, extFields, UserInfos)) ?? []
   }
 
@@ -78,34 +79,35 @@ export class AccessAdmin {
    * @param resource only for this resource. @default all
    */
   async deleteAcl(broker: BrokerTarget, subject: string, resource?: string): Promise<void> {
-    const extFields = encodeHeaderFields(DeleteAclHeader, { subject, resource: resource ?? '' })
+    const extFields = requestFields(DeleteAclHeader, { subject, resource: resource ?? '' })
     await this.#calls.broker(broker, RequestCode.AUTH_DELETE_ACL, { extFields })
   }
 
   /** The policies of a subject, such as `User:alice`; undefined when it has none. */
-  acl(broker: BrokerTarget, subject: string): Promise<AclInfo | undefined> {
-    const extFields = encodeHeaderFields(SubjectHeader, { subject })
+  async acl(broker: BrokerTarget, subject: string): Promise<AclInfo | undefined> {
+    const extFields = requestFields(SubjectHeader, { subject })
     return this.#find(broker, RequestCode.AUTH_GET_ACL, extFields, AclInfo)
   }
 
   /** The policies of all subjects that the filter matches. */
-  async acls(
-    broker: BrokerTarget,
-    { resource = '', subject = '' }: AclFilter = {},
-  ): Promise<readonly AclInfo[]> {
+  async acls(broker: BrokerTarget, filter: AclFilter = {}): Promise<readonly AclInfo[]> {
+    requireOptions(filter)
+    const { resource = '', subject = '' } = filter
     const header = { subjectFilter: subject, resourceFilter: resource }
-    const extFields = encodeHeaderFields(ListAclsHeader, header)
+    const extFields = requestFields(ListAclsHeader, header)
     return (await this.#find(broker, RequestCode.AUTH_LIST_ACL, extFields, AclInfos)) ?? []
   }
 
   async #putUser(broker: BrokerTarget, code: RequestCode, user: UserInfo): Promise<void> {
-    const extFields = encodeHeaderFields(UserHeader, { username: user.username ?? '' })
-    await this.#calls.broker(broker, code, { extFields, body: encodeBody(UserInfo, user) })
+    const body = requestBody('user', UserInfo, user)
+    const extFields = requestFields(UserHeader, { username: user.username ?? '' })
+    await this.#calls.broker(broker, code, { extFields, body })
   }
 
   async #putAcl(broker: BrokerTarget, code: RequestCode, acl: AclInfo): Promise<void> {
-    const extFields = encodeHeaderFields(SubjectHeader, { subject: acl.subject ?? '' })
-    await this.#calls.broker(broker, code, { extFields, body: encodeBody(AclInfo, acl) })
+    const body = requestBody('acl', AclInfo, acl)
+    const extFields = requestFields(SubjectHeader, { subject: acl.subject ?? '' })
+    await this.#calls.broker(broker, code, { extFields, body })
   }
 
   /** Reads an answer whose body is empty when nothing was found. */

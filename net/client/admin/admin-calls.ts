@@ -3,7 +3,10 @@ import { decodeBody, type JsonShape } from '../../protocol/json-shape.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { createRequest, type RemotingCommand } from '../../remoting/remoting-command.ts'
+import { checkedText, checkedTexts, checkedTimeoutMs } from '../instance/arguments.ts'
 import type { ClientInstance } from '../instance/client-instance.ts'
+import { isInt32, numberOf } from '../instance/given-values.ts'
+import { invalidOption, requireOptions } from '../instance/option-merge.ts'
 import { isUnreachable, readAnswer, refusal } from '../instance/remote-failure.ts'
 import type { BrokerAddress } from '../instance/route-cache.ts'
 import { ClientError } from '../message/client-error.ts'
@@ -17,7 +20,7 @@ export interface RequestContent {
   readonly extFields?: Map<string, string>
   /** @default empty */
   readonly body?: Buffer
-  /** Time limit for the answer, in milliseconds. @default 30000 */
+  /** Request timeout, in milliseconds. @default 30000 */
   readonly timeoutMs?: number
 }
 
@@ -40,18 +43,26 @@ export class AdminCalls {
     this.#instance = instance
   }
 
-  /** Addresses of the name servers. */
+  /** The name servers as they are configured. */
   get nameServers(): readonly string[] {
     return this.#instance.config.nameServers
   }
 
+  /** The address of each name server. */
+  listNameServers(): Promise<readonly string[]> {
+    return this.#instance.allNameServers()
+  }
+
   /** Asks one broker. */
-  broker(
+  async broker(
     broker: BrokerTarget,
     code: RequestCode,
     content: RequestContent = {},
   ): Promise<RemotingCommand> {
     if (typeof broker === 'string') return this.server(`broker ${broker}`, broker, code, content)
+    if (typeof broker?.address !== 'string') {
+      throw invalidOption('broker', broker, 'host:port or an item of a list of brokers')
+    }
     const { address, brokerName } = broker
     return this.server(`broker ${brokerName} at ${address}`, address, code, content)
   }
@@ -102,7 +113,8 @@ export class AdminCalls {
 
   /** Asks all name servers. One that fails does not keep the others from being asked. */
   async allNameServers(code: RequestCode, content: RequestContent = {}): Promise<void> {
-    const calls = this.nameServers.map((address) => this.nameServer(address, code, content))
+    const addresses = await this.listNameServers()
+    const calls = addresses.map((address) => this.nameServer(address, code, content))
     const failed = (await Promise.allSettled(calls)).find(({ status }) => status === 'rejected')
     if (failed?.status === 'rejected') throw failed.reason
   }
@@ -112,9 +124,19 @@ export class AdminCalls {
     peer: string,
     address: string,
     code: RequestCode,
-    { extFields = new Map(), body, timeoutMs = TIMEOUT_MS }: RequestContent = {},
+    content: RequestContent = {},
   ): Promise<RemotingCommand> {
-    const request = createRequest(code, { extFields, ...(body === undefined ? {} : { body }) })
+    checkedText('address', address)
+    if (!isInt32(numberOf(code))) throw invalidOption('code', code, 'a request code')
+    requireOptions(content)
+    const { body, extFields: fields = {}, timeoutMs: givenMs = TIMEOUT_MS } = content
+    if (body !== undefined && !Buffer.isBuffer(body)) throw invalidOption('body', body, 'a Buffer')
+    const extFields = checkedTexts('extFields', fields)
+    const timeoutMs = checkedTimeoutMs(numberOf(givenMs))
+    const request = createRequest(Number(code), {
+      extFields,
+      ...(body === undefined ? {} : { body }),
+    })
     return checked(peer, code, await this.#instance.askServer(peer, address, request, timeoutMs))
   }
 }

@@ -20,8 +20,7 @@ import { ProducerAdmin } from './producers.ts'
 import { TopicAdmin } from './topics.ts'
 
 /**
- * Asks and changes a cluster of Agena's or Apache RocketMQ's brokers, on behalf of a person who
- * operates it.
+ * Administers a cluster of Agena's or Apache RocketMQ's brokers.
  */
 export class AdminClient implements AsyncDisposable {
   /** Clusters and brokers: addresses, state, settings. */

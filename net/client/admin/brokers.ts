@@ -4,14 +4,10 @@ import {
 } from '../../protocol/broker-stats-data.ts'
 import { EpochList } from '../../protocol/controller.ts'
 import { HaStatus } from '../../protocol/ha-status.ts'
-import { encodeHeaderFields } from '../../protocol/header-table.ts'
-import {
-  formatJavaProperties,
-  parseJavaProperties,
-  propertiesToMap,
-} from '../../protocol/java-properties.ts'
+import { parseJavaProperties, propertiesToMap } from '../../protocol/java-properties.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { KVTable } from '../../protocol/runtime-info.ts'
+import { requestFields, settingsBody } from '../instance/request-content.ts'
 import type { AdminCalls, BrokerTarget } from './admin-calls.ts'
 import { brokersOfCluster, type ClusterBroker, listBrokers } from './cluster-brokers.ts'
 
@@ -54,16 +50,16 @@ export class BrokerAdmin {
    * @param statsName a name of RocketMQ's statistics, such as `TOPIC_PUT_NUMS`.
    * @param statsKey a topic, or `topic@group`
    */
-  stats(broker: BrokerTarget, statsName: string, statsKey: string): Promise<BrokerStatsData> {
+  async stats(broker: BrokerTarget, statsName: string, statsKey: string): Promise<BrokerStatsData> {
     const header = { statsName, statsKey }
-    const extFields = encodeHeaderFields(ViewBrokerStatsDataRequestHeader, header)
+    const extFields = requestFields(ViewBrokerStatsDataRequestHeader, header)
     const code = RequestCode.VIEW_BROKER_STATS_DATA
     return this.#calls.brokerBody(broker, code, BrokerStatsData, { extFields })
   }
 
   /** Changes settings of a broker. */
   async updateConfig(broker: BrokerTarget, settings: ReadonlyMap<string, string>): Promise<void> {
-    const body = Buffer.from(formatJavaProperties(settings))
+    const body = settingsBody(settings)
     await this.#calls.broker(broker, RequestCode.UPDATE_BROKER_CONFIG, { body })
   }
 

@@ -8,15 +8,14 @@ import {
   MasterHeader,
   type ReplicasInfo,
 } from '../../protocol/controller.ts'
-import { decodeHeader, encodeHeaderFields, type HeaderOf } from '../../protocol/header-table.ts'
-import {
-  formatJavaProperties,
-  parseJavaProperties,
-  propertiesToMap,
-} from '../../protocol/java-properties.ts'
-import { decodeBody, encodeBody } from '../../protocol/json-shape.ts'
+import { decodeHeader, type HeaderOf } from '../../protocol/header-table.ts'
+import { parseJavaProperties, propertiesToMap } from '../../protocol/java-properties.ts'
+import { decodeBody } from '../../protocol/json-shape.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
+import { checkedInteger } from '../instance/arguments.ts'
+import { listOf, requireOptions } from '../instance/option-merge.ts'
 import { readAnswer } from '../instance/remote-failure.ts'
+import { requestBody, requestFields, settingsBody } from '../instance/request-content.ts'
 import type { AdminCalls, RequestContent } from './admin-calls.ts'
 
 /** The controllers of a group, and which of them leads. */
@@ -35,7 +34,7 @@ export interface ForgottenBrokers {
   readonly brokerName: string
   /** Only needed without `withLiving`. @default none */
   readonly clusterName?: string | undefined
-  /** Ids of the brokers. @default all of the group */
+  /** Ids of the brokers; an empty list forgets none. @default all of the group */
   readonly brokerIds?: readonly number[] | undefined
   /** Whether to forget brokers that live. @default false */
   readonly withLiving?: boolean | undefined
@@ -71,7 +70,7 @@ export class ControllerAdmin {
 
   /** Changes settings of the controller at `address`. */
   async updateConfig(address: string, settings: ReadonlyMap<string, string>): Promise<void> {
-    const body = Buffer.from(formatJavaProperties(settings))
+    const body = settingsBody(settings)
     await this.#ask(address, RequestCode.UPDATE_CONTROLLER_CONFIG, { body })
   }
 
@@ -80,7 +79,9 @@ export class ControllerAdmin {
     address: string,
     brokerNames: readonly string[],
   ): Promise<ReadonlyMap<string, ReplicasInfo>> {
-    const content = { body: encodeBody(BrokerNames, [...brokerNames]) }
+    const content = {
+      body: requestBody('brokerNames', BrokerNames, [...listOf('brokerNames', brokerNames)]),
+    }
     const code = RequestCode.CONTROLLER_GET_SYNC_STATE_DATA
     const { body } = await this.#askLeader(address, code, content)
     return readAnswer(nameOf(address), () => decodeBody(BrokerReplicasInfo, body).replicasInfoTable)
@@ -89,7 +90,7 @@ export class ControllerAdmin {
   /** Makes a broker the master of its group. */
   async electMaster(address: string, broker: NewMaster): Promise<ElectedMaster> {
     const header = { ...broker, designateElect: true }
-    const extFields = encodeHeaderFields(ElectMasterRequestHeader, header)
+    const extFields = requestFields(ElectMasterRequestHeader, header)
     const code = RequestCode.CONTROLLER_ELECT_MASTER
     const answer = await this.#askLeader(address, code, { extFields })
     return readAnswer(nameOf(address), () => {
@@ -100,23 +101,27 @@ export class ControllerAdmin {
   }
 
   /** Makes the controllers forget brokers. */
-  async forgetBrokers(
-    address: string,
-    { brokerIds = [], brokerName, clusterName, withLiving = false }: ForgottenBrokers,
-  ): Promise<void> {
+  async forgetBrokers(address: string, brokers: ForgottenBrokers): Promise<void> {
+    requireOptions(brokers)
+    const { brokerIds, brokerName, clusterName, withLiving = false } = brokers
+    const ids = brokerIds === undefined ? undefined : listOf('brokerIds', brokerIds)
+    for (const brokerId of ids ?? []) checkedInteger('brokerId', brokerId, 0)
+    // Controllers read an empty list as all brokers.
+    if (ids?.length === 0) return
     const header = {
       clusterName,
       brokerName,
-      brokerControllerIdsToClean: brokerIds.join(';'),
+      brokerControllerIdsToClean: ids?.join(';') ?? '',
       isCleanLivingBroker: withLiving,
     }
-    const extFields = encodeHeaderFields(CleanBrokerDataRequestHeader, header)
+    const extFields = requestFields(CleanBrokerDataRequestHeader, header)
     await this.#askLeader(address, RequestCode.CLEAN_BROKER_DATA, { extFields })
   }
 
   async #askLeader(address: string, code: RequestCode, content: RequestContent) {
-    const { controllerLeaderAddress } = await this.metadata(address)
-    return this.#ask(controllerLeaderAddress || address, code, content)
+    const { controllerLeaderAddress, isLeader } = await this.metadata(address)
+    // A leader names itself by an IP address, which its certificate may not have.
+    return this.#ask(isLeader ? address : controllerLeaderAddress || address, code, content)
   }
 
   #ask(address: string, code: RequestCode, content: RequestContent = {}) {

@@ -10,8 +10,6 @@ import {
 } from '../../protocol/consume-progress.ts'
 import { ConsumerRunningInfo } from '../../protocol/consumer-running-info.ts'
 import { GetConsumerRunningInfoRequestHeader } from '../../protocol/consumer-status.ts'
-import { encodeHeaderFields } from '../../protocol/header-table.ts'
-import { encodeBody } from '../../protocol/json-shape.ts'
 import { compareQueues } from '../../protocol/message-queue.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
@@ -22,6 +20,8 @@ import {
   SubscriptionGroupTable,
 } from '../../protocol/subscription-group.ts'
 import { ConsumeStats, GetConsumeStatsRequestHeader } from '../../protocol/topic-stats.ts'
+import { listOf, requireOptions } from '../instance/option-merge.ts'
+import { readArgument, requestBody, requestFields } from '../instance/request-content.ts'
 import { ClientError } from '../message/client-error.ts'
 import type { MessageQueue } from '../message/message-queue.ts'
 import { type AdminCalls, type BrokerTarget, isRefusal } from './admin-calls.ts'
@@ -44,7 +44,7 @@ export interface QueueProgress extends MessageQueue {
 export interface GroupProgress {
   readonly group: string
   readonly queues: readonly QueueProgress[]
-  /** Consumed messages a second. */
+  /** Consumed messages per second. */
   readonly consumeTps: number
   /** Messages that are not consumed yet. */
   readonly lag: number
@@ -56,7 +56,7 @@ export interface GroupProgress {
 export interface BrokerProgressOptions {
   /** Whether to leave out topics that are not ordered. @default false */
   readonly isOrdered?: boolean
-  /** Time limit for the answer, in milliseconds. @default 30000 */
+  /** Request timeout, in milliseconds. @default 30000 */
   readonly timeoutMs?: number
 }
 
@@ -90,17 +90,23 @@ export class GroupAdmin {
 
   /** Creates a group on a broker, or changes it. */
   async save(broker: BrokerTarget, settings: GroupSettings): Promise<void> {
+    requireOptions(settings)
     const { attributeChanges, ...rest } = settings
-    const changes = parseAttributeChanges(attributeChanges).map(({ name, value }) => {
+    const parsed = readArgument('attributeChanges', () => parseAttributeChanges(attributeChanges))
+    const changes = parsed.map(({ name, value }) => {
       return value === undefined ? ([`-${name}`, ''] as const) : ([`+${name}`, value] as const)
     })
-    const body = encodeBody(SubscriptionGroupConfig, { ...rest, attributes: new Map(changes) })
+    const body = requestBody('settings', SubscriptionGroupConfig, {
+      ...rest,
+      attributes: new Map(changes),
+    })
     await this.#calls.broker(broker, RequestCode.UPDATE_AND_CREATE_SUBSCRIPTIONGROUP, { body })
   }
 
   /** Creates or changes many groups in one request. */
   async saveAll(broker: BrokerTarget, configs: readonly SubscriptionGroupConfig[]): Promise<void> {
-    const body = encodeBody(SubscriptionGroupList, { groupConfigList: [...configs] })
+    const groupConfigList = [...listOf('configs', configs)]
+    const body = requestBody('configs', SubscriptionGroupList, { groupConfigList })
     const code = RequestCode.UPDATE_AND_CREATE_SUBSCRIPTIONGROUP_LIST
     await this.#calls.broker(broker, code, { body })
   }
@@ -111,13 +117,13 @@ export class GroupAdmin {
    */
   async deleteOn(broker: BrokerTarget, groupName: string, withOffsets = false): Promise<void> {
     const header = { groupName, cleanOffset: withOffsets }
-    const extFields = encodeHeaderFields(DeleteSubscriptionGroupRequestHeader, header)
+    const extFields = requestFields(DeleteSubscriptionGroupRequestHeader, header)
     await this.#calls.broker(broker, RequestCode.DELETE_SUBSCRIPTIONGROUP, { extFields })
   }
 
   /** Sets how the members of a group get the messages of a topic: by pulling or popping. */
   async setRequestMode(broker: BrokerTarget, mode: MessageRequestMode): Promise<void> {
-    const body = encodeBody(MessageRequestMode, mode)
+    const body = requestBody('mode', MessageRequestMode, mode)
     await this.#calls.broker(broker, RequestCode.SET_MESSAGE_REQUEST_MODE, { body })
   }
 
@@ -142,10 +148,12 @@ export class GroupAdmin {
   /** The progress of all groups on one broker, in one request. */
   async progressOn(
     broker: BrokerTarget,
-    { isOrdered = false, timeoutMs }: BrokerProgressOptions = {},
+    options: BrokerProgressOptions = {},
   ): Promise<readonly GroupProgress[]> {
+    requireOptions(options)
+    const { isOrdered = false, timeoutMs } = options
     const header = { isOrder: isOrdered }
-    const extFields = encodeHeaderFields(GetConsumeStatsInBrokerRequestHeader, header)
+    const extFields = requestFields(GetConsumeStatsInBrokerRequestHeader, header)
     const content = { extFields, ...(timeoutMs === undefined ? {} : { timeoutMs }) }
     const code = RequestCode.GET_BROKER_CONSUME_STATS
     const list = await this.#calls.brokerBody(broker, code, ConsumeStatsList, content)
@@ -164,7 +172,7 @@ export class GroupAdmin {
    */
   async progress(group: string, topic?: string): Promise<GroupProgress> {
     const header = { consumerGroup: group, topic }
-    const extFields = encodeHeaderFields(GetConsumeStatsRequestHeader, header)
+    const extFields = requestFields(GetConsumeStatsRequestHeader, header)
     const parts = await inParallel(await this.#masters(), async (broker) => {
       const code = RequestCode.GET_CONSUME_STATS
       const stats = await this.#calls.brokerBody(broker, code, ConsumeStats, { extFields })
@@ -179,7 +187,7 @@ export class GroupAdmin {
    */
   async connections(group: string, broker?: BrokerTarget): Promise<ConsumerConnection | undefined> {
     const header = { consumerGroup: group }
-    const extFields = encodeHeaderFields(GetConsumerConnectionListRequestHeader, header)
+    const extFields = requestFields(GetConsumerConnectionListRequestHeader, header)
     const code = RequestCode.GET_CONSUMER_CONNECTION_LIST
     const brokers = broker === undefined ? await this.#masters() : [broker]
     const found = await answersOfAny(brokers, async (one) => {
@@ -198,16 +206,18 @@ export class GroupAdmin {
   }
 
   /**
-   * Asks a connected consumer for its queues, options and rates.
+   * Gets the queues, options and throughput of a connected consumer.
    * @throws {ClientError} `CLIENT_REQUEST_REFUSED` when no broker has the client
    */
   async runningInfo(
     group: string,
     clientId: string,
-    { stacks = false }: RunningInfoOptions = {},
+    options: RunningInfoOptions = {},
   ): Promise<ConsumerRunningInfo> {
+    requireOptions(options)
+    const { stacks = false } = options
     const header = { consumerGroup: group, clientId, jstackEnable: stacks }
-    const extFields = encodeHeaderFields(GetConsumerRunningInfoRequestHeader, header)
+    const extFields = requestFields(GetConsumerRunningInfoRequestHeader, header)
     const code = RequestCode.GET_CONSUMER_RUNNING_INFO
     let failure: unknown = new ClientError('CLIENT_BROKER_NOT_FOUND', 'no broker is registered')
     for (const broker of await this.#masters()) {

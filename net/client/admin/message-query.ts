@@ -1,23 +1,30 @@
 /** Finds messages by id and key. RocketMQ: `MQAdminImpl`. */
 
+import { MIB } from '../../../engine/base/units.ts'
 import { parseOffsetMessageId } from '../../../engine/format/message-id.ts'
-import { encodeHeaderFields } from '../../protocol/header-table.ts'
+import { saturateInt64 } from '../../protocol/field-value.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { MASTER_ID } from '../../protocol/topic-route.ts'
 import { QueryMessageRequestHeader, ViewMessageRequestHeader } from '../../protocol/view-message.ts'
 import { createRequest } from '../../remoting/remoting-command.ts'
+import { checkedText } from '../instance/arguments.ts'
 import type { ClientInstance } from '../instance/client-instance.ts'
-import { requireInteger, requireOptions } from '../instance/option-merge.ts'
+import { isText, numberOf } from '../instance/given-values.ts'
+import { invalidOption, requireInteger, requireOptions } from '../instance/option-merge.ts'
 import { refusal, toClientError } from '../instance/remote-failure.ts'
+import { requestFields } from '../instance/request-content.ts'
 import type { BrokerAddress } from '../instance/route-cache.ts'
 import { ClientError } from '../message/client-error.ts'
 import { decodeRecords } from '../message/pulled-messages.ts'
+import { byStoreOrder, type KeyPage, searchPages } from './key-pages.ts'
 import { type StoredMessage, withRecordFields } from './stored-message.ts'
 
 /** Options of `producer.queryMessages`. */
 export interface QueryOptions {
-  /** Number of messages that each broker returns at most. @default 32 */
+  /** Largest number of messages from each broker; with more matches, the newest ones. Of the
+   *  messages with one key that it stored within one second, a broker returns only the newest 64:
+   *  the client then logs a warning. @default 32 */
   readonly countMax?: number | undefined
   /** Earliest store time, in milliseconds since 1970. @default 0 */
   readonly fromMs?: number | undefined
@@ -38,6 +45,13 @@ export interface KeyQueryOptions extends QueryOptions {
 }
 
 const COUNT_MAX = 32
+/**
+ * Most messages in a response, by key and by unique id (`maxMsgsNumBatch`, `defaultQueryMaxNum`).
+ */
+const PAGE_COUNT_MAX = 64
+const UNIQUE_PAGE_COUNT_MAX = 32
+/** A response of this size may have been cut to fit into a frame. */
+const FULL_PAGE_BYTES = 8 * MIB
 /** Java: MessageConst.INDEX_TAG_TYPE. */
 const INDEX_TYPE_TAG = 'T'
 /** Brokers read index files from the disk, which may take long (Java: 15 s). */
@@ -48,7 +62,14 @@ interface Query {
   readonly topic: string
   readonly key: string
   readonly isUniqueId: boolean
+  readonly hasKey: (message: StoredMessage) => boolean
   readonly options: KeyQueryOptions
+}
+
+interface Limits {
+  readonly countMax: number
+  readonly fromMs: number
+  readonly toMs: number
 }
 
 export class MessageQuery {
@@ -63,7 +84,7 @@ export class MessageQuery {
    * @throws {ClientError} `CLIENT_TOPIC_NOT_FOUND`, and as any request
    */
   async view(topic: string, id: string, place?: string): Promise<StoredMessage | undefined> {
-    const location = parseOffsetMessageId(id)
+    const location = parseOffsetMessageId(checkedText('id', id))
     const brokers = await this.#brokersOf(place ?? topic)
     // A unique id can look like an offset message id, with an address that is not a broker's.
     const broker = brokers.find(({ address }) => address === location?.storeHost)
@@ -71,7 +92,12 @@ export class MessageQuery {
       const message = await this.#viewAt(topic, broker, location.physicalOffset)
       if (message !== undefined) return message
     }
-    return (await this.byUniqueId(topic, id, { place }))[0]
+    const [withUniqueId] = await this.byUniqueId(topic, id, { place })
+    if (withUniqueId !== undefined || location === undefined) return withUniqueId
+    const others = brokers.filter((other) => other !== broker)
+    return findByOffsetId(id, others, (other) =>
+      this.#viewAt(topic, other, location.physicalOffset),
+    )
   }
 
   /**
@@ -84,31 +110,31 @@ export class MessageQuery {
     id: string,
     options: KeyQueryOptions,
   ): Promise<readonly StoredMessage[]> {
-    const found = await this.#askAll({ topic, key: id, isUniqueId: true, options })
-    return found.filter(({ messageId }) => messageId === id).sort(byStoreTime)
+    const hasKey = ({ messageId }: StoredMessage): boolean => messageId === id
+    return this.#askAll({ topic, key: id, isUniqueId: true, hasKey, options })
   }
 
   /**
    * Finds the messages of `topic` with `key`, oldest first. Brokers that fail are skipped as long
-   * as one answers.
+   * as one responds.
    * @throws {ClientError} `CLIENT_OPTION_INVALID`, `CLIENT_TOPIC_NOT_FOUND`, and as any request
-   *   when  no broker answers
+   *   when no broker responds
    */
   async byKey(
     topic: string,
     key: string,
     options: KeyQueryOptions,
   ): Promise<readonly StoredMessage[]> {
-    const found = await this.#askAll({ topic, key, isUniqueId: false, options })
-    // The index has hashes of keys, so brokers may also return messages with another key.
-    const hasKey = ({ keys, tags }: StoredMessage): boolean => {
-      return options.isTag === true ? tags === key : keys.includes(key)
+    const hasKey = (message: StoredMessage): boolean => {
+      if (message.topic !== topic) return false
+      return options.isTag === true ? message.tags === key : message.keys.includes(key)
     }
-    return found.filter((message) => message.topic === topic && hasKey(message)).sort(byStoreTime)
+    return this.#askAll({ topic, key, isUniqueId: false, hasKey, options })
   }
 
   async #brokersOf(topic: string): Promise<readonly BrokerAddress[]> {
     const { routes } = this.#instance
+    checkedText('topic', topic)
     if (routes.brokersOf(topic).length === 0) await routes.refresh(topic)
     const brokers = routes.brokersOf(topic)
     if (brokers.length > 0) return brokers
@@ -120,7 +146,7 @@ export class MessageQuery {
     { address, brokerName }: BrokerAddress,
     offset: number,
   ): Promise<StoredMessage | undefined> {
-    const extFields = encodeHeaderFields(ViewMessageRequestHeader, { topic, offset })
+    const extFields = requestFields(ViewMessageRequestHeader, { topic, offset })
     const request = createRequest(RequestCode.VIEW_MESSAGE_BY_ID, { extFields })
     const { body, code } = await this.#instance.brokers.invoke(address, request)
     // Java's broker has no code of its own for a message that does not exist.
@@ -129,40 +155,60 @@ export class MessageQuery {
   }
 
   async #askAll(query: Query): Promise<StoredMessage[]> {
-    requireOptions(query.options)
-    const { countMax = COUNT_MAX } = query.options
-    requireInteger({ countMax }, 'countMax', 1)
+    const limits = limitsOf(query.options)
+    // No stored key is a number or has an unpaired surrogate, so nothing would be found.
+    if (!isText(query.key)) throw invalidOption('key', query.key, 'well-formed text')
     const brokers = onePerName(await this.#brokersOf(query.options.place ?? query.topic))
-    const answers = await Promise.allSettled(brokers.map((broker) => this.#ask(broker, query)))
+    const answers = await Promise.allSettled(
+      brokers.map((broker) => this.#search(broker, query, limits)),
+    )
     const failures = answers.filter((answer) => answer.status === 'rejected')
     if (failures.length === answers.length) throw failures[0]!.reason
     for (const { reason } of failures) {
-      this.#instance.log.failed('search', 'a broker did not answer a query', reason)
+      this.#instance.log.failed('search', 'a broker did not respond to a query', reason)
     }
-    return answers.flatMap((answer) => (answer.status === 'fulfilled' ? answer.value : []))
+    const found = answers.flatMap((answer) => (answer.status === 'fulfilled' ? answer.value : []))
+    return found.sort(byStoreOrder)
+  }
+
+  #search(broker: BrokerAddress, query: Query, limits: Limits): Promise<readonly StoredMessage[]> {
+    return searchPages({
+      ...limits,
+      pageCountMax: query.isUniqueId ? UNIQUE_PAGE_COUNT_MAX : PAGE_COUNT_MAX,
+      hasKey: query.hasKey,
+      readPage: (toMs, countMax) => this.#ask(broker, query, { ...limits, toMs, countMax }),
+      onGap: (atMs) => {
+        const where = `broker ${broker.brokerName} stored too many with the key around ${atMs}`
+        this.#instance.config.logger.warn(`a query of ${query.topic} may miss messages: ${where}`)
+      },
+    })
   }
 
   async #ask(
     { address, brokerName }: BrokerAddress,
     query: Query,
-  ): Promise<readonly StoredMessage[]> {
+    { countMax, fromMs, toMs }: Limits,
+  ): Promise<KeyPage> {
     const { isUniqueId, key, options, topic } = query
-    const extFields = encodeHeaderFields(QueryMessageRequestHeader, {
+    const extFields = requestFields(QueryMessageRequestHeader, {
       topic,
       key,
-      maxNum: options.countMax ?? COUNT_MAX,
-      beginTimestamp: options.fromMs ?? 0,
-      endTimestamp: options.toMs ?? Number.MAX_SAFE_INTEGER,
+      maxNum: countMax,
+      beginTimestamp: fromMs,
+      endTimestamp: toMs,
       indexType: options.isTag === true ? INDEX_TYPE_TAG : undefined,
       lastKey: options.lastKey,
       _UNIQUE_KEY_QUERY: isUniqueId,
     })
     const request = createRequest(RequestCode.QUERY_MESSAGE, { extFields })
     const response = await this.#instance.brokers.invoke(address, request, QUERY_TIMEOUT_MS)
-    if (response.code === ResponseCode.QUERY_NOT_FOUND) return []
+    if (response.code === ResponseCode.QUERY_NOT_FOUND) return { messages: [], isFull: false }
     const peer = `broker ${brokerName} at ${address}`
     if (response.code !== ResponseCode.SUCCESS) throw refusal(response, peer)
-    return this.#decode(response.body, brokerName)
+    const messages = await this.#decode(response.body, brokerName)
+    const isFull = messages.length >= countMax || response.body.length >= FULL_PAGE_BYTES
+    // With `lastKey`, the caller does the paging.
+    return { messages, isFull: isFull && options.lastKey === undefined }
   }
 
   async #decode(body: Buffer, brokerName: string): Promise<readonly StoredMessage[]> {
@@ -177,8 +223,38 @@ export class MessageQuery {
   }
 }
 
-function byStoreTime(left: StoredMessage, right: StoredMessage): number {
-  return left.storeTimestampMs - right.storeTimestampMs
+/**
+ * Reads the same offset on all `brokers`, and returns the message that has this offset message id.
+ * The id contains an IP address, but a broker may be known by a host name or an advertised address,
+ * or have replaced the one that stored the message.
+ */
+export async function findByOffsetId<Message extends { readonly offsetMessageId: string }>(
+  id: string,
+  brokers: readonly BrokerAddress[],
+  view: (broker: BrokerAddress) => Promise<Message | undefined>,
+): Promise<Message | undefined> {
+  // Most brokers have no record at this offset, and RocketMQ's then responds with arbitrary bytes.
+  const results = await Promise.allSettled(brokers.map(view))
+  const messages = results.map((result) =>
+    result.status === 'fulfilled' ? result.value : undefined,
+  )
+  return messages.find((message) => message?.offsetMessageId === id.toUpperCase())
+}
+
+/** @throws {ClientError} `CLIENT_OPTION_INVALID` */
+function limitsOf(options: KeyQueryOptions): Limits {
+  requireOptions(options)
+  const { countMax = COUNT_MAX, isTag = false } = options
+  requireInteger({ countMax }, 'countMax', 1)
+  if (typeof isTag !== 'boolean') throw invalidOption('isTag', isTag)
+  const fromMs = Math.ceil(timeOf('fromMs', options.fromMs ?? 0))
+  return { countMax, fromMs, toMs: Math.floor(timeOf('toMs', options.toMs ?? Infinity)) }
+}
+
+function timeOf(name: string, given: unknown): number {
+  const ms = numberOf(given)
+  if (typeof ms === 'number' && !Number.isNaN(ms)) return saturateInt64(ms)
+  throw invalidOption(name, ms, 'milliseconds since 1970')
 }
 
 /** One address for each broker: its master, or else a replica. */

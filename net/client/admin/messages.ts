@@ -1,6 +1,7 @@
+import { MIB } from '../../../engine/base/units.ts'
 import { ConsumeMessageDirectlyResult } from '../../protocol/consumer-running-info.ts'
 import { ConsumeMessageDirectlyRequestHeader } from '../../protocol/consumer-status.ts'
-import { decodeHeader, encodeHeaderFields } from '../../protocol/header-table.ts'
+import { decodeHeader } from '../../protocol/header-table.ts'
 import {
   PULL_SYS_FLAG,
   PullMessageRequestHeader,
@@ -14,9 +15,12 @@ import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { MASTER_ID } from '../../protocol/topic-route.ts'
 import { createRequest, type RemotingCommand } from '../../remoting/remoting-command.ts'
+import { checkedInteger, checkedQueue, checkedQueueId, checkedText } from '../instance/arguments.ts'
 import { brokerFor } from '../instance/broker-choice.ts'
 import type { ClientInstance } from '../instance/client-instance.ts'
+import { INT32_MAX, requireOptions } from '../instance/option-merge.ts'
 import { readAnswer, refusal, toClientError } from '../instance/remote-failure.ts'
+import { requestFields } from '../instance/request-content.ts'
 import type { ReceivedMessage } from '../message/message.ts'
 import type { MessageQueue } from '../message/message-queue.ts'
 import { decodePulled } from '../message/pulled-messages.ts'
@@ -80,9 +84,17 @@ export interface QueueUnitRange {
   readonly group?: string | undefined
 }
 
+interface PullRange {
+  readonly offset: number
+  readonly countMax: number
+  readonly tags: string
+}
+
 /** The group that RocketMQ's tools read with. */
 const GROUP = 'TOOLS_CONSUMER'
 const TIMEOUT_MS = 30_000
+/** A page ends early with so many bytes of bodies. */
+const PAGE_BYTES = 16 * MIB
 const TRACE_TOPIC = 'RMQ_SYS_TRACE_TOPIC'
 const ALL = '*'
 /** All these answers say where the queue begins and ends. */
@@ -115,7 +127,7 @@ export class MessageAdmin {
 
   /**
    * The messages with this unique id, oldest first. There are several when a producer sent again
-   * after an answer had been lost.
+   * after a lost response.
    */
   byUniqueId(
     topic: string,
@@ -136,7 +148,7 @@ export class MessageAdmin {
 
   /** The groups that consume the message's topic, and whether each has consumed the message. */
   async consumptions(message: ReceivedMessage): Promise<readonly MessageConsumption[]> {
-    const names = await new TopicAdmin(this.#calls).groups(message.queue.topic)
+    const names = await new TopicAdmin(this.#calls).groups(checkedQueue(message?.queue).topic)
     return consumptionsOf(new GroupAdmin(this.#calls), names, message)
   }
 
@@ -146,19 +158,19 @@ export class MessageAdmin {
     group: string,
     clientId: string,
   ): Promise<ConsumeMessageDirectlyResult> {
+    checkedQueue(message?.queue)
     const { offsetMessageId, queue } = message
     const { address } = await brokerFor(this.#instance.routes, queue, MASTER_ID)
     const header = { consumerGroup: group, clientId, msgId: offsetMessageId, topic: queue.topic }
-    const extFields = encodeHeaderFields(ConsumeMessageDirectlyRequestHeader, header)
+    const extFields = requestFields(ConsumeMessageDirectlyRequestHeader, header)
     const code = RequestCode.CONSUME_MESSAGE_DIRECTLY
     return this.#calls.brokerBody(address, code, ConsumeMessageDirectlyResult, { extFields })
   }
 
   /** The traces of a message, by its unique id. Clients send them with `enableTrace`. */
-  async trace(
-    messageId: string,
-    { traceTopic = TRACE_TOPIC, ...options }: TraceOptions = {},
-  ): Promise<readonly MessageTrace[]> {
+  async trace(messageId: string, options: TraceOptions = {}): Promise<readonly MessageTrace[]> {
+    requireOptions(options)
+    const { traceTopic = TRACE_TOPIC } = options
     const found = await this.#query.byKey(traceTopic, messageId, options)
     return found.flatMap(({ body, bornHost }) => {
       const steps = decodeTrace(body.toString('utf8')).filter((step) => {
@@ -169,25 +181,55 @@ export class MessageAdmin {
   }
 
   /** Reads units of a consume queue of one broker, to search for faults. */
-  queueUnits(broker: BrokerTarget, range: QueueUnitRange): Promise<QueryConsumeQueueResponseBody> {
+  async queueUnits(
+    broker: BrokerTarget,
+    range: QueueUnitRange,
+  ): Promise<QueryConsumeQueueResponseBody> {
+    checkedQueueId(range)
+    checkedInteger('count', range.count, 0)
     const { count, group, offset, queueId, topic } = range
     const header = { topic, queueId, index: offset, count, consumerGroup: group }
-    const extFields = encodeHeaderFields(QueryConsumeQueueRequestHeader, header)
+    const extFields = requestFields(QueryConsumeQueueRequestHeader, header)
     const code = RequestCode.QUERY_CONSUME_QUEUE
     return this.#calls.brokerBody(broker, code, QueryConsumeQueueResponseBody, { extFields })
   }
 
-  /** Reads at most `countMax` messages of a queue from an offset on. */
+  /**
+   * Reads `countMax` messages of a queue from an offset on. A page has fewer at the end of the
+   * queue, after 16 MiB of bodies, and when `tags` skip a long range: continue at `nextOffset`.
+   */
   async read(
     queue: MessageQueue,
     offset: number,
     countMax = 1,
-    { place, tags = ALL }: ReadOptions = {},
+    options: ReadOptions = {},
   ): Promise<QueuePage> {
-    if (place !== undefined) await this.#instance.routes.refresh(place)
+    checkedQueue(queue)
+    checkedInteger('countMax', countMax, 1)
+    requireOptions(options)
+    const { place, tags = ALL } = options
+    checkedText('tags', tags)
+    if (place !== undefined) await this.#instance.routes.refresh(checkedText('place', place))
+    let page = await this.#pull(queue, { offset, countMax, tags })
+    if (page.status !== 'FOUND') return page
+    const messages = [...page.messages]
+    let bytes = bodyBytesOf(messages)
+    // Brokers limit each response, by default to 32 messages.
+    while (messages.length < countMax && bytes < PAGE_BYTES && page.nextOffset < page.maxOffset) {
+      const rest = { offset: page.nextOffset, countMax: countMax - messages.length, tags }
+      const next = await this.#pull(queue, rest)
+      if (next.status !== 'FOUND' || next.nextOffset <= page.nextOffset) break
+      page = next
+      for (const message of page.messages) messages.push(message)
+      bytes += bodyBytesOf(page.messages)
+    }
+    return { ...page, messages }
+  }
+
+  async #pull(queue: MessageQueue, wanted: PullRange): Promise<QueuePage> {
     const { address } = await brokerFor(this.#instance.routes, queue, MASTER_ID)
     const peer = `broker ${queue.brokerName} at ${address}`
-    const request = pullRequest(queue, { offset, countMax, tags })
+    const request = pullRequest(queue, wanted)
     const response = await this.#instance.askServer(peer, address, request, TIMEOUT_MS)
     const status = STATUS_BY_CODE.get(response.code)
     if (status === undefined) throw refusal(response, peer)
@@ -196,26 +238,27 @@ export class MessageAdmin {
     )
     const found = status === 'FOUND' ? await messagesIn(response, queue, peer) : []
     // Brokers compare only hashes of tags.
-    const messages = found.filter((message) => hasTag(message, tags))
+    const messages = found.filter((message) => hasTag(message, wanted.tags))
     return { status, messages, nextOffset: nextBeginOffset, minOffset, maxOffset }
   }
 }
 
+function bodyBytesOf(messages: readonly StoredMessage[]): number {
+  return messages.reduce((sum, { body }) => sum + body.length, 0)
+}
+
 function hasTag(message: ReceivedMessage, tags: string): boolean {
-  if (tags.trim() === ALL) return true
+  if (tags === '' || tags.trim() === ALL) return true
   return tags.split('||').some((tag) => tag.trim() === message.tags)
 }
 
-function pullRequest(
-  queue: MessageQueue,
-  wanted: { readonly offset: number; readonly countMax: number; readonly tags: string },
-): RemotingCommand {
-  const extFields = encodeHeaderFields(PullMessageRequestHeader, {
+function pullRequest(queue: MessageQueue, wanted: PullRange): RemotingCommand {
+  const extFields = requestFields(PullMessageRequestHeader, {
     consumerGroup: GROUP,
     topic: queue.topic,
     queueId: queue.queueId,
     queueOffset: wanted.offset,
-    maxMsgNums: wanted.countMax,
+    maxMsgNums: Math.min(wanted.countMax, INT32_MAX),
     sysFlag: PULL_SYS_FLAG.SUBSCRIPTION,
     commitOffset: 0,
     suspendTimeoutMillis: 0,

@@ -1,9 +1,5 @@
-import { decodeHeader, encodeHeaderFields } from '../../protocol/header-table.ts'
-import {
-  formatJavaProperties,
-  parseJavaProperties,
-  propertiesToMap,
-} from '../../protocol/java-properties.ts'
+import { decodeHeader } from '../../protocol/header-table.ts'
+import { parseJavaProperties, propertiesToMap } from '../../protocol/java-properties.ts'
 import {
   GetKVConfigResponseHeader,
   KVConfigKeyRequestHeader,
@@ -17,6 +13,7 @@ import {
 import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { readAnswer } from '../instance/remote-failure.ts'
+import { requestFields, settingsBody } from '../instance/request-content.ts'
 import { type AdminCalls, isRefusal } from './admin-calls.ts'
 
 /** A text that the name servers keep. */
@@ -35,9 +32,14 @@ export class NameServerAdmin {
     this.#calls = calls
   }
 
-  /** Addresses of the client's name servers. */
+  /** The client's name servers as they are configured. */
   get addresses(): readonly string[] {
     return this.#calls.nameServers
+  }
+
+  /** The address of each name server, also of those behind a DNS name or an address server. */
+  list(): Promise<readonly string[]> {
+    return this.#calls.listNameServers()
   }
 
   /** The settings of the name server at `address`, by their names in `namesrv.conf`. */
@@ -48,13 +50,13 @@ export class NameServerAdmin {
 
   /** Changes settings of the name server at `address`. */
   async updateConfig(address: string, settings: ReadonlyMap<string, string>): Promise<void> {
-    const body = Buffer.from(formatJavaProperties(settings))
+    const body = settingsBody(settings)
     await this.#calls.nameServer(address, RequestCode.UPDATE_NAMESRV_CONFIG, { body })
   }
 
   /** The text that the name servers keep under a key; undefined without one. */
   async value(namespace: string, key: string): Promise<string | undefined> {
-    const extFields = encodeHeaderFields(KVConfigKeyRequestHeader, { namespace, key })
+    const extFields = requestFields(KVConfigKeyRequestHeader, { namespace, key })
     try {
       const answer = await this.#calls.anyNameServer(RequestCode.GET_KV_CONFIG, { extFields })
       return decodeHeader(GetKVConfigResponseHeader, answer.extFields).value
@@ -66,13 +68,13 @@ export class NameServerAdmin {
 
   /** Stores a text under a key on all name servers. */
   async putValue(entry: StoredText): Promise<void> {
-    const extFields = encodeHeaderFields(PutKVConfigRequestHeader, entry)
+    const extFields = requestFields(PutKVConfigRequestHeader, entry)
     await this.#calls.allNameServers(RequestCode.PUT_KV_CONFIG, { extFields })
   }
 
   /** Deletes the text under a key on all name servers. */
   async deleteValue(namespace: string, key: string): Promise<void> {
-    const extFields = encodeHeaderFields(KVConfigKeyRequestHeader, { namespace, key })
+    const extFields = requestFields(KVConfigKeyRequestHeader, { namespace, key })
     await this.#calls.allNameServers(RequestCode.DELETE_KV_CONFIG, { extFields })
   }
 
@@ -82,7 +84,7 @@ export class NameServerAdmin {
    * @returns the number of topics
    */
   async wipeWritePermission(address: string, brokerName: string): Promise<number> {
-    const extFields = encodeHeaderFields(WritePermOfBrokerRequestHeader, { brokerName })
+    const extFields = requestFields(WritePermOfBrokerRequestHeader, { brokerName })
     const code = RequestCode.WIPE_WRITE_PERM_OF_BROKER
     const answer = await this.#calls.nameServer(address, code, { extFields })
     return readAnswer(`name server ${address}`, () => {
@@ -92,7 +94,7 @@ export class NameServerAdmin {
 
   /** Undoes {@link wipeWritePermission}. @returns the number of topics */
   async addWritePermission(address: string, brokerName: string): Promise<number> {
-    const extFields = encodeHeaderFields(WritePermOfBrokerRequestHeader, { brokerName })
+    const extFields = requestFields(WritePermOfBrokerRequestHeader, { brokerName })
     const code = RequestCode.ADD_WRITE_PERM_OF_BROKER
     const answer = await this.#calls.nameServer(address, code, { extFields })
     return readAnswer(`name server ${address}`, () => {

@@ -1,12 +1,15 @@
 import { UpdateConsumerOffsetRequestHeader } from '../../protocol/consumer-offset.ts'
-import { encodeHeaderFields, type HeaderInput } from '../../protocol/header-table.ts'
+import { type HeaderInput } from '../../protocol/header-table.ts'
 import { compareQueues } from '../../protocol/message-queue.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { ResetOffsetBody, ResetOffsetRequestHeader } from '../../protocol/reset-offset.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { GetTopicStatsInfoRequestHeader, TopicStatsTable } from '../../protocol/topic-stats.ts'
+import { checkedInteger, checkedQueueId } from '../instance/arguments.ts'
 import type { ClientInstance } from '../instance/client-instance.ts'
+import { requireOptions } from '../instance/option-merge.ts'
 import { QueueOffsets } from '../instance/queue-offsets.ts'
+import { requestFields } from '../instance/request-content.ts'
 import type { BrokerAddress } from '../instance/route-cache.ts'
 import { ClientError } from '../message/client-error.ts'
 import type { MessageQueue } from '../message/message-queue.ts'
@@ -72,7 +75,9 @@ export class OffsetAdmin {
 
   /** Resets the offsets of a group in all queues of a topic. */
   async reset(reset: OffsetReset): Promise<readonly ResetQueue[]> {
-    const { group, isForced: isForce = true, place, timestampMs: timestamp, topic } = reset
+    requireOptions(reset)
+    const timestamp = checkedInteger('timestampMs', reset.timestampMs, -1)
+    const { group, isForced: isForce = true, place, topic } = reset
     const brokers = await brokersOfTopic(this.#calls, place ?? topic)
     try {
       const queues: ResetQueue[] = []
@@ -97,18 +102,20 @@ export class OffsetAdmin {
     queue: Pick<MessageQueue, 'queueId' | 'topic'>,
     offset: number,
   ): Promise<number> {
-    const { queueId, topic } = queue
-    await this.#checkRange(broker, queue, offset)
-    await this.#commit(broker, group, queue, offset)
+    const queueId = checkedQueueId(queue)
+    const { topic } = queue
+    await this.#checkRange(broker, { queueId, topic }, offset)
+    const wanted = checkedInteger('offset', offset, 0)
+    await this.#commit(broker, group, queue, wanted)
     // Connected consumers would commit their own offsets again. A broker that cannot reset a single
     // queue ignores the offset: with this time and without force, it then moves nothing.
     const position = { queueId, offset, timestamp: Date.now(), isForce: false }
     try {
       const queues = await this.#askToReset(broker, { topic, group, ...position })
-      return queues.find((one) => one.queueId === queueId)?.offset ?? offset
+      return queues.find((one) => one.queueId === queueId)?.offset ?? wanted
     } catch (error) {
       if (!isRefusal(error, ResponseCode.CONSUMER_NOT_ONLINE)) throw error
-      return offset
+      return wanted
     }
   }
 
@@ -134,7 +141,7 @@ export class OffsetAdmin {
     { queueId, topic }: Pick<MessageQueue, 'queueId' | 'topic'>,
     offset: number,
   ): Promise<void> {
-    const extFields = encodeHeaderFields(GetTopicStatsInfoRequestHeader, { topic })
+    const extFields = requestFields(GetTopicStatsInfoRequestHeader, { topic })
     const code = RequestCode.GET_TOPIC_STATS_INFO
     const table = await this.#calls.brokerBody(broker, code, TopicStatsTable, { extFields })
     // Queues that can only be read are missing.
@@ -149,7 +156,7 @@ export class OffsetAdmin {
     broker: BrokerTarget,
     header: HeaderInput<typeof ResetOffsetRequestHeader>,
   ): Promise<readonly ResetQueue[]> {
-    const extFields = encodeHeaderFields(ResetOffsetRequestHeader, header)
+    const extFields = requestFields(ResetOffsetRequestHeader, header)
     const code = RequestCode.INVOKE_BROKER_TO_RESET_OFFSET
     const body = await this.#calls.brokerBody(broker, code, ResetOffsetBody, { extFields })
     return body.offsetTable.map(([queue, offset]) => ({ ...queue, offset }))
@@ -200,7 +207,7 @@ export class OffsetAdmin {
     commitOffset: number,
   ): Promise<void> {
     const header = { consumerGroup: group, topic, queueId, commitOffset }
-    const extFields = encodeHeaderFields(UpdateConsumerOffsetRequestHeader, header)
+    const extFields = requestFields(UpdateConsumerOffsetRequestHeader, header)
     await this.#calls.broker(broker, RequestCode.UPDATE_CONSUMER_OFFSET, { extFields })
   }
 }

@@ -6,8 +6,11 @@
  * permissions. Here the signature is always needed; from these addresses the user may then use all
  * topics and groups.
  */
+
 import type { AclInfo, UserInfo } from '../../protocol/access.ts'
+import { TRACE_TOPIC } from '../../protocol/system-topics.ts'
 import { ClientError } from '../message/client-error.ts'
+import { importExternal } from '../message/external-package.ts'
 import { networksOf } from './plain-acl-address.ts'
 
 export interface PlainAclFile {
@@ -18,7 +21,7 @@ export interface PlainAclFile {
 
 export interface PlainAccount {
   readonly user: UserInfo
-  /** Undefined when it may do nothing, or everything. */
+  /** Undefined for an administrator. */
   readonly acl: AclInfo | undefined
 }
 
@@ -61,12 +64,15 @@ export async function readPlainAcl(files: readonly PlainAclFile[]): Promise<Plai
 
 /** All values stay texts, so that a password such as 0123 keeps its zero. */
 async function fieldsIn(file: PlainAclFile): Promise<Fields> {
-  const { parse } = await import('yaml')
+  const { parse, YAMLError } = await importExternal('yaml')
   try {
-    const value: unknown = parse(file.text, { schema: 'failsafe' })
+    // The warnings and messages of the parser quote the file, with its passwords.
+    const value: unknown = parse(file.text, { schema: 'failsafe', logLevel: 'error' })
     if (typeof value === 'object' && value !== null && !Array.isArray(value)) return value as Fields
   } catch (error) {
-    throw invalid(file, error instanceof Error ? error.message : String(error))
+    if (!(error instanceof YAMLError))
+      throw invalid(file, 'a value that begins with * needs quotes')
+    throw invalid(file, `line ${error.linePos?.[0].line} is not valid YAML (${error.code})`)
   }
   throw invalid(file, 'it has no accounts')
 }
@@ -111,13 +117,23 @@ function accountOf(file: PlainAclFile, fields: Fields, losses: string[]): PlainA
   }
   custom.push(...openEntries(name, text(fields['whiteRemoteAddress']), losses))
   const policies = [
-    { policyType: 'Custom', entries: custom },
+    { policyType: 'Custom', entries: withTraces(custom) },
     {
       policyType: 'Default',
       entries: [...defaults('defaultTopicPerm', 'Topic'), ...defaults('defaultGroupPerm', 'Group')],
     },
   ].filter(({ entries }) => entries.length > 0)
-  return { user, acl: policies.length === 0 ? undefined : { subject: `User:${name}`, policies } }
+  return { user, acl: { subject: `User:${name}`, policies } }
+}
+
+/** Since 4.9.4 every account may send traces, so files do not list that. A denial stays. */
+function withTraces(entries: readonly Entry[]): Entry[] {
+  const resource = `Topic:${TRACE_TOPIC}`
+  const listed = entries.findLast((entry) => entry.resource === resource)
+  if (listed?.decision === 'Deny') return [...entries]
+  const actions = [...new Set(['Pub', ...(listed?.actions ?? [])])]
+  const others = entries.filter((entry) => entry.resource !== resource)
+  return [...others, { resource, actions, sourceIps: undefined, decision: 'Allow' }]
 }
 
 /** What the addresses of an account allow: all topics and groups. */

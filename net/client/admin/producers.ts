@@ -4,8 +4,8 @@ import {
   ProducerConnection,
 } from '../../protocol/connections.ts'
 import { ProducerTableInfo } from '../../protocol/group-query.ts'
-import { encodeHeaderFields } from '../../protocol/header-table.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
+import { requestFields } from '../instance/request-content.ts'
 import type { AdminCalls, BrokerTarget } from './admin-calls.ts'
 import { brokersOfTopic } from './topic-brokers.ts'
 
@@ -26,7 +26,7 @@ export class ProducerAdmin {
   /** The producers of one group that are connected to the brokers of a topic. */
   async connections(group: string, topic: string): Promise<readonly ClientConnection[]> {
     const header = { producerGroup: group }
-    const extFields = encodeHeaderFields(GetProducerConnectionListRequestHeader, header)
+    const extFields = requestFields(GetProducerConnectionListRequestHeader, header)
     const code = RequestCode.GET_PRODUCER_CONNECTION_LIST
     const clients = new Map<string, ClientConnection>()
     const refusals: unknown[] = []

@@ -1,8 +1,8 @@
 /** The route of a topic, and whom to ask about it. */
-import { encodeHeaderFields } from '../../protocol/header-table.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { GetRouteInfoRequestHeader, TopicRouteData } from '../../protocol/topic-route.ts'
+import { requestFields } from '../instance/request-content.ts'
 import type { BrokerAddress } from '../instance/route-cache.ts'
 import { ClientError } from '../message/client-error.ts'
 import { type AdminCalls, isRefusal } from './admin-calls.ts'
@@ -10,7 +10,7 @@ import { type AdminCalls, isRefusal } from './admin-calls.ts'
 /** @throws {ClientError} `CLIENT_TOPIC_NOT_FOUND`, and as any request */
 export async function routeOf(calls: AdminCalls, topic: string): Promise<TopicRouteData> {
   const header = { topic, acceptStandardJsonOnly: true }
-  const extFields = encodeHeaderFields(GetRouteInfoRequestHeader, header)
+  const extFields = requestFields(GetRouteInfoRequestHeader, header)
   const code = RequestCode.GET_ROUTEINFO_BY_TOPIC
   try {
     return await calls.nameServerBody(code, TopicRouteData, { extFields })

@@ -1,6 +1,4 @@
 import { GroupList, QueryTopicConsumeByWhoRequestHeader } from '../../protocol/connections.ts'
-import { encodeHeaderFields } from '../../protocol/header-table.ts'
-import { encodeBody } from '../../protocol/json-shape.ts'
 import { compareQueues } from '../../protocol/message-queue.ts'
 import {
   DeleteTopicFromNamesrvRequestHeader,
@@ -19,6 +17,8 @@ import {
 } from '../../protocol/topic-config.ts'
 import type { TopicRouteData } from '../../protocol/topic-route.ts'
 import { GetTopicStatsInfoRequestHeader, TopicStatsTable } from '../../protocol/topic-stats.ts'
+import { listOf, requireOptions } from '../instance/option-merge.ts'
+import { requestBody, requestFields } from '../instance/request-content.ts'
 import type { MessageQueue } from '../message/message-queue.ts'
 import { type AdminCalls, type BrokerTarget, isRefusal } from './admin-calls.ts'
 import { brokersOfCluster, isMaster } from './cluster-brokers.ts'
@@ -37,7 +37,7 @@ export interface QueueStatus extends MessageQueue {
 /** State of a topic on all its brokers. */
 export interface TopicStatus {
   readonly queues: readonly QueueStatus[]
-  /** Messages a second. */
+  /** Messages per second. */
   readonly putTps: number
 }
 
@@ -67,7 +67,7 @@ export class TopicAdmin {
 
   /** Names of the topics of a cluster. */
   async namesInCluster(cluster: string): Promise<readonly string[]> {
-    const extFields = encodeHeaderFields(GetTopicsByClusterRequestHeader, { cluster })
+    const extFields = requestFields(GetTopicsByClusterRequestHeader, { cluster })
     const code = RequestCode.GET_TOPICS_BY_CLUSTER
     return (await this.#calls.nameServerBody(code, TopicList, { extFields })).topicList
   }
@@ -79,7 +79,7 @@ export class TopicAdmin {
 
   /** Names of the groups that consume a topic. */
   async groups(topic: string): Promise<readonly string[]> {
-    const extFields = encodeHeaderFields(QueryTopicConsumeByWhoRequestHeader, { topic })
+    const extFields = requestFields(QueryTopicConsumeByWhoRequestHeader, { topic })
     const code = RequestCode.QUERY_TOPIC_CONSUME_BY_WHO
     const lists = await answersOfAny(await brokersOfTopic(this.#calls, topic), (broker) =>
       this.#calls.brokerBody(broker, code, GroupList, { extFields }),
@@ -92,7 +92,7 @@ export class TopicAdmin {
    * @param place another topic whose brokers are asked. @default the topic
    */
   async status(topic: string, place: string = topic): Promise<TopicStatus> {
-    const extFields = encodeHeaderFields(GetTopicStatsInfoRequestHeader, { topic })
+    const extFields = requestFields(GetTopicStatsInfoRequestHeader, { topic })
     const tables = await inParallel(await brokersOfTopic(this.#calls, place), (broker) =>
       this.#calls.brokerBody(broker, RequestCode.GET_TOPIC_STATS_INFO, TopicStatsTable, {
         extFields,
@@ -115,7 +115,7 @@ export class TopicAdmin {
 
   /** The settings of a topic on one broker; undefined when the broker does not have it. */
   async config(broker: BrokerTarget, topic: string): Promise<TopicConfig | undefined> {
-    const extFields = encodeHeaderFields(GetTopicConfigRequestHeader, { topic })
+    const extFields = requestFields(GetTopicConfigRequestHeader, { topic })
     const code = RequestCode.GET_TOPIC_CONFIG
     try {
       return await this.#calls.brokerBody(broker, code, TopicConfig, { extFields })
@@ -127,22 +127,24 @@ export class TopicAdmin {
 
   /** Creates a topic on a broker, or changes it. */
   async save(broker: BrokerTarget, settings: TopicSettings): Promise<void> {
+    requireOptions(settings)
     const { attributeChanges, topicName, ...rest } = settings
     const template = { topic: topicName, defaultTopic: TEMPLATE_TOPIC }
     const header = { ...rest, ...template, attributes: attributeChanges }
-    const extFields = encodeHeaderFields(CreateTopicRequestHeader, header)
+    const extFields = requestFields(CreateTopicRequestHeader, header)
     await this.#calls.broker(broker, RequestCode.UPDATE_AND_CREATE_TOPIC, { extFields })
   }
 
   /** Creates or changes many topics in one request. */
   async saveAll(broker: BrokerTarget, configs: readonly TopicConfig[]): Promise<void> {
-    const body = encodeBody(CreateTopicListRequestBody, { topicConfigList: [...configs] })
+    const topicConfigList = [...listOf('configs', configs)]
+    const body = requestBody('configs', CreateTopicListRequestBody, { topicConfigList })
     await this.#calls.broker(broker, RequestCode.UPDATE_AND_CREATE_TOPIC_LIST, { body })
   }
 
   /** Deletes a topic with its messages from one broker. */
   async deleteOn(broker: BrokerTarget, topic: string): Promise<void> {
-    const extFields = encodeHeaderFields(DeleteTopicRequestHeader, { topic })
+    const extFields = requestFields(DeleteTopicRequestHeader, { topic })
     await this.#calls.broker(broker, RequestCode.DELETE_TOPIC_IN_BROKER, { extFields })
   }
 
@@ -150,7 +152,7 @@ export class TopicAdmin {
   async delete(topic: string, clusterName: string): Promise<void> {
     const brokers = await brokersOfCluster(this.#calls, clusterName)
     for (const broker of brokers.filter(isMaster)) await this.deleteOn(broker, topic)
-    const extFields = encodeHeaderFields(DeleteTopicFromNamesrvRequestHeader, {
+    const extFields = requestFields(DeleteTopicFromNamesrvRequestHeader, {
       topic,
       clusterName,
     })

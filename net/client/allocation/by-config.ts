@@ -1,3 +1,4 @@
+import { checkedQueue } from '../instance/arguments.ts'
 import { listOf } from '../instance/option-merge.ts'
 import { type MessageQueue, queueKey } from '../message/message-queue.ts'
 import { isRetryTopic } from '../message/resource-name.ts'
@@ -10,7 +11,7 @@ import type { AllocateStrategy } from './strategy.ts'
  * no member consumes the retry queues.
  */
 export function allocateByConfig(queues: readonly MessageQueue[]): AllocateStrategy {
-  const listed = new Set(listOf('queues', queues).map(queueKey))
+  const listed = new Set(listOf('queues', queues).map(checkedQueue).map(queueKey))
   return {
     name: 'CONFIG',
     allocate: (division) => {

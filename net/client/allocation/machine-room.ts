@@ -1,4 +1,5 @@
-import { listOf } from '../instance/option-merge.ts'
+import { checkedText } from '../instance/arguments.ts'
+import { invalidOption, listOf } from '../instance/option-merge.ts'
 import { ClientError } from '../message/client-error.ts'
 import { compareText, type MessageQueue } from '../message/message-queue.ts'
 import type { AllocateStrategy, Division } from './strategy.ts'
@@ -18,7 +19,7 @@ const ROOM_SEPARATOR = '@'
  * brokers are `room@name`, with one of `rooms`. RocketMQ: `AllocateMessageQueueByMachineRoom`.
  */
 export function allocateByMachineRoom(rooms: readonly string[]): AllocateStrategy {
-  const wanted = new Set(listOf('rooms', rooms))
+  const wanted = new Set(listOf('rooms', rooms).map((room) => checkedText('rooms', room)))
   return {
     name: 'MACHINE_ROOM',
     allocate: ({ clientId, clientIds, queues }) => {
@@ -40,6 +41,10 @@ export function allocateByMachineRoom(rooms: readonly string[]): AllocateStrateg
  * members share the queues of a room without a member. RocketMQ: `AllocateMachineRoomNearby`.
  */
 export function allocateNearby(inner: AllocateStrategy, rooms: MachineRooms): AllocateStrategy {
+  if (typeof inner?.allocate !== 'function') throw invalidOption('inner', inner, 'a strategy')
+  if (typeof rooms?.ofBroker !== 'function' || typeof rooms.ofClient !== 'function') {
+    throw invalidOption('rooms', rooms, 'an object with ofBroker and ofClient')
+  }
   return {
     name: `MACHINE_ROOM_NEARBY-${inner.name}`,
     allocate: (division) => {

@@ -66,6 +66,10 @@ export class AssignedQueues {
     this.#options = options
   }
 
+  get count(): number {
+    return this.#pullers.size
+  }
+
   get list(): readonly MessageQueue[] {
     return [...this.#pullers.values()].map(({ queue }) => queue)
   }

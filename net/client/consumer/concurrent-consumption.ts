@@ -33,7 +33,10 @@ interface ConsumeTask {
   readonly messages: readonly PulledMessage[]
 }
 
-/** Messages of one pull that wait for the listener. */
+/**
+ * Messages of one pull that wait for the listener. Each is decoded when the listener gets it, since
+ * thousands of decoded ones would keep the garbage collector busy.
+ */
 interface WaitingMessages {
   readonly source: ConsumeSource
   readonly messages: readonly PulledMessage[]
@@ -50,9 +53,12 @@ interface ConsumeCall {
   isLate: boolean
 }
 
-/** Largest number of messages that quick listeners get in one tick of the event loop. Sockets are
- *  read between two ticks, and the next pulls leave. */
-const TICK_COUNT_MAX = 256
+/**
+ * Longest time for which calls are started in one tick of the event loop, in milliseconds. Sockets
+ * are read between two ticks. A fast listener consumes all that was pulled within this time, so
+ * messages do not pile up, and are decoded while they are still in the CPU's cache.
+ */
+const TICK_MS_MAX = 10
 /** Delay before the listener gets a message again that no broker took back, in milliseconds
  *  (Java: ConsumeMessageConcurrentlyService.submitConsumeRequestLater). */
 const RETRY_HERE_MS = 5_000
@@ -77,8 +83,9 @@ export class ConcurrentConsumption implements Consumption {
   readonly #calls = new Set<ConsumeCall>()
   readonly #lateTask: PeriodicTask
   #isPumpScheduled = false
-  /** Number of messages that the listener got in this tick of the event loop. */
-  #startedCount = 0
+  /** Start of the last call, and the time from which the next one waits for another tick. */
+  #lastStartMs = 0
+  #tickEndMs = 0
   readonly #timers = new Set<NodeJS.Timeout>()
   #isEnding = false
 
@@ -117,7 +124,8 @@ export class ConcurrentConsumption implements Consumption {
     this.#isPumpScheduled = true
     setImmediate(() => {
       this.#isPumpScheduled = false
-      this.#startedCount = 0
+      this.#lastStartMs = performance.now()
+      this.#tickEndMs = this.#lastStartMs + TICK_MS_MAX
       this.#pump()
     })
   }
@@ -126,7 +134,7 @@ export class ConcurrentConsumption implements Consumption {
     while (!this.#isEnding && this.#running.count < this.#options.concurrency) {
       const waiting = this.#waiting[this.#head]
       if (waiting === undefined) break
-      if (this.#startedCount >= TICK_COUNT_MAX) {
+      if (this.#lastStartMs >= this.#tickEndMs) {
         this.#pumpLater()
         break
       }
@@ -147,15 +155,15 @@ export class ConcurrentConsumption implements Consumption {
       this.#head += 1
     }
     if (isDropped) return
-    const batch = messages.slice(next, waiting.next)
-    this.#startedCount += batch.length
-    this.#start({ source, messages: batch })
+    this.#start({ source, messages: messages.slice(next, waiting.next) })
   }
 
   #start(task: ConsumeTask): void {
     const { calls } = this.#options
     const context = calls.contextOf(task.source.queue)
-    const call: ConsumeCall = { task, context, startedMs: performance.now(), isLate: false }
+    const startedMs = performance.now()
+    const call: ConsumeCall = { task, context, startedMs, isLate: false }
+    this.#lastStartMs = startedMs
     this.#running.begin()
     const outcome = calls.call(task.messages, context)
     if (!(outcome instanceof Promise)) {
@@ -174,7 +182,7 @@ export class ConcurrentConsumption implements Consumption {
     // The next owner of the queue gets these messages again, or they are handed back already.
     const isOver = task.source.processQueue.isDropped || isLate
     if (isOver || kind === 'success') {
-      if (!isOver) this.#finishWith(task.source, task.messages)
+      if (!isOver) task.source.complete(task.messages)
       this.#running.end()
       return
     }
@@ -184,16 +192,11 @@ export class ConcurrentConsumption implements Consumption {
     })
   }
 
-  #finishWith({ onDone, processQueue }: ConsumeSource, messages: readonly PulledMessage[]): void {
-    processQueue.remove(messages)
-    onDone()
-  }
-
   /** Hands messages back to a broker. The listener gets those again that no broker takes. */
   async #handBack(task: ConsumeTask, delayLevel: number): Promise<void> {
     const kept = await this.#sendBackAll(task.messages, delayLevel)
     const done = task.messages.filter((pulled) => !kept.includes(pulled))
-    this.#finishWith(task.source, done)
+    task.source.complete(done)
     if (kept.length > 0) this.#retryHere({ ...task, messages: kept.map(withOneMoreTry) })
   }
 

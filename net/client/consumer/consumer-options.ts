@@ -1,3 +1,4 @@
+import { types } from 'node:util'
 import { MIB } from '../../../engine/base/units.ts'
 import { allocateAveragely } from '../allocation/averagely.ts'
 import type { AllocateStrategy } from '../allocation/strategy.ts'
@@ -105,12 +106,12 @@ export function checkConsumerConfig(config: ConsumerConfig): void {
   requireHooks(config, 'consumeHooks', ['before', 'after'])
   requireHooks(config, 'filterHooks', ['wants'])
   const { allocateStrategy, consumeFrom, messageModel, offsetFolder } = config
-  if (typeof allocateStrategy.allocate !== 'function') {
+  if (typeof allocateStrategy?.allocate !== 'function') {
     throw invalidOption('allocateStrategy', allocateStrategy)
   }
   if (!MESSAGE_MODELS.has(messageModel)) throw invalidOption('messageModel', messageModel)
   if (typeof offsetFolder !== 'string') throw invalidOption('offsetFolder', offsetFolder)
-  const isDate = consumeFrom instanceof Date && !Number.isNaN(consumeFrom.getTime())
+  const isDate = types.isDate(consumeFrom) && !Number.isNaN(consumeFrom.getTime())
   if (consumeFrom !== 'first' && consumeFrom !== 'last' && !isDate) {
     throw invalidOption('consumeFrom', consumeFrom)
   }

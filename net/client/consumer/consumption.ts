@@ -6,8 +6,8 @@ import type { ProcessQueue } from './process-queue.ts'
 export interface ConsumeSource {
   readonly queue: MessageQueue
   readonly processQueue: ProcessQueue
-  /** Called after messages were removed from `processQueue`. */
-  readonly onDone: () => void
+  /** Removes consumed messages from `processQueue`, and advances the offset to commit. */
+  readonly complete: (messages: readonly PulledMessage[]) => void
 }
 
 /** Passes pulled messages to the listener. RocketMQ: `ConsumeMessageService`. */

@@ -9,6 +9,7 @@ import { encodeBody } from '../../protocol/json-shape.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import type { Connection } from '../../remoting/connection.ts'
 import { createRequest } from '../../remoting/remoting-command.ts'
+import { checkedText } from '../instance/arguments.ts'
 import { ClientInstance } from '../instance/client-instance.ts'
 import { FilterHooks } from '../instance/hook-calls.ts'
 import { PeriodicTask } from '../instance/periodic-task.ts'
@@ -171,7 +172,7 @@ export class GroupMember extends Lifecycle implements RequestedConsumer {
 
   /** Unsubscribes from a topic and revokes its queues. */
   async unsubscribe(topic: string): Promise<void> {
-    this.#subscriptions.delete(topic)
+    this.#subscriptions.delete(checkedText('topic', topic))
     await this.queues.assignTopic(topic, [])
     this.stats.forget(topic)
     this.instance.routes.forget(topic)

@@ -39,6 +39,15 @@ const RESULTS: ReadonlyMap<unknown, boolean> = new Map<ConsumeResult, boolean>([
   ['rollback', true],
 ])
 
+/** One call of the listener. */
+interface ListenerCall {
+  readonly messages: readonly PulledMessage[]
+  readonly context: ConsumeContext
+  /** Whether the messages are delivered again after a failure. */
+  readonly isRetried: boolean
+  readonly startedMs: number
+}
+
 /** A caller of `atMost`. */
 interface Waiter {
   readonly count: number
@@ -115,15 +124,18 @@ export class ListenerCalls {
       this.#log.error('unreadable', `not delivered: ${describeError(unreadable.failure)}`)
       return { kind: 'unreadable', error: unreadable.failure }
     }
-    const startedMs = performance.now()
-    return whenKnown(this.#listen(this.#received(messages), context), (outcome) => {
-      const { topic } = messages[0]!.message.queue
-      const tookMs = performance.now() - startedMs
-      const isConsumed = isDone(outcome)
-      this.#options.stats.recordCall(topic, messages.length, tookMs, isConsumed)
-      if (!isConsumed && isRetried) this.#options.listenerLog.note(messages, context, outcome)
-      return outcome
-    })
+    const call: ListenerCall = { messages, context, isRetried, startedMs: performance.now() }
+    const received = this.#received(messages)
+    let outcome: ListenerOutcome
+    try {
+      const result: unknown = this.#options.onMessage(received, context)
+      if (isThenable(result)) return this.#promised(call, result)
+      outcome = this.#outcomeOf(result)
+    } catch (error) {
+      outcome = { kind: 'failed', error }
+    }
+    this.#record(call, outcome)
+    return outcome
   }
 
   #received(messages: readonly PulledMessage[]): readonly ReceivedMessage[] {
@@ -135,25 +147,31 @@ export class ListenerCalls {
     return messages.some(({ failure }) => failure !== undefined)
   }
 
-  #listen(messages: readonly ReceivedMessage[], context: ConsumeContext): Outcome {
+  readonly #promised = async (
+    call: ListenerCall,
+    result: PromiseLike<unknown>,
+  ): Promise<ListenerOutcome> => {
+    this.#count += 1
+    let outcome: ListenerOutcome
     try {
-      const result: unknown = this.#options.onMessage(messages, context)
-      return isThenable(result) ? this.#promised(result) : this.#outcomeOf(result)
+      outcome = this.#outcomeOf(await result)
     } catch (error) {
-      return { kind: 'failed', error }
+      outcome = { kind: 'failed', error }
     }
+    this.#count -= 1
+    if (this.#waiters.size > 0) this.#wakeWaiters()
+    this.#record(call, outcome)
+    return outcome
   }
 
-  readonly #promised = async (result: PromiseLike<unknown>): Promise<ListenerOutcome> => {
-    this.#count += 1
-    try {
-      return this.#outcomeOf(await result)
-    } catch (error) {
-      return { kind: 'failed', error }
-    } finally {
-      this.#count -= 1
-      if (this.#waiters.size > 0) this.#wakeWaiters()
-    }
+  /** Updates the statistics, and logs a failure. */
+  #record(call: ListenerCall, outcome: ListenerOutcome): void {
+    const { context, isRetried, messages, startedMs } = call
+    const { listenerLog, stats } = this.#options
+    const { topic } = messages[0]!.message.queue
+    const isConsumed = isDone(outcome)
+    stats.recordCall(topic, messages.length, performance.now() - startedMs, isConsumed)
+    if (!isConsumed && isRetried) listenerLog.note(messages, context, outcome)
   }
 
   #wakeWaiters(): void {

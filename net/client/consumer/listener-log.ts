@@ -1,6 +1,7 @@
 import { describeError } from '../../../engine/base/errors.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
+import { isError } from '../../../engine/base/realms.ts'
 import { describeGiven } from '../instance/given-values.ts'
 import type { PulledMessage } from '../message/pulled-messages.ts'
 import type { ListenerOutcome } from './listener-outcome.ts'
@@ -83,7 +84,7 @@ function topicOf(messages: readonly PulledMessage[]): string {
 
 /** The place where an error was thrown, which is the first line of its stack. */
 function placeOf(error: unknown): string {
-  const line = error instanceof Error ? error.stack?.split('\n').find(isPlace) : undefined
+  const line = isError(error) ? error.stack?.split('\n').find(isPlace) : undefined
   return line === undefined ? '' : ` (${line.trim()})`
 }
 

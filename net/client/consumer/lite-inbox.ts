@@ -1,9 +1,10 @@
+import { assert } from '../../../engine/base/assert.ts'
 import type { ReceivedMessage } from '../message/message.ts'
 
 /** A queue with messages that wait to be polled. */
 export interface PolledQueue {
   readonly hasMessages: boolean
-  /** Returns at most `countMax` messages of the oldest pull. */
+  /** Returns at most `countMax` messages, the oldest first. */
   take(countMax: number): readonly ReceivedMessage[]
   /** Continues pulling if there is room. */
   checkRoom(): void
@@ -59,9 +60,11 @@ export class LiteInbox {
     return this.#line[0]
   }
 
-  /** Removes the first pull in line, whose messages were all polled. */
-  removeFirst(): void {
-    this.#line.shift()
+  /** Removes the first pull of `queue`, whose messages were all polled. */
+  removeFirst(queue: PolledQueue): void {
+    const at = this.#line.indexOf(queue)
+    assert(at >= 0, 'every waiting pull is in line')
+    this.#line.splice(at, 1)
   }
 
   /** Resolves after the next pull, after `timeoutMs`, or when the inbox is closed. */

@@ -1,7 +1,15 @@
+import { types } from 'node:util'
 import { assert } from '../../../engine/base/assert.ts'
 import { BackgroundLifecycle } from '../../../engine/base/background-lifecycle.ts'
+import { checkedQueue, checkedText } from '../instance/arguments.ts'
 import type { ConsumeHooks } from '../instance/hook-calls.ts'
-import { invalidOption, listOf, requireInteger, requireOptions } from '../instance/option-merge.ts'
+import {
+  invalidOption,
+  listOf,
+  requireInteger,
+  requireOptions,
+  TIMEOUT_MS_MAX,
+} from '../instance/option-merge.ts'
 import { retryWhileAway } from '../instance/retry-while-away.ts'
 import { ClientError } from '../message/client-error.ts'
 import type { ReceivedMessage } from '../message/message.ts'
@@ -143,8 +151,8 @@ export class LitePullConsumer
    * @throws {ClientError} `CLIENT_SUBSCRIPTION_INVALID` after `subscribe`, and as any request
    */
   async assign(queues: readonly MessageQueue[]): Promise<void> {
-    this.#enter('assign')
     const wanted = this.#wrappedAll(queues)
+    this.#enter('assign')
     await this.#ask(() => this.#member.queues.assignAll(wanted))
   }
 
@@ -154,7 +162,7 @@ export class LitePullConsumer
    */
   async fetchQueues(topic: string): Promise<readonly MessageQueue[]> {
     this.#assertOpen()
-    const inner = wrapNamespace(this.#config.namespace, topic)
+    const inner = wrapNamespace(this.#config.namespace, checkedText('topic', topic))
     return this.#ask(async () => {
       const route = await this.#member.instance.routes.refresh(inner)
       if (route !== undefined && route.readQueues.length > 0) {
@@ -183,7 +191,7 @@ export class LitePullConsumer
       if (queue !== undefined) return this.#return(queue.take(countMax))
       const leftMs = deadlineMs - performance.now()
       if (leftMs <= 0 || this.status !== 'open') return []
-      await this.#inbox.wait(leftMs)
+      await this.#inbox.wait(Math.min(leftMs, TIMEOUT_MS_MAX))
     }
   }
 
@@ -302,10 +310,10 @@ export class LitePullConsumer
   }
 
   #wrapped(queue: MessageQueue): MessageQueue {
-    return wrapQueue(this.#config.namespace, queue)
+    return wrapQueue(this.#config.namespace, checkedQueue(queue))
   }
 
-  /** @throws {ClientError} `CLIENT_OPTION_INVALID` unless `queues` is a list */
+  /** @throws {ClientError} `CLIENT_OPTION_INVALID` unless `queues` is a list of queues */
   #wrappedAll(queues: readonly MessageQueue[]): readonly MessageQueue[] {
     return listOf('queues', queues).map((queue) => this.#wrapped(queue))
   }
@@ -323,8 +331,7 @@ export class LitePullConsumer
     if (typeof to === 'number') return to
     if (to === 'first') return min
     if (to === 'last') return max
-    if (!(to instanceof Date))
-      throw invalidOption('target', to, "an offset, 'first', 'last' or a Date")
+    if (!types.isDate(to)) throw invalidOption('target', to, "an offset, 'first', 'last' or a Date")
     return this.#member.offsets.atTime(queue, to.getTime())
   }
 

@@ -1,5 +1,10 @@
 import { inNamespace, parseClientOptions } from '../instance/client-options.ts'
-import { type Filled, requirePositive } from '../instance/option-merge.ts'
+import {
+  type Filled,
+  INT32_MAX,
+  requireInteger,
+  requirePositive,
+} from '../instance/option-merge.ts'
 import {
   CONSUMER_DEFAULTS,
   type ConsumerOptions,
@@ -12,7 +17,8 @@ export interface LitePullConsumerOptions extends ConsumerOptions {
   /** Whether each `poll` marks the messages of the polls before as consumed, to be committed at the
    *  next interval. Otherwise only `commit` does. @default true (RocketMQ `autoCommit`) */
   readonly autoCommit?: boolean | undefined
-  /** Largest number of messages in one pull. @default 10 (RocketMQ `pullBatchSize`) */
+  /** Largest number of messages in one pull. Brokers have a limit of their own, 32 by default.
+   *  @default 10 (RocketMQ `pullBatchSize`) */
   readonly pullCountMax?: number | undefined
   /** Largest number of messages of all queues that are pulled and not polled.
    *  @default 10000 (RocketMQ `pullThresholdForAll`) */
@@ -35,7 +41,8 @@ export function parseLitePullConsumerOptions(
   const defaults = consumerDefaultsFor(options, LITE_PULL_CONSUMER_DEFAULTS)
   const config = inNamespace(parseClientOptions(options, defaults))
   checkConsumerConfig(config)
-  requirePositive(config, ['pullCountMax', 'totalCountMax'])
+  requireInteger(config, 'pullCountMax', 1, INT32_MAX)
+  requirePositive(config, ['totalCountMax'])
   return config
 }
 
@@ -44,7 +51,8 @@ export interface PollOptions {
   /** Time for which to wait for a message, in milliseconds.
    *  @default 5000 (RocketMQ `pollTimeoutMillis`) */
   readonly timeoutMs?: number | undefined
-  /** Largest number of messages to return. @default `pullCountMax` of the consumer */
+  /** Largest number of messages to return, of those that are already pulled.
+   *  @default `pullCountMax` of the consumer */
   readonly countMax?: number | undefined
 }
 

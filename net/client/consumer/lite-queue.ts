@@ -1,7 +1,7 @@
 import { assert } from '../../../engine/base/assert.ts'
 import { type Deferred, deferred } from '../../../engine/base/deferred.ts'
 import type { ReceivedMessage } from '../message/message.ts'
-import type { PulledMessage } from '../message/pulled-messages.ts'
+import { type PulledMessage, releaseDecoded } from '../message/pulled-messages.ts'
 import type { LiteInbox, PolledQueue } from './lite-inbox.ts'
 import type { CachedMessages, PullSink } from './queue-puller.ts'
 
@@ -45,27 +45,33 @@ export class LiteQueue implements PullSink, PolledQueue {
   }
 
   /**
-   * Returns at most `countMax` messages of the oldest pull.
+   * Returns at most `countMax` messages, the oldest first.
    * @throws {ClientError} `CLIENT_BODY_UNREADABLE` when the first of them cannot be decompressed,
    *   every time until the application seeks past it
    */
   take(countMax: number): readonly ReceivedMessage[] {
-    const [batch] = this.#batches
-    assert(batch !== undefined, 'the queue has messages')
-    const [first] = batch
-    if (first?.failure !== undefined) throw first.failure
-    const unreadableAt = batch.findIndex(({ failure }) => failure !== undefined)
-    const count = Math.min(countMax, unreadableAt === -1 ? batch.length : unreadableAt)
-    const taken = batch.slice(0, count)
-    this.#lastTakeAtMs = Date.now()
-    if (count < batch.length) {
-      this.#batches[0] = batch.slice(count)
-    } else {
+    const first = this.#batches[0]?.[0]
+    assert(first !== undefined, 'the queue has messages')
+    if (first.failure !== undefined) throw first.failure
+    const taken: PulledMessage[] = []
+    while (this.hasMessages && taken.length < countMax) {
+      const batch = this.#batches[0]!
+      const unreadableAt = batch.findIndex(({ failure }) => failure !== undefined)
+      const readableCount = unreadableAt === -1 ? batch.length : unreadableAt
+      const count = Math.min(countMax - taken.length, readableCount)
+      for (let at = 0; at < count; at += 1) taken.push(batch[at]!)
+      if (count < batch.length) {
+        this.#batches[0] = batch.slice(count)
+        break
+      }
       this.#batches.shift()
-      this.#inbox.removeFirst()
+      this.#inbox.removeFirst(this)
     }
+    this.#lastTakeAtMs = Date.now()
     this.#uncount(taken)
-    return taken.map(({ message }) => message)
+    const messages = taken.map(({ message }) => message)
+    releaseDecoded(taken)
+    return messages
   }
 
   async room(): Promise<void> {

@@ -151,10 +151,7 @@ export class OrderlyConsumption implements Consumption {
     lane.waiting = [...retried, ...lane.waiting.slice(batch.length)]
     const isCommitted = autoCommit ? passed.length > 0 : outcome.kind === 'commit'
     lane.uncommitted = isCommitted ? [] : uncommitted
-    if (isCommitted) {
-      source.processQueue.remove(uncommitted)
-      source.onDone()
-    }
+    if (isCommitted) source.complete(uncommitted)
     if (retried.length === 0) return 0
     const wantedMs = context.suspendMs < 0 ? suspendMs : context.suspendMs
     return Math.min(Math.max(wantedMs, SUSPEND_MS_MIN), SUSPEND_MS_MAX)

@@ -47,7 +47,7 @@ export interface PullOptions {
   readonly messageBytesMax: number
   /** Longest time that a broker holds a pull until messages arrive, in milliseconds. */
   readonly suspendMs: number
-  /** Time limit for the answer, in milliseconds. */
+  /** Request timeout, in milliseconds. */
   readonly timeoutMs: number
 }
 

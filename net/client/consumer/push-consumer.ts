@@ -216,7 +216,7 @@ export class PushConsumer extends BackgroundLifecycle {
   #limits(): QueueLimits {
     const { queueBytesMax, queueCountMax, queueSpanMax } = this.#config
     const { totalBytesMax, totalCountMax } = this.#config
-    const queueCount = Math.max(1, this.#member.queues.list.length)
+    const queueCount = Math.max(1, this.#member.queues.count)
     const shareOf = (total: number): number =>
       total === UNLIMITED ? Number.MAX_SAFE_INTEGER : Math.max(1, Math.floor(total / queueCount))
     return {

@@ -2,6 +2,7 @@ import { KIB, MIB } from '../../../engine/base/units.ts'
 import { inNamespace, parseClientOptions } from '../instance/client-options.ts'
 import {
   type Filled,
+  INT32_MAX,
   invalidOption,
   requireInteger,
   requirePositive,
@@ -79,7 +80,8 @@ export interface PushConsumerOptions extends ConsumerOptions {
   /** Largest number of messages in one call of the listener.
    *  @default 1 (RocketMQ `consumeMessageBatchMaxSize`) */
   readonly batchSizeMax?: number | undefined
-  /** Largest number of messages in one pull. @default 32 (RocketMQ `pullBatchSize`) */
+  /** Largest number of messages in one pull. Brokers have a limit of their own, 32 by default.
+   *  @default 32 (RocketMQ `pullBatchSize`) */
   readonly pullCountMax?: number | undefined
   /** Largest size of one pull with several messages, in bytes.
    *  @default 262144 (RocketMQ `pullBatchSizeInBytes`) */
@@ -176,12 +178,12 @@ export function parsePushConsumerOptions(options: PushConsumerOptions): PushCons
   requirePositive(config, [
     'consumeConcurrency',
     'batchSizeMax',
-    'pullCountMax',
-    'pullBytesMax',
     'queueSpanMax',
     'lockIntervalMs',
     'consumeTimeoutMs',
   ])
+  requireInteger(config, 'pullCountMax', 1, INT32_MAX)
+  requireInteger(config, 'pullBytesMax', 1, INT32_MAX)
   for (const name of ['totalCountMax', 'totalBytesMax'] as const) {
     if (config[name] !== UNLIMITED) requireInteger(config, name, 1)
   }

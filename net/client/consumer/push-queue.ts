@@ -1,5 +1,5 @@
 import type { MessageQueue } from '../message/message-queue.ts'
-import type { PulledMessage } from '../message/pulled-messages.ts'
+import { type PulledMessage, releaseDecoded } from '../message/pulled-messages.ts'
 import type { ConsumeSource, Consumption } from './consumption.ts'
 import { ProcessQueue, type QueueLimits } from './process-queue.ts'
 import type { CachedMessages, PullSink } from './queue-puller.ts'
@@ -24,7 +24,7 @@ export class PushQueue implements PullSink {
     this.#source = this.#sourceFrom(options.startOffset)
     // Commits the start offset, so that a consumer that stops before the first message starts there
     // again.
-    this.#source.onDone()
+    options.onProgress(options.startOffset)
   }
 
   room(): Promise<void> {
@@ -32,9 +32,9 @@ export class PushQueue implements PullSink {
   }
 
   accept(messages: readonly PulledMessage[], nextOffset: number): void {
-    const { processQueue, onDone } = this.#source
+    const { processQueue } = this.#source
     processQueue.put(messages, nextOffset)
-    onDone()
+    this.#options.onProgress(processQueue.committable)
     this.#options.consumption.add(this.#source, messages)
   }
 
@@ -60,6 +60,11 @@ export class PushQueue implements PullSink {
   #sourceFrom(startOffset: number): ConsumeSource {
     const { limits, onProgress, queue } = this.#options
     const processQueue = new ProcessQueue(startOffset, limits)
-    return { queue, processQueue, onDone: () => onProgress(processQueue.committable) }
+    const complete = (messages: readonly PulledMessage[]): void => {
+      processQueue.remove(messages)
+      releaseDecoded(messages)
+      onProgress(processQueue.committable)
+    }
+    return { queue, processQueue, complete }
   }
 }

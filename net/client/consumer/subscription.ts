@@ -8,7 +8,7 @@ import {
   EXPRESSION_TYPE_TAG,
   type SubscriptionData,
 } from '../../protocol/heartbeat.ts'
-import { describeGiven } from '../instance/given-values.ts'
+import { describeGiven, isText } from '../instance/given-values.ts'
 import { ClientError } from '../message/client-error.ts'
 import { checkTopic } from '../message/resource-name.ts'
 
@@ -38,10 +38,10 @@ export function subscriptionOf(
 ): SubscriptionData {
   checkTopic(topic, 'CLIENT_SUBSCRIPTION_INVALID')
   const base = { classFilterMode: false, subVersion: version, topic }
+  if (!isText(typeof filter === 'string' ? filter : filter?.sql)) {
+    throw invalid(topic, `its filter is ${describeGiven(filter)}, not text or { sql }`)
+  }
   if (typeof filter !== 'string') {
-    if (typeof filter?.sql !== 'string') {
-      throw invalid(topic, `its filter is ${describeGiven(filter)}, not text or { sql }`)
-    }
     checkCondition(topic, filter.sql)
     const expressionType = EXPRESSION_TYPE_SQL92
     return { ...base, codeSet: [], expressionType, subString: filter.sql, tagsSet: [] }

@@ -7,7 +7,7 @@ export interface KeyClaim {
 }
 
 /**
- * Answer to a claim. `'claimed'`: the caller may do the work. `'busy'`: another owner does it now.
+ * Result of a claim. `'claimed'`: the caller may do the work. `'busy'`: another owner does it now.
  * `'done'`: it is done already.
  */
 export type KeyState = 'claimed' | 'busy' | 'done'
@@ -17,7 +17,7 @@ export type KeyState = 'claimed' | 'busy' | 'done'
  * atomic, also between processes, and reject when they do not know.
  */
 export interface ClaimStore {
-  /** Claims a key that is free, and answers with its state. When the owner holds the key already,
+  /** Claims a key that is free, and returns its state. When the owner holds the key already,
    *  its claim is extended. */
   claim(key: string, claim: KeyClaim): Promise<KeyState>
   /** Ends a claim. With `isDone` the key is done from now on, whoever holds it. Otherwise it

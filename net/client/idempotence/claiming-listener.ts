@@ -5,12 +5,11 @@ import type { ClaimStore } from './claim-store.ts'
 import { HeldClaims } from './held-claims.ts'
 import type { IdempotentListener } from './idempotent-listener.ts'
 import { isConsumed } from './known-result.ts'
-import { firstOfEachKey } from './message-keys.ts'
+import { firstOfEachKey, type MessageKeys } from './message-keys.ts'
 
 /** Options of {@link claimingListener}. */
-export interface ClaimingListenerOptions {
+export interface ClaimingListenerOptions extends MessageKeys {
   readonly store: ClaimStore
-  readonly keyOf: (message: ReceivedMessage) => string
   /** Time after which a claim ends unless it is extended, in milliseconds. */
   readonly claimMs: number
   /** Time for which claims are extended, in milliseconds. */
@@ -30,7 +29,9 @@ export function claimingListener(
     try {
       const fresh: ReceivedMessage[] = []
       for (const [key, message] of firsts) {
-        const state = await claims.claim(key)
+        let state = await claims.claim(key)
+        const legacyKey = options.legacyKeyOf?.(message)
+        if (state === 'claimed' && legacyKey !== undefined) state = await claims.probe(legacyKey)
         // The result counts for all messages, and in an ordered queue none may pass another.
         if (state === 'busy') return 'later'
         if (state === 'claimed') fresh.push(message)

@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import { performance } from 'node:perf_hooks'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import type { ClaimStore, KeyState } from './claim-store.ts'
@@ -16,6 +17,8 @@ export interface HeldClaimsOptions {
 
 /** Number of times that a claim is extended before it would end. */
 const EXTENSIONS_PER_CLAIM = 3
+/** Time for the probe of another call to end, in milliseconds. */
+const PROBE_MS = 20
 
 /** The keys that one call of a listener has claimed. Extends the claims until they are settled. */
 export class HeldClaims {
@@ -36,6 +39,16 @@ export class HeldClaims {
   async claim(key: string): Promise<KeyState> {
     const state = await this.#claim(key)
     if (state === 'claimed') this.#keys.add(key)
+    return state
+  }
+
+  /** Tells the state of a key, and leaves it as it was. Rejects when the store does. */
+  async probe(key: string): Promise<KeyState> {
+    let state = await this.#claim(key)
+    if (state === 'busy') state = await sleep(PROBE_MS).then(() => this.#claim(key))
+    if (state === 'claimed') {
+      await this.#logged('free', key, () => this.#options.store.settle(key, this.#owner, false))
+    }
     return state
   }
 

@@ -1,11 +1,11 @@
 import type { Logger } from '../../../engine/base/logger.ts'
 import type { MessageListener } from '../consumer/push-options.ts'
 import { consoleLogger } from '../instance/console-logger.ts'
-import { invalidOption, mergeOptions, requireInteger } from '../instance/option-merge.ts'
+import { INT32_MAX, invalidOption, mergeOptions, requireInteger } from '../instance/option-merge.ts'
 import type { ClaimStore } from './claim-store.ts'
 import { claimingListener } from './claiming-listener.ts'
 import type { IdempotentListener } from './idempotent-listener.ts'
-import { type IdempotenceKey, keyFunctionOf } from './message-keys.ts'
+import { type IdempotenceKey, messageKeysOf } from './message-keys.ts'
 import { transactionListener } from './transaction-listener.ts'
 import type { TransactionStore } from './transaction-store.ts'
 
@@ -16,11 +16,16 @@ export type IdempotenceStore<Transaction = undefined> =
 
 /** Options of {@link idempotent}. */
 export interface IdempotentOptions<Transaction = undefined> {
-  /** Store of the keys: {@link memoryStore}, {@link redisStore}, {@link postgresStore}, or your own
-   *  {@link ClaimStore} or {@link TransactionStore}. */
+  /** Store of the keys: {@link memoryStore}, {@link redisStore}, {@link postgresStore},
+   *  {@link mysqlStore}, or your own {@link ClaimStore} or {@link TransactionStore}. */
   readonly store: IdempotenceStore<Transaction>
   /** Key by which a message is recognized. @default messageId */
   readonly key?: IdempotenceKey | undefined
+  /** With the key `messageId`, also skips a message whose id is stored without a topic, as earlier
+   *  releases stored it. Turn it off when the store has no such keys: it costs a look-up per
+   *  message.
+   *  @default true */
+  readonly legacyKeys?: boolean | undefined
   /** Time after which another member may do the work of a process that died, in milliseconds. It is
    *  extended while the listener works. Not used with a {@link TransactionStore}. @default 30000 */
   readonly claimMs?: number | undefined
@@ -35,6 +40,7 @@ export interface IdempotentOptions<Transaction = undefined> {
 
 export const IDEMPOTENT_DEFAULTS = Object.freeze({
   key: 'messageId',
+  legacyKeys: true as boolean,
   claimMs: 30_000,
   consumeTimeoutMs: 900_000,
   logger: consoleLogger,
@@ -42,7 +48,6 @@ export const IDEMPOTENT_DEFAULTS = Object.freeze({
 
 /** A claim is extended three times before it ends. */
 const CLAIM_MS_MIN = 10
-const TIMER_MS_MAX = 0x7fff_ffff
 
 /**
  * Wraps a listener of a {@link PushConsumer} so that it does not get messages again that it has
@@ -56,20 +61,21 @@ export function idempotent<Transaction = undefined>(
 ): MessageListener {
   if (typeof listener !== 'function') throw invalidOption('listener', listener, 'a function')
   const config = mergeOptions(IDEMPOTENT_DEFAULTS, options)
-  requireInteger(config, 'claimMs', CLAIM_MS_MIN, TIMER_MS_MAX)
+  requireInteger(config, 'claimMs', CLAIM_MS_MIN, INT32_MAX)
   requireInteger(config, 'consumeTimeoutMs', 1)
-  const keyOf = keyFunctionOf(config.key)
-  if (keyOf === undefined) throw invalidOption('key', config.key)
+  if (typeof config.legacyKeys !== 'boolean') throw invalidOption('legacyKeys', config.legacyKeys)
+  const keys = messageKeysOf(config.key, config.legacyKeys)
+  if (keys === undefined) throw invalidOption('key', config.key)
   const store: Partial<ClaimStore & TransactionStore<Transaction>> | null = config.store
   if (hasMethods<TransactionStore<Transaction>>(store, ['transaction', 'insert'])) {
-    return transactionListener(listener, { store, keyOf })
+    return transactionListener(listener, { store, ...keys })
   }
   if (!hasMethods<ClaimStore>(store, ['claim', 'settle'])) {
     throw invalidOption('store', store, 'an object with claim and settle')
   }
   // The types give a listener that needs a transaction no store of this kind.
   const plain = listener as IdempotentListener
-  return claimingListener(plain, { ...config, store, keyOf })
+  return claimingListener(plain, { ...config, store, ...keys })
 }
 
 function hasMethods<T extends object>(value: unknown, names: readonly (keyof T)[]): value is T {

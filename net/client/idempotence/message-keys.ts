@@ -4,23 +4,37 @@ import { ClientError } from '../message/client-error.ts'
 import type { ReceivedMessage } from '../message/message.ts'
 
 /**
- * Key by which {@link idempotent} recognizes a message. `'messageId'`: the unique id, which is the
- * same when the broker delivers the message again and when the producer repeats a failed send.
- * `'messageKey'`: topic and `keys`, which are also the same when the application sends the message
- * anew. A function returns a key of its own.
+ * Key by which {@link idempotent} recognizes a message. `'messageId'`: topic and unique id, which
+ * are the same when the broker delivers the message again and when the producer repeats a failed
+ * send. `'messageKey'`: topic and `keys`, which are also the same when the application sends the
+ * message anew. A function returns a key of its own.
  */
 export type IdempotenceKey = 'messageId' | 'messageKey' | ((message: ReceivedMessage) => string)
 
-const KEY_FUNCTIONS: Readonly<Record<string, (message: ReceivedMessage) => string>> = {
-  messageId: uniqueIdOf,
-  messageKey: ({ keys, topic }) => (keys.length === 0 ? '' : [topic, ...keys].join(' ')),
+type KeyFunction = (message: ReceivedMessage) => string
+
+/** How messages map to keys. */
+export interface MessageKeys {
+  readonly keyOf: KeyFunction
+  /** The key under which an earlier release stored the message. It is read, never written. */
+  readonly legacyKeyOf: KeyFunction | undefined
 }
 
-/** The function that an option `key` means, or undefined for an invalid option. */
-export function keyFunctionOf(
-  key: IdempotenceKey,
-): ((message: ReceivedMessage) => string) | undefined {
-  return typeof key === 'function' ? key : KEY_FUNCTIONS[key]
+/** The keys that the options mean, or undefined for an invalid `key`. */
+export function messageKeysOf(key: IdempotenceKey, legacyKeys: boolean): MessageKeys | undefined {
+  if (typeof key === 'function') return { keyOf: key, legacyKeyOf: undefined }
+  if (key === 'messageKey') return { keyOf: topicAndKeysOf, legacyKeyOf: undefined }
+  if (key !== 'messageId') return undefined
+  return { keyOf: topicAndIdOf, legacyKeyOf: legacyKeys ? uniqueIdOf : undefined }
+}
+
+/** Java's producer keeps the id when an application sends a message on to another topic. */
+function topicAndIdOf(message: ReceivedMessage): string {
+  return `${message.topic} ${uniqueIdOf(message)}`
+}
+
+function topicAndKeysOf({ keys, topic }: ReceivedMessage): string {
+  return keys.length === 0 ? '' : [topic, ...keys].join(' ')
 }
 
 /**
@@ -29,7 +43,7 @@ export function keyFunctionOf(
  */
 export function firstOfEachKey(
   messages: readonly ReceivedMessage[],
-  keyOf: (message: ReceivedMessage) => string,
+  keyOf: KeyFunction,
 ): ReadonlyMap<string, ReceivedMessage> {
   const firsts = new Map<string, ReceivedMessage>()
   for (const message of messages) {

@@ -1,4 +1,5 @@
-import { invalidOption, mergeOptions } from '../instance/option-merge.ts'
+import { toError } from '../../../engine/base/realms.ts'
+import { keyTableOf, NO_UNIQUE_KEY, unfitTable } from './key-table.ts'
 import type { TransactionStore } from './transaction-store.ts'
 
 /** The members of a client of `pg` that {@link postgresStore} uses. */
@@ -27,11 +28,8 @@ export interface PostgresStoreOptions {
   readonly table?: string | undefined
 }
 
-const DEFAULTS = Object.freeze({
-  table: 'consumed_messages',
-}) satisfies Partial<PostgresStoreOptions>
-
-const TABLE_NAME = /^[a-z_]\w*(\.[a-z_]\w*)?$/i
+/** SQLSTATE of an `ON CONFLICT` that matches no unique index. */
+const INVALID_COLUMN_REFERENCE = '42P10'
 
 /**
  * Creates a store in PostgreSQL. The listener gets the client with the open transaction as its
@@ -42,17 +40,21 @@ export function postgresStore<Client extends PostgresClient>(
   pool: PostgresPool<Client>,
   options: PostgresStoreOptions,
 ): TransactionStore<Client> {
-  const { group, table } = mergeOptions(DEFAULTS, options)
-  if (typeof group !== 'string' || group === '') throw invalidOption('group', group)
-  if (!TABLE_NAME.test(table)) throw invalidOption('table', table)
+  const { group, table } = keyTableOf(options)
   const insert = `INSERT INTO ${table} (consumer_group, message_key) VALUES ($1, $2)
-    ON CONFLICT DO NOTHING`
+    ON CONFLICT (consumer_group, message_key) DO NOTHING`
+  const select = `SELECT 1 FROM ${table} WHERE consumer_group = $1 AND message_key = $2`
   return {
     transaction: (work) => inTransaction(pool, work),
     insert: async (client, key) => {
-      const { rowCount } = await client.query(insert, [group, key])
-      return rowCount === 1
+      try {
+        return (await client.query(insert, [group, key])).rowCount === 1
+      } catch (error) {
+        const isUnfit = Reflect.get(Object(error), 'code') === INVALID_COLUMN_REFERENCE
+        throw isUnfit ? unfitTable(table, NO_UNIQUE_KEY, error) : error
+      }
     },
+    has: async (client, key) => (await client.query(select, [group, key])).rowCount === 1,
   }
 }
 
@@ -89,6 +91,6 @@ async function rollBack(client: PostgresClient): Promise<Error | undefined> {
     await client.query('ROLLBACK')
     return undefined
   } catch (error) {
-    return error instanceof Error ? error : new Error(String(error))
+    return toError(error)
   }
 }

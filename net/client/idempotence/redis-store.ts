@@ -1,9 +1,18 @@
 import { invalidOption, mergeOptions, requireInteger } from '../instance/option-merge.ts'
 import type { ClaimStore, KeyClaim, KeyState } from './claim-store.ts'
 
-/** Client of Redis that takes any command: one of `redis` (node-redis) or of `ioredis`. */
+/** Client of Redis that takes any command: one of `redis` (node-redis) or of `ioredis`, for a
+ *  single server, a cluster or sentinels. */
 export type RedisClient =
   | { readonly sendCommand: (words: string[]) => Promise<unknown> }
+  | {
+      readonly getSlotMaster: unknown
+      readonly sendCommand: (key: string, isReadOnly: boolean, words: string[]) => Promise<unknown>
+    }
+  | {
+      readonly getSentinelNode: unknown
+      readonly sendCommand: (isReadOnly: boolean, words: string[]) => Promise<unknown>
+    }
   | { readonly call: (command: string, ...words: string[]) => Promise<unknown> }
 
 /** Options of {@link redisStore}. */
@@ -38,12 +47,17 @@ export function redisStore(client: RedisClient, options: RedisStoreOptions): Cla
   return new RedisStore(commandCallOf(client), { prefix: `agena:consumed:${group}:`, keepMs })
 }
 
-type CommandCall = (command: string, ...words: string[]) => Promise<unknown>
+/** @param key the key in the command, by which a cluster routes it */
+type CommandCall = (key: string, words: [string, ...string[]]) => Promise<unknown>
 
 /** The client's method for any command. A client of ioredis has another `sendCommand` as well. */
 function commandCallOf(client: RedisClient): CommandCall {
-  if ('call' in client) return (command, ...words) => client.call(command, ...words)
-  if ('sendCommand' in client) return (...words) => client.sendCommand(words)
+  if (typeof client === 'object' && client !== null) {
+    if ('call' in client) return (_key, words) => client.call(...words)
+    if ('getSlotMaster' in client) return (key, words) => client.sendCommand(key, false, words)
+    if ('getSentinelNode' in client) return (_key, words) => client.sendCommand(false, words)
+    if ('sendCommand' in client) return (_key, words) => client.sendCommand(words)
+  }
   throw invalidOption('client', client, 'a client of redis or ioredis')
 }
 
@@ -60,17 +74,17 @@ class RedisStore implements ClaimStore {
 
   async claim(key: string, { claimMs, owner }: KeyClaim): Promise<KeyState> {
     const name = this.#prefix + key
-    const answer = await this.#call('SET', name, owner, 'NX', 'PX', String(claimMs))
+    const answer = await this.#call(name, ['SET', name, owner, 'NX', 'PX', String(claimMs)])
     if (answer !== null) return 'claimed'
     // Null: the key has expired since. The message comes again, and finds it free.
-    const value = await this.#call('EVAL', EXTEND, '1', name, owner, String(claimMs))
+    const value = await this.#call(name, ['EVAL', EXTEND, '1', name, owner, String(claimMs)])
     if (String(value) === owner) return 'claimed'
     return String(value) === DONE ? 'done' : 'busy'
   }
 
   async settle(key: string, owner: string, isDone: boolean): Promise<void> {
     const name = this.#prefix + key
-    if (isDone) await this.#call('SET', name, DONE, 'PX', this.#keepMs)
-    else await this.#call('EVAL', FREE, '1', name, owner)
+    if (isDone) await this.#call(name, ['SET', name, DONE, 'PX', this.#keepMs])
+    else await this.#call(name, ['EVAL', FREE, '1', name, owner])
   }
 }

@@ -2,22 +2,25 @@ import type { ConsumeResult, MessageListener } from '../consumer/push-options.ts
 import type { ReceivedMessage } from '../message/message.ts'
 import type { IdempotentListener } from './idempotent-listener.ts'
 import { isConsumed } from './known-result.ts'
-import { firstOfEachKey } from './message-keys.ts'
+import { firstOfEachKey, type MessageKeys } from './message-keys.ts'
 import type { TransactionStore } from './transaction-store.ts'
 
 /** Options of {@link transactionListener}. */
-export interface TransactionListenerOptions<Transaction> {
+export interface TransactionListenerOptions<Transaction> extends MessageKeys {
   readonly store: TransactionStore<Transaction>
-  readonly keyOf: (message: ReceivedMessage) => string
 }
 
 /** Calls a listener in the transaction that inserts the keys of its messages. */
 export function transactionListener<Transaction>(
   listener: IdempotentListener<Transaction>,
-  { keyOf, store }: TransactionListenerOptions<Transaction>,
+  { keyOf, legacyKeyOf, store }: TransactionListenerOptions<Transaction>,
 ): MessageListener {
   return async (messages, context) => {
     const firsts = firstOfEachKey(messages, keyOf)
+    const legacyKeys = legacyKeyOf === undefined ? [] : [...new Set(messages.map(legacyKeyOf))]
+    const absent = store.has === undefined ? await probeAll(store, legacyKeys) : undefined
+    const isNew = async (transaction: Transaction, key: string | undefined): Promise<boolean> =>
+      key === undefined || (absent?.has(key) ?? !(await store.has?.(transaction, key)))
     /** The listener's result when it did not consume the messages. */
     let refusal: { readonly result: ConsumeResult } | undefined
     try {
@@ -25,7 +28,11 @@ export function transactionListener<Transaction>(
         // A store may repeat a transaction that the database has cancelled.
         refusal = undefined
         const added = await insertAll(store, transaction, [...firsts.keys()])
-        const fresh = [...firsts].filter(([key]) => added.has(key)).map(([, message]) => message)
+        const fresh: ReceivedMessage[] = []
+        for (const [key, message] of firsts) {
+          if (added.has(key) && (await isNew(transaction, legacyKeyOf?.(message))))
+            fresh.push(message)
+        }
         if (fresh.length === 0) return 'success'
         const result = await listener(fresh, context, transaction)
         if (isConsumed(result, context)) return result
@@ -37,6 +44,25 @@ export function transactionListener<Transaction>(
       throw error
     }
   }
+}
+
+/** Returns the keys that a store lacks, and leaves it unchanged. */
+async function probeAll<Transaction>(
+  store: TransactionStore<Transaction>,
+  keys: readonly string[],
+): Promise<ReadonlySet<string>> {
+  let absent: ReadonlySet<string> = new Set()
+  if (keys.length === 0) return absent
+  const rollBack = new Error('only a look-up: roll back')
+  try {
+    await store.transaction(async (transaction) => {
+      absent = await insertAll(store, transaction, keys)
+      throw rollBack
+    })
+  } catch (error) {
+    if (error !== rollBack) throw error
+  }
+  return absent
 }
 
 /** Inserts keys, and returns those that were not there. All members insert in the same order, so

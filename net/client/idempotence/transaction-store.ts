@@ -9,4 +9,7 @@ export interface TransactionStore<Transaction> {
   /** Inserts a key into a table in which it is unique. Returns false when it is there already.
    *  Waits while another transaction that inserts the same key is undecided. */
   insert(transaction: Transaction, key: string): Promise<boolean>
+  /** Whether a key is there. Only `legacyKeys` needs it.
+   *  @default the key is inserted in a transaction that is rolled back */
+  has?(transaction: Transaction, key: string): Promise<boolean>
 }

@@ -20,7 +20,9 @@ export function masterAddressOf(routes: RouteCache, brokerName: string): string 
 
 /** The error for a broker without a master. */
 export function noMaster(brokerName: string): ClientError {
-  const message = `no route has an address for the master of broker ${brokerName}`
+  const message =
+    `no route has an address for the master of broker ${brokerName}: ` +
+    'it is not running, or not registered with the name server'
   return new ClientError('CLIENT_BROKER_NOT_FOUND', message)
 }
 

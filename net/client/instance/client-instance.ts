@@ -167,6 +167,11 @@ export class ClientInstance extends Lifecycle {
     return this.#nameServer.masters()
   }
 
+  /** The addresses of all name servers. @throws {ClientError} */
+  allNameServers(): Promise<readonly string[]> {
+    return this.#nameServer.all()
+  }
+
   /** Asks a name server, the next one when it does not answer. @throws {ClientError} */
   askNameServer(
     code: number,
@@ -269,7 +274,7 @@ export class ClientInstance extends Lifecycle {
     const brokerName = this.routes.brokerWithMasterAt(address)
     if (brokerName !== undefined) this.masterSearch.seek(brokerName)
     else if (this.#formerMasters.delete(address)) {
-      this.brokers.abandon(address, `${address} is no master any more, and hangs`)
+      this.brokers.abandon(address, `${address} is no longer the master, and does not respond`)
     }
   }
 

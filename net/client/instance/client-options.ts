@@ -2,6 +2,7 @@ import { isIP } from 'node:net'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { type Credentials, NO_CREDENTIALS } from '../../protocol/request-signature.ts'
 import { parseAddress } from '../../remoting/address.ts'
+import { isAddressServer } from '../../remoting/address-server.ts'
 import { ClientError } from '../message/client-error.ts'
 import { addressInEndpoint, namespaceInEndpoint, wrapNamespace } from '../message/namespace.ts'
 import { checkTopic } from '../message/resource-name.ts'
@@ -19,8 +20,9 @@ import {
 
 /** Options of every producer and consumer. */
 export interface ClientOptions {
-  /** Name servers as `host:port` or `http://host:port`. The client uses one that answers. A host
-   *  that begins with `MQ_INST_…` sets `namespace` too. */
+  /** Name servers as `host:port` or `http://host:port`. The client uses one that responds. A DNS
+   *  name stands for all its addresses, and a URL with a path for those that this address server
+   *  lists. A host that begins with `MQ_INST_…` sets `namespace` too. */
   readonly nameServers: readonly string[]
   /** IP address of this host. It is part of the client id and of message ids.
    *  @default an address at which other hosts reach this one */
@@ -118,7 +120,9 @@ function namespaceIn(options: Partial<ClientOptions> | undefined): string {
 function withAddresses<O extends ClientOptions>(options: O): O {
   if (options?.nameServers === undefined) return options
   const endpoints = listOf('nameServers', options.nameServers)
-  const nameServers = endpoints.map((endpoint) => addressInEndpoint(String(endpoint)))
+  const nameServers = endpoints.map(String).map((endpoint) => {
+    return isAddressServer(endpoint) ? endpoint : addressInEndpoint(endpoint)
+  })
   return { ...options, nameServers }
 }
 
@@ -150,6 +154,7 @@ function checkNameServers(nameServers: readonly string[]): void {
     throw new ClientError('CLIENT_OPTION_INVALID', 'nameServers names no address')
   }
   for (const address of nameServers) {
+    if (isAddressServer(address)) continue
     try {
       parseAddress(address)
     } catch (error) {

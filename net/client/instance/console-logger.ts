@@ -1,4 +1,5 @@
 import type { Logger } from '../../../engine/base/logger.ts'
+import { printableLine } from '../../../engine/base/printable.ts'
 
 const LINE_BREAKS = /\s*[\r\n]+\s*/g
 
@@ -11,5 +12,5 @@ export const consoleLogger: Logger = Object.freeze({
 
 /** Errors of applications may have several lines. */
 function lineOf(message: string): string {
-  return `agena: ${message.trim().replaceAll(LINE_BREAKS, ' | ')}`
+  return `agena: ${printableLine(message.trim().replaceAll(LINE_BREAKS, ' | '))}`
 }

@@ -18,9 +18,36 @@ export function entriesOf(value: unknown): readonly (readonly [string, unknown])
   return entries.every(isEntry) ? entries : undefined
 }
 
+/** Whether `value` is a string that UTF-8 can encode: one without an unpaired surrogate. */
+export function isText(value: unknown): value is string {
+  return typeof value === 'string' && (value as string & { isWellFormed(): boolean }).isWellFormed()
+}
+
+/** A boolean, also as text: it is sent as text anyway. */
+export function isFlag(value: unknown): boolean {
+  return typeof value === 'boolean' || value === 'true' || value === 'false'
+}
+
+/** The number that a BigInt or decimal text stands for; any other value as it is. */
+export function numberOf(value: unknown): unknown {
+  const isDecimal = typeof value === 'string' && /^[+-]?\d+$/.test(value)
+  return isDecimal || typeof value === 'bigint' ? Number(value) : value
+}
+
+/** The text of a number or a boolean; any other value as it is. */
+export function textOf(value: unknown): unknown {
+  const isScalar = typeof value === 'boolean' || typeof value === 'bigint' || Number.isFinite(value)
+  return isScalar ? String(value) : value
+}
+
+export function isInt32(value: unknown): value is number {
+  return typeof value === 'number' && (value | 0) === value
+}
+
 /** Describes a value for an error message: its kind, and the value itself when it is short. */
 export function describeGiven(value: unknown): string {
   if (typeof value === 'string') return `the text ${JSON.stringify(value)}`
+  if (typeof value === 'bigint') return `the BigInt ${value}`
   if (typeof value === 'function') return 'a function'
   if (typeof value !== 'object' || value === null) return String(value)
   if (Array.isArray(value)) return 'a list'

@@ -1,3 +1,4 @@
+import { types } from 'node:util'
 import { describeError } from '../../../engine/base/errors.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
@@ -32,7 +33,7 @@ class HookCalls<Hook extends { readonly name: string }> {
     try {
       const result = hook()
       // Hooks should not be async. The rejection of one that is must not end the process either.
-      if (result instanceof Promise) result.catch((error: unknown) => this.#failed(name, error))
+      if (types.isPromise(result)) result.catch((error: unknown) => this.#failed(name, error))
     } catch (error) {
       this.#failed(name, error)
     }

@@ -27,13 +27,13 @@ export interface SendContext {
   readonly brokerAddress: string
   /** IP address of this host, as in the producer's options. */
   readonly clientIp: string
-  /** Whether the producer does not wait for an answer. */
+  /** Whether the producer does not wait for a response. */
   readonly isOneway: boolean
   /** Size of the request's body in bytes: compressed, and with all messages of a batch. */
   readonly bodyBytes: number
 }
 
-/** Answer of the broker to a successful attempt. Ids of a batch are joined by commas. */
+/** Response to a successful attempt. Ids of a batch are joined by commas. */
 export interface SentMessage {
   /** Durability of the stored message. */
   readonly status: SendStatus
@@ -60,7 +60,7 @@ export interface SendHook {
   readonly name: string
   /** Called before the request is sent. */
   before?(context: SendContext): void
-  /** Called with the same `context` object after the answer or the failure. */
+  /** Called with the same `context` object after the response or the failure. */
   after?(context: SendContext, outcome: SendHookOutcome): void
 }
 

@@ -118,8 +118,10 @@ export class MasterSearch {
     const isOver = (): boolean => this.#searches.get(brokerName) !== search
     // The next routes may not have the broker any more.
     const known = this.#routes.topicsOf(brokerName)
-    const topics = known.length > 0 ? known : this.#routes.topics
-    for (let count = 0; topics.length > 0 && !isOver(); count += 1) {
+    const routed = known.length > 0 ? known : this.#routes.topics
+    for (let count = 0; !isOver(); count += 1) {
+      const topics = [...routed, ...this.#routes.unroutedTopics]
+      if (topics.length === 0) break
       // One topic may have been deleted, so each request is for another one.
       const topic = topics[count % topics.length]!
       try {

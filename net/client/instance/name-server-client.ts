@@ -13,6 +13,7 @@ import { RemotingError } from '../../remoting/errors.ts'
 import type { RemotingClient } from '../../remoting/remoting-client.ts'
 import type { RemotingCommand } from '../../remoting/remoting-command.ts'
 import { createRequest } from '../../remoting/remoting-command.ts'
+import { ServerList } from '../../remoting/server-list.ts'
 import { ClientError } from '../message/client-error.ts'
 import { addNamespaceV2 } from '../message/namespace.ts'
 import type { ClientLog } from './client-log.ts'
@@ -35,12 +36,16 @@ export interface NameServerClientOptions {
  */
 export class NameServerClient {
   readonly #options: NameServerClientOptions
-  /** Index of the name server in use. It begins at random, which spreads the clients. */
-  #chosen: number
+  readonly #servers: ServerList
+  /** The name server in use. The first is a random one, which spreads the clients. */
+  #chosen = ''
 
   constructor(options: NameServerClientOptions) {
     this.#options = options
-    this.#chosen = Math.floor(Math.random() * options.addresses.length)
+    this.#servers = new ServerList(
+      () => options.addresses,
+      (message) => options.log.warn('address server', message),
+    )
   }
 
   /**
@@ -90,15 +95,15 @@ export class NameServerClient {
     code: number,
     extFields: Map<string, string>,
   ): Promise<{ readonly address: string; readonly response: RemotingCommand }> {
-    const { addresses, log, namespaceV2, remoting, timeoutMs } = this.#options
+    const { log, namespaceV2, remoting, timeoutMs } = this.#options
+    const tried: string[] = []
     let lastError: unknown
-    for (let attempt = 0; attempt < addresses.length; attempt += 1) {
-      const chosen = this.#chosen
-      const address = addresses[chosen]!
+    for await (const address of this.#candidates()) {
       const request = createRequest(code, { extFields })
       addNamespaceV2(request, namespaceV2)
       try {
         const response = await remoting.invoke(address, request, timeoutMs)
+        this.#chosen = address
         log.back(nameOf(address))
         return { address, response }
       } catch (error) {
@@ -106,12 +111,44 @@ export class NameServerClient {
         if (error.code === 'REMOTING_CLOSED') throw toClientError(error, address)
         log.away(nameOf(address), error)
         lastError = error
-        // Several calls may fail at once: only the first takes the next name server.
-        if (this.#chosen === chosen) this.#chosen = (chosen + 1) % addresses.length
+        tried.push(address)
+        this.#leave(address)
       }
     }
-    const message = `no name server answered: ${addresses.join(', ')}`
-    throw new ClientError('CLIENT_NAME_SERVER_UNREACHABLE', message, { cause: lastError })
+    throw this.#unreachable(tried, lastError)
+  }
+
+  /**
+   * All name servers, also those behind a DNS name or an address server.
+   * @throws {ClientError} `CLIENT_NAME_SERVER_UNREACHABLE` if there is none
+   */
+  async all(): Promise<readonly string[]> {
+    const addresses = await this.#servers.refresh()
+    if (addresses.length === 0) throw this.#unreachable([], undefined)
+    return addresses
+  }
+
+  /** The known servers from the chosen one on, then those that a new lookup adds. */
+  async *#candidates(): AsyncGenerator<string> {
+    const known = await this.#servers.resolve()
+    if (!known.includes(this.#chosen)) {
+      this.#chosen = known[Math.floor(Math.random() * known.length)] ?? ''
+    }
+    const first = known.indexOf(this.#chosen)
+    yield* [...known.slice(first), ...known.slice(0, first)]
+    yield* (await this.#servers.refresh()).filter((address) => !known.includes(address))
+  }
+
+  /** Several calls may fail at once: only the first takes the next name server. */
+  #leave(failed: string): void {
+    if (this.#chosen !== failed) return
+    const { addresses } = this.#servers
+    this.#chosen = addresses[(addresses.indexOf(failed) + 1) % addresses.length] ?? ''
+  }
+
+  #unreachable(tried: readonly string[], cause: unknown): ClientError {
+    const message = `no name server responded: ${[...tried, ...this.#servers.failures].join(', ')}`
+    return new ClientError('CLIENT_NAME_SERVER_UNREACHABLE', message, { cause })
   }
 }
 

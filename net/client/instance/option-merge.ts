@@ -1,6 +1,11 @@
 import { ClientError } from '../message/client-error.ts'
 import { describeGiven, entriesOf, itemsOf } from './given-values.ts'
 
+export const INT32_MAX = 0x7fff_ffff
+/** 24 days. Longer timeouts are reduced to this: Node fires a timer of 2^31 ms or more at once. */
+export const TIMEOUT_MS_MAX = 24 * 24 * 3_600_000
+const TIMER_OPTION = /(Timeout|Interval)Ms$/
+
 /** Options with every field present. */
 export type Filled<T> = { readonly [K in keyof T]-?: Exclude<T[K], undefined> }
 
@@ -22,6 +27,9 @@ function likeDefault(name: string, value: unknown, defaultValue: unknown): unkno
   if (Array.isArray(defaultValue)) return listOf(name, value)
   if (typeof defaultValue === 'boolean' && typeof value !== 'boolean') {
     throw invalidOption(name, value)
+  }
+  if (TIMER_OPTION.test(name) && Number.isSafeInteger(value)) {
+    return Math.min(value as number, TIMEOUT_MS_MAX)
   }
   return isEmptyRecord(defaultValue) ? recordOf(name, value) : value
 }

@@ -37,7 +37,7 @@ export class Outages {
     }
     this.#outages.set(server, { sinceMs: performance.now(), failedCount: 1 })
     const why = describeError(error)
-    this.#limited.warn(server, `${server} is away and will be tried again: ${why}`)
+    this.#limited.warn(server, `${server} is unreachable and will be retried: ${why}`)
   }
 
   /** Logs that `server` is back, if it was away. */

@@ -1,5 +1,5 @@
 import type { HeaderOf, HeaderTable } from '../../protocol/header-table.ts'
-import { decodeHeader, encodeHeaderFields } from '../../protocol/header-table.ts'
+import { decodeHeader } from '../../protocol/header-table.ts'
 import {
   GetEarliestMsgStoretimeRequestHeader,
   GetEarliestMsgStoretimeResponseHeader,
@@ -13,9 +13,11 @@ import { MASTER_ID } from '../../protocol/topic-route.ts'
 import type { RemotingCommand } from '../../remoting/remoting-command.ts'
 import { createRequest } from '../../remoting/remoting-command.ts'
 import type { MessageQueue } from '../message/message-queue.ts'
+import { checkedQueue } from './arguments.ts'
 import { brokerFor } from './broker-choice.ts'
 import type { ClientInstance } from './client-instance.ts'
 import { readAnswer } from './remote-failure.ts'
+import { requestFields } from './request-content.ts'
 
 /** Asks brokers for offsets and times of their queues. Every method may fail as a request does. */
 export class QueueOffsets {
@@ -26,33 +28,34 @@ export class QueueOffsets {
   }
 
   /** The offset that the next message will get. */
-  max(queue: MessageQueue): Promise<number> {
-    const { topic, queueId } = queue
+  async max(queue: MessageQueue): Promise<number> {
+    const { topic, queueId } = checkedQueue(queue)
     const header = { topic, queueId, committed: true }
-    const extFields = encodeHeaderFields(GetMaxOffsetRequestHeader, header)
+    const extFields = requestFields(GetMaxOffsetRequestHeader, header)
     return this.#offset(queue, RequestCode.GET_MAX_OFFSET, extFields)
   }
 
   /** The offset of the oldest message. */
-  min(queue: MessageQueue): Promise<number> {
-    const { topic, queueId } = queue
-    const extFields = encodeHeaderFields(GetMinOffsetRequestHeader, { topic, queueId })
-    return this.#offset(queue, RequestCode.GET_MIN_OFFSET, extFields)
+  async min(queue: MessageQueue): Promise<number> {
+    const { topic, queueId } = checkedQueue(queue)
+    const extFields = requestFields(GetMinOffsetRequestHeader, { topic, queueId })
+    // Brokers respond with -1 for a BatchCQ queue that never had a message.
+    return Math.max(0, await this.#offset(queue, RequestCode.GET_MIN_OFFSET, extFields))
   }
 
   /** The offset of the first message that was stored at `timestampMs` or later. */
-  atTime(queue: MessageQueue, timestampMs: number): Promise<number> {
-    const { topic, queueId } = queue
+  async atTime(queue: MessageQueue, timestampMs: number): Promise<number> {
+    const { topic, queueId } = checkedQueue(queue)
     const header = { topic, queueId, timestamp: timestampMs }
-    const extFields = encodeHeaderFields(SearchOffsetRequestHeader, header)
+    const extFields = requestFields(SearchOffsetRequestHeader, header)
     return this.#offset(queue, RequestCode.SEARCH_OFFSET_BY_TIMESTAMP, extFields)
   }
 
   /** The store time of the oldest message, in ms since 1970; undefined when the queue is empty. */
   async earliestStoreTime(queue: MessageQueue): Promise<number | undefined> {
-    const { topic, queueId } = queue
+    const { topic, queueId } = checkedQueue(queue)
     const header = { topic, queueId }
-    const extFields = encodeHeaderFields(GetEarliestMsgStoretimeRequestHeader, header)
+    const extFields = requestFields(GetEarliestMsgStoretimeRequestHeader, header)
     const request = createRequest(RequestCode.GET_EARLIEST_MSG_STORETIME, { extFields })
     const { timestamp } = await this.#ask(queue, request, GetEarliestMsgStoretimeResponseHeader)
     return timestamp < 0 ? undefined : timestamp

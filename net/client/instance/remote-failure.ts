@@ -2,6 +2,7 @@
 
 import { assert } from '../../../engine/base/assert.ts'
 import { describeError } from '../../../engine/base/errors.ts'
+import { isError } from '../../../engine/base/realms.ts'
 import { ProtocolError } from '../../protocol/errors.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { RemotingError, type RemotingErrorCode } from '../../remoting/errors.ts'
@@ -16,10 +17,10 @@ export function toClientError(error: unknown, peer: string): Error {
     return new ClientError(codeOf(error), message, { cause: error })
   }
   if (error instanceof ProtocolError) {
-    const message = `the answer of ${peer} cannot be read: ${error.message}`
+    const message = `the response of ${peer} cannot be read: ${error.message}`
     return new ClientError('CLIENT_RESPONSE_INVALID', message, { cause: error })
   }
-  assert(error instanceof Error, 'only errors are thrown')
+  assert(isError(error), 'only errors are thrown')
   return error
 }
 
@@ -36,7 +37,7 @@ export function readAnswer<T>(peer: string, read: () => T): T {
 export function refusal(response: RemotingCommand, peer: string): ClientError {
   assert(response.code !== ResponseCode.SUCCESS, 'only failures are refusals')
   const remark = response.remark ?? 'without a remark'
-  const message = `${peer} answered with code ${response.code}: ${remark}`
+  const message = `${peer} responded with code ${response.code}: ${remark}`
   return new ClientError('CLIENT_REQUEST_REFUSED', message, { responseCode: response.code })
 }
 

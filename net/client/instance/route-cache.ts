@@ -75,6 +75,11 @@ export class RouteCache {
     return [...this.#entries.keys()]
   }
 
+  /** Topics that were sent to lately, to queues of a known broker, without a route of their own. */
+  get unroutedTopics(): readonly string[] {
+    return [...this.#sentTo].filter((topic) => !this.#entries.has(topic))
+  }
+
   /** The addresses of all brokers in all routes. */
   get addresses(): readonly BrokerAddress[] {
     this.#addresses ??= [...this.#groups.keys()].flatMap((name) => this.#addressesOf(name))
@@ -100,9 +105,14 @@ export class RouteCache {
     return refreshing
   }
 
+  /** Keeps the route of a topic in use, see {@link forgetGone}. */
+  noteSend(topic: string): void {
+    this.#sentTo.add(topic)
+  }
+
   /** The known route of `topic` if it has a queue to send to. */
   knownWriteRoute(topic: string): TopicRoute | undefined {
-    this.#sentTo.add(topic)
+    this.noteSend(topic)
     const known = this.#entries.get(topic)
     return known !== undefined && known.writeQueues.length > 0 ? known : undefined
   }
@@ -159,9 +169,14 @@ export class RouteCache {
 
   /** Removes a topic that is not in use any more. */
   forget(topic: string): void {
+    const { brokerDatas = [] } = this.#entries.get(topic)?.data ?? {}
     this.#entries.delete(topic)
     this.#gone.delete(topic)
     this.#collectGroups()
+    // No refresh would bring these brokers back, so the next send has to ask for its route.
+    for (const { brokerName } of brokerDatas) {
+      if (!this.#groups.has(brokerName)) this.#masters.delete(brokerName)
+    }
   }
 
   /** Removes the topics that the name servers do not know any more, unless they were sent to since

@@ -13,7 +13,7 @@ export type ClientErrorCode =
   /** The topic or filter of a subscription breaks a rule of RocketMQ, or a consumer both subscribes
    *  and assigns queues. Correct the subscription. */
   | 'CLIENT_SUBSCRIPTION_INVALID'
-  /** No name server answered. Check `nameServers`, and that one of them runs; a longer timeout
+  /** No name server responded. Check `nameServers`, and that one of them runs; a longer timeout
    *  outlasts a restart. */
   | 'CLIENT_NAME_SERVER_UNREACHABLE'
   /** No queue of the topic is registered, nor of the template for new topics. Create the topic, or
@@ -25,18 +25,20 @@ export type ClientErrorCode =
   | 'CLIENT_BROKER_NOT_FOUND'
   /** A hook of `forbiddenHooks` stopped the send. Its own error is the `cause`. */
   | 'CLIENT_SEND_FORBIDDEN'
-  /** A broker cannot be reached, or the connection ended before it answered. Check the network and
+  /** A broker cannot be reached, or the connection ended before its response. Check the network and
    *  the address that the broker registers (`brokerIP1`); a message may be stored all the same. */
   | 'CLIENT_BROKER_UNREACHABLE'
-  /** A broker or name server answered with an error. Look up `responseCode`; the message has the
+  /** A broker or name server responded with an error. Look up `responseCode`; the message has the
    *  server's remark. */
   | 'CLIENT_REQUEST_REFUSED'
   /** The message to recall is delivered, or will be within a second. Undo its effect where it is
    *  consumed, or with another message. */
   | 'CLIENT_RECALL_TOO_LATE'
-  /** The answer of a server cannot be read. Check that the address is that of a RocketMQ server. */
+  /**
+   * The response of a server cannot be read. Check that the address is that of a RocketMQ server.
+   */
   | 'CLIENT_RESPONSE_INVALID'
-  /** Time ran out before an answer came. Allow more time. A message may be stored all the same:
+  /** Time ran out before the response came. Allow more time. A message may be stored all the same:
    *  send it again only if duplicates do no harm. */
   | 'CLIENT_TIMEOUT'
   /** No reply to a request came in time. Check that a consumer replies, or allow more time. */
@@ -54,6 +56,9 @@ export type ClientErrorCode =
   /** A broadcasting consumer cannot write its offset file. Check the permissions and the free space
    *  of `offsetFolder`. */
   | 'CLIENT_OFFSET_FILE_UNWRITABLE'
+  /** A bundled application needs a package that bundles do not contain, for example for LZ4.
+   *  Install the package that the message names next to the bundle. */
+  | 'CLIENT_PACKAGE_MISSING'
   /** The producer or consumer is closed or closing. Start a new one. */
   | 'CLIENT_CLOSED'
 
@@ -68,7 +73,7 @@ export interface ClientErrorFacts {
 /** Failure of a producer or consumer. `cause` has the error behind it, if there is one. */
 export class ClientError extends AgenaError<ClientErrorCode> {
   override readonly name = 'ClientError'
-  /** Code of the server's answer (Java: ResponseCode) with `CLIENT_REQUEST_REFUSED`. */
+  /** Code of the server's response (Java: ResponseCode) with `CLIENT_REQUEST_REFUSED`. */
   readonly responseCode: number | undefined
   /** Names of the brokers that a send was tried on, in order. */
   readonly brokersTried: readonly string[]

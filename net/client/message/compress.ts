@@ -8,6 +8,7 @@ import {
   COMPRESSION_ZLIB_TYPE,
   COMPRESSION_ZSTD_TYPE,
 } from '../../../engine/format/sys-flag.ts'
+import { importExternal } from './external-package.ts'
 import { compressZstd } from './zstd.ts'
 
 /** Compression of bodies. RocketMQ 5.x reads all three, 4.x only `zlib`. */
@@ -78,6 +79,6 @@ export async function compressBody(
 /** Loads the native module on first use. It writes independent blocks, the only ones that Java's
  *  `LZ4FrameInputStream` reads. */
 async function compressLz4(body: Buffer): Promise<Buffer> {
-  const { compressFrame } = await import('lz4-napi')
+  const { compressFrame } = await importExternal('lz4-napi')
   return compressFrame(body)
 }

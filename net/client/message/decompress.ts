@@ -5,8 +5,10 @@ import * as zlib from 'node:zlib'
 import { unreachable } from '../../../engine/base/assert.ts'
 import { describeError } from '../../../engine/base/errors.ts'
 import { KIB, MIB } from '../../../engine/base/units.ts'
+import { lz4ContentBound } from '../../../engine/format/lz4-frame.ts'
 import { compressionOf } from '../../../engine/format/sys-flag.ts'
 import { ClientError } from './client-error.ts'
+import { importExternal } from './external-package.ts'
 import { decompressZstd } from './zstd.ts'
 
 /** Inflating a smaller body on the event loop costs less than handing it to another thread. */
@@ -44,7 +46,7 @@ export async function decompress(body: Buffer, sysFlag: number): Promise<Buffer>
         return unreachable(compression)
     }
   } catch (error) {
-    if (error instanceof ClientError) throw error
+    if (error instanceof ClientError && error.code === 'CLIENT_BODY_UNREADABLE') throw error
     const message = `${compression} body cannot be read: ${describeError(error)}`
     throw new ClientError('CLIENT_BODY_UNREADABLE', message, { cause: error })
   }
@@ -52,6 +54,12 @@ export async function decompress(body: Buffer, sysFlag: number): Promise<Buffer>
 
 /** Loads the native module on first use. */
 async function decompressLz4(body: Buffer): Promise<Buffer> {
-  const { decompressFrame } = await import('lz4-napi')
+  // The library has no limit of its own.
+  const bound = lz4ContentBound(body)
+  if (bound === undefined) throw new Error('it is not a whole frame')
+  if (bound > BODY_BYTES_MAX) {
+    throw new Error(`it may hold ${bound} bytes, at most ${BODY_BYTES_MAX} are allowed`)
+  }
+  const { decompressFrame } = await importExternal('lz4-napi')
   return decompressFrame(body)
 }

@@ -7,10 +7,11 @@ import {
   createBatchMessageView,
   readBatchMessage,
 } from '../../../engine/format/batch-format.ts'
-import { KEY_SEPARATOR, PropertyName } from '../../../engine/format/message-const.ts'
+import { PropertyName } from '../../../engine/format/message-const.ts'
 import { INNER_BATCH_FLAG, NEED_UNWRAP_FLAG } from '../../../engine/format/sys-flag.ts'
 import type { ReceivedMessage } from './message.ts'
 import { PropertyReader } from './property-reader.ts'
+import { keysIn } from './received-records.ts'
 
 const INNER_BATCH_FLAGS = INNER_BATCH_FLAG | NEED_UNWRAP_FLAG
 const VIEW = createBatchMessageView()
@@ -44,14 +45,13 @@ function messageOf(
   reader: PropertyReader,
 ): ReceivedMessage {
   const properties = reader.read(VIEW.propertiesStart, VIEW.propertiesEnd)
-  const keys = properties.get(PropertyName.KEYS)?.split(KEY_SEPARATOR) ?? []
   return {
     ...batch,
     queueOffset,
     messageId: properties.get(PropertyName.UNIQ_CLIENT_MESSAGE_ID_KEYIDX) ?? batch.offsetMessageId,
     body: batch.body.subarray(VIEW.bodyStart, VIEW.bodyEnd),
     tags: properties.get(PropertyName.TAGS),
-    keys: keys.filter((key) => key !== ''),
+    keys: keysIn(properties),
     properties,
     flag: VIEW.flag,
   }

@@ -10,11 +10,11 @@ export interface Message {
   readonly tags?: string | undefined
   /** One key, or several, to find the message by. A key holds no space. @default none */
   readonly keys?: string | readonly string[] | undefined
-  /** Properties of the application. Names that RocketMQ uses itself are refused. @default none */
+  /** Properties of the application. Names that RocketMQ uses itself are rejected. @default none */
   readonly properties?: Readonly<Record<string, string>> | undefined
   /** Number for the application's own use, 32 bits. @default 0 */
   readonly flag?: number | undefined
-  /** Whether the broker answers only when the message is as safe as its settings demand: flushed,
+  /** Whether the broker responds only when the message is as safe as its settings demand: flushed,
    *  replicated. @default true */
   readonly waitForStore?: boolean | undefined
   /** Level in the broker's table of delays: 1 is the shortest, 1 s by default.

@@ -87,6 +87,15 @@ export async function decodeRecords(
   return pulled
 }
 
+/**
+ * Drops the decoded form of messages that are consumed. While they waited, they may have reached
+ * the old generation, which would keep the decoded objects alive until the next full garbage
+ * collection.
+ */
+export function releaseDecoded(messages: readonly PulledMessage[]): void {
+  for (const pulled of messages) if (pulled instanceof PulledRecord) pulled.release()
+}
+
 /** A message that is decoded on first access. */
 class PulledRecord implements PulledMessage {
   readonly queueOffset: number
@@ -117,6 +126,10 @@ class PulledRecord implements PulledMessage {
 
   get failure(): undefined {
     return undefined
+  }
+
+  release(): void {
+    this.#message = undefined
   }
 }
 

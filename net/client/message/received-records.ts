@@ -7,25 +7,24 @@ import {
   RecordVerdict,
   readRecord,
 } from '../../../engine/format/record-decoder.ts'
-import { RepeatedText } from '../../../engine/format/repeated-text.ts'
 import type { ReceivedMessage } from './message.ts'
 import type { MessageQueue } from './message-queue.ts'
 import { PropertyReader } from './property-reader.ts'
 import { isRetryTopic } from './resource-name.ts'
+import { TextCache } from './text-cache.ts'
 
 const NO_KEYS: readonly string[] = Object.freeze([])
 const STRUCTURE_ONLY = Object.freeze({ checkCrc: false })
 /** Reused for every record. */
 const VIEW = createRecordView()
+const TOPICS = new TextCache()
+const HOSTS = new TextCache(formatHost)
 
-/** Makes messages of the records of one response, and shares the texts that they have in common. */
+/** Makes messages of the records of one response. */
 export class ReceivedRecords {
   readonly #buffer: Buffer
   readonly #queueOf: (topic: string, queueId: number) => MessageQueue
   readonly #properties: PropertyReader
-  readonly #topic = new RepeatedText((buffer, start, end) => buffer.toString('utf8', start, end))
-  readonly #bornHost = new RepeatedText(formatHost)
-  readonly #storeHost = new RepeatedText(formatHost)
 
   constructor(buffer: Buffer, queueOf: (topic: string, queueId: number) => MessageQueue) {
     this.#buffer = buffer
@@ -40,9 +39,8 @@ export class ReceivedRecords {
     assert(verdict === RecordVerdict.WHOLE, 'the record was checked before')
     const { physicalOffset, storeHostEnd, storeHostStart } = VIEW
     const properties = this.#properties.read(VIEW.propertiesStart, VIEW.propertiesEnd)
-    const topic = this.#topic.read(buffer, VIEW.topicStart, VIEW.topicEnd)
+    const topic = TOPICS.read(buffer, VIEW.topicStart, VIEW.topicEnd)
     const origin = isRetryTopic(topic) ? properties.get(PropertyName.RETRY_TOPIC) : undefined
-    const keys = properties.get(PropertyName.KEYS)
     const offsetMessageId = offsetMessageIdOf(buffer, storeHostStart, storeHostEnd, physicalOffset)
     return {
       topic: origin ?? topic,
@@ -52,15 +50,24 @@ export class ReceivedRecords {
       offsetMessageId,
       body: buffer.subarray(VIEW.bodyStart, VIEW.bodyEnd),
       tags: properties.get(PropertyName.TAGS),
-      keys: keys === undefined ? NO_KEYS : keys.split(KEY_SEPARATOR).filter((key) => key !== ''),
+      keys: keysIn(properties),
       properties,
       flag: VIEW.flag,
       reconsumeTimes: VIEW.reconsumeTimes,
       bornTimestampMs: VIEW.bornTimestampMs,
-      bornHost: this.#bornHost.read(buffer, VIEW.bornHostStart, VIEW.bornHostEnd),
+      bornHost: HOSTS.read(buffer, VIEW.bornHostStart, VIEW.bornHostEnd),
       storeTimestampMs: VIEW.storeTimestampMs,
-      storeHost: this.#storeHost.read(buffer, storeHostStart, storeHostEnd),
+      storeHost: HOSTS.read(buffer, storeHostStart, storeHostEnd),
       physicalOffset,
     }
   }
+}
+
+/** The keys of a message with these properties. */
+export function keysIn(properties: ReadonlyMap<string, string>): readonly string[] {
+  const keys = properties.get(PropertyName.KEYS)
+  if (keys === undefined) return NO_KEYS
+  // Most messages have one key, and `split` is slow.
+  if (!keys.includes(KEY_SEPARATOR)) return [keys]
+  return keys.split(KEY_SEPARATOR).filter((key) => key !== '')
 }

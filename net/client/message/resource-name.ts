@@ -46,6 +46,7 @@ export function isRetryTopic(topic: string): boolean {
 }
 
 function checkName(kind: string, name: string, max: number, code: ClientErrorCode): void {
+  if (typeof name === 'string' && name.length <= max && ALLOWED.test(name)) return
   if (typeof name !== 'string' || name.trim() === '') {
     throw new ClientError(code, `the ${kind} is empty`)
   }
@@ -55,6 +56,5 @@ function checkName(kind: string, name: string, max: number, code: ClientErrorCod
       `the ${kind} has ${name.length} characters, at most ${max}: ${name}`,
     )
   }
-  if (ALLOWED.test(name)) return
   throw new ClientError(code, `the ${kind} ${name} holds characters outside of a-z A-Z 0-9 _ - | %`)
 }

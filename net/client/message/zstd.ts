@@ -5,6 +5,7 @@
 
 import * as zlib from 'node:zlib'
 import { zstdContentBound } from '../../../engine/format/zstd-frame.ts'
+import { importExternal } from './external-package.ts'
 
 /** Parts of node:zlib that the types of Node 20 lack. */
 interface ZstdOfNode {
@@ -54,7 +55,7 @@ export async function decompressByWasm(body: Buffer, bytesMax: number): Promise<
 }
 
 async function loadWasm(): Promise<ZstdOfWasm> {
-  loading ??= import('@bokuweb/zstd-wasm').then(async (wasm) => {
+  loading ??= importExternal('@bokuweb/zstd-wasm').then(async (wasm) => {
     await wasm.init()
     return wasm
   })

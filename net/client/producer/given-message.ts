@@ -3,11 +3,13 @@
  * message, so that an application can pass one on as it is.
  */
 
+import { types } from 'node:util'
 import { PropertyName, RESERVED_PROPERTY_NAMES } from '../../../engine/format/message-const.ts'
-import { describeGiven, entriesOf, itemsOf } from '../instance/given-values.ts'
+import { checkedQueue, checkedTimeoutMs } from '../instance/arguments.ts'
+import { describeGiven, entriesOf, isFlag, itemsOf } from '../instance/given-values.ts'
 import { invalidOption, requireOptions } from '../instance/option-merge.ts'
-import { ClientError } from '../message/client-error.ts'
 import type { Message, SendableMessage, SendOptions } from '../message/message.ts'
+import { illegalMessage } from './illegal-message.ts'
 
 /** Properties that clients and brokers add. A received message has at least two: brokers add
  *  none to the messages of a batch, and some clients add only the id. */
@@ -20,19 +22,20 @@ const STORED_PROPERTY_NAMES = [
 
 /**
  * Converts `given` into a message with properties as a record, and keys as text or an array.
- * @throws {ClientError} `CLIENT_MESSAGE_ILLEGAL` when they are of another kind
+ * @throws {ClientError} `CLIENT_MESSAGE_ILLEGAL` when a field is of another kind
  */
 export function toMessage(given: SendableMessage): Message {
   if (typeof given !== 'object' || given === null) {
-    throw illegal(`${describeGiven(given)} is no message`)
+    throw illegalMessage(`${describeGiven(given)} is no message`)
   }
+  checkKinds(given)
   const { keys, properties } = given
   const isUsual = keys === undefined || typeof keys === 'string' || Array.isArray(keys)
   const message = (isUsual ? given : { ...given, keys: listOfKeys(keys) }) as Message
   if (properties === undefined || isPlainRecord(properties)) return message
   const entries = entriesOf(properties)
   if (entries === undefined) {
-    throw illegal(`the properties are ${describeGiven(properties)}, not a record or a Map`)
+    throw illegalMessage(`the properties are ${describeGiven(properties)}, not a record or a Map`)
   }
   const byName = new Map(entries) as ReadonlyMap<string, string>
   const isStored = STORED_PROPERTY_NAMES.filter((name) => byName.has(name)).length > 1
@@ -40,9 +43,21 @@ export function toMessage(given: SendableMessage): Message {
   return { ...message, properties: Object.fromEntries(byName) }
 }
 
+function checkKinds({ body, topic, waitForStore }: SendableMessage): void {
+  if (typeof topic !== 'string')
+    throw illegalMessage(`the topic is ${describeGiven(topic)}, not text`)
+  if (typeof body !== 'string' && !types.isUint8Array(body)) {
+    throw illegalMessage(`the body is ${describeGiven(body)}, neither a Uint8Array nor text`)
+  }
+  if (!isFlag(waitForStore ?? true)) {
+    throw illegalMessage(`waitForStore is ${describeGiven(waitForStore)}, neither true nor false`)
+  }
+}
+
 function listOfKeys(keys: unknown): readonly string[] {
   const items = itemsOf(keys)
-  if (items === undefined) throw illegal(`the keys are ${describeGiven(keys)}, not text or a list`)
+  if (items === undefined)
+    throw illegalMessage(`the keys are ${describeGiven(keys)}, not text or a list`)
   return items as readonly string[]
 }
 
@@ -70,14 +85,16 @@ function isPlainRecord(properties: object | null): boolean {
   return !Object.hasOwn(properties, PropertyName.UNIQ_CLIENT_MESSAGE_ID_KEYIDX)
 }
 
-/** @throws {ClientError} `CLIENT_OPTION_INVALID` unless `options` are options with a valid time */
+/** @throws {ClientError} `CLIENT_OPTION_INVALID`, `CLIENT_MESSAGE_ILLEGAL` for the sharding key */
 export function checkSendOptions(options: SendOptions): void {
   requireOptions(options)
-  const timeoutMs: unknown = options.timeoutMs
-  if (timeoutMs === undefined || (typeof timeoutMs === 'number' && !Number.isNaN(timeoutMs))) return
-  throw invalidOption('timeoutMs', timeoutMs)
-}
-
-function illegal(why: string): ClientError {
-  return new ClientError('CLIENT_MESSAGE_ILLEGAL', `message cannot be sent: ${why}`)
+  const { queue, selector, shardingKey, timeoutMs } = options
+  if (timeoutMs !== undefined) checkedTimeoutMs(timeoutMs)
+  if (queue !== undefined) checkedQueue(queue)
+  if (selector !== undefined && typeof selector !== 'function') {
+    throw invalidOption('selector', selector, 'a function')
+  }
+  if (shardingKey !== undefined && typeof shardingKey !== 'string') {
+    throw illegalMessage(`the sharding key is ${describeGiven(shardingKey)}, not text`)
+  }
 }

@@ -79,12 +79,13 @@ export class MessageSender {
    *   `CLIENT_REQUEST_REFUSED`, `CLIENT_RESPONSE_INVALID`, `CLIENT_TIMEOUT`, `CLIENT_CLOSED`
    */
   sendTo(queue: MessageQueue, message: OutgoingMessage, timeoutMs: number): Promise<SendResult> {
+    this.#instance.routes.noteSend(queue.topic)
     return new Promise((stored, failed) => {
       this.#pinned.start({ queue, message, timeoutMs, stored, failed })
     })
   }
 
-  /** Sends `message` to `queue` and does not wait for an answer. @throws as {@link sendTo} */
+  /** Sends `message` to `queue` and does not wait for a response. @throws as {@link sendTo} */
   sendOnewayTo(queue: MessageQueue, message: OutgoingMessage): Promise<void> {
     return this.#attempts.startOneway(queue, message)
   }
@@ -117,7 +118,8 @@ export class MessageSender {
     })
   }
 
-  async #connect({ brokerName }: MessageQueue): Promise<void> {
+  async #connect({ brokerName, topic }: MessageQueue): Promise<void> {
+    this.#instance.routes.noteSend(topic)
     this.#instance.masterSearch.seek(brokerName)
     await this.#instance.brokers.register(masterAddressOf(this.#instance.routes, brokerName))
   }

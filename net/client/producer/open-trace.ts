@@ -27,10 +27,12 @@ let dispatcherCount = 0
 export function openTrace(owner: TraceOwner, client: ClientConfig): TraceDispatcher {
   dispatcherCount += 1
   const name = owner.group.slice(0, OWNER_CHARACTERS_MAX)
-  const { clientIp, logger, nameServers, namespaceV2, requestTimeoutMs } = client
+  const { clientIp, credentials, logger, nameServers, namespaceV2, requestTimeoutMs, tls } = client
   const topic = client.customizedTraceTopic
   const config = parseProducerOptions({
     nameServers,
+    credentials,
+    tls,
     clientIp,
     logger,
     namespaceV2,

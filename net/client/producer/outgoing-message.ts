@@ -4,20 +4,20 @@
  */
 
 import { type BatchMessage, encodeBatchMessage } from '../../../engine/format/batch-format.ts'
-import {
-  KEY_SEPARATOR,
-  PropertyName,
-  RESERVED_PROPERTY_NAMES,
-} from '../../../engine/format/message-const.ts'
+import { KEY_SEPARATOR, PropertyName } from '../../../engine/format/message-const.ts'
 import type { UniqueMessageIds } from '../../../engine/format/message-id.ts'
-import { propertiesToString } from '../../../engine/format/properties-codec.ts'
-import { describeGiven } from '../instance/given-values.ts'
-import { ClientError } from '../message/client-error.ts'
+import {
+  propertiesFromString,
+  propertiesToString,
+} from '../../../engine/format/properties-codec.ts'
+import { describeGiven, isInt32 } from '../instance/given-values.ts'
 import { compressBody, needsCompression } from '../message/compress.ts'
 import type { Message } from '../message/message.ts'
 import { wrapNamespace } from '../message/namespace.ts'
 import { checkSendTopic, isRetryTopic } from '../message/resource-name.ts'
-import { deliveryProperty, isDelayed } from './delivery-time.ts'
+import { isDelayed } from './delivery-time.ts'
+import { illegalMessage } from './illegal-message.ts'
+import { keysOf, propertiesOf } from './outgoing-properties.ts'
 import type { ProducerConfig } from './producer-options.ts'
 import { REPLY_TYPE } from './request-reply.ts'
 import { systemPropertiesOf } from './system-properties.ts'
@@ -65,23 +65,22 @@ export function prepareMessage(
   config: ProducerConfig,
 ): OutgoingMessage | Promise<OutgoingMessage> {
   const body = checkedBody(message, config)
-  const properties = propertiesOf(message, shardingKey, ids, config)
-  const flag = checkedFlag(message)
-  const messageIds = [properties.get(PropertyName.UNIQ_CLIENT_MESSAGE_ID_KEYIDX)!]
-  const text = textOf(properties)
-  const isReply = properties.get(PropertyName.MESSAGE_TYPE) === REPLY_TYPE
+  const { namespace } = config
+  const messageId = ids.next()
+  const properties = propertiesOf(message, { messageId, shardingKey, namespace })
+  const system = systemPropertiesOf(message)
   const outgoing: OutgoingMessage = {
-    topic: wrapNamespace(config.namespace, message.topic),
+    topic: wrapNamespace(namespace, message.topic),
     body,
     sysFlag: 0,
-    flag,
-    properties: text,
-    messageIds,
+    flag: checkedFlag(message),
+    properties,
+    messageIds: [messageId],
     isBatch: false,
-    isReply,
+    isReply: system.get(PropertyName.MESSAGE_TYPE) === REPLY_TYPE,
     source: [message],
     isDelayed: isDelayed(message),
-    renewId: properties.has(PropertyName.TRANSACTION_PREPARED)
+    renewId: system.has(PropertyName.TRANSACTION_PREPARED)
       ? () => withNewId(properties, ids)
       : undefined,
   }
@@ -93,12 +92,12 @@ export function prepareMessage(
  * local transaction knows. So the answer to a question about them is to drop them.
  */
 function withNewId(
-  properties: Map<string, string>,
+  text: string,
   ids: MessageIds,
 ): Pick<OutgoingMessage, 'properties' | 'messageIds'> {
   const id = ids.next()
-  properties.set(PropertyName.UNIQ_CLIENT_MESSAGE_ID_KEYIDX, id)
-  return { properties: textOf(properties), messageIds: [id] }
+  const properties = propertiesFromString(text).set(PropertyName.UNIQ_CLIENT_MESSAGE_ID_KEYIDX, id)
+  return { properties: propertiesToString(properties), messageIds: [id] }
 }
 
 async function packed(message: OutgoingMessage, config: ProducerConfig): Promise<OutgoingMessage> {
@@ -125,16 +124,17 @@ export function prepareBatchEntries(
   config: ProducerConfig,
 ): readonly BatchEntry[] {
   const [first] = messages
-  if (first === undefined) throw illegal('the batch is empty')
+  if (first === undefined) throw illegalMessage('the batch is empty')
   checkBatch(first, messages)
+  const { namespace } = config
   return messages.map((message) => {
     const body = checkedBody(message, config)
-    const properties = propertiesOf(message, undefined, ids, config)
-    textOf(properties)
+    const messageId = ids.next()
+    const text = propertiesOf(message, { messageId, shardingKey: undefined, namespace })
+    const properties = propertiesFromString(text)
     const bytes = encodeEntry({ flag: checkedFlag(message), body, properties })
     checkSize(bytes.length, config)
-    const messageId = properties.get(PropertyName.UNIQ_CLIENT_MESSAGE_ID_KEYIDX)!
-    const topic = wrapNamespace(config.namespace, message.topic)
+    const topic = wrapNamespace(namespace, message.topic)
     return { message, topic, messageId, bytes }
   })
 }
@@ -146,7 +146,7 @@ export function batchOf(entries: readonly BatchEntry[]): OutgoingMessage {
     body: Buffer.concat(entries.map(({ bytes }) => bytes)),
     sysFlag: 0,
     flag: 0,
-    properties: textOf(batchProperties(entries)),
+    properties: propertiesToString(batchProperties(entries)),
     messageIds: entries.map(({ messageId }) => messageId),
     isBatch: true,
     source: entries.map(({ message }) => message),
@@ -160,15 +160,16 @@ export function batchOf(entries: readonly BatchEntry[]): OutgoingMessage {
  */
 function batchProperties(entries: readonly BatchEntry[]): Map<string, string> {
   const { message: first, messageId } = entries[0]!
-  const { tags = '', waitForStore = true } = first
+  const tags = first.tags ?? ''
   const properties = new Map<string, string>([
     [PropertyName.UNIQ_CLIENT_MESSAGE_ID_KEYIDX, messageId],
-    [PropertyName.WAIT_STORE_MSG_OK, String(waitForStore)],
+    [PropertyName.WAIT_STORE_MSG_OK, String(first.waitForStore ?? true)],
   ])
   const isTagged = tags !== '' && entries.every(({ message }) => message.tags === tags)
   if (isTagged) properties.set(PropertyName.TAGS, tags)
   const keys = new Set<string>()
-  for (const { message } of entries) if (message.keys !== undefined) keys.add(keysOf(message))
+  for (const { message } of entries) keys.add(keysOf(message))
+  keys.delete('')
   const text = [...keys].join(KEY_SEPARATOR)
   if (text !== '' && text.length <= BATCH_KEYS_LENGTH_MAX) properties.set(PropertyName.KEYS, text)
   return properties
@@ -176,12 +177,12 @@ function batchProperties(entries: readonly BatchEntry[]): Map<string, string> {
 
 function checkBatch(first: Message, messages: readonly Message[]): void {
   for (const message of messages) {
-    if (isDelayed(message)) throw illegal('a batch cannot be delayed')
-    if (isRetryTopic(message.topic)) throw illegal('a batch cannot go to a retry topic')
+    if (isDelayed(message)) throw illegalMessage('a batch cannot be delayed')
+    if (isRetryTopic(message.topic)) throw illegalMessage('a batch cannot go to a retry topic')
     if (message.topic !== first.topic)
-      throw illegal('the messages of a batch have different topics')
+      throw illegalMessage('the messages of a batch have different topics')
     if ((message.waitForStore ?? true) !== (first.waitForStore ?? true)) {
-      throw illegal('the messages of a batch have different values of waitForStore')
+      throw illegalMessage('the messages of a batch have different values of waitForStore')
     }
   }
 }
@@ -189,106 +190,33 @@ function checkBatch(first: Message, messages: readonly Message[]): void {
 function checkedBody(message: Message, config: ProducerConfig): Buffer {
   checkSendTopic(wrapNamespace(config.namespace, message.topic))
   const body = toBuffer(message.body)
-  if (body.length === 0) throw illegal('the body is empty')
+  if (body.length === 0) throw illegalMessage('the body is empty')
   checkSize(body.length, config)
   return body
 }
 
 function toBuffer(body: Uint8Array | string): Buffer {
-  if (typeof body === 'string') return Buffer.from(body, 'utf8')
-  if (!(body instanceof Uint8Array)) throw illegal('the body is neither bytes nor text')
-  return Buffer.from(body.buffer, body.byteOffset, body.byteLength)
+  if (Buffer.isBuffer(body)) return body
+  if (typeof body !== 'string') return Buffer.from(body.buffer, body.byteOffset, body.byteLength)
+  return Buffer.from(body, 'utf8')
 }
 
 function checkSize(bodyBytes: number, config: ProducerConfig): void {
   if (bodyBytes <= config.messageBytesMax) return
-  throw illegal(`the body has ${bodyBytes} bytes, at most ${config.messageBytesMax}`)
+  throw illegalMessage(`the body has ${bodyBytes} bytes, at most ${config.messageBytesMax}`)
 }
 
 function checkedFlag(message: Message): number {
   const flag = message.flag ?? 0
-  if ((flag | 0) !== flag) throw illegal(`the flag ${flag} is not a 32-bit integer`)
+  if (!isInt32(flag))
+    throw illegalMessage(`the flag is ${describeGiven(flag)}, not a 32-bit integer`)
   return flag
-}
-
-function propertiesOf(
-  message: Message,
-  shardingKey: string | undefined,
-  ids: MessageIds,
-  { namespace }: ProducerConfig,
-): Map<string, string> {
-  const properties = new Map<string, string>()
-  const keys = keysOf(message)
-  if (keys !== '') properties.set(PropertyName.KEYS, keys)
-  properties.set(PropertyName.UNIQ_CLIENT_MESSAGE_ID_KEYIDX, ids.next())
-  properties.set(PropertyName.WAIT_STORE_MSG_OK, String(message.waitForStore ?? true))
-  const tags = message.tags ?? ''
-  checkText('tags', tags)
-  if (tags !== '') properties.set(PropertyName.TAGS, tags)
-  if (isDelayed(message)) properties.set(...deliveryProperty(message))
-  if (message.priority !== undefined) {
-    if ((message.priority | 0) !== message.priority || message.priority < 0) {
-      throw illegal(`the priority ${message.priority} is not a 32-bit integer from 0`)
-    }
-    properties.set(PropertyName.PRIORITY, String(message.priority))
-  }
-  if (shardingKey !== undefined) {
-    checkText('the sharding key', shardingKey)
-    properties.set(PropertyName.SHARDING_KEY, shardingKey)
-  }
-  if (message.properties !== undefined) {
-    for (const [name, value] of Object.entries(message.properties)) {
-      checkProperty(name, value)
-      properties.set(name, value)
-    }
-  }
-  if (namespace !== '') properties.set(PropertyName.INSTANCE_ID, namespace)
-  for (const [name, value] of systemPropertiesOf(message)) properties.set(name, value)
-  return properties
-}
-
-function keysOf(message: Message): string {
-  const { keys = '' } = message
-  if (typeof keys === 'string') return keys
-  for (const key of keys) {
-    if (typeof key !== 'string') throw illegal(`a key is ${describeGiven(key)}, not text`)
-    if (key === '' || key.includes(KEY_SEPARATOR)) {
-      throw illegal(`the key "${key}" is empty or holds a space`)
-    }
-  }
-  return keys.join(KEY_SEPARATOR)
-}
-
-function checkProperty(name: string, value: unknown): void {
-  if (RESERVED_PROPERTY_NAMES.has(name)) throw illegal(`the property name ${name} is reserved`)
-  if (typeof value !== 'string') {
-    throw illegal(`the property "${name}" is ${describeGiven(value)}, not text`)
-  }
-  if (name.trim() !== '' && value.trim() !== '') return
-  throw illegal(`the property "${name}" has no name or no value`)
-}
-
-function checkText(what: string, value: unknown): void {
-  if (typeof value === 'string') return
-  throw illegal(`${what} is ${describeGiven(value)}, not text`)
-}
-
-function textOf(properties: ReadonlyMap<string, string>): string {
-  try {
-    return propertiesToString(properties)
-  } catch (error) {
-    throw illegal('a property holds a reserved character', error)
-  }
 }
 
 function encodeEntry(message: BatchMessage): Buffer {
   try {
     return encodeBatchMessage(message)
   } catch (error) {
-    throw illegal('the properties of a message are too long', error)
+    throw illegalMessage('the properties of a message are too long', error)
   }
-}
-
-function illegal(why: string, cause?: unknown): ClientError {
-  return new ClientError('CLIENT_MESSAGE_ILLEGAL', `message cannot be sent: ${why}`, { cause })
 }

@@ -124,5 +124,5 @@ class Attempt implements AttemptListener {
 }
 
 function awayError({ brokerName }: MessageQueue): ClientError {
-  return new ClientError('CLIENT_BROKER_UNREACHABLE', `broker ${brokerName} is away`)
+  return new ClientError('CLIENT_BROKER_UNREACHABLE', `broker ${brokerName} is unreachable`)
 }

@@ -6,9 +6,11 @@ import {
   inNamespace,
   parseClientOptions,
 } from '../instance/client-options.ts'
+import { isInt32 } from '../instance/given-values.ts'
 import type { CheckForbiddenHook, SendHook } from '../instance/hooks.ts'
 import {
   type Filled,
+  INT32_MAX,
   invalidOption,
   requireHooks,
   requireInteger,
@@ -24,8 +26,8 @@ export interface ProducerOptions extends ClientOptions {
   /** Time limit for one send with all its retries, in milliseconds.
    *  @default 3000 (RocketMQ `sendMsgTimeout`) */
   readonly sendTimeoutMs?: number | undefined
-  /** Number of times that a failed send is tried again on other brokers. A message whose answer was
-   *  lost may then be stored twice. With 0, a send also fails at once while its broker is away.
+  /** Number of times that a failed send is tried again on other brokers. A lost response can then
+   *  cause a duplicate. With 0, a send also fails at once while its broker is unreachable.
    *  @default 2 (RocketMQ `retryTimesWhenSendFailed` and `retryTimesWhenSendAsyncFailed`) */
   readonly retryCountMax?: number | undefined
   /** Whether to try again when a message is stored with another status than `SEND_OK`. It is then
@@ -51,8 +53,8 @@ export interface ProducerOptions extends ClientOptions {
   /** Time for which a broker is avoided, for each of `latencyStepsMs`, in milliseconds.
    *  @default 0, 0, 2000, 5000, 6000, 10000, 30000 (RocketMQ `notAvailableDuration`) */
   readonly notAvailableMs?: readonly number[] | undefined
-  /** Whether to ask lost brokers if they are back, and to prefer slow brokers to lost ones until
-   *  then. Needs `sendLatencyFaultEnable`. @default false (RocketMQ `startDetectorEnable`) */
+  /** Whether to probe unreachable brokers, and to prefer slow brokers to them meanwhile.
+   *  Needs `sendLatencyFaultEnable`. @default false (RocketMQ `startDetectorEnable`) */
   readonly startDetectorEnable?: boolean | undefined
   /** Shortest time between two such requests to one broker, in milliseconds.
    *  @default 2000 (RocketMQ `detectInterval`) */
@@ -72,8 +74,8 @@ export interface ProducerOptions extends ClientOptions {
   /** Largest body, before compression, and largest request of a batch, in bytes. Brokers have a
    *  limit of their own. @default 4194304 (RocketMQ `maxMessageSize`) */
   readonly messageBytesMax?: number | undefined
-  /** Whether to collect single messages and send them as batches: more messages per second, later
-   *  answers. Messages with a selector, a sharding key, a delay or a `timeoutMs` of their own, or
+  /** Whether to collect single messages and send them as batches: higher throughput, higher
+   *  latency. Messages with a selector, a sharding key, a delay or a `timeoutMs` of their own, or
    *  with a body to compress, are sent alone. @default false (RocketMQ `autoBatch`) */
   readonly autoBatch?: boolean | undefined
   /** Longest time that a message waits for others, in milliseconds, at most 30000.
@@ -156,12 +158,15 @@ export function parseProducerOptions(options: ProducerOptions): ProducerConfig {
     'sendTimeoutMs',
     'compressFromBytes',
     'messageBytesMax',
-    'topicQueueCount',
     'detectIntervalMs',
     'detectTimeoutMs',
     'autoBatchTotalBytes',
   ])
+  requireInteger(config, 'topicQueueCount', 1, INT32_MAX)
   requireInteger(config, 'retryCountMax', 0)
+  if (!config.retryResponseCodes.every(isInt32)) {
+    throw invalidOption('retryResponseCodes', config.retryResponseCodes, 'a list of integers')
+  }
   requireInteger(config, 'attemptTimeoutMs', 0)
   requireInteger(config, 'sendsInFlightMax', 0)
   requireInteger(config, 'sendBytesInFlightMax', 0)

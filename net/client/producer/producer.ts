@@ -2,6 +2,7 @@ import { BackgroundLifecycle } from '../../../engine/base/background-lifecycle.t
 import type { UniqueMessageIds } from '../../../engine/format/message-id.ts'
 import type { RequestHandler } from '../../remoting/request-routes.ts'
 import { MessageQuery, type QueryOptions } from '../admin/message-query.ts'
+import { checkedQueue, checkedText, checkedTimeoutMs } from '../instance/arguments.ts'
 import { ClientInstance } from '../instance/client-instance.ts'
 import { listOf } from '../instance/option-merge.ts'
 import { PeriodicTask } from '../instance/periodic-task.ts'
@@ -157,8 +158,8 @@ export class Producer extends BackgroundLifecycle {
   }
 
   /**
-   * Sends a message without an answer from the broker, so the application never knows whether it is
-   * stored. Resolves when the request is on its way.
+   * Sends a message without a response from the broker, so the application never knows whether it
+   * is stored. Resolves when the request is on its way.
    * @throws {ClientError} as {@link send}, for failures before that
    */
   sendOneway(
@@ -184,7 +185,7 @@ export class Producer extends BackgroundLifecycle {
     return this.#track(() => {
       const given = listOf('messages', messages)
       return this.#sendBatch(
-        given.map((message) => this.#checked(message, options)),
+        Array.from(given, (message) => this.#checked(message, options)),
         options,
       )
     })
@@ -216,7 +217,7 @@ export class Producer extends BackgroundLifecycle {
    * @throws {ClientError} `CLIENT_TOPIC_NOT_FOUND`, and as any request
    */
   fetchQueues(topic: string): Promise<readonly MessageQueue[]> {
-    return this.#ask(() => this.#queues.queuesOf(topic))
+    return this.#ask(() => this.#queues.queuesOf(checkedText('topic', topic)))
   }
 
   /**
@@ -267,9 +268,9 @@ export class Producer extends BackgroundLifecycle {
 
   /**
    * Finds the messages of `topic` with this key, oldest first. Brokers that fail are skipped, with
-   * a warning, as long as one answers.
+   * a warning, as long as one responds.
    * @throws {ClientError} `CLIENT_TOPIC_NOT_FOUND`, `CLIENT_OPTION_INVALID`,
-   *   `CLIENT_BODY_UNREADABLE`, and as any request when no broker answers
+   *   `CLIENT_BODY_UNREADABLE`, and as any request when no broker responds
    */
   queryMessages(
     topic: string,
@@ -320,7 +321,7 @@ export class Producer extends BackgroundLifecycle {
     if (prepared instanceof Promise || isSelected(options)) {
       return this.#sendPrepared(prepared, message, options)
     }
-    return this.#sendTo(undefined, prepared, options.timeoutMs ?? this.#config.sendTimeoutMs)
+    return this.#sendTo(undefined, prepared, this.#timeoutOf(options))
   }
 
   async #sendPrepared(
@@ -329,7 +330,7 @@ export class Producer extends BackgroundLifecycle {
     options: SendOptions,
   ): Promise<SendResult> {
     const outgoing = await prepared
-    const { timeoutMs = this.#config.sendTimeoutMs } = options
+    const timeoutMs = this.#timeoutOf(options)
     const queue = isSelected(options)
       ? await this.#queues.select(message, options, timeoutMs)
       : undefined
@@ -361,7 +362,7 @@ export class Producer extends BackgroundLifecycle {
   }
 
   async #request(message: Message, options: RequestOptions): Promise<ReplyMessage> {
-    const timeoutMs = options.timeoutMs ?? this.#config.sendTimeoutMs
+    const timeoutMs = this.#timeoutOf(options)
     return this.#replies.ask(message, this.clientId, timeoutMs, async (request) => {
       // The reply may come through any broker of the topic, so all of them must know this client.
       const topic = wrapNamespace(this.#config.namespace, message.topic)
@@ -387,8 +388,8 @@ export class Producer extends BackgroundLifecycle {
     messages: readonly Message[],
     options: SendOptions,
   ): Promise<readonly BatchSendResult[]> {
-    const { messageBytesMax, sendTimeoutMs } = this.#config
-    const timeoutMs = options.timeoutMs ?? sendTimeoutMs
+    const { messageBytesMax } = this.#config
+    const timeoutMs = this.#timeoutOf(options)
     const entries = prepareBatchEntries(messages, this.#ids, this.#config)
     const queue = await this.#queues.select(messages[0]!, options, timeoutMs)
     return sendParts(splitBatch(entries, messageBytesMax), timeoutMs, (part, leftMs) =>
@@ -429,8 +430,12 @@ export class Producer extends BackgroundLifecycle {
     }
   }
 
+  #timeoutOf({ timeoutMs }: SendOptions): number {
+    return timeoutMs === undefined ? this.#config.sendTimeoutMs : checkedTimeoutMs(timeoutMs)
+  }
+
   #wrapped(queue: MessageQueue): MessageQueue {
-    return wrapQueue(this.#config.namespace, queue)
+    return wrapQueue(this.#config.namespace, checkedQueue(queue))
   }
 
   /** @throws {ClientError} `CLIENT_MESSAGE_ILLEGAL`, `CLIENT_OPTION_INVALID` */

@@ -9,14 +9,17 @@ import { type Deferred, deferred } from '../../../engine/base/deferred.ts'
 import { describeError } from '../../../engine/base/errors.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
+import { toError } from '../../../engine/base/realms.ts'
 import { KEY_SEPARATOR, PropertyName } from '../../../engine/format/message-const.ts'
 import { propertiesFromString } from '../../../engine/format/properties-codec.ts'
 import { decodeHeader } from '../../protocol/header-table.ts'
 import { ReplyMessageRequestHeader } from '../../protocol/reply-message.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
+import { replyTopicOf } from '../../protocol/system-topics.ts'
 import { createResponse, type RemotingCommand } from '../../remoting/remoting-command.ts'
 import type { RequestHandler } from '../../remoting/request-routes.ts'
+import { describeGiven } from '../instance/given-values.ts'
 import { ClientError } from '../message/client-error.ts'
 import { decompress } from '../message/decompress.ts'
 import type { Message, ReceivedMessage, SendOptions } from '../message/message.ts'
@@ -51,8 +54,6 @@ export interface ReplyMessage
 
 /** Value of the property MSG_TYPE in replies (Java: MixAll.REPLY_MESSAGE_FLAG). */
 export const REPLY_TYPE = 'reply'
-/** Java: MixAll.REPLY_TOPIC_POSTFIX. */
-const REPLY_TOPIC_SUFFIX = '_REPLY_TOPIC'
 /** Properties that a reply has from its request. */
 const CARRIED_PROPERTIES = [
   PropertyName.CORRELATION_ID,
@@ -70,6 +71,10 @@ export function createReply(
   request: Pick<ReceivedMessage, 'messageId' | 'properties'>,
   body: Uint8Array | string,
 ): Message {
+  if (typeof request?.properties?.get !== 'function') {
+    const message = `a reply needs a received message, not ${describeGiven(request)}`
+    throw new ClientError('CLIENT_MESSAGE_ILLEGAL', message)
+  }
   const { messageId, properties } = request
   const carried = CARRIED_PROPERTIES.flatMap((name) => {
     const value = properties.get(name)
@@ -81,7 +86,7 @@ export function createReply(
     const message = `${messageId} was not sent as a request: a reply needs its ${names}`
     throw new ClientError('CLIENT_MESSAGE_ILLEGAL', message)
   }
-  const reply: Message = { topic: cluster + REPLY_TOPIC_SUFFIX, body }
+  const reply: Message = { topic: replyTopicOf(cluster), body }
   return withSystemProperties(reply, [...carried, [PropertyName.MESSAGE_TYPE, REPLY_TYPE]])
 }
 
@@ -158,7 +163,7 @@ export class PendingReplies {
       waiting.resolve(replyOf(header, properties, body))
       return createResponse(push, ResponseCode.SUCCESS)
     } catch (error) {
-      waiting.reject(error instanceof Error ? error : new Error(String(error)))
+      waiting.reject(toError(error))
       this.#log.warn('unreadable', `reply ${correlationId}: ${describeError(error)}`)
       const remark = 'process reply message fail'
       return createResponse(push, ResponseCode.SYSTEM_ERROR, { remark })

@@ -102,7 +102,7 @@ export class SendAttempts {
     return isRefused && this.#instance.masterSearch.isOn(brokerName)
   }
 
-  /** Sends `message` to `queue` and does not wait for an answer. @throws {ClientError} */
+  /** Sends `message` to `queue` and does not wait for a response. @throws {ClientError} */
   async startOneway(queue: MessageQueue, message: OutgoingMessage): Promise<void> {
     const startedMs = this.#startMs()
     let context: SendContext | undefined
@@ -257,7 +257,7 @@ export class SendAttempts {
   }
 
   #requestOf(queue: MessageQueue, message: OutgoingMessage): RemotingCommand {
-    const extFieldsJson = this.#headers.write({
+    const header = {
       topic: message.topic,
       queueId: queue.queueId,
       sysFlag: message.sysFlag,
@@ -269,8 +269,8 @@ export class SendAttempts {
       batch: message.isBatch,
       maxReconsumeTimes: message.maxReconsumeTimes,
       bname: queue.brokerName,
-    })
-    return createRequest(codeOf(message), { extFieldsJson, body: message.body })
+    }
+    return createRequest(codeOf(message), this.#headers.write(header, message.body))
   }
 }
 

@@ -76,7 +76,7 @@ export class SendGate {
       const onTimeout = (): void => {
         this.#waiting.delete(waiter)
         const message = `${this.#count} sends of ${this.#bytes} bytes are in flight`
-        reject(new ClientError('CLIENT_TIMEOUT', `no room in ${timeoutMs} ms: ${message}`))
+        reject(new ClientError('CLIENT_TIMEOUT', `backpressure for ${timeoutMs} ms: ${message}`))
         // Later ones may be small enough for the room that there is.
         this.#letIn()
       }

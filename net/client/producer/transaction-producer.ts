@@ -36,14 +36,15 @@ import { type ProducerOptions, parseProducerOptions } from './producer-options.t
 import { warnUnknownOptions } from './unknown-fields.ts'
 
 /**
- * How a local transaction ended. With `unknown` the message waits, and the broker asks again later.
+ * How a local transaction ended. With `unknown` the message waits, and the broker checks again
+ * later.
  */
 export type TransactionDecision = 'commit' | 'rollback' | 'unknown'
 
 /** Options of a {@link TransactionProducer}. */
 export interface TransactionProducerOptions extends ProducerOptions {
-  /** Looks up how the local transaction of a message ended, by its `messageId`. The broker asks
-   *  about messages without a decision, for example those of a producer that died; any producer of
+  /** Looks up how the local transaction of a message ended, by its `messageId`. The broker checks
+   *  messages without a decision, for example those of a producer that died; any producer of
    *  the group may be asked. An error counts as `unknown`. */
   readonly checkTransaction: (
     message: ReceivedMessage,
@@ -105,7 +106,7 @@ export class TransactionProducer extends Producer {
   }
 
   /**
-   * Starts a producer. It connects to all brokers, because they may ask about earlier messages.
+   * Starts a producer. It connects to all brokers, because they may check earlier transactions.
    * @throws {ClientError} `CLIENT_OPTION_INVALID`
    */
   static override async start(options: TransactionProducerOptions): Promise<TransactionProducer> {
@@ -140,6 +141,9 @@ export class TransactionProducer extends Producer {
   ): Promise<TransactionResult> {
     const { track } = this.internals
     return track(async () => {
+      if (typeof localTransaction !== 'function') {
+        throw invalidOption('localTransaction', localTransaction, 'a function')
+      }
       let attemptId = ''
       const onId = (id: string): void => {
         this.#running.delete(attemptId)
@@ -201,7 +205,7 @@ export class TransactionProducer extends Producer {
     const sent = await sendWith(message, options, properties, onId)
     if (sent.status === 'SEND_OK') return sent
     await this.#end(sent, 'rollback')
-    const why = `the broker answered ${sent.status}: the local transaction was not run`
+    const why = `the broker responded with ${sent.status}: the local transaction was not run`
     const responseCode = ResponseCode[sent.status]
     throw new ClientError('CLIENT_REQUEST_REFUSED', why, { responseCode })
   }

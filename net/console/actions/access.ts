@@ -3,7 +3,7 @@ import { inParallel } from '../../client/admin/in-parallel.ts'
 import type { PolicyEntry, UserRow } from '../action-answers.ts'
 import type { Actions, Questions } from '../api.ts'
 import type { Input } from '../input.ts'
-import { invalid } from '../refusals.ts'
+import { invalid, notFound } from '../refusals.ts'
 import type { Workspace } from '../workspace.ts'
 
 const SUPER = 'Super'
@@ -26,7 +26,7 @@ export const accessActions: Actions = {
 async function users({ admin, watch }: Workspace): Promise<readonly UserRow[]> {
   await watch.start()
   const [broker] = watch.masters
-  if (broker === undefined) return []
+  if (broker === undefined) throw notFound('No master is registered.')
   const [known, acls] = await Promise.all([admin.access.users(broker), admin.access.acls(broker)])
   const bySubject = new Map(acls.map((acl) => [acl.subject, acl.policies]))
   const rows = known.map(({ userStatus, username = '', userType }): UserRow => {

@@ -62,12 +62,12 @@ async function resend(workspace: Workspace, input: Input): Promise<readonly Rese
   const group = input.text('group')
   const toOrigin = input.flag('toOrigin')
   const places = input.texts('places')
-  if (places.length > RESEND_MAX) throw invalid(`At most ${RESEND_MAX} at once, please.`)
+  if (places.length > RESEND_MAX) throw invalid(`Select at most ${RESEND_MAX} messages.`)
   const topic = DEAD_LETTER_PREFIX + group
   return inParallel(places, async (place): Promise<ResendOutcome> => {
     try {
       const message: ReceivedMessage | undefined = await messageAt(workspace.admin, topic, place)
-      if (message === undefined) return { place, error: 'it has expired' }
+      if (message === undefined) return { place, error: 'expired' }
       await workspace.deadLetterSender.send(message, group, toOrigin)
       return { place, error: null }
     } catch (error) {

@@ -1,17 +1,31 @@
-/** Messages that wait for their time, and transactions that wait for a decision. */
-import type { ClusterBroker } from '../../client/admin/index.ts'
+/** Lists, cancels and decides scheduled messages and undecided transactions. */
+import { describeError } from '../../../engine/base/errors.ts'
+import { isRefusal } from '../../client/admin/admin-calls.ts'
+import type { AdminClient, ClusterBroker } from '../../client/admin/index.ts'
 import { decideTransaction, listOpenTransactions } from '../../client/admin/open-transactions.ts'
 import { cancelWaitingMessage, listWaitingMessages } from '../../client/admin/waiting-messages.ts'
-import type { Pending, TimerRow, TransactionRow } from '../action-answers.ts'
+import { ResponseCode } from '../../protocol/response-code.ts'
+import type { Pending, PendingList, TimerRow, TransactionRow } from '../action-answers.ts'
 import type { Actions, Questions } from '../api.ts'
 import type { Input } from '../input.ts'
 import { notFound } from '../refusals.ts'
 import type { Workspace } from '../workspace.ts'
 
-const COUNT_MAX = 200
+interface PendingFilter {
+  readonly topic: string | undefined
+  /** A key or unique id. */
+  readonly key: string | undefined
+}
+
+const ROWS_MAX = 200
+/** A broker limits the work per request, so a page may be empty although more follow. */
+const PAGES_MAX = 8
 
 export const pendingQuestions: Questions = {
-  '/api/pending': (workspace, { query }) => pending(workspace, query.get('topic') || undefined),
+  '/api/pending': (workspace, { query }) => {
+    const filter = { topic: query.get('topic') || undefined, key: query.get('key') || undefined }
+    return pending(workspace, filter)
+  },
 }
 
 export const pendingActions: Actions = {
@@ -19,32 +33,94 @@ export const pendingActions: Actions = {
   decide: (workspace, input) => decide(workspace, input),
 }
 
-async function pending({ admin, watch }: Workspace, topic: string | undefined): Promise<Pending> {
+async function pending({ admin, watch }: Workspace, filter: PendingFilter): Promise<Pending> {
   await watch.start()
-  const timers: TimerRow[] = []
-  const transactions: TransactionRow[] = []
-  const unable: string[] = []
-  let hasMore = false
-  await Promise.all(
-    watch.masters.map(async (broker) => {
-      const header = { topic, maxNum: COUNT_MAX }
+  const unable: Pending['unable'][number][] = []
+  const { all } = watch.known
+  const names = new Set(all.map(({ broker }) => broker.brokerName))
+  const parts = await Promise.all(
+    [...names].map(async (brokerName) => {
+      const master = all.find(({ broker, isLive, isMaster }) => {
+        return isLive && isMaster && broker.brokerName === brokerName
+      })
       try {
-        const [waiting, open] = await Promise.all([
-          listWaitingMessages(admin, broker, header),
-          listOpenTransactions(admin, broker, header),
-        ])
-        timers.push(...waiting.messages.map((message) => timerRow(broker, message)))
-        transactions.push(...open.transactions.map((one) => transactionRow(broker, one)))
-        hasMore ||= waiting.next !== undefined || open.next !== undefined
-      } catch {
-        // Java's brokers do not know these requests. The page names them.
-        unable.push(broker.brokerName)
+        if (master !== undefined) return [await pendingOn(admin, master.broker, filter)]
+        unable.push({ brokerName, reason: 'it has no reachable master' })
+      } catch (error) {
+        const isJava = isRefusal(error, ResponseCode.REQUEST_CODE_NOT_SUPPORTED)
+        const reason = isJava ? "only Agena's brokers list pending messages" : describeError(error)
+        unable.push({ brokerName, reason })
       }
+      return []
     }),
   )
-  timers.sort((left, right) => left.deliverMs - right.deliverMs)
-  transactions.sort((left, right) => left.storedMs - right.storedMs)
-  return { timers, transactions, hasMore, unable }
+  const lists = parts.flat()
+  const storedMs = (row: TransactionRow): number => row.storedMs
+  return {
+    timers: merged(
+      lists.map(({ timers }) => timers),
+      ({ deliverMs }) => deliverMs,
+    ),
+    transactions: merged(
+      lists.map(({ transactions }) => transactions),
+      storedMs,
+    ),
+    abandoned: merged(
+      lists.map(({ abandoned }) => abandoned),
+      storedMs,
+    ),
+    unable,
+  }
+}
+
+async function pendingOn(
+  admin: AdminClient,
+  broker: ClusterBroker,
+  filter: PendingFilter,
+): Promise<Omit<Pending, 'unable'>> {
+  const header = { ...filter, maxNum: ROWS_MAX }
+  const transactionsOf = (isAbandoned: boolean): Promise<PendingList<TransactionRow>> =>
+    firstPages(async (position: number = 0) => {
+      const page = await listOpenTransactions(admin, broker, { ...header, isAbandoned, position })
+      // An older broker cannot list abandoned transactions, and responds with the open ones.
+      if (isAbandoned && page.isAbandoned !== true) return { rows: [], next: position }
+      return { rows: page.transactions.map((one) => transactionRow(broker, one)), next: page.next }
+    })
+  const [timers, transactions, abandoned] = await Promise.all([
+    firstPages(async (position?: string) => {
+      const { messages, next } = await listWaitingMessages(admin, broker, { ...header, position })
+      return { rows: messages.map((message) => timerRow(broker, message)), next }
+    }),
+    transactionsOf(false),
+    transactionsOf(true),
+  ])
+  return { timers, transactions, abandoned }
+}
+
+/** Reads until the list is complete, is long enough, or makes no progress. */
+async function firstPages<Row, Position>(
+  read: (position?: Position) => Promise<{ rows: readonly Row[]; next: Position | undefined }>,
+): Promise<PendingList<Row>> {
+  const rows: Row[] = []
+  let position: Position | undefined
+  for (let count = 0; count < PAGES_MAX && rows.length <= ROWS_MAX; count += 1) {
+    const page = await read(position)
+    rows.push(...page.rows)
+    if (page.next === undefined) return { rows, isCut: false }
+    if (page.next === position) break
+    position = page.next
+  }
+  return { rows, isCut: true }
+}
+
+/** The earliest rows of all brokers. */
+function merged<Row>(
+  lists: readonly PendingList<Row>[],
+  timeOf: (row: Row) => number,
+): PendingList<Row> {
+  const rows = lists.flatMap((list) => list.rows).sort((a, b) => timeOf(a) - timeOf(b))
+  const isCut = rows.length > ROWS_MAX || lists.some((list) => list.isCut)
+  return { rows: rows.slice(0, ROWS_MAX), isCut }
 }
 
 type Waiting = Awaited<ReturnType<typeof listWaitingMessages>>['messages'][number]
@@ -79,6 +155,6 @@ async function decide({ admin, watch }: Workspace, input: Input) {
 export function brokerIn({ watch }: Pick<Workspace, 'watch'>, input: Input): ClusterBroker {
   const name = input.text('brokerName')
   const broker = watch.brokerOf(name)
-  if (broker === undefined) throw notFound(`${name} has no master now.`)
+  if (broker === undefined) throw notFound(`${name} has no master.`)
   return broker
 }

@@ -6,7 +6,7 @@ import type { MoveOutcome, MovePreview, PositionHistory, QueueMove } from '../ac
 import type { Actions, Questions } from '../api.ts'
 import type { Input } from '../input.ts'
 import { invalid } from '../refusals.ts'
-import { shellWord } from '../shell-word.ts'
+import { shellWord } from '../text/shell-word.ts'
 import type { Workspace } from '../workspace.ts'
 
 /** Where to move: the first message, the end, or the first message of a time. */
@@ -43,7 +43,7 @@ async function preview({ admin }: Workspace, input: Input): Promise<MovePreview>
   const topic = input.text('topic')
   const target = targetIn(input)
   const { queues } = await admin.groups.progress(group, topic)
-  if (queues.length === 0) throw invalid(`${group} has consumed nothing of ${topic}.`)
+  if (queues.length === 0) throw invalid(`${group} has no offsets in ${topic}.`)
   const status = await admin.topics.status(topic)
   const moves = await inParallel(queues, async (queue): Promise<QueueMove> => {
     const { brokerName, brokerOffset, consumerOffset, queueId } = queue
@@ -102,7 +102,7 @@ async function move(
     try {
       const moved = await admin.offsets.set(broker, group, { topic, queueId }, to)
       if (moved === to) return { ...wanted, error: null }
-      const error = `${brokerName} moved it to ${moved} instead`
+      const error = `${brokerName} set the offset to ${moved} instead`
       return { ...wanted, error }
     } catch (error) {
       return { ...wanted, error: describeError(error) }

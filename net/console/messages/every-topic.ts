@@ -2,6 +2,7 @@
 import { parseOffsetMessageId } from '../../../engine/format/message-id.ts'
 import { inParallel } from '../../client/admin/in-parallel.ts'
 import type { AdminClient, BrokerAddress, ReceivedMessage } from '../../client/admin/index.ts'
+import { findByOffsetId } from '../../client/admin/message-query.ts'
 import { decodeRecords } from '../../client/message/pulled-messages.ts'
 import { encodeHeaderFields } from '../../protocol/header-table.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
@@ -9,31 +10,45 @@ import { ViewMessageRequestHeader } from '../../protocol/view-message.ts'
 import type { ClusterWatch } from '../watch/cluster-watch.ts'
 
 /** Each topic costs a look into the index of its brokers. */
-export const TOPICS_MAX = 1_000
+const TOPICS_MAX = 1_000
+/** Per topic and broker. Brokers return no more by default (`maxMsgsNumBatch`). */
+export const MATCHES_MAX = 64
 
 export interface TopicsQuery {
   readonly topics: readonly string[]
   readonly text: string
   /** Whether the text is a unique id, and not a key. */
   readonly isId: boolean
+  /** Latest store time of messages with a key. @default no limit */
+  readonly untilMs?: number | undefined
+}
+
+export interface TopicsResult {
+  readonly messages: readonly ReceivedMessage[]
+  /** Whether there may be more, because of a limit or a failed request. */
+  readonly isPartial: boolean
 }
 
 /** The messages with a key or unique id in any of these topics. */
 export async function findInTopics(
   admin: AdminClient,
-  { isId, text, topics }: TopicsQuery,
-): Promise<readonly ReceivedMessage[]> {
+  { isId, text, topics, untilMs }: TopicsQuery,
+): Promise<TopicsResult> {
+  let isPartial = topics.length > TOPICS_MAX
   const found = await inParallel(topics.slice(0, TOPICS_MAX), async (topic) => {
     try {
-      if (!isId) return await admin.messages.byKey(topic, text, { countMax: 8 })
-      const message = await admin.messages.byId(topic, text)
-      return message === undefined ? [] : [message]
+      if (isId) return (await admin.messages.byId(topic, text)) ?? []
+      const options = { countMax: MATCHES_MAX, toMs: untilMs }
+      const messages = await admin.messages.byKey(topic, text, options)
+      isPartial ||= messages.length >= MATCHES_MAX
+      return messages
     } catch {
-      // A topic may have gone meanwhile, and the others still count.
+      // The other topics still count, and the result says that it is incomplete.
+      isPartial = true
       return []
     }
   })
-  return found.flat()
+  return { messages: found.flat(), isPartial }
 }
 
 /** The message at the place that an offset message id names; undefined for any other id. */
@@ -43,17 +58,21 @@ export async function findByPlace(
   id: string,
 ): Promise<ReceivedMessage | undefined> {
   const place = parseOffsetMessageId(id)
-  const broker = watch.brokers.find(({ address }) => address === place?.storeHost)
-  if (place === undefined || broker === undefined) return undefined
-  return viewAt(admin, broker, place.physicalOffset)
+  if (place === undefined) return undefined
+  const offset = place.physicalOffset
+  return findByOffsetId(id, watch.brokers, async (broker) => {
+    const found = await viewAt(admin, broker, { offset })
+    // Only a request that names the topic leaves out the messages of a deleted one.
+    return found && viewAt(admin, broker, { offset, topic: found.topic })
+  })
 }
 
 async function viewAt(
   admin: AdminClient,
   broker: BrokerAddress,
-  offset: number,
+  header: { readonly offset: number; readonly topic?: string },
 ): Promise<ReceivedMessage | undefined> {
-  const extFields = encodeHeaderFields(ViewMessageRequestHeader, { offset })
+  const extFields = encodeHeaderFields(ViewMessageRequestHeader, header)
   try {
     const { body } = await admin.ask(broker, RequestCode.VIEW_MESSAGE_BY_ID, { extFields })
     const [first] = await decodeRecords(body, broker.brokerName)

@@ -3,7 +3,7 @@ import type { ReceivedMessage } from '../../client/admin/index.ts'
 import type { MessageRow } from '../message-answers.ts'
 
 const BODY_START = 160
-const UTF8 = new TextDecoder('utf-8', { fatal: true })
+const UTF8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 /** Characters that no text has. */
 // oxlint-disable-next-line no-control-regex
 const CONTROL = /[\u0000-\u0008\u000e-\u001f]/

@@ -10,6 +10,7 @@ import type { ClusterWatch } from '../watch/cluster-watch.ts'
 import type { GroupTrack } from '../watch/group-track.ts'
 import { hostOf } from '../watch/inspection.ts'
 import { isOfGroup } from '../watch/system-names.ts'
+import { MATCHES_MAX } from './every-topic.ts'
 
 /** With more groups, only these are asked for retries. */
 const GROUPS_MAX = 24
@@ -49,7 +50,7 @@ function birthOf(message: ReceivedMessage): MessageEvent[] {
     {
       timeMs: storeTimestampMs,
       kind: 'done',
-      says: [`Stored in queue ${queue.queueId} of ${queue.brokerName} as number ${queueOffset}`],
+      says: [`Stored in queue ${queue.queueId} of ${queue.brokerName} at offset ${queueOffset}`],
     },
   ]
 }
@@ -76,16 +77,17 @@ function consumption({ costMs, group, isSuccess, timestampMs }: MessageTrace): M
 }
 
 function deliveryTo(group: GroupTrack, { queue, queueOffset }: ReceivedMessage): MessageEvent {
-  const { consumerOffset = 0, pullOffset = 0 } = group.queueLike(queue)?.progress ?? {}
+  const track = group.queueLike(queue)
+  const { consumerOffset = 0, pullOffset = 0 } = track?.progress ?? {}
   const name = { text: group.name, to: groupPage(group.name) }
   if (consumerOffset > queueOffset) {
-    return { timeMs: null, kind: 'done', says: [name, ' is past it'] }
+    return { timeMs: null, kind: 'done', says: [name, ' has committed an offset past it'] }
   }
-  const before = queueOffset - consumerOffset
+  const before = queueOffset - Math.max(consumerOffset, track?.firstOffset ?? 0)
   const says =
     pullOffset > queueOffset
-      ? [name, ' has it, and is not done with it']
-      : [name, before === 0 ? ' gets it next' : ` gets it after ${counted(before, 'other')}`]
+      ? [name, ' has received it and not committed it yet']
+      : [name, ` has not received it: ${counted(before, 'message')} ahead of it`]
   return { timeMs: null, kind: 'waits', says }
 }
 
@@ -96,32 +98,41 @@ async function retriesIn(
   messageId: string,
 ): Promise<MessageEvent[]> {
   const name = { text: group, to: groupPage(group) }
-  const [retry, dead] = await Promise.all(
-    [RETRY_PREFIX, DEAD_LETTER_PREFIX].map((prefix) => copyIn(admin, prefix + group, messageId)),
-  )
-  const events: MessageEvent[] = []
-  if (retry !== undefined) {
-    const { reconsumeTimes, storeTimestampMs } = retry
-    const says = [name, ` failed ${counted(reconsumeTimes, 'time')}, and got it again`]
-    events.push({ timeMs: storeTimestampMs, kind: 'failed', says })
+  const [retries, deadLetters] = await Promise.all([
+    copiesIn(admin, RETRY_PREFIX + group, messageId),
+    copiesIn(admin, DEAD_LETTER_PREFIX + group, messageId),
+  ])
+  const failed = ({ reconsumeTimes }: ReceivedMessage): string => {
+    return ` had failed ${counted(reconsumeTimes, 'time')}`
   }
-  if (dead !== undefined) {
-    const says = [name, ' gave up: it is a ', { text: 'dead letter', to: `/dead-letters/${group}` }]
-    events.push({ timeMs: dead.storeTimestampMs, kind: 'failed', says })
+  const queue = { text: 'dead-letter queue', to: `/dead-letters/${encodeURIComponent(group)}` }
+  const events = deadLetters.map((dead): MessageEvent => {
+    const says = ['Moved to the ', queue, ' after ', name, failed(dead)]
+    return { timeMs: dead.storeTimestampMs, kind: 'failed', says }
+  })
+  // Only the last of a series of retries is shown. A resent dead letter starts again at 0.
+  for (const [index, retry] of retries.entries()) {
+    const timeMs = retry.storeTimestampMs
+    if (retry.reconsumeTimes === 0) {
+      events.push({ timeMs, kind: 'done', says: ['Resent to ', name] })
+    } else if ((retries[index + 1]?.reconsumeTimes ?? 0) === 0) {
+      events.push({ timeMs, kind: 'failed', says: ['Retried after ', name, failed(retry)] })
+    }
   }
   return events
 }
 
-async function copyIn(
+/** The oldest first. */
+async function copiesIn(
   admin: AdminClient,
   topic: string,
   messageId: string,
-): Promise<ReceivedMessage | undefined> {
+): Promise<readonly ReceivedMessage[]> {
   try {
-    return await admin.messages.byId(topic, messageId)
+    return await admin.messages.byUniqueId(topic, messageId, { countMax: MATCHES_MAX })
   } catch {
     // A group without retries or dead letters has no topic for them.
-    return undefined
+    return []
   }
 }
 
@@ -144,6 +155,6 @@ async function waitingCopies(
   return lists.flat().map(({ deliverTimestamp, topic }) => ({
     timeMs: deliverTimestamp,
     kind: 'waits',
-    says: [`To be delivered to ${topic.replace(RETRY_PREFIX, 'the retries of ')}`],
+    says: [`Scheduled for ${topic.replace(RETRY_PREFIX, 'a retry by ')}`],
   }))
 }

@@ -34,7 +34,7 @@ export function App() {
   return (
     <>
       <a class="skip" href="#main">
-        To the content
+        Skip to content
       </a>
       <Rail place={address.path[0] ?? ''} about={about.value} />
       <main id="main" tabIndex={-1}>
@@ -63,7 +63,7 @@ function useTitle({ path }: Address): void {
   const first = now?.findings.find(({ isUrgent }) => isUrgent)
   const place = path.length === 0 ? '' : `${path.at(-1)} – `
   const verdict = first === undefined ? `${place}Agena` : `● ${plainText(first.says)}`
-  const title = lostSinceMs === undefined ? verdict : 'Agena does not answer'
+  const title = lostSinceMs === undefined ? verdict : 'Agena is not responding'
   useEffect(() => {
     document.title = title
     const icon = document.querySelector<HTMLLinkElement>('link[rel=icon]')

@@ -16,6 +16,11 @@ export function count(number: number): string {
   return number < 1e9 ? `${(number / 1e6).toFixed(1)} M` : `${(number / 1e9).toFixed(2)} G`
 }
 
+/** `0.25`, `500`, `12.5K`: for the axis of a chart. */
+export function compact(number: number): string {
+  return number.toLocaleString('en', { notation: 'compact', maximumSignificantDigits: 3 })
+}
+
 export function milliseconds(ms: number): string {
   if (ms >= 1000) return `${(ms / 1000).toFixed(1)} s`
   return `${ms < 10 ? ms.toFixed(2) : ms.toFixed(0)} ms`
@@ -32,11 +37,20 @@ export function bytes(size: number): string {
   return `${value < 10 && unit > 0 ? value.toFixed(1) : value.toFixed(0)} ${units[unit]}`
 }
 
+/** `14:02`. */
+export function timeOfDay(ms: number, withSeconds: boolean): string {
+  const seconds = withSeconds ? ({ second: '2-digit' } as const) : {}
+  return new Date(ms).toLocaleTimeString('en-GB', {
+    hour: '2-digit',
+    minute: '2-digit',
+    ...seconds,
+  })
+}
+
 /** `14:02`, with the date unless it is today. */
 export function clock(ms: number, withSeconds = false): string {
   const time = new Date(ms)
-  const seconds = withSeconds ? ({ second: '2-digit' } as const) : {}
-  const text = time.toLocaleTimeString('en-GB', { hour: '2-digit', minute: '2-digit', ...seconds })
+  const text = timeOfDay(ms, withSeconds)
   return time.toDateString() === new Date().toDateString() ? text : `${day(time)}, ${text}`
 }
 

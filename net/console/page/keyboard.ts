@@ -3,14 +3,14 @@ import { go } from './address.ts'
 
 /** Keys after `g`, and where they go. */
 export const PLACES = [
-  { key: 'n', to: '/', text: 'Now' },
-  { key: 'g', to: '/groups', text: 'Groups' },
+  { key: 'n', to: '/', text: 'Overview' },
+  { key: 'g', to: '/groups', text: 'Consumer groups' },
   { key: 't', to: '/topics', text: 'Topics' },
   { key: 'm', to: '/messages', text: 'Messages' },
   { key: 'd', to: '/dead-letters', text: 'Dead letters' },
   { key: 'p', to: '/pending', text: 'Pending' },
   { key: 'b', to: '/brokers', text: 'Brokers' },
-  { key: 'a', to: '/access', text: 'Access' },
+  { key: 'a', to: '/access', text: 'Access control' },
 ] as const
 
 const SECOND_KEY_MS = 1_500

@@ -42,12 +42,12 @@ export function post<T>(path: string, body: object): Promise<T> {
 async function request<T>(path: string, init: RequestInit): Promise<T> {
   const response = await fetch(path, init).catch((error: unknown) => {
     if (error instanceof DOMException) throw error
-    throw new RequestError(0, 'The console does not answer. Does its process still run?')
+    throw new RequestError(0, 'The console is not responding. Check that it is still running.')
   })
   const text = await response.text()
   if (response.ok) return JSON.parse(text) as T
   if (response.status === UNAUTHORIZED) dispatchEvent(new Event(SIGN_IN_EVENT))
-  throw new RequestError(response.status, messageIn(text) ?? `Answer ${response.status}.`)
+  throw new RequestError(response.status, messageIn(text) ?? `HTTP ${response.status}.`)
 }
 
 function messageIn(text: string): string | undefined {
@@ -68,7 +68,7 @@ export interface Answer<T> {
 
 /**
  * The answer to a `GET`, asked again `everyMs` after each answer while the page is visible. The
- * last value stays while the next one is loading.
+ * last value stays while the next one is loading, but not after a failure: it may be stale.
  */
 export function useAnswer<T>(path: string | undefined, everyMs = 0): Answer<T> {
   const [state, setState] = useState<{ path?: string; value?: T; error?: Error }>({})
@@ -85,7 +85,7 @@ export function useAnswer<T>(path: string | undefined, everyMs = 0): Answer<T> {
         if (!abort.signal.aborted) setState({ path, value })
       } catch (error) {
         if (abort.signal.aborted) return
-        setState((last) => ({ ...(last.path === path ? last : {}), path, error: error as Error }))
+        setState({ path, error: error as Error })
       }
       if (abort.signal.aborted) return
       setLoading(false)

@@ -1,16 +1,16 @@
 /** Lists groups, and shows one with its queues and consumers. */
 import type { ClusterBroker } from '../../client/admin/index.ts'
+import type { ClientConnection } from '../../protocol/connections.ts'
 import type { ConsumerRunningInfo } from '../../protocol/consumer-running-info.ts'
 import { compareQueues } from '../../protocol/message-queue.ts'
 import type { Questions } from '../api.ts'
 import type { ConsumerRow, ConsumerState, GroupDetail, QueueRow } from '../group-answers.ts'
 import { notFound } from '../refusals.ts'
 import { consumerName } from '../verdict/consumer-name.ts'
-import { groupFinding } from '../verdict/group-finding.ts'
 import { byTimeBehind, type ClusterWatch } from '../watch/cluster-watch.ts'
 import { type GroupMembers, groupMembers, memberThreads } from '../watch/group-members.ts'
 import type { GroupTrack } from '../watch/group-track.ts'
-import { hostOf, isSame } from '../watch/inspection.ts'
+import { hostOf, isSame, listsQueues } from '../watch/inspection.ts'
 import type { QueueTrack } from '../watch/queue-track.ts'
 import { isOfGroup } from '../watch/system-names.ts'
 import type { Workspace } from '../workspace.ts'
@@ -32,15 +32,16 @@ async function groupDetail(
 ): Promise<GroupDetail> {
   await watch.start()
   const group = watch.groupOf(name)
-  if (group === undefined) throw notFound(`No group ${name} has consumed anything.`)
+  if (group === undefined)
+    throw notFound(`No reachable broker has committed offsets of the group ${name}.`)
   const members = await answers.of(name, () => groupMembers(admin, brokersOf(watch, group), name))
   const infos = [...members.answers.values()].filter((answer) => typeof answer === 'object')
   const atMs = Date.now()
-  const facts = watch.late.isLate(name) ? watch.late.factsOf(group, atMs) : undefined
+  const findings = watch.findingsOf(group, atMs)
   const connections = [...members.connections.values()]
   return {
     row: watch.rowOf(group, atMs),
-    finding: facts === undefined ? null : (groupFinding(facts) ?? null),
+    finding: findings.find(({ isUrgent }) => isUrgent) ?? findings[0] ?? null,
     isOrderly: infos.some(({ properties }) => properties.get('PROP_CONSUMEORDERLY') === 'true'),
     isBroadcast: connections.some(({ messageModel }) => messageModel === 'BROADCASTING'),
     queues: group.queues.map((queue) => queueRow(queue, members, atMs)).sort(byPlace),
@@ -70,7 +71,7 @@ function queueRow(track: QueueTrack, { answers }: GroupMembers, atMs: number): Q
     brokerName,
     queueId,
     waitingCount,
-    behindMs: track.confirmedBehindMs(atMs) ?? track.behindMsMax(atMs),
+    behindMs: track.behindMs(atMs) ?? null,
     committed: consumerOffset,
     end: brokerOffset,
     clientId,
@@ -88,9 +89,7 @@ function byPlace(left: QueueRow, right: QueueRow): number {
 /** A consumer is connected to several brokers, and has one row. */
 function consumerRows({ answers, connections }: GroupMembers): readonly ConsumerRow[] {
   const clients = new Map(
-    [...connections.values()].flatMap(({ connectionSet }) =>
-      connectionSet.map((client) => [`${client.clientId} ${hostOf(client.clientAddr)}`, client]),
-    ),
+    [...connections.values()].flatMap(({ connectionSet }) => keyedClients(connectionSet)),
   )
   const hosts = [...clients.values()].map(({ clientAddr }) => ({ host: hostOf(clientAddr) }))
   const rows = [...clients.values()].map(({ clientAddr, clientId, language }): ConsumerRow => {
@@ -100,10 +99,21 @@ function consumerRows({ answers, connections }: GroupMembers): readonly Consumer
       name: consumerName({ clientId, host: hostOf(clientAddr) }, hosts),
       address: clientAddr,
       language,
+      isSilent: answer === 'silent',
       state: typeof answer === 'object' ? stateOf(answer) : null,
     }
   })
   return rows.sort((left, right) => (left.name < right.name ? -1 : 1))
+}
+
+/** Processes on one host can share a client id, so the key also counts them. */
+function keyedClients(clients: readonly ClientConnection[]): [string, ClientConnection][] {
+  const counts = new Map<string, number>()
+  return clients.map((client) => {
+    const key = `${client.clientId} ${hostOf(client.clientAddr)}`
+    counts.set(key, (counts.get(key) ?? 0) + 1)
+    return [`${key} ${counts.get(key)}`, client]
+  })
 }
 
 function stateOf(info: ConsumerRunningInfo): ConsumerState {
@@ -111,7 +121,7 @@ function stateOf(info: ConsumerRunningInfo): ConsumerState {
   return {
     version: info.properties.get('PROP_CLIENT_VERSION') ?? '',
     startedMs: Number(info.properties.get('PROP_CONSUMER_START_TIMESTAMP') ?? 0),
-    queueCount: info.mqTable.length + info.mqPopTable.length,
+    queueCount: listsQueues(info) ? info.mqTable.length : null,
     succeededPerSecond: statuses.reduce((sum, { consumeOKTPS }) => sum + consumeOKTPS, 0),
     failedPerSecond: statuses.reduce((sum, { consumeFailedTPS }) => sum + consumeFailedTPS, 0),
     callMs: Math.max(0, ...statuses.map(({ consumeRT }) => consumeRT)),

@@ -2,12 +2,12 @@
 import type { AdminClient, ReceivedMessage } from '../../client/admin/index.ts'
 import type { Questions } from '../api.ts'
 import type { MessageDetail, MessagePage, MessageRow } from '../message-answers.ts'
-import { findInTopics } from '../messages/every-topic.ts'
+import { findInTopics, MATCHES_MAX } from '../messages/every-topic.ts'
 import { bodyText, messageRow } from '../messages/message-rows.ts'
 import { newestFirst } from '../messages/newest-first.ts'
 import { timelineOf } from '../messages/timeline.ts'
 import { invalid, notFound } from '../refusals.ts'
-import { shellWord } from '../shell-word.ts'
+import { shellWord } from '../text/shell-word.ts'
 import type { Workspace } from '../workspace.ts'
 import { topicRows } from './topics.ts'
 
@@ -25,21 +25,24 @@ async function messagePage(
   query: URLSearchParams,
 ): Promise<MessagePage> {
   const key = query.get('key') ?? ''
+  const untilMs = Number(query.get('until') ?? 0) || undefined
   if (key !== '' && !query.get('topic')) {
     const topics = (await topicRows(admin, watch)).filter(({ kind }) => kind === 'own')
     const names = topics.map(({ name }) => name)
-    const found = await findInTopics(admin, { topics: names, text: key, isId: false })
-    return { messages: found.map(messageRow).sort(byTime), next: null, reachedMs: null }
+    const found = await findInTopics(admin, { topics: names, text: key, isId: false, untilMs })
+    const messages = found.messages.map(messageRow).sort(byTime)
+    return { messages, next: null, reachedMs: null, isPartial: found.isPartial }
   }
   const topic = requiredTopic(query)
   if (key !== '') {
-    const found = await admin.messages.byKey(topic, key, { countMax: 64 })
-    return { messages: found.map(messageRow).reverse(), next: null, reachedMs: null }
+    const found = await admin.messages.byKey(topic, key, { countMax: MATCHES_MAX, toMs: untilMs })
+    const isPartial = found.length >= MATCHES_MAX
+    return { messages: found.map(messageRow).reverse(), next: null, reachedMs: null, isPartial }
   }
   await watch.start()
   const { messages, next } = await newestFirst(admin, {
     topic,
-    untilMs: Number(query.get('until') ?? 0) || undefined,
+    untilMs,
     after: query.get('after') ?? undefined,
   })
   const last = messages.at(-1)
@@ -61,7 +64,7 @@ async function messageDetail(
   await watch.start()
   const message = await findMessage(admin, query)
   if (message === undefined) {
-    throw notFound('There is no such message. It may have expired, or belong to another topic.')
+    throw notFound('Message not found. It may have expired, or belong to another topic.')
   }
   const { body } = message
   return {
@@ -105,7 +108,7 @@ export async function messageAt(
   at: string,
 ): Promise<ReceivedMessage | undefined> {
   const place = PLACE.exec(at)
-  if (place === null) throw invalid('Give the id of a message, or its place.')
+  if (place === null) throw invalid('Specify a message id, or broker:queue:offset.')
   const [, brokerName = '', queueId, offset] = place
   const queue = { topic, brokerName, queueId: Number(queueId) }
   const { messages } = await admin.messages.read(queue, Number(offset))
@@ -114,6 +117,6 @@ export async function messageAt(
 
 function requiredTopic(query: URLSearchParams): string {
   const topic = query.get('topic') ?? ''
-  if (topic === '') throw invalid('Choose a topic first.')
+  if (topic === '') throw invalid('Select a topic first.')
   return topic
 }

@@ -64,9 +64,15 @@ async function messageHits(
   topics: readonly string[],
 ): Promise<readonly Hit[]> {
   const placed = await findByPlace(admin, watch, id)
-  const found =
-    placed === undefined ? await findInTopics(admin, { topics, text: id, isId: true }) : [placed]
-  return found.slice(0, HITS_MAX).map((message) => {
+  const { isPartial, messages } =
+    placed === undefined
+      ? await findInTopics(admin, { topics, text: id, isId: true })
+      : { messages: [placed], isPartial: false }
+  if (messages.length === 0 && isPartial) {
+    const text = 'Not found, but some topics were not searched'
+    return [{ kind: 'problem', text, detail: '', to: '/messages' }]
+  }
+  return messages.slice(0, HITS_MAX).map((message) => {
     const { bodyStart, place, topic } = messageRow(message)
     const to = `/messages?${String(new URLSearchParams({ topic, at: place }))}`
     return { kind: 'message', text: topic, detail: bodyStart, to }

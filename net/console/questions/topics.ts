@@ -64,7 +64,7 @@ function permissionText(permission: number): string {
   const isReadable = (permission & PERMISSION.READ) !== 0
   const isWritable = (permission & PERMISSION.WRITE) !== 0
   if (isReadable) return isWritable ? 'read and write' : 'read only'
-  return isWritable ? 'write only' : 'closed'
+  return isWritable ? 'write only' : 'none'
 }
 
 async function topicDetail({ admin, watch }: Workspace, name: string): Promise<TopicDetail> {

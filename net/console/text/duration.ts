@@ -5,6 +5,9 @@ const MINUTE_MS = 60 * SECOND_MS
 const HOUR_MS = 60 * MINUTE_MS
 const DAY_MS = 24 * HOUR_MS
 
+/** Consumers commit every few seconds, so a lag below this means that a group is up to date. */
+export const KEEPS_UP_MS = 15_000
+
 /** `96 s`, `14 min`, `2 h 05`, `3 d 4 h`. */
 export function shortDuration(ms: number): string {
   if (ms < 2 * MINUTE_MS) return `${Math.max(0, Math.round(ms / SECOND_MS))} s`
@@ -29,15 +32,6 @@ export function longDuration(ms: number): string {
 /** `1 queue`, `2 queues`, `1,204 messages`. */
 export function counted(count: number, noun: string): string {
   return `${wholeNumber(count)} ${noun}${count === 1 ? '' : 's'}`
-}
-
-/** `1 message waits`, `2 messages wait`. @param verbs for one, and for all other counts */
-export function countedWith(
-  count: number,
-  noun: string,
-  verbs: readonly [one: string, more: string],
-): string {
-  return `${counted(count, noun)} ${verbs[count === 1 ? 0 : 1]}`
 }
 
 /** `1,204,332`. */

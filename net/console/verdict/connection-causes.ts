@@ -1,5 +1,5 @@
 /** Causes that need no answer of a consumer. */
-import { countedWith } from '../text/duration.ts'
+import { counted } from '../text/duration.ts'
 import type { Cause } from './cause.ts'
 import type { GroupFacts, Inspection } from './group-facts.ts'
 
@@ -10,9 +10,9 @@ const switchedOff: Rule = ({ group }, { isEnabled }) =>
     ? undefined
     : {
         code: 'switched-off',
-        clause: ['consuming is switched off for this group'],
-        detail: ['Its setting consumeEnable is false, so brokers refuse its pulls.'],
-        steps: [{ text: 'Switch it on', to: `${groupPage(group)}?enable` }],
+        clause: ['consumption is disabled for this group'],
+        detail: ['consumeEnable is false, so brokers reject its pulls.'],
+        steps: [{ text: 'Enable consumption', to: `${groupPage(group)}?enable` }],
       }
 
 const topicNotReadable: Rule = ({ queue }, { isReadable }) =>
@@ -20,9 +20,9 @@ const topicNotReadable: Rule = ({ queue }, { isReadable }) =>
     ? undefined
     : {
         code: 'topic-not-readable',
-        clause: [`the permission of the topic on ${queue.brokerName} does not allow reading`],
+        clause: [`the topic has no read permission on ${queue.brokerName}`],
         detail: ['Producers may still be able to send to it.'],
-        steps: [{ text: 'Settings of the topic', to: topicPage(queue.topic) }],
+        steps: [{ text: 'Topic settings', to: topicPage(queue.topic) }],
       }
 
 /** Consumers behind a RocketMQ proxy may be unknown to the brokers, but then the group moves. */
@@ -30,9 +30,9 @@ const nobodyConnected: Rule = (facts, { consumers, otherBrokers }) => {
   if (consumers.length > 0 || otherBrokers.length > 0 || isMoving(facts)) return undefined
   return {
     code: 'nobody-connected',
-    clause: ['none of its consumers is connected'],
-    detail: [`${countedWith(facts.waitingCount, 'message', ['waits', 'wait'])} until one starts.`],
-    steps: [{ text: 'Nobody needs this group any more?', to: groupPage(facts.group) }],
+    clause: ['no consumer is connected'],
+    detail: [`The lag is ${counted(facts.waitingCount, 'message')}.`],
+    steps: [{ text: 'Delete the group if it is unused', to: groupPage(facts.group) }],
   }
 }
 
@@ -43,8 +43,8 @@ const notConnectedToBroker: Rule = (facts, { consumers, otherBrokers }) => {
     code: 'not-connected-to-broker',
     clause: [`its consumers are not connected to ${brokerName}`],
     detail: [
-      `They are connected to ${otherBrokers.join(', ')}. Perhaps they cannot reach the address ` +
-        `under which ${brokerName} is registered.`,
+      `They are connected to ${otherBrokers.join(', ')}. They may be unable to reach the ` +
+        `advertised address of ${brokerName}.`,
     ],
     steps: [{ text: `Address of ${brokerName}`, to: '/brokers' }],
   }

@@ -41,15 +41,15 @@ function silentConsumer(
   return {
     code: 'silent-consumer',
     clause: isOne
-      ? ['its consumer ', { text: name, to: consumerPage(group, first!) }, ' does not answer']
-      : [`${silent.length} of its ${consumers.length} consumers do not answer`],
+      ? ['its consumer ', { text: name, to: consumerPage(group, first!) }, ' is not responding']
+      : [`${silent.length} of its ${consumers.length} consumers are not responding`],
     detail: [
-      'It is connected, but did not answer for some seconds. ',
+      'It is connected, but the request for its status timed out. ',
       others > 0
-        ? `None of the others has queue ${queue.queueId}.`
-        : 'Its process may hang, or be stopped.',
+        ? `No other consumer is assigned queue ${queue.queueId}.`
+        : 'Its process may be hung or suspended.',
     ],
-    steps: [{ text: 'Its consumers', to: groupPage(group) }],
+    steps: [{ text: 'Consumers', to: groupPage(group) }],
   }
 }
 
@@ -62,8 +62,8 @@ function dividingQueues(
   if (ageMs > DIVIDING_MS) return undefined
   return {
     code: 'dividing-queues',
-    clause: [`its consumers are dividing the queues, since one joined ${longDuration(ageMs)} ago`],
-    detail: ['That takes up to 40 seconds.'],
+    clause: [`it is rebalancing after a consumer joined ${longDuration(ageMs)} ago`],
+    detail: ['A rebalance takes up to 40 seconds.'],
     steps: [],
   }
 }
@@ -81,7 +81,7 @@ function nobodySubscribes(
         : `none of its ${answers.length} consumers subscribes to this topic`,
     ],
     detail: [`They subscribe to ${topicsOf(answers).join(', ') || 'no topic'}.`],
-    steps: [{ text: 'Its consumers', to: groupPage(group) }],
+    steps: [{ text: 'Consumers', to: groupPage(group) }],
   }
 }
 
@@ -93,12 +93,12 @@ function subscriptionsDiffer(
   if (count === answers.length) return undefined
   return {
     code: 'subscriptions-differ',
-    clause: [`only ${count} of its ${answers.length} consumers subscribes to this topic`],
+    clause: [`this topic is subscribed by only ${count} of its ${answers.length} consumers`],
     detail: [
-      'The queues are divided among all consumers of a group, so all of them must subscribe to ' +
-        'the same topics. Use a group for each kind of consumer.',
+      'Queues are assigned across all consumers of a group, so all of them need the same ' +
+        'subscriptions. Use a separate group for each kind of consumer.',
     ],
-    steps: [{ text: 'Subscriptions of each', to: groupPage(group) }],
+    steps: [{ text: 'Subscriptions', to: groupPage(group) }],
   }
 }
 
@@ -111,9 +111,9 @@ function sameClientId(
   if (twice === undefined) return undefined
   return {
     code: 'same-client-id',
-    clause: ['two of its consumers have the same client id, so both take the same queues'],
-    detail: [`Both are ${twice}. Give each process an instance name of its own.`],
-    steps: [{ text: 'Its consumers', to: groupPage(group) }],
+    clause: ['two of its consumers have the same client id, so both are assigned the same queues'],
+    detail: [`Both are ${twice}. Give each process a unique instance name.`],
+    steps: [{ text: 'Consumers', to: groupPage(group) }],
   }
 }
 
@@ -123,16 +123,16 @@ function queueNotTaken({ group, queue }: GroupFacts, answers: readonly ConsumerA
     code: 'queue-not-taken',
     clause: [
       answers.length === 1
-        ? `its consumer has not taken queue ${queue.queueId}`
-        : `none of its ${answers.length} consumers has taken queue ${queue.queueId}`,
+        ? `queue ${queue.queueId} is not assigned to its consumer`
+        : `queue ${queue.queueId} is not assigned to any of its ${answers.length} consumers`,
     ],
     detail: [
       isOrderly
-        ? 'The group consumes in order: the lock of a consumer that is gone runs out after a ' +
-          'minute, and then another takes the queue.'
-        : `${counted(answers.length, 'consumer')} answered with the queues that they have.`,
+        ? 'With ordered consumption, the queue lock of a lost consumer expires after a minute. ' +
+          'Another consumer then takes over.'
+        : `${counted(answers.length, 'consumer')} reported the assigned queues.`,
     ],
-    steps: [{ text: 'Who has which queue', to: groupPage(group) }],
+    steps: [{ text: 'Queue assignment', to: groupPage(group) }],
   }
 }
 

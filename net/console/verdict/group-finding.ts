@@ -1,12 +1,12 @@
 /** Says in one sentence how far a group is behind, and why. */
 import { RETRY_PREFIX } from '../../protocol/system-topics.ts'
 import type { Finding, Piece, Sentence, Step } from '../answers.ts'
-import { counted, countedWith, longDuration, wholeNumber } from '../text/duration.ts'
+import { counted, longDuration, wholeNumber } from '../text/duration.ts'
 import { doneInMs, type Pace } from '../watch/group-track.ts'
 import type { Cause } from './cause.ts'
 import { connectionCause, groupPage, topicPage } from './connection-causes.ts'
 import { divisionCause } from './division-causes.ts'
-import type { GroupFacts } from './group-facts.ts'
+import type { ConsumerAnswer, GroupFacts } from './group-facts.ts'
 import { holderCause } from './holder-causes.ts'
 
 /** Without a consumer for longer than this, a group is probably not in use. */
@@ -55,10 +55,12 @@ function troubleOf({ behindMs, group, queue }: GroupFacts): Piece[] {
   const isRetry = queue.topic.startsWith(RETRY_PREFIX)
   return [
     { text: group, to: groupPage(group) },
-    ' is ',
-    { text: `${longDuration(behindMs)} behind`, isAlarm: true },
+    ' has a ',
+    { text: `lag of ${longDuration(behindMs)}`, isAlarm: true },
     ' ',
-    ...(isRetry ? ['on its retries'] : ['on ', { text: queue.topic, to: topicPage(queue.topic) }]),
+    ...(isRetry
+      ? ['on its retry topic']
+      : ['on ', { text: queue.topic, to: topicPage(queue.topic) }]),
   ]
 }
 
@@ -66,8 +68,8 @@ function shrinking(facts: GroupFacts): Sentence {
   if (!shrinks(facts)) return []
   const leftMs = doneInMs(facts.waitingCount, facts.pace)
   return leftMs === null
-    ? [' and catches up']
-    : [` and catches up in about ${longDuration(leftMs)}`]
+    ? [' and is catching up']
+    : [` and will catch up in about ${longDuration(leftMs)}`]
 }
 
 /** Whether the group catches up by itself. */
@@ -82,36 +84,36 @@ function tooSlow(facts: GroupFacts): Cause | undefined {
   const done = perSecond(pace.consumes)
   return {
     code: 'too-slow',
-    clause: [`its consumers finish ${done} a second, while ${perSecond(pace.arrives)} arrive`],
+    clause: [`it consumes ${done} msg/s while ${perSecond(pace.arrives)} msg/s arrive`],
     detail: slowDetail(inspection?.consumers.flatMap(({ answer }) => answer ?? []) ?? []),
     steps: [groupStep(group)],
   }
 }
 
-function slowDetail(
-  answers: readonly { readonly callMs: number; readonly queueCount: number }[],
-): Sentence {
+function slowDetail(answers: readonly ConsumerAnswer[]): Sentence {
   const callMs = Math.max(0, ...answers.map((answer) => answer.callMs))
-  const idleCount = answers.filter(({ queueCount }) => queueCount === 0).length
-  const sentences = [`A call of the listener takes ${callMs.toFixed(callMs < 10 ? 1 : 0)} ms.`]
+  const idleCount = answers.filter((answer) => answer.listsQueues && answer.queueCount === 0).length
+  // Clients report 0 before their first statistics.
+  const time = callMs.toFixed(callMs < 10 ? 1 : 0)
+  const sentences = callMs === 0 ? [] : [`The mean listener time is ${time} ms.`]
   if (idleCount > 0) {
     sentences.push(
-      `${counted(idleCount, 'consumer')} of ${answers.length} have no queue, so more consumers ` +
-        'do not help: the topic needs more queues.',
+      `No queue is assigned to ${idleCount} of ${counted(answers.length, 'consumer')}, so adding ` +
+        'consumers will not help: the topic needs more queues.',
     )
   }
   return [sentences.join(' ')]
 }
 
 function progressOf({ pace, waitingCount }: GroupFacts): Sentence {
-  const waiting = `${countedWith(waitingCount, 'message', ['waits', 'wait'])}.`
+  const waiting = `The lag is ${counted(waitingCount, 'message')}.`
   return [
     pace === undefined ? `${waiting} Looking for the cause …` : `${waiting} ${paceText(pace)}`,
   ]
 }
 
 function paceText({ arrives, consumes }: Pace): string {
-  return `${perSecond(consumes)} a second are consumed, and ${perSecond(arrives)} arrive.`
+  return `It consumes ${perSecond(consumes)} msg/s, and ${perSecond(arrives)} msg/s arrive.`
 }
 
 function perSecond(rate: number): string {

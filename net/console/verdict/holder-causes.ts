@@ -1,6 +1,6 @@
 /** Causes for a queue that a consumer has. */
 import type { Piece } from '../answers.ts'
-import { longDuration } from '../text/duration.ts'
+import { counted, longDuration } from '../text/duration.ts'
 import type { Cause } from './cause.ts'
 import { consumerName, consumerPage } from './consumer-name.ts'
 import type { ConsumerAnswer, ConsumerFacts, GroupFacts, HeldQueue } from './group-facts.ts'
@@ -48,9 +48,9 @@ const lockLost: Rule = ({ answer, facts, held, name, page }) => {
   if (!answer.isOrderly || held.isLocked) return undefined
   return {
     code: 'lock-lost',
-    clause: [name, ` does not have the lock of queue ${facts.queue.queueId} any more`],
-    detail: ['A group that consumes in order stops until its consumer has locked the queue again.'],
-    steps: [{ text: 'The consumer', to: page }],
+    clause: [name, ` has lost the lock on queue ${facts.queue.queueId}`],
+    detail: ['Ordered consumption pauses until the consumer has locked the queue again.'],
+    steps: [{ text: 'Consumer', to: page }],
   }
 }
 
@@ -63,14 +63,14 @@ const failsInOrder: Rule = ({ answer, facts, held, name, page }) => {
   return {
     code: 'message-fails-in-order',
     clause: [
-      'one message fails again and again on ',
+      'one message keeps failing on ',
       name,
-      ', and those after it wait because the group consumes in order',
+      ' and blocks its queue, because consumption is ordered',
     ],
-    detail: [`It is number ${queue.consumerOffset} of queue ${queue.queueId}.`],
+    detail: [`It is at offset ${queue.consumerOffset} of queue ${queue.queueId}.`],
     steps: [
-      { text: 'The message', to: messagePage(facts) },
-      { text: 'The consumer', to: page },
+      { text: 'Message', to: messagePage(facts) },
+      { text: 'Consumer', to: page },
     ],
   }
 }
@@ -82,16 +82,14 @@ const listenerBusy: Rule = ({ answer, facts, held, isMeasured, name, page }) => 
   if (held.cachedCount === 0 || finished > 0 || !isMeasured || idleMs < UNMOVED_MS) return undefined
   return {
     code: 'listener-busy',
-    clause: [
-      'the listener of ',
-      name,
-      ' has not finished a message since ',
-      { timeMs: held.lastConsumedMs },
+    clause: ['the listener on ', name, ' has been stalled since ', { timeMs: held.lastConsumedMs }],
+    detail: [
+      `It has completed no message for ${longDuration(idleMs)}, and has ` +
+        `${counted(held.cachedCount, 'message')} of this queue in flight.`,
     ],
-    detail: [`It has had ${held.cachedCount} of them for ${longDuration(idleMs)}.`],
     steps: [
-      { text: 'Its threads', to: `${page}&threads` },
-      { text: 'The first message', to: messagePage(facts) },
+      { text: 'Thread dump', to: `${page}&threads` },
+      { text: 'Oldest message', to: messagePage(facts) },
     ],
   }
 }
@@ -103,14 +101,14 @@ const oneMessageBusy: Rule = ({ answer, facts, held, name, page }) => {
   if (answer.isOrderly || !isStuck || !isFirst) return undefined
   return {
     code: 'one-message-busy',
-    clause: ['the listener of ', name, ' does not finish one message'],
+    clause: ['the listener on ', name, ' is stuck on one message'],
     detail: [
-      `It finishes others, but the group cannot pass number ${queue.consumerOffset} of ` +
-        `queue ${queue.queueId}. After a restart, all after it come again.`,
+      `It completes other messages, but cannot commit past offset ${queue.consumerOffset} of ` +
+        `queue ${queue.queueId}. After a restart, all later messages are redelivered.`,
     ],
     steps: [
-      { text: 'The message', to: messagePage(facts) },
-      { text: 'Threads of the consumer', to: `${page}&threads` },
+      { text: 'Message', to: messagePage(facts) },
+      { text: 'Thread dump', to: `${page}&threads` },
     ],
   }
 }
@@ -122,9 +120,9 @@ const takesNothing: Rule = ({ answer, facts, held, isMeasured, name, page }) => 
   if (!isIdle || !(tookNothing || unmovedMs >= UNMOVED_MS)) return undefined
   return {
     code: 'takes-nothing',
-    clause: [name, ` has queue ${queue.queueId} and takes no messages from it`],
-    detail: ['It answers and has nothing to do. The application may have paused it.'],
-    steps: [{ text: 'The consumer', to: page }],
+    clause: [name, ` is assigned queue ${queue.queueId} but does not pull from it`],
+    detail: ['It responds and is idle. The application may have paused it.'],
+    steps: [{ text: 'Consumer', to: page }],
   }
 }
 
@@ -132,16 +130,14 @@ const mostFail: Rule = ({ answer, name, page }) => {
   const { failedPerSecond, succeededPerSecond } = answer
   if (failedPerSecond <= succeededPerSecond) return undefined
   const share = failedPerSecond / (failedPerSecond + succeededPerSecond)
-  const inTen = Math.round(share * 10)
+  const percent = Math.floor(share * 100)
   return {
     code: 'most-fail',
-    clause: [
-      inTen === 10 ? 'all messages fail on ' : `${inTen} of 10 messages fail on `,
-      name,
-      ' and come again later',
+    clause: [`${percent} % of the deliveries fail on `, name],
+    detail: [
+      'Failed messages are retried, and go to the dead-letter queue after the last attempt.',
     ],
-    detail: ['After the last attempt, they become dead letters.'],
-    steps: [{ text: 'The consumer', to: page }],
+    steps: [{ text: 'Consumer', to: page }],
   }
 }
 

@@ -1,30 +1,38 @@
-/** Follows the state of one broker, which it tells in answer to GET_BROKER_RUNTIME_INFO. */
-
-import { KIB } from '../../../engine/base/units.ts'
-import type { BrokerAddress } from '../../client/admin/index.ts'
-import type { BrokerRow } from '../answers.ts'
+/** Tracks one broker by its responses to GET_BROKER_RUNTIME_INFO. */
+import type { ClusterBroker } from '../../client/admin/index.ts'
+import { MASTER_ID } from '../../protocol/topic-route.ts'
+import type { BrokerRow, Replication } from '../answers.ts'
+import { type LatencyBuckets, parseBuckets, percentileMs } from './latency-buckets.ts'
 
 interface Counters {
   readonly atMs: number
+  readonly bootMs: number
   readonly received: number
   readonly delivered: number
   readonly failed: number
   /** End of the commit log. */
   readonly logEnd: number
+  /** Undefined for Java's brokers. */
+  readonly latencies: LatencyBuckets | undefined
 }
 
-/** A longer time than a look takes, so that one late answer does not make a broker silent. */
+/** Failures in a row after which a broker counts as unresponsive. One may be a late response. */
 const SILENT_AFTER = 2
-/** The disk's future is judged by the last minutes. */
+/** Window for rejected sends and for the disk forecast. */
 const GROWTH_MS = 600_000
 const GROWTH_MS_MIN = 60_000
-/** Beyond this, the disk's future is no news. */
+const LATENCY_WINDOW_MS = 10_000
+/** A forecast beyond this is not shown. */
 const FORECAST_MS_MAX = 365 * 24 * 3_600_000
-const FREE_SPACE = /Free : ([\d.]+) (\w+)/
-const UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB']
 
 export class BrokerWatch {
-  readonly broker: BrokerAddress
+  /** As the name servers last listed it. A failover changes its id. */
+  broker: ClusterBroker
+  listedAtMs = 0
+  /** Whether the name servers no longer list it. */
+  isMissing = false
+  /** Why it rejects the request for its consumer groups; undefined when it does not. */
+  groupsFailure: unknown
   #runtime: ReadonlyMap<string, string> = new Map()
   /** The oldest first. */
   readonly #counters: Counters[] = []
@@ -32,21 +40,44 @@ export class BrokerWatch {
   #failedSinceMs = 0
   #failure: unknown
 
-  constructor(broker: BrokerAddress) {
+  constructor(broker: ClusterBroker) {
     this.broker = broker
   }
 
-  /** Since when it does not answer; undefined while it does. */
+  get isMaster(): boolean {
+    return this.broker.brokerId === MASTER_ID
+  }
+
+  /** The name servers list every master as 0. An elected one also has an id in its group. */
+  get brokerId(): number {
+    return this.number('replicationBrokerId') ?? this.broker.brokerId
+  }
+
+  /** Since when it has not responded; undefined while it responds. */
   get silentSinceMs(): number | undefined {
     return this.#failureCount >= SILENT_AFTER ? this.#failedSinceMs : undefined
+  }
+
+  /** Whether it is registered and not known to be unresponsive. */
+  get isLive(): boolean {
+    return !this.isMissing && this.silentSinceMs === undefined
+  }
+
+  /** Whether it has responded to the last request. */
+  get hasResponded(): boolean {
+    return this.#failureCount === 0 && this.#counters.length > 0
   }
 
   get failure(): unknown {
     return this.#failure
   }
 
+  /** Of the last ten seconds; of the last whole minute on Java's brokers, where 0 means none. */
   get writeP99Ms(): number | null {
-    return this.#number('putLatency99')
+    const last = this.#counters.at(-1)
+    if (last?.latencies === undefined) return this.number('putLatency99') || null
+    const first = this.#counters.find(({ atMs }) => last.atMs - atMs <= LATENCY_WINDOW_MS)
+    return percentileMs(first?.latencies ?? [], last.latencies, 0.99)
   }
 
   answered(): void {
@@ -63,84 +94,94 @@ export class BrokerWatch {
   look(runtime: ReadonlyMap<string, string>, atMs: number): void {
     this.answered()
     this.#runtime = runtime
+    const buckets = this.text('putLatencyBuckets')
     const next: Counters = {
       atMs,
-      received: this.#number('msgPutTotalTodayNow') ?? 0,
-      delivered: this.#number('msgGetTotalTodayNow') ?? 0,
-      failed: this.#number('putMessageFailedTimes') ?? 0,
-      logEnd: this.#number('commitLogMaxOffset') ?? 0,
+      bootMs: this.number('bootTimestamp') ?? 0,
+      received: this.number('msgPutTotalTodayNow') ?? 0,
+      delivered: this.number('msgGetTotalTodayNow') ?? 0,
+      failed: this.number('putMessageFailedTimes') ?? 0,
+      logEnd: this.number('commitLogMaxOffset') ?? 0,
+      latencies: buckets === undefined ? undefined : parseBuckets(buckets),
     }
-    const last = this.#counters.at(-1)
-    // The broker was started again.
-    if (last !== undefined && next.received < last.received) this.#counters.length = 0
+    // A restart resets the counters.
+    if (next.bootMs !== this.#counters.at(-1)?.bootMs) this.#counters.length = 0
     this.#counters.push(next)
     while (atMs - this.#counters[0]!.atMs > GROWTH_MS) this.#counters.shift()
   }
 
-  /** Messages a second between the last two looks, or the broker's own rate after the first. */
+  /** In msg/s between the last two polls. After the first, it is the broker's own figure. */
   get receivedPerSecond(): number {
-    return this.#rate(({ received }) => received) ?? this.#ownRate('putTps')
+    return this.#rate(({ received }) => received) ?? this.number('putTps') ?? 0
   }
 
   get deliveredPerSecond(): number {
-    return this.#rate(({ delivered }) => delivered) ?? this.#ownRate('getTransferredTps')
+    return this.#rate(({ delivered }) => delivered) ?? this.number('getTransferredTps') ?? 0
   }
 
-  /** Messages that it refused or could not store since it has been watched, ten minutes at most. */
-  get failedCount(): number {
-    return (this.#counters.at(-1)?.failed ?? 0) - (this.#counters[0]?.failed ?? 0)
+  /** The sends that it has rejected while it was watched, in the last ten minutes at most. */
+  get rejected(): { readonly count: number; readonly sinceMs: number } {
+    const [first] = this.#counters
+    const count = (this.#counters.at(-1)?.failed ?? 0) - (first?.failed ?? 0)
+    return { count, sinceMs: first?.atMs ?? 0 }
   }
 
   get diskUsedRatio(): number | null {
-    const ratio = this.#number('commitLogDiskRatio')
-    return ratio === null || ratio < 0 ? null : ratio
+    return this.#unlessNegative('commitLogDiskRatio')
   }
 
-  row(atMs: number): BrokerRow {
-    const oldestMs = this.#number('earliestMessageTimeStamp')
+  row(atMs: number, replication: Replication): BrokerRow {
+    const oldestMs = this.#unlessNegative('earliestMessageTimeStamp')
     const { address, brokerName } = this.broker
     return {
       name: brokerName,
       address,
+      role: this.isMaster ? 'master' : 'slave',
+      brokerId: this.brokerId,
       silentSinceMs: this.silentSinceMs ?? null,
-      version: this.#runtime.get('brokerVersionDesc') ?? '',
+      missingSinceMs: this.isMissing ? this.listedAtMs : null,
+      version: this.text('brokerVersionDesc') ?? '',
       diskUsedRatio: this.diskUsedRatio,
-      diskFreeBytes: this.#freeBytes(),
+      diskFreeBytes: this.#freeBytes,
       diskFullInMs: this.#fullInMs(),
-      oldestMessageMs: oldestMs === null || oldestMs <= 0 ? null : Math.max(0, atMs - oldestMs),
+      oldestMessageMs: oldestMs === null || oldestMs === 0 ? null : Math.max(0, atMs - oldestMs),
       receivedPerSecond: this.receivedPerSecond,
       deliveredPerSecond: this.deliveredPerSecond,
+      replication,
     }
   }
 
-  #number(name: string): number | null {
-    const value = Number.parseFloat(this.#runtime.get(name) ?? '')
+  /** A row of its last runtime table. */
+  text(name: string): string | undefined {
+    return this.#runtime.get(name)
+  }
+
+  /** The first number in a row of its last runtime table. */
+  number(name: string): number | null {
+    const value = Number.parseFloat(this.text(name) ?? '')
     return Number.isNaN(value) ? null : value
   }
 
-  /** The first of the three rates in a text such as `12.3 11.8 9.4`. */
-  #ownRate(name: string): number {
-    return this.#number(name) ?? 0
+  /** Brokers report -1 for an unknown value. */
+  #unlessNegative(name: string): number | null {
+    const value = this.number(name)
+    return value === null || value < 0 ? null : value
   }
 
   #rate(read: (counters: Counters) => number): number | undefined {
     const [before, last] = this.#counters.slice(-2)
-    if (before === undefined || last === undefined) return undefined
+    if (before === undefined || last === undefined || last.atMs === before.atMs) return undefined
     return (Math.max(0, read(last) - read(before)) * 1000) / (last.atMs - before.atMs)
   }
 
-  #freeBytes(): number | null {
-    const [, size = '', unit = ''] =
-      FREE_SPACE.exec(this.#runtime.get('commitLogDirCapacity') ?? '') ?? []
-    const power = UNITS.indexOf(unit)
-    return power < 0 ? null : Number.parseFloat(size) * KIB ** power
+  get #freeBytes(): number | null {
+    return this.#unlessNegative('commitLogDirAvailableBytes')
   }
 
-  /** Null when unknown, or so far away that it does not matter. */
   #fullInMs(): number | null {
     const [first] = this.#counters
     const last = this.#counters.at(-1)
-    const freeBytes = this.#freeBytes()
+    const freeBytes = this.#freeBytes
     if (first === undefined || last === undefined || freeBytes === null) return null
     const ms = last.atMs - first.atMs
     const grownBytes = last.logEnd - first.logEnd

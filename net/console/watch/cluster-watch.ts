@@ -1,27 +1,30 @@
 /**
- * Looks at a cluster while somebody watches, once a second for all viewers together: each broker
- * gets one request, in turn about its groups and about itself. Only groups that are behind cost
- * more questions.
+ * Polls a cluster while somebody watches, once a second for all viewers together. Polls alternate
+ * between the consumer groups of each master and the runtime tables of all brokers. Groups that lag
+ * or receive messages cost further requests.
  */
 import type { Closable } from '../../../engine/base/lifecycle.ts'
-import type { AdminClient, ClusterBroker } from '../../client/admin/index.ts'
+import { type AdminClient, ClientError, type ClusterBroker } from '../../client/admin/index.ts'
 import { settledWithin } from '../../client/instance/settled-within.ts'
 import { MASTER_ID } from '../../protocol/topic-route.ts'
-import type { GroupRow, Now, NowWithHistory, Rates } from '../answers.ts'
+import type { Finding, GroupRow, Now, NowWithHistory, Rates } from '../answers.ts'
 import { calmSentence } from '../verdict/calm-sentence.ts'
 import { clusterFindings } from '../verdict/cluster-findings.ts'
+import { failureFinding } from '../verdict/failure-finding.ts'
 import { groupFinding } from '../verdict/group-finding.ts'
-import { BrokerWatch } from './broker-watch.ts'
-import { groupsOn } from './group-progress.ts'
+import type { BrokerWatch } from './broker-watch.ts'
+import { FailingGroups } from './failing-groups.ts'
+import { type BrokerGroup, groupsOn } from './group-progress.ts'
 import { GroupTrack } from './group-track.ts'
+import { KnownBrokers } from './known-brokers.ts'
 import { LateGroups } from './late-groups.ts'
+import { replicationOf } from './replication-state.ts'
 import { isSystemGroup } from './system-names.ts'
 
 const LOOK_MS = 1_000
 /** Thousands of groups take long, so they are looked at less often than the brokers. */
 const REST_PER_WORK = 4
 const GROUPS_EVERY_MS_MAX = 20_000
-const BROKERS_EVERY_MS = 10_000
 const HISTORY_MAX = 3_600
 const ROWS_MAX = 40
 /** Longest wait for a broker. Its answer may still come, and counts then. */
@@ -31,15 +34,20 @@ const LINGER_MS = 10_000
 
 export class ClusterWatch implements Closable {
   readonly admin: AdminClient
+  readonly known = new KnownBrokers()
   readonly #groups = new Map<string, GroupTrack>()
   readonly #late: LateGroups
+  readonly #failing: FailingGroups
+  readonly #lateMs: number
   readonly #history: Rates[] = []
   readonly #listeners = new Set<(now: Now) => void>()
-  #brokers: readonly ClusterBroker[] = []
-  #watches = new Map<string, BrokerWatch>()
   /** Brokers whose last answer has not come yet. */
-  readonly #busy = new Set<string>()
-  #brokersAtMs = 0
+  readonly #busy = new Set<BrokerWatch>()
+  /** Requests that may outlast a poll. */
+  #listing: Promise<void> | undefined
+  #inspecting: Promise<unknown> | undefined
+  /** As the name servers last listed them. */
+  #brokers: readonly ClusterBroker[] = []
   #nameServerFailure: unknown
   #isGroupsTurn = true
   #groupsDueMs = 0
@@ -52,6 +60,8 @@ export class ClusterWatch implements Closable {
   constructor(admin: AdminClient, lateMs: number) {
     this.admin = admin
     this.#late = new LateGroups(admin, (name) => this.brokerOf(name), lateMs)
+    this.#failing = new FailingGroups(admin, (name) => this.brokerOf(name))
+    this.#lateMs = lateMs
   }
 
   get brokers(): readonly ClusterBroker[] {
@@ -79,7 +89,15 @@ export class ClusterWatch implements Closable {
   }
 
   rowOf(group: GroupTrack, atMs: number): GroupRow {
-    return group.row(atMs, this.#late.isLate(group.name))
+    const isFailing = failureFinding(this.#failing.factsOf(group))?.isUrgent === true
+    return group.row(atMs, { isInTrouble: this.#late.isLate(group.name), isFailing })
+  }
+
+  /** The problems of a group: its lag, and its failed deliveries. */
+  findingsOf(group: GroupTrack, atMs: number): readonly Finding[] {
+    const lag = this.#late.isLate(group.name) ? this.#late.factsOf(group, atMs) : undefined
+    const findings = [lag && groupFinding(lag), failureFinding(this.#failing.factsOf(group))]
+    return findings.filter((finding) => finding !== undefined)
   }
 
   /** The newest look, after the first two when the watch begins: one about groups, one about
@@ -140,7 +158,6 @@ export class ClusterWatch implements Closable {
   }
 
   async #look(atMs: number): Promise<void> {
-    if (atMs - this.#brokersAtMs > BROKERS_EVERY_MS) await this.#findBrokers(atMs)
     if (this.#isGroupsTurn && atMs >= this.#groupsDueMs) {
       await this.#lookAtGroups()
       const restMs = Math.min((Date.now() - atMs) * REST_PER_WORK, GROUPS_EVERY_MS_MAX)
@@ -153,106 +170,137 @@ export class ClusterWatch implements Closable {
     this.#publish(Date.now())
   }
 
-  async #findBrokers(atMs: number): Promise<void> {
-    this.#brokersAtMs = atMs
+  async #listBrokers(): Promise<void> {
+    const late = setTimeout(() => {
+      this.#nameServerFailure = noResponse()
+    }, ANSWER_MS_MAX)
     try {
       this.#brokers = await this.admin.brokers.list()
+      this.known.update(this.#brokers, Date.now())
       this.#nameServerFailure = undefined
     } catch (error) {
       this.#nameServerFailure = error
-      return
+    } finally {
+      clearTimeout(late)
+      this.#listing = undefined
     }
-    const known = this.#watches
-    this.#watches = new Map(
-      this.masters.map((broker) => [
-        broker.address,
-        known.get(broker.address) ?? new BrokerWatch(broker),
-      ]),
-    )
   }
 
   async #lookAtBrokers(): Promise<void> {
-    if (this.#watches.size === 0) await this.#findBrokers(Date.now())
-    await this.#askEach(async (watch) => {
+    if (this.#listing === undefined) {
+      this.#listing = this.#listBrokers()
+      await settledWithin([this.#listing], ANSWER_MS_MAX)
+    }
+    await this.#askEach(this.known.registered, async (watch) => {
       const runtime = await this.admin.brokers.runtime(watch.broker)
       watch.look(runtime, Date.now())
     })
   }
 
   async #lookAtGroups(): Promise<void> {
-    await this.#askEach(async (watch) => {
-      const progress = await groupsOn(this.admin, watch.broker)
+    const masters = this.known.registered.filter(({ isMaster }) => isMaster)
+    await this.#askEach(masters, async (watch) => {
+      try {
+        this.#track(watch.broker.brokerName, await groupsOn(this.admin, watch.broker))
+        watch.groupsFailure = undefined
+      } catch (error) {
+        if (!(error instanceof ClientError) || error.responseCode === undefined) throw error
+        watch.groupsFailure = error
+      }
       watch.answered()
-      const atMs = Date.now()
-      const { brokerName } = watch.broker
-      const gone = new Set(this.#groups.keys())
-      for (const part of progress) {
-        if (isSystemGroup(part.group)) continue
-        gone.delete(part.group)
-        let group = this.#groups.get(part.group)
-        if (group === undefined) this.#groups.set(part.group, (group = new GroupTrack(part.group)))
-        group.look(brokerName, part, atMs)
-      }
-      for (const name of gone) {
-        this.#groups.get(name)?.look(brokerName, { consumeTps: 0, queues: [] }, atMs)
-      }
     })
+    // The offsets of other brokers are stale, and would show a lag that may not exist.
+    const current = masters.filter((watch) => watch.isLive && watch.groupsFailure === undefined)
+    const names = new Set(current.map(({ broker }) => broker.brokerName))
     const atMs = Date.now()
     for (const [name, group] of this.#groups) {
+      group.keepBrokers(names)
       if (group.queues.length === 0) this.#groups.delete(name)
       else group.sample(atMs)
     }
-    await this.#late.look(this.groups, atMs)
+    await this.#inspect(atMs)
   }
 
-  /** Asks all brokers at the same time, except those that still owe an answer. */
-  async #askEach(ask: (watch: BrokerWatch) => Promise<void>): Promise<void> {
-    const free = [...this.#watches.values()].filter(({ broker }) => !this.#busy.has(broker.address))
+  /** Applies the offsets of all groups on one broker. */
+  #track(brokerName: string, progress: readonly BrokerGroup[]): void {
+    const atMs = Date.now()
+    const gone = new Set(this.#groups.keys())
+    for (const part of progress) {
+      if (isSystemGroup(part.group)) continue
+      gone.delete(part.group)
+      let group = this.#groups.get(part.group)
+      if (group === undefined) this.#groups.set(part.group, (group = new GroupTrack(part.group)))
+      group.look(brokerName, part, atMs)
+    }
+    for (const name of gone) {
+      this.#groups.get(name)?.look(brokerName, { consumeTps: 0, queues: [] }, atMs)
+    }
+  }
+
+  /** Looks for lag and failures. A frozen broker or consumer must not stall the polls. */
+  async #inspect(atMs: number): Promise<void> {
+    if (this.#inspecting !== undefined) return
+    const { groups } = this
+    const looks = Promise.all([this.#late.look(groups, atMs), this.#failing.look(groups, atMs)])
+    this.#inspecting = looks.finally(() => {
+      this.#inspecting = undefined
+    })
+    await settledWithin([this.#inspecting], ANSWER_MS_MAX)
+  }
+
+  /** Polls brokers concurrently, except those with an outstanding request. */
+  async #askEach(
+    watches: readonly BrokerWatch[],
+    ask: (watch: BrokerWatch) => Promise<void>,
+  ): Promise<void> {
+    const free = watches.filter((watch) => !this.#busy.has(watch))
     const answers = free.map(async (watch) => {
-      const { address } = watch.broker
-      this.#busy.add(address)
-      const late = setTimeout(() => {
-        watch.failed(new Error(`no answer for ${ANSWER_MS_MAX} ms`), Date.now() - ANSWER_MS_MAX)
-      }, ANSWER_MS_MAX)
+      const sentMs = Date.now()
+      this.#busy.add(watch)
+      const late = setInterval(() => watch.failed(noResponse(), sentMs), ANSWER_MS_MAX)
       try {
         await ask(watch)
       } catch (error) {
         watch.failed(error, Date.now())
       } finally {
-        clearTimeout(late)
-        this.#busy.delete(address)
+        clearInterval(late)
+        this.#busy.delete(watch)
       }
     })
     await settledWithin(answers, ANSWER_MS_MAX)
   }
 
   #publish(atMs: number): void {
-    const watches = [...this.#watches.values()]
+    const watches = this.known.all
     const rates = ratesOf(watches, atMs)
     this.#history.push(rates)
     if (this.#history.length > HISTORY_MAX) this.#history.shift()
+    const groups = this.groups.map((group) => this.rowOf(group, atMs)).sort(byTimeBehind)
     const findings = [
       ...clusterFindings({
-        brokers: this.#brokers,
         watches,
         nameServers: this.admin.nameServers.addresses,
         nameServerFailure: this.#nameServerFailure,
       }),
-      ...this.#late.facts(this.groups, atMs).flatMap((facts) => groupFinding(facts) ?? []),
+      ...groups.flatMap(({ name }) => this.findingsOf(this.#groups.get(name)!, atMs)),
     ]
-    const groups = this.groups.map((group) => this.rowOf(group, atMs))
+    const lagging = groups.filter(({ name }) => !this.#late.isBroadcast(name))
     this.#now = {
       atMs,
-      cluster: [...new Set(this.#brokers.map(({ clusterName }) => clusterName))].join(', '),
+      cluster: [...new Set(watches.map(({ broker }) => broker.clusterName))].join(', '),
       groupCount: groups.length,
       findings: findings.sort((left, right) => Number(right.isUrgent) - Number(left.isUrgent)),
-      calm: calmSentence(watches.length, groups.length),
+      calm: calmSentence(watches, lagging, this.#lateMs),
       rates,
-      brokers: watches.map((watch) => watch.row(atMs)),
-      groups: groups.sort(byTimeBehind).slice(0, ROWS_MAX),
+      brokers: watches.map((watch) => watch.row(atMs, replicationOf(watch, watches))),
+      groups: groups.slice(0, ROWS_MAX),
     }
     for (const listener of this.#listeners) listener(this.#now)
   }
+}
+
+function noResponse(): Error {
+  return new Error(`no response within ${ANSWER_MS_MAX} ms`)
 }
 
 /** Groups whose time is being looked up come after those that are behind for certain. */
@@ -263,13 +311,16 @@ export function byTimeBehind(left: GroupRow, right: GroupRow): number {
   )
 }
 
+/** Slaves deliver messages too, but what they store is counted on their master. */
 function ratesOf(watches: readonly BrokerWatch[], atMs: number): Rates {
-  const answering = watches.filter(({ silentSinceMs }) => silentSinceMs === undefined)
-  const latencies = answering.flatMap(({ writeP99Ms }) => writeP99Ms ?? [])
+  const live = watches.filter(({ isLive }) => isLive)
+  if (live.length === 0) return emptyRates(atMs)
+  const masters = live.filter(({ isMaster }) => isMaster)
+  const latencies = masters.flatMap(({ writeP99Ms }) => writeP99Ms ?? [])
   return {
     atMs,
-    receivedPerSecond: answering.reduce((sum, watch) => sum + watch.receivedPerSecond, 0),
-    deliveredPerSecond: answering.reduce((sum, watch) => sum + watch.deliveredPerSecond, 0),
+    receivedPerSecond: masters.reduce((sum, watch) => sum + watch.receivedPerSecond, 0),
+    deliveredPerSecond: live.reduce((sum, watch) => sum + watch.deliveredPerSecond, 0),
     writeP99Ms: latencies.length === 0 ? null : Math.max(...latencies),
   }
 }

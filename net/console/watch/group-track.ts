@@ -3,9 +3,6 @@ import { RETRY_PREFIX } from '../../protocol/system-topics.ts'
 import type { GroupRow } from '../answers.ts'
 import { QueueTrack } from './queue-track.ts'
 
-/** Consumers commit every few seconds, so a group that keeps up is this far behind at times. */
-export const KEEPS_UP_MS = 15_000
-
 const WINDOW_MS = 30_000
 /** Rates over a shorter time say little, because consumers commit every five seconds. */
 const WINDOW_MS_MIN = 6_000
@@ -22,6 +19,9 @@ export interface Pace {
   readonly arrives: number
   readonly consumes: number
 }
+
+/** The queues of one topic on one broker. */
+export type GroupPart = Pick<MessageQueue, 'brokerName' | 'topic'>
 
 /** Follows a consumer group over several looks. */
 export class GroupTrack {
@@ -44,6 +44,11 @@ export class GroupTrack {
   get topics(): readonly string[] {
     const names = new Set(this.queues.map(({ progress }) => progress.topic))
     return [...names].filter((name) => !name.startsWith(RETRY_PREFIX)).sort()
+  }
+
+  /** Each pair of broker and topic that the group consumes, including its retry topic. */
+  get parts(): readonly GroupPart[] {
+    return partsOf(this.queues)
   }
 
   get waitingCount(): number {
@@ -72,8 +77,10 @@ export class GroupTrack {
       gone.delete(key)
       const known = this.#queues.get(key)
       if (known !== undefined) {
-        // The offsets were set back: earlier rates mean nothing now.
-        if (queue.consumerOffset < known.progress.consumerOffset) this.#samples = []
+        // The offsets were set back, or the topic is a new one: earlier rates mean nothing now.
+        const { brokerOffset, consumerOffset } = known.progress
+        const isRewound = queue.consumerOffset < consumerOffset || queue.brokerOffset < brokerOffset
+        if (isRewound) this.#samples = []
         known.look(queue, atMs)
         continue
       }
@@ -82,6 +89,15 @@ export class GroupTrack {
     }
     for (const key of gone) this.#queues.delete(key)
     if (gone.size > 0) this.#samples = []
+  }
+
+  /** Forgets the queues of all other brokers. */
+  keepBrokers(names: ReadonlySet<string>): void {
+    for (const name of this.#delivered.keys()) {
+      if (names.has(name)) continue
+      this.look(name, { consumeTps: 0, queues: [] }, 0)
+      this.#delivered.delete(name)
+    }
   }
 
   /** Ends a look at all brokers. */
@@ -123,18 +139,16 @@ export class GroupTrack {
   /** Null while a broker is asked how old the oldest message is. */
   behindMs(atMs: number): number | null {
     let behindMs = 0
+    let unconfirmedMs = 0
     for (const queue of this.#queues.values()) {
-      const most = queue.behindMsMax(atMs)
-      if (most <= behindMs) continue
-      // Short times need no confirmation.
-      const own = most < KEEPS_UP_MS ? most : queue.confirmedBehindMs(atMs)
-      if (own === undefined) return null
-      behindMs = Math.max(behindMs, own)
+      const own = queue.behindMs(atMs)
+      if (own === undefined) unconfirmedMs = Math.max(unconfirmedMs, queue.behindMsMax(atMs))
+      else behindMs = Math.max(behindMs, own)
     }
-    return behindMs
+    return unconfirmedMs > behindMs ? null : behindMs
   }
 
-  row(atMs: number, isInTrouble: boolean): GroupRow {
+  row(atMs: number, flags: Pick<GroupRow, 'isInTrouble' | 'isFailing'>): GroupRow {
     const { pace, waitingCount } = this
     return {
       name: this.name,
@@ -144,7 +158,7 @@ export class GroupTrack {
       arrivesPerSecond: pace?.arrives ?? null,
       consumesPerSecond: pace?.consumes ?? null,
       doneInMs: doneInMs(waitingCount, pace),
-      isInTrouble,
+      ...flags,
     }
   }
 
@@ -160,6 +174,13 @@ export function doneInMs(waitingCount: number, pace: Pace | undefined): number |
   if (pace === undefined) return null
   const shrinks = pace.consumes - pace.arrives
   return shrinks > 0 ? (waitingCount * 1000) / shrinks : NEVER
+}
+
+/** The parts with these queues, in the order of their first ones. */
+export function partsOf(queues: readonly QueueTrack[]): readonly GroupPart[] {
+  const parts = new Map<string, GroupPart>()
+  for (const { progress } of queues) parts.set(`${progress.brokerName} ${progress.topic}`, progress)
+  return [...parts.values()]
 }
 
 function keyOf({ topic, brokerName, queueId }: MessageQueue | QueueProgress): string {

@@ -60,14 +60,10 @@ export function hostOf(address: string): string {
 function answerOf(info: ConsumerRunningInfo, queue: MessageQueue): ConsumerAnswer {
   const { properties, statusTable, subscriptionSet } = info
   const status = statusTable.get(queue.topic)
-  const consumeType = properties.get('PROP_CONSUME_TYPE')
   const queueCount = info.mqTable.length + info.mqPopTable.length
   return {
     startedMs: Number(properties.get('PROP_CONSUMER_START_TIMESTAMP') ?? 0),
-    // Java's consumers that pull by themselves answer without their queues, and so do those that
-    // let the broker choose the queue of each message.
-    listsQueues:
-      info.mqPopTable.length === 0 && (consumeType !== PULLS_BY_ITSELF || queueCount > 0),
+    listsQueues: listsQueues(info),
     isOrderly: properties.get('PROP_CONSUMEORDERLY') === 'true',
     topics: subscriptionSet.map(({ topic }) => topic),
     held: heldQueue(info, queue),
@@ -77,6 +73,12 @@ function answerOf(info: ConsumerRunningInfo, queue: MessageQueue): ConsumerAnswe
     failedPerSecond: status?.consumeFailedTPS ?? 0,
     callMs: status?.consumeRT ?? 0,
   }
+}
+
+/** Java's pull consumers report no queues, and POP consumers have none of their own. */
+export function listsQueues({ mqPopTable, mqTable, properties }: ConsumerRunningInfo): boolean {
+  const isPull = properties.get('PROP_CONSUME_TYPE') === PULLS_BY_ITSELF
+  return mqPopTable.length === 0 && (!isPull || mqTable.length > 0)
 }
 
 function heldQueue({ mqTable }: ConsumerRunningInfo, queue: MessageQueue): HeldQueue | undefined {

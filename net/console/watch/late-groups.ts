@@ -5,15 +5,18 @@ import { consumeTimes, groupConfig } from '../../client/admin/group-requests.ts'
 import type { AdminClient, BrokerAddress } from '../../client/admin/index.ts'
 import type { QueueTimeSpan } from '../../protocol/consume-progress.ts'
 import { PERMISSION } from '../../protocol/topic-route.ts'
+import { KEEPS_UP_MS } from '../text/duration.ts'
 import type { GroupFacts, Inspection } from '../verdict/group-facts.ts'
 import { groupMembers } from './group-members.ts'
-import { type GroupTrack, KEEPS_UP_MS } from './group-track.ts'
+import { type GroupPart, type GroupTrack, partsOf } from './group-track.ts'
 import { inspectionOf, isSame } from './inspection.ts'
 import type { QueueTrack } from './queue-track.ts'
 
 /** Questions about the age of messages in one look, and how long an answer is good for. */
 const CONFIRMED_MAX = 8
 const CONFIRM_EVERY_MS = 10_000
+/** Topics and brokers of one group per look, those with the highest lag first. */
+const PARTS_MAX = 8
 /** Groups whose consumers are asked in one look. */
 const INSPECTED_MAX = 3
 const INSPECT_EVERY_MS = 12_000
@@ -56,11 +59,9 @@ export class LateGroups {
     await this.#inspect(groups, atMs)
   }
 
-  /** The facts about the groups that need attention, those furthest behind first. */
-  facts(groups: readonly GroupTrack[], atMs: number): readonly GroupFacts[] {
-    const late = groups.filter(({ name }) => this.#late.has(name))
-    const facts = late.flatMap((group) => this.factsOf(group, atMs) ?? [])
-    return facts.sort((left, right) => right.behindMs - left.behindMs)
+  /** Whether a lagging group has turned out to keep its offsets in the consumers. */
+  isBroadcast(group: string): boolean {
+    return this.#inspected.get(group)?.inspection.isBroadcast === true
   }
 
   factsOf(group: GroupTrack, atMs: number): GroupFacts | undefined {
@@ -95,7 +96,7 @@ export class LateGroups {
     const due = groups.filter((group) => {
       const most = group.worstQueue(atMs)?.behindMsMax(atMs) ?? 0
       const askedAtMs = this.#confirmedAtMs.get(group.name) ?? 0
-      return most > Math.min(KEEPS_UP_MS, this.#lateMs) && atMs - askedAtMs > CONFIRM_EVERY_MS
+      return most > this.#confirmFromMs && atMs - askedAtMs > CONFIRM_EVERY_MS
     })
     // Groups that were never asked about come first, so that each gets its turn.
     due.sort((left, right) => {
@@ -109,9 +110,17 @@ export class LateGroups {
 
   async #confirmGroup(group: GroupTrack, atMs: number): Promise<void> {
     this.#confirmedAtMs.set(group.name, atMs)
-    const worst = group.worstQueue(atMs)
-    if (worst === undefined) return
-    const { brokerName, topic } = worst.progress
+    const lagging = group.queues.filter((queue) => queue.behindMsMax(atMs) > this.#confirmFromMs)
+    lagging.sort((left, right) => right.behindMsMax(atMs) - left.behindMsMax(atMs))
+    const parts = partsOf(lagging).slice(0, PARTS_MAX)
+    await Promise.all(parts.map((part) => this.#confirmPart(group, part)))
+  }
+
+  get #confirmFromMs(): number {
+    return Math.min(KEEPS_UP_MS, this.#lateMs)
+  }
+
+  async #confirmPart(group: GroupTrack, { brokerName, topic }: GroupPart): Promise<void> {
     const broker = this.#brokerOf(brokerName)
     if (broker === undefined) return
     try {
@@ -120,8 +129,20 @@ export class LateGroups {
         const nowMs = Date.now()
         group.queueLike(time.messageQueue)?.confirm(waitingMs(time, nowMs), nowMs)
       }
+      // Brokers report the time since 1970 for a message that no longer exists.
+      if (times.some(({ delayTime }) => delayTime > Date.now() / 2)) {
+        await this.#skipExpired(group, topic)
+      }
     } catch {
       // A broker that does not answer is a finding of its own. The next turn asks again.
+    }
+  }
+
+  async #skipExpired(group: GroupTrack, topic: string): Promise<void> {
+    const { queues } = await this.#admin.topics.status(topic)
+    for (const queue of queues) {
+      const track = group.queueLike(queue)
+      if (track !== undefined) track.firstOffset = queue.minOffset
     }
   }
 

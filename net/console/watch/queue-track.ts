@@ -1,4 +1,5 @@
 import type { QueueProgress } from '../../client/admin/index.ts'
+import { KEEPS_UP_MS } from '../text/duration.ts'
 
 /** The age of the next message, as a broker answered it. */
 interface Confirmation {
@@ -18,6 +19,8 @@ export class QueueTrack {
   /** The last look that found nothing waiting. */
   #caughtUpAtMs = 0
   #confirmation: Confirmation | undefined
+  /** Messages before this offset have expired, so they are no lag. 0 while unknown. */
+  firstOffset = 0
 
   constructor(progress: QueueProgress, atMs: number) {
     this.progress = progress
@@ -26,13 +29,17 @@ export class QueueTrack {
   }
 
   look(progress: QueueProgress, atMs: number): void {
-    if (progress.consumerOffset !== this.progress.consumerOffset) this.#movedAtMs = atMs
+    const hasMoved = progress.consumerOffset !== this.progress.consumerOffset
+    if (hasMoved) this.#movedAtMs = atMs
+    // The topic may have been deleted and created again.
+    if (hasMoved || progress.brokerOffset < this.progress.brokerOffset) this.firstOffset = 0
     if (progress.brokerOffset <= progress.consumerOffset) this.#caughtUpAtMs = atMs
     this.progress = progress
   }
 
   get waitingCount(): number {
-    return Math.max(0, this.progress.brokerOffset - this.progress.consumerOffset)
+    const { brokerOffset, consumerOffset } = this.progress
+    return Math.max(0, brokerOffset - Math.max(consumerOffset, this.firstOffset))
   }
 
   /** How long the group has not moved in this queue, as far as it was watched. */
@@ -51,6 +58,12 @@ export class QueueTrack {
     const isSame = confirmed?.committed === consumerOffset
     const storedMs = isSame ? confirmed.atMs - confirmed.delayMs : 0
     return Math.max(0, atMs - Math.max(lastTimestampMs, this.#caughtUpAtMs, storedMs))
+  }
+
+  /** The lag in milliseconds; undefined when it may be long and no broker has confirmed it. */
+  behindMs(atMs: number): number | undefined {
+    const most = this.behindMsMax(atMs)
+    return most < KEEPS_UP_MS ? most : this.confirmedBehindMs(atMs)
   }
 
   /** The broker's own answer to the age of the next message. */

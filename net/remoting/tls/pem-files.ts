@@ -4,6 +4,7 @@ import { createSecureContext, type SecureContext, type SecureContextOptions } fr
 import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { RemotingError } from '../errors.ts'
+import { readCertificates, withCheckedKey } from './key-material.ts'
 
 /** Files of one side of TLS, and what does not change with them. */
 export interface PemPaths {
@@ -12,6 +13,11 @@ export interface PemPaths {
   /** The issuers that are trusted, besides those in `settings`. */
   readonly ca?: string | undefined
   readonly settings: SecureContextOptions
+}
+
+interface LoadedFiles {
+  readonly options: SecureContextOptions
+  readonly context: SecureContext
 }
 
 /** Somebody who replaces files needs less than this from the first to the last, in ms. */
@@ -29,8 +35,7 @@ export class PemFiles {
   /** The state of the files that was used, or refused, last. */
   #usedState: string
   #seenState: string
-  #options: SecureContextOptions
-  #context: SecureContext
+  #loaded: LoadedFiles
 
   /** @throws {RemotingError} `REMOTING_TLS_INVALID` */
   constructor(paths: PemPaths, logger: Logger) {
@@ -38,18 +43,17 @@ export class PemFiles {
     this.#logger = logger
     this.#seenState = this.#state()
     this.#usedState = this.#seenState
-    this.#options = this.#read()
-    this.#context = this.#contextOf(this.#options)
+    this.#loaded = this.#load()
     this.#timer = setInterval(() => this.#look(), LOOK_MS).unref()
   }
 
   get options(): SecureContextOptions {
-    return this.#options
+    return this.#loaded.options
   }
 
   /** Made of {@link options}. */
   get context(): SecureContext {
-    return this.#context
+    return this.#loaded.context
   }
 
   /** Calls `listener` when there are new {@link options}. */
@@ -69,35 +73,32 @@ export class PemFiles {
     if (!isSettled || state === this.#usedState) return
     this.#usedState = state
     try {
-      const options = this.#read()
-      this.#context = this.#contextOf(options)
-      this.#options = options
+      this.#loaded = this.#load()
     } catch (error) {
-      this.#logger.error(`the files before stay in use: ${describeError(error)}`)
+      this.#logger.error(`the previous TLS files stay in use: ${describeError(error)}`)
       return
     }
     this.#logger.info(`${this.#named()} was replaced, new connections use it`)
     for (const listener of this.#listeners) listener()
   }
 
-  #read(): SecureContextOptions {
+  /** @throws {RemotingError} `REMOTING_TLS_INVALID` */
+  #load(): LoadedFiles {
     const { cert, key, ca, settings } = this.#paths
-    const trusted = [settings.ca ?? []].flat()
-    return {
-      ...settings,
-      ...(cert === undefined ? {} : { cert: contentOf(cert) }),
-      ...(key === undefined ? {} : { key: contentOf(key) }),
-      ...(ca === undefined ? {} : { ca: [...trusted, contentOf(ca)] }),
-    }
-  }
-
-  #contextOf(options: SecureContextOptions): SecureContext {
     try {
+      const issuers = ca === undefined ? undefined : readFileSync(ca)
+      if (issuers !== undefined) readCertificates(issuers, 'the CA file')
+      const options = withCheckedKey({
+        ...settings,
+        ...(cert === undefined ? {} : { cert: readFileSync(cert) }),
+        ...(key === undefined ? {} : { key: readFileSync(key) }),
+        ...(issuers === undefined ? {} : { ca: [...[settings.ca ?? []].flat(), issuers] }),
+      })
       const context = createSecureContext(options)
-      if (this.#paths.cert !== undefined) this.#warnOfExpiry(options.cert as Buffer)
-      return context
+      if (cert !== undefined) this.#warnOfExpiry(options.cert as Buffer)
+      return { options, context }
     } catch (error) {
-      const message = `TLS is not possible with ${this.#named()}: ${describeError(error)}`
+      const message = `cannot use ${this.#named()} for TLS: ${describeError(error)}`
       throw new RemotingError('REMOTING_TLS_INVALID', message, { cause: error })
     }
   }
@@ -105,7 +106,7 @@ export class PemFiles {
   #warnOfExpiry(cert: Buffer): void {
     const { validTo } = new X509Certificate(cert)
     if (Date.parse(validTo) > Date.now()) return
-    this.#logger.warn(`${this.#named()} expired at ${validTo}: clients will refuse it`)
+    this.#logger.warn(`${this.#named()} expired at ${validTo}: peers will reject it`)
   }
 
   #named(): string {
@@ -113,22 +114,19 @@ export class PemFiles {
     return [cert, key, ca].filter((path) => path !== undefined).join(', ')
   }
 
-  /** A text that changes when a file is replaced. */
   #state(): string {
     const { cert, key, ca } = this.#paths
-    const states = [cert, key, ca].map((path) => {
-      const stat = path === undefined ? undefined : statSync(path, { throwIfNoEntry: false })
-      return stat === undefined ? '' : `${stat.ino} ${stat.size} ${stat.mtimeMs}`
-    })
-    return states.join(' / ')
+    return [cert, key, ca].map((path) => (path === undefined ? '' : stateOf(path))).join(' / ')
   }
 }
 
-function contentOf(path: string): Buffer {
+/** A text that changes when the file is replaced, or its permissions change. */
+function stateOf(path: string): string {
   try {
-    return readFileSync(path)
-  } catch (cause) {
-    const message = `a file for TLS cannot be read: ${describeError(cause)}`
-    throw new RemotingError('REMOTING_TLS_INVALID', message, { cause })
+    const { ino, size, ctimeMs } = statSync(path)
+    return `${ino} ${size} ${ctimeMs}`
+  } catch (error) {
+    // Loading the file reports it.
+    return describeError(error)
   }
 }

@@ -71,7 +71,7 @@ export class SecureEntrance {
     }
     if (!this.#tls.isRequired) return this.#add(socket)
     const why = 'it has to use TLS (tls.server.mode=enforcing)'
-    this.#group.log.warn('REMOTING_TLS_REQUIRED', `${peerOf(socket)} is refused: ${why}`)
+    this.#group.log.warn('REMOTING_TLS_REQUIRED', `${peerOf(socket)} is rejected: ${why}`)
     socket.destroy()
     return undefined
   }
@@ -91,7 +91,7 @@ export class SecureEntrance {
   }
 
   #refuse(socket: Socket, why: string): void {
-    this.#group.log.warn('handshake', `no TLS with ${peerOf(socket)}: ${why}`)
+    this.#group.log.warn('handshake', `TLS handshake with ${peerOf(socket)} failed: ${why}`)
     socket.destroy()
   }
 }

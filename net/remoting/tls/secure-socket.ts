@@ -1,14 +1,20 @@
 /** Connections that a client encrypts. This file is loaded with the first of them. */
 import type { Socket } from 'node:net'
 import { type ConnectionOptions, connect, type TLSSocket } from 'node:tls'
+import type { Address } from '../address.ts'
 import type { SocketConnection } from '../socket-connection.ts'
+import { withCheckedKey } from './key-material.ts'
 
-/** Begins to connect. The socket emits `secureConnect` when it can be used. */
+/**
+ * Begins to connect. The socket emits `secureConnect` when it can be used.
+ * @throws {RemotingError} `REMOTING_TLS_INVALID`
+ */
 export function connectSecurely(
-  address: { readonly host: string; readonly port: number },
+  { host, port, hostName }: Address,
   options: ConnectionOptions,
 ): TLSSocket {
-  const socket = connect({ ...options, ...address })
+  const { servername = hostName } = options
+  const socket = connect({ ...withCheckedKey(options), servername, host, port })
   socket.setNoDelay(true)
   return socket
 }

@@ -20,10 +20,10 @@ export interface TlsOptions {
   /** The password of that key (`tls.server.keyPassword`).
    *  @default none */
   readonly serverKeyPassword?: string | undefined
-  /** The issuers of the clients' certificates (`tls.server.trustCertPath`).
+  /** The CA of the clients' certificates (`tls.server.trustCertPath`).
    *  @default none */
   readonly serverTrustCertPath?: string | undefined
-  /** Whether clients have certificates. `optional` refuses only one that is not valid
+  /** Mutual TLS: whether clients need certificates. `optional` rejects only one that is not valid
    *  (`tls.server.need.client.auth`).
    *  @default 'none' */
   readonly serverClientAuth?: 'none' | 'optional' | 'require' | undefined
@@ -39,8 +39,8 @@ export interface TlsOptions {
   /** The password of that key (`tls.client.keyPassword`).
    *  @default none */
   readonly clientKeyPassword?: string | undefined
-  /** The issuers of their certificates (`tls.client.trustCertPath`).
-   *  @default the issuers that Node.js knows, and the own certificate of this server */
+  /** The CA of their certificates (`tls.client.trustCertPath`).
+   *  @default the CAs of Node.js, and the own certificate of this server */
   readonly clientTrustCertPath?: string | undefined
   /** Whether it checks their certificates (`tls.client.authServer`, false in RocketMQ).
    *  @default true */
@@ -48,7 +48,7 @@ export interface TlsOptions {
   /** Name that their certificates must have (`tls.client.serverName`).
    *  @default with `clientTrustCertPath` any name, otherwise that of the address */
   readonly clientServerName?: string | undefined
-  /** Whether master and slaves copy the log with TLS. All brokers of the group need it, so none of
+  /** Whether master and slaves replicate over TLS. All brokers of the group need it, so none of
    *  them can be RocketMQ's (`tls.ha.enable`).
    *  @default false */
   readonly replicationEnable?: boolean | undefined
@@ -112,7 +112,7 @@ export function checkTlsOptions(options: TlsOptions): void {
     throw invalid(`${setting} needs TLS: tls.server.certPath and tls.server.keyPath`)
   }
   if (options.serverTrustCertPath === undefined) {
-    throw invalid(`${setting} needs the issuers of the certificates: tls.server.trustCertPath`)
+    throw invalid(`${setting} needs a CA: tls.server.trustCertPath`)
   }
 }
 

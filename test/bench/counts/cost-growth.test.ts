@@ -1,10 +1,7 @@
 /** Compares costs with a baseline, and the baseline with the manual. */
-import { readFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { type BurstCosts, lowerQuartile, middleMean } from '../../../bench/counts/burst-costs.ts'
-import { costsPage, readCostBaseline } from '../../../bench/counts/cost-baseline.ts'
 import { findCostChanges, formatCostChange } from '../../../bench/counts/cost-growth.ts'
-import { formatCosts, withCosts } from '../../../bench/counts/costs-table.ts'
 
 const before: BurstCosts = {
   calls: { 'event loop': { read: 16, sendmsg: 16, pwrite64: 1, futex: 2 }, reput: { futex: 5 } },
@@ -55,9 +52,4 @@ test('the mean leaves out the bursts that a timer or a collection changed', () =
 test('calls of timers do not count, calls for each burst do', () => {
   expect(lowerQuartile([40, 44, 40, 41, 40, 43, 42, 40])).toBe(40)
   expect(lowerQuartile([41, 45, 41, 42, 41, 44, 43, 41])).toBe(41)
-})
-
-test('the manual has the table of the baseline', () => {
-  const page = readFileSync(costsPage, 'utf8')
-  expect(withCosts(page, formatCosts(readCostBaseline().rows))).toBe(page)
 })

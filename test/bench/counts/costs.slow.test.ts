@@ -21,7 +21,7 @@ test.skipIf(!canAttach())(
     const rows = countRows.filter(({ id }) => ROWS.includes(id))
     const { changes, grown } = await checkCosts(rows, BURSTS, readCostBaseline())
     expect(changes.length).toBeGreaterThanOrEqual(3 * ROWS.length)
-    const advice = 'if it has to cost more, run: npm run bench:counts -- --keep'
+    const advice = 'if it has to cost more, run: npm run bench:counts -- --keep && npm run format'
     expect(grown.map(formatCostChange), advice).toEqual([])
   },
 )

@@ -17,5 +17,5 @@ test('a profile has a flame graph of each busy thread, and names functions', asy
   expect(stdout).toMatch(/^event loop +\d+\.\d % .* \d+ %/m)
   expect(readdirSync(folder.path)).toEqual(expect.arrayContaining(['event-loop.svg', 'reput.svg']))
   const svg = readFileSync(join(folder.path, 'event-loop.svg'), 'utf8')
-  expect(svg).toMatch(/<title>[^<]+\ndist\/net\/broker\/[^<]+<\/title>/)
+  expect(svg).toMatch(/<title>[^<]+\nnet\/broker\/[^<]+\.ts:\d+<\/title>/)
 })

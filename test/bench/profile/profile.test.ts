@@ -130,6 +130,7 @@ describe('the command line', () => {
   test('stores messages before a load that reads them', async () => {
     const { benchmark, flags, fillFlags } = await parse('pull', '--size', '1KiB', '--pull', '8')
     expect([benchmark, flags]).toEqual(['consume', ['--pull', '8']])
-    expect(fillFlags).toEqual(expect.arrayContaining(['--topic=AgenaBench', '--size=1024']))
+    expect(fillFlags?.slice(0, 3)).toEqual(['--mix=realistic', '--queues=8', '--size=1024'])
+    expect((await parse('pull', '-t', 'Mine')).fillFlags).toContain('--topic=Mine')
   })
 })

@@ -55,10 +55,18 @@ test.each(['async', 'sync'] as const)(
   async (flush) => {
     using folder = temporaryFolder()
     const library = await openLibrary('write stream', folder.path, flush)
-    const message = (text: string) => ({ topic: 'T', queueId: 0, body: Buffer.from(text) })
+    const message = (text: string) => ({
+      topic: 'T',
+      tags: 't',
+      keys: ['k', 'l'],
+      properties: new Map([['p', 'é']]),
+      body: Buffer.from(text),
+    })
     await Promise.all([library.append(message('a')), library.append(message('b'))])
     await library.appendBatch([message('c'), message('d')])
-    expect(readFileSync(join(folder.path, 'log'), 'utf8')).toBe('abcd')
+    expect(readFileSync(join(folder.path, 'log'), 'utf8')).toBe(
+      ['a', 'b', 'c', 'd'].map((body) => `\0\0\0\x0CT\nt\nk l\np=é${body}`).join(''),
+    )
     await library.close()
   },
 )

@@ -53,7 +53,7 @@ describe('a baseline', () => {
 })
 
 test('the short comparison needs one pair of brokers', () => {
-  const rows = regressionRows(chooseRows([], true))
+  const rows = regressionRows(chooseRows([], 'quick'))
   expect(rows.map(({ id }) => id)).toEqual([
     'send-128-1-async',
     'send-128-256-async',
@@ -63,4 +63,7 @@ test('the short comparison needs one pair of brokers', () => {
     'e2e-10k',
     'start-empty',
   ])
+  expect(new Set(rows.flatMap(({ contenders }) => contenders))).toEqual(
+    new Set(['Agena', 'RocketMQ']),
+  )
 })

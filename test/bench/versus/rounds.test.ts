@@ -3,14 +3,17 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
+import { compare } from '../../../bench/versus/measures/comparison.ts'
+import { formatTables } from '../../../bench/versus/report/table.ts'
 import { chooseRows } from '../../../bench/versus/rows.ts'
 import { runRounds } from '../../../bench/versus/run-rounds.ts'
 import { pauseProcesses, resumeProcesses } from '../../../bench/versus/sides/paused-processes.ts'
+import { NotInstalledError } from '../../../bench/versus/sides/server.ts'
 
 describe('the rounds of a row', () => {
   test('alternate between the sides', async () => {
     const measured: string[] = []
-    const outcome = await runRounds(rowOf('pull-1k'), options(3), async (name, round) => {
+    const outcome = await runRounds(rowOf('routes'), options(3), async (name, round) => {
       measured.push(`${name} ${round}`)
       return { cpuUs: measured.length }
     })
@@ -23,7 +26,7 @@ describe('the rounds of a row', () => {
   })
 
   test('continue without a side that failed, and keep its samples', async () => {
-    const outcome = await runRounds(rowOf('pull-1k'), options(3), async (name, round) => {
+    const outcome = await runRounds(rowOf('routes'), options(3), async (name, round) => {
       if (name === 'RocketMQ' && round > 0) throw new Error('it ended')
       return { cpuUs: round }
     })
@@ -33,8 +36,17 @@ describe('the rounds of a row', () => {
     expect(theirs).toMatchObject({ samples: [{ cpuUs: 0 }], failure: 'it ended' })
   })
 
+  test('skip a contender that is not installed, by its name', async () => {
+    const outcome = await runRounds(rowOf('send-1k-256-async'), options(2), async (name) => {
+      if (name === 'Redis') throw new NotInstalledError('no redis-server on this machine')
+      return { cpuUs: 1 }
+    })
+    expect(outcome.contenders.map(({ samples }) => samples.length)).toEqual([2, 2, 2, 0])
+    expect(formatTables([compare(outcome)], 'text')).toContain('Redis skipped: no redis-server')
+  })
+
   test('are fewer for a minor row', async () => {
-    const outcome = await runRounds(rowOf('batch-128-async'), options(5), async () => ({}))
+    const outcome = await runRounds(rowOf('pull-1k'), options(5), async () => ({}))
     expect(outcome.contenders.map(({ samples }) => samples.length)).toEqual([2, 2])
   })
 
@@ -59,7 +71,7 @@ test('a paused process stops until it is resumed', async () => {
 })
 
 function rowOf(id: string) {
-  return chooseRows([id], false)[0]!
+  return chooseRows([id], 'usual')[0]!
 }
 
 function options(rounds: number) {

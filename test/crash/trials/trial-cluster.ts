@@ -76,7 +76,9 @@ export class TrialCluster implements AsyncDisposable {
   }
 
   get #lastElection(): RegExpMatchArray {
-    const elections = this.#nameServer.stderr.matchAll(/\(([\d.]+):\d+\) leads in epoch (\d+)/g)
+    const elections = this.#nameServer.stderr.matchAll(
+      /\(([\d.]+):\d+\) is the master in epoch (\d+)/g,
+    )
     return [...elections].at(-1)!
   }
 

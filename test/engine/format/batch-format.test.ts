@@ -2,12 +2,12 @@
 
 import { describe, expect, it } from 'vitest'
 import {
-  BATCH_MESSAGE_MIN_BYTES,
   countBatchMessages,
   createBatchMessageView,
   encodeBatch,
   readBatchMessage,
 } from '../../../engine/format/batch-format.ts'
+import { BATCH_MESSAGE_MIN_BYTES } from '../../../engine/format/batch-offsets.ts'
 import { decodeProperties } from '../../../engine/format/properties-codec.ts'
 import { SeededRandom } from '../../helpers/seeded-random.ts'
 import { bytesOf, golden } from './golden.ts'

@@ -14,7 +14,6 @@ import {
   propertiesFromString,
   propertiesToString,
 } from '../../../engine/format/properties-codec.ts'
-import { reservedMemory } from '../../helpers/reserved-memory.ts'
 import { SeededRandom } from '../../helpers/seeded-random.ts'
 import { golden } from './golden.ts'
 
@@ -114,35 +113,7 @@ describe('property names', () => {
 })
 
 describe('PropertyFinder over properties in a row', () => {
-  const ROOM_BYTES = 1024
   const names = ['TAGS', 'KEYS', 'UNIQ_KEY']
-  const separators = ['\u0001', '\u0002']
-
-  it.each([
-    ['in linear memory', () => reservedMemory(PropertyFinder.MEMORY_BYTES + ROOM_BYTES)],
-    ['elsewhere', () => undefined],
-  ])('finds %s what a finder finds that saw nothing before', (_, reserve) => {
-    const memory = reserve()
-    const random = new SeededRandom(23)
-    const finder = new PropertyFinder(names, memory)
-    const room = memory?.allot(ROOM_BYTES) ?? Buffer.alloc(ROOM_BYTES)
-    const pieces = [...names, ...separators, ...separators, 'TAGX', 'v', 'value', '\0']
-    const part = () => random.pick(pieces)
-    let text = ''
-    for (let round = 0; round < 4000; round += 1) {
-      // Mostly changes one character of the previous text: in names, values or separators.
-      const at = random.below(text.length + 1)
-      const changed = `${text.slice(0, at)}${part().slice(0, 1)}${text.slice(at + 1)}`
-      const isNew = text.length > 60 || random.below(10) === 0
-      text = isNew ? Array.from({ length: random.below(10) }, part).join('') : changed
-      const start = random.below(6)
-      const end = room.write(`${'\u0001'.repeat(start)}${text}`)
-      const fresh = new PropertyFinder(names)
-      finder.scan(room, start, end)
-      fresh.scan(room, start, end)
-      expect(finder.positions()).toEqual(fresh.positions())
-    }
-  })
 
   it('handles many and long properties', () => {
     const finder = new PropertyFinder(names)

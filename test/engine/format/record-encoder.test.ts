@@ -94,9 +94,9 @@ describe('encodeRecord', () => {
 })
 
 describe('RecordEncoder in linear memory', () => {
-  const memory = reservedMemory(ROOM_BYTES + RecordEncoder.MEMORY_BYTES)
+  const memory = reservedMemory(ROOM_BYTES)
   const target = new ChecksumBuffer(ROOM_BYTES, memory)
-  const encoder = new RecordEncoder(target, memory)
+  const encoder = new RecordEncoder(target)
 
   function encoded(source: RecordSource, place: Place, at: number): string {
     const { queueOffset, physicalOffset, storeTimestampMs } = place

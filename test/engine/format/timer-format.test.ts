@@ -56,17 +56,14 @@ test('the check file has the next slot and the queue offset', () => {
   const bytes = Buffer.alloc(4096)
   bytes.write(CHECK, 'hex')
   const check = { nextSlotMs: 1_797_611_142_000, logPosition: 416, queueOffset: 8, counter: 0 }
-  expect(readTimerCheck(bytes)).toEqual({ ...check, commitLogOffset: undefined, movedOffset: 0 })
+  const unknown = { commitLogOffset: undefined, movedOffset: 0, logEndOffset: 0 }
+  expect(readTimerCheck(bytes)).toEqual({ ...check, ...unknown })
   expect(readTimerCheck(bytes.subarray(0, 24))).toBeUndefined()
-  const own = encodeTimerCheck({ ...check, counter: 3, commitLogOffset: 77, movedOffset: 5 }, 5)
+  const added = { counter: 3, commitLogOffset: 77, movedOffset: 5, logEndOffset: 90 }
+  const own = encodeTimerCheck({ ...check, ...added }, 5)
   expect(own).toHaveLength(4096)
   expect(own.toString('hex', 0, 24)).toBe(CHECK)
-  expect(readTimerCheck(own)).toEqual({
-    ...check,
-    counter: 3,
-    commitLogOffset: 77,
-    movedOffset: 5,
-  })
+  expect(readTimerCheck(own)).toEqual({ ...check, ...added })
   // RocketMQ writes only the first values. What Agena added is then out of date.
   const offsets = { commitLogOffset: undefined, movedOffset: 0 }
   const later = { ...check, nextSlotMs: 1_797_611_143_000, counter: 4, ...offsets }

@@ -7,7 +7,9 @@ import type { FileSystem } from '../../../engine/file/file-system.ts'
 import { LinearRegions } from '../../../engine/file/linear-regions.ts'
 import { MemoryDisk } from '../../../engine/file/memory-file-system.ts'
 import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
+import { parseHost } from '../../../engine/format/host.ts'
 import { indexFileBytes } from '../../../engine/format/index-format.ts'
+import { TRANSACTION_COMMIT_TYPE } from '../../../engine/format/sys-flag.ts'
 import { RecordDigests } from '../../../engine/queue/record-digests.ts'
 import { Reputter } from '../../../engine/queue/reput-step.ts'
 import { LinearMemory } from '../../../engine/simd/linear-memory.ts'
@@ -44,9 +46,25 @@ function buildAll(
       ]),
       queueId: random.pick([0, 1, 2, 3, 3, 40]),
       body: 'b'.repeat(random.below(300)),
-      keys: random.pick([undefined, 'k1', `key-${count}`, 'one two', 'schlüssel']),
+      keys: random.pick([
+        undefined,
+        'k1',
+        `key-${count}`,
+        ' one  two ',
+        'schlüssel',
+        `订单${count} 😀 x`,
+        '',
+      ]),
       uniqueKey: random.pick([undefined, `7F0000010001${count}`]),
-      tags: random.pick([undefined, 'TagA', 'TagB', 'täg', 'a tag']),
+      tags: random.pick([undefined, 'TagA', 'TagB', 'täg', 'a tag', '已支付𝄞', '']),
+      properties: random.pick([
+        '',
+        'DELAY\u00013',
+        'TAGS\u0001again\u0002KEYS\u0001',
+        'x\u0002\u0002',
+      ]),
+      sysFlag: random.pick([0, TRANSACTION_COMMIT_TYPE]),
+      bornHost: random.pick([undefined, parseHost('[2001:db8::7]:1')]),
     })
     if (random.below(20) === 0) store.store.log.commitStaged()
     if (random.below(100) === 0) store.reput()
@@ -83,7 +101,7 @@ it('digested records get the same units and index entries (seeded)', () => {
     const read = vi.spyOn(RecordDigests.prototype, 'read')
     const digested = buildAll(seed)
     const counts = read.mock.results.map(({ value }) => value)
-    expect(counts.reduce((sum, count) => sum + count, 0)).toBeGreaterThan(MESSAGE_COUNT / 10)
+    expect(counts.reduce((sum, count) => sum + count, 0)).toBeGreaterThan(MESSAGE_COUNT * 0.9)
     vi.spyOn(LinearMemory, 'reserve').mockReturnValue(undefined)
     expect(digested, `seed ${seed}`).toEqual(buildAll(seed))
   } finally {

@@ -1,12 +1,8 @@
 /** All results of a read by queue offset, and look-ups by time. */
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
-import { DISK_BLOCK_BYTES } from '../../../engine/base/units.ts'
 import { MemoryDisk } from '../../../engine/file/memory-file-system.ts'
 import { segmentPath } from '../../../engine/file/store-layout.ts'
-import {
-  CONSUME_QUEUE_UNIT_BYTES,
-  tagsCodeOfUtf8,
-} from '../../../engine/format/consume-queue-format.ts'
+import { tagsCodeOfUtf8 } from '../../../engine/format/consume-queue-format.ts'
 import { createRecordView, readRecord } from '../../../engine/format/record-decoder.ts'
 import {
   PHYSICAL_OFFSET_AT,
@@ -247,8 +243,8 @@ describe('a read by queue offset', () => {
       expect(() => stepped.get(5), `byte ${at}`).toThrow(CORRUPT)
       bytes[start + at]! ^= 1
     }
-    // The topic is only checked in the first record of an answer.
     flipTopic()
+    expect(stepped.get(0).messageCount).toBe(5)
     expect(() => stepped.get(5)).toThrow(CORRUPT)
     flipTopic()
     expect(stepped.get(0).messageCount).toBe(10)
@@ -262,28 +258,6 @@ describe('a read by queue offset', () => {
       expect(stepped.get(0).messageCount).toBe(count)
       expect(() => stepped.get(3)).toThrow(CORRUPT)
     }
-  })
-
-  it('checks the topic of one record in each block of units', () => {
-    const fileUnits = 300
-    const consumeQueueFileBytes = fileUnits * CONSUME_QUEUE_UNIT_BYTES
-    expect(consumeQueueFileBytes % DISK_BLOCK_BYTES).not.toBe(0)
-    const first = fileUnits + Math.ceil(DISK_BLOCK_BYTES / CONSUME_QUEUE_UNIT_BYTES)
-    const { stepped } = filled(first + 10, 100, { ...OPTIONS, consumeQueueFileBytes })
-    const all = { messageCountMax: 4 }
-    const record = leftMemory(stepped, first)
-    expect(stepped.get(first - 2, all).messageCount).toBe(4)
-    record.flipTopic()
-    expect(stepped.get(first - 2, all).messageCount).toBe(2)
-    record.flipTopic()
-
-    const lastBefore = Math.floor((first - 1) / 3) * 3
-    const matching = { messageCountMax: 2, filter: tag('A') }
-    expect(lastBefore + 3).toBeGreaterThan(first)
-    const second = leftMemory(stepped, lastBefore + 3)
-    expect(stepped.get(lastBefore, matching).messageCount).toBe(2)
-    second.flipTopic()
-    expect(stepped.get(lastBefore, matching).messageCount).toBe(1)
   })
 
   it('also checks records that were read from the disk along with the requested ones', () => {

@@ -40,3 +40,12 @@ it('replaces the oldest block with a new one', () => {
   const known = [0, MIB, 2 * GIB, 2 * GIB + 128].filter((offset) => records.has(offset, NOW_MS))
   expect(known).toEqual([MIB, 2 * GIB + 128])
 })
+
+it('clears a range across blocks, and keeps the records around it', () => {
+  const records = new VerifiedRecords()
+  const base = 5 * GIB
+  const offsets = [-100, 0, MIB / 2, MIB - 1, MIB + 100].map((at) => base + MIB / 2 + at)
+  for (const offset of offsets) records.add(offset, NOW_MS)
+  records.clear(base + MIB / 2, MIB)
+  expect(offsets.filter((offset) => records.has(offset, NOW_MS))).toEqual([offsets[0], offsets[4]])
+})

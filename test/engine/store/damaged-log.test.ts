@@ -143,7 +143,7 @@ describe('damage before the durable point', () => {
     const { code, message } = refusal(() => open(disk))
     expect(code).toBe('STORE_LOG_CORRUPT')
     expect(message).toContain(
-      `damaged at ${at} (${LAYOUT.commitLog}/${segmentName(0)}, byte ${at})`,
+      `corrupt at ${at} (${LAYOUT.commitLog}/${segmentName(0)}, byte ${at})`,
     )
     expect(message).toContain('data that is not a record')
     expect(message).toContain(`agena store verify ${ROOT}`)

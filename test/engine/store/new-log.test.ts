@@ -39,6 +39,7 @@ it('a store without its log is refused until a repair starts a new one', () => {
   filled(root, 10)
   mkdirSync(join(root, 'config'))
   writeFileSync(join(root, 'config', 'consumerOffset.json'), OFFSETS)
+  writeFileSync(join(root, 'agena', 'offset-resets.json.bak'), '{}')
   const begin = (isDryRun: boolean) => beginNewLog(files, root, { isDryRun })
   expect(() => begin(false)).toThrow('the log is not missing')
   cpSync(join(root, 'commitlog'), join(folder.path, 'lost'), { recursive: true })
@@ -54,6 +55,7 @@ it('a store without its log is refused until a repair starts a new one', () => {
 
   const old = join(root, 'agena', 'old-log')
   expect(readdirSync(old)).toEqual(expect.arrayContaining(['checkpoint', 'consumequeue', 'index']))
+  expect(readdirSync(old)).toContain('offset-resets.json.bak')
   expect(readFileSync(join(old, 'consumerOffset.json'), 'utf8')).toBe(OFFSETS)
   const again = open(root)
   again.append({ body: 'first' })

@@ -8,7 +8,7 @@ import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
 import { storeLayout } from '../../../engine/file/store-layout.ts'
 import { createDueMessage, DueKind } from '../../../engine/timer/due-heap.ts'
 import { TimerFiles } from '../../../engine/timer/timer-files.ts'
-import { LoadStep, TimerSlots } from '../../../engine/timer/timer-slots.ts'
+import { LoadStep, rolledSlotMs, TimerSlots } from '../../../engine/timer/timer-slots.ts'
 import { SeededRandom } from '../../helpers/seeded-random.ts'
 import { temporaryFolder } from '../../helpers/temporary-folder.ts'
 
@@ -90,7 +90,7 @@ class Simulation {
       { endOffset: this.log.length, queueOffsetOf: ({ physicalOffset }) => physicalOffset },
     )
     this.#entered = this.#files.queueOffset
-    this.#slots = new TimerSlots(this.#files, this.nowMs, () => 2 * DAY)
+    this.#slots = new TimerSlots(this.#files, this.nowMs)
   }
 
   #enterAll(): boolean {
@@ -99,10 +99,11 @@ class Simulation {
       const dueMs = this.log[this.#entered]?.dueMs ?? 0
       const slotMs = Math.floor((dueMs - 1) / SECOND) * SECOND
       const place = { physicalOffset: this.#entered, recordBytes: 1, realTopicHash: 0 }
-      const message = { slotMs, dueMs, ...place, isTombstone: false }
+      const message = { slotMs, dueMs, storedMs: this.nowMs, ...place, isTombstone: false }
       // After a kill, TimerEntries leaves out what was delivered before.
       const isFinished = this.finished.has(this.#entered)
-      if (!isFinished && !this.#slots.enter(message, this.nowMs)) break
+      const rolledMs = rolledSlotMs(message, 2 * DAY)
+      if (!isFinished && !this.#slots.enter(message, this.nowMs, rolledMs)) break
       isDone = false
     }
     this.#slots.write()
@@ -181,11 +182,11 @@ test('a stop right after several seconds were delivered leaves none of them', ()
   const nowMs = 1_800_000_000_000
   const layout = storeLayout(folder.path)
   const timer = new TimerFiles({ files, layout }, { endOffset: 9, queueOffsetOf: () => undefined })
-  const slots = new TimerSlots(timer, nowMs, () => 2 * DAY)
+  const slots = new TimerSlots(timer, nowMs)
   for (const [physicalOffset, second] of [0, 2].entries()) {
     const slotMs = nowMs + second * SECOND
     const place = { physicalOffset, recordBytes: 1, realTopicHash: 0, isTombstone: false }
-    slots.enter({ slotMs, dueMs: slotMs + 1, ...place }, nowMs)
+    slots.enter({ slotMs, dueMs: slotMs + 1, storedMs: nowMs, ...place }, nowMs)
   }
   expect(slots.load(nowMs, 50)).toBe(LoadStep.DONE)
   slots.take(0)

@@ -89,7 +89,7 @@ describe('a full segment with a changed byte', () => {
       }
       expect(told.reduce((sum, [, , count]) => sum + Number(count), 0)).toBe(inSegment.length)
       expect(describeDamage(report)).toContain(
-        `${file} is damaged from byte 0 on: a block that does not match`,
+        `${file} is corrupt from byte 0 on: a block that does not match`,
       )
       rmSync(blockHashesPath(place.layout, startOffset))
       expect(checkSegment(files, hasher, segment, { throttle: UNTHROTTLED }).damages).toEqual([])

@@ -1,12 +1,13 @@
 /**
- * Runs each scenario with both clients on both brokers. The result must be the same as with Apache
- * RocketMQ's client and broker, unless gaps.json lists a difference.
+ * Runs each scenario with both clients on both brokers, and on Agena's again as a least-privileged
+ * user over TLS. The result must be the same as with Apache RocketMQ's client and broker, unless
+ * gaps.json lists a difference.
  */
 import { isDeepStrictEqual } from 'node:util'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { conformanceGaps, conformanceScenarios } from '../../../scripts/conformance/catalogue.ts'
 import { describeWithJava } from '../lane.ts'
-import { type Column, columns, control } from './columns.ts'
+import { type Column, columns, control, securedColumns } from './columns.ts'
 import { Matrix } from './matrix.ts'
 import { disturbing, type Scenario, scenarios } from './scenarios/index.ts'
 import { Stage } from './stage.ts'
@@ -16,6 +17,15 @@ const DIFFERENCE = 'differs, as gaps.json says'
 const NO_DIFFERENCE = 'is the same: remove it from gaps.json'
 
 type Outcome = { readonly result: unknown } | { readonly failure: string }
+
+interface Comparison {
+  readonly name: string
+  readonly scenario: Scenario
+  readonly columns: readonly Column[]
+}
+
+/** The outcomes of the control column by scenario. Each runs once. */
+const references = new Map<string, Promise<Outcome>>()
 
 describeWithJava('conformance with Apache RocketMQ', () => {
   let matrix: Matrix
@@ -28,8 +38,15 @@ describeWithJava('conformance with Apache RocketMQ', () => {
     const chosen = Object.entries(scenarios).filter(
       ([name]) => disturbing.has(name) === isDisturbing,
     )
-    test.each(chosen)('%s', { timeout: TIMEOUT_MS }, async (name, scenario) => {
-      const { actual, expected } = await compare(matrix, name, scenario)
+    const rows = chosen.flatMap(([name, scenario]) => [
+      [name, { name, scenario, columns }] as const,
+      [
+        `${name} as a least-privileged user over TLS`,
+        { name, scenario, columns: securedColumns },
+      ] as const,
+    ])
+    test.each(rows)('%s', { timeout: TIMEOUT_MS }, async (_title, comparison) => {
+      const { actual, expected } = await compare(matrix, comparison)
       expect(actual).toEqual(expected)
     })
   }
@@ -37,17 +54,17 @@ describeWithJava('conformance with Apache RocketMQ', () => {
   describe('one at a time', () => testAll(true))
 })
 
-/** Runs a scenario in all columns. Returns the actual and the expected outcomes by column. */
-async function compare(matrix: Matrix, name: string, scenario: Scenario) {
-  const outcomes = await Promise.all(
-    [control, ...columns].map((column) => run(matrix, name, scenario, column)),
-  )
-  const [reference, ...others] = outcomes as [Outcome, ...Outcome[]]
+/** Runs a scenario in some columns. Returns the actual and the expected outcomes by column. */
+async function compare(matrix: Matrix, { name, scenario, columns: chosen }: Comparison) {
+  const controlRun = references.get(name) ?? run(matrix, name, scenario, control)
+  references.set(name, controlRun)
+  const others = await Promise.all(chosen.map((column) => run(matrix, name, scenario, column)))
+  const reference = await controlRun
   if ('failure' in reference) throw new Error(`fails with RocketMQ alone: ${reference.failure}`)
   const gaps = conformanceGaps.filter((gap) => gap.scenario === name).map(({ column }) => column)
-  const rows = columns.map(({ name: column }, at) => {
+  const rows = chosen.map(({ name: column, client, broker }, at) => {
     const outcome = others[at]
-    if (!gaps.includes(column)) return [column, outcome, reference]
+    if (!gaps.includes(`${client}-${broker}`)) return [column, outcome, reference]
     const difference = isDeepStrictEqual(outcome, reference) ? NO_DIFFERENCE : DIFFERENCE
     return [column, difference, DIFFERENCE]
   })
@@ -64,7 +81,7 @@ async function run(
   column: Column,
 ): Promise<Outcome> {
   const name = `${scenarioName}-${column.name}`
-  const stage = new Stage(matrix.pairOf(column), name)
+  const stage = new Stage(await matrix.pairOf(column, name), name)
   try {
     const text = JSON.stringify(await scenario(stage))
     // Topics and groups have different names in each column.

@@ -2,9 +2,11 @@ import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { deferred } from '../../../engine/base/deferred.ts'
 import { freeBrokerPort, freePort } from '../../../scripts/java/free-ports.ts'
+import { startAgena } from '../agena-peers.ts'
 import type { Cluster, Side } from '../cluster.ts'
 import { JavaToolbox } from '../java-toolbox.ts'
 import { makeScratch, type Scratch, startCluster } from '../lane.ts'
+import { Security } from '../security.ts'
 import { AgenaProgram } from './agena-program.ts'
 import type { ClientProgram } from './client-program.ts'
 import type { Column } from './columns.ts'
@@ -30,19 +32,23 @@ class MatrixBroker {
   cluster!: Cluster
   readonly #side: Side
   readonly #scratch: string
+  readonly #settings: Readonly<Record<string, string>>
   readonly #restarted = deferred<void>()
   #restartRequests = 0
   #ports: { readonly nameServer: number; readonly broker: number } | undefined
 
-  constructor(side: Side, scratch: string) {
+  constructor(side: Side, scratch: string, settings = SETTINGS) {
+    this.#settings = settings
     this.#side = side
     this.#scratch = scratch
   }
 
   async start(): Promise<void> {
     this.#ports ??= { nameServer: await freePort(), broker: await freeBrokerPort() }
-    const options = { scratch: this.#scratch, settings: SETTINGS, ports: this.#ports }
-    this.cluster = await startCluster(this.#side, options)
+    const options = { scratch: this.#scratch, settings: this.#settings, ports: this.#ports }
+    // A control run has no broker of RocketMQ with the settings of the secured one.
+    const isOpen = this.#settings === SETTINGS
+    this.cluster = await (isOpen ? startCluster(this.#side, options) : startAgena(options))
   }
 
   /** Restarts the broker once, when both columns have requested it. */
@@ -60,21 +66,25 @@ class MatrixBroker {
   }
 }
 
-/** Both brokers, both clients, and Java's tools. */
+type Brokers = Readonly<Record<Side | 'secured', MatrixBroker>>
+
+/** The brokers, both clients, and Java's tools. */
 export class Matrix implements AsyncDisposable {
   readonly #scratch: Scratch
-  readonly #brokers: Readonly<Record<Side, MatrixBroker>>
+  readonly #brokers: Brokers
+  readonly #security: Security
   readonly #clients: Readonly<Record<Side, ClientProgram>>
   readonly #tools: JavaToolbox
   #startedClients = 0
 
   private constructor(
-    scratch: Scratch,
-    brokers: Readonly<Record<Side, MatrixBroker>>,
+    { scratch, security }: { readonly scratch: Scratch; readonly security: Security },
+    brokers: Brokers,
     tools: JavaToolbox,
     agena: AgenaProgram,
   ) {
     this.#scratch = scratch
+    this.#security = security
     this.#brokers = brokers
     this.#tools = tools
     this.#clients = { java: tools, agena }
@@ -89,15 +99,22 @@ export class Matrix implements AsyncDisposable {
     }
     const java = new MatrixBroker('java', await folder('java'))
     const agena = new MatrixBroker('agena', await folder('agena'))
-    const tools = JavaToolbox.start(await folder('tools'))
-    await Promise.all([java.start(), agena.start(), tools])
+    const security = await Security.open()
+    const settings = { ...SETTINGS, ...security.brokerSettings }
+    const secured = new MatrixBroker('agena', await folder('secured'), settings)
+    const tools = JavaToolbox.start(await folder('tools'), security.javaProperties)
+    await Promise.all([java.start(), agena.start(), secured.start(), tools])
     const program = new AgenaProgram(await folder('agena-client'))
-    return new Matrix(scratch, { java, agena }, await tools, program)
+    return new Matrix({ scratch, security }, { java, agena, secured }, await tools, program)
   }
 
-  pairOf(column: Column): Pair {
-    const broker = this.#brokers[column.broker]
+  /** @param name begins the names of all topics and groups of the scenario */
+  async pairOf(column: Column, name: string): Promise<Pair> {
+    const isSecured = column.isSecured === true
+    const broker = this.#brokers[isSecured ? 'secured' : column.broker]
     return {
+      user: isSecured ? await this.#security.createUser(broker.cluster, name) : {},
+      root: isSecured ? this.#security.root : {},
       client: this.#clients[column.client],
       startClient: () => this.#startClient(column.client),
       get cluster() {
@@ -110,6 +127,7 @@ export class Matrix implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     for (const client of Object.values(this.#clients)) await client[Symbol.asyncDispose]()
+    await this.#security[Symbol.asyncDispose]()
     for (const { cluster } of Object.values(this.#brokers)) await cluster.kill()
     await this.#scratch[Symbol.asyncDispose]()
   }
@@ -118,6 +136,8 @@ export class Matrix implements AsyncDisposable {
     this.#startedClients += 1
     const scratch = join(this.#scratch.path, `client-${this.#startedClients}`)
     await mkdir(scratch)
-    return side === 'java' ? JavaToolbox.start(scratch) : new AgenaProgram(scratch)
+    return side === 'java'
+      ? JavaToolbox.start(scratch, this.#security.javaProperties)
+      : new AgenaProgram(scratch)
   }
 }

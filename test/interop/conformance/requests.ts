@@ -1,8 +1,10 @@
 /** Requests to client programs. Toolbox.java and agena-client-peer.ts have the same tools. */
+
 import type { ListenerRule, OutgoingMessage, ProduceResult } from '../java-toolbox.ts'
+import type { SecuredRequest } from '../security.ts'
 
 /** Options of all clients. */
-export interface ClientRequest {
+export interface ClientRequest extends SecuredRequest {
   readonly nameServer: string
   readonly group: string
   /** @default a random name */

@@ -1,5 +1,6 @@
 import { brokerName, type Cluster } from '../cluster.ts'
 import type { JavaToolbox, OutgoingMessage, ReceivedMessage } from '../java-toolbox.ts'
+import type { SecuredRequest } from '../security.ts'
 import { waitFor } from '../wait-for.ts'
 import {
   type ClientProgram,
@@ -33,6 +34,9 @@ export interface Pair {
   readonly cluster: Cluster
   /** Java's admin tool and consumer, which check the broker in all columns. */
   readonly tools: JavaToolbox
+  /** User and TLS of the scenario's clients, and of the tools. Empty for an open broker. */
+  readonly user: SecuredRequest
+  readonly root: SecuredRequest
   /** Restarts the broker with the same folder and address. */
   readonly restartBroker: () => Promise<void>
 }
@@ -109,7 +113,7 @@ export class Stage {
 
   tryAdminister(request: AdminRequest): Promise<Outcome> {
     const { broker, nameServer } = this.pair.cluster
-    const whole = { nameServer, broker, ...request }
+    const whole = { nameServer, broker, ...this.pair.root, ...request }
     return this.pair.tools.ask('adminDo', whole) as Promise<Outcome>
   }
 
@@ -186,7 +190,8 @@ export class Stage {
   ): Promise<readonly ReceivedMessage[]> {
     const { nameServer } = this.pair.cluster
     const group = `${this.name}-reader`
-    return this.pair.tools.litePull({ nameServer, group, topic, mode: 'assign', ...limits })
+    const request = { nameServer, group, topic, mode: 'assign', ...limits } as const
+    return this.pair.tools.litePull({ ...request, ...this.pair.root })
   }
 
   /** Stops the clients of the scenario. */
@@ -196,7 +201,7 @@ export class Stage {
   }
 
   #connection(group: string): ClientRequest {
-    return { nameServer: this.pair.cluster.nameServer, group }
+    return { nameServer: this.pair.cluster.nameServer, group, ...this.pair.user }
   }
 
   #pushRequest(options: Partial<PushStart>): PushStart {

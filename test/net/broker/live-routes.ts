@@ -1,4 +1,6 @@
 /** A server on loopback with the routes of a capability, and peers that talk to it. */
+import type { Capability } from '../../../net/broker/base/capability.ts'
+import type { Route } from '../../../net/broker/base/routes.ts'
 import type { Connection } from '../../../net/remoting/connection.ts'
 import { RemotingClient } from '../../../net/remoting/remoting-client.ts'
 import { createRequest, type RemotingCommand } from '../../../net/remoting/remoting-command.ts'
@@ -39,6 +41,23 @@ export class LivePeer {
   close(): Promise<void> {
     return this.#client.close()
   }
+}
+
+/**
+ * The routes of a capability on a broker without replicas: decisions are saved before the response.
+ */
+export function rowsOf(capability: Capability, ...tables: readonly { save(): Promise<boolean> }[]) {
+  const decided = (capability.decisionRoutes ?? []).map(([code, handler]): Route => {
+    return [
+      code,
+      async (request, connection) => {
+        const response = await handler(request, connection)
+        await Promise.all(tables.map((table) => table.save()))
+        return response
+      },
+    ]
+  })
+  return [...((capability.routes ?? []) as readonly Route[]), ...decided]
 }
 
 export class LiveRoutes implements AsyncDisposable {

@@ -49,6 +49,7 @@ test.each([
   [['produce', '-t', 'A', '-n', 'nonsense'], 'It must be host:port.'],
   [['consume', '-t', 'A', '--from', 'yesterday'], "It must be 'first', 'last' or a time"],
   [['bench', 'send', '--size', 'big'], 'It must be a size such as 128, 4KiB or 1MiB.'],
+  [['bench', 'run', '--only', 'all'], 'It must be some of limits,send,'],
   [['store', 'inspect'], "error: missing required argument 'dir'"],
 ])('%j cannot be understood: exit code 2', async (words, message) => {
   const { exitCode, stdout, stderr } = await runAgena(words)

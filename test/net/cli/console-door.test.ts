@@ -27,15 +27,15 @@ async function withConsole(
   })
   const address = door!.hint.replace('console ', '')
   try {
-    await use(async (path) => (await fetch(`${address}${path}`)).text())
+    await use(async (path) => (await fetch(`${address}${path}`, { redirect: 'error' })).text())
   } finally {
     await door?.close()
   }
 }
 
-test('the first request of the console may be a scrape', async () => {
+test('the first request of the console may be a scrape, and is not redirected', async () => {
   await withConsole({}, async (textAt) => {
-    await expect.poll(() => textAt('/metrics')).toContain('rocketmq_topic_number')
+    expect(await textAt('/metrics')).toContain('rocketmq_topic_number')
     expect(await textAt('/')).toContain('<!doctype html>')
   })
 })

@@ -12,7 +12,7 @@ test('the exit code says whether all is well, and whether a restart may help', a
   const { brokerAddress, nameServerAddress } = running.server
   const all = await runAgena(['health', '-n', nameServerAddress])
   expect(all).toMatchObject({ exitCode: 0, stderr: '' })
-  expect(all.stdout).toMatch(/^healthy: 1 name server answers; broker .* takes messages, .*\n$/)
+  expect(all.stdout).toMatch(/^healthy: 1 name server responds; broker .* accepts messages, .*\n$/)
 
   const shortage = new StoreError('STORE_SPACE_SHORT', 'not enough free disk space')
   running.server.broker.store.log.reportShortage(shortage)
@@ -28,5 +28,5 @@ test('the exit code says whether all is well, and whether a restart may help', a
   await running.server.close()
   const gone = await runAgena([...of, '--liveness'])
   expect(gone.exitCode).toBe(1)
-  expect(gone.stdout).toMatch(/^unhealthy: broker \S+ does not answer: /)
+  expect(gone.stdout).toMatch(/^unhealthy: broker \S+ does not respond: /)
 })

@@ -52,7 +52,7 @@ test('list says since when, which, whose, and who is asked', async () => {
   const json = await transaction('list', '--json', '--count', '1')
   expect(JSON.parse(json.stdout)).toMatchObject({ messageId: ids[0], group: 'payers' })
   expect(json.stderr).toMatch(/^more follow: add --after \S+\n$/)
-  const none = { exitCode: 0, stdout: '', stderr: 'no undecided transaction found\n' }
+  const none = { exitCode: 0, stdout: '', stderr: 'no open transaction found\n' }
   expect(await transaction('list', '--topic', 'Nothing')).toEqual(none)
 })
 

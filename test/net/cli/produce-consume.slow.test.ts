@@ -189,14 +189,14 @@ test('an interrupted run reports how much was sent', async () => {
 test('a waiting consumer says so', async () => {
   await using looker = new AgenaProcess(['consume', ...names, '-t', 'Awaited', '--wait'])
   await using member = new AgenaProcess(['consume', ...names, '-t', 'Awaited', '-g', 'waiters'])
-  await looker.printed(/^waiting for the topic Awaited: its first message makes it$/m)
-  await member.printed(/^waiting for the topic Awaited: its first message makes it$/m)
+  await looker.printed(/^waiting for the topic Awaited: its first message creates it$/m)
+  await member.printed(/^waiting for the topic Awaited: its first message creates it$/m)
   await runAgena(['produce', ...names, '-t', 'Awaited', '--count', '1'])
   await looker.printed(/^waiting for (new|more) messages in Awaited/m)
   await looker.stop('SIGINT')
   const unheard = ['consume', '-n', '127.0.0.1:1', '-t', 'Awaited', '--wait']
   await using lonely = new AgenaProcess(unheard)
-  await lonely.printed(/^waiting for a name server: none answers at 127.0.0.1:1$/m)
+  await lonely.printed(/^waiting for a name server: none responds at 127.0.0.1:1$/m)
   expect((await lonely.stop('SIGINT')).exitCode).toBe(0)
 })
 

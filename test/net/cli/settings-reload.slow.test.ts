@@ -44,7 +44,7 @@ test('SIGHUP applies what may change, names the rest, and refuses a broken file'
 
   writeFileSync(path, `# mine\n${SMALL}fileReservedTime=24\ndeleteWhen=05\nbrokerName=other\n`)
   server.child.kill('SIGHUP')
-  await server.printed(/broker\.conf is read again: .*fileReservedTime=24/)
+  await server.printed(/reloaded \S+broker\.conf: .*fileReservedTime=24/)
   await server.printed(/WARN .*broker\.conf: only a restart changes brokerName\n/)
   expect(await settings()).toContain('\nfileReservedTime=24\n')
 
@@ -64,7 +64,7 @@ test('shards take over a changed file', async () => {
   const { brokers = '' } = await server.ready()
   writeFileSync(path, `${SMALL}fileReservedTime=24\n`)
   server.child.kill('SIGHUP')
-  await server.printed(/is read again: fileReservedTime=24/)
+  await server.printed(/reloaded \S+: fileReservedTime=24/)
   const settings = () => ask(brokers, RequestCode.GET_BROKER_CONFIG, '')
   await expect.poll(settings).toContain('\nfileReservedTime=24\n')
 })
@@ -77,7 +77,7 @@ test('a name server reads its file again; its log is JSON, with a level that cha
   const { namesrv = '' } = await server.ready()
   writeFileSync(path, 'listenPort=0\nenableTopicList=false\n')
   server.child.kill('SIGHUP')
-  await server.printed(/is read again: enableTopicList=false/)
+  await server.printed(/reloaded \S+: enableTopicList=false/)
   expect(await ask(namesrv, RequestCode.UPDATE_NAMESRV_CONFIG, 'logLevel=ERROR\n')).toBe('')
   expect(readFileSync(path, 'utf8')).toBe('listenPort=0\nenableTopicList=false\nlogLevel=ERROR\n')
   const { exitCode } = await server.stop()

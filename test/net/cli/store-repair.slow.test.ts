@@ -38,7 +38,7 @@ test('a store of Java with a damaged body is shown, repaired, and opened', async
 
   const dry = await runAgena(['store', 'repair', directory, '--dry-run'])
   expect([dry.exitCode, dry.stderr]).toEqual([0, ''])
-  expect(dry.stdout).toContain(`DAMAGE: ${file} from byte ${position} on: a record whose body`)
+  expect(dry.stdout).toContain(`CORRUPT: ${file} from byte ${position} on: a record whose body`)
   expect(dry.stdout).toContain(`the log is cut at ${physicalOffset}`)
   expect(dry.stdout).toContain('dry run: nothing was changed')
   const kept = join(directory, 'agena', `cut-${String(physicalOffset).padStart(20, '0')}`)

@@ -35,7 +35,8 @@ describe('a store with hashes', () => {
     expect(report.recordCount).toBe(inNewest.length)
     expect((await verified(store.directory, true)).recordCount).toBe(store.expected.messages.length)
     expect(formatVerification(report)).toBe(
-      `3 segments, 2 of them by the hashes of all bytes, ${inNewest.length} records\nno damage\n`,
+      `3 segments, 2 of them by the hashes of all bytes, ${inNewest.length} records\n` +
+        'no corruption\n',
     )
   })
 
@@ -50,7 +51,7 @@ describe('a store with hashes', () => {
     utimesSync(file, future, future)
     const { exitCode, stdout } = await runAgena(['store', 'verify', store.directory])
     expect(exitCode).toBe(1)
-    expect(stdout).toContain(`DAMAGE: ${file} from byte 0 on: a block that does not match`)
+    expect(stdout).toContain(`CORRUPT: ${file} from byte 0 on: a block that does not match`)
     expect(stdout).toMatch(
       new RegExp(
         `^ {2}in it: topic ${message!.topic}, queue \\d, offsets 0 to \\d+ \\(\\d+ mess`,
@@ -72,7 +73,7 @@ describe('a store with hashes', () => {
     const report = await verified(store.directory, false)
     expect(report).toMatchObject({ isDamaged: false, hashedSegmentCount: 1 })
     expect(report.notes).toEqual([
-      `${blockHashesPath(layout, 0)} is damaged itself: the records were read instead`,
+      `${blockHashesPath(layout, 0)} is corrupt itself: the records were read instead`,
     ])
   })
 })
@@ -98,7 +99,7 @@ describe('the index is held to the log', () => {
     expect(report.indexDamages).toContainEqual(
       expect.objectContaining({ file: newestIndex(store), entry: FIRST }),
     )
-    expect(formatVerification(report)).toMatch(/^DAMAGE: .* has for entry 1, of the record at /m)
+    expect(formatVerification(report)).toMatch(/^CORRUPT: .* has for entry 1, of the record at /m)
     expect((await verified(store.directory, false)).isDamaged).toBe(false)
   })
 

@@ -52,7 +52,9 @@ test('a topic that was deleted and came again is whole', async () => {
   }
   for (const count of [5, 2]) {
     for (let sent = 0; sent < count; sent += 1) {
-      expect((await ask(RequestCode.SEND_MESSAGE_V2, sendFields('T'))).code).toBe(0)
+      // The second topic gets no message in the last two queues of the first.
+      const fields = sendFields('T', { e: String(sent % 4) })
+      expect((await ask(RequestCode.SEND_MESSAGE_V2, fields)).code).toBe(0)
     }
     if (count === 5) await ask(RequestCode.DELETE_TOPIC_IN_BROKER, { topic: 'T' })
   }
@@ -118,10 +120,10 @@ describe('a store with damage', () => {
   test('ends the command with 1, without with 0; a deleted topic is none', async () => {
     await using store = await unpackStoreFixture('plain')
     const [message] = store.expected.messages
-    const whole = await runAgena(['store', 'verify', store.directory, '--all'])
+    const whole = await runAgena(['store', 'verify', store.directory, '--all', '--quiet'])
     expect([whole.exitCode, whole.stderr]).toEqual([0, ''])
     expect(whole.stdout).toMatch(
-      /segments, \d+ records, their places in the queues, the index\nno damage\n$/,
+      /segments, \d+ records, their places in the queues, the index\nno corruption\n$/,
     )
     rmSync(join(store.directory, 'consumequeue', message!.topic), { recursive: true })
     expect((await runAgena(['store', 'verify', store.directory, '--all'])).exitCode).toBe(0)
@@ -129,7 +131,7 @@ describe('a store with damage', () => {
     flipByte(file, message!.physicalOffset)
     const damaged = await runAgena(['store', 'verify', store.directory, '--rate', '100MiB'])
     expect(damaged.exitCode).toBe(1)
-    expect(damaged.stdout).toContain(`DAMAGE: ${file} from byte ${message!.physicalOffset} on`)
+    expect(damaged.stdout).toContain(`CORRUPT: ${file} from byte ${message!.physicalOffset} on`)
     const { exitCode, stderr } = await runAgena(['store', 'verify', join(store.directory, 'none')])
     expect(exitCode).toBe(1)
     expect(stderr).toMatch(/^agena: there is no store in .*STORE_DIRECTORY_UNUSABLE\)$/m)

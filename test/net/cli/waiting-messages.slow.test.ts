@@ -68,7 +68,7 @@ test('a list that ends early says how to go on', async () => {
 })
 
 test('nothing found, and wrong arguments', async () => {
-  const none = { exitCode: 0, stdout: '', stderr: 'no waiting message found\n' }
+  const none = { exitCode: 0, stdout: '', stderr: 'no scheduled message found\n' }
   expect(await timer('list', '--topic', 'Nothing')).toEqual(none)
   expect(await timer('list', '--from', 'soon')).toMatchObject({ exitCode: 2 })
   const place = await timer('list', '--after', 'nowhere')
@@ -91,7 +91,7 @@ test('cancel counts first, and takes ids or --all', async () => {
   const all = await timer('cancel', '--key', 'k', '--all')
   expect(all).toMatchObject({ exitCode: 0, stderr: 'cancelled 3 messages\n' })
   expect(new Set(linesOf(all.stdout).map(([, id]) => id))).toEqual(new Set(ids.slice(1)))
-  expect((await timer('list')).stderr).toBe('no waiting message found\n')
+  expect((await timer('list')).stderr).toBe('no scheduled message found\n')
 })
 
 test('a broker of RocketMQ does not support it, and the command says so', async () => {

@@ -25,10 +25,29 @@ describe('a console', () => {
     const refused = await fetch(`http://127.0.0.1:${console.port}/api/do/move`, move)
     expect([refused.status, await refused.text()]).toEqual([
       403,
-      expect.stringContaining('nothing'),
+      expect.stringContaining('read-only'),
     ])
     const foreign = await shop.get('/api/do/move', { method: 'POST', body: move.body })
     expect(foreign.status).toBe(403)
+  })
+
+  it('sends a test message only to an existing topic, and only where it may write', async () => {
+    const { queue } = await shop.producer.send({ topic: 'Tests', body: 'first' })
+    const post = (input: object) => ({ ...ACTION, body: JSON.stringify({ body: 'x', ...input }) })
+    const send = (input: object) => shop.get('/api/do/send', post(input))
+    const nameServers = [shop.server.nameServerAddress]
+    const place = { nameServers, host: '127.0.0.1', port: 0, logger: silentLogger }
+    await using readOnly = await ConsoleServer.start({ ...place, isReadOnly: true })
+    const responses = [
+      await fetch(`http://127.0.0.1:${readOnly.port}/api/do/send`, post({ topic: 'Tests' })),
+      await shop.get('/api/do/send', { method: 'POST', body: post({ topic: 'Tests' }).body }),
+      await send({ topic: 'Misspelled' }),
+      await send({ topic: 'Tests', body: '' }),
+      await send({ topic: 'Tests' }),
+    ]
+    expect(responses.map(({ status }) => status)).toEqual([403, 403, 404, 400, 200])
+    const topic = JSON.parse((await shop.get(`/api/topics/${queue.topic}`)).body)
+    expect(topic).toMatchObject({ messageCount: 2 })
   })
 
   it('explains input that it cannot use', async () => {

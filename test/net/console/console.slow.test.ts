@@ -12,6 +12,7 @@ const SCREENS = [
   '/topics',
   '/topics/Orders',
   '/messages?topic=Orders',
+  '/messages?send=1',
   '/dead-letters',
   '/dead-letters/invoices',
   '/pending',
@@ -46,9 +47,9 @@ describe.skipIf(CHROMIUM_MISSING !== '')(`the console${CHROMIUM_MISSING}`, () =>
 
   it('says in its first sentence which group is stuck, and why', async () => {
     await open('/')
-    const cause = /behind on \w+: none of its consumers is connected\./
+    const cause = /lag of .* on \w+: no consumer is connected\./
     await expect.poll(() => heading().textContent()).toMatch(cause)
-    await expect.poll(() => page.title()).toMatch(/^● \w+ is .* behind/)
+    await expect.poll(() => page.title()).toMatch(/^● \w+ has a lag of/)
   })
 
   it('goes everywhere by keyboard', async () => {
@@ -72,17 +73,19 @@ describe.skipIf(CHROMIUM_MISSING !== '')(`the console${CHROMIUM_MISSING}`, () =>
     await page.locator('#search').fill(`ERROR cannot bill ${messageId}: timeout`)
     await page.locator('#hits >> text=Orders').click()
     await expect.poll(() => heading().textContent()).toBe(messageId)
-    await expect.poll(() => page.locator('.timeline').textContent()).toContain('billing gets it')
+    await expect
+      .poll(() => page.locator('.timeline').textContent())
+      .toContain('billing has not received it')
     expect(await page.locator('pre').textContent()).toBe('{\n  "sku": "A-1"\n}')
   })
 
   it('says what moving a group does, does it, and takes it back', async () => {
     await open('/groups/billing?move=Orders')
-    await page.getByText('To the end').click()
-    await page.getByText(/\d+ messages are skipped/).waitFor()
-    await page.getByRole('button', { name: 'Move billing' }).click()
-    await page.getByText(/Moved \d+ queues\./).waitFor()
-    await page.getByText('Take it back').click()
+    await page.getByText('To the latest offset').click()
+    await page.getByText(/\d+ messages will be skipped/).waitFor()
+    await page.getByRole('button', { name: 'Reset offsets' }).click()
+    await page.getByText(/Reset the offsets of \d+ queues\./).waitFor()
+    await page.getByRole('button', { name: 'Undo', exact: true }).click()
     const waitingCount = async (): Promise<number> => {
       const { body } = await shop.get('/api/groups/billing')
       return JSON.parse(body).row.waitingCount
@@ -93,10 +96,35 @@ describe.skipIf(CHROMIUM_MISSING !== '')(`the console${CHROMIUM_MISSING}`, () =>
   it('sends dead letters again, and shows the outcome of each', async () => {
     await open('/dead-letters')
     await page.getByRole('link', { name: 'invoices' }).click()
-    await page.getByText('Choose all').click()
-    await page.getByText(/Send \d+ again to invoices/).click()
-    await page.getByText(/Sent \d+ messages? again\./).waitFor()
+    await page.getByText('Select all shown').click()
+    await page.getByText(/Resend \d+ to invoices/).click()
+    await page.getByText(/Resent \d+ messages?\./).waitFor()
     expect(await page.locator('.outcome').first().textContent()).toBe('sent')
+  })
+
+  it('sends a test message, and shows its 64-bit id with all digits', async () => {
+    await open('/topics/Orders')
+    await page.getByText('Send a test message').click()
+    await page.getByLabel('Keys').fill('订单-1 b')
+    await page.getByLabel('Body').fill('{"orderId":1871234567890123457}')
+    await page.getByRole('button', { name: 'Send' }).click()
+    await page.getByRole('status').getByRole('link').click()
+    expect(await page.locator('pre').textContent()).toBe('{\n  "orderId": 1871234567890123457\n}')
+    expect(await page.locator('.lead').textContent()).toBe('on Orders, key 订单-1, b')
+  })
+
+  it('filters pending messages, and says what a cancellation did', async () => {
+    const send = (keys: string) =>
+      shop.producer.send({ topic: 'Orders', body: 'x', keys, delayMs: 3_600_000 })
+    const [{ messageId }] = [await send('wanted'), await send('other')]
+    await open('/pending')
+    await page.getByRole('heading', { name: '2 scheduled messages', exact: true }).waitFor()
+    await page.getByLabel('Key or message id').fill('wanted')
+    await page.keyboard.press('Tab')
+    await page.getByRole('heading', { name: '1 scheduled message', exact: true }).waitFor()
+    await page.getByRole('button', { name: 'Cancel' }).click()
+    await page.getByRole('button', { name: 'Confirm: Cancel' }).click()
+    expect(await page.getByRole('status').textContent()).toBe(`${messageId} was cancelled.`)
   })
 
   it.each([1280, 390])('fits into a window of %i pixels', async (width) => {
@@ -111,5 +139,15 @@ describe.skipIf(CHROMIUM_MISSING !== '')(`the console${CHROMIUM_MISSING}`, () =>
 
   it('has given the browser no reason to complain', () => {
     expect(complaints).toEqual([])
+  })
+
+  it('stops showing a topic that was deleted elsewhere', async () => {
+    await open('/topics/Payments')
+    await page.getByRole('heading', { name: 'Queues' }).waitFor()
+    const init = { method: 'POST', headers: { 'x-agena-action': '1' }, body: '{"name":"Payments"}' }
+    await shop.get('/api/do/delete-topic', init)
+    // The list of messages may report the failure before the whole screen does.
+    await page.getByRole('heading', { name: 'Queues' }).waitFor({ state: 'detached' })
+    expect(await page.getByRole('alert').textContent()).toContain('Payments')
   })
 })

@@ -110,7 +110,7 @@ describe('no cause is named', () => {
     const finding = groupFinding(factsWith({ pace, unmovedMs: 1000 }))
     expect(finding?.isUrgent).toBe(false)
     expect(textOf(finding)).toBe(
-      'billing is 14 minutes behind on Orders and catches up in about 22 seconds.',
+      'billing has a lag of 14 minutes on Orders and will catch up in about 22 seconds.',
     )
   })
 
@@ -124,7 +124,7 @@ describe('the sentence', () => {
   it('has the trouble and its cause', () => {
     const inspection = inspectionWith({ consumers: [] })
     expect(textOf(groupFinding(factsWith({ inspection })))).toBe(
-      'billing is 14 minutes behind on Orders: none of its consumers is connected.',
+      'billing has a lag of 14 minutes on Orders: no consumer is connected.',
     )
   })
 

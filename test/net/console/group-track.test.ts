@@ -55,6 +55,13 @@ describe('the pace of a group', () => {
     expect(track.pace).toBeUndefined()
   })
 
+  it('starts again when the topic is created again between two polls', () => {
+    const track = new GroupTrack('g')
+    look(track, 0, 100, START_MS)
+    look(track, 0, 4, START_MS + 10_000)
+    expect(track.pace).toBeUndefined()
+  })
+
   it('forgets the queues of a topic that is gone', () => {
     const track = new GroupTrack('g')
     look(track, 0, 100, START_MS)

@@ -116,6 +116,21 @@ describe('a lost master', () => {
     expect(replaceMaster(group, strict)).toMatchObject({ master: 2 })
   })
 
+  it('is rather replaced by a broker that is not rebuilding, if their logs are equal', () => {
+    const rebuilding = { backlogBytes: 9 * 2 ** 30 }
+    const busy = { backlogBytes: 2 ** 20 }
+    const masterOf = (
+      two: Partial<Candidate>,
+      three: Partial<Candidate>,
+      state: GroupState = group,
+    ) => (replaceMaster(state, live([2, two], [3, three])) as GroupState).master
+    expect(masterOf(rebuilding, busy)).toBe(3)
+    expect(masterOf(rebuilding, { backlogBytes: 2 ** 30 })).toBe(3)
+    expect(masterOf(busy, { backlogBytes: 0 })).toBe(2)
+    expect(masterOf(rebuilding, { maxOffset: 99 })).toBe(2)
+    expect(masterOf(rebuilding, {}, GROUP)).toBe(2)
+  })
+
   it('stays in the set when the group needs as many copies', () => {
     expect(replaceMaster({ ...GROUP, min: 2 }, ALL)).toMatchObject({ master: 2, set: [1, 2] })
   })

@@ -5,6 +5,8 @@ export interface AlertCase {
   readonly series: Readonly<Record<string, string>>
   /** In minutes. */
   readonly at: number
+  /** `h` for hours instead of minutes. @default m */
+  readonly unit?: 'm' | 'h'
   /** What the alert says, and its labels; undefined when there is none. */
   readonly summary?: string
   readonly labels?: Readonly<Record<string, string>>
@@ -29,6 +31,31 @@ const DLQ = `rocketmq_send_to_dlq_messages_total{${GROUP}}`
 const FAILED = `agena_sends_failed_total{${BROKER}, topic="Orders", response_code="system_busy"}`
 const SENT = `agena_sends_total{${BROKER}}`
 const APPENDS = `agena_append_seconds_bucket{${BROKER}`
+const ON_FIRST = { ...ON_BROKER, instance: 'x:5557' }
+const FIRST = `{${BROKER}, instance="x:5557"}`
+const SECOND = `{${BROKER}, instance="y:5557"}`
+const IN_SYNC = `agena_replication_in_sync_replicas${FIRST}`
+const IN_SYNC_MIN = `agena_replication_min_in_sync_replicas${FIRST}`
+const REPLICAS = `agena_replication_total_replicas${FIRST}`
+const REPLICATING = `agena_replication_master_connected${FIRST}`
+const ELECTIONS = `agena_replication_elections_total${FIRST}`
+
+function masters(first: string, second: string) {
+  return {
+    [`agena_replication_master${FIRST}`]: first,
+    [`agena_replication_master${SECOND}`]: second,
+  }
+}
+
+/** The same series on the master and on a slave. */
+function onBoth(series: Readonly<Record<string, string>>): Record<string, string> {
+  const copies = ['x', 'y'].flatMap((host) =>
+    Object.entries(series).map(([name, values]) => {
+      return [name.replace('}', `, instance="${host}:5557"}`), values]
+    }),
+  )
+  return { ...Object.fromEntries(copies), ...masters('1x30', '0x30') }
+}
 
 export const ALERT_CASES: readonly AlertCase[] = [
   {
@@ -39,14 +66,54 @@ export const ALERT_CASES: readonly AlertCase[] = [
       'up{job="other", instance="x:1"}': '0x30',
     },
     at: 6,
-    summary: 'the broker at b:5557 does not answer',
+    summary: 'the broker at b:5557 is down',
     labels: { job: 'agena', instance: 'b:5557' },
   },
+  {
+    name: 'NoMaster',
+    series: masters('1 1 0x20', '0x22'),
+    at: 5,
+    summary: 'b has no master, so sends fail',
+    labels: ON_BROKER,
+  },
+  { name: 'NoMaster', series: masters('1 1 0x20', '0 0 1x20'), at: 5 },
+  {
+    name: 'TooFewInSyncReplicas',
+    series: { [IN_SYNC]: '3 1x20', [IN_SYNC_MIN]: '2x21' },
+    at: 5,
+    summary: 'b has too few in-sync replicas (1), so sends fail',
+    labels: ON_FIRST,
+  },
+  { name: 'TooFewInSyncReplicas', series: { [IN_SYNC]: '2x20', [IN_SYNC_MIN]: '2x20' }, at: 5 },
+  {
+    name: 'UnderReplicated',
+    series: { [IN_SYNC]: '3 2x20', [REPLICAS]: '3x21' },
+    at: 10,
+    summary: 'b is under-replicated (in-sync replicas: 2)',
+    labels: ON_FIRST,
+  },
+  { name: 'UnderReplicated', series: { [IN_SYNC]: '3 2 2 3x20', [REPLICAS]: '3x23' }, at: 10 },
+  {
+    name: 'ReplicationStalled',
+    series: { [REPLICATING]: '1 0x20' },
+    at: 10,
+    summary: 'the slave at x:5557 is not replicating from b',
+    labels: ON_FIRST,
+  },
+  { name: 'ReplicationStalled', series: { [REPLICATING]: '1 0 1x20' }, at: 10 },
+  {
+    name: 'FrequentElections',
+    series: { [ELECTIONS]: '0+1x30' },
+    at: 20,
+    summary: 'the master of b changed 15 times in 15 minutes',
+    labels: ON_BROKER,
+  },
+  { name: 'FrequentElections', series: { [ELECTIONS]: '7x10 9x20' }, at: 20 },
   {
     name: 'DiskFillsUp',
     series: { [FREE]: '100-1x60', [USED]: '0.85x60' },
     at: 40,
-    summary: 'the disk of /data on b is full in less than four hours',
+    summary: 'the disk of /data on b is full, or will be within four hours',
     labels: { ...ON_BROKER, folder: '/data' },
   },
   { name: 'DiskFillsUp', series: { [FREE]: '100-1x60', [USED]: '0.5x60' }, at: 40 },
@@ -55,7 +122,7 @@ export const ALERT_CASES: readonly AlertCase[] = [
     name: 'ConsumerStands',
     series: { [QUEUE_LAG]: '5+1x20', [COMMITTED]: '7x20', [CONNECTED]: '1x20' },
     at: 10,
-    summary: 'billing stands still in Orders on b (queues: 1)',
+    summary: 'billing is stalled on Orders at b (queues: 1)',
     labels: IN_ORDERS,
   },
   {
@@ -67,7 +134,7 @@ export const ALERT_CASES: readonly AlertCase[] = [
     name: 'ConsumerFallsBehind',
     series: { [LATENCY]: '200000+30000x30' },
     at: 20,
-    summary: 'billing is 800000 ms behind in Orders, and loses ground',
+    summary: 'the lag of billing on Orders is 800000 ms and growing',
     labels: IN_ORDERS,
   },
   { name: 'ConsumerFallsBehind', series: { [LATENCY]: '900000-20000x30' }, at: 20 },
@@ -75,7 +142,7 @@ export const ALERT_CASES: readonly AlertCase[] = [
     name: 'NobodyConsumes',
     series: { [LAG]: '0 0 5+1x20', [CONNECTED]: '1 1 _x20' },
     at: 15,
-    summary: 'nobody of billing is connected, and 18 messages of Orders wait',
+    summary: 'billing has no consumer, and a lag of 18 on Orders',
     labels: IN_ORDERS,
   },
   { name: 'NobodyConsumes', series: { [LAG]: '5+1x20', [CONNECTED]: '1x20' }, at: 15 },
@@ -95,22 +162,81 @@ export const ALERT_CASES: readonly AlertCase[] = [
       [`${APPENDS}, le="+Inf"}`]: '0+100x20',
     },
     at: 15,
-    summary: 'one of 100 writes to the log of b takes 190ms',
+    summary: 'the write latency p99 of b is 190ms',
     labels: ON_BROKER,
   },
   {
     name: 'EventLoopBlocked',
     series: { [`agena_event_loop_delay_seconds{${BROKER}, quantile="0.99"}`]: '0.25x20' },
     at: 5,
-    summary: 'requests to b wait 250ms for its network thread',
+    summary: 'the event loop delay p99 of b is 250ms',
     labels: { ...ON_BROKER, quantile: '0.99' },
   },
   {
     name: 'DeadLetters',
     series: { [DLQ]: '0 0 1x20' },
     at: 5,
-    summary: 'billing has given up messages',
+    summary: 'billing has new dead letters',
     labels: OF_GROUP,
   },
   { name: 'DeadLetters', series: { [DLQ]: '4x20' }, at: 5 },
+
+  // An alert keeps firing for as long as its fault lasts.
+  {
+    name: 'BrokerDown',
+    series: {
+      'up{job="agena", instance="b:5557"}': '1 1 1 0x100',
+      'rocketmq_broker_permission{job="agena", instance="b:5557"}': '6 6 6',
+    },
+    at: 100,
+    unit: 'h',
+    summary: 'the broker at b:5557 is down',
+    labels: { job: 'agena', instance: 'b:5557' },
+  },
+  {
+    name: 'BrokerDown',
+    series: {
+      'up{job="agena", instance="b:5557"}': '1 0x10 1x10',
+      'rocketmq_broker_permission{job="agena", instance="b:5557"}': '6',
+    },
+    at: 15,
+  },
+  {
+    name: 'NobodyConsumes',
+    series: { [LAG]: '5x200', [CONNECTED]: '1 1' },
+    at: 200,
+    unit: 'h',
+    summary: 'billing has no consumer, and a lag of 5 on Orders',
+    labels: IN_ORDERS,
+  },
+  {
+    name: 'DiskFillsUp',
+    series: { [FREE]: '100x60', [USED]: '0.9x60' },
+    at: 40,
+    summary: 'the disk of /data on b is full, or will be within four hours',
+    labels: { ...ON_BROKER, folder: '/data' },
+  },
+
+  // A replica group counts once, and without `totalReplicas` by its members.
+  {
+    name: 'ConsumerStands',
+    series: onBoth({ [QUEUE_LAG]: '5+1x20', [COMMITTED]: '7x20', [CONNECTED]: '1x20' }),
+    at: 10,
+    summary: 'billing is stalled on Orders at b (queues: 1)',
+    labels: IN_ORDERS,
+  },
+  {
+    name: 'DeadLetters',
+    series: onBoth({ [DLQ]: '0 0 1x20' }),
+    at: 5,
+    summary: 'billing has new dead letters',
+    labels: { ...OF_GROUP, instance: 'x:5557' },
+  },
+  {
+    name: 'UnderReplicated',
+    series: { [IN_SYNC]: '1x20', [REPLICAS]: '1x20', ...masters('1x20', '0x20') },
+    at: 10,
+    summary: 'b is under-replicated (in-sync replicas: 1)',
+    labels: ON_FIRST,
+  },
 ]

@@ -22,7 +22,7 @@ interface Board {
 }
 
 /** One test of promtool. Its files are YAML, which JSON is, too. */
-function ruleTest({ name, series, at, summary, labels }: AlertCase) {
+function ruleTest({ name, series, at, unit = 'm', summary, labels }: AlertCase) {
   const alert = ALERTS.find((candidate) => candidate.name === name)!
   const expected = {
     exp_labels: { ...labels, severity: alert.severity },
@@ -30,10 +30,14 @@ function ruleTest({ name, series, at, summary, labels }: AlertCase) {
   }
   return {
     name,
-    interval: '1m',
+    interval: `1${unit}`,
     input_series: Object.entries(series).map(([key, values]) => ({ series: key, values })),
     alert_rule_test: [
-      { eval_time: `${at}m`, alertname: name, exp_alerts: summary === undefined ? [] : [expected] },
+      {
+        eval_time: `${at}${unit}`,
+        alertname: name,
+        exp_alerts: summary === undefined ? [] : [expected],
+      },
     ],
   }
 }
@@ -44,11 +48,19 @@ test.skipIf(MISSING !== '')(`each alert fires for its fault, and only then${MISS
     new Set(ALERTS.map(({ name }) => name)),
   )
   writeFileSync(join(folder.path, 'agena.yml'), alertRules())
-  const tests = { rule_files: ['agena.yml'], tests: ALERT_CASES.map(ruleTest) }
-  writeFileSync(join(folder.path, 'tests.json'), JSON.stringify(tests))
+  for (const step of ['m', 'h']) {
+    const tests = ALERT_CASES.filter(({ unit = 'm' }) => unit === step).map(ruleTest)
+    const file = { rule_files: ['agena.yml'], evaluation_interval: `1${step}`, tests }
+    writeFileSync(join(folder.path, `${step}.json`), JSON.stringify(file))
+  }
   const options = { cwd: folder.path, encoding: 'utf8' } as const
-  expect(execFileSync(PROMTOOL!, ['check', 'rules', 'agena.yml'], options)).toContain('9 rules')
-  const { status, stdout, stderr } = spawnSync(PROMTOOL!, ['test', 'rules', 'tests.json'], options)
+  const checked = execFileSync(PROMTOOL!, ['check', 'rules', 'agena.yml'], options)
+  expect(checked).toContain(`${ALERTS.length} rules`)
+  const { status, stdout, stderr } = spawnSync(
+    PROMTOOL!,
+    ['test', 'rules', 'm.json', 'h.json'],
+    options,
+  )
   expect(stderr).toBe('')
   expect({ status, stdout }).toMatchObject({ status: 0 })
 })

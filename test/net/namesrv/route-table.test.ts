@@ -198,6 +198,20 @@ test('an id goes to a new address unless the old one has the newer state', () =>
   expect(table.dataVersionOf(BROKER_A)).toBeUndefined()
 })
 
+test('a connected member with the same id or address is a rival, unless one was elected', () => {
+  const master = registration()
+  register(master)
+  const rivalOf = (other: typeof master) => table.rivalOf(other)?.brokerAddress
+  const { brokerAddress } = master
+  expect(rivalOf(slaveRegistration(1, { brokerId: 0 }))).toBe(brokerAddress)
+  expect(rivalOf(slaveRegistration(1, { brokerAddress }))).toBe(brokerAddress)
+  const dataVersion = { ...VERSION_1, stateVersion: 1 }
+  expect(rivalOf(slaveRegistration(1, { brokerId: 0, dataVersion }))).toBeUndefined()
+  expect(rivalOf({ ...master, brokerId: 1 })).toBeUndefined()
+  expect(rivalOf(slaveRegistration(1))).toBeUndefined()
+  expect(rivalOf(registration())).toBeUndefined()
+})
+
 test('a broker that is refused its new id is not kept under the old one', () => {
   register(registration({ dataVersion: { ...VERSION_1, stateVersion: 5 } }), slaveRegistration(1))
   expect(table.register(slaveRegistration(1, { brokerId: 0 }), false).kind).toBe('conflict')

@@ -58,7 +58,8 @@ test('a store that RocketMQ made on the same settings is found again', async () 
   mkdirSync(inJava)
   const text = `storePathRootDir=${join(folder.path, 'größe')}\nbrokerName=größe\n`
   expect(await settingsIn(text)).toEqual({ storePathRootDir: inJava, brokerName: 'größe' })
-  expect(printed).toContain(`is read in Latin-1, as RocketMQ does: ${inJava} (`)
+  const logged = inJava.replace('\u009f', '\\u009f')
+  expect(printed).toContain(`is read in Latin-1, as RocketMQ does: ${logged} (`)
 })
 
 test('comments need no encoding', async () => {

@@ -5,6 +5,20 @@ import type { SeededRandom } from '../../helpers/seeded-random.ts'
 export type FieldKind = 'text' | 'escaped' | 'int32' | 'int64' | 'boolean'
 
 const CHARACTERS = [...'abcXYZ019_-%|. ', '"', '\\', '/', '\u0001', '\u0002', '\n', 'ü', '€', '𝄞']
+/** Of JSON, of lengths and separators, and of invalid UTF-8. */
+const TELLING_BYTES = [
+  ...Buffer.from('"\\,0:{}u- '),
+  0,
+  1,
+  2,
+  0x7f,
+  0x80,
+  0xc0,
+  0xe0,
+  0xed,
+  0xf4,
+  0xff,
+]
 const PLAIN_CHARACTERS = [...'abcXYZ019_-%|. ']
 
 export function randomText(random: SeededRandom, kind: 'text' | 'escaped'): string {
@@ -56,6 +70,7 @@ export function spellHeader(
   random: SeededRandom,
   members: Readonly<Record<string, number>>,
   fields: ReadonlyMap<string, { value: string; kind: FieldKind }>,
+  mayAddField = true,
 ): string {
   const blank = (): string => (random.below(6) === 0 ? random.pick([' ', '\n', '\t ']) : '')
   const join = (parts: string[]): string =>
@@ -67,7 +82,7 @@ export function spellHeader(
     const text = escapable ? spellText(random, value) : JSON.stringify(value)
     return `"${name}"${blank()}:${blank()}${bare ? value : text}`
   })
-  if (random.below(3) === 0) spelledFields.push('"zz9":"x\\n"')
+  if (random.below(3) === 0 && mayAddField) spelledFields.push('"zz9":"x\\n"')
   const extFields = `"extFields":${join(shuffled(random, spelledFields))}`
   const others = Object.entries(members).map(([name, value]) => `"${name}":${value}`)
   others.push('"language":"JAVA"', '"remark":null')
@@ -88,7 +103,8 @@ export function damaged(random: SeededRandom, bytes: Buffer): Buffer {
   const copy = Buffer.from(bytes)
   for (let left = 1 + random.below(3); left > 0; left -= 1) {
     const at = 8 + random.below(copy.length - 8)
-    copy[at] = random.below(2) === 0 ? random.below(256) : random.pick([0x22, 0x5c, 0x2c, 0x30])
+    const near = copy[at]! + random.pick([-1, 1])
+    copy[at] = random.pick([random.below(256), near, random.pick(TELLING_BYTES)])
   }
   return copy
 }

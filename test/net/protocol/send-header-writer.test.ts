@@ -7,6 +7,9 @@ import {
   SendMessageRequestHeaderV2,
   toShortNames,
 } from '../../../net/protocol/send-message.ts'
+import { decodeFrame, encodeFrame } from '../../../net/remoting/command-codec.ts'
+import { createRequest, EMPTY_BODY } from '../../../net/remoting/remoting-command.ts'
+import { rawFrameOf } from '../raw-frame.ts'
 
 const defaults = { producerGroup: 'a "group"', defaultTopic: 'TBW102', defaultTopicQueueNums: 4 }
 const plain = {
@@ -31,11 +34,10 @@ test.each<Partial<SendMessageRequestHeader>>([
   { reconsumeTimes: 3, maxReconsumeTimes: 16, bname: 'ä"\\', unitMode: true },
 ])('%o', (changed) => {
   const header = { ...plain, ...changed }
-  const text = new SendHeaderWriter(defaults).write(header)
+  const request = createRequest(310, new SendHeaderWriter(defaults).write(header, EMPTY_BODY))
   const table = encodeHeaderFields(
     SendMessageRequestHeaderV2,
     toShortNames({ ...defaults, ...header }),
   )
-  const written = JSON.parse(`{${text}}`) as Record<string, string>
-  expect(Object.entries(written)).toEqual([...table])
+  expect(decodeFrame(rawFrameOf(encodeFrame(request))!).extFields).toEqual(table)
 })

@@ -10,7 +10,7 @@ import { createRequest, createResponse } from '../../../net/remoting/remoting-co
 import type { RemotingServerOptions } from '../../../net/remoting/remoting-options.ts'
 import { RemotingServer } from '../../../net/remoting/remoting-server.ts'
 import type { RequestRoutes } from '../../../net/remoting/request-routes.ts'
-import { HotOutcome } from '../../../net/remoting/request-routes.ts'
+import { HELD, HotOutcome } from '../../../net/remoting/request-routes.ts'
 import { until } from '../../helpers/until.ts'
 import { closeAfterTest } from './opened.ts'
 import { RawPeer } from './raw-peer.ts'
@@ -41,17 +41,15 @@ async function expectServed(server: RemotingServer): Promise<void> {
 const opaquesOf = (commands: readonly RemotingCommand[]): number[] =>
   commands.map(({ opaque }) => opaque)
 
-describe('a hot handler that holds', () => {
-  /** Answers frames in place, and holds all while `gate.held`. */
+describe('a handler that holds', () => {
+  /** Answers requests, or holds all while `gate.held`. */
   function holding(): { routes: RequestRoutes; gate: { held: boolean; seen: number } } {
     const gate = { held: false, seen: 0 }
-    const routes: RequestRoutes = {
-      route: (code) => (code === CODE ? (request) => createResponse(request, 0) : undefined),
-      hot: () => {
-        gate.seen += 1
-        return gate.held ? HotOutcome.HELD : HotOutcome.DECLINED
-      },
+    const handle = (request: RemotingCommand) => {
+      gate.seen += 1
+      return gate.held ? HELD : createResponse(request, 0)
     }
+    const routes: RequestRoutes = { route: (code) => (code === CODE ? handle : undefined) }
     return { routes, gate }
   }
 

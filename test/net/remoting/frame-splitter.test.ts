@@ -4,7 +4,7 @@
  * Method: the same stream is fed whole, byte by byte, cut at every position and in random pieces,
  * from one buffer that is overwritten after each call, with frames held at random.
  */
-import { expect, test } from 'vitest'
+import { assert, expect, test } from 'vitest'
 import { encodeFrame } from '../../../net/remoting/command-codec.ts'
 import type { FrameSink, RawFrame } from '../../../net/remoting/frame-splitter.ts'
 import { FrameSplitter } from '../../../net/remoting/frame-splitter.ts'
@@ -171,6 +171,29 @@ test.each<[string, Buffer, string]>([
   const single = new FrameSplitter(new Collector(), FRAME_BYTES_MAX)
   const singles = [...Buffer.concat(behind)].map((byte) => Buffer.of(byte))
   expect(() => feed(single, singles)).toThrow(refused)
+})
+
+test.each([1, 2, 3])('the body of an oversized frame is skipped, unbuffered (seed %i)', (seed) => {
+  const random = new SeededRandom(seed)
+  const oversized = frameOf(6, 20_000)
+  const stream = Buffer.concat([oversized, STREAM, oversized, oversized, STREAM])
+  for (const pieceBytesMax of [1, 9, 300, 30_000, stream.length]) {
+    const sink = new Collector()
+    sink.holds = () => random.below(4) === 0
+    const onOversized = (head: RawFrame, frameBytes: number): boolean =>
+      !sink.holds() && sink.frames.push(`${head.bodyEnd - head.frameStart} of ${frameBytes}`) > 0
+    const splitter = new FrameSplitter({ onFrame: (one) => sink.onFrame(one), onOversized }, 1000)
+    for (let at = 0; at < stream.length; ) {
+      const piece = stream.subarray(at, at + 1 + random.below(pieceBytesMax))
+      splitter.feed(piece, piece.length)
+      while (splitter.held) splitter.retry()
+      if (pieceBytesMax <= 300) assert(splitter.bufferCapacityBytes <= 2048, 'no body is buffered')
+      at += piece.length
+    }
+    const head = `${oversized.length - 20_000} of ${oversized.length}`
+    expect(sink.frames).toEqual([head, ...TEXTS, head, head, ...TEXTS])
+    expect(splitter.isMidFrame).toBe(false)
+  }
 })
 
 test('the largest frame that is accepted comes out', () => {

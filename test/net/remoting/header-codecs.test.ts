@@ -69,7 +69,7 @@ test("other peers' spellings are read", () => {
 test('a key __proto__ is a field like others', () => {
   const command = json('{"code":1,"extFields":{"__proto__":"x"}}')
   expect([...command.extFields]).toEqual([['__proto__', 'x']])
-  expect(encodeHeaderJson(command)).toContain('"__proto__":"x"')
+  expect(encodeHeaderJson(command).toString()).toContain('"__proto__":"x"')
 })
 
 test.each([

@@ -1,11 +1,6 @@
-/** Goal: escapes in bytes are read and written as by JSON.parse and JSON.stringify. */
+/** Goal: escapes in bytes are read as by JSON.parse. */
 import { expect, test } from 'vitest'
-import {
-  ESCAPED_BYTES_PER_BYTE,
-  escapeBytes,
-  escapeJson,
-  unescapeJson,
-} from '../../../net/remoting/json-escape.ts'
+import { escapeBytes, unescapeJson } from '../../../net/remoting/json-escape.ts'
 import { SeededRandom } from '../../helpers/seeded-random.ts'
 import { randomText } from '../protocol/request-fuzz.ts'
 
@@ -34,11 +29,7 @@ test.each([1, 2, 3])('what is escaped is read back (seed %i)', (seed) => {
   const random = new SeededRandom(seed)
   for (let round = 0; round < 300; round += 1) {
     const text = randomText(random, 'escaped')
-    const source = Buffer.from(text)
-    const target = Buffer.alloc(source.length * ESCAPED_BYTES_PER_BYTE)
-    const inside = target.toString('utf8', 0, escapeJson(source, 0, source.length, target, 0))
-    expect(JSON.parse(`"${inside}"`), `seed ${seed}, round ${round}`).toBe(text)
-    expect(unescaped(inside)).toBe(text)
+    expect(unescaped(JSON.stringify(text).slice(1, -1)), `seed ${seed}, round ${round}`).toBe(text)
   }
 })
 

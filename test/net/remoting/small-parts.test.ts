@@ -1,5 +1,5 @@
 /** Tests of the small parts that connections are made of. */
-import { describe, expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import { formatAddress, normaliseHost, parseAddress } from '../../../net/remoting/address.ts'
 import { encodeFrame } from '../../../net/remoting/command-codec.ts'
@@ -247,5 +247,25 @@ test('events of one kind are logged once and then counted', () => {
   log.error('B', 'b')
   for (let kind = 0; kind < 1000; kind += 1) log.warn(`kind ${kind}`, 'flood')
   expect(lines.slice(0, 2)).toEqual(['a 0', 'b'])
-  expect(lines.length).toBeLessThanOrEqual(256)
+  expect(lines).toHaveLength(257)
+})
+
+test('a flood of kinds does not silence the log for good', () => {
+  const lines: string[] = []
+  const note = (message: string): void => void lines.push(message)
+  const log = new LimitedLogger({ info: note, warn: note, error: note })
+  const now = vi.spyOn(performance, 'now').mockReturnValue(0)
+  onTestFinished(() => now.mockRestore())
+  const flood = (count: number) => {
+    for (let kind = 0; kind < count; kind += 1) log.warn(`kind ${kind}`, 'flood')
+  }
+  flood(300)
+  now.mockReturnValue(60_000)
+  flood(256)
+  log.warn('A', 'a')
+  expect(lines.at(-1)).toBe('a (and 43 more before)')
+  now.mockReturnValue(120_000)
+  log.warn('B', 'b')
+  log.warn('C', 'c')
+  expect(lines.slice(-2)).toEqual(['b', 'c'])
 })

@@ -154,7 +154,7 @@ describe('options', () => {
   it('refuses a key that does not belong to the certificate', async () => {
     const { keyPath } = await issuer.issue('other')
     const refusal = loadTls({ ...certified, serverKeyPath: keyPath }, silentLogger)
-    await expect(refusal).rejects.toThrow(/other.key.*key values mismatch/)
+    await expect(refusal).rejects.toThrow(/other.key.*does not match the first certificate/)
   })
 })
 

@@ -71,7 +71,7 @@ test('peers that take nothing are bounded together, and the largest are ended', 
   expect(most).toBeLessThan(TOTAL_MAX + STOPPED * 2 * ANSWER_BYTES + SYSTEM_BYTES)
   for (const line of lines) {
     expect(line).toMatch(/127\.0\.0\.1:(\d+) \(client \1\) is ended/)
-    expect(line).toContain(`all may leave ${TOTAL_MAX} bytes unread`)
+    expect(line).toContain(`all connections may leave ${TOTAL_MAX} bytes unread`)
     const [, own, all] = /(\d+) bytes wait for it, (\d+) for all/.exec(line) ?? []
     expect(Number(own), line).toBeGreaterThan(0)
     expect(Number(all), line).toBeGreaterThan(TOTAL_MAX)

@@ -20,10 +20,11 @@ import { packageRoot } from '../../../scripts/package-root.ts'
 import { runAgena } from '../../helpers/agena-process.ts'
 import { temporaryFolder } from '../../helpers/temporary-folder.ts'
 import { unpackFolder } from '../../helpers/unpack-folder.ts'
+import { STATE_SUFFIX } from './released-state/fixture.ts'
 
 const FIXTURES = join(packageRoot, 'test/fixtures/store-agena')
 const CASES = readdirSync(FIXTURES, { withFileTypes: true })
-  .filter((entry) => entry.isDirectory())
+  .filter((entry) => entry.isDirectory() && !entry.name.endsWith(STATE_SUFFIX))
   .flatMap(({ name }) => [`${name}/stopped`, `${name}/killed`])
 /** The settings that the stores were made with. */
 const STORE = { consumeQueueFileBytes: 2_000, indexSlotCount: 64, indexEntryCount: 256 }
@@ -76,7 +77,7 @@ describe.each(CASES)('the store of release %s', (name) => {
 
     await producer.close()
     await server.close()
-    const verified = await runAgena(['store', 'verify', folder.path, '--all'])
+    const verified = await runAgena(['store', 'verify', folder.path, '--all', '--quiet'])
     expect(verified).toMatchObject({ exitCode: 0, stderr: '' })
   })
 })

@@ -135,6 +135,8 @@ test.each([
     const got = await startAll()
     await expectAll(got, ...OLD)
     await deleteTopic()
+    // An administrator repeats a request that has timed out.
+    if (bodies === MORE) await deleteTopic()
     await send(...bodies)
     await expectAll(got, ...bodies)
     await send('later')

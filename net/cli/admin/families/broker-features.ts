@@ -48,7 +48,7 @@ export const brokerFeatureCommands = [
   }),
   subcommand({
     name: 'setCommitLogReadAheadMode',
-    about: 'Says whether the system reads ahead in the commit log.',
+    about: 'Sets the read-ahead mode of the commit log.',
     options: {
       ...TARGET_OPTIONS,
       mode: required('m', 'commitLogReadAheadMode', '0 to read ahead, 1 not to', oneOf('0', '1')),
@@ -68,7 +68,7 @@ export const brokerFeatureCommands = [
   }),
   subcommand({
     name: 'getColdDataFlowCtrInfo',
-    about: 'Shows which groups read so much old data that brokers slow them down.',
+    about: 'Shows the groups that are throttled for reading cold data.',
     options: TARGET_OPTIONS,
     someOf: TARGET_NAMES,
     ask: (admin, target) =>
@@ -85,14 +85,14 @@ export const brokerFeatureCommands = [
   }),
   subcommand({
     name: 'updateColdDataFlowCtrGroupConfig',
-    about: 'Limits how much old data a group reads.',
+    about: 'Limits how much cold data a group reads.',
     options: {
       ...TARGET_OPTIONS,
       group: required('g', 'consumerGroup', 'the group', GROUP),
-      threshold: required('v', 'threshold', 'bytes a minute', TEXT),
+      threshold: required('v', 'threshold', 'bytes per minute', TEXT),
     },
     someOf: TARGET_NAMES,
-    javaFeature: 'limits for old data',
+    javaFeature: 'flow control of cold data',
     ask: async (admin, { group, threshold, ...target }, context) => {
       const body = Buffer.from(formatJavaProperties([[group, threshold]]))
       const code = RequestCode.UPDATE_COLD_DATA_FLOW_CTR_CONFIG
@@ -108,7 +108,7 @@ export const brokerFeatureCommands = [
     about: 'Removes the limit of updateColdDataFlowCtrGroupConfig.',
     options: { ...TARGET_OPTIONS, group: required('g', 'consumerGroup', 'the group', GROUP) },
     someOf: TARGET_NAMES,
-    javaFeature: 'limits for old data',
+    javaFeature: 'flow control of cold data',
     ask: async (admin, { group, ...target }, context) => {
       const code = RequestCode.REMOVE_COLD_DATA_FLOW_CTR_CONFIG
       return changeEach(await targetsOf(admin, target, 'masters'), context, async (broker) => {
@@ -120,7 +120,7 @@ export const brokerFeatureCommands = [
   }),
   subcommand({
     name: 'switchTimerEngine',
-    about: 'Chooses how a broker keeps messages with a delivery time.',
+    about: 'Selects the storage engine for scheduled messages.',
     options: {
       ...TARGET_OPTIONS,
       engine: required('e', 'engineType', 'R for RocksDB, F for files', oneOf('R', 'F')),

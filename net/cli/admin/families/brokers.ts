@@ -28,7 +28,7 @@ const ANY_TARGET = {
 export const brokerCommands = [
   subcommand({
     name: 'brokerStatus',
-    about: 'Shows the state of brokers: version, rates, queues, disk.',
+    about: 'Shows the state of brokers: version, throughput, queues, disk.',
     options: TARGET_OPTIONS,
     oneOf: TARGET_NAMES,
     ask: (admin, target) => textsOf(admin, target, (broker) => admin.brokers.runtime(broker)),

@@ -42,7 +42,7 @@ const TOTALS_HEAD = format(
 export const clusterCommands = [
   subcommand({
     name: 'clusterList',
-    about: 'Lists brokers with their load, disk and age of data.',
+    about: 'Lists brokers with their throughput, disk usage and age of data.',
     options: {
       moreStats: flag('m', 'moreStats', 'messages of yesterday and today instead'),
       interval: optional('i', 'interval', 'print again after this many seconds', integer(1)),

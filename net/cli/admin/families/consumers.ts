@@ -47,12 +47,12 @@ const ROUND_SECONDS = 60
 export const consumerCommands = [
   subcommand({
     name: 'consumerStatus',
-    about: 'Asks the connected consumers of a group for their queues, offsets and rates.',
+    about: 'Shows the queues, offsets and throughput of the consumers of a group.',
     options: {
       group: required('g', 'consumerGroup', 'name of the group', GROUP),
       clientId: optional('i', 'clientId', 'only this consumer, without files', TEXT),
       broker: optional('b', 'brokerAddr', 'only those of this broker', BROKER_ADDRESS),
-      stacks: flag('s', 'jstack', 'with the stacks of their threads'),
+      stacks: flag('s', 'jstack', 'with thread dumps'),
     },
     ask: async (admin, { broker, clientId, group, stacks }, context) => {
       if (clientId !== undefined) return admin.groups.runningInfo(group, clientId, { stacks })
@@ -63,7 +63,7 @@ export const consumerCommands = [
   }),
   subcommand({
     name: 'startMonitoring',
-    about: 'Reports once a minute which groups are behind, and which consumers seem to hang.',
+    about: 'Reports once a minute the consumer lag of groups, and stalled consumers.',
     options: {},
     ask: (admin, _, context) => repeated(ROUND_SECONDS, () => checkGroups(admin, context)),
     text: ({ backlogs, differing, stuck }) => [

@@ -11,7 +11,7 @@ const BROKER_OPTION = required('bn', 'brokerName', 'name of the group', BROKER)
 export const controllerCommands = [
   subcommand({
     name: 'getControllerMetaData',
-    about: 'Shows which controllers there are, and which one leads.',
+    about: 'Lists the controllers and their leader.',
     options: { controller: CONTROLLER },
     ask: (admin, { controller }) => admin.controllers.metadata(controller),
     text: ({ controllerLeaderAddress, controllerLeaderId, group, peers }) => [
@@ -54,7 +54,7 @@ export const controllerCommands = [
   }),
   subcommand({
     name: 'electMaster',
-    about: 'Makes a broker the master of its group.',
+    about: 'Elects a broker as the master of its group.',
     options: {
       controller: CONTROLLER,
       brokerId: required('b', 'brokerId', 'id of the new master', integer(0, 'id')),
@@ -74,13 +74,13 @@ export const controllerCommands = [
   }),
   subcommand({
     name: 'cleanBrokerMetadata',
-    about: 'Makes the controllers forget brokers that do not exist any more.',
+    about: 'Removes lost brokers from the metadata of the controllers.',
     options: {
       controller: CONTROLLER,
       brokerIds: optional('b', 'brokerControllerIdsToClean', 'only these ids, as 1;2', IDS),
       brokerName: BROKER_OPTION,
       clusterName: optional('c', 'clusterName', 'cluster of the group', CLUSTER),
-      withLiving: flag('l', 'cleanLivingBroker', 'brokers that live, too'),
+      withLiving: flag('l', 'cleanLivingBroker', 'also running brokers'),
     },
     ask: async (admin, { controller, ...brokers }) => {
       if (!brokers.withLiving && brokers.clusterName === undefined) {

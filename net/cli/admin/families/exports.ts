@@ -81,7 +81,7 @@ export const exportCommands = [
         return [config.get('brokerName') ?? '', Object.fromEntries(settings)] as const
       })
       const clusterScale = {
-        namesrvSize: admin.nameServers.addresses.length,
+        namesrvSize: (await admin.nameServers.list()).length,
         masterBrokerSize: masters.length,
         slaveBrokerSize: brokers.length - masters.length,
       }
@@ -92,7 +92,7 @@ export const exportCommands = [
   }),
   subcommand({
     name: 'exportMetrics',
-    about: 'Writes rates, sizes and client versions of all masters to a file.',
+    about: 'Writes throughput, sizes and client versions of all masters to a file.',
     options: { cluster: CLUSTER_OPTION, folder: FOLDER },
     ask: async (admin, { cluster, folder }) =>
       write(folder, 'metrics.json', await clusterMetrics(admin, cluster)),

@@ -64,7 +64,7 @@ export const groupChangeCommands = [
       consumeBroadcastEnable: optional(
         'd',
         'consumeBroadcastEnable',
-        'whether each consumer may get all messages',
+        'whether broadcasting is allowed',
         TRUE_OR_FALSE,
       ),
       consumeMessageOrderly: optional(
@@ -86,7 +86,7 @@ export const groupChangeCommands = [
       notifyConsumerIdsChangedEnable: optional(
         'a',
         'notifyConsumerIdsChanged',
-        'whether brokers tell consumers when others come or go',
+        'whether brokers notify consumers of membership changes',
         TRUE_OR_FALSE,
       ),
       attributeChanges: optional('', 'attributes', 'changes, as +name=value,-name', TEXT),

@@ -62,7 +62,7 @@ const MEMBERS_OPTION = optional('b', 'brokerAddr', 'only those of this broker', 
 export const groupCommands = [
   subcommand({
     name: 'consumerProgress',
-    about: 'Lists consumer groups, or shows how far one is in each queue.',
+    about: 'Lists consumer groups, or shows the offsets and lag of one per queue.',
     options: {
       group: optional('g', 'groupName', 'this group', GROUP),
       topic: optional('t', 'topicName', 'only this topic', TOPIC),
@@ -187,7 +187,7 @@ async function noProgress(admin: AdminClient, group: string): Promise<NotFoundEr
   const members = await admin.groups.connections(group)
   return new NotFoundError(
     members?.messageModel === 'BROADCASTING'
-      ? `the consumers of ${group} keep their offsets themselves, since each gets all messages`
+      ? `the consumers of ${group} store their offsets locally, because they are broadcasting`
       : `brokers have no offsets of the group ${group}: ${HOW_TO_LIST}`,
   )
 }

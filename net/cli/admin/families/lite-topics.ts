@@ -175,7 +175,7 @@ export const liteTopicCommands = [
   }),
   subcommand({
     name: 'getLiteGroupInfo',
-    about: 'Shows how far a group is behind in its lite topics.',
+    about: 'Shows the lag of a group in its lite topics.',
     options: {
       parent: PARENT,
       group: GROUP_OPTION,

@@ -48,7 +48,7 @@ export const logFileCommands = [
   }),
   subcommand({
     name: 'dumpCompactionLog',
-    about: 'Prints the messages in a file of a compacted topic. Asks no server.',
+    about: 'Prints the messages in a file of a compacted topic. Needs no server.',
     options: { path: required('f', 'file', 'the file', PATH) },
     ask: async (_, { path }) => {
       const messages = await messagesIn(await readFile(path))

@@ -1,5 +1,6 @@
 import { ClientError } from '../../../client/admin/index.ts'
 import type { MessageQueue } from '../../../client/index.ts'
+import { shellWord } from '../../../console/text/shell-word.ts'
 import type { ClusterOptions } from '../../cluster-options.ts'
 import { format } from '../java-format.ts'
 import { NotFoundError } from '../not-found-error.ts'
@@ -52,7 +53,7 @@ export const messageSendingCommands = [
         const found = wanted[Math.floor(Math.random() * wanted.length)]
         if (found !== undefined) return found
         const place = queueId === undefined ? brokerName : `${brokerName} with number ${queueId}`
-        const advice = `agena admin topicRoute -t ${topic} shows the queues`
+        const advice = `agena admin topicRoute -t ${shellWord(topic)} shows the queues`
         throw new NotFoundError(`the topic ${topic} has no queue on ${place}: ${advice}`)
       }
       const options = brokerName === undefined ? {} : { selector }
@@ -65,7 +66,7 @@ export const messageSendingCommands = [
   }),
   subcommand({
     name: 'checkMsgSendRT',
-    about: 'Sends messages to the queues of a topic in turn, and shows how long each takes.',
+    about: 'Sends messages to the queues of a topic in turn, and shows the send latency.',
     options: {
       topic: TOPIC_OPTION,
       count: optional('a', 'amount', 'number of messages, default 100', integer(2)),

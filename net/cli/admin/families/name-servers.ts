@@ -12,8 +12,8 @@ export const nameServerCommands = [
     name: 'getNamesrvConfig',
     about: 'Shows the settings of the name servers.',
     options: {},
-    ask: (admin, _, context) =>
-      withoutFailures(admin.nameServers.addresses, context, async (address) => {
+    ask: async (admin, _, context) =>
+      withoutFailures(await admin.nameServers.list(), context, async (address) => {
         return { address, settings: await admin.nameServers.config(address) }
       }),
     text: (servers) => servers.flatMap(settingLines),
@@ -26,7 +26,7 @@ export const nameServerCommands = [
       value: required('v', 'value', 'its new value', TEXT),
     },
     ask: async (admin, { key, value }, context) => {
-      const { addresses } = admin.nameServers
+      const addresses = await admin.nameServers.list()
       const settings = new Map([[key, value]])
       const changed = await withoutFailures(addresses, context, async (address) => {
         await admin.nameServers.updateConfig(address, settings)
@@ -41,7 +41,7 @@ export const nameServerCommands = [
   }),
   subcommand({
     name: 'updateKvConfig',
-    about: 'Stores a text on the name servers.',
+    about: 'Stores a KV config on the name servers.',
     options: { namespace: NAMESPACE, key: KEY, value: required('v', 'value', 'the text', TEXT) },
     ask: async (admin, entry) => {
       await admin.nameServers.putValue(entry)
@@ -51,7 +51,7 @@ export const nameServerCommands = [
   }),
   subcommand({
     name: 'deleteKvConfig',
-    about: 'Deletes a text from the name servers.',
+    about: 'Deletes a KV config from the name servers.',
     options: { namespace: NAMESPACE, key: KEY },
     ask: async (admin, { key, namespace }) => {
       await admin.nameServers.deleteValue(namespace, key)
@@ -61,10 +61,10 @@ export const nameServerCommands = [
   }),
   subcommand({
     name: 'wipeWritePerm',
-    about: 'Lets producers leave a broker: its topics cannot be written any more.',
+    about: 'Drains a broker: removes the write permission from its routes.',
     options: { broker: BROKER_OPTION },
-    ask: (admin, { broker }, context) =>
-      withoutFailures(admin.nameServers.addresses, context, async (nameServer) => {
+    ask: async (admin, { broker }, context) =>
+      withoutFailures(await admin.nameServers.list(), context, async (nameServer) => {
         return {
           nameServer,
           topicCount: await admin.nameServers.wipeWritePermission(nameServer, broker),
@@ -78,10 +78,10 @@ export const nameServerCommands = [
   }),
   subcommand({
     name: 'addWritePerm',
-    about: 'Lets producers use a broker again after wipeWritePerm.',
+    about: 'Restores the write permission of a broker after wipeWritePerm.',
     options: { broker: BROKER_OPTION },
-    ask: (admin, { broker }, context) =>
-      withoutFailures(admin.nameServers.addresses, context, async (nameServer) => {
+    ask: async (admin, { broker }, context) =>
+      withoutFailures(await admin.nameServers.list(), context, async (nameServer) => {
         return {
           nameServer,
           topicCount: await admin.nameServers.addWritePermission(nameServer, broker),

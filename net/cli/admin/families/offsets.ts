@@ -42,7 +42,7 @@ const RESET_OPTIONS = {
 export const offsetCommands = [
   subcommand({
     name: 'resetOffsetByTime',
-    about: 'Lets a group consume again from a time on, or skip the messages before it.',
+    about: 'Resets the offsets of a group to a time, to replay or skip messages.',
     options: {
       ...RESET_OPTIONS,
       time: required('s', 'timestamp', 'now, ms since 1970, or like 2026-01-31#12:00', RESET_TIME),
@@ -82,14 +82,14 @@ export const offsetCommands = [
   }),
   subcommand({
     name: 'skipAccumulatedMessage',
-    about: 'Lets a group skip all messages that it has not consumed.',
+    about: 'Skips the backlog of a group: resets its offsets to the latest.',
     options: RESET_OPTIONS,
     ask: (admin, reset) => admin.offsets.reset({ ...reset, timestampMs: END_MS }),
     text: (queues) => (isOffline(queues) ? offlineTable(queues, '#rollbackOffset') : table(queues)),
   }),
   subcommand({
     name: 'cloneGroupOffset',
-    about: 'Lets a group go on where another one is.',
+    about: 'Copies the offsets of one group to another.',
     options: {
       source: required('s', 'srcGroup', 'group to copy the offsets of', GROUP),
       target: required('d', 'destGroup', 'group that gets them', GROUP),

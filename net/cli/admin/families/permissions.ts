@@ -27,7 +27,7 @@ const POLICY_OPTIONS = {
 export const permissionCommands = [
   subcommand({
     name: 'createAcl',
-    about: 'Allows or denies actions of a user.',
+    about: 'Creates an ACL, which allows or denies actions of a user.',
     options: POLICY_OPTIONS,
     oneOf: TARGET_NAMES,
     ask: (admin, { broker, cluster, ...policy }, context) => {
@@ -40,7 +40,7 @@ export const permissionCommands = [
   }),
   subcommand({
     name: 'updateAcl',
-    about: 'Changes what a user may do with some resources.',
+    about: 'Changes the ACL of a user for some resources.',
     options: POLICY_OPTIONS,
     oneOf: TARGET_NAMES,
     ask: (admin, { broker, cluster, ...policy }, context) => {
@@ -53,7 +53,7 @@ export const permissionCommands = [
   }),
   subcommand({
     name: 'deleteAcl',
-    about: 'Deletes the permissions of a user.',
+    about: 'Deletes the ACL of a user.',
     options: {
       ...TARGET_OPTIONS,
       subject: SUBJECT,
@@ -68,7 +68,7 @@ export const permissionCommands = [
   }),
   subcommand({
     name: 'getAcl',
-    about: 'Shows the permissions of a user.',
+    about: 'Shows the ACL of a user.',
     options: { ...TARGET_OPTIONS, subject: SUBJECT },
     oneOf: TARGET_NAMES,
     ask: async (admin, { subject, ...target }) =>
@@ -79,7 +79,7 @@ export const permissionCommands = [
   }),
   subcommand({
     name: 'listAcl',
-    about: 'Lists permissions.',
+    about: 'Lists ACLs.',
     options: {
       ...TARGET_OPTIONS,
       subject: optional('s', 'subject', 'only users with this part', TEXT),
@@ -95,7 +95,7 @@ export const permissionCommands = [
   }),
   subcommand({
     name: 'copyAcl',
-    about: 'Copies permissions from one broker to another, also from Apache RocketMQ to Agena.',
+    about: 'Copies ACLs from one broker to another, also from Apache RocketMQ to Agena.',
     options: {
       from: required('f', 'fromBroker', 'broker to copy from', BROKER_ADDRESS),
       to: required('t', 'toBroker', 'broker to copy to', BROKER_ADDRESS),

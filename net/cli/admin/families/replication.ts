@@ -18,7 +18,7 @@ const SLAVE_HEAD = format(
   '#Status',
   '#TransferFromWhere',
 )
-const INTERVAL = optional('i', 'interval', 'ask again after this many seconds', integer(1))
+const INTERVAL = optional('i', 'interval', 'repeat after this many seconds', integer(1))
 const BROKER_OPTION = optional('b', 'brokerName', 'only the group of this name', BROKER)
 const CLUSTER_OPTION = optional('c', 'clusterName', 'all groups of this cluster', CLUSTER)
 
@@ -31,7 +31,7 @@ interface Answer<T> {
 export const replicationCommands = [
   subcommand({
     name: 'haStatus',
-    about: 'Shows how far the replicas of masters are.',
+    about: 'Shows the replication status and replica lag.',
     options: { ...TARGET_OPTIONS, interval: INTERVAL },
     someOf: TARGET_NAMES,
     ask: (admin, { interval, ...target }) =>
@@ -43,7 +43,7 @@ export const replicationCommands = [
   }),
   subcommand({
     name: 'getSyncStateSet',
-    about: 'Shows which replicas have every acknowledged message.',
+    about: 'Shows the in-sync set: the replicas with every acknowledged message.',
     options: {
       controllers: required('a', 'controllerAddress', 'controllers', ADDRESSES),
       cluster: CLUSTER_OPTION,
@@ -60,7 +60,7 @@ export const replicationCommands = [
   }),
   subcommand({
     name: 'getBrokerEpoch',
-    about: 'Shows which master wrote which part of the log.',
+    about: 'Shows the master epochs and their offsets in the log.',
     options: { broker: BROKER_OPTION, cluster: CLUSTER_OPTION, interval: INTERVAL },
     oneOf: TARGET_NAMES,
     ask: (admin, { broker, cluster, interval }) =>

@@ -33,9 +33,9 @@ export const rocksdbCommands = [
       broker: optional('b', 'brokerAddr', 'only this broker', BROKER_ADDRESS),
       cluster: optional('c', 'cluster', 'the masters of this cluster', CLUSTER),
       table: optional('t', 'configType', 'only this table', TEXT),
-      path: optional('p', 'configPath', 'not here: folder of a RocksDB', PATH),
-      file: optional('e', 'exportFile', 'not here: file to write', PATH),
-      isJson: optional('j', 'jsonEnable', 'not here: whether to print JSON', TRUE_OR_FALSE),
+      path: optional('p', 'configPath', 'not supported: folder of a RocksDB', PATH),
+      file: optional('e', 'exportFile', 'not supported: file to write', PATH),
+      isJson: optional('j', 'jsonEnable', 'not supported: whether to print JSON', TRUE_OR_FALSE),
     },
     ask: async (admin, { broker, cluster, table = TABLES }) => {
       if (broker === undefined && cluster === undefined) throw noFiles()
@@ -87,7 +87,7 @@ export const rocksdbCommands = [
   }),
   subcommand({
     name: 'exportMetadataInRocksDB',
-    about: 'Not here: use rocksDBConfigToJson.',
+    about: 'Not supported: use rocksDBConfigToJson.',
     options: {
       path: required('p', 'path', 'folder of a RocksDB', PATH),
       table: required('t', 'configType', 'topics or subscriptionGroups', TEXT),

@@ -36,7 +36,7 @@ const SENT_DEFAULT = 50
 export const sendingCommands = [
   subcommand({
     name: 'clusterRT',
-    about: 'Measures how fast each broker stores messages, again and again.',
+    about: 'Measures the send latency of each broker repeatedly.',
     options: {
       count: optional('a', 'amount', 'messages for each broker, default 100', integer(2)),
       sizeBytes: optional('s', 'size', 'bytes of a message, default 128', integer(1)),
@@ -55,7 +55,7 @@ export const sendingCommands = [
   }),
   subcommand({
     name: 'sendMsgStatus',
-    about: 'Sends messages to one broker and shows its answers.',
+    about: 'Sends messages to one broker and shows its responses.',
     options: {
       broker: required('b', 'brokerName', 'name of the broker', BROKER),
       sizeBytes: optional('s', 'messageSize', 'bytes of a message, default 128', integer(1)),

@@ -15,7 +15,7 @@ const javaFeature = 'static topics'
 export const staticTopicCommands = [
   subcommand({
     name: 'updateStaticTopic',
-    about: 'Not here: use mqadmin to map a fixed number of queues to brokers.',
+    about: 'Not supported: use mqadmin to map a fixed number of queues to brokers.',
     options: {
       ...OPTIONS,
       queueCount: required('qn', 'totalQueueNum', 'number of queues', integer(1)),
@@ -27,7 +27,7 @@ export const staticTopicCommands = [
   }),
   subcommand({
     name: 'remappingStaticTopic',
-    about: 'Not here: use mqadmin to move the queues of a static topic.',
+    about: 'Not supported: use mqadmin to move the queues of a static topic.',
     options: OPTIONS,
     oneOf: TARGETS,
     javaFeature,

@@ -48,7 +48,7 @@ const PROGRESS_HEAD = format(
 export const statisticsCommands = [
   subcommand({
     name: 'statsAll',
-    about: 'Shows rates and lag of each topic and its consumer groups.',
+    about: 'Shows throughput and lag of each topic and its consumer groups.',
     options: {
       isActiveOnly: flag('a', 'activeTopic', 'only topics with traffic today'),
       topic: optional('t', 'topic', 'only this topic', TOPIC),
@@ -65,7 +65,7 @@ export const statisticsCommands = [
     options: {
       broker: required('b', 'brokerAddr', 'the broker', BROKER_ADDRESS),
       timeoutMs: optional('t', 'timeoutMillis', 'time limit, default 50000', integer(1, 'ms')),
-      lagMin: optional('l', 'level', 'only queues with this many messages behind', integer(0)),
+      lagMin: optional('l', 'level', 'only queues with at least this lag', integer(0)),
       isOrdered: optional('o', 'order', 'whether only ordered topics', TRUE_OR_FALSE),
     },
     ask: (admin, { broker, isOrdered, timeoutMs = TIMEOUT_DEFAULT_MS }) =>

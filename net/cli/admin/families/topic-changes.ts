@@ -85,7 +85,7 @@ export const topicChangeCommands = [
   }),
   subcommand({
     name: 'updateTopicPerm',
-    about: 'Changes who may use a topic. All other settings stay.',
+    about: 'Changes the permission of a topic. All other settings stay.',
     options: {
       ...TARGET_OPTIONS,
       topicName: TOPIC_OPTION,

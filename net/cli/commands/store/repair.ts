@@ -8,7 +8,7 @@ import {
 } from '../../log-folder-arguments.ts'
 
 const EXAMPLES = `
-For a store that cannot be opened because its log is damaged. The log is cut at the damage. The rest
+For a store that cannot be opened because its log is corrupt. The log is truncated there. The rest
 is moved to the store's folder agena, and is no longer served. The next start of a broker corrects
 queues and index. No broker may be running on the directory.
 
@@ -30,9 +30,9 @@ interface RepairArguments extends LogFolderArguments {
 
 /** `agena store repair`. */
 export function repairCommand(): Command {
-  const command = createStoreCommand('repair', 'cut a log whose damage prevents a start')
-    .option('--dry-run', 'only print the damage and the changes')
-    .option('--all', 'cut at the first damage of the whole log, not only of the part a start reads')
+  const command = createStoreCommand('repair', 'truncate a corrupt log that prevents a start')
+    .option('--dry-run', 'only print the corruption and the changes')
+    .option('--all', 'truncate at the first corruption, also outside the part that a start reads')
     .option('--new-log', 'the log is lost: set aside everything that was built from it')
   return withLogFolderOptions(command).addHelpText('after', EXAMPLES).action(repair)
 }

@@ -1,4 +1,6 @@
 import { Command } from 'commander'
+import { backupCommand } from './backup.ts'
+import { convertCommand } from './convert.ts'
 import { exportCommand } from './export.ts'
 import { importCommand } from './import.ts'
 import { inspectCommand } from './inspect.ts'
@@ -8,10 +10,12 @@ import { verifyCommand } from './verify.ts'
 /** `agena store`. */
 export function storeCommand(): Command {
   return new Command('store')
-    .description('Inspect, verify and repair a store of Agena or RocketMQ.')
+    .description('Inspect, verify, repair and convert a store of Agena or RocketMQ.')
     .addCommand(inspectCommand())
     .addCommand(verifyCommand())
     .addCommand(repairCommand())
+    .addCommand(convertCommand())
+    .addCommand(backupCommand())
     .addCommand(exportCommand())
     .addCommand(importCommand())
 }

@@ -11,7 +11,7 @@ import {
 const EXAMPLES = `
 A running broker hashes full segments. Those are compared with their hashes, which cover every byte.
 In all other segments, the lengths, checksum and physical offset of each record are checked. The
-command changes nothing, and can run beside a broker. The exit code is 1 when there is damage.
+command changes nothing, and can run beside a broker. The exit code is 1 if it finds corruption.
 
 Examples:
   agena store verify agena-data
@@ -28,7 +28,7 @@ interface VerifyArguments extends LogFolderArguments {
 
 /** `agena store verify`. */
 export function verifyCommand(): Command {
-  const command = createStoreCommand('verify', 'search the log and the queues for damage')
+  const command = createStoreCommand('verify', 'check the log and the queues for corruption')
     .option('--all', 'read every record, and compare consume queues and index with the log')
     .option('--rate <bytes>', 'read at most this much per second', bytesArgument)
     .option('--json', 'print JSON')

@@ -15,7 +15,7 @@ export function Command({ text }: { readonly text: string }) {
       await navigator.clipboard.writeText(text)
       setSaid('Copied')
     } catch {
-      setSaid('Select it, and copy it by hand')
+      setSaid('Copy failed: select the text')
     }
   }
   return (

@@ -27,7 +27,7 @@ export function Confirmed({ isDisabled = false, run, text }: ConfirmedProps) {
       disabled={isDisabled}
       onClick={onClick}
     >
-      {isAsking ? `Yes, ${text.toLowerCase()}` : text}
+      {isAsking ? `Confirm: ${text}` : text}
     </button>
   )
 }

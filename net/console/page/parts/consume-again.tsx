@@ -16,7 +16,7 @@ export function ConsumeAgain({ message: { groups, place, topic } }: ConsumeAgain
   return (
     <>
       <p class="actions">
-        <span class="faint">Let a consumer have it now:</span>
+        <span class="faint">Deliver it directly to a consumer of:</span>
         {groups.map((group) => (
           <button
             key={group}

@@ -49,10 +49,10 @@ export function DeleteNamed({ action, body, loss, name, to }: DeleteNamedProps) 
         onInput={({ currentTarget }) => setTyped(currentTarget.value)}
       />{' '}
       <button type="submit" class="do" disabled={typed !== name || remove.isRunning}>
-        Delete it
+        Delete
       </button>{' '}
       <button type="button" class="plain" onClick={() => setTyped(undefined)}>
-        Keep it
+        Cancel
       </button>
       {remove.error !== undefined && <Failure error={remove.error} />}
     </form>

@@ -1,5 +1,5 @@
 import type { ConsumerRow, GroupDetail, QueueRow } from '../../group-answers.ts'
-import { shortDuration } from '../../text/duration.ts'
+import { shortDuration, wholeNumber } from '../../text/duration.ts'
 import { count, milliseconds, rate } from '../format.ts'
 import { useAnswer } from '../request.ts'
 import { Bar } from './bar.tsx'
@@ -9,19 +9,19 @@ import { type Column, Head } from './head.tsx'
 const REFRESH_MS = 2_000
 const QUEUE_COLUMNS: readonly Column[] = [
   { text: 'Queue' },
-  { text: 'Waiting' },
+  { text: 'Lag (messages)' },
   { text: '', isNumber: true },
-  { text: 'Behind', isNumber: true },
+  { text: 'Lag (time)', isNumber: true },
   { text: 'Consumer' },
-  { text: 'In hand', isNumber: true, isWide: true },
-  { text: 'Position', isNumber: true, isWide: true },
+  { text: 'In flight', isNumber: true, isWide: true },
+  { text: 'Committed offset', isNumber: true, isWide: true },
 ]
 const CONSUMER_COLUMNS: readonly Column[] = [
   { text: 'Consumer' },
   { text: 'Queues', isNumber: true },
-  { text: 'Done a second', isNumber: true },
-  { text: 'Failed', isNumber: true },
-  { text: 'A call takes', isNumber: true },
+  { text: 'Succeeded (msg/s)', isNumber: true },
+  { text: 'Failed (msg/s)', isNumber: true },
+  { text: 'Listener time', isNumber: true },
   { text: 'Client', isWide: true },
 ]
 
@@ -29,13 +29,13 @@ const CONSUMER_COLUMNS: readonly Column[] = [
 export function GroupPeek({ group }: { readonly group: string }) {
   const path = `/api/groups/${encodeURIComponent(group)}`
   const { error, value } = useAnswer<GroupDetail>(path, REFRESH_MS)
-  if (value === undefined) return error ? <Failure error={error} /> : <p class="faint">Asking …</p>
+  if (value === undefined) return error ? <Failure error={error} /> : <p class="faint">Loading …</p>
   return (
     <>
       <QueueTable queues={value.queues} consumers={value.consumers} />
       <ConsumerTable group={group} consumers={value.consumers} />
       <p>
-        <a href={`#/groups/${encodeURIComponent(group)}`}>Everything about {group}</a>
+        <a href={`#/groups/${encodeURIComponent(group)}`}>Details of {group}</a>
       </p>
     </>
   )
@@ -70,7 +70,7 @@ export function QueueTable({ consumers, queues }: QueueTableProps) {
             <td class="number wide faint">
               {queue.cachedCount === null ? '–' : count(queue.cachedCount)}
             </td>
-            <td class="number wide faint">{count(queue.committed)}</td>
+            <td class="number wide faint">{wholeNumber(queue.committed)}</td>
           </tr>
         ))}
       </tbody>
@@ -79,7 +79,7 @@ export function QueueTable({ consumers, queues }: QueueTableProps) {
 }
 
 function topicName(topic: string): string {
-  return topic.startsWith('%RETRY%') ? 'retries' : topic
+  return topic.startsWith('%RETRY%') ? 'retry topic' : topic
 }
 
 function behindText({ behindMs, waitingCount }: QueueRow): string {
@@ -113,7 +113,7 @@ function ConsumerLine({
   readonly consumer: ConsumerRow
   readonly group: string
 }) {
-  const { clientId, language, name, state } = consumer
+  const { clientId, isSilent, language, name, state } = consumer
   const to = `#/groups/${encodeURIComponent(group)}?client=${encodeURIComponent(clientId)}`
   return (
     <tr>
@@ -123,8 +123,8 @@ function ConsumerLine({
         </a>
       </th>
       {state === null ? (
-        <td colSpan={4} class="alarm">
-          does not answer
+        <td colSpan={4} class={isSilent ? 'alarm' : 'faint'}>
+          {isSilent ? 'not responding' : 'no statistics'}
         </td>
       ) : (
         <>

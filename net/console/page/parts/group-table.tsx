@@ -1,13 +1,11 @@
 import { useState } from 'preact/hooks'
 import type { GroupRow, Now } from '../../answers.ts'
-import { counted, shortDuration } from '../../text/duration.ts'
+import { counted, KEEPS_UP_MS, shortDuration } from '../../text/duration.ts'
 import { replaceQuery, useAddress } from '../address.ts'
 import { count, rate } from '../format.ts'
 import { GroupPeek } from './group-peek.tsx'
 import { type Column, Head } from './head.tsx'
 import { useSteadyOrder } from './steady-order.ts'
-
-const KEEPS_UP_MS = 15_000
 
 /** Groups by time behind. A row opens in place. */
 export function GroupTable({ now: { groupCount, groups } }: { readonly now: Now }) {
@@ -17,7 +15,7 @@ export function GroupTable({ now: { groupCount, groups } }: { readonly now: Now 
   const leftCount = groupCount - rows.length
   return (
     <section>
-      <h2>Groups by time behind</h2>
+      <h2>Consumer lag</h2>
       <table
         class="list groups"
         onPointerEnter={() => setPointed(true)}
@@ -49,12 +47,12 @@ export function GroupTable({ now: { groupCount, groups } }: { readonly now: Now 
 }
 
 export const GROUP_COLUMNS: readonly Column[] = [
-  { text: 'Group', width: '40%' },
-  { text: 'Behind', isNumber: true },
-  { text: 'Waiting', isNumber: true },
-  { text: 'Arrive a second', isNumber: true, isWide: true },
-  { text: 'Consumed', isNumber: true, isWide: true },
-  { text: 'Done in', isNumber: true },
+  { text: 'Consumer group', width: '34%' },
+  { text: 'Lag (time)', isNumber: true },
+  { text: 'Lag (messages)', isNumber: true },
+  { text: 'In (msg/s)', isNumber: true, isWide: true },
+  { text: 'Committed (msg/s)', isNumber: true, isWide: true },
+  { text: 'Catch-up time', isNumber: true },
 ]
 
 function GroupLine({ isOpen, row }: { readonly row: GroupRow; readonly isOpen: boolean }) {
@@ -73,10 +71,10 @@ function GroupLine({ isOpen, row }: { readonly row: GroupRow; readonly isOpen: b
 }
 
 export function GroupFigures({ row }: { readonly row: GroupRow }) {
-  const { arrivesPerSecond, consumesPerSecond, isInTrouble, waitingCount } = row
+  const { arrivesPerSecond, consumesPerSecond, isFailing, isInTrouble, waitingCount } = row
   return (
     <>
-      <td class={isInTrouble ? 'number alarm' : 'number'}>{behindText(row)}</td>
+      <td class={isInTrouble || isFailing ? 'number alarm' : 'number'}>{behindText(row)}</td>
       <td class="number">{count(waitingCount)}</td>
       <td class="number wide faint">{arrivesPerSecond === null ? '–' : rate(arrivesPerSecond)}</td>
       <td class="number wide faint">
@@ -88,9 +86,10 @@ export function GroupFigures({ row }: { readonly row: GroupRow }) {
 }
 
 /** Consumers commit every few seconds, so shorter times mean nothing. */
-function behindText({ behindMs, isInTrouble }: GroupRow): string {
+function behindText({ behindMs, isFailing, isInTrouble }: GroupRow): string {
   if (behindMs === null) return '…'
-  return behindMs < KEEPS_UP_MS && !isInTrouble ? 'keeps up' : shortDuration(behindMs)
+  if (behindMs >= KEEPS_UP_MS || isInTrouble) return shortDuration(behindMs)
+  return isFailing ? 'failing' : 'up to date'
 }
 
 function doneText({ behindMs, doneInMs }: GroupRow): string {

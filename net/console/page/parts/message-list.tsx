@@ -48,23 +48,28 @@ export function MessageList({ messageKey = '', topic, untilMs }: MessageListProp
 
   const { error, messages, page } = state
   if (error !== undefined) return <Failure error={error} />
-  if (page === undefined) return <p class="faint">Reading …</p>
+  if (page === undefined) return <p class="faint">Loading …</p>
   const { next, reachedMs } = page
   return (
     <>
       <MessageTable messages={messages} showsTopic={topic === ''} />
       {next === null ? (
-        <p class="faint">{messages.length === 0 ? 'No messages.' : 'That is all.'}</p>
+        <p class="faint">{endText(messages.length, page.isPartial === true)}</p>
       ) : (
         <p>
           <button type="button" class="plain" onClick={() => setAfter(next)}>
-            Older ones
+            Load older messages
           </button>
           {reachedMs !== null && <span class="faint"> before {exactTime(reachedMs)}</span>}
         </p>
       )}
     </>
   )
+}
+
+function endText(count: number, isPartial: boolean): string {
+  if (isPartial) return 'There may be more. Select a topic, or set Until to see older messages.'
+  return count === 0 ? 'No messages.' : 'No older messages.'
 }
 
 interface MessageTableProps {

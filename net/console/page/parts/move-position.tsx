@@ -1,7 +1,7 @@
 import { useEffect, useState } from 'preact/hooks'
 import type { MoveOutcome, MovePreview, PositionHistory, QueueMove } from '../../action-answers.ts'
-import { counted, countedWith, longDuration } from '../../text/duration.ts'
-import { clock, count } from '../format.ts'
+import { counted, longDuration, wholeNumber } from '../../text/duration.ts'
+import { clock } from '../format.ts'
 import { useAnswer } from '../request.ts'
 import { Choice } from './choice.tsx'
 import { Command } from './command.tsx'
@@ -23,8 +23,8 @@ const PREVIEW_MS = 150
 const RIGHT_PERCENT = 75
 const TARGETS: readonly (readonly [Target, string])[] = [
   ['time', 'To a time'],
-  ['first', 'To the first message'],
-  ['end', 'To the end'],
+  ['first', 'To the earliest offset'],
+  ['end', 'To the latest offset'],
 ]
 
 /** Moves a group along the time line of a topic. It says what that does before it is done. */
@@ -85,7 +85,7 @@ export function MovePosition({ behindMs, group, topic }: MovePositionProps) {
         disabled={!isChosen || move.isRunning || preview.isRunning || !hasMoves(preview.result)}
         onClick={() => void run(preview.result?.moves ?? [])}
       >
-        Move {group}
+        Reset offsets
       </button>
       <Earlier changes={history.value?.changes ?? []} undo={run} />
     </section>
@@ -127,10 +127,10 @@ function TimeLine({ choose, markMs, newestMs, oldestMs, timeMs }: TimeLineProps)
         class={markPercent > RIGHT_PERCENT ? 'mark-here right' : 'mark-here'}
         style={{ insetInlineStart: `${markPercent}%` }}
       >
-        the group is here
+        current position
       </span>
       <small>
-        <span>{clock(oldestMs)}, the oldest message</span>
+        <span>{clock(oldestMs)}, oldest message</span>
         <span>now</span>
       </small>
     </div>
@@ -149,15 +149,11 @@ function Preview({ preview }: { readonly preview: MovePreview }) {
   return (
     <>
       <p class="lead">
-        {againCount > 0 && (
-          <strong>{countedWith(againCount, 'message', ['comes', 'come'])} again. </strong>
-        )}
+        {againCount > 0 && <strong>{counted(againCount, 'message')} will be redelivered. </strong>}
         {skippedCount > 0 && (
-          <strong class="alarm">
-            {countedWith(skippedCount, 'message', ['is', 'are'])} skipped.{' '}
-          </strong>
+          <strong class="alarm">{counted(skippedCount, 'message')} will be skipped. </strong>
         )}
-        {againCount + skippedCount === 0 && 'The group is there already.'}
+        {againCount + skippedCount === 0 && 'The offsets would not change.'}
       </p>
       <details>
         <summary>{counted(moves.length, 'queue')}</summary>
@@ -176,8 +172,8 @@ function MoveTable({ moves }: { readonly moves: readonly (QueueMove | MoveOutcom
         {moves.map((move) => (
           <tr key={`${move.brokerName} ${move.queueId}`}>
             <th scope="row">{`${move.brokerName}:${move.queueId}`}</th>
-            <td class="number">{count(move.from)}</td>
-            <td class="number">{count(move.to)}</td>
+            <td class="number">{wholeNumber(move.from)}</td>
+            <td class="number">{wholeNumber(move.to)}</td>
             <td class="alarm">{'error' in move ? move.error : ''}</td>
           </tr>
         ))}
@@ -198,14 +194,12 @@ function Outcome({ again, outcomes, undo }: OutcomeProps) {
   return (
     <section class="panel" aria-live="polite">
       <p class="lead">
-        Moved {counted(done.length, 'queue')}.
-        {failedCount > 0 && (
-          <span class="alarm"> {counted(failedCount, 'queue')} did not move.</span>
-        )}
+        Reset the offsets of {counted(done.length, 'queue')}.
+        {failedCount > 0 && <span class="alarm"> {counted(failedCount, 'queue')} failed.</span>}
       </p>
       {failedCount > 0 && <MoveTable moves={outcomes} />}
       <button type="button" class="do second" onClick={() => void undo(reversed(done))}>
-        Take it back
+        Undo
       </button>{' '}
       <button type="button" class="plain" onClick={again}>
         Done
@@ -225,9 +219,9 @@ function Earlier({ changes, undo }: EarlierProps) {
   if (last === undefined) return null
   return (
     <p class="faint">
-      Moved at {clock(last.atMs, true)}.{' '}
+      Last reset at {clock(last.atMs, true)}.{' '}
       <button type="button" class="plain" onClick={() => void undo(reversed(last.moves))}>
-        Back to where it was before
+        Undo it
       </button>
     </p>
   )

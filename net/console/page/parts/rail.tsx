@@ -15,7 +15,7 @@ export function Rail({ about, place }: RailProps) {
   const isUrgent = now?.findings.some((finding) => finding.isUrgent) === true
   return (
     <nav class="rail" aria-label="Screens">
-      <a class={isUrgent ? 'mark alarm' : 'mark'} href="#/" aria-label="Agena, now">
+      <a class={isUrgent ? 'mark alarm' : 'mark'} href="#/" aria-label="Agena overview">
         <Star />
         <span>Agena</span>
       </a>
@@ -34,11 +34,11 @@ export function Rail({ about, place }: RailProps) {
       </ul>
       <p class="cluster">
         {now?.cluster}
-        {about?.isReadOnly === true && <span>read only</span>}
+        {about?.isReadOnly === true && <span>read-only</span>}
         {about !== undefined && about.user !== '' && <User name={about.user} />}
         {lostSinceMs !== undefined && (
           <strong class="alarm" role="status">
-            No news since {clock(lostSinceMs, true)}
+            No updates since {clock(lostSinceMs, true)}
           </strong>
         )}
       </p>

@@ -54,8 +54,8 @@ export function Search() {
         type="text"
         autocomplete="off"
         spellcheck={false}
-        placeholder="Find a topic, group, client, key or message id"
-        aria-label="Find"
+        placeholder="Search for a topic, group, client, key or message id"
+        aria-label="Search"
         role="combobox"
         aria-expanded={hits !== undefined}
         aria-controls="hits"
@@ -93,7 +93,7 @@ function Hits({ chosen, hits, leave }: HitsProps) {
           </a>
         </li>
       ))}
-      {hits.length === 0 && <li class="faint">Nothing has this name, key or id.</li>}
+      {hits.length === 0 && <li class="faint">No matches.</li>}
     </ul>
   )
 }

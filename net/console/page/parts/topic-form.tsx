@@ -36,12 +36,12 @@ export function TopicForm({ done, name, queueCount }: TopicFormProps) {
         </label>
       )}
       <label>
-        Queues on each broker
+        Write queues per broker
         <input name="queues" type="number" min={1} max={1024} defaultValue={String(queueCount)} />
       </label>
       {name === undefined && (
         <label>
-          Messages
+          Message type
           <select name="type">
             {TYPES.map((type) => (
               <option key={type} value={type}>
@@ -52,7 +52,7 @@ export function TopicForm({ done, name, queueCount }: TopicFormProps) {
         </label>
       )}
       <button type="submit" class="do" disabled={save.isRunning}>
-        {name === undefined ? 'Create' : 'Change'}
+        {name === undefined ? 'Create' : 'Save'}
       </button>
       {save.error !== undefined && <Failure error={save.error} />}
     </form>

@@ -1,24 +1,28 @@
 import { useEffect, useRef, useState } from 'preact/hooks'
 import uPlot from 'uplot'
 import type { Rates } from '../../answers.ts'
-import { clock } from '../format.ts'
+import { clock, timeOfDay } from '../format.ts'
 
 export interface TrendProps {
   readonly label: string
   readonly history: readonly Rates[]
   readonly read: (rates: Rates) => number | null
   readonly write: (value: number) => string
-  /** Length of the time axis. */
+  /** Formats a value on the axis. */
+  readonly tick: (value: number) => string
+  /** Longest time axis. A shorter history fills the whole width. */
   readonly spanMs: number
 }
 
-const HEIGHT = 72
+const HEIGHT = 148
+const MINUTE_SECONDS = 60
+const LABEL_HALF_PX = 24
 /** Lets all charts show the same moment under the pointer. */
 const SYNC = { key: 'rates' }
 const DARK = matchMedia('(prefers-color-scheme: dark)')
 
 /** A figure with its line. Under the pointer, the figure is that of the moment there. */
-export function Trend({ label, history, read, write, spanMs }: TrendProps) {
+export function Trend({ label, history, read, write, tick, spanMs }: TrendProps) {
   const place = useRef<HTMLDivElement>(null)
   const chart = useRef<uPlot | undefined>(undefined)
   const [pointed, setPointed] = useState<number | undefined>(undefined)
@@ -27,11 +31,11 @@ export function Trend({ label, history, read, write, spanMs }: TrendProps) {
   useEffect(() => {
     const element = place.current
     if (element === null) return undefined
-    let plot = draw(element, setPointed)
+    let plot = draw(element, tick, setPointed)
     const redraw = (): void => {
       const shown = plot.data
       plot.destroy()
-      plot = draw(element, setPointed)
+      plot = draw(element, tick, setPointed)
       plot.setData(shown)
       chart.current = plot
     }
@@ -52,15 +56,12 @@ export function Trend({ label, history, read, write, spanMs }: TrendProps) {
   useEffect(() => {
     const plot = chart.current
     if (plot === undefined) return
-    plot.setData(data, false)
-    const end = history.at(-1)?.atMs ?? Date.now()
-    plot.setScale('x', { min: (end - spanMs) / 1000, max: end / 1000 })
+    plot.setData(data)
   }, [history, spanMs])
 
   const last = data[1].at(-1)
   const value = pointed === undefined ? last : data[1][pointed]
   const atMs = pointed === undefined ? undefined : (data[0][pointed] ?? 0) * 1000
-  const most = Math.max(0, ...data[1].map((item) => item ?? 0))
   return (
     <figure class="trend">
       <figcaption>
@@ -68,7 +69,6 @@ export function Trend({ label, history, read, write, spanMs }: TrendProps) {
         <strong>{typeof value === 'number' ? write(value) : '–'}</strong>
       </figcaption>
       <div ref={place} class="line" aria-hidden="true" />
-      <small>{most > 0 ? `at most ${write(most)}` : ' '}</small>
     </figure>
   )
 }
@@ -81,17 +81,41 @@ function dataOf(history: readonly Rates[], read: TrendProps['read'], spanMs: num
   return [shown.map(({ atMs }) => atMs / 1000), shown.map(read)]
 }
 
-function draw(element: HTMLElement, onPoint: (index: number | undefined) => void): uPlot {
+/** Leaves out labels that the right edge would cut. */
+function timeTicks(plot: uPlot, seconds: number[]): string[] {
+  const withSeconds = seconds.some((second) => second % MINUTE_SECONDS !== 0)
+  return seconds.map((second) => {
+    const isCut = plot.over.clientWidth - plot.valToPos(second, 'x') < LABEL_HALF_PX
+    return isCut ? '' : timeOfDay(second * 1000, withSeconds)
+  })
+}
+
+function draw(
+  element: HTMLElement,
+  tick: TrendProps['tick'],
+  onPoint: (index: number | undefined) => void,
+): uPlot {
   const style = getComputedStyle(element)
   const ink = style.color
+  // The style sheet passes the colours of labels and grid in otherwise unused properties.
+  const axis: uPlot.Axis = {
+    stroke: style.caretColor,
+    font: `11px ${style.fontFamily}`,
+    grid: { stroke: style.outlineColor, width: 1 },
+    ticks: { show: false },
+    gap: 6,
+  }
   const options: uPlot.Options = {
     width: element.clientWidth,
     height: HEIGHT,
-    padding: [4, 0, 1, 0],
+    padding: [8, 0, 0, 0],
     legend: { show: false },
-    axes: [{ show: false }, { show: false }],
+    axes: [
+      { ...axis, size: 24, space: 72, values: timeTicks },
+      { ...axis, size: 52, space: 28, values: (_plot, values) => values.map(tick) },
+    ],
     scales: {
-      x: { time: true },
+      x: { time: true, range: (_plot, min, max) => [Math.min(min, max - 1), max] },
       y: { range: (_plot, _min, max) => [0, max > 0 ? max * 1.05 : 1] },
     },
     series: [{}, { stroke: ink, width: 1.5, points: { show: false }, spanGaps: false }],

@@ -12,14 +12,14 @@ const ACTIONS = ['Pub', 'Sub', 'Create', 'Update', 'Delete', 'Get', 'List'] as c
 export function AccessScreen() {
   const { error, refresh, value } = useAnswer<readonly UserRow[]>('/api/access')
   if (error !== undefined) return <Failure error={error} />
-  if (value === undefined) return <h1 class="faint">Access</h1>
+  if (value === undefined) return <h1 class="faint">Access control</h1>
   return (
     <>
-      <h1>{value.length === 0 ? 'Nobody has an account' : counted(value.length, 'user')}</h1>
+      <h1>{value.length === 0 ? 'No users' : counted(value.length, 'user')}</h1>
       {value.length === 0 && (
         <p class="lead">
-          Without access control, everybody who reaches a broker may do everything. Make a super
-          user first, and set accessControl=report to see who would be refused.
+          To enable access control, create a super user first. Then set accessControl=report to see
+          which requests would be rejected.
         </p>
       )}
       {value.map((user) => (
@@ -45,10 +45,10 @@ function User({ refresh, user }: UserProps) {
         {name} {!isEnabled && <span class="alarm">is disabled</span>}
       </h2>
       {isSuper ? (
-        <p>May do everything.</p>
+        <p>Super user: has all permissions.</p>
       ) : (
         <>
-          {entries.length === 0 && <p class="faint">May do nothing yet.</p>}
+          {entries.length === 0 && <p class="faint">No permissions.</p>}
           <ul>
             {entries.map((entry) => (
               <Entry key={entry.resource} {...{ entry, name, refresh }} />
@@ -80,7 +80,7 @@ function Entry({ entry, name, refresh }: EntryProps) {
   const forbid = useAction('forbid')
   return (
     <li>
-      <span class={isAllowed ? undefined : 'alarm'}>{isAllowed ? 'May' : 'May not'}</span>{' '}
+      <span class={isAllowed ? undefined : 'alarm'}>{isAllowed ? 'Allow' : 'Deny'}</span>{' '}
       {actions.join(', ')} <code>{resource}</code>
       {sourceIps.length > 0 && <span class="faint"> from {sourceIps.join(', ')}</span>}{' '}
       <Confirmed
@@ -168,7 +168,7 @@ function NewUser({
         <input name="password" type="password" required autocomplete="new-password" />
       </label>
       <label class="check">
-        <input type="checkbox" name="super" defaultChecked={isFirst} /> may do everything
+        <input type="checkbox" name="super" defaultChecked={isFirst} /> Super user
       </label>
       <button type="submit" class="do" disabled={save.isRunning}>
         Create

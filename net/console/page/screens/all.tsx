@@ -36,7 +36,7 @@ export function screenOf({ path: [place, name] }: Address) {
     default:
       return (
         <p class="lead">
-          There is no screen at this address. <a href="#/">Back to the first one</a>
+          Page not found. <a href="#/">Go to the overview</a>
         </p>
       )
   }

@@ -4,65 +4,68 @@ import type { BrokerRow } from '../../answers.ts'
 import { shortDuration } from '../../text/duration.ts'
 import { replaceQuery, useAddress } from '../address.ts'
 import { formText } from '../form-text.ts'
-import { clock, rate } from '../format.ts'
+import { rate } from '../format.ts'
 import { useLive } from '../live.ts'
+import { BrokerName, brokerKey, outageText } from '../parts/broker-cells.tsx'
 import { Choice } from '../parts/choice.tsx'
+import { Confirmed } from '../parts/confirmed.tsx'
 import { Failure } from '../parts/failure.tsx'
 import { Filter, useFiltered } from '../parts/filter.tsx'
 import { type Column, Head } from '../parts/head.tsx'
+import { ReplicationTable } from '../parts/replication-table.tsx'
 import { useAction } from '../parts/use-action.ts'
 import { useAnswer } from '../request.ts'
 
 const COLUMNS: readonly Column[] = [
   { text: 'Broker' },
-  { text: 'Received a second', isNumber: true },
-  { text: 'Delivered', isNumber: true },
-  { text: 'Disk used', isNumber: true },
+  { text: 'Role', isWide: true },
+  { text: 'In (msg/s)', isNumber: true },
+  { text: 'Out (msg/s)', isNumber: true },
+  { text: 'Disk usage', isNumber: true },
   { text: 'Oldest message', isNumber: true, isWide: true },
   { text: 'Version', isWide: true },
 ]
 
-/** Brokers with their figures and settings. */
+/** Brokers with their throughput, replication state and settings. */
 export function BrokersScreen() {
-  const { now } = useLive()
+  const { lostSinceMs, now } = useLive()
   const brokers = now?.brokers ?? []
   return (
-    <>
+    <div class={lostSinceMs === undefined ? undefined : 'stale'}>
       <h1>Brokers</h1>
       <table class="list">
         <Head columns={COLUMNS} />
         <tbody>
           {brokers.map((broker) => (
-            <Broker key={broker.address} broker={broker} />
+            <Broker key={brokerKey(broker)} broker={broker} />
           ))}
         </tbody>
       </table>
-      <Settings brokers={brokers} />
-    </>
+      <ReplicationTable brokers={brokers} />
+      <Settings brokers={brokers.filter(({ role }) => role === 'master')} />
+    </div>
   )
 }
 
 function Broker({ broker }: { readonly broker: BrokerRow }) {
-  const { address, diskUsedRatio, name, oldestMessageMs, silentSinceMs, version } = broker
-  const heading = (
-    <th scope="row">
-      <strong>{name}</strong> <span class="faint">{address}</span>
-    </th>
-  )
-  if (silentSinceMs !== null) {
+  const { diskUsedRatio, missingSinceMs, oldestMessageMs, role, version } = broker
+  const outage = outageText(broker)
+  if (outage !== undefined) {
     return (
       <tr>
-        {heading}
-        <td colSpan={5} class="alarm">
-          silent since {clock(silentSinceMs, true)}
+        <BrokerName broker={broker} />
+        <td colSpan={COLUMNS.length - 1}>
+          <span class="alarm">{outage}</span>{' '}
+          {missingSinceMs !== null && <Dismiss broker={broker} />}
         </td>
       </tr>
     )
   }
   return (
     <tr>
-      {heading}
-      <td class="number">{rate(broker.receivedPerSecond)}</td>
+      <BrokerName broker={broker} />
+      <td class="wide">{role}</td>
+      <td class="number">{role === 'master' ? rate(broker.receivedPerSecond) : '–'}</td>
       <td class="number">{rate(broker.deliveredPerSecond)}</td>
       <td class="number">
         {diskUsedRatio === null ? '–' : `${Math.round(diskUsedRatio * 100)} %`}
@@ -73,11 +76,22 @@ function Broker({ broker }: { readonly broker: BrokerRow }) {
   )
 }
 
+function Dismiss({ broker: { address, name } }: { readonly broker: BrokerRow }) {
+  const { error, isRunning, run } = useAction('dismiss-broker')
+  const dismiss = async (): Promise<void> => void (await run({ brokerName: name, address }))
+  return (
+    <>
+      <Confirmed text="Dismiss" isDisabled={isRunning} run={dismiss} />
+      {error !== undefined && <Failure error={error} />}
+    </>
+  )
+}
+
 type View = 'changed' | 'differ' | 'all'
 
 const VIEWS: readonly (readonly [View, string])[] = [
-  ['changed', 'Not the default'],
-  ['differ', 'Different between brokers'],
+  ['changed', 'Changed from the default'],
+  ['differ', 'Different between masters'],
   ['all', 'All'],
 ]
 
@@ -97,7 +111,7 @@ function Settings({ brokers }: { readonly brokers: readonly BrokerRow[] }) {
     <section>
       <header class="title settings-title">
         <h2>Settings</h2>
-        <Filter label="Part of a name" />
+        <Filter label="Filter by name" />
       </header>
       <p class="choices">
         {views.map(([name, text]) => (
@@ -143,7 +157,7 @@ function Setting({ refresh, row }: SettingProps) {
             {index === 0 && <code>{name}</code>}
             {index === 0 && meaning !== '' && (
               <small>
-                {meaning} {isLive === false && 'Needs a restart.'}
+                {meaning} {isLive === false && 'Requires a restart.'}
               </small>
             )}
           </th>
@@ -198,10 +212,10 @@ function Value({ brokerNames, name, refresh, value }: ValueProps) {
     >
       <input type="text" name="value" aria-label={name} defaultValue={value} autofocus />{' '}
       <button type="submit" class="plain" disabled={change.isRunning}>
-        Change
+        Save
       </button>{' '}
       <button type="button" class="plain faint" onClick={() => setOpen(false)}>
-        Leave it
+        Cancel
       </button>
       {change.error !== undefined && <Failure error={change.error} />}
     </form>

@@ -23,12 +23,14 @@ export function ConsumerScreen({ clientId, group }: ConsumerScreenProps) {
         <a href={`#/groups/${encodeURIComponent(name)}`}>{name}</a> on {consumer?.name ?? clientId}
       </h1>
       {consumer === undefined ? (
-        <p class="lead">This consumer is not connected any more.</p>
+        <p class="lead">This consumer is no longer connected.</p>
       ) : (
         <>
           <p class="lead faint">
             {clientId} from {consumer.address.replace(/^\//, '')}
-            {consumer.state !== null && `, started ${clock(consumer.state.startedMs)}`}
+            {consumer.state !== null &&
+              consumer.state.startedMs > 0 &&
+              `, started ${clock(consumer.state.startedMs)}`}
           </p>
           <ConsumerTable group={name} consumers={consumers} />
           <h2>Subscriptions</h2>
@@ -44,12 +46,12 @@ export function ConsumerScreen({ clientId, group }: ConsumerScreenProps) {
             queues={group.queues.filter((queue) => queue.clientId === clientId)}
             consumers={group.consumers}
           />
-          <h2>Threads</h2>
+          <h2>Thread dump</h2>
           {showsThreads ? (
             <Threads group={name} clientId={clientId} />
           ) : (
             <button type="button" class="plain" onClick={() => replaceQuery({ threads: '1' })}>
-              Ask for them
+              Request a thread dump
             </button>
           )}
         </>
@@ -62,12 +64,12 @@ function Threads({ clientId, group }: { readonly group: string; readonly clientI
   const path = `/api/threads/${encodeURIComponent(group)}?client=${encodeURIComponent(clientId)}`
   const { error, isLoading, refresh, value } = useAnswer<{ readonly text: string }>(path)
   if (error !== undefined) return <Failure error={error} />
-  if (value === undefined) return <p class="faint">Asking the consumer …</p>
+  if (value === undefined) return <p class="faint">Loading …</p>
   return (
     <>
-      <pre>{value.text === '' ? 'The consumer sent none.' : value.text}</pre>
+      <pre>{value.text === '' ? 'The consumer returned no thread dump.' : value.text}</pre>
       <button type="button" class="plain" disabled={isLoading} onClick={refresh}>
-        Ask again
+        Refresh
       </button>
     </>
   )

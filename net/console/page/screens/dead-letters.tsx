@@ -2,18 +2,19 @@ import { useEffect, useState } from 'preact/hooks'
 import type { DeadLetterGroup, ResendOutcome } from '../../action-answers.ts'
 import type { MessagePage, MessageRow } from '../../message-answers.ts'
 import { counted } from '../../text/duration.ts'
+import { shellWord } from '../../text/shell-word.ts'
 import { clock, count, exactTime } from '../format.ts'
 import { Command } from '../parts/command.tsx'
 import { Failure } from '../parts/failure.tsx'
 import { type Column, Head } from '../parts/head.tsx'
 import { messageAddress } from '../parts/message-list.tsx'
 import { useAction } from '../parts/use-action.ts'
-import { get, useAnswer } from '../request.ts'
+import { type About, get, useAnswer } from '../request.ts'
 
 const COLUMNS: readonly Column[] = [
-  { text: 'Group' },
+  { text: 'Consumer group' },
   { text: 'Dead letters', isNumber: true },
-  { text: 'The last one', isNumber: true },
+  { text: 'Newest', isNumber: true },
 ]
 
 /** Groups with messages that they gave up. */
@@ -25,7 +26,7 @@ export function DeadLettersScreen() {
     return (
       <>
         <h1>No dead letters</h1>
-        <p class="lead">A message ends here when a group has failed to consume it 16 times.</p>
+        <p class="lead">A message goes to the dead-letter queue when its last retry has failed.</p>
       </>
     )
   }
@@ -73,7 +74,7 @@ export function GroupDeadLetters({ group }: { readonly group: string }) {
   return (
     <>
       <h1>Dead letters of {group}</h1>
-      <p class="lead">They stay here until they expire, also after they were sent again.</p>
+      <p class="lead">They stay in the dead-letter queue until they expire, even after a resend.</p>
       <Resend
         group={group}
         count={chosen.size}
@@ -106,12 +107,19 @@ export function GroupDeadLetters({ group }: { readonly group: string }) {
       ))}
       {next !== null && (
         <button type="button" class="plain more" onClick={readMore}>
-          Older ones
+          Load older messages
         </button>
       )}
-      <Command text={`agena dlq resend ${group} --all`} />
+      <ResendCommand group={group} />
     </>
   )
+}
+
+function ResendCommand({ group }: { readonly group: string }) {
+  const { value } = useAnswer<About>('/api/about')
+  if (value === undefined) return null
+  const words = [group, '--all', '-n', value.nameServers].map(shellWord)
+  return <Command text={`agena dlq resend ${words.join(' ')}`} />
 }
 
 interface ResendProps {
@@ -128,13 +136,13 @@ function Resend({ chooseAll, count: chosen, group, isAll, isRunning, send }: Res
   return (
     <div class="actions">
       <button type="button" class="plain" onClick={chooseAll}>
-        {isAll ? 'Choose none' : 'Choose all'}
+        {isAll ? 'Select none' : 'Select all shown'}
       </button>
       <button type="button" class="do" disabled={isDisabled} onClick={() => void send(false)}>
-        Send {chosen > 0 ? chosen : ''} again to {group}
+        Resend {chosen > 0 ? chosen : ''} to {group}
       </button>
       <button type="button" class="do second" disabled={isDisabled} onClick={() => void send(true)}>
-        To all groups of the topic
+        Resend to the original topic
       </button>
     </div>
   )
@@ -144,7 +152,7 @@ function Summary({ outcomes }: { readonly outcomes: readonly ResendOutcome[] }) 
   const failedCount = outcomes.filter(({ error }) => error !== null).length
   return (
     <p class="lead" role="status">
-      Sent {counted(outcomes.length - failedCount, 'message')} again.
+      Resent {counted(outcomes.length - failedCount, 'message')}.
       {failedCount > 0 && <span class="alarm"> {counted(failedCount, 'message')} failed.</span>}
     </p>
   )

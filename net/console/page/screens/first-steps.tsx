@@ -1,3 +1,4 @@
+import { shellWord } from '../../text/shell-word.ts'
 import { Command } from '../parts/command.tsx'
 import { type About, useAnswer } from '../request.ts'
 
@@ -5,11 +6,11 @@ import { type About, useAnswer } from '../request.ts'
 export function FirstSteps() {
   const { value } = useAnswer<About>('/api/about')
   if (value === undefined) return null
-  const names = `-n ${value.nameServers}`
+  const names = `-n ${shellWord(value.nameServers)}`
   return (
     <section class="first-steps">
-      <h2>No group consumes yet</h2>
-      <p>Send a first message, and read it:</p>
+      <h2>Getting started</h2>
+      <p>Send a message, and consume it:</p>
       <Command text={`echo 'hello' | npx agena produce ${names} -t Greetings`} />
       <Command text={`npx agena consume ${names} -t Greetings -g readers --from first`} />
     </section>

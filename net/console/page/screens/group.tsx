@@ -1,5 +1,5 @@
 import type { GroupDetail } from '../../group-answers.ts'
-import { counted, countedWith } from '../../text/duration.ts'
+import { counted, KEEPS_UP_MS } from '../../text/duration.ts'
 import { replaceQuery, useAddress } from '../address.ts'
 import { DeleteNamed } from '../parts/delete-named.tsx'
 import { Failure } from '../parts/failure.tsx'
@@ -28,9 +28,9 @@ export function GroupScreen({ name }: { readonly name: string }) {
       <h1>{name}</h1>
       {finding === null ? (
         <p class="lead">
-          {row.waitingCount === 0 || (row.behindMs ?? 0) < 15_000
-            ? 'It keeps up.'
-            : `${countedWith(row.waitingCount, 'message', ['waits', 'wait'])}.`}
+          {row.behindMs !== null && row.behindMs < KEEPS_UP_MS
+            ? 'The group is up to date.'
+            : `The lag is ${counted(row.waitingCount, 'message')}.`}
         </p>
       ) : (
         <>
@@ -64,7 +64,7 @@ export function GroupScreen({ name }: { readonly name: string }) {
           name={name}
           action="delete-group"
           body={{ group: name }}
-          loss="Its positions are lost. Its dead letters stay until they expire."
+          loss="Its committed offsets will be deleted. Its dead letters stay until they expire."
           to="/groups"
         />
       )}
@@ -75,7 +75,7 @@ export function GroupScreen({ name }: { readonly name: string }) {
 /** Undoes `consumeEnable=false`. */
 function Enable({ group }: { readonly group: string }) {
   const enable = useAction('enable-group')
-  if (enable.result !== undefined) return <p role="status">Its consumers get messages again.</p>
+  if (enable.result !== undefined) return <p role="status">Consumption is enabled.</p>
   return (
     <p class="actions">
       <button
@@ -84,7 +84,7 @@ function Enable({ group }: { readonly group: string }) {
         disabled={enable.isRunning}
         onClick={() => void enable.run({ group })}
       >
-        Let {group} consume again
+        Enable consumption
       </button>
       {enable.error !== undefined && <Failure error={enable.error} />}
     </p>
@@ -105,7 +105,7 @@ function Positions({ group: { isBroadcast, row } }: { readonly group: GroupDetai
             class="plain"
             onClick={() => replaceQuery({ move: name })}
           >
-            Move its position in {name} …
+            Reset offsets in {name} …
           </button>
         ))}
       </p>
@@ -114,7 +114,7 @@ function Positions({ group: { isBroadcast, row } }: { readonly group: GroupDetai
   return (
     <>
       <h2>
-        Move the position in {topic}{' '}
+        Reset offsets in {topic}{' '}
         <button type="button" class="plain faint" onClick={() => replaceQuery({ move: undefined })}>
           Close
         </button>
@@ -126,9 +126,9 @@ function Positions({ group: { isBroadcast, row } }: { readonly group: GroupDetai
 
 function describe({ isBroadcast, isOrderly, row }: GroupDetail): string {
   const how = isBroadcast
-    ? 'Each consumer gets all of '
+    ? 'Broadcast consumption of '
     : isOrderly
-      ? 'Consumes in order '
+      ? 'Ordered consumption of '
       : 'Consumes '
   return how + row.topics.join(', ')
 }

@@ -13,12 +13,13 @@ const REFRESH_MS = 3_000
 export function GroupsScreen() {
   const { error, value } = useAnswer<readonly GroupRow[]>('/api/groups', REFRESH_MS)
   const rows = useFiltered(value ?? [])
-  if (value === undefined) return error ? <Failure error={error} /> : <h1 class="faint">Groups</h1>
+  if (value === undefined)
+    return error ? <Failure error={error} /> : <h1 class="faint">Consumer groups</h1>
   return (
     <>
       <header class="title">
-        <h1>{counted(rows.length, 'group')}</h1>
-        <Filter label="Part of a name" />
+        <h1>{counted(rows.length, 'consumer group')}</h1>
+        <Filter label="Filter by name" />
       </header>
       <table class="list long">
         <Head columns={GROUP_COLUMNS} />

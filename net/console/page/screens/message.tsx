@@ -1,5 +1,6 @@
 import { useState } from 'preact/hooks'
 import type { MessageDetail, MessageEvent } from '../../message-answers.ts'
+import { indentJson } from '../../text/json-layout.ts'
 import { bytes, exactTime } from '../format.ts'
 import { Choice } from '../parts/choice.tsx'
 import { Command } from '../parts/command.tsx'
@@ -12,7 +13,7 @@ import { useAnswer } from '../request.ts'
 export function MessageScreen({ query }: { readonly query: URLSearchParams }) {
   const { error, value } = useAnswer<MessageDetail>(`/api/message?${query}`)
   if (value === undefined) {
-    return error ? <Failure error={error} /> : <h1 class="faint">Reading the message …</h1>
+    return error ? <Failure error={error} /> : <h1 class="faint">Loading …</h1>
   }
   const { events, keys, messageId, properties, tags, topic } = value
   return (
@@ -57,7 +58,7 @@ function Timeline({ events }: { readonly events: readonly MessageEvent[] }) {
 type Form = 'json' | 'text' | 'hex'
 
 function Body({ message }: { readonly message: MessageDetail }) {
-  const json = prettyJson(message.bodyText)
+  const json = indentJson(message.bodyText ?? '')
   const best: Form = json !== undefined ? 'json' : message.bodyText !== null ? 'text' : 'hex'
   const [chosen, setForm] = useState<Form | undefined>(undefined)
   const form = chosen ?? best
@@ -84,18 +85,12 @@ function Body({ message }: { readonly message: MessageDetail }) {
         )}
       </p>
       <pre>{texts[form]}</pre>
+      {form === 'hex' && message.bodyBytes > SHOWN_BYTES && (
+        <p class="faint">Only the first {bytes(SHOWN_BYTES)} are shown.</p>
+      )}
       {message.command !== null && <Command text={message.command} />}
     </section>
   )
-}
-
-function prettyJson(text: string | null): string | undefined {
-  if (text === null || !/^\s*[[{]/.test(text)) return undefined
-  try {
-    return JSON.stringify(JSON.parse(text), null, 2)
-  } catch {
-    return undefined
-  }
 }
 
 const LINE_BYTES = 16

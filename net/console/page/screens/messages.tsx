@@ -1,19 +1,25 @@
-import type { TopicRow } from '../../topic-answers.ts'
 import { replaceQuery, useAddress } from '../address.ts'
 import { MessageList } from '../parts/message-list.tsx'
-import { useAnswer } from '../request.ts'
+import { KeyField, TopicField } from '../parts/query-fields.tsx'
 import { MessageScreen } from './message.tsx'
+import { SendScreen } from './send.tsx'
 
 /** Messages of a topic by time and key, or one message. */
 export function MessagesScreen() {
   const { query } = useAddress()
   const topic = query.get('topic') ?? ''
   if (query.has('at') || query.has('id')) return <MessageScreen query={query} />
+  if (query.has('send')) return <SendScreen />
   return (
     <>
-      <h1>Messages</h1>
+      <header class="title">
+        <h1>Messages</h1>
+        <a href={`#/messages?${new URLSearchParams({ send: '1', topic })}`}>
+          Send a test message …
+        </a>
+      </header>
       <form class="fields" onSubmit={(event) => event.preventDefault()}>
-        <TopicField topic={topic} />
+        <TopicField />
         <label>
           Until
           <input
@@ -23,20 +29,12 @@ export function MessagesScreen() {
             onChange={({ currentTarget }) => replaceQuery({ until: currentTarget.value })}
           />
         </label>
-        <label>
-          Key
-          <input
-            type="text"
-            spellcheck={false}
-            value={query.get('key') ?? ''}
-            onChange={({ currentTarget }) => replaceQuery({ key: currentTarget.value.trim() })}
-          />
-        </label>
+        <KeyField label="Key" />
       </form>
       {topic === '' && !query.get('key') ? (
         <p class="faint">
-          Choose a topic, or look for a key in all of them. Message ids belong into the field at the
-          top.
+          Select a topic, or search all topics for a key. To find a message id, use the search field
+          at the top.
         </p>
       ) : (
         <MessageList
@@ -46,25 +44,6 @@ export function MessagesScreen() {
         />
       )}
     </>
-  )
-}
-
-function TopicField({ topic }: { readonly topic: string }) {
-  const { value = [] } = useAnswer<readonly TopicRow[]>('/api/topics')
-  return (
-    <label>
-      Topic
-      <input
-        type="text"
-        list="topics"
-        spellcheck={false}
-        value={topic}
-        onChange={({ currentTarget }) => replaceQuery({ topic: currentTarget.value.trim() })}
-      />
-      <datalist id="topics">
-        {value.map(({ kind, name }) => kind === 'own' && <option key={name} value={name} />)}
-      </datalist>
-    </label>
   )
 }
 

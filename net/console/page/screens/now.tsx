@@ -1,9 +1,10 @@
 import { useState } from 'preact/hooks'
 import type { BrokerRow, Finding, Now } from '../../answers.ts'
 import { shortDuration } from '../../text/duration.ts'
-import { bytes, clock, milliseconds, rate } from '../format.ts'
+import { bytes, clock, compact, milliseconds, rate } from '../format.ts'
 import { useLive } from '../live.ts'
 import { Bar } from '../parts/bar.tsx'
+import { BrokerName, brokerKey, outageText } from '../parts/broker-cells.tsx'
 import { Choice } from '../parts/choice.tsx'
 import { GroupTable } from '../parts/group-table.tsx'
 import { FindingLine, Steps, Words } from '../parts/sentence.tsx'
@@ -13,11 +14,13 @@ import { FirstSteps } from './first-steps.tsx'
 const TEN_MINUTES_MS = 600_000
 const HOUR_MS = 3_600_000
 const SPANS = [
-  { ms: TEN_MINUTES_MS, text: '10 minutes' },
-  { ms: HOUR_MS, text: '1 hour' },
+  { ms: TEN_MINUTES_MS, text: 'Last 10 minutes' },
+  { ms: HOUR_MS, text: 'Last hour' },
 ] as const
 /** RocketMQ refuses messages from 90 % on, unless it is set otherwise. */
 const DISK_ALARM = 0.85
+/** The lowest bucket of the brokers' latency histogram. */
+const RESOLUTION_MS = 0.1
 
 /** The first screen: does anything need me? */
 export function NowScreen() {
@@ -25,33 +28,34 @@ export function NowScreen() {
   const [spanMs, setSpanMs] = useState(TEN_MINUTES_MS)
   if (now === undefined) {
     const isLost = lostSinceMs !== undefined
-    return (
-      <h1 class="says faint">{isLost ? 'The console does not answer.' : 'Asking the brokers …'}</h1>
-    )
+    return <h1 class="says faint">{isLost ? 'The console is not responding.' : 'Connecting …'}</h1>
   }
   return (
     <div class={lostSinceMs === undefined ? undefined : 'stale'}>
       {lostSinceMs === undefined ? <Verdict now={now} /> : <Lost sinceMs={lostSinceMs} />}
-      <section aria-label="Rates" class="trends">
+      <section aria-label="Throughput and latency" class="trends">
         <Trend
-          label="Received a second"
+          label="In (msg/s)"
           history={history}
           read={({ receivedPerSecond }) => receivedPerSecond}
           write={rate}
+          tick={compact}
           spanMs={spanMs}
         />
         <Trend
-          label="Delivered a second"
+          label="Out (msg/s)"
           history={history}
           read={({ deliveredPerSecond }) => deliveredPerSecond}
           write={rate}
+          tick={compact}
           spanMs={spanMs}
         />
         <Trend
-          label="Writes, 99 % within"
+          label="Write latency p99"
           history={history}
           read={({ writeP99Ms }) => writeP99Ms}
-          write={(ms) => (ms === 0 ? '–' : milliseconds(ms))}
+          write={(ms) => (ms < RESOLUTION_MS ? `< ${RESOLUTION_MS} ms` : milliseconds(ms))}
+          tick={(ms) => (ms < 1000 ? `${compact(ms)} ms` : `${compact(ms / 1000)} s`)}
           spanMs={spanMs}
         />
         <p class="span">
@@ -72,9 +76,9 @@ function Lost({ sinceMs }: { readonly sinceMs: number }) {
   return (
     <header class="verdict">
       <h1 class="says">
-        The console <span class="alarm">has not answered</span> since {clock(sinceMs)}.
+        The console <span class="alarm">has not responded</span> since {clock(sinceMs)}.
       </h1>
-      <p class="detail">The figures below are from then. The page tries again by itself.</p>
+      <p class="detail">The figures below are stale. The page keeps reconnecting.</p>
     </header>
   )
 }
@@ -129,11 +133,11 @@ function Others({ findings }: { readonly findings: readonly Finding[] }) {
 function Disks({ brokers }: { readonly brokers: readonly BrokerRow[] }) {
   return (
     <section>
-      <h2>Disk</h2>
+      <h2>Disk usage</h2>
       <table class="disks">
         <tbody>
           {brokers.map((broker) => (
-            <Disk key={broker.address} broker={broker} />
+            <Disk key={brokerKey(broker)} broker={broker} />
           ))}
         </tbody>
       </table>
@@ -142,31 +146,30 @@ function Disks({ brokers }: { readonly brokers: readonly BrokerRow[] }) {
 }
 
 function Disk({ broker }: { readonly broker: BrokerRow }) {
-  const { diskFreeBytes, diskFullInMs, diskUsedRatio, name, oldestMessageMs, silentSinceMs } =
-    broker
-  if (silentSinceMs !== null) {
+  const { diskFreeBytes, diskFullInMs, diskUsedRatio, oldestMessageMs } = broker
+  const outage = outageText(broker)
+  if (outage !== undefined || diskUsedRatio === null) {
     return (
       <tr>
-        <th scope="row">{name}</th>
-        <td colSpan={3} class="alarm">
-          silent since {clock(silentSinceMs, true)}
+        <BrokerName broker={broker} />
+        <td colSpan={3} class={outage === undefined ? 'faint' : 'alarm'}>
+          {outage ?? 'unknown'}
         </td>
       </tr>
     )
   }
-  const used = diskUsedRatio ?? 0
   return (
     <tr>
-      <th scope="row">{name}</th>
+      <BrokerName broker={broker} />
       <td class="bar">
-        <Bar share={used} isAlarm={used >= DISK_ALARM} />
+        <Bar share={diskUsedRatio} isAlarm={diskUsedRatio >= DISK_ALARM} />
       </td>
       <td>
-        {Math.round(used * 100)} % used
+        {Math.round(diskUsedRatio * 100)} % used
         {diskFreeBytes !== null && <span class="faint">, {bytes(diskFreeBytes)} free</span>}
       </td>
-      <td class="faint">
-        {diskFullInMs !== null && `lasts ${shortDuration(diskFullInMs)} at this rate`}
+      <td class="faint wide">
+        {diskFullInMs !== null && `full in ${shortDuration(diskFullInMs)} if nothing expires`}
         {diskFullInMs !== null && oldestMessageMs !== null && ' · '}
         {oldestMessageMs !== null && `oldest message ${shortDuration(oldestMessageMs)}`}
       </td>

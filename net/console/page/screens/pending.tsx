@@ -1,97 +1,171 @@
-import type { Pending, TimerRow, TransactionRow } from '../../action-answers.ts'
-import { counted, longDuration } from '../../text/duration.ts'
+import type { ComponentChildren } from 'preact'
+import { useState } from 'preact/hooks'
+import type { Pending, PendingList, TimerRow, TransactionRow } from '../../action-answers.ts'
+import { counted, shortDuration } from '../../text/duration.ts'
+import { useAddress } from '../address.ts'
 import { clock } from '../format.ts'
 import { Confirmed } from '../parts/confirmed.tsx'
 import { Failure } from '../parts/failure.tsx'
 import { type Column, Head } from '../parts/head.tsx'
-import { useAction } from '../parts/use-action.ts'
-import { useAnswer } from '../request.ts'
+import { KeyField, TopicField } from '../parts/query-fields.tsx'
+import { act, useAnswer } from '../request.ts'
 
 const REFRESH_MS = 3_000
+const RETRY_PREFIX = '%RETRY%'
 const TIMER_COLUMNS: readonly Column[] = [
-  { text: 'Delivered at' },
-  { text: 'In' },
+  { text: 'Delivery time' },
+  { text: 'Due in', isWide: true },
   { text: 'Topic' },
-  { text: 'Message', isWide: true },
+  { text: 'Message' },
   { text: '' },
 ]
-const TRANSACTION_COLUMNS: readonly Column[] = [
-  { text: 'Sent at' },
+const transactionColumns = (time: string, last: string): readonly Column[] => [
+  { text: time, isWide: true },
   { text: 'Topic' },
-  { text: 'Producers' },
-  { text: 'Asked', isNumber: true },
+  { text: 'Message' },
+  { text: 'Producer group', isWide: true },
+  { text: last, isNumber: true, isWide: true },
   { text: '' },
 ]
 
-/** Messages that wait for their time, and transactions that wait for a decision. */
+/** The broker's outcomes other than success. */
+const UNCHANGED: Readonly<Record<string, string>> = {
+  DECIDED_BEFORE: 'was already committed or rolled back',
+  CANCELLED_BEFORE: 'was already cancelled',
+  DELIVERED: 'was already delivered',
+  NOT_FOUND: 'was not found',
+}
+
+/** Runs an action on a row. @param done what happened to the message on success */
+type Run = (
+  action: string,
+  row: TimerRow | TransactionRow,
+  done: string,
+  more?: object,
+) => Promise<void>
+
+/** Undecided transactions and scheduled messages. */
 export function PendingScreen() {
-  const { error, refresh, value } = useAnswer<Pending>('/api/pending', REFRESH_MS)
-  if (value === undefined) return error ? <Failure error={error} /> : <h1 class="faint">Pending</h1>
-  const { hasMore, timers, transactions, unable } = value
+  const { query } = useAddress()
+  const filter = new URLSearchParams({
+    topic: query.get('topic') ?? '',
+    key: query.get('key') ?? '',
+  })
+  const { error, refresh, value } = useAnswer<Pending>(`/api/pending?${filter}`, REFRESH_MS)
+  const [outcome, setOutcome] = useState<string | Error | undefined>(undefined)
+  const run: Run = async (action, { brokerName, messageId, topic }, done, more) => {
+    try {
+      const body = { brokerName, messageId, topic, ...more }
+      const unchanged = UNCHANGED[(await act<{ outcome: string }>(action, body)).outcome]
+      if (unchanged === undefined) setOutcome(`${messageId} was ${done}.`)
+      else setOutcome(new Error(`Nothing changed: ${messageId} ${unchanged}.`))
+    } catch (failure) {
+      setOutcome(failure as Error)
+    }
+    refresh()
+  }
   return (
     <>
       <h1>Pending</h1>
-      {unable.length > 0 && (
-        <p class="lead">Only Agena's brokers can tell this, and not {unable.join(', ')}.</p>
-      )}
-      <h2>{counted(transactions.length, 'open transaction')}</h2>
-      {transactions.length === 0 ? (
-        <p class="faint">Every transactional message is committed or rolled back.</p>
-      ) : (
-        <table class="list">
-          <Head columns={TRANSACTION_COLUMNS} />
-          <tbody>
-            {transactions.map((row) => (
-              <Transaction key={`${row.brokerName} ${row.messageId}`} {...{ row, refresh }} />
-            ))}
-          </tbody>
-        </table>
-      )}
-      <h2>{counted(timers.length, 'message')} for later</h2>
-      {timers.length === 0 ? (
-        <p class="faint">No message waits for its time.</p>
-      ) : (
-        <table class="list">
-          <Head columns={TIMER_COLUMNS} />
-          <tbody>
-            {timers.map((row) => (
-              <Timer
-                key={`${row.brokerName} ${row.topic} ${row.messageId}`}
-                {...{ row, refresh }}
-              />
-            ))}
-          </tbody>
-        </table>
-      )}
-      {hasMore && <p class="faint">There are more. The command agena timer list shows all.</p>}
+      <form class="fields" onSubmit={(event) => event.preventDefault()}>
+        <TopicField />
+        <KeyField label="Key or message id" />
+      </form>
+      {typeof outcome === 'string' && <p role="status">{outcome}</p>}
+      {outcome instanceof Error && <Failure error={outcome} />}
+      {error !== undefined && <Failure error={error} />}
+      {value !== undefined && <Lists pending={value} run={run} />}
     </>
   )
 }
 
-interface TimerProps {
-  readonly row: TimerRow
-  readonly refresh: () => void
+function Lists({ pending, run }: { readonly pending: Pending; readonly run: Run }) {
+  const { abandoned, timers, transactions, unable } = pending
+  const isPartial = unable.length > 0
+  return (
+    <>
+      {unable.map(({ brokerName, reason }) => (
+        <p key={brokerName} class="failure">
+          {brokerName} is missing from these lists: {reason}.
+        </p>
+      ))}
+      <List
+        noun="open transaction"
+        columns={transactionColumns('Stored at', 'Checks')}
+        draw={(row) => <Transaction key={keyOf(row)} {...{ row, run }} isChecked={true} />}
+        {...{ list: transactions, isPartial }}
+      />
+      <List
+        noun="abandoned transaction"
+        note="The broker no longer checks these. They are neither committed nor rolled back."
+        columns={transactionColumns('Abandoned at', '')}
+        draw={(row) => <Transaction key={keyOf(row)} {...{ row, run }} isChecked={false} />}
+        {...{ list: abandoned, isPartial }}
+      />
+      <List
+        noun="scheduled message"
+        columns={TIMER_COLUMNS}
+        draw={(row) => <Timer key={`${keyOf(row)} ${row.deliverMs}`} {...{ row, run }} />}
+        {...{ list: timers, isPartial }}
+      />
+    </>
+  )
 }
 
-function Timer({ refresh, row }: TimerProps) {
-  const cancel = useAction<{ readonly outcome: string }>('cancel-timer')
-  const { brokerName, deliverMs, keys, messageId, topic } = row
-  const run = async (): Promise<void> => {
-    await cancel.run({ brokerName, messageId, topic })
-    refresh()
-  }
-  const retried = topic.startsWith('%RETRY%') ? topic.slice('%RETRY%'.length) : undefined
+function keyOf({ brokerName, messageId, storedMs, topic }: TimerRow | TransactionRow): string {
+  return `${brokerName} ${topic} ${messageId} ${storedMs}`
+}
+
+interface ListProps<Row> {
+  readonly noun: string
+  readonly note?: string
+  readonly list: PendingList<Row>
+  /** Whether a broker is missing from it. */
+  readonly isPartial: boolean
+  readonly columns: readonly Column[]
+  readonly draw: (row: Row) => ComponentChildren
+}
+
+function List<Row>({ columns, draw, isPartial, list, note, noun }: ListProps<Row>) {
+  const { isCut, rows } = list
+  return (
+    <section>
+      <h2>
+        {isCut || isPartial ? 'At least ' : ''}
+        {counted(rows.length, noun)}
+      </h2>
+      {rows.length > 0 && note !== undefined && <p class="alarm">{note}</p>}
+      {rows.length > 0 && (
+        <table class="list pending">
+          <Head columns={columns} />
+          <tbody>{rows.map(draw)}</tbody>
+        </table>
+      )}
+      {isCut && <p class="faint">The list is incomplete. Filter it by topic or key.</p>}
+    </section>
+  )
+}
+
+function MessageCell({ row: { keys, messageId } }: { readonly row: TimerRow | TransactionRow }) {
+  return (
+    <td class="message">
+      {keys}
+      <code class="faint">{messageId}</code>
+    </td>
+  )
+}
+
+function Timer({ row, run }: { readonly row: TimerRow; readonly run: Run }) {
+  const { deliverMs, topic } = row
+  const isRetry = topic.startsWith(RETRY_PREFIX)
   return (
     <tr>
       <td>{clock(deliverMs, true)}</td>
-      <td>{longDuration(Math.max(0, deliverMs - Date.now()))}</td>
-      <th scope="row">{retried === undefined ? topic : `retry of ${retried}`}</th>
-      <td class="wide faint">
-        <code>{keys === '' ? messageId : keys}</code>
-      </td>
+      <td class="wide">{shortDuration(deliverMs - Date.now())}</td>
+      <th scope="row">{isRetry ? `retry for ${topic.slice(RETRY_PREFIX.length)}` : topic}</th>
+      <MessageCell row={row} />
       <td class="number">
-        {cancel.error !== undefined && <span class="alarm">{cancel.error.message} </span>}
-        <Confirmed text="Cancel" isDisabled={cancel.isRunning} run={run} />
+        <Confirmed text="Cancel" run={() => run('cancel-timer', row, 'cancelled')} />
       </td>
     </tr>
   )
@@ -99,31 +173,28 @@ function Timer({ refresh, row }: TimerProps) {
 
 interface TransactionProps {
   readonly row: TransactionRow
-  readonly refresh: () => void
+  readonly run: Run
+  /** Whether the broker still checks it with the producers. */
+  readonly isChecked: boolean
 }
 
-function Transaction({ refresh, row }: TransactionProps) {
-  const decide = useAction<{ readonly outcome: string }>('decide')
-  const { brokerName, messageId, producerGroup, producers, questionCount, storedMs, topic } = row
-  const run = async (isCommit: boolean): Promise<void> => {
-    await decide.run({ brokerName, messageId, isCommit })
-    refresh()
-  }
+function Transaction({ isChecked, row, run }: TransactionProps) {
+  const { producerGroup, producers, questionCount, storedMs, topic } = row
   return (
     <tr>
-      <td>{clock(storedMs, true)}</td>
+      <td class="wide">{clock(storedMs, true)}</td>
       <th scope="row">{topic}</th>
-      <td>
+      <MessageCell row={row} />
+      <td class="wide">
         {producerGroup}
         <span class={producers.length === 0 ? 'alarm' : 'faint'}>
           {producers.length === 0 ? ', none connected' : `, ${producers.length} connected`}
         </span>
       </td>
-      <td class="number">{counted(questionCount, 'time')}</td>
+      <td class="number wide">{isChecked ? questionCount : ''}</td>
       <td class="number">
-        {decide.error !== undefined && <span class="alarm">{decide.error.message} </span>}
-        <Confirmed text="Commit" isDisabled={decide.isRunning} run={() => run(true)} />{' '}
-        <Confirmed text="Roll back" isDisabled={decide.isRunning} run={() => run(false)} />
+        <Confirmed text="Commit" run={() => run('decide', row, 'committed', { isCommit: true })} />
+        <Confirmed text="Roll back" run={() => run('decide', row, 'rolled back')} />
       </td>
     </tr>
   )

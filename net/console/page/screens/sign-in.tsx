@@ -21,8 +21,10 @@ export function SignIn() {
   }
   return (
     <main class="sign-in">
-      <h1>These brokers know their users.</h1>
-      <p class="lead">Sign in as one of them. Your permissions are those of your programs.</p>
+      <h1>Sign in</h1>
+      <p class="lead">
+        The brokers require authentication. Use the credentials of a RocketMQ user.
+      </p>
       <form
         class="fields"
         onSubmit={(event) => {
@@ -31,7 +33,7 @@ export function SignIn() {
         }}
       >
         <label>
-          Name
+          Username
           <input name="name" required autocomplete="username" autofocus />
         </label>
         <label>
@@ -39,7 +41,7 @@ export function SignIn() {
           <input name="password" type="password" required autocomplete="current-password" />
         </label>
         <button type="submit" class="do" disabled={isRunning}>
-          {isRunning ? 'Asking …' : 'Sign in'}
+          {isRunning ? 'Signing in …' : 'Sign in'}
         </button>
       </form>
       {error !== undefined && <Failure error={error} />}

@@ -1,4 +1,4 @@
-import { counted, countedWith } from '../../text/duration.ts'
+import { counted, wholeNumber } from '../../text/duration.ts'
 import type { TopicDetail, TopicQueueRow } from '../../topic-answers.ts'
 import { replaceQuery, useAddress } from '../address.ts'
 import { clock, count, rate } from '../format.ts'
@@ -17,8 +17,8 @@ const QUEUE_COLUMNS: readonly Column[] = [
   { text: 'Queue' },
   { text: 'Messages' },
   { text: '', isNumber: true },
-  { text: 'First', isNumber: true, isWide: true },
-  { text: 'Next', isNumber: true, isWide: true },
+  { text: 'Min offset', isNumber: true, isWide: true },
+  { text: 'Max offset', isNumber: true, isWide: true },
   { text: 'Last message', isNumber: true },
 ]
 
@@ -35,19 +35,19 @@ export function TopicScreen({ name }: { readonly name: string }) {
       <p class="lead">
         {counted(messageCount, 'message')} in {counted(queues.length, 'queue')} on{' '}
         {counted(brokerCount, 'broker')}
-        {lastMessageMs > 0 && `, the last one of ${clock(lastMessageMs, true)}`}
+        {lastMessageMs > 0 && `, the last one stored at ${clock(lastMessageMs, true)}`}
       </p>
       <dl class="facts">
-        <dt>Received a second</dt>
+        <dt>In (msg/s, last minute)</dt>
         <dd>{rate(value.receivedPerSecond)}</dd>
         <dt>Type</dt>
         <dd>{type.toLowerCase()}</dd>
         <dt>Permission</dt>
         <dd>{permission}</dd>
       </dl>
-      <h2>Groups</h2>
+      <h2>Consumer groups</h2>
       {groups.length === 0 ? (
-        <p class="faint">No group has consumed this topic.</p>
+        <p class="faint">No consumer group has committed offsets in this topic.</p>
       ) : (
         <table class="list">
           <Head columns={GROUP_COLUMNS} />
@@ -63,7 +63,7 @@ export function TopicScreen({ name }: { readonly name: string }) {
       {isChanging ? (
         <TopicForm
           name={name}
-          queueCount={Math.round(queues.length / brokerCount)}
+          queueCount={Math.round(value.queueCount / brokerCount)}
           done={() => {
             replaceQuery({ change: undefined })
             refresh()
@@ -74,6 +74,9 @@ export function TopicScreen({ name }: { readonly name: string }) {
           <button type="button" class="plain" onClick={() => replaceQuery({ change: '1' })}>
             Change the number of queues …
           </button>
+          <a href={`#/messages?${new URLSearchParams({ send: '1', topic: name })}`}>
+            Send a test message …
+          </a>
         </p>
       )}
       <h2>Newest messages</h2>
@@ -82,7 +85,7 @@ export function TopicScreen({ name }: { readonly name: string }) {
         name={name}
         action="delete-topic"
         body={{ name }}
-        loss={`${countedWith(messageCount, 'message', ['is', 'are'])} lost, for all groups.`}
+        loss={`${counted(messageCount, 'message')} and all its scheduled messages will be deleted.`}
         to="/topics"
       />
     </>
@@ -102,8 +105,8 @@ function Queues({ queues }: { readonly queues: readonly TopicQueueRow[] }) {
               <Bar share={(end - first) / most} />
             </td>
             <td class="number">{count(end - first)}</td>
-            <td class="number wide faint">{count(first)}</td>
-            <td class="number wide faint">{count(end)}</td>
+            <td class="number wide faint">{wholeNumber(first)}</td>
+            <td class="number wide faint">{wholeNumber(end)}</td>
             <td class="number">{lastMessageMs > 0 ? clock(lastMessageMs, true) : '–'}</td>
           </tr>
         ))}

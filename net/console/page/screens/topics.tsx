@@ -15,14 +15,14 @@ const QUEUES_DEFAULT = 8
 const COLUMNS: readonly Column[] = [
   { text: 'Topic', width: '44%' },
   { text: 'Type', isWide: true },
-  { text: 'Queues', isNumber: true },
-  { text: 'Groups', isNumber: true },
+  { text: 'Write queues', isNumber: true },
+  { text: 'Consumer groups', isNumber: true },
   { text: 'Permission', isWide: true },
 ]
 const KINDS = [
-  { kind: 'own', text: 'Own' },
-  { kind: 'of-group', text: 'Retries and dead letters' },
-  { kind: 'system', text: "RocketMQ's own" },
+  { kind: 'own', text: 'Application' },
+  { kind: 'of-group', text: 'Retry and dead-letter' },
+  { kind: 'system', text: 'System' },
 ] as const
 
 /** All topics by name. */
@@ -36,7 +36,7 @@ export function TopicsScreen() {
     <>
       <header class="title">
         <h1>{counted(rows.length, 'topic')}</h1>
-        <Filter label="Part of a name" />
+        <Filter label="Filter by name" />
         <button type="button" class="plain" onClick={() => replaceQuery({ new: '1' })}>
           New topic …
         </button>

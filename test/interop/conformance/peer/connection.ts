@@ -6,6 +6,7 @@ import {
   type Message,
 } from '../../../../net/client/index.ts'
 import type { OutgoingMessage } from '../../java-toolbox.ts'
+import { securedOptions } from '../../security.ts'
 import type { ClientRequest, Refusal, Subscription } from '../requests.ts'
 
 /** Short intervals as in Clients.java, instead of 30 s and 5 s. */
@@ -14,6 +15,7 @@ export const PERSIST_INTERVAL_MS = 500
 
 export function connection(request: ClientRequest): ClientOptions {
   return {
+    ...securedOptions(request),
     nameServers: [request.nameServer],
     clientIp: '127.0.0.1',
     instanceName: request.instanceName,

@@ -12,15 +12,17 @@ export async function deliveryTimes(stage: Stage): Promise<unknown> {
   const nowMs = Date.now()
   const messages = [
     { body: 'a delay', deliverAfterMs: 1_500 },
-    { body: 'a time', deliverAtMs: nowMs + 3_000 },
     { body: 'in the past', deliverAtMs: nowMs - HOUR_MS },
     { body: 'at once' },
   ]
   await producer.send({ topic, messages })
-  const received = await consumer.settled(messages.length)
+  // The first send may take seconds, and a time that has passed by then gives a plain message.
+  const deliverAtMs = Date.now() + 5_000
+  await producer.send({ topic, messages: [{ body: 'a time', deliverAtMs }] })
+  const received = await consumer.settled(messages.length + 1)
   const dueMs = new Map([
     ['a delay', nowMs + 1_500],
-    ['a time', nowMs + 3_000],
+    ['a time', deliverAtMs],
   ])
   return received
     .map((message) => ({

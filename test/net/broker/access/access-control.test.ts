@@ -222,6 +222,6 @@ test('with accessControl=report, everything passes and is logged', async () => {
   await using broker = await RunningStandalone.start({ accessControl: 'report' }, { logger })
   const answer = await askAs(broker, undefined, RequestCode.SEND_MESSAGE_V2, sendFields('Orders'))
   expect(answer.code).toBe(0)
-  expect(log.join('\n')).toMatch(/would be refused: request 310 from 127.0.0.1 is not signed/)
+  expect(log.join('\n')).toMatch(/would be rejected: request 310 from 127.0.0.1 is not signed/)
   expect(log.join('\n')).toContain('no Super user exists')
 })

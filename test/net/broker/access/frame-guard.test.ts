@@ -9,19 +9,25 @@ import { afterAll, beforeAll, expect, it } from 'vitest'
 import { silentLogger } from '../../../../engine/base/logger.ts'
 import { AccessGuard } from '../../../../net/broker/access/access-guard.ts'
 import { AccessTables } from '../../../../net/broker/access/access-tables.ts'
-import { FrameGuard } from '../../../../net/broker/access/frame-guard.ts'
+import { FrameGuard } from '../../../../net/broker/access/frames/frame-guard.ts'
 import { parseBrokerConfig } from '../../../../net/broker/options/broker-config.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { signRequest } from '../../../../net/protocol/request-signature.ts'
+import { RequestScanner } from '../../../../net/protocol/scanner/request-scanner.ts'
 import { encodeFrame } from '../../../../net/remoting/command-codec.ts'
 import type { Connection } from '../../../../net/remoting/connection.ts'
 import { FrameSplitter } from '../../../../net/remoting/frame-splitter.ts'
 import type { RemotingCommand } from '../../../../net/remoting/remoting-command.ts'
 import { requestOf } from '../../../helpers/request-of.ts'
+import { reservedMemory } from '../../../helpers/reserved-memory.ts'
 import { pullFields, sendFields } from '../../../helpers/running-standalone.ts'
 
 const ALICE = { accessKey: 'alice', secretKey: 'pässword, '.repeat(9) }
-const CONNECTION = { remoteHost: '10.0.0.7', remoteAddress: '10.0.0.7:1' } as Connection
+const CONNECTION = {
+  remoteHost: '10.0.0.7',
+  remotePort: 1,
+  remoteAddress: '10.0.0.7:1',
+} as Connection
 let folder: string
 let tables: AccessTables
 let guard: AccessGuard
@@ -32,9 +38,9 @@ beforeAll(async () => {
   tables = new AccessTables(folder)
   const { config } = parseBrokerConfig({ defaults: { accessControl: 'enforce' } })
   guard = new AccessGuard({ config, tables, logger: silentLogger })
-  frameGuard = new FrameGuard(tables, guard)
+  frameGuard = new FrameGuard(new RequestScanner(reservedMemory(16 << 20)), guard)
   const alice = { name: ALICE.accessKey, password: ALICE.secretKey } as const
-  await tables.putUser({ ...alice, type: 'Normal', status: 'enable' })
+  tables.putUser({ ...alice, type: 'Normal', status: 'enable' })
   await allow(['Topic:Orders', 'Group:readers'])
 })
 afterAll(() => rm(folder, { recursive: true }))
@@ -43,7 +49,7 @@ async function allow(resources: readonly string[]): Promise<void> {
   const custom = resources.map((resource) => {
     return { resource, actions: ['Pub', 'Sub'] as const, sourceIps: [], decision: 'Allow' as const }
   })
-  await tables.putPolicies('User:alice', { custom, defaults: [] })
+  tables.putPolicies('User:alice', { custom, defaults: [] })
 }
 
 /** What both guards say about a request. */
@@ -92,6 +98,20 @@ it.each(CASES)(
   },
 )
 
+it('a signature counts for a text of any length', () => {
+  for (let length = 0; length < 2400; length += length < 140 || length > 1900 ? 1 : 97) {
+    const request = requestOf(
+      RequestCode.SEND_MESSAGE_V2,
+      sendFields('Orders'),
+      Buffer.alloc(length, 7),
+    )
+    signRequest(request, ALICE)
+    expect(verdicts(request), `${length} bytes`).toEqual([true, true])
+    request.body = Buffer.alloc(length + 1, 7)
+    expect(verdicts(request), `${length} bytes`).toEqual([false, false])
+  }
+})
+
 it('nothing else passes', () => {
   const foreign = requestOf(RequestCode.SEND_MESSAGE_V2, sendFields('Letters'))
   signRequest(foreign, ALICE)
@@ -113,7 +133,7 @@ it('a change of users or policies counts at once', async () => {
   ]
   const seen = []
   for (const change of changes) {
-    await change()
+    change()
     seen.push(verdicts(request))
   }
   expect(seen).toEqual([

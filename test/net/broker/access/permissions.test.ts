@@ -12,7 +12,7 @@ import { type Fields, requestOf } from '../../../helpers/request-of.ts'
 import { temporaryFolder } from '../../../helpers/temporary-folder.ts'
 
 const ALICE = { accessKey: 'alice', secretKey: 'secret' }
-const FROM = { remoteHost: '10.0.0.7', remoteAddress: '10.0.0.7:1' } as Connection
+const FROM = { remoteHost: '10.0.0.7', remotePort: 1, remoteAddress: '10.0.0.7:1' } as Connection
 const topic = 'Orders'
 const group = 'readers'
 const consumerGroup = group
@@ -36,9 +36,12 @@ const ROWS: readonly Row[] = [
   ['SEND_MESSAGE_V2', { b: topic }, ['Pub Topic:Orders']],
   ['SEND_BATCH_MESSAGE', { b: topic }, ['Pub Topic:Orders']],
   ['SEND_MESSAGE_V2', { b: '%RETRY%readers' }, ['Sub Group:readers']],
-  ['END_TRANSACTION', { topic }, ['Pub Topic:Orders']],
+  ['END_TRANSACTION', { topic }, []],
   ['RECALL_MESSAGE', { topic }, ['Pub Topic:Orders']],
   ['SEND_REPLY_MESSAGE_V2', { b: 'DefaultCluster_REPLY_TOPIC' }, []],
+  ['SEND_REPLY_MESSAGE_V2', { b: topic }, ['Pub Topic:Orders']],
+  ['SEND_REPLY_MESSAGE', { topic, b: 'DefaultCluster_REPLY_TOPIC' }, ['Pub Topic:Orders']],
+  ['SEND_MESSAGE_V2', { b: 'rmq_sys_wheel_timer' }, ['Pub Topic:rmq_sys_wheel_timer']],
   ['PULL_MESSAGE', { topic, consumerGroup }, TOPIC_AND_GROUP],
   ['PULL_MESSAGE', { topic: '%RETRY%readers', consumerGroup }, ['Sub Group:readers']],
   [
@@ -96,7 +99,7 @@ const ROWS: readonly Row[] = [
   ],
   ['RESUME_CHECK_HALF_MESSAGE', { topic }, ['Update Topic:Orders']],
   ['GET_BROKER_RUNTIME_INFO', {}, ['Get Cluster:DefaultCluster']],
-  ['AUTH_CREATE_USER', { username: 'bob' }, ['Update Cluster:DefaultCluster']],
+  ['UPDATE_AND_CREATE_SUBSCRIPTIONGROUP', {}, ['Update Cluster:DefaultCluster']],
   ['AUTH_LIST_ACL', {}, ['Get Cluster:DefaultCluster']],
 ]
 
@@ -104,7 +107,7 @@ async function openGuard(folder: string) {
   const tables = new AccessTables(folder)
   const { config } = parseBrokerConfig({ defaults: { accessControl: 'enforce' } })
   const guard = new AccessGuard({ config, tables, logger: silentLogger })
-  await tables.putUser({ name: 'alice', password: 'secret', type: 'Normal', status: 'enable' })
+  tables.putUser({ name: 'alice', password: 'secret', type: 'Normal', status: 'enable' })
   const allow = (needs: readonly string[]) => {
     const custom = needs.map((need) => {
       const [action = '', resource = ''] = need.split(' ')
@@ -130,10 +133,10 @@ describe('a user needs exactly', () => {
         const others = needs
           .filter((other) => other !== need)
           .map((other) => other.replace(/\|\w+/, ''))
-        await allow(others)
+        allow(others)
         expect(check).toThrow(resource)
         for (const action of actions.split('|')) {
-          await allow([...others, `${action} ${resource}`])
+          allow([...others, `${action} ${resource}`])
           expect(check, `${at} ${action}`).not.toThrow()
         }
       }
@@ -142,13 +145,18 @@ describe('a user needs exactly', () => {
   )
 })
 
-test('only administrators may send unknown requests, and those of brokers', async () => {
+test('only Super users may send unknown requests, those of brokers, and change users', async () => {
   using folder = temporaryFolder('permissions')
   const { allow, guard } = await openGuard(folder.path)
-  await allow(['All *'])
-  for (const code of [99_999, RequestCode.GET_BROKER_CONFIG, RequestCode.GET_ALL_CONSUMER_OFFSET]) {
+  allow(['All *'])
+  const changes = Object.entries(RequestCode)
+    .filter(([name]) => /^AUTH_(CREATE|UPDATE|DELETE)_/.test(name))
+    .map(([, code]) => code)
+  expect(changes).toHaveLength(6)
+  const ofBrokers = [RequestCode.GET_BROKER_CONFIG, RequestCode.GET_ALL_CONSUMER_OFFSET]
+  for (const code of [99_999, ...ofBrokers, ...changes]) {
     const request = requestOf(code)
     signRequest(request, ALICE)
-    expect(() => guard.check(request, FROM)).toThrow('no Super user')
+    expect(() => guard.check(request, FROM)).toThrow('not a Super user')
   }
 })

@@ -139,11 +139,12 @@ async function runtimeOf(): Promise<Map<string, string>> {
 }
 
 describe('the runtime table', () => {
-  test("has Java's keys, and the one that its exporter misses", async () => {
+  test("has Java's keys, and those that its exporter and the console need", async () => {
     const keys = [...(await runtimeOf()).keys()].map((key) =>
       key.replace(store.layout.commitLog, ''),
     )
-    expect(keys.sort()).toEqual([...KEYS_OF_JAVA, 'brokerVersion'].sort())
+    const added = ['brokerVersion', 'commitLogDirAvailableBytes', 'putLatencyBuckets']
+    expect(keys.sort()).toEqual([...KEYS_OF_JAVA, ...added].sort())
   })
 
   test('of an empty store reads as that of Java', async () => {

@@ -31,7 +31,7 @@ test('a broker with access control tells it without a signature', async () => {
     name: 'store',
     isHealthy: false,
     needsRestart: false,
-    text: 'refuses messages: not enough free disk space',
+    text: 'rejects messages: not enough free disk space',
   })
   log.refuse(new StoreError('STORE_IO_FAILED', 'cannot write'))
   expect((await health()).checks[0]).toMatchObject({ isHealthy: false, needsRestart: true })
@@ -39,8 +39,8 @@ test('a broker with access control tells it without a signature', async () => {
 
 test.each([
   [[], true, 'registers with no name server'],
-  [['', ''], true, 'is known to 2 name servers'],
-  [['', 'no answer'], false, 'is known to 1 of 2 name servers: no answer'],
+  [['', ''], true, 'is registered with 2 name servers'],
+  [['', 'no answer'], false, 'is registered with 1 of 2 name servers: no answer'],
 ])('registration failures %j', (failures, isHealthy, text) => {
   expect(registrationCheck(failures)).toMatchObject({ isHealthy, text })
 })

@@ -55,6 +55,7 @@ test('tables are saved after the last work, also when a capability fails to clos
   let written = 'nothing'
   let saved: string | undefined
   const table = {
+    kind: 'local' as const,
     save: async () => {
       saved = written
       return true

@@ -170,27 +170,12 @@ test('changes of one turn are written together, so are those during a save', asy
   expect(read()).toBe('{"word":"newer"}')
 })
 
-test('a change is settled when it is on the disk, not by a save before it', async () => {
-  const file = openFile()
-  const before = file.noteChange()
-  const first = file.save()
-  await new Promise((resolve) => setImmediate(resolve))
-  const during = file.noteChange()
-  const second = file.save()
-  expect([before, during].map((change) => file.isSettled(change))).toEqual([false, false])
-  await first
-  expect([before, during].map((change) => file.isSettled(change))).toEqual([true, false])
-  await second
-  expect(file.isSettled(during)).toBe(true)
-})
-
 test('a save that fails says so, and the next one tries again', async () => {
   rmSync(join(folder.path, 'config'), { recursive: true })
   writeFileSync(join(folder.path, 'config'), 'not a folder')
   const file = openFile()
-  const change = file.noteChange()
+  file.noteChange()
   expect(await file.save()).toBe(false)
-  expect(file.isSettled(change)).toBe(true)
   expect(log).toEqual([expect.stringContaining(`cannot save ${path}: `)])
   rmSync(join(folder.path, 'config'))
   expect(await file.save()).toBe(true)

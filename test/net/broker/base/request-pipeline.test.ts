@@ -38,6 +38,10 @@ async function ask(pipeline: RequestPipeline, user: string): Promise<RemotingCom
   }
 }
 
+function pipelineOf(capabilities: ConstructorParameters<typeof RequestPipeline>[0]) {
+  return new RequestPipeline(capabilities, (handler) => handler)
+}
+
 test('a frame goes to the byte handler first, and is decoded when that declines it', async () => {
   const seen: number[] = []
   const hotRoute: HotRoute = [
@@ -47,18 +51,17 @@ test('a frame goes to the byte handler first, and is decoded when that declines 
       return HotOutcome.DECLINED
     },
   ]
-  const pipeline = new RequestPipeline([{ routes: [route] }, { hotRoutes: [hotRoute] }, {}])
+  const pipeline = pipelineOf([{ routes: [route] }, { hotRoutes: [hotRoute] }, {}])
   expect(await ask(pipeline, 'anna')).toMatchObject({ code: 0, remark: 'decoded' })
   expect(seen).toHaveLength(1)
 })
 
 test('a check sees every request before all handlers, and refuses it with its code', async () => {
   const hotRoute: HotRoute = [CODE, () => expect.unreachable('nobody has checked this')]
-  const pipeline = new RequestPipeline([
+  const pipeline = pipelineOf([
     { routes: [route], hotRoutes: [hotRoute] },
     {
-      checkRequest: async ({ extFields }) => {
-        await Promise.resolve()
+      checkRequest: ({ extFields }) => {
         if (extFields.get('user') !== 'anna') throw new BrokerError(REFUSED, 'no permission')
       },
     },
@@ -69,14 +72,14 @@ test('a check sees every request before all handlers, and refuses it with its co
 
 test('a code with two handlers is a mistake', () => {
   const rows = { routes: [route] }
-  expect(() => new RequestPipeline([rows, rows])).toThrow('request code 10 has one handler')
+  expect(() => pipelineOf([rows, rows])).toThrow('request code 10 has one handler')
 })
 
 test('bursts reach their handler only when every check holds in them', () => {
   const takeBurst = (_buffer: Buffer, _start: number, end: number) => end
   const taken = (...checks: readonly { readonly guardsBursts?: boolean }[]) => {
     const checking = checks.map((check) => ({ ...check, checkRequest: () => undefined }))
-    const { burst } = new RequestPipeline([{ takeBurst }, ...checking])
+    const { burst } = pipelineOf([{ takeBurst }, ...checking])
     return burst(Buffer.alloc(9), 0, 9, {} as Connection)
   }
   expect([taken(), taken({ guardsBursts: true })]).toEqual([9, 9])

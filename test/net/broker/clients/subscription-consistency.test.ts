@@ -22,7 +22,7 @@ test('two consumers that differ are named in the log and with their connections'
   await using broker = await Broker.start(config, { logger })
   await using one = new RawMember(broker.address, 'one')
   await using two = new RawMember(broker.address, 'two')
-  const about = () => told.filter((message) => /group shop differ|of shop subscribe/.test(message))
+  const about = () => told.filter((message) => /group shop differ|of shop have/.test(message))
   const listed = async () => {
     const fields = { consumerGroup: GROUP }
     return (await one.ask(RequestCode.GET_CONSUMER_CONNECTION_LIST, fields)).remark
@@ -44,6 +44,6 @@ test('two consumers that differ are named in the log and with their connections'
   expect(about()[1]).toBe(`consumers of group shop differ: ${topics}`)
 
   await two.ask(RequestCode.UNREGISTER_CLIENT, { clientID: 'two', consumerGroup: GROUP })
-  expect(about()[2]).toBe('the consumers of shop subscribe to the same again')
+  expect(about()[2]).toBe('the consumers of shop have consistent subscriptions again')
   expect(await listed()).toBeUndefined()
 })

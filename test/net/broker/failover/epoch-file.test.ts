@@ -1,4 +1,4 @@
-import { readFileSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { EpochFile, formatEpochs, parseEpochs } from '../../../../net/broker/failover/epoch-file.ts'
@@ -17,6 +17,20 @@ it('has the text that RocketMQ writes', () => {
   for (const damaged of [TEXT.replace('7000', '7001'), TEXT.slice(0, -8), '', 'x']) {
     expect(parseEpochs(damaged), damaged).toBeUndefined()
   }
+})
+
+it('begins a prepared epoch without a write, and any other with one', async () => {
+  using folder = temporaryFolder('epochs')
+  const path = join(folder.path, 'epochFileCheckpoint')
+  const file = new EpochFile(folder.path, () => expect.unreachable())
+  await file.prepare({ epoch: 7, start: 6000 })
+  file.begin(EPOCHS[0]!)
+  await file.prepare(EPOCHS[1]!)
+  expect(parseEpochs(readFileSync(path, 'utf8'))).toEqual(EPOCHS.slice(0, 1))
+  // A write would fail.
+  mkdirSync(`${path}.tmp`)
+  file.begin(EPOCHS[1]!)
+  expect(readFileSync(path, 'utf8')).toBe(TEXT)
 })
 
 it('keeps epochs over a restart, and tells of a damaged file', () => {

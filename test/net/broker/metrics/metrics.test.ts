@@ -147,6 +147,17 @@ test.concurrent('shows clients, and what consumers tell about their listeners', 
   expect(member.pushed(RequestCode.GET_CONSUMER_RUNNING_INFO)).toHaveLength(1)
 })
 
+test.concurrent('a client cannot invent labels or series', async ({ expect }) => {
+  const group = newName('inventive')
+  const forged = 'x"} 1\nforged{a="\\'
+  await using member = new RawMember(running.server.brokerAddress, 'c-2')
+  const consumerDataSet = [{ groupName: group, consumeType: forged }]
+  const body = Buffer.from(JSON.stringify({ clientID: 'c-2', consumerDataSet }))
+  await member.ask(RequestCode.HEART_BEAT, {}, body, forged)
+  const labels = { consumer_group: group, language: 'other', consume_mode: 'other' }
+  await expect.poll(() => valuesOf('rocketmq_consumer_connections', labels)).toEqual([1])
+})
+
 test.concurrent('serves the rules for alerts and a board', async ({ expect }) => {
   const metrics = await fetch(`http://127.0.0.1:${port}/metrics`)
   expect(metrics.headers.get('content-type')).toBe('text/plain; version=0.0.4; charset=utf-8')

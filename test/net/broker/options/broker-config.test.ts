@@ -3,6 +3,7 @@
  * and warnings name settings without effect.
  * Method: options, properties text and overrides.
  */
+import { writeFileSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { homedir, hostname } from 'node:os'
 import { join } from 'node:path'
@@ -16,6 +17,7 @@ import { reachableAddress } from '../../../../net/broker/options/local-address.t
 import { OWN_KEYS, SETTINGS } from '../../../../net/broker/options/settings-table.ts'
 import { parseJavaProperties } from '../../../../net/protocol/java-properties.ts'
 import { NO_CREDENTIALS } from '../../../../net/protocol/request-signature.ts'
+import { temporaryFolder } from '../../../helpers/temporary-folder.ts'
 
 const SOURCE = new URL('../../../../../net/broker/options/broker-options.ts', import.meta.url)
 
@@ -39,6 +41,7 @@ test('each option says the default that it has', async () => {
     brokerId: '0, 1 for a slave',
     brokerRole: "'ASYNC_MASTER', SLAVE with `slaveOf`",
     inSyncReplicas: '2 for a `SYNC_MASTER`, otherwise 1',
+    totalReplicas: 'as many as sends need',
     accessControl: "'off', 'enforce' with `authenticationEnabled` or `authorizationEnabled`",
     authorizationEnabled: 'false, true with `accessControl`',
     metricsPromExporterHost: 'as of `listenHost`',
@@ -61,6 +64,7 @@ test('nothing said gives what Java has, on loopback', () => {
     brokerId: 0,
     brokerRole: 'ASYNC_MASTER',
     inSyncReplicas: 1,
+    totalReplicas: 1,
     brokerIP1: '127.0.0.1',
     brokerIP2: '127.0.0.1',
     haListenPort: 10_912,
@@ -206,7 +210,12 @@ test.each([
       '"mqadmin rocksDBConfigToJson" exports topics, groups and offsets',
   ],
   ['configManagerVersion=v2', 'v1: Agena keeps nothing in RocksDB'],
-  ['enableDLegerCommitLog=true', 'false: Agena reads no log of a DLedger group'],
+  [
+    'enableDLegerCommitLog=true',
+    'false: convert a DLedger store with "agena store convert", and use ' +
+      'enableControllerMode=true instead',
+  ],
+  ['enableLmq=true', 'false: Agena has no light message queues or lite topics'],
   ['timerRocksDBEnable=true', 'false: Agena keeps nothing in RocksDB'],
   ['transRocksDBEnable=true', 'false: Agena keeps nothing in RocksDB'],
   ['indexRocksDBEnable=true', 'false: Agena keeps nothing in RocksDB'],
@@ -221,6 +230,39 @@ test.each([
     expect.objectContaining({ code: 'BROKER_OPTION_INVALID', message })
   expect(() => parseText(`\n${line}`)).toThrow(invalid(`broker.conf line 2: ${problem}`))
   expect(() => parseBrokerConfig({ overrides: [line] })).toThrow(invalid(`--set: ${problem}`))
+})
+
+test.each(['timerPrecisionMs=100', 'duplicationEnable=true', 'forceVerifyPropCRC=true'])(
+  '%s loses no data, and gets a warning about the way back',
+  (line) => {
+    expect(parseText(line).warnings).toEqual([expect.stringMatching(/no effect: .* RocketMQ/)])
+  },
+)
+
+const ELECTED = 'enableControllerMode=true\ncontrollerAddr=192.0.2.1:9878\n'
+
+test('ids that RocketMQ replaces are accepted', () => {
+  const elected = parseText(`${ELECTED}brokerRole = SLAVE\nbrokerId = -1`)
+  expect(elected).toMatchObject({ config: { brokerRole: 'SLAVE', brokerId: 1 }, warnings: [] })
+  expect(parseText('brokerRole=ASYNC_MASTER\nbrokerId=1')).toMatchObject({
+    config: { brokerId: 0 },
+    warnings: ['brokerId=1 has no effect: a master always has the id 0'],
+  })
+  expect(() => parseText('brokerRole=SLAVE\nbrokerId=-1')).toThrow('needs a brokerId of 1 or more')
+})
+
+test.each([
+  ['storePathEpochFile', 'epochFileCheckpoint'],
+  ['storePathBrokerIdentity', 'brokerIdentity'],
+])('an elected broker rejects %s while its only file is outside of the store', (key, name) => {
+  using folder = temporaryFolder('elected')
+  const [outside, inside] = [join(folder.path, 'elsewhere'), join(folder.path, name)]
+  const parse = () => parseText(`${ELECTED}storePathRootDir=${folder.path}\n${key}=${outside}`)
+  expect(parse).not.toThrow()
+  writeFileSync(outside, '')
+  expect(parse).toThrow(`line 4: ${key} is not supported: move the file to ${inside}`)
+  writeFileSync(inside, '')
+  expect(parse).not.toThrow()
 })
 
 test('a role and an id that do not match are refused', () => {
@@ -341,7 +383,7 @@ test.each([
   expect(() => parseBrokerConfig({ overrides: [override] })).toThrow(
     expect.objectContaining({
       code: 'BROKER_OPTION_INVALID',
-      message: expect.stringMatching(`^--set ${override}: .*${why}$`),
+      message: expect.stringMatching(`^--set ${override.replace(/(?<=.)=.*/, '')}: .*${why}$`),
     }),
   )
 })

@@ -4,6 +4,7 @@ import { messagesIn } from '../../../../engine/format/stored-message.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { ResponseCode } from '../../../../net/protocol/response-code.ts'
 import { pullFields, RunningStandalone, sendFields } from '../../../helpers/running-standalone.ts'
+import { whenBuilt } from '../../../helpers/until.ts'
 
 const MESSAGES = 60
 const BODY = Buffer.alloc(1000)
@@ -19,6 +20,7 @@ test('it is as many as the settings allow, which change while the broker runs', 
     return running.ask(SEND_MESSAGE_V2, sendFields('T'), BODY)
   })
   await Promise.all(sends)
+  await whenBuilt(running.server.broker.store)
   const pulled = async (settings = '', countMax = 100): Promise<number> => {
     const { code } = await running.ask(UPDATE_BROKER_CONFIG, {}, Buffer.from(settings))
     expect(code).toBe(ResponseCode.SUCCESS)

@@ -151,6 +151,7 @@ class Interleaving {
         },
         version: 0,
       } as unknown as PullAdmission,
+      guard: { recheck: () => undefined },
       offsets: {} as ConsumerOffsets,
       positions: { resetOf: () => undefined, correctedStart: () => undefined },
       advice: { isSendingBack: false, isBehind: false, brokerFor: () => 0 },
@@ -351,8 +352,9 @@ test('a pull from beyond the end of a topic that was made again is answered', ()
   const due: Pull[] = []
   const holder = new PullHolder((pull) => due.push(pull))
   const tail = new QueueTail('T', 0, 5)
-  const pull = { connection: {}, offset: 5, deadlineMs: Number.MAX_VALUE } as unknown as Pull
-  holder.park(pull, tail)
+  const fields = { connection: {}, offset: 5, deadlineMs: Number.MAX_VALUE, expressionType: 'TAG' }
+  const pull = fields as unknown as Pull
+  holder.park(pull, tail, 100_000)
   expect(holder.takeArrived()).toEqual([])
   tail.nextQueueOffset = 1
   expect(holder.takeArrived()).toEqual([pull])

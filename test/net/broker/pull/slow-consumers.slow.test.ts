@@ -96,7 +96,7 @@ test('consumers that stop reading slow nobody, are bounded, and are ended by nam
   await until(() => ended().length === STOPPED)
   for (const line of ended()) {
     expect(line).toMatch(/127\.0\.0\.1:\d+ \(consumer stopped-\d of readers\) is ended/)
-    expect(line).toContain(`took nothing for ${STALL_MS} ms: `)
+    expect(line).toContain(`read nothing for ${STALL_MS} ms: `)
     expect(line).toMatch(/: \d+ bytes wait for it, \d+ for all/)
   }
   // They hold no part of the log any more.

@@ -90,6 +90,31 @@ describe('a look-up by key', () => {
     expect(Math.abs(Date.now() - indexedMs)).toBeLessThan(60_000)
   })
 
+  test('finds a message that repeats the key once, and counts it once', async () => {
+    const i = encodeProperties(new Map([['KEYS', '订单 订单 订单']])).toString()
+    for (const body of ['a', 'b']) {
+      await running.ask(SEND_MESSAGE_V2, sendFields('T', { i }), Buffer.from(body))
+    }
+    expect(bodies(await running.ask(QUERY_MESSAGE, query('订单', { maxNum: 2 })))).toEqual([
+      'a',
+      'b',
+    ])
+  })
+
+  test('and by id finds no message of a deleted topic of the same name', async () => {
+    const topic = 'Again'
+    const i = encodeProperties(new Map([['KEYS', 'k']])).toString()
+    const offset = running.server.broker.store.log.appendedOffset
+    await running.ask(SEND_MESSAGE_V2, sendFields(topic, { i }), Buffer.from('old'))
+    expect(bodies(await running.ask(VIEW_MESSAGE_BY_ID, { topic, offset }))).toEqual(['old'])
+    await running.ask(RequestCode.DELETE_TOPIC_IN_BROKER, { topic })
+    await running.ask(SEND_MESSAGE_V2, sendFields(topic, { i }), Buffer.from('new'))
+    expect(bodies(await running.ask(QUERY_MESSAGE, query('k', { topic })))).toEqual(['new'])
+    expect(bodies(await running.ask(VIEW_MESSAGE_BY_ID, { topic, offset }))).toEqual([])
+    const ofSlave = await running.ask(VIEW_MESSAGE_BY_ID, { offset })
+    expect(bodies(ofSlave), 'slaves compare whole logs').toEqual(['old'])
+  })
+
   test('finds what was acknowledged just before', async () => {
     for (let number = 0; number < 20; number += 1) {
       const properties = new Map([['KEYS', `k${number}`]])

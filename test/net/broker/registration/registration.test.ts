@@ -7,8 +7,10 @@ import type { AddressInfo, Socket } from 'node:net'
 import { createServer } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterEach, expect, test, vi } from 'vitest'
+import { silentLogger } from '../../../../engine/base/logger.ts'
 import type { BrokerConfig, BrokerOptions } from '../../../../net/broker/options/broker-config.ts'
 import { parseBrokerConfig } from '../../../../net/broker/options/broker-config.ts'
+import { nameServersOf } from '../../../../net/broker/registration/name-servers.ts'
 import { Registration } from '../../../../net/broker/registration/registration.ts'
 import type { DataVersion } from '../../../../net/protocol/data-version.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
@@ -93,6 +95,7 @@ async function register(
   const registration = await Registration.start({
     config,
     client,
+    nameServers: nameServersOf(config, silentLogger),
     brokerAddress: () => BROKER_ADDRESS,
     topics,
     logger: { info: note, warn: note, error: note },

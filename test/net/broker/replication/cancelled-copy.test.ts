@@ -2,8 +2,9 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
+import { silentLogger } from '../../../../engine/base/logger.ts'
 import { encodeProperties } from '../../../../engine/format/properties-codec.ts'
-import { copyCancelledDelays } from '../../../../net/broker/schedule/cancelled-delays.ts'
+import { CancelledDelays } from '../../../../net/broker/schedule/cancelled-delays.ts'
 import { decodeBody } from '../../../../net/protocol/json-shape.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { CancelledMessages, WaitingMessages } from '../../../../net/protocol/waiting-message.ts'
@@ -20,7 +21,7 @@ async function waitingIds(pair: BrokerPair, address: string): Promise<string[]> 
   return decodeBody(WaitingMessages, body).messages.map(({ msgId }) => msgId)
 }
 
-test('a slave that becomes the master does not deliver them', async () => {
+test.each(['master', 'slave'])('a promoted slave omits those cancelled on the %s', async (via) => {
   await using pair = new BrokerPair()
   await pair.startMaster([DELAYS])
   const { listenAddress } = await pair.startSlave([DELAYS])
@@ -34,7 +35,10 @@ test('a slave that becomes the master does not deliver them', async () => {
     const sent = await pair.ask(pair.masterAddress, SEND_MESSAGE_V2, sendFields('T', { i }))
     expect(sent.code, sent.remark).toBe(0)
   }
-  const answer = await pair.ask(pair.masterAddress, CANCEL_WAITING_MESSAGE, { msgId: 'cancelled' })
+  await pair.caughtUp()
+  const receiver = via === 'master' ? pair.masterAddress : listenAddress
+  const answer = await pair.ask(receiver, CANCEL_WAITING_MESSAGE, { msgId: 'cancelled' })
+  expect(answer.code, answer.remark).toBe(0)
   expect(decodeBody(CancelledMessages, answer.body).messages).toHaveLength(1)
   expect(await waitingIds(pair, pair.masterAddress)).toEqual(['left'])
   await pair.caughtUp()
@@ -50,14 +54,18 @@ test('a slave keeps those that only its master has passed', async () => {
   using folder = temporaryFolder()
   const saved = new Map([[3, 5]])
   const deliveredOffset = (level: number) => saved.get(level) ?? 0
-  const copy = (lines: string) =>
-    copyCancelledDelays(folder.path, Buffer.from(lines), deliveredOffset)
+  const cancelled = new CancelledDelays(folder.path, deliveredOffset)
+  const copy = (lines: string) => {
+    cancelled.adopt(Buffer.from(lines))
+    return cancelled.save(silentLogger)
+  }
   const file = () => readFileSync(join(folder.path, 'cancelled-delays'), 'utf8')
   await copy('3 4 1004\n3 6 1006\n')
   expect(file()).toBe('3 6 1006\n')
   await copy('3 9 1009\n')
   expect(file()).toBe('3 6 1006\n3 9 1009\n')
+  cancelled.close()
   saved.set(3, 7)
-  await copy('')
+  new CancelledDelays(folder.path, deliveredOffset).close()
   expect(file()).toBe('3 9 1009\n')
 })

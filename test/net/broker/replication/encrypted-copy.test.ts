@@ -37,10 +37,10 @@ test('an encrypted slave gets the log, and a plain one does not', async () => {
   }
   await send('x'.repeat(100_000))
   await pair.startSlave()
-  await until(() => pair.log.some((line) => line.includes('the log is not copied')))
+  await until(() => pair.log.some((line) => line.includes('replication stalled')))
   await pair.slave.close()
   await pair.startSlave(settings)
   await send('y')
   await pair.caughtUp()
-  expect(pair.slave.broker?.store.log.writtenOffset).toBeGreaterThan(100_000)
+  expect(pair.slave.store.log.writtenOffset).toBeGreaterThan(100_000)
 })

@@ -1,5 +1,5 @@
 /** What a slave finds out about its log from single records of its master. */
-import { afterAll, beforeAll, expect, it } from 'vitest'
+import { afterAll, beforeAll, expect, it, vi } from 'vitest'
 import { createRecordSource } from '../../../../engine/format/record-encoder.ts'
 import { AppendOutcome } from '../../../../engine/log/append-outcome.ts'
 import { findDivergence } from '../../../../net/broker/replication/log-comparison.ts'
@@ -62,6 +62,15 @@ it('finds the end of what both have, wherever it is', async () => {
     const others = new Map(offsets.slice(common).map((start) => [start, OTHER]))
     expect(await findDivergence(store, masterWith(SEGMENT_BYTES, others))).toMatchObject(cut)
   }
+})
+
+it('compares no record before the last built one if both have that', async () => {
+  await store.progress.whenBuilt(store.log.writtenOffset)
+  using _built = vi.spyOn(store.building, 'lastBuiltOffset', 'get').mockReturnValue(offsets[3]!)
+  const master = masterWith(offsets[4]!)
+  const record = vi.spyOn(master, 'record')
+  expect(await findDivergence(store, master)).toMatchObject({ kind: 'cut', offset: offsets[4] })
+  expect(Math.min(...record.mock.calls.flat())).toBe(offsets[3])
 })
 
 it('begins again when the first record differs, but not for an empty master', async () => {

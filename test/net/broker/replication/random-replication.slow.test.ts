@@ -72,7 +72,7 @@ class RandomRun {
       await this.#startSlave()
     },
     'kill the slave': async () => {
-      await this.pair.slave.broker?.store.destroy(new Error('killed'))
+      await this.pair.slave.store.destroy(new Error('killed'))
       await this.pair.slave.close()
       await this.#startSlave()
     },
@@ -90,7 +90,7 @@ class RandomRun {
       const offset = this.#random.pick(this.#offsets)
       this.#offsets = this.#offsets.filter((known) => known < offset)
       const store = { files: nodeFileSystem(), directory: this.pair.path('master', '') }
-      const closed = { ...store, folders: {}, logger: silentLogger }
+      const closed = { ...store, options: {}, logger: silentLogger }
       if (offset > 0) endLogAt(closed, { offset, lastTimestampMs: Date.now() })
       await this.pair.startMaster(MASTER, STORE)
     },

@@ -32,7 +32,7 @@ function contents(folder: string): readonly string[] {
 
 async function expectEqualStores(pair: BrokerPair): Promise<void> {
   await pair.caughtUp()
-  const { store } = pair.slave.broker!
+  const { store } = pair.slave
   await Promise.all([whenBuilt(store), whenBuilt(pair.master.store)])
   await pair.slave.close()
   await pair.master.close()
@@ -96,7 +96,7 @@ describe('a slave', () => {
     await send(pair, numbered('last', 300))
     const { store } = pair.master
     await pair.master.close()
-    expect(pair.slave.broker?.store.log.writtenOffset).toBe(store.log.writtenOffset)
+    expect(pair.slave.store.log.writtenOffset).toBe(store.log.writtenOffset)
   })
 
   it('is shown with its place by haStatus, on both sides', async () => {
@@ -138,7 +138,7 @@ describe('a SYNC_MASTER', () => {
     const codes = await send(pair, numbered('safe', 200))
     expect(new Set(codes)).toEqual(new Set([ResponseCode.SUCCESS]))
     // Each of them was on the slave before its answer came.
-    expect(pair.slave.broker?.store.log.writtenOffset).toBe(pair.master.store.log.writtenOffset)
+    expect(pair.slave.store.log.writtenOffset).toBe(pair.master.store.log.writtenOffset)
   })
 })
 

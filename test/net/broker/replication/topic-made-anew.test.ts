@@ -1,13 +1,15 @@
 /**
- * Goal: a slave has every message of a topic that was deleted and made again. Method: the answer
- * with the topics of the master is held back, until the slave has messages of the next topic.
+ * Goal: a slave has every message of a topic that was deleted and made again. Method: the response
+ * with the deletion is held back, until the slave has messages of the next topic in half of its
+ * queues.
  */
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer } from 'node:net'
 import { expect, test } from 'vitest'
 import { deferred } from '../../../../engine/base/deferred.ts'
+import type { BrokerStore } from '../../../../net/broker/broker-store.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
-import type { ReadResult, ThreadedStore } from '../../../../workers/threaded-store.ts'
+import type { ReadResult } from '../../../../workers/threaded-store.ts'
 import { BrokerPair } from '../../../helpers/broker-pair.ts'
 import { sendFields } from '../../../helpers/running-standalone.ts'
 import { whenBuilt } from '../../../helpers/until.ts'
@@ -41,15 +43,20 @@ async function startHolding(targetPort: number, isHeld: (answer: string) => bool
   return { port, held: held.promise, release: released.resolve, close: () => server.close() }
 }
 
-async function send(pair: BrokerPair, topic: string, count: number): Promise<void> {
+async function send(
+  pair: BrokerPair,
+  topic: string,
+  count: number,
+  queueCount = QUEUE_COUNT,
+): Promise<void> {
   const answers = Array.from({ length: count }, (_, index) =>
-    pair.ask(pair.masterAddress, SEND_MESSAGE_V2, sendFields(topic, { e: index % QUEUE_COUNT })),
+    pair.ask(pair.masterAddress, SEND_MESSAGE_V2, sendFields(topic, { e: index % queueCount })),
   )
   for (const { code, remark } of await Promise.all(answers)) expect(code, remark).toBe(0)
 }
 
 /** The records in the queues of a topic, as a broker returns them. */
-async function recordsOf(store: ThreadedStore, topic: string): Promise<readonly ReadResult[]> {
+async function recordsOf(store: BrokerStore, topic: string): Promise<readonly ReadResult[]> {
   await whenBuilt(store)
   const queueIds = Array.from({ length: QUEUE_COUNT }, (_, queueId) => queueId)
   const request = { queueOffset: 0, messageCountMax: 1000 }
@@ -59,11 +66,8 @@ async function recordsOf(store: ThreadedStore, topic: string): Promise<readonly 
 test('a topic is deleted, and has messages again before the slave notices', async () => {
   await using pair = new BrokerPair()
   const { port } = await pair.startMaster()
-  await send(pair, 'Left', 1)
   await send(pair, 'T', 50)
-  const proxy = await startHolding(port, (answer) => {
-    return answer.includes('"Left"') && answer.includes('"TBW102"') && !answer.includes('"T"')
-  })
+  const proxy = await startHolding(port, (answer) => answer.includes('isConfirmed'))
   try {
     const { listenAddress } = await pair.startSlave([`slaveOf=127.0.0.1:${proxy.port}`])
     const knowsTopic = async () => {
@@ -73,17 +77,17 @@ test('a topic is deleted, and has messages again before the slave notices', asyn
     await expect.poll(knowsTopic).toBe(true)
     await pair.ask(pair.masterAddress, DELETE_TOPIC_IN_BROKER, { topic: 'T' })
     await proxy.held
-    await send(pair, 'T', 30)
+    await send(pair, 'T', 30, 2)
     await pair.caughtUp()
-    await whenBuilt(pair.slave.broker!.store)
+    await whenBuilt(pair.slave.store)
     proxy.release()
-    await expect.poll(knowsTopic, { interval: 10 }).toBe(false)
-    await expect.poll(knowsTopic).toBe(true)
+    const ends = () => [0, 1, 2, 3].map((queueId) => pair.slave.store.maxQueueOffset('T', queueId))
+    await expect.poll(ends).toEqual([15, 15, 0, 0])
     await send(pair, 'T', 10)
     await pair.caughtUp()
     const own = await recordsOf(pair.master.store, 'T')
-    expect(own.map(({ maxOffset }) => maxOffset)).toEqual([11, 11, 9, 9])
-    expect(await recordsOf(pair.slave.broker!.store, 'T')).toEqual(own)
+    expect(own.map(({ maxOffset }) => maxOffset)).toEqual([18, 18, 2, 2])
+    expect(await recordsOf(pair.slave.store, 'T')).toEqual(own)
   } finally {
     proxy.close()
   }

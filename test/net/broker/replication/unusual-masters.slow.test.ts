@@ -5,7 +5,6 @@ import { createServer } from 'node:net'
 import { expect, it } from 'vitest'
 import { Broker } from '../../../../net/broker/broker.ts'
 import { parseBrokerConfig } from '../../../../net/broker/options/broker-config.ts'
-import { startBroker } from '../../../../net/broker/replica-broker.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { freeBrokerPort } from '../../../../scripts/java/free-ports.ts'
 import { BrokerPair } from '../../../helpers/broker-pair.ts'
@@ -66,7 +65,7 @@ it('says which name it had when it starts as a master of another one', async () 
     brokerName: 'second',
   } as const
   const logger = { info: () => undefined, warn: note, error: note }
-  await using master = await startBroker({ ...config, ...role }, { logger })
+  await using master = await Broker.start({ ...config, ...role }, { logger })
   expect(master.config.brokerName).toBe('second')
   expect(log.join()).toContain('only with brokerName=first')
 })
@@ -81,10 +80,10 @@ it('keeps its log while the one of its master is empty, and then takes the new o
   renameSync(pair.path('master', ''), pair.path('master', '../unmounted'))
   await pair.startMaster([], { segmentBytes: 2 * 1024 * 1024 })
   await until(() => pair.log.some((line) => line.includes("the master's log is empty")))
-  expect(pair.slave.broker?.store.log.writtenOffset).toBeGreaterThan(0)
+  expect(pair.slave.store.log.writtenOffset).toBeGreaterThan(0)
   await send(pair, [Buffer.from('the first one here')])
   await pair.caughtUp()
-  expect(pair.slave.broker?.store.log.segments.segmentBytes).toBe(2 * 1024 * 1024)
+  expect(pair.slave.store.log.segments.segmentBytes).toBe(2 * 1024 * 1024)
 })
 
 it('finishes the change of a log that was interrupted', async () => {

@@ -51,13 +51,16 @@ async function send(
   const i = encodeProperties(new Map(Object.entries(properties))).toString()
   const answer = await running.ask(SEND_MESSAGE_V2, sendFields(topic, { i, ...fields }))
   expect(answer.code, answer.remark).toBe(0)
-  return lastOf()
+  return recordAt(Number.parseInt(answer.extFields.get('msgId')!.slice(-16), 16))
 }
 
-/** The record that was stored last. */
-async function lastOf(): Promise<StoredMessage> {
-  const { store } = running.server.broker
-  const record = await store.readRecord(store.log.lastPhysicalOffset)
+/** The record that the broker has made last. */
+function lastOf(): Promise<StoredMessage> {
+  return recordAt(running.server.broker.store.log.lastPhysicalOffset)
+}
+
+async function recordAt(physicalOffset: number): Promise<StoredMessage> {
+  const record = await running.server.broker.store.readRecord(physicalOffset)
   return decodeMessage(record ?? Buffer.alloc(0))
 }
 

@@ -12,13 +12,13 @@ import { unpackStoreFixture } from '../../../helpers/store-fixtures.ts'
 import { type TemporaryFolder, temporaryFolder } from '../../../helpers/temporary-folder.ts'
 
 let folder: TemporaryFolder
+let flush: Promise<boolean>
 
 beforeEach(() => {
   folder = temporaryFolder('delay-offsets')
+  flush = Promise.resolve(true)
 })
 afterEach(() => folder[Symbol.dispose]())
-
-const flushed = () => Promise.resolve(true)
 
 function saved(): string {
   return readFileSync(join(folder.path, 'delayOffset.json'), 'utf8')
@@ -26,31 +26,31 @@ function saved(): string {
 
 test('the file of Apache RocketMQ is taken over', async () => {
   await using java = await unpackStoreFixture('broker')
-  const offsets = new DelayOffsets(join(java.directory, 'config'), silentLogger)
+  const offsets = new DelayOffsets(join(java.directory, 'config'), silentLogger, () => flush)
   expect([1, 2, 3, 5, 18].map((level) => offsets.get(level))).toEqual([4, 0, 1, 0, 0])
   expect(offsets.table().dataVersion).toMatchObject({ counter: 5 })
   expect([...offsets.table().offsetTable.keys()]).toEqual([1, 3, 5, 18])
 })
 
 test('the file has levels as numbers and a new version, as Java reads and writes it', async () => {
-  const offsets = new DelayOffsets(folder.path, silentLogger)
+  const offsets = new DelayOffsets(folder.path, silentLogger, () => flush)
   offsets.set(1, 5)
   offsets.set(18, 0)
-  await offsets.save(flushed)
+  await offsets.save()
   expect(saved()).toContain('"offsetTable":{"1":5,"18":0}')
   expect(saved()).toMatch(/"dataVersion":\{"counter":1,"stateVersion":0,"timestamp":\d+\}/)
-  const again = new DelayOffsets(folder.path, silentLogger)
+  const again = new DelayOffsets(folder.path, silentLogger, () => flush)
   expect(again.table().offsetTable).toEqual(offsets.table().offsetTable)
 })
 
 test('offsets are not saved before what was delivered is on the disk', async () => {
-  const offsets = new DelayOffsets(folder.path, silentLogger)
+  const offsets = new DelayOffsets(folder.path, silentLogger, () => flush)
   offsets.set(1, 5)
   let release = (_isFlushed: boolean): void => undefined
-  const flush = new Promise<boolean>((resolve) => {
+  flush = new Promise<boolean>((resolve) => {
     release = resolve
   })
-  const save = offsets.save(() => flush)
+  const save = offsets.save()
   await new Promise((resolve) => setImmediate(resolve))
   expect(existsSync(join(folder.path, 'delayOffset.json'))).toBe(false)
   // Delivered after the flush began: it is not covered.
@@ -58,8 +58,10 @@ test('offsets are not saved before what was delivered is on the disk', async () 
   release(true)
   expect(await save).toBe(true)
   expect(saved()).toContain('{"1":5}')
-  expect(await offsets.save(() => Promise.resolve(false))).toBe(false)
+  flush = Promise.resolve(false)
+  expect(await offsets.save()).toBe(false)
   expect(saved()).toContain('{"1":5}')
-  expect(await offsets.save(flushed)).toBe(true)
+  flush = Promise.resolve(true)
+  expect(await offsets.save()).toBe(true)
   expect(saved()).toContain('{"1":9}')
 })

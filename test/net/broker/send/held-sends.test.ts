@@ -34,8 +34,7 @@ function connectionOf(name: string): { connection: Connection; attempt: () => st
   const attempt = (): string => {
     tried.push(name)
     try {
-      held.note(connection, () => 'the disk is slow')
-      held.hold(connection)
+      held.hold(connection, () => 'the disk is slow')
       return 'held'
     } catch (error) {
       const { message, responseCode } = error as Error & { responseCode: number }
@@ -59,7 +58,7 @@ test('a send is held for the time that is set, and refused then with the cause',
   expect(attempt()).toMatch(
     /^2 \[TIMEOUT_CLEAN_QUEUE\].*period in queue: \d{4}ms.*the disk is slow/,
   )
-  expect(lines).toEqual(['sends are refused, a first: the disk is slow'])
+  expect(lines).toEqual(['sends are rejected, a first: the disk is slow'])
   expect(ResponseCode.SYSTEM_BUSY).toBe(2)
 })
 

@@ -1,53 +1,42 @@
 /** The order of acknowledgements, and the answer when a flush is slow. */
 import { describe, expect, it } from 'vitest'
 import { SendAcks } from '../../../../net/broker/send/send-acks.ts'
+import { BrokerStats } from '../../../../net/broker/stats/broker-stats.ts'
 import { ResponseCode } from '../../../../net/protocol/response-code.ts'
 import type { Connection } from '../../../../net/remoting/connection.ts'
-import type { RemotingCommand } from '../../../../net/remoting/remoting-command.ts'
-
-const STORE_HOST = Buffer.from([127, 0, 0, 1, 0, 0, 0x2a, 0x9f])
-
-/** Takes down what would leave: built frames as text, commands as they are. */
-class Wire {
-  readonly frames: string[] = []
-  readonly commands: RemotingCommand[] = []
-  readonly #buffer = Buffer.alloc(4096)
-
-  reserve(): { buffer: Buffer; at: number } {
-    return { buffer: this.#buffer, at: 0 }
-  }
-
-  commit(bytes: number): void {
-    this.frames.push(this.#buffer.toString('latin1', 8, bytes))
-  }
-
-  send(command: RemotingCommand): boolean {
-    this.commands.push(command)
-    return true
-  }
-}
+import { createResponse, type RemotingCommand } from '../../../../net/remoting/remoting-command.ts'
 
 function setUp() {
-  const acks = new SendAcks({ storeHost: STORE_HOST, regionId: 'R', traceOn: true })
-  const wire = new Wire()
+  const log = { appendedOffset: 0 }
+  const durability = { timeoutMs: 0 }
+  const stats = new BrokerStats({ clusterName: 'c', isSystemTopic: () => false })
+  const acks = new SendAcks({ log, durability, stats, responses: undefined })
+  const commands: RemotingCommand[] = []
+  // A connection is only asked for this.
+  const send = (command: RemotingCommand) => commands.push(command)
+  const calls = { send, deferResponse: () => undefined, completeResponse: () => undefined }
+  const connection = { remoteHost: '127.0.0.1', remotePort: 1, ...calls } as unknown as Connection
   const add = (opaque: number, untilOffset: number, waitsForSafety: boolean, deadlineMs = 0) => {
-    const ack = acks.add(untilOffset, waitsForSafety)
-    // Only these three methods of a connection are used.
-    ack.connection = wire as unknown as Connection
-    ack.opaque = opaque
-    ack.queueId = 3
-    ack.queueOffset = opaque
-    ack.physicalOffset = untilOffset - 100
-    ack.uniqueKeyBytes = ack.uniqueKey.write(`key-${opaque}`)
+    log.appendedOffset = untilOffset
+    const ack = acks.add(connection, waitsForSafety, 1, 1, 100)
+    const extFields = new Map([['queueOffset', String(opaque)]])
+    ack.response = createResponse({ opaque, serializeType: 'JSON' }, 0, { extFields })
     ack.deadlineMs = deadlineMs
   }
   const answers = () =>
-    wire.frames.map((frame) => {
-      const { code, opaque, extFields } = JSON.parse(frame)
-      return { code, opaque, ...extFields }
+    commands.map(({ code, opaque, remark, extFields }) => {
+      return { code, opaque, remark, ...Object.fromEntries(extFields) }
     })
-  return { acks, wire, add, answers }
+  return { acks, add, answers, stats }
 }
+
+it('counts a send that fails after its append as failed, and not as stored', () => {
+  const { acks, add, stats } = setUp()
+  for (const opaque of [1, 2, 3]) add(opaque, opaque * 100, opaque === 3)
+  acks.written(100)
+  acks.fail(100, ResponseCode.SERVICE_NOT_AVAILABLE, 'the disk is full')
+  expect([stats.storedSendCount, stats.putFailedCount]).toEqual([1, 2])
+})
 
 describe('acknowledgements', () => {
   it('leave when their watermark has passed, and not before', () => {
@@ -73,16 +62,7 @@ describe('acknowledgements', () => {
     expect(answers()).toEqual([])
     acks.expire(5000, late)
     expect(answers()).toEqual([
-      {
-        code: ResponseCode.FLUSH_DISK_TIMEOUT,
-        opaque: 1,
-        MSG_REGION: 'R',
-        TRACE_ON: 'true',
-        msgId: '7F00000100002A9F0000000000000000',
-        queueId: '3',
-        queueOffset: '1',
-        transactionId: 'key-1',
-      },
+      { code: ResponseCode.FLUSH_DISK_TIMEOUT, opaque: 1, queueOffset: '1' },
     ])
     acks.safe(200)
     expect(answers().map(({ code, opaque }) => [code, opaque])).toEqual([
@@ -92,29 +72,29 @@ describe('acknowledgements', () => {
   })
 
   it('say why a message is not on enough slaves, with its id and offset', () => {
-    const { acks, wire, add, answers } = setUp()
+    const { acks, add, answers } = setUp()
     add(1, 100, true)
     add(2, 200, true)
     acks.giveUp(100, { code: ResponseCode.SLAVE_NOT_AVAILABLE, remark: 'no slave' })
-    const [answer] = wire.commands
-    expect(answer).toMatchObject({ code: ResponseCode.SLAVE_NOT_AVAILABLE, remark: 'no slave' })
-    expect(answer?.extFields.get('queueOffset')).toBe('1')
     acks.safe(200)
-    expect(answers().map(({ opaque }) => opaque)).toEqual([2])
+    expect(answers()).toEqual([
+      { code: ResponseCode.SLAVE_NOT_AVAILABLE, opaque: 1, remark: 'no slave', queueOffset: '1' },
+      { code: ResponseCode.SUCCESS, opaque: 2, queueOffset: '2' },
+    ])
   })
 
   it('are refusals for every message at or after the place that was taken back', () => {
-    const { acks, wire, add, answers } = setUp()
+    const { acks, add, answers } = setUp()
     add(1, 100, true)
     add(2, 200, false)
     add(3, 300, true)
     acks.fail(100, ResponseCode.SERVICE_NOT_AVAILABLE, 'the disk is gone')
-    expect(wire.commands.map(({ code, opaque, remark }) => [code, opaque, remark])).toEqual([
+    expect(answers().map(({ code, opaque, remark }) => [code, opaque, remark])).toEqual([
       [ResponseCode.SERVICE_NOT_AVAILABLE, 2, 'the disk is gone'],
       [ResponseCode.SERVICE_NOT_AVAILABLE, 3, 'the disk is gone'],
     ])
     acks.written(1000)
     acks.safe(1000)
-    expect(answers().map(({ opaque }) => opaque)).toEqual([1])
+    expect(answers().map(({ opaque }) => opaque)).toEqual([2, 3, 1])
   })
 })

@@ -3,6 +3,7 @@
  * numbers. Accepted messages stay, memory is limited, and all other requests are served.
  * Method: a broker over a store whose flush the test controls, and producers with bodies of 4 MiB.
  */
+import { setImmediate } from 'node:timers/promises'
 import { describe, expect, test, vi } from 'vitest'
 import { MIB } from '../../../../engine/base/units.ts'
 import type { BrokerOptions } from '../../../../net/broker/options/broker-config.ts'
@@ -25,7 +26,7 @@ const WAIT_MS = 60
 const OPTIONS: BrokerOptions = {
   waitTimeInSendQueueMs: WAIT_MS,
   sendBytesWaitingMax: 16 * MIB,
-  store: { flush: 'sync', segmentBytes: 64 * MIB },
+  store: { flush: 'sync', segmentBytes: 64 * MIB, syncFlushTimeoutMs: 60_000 },
 }
 
 const start = (more: BrokerOptions = {}) =>
@@ -221,4 +222,20 @@ test('without a sync flush nobody waits for the disk', async () => {
   }
   const empty = await broker.ask(PULL_MESSAGE, pullFields('T', { queueId: 1 }))
   expect(empty.code).toBe(PULL_NOT_FOUND)
+})
+
+test('a server that closes still acknowledges the sends that it has stored', async () => {
+  const options = { ...OPTIONS, waitTimeInSendQueueMs: 10_000 }
+  await using broker = await DrivenBroker.start(options, { connections: { closeMs: 20_000 } })
+  await broker.ask(SEND_MESSAGE_V2, sendFields('T'), Buffer.from('first'))
+  broker.store.isFlushStuck = true
+  const { log } = broker.store
+  const before = log.writtenOffset
+  const response = broker.ask(SEND_MESSAGE_V2, sendFields('T'), Buffer.from('second'))
+  await until(() => log.writtenOffset > before)
+  const closed = broker.server.close()
+  await setImmediate()
+  broker.store.flush()
+  expect((await response).code).toBe(SUCCESS)
+  await closed
 })

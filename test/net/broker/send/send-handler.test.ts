@@ -296,7 +296,7 @@ describe('a send is refused', () => {
       'a time of delivery of a batch, which no broker knows',
       { i: properties({ TIMER_DELAY_MS: '99' }), m: true },
       ResponseCode.MESSAGE_ILLEGAL,
-      'delivery at a given time',
+      'scheduled delivery',
     ],
     [
       'a transaction without a producer group',

@@ -1,8 +1,11 @@
 /** Messages that an earlier process delivered, with the clock set back before the next start. */
+import { setImmediate as nextTick } from 'node:timers/promises'
 import { expect, test } from 'vitest'
-import { nodeFileSystem } from '../../../../engine/file/node-file-system.ts'
+import { KIB } from '../../../../engine/base/units.ts'
 import { FinishedMessages } from '../../../../net/broker/timer/finished-messages.ts'
-import { newName, RunningStandalone } from '../../../helpers/running-standalone.ts'
+import { RequestCode } from '../../../../net/protocol/request-code.ts'
+import type { ThreadedStore } from '../../../../workers/threaded-store.ts'
+import { newName, RunningStandalone, sendFields } from '../../../helpers/running-standalone.ts'
 import { sendLater, whenDelivered } from '../../../helpers/waiting-messages.ts'
 
 const HOUR_MS = 3_600_000
@@ -15,12 +18,24 @@ test('are known until their slots are done, also when these lie ahead', async ()
   await whenDelivered(running, topic, 1)
   const { store } = running.server.broker
   const startMs = dueMs - HOUR_MS
-  const finished = new FinishedMessages(startMs)
-  finished.scan(nodeFileSystem(), store, 0)
+  const finished = new FinishedMessages()
+  finished.begin(startMs)
+  await finished.scan(store as ThreadedStore, 0)
   finished.forgetBefore(Math.floor(startMs / 1000) + 10)
   expect(finished.isEmpty).toBe(false)
   expect(finished.firstCopyOffset).toBe(0)
   finished.forgetBefore(Math.floor(dueMs / 1000) + 1)
   expect(finished.isEmpty).toBe(true)
   expect(finished.firstCopyOffset).toBe(Number.POSITIVE_INFINITY)
+})
+
+test('are searched in a log of large messages without blocking the event loop', async () => {
+  await using running = await RunningStandalone.start()
+  const topic = newName()
+  for (let count = 0; count < 20; count += 1) {
+    await running.ask(RequestCode.SEND_MESSAGE_V2, sendFields(topic), Buffer.alloc(100 * KIB))
+  }
+  const scan = new FinishedMessages().scan(running.server.broker.store as ThreadedStore, 0)
+  expect(await Promise.race([scan, nextTick('other work')])).toBe('other work')
+  await scan
 })

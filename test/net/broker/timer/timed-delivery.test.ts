@@ -150,7 +150,7 @@ describe('a recall', () => {
     expect(message?.body.toString()).toBe('second')
   })
 
-  test('is refused when the message is delivered, unknown, or of another topic', async () => {
+  test('is refused when the message is delivered, out of range, or of another topic', async () => {
     const sent = await send({ TIMER_DELAY_MS: '50', UNIQ_KEY: 'gone' })
     const handle = sent.extFields.get('recallHandle') ?? ''
     await whenDelivered(running, topic, 1)
@@ -159,11 +159,13 @@ describe('a recall', () => {
     const { brokerName } = running.server.broker.config
     const unknown = { topic, brokerName, timestampMs: Date.now() + 9000, messageId: 'nobody' }
     const refused = [
-      [encodeRecallHandle(unknown), 'does not exist'],
+      [encodeRecallHandle({ ...unknown, timestampMs: 1001 }), 'time has passed'],
+      [encodeRecallHandle({ ...unknown, timestampMs: 2 ** 45 }), 'timestamp invalid'],
       [encodeRecallHandle({ ...unknown, topic: 'U' }), 'topic not match'],
       [encodeRecallHandle({ ...unknown, brokerName: 'b' }), 'broker service not available'],
       ['nonsense', 'recall handle is invalid'],
     ] as const
+    expect(await recall(encodeRecallHandle(unknown))).toMatchObject({ code: 0 })
     for (const [text, why] of refused) {
       const answer = await recall(text)
       expect(answer.code).toBe(ResponseCode.ILLEGAL_OPERATION)

@@ -5,7 +5,9 @@
 import { expect, test } from 'vitest'
 import { encodeProperties } from '../../../../engine/format/properties-codec.ts'
 import { messagesIn } from '../../../../engine/format/stored-message.ts'
+import { decodeBody } from '../../../../net/protocol/json-shape.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
+import { TimerMetricsTable } from '../../../../net/protocol/timer-metrics.ts'
 import { pullFields, RunningStandalone, sendFields } from '../../../helpers/running-standalone.ts'
 
 const { DELETE_EXPIRED_COMMITLOG, PULL_MESSAGE, SEND_MESSAGE_V2 } = RequestCode
@@ -37,6 +39,12 @@ test('messages that wait are stored again before their segment is deleted', asyn
   await running.ask(DELETE_EXPIRED_COMMITLOG, {})
   await expect.poll(() => log.segments.startOffset, WAIT).toBeGreaterThanOrEqual(endOffset)
   expect(Date.now(), 'deleted while they wait').toBeLessThan(dueMs)
+  const scheduledCount = async () => {
+    const { body } = await running.ask(RequestCode.GET_TIMER_METRICS, {})
+    return decodeBody(TimerMetricsTable, body).timingCount.get('T')?.count
+  }
+  // A message that is stored again counts once, and a recalled one not at all.
+  await expect.poll(scheduledCount, WAIT).toBe(50)
 
   const bodies = async () => {
     const fields = pullFields('T', { queueId: 0, queueOffset: 30, maxMsgNums: 64 })
@@ -48,4 +56,5 @@ test('messages that wait are stored again before their segment is deleted', asyn
   const keys = (await bodies()).map(({ properties }) => properties.get('UNIQ_KEY'))
   expect(keys).toEqual(Array.from({ length: keys.length }, (_, number) => `m${number}`))
   expect(keys.length).toBeGreaterThan(30)
+  await expect.poll(scheduledCount, WAIT).toBe(0)
 })

@@ -37,6 +37,17 @@ async function countsOf(running: RunningStandalone): Promise<Record<string, numb
   return Object.fromEntries([...timingCount].map(([topic, { count }]) => [topic, count]))
 }
 
+test('a re-created topic does not count the messages of the deleted one', async () => {
+  await using running = await RunningStandalone.start()
+  for (const delayMs of [HOUR_MS, 2 * HOUR_MS, 300]) await send(running, 'Again', delayMs)
+  await running.ask(RequestCode.DELETE_TOPIC_IN_BROKER, { topic: 'Again' })
+  await send(running, 'Again', 3 * HOUR_MS)
+  // When this one is delivered, the deleted topic's earliest message has left the wheel.
+  await send(running, 'Later', 400)
+  await expect.poll(() => running.server.broker.store.maxQueueOffset('Later', 0), WAIT).toBe(1)
+  expect(await countsOf(running)).toEqual({ Again: 1 })
+})
+
 test('waiting messages are counted by topic, also after a restart', async () => {
   using folder = temporaryFolder()
   const dataDirectory = folder.path

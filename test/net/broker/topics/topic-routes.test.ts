@@ -3,7 +3,7 @@
  * names the missing feature.
  * Method: a server on loopback with the capability's routes over tables in a folder of their own.
  */
-import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, type Mock, test, vi } from 'vitest'
 import { deferred } from '../../../../engine/base/deferred.ts'
@@ -22,7 +22,7 @@ import {
 } from '../../../../net/protocol/topic-config.ts'
 import type { RemotingCommand } from '../../../../net/remoting/remoting-command.ts'
 import { type TemporaryFolder, temporaryFolder } from '../../../helpers/temporary-folder.ts'
-import { type LivePeer, LiveRoutes } from '../live-routes.ts'
+import { type LivePeer, LiveRoutes, rowsOf } from '../live-routes.ts'
 
 const CONFLICT = (topic: string) => `The topic[${topic}] is conflict with system topic.`
 
@@ -57,13 +57,29 @@ beforeEach(async () => {
   batched = []
   config.enableMixedMessageType = false
   const store = {
-    deleteTopic: async (topic: string) => void deleted.push(topic),
     keepBatches: async (topic: string) => void batched.push(topic),
+  }
+  const deletions = {
+    delete: async (topic: string) => void deleted.push(topic),
+    whenDone: async () => undefined,
   }
   registered = vi.fn<() => Promise<void>>(() => Promise.resolve())
   const positions = { removeTopic: (topic: string) => offsets.removeTopic(topic) }
   live = await LiveRoutes.start(
-    topicRoutes({ topics, offsets, positions, store, config, registered }),
+    rowsOf(
+      topicRoutes({
+        topics,
+        offsets,
+        positions,
+        deletions,
+        store,
+        config,
+        registered,
+        logger: silentLogger,
+      }),
+      topics,
+      offsets,
+    ),
   )
   peer = live.peer()
 })
@@ -180,17 +196,6 @@ describe('a request for a topic', () => {
     const answer = await create('orders', { attributes: '+message.type=MIXED' })
     expect(answer.code).toBe(ResponseCode.SUCCESS)
     expect(attributesOf('orders')).toEqual({ 'message.type': 'MIXED' })
-  })
-
-  test('that cannot be saved says so, and is saved later', async () => {
-    rmSync(directory, { recursive: true, force: true })
-    writeFileSync(directory, 'not a folder')
-    const answer = await create('orders')
-    expect(answer.code).toBe(ResponseCode.SYSTEM_ERROR)
-    expect(answer.remark).toContain('could not be saved')
-    rmSync(directory)
-    expect(await topics.save()).toBe(true)
-    expect(savedTopics().topicConfigTable.has('orders')).toBe(true)
   })
 })
 

@@ -65,14 +65,17 @@ function open() {
     listen: (listener: StoreListener) => listeners.push(listener),
   } as unknown as ThreadedStore
   const stats = new TopicSendStats(false)
-  const properties = new HalfProperties(new ProducerGroups(), { transactionTimeoutMs: 6000 })
+  const config = { transactionTimeoutMs: 6000, rejectTransactionMessage: false }
+  const groups = new ProducerGroups()
+  const properties = new HalfProperties(groups, config)
   const table = new HalfTable(0, 0)
   const final = new FinalMessage(new OriginalMessage({ tail, stats: () => stats }))
   const records = new HalfRecords(store)
   const parts = { store, storeHost: HOST, table, records, properties, final, logger: silentLogger }
-  const ends = new TransactionEnds(parts)
+  const durability = { isWaitedFor: false, whenDurable: async () => undefined }
+  const ends = new TransactionEnds({ ...parts, durability })
   const place = { tail: tail(HALF_TOPIC, 0), stats }
-  const halves = new HalfMessages({ table, properties, log, place })
+  const halves = new HalfMessages({ config, groups, table, properties, log, place })
 
   function appendHalf(): void {
     const source = createRecordSource()

@@ -12,6 +12,8 @@ import { runAppend } from '../../../../net/cli/load/run-append.ts'
 let options: AppendBenchOptions
 beforeEach(() => {
   options = {
+    mix: 'realistic',
+    seed: 1,
     size: 100,
     batch: 1,
     inFlight: 16,
@@ -33,7 +35,8 @@ test('messages are appended one by one', async () => {
   const report = await runAppend(options)
   expect(report).toMatchObject({ benchmark: 'append', messageCount: 1000, messageBytes: 100 })
   expect(report.latency.count).toBe(1000)
-  expect(report.bytesPerSecond).toBeCloseTo(report.ratePerSecond * 100, 3)
+  expect(report).toMatchObject({ mix: 'realistic', topicCount: 4 })
+  expect(report.bytesPerSecond / report.ratePerSecond).toBeCloseTo(100, -1)
   expect(readdirSync(options.data)).toEqual([])
 })
 

@@ -3,9 +3,11 @@
  * Method: the whole of each benchmark against a broker in memory, over real sockets. No test looks
  * at a speed; each run waits half a second for the end of the broker's work.
  */
+import { readFileSync } from 'node:fs'
+import { fileURLToPath } from 'node:url'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import type { SendBenchOptions } from '../../../../net/cli/load/bench-options.ts'
 import { runConsume } from '../../../../net/cli/load/run-consume.ts'
+import { runEndToEnd } from '../../../../net/cli/load/run-end-to-end.ts'
 import { runSend } from '../../../../net/cli/load/run-send.ts'
 import { runTimed } from '../../../../net/cli/load/run-timed.ts'
 import { TopicNames } from '../../../../net/cli/load/topic-names.ts'
@@ -18,7 +20,7 @@ import { readQueue } from '../../../helpers/transactions.ts'
 import { BODY_BYTES, benchOptions, FakeBroker } from './fake-broker.ts'
 
 let broker: FakeBroker
-let options: SendBenchOptions
+let options: ReturnType<typeof benchOptions>
 beforeEach(async () => {
   broker = await FakeBroker.start()
   options = benchOptions(broker)
@@ -69,7 +71,7 @@ test('acks may come in any order', async () => {
 })
 
 test('a batch counts its messages', async () => {
-  const report = await runSend({ ...options, batch: 32, count: 100 })
+  const report = await runSend({ ...options, mix: 'fixed', batch: 32, count: 100 })
   expect(report.messageCount).toBe(128)
   expect(report.latency.count).toBe(4)
   expect(broker.messageCount).toBe(128)
@@ -91,11 +93,36 @@ test('transactional messages are committed', async () => {
 test('messages with a time are measured when they are delivered', async () => {
   await using running = await RunningStandalone.start()
   const { brokerAddress } = running.server
-  const timed = { ...options, broker: brokerAddress, rate: 1000, delay: 5000, warmup: 100 }
+  const timed = {
+    ...options,
+    topic: undefined,
+    broker: brokerAddress,
+    rate: 1000,
+    delay: 5000,
+    warmup: 100,
+  }
   const report = await runTimed(timed)
   expect(report).toMatchObject({ benchmark: 'timed', messageCount: 200, latency: { count: 200 } })
   expect(report.stored?.latency.count).toBe(300)
   await expect(runTimed({ ...timed, delay: 1 })).rejects.toMatchObject({ code: 'LOAD_STALLED' })
+})
+
+test('by default, consume and e2e read the topics that send writes', async () => {
+  await using running = await RunningStandalone.start()
+  const usual = { ...options, topic: undefined, broker: running.server.brokerAddress }
+  const reading = { ...usual, group: 'readers', pull: 32 }
+  expect(await runSend(usual)).toMatchObject({ topic: 'AgenaBench', topicCount: 4 })
+  expect((await runConsume(reading)).storedCount).toBe(200)
+  expect((await runConsume({ ...reading, tags: 'TagA' })).messageCount).toBeGreaterThan(0)
+  expect((await runEndToEnd({ ...reading, rate: 2000 })).endToEnd?.count).toBe(200)
+})
+
+test('a payload file is the body of every message', async () => {
+  const payloadFile = fileURLToPath(import.meta.url)
+  const payload = readFileSync(payloadFile)
+  const report = await runSend({ ...options, payloadFile, count: 10 })
+  expect(report).toMatchObject({ payloadFile, messageBytes: payload.length })
+  expect(broker.queues.flat().filter((body) => body.equals(payload))).toHaveLength(10)
 })
 
 test('delayed messages are not delivered at once', async () => {

@@ -28,12 +28,25 @@ test('every message of a send is sent once, over all queues', async () => {
   expect(report.refusals).toEqual({})
   expect(broker.messageCount).toBe(200)
   for (const queue of broker.queues) expect(queue.length).toBeGreaterThan(0)
-  const bodies = new Set(broker.queues.flat().map((body) => body.toString()))
-  expect(bodies).toEqual(new Set(['x'.repeat(BODY_BYTES)]))
+  const bodyBytes = Buffer.concat(broker.queues.flat()).length
+  expect(report.bytesPerSecond / report.ratePerSecond).toBeCloseTo(bodyBytes / 200, 3)
+  expect(report).toMatchObject({ mix: 'realistic', seed: 1, messageBytes: BODY_BYTES })
   const sends = broker.peer.requestsOf(RequestCode.SEND_MESSAGE_V2)
   const keys = sends.map(({ extFields }) => extFields.get('i'))
   expect(new Set(keys).size).toBe(200)
   expect(broker.peer.requestsOf(RequestCode.UPDATE_AND_CREATE_TOPIC)).toHaveLength(1)
+})
+
+test.each([
+  { payloadFile: 'no such file' },
+  { payloadFile: '/dev/null' },
+  { payloadFile: process.execPath },
+  { size: 7, stamp: true },
+])('%j is rejected', async (own) => {
+  await expect(runSend({ ...options, ...own })).rejects.toMatchObject({
+    code: 'LOAD_PAYLOAD_INVALID',
+  })
+  expect(broker.messageCount).toBe(0)
 })
 
 test('a refusal for good ends the benchmark', async () => {

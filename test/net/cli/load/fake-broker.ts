@@ -177,11 +177,11 @@ function recordOf(
   return record
 }
 
-/** Length of the messages with {@link benchOptions}. */
+/** Mean length of the messages with {@link benchOptions}. */
 export const BODY_BYTES = 100
 
 /** Options for a short benchmark of this broker. */
-export function benchOptions(broker: FakeBroker): SendBenchOptions {
+export function benchOptions(broker: FakeBroker): SendBenchOptions & { readonly topic: string } {
   return {
     // Not asked, since the broker is named.
     namesrv: '127.0.0.1:1',
@@ -196,6 +196,8 @@ export function benchOptions(broker: FakeBroker): SendBenchOptions {
     pid: [],
     data: '.',
     quiet: true,
+    mix: 'realistic',
+    seed: 1,
     size: BODY_BYTES,
     batch: 1,
   }

@@ -4,7 +4,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import * as hdr from 'hdr-histogram-js'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { LatencyLog } from '../../../../net/cli/load/latency-log.ts'
+import {
+  LatencyLog,
+  mergeLatencies,
+  summariseLatencies,
+} from '../../../../net/cli/load/latency-log.ts'
 
 let directory: string
 beforeEach(() => {
@@ -29,6 +33,22 @@ test('percentiles of the latencies since the start', async () => {
     [maxUs, 1000],
   ] as const) {
     expect(Math.abs(measured - expected)).toBeLessThan(expected / 500)
+  }
+})
+
+test('no percentile exceeds the maximum, also after histograms were merged', async () => {
+  const log = await LatencyLog.create(false)
+  log.start(0)
+  log.record(12.345)
+  const alone = log.endInterval(0)
+  const first = log.take()
+  log.record(0.5, 3)
+  const merged = summariseLatencies(mergeLatencies([first, log.take()]))
+  expect(merged.count).toBe(4)
+  expect(merged.p50Us).toBeCloseTo(500, -1)
+  for (const { p999Us, maxUs } of [alone, merged]) {
+    expect(p999Us).toBeLessThanOrEqual(maxUs)
+    expect(maxUs).toBeCloseTo(12_345, -2)
   }
 })
 

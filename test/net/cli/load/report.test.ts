@@ -10,7 +10,10 @@ const REPORT: BenchReport = {
   benchmark: 'send',
   target: '127.0.0.1:10911',
   topic: 'Bench',
+  mix: 'realistic',
+  seed: 1,
   messageBytes: 128,
+  meanRequestBytes: 642.4,
   batchCount: 1,
   connectionCount: 16,
   inFlightCount: 256,
@@ -35,12 +38,13 @@ const REPORT: BenchReport = {
 test('a report for a person', () => {
   expect(formatReport(REPORT)).toBe(`benchmark       send: 127.0.0.1:10911, topic Bench
 conditions      128 B messages, batch 1, 256 in flight on 16 connections
+message mix     realistic, seed 1, mean request 642 B
 durability      ASYNC_FLUSH
 host fdatasync  4 KiB p50 120 µs, p99 1.50 ms
 messages        1,234,567 in 10.0 s
 rate            123,457 messages/s, 15.1 MiB/s
 latency         p50 88.2 µs, p90 950 µs, p99 2.00 ms, p99.9 123 ms, max 200 ms
-generator CPU   0.86 µs a message
+generator CPU   0.86 µs per message
 `)
 })
 
@@ -59,10 +63,10 @@ test('optional parts', () => {
   })
   expect(text).toContain('on 1 connection, 5,000 messages/s on a schedule\n')
   expect(text).toContain('end to end      p50 88.2 µs')
-  expect(text).toContain('123,457 flushes, 0.1000 an ack, 2.0 MiB/s written, log 1.0 MiB/s\n')
-  expect(text).toContain('broker CPU      4.90 µs a message\n')
+  expect(text).toContain('123,457 flushes, 0.1000 per ack, 2.0 MiB/s written, log 1.0 MiB/s\n')
+  expect(text).toContain('broker CPU      4.90 µs per message\n')
   expect(text).toContain('broker RssAnon  128 MiB\n')
-  expect(text).toContain('refused         1,500 requests with code 2\n')
+  expect(text).toContain('rejected        1,500 requests with code 2\n')
 })
 
 test.each([

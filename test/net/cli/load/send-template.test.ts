@@ -1,110 +1,112 @@
 /**
  * Goal: a generated send equals one of the Java client 5.5.0, byte for byte.
- * Method: headers and bodies that a Java client put on the wire, with its key shortened to the form
- * that it has with an IPv4 address.
+ * Method: headers and bodies that a Java client put on the wire, with marks for what changes.
  */
 import { expect, test } from 'vitest'
-import {
-  createSendTemplate,
-  type SendShape,
-  stampSend,
-  stampTopic,
-} from '../../../../net/cli/load/send-template.ts'
-import { TopicNames } from '../../../../net/cli/load/topic-names.ts'
-import { UNIQUE_KEY_BYTES, UniqueKeys } from '../../../../net/cli/load/unique-keys.ts'
+import { LoadSigner, SIGNATURE_MARK } from '../../../../net/cli/load/load-signer.ts'
+import type { MixMessage } from '../../../../net/cli/load/mix/message-mix.ts'
+import { createSendTemplate, type SendShape } from '../../../../net/cli/load/send-template.ts'
+import { UNIQUE_KEY_CHANGING_BYTES, UniqueKeys } from '../../../../net/cli/load/unique-keys.ts'
 import { rawFrameOf } from '../../raw-frame.ts'
 
 const NOW_MS = new Date(2026, 10, 21, 4, 0, 23).getTime()
-const SINGLE: SendShape = {
-  topics: new TopicNames('CapTopic'),
-  brokerName: 'bench-a',
-  queueId: 2,
-  producerGroup: 'bench_group',
-  tag: 'TagA',
-  bodyBytes: 12,
-  batchCount: 1,
-}
-const JAVA_SINGLE =
-  '{"code":310,"extFields":{"a":"bench_group","b":"CapTopic","c":"TBW102","d":"4","e":"2",' +
-  '"f":"0","g":"BORN","h":"0","i":"UNIQ_KEY\\u0001KEY\\u0002WAIT\\u0001true\\u0002' +
-  'TAGS\\u0001TagA\\u0002","j":"0","k":"false","m":"false","n":"bench-a"},"flag":0,' +
-  '"language":"JAVA","opaque":1234567,"serializeTypeCurrentRPC":"JSON","version":513}'
-const JAVA_BATCH =
-  '{"code":320,"extFields":{"a":"bench_group","b":"CapTopic","c":"TBW102","d":"4","e":"2",' +
-  '"f":"0","g":"BORN","h":"0","i":"UNIQ_KEY\\u0001KEY\\u0002WAIT\\u0001true\\u0002",' +
-  '"j":"0","k":"false","m":"true","n":"bench-a"},"flag":0,"language":"JAVA",' +
-  '"opaque":1234567,"serializeTypeCurrentRPC":"JSON","version":513}'
+const PROPERTIES = Object.entries({
+  traceparent: '00-ab-01',
+  city: '杭州市',
+  ext: '{"a":"b/c"}',
+  tenantId: '7',
+  contentType: 'application/json',
+  id: '1',
+  timestamp: '2',
+  region: 'r',
+  channel: 'c',
+  userId: 'u',
+})
+const KEYS = 'KEYS=SO1^^^^^^^^^ K2^^^^^^^^^;'
+const UNIQ_KEY = 'UNIQ_KEY=C0A8!!!!!!!!!!!!;'
+const EXT = 'ext={"a":"b/c"};'
 
-function stamped(shape: SendShape): { header: string; body: Buffer; keys: string[] } {
-  const keys = new UniqueKeys(NOW_MS, 0x14da_d5dc)
-  const template = createSendTemplate(shape, keys)
-  // The frame stands somewhere in an arena.
-  const frameAt = 5
-  const arena = Buffer.concat([Buffer.alloc(frameAt), template.frame])
-  stampSend(arena, frameAt, template, 1_234_567, NOW_MS, keys)
-  const frame = rawFrameOf(arena.subarray(frameAt))
-  if (frame === undefined) throw new Error('not one whole frame')
-  const { buffer, headerStart, headerEnd, bodyEnd } = frame
-  const found = template.uniqueKeysAt.map((at) =>
-    buffer.toString('latin1', at, at + UNIQUE_KEY_BYTES),
-  )
-  return {
-    header: buffer.toString('utf8', headerStart, headerEnd),
-    body: buffer.subarray(headerEnd, bodyEnd),
-    keys: found,
-  }
+function message(propertyCount: number): MixMessage {
+  const properties = new Map(PROPERTIES.slice(0, propertyCount))
+  return { tag: '已支付', keyPrefixes: ['SO1', 'K2'], properties, body: Buffer.from('{"a":1}') }
 }
+
+function built(messages: MixMessage[], shape: Partial<SendShape> = {}): [string, Buffer] {
+  const { frame } = createSendTemplate(
+    { topic: 'CapTopic', topicIndex: 0, queueId: 2, producerGroup: 'bench_group', messages },
+    { brokerName: 'vm', uniqueKeyPrefix: 'C0A8', topicDigitCount: 0, ...shape },
+  )
+  const { buffer, headerStart, headerEnd, bodyEnd } = rawFrameOf(frame)!
+  return [buffer.toString('utf8', headerStart, headerEnd), buffer.subarray(headerEnd, bodyEnd)]
+}
+
+function withSeparators(properties: string): string {
+  return properties.replaceAll('=', '\u0001').replaceAll(';', '\u0002')
+}
+
+function javaHeader(properties: string, { code = 310, sysFlag = 0 } = {}): string {
+  const escaped = JSON.stringify(withSeparators(properties))
+  return (
+    `{"code":${code},"extFields":{"a":"bench_group","b":"CapTopic","c":"TBW102","d":"4","e":"2",` +
+    `"f":"${sysFlag}","g":"~~~~~~~~~~~~~","h":"0","i":${escaped},` +
+    `"j":"0","k":"false","m":"${code === 320}","n":"vm"},"flag":0,"language":"JAVA",` +
+    '"opaque":1000000,"serializeTypeCurrentRPC":"JSON","version":513}'
+  )
+}
+
+const THREE = `${EXT}city=杭州市;${KEYS}traceparent=00-ab-01;${UNIQ_KEY}WAIT=true;TAGS=已支付;`
 
 test('a single send', () => {
-  const { header, body, keys } = stamped(SINGLE)
-  const [key = ''] = keys
-  expect(header).toBe(
-    JAVA_SINGLE.replace('BORN', String(NOW_MS)).replace('KEY\\u0002', `${key}\\u0002`),
+  expect(built([message(3)])).toEqual([javaHeader(THREE), Buffer.from('{"a":1}')])
+})
+
+test('more properties than the first table of a HashMap takes', () => {
+  const properties =
+    `${EXT}city=杭州市;channel=c;userId=u;${KEYS}traceparent=00-ab-01;tenantId=7;id=1;region=r;` +
+    `${UNIQ_KEY}WAIT=true;contentType=application/json;TAGS=已支付;timestamp=2;`
+  expect(built([message(10)])[0]).toBe(javaHeader(properties))
+})
+
+test('a transactional send, and a scheduled one', () => {
+  const half = THREE.replace('UNIQ', 'TRAN_MSG=true;UNIQ').replace(
+    'TAGS',
+    'PGROUP=bench_group;TAGS',
   )
-  expect(body.toString()).toBe('xxxxxxxxxxxx')
+  expect(built([message(3)], { isTransactional: true })[0]).toBe(javaHeader(half, { sysFlag: 4 }))
+  const delayed = THREE.replace('city', 'TIMER_DELAY_MS=60000;city')
+  expect(built([message(3)], { delayMs: 60_000 })[0]).toBe(javaHeader(delayed))
+})
+
+test('a signed send', () => {
+  const java = javaHeader(THREE)
+    .replace('{"a":"bench', '{"AccessKey":"alice","a":"bench')
+    .replace('"vm"', `"vm","Signature":"${SIGNATURE_MARK}"`)
+  expect(built([message(3)], { signer: new LoadSigner('alice', 'secret') })[0]).toBe(java)
 })
 
 test('a batch', () => {
-  const { header, body, keys } = stamped({ ...SINGLE, batchCount: 3 })
-  expect(new Set(keys).size).toBe(4)
-  const java = JAVA_BATCH.replace('BORN', String(NOW_MS))
-  expect(header).toBe(java.replace('KEY\\u0002', `${keys[0]}\\u0002`))
-  const messages = keys.slice(1).map((key) => {
-    const properties = `UNIQ_KEY\u0001${key}\u0002WAIT\u0001true\u0002TAGS\u0001TagA\u0002`
+  const [header, body] = built([message(3), message(0)])
+  expect(header).toBe(javaHeader(`${UNIQ_KEY}WAIT=true;`, { code: 320 }))
+  const messages = [THREE, `${KEYS}${UNIQ_KEY}WAIT=true;TAGS=已支付;`].map((text) => {
+    const properties = Buffer.from(withSeparators(text))
     const head = Buffer.alloc(20)
-    head.writeInt32BE(34 + properties.length, 0)
-    head.writeInt32BE(12, 16)
-    const length = Buffer.from([0, properties.length])
-    return Buffer.concat([head, Buffer.alloc(12, 'x'), length, Buffer.from(properties)])
+    head.writeInt32BE(29 + properties.length, 0)
+    head.writeInt32BE(7, 16)
+    return Buffer.concat([
+      head,
+      Buffer.from('{"a":1}'),
+      Buffer.of(0, properties.length),
+      properties,
+    ])
   })
   expect(body).toEqual(Buffer.concat(messages))
 })
 
-test('an empty body, and a topic beyond ASCII', () => {
-  const { header, body } = stamped({ ...SINGLE, bodyBytes: 0, topics: new TopicNames('Prüfung') })
-  expect(header).toContain('"b":"Prüfung"')
-  expect(body).toHaveLength(0)
-})
-
-test('one of many topics, by the digits at its end', () => {
-  const topics = new TopicNames('Prüfung', 101)
-  const keys = new UniqueKeys(NOW_MS, 1)
-  const template = createSendTemplate({ ...SINGLE, topics }, keys)
-  const frame = Buffer.from(template.frame)
-  for (const index of [7, 100]) {
-    stampTopic(frame, 0, template, index)
-    expect(frame.toString()).toContain(`"b":"${topics.at(index)}","c"`)
-  }
-  expect([...topics].slice(-2)).toEqual(['Prüfung-099', 'Prüfung-100'])
-  expect([...new TopicNames('T')]).toEqual(['T'])
-})
-
 test('a key names its host, process, time and number', () => {
   const keys = new UniqueKeys(NOW_MS, 0x14da_d5dc)
-  const target = Buffer.alloc(UNIQUE_KEY_BYTES)
-  keys.writePrefix(target, 0)
+  const target = Buffer.alloc(UNIQUE_KEY_CHANGING_BYTES)
   keys.writeNext(target, 0, NOW_MS)
-  const text = target.toString()
+  const text = keys.prefix + target.toString()
   expect(text).toMatch(/^[0-9A-F]{32}$/)
   expect(Number.parseInt(text.slice(8, 12), 16)).toBe(process.pid & 0xffff)
   expect(text.slice(12, 20)).toBe('14DAD5DC')
@@ -115,7 +117,7 @@ test('a key names its host, process, time and number', () => {
 
 test('65,536 keys in one millisecond are all different', () => {
   const keys = new UniqueKeys(NOW_MS, 1)
-  const target = Buffer.alloc(UNIQUE_KEY_BYTES)
+  const target = Buffer.alloc(UNIQUE_KEY_CHANGING_BYTES)
   const seen = new Set<string>()
   for (let count = 0; count < 0x1_0000; count++) {
     keys.writeNext(target, 0, NOW_MS)

@@ -1,5 +1,7 @@
 /** A master keeps its settings, and its slaves differ in what has to differ. */
-import { expect, test } from 'vitest'
+import { once } from 'node:events'
+import { createServer } from 'node:net'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { parseBrokerConfig } from '../../../../net/broker/options/broker-config.ts'
 import { planCluster, planReplicas } from '../../../../net/cli/replicas/replica-plan.ts'
 
@@ -36,6 +38,21 @@ test('with port 0, the master gets a port that stays when it is started again', 
   expect(master?.haListenPort).toBe(listenPort + 1)
   expect(slave?.slaveOf).toBe(`127.0.0.1:${listenPort}`)
 })
+
+test.each([0, 1, 8, 10, 21])(
+  'with port 0, a port in use at distance %i is avoided',
+  async (step) => {
+    const plan = () => settingsOf(planCluster(configOf('listenPort=0', 'bindAddress=127.0.0.1'), 3))
+    const random = vi.spyOn(Math, 'random').mockReturnValue(0.5)
+    onTestFinished(() => random.mockRestore())
+    const { listenPort } = (await plan())[0]!
+    const other = createServer().listen(listenPort + step, '127.0.0.1')
+    onTestFinished(() => void other.close())
+    await once(other, 'listening')
+    random.mockReturnValueOnce(0.5).mockReturnValue(0.25)
+    expect((await plan())[0]!.listenPort).not.toBe(listenPort)
+  },
+)
 
 test('a slave gets no slaves, and ports must suffice', async () => {
   const slave = configOf('slaveOf=127.0.0.1:10911', 'listenPort=10921')

@@ -28,7 +28,7 @@ test('--replicas starts a master, which comes back after a kill, and a slave', a
   await send(namesrv, 'first')
   process.kill(Number(facts['broker-pid']), 'SIGKILL')
   await server.printed(/master is ready again/)
-  await server.printed(/master: slave .* gets the log from [1-9]/)
+  await server.printed(/master: slave .* replicates from offset [1-9]/)
   await send(namesrv, 'second')
   const { exitCode, stderr } = await server.stop('SIGINT')
   expect(exitCode, stderr).toBe(0)
@@ -45,18 +45,18 @@ test.skipIf(ETCD_MISSING !== '')(`--cluster replaces a killed master${ETCD_MISSI
   await using server = new AgenaProcess(words, { cwd: folder.path })
   const { namesrv = '', ...facts } = await server.ready()
   await send(namesrv, 'first')
-  const [, master = ''] = await server.printed(/broker \d \(([^)]+)\) leads in epoch 1/)
+  const [, master = ''] = await server.printed(/broker \d \(([^)]+)\) is the master in epoch 1/)
   const place = facts['brokers']!.split(',').indexOf(master)
   process.kill(Number(facts['broker-pids']!.split(',')[place]), 'SIGKILL')
-  await server.printed(/leads in epoch 2/)
+  await server.printed(/is the master in epoch 2/)
   await send(namesrv, 'second')
   const { exitCode, stderr } = await server.stop('SIGINT')
   expect(exitCode, stderr).toBe(0)
 })
 
 test.each([
-  ['without its master', ['broker', '--slave-of', '127.0.0.1:1'], 'never did'],
-  ['with shards', ['broker', '--slave-of', '127.0.0.1:1', '--shards', '2'], 'a SLAVE copies'],
+  ['without its master', ['broker', '--slave-of', '127.0.0.1:1'], 'never responded'],
+  ['with shards', ['broker', '--slave-of', '127.0.0.1:1', '--shards', '2'], 'a SLAVE replicates'],
   ['with a name server of its own', ['standalone', '--set', 'slaveOf=127.0.0.1:1'], 'agena broker'],
 ])('a slave does not start %s', async (_, words, message) => {
   const { exitCode, stderr } = await runAgena([...words, '--data', join(folder.path, 'data')])

@@ -157,9 +157,7 @@ test('a shard that is killed is named and started again with all it has', async 
   const [first = 0, second = 0] = await pidsOf(server)
   process.kill(first, 'SIGKILL')
   await server.printed(
-    new RegExp(
-      `ERROR shard corner-0 \\(pid ${first}\\) ended: SIGKILL; it is started again in 500 ms`,
-    ),
+    new RegExp(`ERROR shard corner-0 \\(pid ${first}\\) ended: SIGKILL; restarting it in 500 ms`),
   )
   await server.printed(/shard corner-0 is ready again at 127\.0\.0\.1:\d+, pid \d+/)
   expect(isAlive(second)).toBe(true)
@@ -173,7 +171,7 @@ test.each(['SIGTERM', 'SIGHUP'] as const)(
     await using server = shards(2)
     const [, second = 0] = await pidsOf(server)
     process.kill(second, signal)
-    await server.printed(/shard corner-1 \(pid \d+\) ended: exit code 0; it is started again/)
+    await server.printed(/shard corner-1 \(pid \d+\) ended: exit code 0; restarting it/)
     await server.printed(/shard corner-1 is ready again/)
     expect(server.stderr).not.toContain('the last stop was not clean')
   },
@@ -198,7 +196,7 @@ test('a shard that cannot start any more ends all, with the reason', async () =>
   expect(await server.closed).toMatchObject({
     code: 'SHARD_FAILED',
     message: expect.stringMatching(
-      /^shard corner-0 \(pid \d+\) could not start: .*\(REMOTING_LISTEN_FAILED\); it has ended too/,
+      /^shard corner-0 \(pid \d+\) could not start: .*\(REMOTING_LISTEN_FAILED\); it has exited/,
     ),
   })
   await allGone(pids)
@@ -274,11 +272,13 @@ test('a load drives all of them, or says that it cannot', async () => {
   const { namesrv = '', brokers = '' } = await server.ready()
   const pids = (await pidsOf(server)).flatMap((pid) => ['--pid', String(pid)])
   const words = ['bench', 'send', '-n', namesrv, '--count', '200', '--warmup', '0', '--json']
-  const driven = await runAgena([...words, '--connections', '2', ...pids], { cwd: folder.path })
+  const driven = await runAgena([...words, '-t', 'Load', '--connections', '2', ...pids], {
+    cwd: folder.path,
+  })
   const report = JSON.parse(driven.stdout)
   expect(report.target.split(', ').sort()).toEqual(brokers.split(',').sort())
   expect(report.brokerRssAnonBytes).toBeGreaterThan(0)
-  const [first = 0, second = 0] = await spreadOf('AgenaBench')
+  const [first = 0, second = 0] = await spreadOf('Load')
   expect(first + second).toBe(200)
   expect(Math.min(first, second)).toBeGreaterThan(0)
   const few = await runAgena([...words, '--connections', '1'], { cwd: folder.path })

@@ -59,11 +59,16 @@ test('the accounts become users, with their permissions', async () => {
       'Custom Allow Topic:topicB Pub Sub',
       'Custom Deny Topic:topicC All',
       'Custom Allow Group:groupA Sub',
+      'Custom Allow Topic:RMQ_SYS_TRACE_TOPIC Pub',
       'Default Deny Topic:* All',
       'Default Allow Group:* Sub',
     ],
     undefined,
-    ['Custom Allow Topic:* All 192.168.1.0/24', 'Custom Allow Group:* All 192.168.1.0/24'],
+    [
+      'Custom Allow Topic:* All 192.168.1.0/24',
+      'Custom Allow Group:* All 192.168.1.0/24',
+      'Custom Allow Topic:RMQ_SYS_TRACE_TOPIC Pub',
+    ],
   ])
   expect(losses).toEqual([
     'clients at 10.10.103.* needed no user, and now need one',
@@ -92,7 +97,7 @@ test.each([
   ['accounts: none', 'accounts is not a list'],
   ['accounts:\n  - secretKey: a', 'an account has no accessKey'],
   ['accounts:\n  - accessKey: a', 'a has no secretKey'],
-  ['a: [', 'low'],
+  ['a: [', 'line 1 is not valid YAML'],
   ['', 'it has no accounts'],
 ])('another file is refused: %j', async (text, why) => {
   const reading = readPlainAcl([{ path: 'plain_acl.yml', text }])
@@ -100,6 +105,16 @@ test.each([
     code: 'CLIENT_OPTION_INVALID',
     message: expect.stringContaining(why),
   })
+})
+
+test.each([
+  ['SUB', 'Allow', ['Pub', 'Sub']],
+  ['DENY', 'Deny', ['All']],
+])('the trace topic with %s keeps that entry', async (perm, decision, actions) => {
+  const perms = `topicPerms: [RMQ_SYS_TRACE_TOPIC=${perm}]`
+  const text = `accounts:\n  - { accessKey: a, secretKey: b, ${perms} }`
+  const { accounts } = await readPlainAcl([{ path: 'plain_acl.yml', text }])
+  expect(accounts[0]?.acl?.policies[0]?.entries).toMatchObject([{ decision, actions }])
 })
 
 test('a broker gets the users once, and none in a dry run', async () => {

@@ -41,6 +41,20 @@ async function produce(running: RunningStandalone, autoBatch = false): Promise<P
   return producer
 }
 
+test('an unused queue has the minimum -1 as in RocketMQ, which clients take for 0', async () => {
+  const running = await start()
+  const producer = await produce(running)
+  const queue = { topic: TOPIC, queueId: 0 }
+  const onWire = async () =>
+    (await running.ask(RequestCode.GET_MIN_OFFSET, queue)).extFields.get('offset')
+  expect(await onWire()).toBe('-1')
+  const { brokerName } = running.server.broker.config
+  expect(await producer.minOffset({ ...queue, brokerName })).toBe(0)
+  await producer.send({ topic: TOPIC, body: 'first' })
+  await whenBuilt(running.server.broker.store)
+  expect(await onWire()).toBe('0')
+})
+
 type Row = readonly [body: string, queueOffset: number, tags: string | undefined]
 
 /** The messages that a new group gets. Those in `failing` are consumed only at the second try. */

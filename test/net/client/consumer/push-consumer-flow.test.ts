@@ -118,3 +118,17 @@ test('an orderly listener has no time limit', async () => {
   await expect.poll(() => bodies).toEqual(['slow', 'next'])
   expect(place.peer.requestsOf(RequestCode.CONSUMER_SEND_MSG_BACK)).toEqual([])
 })
+
+test('a listener that never waits lets the event loop run between its calls', async () => {
+  place.append(...bodiesOf(4))
+  const events: string[] = []
+  await place.start({
+    onMessage: async () => {
+      if (events.push('call') === 1) setImmediate(() => events.push('tick'))
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 15)
+      return 'success'
+    },
+  })
+  await expect.poll(() => events).toHaveLength(5)
+  expect(events.at(-1)).toBe('call')
+})

@@ -3,18 +3,21 @@
  * each message, and prints how far it is. It stops for ever at the step that the third argument
  * names:
  *
- *   node consumer-peer.js NAME_SERVER memory|redis|postgres before|in|after|never
+ *   node consumer-peer.js NAME_SERVER memory|redis|postgres|mysql before|in|after|never
  */
 import process from 'node:process'
 import { Redis } from 'ioredis'
+import mysql from 'mysql2/promise'
 import pg from 'pg'
 import {
   idempotent,
   type MessageListener,
   memoryStore,
+  mysqlStore,
   PushConsumer,
   postgresStore,
   redisStore,
+  type TransactionStore,
 } from '../../../../net/client/index.ts'
 import { GROUP, TOPIC } from './killed-consumer.ts'
 
@@ -40,7 +43,9 @@ function withRedis(): MessageListener {
   )
 }
 
-function withPostgres(): MessageListener {
+function withSql(
+  store: TransactionStore<{ query(sql: string): Promise<unknown> }>,
+): MessageListener {
   return idempotent(
     async (_messages, _context, transaction) => {
       await reach('before')
@@ -48,11 +53,18 @@ function withPostgres(): MessageListener {
       await reach('in')
       return 'success'
     },
-    { store: postgresStore(new pg.Pool(), { group: GROUP }) },
+    { store },
   )
 }
 
-const wrapped = storeName === 'postgres' ? withPostgres() : withRedis()
+function open(): MessageListener {
+  const options = { group: GROUP }
+  if (storeName === 'postgres') return withSql(postgresStore(new pg.Pool(), options))
+  if (storeName !== 'mysql') return withRedis()
+  return withSql(mysqlStore(mysql.createPool(process.env['MYSQL_URL']!), options))
+}
+
+const wrapped = open()
 await PushConsumer.start({
   nameServers: [nameServer],
   group: GROUP,

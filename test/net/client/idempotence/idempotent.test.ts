@@ -109,6 +109,28 @@ describe.each([
   })
 })
 
+describe.each<[string, () => ClaimStore | TransactionStore<unknown>]>([
+  ['claims', () => memoryStore()],
+  ['transactions', () => new FakeDatabase()],
+])('the default key, with a store of %s', (_, open) => {
+  test('tells messages apart that have one id in two topics, also at the same time', async () => {
+    const wrapped = idempotent<unknown>(listener, { store: open() })
+    const deliverBoth = () =>
+      Promise.all(['T', 'U'].map((topic) => wrapped([received('a', { topic })], newContext())))
+    expect([await deliverBoth(), await deliverBoth()].flat()).toEqual(Array(4).fill('success'))
+    expect(calls).toEqual([['a'], ['a']])
+  })
+
+  test('skips a message whose id was stored without its topic', async () => {
+    const store = open()
+    const released = idempotent<unknown>(listener, { store, key: ({ messageId }) => messageId })
+    await deliver(released, 'a', 'b')
+    await deliver(idempotent<unknown>(listener, { store }), 'a', 'c')
+    await deliver(idempotent<unknown>(listener, { store, legacyKeys: false }), 'b', 'c')
+    expect(calls).toEqual([['a', 'b'], ['c'], ['b']])
+  })
+})
+
 describe('the key', () => {
   const keysOf = async (
     key: IdempotentOptions['key'],
@@ -230,8 +252,10 @@ describe('a store that is away', () => {
       claim: async () => 'claimed',
       settle: async () => Promise.reject(away),
     }
-    expect(await deliver(idempotent(listener, { store, logger }), 'a')).toBe('success')
-    expect(warnings).toEqual(['idempotence: cannot mark as done a: connection refused'])
+    expect(await deliver(idempotent(listener, { store, logger, legacyKeys: false }), 'a')).toBe(
+      'success',
+    )
+    expect(warnings).toEqual(['idempotence: cannot mark as done T a: connection refused'])
   })
 
   test('at the commit of a transaction: the messages come again', async () => {
@@ -249,6 +273,8 @@ test.each<[string, object]>([
   ['store', { store: {} }],
   ['store', { store: null }],
   ['key', { key: 'body' }],
+  ['key', { key: 'toString' }],
+  ['legacyKeys', { legacyKeys: 'no' }],
   ['claimMs', { claimMs: 1 }],
   ['consumeTimeoutMs', { consumeTimeoutMs: 0 }],
 ])('refuses a wrong option %s', (name, options) => {

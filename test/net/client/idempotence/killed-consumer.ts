@@ -16,7 +16,7 @@ export type KillStep = 'before' | 'in' | 'after'
 
 /** Options of {@link consumeWithKill}. */
 export interface KillOptions {
-  readonly store: 'memory' | 'redis' | 'postgres'
+  readonly store: 'memory' | 'redis' | 'postgres' | 'mysql'
   readonly step: KillStep
   readonly env: Readonly<Record<string, string>>
 }

@@ -61,6 +61,16 @@ describe.skipIf(POSTGRES_MISSING !== '')(`with PostgreSQL${POSTGRES_MISSING}`, (
     expect(await total()).toBe(5)
   })
 
+  test('a table without the unique key is rejected before any work', async () => {
+    await pool.query('CREATE TABLE loose (consumer_group text, message_key text)')
+    const store = postgresStore(pool, { group: 'g', table: 'loose' })
+    await expect(deliver(idempotent(add, { store }), '1')).rejects.toMatchObject({
+      code: 'CLIENT_OPTION_INVALID',
+      message: expect.stringContaining('no PRIMARY KEY or UNIQUE (consumer_group, message_key)'),
+    })
+    expect(await total()).toBe(0)
+  })
+
   test('the work of a listener that puts messages off is undone, and done later', async () => {
     const putOff = wrap(async (messages, context, transaction) => {
       await add(messages, context, transaction)

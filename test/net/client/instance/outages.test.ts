@@ -68,7 +68,7 @@ test('a send waits for its broker with growing pauses, and logs that once', asyn
   expect(pausesMs[1]).toBeGreaterThan(95)
   expect(pausesMs[2]).toBeGreaterThan(195)
   expect(logger.warnings).toHaveLength(1)
-  expect(logger.warnings[0]).toContain(`broker ${broker.address} is away`)
+  expect(logger.warnings[0]).toContain(`broker ${broker.address} is unreachable`)
   expect(logger.infos.join()).toMatch(/is back after [\d.]+ s and \d+ failed calls/)
 })
 
@@ -251,6 +251,6 @@ test('a consumer of many queues logs an outage once, and continues after it', as
     await expect.poll(() => bodies.at(-1)).toBe(round)
   }
   expect(consumer.status).toBe('open')
-  expect(logger.warnings.filter((line) => !line.includes('is away'))).toEqual([])
+  expect(logger.warnings.filter((line) => !line.includes('is unreachable'))).toEqual([])
   expect(logger.warnings).toHaveLength(1)
 })

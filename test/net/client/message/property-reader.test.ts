@@ -25,6 +25,7 @@ const TEXTS = [
   'a\u0001x\u0002b\u0001',
   'a\u0001x\u0002b',
   '\u0002\u0002',
+  'traceparent\u000100-4bf92f3577b34da6\u0002城市\u0001delivery to 杭州市 by noon\u0002v\u00011',
   '',
 ]
 
@@ -51,7 +52,7 @@ test('agrees with the codec on bytes of any kind', () => {
   )
   const reader = new PropertyReader(buffer)
   for (let start = 0; start < buffer.length; ) {
-    const end = Math.min(buffer.length, start + random.below(12))
+    const end = Math.min(buffer.length, start + random.below(24))
     expect([...reader.read(start, end)]).toEqual([...decodeProperties(buffer, start, end)])
     start = end + 1
   }

@@ -3,6 +3,7 @@
  * old master does, and the ordinary interval of route refreshes plays no part.
  * Method: fake brokers of one name, and a fake name server that shows them as a test says.
  */
+import { setTimeout as sleep } from 'node:timers/promises'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { deferred } from '../../../../engine/base/deferred.ts'
 import type { MessageQueue } from '../../../../net/client/message/message-queue.ts'
@@ -75,6 +76,36 @@ describe.each([
     expect((await sending).status).toBe('SEND_OK')
     expect(bodiesAt(second)).toEqual(['x'])
     await first.listen()
+  })
+})
+
+describe('a send to a given queue, when the only known route is gone,', () => {
+  const queueOf = (topic: string): MessageQueue => ({ topic, brokerName: 'broker-a', queueId: 0 })
+  const showOther = () => {
+    place.cluster.setTopic('U', [{ broker: first, count: 1, members: { 0: second } }])
+  }
+
+  test('finds the new master by its own topic', async () => {
+    const producer = await place.start()
+    await producer.send({ topic: 'T', body: 'before' }, { queue: queueOf('T') })
+    place.cluster.removeTopic('T')
+    await first.stop()
+    await untilAsked()
+    showOther()
+    await producer.send({ topic: 'U', body: 'x' }, { queue: queueOf('U') })
+    expect(bodiesAt(second)).toEqual(['x'])
+    await first.listen()
+  })
+
+  test('succeeds at once after that route was forgotten', async () => {
+    const producer = await place.start({ routeIntervalMs: 20, retryCountMax: 0 })
+    await producer.send({ topic: 'T', body: 'before' }, { queue: queueOf('T') })
+    place.cluster.removeTopic('T')
+    // Refreshes end when the route is forgotten.
+    for (let before = -1; before !== routesAsked(); await sleep(100)) before = routesAsked()
+    showOther()
+    await producer.send({ topic: 'U', body: 'x' }, { queue: queueOf('U') })
+    expect([...bodiesAt(first), ...bodiesAt(second)]).toEqual(['before', 'x'])
   })
 })
 

@@ -307,6 +307,15 @@ test('messages with one sharding key go to the queue that Java chooses', async (
   expect(properties.get('__SHARDINGKEY')).toBe(shardingVectors[0]![0])
 })
 
+test('an own property with the name of the sharding key is sent instead of it', async () => {
+  cluster.setTopic('T', [{ broker: brokerA, count: 1 }])
+  const producer = await place.start()
+  const properties = { __SHARDINGKEY: 'own' }
+  await producer.send({ topic: 'T', body: 'x', properties }, { shardingKey: 'option' })
+  const text = headerOf(sendsOf(brokerA)[0]!).properties!
+  expect(text.split('__SHARDINGKEY').slice(1)).toEqual(['\u0001own\u0002'])
+})
+
 /** Keys, and the queue that `SelectMessageQueueByHash` chooses among five. */
 const shardingVectors: readonly (readonly [string, number])[] = [
   ['order-1', 0],

@@ -36,7 +36,7 @@ final class AdminClients {
      * Response: `result`, or `failure` when the broker or the client refuses.
      */
     Object run(JSONObject request) throws Exception {
-        DefaultMQAdminExt admin = clients.computeIfAbsent(request.getString("nameServer"), AdminClients::open);
+        DefaultMQAdminExt admin = clients.computeIfAbsent(request.getString("nameServer"), address -> open(request));
         Map<String, Object> answer = new LinkedHashMap<>();
         try {
             answer.put("result", act(admin, request));
@@ -126,10 +126,11 @@ final class AdminClients {
             "from", connection.getConsumeFromWhere().name());
     }
 
-    private static DefaultMQAdminExt open(String nameServer) {
+    private static DefaultMQAdminExt open(JSONObject request) {
         try {
-            DefaultMQAdminExt admin = new DefaultMQAdminExt();
-            admin.setNamesrvAddr(nameServer);
+            DefaultMQAdminExt admin = new DefaultMQAdminExt(Clients.signer(request));
+            admin.setUseTLS(request.containsKey("caPath"));
+            admin.setNamesrvAddr(request.getString("nameServer"));
             admin.setInstanceName(UUID.randomUUID().toString());
             admin.start();
             return admin;

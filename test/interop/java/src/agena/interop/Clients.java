@@ -22,7 +22,7 @@ final class Clients {
     private Clients() {
     }
 
-    /** Request: `nameServer`, and optionally `instanceName`, `namespace`, `callbackThreads`, `trace`. */
+    /** Request: `nameServer`, and optionally `instanceName`, `namespace`, `callbackThreads`, `trace`, `caPath`. */
     static void configure(ClientConfig client, JSONObject request) {
         client.setNamesrvAddr(request.getString("nameServer"));
         client.setInstanceName(request.containsKey("instanceName")
@@ -34,6 +34,10 @@ final class Clients {
         }
         if (request.containsKey("callbackThreads")) {
             client.setClientCallbackExecutorThreads(request.getIntValue("callbackThreads"));
+        }
+        // The system properties of the JVM name the same issuer.
+        if (request.containsKey("caPath")) {
+            client.setUseTLS(true);
         }
         if (request.getBooleanValue("trace")) {
             client.setEnableTrace(true);

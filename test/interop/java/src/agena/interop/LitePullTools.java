@@ -136,7 +136,7 @@ final class LitePullTools {
     }
 
     private static DefaultLitePullConsumer open(JSONObject request, boolean subscribes) throws Exception {
-        DefaultLitePullConsumer consumer = new DefaultLitePullConsumer(request.getString("group"));
+        DefaultLitePullConsumer consumer = new DefaultLitePullConsumer(request.getString("group"), Clients.signer(request));
         Clients.configure(consumer, request);
         consumer.setConsumeFromWhere("last".equals(request.get("from"))
             ? ConsumeFromWhere.CONSUME_FROM_LAST_OFFSET : ConsumeFromWhere.CONSUME_FROM_FIRST_OFFSET);

@@ -17,7 +17,7 @@ final class PullTools {
      * Response: `status`, `nextOffset`, `count`.
      */
     static Object pull(JSONObject request) throws Exception {
-        DefaultMQPullConsumer consumer = new DefaultMQPullConsumer(request.getString("group"));
+        DefaultMQPullConsumer consumer = new DefaultMQPullConsumer(request.getString("group"), Clients.signer(request));
         Clients.configure(consumer, request);
         consumer.start();
         try {

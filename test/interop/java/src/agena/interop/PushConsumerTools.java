@@ -24,12 +24,12 @@ import org.apache.rocketmq.client.producer.DefaultMQProducer;
 import org.apache.rocketmq.common.UtilAll;
 import org.apache.rocketmq.common.consumer.ConsumeFromWhere;
 import org.apache.rocketmq.common.message.MessageExt;
-import org.apache.rocketmq.remoting.exception.RemotingSendRequestException;
+import org.apache.rocketmq.remoting.exception.RemotingException;
 import org.apache.rocketmq.remoting.protocol.heartbeat.MessageModel;
 
 /** Runs Apache RocketMQ's push consumers. */
 final class PushConsumerTools {
-    private static final int START_ATTEMPTS = 3;
+    private static final int START_ATTEMPTS = 10;
 
     private record Running(DefaultMQPushConsumer consumer, ConsumedMessages received, DefaultMQProducer replier,
         ScheduledExecutorService sweeper) { }
@@ -49,7 +49,8 @@ final class PushConsumerTools {
                 return startOnce(request);
             } catch (IllegalStateException failure) {
                 // The client closes a connection that it finds idle, also when a request has just left on it.
-                if (attempt == START_ATTEMPTS || !(failure.getCause() instanceof RemotingSendRequestException)) {
+                // It also gives up when the name server that it picks first is down.
+                if (attempt == START_ATTEMPTS || !(failure.getCause() instanceof RemotingException)) {
                     throw failure;
                 }
             }
@@ -79,10 +80,11 @@ final class PushConsumerTools {
         return Map.of("consumer", name, "clientId", consumer.buildMQClientId());
     }
 
-    /** Request: `consumer`, `count`, `timeoutMs`, `quietMs`. Response: all messages received so far. */
+    /** Request: `consumer`, `count`, `timeoutMs`, `quietMs`, and optionally `skip`. Response: the messages so far. */
     Object await(JSONObject request) throws Exception {
-        return running.get(request.getString("consumer")).received().await(
+        List<Object> all = running.get(request.getString("consumer")).received().await(
             request.getIntValue("count"), request.getLongValue("timeoutMs"), request.getLongValue("quietMs"));
+        return new ArrayList<>(all.subList(request.getIntValue("skip", 0), all.size()));
     }
 
     /**
@@ -176,7 +178,7 @@ final class PushConsumerTools {
         if (!request.getBooleanValue("replies")) {
             return null;
         }
-        DefaultMQProducer replier = new DefaultMQProducer(request.getString("group") + "-replier");
+        DefaultMQProducer replier = new DefaultMQProducer(request.getString("group") + "-replier", Clients.signer(request));
         Clients.configure(replier, request);
         replier.start();
         return replier;

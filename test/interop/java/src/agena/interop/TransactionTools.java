@@ -22,7 +22,7 @@ final class TransactionTools {
 
     /** Request: options of {@link Clients#configure}, `group`. */
     Object start(JSONObject request) throws Exception {
-        Running started = new Running(new TransactionMQProducer(request.getString("group")));
+        Running started = new Running(new TransactionMQProducer(request.getString("group"), Clients.signer(request)));
         Clients.configure(started.producer, request);
         started.producer.setTransactionListener(started);
         started.producer.start();

@@ -1,0 +1,28 @@
+/**
+ * Writes the figures of bench/results into docs/benchmarks.md and the README. With `--check` it
+ * only compares, and ends with exit code 1 when a page is out of date.
+ */
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { writeGenerated } from '../scripts/generated-files.ts'
+import { packageRoot } from '../scripts/package-root.ts'
+import { readCostBaseline } from './counts/cost-baseline.ts'
+import { formatCosts } from './counts/costs-table.ts'
+import { LIBRARY_RESULTS, libraryTable } from './library/rows.ts'
+import { manualBlocks, withBlocks } from './versus/report/manual-blocks.ts'
+import { readResults } from './versus/report/results-file.ts'
+
+const PAGES = ['docs/benchmarks.md', 'README.md']
+const COUNTED_ROWS = ['send-1', 'send-256', 'pull-256']
+
+const counted = Object.entries(readCostBaseline().rows).filter(([id]) => COUNTED_ROWS.includes(id))
+const blocks = {
+  ...manualBlocks(readResults(join(packageRoot, 'bench/results/versus.json'))),
+  library: libraryTable(JSON.parse(readFileSync(join(packageRoot, LIBRARY_RESULTS), 'utf8'))),
+  counts: formatCosts(Object.fromEntries(counted)),
+}
+const files = PAGES.map((name) => {
+  const path = join(packageRoot, name)
+  return { path, text: withBlocks(readFileSync(path, 'utf8'), blocks) }
+})
+await writeGenerated('../bench/manual-tables', files, process.argv.includes('--check'))

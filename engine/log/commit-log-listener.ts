@@ -1,0 +1,16 @@
+import type { StoreError } from '../base/errors.ts'
+import type { QueueTail } from './queue-tail.ts'
+
+/** Receives the results of writes. */
+export interface CommitLogListener {
+  /** Everything before `writtenOffset` is in the files, with new records of these queues. */
+  onWritten(writtenOffset: number, storeTimestampMs: number, queues: readonly QueueTail[]): void
+  /** Everything appended at or after `fromOffset` was taken back. */
+  onTakenBack(fromOffset: number, error: StoreError): void
+  /** Request for a segment that starts at `startOffset`. */
+  onSegmentWanted(startOffset: number): void
+  /**
+   * The first message of a tick is staged: call `CommitLog.commitStaged` at the end of the tick.
+   */
+  onFirstStaged(): void
+}

@@ -1,0 +1,61 @@
+/**
+ * Checks a record that was read from the disk against its checksum and its unit. Java checks
+ * neither in broker nor client.
+ */
+import { equalBytes } from '../base/equal-bytes.ts'
+import { I8_BYTES, I16_BYTES, I64_BYTES } from '../base/units.ts'
+import { readInt8, readInt16, readInt32, readInt64 } from '../format/big-endian.ts'
+import { createRecordView, RecordVerdict, readRecord } from '../format/record-decoder.ts'
+import {
+  BODY_AFTER_STORE_HOST,
+  BODY_LENGTH_AFTER_STORE_HOST,
+  BORN_HOST_AT,
+  hostBytes,
+  MAGIC_AT,
+  PHYSICAL_OFFSET_AT,
+  QUEUE_ID_AT,
+  QUEUE_OFFSET_AT,
+  RECORD_MAGIC_V2,
+  RECORD_SIZE_AT,
+  SYS_FLAG_AT,
+} from '../format/record-format.ts'
+import { BORN_HOST_V6_FLAG, STORE_HOST_V6_FLAG } from '../format/sys-flag.ts'
+import type { ReadableQueue } from '../queue/readable-queue.ts'
+import type { LogSlice } from './get-result.ts'
+
+const ALL = { checkCrc: true }
+const view = createRecordView()
+
+/** Why the record is corrupt in itself; undefined when its structure and checksum are right. */
+export function flawOf({ segment, start, lengthBytes }: LogSlice): string | undefined {
+  const verdict = readRecord(segment.region.bytes, start, start + lengthBytes, view, ALL)
+  return verdict === RecordVerdict.WHOLE ? undefined : verdict
+}
+
+/** Whether a record without a flaw is the one that its unit describes. */
+export function isRecordOf(
+  { segment, start, lengthBytes }: LogSlice,
+  { queueId, topicBytes }: ReadableQueue,
+  queueOffset: number,
+): boolean {
+  const log = segment.region.bytes
+  return (
+    readInt32(log, start + RECORD_SIZE_AT) === lengthBytes &&
+    readInt64(log, start + PHYSICAL_OFFSET_AT) === segment.startOffset + start &&
+    readInt64(log, start + QUEUE_OFFSET_AT) === queueOffset &&
+    readInt32(log, start + QUEUE_ID_AT) === queueId &&
+    hasTopic(log, start, topicBytes)
+  )
+}
+
+function hasTopic(log: Buffer, start: number, topic: Buffer): boolean {
+  const sysFlag = readInt32(log, start + SYS_FLAG_AT)
+  const bornHostEnd = start + BORN_HOST_AT + hostBytes((sysFlag & BORN_HOST_V6_FLAG) !== 0)
+  const storeHostEnd = bornHostEnd + I64_BYTES + hostBytes((sysFlag & STORE_HOST_V6_FLAG) !== 0)
+  const bodyBytes = readInt32(log, storeHostEnd + BODY_LENGTH_AFTER_STORE_HOST)
+  const bodyEnd = storeHostEnd + BODY_AFTER_STORE_HOST + bodyBytes
+  const isVersion2 = readInt32(log, start + MAGIC_AT) === RECORD_MAGIC_V2
+  const topicStart = bodyEnd + (isVersion2 ? I16_BYTES : I8_BYTES)
+  const topicBytes = isVersion2 ? readInt16(log, bodyEnd) : readInt8(log, bodyEnd)
+  return equalBytes(log, topicStart, topicStart + topicBytes, topic)
+}

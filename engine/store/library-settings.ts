@@ -1,0 +1,71 @@
+/**
+ * Keeps `agena/library.json`, which marks a store of the log library. It has the file sizes, so
+ * that any program can open the store without them, and the retention rule, so that a broker does
+ * not delete what the library would keep. Java does not know the file.
+ */
+import { join } from 'node:path'
+import { StoreError } from '../base/errors.ts'
+import { type FileSystem, readWholeFile } from '../file/file-system.ts'
+import { replaceSmallFile } from '../file/replace-small-file.ts'
+import { storeLayout } from '../file/store-layout.ts'
+import { parseStoreOptions, type StoreOptions } from './store-options.ts'
+
+const SIZES = ['consumeQueueFileBytes', 'indexSlotCount', 'indexEntryCount'] as const
+const RETENTION = [
+  'expire',
+  'fileReservedMs',
+  'deleteWhen',
+  'cleanFileForcibly',
+  'logBytesMax',
+  'whenFull',
+] as const
+
+export interface LibrarySettings {
+  readonly sizes: StoreOptions
+  readonly retention: StoreOptions
+}
+
+/**
+ * Undefined for a store that is not the library's.
+ * @throws {StoreError} `STORE_FILE_INVALID`: without the rule, a broker would delete data
+ */
+export function loadLibrarySettings(
+  files: FileSystem,
+  directory: string,
+): LibrarySettings | undefined {
+  const path = pathIn(directory)
+  const content = readWholeFile(files, path)
+  if (content === undefined) return undefined
+  try {
+    const settings = settingsOf(JSON.parse(content.toString()))
+    parseStoreOptions({ ...settings.sizes, ...settings.retention })
+    return settings
+  } catch (cause) {
+    throw new StoreError('STORE_FILE_INVALID', `cannot read ${path}`, { cause })
+  }
+}
+
+/** Saves the settings durably, unless the store is a broker's. */
+export function saveLibrarySettings(
+  files: FileSystem,
+  directory: string,
+  options: StoreOptions,
+): void {
+  const { config, work: workDirectory } = storeLayout(directory)
+  const path = pathIn(directory)
+  const known = readWholeFile(files, path)
+  if (known === undefined && files.exists(config)) return
+  const { sizes, retention } = settingsOf(options)
+  const content = Buffer.from(`${JSON.stringify({ ...sizes, ...retention })}\n`)
+  if (known?.equals(content) !== true) replaceSmallFile(files, { path, workDirectory }, content)
+}
+
+function settingsOf(options: StoreOptions): LibrarySettings {
+  const pick = (names: readonly (keyof StoreOptions)[]): StoreOptions =>
+    Object.fromEntries(names.map((name) => [name, options[name]]))
+  return { sizes: pick(SIZES), retention: pick(RETENTION) }
+}
+
+function pathIn(directory: string): string {
+  return join(storeLayout(directory).work, 'library.json')
+}

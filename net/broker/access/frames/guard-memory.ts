@@ -1,0 +1,37 @@
+/** The memory that `FrameGuard` shares with its WebAssembly code (assembly/). Offsets in bytes. */
+import { REQUEST_COUNT, SCANNED_BYTES_MAX } from '../../../protocol/scanner/scanned-request.ts'
+
+/**
+ * A subject is all that a permission depends on:
+ *
+ *     | request code | length | address | length | value | length | value | …
+ *
+ * The values are those of `AccessKey`, `b`, `topic` and `consumerGroup`. Numbers are int32.
+ */
+export const GUARD_SUBJECT = 0
+export const SUBJECT_BYTES_MAX = 1024
+/** Length of that subject if the last check did not know it, else 0. */
+export const GUARD_UNKNOWN_BYTES = 1152
+/** The peer's address. */
+export const GUARD_ADDRESS_BYTES = 1156
+export const GUARD_ADDRESS = 1168
+
+/** Words, states and hashes of SHA-1, with a lane for each request. */
+export const GUARD_WORDS = 1248
+export const GUARD_STATES = 2528
+export const GUARD_OUTER_STATES = 2608
+export const GUARD_BLOCK_COUNTS = 2688
+/** The hash of each request, and one of them in Base64. */
+export const GUARD_HASHES = 2704
+export const HASH_SLOT_BYTES = 64
+export const GUARD_BASE64 = GUARD_HASHES + REQUEST_COUNT * HASH_SLOT_BYTES
+/** The fields of one request in the order of their names. */
+export const GUARD_ORDER = 3072
+
+/** The signed text of each request. */
+export const GUARD_TEXTS = 3328
+export const TEXT_BYTES = SCANNED_BYTES_MAX + 320
+export const GUARD_BYTES = GUARD_TEXTS + REQUEST_COUNT * TEXT_BYTES
+
+/** The items of a permitted subject: the states of SHA-1 after the inner and the outer pad. */
+export const STATE_WORDS = 5

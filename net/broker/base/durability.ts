@@ -1,0 +1,242 @@
+/**
+ * The rule for every acknowledgement of a broker. A message is durable when it is flushed, with
+ * `SYNC_FLUSH`, and on enough replicas, with a `SYNC_MASTER` or a controller. A decision is durable
+ * when it is saved and on those replicas.
+ *
+ * Sends wait for {@link Durability.offset} in reused objects. All other writers use the promises.
+ */
+import type { StoreListener, ThreadedStore } from '../../../workers/threaded-store.ts'
+import { ResponseCode } from '../../protocol/response-code.ts'
+import { BrokerError } from './broker-error.ts'
+import { Conditions } from './conditions.ts'
+import type { Decisions } from './decisions.ts'
+import { storeFailure } from './store-failure.ts'
+
+/** What a master knows of its replicas. */
+export interface Replicas {
+  /** Whether messages wait for them. */
+  readonly areWaitedFor: boolean
+  /** Enough replicas have the log up to here. */
+  readonly confirmedOffset: number
+  /** No election takes the log up to here away. */
+  readonly irrevocableOffset: number
+  /** Enough replicas have the decisions up to this number. */
+  readonly confirmedDecision: number
+  /** Why messages cannot be confirmed at present; undefined while enough replicas keep up. */
+  readonly shortage: string | undefined
+  /** Why no messages are accepted at present; undefined while they are. */
+  readonly refusal: BrokerError | undefined
+  /** Whether another broker has been elected. */
+  readonly isDeposed: boolean
+  /** Calls `listener` when any of the above may have changed. */
+  onChange(listener: () => void): void
+}
+
+const NO_REPLICAS: Replicas = {
+  areWaitedFor: false,
+  confirmedOffset: Number.POSITIVE_INFINITY,
+  irrevocableOffset: Number.POSITIVE_INFINITY,
+  confirmedDecision: Number.POSITIVE_INFINITY,
+  shortage: undefined,
+  refusal: undefined,
+  isDeposed: false,
+  onChange: () => undefined,
+}
+
+export interface DurabilityParts {
+  readonly store: ThreadedStore
+  readonly config: { readonly slaveTimeoutMs: number }
+  readonly decisions: Decisions
+}
+
+/** The response for something that is stored, but not as durably as the settings demand. */
+export interface LateAnswer {
+  readonly code: number
+  readonly remark: string | undefined
+}
+
+export const DEPOSED = {
+  code: ResponseCode.SERVICE_NOT_AVAILABLE,
+  remark: 'another broker is the master now: refresh the route',
+} as const satisfies LateAnswer
+const CLOSING: LateAnswer = {
+  code: ResponseCode.SERVICE_NOT_AVAILABLE,
+  remark: 'the broker is shutting down',
+}
+const NOT_SAVED: LateAnswer = {
+  code: ResponseCode.SYSTEM_ERROR,
+  remark: 'done, but it could not be saved: the log of the broker says why',
+}
+const DURABLE = 'durable'
+
+/** @throws {BrokerError} with the code of a late answer */
+export function assertDurable(late: LateAnswer | undefined): void {
+  if (late !== undefined) throw new BrokerError(late.code, late.remark ?? 'the flush timed out')
+}
+
+/** Resolves once everything that is written now is flushed; with false when that is impossible. */
+export function whenAllFlushed({ progress, log }: ThreadedStore): Promise<boolean> {
+  return progress.whenFlushed(log.writtenOffset).then(
+    () => true,
+    // The store has logged why.
+    () => false,
+  )
+}
+
+export class Durability implements StoreListener {
+  /** Whether messages wait for more than the write. */
+  isWaitedFor = false
+  readonly #parts: DurabilityParts
+  readonly #conditions = new Conditions()
+  readonly #listeners: (() => void)[] = []
+  #replicas = NO_REPLICAS
+  #isFlushSync = false
+  #isClosed = false
+
+  constructor(parts: DurabilityParts) {
+    this.#parts = parts
+    this.onConfigured()
+    parts.store.listen(this)
+  }
+
+  /** This broker is the master of these replicas from now on. */
+  lead(replicas: Replicas): void {
+    this.#replicas = replicas
+    this.onConfigured()
+    replicas.onChange(() => this.#changed())
+  }
+
+  /** Everything before this physical offset is durable, as far as it is written. */
+  get offset(): number {
+    const { store } = this.#parts
+    const flushedOffset = this.#isFlushSync ? store.flushedOffset : Number.POSITIVE_INFINITY
+    return Math.min(flushedOffset, this.#replicas.confirmedOffset)
+  }
+
+  /** See {@link Replicas.irrevocableOffset}. Progress may be saved and shared only up to here. */
+  get irrevocableOffset(): number {
+    return this.#replicas.irrevocableOffset
+  }
+
+  /** Longest wait, in milliseconds. */
+  get timeoutMs(): number {
+    const { store, config } = this.#parts
+    return this.#replicas.areWaitedFor ? config.slaveTimeoutMs : store.config.syncFlushTimeoutMs
+  }
+
+  /** Why no message can become durable at present. */
+  get refusal(): BrokerError | undefined {
+    return this.#replicas.refusal
+  }
+
+  get isDeposed(): boolean {
+    return this.#replicas.isDeposed
+  }
+
+  /** The response while too few replicas keep up; undefined while enough do. */
+  get shortage(): LateAnswer | undefined {
+    const remark = this.#replicas.shortage
+    return remark === undefined ? undefined : { code: ResponseCode.SLAVE_NOT_AVAILABLE, remark }
+  }
+
+  /** @throws {BrokerError} the {@link refusal}, if there is one */
+  check(): void {
+    if (this.refusal !== undefined) throw this.refusal
+  }
+
+  /** Requests the flush of the log up to an offset, if messages wait for it. */
+  want(offset: number): void {
+    if (this.#isFlushSync) this.#parts.store.wantFlush(offset)
+  }
+
+  /** The response for a message that is not durable in time. */
+  lateAnswer(untilOffset: number): LateAnswer {
+    const isCopied = this.#replicas.confirmedOffset >= untilOffset
+    return isCopied ? { code: ResponseCode.FLUSH_DISK_TIMEOUT, remark: undefined } : this.#notCopied
+  }
+
+  /** Calls `listener` when {@link offset} or {@link isDeposed} may have changed. */
+  onChange(listener: () => void): void {
+    this.#listeners.push(listener)
+  }
+
+  /**
+   * Resolves when the log is durable up to an offset, which was appended before, or with the reason
+   * why it is not.
+   * @throws {StoreError} when the write failed
+   */
+  async whenDurable(offset: number): Promise<LateAnswer | undefined> {
+    const { log, progress } = this.#parts.store
+    await progress.whenWritten(offset)
+    this.want(offset)
+    const outcome = await this.#conditions.until(() => {
+      if (this.offset >= offset) return DURABLE
+      if (log.refusal === undefined) return this.#end ?? this.shortage
+      const { responseCode: code, message: remark } = storeFailure(log.refusal)
+      return { code, remark }
+    }, this.timeoutMs)
+    return outcome === DURABLE ? undefined : (outcome ?? this.lateAnswer(offset))
+  }
+
+  /** Resolves when all decisions so far are durable, or with the reason why they are not. */
+  async whenDecided(): Promise<LateAnswer | undefined> {
+    const { config, decisions } = this.#parts
+    const { latest } = decisions
+    const isCopied = () => (this.#replicas.confirmedDecision >= latest ? DURABLE : this.#end)
+    const [isSaved, outcome] = await Promise.all([
+      decisions.save(),
+      this.#conditions.until(isCopied, config.slaveTimeoutMs),
+    ])
+    if (outcome !== DURABLE) return outcome ?? this.#notCopied
+    return isSaved ? undefined : NOT_SAVED
+  }
+
+  /**
+   * Resolves with true when everything that is written now is flushed and irrevocable: then the
+   * progress that refers to it may be saved.
+   */
+  async whenSettled(): Promise<boolean> {
+    const { store, config } = this.#parts
+    const { writtenOffset } = store.log
+    const isFlushed = whenAllFlushed(store)
+    const check = () => (this.irrevocableOffset >= writtenOffset ? DURABLE : this.#end)
+    const outcome = await this.#conditions.until(check, config.slaveTimeoutMs)
+    return (await isFlushed) && outcome === DURABLE
+  }
+
+  onConfigured(): void {
+    this.#isFlushSync = this.#parts.store.config.flush === 'sync'
+    this.isWaitedFor = this.#isFlushSync || this.#replicas.areWaitedFor
+  }
+
+  onFlushed(): void {
+    this.#changed()
+  }
+
+  onReadOnly(): void {
+    this.#conditions.recheck()
+  }
+
+  /** Ends all waits for replicas. */
+  close(): void {
+    this.#isClosed = true
+    this.#conditions.recheck()
+  }
+
+  /** Why waiting for replicas is pointless; undefined while it is not. */
+  get #end(): LateAnswer | undefined {
+    if (this.isDeposed) return DEPOSED
+    return this.#isClosed ? CLOSING : undefined
+  }
+
+  get #notCopied(): LateAnswer {
+    const limit = `${this.#parts.config.slaveTimeoutMs} ms (slaveTimeout)`
+    const remark = `stored here, but not on enough slaves after ${limit}`
+    return { code: ResponseCode.FLUSH_SLAVE_TIMEOUT, remark }
+  }
+
+  #changed(): void {
+    for (const listener of this.#listeners) listener()
+    this.#conditions.recheck()
+  }
+}

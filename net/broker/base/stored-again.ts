@@ -1,0 +1,77 @@
+/**
+ * The broker stores a message again when it is due, committed, retried or dead-lettered, each time
+ * with another topic and more properties. An acknowledged message has to fit every time.
+ */
+import { PropertyName } from '../../../engine/format/message-const.ts'
+import { decodeProperties, encodeProperties } from '../../../engine/format/properties-codec.ts'
+import { type RecordSource, recordBytes } from '../../../engine/format/record-encoder.ts'
+import { BLANK_RECORD_BYTES, PROPERTIES_MAX_BYTES } from '../../../engine/format/record-format.ts'
+import { AppendOutcome } from '../../../engine/log/append-outcome.ts'
+import type { CommitLog } from '../../../engine/log/commit-log.ts'
+import type { QueueTail } from '../../../engine/log/queue-tail.ts'
+import { setProperties } from './message-source.ts'
+
+/**
+ * Bytes of a segment that a new record leaves unused. They cover the longest dead-letter topic
+ * (260), the timer's properties (125) and an IPv6 store host (12).
+ */
+export const GROWTH_BYTES = 512
+
+/** Properties that no consumer depends on, the least useful first. */
+export const DISPENSABLE_PROPERTIES: readonly string[] = [
+  PropertyName.WAIT_STORE_MSG_OK,
+  PropertyName.MSG_REGION,
+  PropertyName.TRACE_SWITCH,
+  PropertyName.CLUSTER,
+]
+
+/** Size of the largest record that the broker accepts from a client. */
+export function newRecordBytesMax(log: CommitLog): number {
+  return log.segments.segmentBytes - BLANK_RECORD_BYTES - GROWTH_BYTES
+}
+
+export function hasRoomToGrow(source: RecordSource, log: CommitLog): boolean {
+  return recordBytes(source) <= newRecordBytesMax(log)
+}
+
+export function hasTooLongProperties({ propertiesStart, propertiesEnd }: RecordSource): boolean {
+  return propertiesEnd - propertiesStart > PROPERTIES_MAX_BYTES
+}
+
+/** Whether a message fits into a record, and the record into a segment. */
+function fits(source: RecordSource, log: CommitLog): boolean {
+  const bytes = recordBytes(source) + BLANK_RECORD_BYTES
+  return bytes <= log.segments.segmentBytes && !hasTooLongProperties(source)
+}
+
+/** Removes the named properties in their order, until the message {@link fits}. */
+export function shrinkToFit(source: RecordSource, log: CommitLog, names: readonly string[]): void {
+  if (fits(source, log)) return
+  const { propertiesStart, propertiesEnd } = source
+  const properties = decodeProperties(source.properties, propertiesStart, propertiesEnd)
+  for (const name of names) {
+    properties.delete(name)
+    setProperties(source, encodeProperties(properties))
+    if (fits(source, log)) return
+  }
+}
+
+/** Appends a message that was accepted before, even if `maxMessageSize` was lowered since. */
+export function appendAgain(
+  store: { readonly log: CommitLog; append(source: RecordSource, tail: QueueTail): AppendOutcome },
+  source: RecordSource,
+  tail: QueueTail,
+): AppendOutcome {
+  const outcome = store.append(source, tail)
+  if (outcome !== AppendOutcome.MESSAGE_TOO_LARGE) return outcome
+  const { log } = store
+  const { appendedOffset, messageBytesMax } = log
+  log.messageBytesMax = source.bodyEnd - source.bodyStart
+  try {
+    // A larger limit may write what is staged. If that failed, the caller has to start again.
+    const isTakenBack = log.appendedOffset !== appendedOffset
+    return isTakenBack ? AppendOutcome.DISK_FULL : store.append(source, tail)
+  } finally {
+    log.messageBytesMax = messageBytesMax
+  }
+}

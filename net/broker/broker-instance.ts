@@ -1,0 +1,441 @@
+/**
+ * Opens the store, the tables, the capabilities, the servers and the registration, in this order,
+ * and closes them in the opposite one.
+ */
+import { describeError } from '../../engine/base/errors.ts'
+import { Lifecycle } from '../../engine/base/lifecycle.ts'
+import { type Logger, silentLogger } from '../../engine/base/logger.ts'
+import { sendRanges } from '../../engine/file/posix.ts'
+import { storeLayout } from '../../engine/file/store-layout.ts'
+import { hostOf } from '../../engine/format/host.ts'
+import { ThreadedStore, type ThreadedStoreOptions } from '../../workers/threaded-store.ts'
+import type { GroupView } from '../controller/replica-rules.ts'
+import { signerOf } from '../protocol/request-signature.ts'
+import type { TopicConfig } from '../protocol/topic-config.ts'
+import { formatAddress } from '../remoting/address.ts'
+import { RemotingClient } from '../remoting/remoting-client.ts'
+import { type PausedCounts, RemotingServer } from '../remoting/remoting-server.ts'
+import { HotOutcome, type RequestRoutes } from '../remoting/request-routes.ts'
+import type { ServerList } from '../remoting/server-list.ts'
+import { loadTls } from '../remoting/tls/load-tls.ts'
+import type { OpenTls } from '../remoting/tls/server-tls.ts'
+import { WebError } from '../web/errors.ts'
+import type { ThreadServerOptions } from '../web/thread-messages.ts'
+import { takeOverFromSlaves } from './acting/returning-master.ts'
+import { type Periodic, startPeriodic } from './base/periodic.ts'
+import { BrokerParts } from './broker-parts.ts'
+import type { MemberLog } from './failover/group-member.ts'
+import { BrokerWeb } from './metrics/broker-web.ts'
+import type { BrokerConfigFile } from './options/broker-config.ts'
+import type { BrokerConfig, BrokerOptions } from './options/broker-options.ts'
+import { BrokerSettings } from './options/broker-settings.ts'
+import { frameLimitOf, frameLimitWarning } from './options/frame-limit.ts'
+import { storeAddress } from './options/local-address.ts'
+import { nameServersOf } from './registration/name-servers.ts'
+import { Registration } from './registration/registration.ts'
+import { registrationCheck } from './registration/registration-check.ts'
+import type { Instance, InstanceLinks } from './role/role-machine.ts'
+import { adoptLibraryTopics, withRetention } from './topics/library-store.ts'
+import { savedBatchTopics } from './topics/saved-batch-topics.ts'
+import { warnOfMissingTable } from './topics/unknown-topics.ts'
+
+const SWEEP_MS = 1000
+
+/**
+ * Distance to a second port below the first, to which old clients send (Java: `vipChannelEnabled`,
+ * MixAll.brokerVIPChannel).
+ */
+const SECOND_PORT_DISTANCE = 2
+
+export interface InstanceExtras
+  extends InstanceLinks,
+    Pick<ThreadedStoreOptions, 'logger' | 'onScanProgress' | 'clock'> {
+  /** The file of the settings, into which changes by request are written. */
+  readonly configFile?: BrokerConfigFile | undefined
+}
+
+/** A broker from the opening of its store until its closing. `Broker` may open several in turn. */
+export class BrokerInstance extends Lifecycle implements Instance {
+  /** The present settings. Some may change while the broker runs. */
+  readonly config: BrokerConfig
+  readonly store: ThreadedStore
+  readonly #settings: BrokerSettings
+  readonly #logger: Logger
+  readonly #extras: InstanceExtras
+  readonly #tls: OpenTls
+  readonly #client: RemotingClient
+  readonly #nameServers: ServerList
+  readonly #web: BrokerWeb
+  readonly #periodics: Periodic[] = []
+  #server: RemotingServer | undefined
+  readonly #servers: RemotingServer[] = []
+  /** Size of the largest request. It only grows. */
+  #frameLimit = 0
+  #parts: BrokerParts | undefined
+  #registration: Registration | undefined
+
+  /**
+   * Opens the store and listens. Resolves after the first attempt to register with the name
+   * servers.
+   * @throws {StoreError} as {@link ThreadedStore.open}
+   * @throws {RemotingError} `REMOTING_LISTEN_FAILED`, `REMOTING_TLS_INVALID`
+   */
+  static async start(config: BrokerConfig, extras: InstanceExtras): Promise<BrokerInstance> {
+    const logger = extras.logger ?? silentLogger
+    logger.configure?.(config)
+    await assertListenable(config)
+    const retained = withRetention(config, logger)
+    const tls = await loadTls(config.tls, logger)
+    const { onScanProgress, clock, member } = extras
+    const isBuildingLimited = member !== undefined
+    const storeOptions = {
+      ...retained,
+      logger,
+      onScanProgress,
+      isBuildingLimited,
+      clock,
+    }
+    const batchTopics = savedBatchTopics(storeLayout(config.storeDirectory).config)
+    const opened = ThreadedStore.open(config.storeDirectory, storeOptions, batchTopics)
+    const store = await opened.catch(async (error: unknown) => {
+      await tls.close()
+      throw error
+    })
+    const broker = new BrokerInstance(
+      new BrokerSettings(config, extras.configFile),
+      { store, tls },
+      extras,
+    )
+    // Until the capabilities exist, nobody knows which messages are still needed.
+    store.listen({ needsSegment: () => broker.#parts === undefined })
+    try {
+      await broker.#open()
+    } catch (error) {
+      await broker.close()
+      throw error
+    }
+    return broker
+  }
+
+  private constructor(
+    settings: BrokerSettings,
+    { store, tls }: { readonly store: ThreadedStore; readonly tls: OpenTls },
+    extras: InstanceExtras,
+  ) {
+    super()
+    const { logger = silentLogger } = extras
+    const sign = signerOf(settings.live.innerClientCredentials)
+    this.#extras = extras
+    this.#settings = settings
+    this.config = settings.live
+    this.store = this.attach(store)
+    this.#tls = this.attach(tls)
+    this.#logger = logger
+    this.#client = this.attach(new RemotingClient({ logger, sign, tls: tls.client }))
+    this.#nameServers = nameServersOf(this.config, logger)
+    this.#web = this.attach(new BrokerWeb(logger))
+    // Requests may change settings as soon as the broker listens, which is before it is open.
+    settings.onChange(() => this.#registration?.changed())
+    settings.onChange(() => logger.configure?.(this.config))
+    settings.onStoreChange((changes) => {
+      store.configure(changes)
+      this.#raiseFrameLimit()
+    })
+    this.#raiseFrameLimit()
+  }
+
+  /** The port for clients. */
+  get port(): number {
+    return this.#server?.port ?? 0
+  }
+
+  /** `host:port` that it listens on. */
+  get listenAddress(): string {
+    return this.#server?.address ?? ''
+  }
+
+  /** `host:port` under which it is registered with the name servers. */
+  get address(): string {
+    return formatAddress(this.config.brokerIP1, this.port)
+  }
+
+  /**
+   * Calls `listener` with every topic that is created by its first message, and which only this
+   * broker then has.
+   */
+  onTopicMade(listener: (config: TopicConfig) => void): void {
+    this.#parts?.topics.onMade(listener)
+  }
+
+  /** Creates a topic that another broker has, unless there is one of its name. */
+  addTopic(config: TopicConfig): void {
+    const topics = this.#parts?.topics
+    if (topics === undefined || topics.find(config.topicName) !== undefined) return
+    const { topicName, writeQueueNums } = config
+    this.#logger.info(
+      `topic ${topicName} with ${writeQueueNums} queues is created as on another broker`,
+    )
+    topics.put(config)
+  }
+
+  /**
+   * Serves HTTP from a thread until the broker closes, with the metrics among its routes.
+   * @returns the port
+   * @throws {WebError} `WEB_LISTEN_FAILED`, `WEB_THREAD_FAILED`
+   */
+  async serveWeb(options: ThreadServerOptions): Promise<number> {
+    if (this.#parts === undefined) throw new WebError('WEB_CLOSED', 'the broker is not open')
+    return this.#web.serve(options, await this.#parts.metrics.routeSet())
+  }
+
+  /**
+   * Changes settings until the broker closes: all of them, or none if one of them is invalid.
+   * @throws {BrokerOptionError} `BROKER_OPTION_INVALID`, also for one that only a start reads
+   */
+  configure(options: BrokerOptions): Promise<void> {
+    return this.#settings.configure(options)
+  }
+
+  /** Whether this broker is a master. */
+  get isLeading(): boolean {
+    return this.#parts?.master !== undefined
+  }
+
+  /** Ids of the connected slaves that tell theirs. */
+  get slaveIds(): readonly number[] {
+    return this.#parts?.master?.slaveIds ?? []
+  }
+
+  get successors(): readonly number[] {
+    return this.#parts?.master?.successors ?? []
+  }
+
+  /** Makes this slave the master. Clients stay connected. */
+  async lead(): Promise<void> {
+    const parts = this.#parts
+    if (parts?.slave === undefined || this.status !== 'open') return
+    this.#settings.lead()
+    await parts.lead()
+    await this.#listenForSlaves(parts)
+    this.#registration?.changed()
+    void this.#registration?.settled().then(() => parts.announceMaster())
+  }
+
+  /** A controller has told of another master, epoch or set. */
+  groupChanged(before: GroupView, after: GroupView): void {
+    this.#parts?.groupChanged(before, after)
+    if (before.epoch !== after.epoch) this.#registration?.changed()
+  }
+
+  /** What controllers are told about the log. */
+  get memberLog(): MemberLog {
+    const { store } = this
+    const { member } = this.#extras
+    const parts = () => this.#parts
+    return {
+      get endOffset() {
+        return store.log.writtenOffset
+      },
+      get confirmedOffset() {
+        return parts()?.master?.slaves.confirmedOffset ?? member?.confirmed.offset ?? 0
+      },
+      get isMasterHeard() {
+        return parts()?.slave?.slave.isMasterHeard === true
+      },
+      get backlogBytes() {
+        return parts()?.backlogBytes ?? 0
+      },
+    }
+  }
+
+  /**
+   * Ends the web servers first, since a console is a client of this broker. The children are closed
+   * after this: registration, servers, capabilities, client, store.
+   */
+  protected override async drain(): Promise<void> {
+    await this.#web.close()
+    await Promise.all(this.#periodics.map((periodic) => periodic.stop()))
+  }
+
+  async #open(): Promise<void> {
+    const { config } = this
+    const fixedPort = config.listenPort
+    const storeIp = await storeAddress(config, this.#logger)
+    if (config.brokerRole !== 'SLAVE') {
+      await takeOverFromSlaves({
+        config,
+        client: this.#client,
+        nameServers: this.#nameServers,
+        store: this.store,
+        logger: this.#logger,
+      })
+    }
+    const server = await this.#listen(fixedPort)
+    this.#server = server
+    this.#settings.listensOn(server.port)
+    // The server handles no request before the next event-loop tick, and by then the capabilities
+    // exist.
+    const parts = await this.#openParts(storeIp).catch(async (error: unknown) => {
+      await server.close()
+      throw error
+    })
+    this.attach(parts)
+    this.attach(server)
+    const isOfLibrary =
+      this.isLeading && (await adoptLibraryTopics(this.store, parts.topics, this.#logger))
+    if (!isOfLibrary) await warnOfMissingTable(this.store, parts.topics, this.#logger)
+    // Offsets went back to the end of their queue after a crash. A second crash must not find them
+    // beyond it again, and take them to a later end.
+    await parts.save()
+    if (fixedPort > SECOND_PORT_DISTANCE) await this.#listenBelow(fixedPort)
+    if (fixedPort > 0) await this.#listenForSlaves(parts)
+    const registration = await Registration.start({
+      config,
+      client: this.#client,
+      nameServers: this.#nameServers,
+      brokerAddress: () => this.address,
+      topics: parts.topics,
+      logger: this.#logger,
+      onMaster: (addresses) => parts.noteMaster(addresses),
+    })
+    this.#registration = this.attach(registration)
+    this.#startPeriodics(parts)
+    this.markOpen()
+    if (config.metricsExporterType === 'PROM') void this.#serveMetrics()
+  }
+
+  /** The broker goes on without metrics when their port is taken. */
+  async #serveMetrics(): Promise<void> {
+    const { metricsPromExporterHost: host, metricsPromExporterPort } = this.config
+    try {
+      const port = await this.serveWeb({ host, port: metricsPromExporterPort, routeSets: [] })
+      this.#logger.info(`metrics are at http://${formatAddress(host, port)}/metrics`)
+    } catch (error) {
+      if (this.status === 'open') this.#logger.error(`no metrics: ${describeError(error)}`)
+    }
+  }
+
+  /** Async, so that an unreadable table rejects instead of throwing. */
+  async #openParts(storeIp: string): Promise<BrokerParts> {
+    this.#parts = new BrokerParts({
+      settings: this.#settings,
+      store: this.store,
+      client: this.#client,
+      nameServers: this.#nameServers,
+      tls: this.#tls,
+      logger: this.#logger,
+      storeHost: hostOf(storeIp, this.port),
+      address: this.address,
+      pausedCounts: () => this.#pausedCounts(),
+      registered: async () => this.#registration?.settled(),
+      registrationCheck: () => registrationCheck(this.#registration?.failures ?? []),
+      onDiverged: this.#extras.onDiverged,
+      member: this.#extras.member,
+    })
+    return this.#parts
+  }
+
+  #pausedCounts(): PausedCounts {
+    const sum = { answers: 0, sends: 0, requests: 0 }
+    for (const { pausedCounts } of this.#servers) {
+      sum.answers += pausedCounts.answers
+      sum.sends += pausedCounts.sends
+      sum.requests += pausedCounts.requests
+    }
+    return sum
+  }
+
+  #raiseFrameLimit(): void {
+    const limit = frameLimitOf(this.config.frameBytesMax, this.store.log.messageBytesMax)
+    if (limit <= this.#frameLimit) return
+    this.#frameLimit = limit
+    for (const server of this.#servers) server.acceptFrames(limit)
+    const warning = frameLimitWarning(limit)
+    if (warning !== undefined) this.#logger.warn(warning)
+  }
+
+  async #listen(port: number): Promise<RemotingServer> {
+    const { listenHost, idleMs } = this.config
+    const { memory } = this.store.log
+    const options = {
+      host: listenHost,
+      port,
+      idleMs,
+      frameBytesMax: this.#frameLimit,
+      allotBuffer: memory?.allot.bind(memory),
+      sendRanges,
+      tls: this.#tls.server,
+      logger: this.#logger,
+    }
+    const server = await RemotingServer.listen(options, this.#routes())
+    this.#servers.push(server)
+    return server
+  }
+
+  /**
+   * Listens on the second port, which few clients need. The broker starts without it if the port is
+   * taken.
+   */
+  async #listenBelow(port: number): Promise<void> {
+    try {
+      this.attach(await this.#listen(port - SECOND_PORT_DISTANCE))
+    } catch (error) {
+      const consequence = 'clients with vipChannelEnabled do not reach this broker'
+      this.#logger.warn(`${describeError(error)}: ${consequence}`)
+    }
+  }
+
+  /**
+   * If the port is taken, the broker starts without slaves, unless each message has to wait for
+   * them.
+   */
+  async #listenForSlaves({ master }: BrokerParts): Promise<void> {
+    if (!this.config.haListenEnable) return
+    const slaves = master?.slaves
+    try {
+      await slaves?.listen(this.config.listenHost, this.config.haListenPort)
+    } catch (error) {
+      if (slaves?.areWaitedFor === true) throw error
+      this.#logger.warn(`${describeError(error)}: slaves cannot replicate from this broker`)
+    }
+  }
+
+  /** Looks for the capabilities at each request, because they are made after the port is known. */
+  #routes(): RequestRoutes {
+    return {
+      route: (code) => this.#parts?.routes.get(code),
+      hot: (frame, connection) => this.#parts?.hot(frame, connection) ?? HotOutcome.DECLINED,
+      burst: (buffer, start, end, connection) =>
+        this.#parts?.burst(buffer, start, end, connection) ?? start,
+      nameOf: (connection) => this.#parts?.nameOf(connection),
+      onClose: (connection) => this.#parts?.connectionClosed(connection),
+    }
+  }
+
+  #startPeriodics(parts: BrokerParts): void {
+    const { flushConsumerOffsetIntervalMs } = this.config
+    this.#periodics.push(
+      startPeriodic(
+        'saving tables',
+        flushConsumerOffsetIntervalMs,
+        () => parts.save(),
+        this.#logger,
+      ),
+      startPeriodic('sweeping', SWEEP_MS, () => parts.everySecond(), this.#logger),
+    )
+  }
+}
+
+/**
+ * Fails when a port is taken, before a large store is created. A broker that can be elected needs
+ * the one for slaves later.
+ * @throws {RemotingError} `REMOTING_LISTEN_FAILED`
+ */
+async function assertListenable(config: BrokerConfig): Promise<void> {
+  const { listenHost: host, listenPort, haListenPort, enableControllerMode } = config
+  if (listenPort === 0) return
+  for (const port of enableControllerMode ? [listenPort, haListenPort] : [listenPort]) {
+    const probe = await RemotingServer.listen({ host, port }, { route: () => undefined })
+    await probe.close()
+  }
+}

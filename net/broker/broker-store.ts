@@ -1,0 +1,48 @@
+import type { ThreadedStore } from '../../workers/threaded-store.ts'
+
+/** The store of a broker as programs see it. Members that the engine gains stay internal. */
+export interface BrokerStore
+  extends Pick<
+    ThreadedStore,
+    | 'append'
+    | 'building'
+    | 'close'
+    | 'closed'
+    | 'config'
+    | 'configure'
+    | 'deleteExpired'
+    | 'deleteTopic'
+    | 'destroy'
+    | 'flushedOffset'
+    | 'follow'
+    | 'get'
+    | 'isBuilding'
+    | 'isFlushing'
+    | 'keepBatches'
+    | 'keepsBatches'
+    | 'lastRecordOffset'
+    | 'layout'
+    | 'listen'
+    | 'log'
+    | 'maxQueueOffset'
+    | 'minQueueOffset'
+    | 'progress'
+    | 'queries'
+    | 'queue'
+    | 'read'
+    | 'readableQueue'
+    | 'reader'
+    | 'readRecord'
+    | 'reputOffset'
+    | 'restartQueue'
+    | 'status'
+    | 'tail'
+    | 'trimQueues'
+    | 'unref'
+    | 'wantFlush'
+    | 'wantReput'
+    | 'warm'
+    | typeof Symbol.asyncDispose
+  > {
+  readonly retention: Omit<ThreadedStore['retention'], 'deleteBefore' | 'failTrims'>
+}

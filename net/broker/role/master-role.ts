@@ -1,0 +1,132 @@
+import { describeError } from '../../../engine/base/errors.ts'
+import { compareBacklogs } from '../../controller/group-rules.ts'
+import { type GroupView, isMaster, mustReconnect } from '../../controller/replica-rules.ts'
+import type { RequestHandler } from '../../remoting/request-routes.ts'
+import { assertDurable, DEPOSED, type Durability } from '../base/durability.ts'
+import type { Route } from '../base/routes.ts'
+import { GroupCopies } from '../failover/group-copies.ts'
+import type { GroupMember } from '../failover/group-member.ts'
+import { InSyncSet } from '../failover/in-sync-set.ts'
+import { MasterAdvice } from '../pull/reader-advice.ts'
+import { masterStatusRoute } from '../replication/ha-status.ts'
+import { Slaves, type SlavesParts } from '../replication/slaves.ts'
+import type { SubscriptionGroups } from '../subscriptions/subscription-groups.ts'
+import type { TopicConfigs } from '../topics/topic-configs.ts'
+import { decideHere, type Role } from './role.ts'
+
+/** A master hands over after it could not write in this many checks, a second apart. */
+const BLOCKED_CHECKS_MAX = 2
+
+export interface MasterRoleParts extends SlavesParts {
+  readonly topics: Pick<TopicConfigs, 'enterEpoch'>
+  readonly groups: SubscriptionGroups
+  readonly durability: Durability
+  /** The group, if a controller elects its master. */
+  readonly member?: GroupMember | undefined
+}
+
+/** A master and its slaves, in the epochs in which it leads if there is a controller. */
+export class MasterRole implements Role {
+  readonly slaves: Slaves
+  readonly advice: MasterAdvice
+  readonly routes: readonly Route[]
+  readonly #parts: MasterRoleParts
+  readonly #inSyncSet: InSyncSet | undefined
+  #blockedChecks = 0
+  #handingOver: Promise<void> | undefined
+
+  constructor(parts: MasterRoleParts) {
+    const { config, member, store, durability } = parts
+    this.#parts = parts
+    this.advice = new MasterAdvice(parts)
+    const log = {
+      get writtenOffset() {
+        return store.log.writtenOffset
+      },
+      confirmedOffset: () => slaves.confirmedOffset,
+    }
+    const copies = member && new GroupCopies(member, config.minInSyncReplicas, log)
+    const slaves: Slaves = new Slaves({ ...parts, copies })
+    this.slaves = slaves
+    this.routes = [masterStatusRoute(slaves)]
+    if (member !== undefined) {
+      // Consumers get a message when every broker that may lead next has it.
+      slaves.onConfirmed((offset) => {
+        store.building.limit(offset)
+        member.confirmed.raise(offset)
+      })
+      this.#inSyncSet = new InSyncSet({ ...parts, member, slaves })
+      this.#enterEpoch(member)
+    }
+    durability.lead(slaves)
+  }
+
+  get isReplicated(): boolean {
+    return this.#parts.member !== undefined || this.slaves.feeds.size > 0
+  }
+
+  /** Ids of the connected slaves that tell theirs. */
+  get slaveIds(): readonly number[] {
+    return [...this.slaves.feeds].flatMap(({ slaveId }) => slaveId ?? [])
+  }
+
+  /**
+   * The slaves that could lead, the best first. One that cannot write would only hand over again.
+   */
+  get successors(): readonly number[] {
+    const { tableReplicas } = this.slaves
+    return [...new Set(this.slaveIds)]
+      .filter((id) => tableReplicas.get(id)?.canWrite !== false)
+      .sort((a, b) => compareBacklogs(tableReplicas.get(a), tableReplicas.get(b)) || a - b)
+  }
+
+  decide(handler: RequestHandler): RequestHandler {
+    const { durability } = this.#parts
+    const decide = decideHere(handler, durability)
+    return (request, connection) => {
+      if (durability.isDeposed) assertDurable(DEPOSED)
+      return decide(request, connection)
+    }
+  }
+
+  groupChanged(before: GroupView, after: GroupView): void {
+    const { member } = this.#parts
+    if (member !== undefined && mustReconnect(before, after)) {
+      this.slaves.restart()
+      this.#inSyncSet?.beginEpoch()
+      this.#enterEpoch(member)
+    }
+    this.slaves.confirm()
+  }
+
+  /** Hands over when the disk is full or has failed. */
+  everySecond(): void {
+    const { store, member, logger } = this.#parts
+    const { obstacle } = store.log
+    this.#blockedChecks = obstacle === undefined ? 0 : this.#blockedChecks + 1
+    if (member === undefined || this.#blockedChecks < BLOCKED_CHECKS_MAX) return
+    const successors = this.successors.filter((id) => member.view.set.includes(id))
+    if (successors.length === 0 || this.#handingOver !== undefined) return
+    logger.warn(`this master cannot write, and hands over: ${describeError(obstacle)}`)
+    this.#handingOver = member.handOver(successors).finally(() => {
+      this.#handingOver = undefined
+    })
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([this.#inSyncSet?.close(), this.#handingOver])
+  }
+
+  #enterEpoch(member: GroupMember): void {
+    const { store, topics } = this.#parts
+    const { epoch } = member.view
+    // The next election may have come during the promotion.
+    if (!isMaster(member.view)) return
+    const isFirst = member.epochs.epochs.length === 0
+    // What was written before there was a controller belongs to the first epoch.
+    const start = isFirst ? store.log.segments.startOffset : store.log.appendedOffset
+    member.epochs.begin({ epoch, start })
+    topics.enterEpoch(epoch)
+    this.slaves.confirm()
+  }
+}

@@ -1,0 +1,220 @@
+/**
+ * The roles of a broker, and the changes between them:
+ *
+ *                    ┌─────────── its log differs from the master's ──┐
+ *                    ▼                                                │
+ *    start ──▶ opening ──▶ slave ─────────────────────────────────────┘
+ *                │   ▲       │ elected
+ *                │   │       ▼
+ *                └───┼───▶ master
+ *                    └───────┘ another broker is elected
+ *
+ * A promotion happens while the broker runs. Both other changes close it and open it again: the log
+ * can be cut only while the store is closed, and nothing of a lost epoch stays in memory.
+ */
+import { assert } from '../../../engine/base/assert.ts'
+import { describeError } from '../../../engine/base/errors.ts'
+import type { Logger } from '../../../engine/base/logger.ts'
+import { toError } from '../../../engine/base/realms.ts'
+import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
+import { checkDataForms } from '../../../engine/store/data-forms.ts'
+import { assertReadable } from '../../../engine/store/found-store.ts'
+import type { ClosedStore } from '../../../engine/store/replaced-log.ts'
+import { type GroupView, isMaster } from '../../controller/replica-rules.ts'
+import { GroupMember, type MemberLog } from '../failover/group-member.ts'
+import type { BrokerConfig, BrokerOptions } from '../options/broker-options.ts'
+import { settingsDifference, withOptions } from '../options/settings-difference.ts'
+import { changeLog, finishLogChange } from '../replication/log-change.ts'
+import type { Divergence } from '../replication/log-comparison.ts'
+import { warnOfOtherName, withMasterIdentity } from '../replication/master-identity.ts'
+
+/** A broker from the opening of its store until its closing. */
+export interface Instance {
+  readonly config: BrokerConfig
+  readonly status: string
+  readonly isLeading: boolean
+  /** Ids of the slaves to which a master may hand over. */
+  readonly successors: readonly number[]
+  readonly memberLog: MemberLog
+  lead(): Promise<void>
+  groupChanged(before: GroupView, after: GroupView): void
+  configure(options: BrokerOptions): Promise<void>
+  close(): Promise<void>
+}
+
+export interface InstanceLinks {
+  readonly member: GroupMember | undefined
+  readonly onDiverged: (divergence: Divergence) => void
+}
+
+export interface RoleMachineParts<T extends Instance> {
+  readonly open: (config: BrokerConfig, links: InstanceLinks) => Promise<T>
+  /** A change has failed, and there may be no open instance. */
+  readonly onFailure: (error: Error) => void
+  readonly logger: Logger
+}
+
+export class RoleMachine<T extends Instance> {
+  readonly #parts: RoleMachineParts<T>
+  /** With the names and the segment length of the master. */
+  #config: BrokerConfig
+  /** The group, if a controller elects its master. */
+  #member: GroupMember | undefined
+  #instance: T | undefined
+  /** Changes of the log and of the role, one after the other. */
+  #change: Promise<void> = Promise.resolve()
+  #isClosing = false
+
+  constructor(config: BrokerConfig, parts: RoleMachineParts<T>) {
+    this.#config = config
+    this.#parts = parts
+  }
+
+  /** The instance that was opened last. It is closed while the log is changed. */
+  get instance(): T {
+    assert(this.#instance !== undefined, 'the broker has started')
+    return this.#instance
+  }
+
+  /**
+   * Opens the broker, and resolves when it has its role.
+   * @throws {ReplicationError} `REPLICATION_MASTER_UNKNOWN`, `REPLICATION_REFUSED`,
+   *   `REPLICATION_CONTROLLER_UNREACHABLE`; as `open`
+   */
+  async start(): Promise<void> {
+    const { enableControllerMode, slaveOf, storeDirectory } = this.#config
+    // Some files of the store are read before it opens.
+    assertReadable(nodeFileSystem(), storeDirectory)
+    // These two also write some, and a controller may elect a member that has joined.
+    if (enableControllerMode || slaveOf !== '') checkDataForms(nodeFileSystem(), storeDirectory)
+    if (enableControllerMode) await this.#join()
+    await this.#open()
+    if (this.#config.brokerRole !== 'SLAVE') await warnOfOtherName(this.#config, this.#parts.logger)
+    await this.#member?.start()
+    await this.#change
+  }
+
+  /** Changes settings. While the log is changed, they are applied afterwards. */
+  async configure(options: BrokerOptions): Promise<void> {
+    while (this.instance.status !== 'open' && !this.#isClosing) await this.#settle()
+    await this.instance.configure(options)
+  }
+
+  /** Promotes a slave that no controller elects. */
+  async lead(): Promise<void> {
+    if (this.#member !== undefined) return
+    this.#inTurn(() => this.instance.lead())
+    await this.#change
+  }
+
+  /** Hands the group over, if there is one, and closes the broker. */
+  async close(): Promise<void> {
+    this.#isClosing = true
+    await this.#member?.handOver(this.#instance?.successors ?? [])
+    await this.#settle()
+    await this.#instance?.close()
+    await this.#member?.close()
+  }
+
+  /** Closes the broker without a handover. */
+  async destroy(reason: Error): Promise<void> {
+    this.#isClosing = true
+    await this.#settle()
+    await this.#instance?.close()
+    await this.#member?.destroy(reason)
+  }
+
+  /** Waits for all changes: a broker that is just opening may find another difference. */
+  async #settle(): Promise<void> {
+    for (let change: unknown; change !== this.#change; ) {
+      change = this.#change
+      await this.#change
+    }
+  }
+
+  async #join(): Promise<void> {
+    const member = await GroupMember.join(this.#config, this.#parts.logger)
+    this.#member = member
+    this.#config = Object.freeze({ ...this.#config, brokerId: member.id })
+    member.onChange = (before, after) => {
+      if (this.#instance?.status === 'open') this.#instance.groupChanged(before, after)
+      if (before.epoch !== after.epoch) this.#inTurn(() => this.#takeRole(member))
+    }
+  }
+
+  /** Leads or follows, as the controller has decided. */
+  async #takeRole(member: GroupMember): Promise<void> {
+    const { instance } = this
+    if (isMaster(member.view) && !instance.isLeading) {
+      await member.epochs.prepare({ epoch: member.view.epoch, start: instance.memberLog.endOffset })
+    }
+    const isElected = isMaster(member.view)
+    if (isElected === instance.isLeading) return
+    if (isElected) await instance.lead()
+    else await this.#reopen(instance)
+  }
+
+  async #open(): Promise<void> {
+    const member = this.#member
+    const { view } = member ?? {}
+    this.#config = await withMasterIdentity(this.#config, this.#parts.logger)
+    await finishLogChange(this.#closedStore)
+    const opening: Promise<T> = this.#parts.open(this.#config, {
+      member,
+      // The difference may be found before the broker has finished its start.
+      onDiverged: (divergence) => {
+        this.#inTurn(() => opening.then((opened) => this.#reopen(opened, divergence), ignored))
+      },
+    })
+    const instance = await opening
+    this.#instance = instance
+    if (member === undefined || view === undefined) return
+    member.epochs.cut(instance.memberLog.endOffset)
+    member.log = instance.memberLog
+    // It was not told of what happened while it opened.
+    if (view !== member.view) instance.groupChanged(view, member.view)
+    this.#inTurn(() => this.#takeRole(member))
+  }
+
+  /** Opens the broker again as a slave, after a change of its log if there is a difference. */
+  async #reopen(instance: T, divergence?: Divergence): Promise<void> {
+    // An election may have made the difference irrelevant.
+    const isOutdated = divergence !== undefined && instance.isLeading
+    if (this.#isClosing || instance.status !== 'open' || isOutdated) return
+    if (this.#member !== undefined) this.#member.log = undefined
+    await instance.close()
+    // Requests may have changed settings, also while it closed.
+    const before = this.#config
+    const difference = settingsDifference({
+      started: before,
+      applied: before,
+      next: instance.config,
+    })
+    this.#config = withOptions(before, difference.options)
+    // A new log may begin after the starts of the old one's epochs, so a cut would keep them.
+    if (divergence?.kind === 'restart') this.#member?.epochs.cut(0)
+    if (divergence !== undefined) {
+      this.#config = await withMasterIdentity(this.#config, this.#parts.logger)
+      const { segmentBytes } = this.#config.store
+      const usedUntilOffset = instance.memberLog.endOffset
+      await changeLog(this.#closedStore, { divergence, segmentBytes, usedUntilOffset })
+    }
+    if (!this.#isClosing) await this.#open()
+  }
+
+  #inTurn(change: () => Promise<void>): void {
+    this.#change = this.#change.then(change).catch((error: unknown) => {
+      this.#parts.logger.error(`the broker cannot continue: ${describeError(error)}`)
+      this.#isClosing = true
+      this.#parts.onFailure(toError(error))
+    })
+  }
+
+  get #closedStore(): ClosedStore {
+    const { storeDirectory: directory, store: options } = this.#config
+    return { files: nodeFileSystem(), directory, options, logger: this.#parts.logger }
+  }
+}
+
+/** The caller of the start gets the error. */
+function ignored(): void {}

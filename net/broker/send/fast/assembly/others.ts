@@ -1,0 +1,18 @@
+/** Imported from `RequestScanner`, `FrameGuard` and `FastSends`. */
+
+export declare function scanRequest(at: usize, end: usize, request: usize): bool
+
+/** @returns how many of the first `count` requests pass access control */
+export declare function checkRequests(requests: usize, count: i32): i32
+
+/** @returns false when the request is left to the slow path. See `ScannedEnd`. */
+export declare function endTransaction(
+  request: usize,
+  queueOffset: f64,
+  physicalOffset: f64,
+  decision: i32,
+  group: usize,
+  groupLength: usize,
+  user: usize,
+  userLength: usize,
+): bool

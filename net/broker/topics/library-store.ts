@@ -1,0 +1,56 @@
+/** A broker on a store of the log library keeps its retention rule, and serves its topics. */
+import type { Logger } from '../../../engine/base/logger.ts'
+import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
+import { listConsumeQueues } from '../../../engine/queue/consume-queue-store.ts'
+import { queuesPlace } from '../../../engine/queue/queues-place.ts'
+import { loadLibrarySettings } from '../../../engine/store/library-settings.ts'
+import { type StoreOptions, withDefaults } from '../../../engine/store/store-options.ts'
+import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import type { BrokerConfig } from '../options/broker-options.ts'
+import { topicConfig } from './first-topics.ts'
+import type { TopicConfigs } from './topic-configs.ts'
+import { flawOfTopicName } from './topic-validator.ts'
+
+const QUEUE_COUNT_MAX = 0xffff
+
+/**
+ * The store's options with its retention rule: the library's, unless the operator has set one.
+ * @throws {StoreError} `STORE_FILE_INVALID`
+ */
+export function withRetention(
+  { store, storeDirectory }: BrokerConfig,
+  logger: Logger,
+): StoreOptions {
+  const isSet = store.expire !== undefined || store.fileReservedMs !== undefined
+  const saved = isSet ? undefined : loadLibrarySettings(nodeFileSystem(), storeDirectory)
+  if (saved === undefined) return withDefaults(store, { expire: true })
+  if (saved.retention.expire !== true) {
+    logger.warn('segments do not expire in this store of the log library: set fileReservedTime')
+  }
+  return withDefaults(store, saved.retention)
+}
+
+/**
+ * Creates the topics that the library has written, with all their queues.
+ * @returns false for a store that is not the library's
+ */
+export async function adoptLibraryTopics(
+  store: ThreadedStore,
+  topics: TopicConfigs,
+  logger: Logger,
+): Promise<boolean> {
+  const files = nodeFileSystem()
+  if (loadLibrarySettings(files, store.layout.root) === undefined) return false
+  if (!store.building.isLimited) await store.progress.whenBuilt(store.log.writtenOffset)
+  const counts = new Map<string, number>()
+  for (const { topic, queueId } of listConsumeQueues(files, queuesPlace(store))) {
+    if (topics.isSystem(topic) || topics.find(topic) !== undefined) continue
+    counts.set(topic, Math.max(counts.get(topic) ?? 0, queueId + 1))
+  }
+  for (const [topic, count] of counts) {
+    const flaw = count > QUEUE_COUNT_MAX ? `it has ${count} queues` : flawOfTopicName(topic)
+    if (flaw === undefined) topics.put(topicConfig(topic, count))
+    else logger.warn(`a topic of the log library cannot be served: ${flaw}`)
+  }
+  return true
+}

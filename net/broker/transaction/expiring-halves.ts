@@ -1,0 +1,49 @@
+/**
+ * Keeps retention from deleting open transactions unnoticed. A segment is held until its half
+ * messages are stored again, as abandoned ones. It is not held while the log rejects appends,
+ * because its deletion may be what ends that: `ProducerQuestions` then logs and counts the loss.
+ */
+import type { LogSegment } from '../../../engine/log/log-segment.ts'
+import type { StoreListener, ThreadedStore } from '../../../workers/threaded-store.ts'
+import { HalfState, type HalfTable } from './half-table.ts'
+import type { ProducerQuestions } from './producer-questions.ts'
+
+/** Most messages that are stored again at once. Retention asks again after 100 ms. */
+const EVICTED_MAX = 10_000
+
+export interface ExpiringHalvesParts {
+  readonly store: ThreadedStore
+  readonly table: HalfTable
+  readonly questions: ProducerQuestions
+  /** Whether the half messages from before the start are in the table. */
+  readonly isRead: () => boolean
+}
+
+export class ExpiringHalves implements StoreListener {
+  readonly #parts: ExpiringHalvesParts
+  /** Each message is tried once, so a corrupt one cannot hold its segment. */
+  #nextOffset = 0
+
+  constructor(parts: ExpiringHalvesParts) {
+    this.#parts = parts
+  }
+
+  needsSegment({ endOffset }: LogSegment): boolean {
+    const { store, table, questions, isRead } = this.#parts
+    if (!isRead()) return true
+    if (store.log.obstacle !== undefined) return false
+    let endingCount = 0
+    for (let offset = table.start; offset < table.end && endingCount < EVICTED_MAX; offset += 1) {
+      const state = table.state(offset)
+      if (state !== HalfState.OPEN && state !== HalfState.ENDING) continue
+      if (table.physicalOffsetOf(offset) >= endOffset) break
+      if (state === HalfState.OPEN) {
+        if (offset < this.#nextOffset) continue
+        this.#nextOffset = offset + 1
+        questions.evict(offset)
+      }
+      endingCount += 1
+    }
+    return endingCount > 0
+  }
+}

@@ -1,0 +1,197 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import { LoadError } from '../../load/errors.ts'
+import type { FollowShape } from '../../load/follow-lane.ts'
+import { type LoadTarget, queueEnds } from '../../load/load-target.ts'
+import type { MixShape } from '../../load/mix/message-mix.ts'
+import { TopicNames } from '../../load/topic-names.ts'
+import type { Cleanup } from '../cleanup.ts'
+import { sumOf } from '../statistics.ts'
+import type { TopicPlan } from './generator.ts'
+import { GeneratorProcess } from './generator-process.ts'
+import { addTally, EMPTY_TALLY, type Tally } from './tally.ts'
+
+export interface TrafficPlan {
+  readonly targets: readonly LoadTarget[]
+  readonly topics: TopicPlan
+  readonly mix: MixShape
+  /** One consumer group for each subscription. Each receives every message. */
+  readonly groups: readonly string[]
+  /** Connections of each group to each broker, which divide its queues among themselves. */
+  readonly consumerCount: number
+  /** Processes that send, and at most as many that consume. */
+  readonly generatorCount: number
+}
+
+/** The connections that send. */
+export interface Connections {
+  /** More than one are rounded up, so that each process has the same number to each broker. */
+  readonly count: number
+  /** Requests in flight on each. */
+  readonly inFlight: number
+}
+
+/** As in the Java client. */
+const MESSAGES_PER_PULL = 32
+const POLL_MS = 5
+/** Longer than a long poll, whose wake-up RocketMQ sometimes misses. */
+const STALL_MS = 20_000
+const QUIET_MS = 500
+
+/** The producers and consumers of a run, in processes of their own. */
+export class Traffic implements AsyncDisposable {
+  readonly producers: readonly GeneratorProcess[]
+  readonly consumers: readonly GeneratorProcess[]
+  readonly plan: TrafficPlan
+  /** Messages that were acknowledged, and that every subscription received. */
+  verifiedCount = 0
+  #connected: readonly GeneratorProcess[] = []
+  /** Since the last {@link verify}. */
+  #rejectedCount = 0
+  /** Deliveries of rejected messages: after a flush timeout, for example, a message is stored. */
+  #surplus = EMPTY_TALLY
+
+  private constructor(plan: TrafficPlan, consumerCount: number, cleanup: Cleanup) {
+    const start = (length: number) => Array.from({ length }, () => new GeneratorProcess(cleanup))
+    this.plan = plan
+    this.producers = start(plan.generatorCount)
+    this.consumers = start(consumerCount)
+  }
+
+  /** Starts the processes. The consumers wait at the ends of the queues. */
+  static async open(plan: TrafficPlan, cleanup: Cleanup): Promise<Traffic> {
+    const lanes = await planConsumers(plan)
+    const traffic = new Traffic(plan, Math.min(plan.generatorCount, lanes.length), cleanup)
+    const { targets, topics, mix } = plan
+    const brokers = targets.map(({ control: { address }, brokerName, queueCount }) => {
+      return { address, brokerName, queueCount }
+    })
+    await Promise.all([
+      ...traffic.producers.map((producer, index, { length }) => {
+        const own = { ...mix, seed: mix.seed + index }
+        return producer.call('prepareSends', { brokers, topics, mix: own, share: index / length })
+      }),
+      ...traffic.consumers.map((consumer, index, { length }) => {
+        return consumer.call('follow', dealt(lanes, index, length))
+      }),
+    ])
+    return traffic
+  }
+
+  /** Replaces the connections of the producers. Returns their number. */
+  async connect({ count, inFlight }: Connections): Promise<number> {
+    const brokerCount = this.plan.targets.length
+    const perBroker = Math.ceil(count / brokerCount / this.producers.length)
+    const length = count === 1 ? 1 : perBroker * brokerCount
+    const brokerIndexes = Array.from({ length }, (_, index) => index % brokerCount)
+    this.#connected = count === 1 ? this.producers.slice(0, 1) : this.producers
+    await Promise.all(this.#connected.map((one) => one.call('connect', brokerIndexes, inFlight)))
+    return length * this.#connected.length
+  }
+
+  /**
+   * Sends until the time is over or {@link stopSending}, and waits for the last ack.
+   * @param ratePerSecond undefined for a closed loop
+   * @returns the number of rejected requests
+   */
+  async send(ratePerSecond: number | undefined, durationMs: number): Promise<number> {
+    const share = ratePerSecond && ratePerSecond / this.#connected.length
+    const calls = this.#connected.map((producer) => producer.call('send', share, durationMs))
+    const rejectedCount = sumOf(await Promise.all(calls))
+    this.#rejectedCount += rejectedCount
+    return rejectedCount
+  }
+
+  async stopSending(): Promise<void> {
+    await Promise.all(this.#connected.map((producer) => producer.call('stopSending')))
+  }
+
+  async pauseConsumers(): Promise<void> {
+    await Promise.all(this.consumers.map((consumer) => consumer.call('pause')))
+  }
+
+  async resumeConsumers(): Promise<void> {
+    await Promise.all(this.consumers.map((consumer) => consumer.call('resume')))
+  }
+
+  /** Messages that have reached the last stage: the consumers, or without any the broker. */
+  async completedCount(): Promise<number> {
+    const { length } = this.plan.groups
+    if (length === 0) return (await tallyOf(this.producers)).count
+    return (await tallyOf(this.consumers)).count / length
+  }
+
+  /** Deliveries that the consumers still have to receive. */
+  async lag(): Promise<number> {
+    return -(await this.#excess()).count
+  }
+
+  /**
+   * Waits until the consumers have no lag, and checks that they received the acknowledged messages
+   * and no others. The producers must have stopped.
+   * @throws {LoadError} `LOAD_DELIVERY_MISMATCH`
+   */
+  async verify(stallMs = STALL_MS): Promise<void> {
+    const { length: groupCount } = this.plan.groups
+    if (groupCount === 0) return
+    let excess = await this.#excess()
+    const surplusMax = this.#rejectedCount * groupCount
+    let progressMs = performance.now()
+    // After a rejection, some of the messages that arrive may be rejected ones. Only a pause shows
+    // that the last acknowledged one has arrived, too.
+    const patienceMs = (): number => (excess.count < 0 ? stallMs : Math.min(stallMs, QUIET_MS))
+    while (excess.count < surplusMax && performance.now() - progressMs < patienceMs()) {
+      await sleep(POLL_MS)
+      const { count } = excess
+      excess = await this.#excess()
+      if (excess.count !== count) progressMs = performance.now()
+    }
+    const problem = mismatchOf(excess, surplusMax)
+    if (problem !== undefined) throw new LoadError('LOAD_DELIVERY_MISMATCH', problem)
+    this.#surplus = addTally(this.#surplus, excess)
+    this.#rejectedCount = 0
+    this.verifiedCount = (await tallyOf(this.producers)).count
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const one of [...this.producers, ...this.consumers]) await one[Symbol.asyncDispose]()
+  }
+
+  /** What was received, minus what should have been. */
+  async #excess(): Promise<Tally> {
+    const [sent, received] = await Promise.all([tallyOf(this.producers), tallyOf(this.consumers)])
+    return addTally(addTally(received, sent, -this.plan.groups.length), this.#surplus, -1)
+  }
+}
+
+function mismatchOf({ count, checksum }: Tally, surplusMax: number): string | undefined {
+  if (count < 0) return `${-count} acknowledged messages were not received`
+  if (count > surplusMax) return `${count - surplusMax} more messages were received than sent`
+  if (count === 0 && checksum !== 0) return 'the received messages are not the acknowledged ones'
+  return undefined
+}
+
+async function tallyOf(processes: readonly GeneratorProcess[]): Promise<Tally> {
+  const tallies = await Promise.all(processes.map((one) => one.call('tally')))
+  return tallies.reduce((sum, tally) => addTally(sum, tally), EMPTY_TALLY)
+}
+
+async function planConsumers(plan: TrafficPlan): Promise<FollowShape[]> {
+  const lanes: FollowShape[] = []
+  for (const target of plan.groups.length === 0 ? [] : plan.targets) {
+    const ends = await queueEnds(target, new TopicNames(...plan.topics))
+    const count = Math.min(plan.consumerCount, ends.length)
+    const broker = { address: target.control.address, brokerName: target.brokerName }
+    for (const consumerGroup of plan.groups) {
+      for (let index = 0; index < count; index++) {
+        const queues = dealt(ends, index, count)
+        lanes.push({ ...broker, consumerGroup, queues, messageCountPerPull: MESSAGES_PER_PULL })
+      }
+    }
+  }
+  return lanes
+}
+
+/** The items of the player `index` of `count`, when they are dealt round robin. */
+function dealt<T>(items: readonly T[], index: number, count: number): T[] {
+  return items.filter((_, at) => at % count === index)
+}

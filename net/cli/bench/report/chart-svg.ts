@@ -1,0 +1,100 @@
+/** Draws a chart as SVG, for pages without JavaScript. It suits light and dark backgrounds. */
+import { type Chart, COLORS, formatValue, type Series, scaleOf } from '../page/chart.ts'
+import { escaped } from './markup.ts'
+
+const WIDTH = 760
+const HEIGHT = 360
+const PLOT = { left: 64, right: WIDTH - 32, top: 48, bottom: HEIGHT - 48 }
+const LEGEND = { y: 16, lineWidth: 24, gap: 24, characterWidth: 6.5 }
+
+const colorRules = (palette: readonly string[]): string =>
+  palette.map((color, index) => `.chart .c${index} { color: ${color}; }`).join(' ')
+const STYLE = `
+.chart { color: #63666b; font: 12px system-ui, sans-serif; }
+.chart text, .chart circle { fill: currentColor; }
+.chart path { fill: none; stroke: currentColor; }
+.chart .grid { opacity: 0.25; }
+.chart .line { stroke-width: 2; stroke-linejoin: round; }
+.chart .dashed { stroke-width: 1.5; stroke-dasharray: 6 4; }
+${colorRules(COLORS.light)}
+@media (prefers-color-scheme: dark) { .chart { color: #989a9f; } ${colorRules(COLORS.dark)} }
+`
+
+/** The position of a value on an axis. */
+type Place = (value: number) => number
+
+export function chartSvg(chart: Chart): string {
+  const { left, right, top, bottom } = PLOT
+  const x = placeOn(chart, 'x', left, right)
+  const y = placeOn(chart, 'y', bottom, top)
+  const { limit } = chart
+  const size = `width="${WIDTH}" height="${HEIGHT}" viewBox="0 0 ${WIDTH} ${HEIGHT}"`
+  return [
+    `<svg xmlns="http://www.w3.org/2000/svg" class="chart" ${size} role="img">`,
+    `<title>${escaped(chart.title)}</title>`,
+    `<style>${STYLE}</style>`,
+    ...scaleOf(chart, 'x').ticks.flatMap((tick) => [
+      `<path class="grid" d="M${x(tick)} ${top}V${bottom}"/>`,
+      text(x(tick), bottom + 18, formatValue(chart.x.unit, tick), 'middle'),
+    ]),
+    ...scaleOf(chart, 'y').ticks.flatMap((tick) => [
+      `<path class="grid" d="M${left} ${y(tick)}H${right}"/>`,
+      text(left - 8, y(tick) + 4, formatValue(chart.y.unit, tick), 'end'),
+    ]),
+    text((left + right) / 2, HEIGHT - 8, chart.x.label, 'middle'),
+    text(left, top - 8, chart.y.label, 'start'),
+    ...(limit === undefined
+      ? []
+      : [
+          `<path d="M${left} ${y(limit.y)}H${right}"/>`,
+          text(right - 4, y(limit.y) - 6, limit.label, 'end'),
+        ]),
+    ...chart.series.map((series) => seriesSvg(series, x, y)),
+    ...legendSvg(chart.series),
+    '</svg>\n',
+  ].join('\n')
+}
+
+function placeOn(chart: Chart, name: 'x' | 'y', from: number, to: number): Place {
+  const { min, max } = scaleOf(chart, name)
+  const linear = chart[name].isLogarithmic === true ? Math.log : (value: number): number => value
+  return (value) => {
+    const share = (linear(Math.max(value, min)) - linear(min)) / (linear(max) - linear(min))
+    return Number((from + share * (to - from)).toFixed(1))
+  }
+}
+
+function seriesSvg(series: Series, x: Place, y: Place): string {
+  const steps: string[] = []
+  const markers: string[] = []
+  let isJoined = false
+  for (const [atX, atY] of series.points) {
+    if (atY !== null) {
+      steps.push(`${isJoined ? 'L' : 'M'}${x(atX)} ${y(atY)}`)
+      if (series.hasMarkers === true)
+        markers.push(`<circle cx="${x(atX)}" cy="${y(atY)}" r="2.5"/>`)
+    }
+    isJoined = atY !== null
+  }
+  return lineSvg(series, steps.join(''), markers.join(''))
+}
+
+function legendSvg(all: readonly Series[]): string[] {
+  const { y, lineWidth, gap, characterWidth } = LEGEND
+  let x = PLOT.left
+  return all.map((series) => {
+    const label = text(x + lineWidth + 6, y + 4, series.label, 'start')
+    const entry = lineSvg(series, `M${x} ${y}h${lineWidth}`, label)
+    x += lineWidth + gap + Math.round(series.label.length * characterWidth)
+    return entry
+  })
+}
+
+function lineSvg({ color, isDashed }: Series, steps: string, more: string): string {
+  const line = `<path class="line${isDashed === true ? ' dashed' : ''}" d="${steps}"/>`
+  return `<g class="c${color % COLORS.light.length}">${line}${more}</g>`
+}
+
+function text(x: number, y: number, content: string, anchor: string): string {
+  return `<text x="${x}" y="${y.toFixed(1)}" text-anchor="${anchor}">${escaped(content)}</text>`
+}

@@ -1,0 +1,187 @@
+import { bottlenecksOf, limitSharesOf, percent } from '../analysis.ts'
+import { formatValue, type Unit } from '../page/chart.ts'
+import type { Measurement, RunResults, Scenario } from '../results.ts'
+import { curveOf } from '../scenarios/rate-search.ts'
+import { medianOf, type Spread, spreadOf, spreadPercent } from '../statistics.ts'
+import { percentileChart, sweepChart, timelineCharts } from './charts.ts'
+import type { Block, Labelled, Report, Section } from './report.ts'
+
+export function runReport(results: RunResults): Report {
+  const { label, host, load, warnings } = results
+  const top: Block[] = [
+    { kind: 'highlights', items: highlightsOf(results) },
+    { kind: 'warnings', texts: warnings },
+  ]
+  return {
+    title: `Benchmark of ${label}`,
+    subtitle: `${dateOf(results)}, ${host.cores} cores (${host.processor}), ${load.messages}`,
+    sections: [
+      { blocks: top, isSummary: true },
+      ...sweepSections(results),
+      ...scenarioSections(results),
+      ...limitSections(results),
+      {
+        title: 'Setup',
+        blocks: [{ kind: 'facts', items: [...setupOf(results), ...loadsOf(results)] }],
+      },
+    ],
+  }
+}
+
+/** A median with half the range of its rounds, as `125 k ±4 %`. */
+export function spreadText(unit: Unit, spread: Spread | undefined): string {
+  if (spread === undefined) return ''
+  const range = Math.round(spreadPercent(spread))
+  return formatValue(unit, spread.median) + (range === 0 ? '' : ` ±${range} %`)
+}
+
+/** The host, the brokers and the messages of a run. */
+export function setupOf(results: RunResults): Labelled[] {
+  const { host, target, load } = results
+  const facts: Labelled[] = [
+    ['date', dateOf(results)],
+    ['CPU', `${host.cores} cores, ${host.processor}`],
+    ['memory', `${host.memoryGib} GiB`],
+    ['kernel', `Linux ${host.kernel}`],
+    ['file system', host.fileSystem],
+    ['software', `Agena ${host.agena}, Node ${host.node}`],
+    ['messages', load.messages],
+  ]
+  if (target === undefined) return facts
+  const brokers = target.isTemporary
+    ? `${target.brokers.length} temporary, on this host`
+    : target.brokers.map(({ address, version }) => `${address} ${version ?? ''}`.trim()).join(', ')
+  const settings = Object.entries(target.settings).map(([name, value]) => `${name}=${value}`)
+  const signing = target.hasCredentials ? 'signed requests' : 'no authentication'
+  const where = target.isLocal ? 'beside the brokers' : 'on the host above; the brokers are remote'
+  return [
+    ...facts,
+    ['topics', load.topics],
+    ['brokers', brokers],
+    ['connections', `${target.hasTls ? 'TLS' : 'plain text'}, ${signing}`],
+    ['settings', settings.join(', ') || 'not shown by the brokers'],
+    ['load generator', `${load.generatorCount} to send and as many to consume, ${where}`],
+  ]
+}
+
+function loadsOf({ scenarios, sweep }: RunResults): Labelled[] {
+  const loads = scenarios.map(({ title, conditions, rounds }): Labelled => {
+    const seconds = medianOf(rounds.map(({ elapsedMs }) => elapsedMs / 1000))
+    return [title, `${conditions}; ${rounds.length} × ${formatValue('seconds', seconds)}`]
+  })
+  return sweep === undefined ? loads : [...loads, ['rate sweep', sweep.conditions]]
+}
+
+function highlightsOf({ sweep, scenarios }: RunResults): Labelled[] {
+  const items = scenarios.flatMap(({ id, title, kind, rounds }): Labelled[] => {
+    if (kind === 'paced') {
+      const p99Us = medianOf(rounds.map(({ latency }) => latency?.p99Us ?? 0))
+      return [[`p99, ${title}`, formatValue('us', p99Us)]]
+    }
+    const rate = formatValue('rate', medianOf(rounds.map((round) => round.ratePerSecond)))
+    return ['send', 'send-sync', 'catch-up'].includes(id) ? [[title, `${rate} msg/s`]] : []
+  })
+  if (sweep === undefined) return items
+  const rate = medianOf(sweep.ratesPerSecond)
+  const label = `highest rate with p99 ≤ ${formatValue('us', sweep.p99LimitUs)}`
+  return [[label, rate === 0 ? 'none' : `${formatValue('rate', rate)} msg/s`], ...items]
+}
+
+function sweepSections({ sweep, label }: RunResults): Section[] {
+  if (sweep === undefined) return []
+  const rates = sweep.ratesPerSecond.map((rate) => formatValue('rate', rate)).join(', ')
+  const text =
+    'Messages are sent on a schedule, whatever the broker does (an open loop). A rate is ' +
+    'sustained if p99 is within the limit, no send is rejected and the backlog does not grow. ' +
+    `The highest of each round: ${rates} msg/s.`
+  const chart = sweepChart([{ name: label, curve: curveOf(sweep.steps) }], sweep.p99LimitUs)
+  return [
+    {
+      title: 'Rate sweep',
+      blocks: [
+        { kind: 'note', text },
+        { kind: 'chart', chart },
+      ],
+    },
+  ]
+}
+
+function scenarioSections(results: RunResults): Section[] {
+  const { scenarios, verifiedCount } = results
+  const head = ['scenario', 'msg/s', 'p50', 'p99', 'p99.9', 'max', 'CPU/msg']
+  const table = { head, rows: scenarios.map(scenarioRow), textColumns: [0] }
+  const text =
+    'Medians of the rounds; ± is half their range. Latency is until the ack, or for end to end ' +
+    "until a consumer has the message. CPU/msg is the broker's CPU time per message."
+  const figures: Block[] =
+    scenarios.length === 0
+      ? []
+      : [
+          { kind: 'note', text },
+          { kind: 'table', table },
+        ]
+  if (verifiedCount > 0) {
+    const count = verifiedCount.toLocaleString('en-US')
+    figures.push({
+      kind: 'facts',
+      items: [['delivery', `all ${count} acknowledged messages arrived`]],
+    })
+  }
+  const items = bottlenecksOf(results).map((one): Labelled => [one.title, one.text])
+  const timed = scenarios.filter(({ percentiles }) => percentiles.length > 0)
+  const percentiles = timed.length === 0 ? [] : [percentileChart('All rounds', timed)]
+  const sections: Section[] = [
+    { title: 'Results', blocks: figures, isSummary: true },
+    {
+      title: 'Bottlenecks',
+      blocks: items.length === 0 ? [] : [{ kind: 'facts', items }],
+      isSummary: true,
+    },
+    {
+      title: 'Latency by percentile',
+      blocks: percentiles.map((chart) => ({ kind: 'chart', chart })),
+    },
+    {
+      title: 'Per second',
+      blocks: timelineCharts(results).map((chart) => ({ kind: 'chart', chart })),
+    },
+  ]
+  return sections.filter(({ blocks }) => blocks.length > 0)
+}
+
+function scenarioRow({ title, rounds }: Scenario): string[] {
+  const spread = (read: (round: Measurement) => number | undefined): Spread | undefined =>
+    spreadOf(rounds.flatMap((round) => read(round) ?? []))
+  const times = [
+    spread(({ latency }) => latency?.p50Us)?.median,
+    spread(({ latency }) => latency?.p99Us)?.median,
+    spread(({ latency }) => latency?.p999Us)?.median,
+    spread(({ latency }) => latency?.maxUs)?.max,
+    spread(({ cpuUs }) => cpuUs)?.median,
+  ]
+  const rate = spreadText(
+    'rate',
+    spread((round) => round.ratePerSecond),
+  )
+  return [title, rate, ...times.map((us) => (us === undefined ? '' : formatValue('us', us)))]
+}
+
+function limitSections(results: RunResults): Section[] {
+  const rows = limitSharesOf(results).map(({ limit, host, reached, share }) => {
+    return [limit, host, share === undefined ? '' : percent(share), reached]
+  })
+  if (rows.length === 0) return []
+  const text =
+    'Measured without a broker. For a time, the share is the part of the send latency that the ' +
+    'host alone accounts for. It can exceed 100 % where the speed of the host varies.'
+  const table = { head: ['limit', 'host', 'share', 'reached'], rows, textColumns: [0, 3] }
+  const blocks: Block[] = [
+    { kind: 'note', text },
+    { kind: 'table', table },
+  ]
+  return [{ title: 'Limits of the host', blocks, isSummary: true }]
+}
+
+function dateOf({ date }: RunResults): string {
+  return date.replace(/T(\d\d:\d\d).*/, ' $1 UTC')
+}

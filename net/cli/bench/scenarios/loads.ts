@@ -1,0 +1,149 @@
+/** The loads that scenarios consist of. Each is one measurement. */
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { Connections } from '../generator/traffic.ts'
+import { UsageMeter } from '../host/usage-meter.ts'
+import { formatValue } from '../page/chart.ts'
+import { type Measured, perMessage, type Round } from '../recorder.ts'
+import type { Sweep, SweepStep } from '../results.ts'
+import { searchRates } from './rate-search.ts'
+import type { Testbed } from './testbed.ts'
+
+export interface Times {
+  readonly rounds: number
+  /** Of each round. */
+  readonly durationMs: number
+  readonly warmupMs: number
+}
+
+/** Requests that are overdue at the end of an open loop get this part of its time to leave. */
+const OVERTIME_SHARE = 0.25
+
+/** Calls `measure` for each round, with the title for its progress. */
+export async function inRounds(
+  title: string,
+  { rounds }: Pick<Times, 'rounds'>,
+  measure: (title: string) => Promise<Round>,
+): Promise<Round[]> {
+  const measured: Round[] = []
+  for (let round = 1; round <= rounds; round++) {
+    measured.push(await measure(`${title}, round ${round} of ${rounds}`))
+  }
+  return measured
+}
+
+/** Connects the producers, and describes their connections. */
+export async function connect({ traffic }: Testbed, connections: Connections): Promise<string> {
+  const count = await traffic.connect(connections)
+  const inFlight = (count * connections.inFlight).toLocaleString('en-US')
+  return `${count} connection${count === 1 ? '' : 's'}, at most ${inFlight} in flight`
+}
+
+/** Sends in a closed loop while the consumers pause. */
+export async function sendBacklog(
+  { recorder, cluster, traffic, probes }: Testbed,
+  title: string,
+  durationMs: number,
+): Promise<Round> {
+  await traffic.pauseConsumers()
+  const logStart = await cluster.logEnd()
+  const meter = new UsageMeter(probes)
+  const { measurement, latencies } = await recorder.record(title, 'sends', probes, async () => {
+    return { rejectedCount: await traffic.send(undefined, durationMs) }
+  })
+  // Building queues and index belongs to the cost of the messages, even after their acks.
+  await cluster.caughtUp()
+  const cpuUs = perMessage(meter.brokerUs(), measurement.messageCount)
+  const logBytes = ((await cluster.logEnd()) ?? Number.NaN) - (logStart ?? Number.NaN)
+  const logBytesPerSecond = logBytes >= 0 ? (logBytes * 1000) / measurement.elapsedMs : undefined
+  return { measurement: { ...measurement, cpuUs, logBytesPerSecond }, latencies }
+}
+
+/** Consumes the messages of {@link sendBacklog}. */
+export function drainBacklog(
+  { recorder, traffic, probes }: Testbed,
+  title: string,
+): Promise<Round> {
+  return recorder.record(title, 'backlog', probes, async () => {
+    await traffic.resumeConsumers()
+    await traffic.verify()
+    return {}
+  })
+}
+
+/**
+ * Sends in a closed loop while the consumers run. The throughput leaves out the wait for the last
+ * messages, which takes seconds when RocketMQ misses the wake-up of a long poll.
+ */
+export function sendAndConsume(
+  testbed: Testbed,
+  title: string,
+  durationMs: number,
+): Promise<Round> {
+  const { recorder, traffic, probes } = testbed
+  return recorder.record(title, measuredOf(testbed), probes, async () => {
+    const countBefore = await traffic.completedCount()
+    const startMs = performance.now()
+    const rejectedCount = await traffic.send(undefined, durationMs)
+    const count = (await traffic.completedCount()) - countBefore
+    const ratePerSecond = (count * 1000) / (performance.now() - startMs)
+    await traffic.verify()
+    return { rejectedCount, ratePerSecond }
+  })
+}
+
+/**
+ * Sends in an open loop. The throughput counts the messages that arrived in time, so a growing
+ * backlog lowers it; the latencies include those that arrived later.
+ */
+export function sendAtRate(
+  testbed: Testbed,
+  title: string,
+  { ratePerSecond, durationMs }: { readonly ratePerSecond: number; readonly durationMs: number },
+): Promise<Round> {
+  const { recorder, traffic, probes } = testbed
+  return recorder.record(title, measuredOf(testbed), probes, async () => {
+    const countBefore = await traffic.completedCount()
+    const sending = traffic.send(ratePerSecond, durationMs)
+    const timed = async (): Promise<number> => {
+      await sleep(durationMs)
+      const count = (await traffic.completedCount()) - countBefore
+      await Promise.race([sending, sleep(OVERTIME_SHARE * durationMs, undefined, { ref: false })])
+      await traffic.stopSending()
+      return count
+    }
+    const [rejectedCount, count] = await Promise.all([sending, timed()])
+    await traffic.verify()
+    const achieved = (count * 1000) / durationMs
+    return { rejectedCount, offeredPerSecond: ratePerSecond, ratePerSecond: achieved }
+  })
+}
+
+export interface SweepShape {
+  readonly connections: Connections
+  readonly p99LimitUs: number
+  readonly stepMs: number
+  readonly rounds: number
+}
+
+/** Measures latency at increasing rates, and searches the highest sustained one. */
+export async function sweepRates(testbed: Testbed, shape: SweepShape): Promise<Sweep> {
+  const { p99LimitUs, stepMs, rounds } = shape
+  const connections = await connect(testbed, shape.connections)
+  const closed = await sendAndConsume(testbed, 'sweep, closed loop', stepMs / 2)
+  const steps: SweepStep[] = []
+  const measure = async (ratePerSecond: number): Promise<SweepStep> => {
+    const title = `sweep at ${formatValue('rate', ratePerSecond)} msg/s`
+    const { measurement } = await sendAtRate(testbed, title, { ratePerSecond, durationMs: stepMs })
+    steps.push({ ...measurement, offeredPerSecond: ratePerSecond, latency: measurement.latency! })
+    return steps.at(-1)!
+  }
+  const ceiling = closed.measurement.ratePerSecond
+  const ratesPerSecond = await searchRates(measure, { ceiling, p99LimitUs, rounds })
+  const conditions = `${connections}, ${stepMs / 1000} s per step`
+  return { p99LimitUs, conditions, ratesPerSecond, steps }
+}
+
+/** A load without subscriptions ends with the acks. */
+export function measuredOf({ probes }: Testbed): Measured {
+  return probes.subscriptionCount === 0 ? 'sends' : 'deliveries'
+}

@@ -1,0 +1,159 @@
+import { randomBytes } from 'node:crypto'
+import { GIB, MIB } from '../../../../engine/base/units.ts'
+import type { MixShape } from '../../load/mix/message-mix.ts'
+import { TopicNames } from '../../load/topic-names.ts'
+import type { Cleanup } from '../cleanup.ts'
+import type { TopicPlan } from '../generator/generator.ts'
+import { Traffic } from '../generator/traffic.ts'
+import { assertSpace, localSpace } from '../host/disk-space.ts'
+import type { Probes, Recorder } from '../recorder.ts'
+import type { TargetDescription } from '../results.ts'
+import type { RunOptions } from '../run-options.ts'
+import { Cluster } from '../target/cluster.ts'
+import { startTemporaryBroker } from '../target/temporary-broker.ts'
+
+/** What all parts of a run share. */
+export interface Run {
+  readonly options: RunOptions
+  /** A temporary directory on the disk to measure. */
+  readonly directory: string
+  readonly generatorCount: number
+  readonly recorder: Recorder
+  readonly cleanup: Cleanup
+  /** Shows a warning, and adds it to the results. */
+  readonly warn: (text: string) => void
+}
+
+/** The topics, messages and consumers of a testbed. */
+export interface TestbedShape {
+  /** The number of topics, or the endings of their names. */
+  readonly topics: TopicPlan[1]
+  readonly queueCount: number
+  readonly mix: MixShape
+  readonly subscriptionCount: number
+  readonly consumerCount: number
+  /** An estimate of the growth of the logs. */
+  readonly logBytes: number
+  /** Settings of a temporary broker, besides those of the options. */
+  readonly settings?: readonly string[]
+}
+
+/** Brokers with topics, and the producers and consumers that use them. */
+export interface Testbed {
+  readonly recorder: Recorder
+  readonly cluster: Cluster
+  readonly traffic: Traffic
+  readonly probes: Probes
+  readonly target: TargetDescription
+}
+
+/** Two segments of the commit log, and the first index file. */
+export const EMPTY_STORE_BYTES = 2.5 * GIB
+/** The header and properties of a record of the realistic mix, with its queue and index entries. */
+const RECORD_OVERHEAD_BYTES = 400
+/** A host that is faster than these needs more space than estimated: later checks notice that. */
+const ASSUMED_PER_SECOND = { messages: 300_000, bytes: 500 * MIB }
+/** A run ends when less is left. */
+const RESERVE_BYTES = 256 * MIB
+
+/** Estimates the bytes that a broker stores. @param ratePerSecond undefined for a closed loop */
+export function estimateLogBytes(
+  bodyBytes: number,
+  durationMs: number,
+  ratePerSecond: number = ASSUMED_PER_SECOND.messages,
+): number {
+  const rate = Math.min(ratePerSecond, ASSUMED_PER_SECOND.messages)
+  const perSecond = Math.min(rate * (bodyBytes + RECORD_OVERHEAD_BYTES), ASSUMED_PER_SECOND.bytes)
+  return (perSecond * durationMs) / 1000
+}
+
+export function isTemporary({ namesrv, broker }: RunOptions): boolean {
+  return namesrv === undefined && broker === undefined
+}
+
+/**
+ * Runs `use` with the cluster of the options, or with a temporary broker, and removes what it made.
+ * @throws {LoadError} `LOAD_DISK_SHORT`
+ */
+export async function withTestbed<T>(
+  run: Run,
+  shape: TestbedShape,
+  use: (testbed: Testbed) => Promise<T>,
+): Promise<T> {
+  const { options, directory, generatorCount, recorder, cleanup } = run
+  const { shards, set } = options
+  if (isTemporary(options)) {
+    assertSpace(localSpace(options.data), shape.logBytes + (shards ?? 1) * EMPTY_STORE_BYTES)
+  }
+  const settings = [...set, ...(shape.settings ?? [])]
+  await using own = isTemporary(options)
+    ? await startTemporaryBroker({ directory, shards, settings }, cleanup)
+    : undefined
+  await using cluster = await Cluster.connect(own ?? options)
+  for (const address of own === undefined ? await cluster.checkSpace(shape.logBytes) : []) {
+    run.warn(`The broker ${address} does not show its free disk space, so that was not checked.`)
+  }
+  const { topics, groups } = namesOf(options, shape)
+  const names = new TopicNames(...topics)
+  if (own === undefined && options.namesrv === undefined && options.topic === undefined) {
+    run.warn(`Without --namesrv, name servers may keep the routes of the topics ${names.name}*.`)
+  }
+  const created = cluster.ensureTopics(names, shape.queueCount)
+  await using _topics = cleanup.add(async () => {
+    if (own !== undefined || options.topic !== undefined) return
+    // A topic that is still being created would stay.
+    await Promise.allSettled([created])
+    await cluster.deleteTopics(names).catch(leftBehind(`the topics ${names.name}*`))
+  })
+  const targets = await created
+  await using _groups = cleanup.add(async () => {
+    if (own !== undefined || options.group !== undefined) return
+    await cluster.deleteGroups(groups).catch(leftBehind(`the groups ${groups.join(', ')}`))
+  })
+  const plan = { ...shape, targets, topics, groups, generatorCount }
+  await using traffic = await Traffic.open(plan, cleanup)
+  const { producers, consumers } = traffic
+  const probes: Probes = {
+    producers,
+    consumers,
+    subscriptionCount: groups.length,
+    brokerPids: own?.pids ?? options.pid,
+    generatorPids: [...producers, ...consumers].map(({ pid }) => pid),
+    directory,
+    checkSpace: () =>
+      own === undefined ? cluster.checkSpace(RESERVE_BYTES) : checkReserve(options.data),
+  }
+  const described = await cluster.describe(set.map((setting) => setting.split('=', 1)[0]!))
+  const target = { isTemporary: own !== undefined, ...described }
+  try {
+    return await use({ recorder, cluster, traffic, probes, target })
+  } catch (error) {
+    // The end of the broker explains a lost connection better than that does.
+    throw (await own?.failure()) ?? error
+  }
+}
+
+/** @throws {LoadError} `LOAD_DISK_SHORT` */
+export function checkReserve(directory: string): void {
+  assertSpace(localSpace(directory), RESERVE_BYTES)
+}
+
+function leftBehind(what: string): (cause: unknown) => never {
+  return (cause) => {
+    throw new Error(`${what} may remain`, { cause })
+  }
+}
+
+/** Names that no other run uses, unless the options give them. */
+function namesOf(
+  { topic, group }: RunOptions,
+  shape: TestbedShape,
+): { readonly topics: TopicPlan; readonly groups: readonly string[] } {
+  const id = randomBytes(2).toString('hex')
+  const base = group ?? `agena_bench_${id}`
+  const { subscriptionCount: length } = shape
+  return {
+    topics: topic === undefined ? [`AgenaBench-${id}`, shape.topics] : [topic, 1],
+    groups: Array.from({ length }, (_, index) => (length === 1 ? base : `${base}_${index}`)),
+  }
+}

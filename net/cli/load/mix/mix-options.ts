@@ -1,0 +1,56 @@
+import { readFileSync, statSync } from 'node:fs'
+import { I64_BYTES, MIB } from '../../../../engine/base/units.ts'
+import type { MessageOptions, TopicOptions } from '../bench-options.ts'
+import type { BenchReport } from '../bench-report.ts'
+import { LoadError } from '../errors.ts'
+import { TopicNames } from '../topic-names.ts'
+import { type MixShape, topicSuffixesOf } from './message-mix.ts'
+
+const DEFAULT_TOPIC = 'AgenaBench'
+/** Each prepared request has a copy of the payload. Java's clients send no longer frame either. */
+export const PAYLOAD_BYTES_MAX = 16 * MIB
+
+/** The mix that the options ask for. @throws {LoadError} `LOAD_PAYLOAD_INVALID` */
+export function mixShapeOf({ mix, seed, size, batch, payloadFile }: MessageOptions): MixShape {
+  const payload = payloadFile === undefined ? undefined : readPayload(payloadFile)
+  return { name: mix, seed, bodyBytes: payload?.length ?? size, payload, batchCount: batch }
+}
+
+/** @throws {LoadError} `LOAD_PAYLOAD_INVALID` for bodies that cannot hold a time stamp */
+export function assertStampable({ bodyBytes }: MixShape): void {
+  if (bodyBytes >= I64_BYTES) return
+  const message = `a body needs ${I64_BYTES} bytes for its time stamp, but has ${bodyBytes}`
+  throw new LoadError('LOAD_PAYLOAD_INVALID', message)
+}
+
+/** The topics that the options name, or else those of the mix. */
+export function topicsOf({ topic, topics, mix }: TopicOptions): TopicNames {
+  const isNamed = topic !== undefined || topics !== undefined
+  return new TopicNames(topic ?? DEFAULT_TOPIC, isNamed ? topics : topicSuffixesOf(mix))
+}
+
+/** The part of a report that says which messages were sent. */
+export function mixReport(
+  { payloadFile }: MessageOptions,
+  { name, seed, bodyBytes, batchCount }: MixShape,
+): Pick<BenchReport, 'mix' | 'seed' | 'payloadFile' | 'messageBytes' | 'batchCount'> {
+  return { mix: name, seed, payloadFile, messageBytes: bodyBytes, batchCount }
+}
+
+/** @throws {LoadError} `LOAD_PAYLOAD_INVALID` */
+export function readPayload(path: string): Buffer {
+  const { size } = reading(path, () => statSync(path))
+  if (size === 0 || size > PAYLOAD_BYTES_MAX) {
+    const message = `${path} has ${size} bytes, but a payload must have 1 to ${PAYLOAD_BYTES_MAX}`
+    throw new LoadError('LOAD_PAYLOAD_INVALID', message)
+  }
+  return reading(path, () => readFileSync(path))
+}
+
+function reading<T>(path: string, read: () => T): T {
+  try {
+    return read()
+  } catch (cause) {
+    throw new LoadError('LOAD_PAYLOAD_INVALID', `cannot read the payload file ${path}`, { cause })
+  }
+}

@@ -1,0 +1,62 @@
+/**
+ * Reads the header of a request in one pass, in either encoding, see scanned-request.ts.
+ *
+ * The frame is untrusted. Only its two length words are read in place, and its header is copied
+ * exactly. Everything else works on the copy, which has room for vectors to overrun it.
+ */
+import { copyExactly, read32 } from '../../../../engine/simd/assembly/bytes.ts'
+import {
+  FRAME_PREFIX_BYTES,
+  HEADER_LENGTH_MASK,
+  HEADER_WORD_AT,
+  LENGTH_WORD_MIN,
+  SERIALIZE_TYPE_JSON,
+  SERIALIZE_TYPE_ROCKETMQ,
+  SERIALIZE_TYPE_SHIFT,
+} from '../../../remoting/frame-offsets.ts'
+import {
+  REQUEST_BODY,
+  REQUEST_FRAME_END,
+  REQUEST_SERIALIZE_TYPE,
+  REQUEST_TEXTS,
+  SCANNED_BYTES_MAX,
+} from '../scanned-request.ts'
+import { readBinaryHeader } from './binary-header.ts'
+import { clearFields, placeNames } from './fields.ts'
+import { readJsonHeader } from './json-header.ts'
+
+let jsonCopy: usize = 0
+
+/** @param names the table of long field names, with their `FIELD_…` as the first value */
+export function place(names: usize, copyAt: usize): void {
+  placeNames(names)
+  jsonCopy = copyAt
+}
+
+/**
+ * Reads the frame at `at` into `request`.
+ * @returns false when the frame goes beyond `end`, or when its header is unusual or invalid
+ */
+export function scanRequest(at: usize, end: usize, request: usize): bool {
+  if (end - at < <usize>FRAME_PREFIX_BYTES) return false
+  const length = <usize>read32(at)
+  const word = read32(at + HEADER_WORD_AT)
+  const headerBytes = <usize>(word & HEADER_LENGTH_MASK)
+  if (length > end - at - HEADER_WORD_AT || headerBytes + LENGTH_WORD_MIN > length) return false
+  if (headerBytes > <usize>SCANNED_BYTES_MAX) return false
+  const header = at + FRAME_PREFIX_BYTES
+  const serializeType = word >>> SERIALIZE_TYPE_SHIFT
+  store<usize>(request, at + HEADER_WORD_AT + length, REQUEST_FRAME_END)
+  store<usize>(request, header + headerBytes, REQUEST_BODY)
+  store<i32>(request, serializeType, REQUEST_SERIALIZE_TYPE)
+  clearFields(request)
+  if (serializeType === SERIALIZE_TYPE_ROCKETMQ) {
+    const texts = request + REQUEST_TEXTS
+    return readBinaryHeader(request, texts, copyExactly(texts, header, headerBytes))
+  }
+  if (serializeType !== SERIALIZE_TYPE_JSON) return false
+  const copyEnd = copyExactly(jsonCopy, header, headerBytes)
+  // No JSON contains a zero, so it ends every loop, and none needs to compare positions.
+  v128.store(copyEnd, i32x4.splat(0))
+  return readJsonHeader(request, jsonCopy, copyEnd)
+}

@@ -1,0 +1,84 @@
+import { assert } from '../../../engine/base/assert.ts'
+import { KIB, MIB } from '../../../engine/base/units.ts'
+import type { Call, LinearMemory } from '../../../engine/simd/linear-memory.ts'
+import { NameTable } from '../../../engine/simd/name-table.ts'
+import { OVERRUN_BYTES } from '../../../engine/simd/overrun.ts'
+import { ACCESS_KEY, SIGNATURE, UNSIGNED_BEFORE } from '../request-signature.ts'
+import { SHORT_NAMES } from '../send-message.ts'
+import {
+  FIELD_ACCESS_KEY,
+  FIELD_BYTES,
+  FIELD_CONSUMER_GROUP,
+  FIELD_COUNT_MAX,
+  FIELD_DECISION,
+  FIELD_HALF_PHYSICAL_OFFSET,
+  FIELD_HALF_QUEUE_OFFSET,
+  FIELD_MESSAGE_ID,
+  FIELD_SIGNATURE,
+  FIELD_UNSIGNED_BEFORE,
+  LONG_NAMES,
+  NUMBERS_BYTES,
+  REQUEST_BYTES,
+  REQUEST_COUNT,
+  REQUEST_FIELDS,
+  REQUEST_TEXTS,
+  SCANNED_BYTES_MAX,
+} from './scanned-request.ts'
+import { CODE } from './scanner-code.ts'
+
+/** The long names that the scanner knows, with their `FIELD_…`. */
+const KNOWN_NAMES: ReadonlyMap<string, number> = new Map([
+  ...Object.values(SHORT_NAMES).map((name, index) => [name, LONG_NAMES + index] as const),
+  [ACCESS_KEY, FIELD_ACCESS_KEY],
+  [SIGNATURE, FIELD_SIGNATURE],
+  [UNSIGNED_BEFORE, FIELD_UNSIGNED_BEFORE],
+  ['consumerGroup', FIELD_CONSUMER_GROUP],
+  ['tranStateTableOffset', FIELD_HALF_QUEUE_OFFSET],
+  ['commitLogOffset', FIELD_HALF_PHYSICAL_OFFSET],
+  ['commitOrRollback', FIELD_DECISION],
+  ['msgId', FIELD_MESSAGE_ID],
+])
+const NAMES_BYTES = 4 * KIB
+/** Room for a frame with the default `maxMessageSize`. Only the part in use takes memory. */
+const FRAME_BYTES_MAX = 4 * MIB + SCANNED_BYTES_MAX
+
+/**
+ * Reads request headers in WebAssembly, for other modules in the same memory. It accepts a subset
+ * of what the command codec accepts, with the same result, and declines the rest.
+ */
+export class RequestScanner {
+  readonly memory: LinearMemory
+  /** Position of the first of `REQUEST_COUNT` requests, see scanned-request.ts. */
+  readonly requestsAt: number
+  /** `scanRequest(at, end, request)` of assembly/index.ts. */
+  readonly scanRequest: Call
+  readonly #frames: Buffer
+
+  constructor(memory: LinearMemory) {
+    this.memory = memory
+    const names = new NameTable(memory, NAMES_BYTES)
+    for (const [name, field] of KNOWN_NAMES) names.add(name, [field, 0])
+    const { place, scanRequest } = memory.load<'place' | 'scanRequest'>(CODE)
+    place(names.at, memory.allotAt(SCANNED_BYTES_MAX + OVERRUN_BYTES))
+    this.scanRequest = scanRequest
+    this.requestsAt = memory.allotAt(REQUEST_COUNT * REQUEST_BYTES)
+    this.#frames = memory.allot(FRAME_BYTES_MAX)
+  }
+
+  /**
+   * The position of `buffer[start, end)` in the memory. Bytes that lie elsewhere, as a frame that
+   * arrived in pieces does, are copied there until the next call.
+   * @returns -1 when they are too long for that
+   */
+  locate(buffer: Buffer, start: number, end: number): number {
+    const base = this.memory.positionOf(buffer)
+    if (base >= 0) return base + start
+    if (end - start > FRAME_BYTES_MAX) return -1
+    buffer.copy(this.#frames, 0, start, end)
+    return this.#frames.byteOffset
+  }
+}
+
+assert(Object.keys(SHORT_NAMES).length === LONG_NAMES, 'the long names follow the short ones')
+assert(Math.max(...KNOWN_NAMES.values()) < NUMBERS_BYTES, 'each known name has its byte')
+assert(REQUEST_FIELDS + (FIELD_COUNT_MAX + 1) * FIELD_BYTES <= REQUEST_TEXTS, 'all fields fit')

@@ -1,0 +1,90 @@
+/** Tests the manual's tables and the targets with chosen figures. */
+import { expect, test } from 'vitest'
+import { usualTimes } from '../../../bench/versus/options.ts'
+import { manualBlocks, withBlocks } from '../../../bench/versus/report/manual-blocks.ts'
+import type { Results } from '../../../bench/versus/report/results-file.ts'
+import { formatTargets } from '../../../bench/versus/report/targets.ts'
+import { latencyCurves } from '../../../bench/versus/report/versus-report.ts'
+import { chooseRows } from '../../../bench/versus/rows.ts'
+import { outcomeOf, SAMPLE_MACHINE } from './sample-outcomes.ts'
+
+const sends = outcomeOf('send-128-256-async', {
+  Agena: [
+    { ratePerSecond: 300_000, cpuUs: 4, p99Us: 3000 },
+    { ratePerSecond: 200_000, cpuUs: 5, p99Us: 2000 },
+  ],
+  RocketMQ: [
+    { ratePerSecond: 30_000, cpuUs: 40, p99Us: 9000 },
+    { ratePerSecond: 25_000, cpuUs: 60, p99Us: 9000 },
+  ],
+})
+
+function blocksOf(outcomes: Results['outcomes']): Readonly<Record<string, string>> {
+  const options = { ...usualTimes, javaHeap: '4g' }
+  const date = '2027-01-02T03:04:05.000Z'
+  return manualBlocks({
+    format: 1,
+    date,
+    mix: 'realistic',
+    machine: SAMPLE_MACHINE,
+    options,
+    outcomes,
+  })
+}
+
+test('a table has the medians and ratios of the rows that were measured', () => {
+  const blocks = blocksOf([sends])
+  expect(blocks['sends']?.replaceAll(/ +/g, ' ').split('\n').slice(2)).toEqual([
+    '| 128 B | 250 k/s, 4.50 µs, 2.50 ms | 28 k/s, 50.0 µs, 9.00 ms | ' +
+      '9.0 × (8.0-10) | 11 × (10-12) |',
+  ])
+  expect(blocks['kafka']).toBe('Not measured in this run.')
+  expect(blocks['headline']).toContain('Measured on 2027-01-02 with the realistic mix')
+})
+
+test('the manual shows each row of the usual run, which fills all of its tables', () => {
+  const sample = { ratePerSecond: 1, cpuUs: 1, p50Us: 1, p99Us: 1, rssAnonBytes: 1, readyMs: 1 }
+  const usual = chooseRows([], 'usual').map(({ id, contenders }) => {
+    return outcomeOf(id, Object.fromEntries(contenders.map((name) => [name, [sample]])))
+  })
+  expect(Object.values(blocksOf(usual)).join()).not.toContain('Not measured')
+  for (const outcome of usual) {
+    expect(blocksOf(usual.filter((one) => one !== outcome)), outcome.row.id).not.toEqual(
+      blocksOf(usual),
+    )
+  }
+  expect(formatTargets(usual).match(/met|MISSED/g)).toHaveLength(20)
+})
+
+test('the pages show the sweep and its picture when the results have it', () => {
+  const latency = { count: 1, p50Us: 900, p90Us: 1000, p99Us: 4000, p999Us: 5000, maxUs: 5000 }
+  const sampleOf = (rate: number) => {
+    const step = { offeredPerSecond: rate, ratePerSecond: rate, latency, rejectedCount: 0 }
+    return { ratePerSecond: rate, steps: [step] }
+  }
+  const sweep = outcomeOf('sweep-128', { Agena: [sampleOf(90_000)], RocketMQ: [sampleOf(15_000)] })
+  expect(Object.values(blocksOf([sends])).join()).not.toContain('.svg')
+  const blocks = blocksOf([sends, sweep])
+  expect(blocks['headline']).toContain('](bench/results/versus.svg)')
+  expect(blocks['sweep']).toMatch(/90 k\/s +\| 15 k\/s +\| 6.0 ×.*\]\(\.\.\/bench\/results/s)
+  expect(latencyCurves([sweep])?.series.map(({ label, points }) => [label, points])).toEqual([
+    ['Agena p99', [[90_000, 4000]]],
+    ['Agena p50', [[90_000, 900]]],
+    ['RocketMQ p99', [[15_000, 4000]]],
+    ['RocketMQ p50', [[15_000, 900]]],
+  ])
+})
+
+test('targets are met or missed by their medians', () => {
+  const lines = formatTargets([sends]).trim().replaceAll(/ +/g, ' ').split('\n')
+  expect(lines.slice(2)).toEqual([
+    '| send-128-256-async | throughput, Agena / RocketMQ | ≥ 7 | 9.00 (8.00-10.0) | met |',
+    '| send-128-256-async | CPU, RocketMQ / Agena | ≥ 12 | 11.0 (10.0-12.0) | MISSED |',
+  ])
+})
+
+test('only the text between the marks of a page changes', () => {
+  const page = (text: string): string => `a\n<!-- generated: x -->\n\n${text}\n\n<!-- end -->\nb`
+  expect(withBlocks(page('old'), { x: 'new $&' })).toBe(page('new $&'))
+  expect(() => withBlocks(page('old'), {})).toThrow('no generated block "x"')
+})

@@ -1,0 +1,87 @@
+import { execFile } from 'node:child_process'
+import { existsSync, readdirSync, rmSync, utimesSync } from 'node:fs'
+import { join } from 'node:path'
+import { promisify } from 'node:util'
+import { systemErrorCode } from '../../../../engine/base/errors.ts'
+import { runAgena } from '../../../helpers/agena-process.ts'
+import { Abort, type Findings } from '../model/findings.ts'
+import { ServerProcess } from './server-process.ts'
+
+const LONG_AGO = new Date('2020-01-01')
+
+export interface MemberOptions {
+  readonly name: string
+  readonly host: string
+  readonly port: number
+  readonly folder: string
+  readonly settings: Readonly<Record<string, string | number | boolean>>
+  readonly findings: Findings
+}
+
+/** A broker of the group, and what an operator can do to its files. */
+export class Member extends ServerProcess {
+  readonly address: string
+  readonly #store: string
+  readonly #findings: Findings
+
+  constructor({ name, host, port, folder, settings, findings }: MemberOptions) {
+    const store = join(folder, name)
+    const words = [
+      ...['broker', '--host', host, '--broker-port', `${port}`, '--data', store],
+      ...Object.entries(settings).flatMap(([key, value]) => ['--set', `${key}=${value}`]),
+    ]
+    super(name, words, `${store}.log`, findings)
+    this.address = `${host}:${port}`
+    this.#store = store
+    this.#findings = findings
+  }
+
+  wipe(): void {
+    rmSync(this.#store, { recursive: true })
+  }
+
+  /** Loses the disk of the commit log, and repairs the store as the manual says. */
+  async loseLog(): Promise<void> {
+    rmSync(this.#log, { recursive: true })
+    const words = ['store', 'repair', this.#store, '--new-log']
+    const { exitCode, stderr } = await runAgena(words, { module: this.command })
+    if (exitCode === 0) return
+    this.#findings.add('store-repair', `the repair of ${this.name} failed: ${stderr}`)
+    throw new Abort()
+  }
+
+  /** Takes a snapshot of the store, as a file system would. */
+  async backUp(): Promise<void> {
+    this.signal('SIGSTOP')
+    await replaceFolder(this.#store, `${this.#store}-backup`)
+    this.signal('SIGCONT')
+  }
+
+  restore(): Promise<void> {
+    return replaceFolder(`${this.#store}-backup`, this.#store)
+  }
+
+  /** Makes the segments below an offset old enough for retention. @returns their number */
+  ageSegments(belowOffset: number): number {
+    if (!existsSync(this.#log)) return 0
+    const names = readdirSync(this.#log).filter((name) => Number(name) < belowOffset)
+    for (const name of names) {
+      try {
+        utimesSync(join(this.#log, name), LONG_AGO, LONG_AGO)
+      } catch (error) {
+        if (systemErrorCode(error) !== 'ENOENT') throw error
+      }
+    }
+    return names.length
+  }
+
+  get #log(): string {
+    return join(this.#store, 'commitlog')
+  }
+}
+
+/** Node's own `cp` would fill the holes of sparse files. */
+async function replaceFolder(source: string, target: string): Promise<void> {
+  rmSync(target, { recursive: true, force: true })
+  await promisify(execFile)('cp', ['--archive', '--sparse=always', source, target])
+}

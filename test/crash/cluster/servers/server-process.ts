@@ -1,0 +1,74 @@
+import { appendFileSync, readFileSync } from 'node:fs'
+import { KIB } from '../../../../engine/base/units.ts'
+import { AgenaProcess } from '../../../helpers/agena-process.ts'
+import { Abort, type Findings } from '../model/findings.ts'
+import { commandOf } from './builds.ts'
+
+/** A broker or name server that can be started many times. Its output goes to one file. */
+export class ServerProcess {
+  readonly name: string
+  readonly #words: readonly string[]
+  readonly #logPath: string
+  readonly #findings: Findings
+  #process: AgenaProcess | undefined
+  #startCount = 0
+
+  constructor(name: string, words: readonly string[], logPath: string, findings: Findings) {
+    this.name = name
+    this.#words = words
+    this.#logPath = logPath
+    this.#findings = findings
+  }
+
+  get isRunning(): boolean {
+    return this.#process !== undefined
+  }
+
+  /** Resident memory without the page cache; 0 while the server is down. */
+  get memoryMib(): number {
+    if (this.#process === undefined) return 0
+    const status = readFileSync(`/proc/${this.#process.child.pid}/status`, 'latin1')
+    return Math.round(Number(/^RssAnon:\s*(\d+)/m.exec(status)?.[1] ?? 0) / KIB)
+  }
+
+  /** The `agena` command of the latest start. */
+  get command(): string {
+    return commandOf(this.name, this.#startCount <= 1)
+  }
+
+  /** Resolves when the server is ready, or when {@link stop} has ended it. */
+  async start(): Promise<void> {
+    this.#startCount += 1
+    const started = new AgenaProcess(this.#words, { module: this.command })
+    this.#process = started
+    started.child.stderr?.on('data', (chunk: Buffer) => appendFileSync(this.#logPath, chunk))
+    void started.ended.then(({ exitCode, stderr }) => {
+      if (this.#process !== started) return
+      this.#process = undefined
+      const end = stderr.trimEnd().split('\n').slice(-8).join('\n')
+      this.#findings.add('server-exit', `${this.name} ended with code ${exitCode}: ${end}`)
+    })
+    await this.#findings.insist('server-start', async () => {
+      if (this.#process !== started || /^agena ready /m.test(started.stdout)) return true
+      return `${this.name} is not ready`
+    })
+    if (started.child.exitCode !== null) throw new Abort()
+  }
+
+  async stop(signal: 'SIGKILL' | 'SIGTERM'): Promise<void> {
+    const stopped = this.#process
+    if (stopped === undefined) return
+    this.#process = undefined
+    const { child } = stopped
+    child.kill(signal)
+    child.kill('SIGCONT')
+    await this.#findings.eventually('server-stop', async () => {
+      return child.exitCode !== null || child.signalCode !== null || `${this.name} does not stop`
+    })
+    await stopped[Symbol.asyncDispose]()
+  }
+
+  signal(signal: 'SIGSTOP' | 'SIGCONT'): void {
+    this.#process?.child.kill(signal)
+  }
+}

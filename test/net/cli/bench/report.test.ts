@@ -1,0 +1,49 @@
+import { expect, test } from 'vitest'
+import { type Chart, formatValue } from '../../../../net/cli/bench/page/chart.ts'
+import { chartSvg } from '../../../../net/cli/bench/report/chart-svg.ts'
+import { htmlPage } from '../../../../net/cli/bench/report/html-page.ts'
+import { runReport } from '../../../../net/cli/bench/report/run-report.ts'
+import { resultsOf } from './sample-results.ts'
+
+test.each([
+  ['rate', 999_700, '1 M'],
+  ['rate', 12_345, '12.3 k'],
+  ['us', 0, '0 µs'],
+  ['us', 50_000, '50 ms'],
+  ['bytes', 1010, '1010 B'],
+  ['bytes', 3 * 2 ** 29, '1.5 GiB'],
+  ['nines', 3, '99.9 %'],
+] as const)('a %s of %d is %s', (unit, value, text) => {
+  expect(formatValue(unit, value)).toBe(text)
+})
+
+test('texts of the results do not become markup', () => {
+  const text = "<b>订单's</b> & co"
+  const page = htmlPage(runReport({ ...resultsOf([{}], { title: text }), label: text }))
+  expect(page).toContain('&lt;b&gt;订单&#39;s&lt;/b&gt; &amp; co')
+  expect(page).not.toContain('<b>')
+  expect(page).not.toContain("订单's")
+})
+
+test('an SVG has the points at their places on linear and logarithmic axes, with gaps', () => {
+  const chart: Chart = {
+    title: 'a < b',
+    x: { label: 'x', unit: 'rate' },
+    y: { label: 'y', unit: 'us', isLogarithmic: true },
+    series: [
+      {
+        label: 's',
+        color: 0,
+        points: [
+          [0, 10],
+          [50, 100],
+          [75, null],
+          [100, 1000],
+        ],
+      },
+    ],
+  }
+  const svg = chartSvg(chart)
+  expect(svg).toContain('d="M64 312L396 180M728 48"')
+  expect(svg).toContain('<title>a &lt; b</title>')
+})

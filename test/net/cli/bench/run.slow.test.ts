@@ -1,0 +1,192 @@
+/** Runs the commands against real brokers, with short rounds. No test looks at a speed. */
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { afterAll, describe, expect, test } from 'vitest'
+import { Cleanup } from '../../../../net/cli/bench/cleanup.ts'
+import { Traffic } from '../../../../net/cli/bench/generator/traffic.ts'
+import { type RunResults, readRunResults } from '../../../../net/cli/bench/results.ts'
+import { Cluster } from '../../../../net/cli/bench/target/cluster.ts'
+import { realisticMix } from '../../../../net/cli/load/mix/message-mix.ts'
+import { TopicNames } from '../../../../net/cli/load/topic-names.ts'
+import { RequestCode } from '../../../../net/protocol/request-code.ts'
+import { ResponseCode } from '../../../../net/protocol/response-code.ts'
+import { AgenaProcess, runAgena } from '../../../helpers/agena-process.ts'
+import { CHROMIUM_MISSING, startBrowser } from '../../../helpers/chromium.ts'
+import { RunningStandalone } from '../../../helpers/running-standalone.ts'
+import { temporaryFolder } from '../../../helpers/temporary-folder.ts'
+import { FakeBroker } from '../load/fake-broker.ts'
+import { resultsOf } from './sample-results.ts'
+
+const TIMEOUT_MS = 180_000
+const RUN = ['bench', 'run', '--out=run']
+const SHORT = [...RUN, '--rounds=1', '--duration=200ms', '--warmup=0s']
+
+async function namesOn(broker: RunningStandalone): Promise<string> {
+  const codes = [RequestCode.GET_ALL_TOPIC_CONFIG, RequestCode.GET_ALL_SUBSCRIPTIONGROUP_CONFIG]
+  return (await Promise.all(codes.map((code) => broker.ask(code, {}))))
+    .map(({ body }) => body)
+    .join()
+}
+
+describe('a run with a temporary broker', { timeout: TIMEOUT_MS }, () => {
+  const folder = temporaryFolder()
+  const cwd = folder.path
+  afterAll(() => folder[Symbol.dispose]())
+
+  test('measures all scenarios, and leaves only its results', async () => {
+    const env = { AGENA_TLS: 'true' }
+    const { exitCode, stdout, stderr } = await runAgena([...SHORT, '--rate=1000'], { cwd, env })
+    expect(exitCode, stderr).toBe(0)
+    expect(stdout).toContain('highest rate with p99 ≤ 50 ms')
+    expect(readdirSync(cwd).sort()).toEqual(['run.html', 'run.json'])
+    const { scenarios, sweep, limits, verifiedCount } = readRunResults(join(cwd, 'run.json'))
+    const counts = Object.fromEntries(
+      scenarios.map(({ id, rounds }) => [id, rounds[0]!.messageCount]),
+    )
+    expect(Object.keys(counts).join()).toBe(
+      'send,send-serial,drain,end-to-end,send-sync,send-sync-serial,library',
+    )
+    expect(Math.min(...Object.values(counts))).toBeGreaterThan(0)
+    expect(verifiedCount).toBeGreaterThan(counts['send']! + counts['send-sync']!)
+    expect(sweep?.steps.length).toBeGreaterThan(1)
+    expect(Math.min(...Object.values(limits!))).toBeGreaterThan(0)
+  })
+
+  test.skipIf(CHROMIUM_MISSING)(
+    `its pages draw every chart offline${CHROMIUM_MISSING}`,
+    async () => {
+      const compared = await runAgena(['bench', 'compare', 'run.json', 'run.json', '--out=both'], {
+        cwd,
+      })
+      expect(compared.stdout).toContain('within noise')
+      await using browser = await startBrowser()
+      for (const [name, chartCount] of [
+        ['run.html', 6],
+        ['both.html', 7],
+      ] as const) {
+        const page = await browser.newPage({ offline: true })
+        const errors: string[] = []
+        page.on('pageerror', ({ message }) => errors.push(message))
+        page.on('console', (message) => errors.push(message.text()))
+        await page.goto(pathToFileURL(join(cwd, name)).href)
+        expect(await page.locator('figure canvas').count()).toBe(chartCount)
+        expect(errors).toEqual([])
+      }
+    },
+  )
+})
+
+test('Ctrl+C ends all processes and removes the store', { timeout: TIMEOUT_MS }, async () => {
+  using folder = temporaryFolder()
+  const words = [...RUN, '--only=latency', '--rate=100', '--warmup=10ms', '--duration=1m']
+  await using run = new AgenaProcess(words, { cwd: folder.path, waitMs: TIMEOUT_MS })
+  await run.printed(/warm-up: /)
+  const { pid } = run.child
+  const children = readFileSync(`/proc/${pid}/task/${pid}/children`, 'latin1').trim().split(' ')
+  expect(children.length).toBeGreaterThanOrEqual(3)
+  expect((await run.stop('SIGINT')).exitCode).toBe(130)
+  expect(readdirSync(folder.path)).toEqual([])
+  expect(children.filter((child) => existsSync(`/proc/${child}`))).toEqual([])
+})
+
+test('a workload with a backlog runs on a cluster, and leaves no topic', {
+  timeout: TIMEOUT_MS,
+}, async () => {
+  using folder = temporaryFolder()
+  await using broker = await RunningStandalone.start()
+  const workload = {
+    ...{ topics: 3, partitionsPerTopic: 2, messageSize: 1000, keyDistributor: 'KEY_ROUND_ROBIN' },
+    ...{ subscriptionsPerTopic: 2, producerRate: 1000, consumerBacklogSizeGB: 0.0015 },
+    ...{ testDurationMinutes: 15, batchSize: 5 },
+  }
+  writeFileSync(join(folder.path, 'load.yaml'), JSON.stringify(workload))
+  const words = [...SHORT, '-n', broker.server.nameServerAddress, '--workload=load.yaml']
+  const ended = await runAgena([...words, '--generators=2', '--json'], { cwd: folder.path })
+  expect(ended.exitCode, ended.stderr).toBe(0)
+  const { scenarios, verifiedCount, warnings } = JSON.parse(ended.stdout) as RunResults
+  expect(scenarios.map(({ id }) => id)).toEqual(['workload', 'backlog', 'catch-up'])
+  expect(verifiedCount).toBeGreaterThan(800)
+  expect(warnings[0]).toContain('batchSize is not supported')
+  expect(await namesOn(broker)).toMatch(/TBW102/)
+  expect(await namesOn(broker)).not.toMatch(/AgenaBench|agena_bench/)
+})
+
+test('a run that the disk cannot hold does not begin', async () => {
+  using folder = temporaryFolder()
+  const { exitCode, stderr } = await runAgena([...RUN, '--duration=1000d'], { cwd: folder.path })
+  expect(stderr).toMatch(/^agena: the run needs about .* \(LOAD_DISK_SHORT\)\n$/)
+  expect(exitCode).toBe(1)
+  expect(readdirSync(folder.path)).toEqual([])
+})
+
+test('a run does not create the directory to measure', async () => {
+  using folder = temporaryFolder()
+  const { stderr } = await runAgena([...SHORT, '--data=mnt/nvme'], { cwd: folder.path })
+  expect(stderr).toContain('there is no directory mnt/nvme (LOAD_NO_DIRECTORY)')
+  expect(readdirSync(folder.path)).toEqual([])
+})
+
+test('a run at a fixed rate warms up at that rate', { timeout: TIMEOUT_MS }, async () => {
+  using folder = temporaryFolder()
+  await using broker = await RunningStandalone.start()
+  const words = [...SHORT, '--warmup=500ms', '--only=latency', '--rate=20', '--json']
+  const ended = await runAgena([...words, '-b', broker.server.brokerAddress], { cwd: folder.path })
+  const { verifiedCount, warnings } = JSON.parse(ended.stdout) as RunResults
+  expect(verifiedCount).toBeLessThanOrEqual(16)
+  expect(warnings.join()).toContain('name servers may keep the routes')
+})
+
+test('compare fails beyond its threshold', async () => {
+  using folder = temporaryFolder()
+  for (const [name, ratePerSecond] of [
+    ['a', 100],
+    ['b', 80],
+  ] as const) {
+    writeFileSync(join(folder.path, name), JSON.stringify(resultsOf([{ ratePerSecond }])))
+  }
+  const compare = (threshold: string) =>
+    runAgena(['bench', 'compare', 'a', 'b', '--threshold', threshold], { cwd: folder.path })
+  expect((await compare('25')).exitCode).toBe(0)
+  const { exitCode, stderr } = await compare('15')
+  expect(stderr).toContain('over 15 % worse: send throughput (LOAD_REGRESSION)')
+  expect(exitCode).toBe(1)
+})
+
+test.each<[string, (queue: Buffer[]) => unknown, string | undefined]>([
+  ['keeps its messages', () => undefined, undefined],
+  ['loses one', (queue) => queue.pop(), '1 acknowledged messages were not received'],
+  [
+    'repeats one instead of another',
+    (queue) => queue.fill(queue[0]!, -1),
+    'are not the acknowledged',
+  ],
+])(
+  'the delivery check with a broker that %s',
+  { timeout: TIMEOUT_MS },
+  async (_, change, problem) => {
+    await using broker = await FakeBroker.start()
+    await using cluster = await Cluster.connect({ broker: broker.address })
+    const targets = await cluster.ensureTopics(new TopicNames('Bench'), 1)
+    const plan = {
+      targets,
+      mix: realisticMix(64),
+      groups: ['g'],
+      consumerCount: 1,
+      generatorCount: 1,
+    }
+    await using traffic = await Traffic.open({ ...plan, topics: ['Bench', 1] }, new Cleanup())
+    await traffic.connect({ count: 1, inFlight: 8 })
+    await traffic.pauseConsumers()
+    let sendCount = 0
+    broker.sendCode = () => (++sendCount === 5 ? ResponseCode.SYSTEM_BUSY : 0)
+    expect(await traffic.send(1000, 99.5)).toBe(1)
+    change(broker.queues[0]!)
+    await traffic.resumeConsumers()
+    const arrivingCount = broker.messageCount
+    await expect.poll(() => traffic.completedCount(), { timeout: TIMEOUT_MS }).toBe(arrivingCount)
+    if (problem === undefined) await traffic.verify(50)
+    else await expect(traffic.verify(50)).rejects.toThrow(problem)
+    expect(traffic.verifiedCount).toBe(problem === undefined ? 99 : 0)
+  },
+)

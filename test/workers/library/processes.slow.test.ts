@@ -1,0 +1,86 @@
+/** The log library in programs of its own, and beside a broker. */
+import { execFile } from 'node:child_process'
+import { mkdirSync, readdirSync, utimesSync } from 'node:fs'
+import { join } from 'node:path'
+import { promisify } from 'node:util'
+import { expect, test } from 'vitest'
+import { LitePullConsumer } from '../../../net/client/index.ts'
+import { startStandalone } from '../../../net/standalone/index.ts'
+import { packageRoot } from '../../../scripts/package-root.ts'
+import { openStore } from '../../../workers/index.ts'
+import { temporaryFolder } from '../../helpers/temporary-folder.ts'
+
+const LIBRARY = JSON.stringify(join(packageRoot, 'dist/workers/index.js'))
+
+/** Runs a module from the command line, which threads must not inherit. */
+async function outputOf(code: string): Promise<string> {
+  using folder = temporaryFolder('program')
+  mkdirSync(join(folder.path, 'elsewhere'))
+  const flags = ['--input-type=module', '-e', `import { openStore } from ${LIBRARY}\n${code}`]
+  const { stdout } = await promisify(execFile)(process.execPath, flags, { cwd: folder.path })
+  return stdout.trim()
+}
+
+test.each(['large', 'small'])('a %s store survives chdir, and ends a loop last', async (size) => {
+  const output = await outputOf(`
+    const store = await openStore('./events', { size: '${size}', segmentBytes: 65536 })
+    process.chdir('elsewhere')
+    for (let at = 0; at < 200; at++) store.append({ topic: 'T', body: Buffer.alloc(1000) })
+    let count = 0
+    for await (const _ of store.messages('T', 0)) count++
+    console.log(count, store.status)`)
+  expect(output).toBe('200 closing')
+})
+
+test('small stores share three threads', async () => {
+  const output = await outputOf(`
+    const count = () => process.report.getReport().workers.length
+    const stores = []
+    const options = { size: 'small', flush: 'sync' }
+    for (let at = 0; at < 10; at++) stores.push(await openStore('s' + at, options))
+    await stores.pop().destroy(new Error('killed'))
+    await Promise.all(stores.map((store) => store.append({ topic: 'T', body: 'a', keys: ['k'] })))
+    const found = await Promise.all(stores.map((store) => store.query('T', 'k')))
+    console.log(found.flat().length, count())`)
+  expect(output).toBe('9 3')
+})
+
+test('a replay lets timers run', async () => {
+  using folder = temporaryFolder('replay')
+  await using store = await openStore(folder.path, { size: 'small' })
+  await store.appendBatch(Array.from({ length: 5000 }, () => ({ topic: 'T', body: 'x' })))
+  await store.read('T', 0, 0)
+  let tickCount = 0
+  for await (const _ of store.scan({ topic: 'T' }).pages()) {
+    setImmediate(() => (tickCount += 1))
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 5)
+  }
+  expect(tickCount).toBe(5)
+})
+
+test.each([
+  { fileReservedMs: undefined, expires: false },
+  { fileReservedMs: 3_600_000, expires: true },
+])('a broker serves a store of the library: %j', async ({ fileReservedMs, expires }) => {
+  using folder = temporaryFolder('served')
+  {
+    await using store = await openStore(folder.path, { size: 'small', segmentBytes: 65_536 })
+    const message = { topic: 'orders', queueId: 5, body: '杭州'.repeat(200) }
+    await store.commit([message, message], { positions: { mailer: 1 } })
+    await store.appendBatch(Array.from({ length: 200 }, () => message))
+  }
+  const log = join(folder.path, 'commitlog')
+  for (const name of readdirSync(log)) utimesSync(join(log, name), 1, 1)
+  const ports = { namesrvPort: 0, brokerPort: 0 }
+  const broker = { store: { fileReservedMs } }
+  await using server = await startStandalone({ dataDirectory: folder.path, ...ports, broker })
+  expect(server.broker.store.config).toMatchObject({ expire: expires, indexSlotCount: 50_000 })
+  await using consumer = await LitePullConsumer.start({
+    nameServers: [server.nameServerAddress],
+    group: 'readers',
+    consumeFrom: 'first',
+    subscriptions: { orders: '*' },
+  })
+  const [first] = await consumer.poll({ timeoutMs: 20_000 })
+  expect(first?.body.toString()).toBe('杭州'.repeat(200))
+})

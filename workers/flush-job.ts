@@ -1,0 +1,129 @@
+/**
+ * The flush loop. While senders wait, it flushes without a break, each time for all that have asked
+ * by then. Otherwise it flushes by page count and by time, as RocketMQ's settings say
+ * (CommitLog.GroupCommitService, FlushRealTimeService).
+ *
+ * It sleeps between requests: spinning speeds up a single sender, but raises its p99 and nearly
+ * doubles the CPU time of a few. The event loop never flushes by itself, although that would save a
+ * single sender two wake-ups, because it would serve nobody else while the disk is slow.
+ */
+import { type MessagePort, receiveMessageOnPort } from 'node:worker_threads'
+import { MIB, PAGE_BYTES } from '../engine/base/units.ts'
+import { nodeFileSystem } from '../engine/file/node-file-system.ts'
+import { storeLayout } from '../engine/file/store-layout.ts'
+import { LogFlusher } from '../engine/log/log-flusher.ts'
+import { DurableMarkWriter } from '../engine/store/durable-mark.ts'
+import type { StoreConfig } from '../engine/store/store-options.ts'
+import { FlushGroup } from './flush-group.ts'
+import type { JobSteps } from './job-steps.ts'
+import type { FromWorker, NewSettings, WorkerSetup } from './messages.ts'
+import { SharedState, StopStage } from './shared-state.ts'
+import { reportFailure } from './worker-failure.ts'
+
+/**
+ * Flush at the latest after this many bytes, so that the writer never hits the kernel's limit of
+ * dirty pages.
+ */
+const EARLY_BYTES = 64 * MIB
+
+export function* flushJob(setup: WorkerSetup, port: MessagePort): JobSteps {
+  const loop = new FlushLoop(setup, port)
+  try {
+    yield* loop.run()
+  } catch (error) {
+    reportFailure(port, 'flush', error)
+  } finally {
+    loop.close()
+    port.close()
+  }
+}
+
+class FlushLoop {
+  readonly #port: MessagePort
+  readonly #state: SharedState
+  readonly #mark: DurableMarkWriter
+  readonly #flusher: LogFlusher
+  readonly #hasReaders: boolean
+  #config: StoreConfig
+  #settingsCount = 0
+  #lastFlushMs = performance.now()
+
+  constructor(setup: WorkerSetup, port: MessagePort) {
+    const { directory, config, state, segmentBytes, endOffset } = setup
+    this.#hasReaders = setup.hasReaders === true
+    const files = nodeFileSystem()
+    const mark = { durableOffset: endOffset, segmentBytes }
+    this.#port = port
+    this.#config = config
+    this.#state = new SharedState(state)
+    this.#mark = new DurableMarkWriter(files, storeLayout(directory), mark)
+    this.#flusher = new LogFlusher(files, { segmentBytes, flushedOffset: endOffset }, (start) =>
+      this.#state.segmentFd(start / segmentBytes),
+    )
+  }
+
+  *run(): JobSteps {
+    const state = this.#state
+    const flusher = this.#flusher
+    const group = new FlushGroup(state)
+    let reportedOffset = flusher.flushedOffset
+    this.#post({ kind: 'ready' })
+    for (;;) {
+      const tick = state.tick('FLUSH')
+      if (state.settingsCount !== this.#settingsCount) this.#takeSettings()
+      const timestampMs = state.writtenTimestampMs
+      const isStopping = state.stopStage >= StopStage.FLUSH
+      const isWanted = state.flushWantedOffset > flusher.flushedOffset
+      const isGroupAwaited = isWanted && !isStopping
+      const offset = isGroupAwaited ? group.await(flusher.flushedOffset) : state.writtenOffset
+      const isFlushing = isWanted || isStopping || this.#isDue(offset)
+      if (isFlushing) {
+        group.take(offset - flusher.flushedOffset)
+        flusher.flushStep(offset)
+        this.#lastFlushMs = performance.now()
+        if (this.#hasReaders) this.#mark.write(offset)
+        state.publishFlushed(offset, timestampMs)
+      }
+      // Read the flushed offset first and the requested one second; a sender does it the other way
+      // round, so no request is missed. Requests that arrived during the flush and are covered by
+      // it are answered now, too.
+      const coveredOffset = Math.min(state.flushWantedOffset, flusher.flushedOffset)
+      if (coveredOffset > reportedOffset) {
+        reportedOffset = coveredOffset
+        this.#post({ kind: 'flushed' })
+      }
+      // Without readers, answer the senders first: a durable mark that is behind is still correct.
+      this.#mark.write(flusher.flushedOffset)
+      if (isStopping && state.writtenOffset === offset) return
+      yield isFlushing ? undefined : ['FLUSH', tick, this.#config.flushIntervalMs]
+    }
+  }
+
+  close(): void {
+    this.#mark.close()
+  }
+
+  #post(message: FromWorker): void {
+    this.#port.postMessage(message)
+  }
+
+  /** The loop sleeps on the shared words, so it gets no message events. */
+  #takeSettings(): void {
+    this.#settingsCount = this.#state.settingsCount
+    for (;;) {
+      const received = receiveMessageOnPort(this.#port)
+      if (received === undefined) return
+      const { config }: NewSettings = received.message
+      this.#config = config
+    }
+  }
+
+  #isDue(writtenOffset: number): boolean {
+    const { flushIntervalMs, flushPageCountMin, flushThoroughIntervalMs } = this.#config
+    const unflushedBytes = writtenOffset - this.#flusher.flushedOffset
+    if (unflushedBytes === 0) return false
+    const sinceMs = performance.now() - this.#lastFlushMs
+    if (unflushedBytes >= EARLY_BYTES || sinceMs >= flushThoroughIntervalMs) return true
+    return sinceMs >= flushIntervalMs && unflushedBytes >= flushPageCountMin * PAGE_BYTES
+  }
+}

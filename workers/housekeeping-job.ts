@@ -1,0 +1,229 @@
+/**
+ * Housekeeping does slow work that no sender or consumer waits for. It
+ * creates the next segment, flushes the files that the reput thread wrote, updates the checkpoint,
+ * and deletes segments.
+ */
+import { type MessagePort, receiveMessageOnPort } from 'node:worker_threads'
+import { unreachable } from '../engine/base/assert.ts'
+import { describeError, StoreError } from '../engine/base/errors.ts'
+import { diskUsedPercent } from '../engine/file/disk-space.ts'
+import { nodeFileSystem } from '../engine/file/node-file-system.ts'
+import { storeErrorOf } from '../engine/file/posix.ts'
+import { prepareFile } from '../engine/file/preallocator.ts'
+import {
+  findSegment,
+  type StoreLayout,
+  segmentPath,
+  storeLayout,
+} from '../engine/file/store-layout.ts'
+import { type BuiltFiles, CheckpointKeeper } from '../engine/store/checkpoint-keeper.ts'
+import { newSegmentFolder } from '../engine/store/new-segment-folder.ts'
+import { folderState, lackOfRoom } from '../engine/store/retention.ts'
+import { deleteSegment } from '../engine/store/segment-deletion.ts'
+import type { StoreConfig } from '../engine/store/store-options.ts'
+import type { FromWorker, HousekeepingSetup, ToHousekeeping } from './messages.ts'
+import { isDiskFull } from './retry-when-full.ts'
+import { SharedState, StopStage } from './shared-state.ts'
+import { reportFailure } from './worker-failure.ts'
+
+/** Time between two attempts while the disk is full. */
+const ROOM_WAIT_MS = 500
+
+/** Descriptions for error messages, to follow "cannot" and precede "the store". */
+const TASKS: Readonly<Record<ToHousekeeping['kind'], string>> = {
+  prepare: 'create a segment of',
+  'sync-queues': 'flush the queues of',
+  'check-disk': 'check the disk of',
+  'delete-segment': 'delete a segment of',
+  settings: 'change the settings of',
+  stop: 'write the last checkpoint of',
+}
+
+const files = nodeFileSystem()
+
+/** Handles requests until it is told to stop or fails. Then it closes both ports. */
+export function startHousekeeping(setup: HousekeepingSetup, port: MessagePort): void {
+  const housekeeping = new Housekeeping(setup, port)
+  const receive = (message: ToHousekeeping): void => housekeeping.receive(message)
+  port.on('message', receive)
+  setup.fromReput.on('message', receive)
+  port.postMessage({ kind: 'ready' } satisfies FromWorker)
+}
+
+class Housekeeping {
+  readonly #setup: HousekeepingSetup
+  readonly #port: MessagePort
+  readonly #layout: StoreLayout
+  readonly #state: SharedState
+  readonly #keeper: CheckpointKeeper
+  /** Files that reput has written and that are not flushed yet. */
+  readonly #unsynced: BuiltFiles[] = []
+  #config: StoreConfig
+  /** Queues and index are flushed up to this physical offset. */
+  #builtOffset: number
+  #isWaitingForRoom = false
+  #roomTimer: NodeJS.Timeout | undefined
+  #hasEnded = false
+
+  constructor(setup: HousekeepingSetup, port: MessagePort) {
+    this.#setup = setup
+    this.#port = port
+    this.#config = setup.config
+    this.#layout = storeLayout(setup.directory, setup.config)
+    this.#state = new SharedState(setup.state)
+    this.#keeper = new CheckpointKeeper(files, this.#layout, setup.endOffset, this.#state)
+    this.#builtOffset = setup.redoFromOffset
+  }
+
+  receive(message: ToHousekeeping): void {
+    if (this.#state.stopStage === StopStage.ABORT) this.#end()
+    if (!this.#hasEnded) this.#guarded(() => this.#handle(message), TASKS[message.kind])
+  }
+
+  #handle(message: ToHousekeeping): void {
+    switch (message.kind) {
+      case 'prepare':
+        this.#prepareSegment(message.startOffset)
+        break
+      case 'sync-queues':
+        this.#unsynced.push(message.built)
+        this.#syncAll()
+        break
+      case 'check-disk':
+        this.#checkDisk(message.startOffset)
+        break
+      case 'delete-segment':
+        this.#deleteOldest(message.startOffset)
+        break
+      case 'settings':
+        this.#config = message.config
+        break
+      case 'stop':
+        this.#stop()
+        break
+      default:
+        unreachable(message)
+    }
+  }
+
+  /**
+   * Flushes in order. When the disk has no room for the checkpoint, the entry stays in the list:
+   * later its files are flushed again and the checkpoint is written.
+   */
+  #syncAll(): void {
+    for (;;) {
+      const [built] = this.#unsynced
+      if (built === undefined) return
+      try {
+        this.#keeper.syncBuilt(built)
+      } catch (error) {
+        if (!isDiskFull(error)) throw error
+        this.#waitForRoom(error)
+        return
+      }
+      this.#isWaitingForRoom = false
+      if (built.isThorough) this.#builtOffset = built.untilOffset
+      this.#unsynced.shift()
+    }
+  }
+
+  #waitForRoom(error: unknown): void {
+    if (!this.#isWaitingForRoom) {
+      const message = `the disk is full, so the checkpoint is late: ${describeError(error)}`
+      this.#post({ kind: 'warning', message })
+    }
+    this.#isWaitingForRoom = true
+    clearTimeout(this.#roomTimer)
+    this.#roomTimer = setTimeout(
+      () => this.#guarded(() => this.#syncAll(), 'flush the queues of'),
+      ROOM_WAIT_MS,
+    )
+  }
+
+  #checkDisk(startOffset: number): void {
+    const path = findSegment(files, this.#layout.logFolders, startOffset)
+    const spaces = this.#layout.newLogFolders.map((folder) => files.space(folder))
+    const roomiest = spaces.reduce((best, one) =>
+      diskUsedPercent(one) < diskUsedPercent(best) ? one : best,
+    )
+    this.#post({
+      kind: 'disk-checked',
+      startOffset,
+      // When somebody deleted the file by hand, count it as expired.
+      oldestModifiedMs: files.exists(path) ? files.modifiedMs(path) : 0,
+      space: roomiest,
+      queueSpace: files.space(this.#layout.consumeQueue),
+      builtOffset: this.#builtOffset,
+    })
+  }
+
+  #deleteOldest(startOffset: number): void {
+    try {
+      deleteSegment(files, this.#layout, startOffset)
+      this.#post({ kind: 'segment-deleted', startOffset })
+    } catch (error) {
+      const path = findSegment(files, this.#layout.logFolders, startOffset)
+      const failure = describeError(storeErrorOf(error, 'delete', path))
+      this.#post({ kind: 'segment-not-deleted', message: `${failure}; trying again` })
+    }
+  }
+
+  /** The reput thread has ended, so its port holds its last messages. */
+  #stop(): void {
+    for (;;) {
+      const received = receiveMessageOnPort(this.#setup.fromReput)
+      if (received === undefined) break
+      this.#handle(received.message)
+    }
+    this.#keeper.save()
+    this.#end()
+  }
+
+  #prepareSegment(startOffset: number): void {
+    const { segmentBytes } = this.#setup
+    let path = findSegment(files, this.#layout.logFolders, startOffset)
+    try {
+      if (!files.exists(path)) {
+        const folder = newSegmentFolder(this.#layout, startOffset / segmentBytes, (one) =>
+          folderState(this.#config, files.space(one), segmentBytes),
+        )
+        path = segmentPath(folder, startOffset)
+        const lack = lackOfRoom(this.#config, files.space(folder), segmentBytes)
+        if (lack !== undefined) throw lack
+        prepareFile(files, {
+          path,
+          sizeBytes: segmentBytes,
+          workDirectory: this.#layout.work,
+          preparation: this.#config.segmentPreparation,
+          durable: true,
+        })
+      }
+      this.#post({ kind: 'prepared', startOffset })
+    } catch (error) {
+      const failure =
+        error instanceof StoreError ? error : storeErrorOf(error, 'create the next segment', path)
+      const message = describeError(failure)
+      this.#post({ kind: 'not-prepared', startOffset, code: failure.code, message })
+    }
+  }
+
+  #guarded(act: () => void, task: string): void {
+    try {
+      act()
+    } catch (error) {
+      reportFailure(this.#port, task, error)
+      this.#end()
+    }
+  }
+
+  #end(): void {
+    this.#hasEnded = true
+    clearTimeout(this.#roomTimer)
+    this.#setup.fromReput.close()
+    this.#port.close()
+  }
+
+  #post(message: FromWorker): void {
+    this.#port.postMessage(message)
+  }
+}

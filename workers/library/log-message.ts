@@ -1,0 +1,178 @@
+import { Buffer } from 'node:buffer'
+import { isAnyArrayBuffer } from 'node:util/types'
+import { hostOf } from '../../engine/format/host.ts'
+import { PropertyName } from '../../engine/format/message-const.ts'
+import { createRecordSource, type RecordSource } from '../../engine/format/record-encoder.ts'
+import { TOPIC_MAX_BYTES_V1 } from '../../engine/format/record-format.ts'
+import { isRecord, isTopic, isWhole, QUEUE_ID_MAX, shown } from './arguments.ts'
+import { misspeltField } from './misspelt-fields.ts'
+import { illegal, PropertyWriter } from './property-writer.ts'
+
+/** The optional parts of a message. */
+export interface MessageFields {
+  /** A query finds the message by each of its keys. A key is not empty and has no space. */
+  readonly keys?: readonly string[] | undefined
+  /** One tag, or none. */
+  readonly tags?: string | undefined
+  /** A 32-bit number for the application's own use. It is read back as signed. @default 0 */
+  readonly flag?: number | undefined
+  /** More properties. Names and values must not contain U+0000, U+0001 or U+0002. */
+  readonly properties?: ReadonlyMap<string, string> | Readonly<Record<string, string>> | undefined
+}
+
+/**
+ * A message to append to a {@link LogStore}. Other members are ignored. One that looks misspelt,
+ * such as `tag`, causes the process warning `STORE_FIELD_IGNORED`.
+ */
+export interface LogInput extends MessageFields {
+  /** At most 127 bytes of UTF-8, without a slash. `rmq_sys_agena_positions` is reserved. */
+  readonly topic: string
+  /** @default 0 */
+  readonly queueId?: number | undefined
+  /** Copied before the call returns. */
+  readonly body: LogBody
+}
+
+/** A {@link LogInput} with the types that are appended fastest. */
+export interface LogMessage extends LogInput {
+  readonly body: Uint8Array
+  readonly properties?: ReadonlyMap<string, string> | undefined
+}
+
+/** A body: bytes in any view, or a text, which is stored as UTF-8. */
+export type LogBody = string | ArrayBufferView | ArrayBuffer
+
+/** The topic of the records with named positions. */
+export const POSITIONS_TOPIC = 'rmq_sys_agena_positions'
+
+const FLAG_MIN = -(2 ** 31)
+const FLAG_MAX = 2 ** 32 - 1
+/** The library has no network address, so its records contain 0.0.0.0:0. */
+const NO_HOST = hostOf('0.0.0.0', 0)
+
+/** Converts the library's messages into the form that the log appends, one at a time. */
+export class MessageEncoder {
+  readonly #source = createRecordSource()
+  readonly #properties = new PropertyWriter()
+  /** Topic names in UTF-8. Each is checked and encoded once. */
+  readonly #topics = new Map<string, Buffer>()
+  /** Misspelt fields that have been reported. */
+  readonly #reported = new Set<string>()
+  /** Whether the message in progress has fields that replace properties. */
+  #hasKeys = false
+  #hasTags = false
+  readonly #addProperty = (value: unknown, name: unknown): void => {
+    if (this.#hasKeys && name === PropertyName.KEYS) return
+    if (!this.#hasTags || name !== PropertyName.TAGS) this.#properties.add(name, value)
+  }
+
+  constructor() {
+    this.#source.bornHost = NO_HOST
+    this.#source.storeHost = NO_HOST
+  }
+
+  /** Birth time of the messages that follow. */
+  set bornTimestampMs(timestampMs: number) {
+    this.#source.bornTimestampMs = timestampMs
+  }
+
+  /**
+   * Checks and converts a message. The result is valid until the next call, see {@link copyOf}.
+   * @throws {StoreError} `STORE_MESSAGE_ILLEGAL`
+   */
+  encode(message: LogInput): RecordSource {
+    if (typeof message !== 'object' || message === null) {
+      throw illegal(`a message must be an object, not ${shown(message)}`)
+    }
+    const misspelt = misspeltField(message)
+    if (misspelt !== undefined) this.#report(misspelt)
+    const { topic, queueId = 0, flag = 0, body } = message
+    if (!isWhole(queueId, 0, QUEUE_ID_MAX)) {
+      throw illegal(`queueId is ${shown(queueId)}, but must be a whole number from 0 to 2^31-1`)
+    }
+    if (!isWhole(flag, FLAG_MIN, FLAG_MAX)) {
+      throw illegal(`flag is ${shown(flag)}, but must be a whole number of 32 bits`)
+    }
+    const source = this.#source
+    source.topic = this.#topics.get(topic) ?? this.#addTopic(topic)
+    source.topicEnd = source.topic.length
+    source.queueId = queueId
+    source.flag = flag | 0
+    source.body = bytesOf(body)
+    source.bodyEnd = source.body.length
+    source.properties = this.#properties.bytes
+    source.propertiesEnd = this.#writeProperties(message)
+    return source
+  }
+
+  /** A record of {@link POSITIONS_TOPIC}. */
+  encodePositions(body: Buffer, flag: number): RecordSource {
+    const topic = Buffer.from(POSITIONS_TOPIC)
+    const own = { topic, topicEnd: topic.length, queueId: 0, flag, body, bodyEnd: body.length }
+    return { ...this.#source, ...own, propertiesEnd: 0 }
+  }
+
+  /** An error would break programs whose own objects have such a field. */
+  #report(misspelt: string): void {
+    if (this.#reported.has(misspelt)) return
+    this.#reported.add(misspelt)
+    const warning = `the store ignores the message field ${misspelt}`
+    process.emitWarning(warning, { code: 'STORE_FIELD_IGNORED' })
+  }
+
+  #addTopic(topic: string): Buffer {
+    if (!isTopic(topic, TOPIC_MAX_BYTES_V1) || topic === POSITIONS_TOPIC) {
+      const rule = `a text of 1 to ${TOPIC_MAX_BYTES_V1} bytes that can name a folder`
+      throw illegal(`topic is ${shown(topic)}, but must be ${rule}, and not ${POSITIONS_TOPIC}`)
+    }
+    const bytes = Buffer.from(topic)
+    this.#topics.set(topic, bytes)
+    return bytes
+  }
+
+  /** @returns their length */
+  #writeProperties({ keys, tags, properties }: MessageFields): number {
+    if (tags !== undefined && typeof tags !== 'string') throw illegal('tags must be one text')
+    if (keys !== undefined && !Array.isArray(keys)) throw illegal('keys must be a list of texts')
+    const hasKeys = keys !== undefined && keys.length > 0
+    const writer = this.#properties
+    writer.end = 0
+    this.#hasKeys = hasKeys
+    this.#hasTags = tags !== undefined
+    // Unlike a loop, `forEach` creates no array for each entry.
+    if (properties !== undefined) mapOf(properties).forEach(this.#addProperty)
+    if (hasKeys) writer.addKeys(keys)
+    if (tags !== undefined) writer.addTags(tags)
+    return writer.end
+  }
+}
+
+/** A source that stays valid, whatever the encoder and the caller do with their buffers. */
+export function copyOf(source: RecordSource): RecordSource {
+  const properties = Buffer.from(source.properties.subarray(0, source.propertiesEnd))
+  return { ...source, body: Buffer.from(source.body), properties }
+}
+
+function bytesOf(body: LogBody): Buffer {
+  // A new buffer would take as long as encoding the record.
+  if (body instanceof Buffer) return body
+  if (ArrayBuffer.isView(body)) return Buffer.from(body.buffer, body.byteOffset, body.byteLength)
+  if (isAnyArrayBuffer(body)) return Buffer.from(body)
+  if (typeof body !== 'string') throw illegal(`body is ${shown(body)}, but must be bytes or a text`)
+  if (!isWellFormed(body)) throw illegal('the body has half of a surrogate pair')
+  return Buffer.from(body)
+}
+
+/** UTF-8 cannot express half of a surrogate pair. */
+function isWellFormed(text: string): boolean {
+  return (text as string & { isWellFormed(): boolean }).isWellFormed()
+}
+
+function mapOf(properties: unknown): ReadonlyMap<unknown, unknown> {
+  if (properties instanceof Map) return properties
+  if (typeof properties === 'object' && properties !== null && Symbol.iterator in properties) {
+    const entries = [...(properties as Iterable<[unknown, unknown]>)]
+    if (entries.every((entry) => Array.isArray(entry))) return new Map(entries)
+  } else if (isRecord(properties)) return new Map(Object.entries(properties))
+  throw illegal(`properties is ${shown(properties)}, but must be a Map or an object`)
+}

@@ -1,0 +1,42 @@
+import type { QueueName } from './arguments.ts'
+import type { LazyRecord } from './log-record.ts'
+import type { SegmentFiles } from './segment-files.ts'
+
+/** The offsets of the existing messages. */
+export interface LogRange {
+  /** Offset of the oldest message. */
+  readonly minOffset: number
+  /** Offset of the next message. Equal to `minOffset` when there are none. */
+  readonly maxOffset: number
+}
+
+/** A queue with its offsets. */
+export interface QueueRange extends LogRange {
+  readonly topic: string
+  readonly queueId: number
+}
+
+/** What a scan reads: a queue, or without one the whole log, by physical offset. */
+export interface ScanTarget {
+  readonly queue: QueueName | undefined
+  readonly durable: boolean
+}
+
+/** Queue offsets from `from` up to `to`, of which a page has the first ones, or the last ones. */
+export interface QueuePart extends QueueName {
+  readonly from: number
+  readonly to: number
+  readonly reverse: boolean
+}
+
+/** A store as scans see it: from the process that writes it, or from another. */
+export interface LogSource {
+  readonly segments: SegmentFiles
+  readonly isOpen: boolean
+  /** The part that can be read now. */
+  readable(target: ScanTarget): Promise<LogRange>
+  /** Reads at least one record of a readable part, in ascending order. */
+  readQueue(part: QueuePart): Promise<LazyRecord[]>
+  /** Resolves when there may be a record at `offset`, when the source closes, or at the signal. */
+  whenBeyond(target: ScanTarget, offset: number, signal: AbortSignal): Promise<void>
+}

@@ -1,0 +1,316 @@
+import { resolve } from 'node:path'
+import { assert } from '../../engine/base/assert.ts'
+import { BackgroundLifecycle } from '../../engine/base/background-lifecycle.ts'
+import { StoreError } from '../../engine/base/errors.ts'
+import { silentLogger } from '../../engine/base/logger.ts'
+import { isError } from '../../engine/base/realms.ts'
+import type { StoredMessage } from '../../engine/format/stored-message.ts'
+import { backUpStore } from '../backup.ts'
+import type { ThreadedStore } from '../threaded-store.ts'
+import {
+  checkCount,
+  checkOffset,
+  checkOptions,
+  checkPath,
+  checkQueue,
+  checkSignal,
+  invalid,
+  listOf,
+} from './arguments.ts'
+import { Backpressure } from './backpressure.ts'
+import { type CommitOptions, commit } from './commit.ts'
+import { checkQuery, type QueryRange, queryByKey } from './key-query.ts'
+import { type AppendResult, LogAppender } from './log-appender.ts'
+import type { LogInput } from './log-message.ts'
+import { type LogQueue, type QueueOptions, type Scanner, writableQueue } from './log-queue.ts'
+import type { LazyRecord, LogRecord } from './log-record.ts'
+import type { LogRange, QueueRange } from './log-source.ts'
+import { type LogStoreOptions, markAsLibraryStore, openEngine } from './open-engine.ts'
+import { checkPositionName, loadPositions, Positions } from './positions.ts'
+import { type LogRead, readPage } from './read-page.ts'
+import { PagedScan, type Scan } from './scan.ts'
+import { planScan, type ScanOptions } from './scan-options.ts'
+import { closedError, type Pages, scanPages } from './scan-pages.ts'
+import { StoreSource } from './store-source.ts'
+
+/** Options of `trim`. */
+export interface TrimOptions {
+  /** A physical offset. Records from there on are kept. */
+  readonly before: number
+}
+
+/** Options of `backup`. */
+export interface BackupOptions {
+  /** Ends the backup with the signal's reason, and removes what it has copied. @default none */
+  readonly signal?: AbortSignal | undefined
+}
+
+const READ_COUNT_DEFAULT = 32
+
+/**
+ * An append-only log with queues and a key index, in RocketMQ's formats and without any socket.
+ * Only one process at a time can open a directory. An open store does not keep the process running,
+ * and is closed when the process ends. Every call can throw `STORE_ARGUMENT_INVALID` and
+ * `STORE_CLOSED`. Reads include everything that was appended before them.
+ */
+export class LogStore extends BackgroundLifecycle {
+  readonly #store: ThreadedStore
+  readonly #appender: LogAppender
+  readonly #source: StoreSource
+  readonly #backpressure = new Backpressure()
+  #positions!: Positions
+
+  /** @internal See {@link openStore}. */
+  static async open(store: ThreadedStore, { logger }: LogStoreOptions): Promise<LogStore> {
+    const opened = new LogStore(store)
+    // Until the positions are loaded, any segment may have them.
+    const endHold = store.listen({ needsSegment: () => true })
+    try {
+      const saved = await loadPositions(opened.#source, false)
+      opened.#positions = new Positions(store, opened.#appender, saved, logger ?? silentLogger)
+    } catch (error) {
+      await opened.close()
+      throw error
+    }
+    endHold()
+    return opened
+  }
+
+  private constructor(store: ThreadedStore) {
+    super()
+    this.#store = store
+    this.#appender = new LogAppender(store, this.hold)
+    this.#source = new StoreSource(store, this.#appender, this.hold)
+    store.unref()
+    this.markOpen()
+  }
+
+  /** End of the last written record, as a physical offset. */
+  get writtenOffset(): number {
+    return this.#store.log.writtenOffset
+  }
+
+  /** Physical offset up to which the log is flushed to the disk. */
+  get flushedOffset(): number {
+    return this.#store.flushedOffset
+  }
+
+  /**
+   * Appends one message. Resolves when it is written, or in `sync` mode when it is flushed. Calls
+   * in one tick of the event loop share one write and one flush. Messages get their offsets in the
+   * order of the calls.
+   * @throws `STORE_MESSAGE_ILLEGAL`, `STORE_FULL`, `STORE_SPACE_SHORT`, `STORE_DISK_FULL`, or why
+   * the store is read-only
+   */
+  append(message: LogInput): Promise<AppendResult> {
+    try {
+      this.#assertOpen()
+      return this.#appender.append(message)
+    } catch (error) {
+      assert(isError(error), 'only errors are thrown')
+      return Promise.reject(error)
+    }
+  }
+
+  /**
+   * Appends messages in order, with one promise for all. It is not atomic: when a message is
+   * rejected, or the process is killed, earlier ones may be stored.
+   * @throws as `append`
+   */
+  async appendBatch(messages: Iterable<LogInput>): Promise<AppendResult[]> {
+    this.#assertOpen()
+    return this.#appender.appendBatch(listOf('messages', messages))
+  }
+
+  /**
+   * Appends messages to any queues, and stores positions: all of them or nothing, even after a
+   * crash. The records must fit into one write, which is about `messageBytesMax` and at least
+   * 4 MiB, and into one segment.
+   * @throws `STORE_CONFLICT` when a queue does not end where `expect` says; as `append`
+   */
+  async commit(messages: Iterable<LogInput>, options: CommitOptions = {}): Promise<AppendResult[]> {
+    this.#assertOpen()
+    const parts = { store: this.#store, appender: this.#appender, positions: this.#positions }
+    return commit(parts, messages, options)
+  }
+
+  /** The value of a position from the last written commit; undefined when it has none. */
+  position(name: string): number | undefined {
+    this.#assertOpen()
+    return this.#positions.get(checkPositionName(name))
+  }
+
+  /**
+   * Iterates over a queue or the whole log. Unless it follows, it ends where the data ended when
+   * its first record was requested.
+   * @throws `STORE_OFFSET_GONE`, `STORE_RECORD_CORRUPT`, `STORE_IO_FAILED`
+   */
+  scan(options: ScanOptions = {}): Scan<LogRecord> {
+    return this.#scanner(options, (page) => page)
+  }
+
+  /** The offsets of a queue. Without a topic, the physical offsets of the whole log. */
+  range(topic?: string, queueId?: number): LogRange {
+    this.#assertOpen()
+    const isWholeLog = topic === undefined && queueId === undefined
+    return this.#source.range(isWholeLog ? undefined : checkQueue(topic, queueId))
+  }
+
+  /** All queues that have had a message, by topic and queue id. */
+  queues(): QueueRange[] {
+    this.#assertOpen()
+    return this.#source.queues()
+  }
+
+  /** One queue, with values instead of bodies. */
+  queue<T = unknown>(topic: string, options: QueueOptions<T> = {}): LogQueue<T> {
+    const write = (message: LogInput): boolean => {
+      this.#assertOpen()
+      this.#appender.write(message, this.#backpressure)
+      return this.#backpressure.hasRoom
+    }
+    const append = this.append.bind(this)
+    const drained = this.drained.bind(this)
+    return writableQueue(topic, options, this.#scanner, { append, write, drained })
+  }
+
+  /**
+   * Resolves when all earlier `write` calls of typed queues are done, as an `append` would.
+   * @throws why one of them has failed
+   */
+  drained(): Promise<void> {
+    return this.#backpressure.drained()
+  }
+
+  /**
+   * Reads `countMax` messages of a queue from an offset on, or fewer at its end.
+   * @throws `STORE_RECORD_CORRUPT`, `STORE_IO_FAILED`
+   */
+  async read(
+    topic: string,
+    queueId: number,
+    offset: number,
+    countMax: number = READ_COUNT_DEFAULT,
+  ): Promise<LogRead> {
+    this.#assertOpen()
+    if (!Number.isSafeInteger(offset)) throw invalid('offset', offset, 'a whole number')
+    const wanted = { offset, countMax: checkCount('countMax', countMax) }
+    return readPage(this.#source, checkQueue(topic, queueId), wanted)
+  }
+
+  /**
+   * Follows a queue from an offset until the store closes. Unlike `scan`, it skips deleted messages
+   * and returns plain objects.
+   * @throws why the store is read-only, after all existing messages
+   */
+  messages(topic: string, queueId: number, fromOffset = 0): AsyncGenerator<StoredMessage> {
+    const source = this.#source
+    async function* open(stop: AbortSignal): Pages {
+      if (!Number.isSafeInteger(fromOffset)) throw invalid('offset', fromOffset, 'a whole number')
+      const options = { ...checkQueue(topic, queueId), from: Math.max(0, fromOffset), follow: true }
+      yield* scanPages(source, { ...planScan(options, false), skipsGone: true }, stop)
+    }
+    return new PagedScan(open, (page) => page.map((record) => record.toMessage()))
+  }
+
+  /**
+   * Finds the messages of a topic that have a key, oldest first.
+   * @throws `STORE_OPTION_INVALID` with `index: false`; `STORE_IO_FAILED`
+   */
+  query(topic: string, key: string, range: QueryRange = {}): Promise<StoredMessage[]> {
+    return this.hold.during(async () => {
+      const query = checkQuery(topic, key, range)
+      const { maxOffset } = await this.#source.readable({ queue: undefined, durable: false })
+      await this.#store.progress.whenBuilt(maxOffset)
+      return queryByKey(this.#store, query)
+    })
+  }
+
+  /**
+   * Deletes the segments that end at or before a physical offset, but never the current one.
+   * Resolves with the physical offset at which the log starts then.
+   */
+  trim(options: TrimOptions): Promise<number> {
+    return this.hold.during(async () => {
+      this.#assertOpen()
+      const before = checkOffset('before', checkOptions(options, ['before']).before)
+      // A loss of power must not keep the deletion, and lose the position that allowed it.
+      await this.#flushAppended()
+      await this.#store.retention.deleteBefore(before)
+      return this.#store.log.segments.startOffset
+    })
+  }
+
+  /**
+   * Copies the store into a new folder while it is in use. The copy has every append before the
+   * call, and only whole commits. Open it like any store.
+   * @throws `STORE_DIRECTORY_UNUSABLE` when the folder is not empty, `STORE_DISK_FULL`
+   */
+  backup(target: string, options: BackupOptions = {}): Promise<void> {
+    return this.hold.during(async () => {
+      this.#assertOpen()
+      const path = resolve(checkPath('target', target))
+      const signal = checkSignal(checkOptions(options, ['signal']).signal)
+      const { layout, log } = this.#store
+      await this.#flushAppended()
+      const endHold = this.#store.listen({ needsSegment: () => true })
+      const writer = { endOffset: () => log.writtenOffset, onSegmentsOpened: endHold }
+      await backUpStore(layout, path, { signal, writer }).finally(endHold)
+    })
+  }
+
+  /**
+   * Resolves when everything that was appended before the call is flushed.
+   * @throws as `drained`; why the store is read-only
+   */
+  flush(): Promise<void> {
+    return this.hold.during(async () => {
+      await Promise.all([this.#flushAppended(), this.#backpressure.drained()])
+    })
+  }
+
+  protected override async drain(): Promise<void> {
+    this.#source.close()
+    if (this.#appender.isBlocked) await this.#appender.whenAppended()
+    await this.#store.close()
+    await this.#backpressure.drained()
+  }
+
+  protected override async abort(reason: Error): Promise<void> {
+    this.#source.close()
+    this.#appender.abort(
+      new StoreError('STORE_CLOSED', 'the store was destroyed', { cause: reason }),
+    )
+    await this.#store.destroy(reason)
+  }
+
+  readonly #scanner: Scanner = <T>(options: ScanOptions, convert: (page: LazyRecord[]) => T[]) => {
+    this.#assertOpen()
+    const plan = planScan(options, this.#store.config.flush === 'sync')
+    return new PagedScan((stop) => scanPages(this.#source, plan, stop), convert, plan.signal)
+  }
+
+  async #flushAppended(): Promise<void> {
+    if (this.#appender.isBlocked) await this.#appender.whenAppended()
+    await this.#store.progress.whenFlushed(this.#store.log.appendedOffset)
+  }
+
+  #assertOpen(): void {
+    if (this.status !== 'open') throw closedError()
+  }
+}
+
+/**
+ * Opens the store in a directory, and creates the directory when it is missing.
+ * @throws `STORE_LOCKED`, `STORE_OPTION_INVALID`, `STORE_DIRECTORY_UNUSABLE`, `STORE_DISK_FULL`,
+ * `STORE_FILE_INVALID`, `STORE_LOG_CORRUPT`, `STORE_MAPPING_INCOHERENT`, `STORE_MAPPING_FAILED`,
+ * `STORE_IO_FAILED`
+ */
+export async function openStore(
+  directory: string,
+  options: LogStoreOptions = {},
+): Promise<LogStore> {
+  const store = await openEngine(directory, options)
+  await markAsLibraryStore(store)
+  return LogStore.open(store, options)
+}

@@ -1,0 +1,47 @@
+/**
+ * Finds fields that were probably meant as one of a message. Other fields are no mistake: programs
+ * pass on records that they have read, and objects of their own.
+ */
+import { closestName } from '../../engine/base/closest-name.ts'
+
+const FIELDS = ['topic', 'queueId', 'body', 'keys', 'tags', 'flag', 'properties']
+const SHORT_FORMS = new Map([
+  ['queue', 'queueId'],
+  ['props', 'properties'],
+  ['property', 'properties'],
+])
+/** Bounds the memory and the work for objects with ever new names. */
+const NAMES_MAX = 1_000
+
+/** The field that each other name is like; undefined for none. */
+const meanings = new Map<string, string | undefined>()
+
+/** Describes the first misspelt field of an object; undefined when it has none. */
+export function misspeltField(given: object): string | undefined {
+  for (const name in given) {
+    if (isField(name)) continue
+    const meant = meaningOf(name)
+    if (meant !== undefined && !(meant in given)) return `${name}: did you mean ${meant}?`
+  }
+  return undefined
+}
+
+/** Spelt out, because this runs for every field of every message. */
+function isField(name: string): boolean {
+  return (
+    name === 'topic' ||
+    name === 'body' ||
+    name === 'queueId' ||
+    name === 'keys' ||
+    name === 'tags' ||
+    name === 'flag' ||
+    name === 'properties'
+  )
+}
+
+function meaningOf(name: string): string | undefined {
+  if (meanings.size < NAMES_MAX && !meanings.has(name)) {
+    meanings.set(name, SHORT_FORMS.get(name) ?? closestName(name, FIELDS))
+  }
+  return meanings.get(name)
+}

@@ -1,0 +1,139 @@
+/** Reads pages of a queue by its consume queue files. */
+import { open } from 'node:fs/promises'
+import { StoreError } from '../../engine/base/errors.ts'
+import { KIB } from '../../engine/base/units.ts'
+import type { ColdRange } from '../../engine/file/cold-range.ts'
+import type { FileSystem } from '../../engine/file/file-system.ts'
+import { storeErrorOf } from '../../engine/file/posix.ts'
+import { RECORD_MIN_BYTES } from '../../engine/format/record-format.ts'
+import {
+  type ConsumeQueueLocation,
+  locateQueue,
+  type QueuesPlace,
+} from '../../engine/queue/consume-queue-files.ts'
+import { listConsumeQueues } from '../../engine/queue/consume-queue-store.ts'
+import { unitsOf } from '../../engine/queue/queue-units.ts'
+import { lookUpInMemory } from '../memory-look-up.ts'
+import type { QueueName } from './arguments.ts'
+import { POSITIONS_TOPIC } from './log-message.ts'
+import type { LazyRecord } from './log-record.ts'
+import type { QueuePart } from './log-source.ts'
+import { PAGE_BYTES, type Places, SegmentFiles } from './segment-files.ts'
+
+const PAGE_COUNT_MAX = 1000
+/** Covers the units of a page. */
+const WARM_BYTES = 32 * KIB
+
+interface Units extends Places {
+  readonly queueOffsets: readonly number[]
+}
+
+export class QueueFiles {
+  readonly #files: FileSystem
+  readonly #place: QueuesPlace
+  readonly #segments: SegmentFiles
+
+  constructor(files: FileSystem, place: QueuesPlace, segments: SegmentFiles) {
+    this.#files = files
+    this.#place = place
+    this.#segments = segments
+  }
+
+  /** The queues that have files. */
+  names(): QueueName[] {
+    const queues = [...listConsumeQueues(this.#files, this.#place)]
+    return queues.map(({ topic, queueId }) => ({ topic, queueId }))
+  }
+
+  locate({ topic, queueId }: QueueName): ConsumeQueueLocation {
+    return locateQueue(this.#files, this.#place, topic, queueId)
+  }
+
+  /**
+   * See `LogSource.readQueue`.
+   * @throws {StoreError} `STORE_RECORD_CORRUPT` or `STORE_FILE_INVALID` also for missing units
+   */
+  async read(part: QueuePart): Promise<LazyRecord[]> {
+    const location = this.locate(part)
+    const units = this.#pageOf(await this.#readUnits(location, part), part.reverse)
+    const records =
+      units.sizes.length === 0 ? [] : await this.#segments.readPlaces(units, part.reverse)
+    const isWanted = ({ topic, queueId, queueOffset }: LazyRecord, index: number): boolean =>
+      queueOffset === units.queueOffsets[index] && queueId === part.queueId && topic === part.topic
+    if (records.length > 0 && records.every(isWanted)) return records
+    const offsets = `between the offsets ${part.from} and ${part.to}`
+    const message = `${location.directory} does not match the log ${offsets}`
+    throw new StoreError('STORE_RECORD_CORRUPT', message)
+  }
+
+  async #readUnits(location: ConsumeQueueLocation, part: QueuePart): Promise<Units> {
+    const from = part.reverse ? Math.max(part.from, part.to - PAGE_COUNT_MAX) : part.from
+    const to = Math.min(part.to, from + PAGE_COUNT_MAX)
+    const read = (files: FileSystem): Units => {
+      const queueOffsets: number[] = []
+      const physicalOffsets: number[] = []
+      const sizes: number[] = []
+      for (const { queueOffset, unit } of unitsOf(files, location, from, to)) {
+        queueOffsets.push(queueOffset)
+        physicalOffsets.push(unit.physicalOffset)
+        sizes.push(unit.recordBytes)
+      }
+      return { queueOffsets, physicalOffsets, sizes }
+    }
+    try {
+      const end = lookUpInMemory(this.#files, read)
+      if (end.kind === 'found') return end.found
+      if (end.kind === 'cold') await warm(end.range)
+      return read(this.#files)
+    } catch (error) {
+      throw error instanceof StoreError ? error : storeErrorOf(error, 'read', location.directory)
+    }
+  }
+
+  /** The first or the last units that make a page: valid ones, in one segment. */
+  #pageOf({ queueOffsets, physicalOffsets, sizes }: Units, reverse: boolean): Units {
+    const { length } = sizes
+    const start = this.#segments.startOf(physicalOffsets.at(reverse ? -1 : 0) ?? 0)
+    const end = start + this.#segments.segmentBytes
+    let count = 0
+    for (let bytes = 0; count < length; count += 1) {
+      const index = reverse ? length - 1 - count : count
+      const offset = physicalOffsets[index]!
+      const size = sizes[index]!
+      if (size < RECORD_MIN_BYTES || offset < start || offset + size > end) break
+      const lower = reverse ? index : index - 1
+      const gap =
+        count === 0 ? 0 : physicalOffsets[lower + 1]! - physicalOffsets[lower]! - sizes[lower]!
+      bytes += size + SegmentFiles.copiedGap(gap)
+      if (count > 0 && bytes > PAGE_BYTES) break
+    }
+    const part = (values: readonly number[]) =>
+      reverse ? values.slice(length - count) : values.slice(0, count)
+    return {
+      queueOffsets: part(queueOffsets),
+      physicalOffsets: part(physicalOffsets),
+      sizes: part(sizes),
+    }
+  }
+}
+
+/** Sorts the queues that users see, and removes duplicates. */
+export function listedQueues(names: readonly QueueName[]): QueueName[] {
+  const unique = new Map(names.map((name) => [`${name.topic}/${name.queueId}`, name]))
+  return [...unique.values()]
+    .filter(({ topic }) => topic !== POSITIONS_TOPIC)
+    .sort((left, right) => {
+      if (left.topic === right.topic) return left.queueId - right.queueId
+      return left.topic < right.topic ? -1 : 1
+    })
+}
+
+/** Loads a range into the page cache without blocking the event loop. */
+async function warm({ path, position }: ColdRange): Promise<void> {
+  const file = await open(path)
+  try {
+    await file.read(Buffer.allocUnsafe(WARM_BYTES), 0, WARM_BYTES, position)
+  } finally {
+    await file.close()
+  }
+}

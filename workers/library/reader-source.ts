@@ -1,0 +1,207 @@
+/**
+ * Scans of a store that another process or thread writes. They read up to the writer's marks:
+ * checksums alone would also accept a write that is taken back or cut later.
+ */
+import { type FSWatcher, watch } from 'node:fs'
+import { setImmediate } from 'node:timers/promises'
+import { StoreError, systemErrorCode } from '../../engine/base/errors.ts'
+import { DescriptorCache } from '../../engine/file/descriptor-cache.ts'
+import type { FileSystem } from '../../engine/file/file-system.ts'
+import { findSegment, type StoreLayout } from '../../engine/file/store-layout.ts'
+import { BLANK_RECORD_BYTES } from '../../engine/format/record-format.ts'
+import { listSegmentStarts } from '../../engine/log/segment-listing.ts'
+import { foundQueuesPlace } from '../../engine/queue/queues-place.ts'
+import { openQueue } from '../../engine/queue/readable-queue.ts'
+import { loadDurableMark } from '../../engine/store/durable-mark.ts'
+import { loadLibrarySettings } from '../../engine/store/library-settings.ts'
+import { loadCheckpoint, safeTimestampMs } from '../../engine/store/store-checkpoint.ts'
+import type { QueueName } from './arguments.ts'
+import type { LazyRecord } from './log-record.ts'
+import type { LogRange, LogSource, QueuePart, QueueRange, ScanTarget } from './log-source.ts'
+import { listedQueues, QueueFiles } from './queue-files.ts'
+import { closedError } from './scan-pages.ts'
+import { SegmentFiles } from './segment-files.ts'
+import { UnbuiltQueues } from './unbuilt-queues.ts'
+import { WakeUps } from './wake-ups.ts'
+
+/** For file systems whose changes `fs.watch` does not report. */
+const POLL_MS = 500
+
+export class ReaderSource implements LogSource {
+  readonly segments: SegmentFiles
+  isOpen = true
+  readonly #files: FileSystem
+  readonly #layout: StoreLayout
+  readonly #queues: QueueFiles
+  /** By whether the scans are durable, since those end earlier. */
+  readonly #unbuilt = new Map<boolean, UnbuiltQueues>()
+  readonly #wakeUps = new WakeUps<undefined>()
+  readonly #watcher: FSWatcher | undefined
+  #startOffset = 0
+  #durableOffset = 0
+  #writtenOffset = 0
+  #built = { checkpointOffset: -1, offset: 0 }
+  /** Walks of the log run one after the other. */
+  #walk: Promise<unknown> = Promise.resolve()
+
+  /** @throws {StoreError} `STORE_FORM_UNSUPPORTED` */
+  constructor(files: FileSystem, layout: StoreLayout) {
+    // The first read may overlap with a write.
+    const mark = loadDurableMark(files, layout) ?? loadDurableMark(files, layout)
+    if (mark === undefined) {
+      const message = `${layout.root} has no durable mark: Agena has to open the store first`
+      throw new StoreError('STORE_FORM_UNSUPPORTED', message)
+    }
+    const { segmentBytes } = mark
+    const found = foundQueuesPlace(files, layout)
+    const { consumeQueueFileBytes: fileBytes = found.fileBytes } =
+      loadLibrarySettings(files, layout.root)?.sizes ?? {}
+    this.segments = new SegmentFiles(files, { directory: layout.logFolders, segmentBytes })
+    this.#files = files
+    this.#layout = layout
+    this.#queues = new QueueFiles(files, { ...found, fileBytes }, this.segments)
+    this.#watcher = watchFolder(layout.work, () => this.#wakeUps.wakeAll())
+  }
+
+  async readable({ queue, durable }: ScanTarget): Promise<LogRange> {
+    if (queue === undefined) return this.#logRange(durable)
+    return this.#withUnbuilt(durable, (unbuilt) => this.#rangeOf(queue, unbuilt))
+  }
+
+  queues(): Promise<QueueRange[]> {
+    return this.#withUnbuilt(true, (unbuilt) =>
+      listedQueues([...this.#queues.names(), ...unbuilt.names()])
+        .map((queue) => ({ ...queue, ...this.#rangeOf(queue, unbuilt) }))
+        .filter(({ maxOffset }) => maxOffset > 0),
+    )
+  }
+
+  async readQueue(part: QueuePart): Promise<LazyRecord[]> {
+    try {
+      return await this.#queues.read(part)
+    } catch {
+      // The units may be missing or half written. A lasting failure is thrown below.
+      for (const durable of [...this.#unbuilt.keys()]) {
+        const records = await this.#withUnbuilt(durable, (unbuilt) => unbuilt.read(part))
+        if (records !== undefined) return records
+      }
+      // By now they may have been built and checkpointed.
+      return this.#queues.read(part)
+    }
+  }
+
+  async whenBeyond(target: ScanTarget, offset: number, signal: AbortSignal): Promise<void> {
+    const endOf = (): number => this.#logRange(target.durable).maxOffset
+    const seenEnd = endOf()
+    if ((await this.readable(target)).maxOffset > offset || endOf() !== seenEnd) return
+    // The timer also keeps the process alive.
+    const timer = setTimeout(() => this.#wakeUps.wakeAll(), POLL_MS)
+    await this.#wakeUps.wait(undefined, signal)
+    clearTimeout(timer)
+  }
+
+  close(): void {
+    this.isOpen = false
+    this.#watcher?.close()
+    this.#wakeUps.wakeAll()
+  }
+
+  /** A mark that is just being written is invalid, and the last one still holds. */
+  #logRange(durable: boolean): LogRange {
+    if (!this.isOpen) throw closedError()
+    const [files, layout] = [this.#files, this.#layout]
+    const markOf = (name: 'durable' | 'written') =>
+      loadDurableMark(files, layout, name)?.durableOffset
+    this.#durableOffset = Math.max(this.#durableOffset, markOf('durable') ?? markOf('durable') ?? 0)
+    if (!durable) this.#writtenOffset = markOf('written') ?? markOf('written') ?? 0
+    if (!files.exists(findSegment(files, layout.logFolders, this.#startOffset))) {
+      this.#startOffset = listSegmentStarts(files, layout.logFolders)[0] ?? this.#startOffset
+    }
+    const minOffset = this.#startOffset
+    const maxOffset = Math.max(minOffset, this.#durableOffset, durable ? 0 : this.#writtenOffset)
+    return { minOffset, maxOffset }
+  }
+
+  /** Walks the log to its present end, and then calls `use`. */
+  #withUnbuilt<T>(durable: boolean, use: (unbuilt: UnbuiltQueues) => T | Promise<T>): Promise<T> {
+    const walk = async (): Promise<T> => {
+      for (;;) {
+        const range = this.#logRange(durable)
+        try {
+          return await use(await this.#walkTo(range, durable))
+        } catch (error) {
+          // Unless retention has deleted a file meanwhile.
+          if (this.#logRange(durable).minOffset === range.minOffset) throw error
+        }
+      }
+    }
+    const own = this.#walk.then(walk, walk)
+    this.#walk = own
+    return own
+  }
+
+  async #walkTo(range: LogRange, durable: boolean): Promise<UnbuiltQueues> {
+    const { maxOffset } = range
+    const builtOffset = Math.min(await this.#builtOffset(range), maxOffset)
+    let unbuilt = this.#unbuilt.get(durable)
+    if (
+      unbuilt === undefined ||
+      builtOffset < unbuilt.startOffset ||
+      maxOffset < unbuilt.endOffset
+    ) {
+      unbuilt = new UnbuiltQueues(this.segments, builtOffset)
+      this.#unbuilt.set(durable, unbuilt)
+    }
+    unbuilt.moveStart(builtOffset)
+    while (unbuilt.endOffset < maxOffset) {
+      await unbuilt.extend(maxOffset)
+      if (unbuilt.endOffset < maxOffset) await setImmediate()
+    }
+    return unbuilt
+  }
+
+  /** The queue files are complete before this offset, and a writer's recovery leaves them alone. */
+  async #builtOffset({ minOffset, maxOffset }: LogRange): Promise<number> {
+    if (!this.#files.exists(this.#layout.abort)) return maxOffset
+    const checkpoint = loadCheckpoint(this.#files, this.#layout)
+    const checkpointOffset = Math.min(checkpoint.consumeQueueOffset, maxOffset - 1)
+    if (checkpointOffset !== this.#built.checkpointOffset) {
+      const safeMs = safeTimestampMs(checkpoint, { index: true })
+      let offset = this.segments.startOf(Math.max(0, checkpointOffset))
+      for (; offset > minOffset; offset -= this.segments.segmentBytes) {
+        const { records } = await this.segments.readRun(offset, maxOffset, BLANK_RECORD_BYTES)
+        if ((records[0]?.storeTimestampMs ?? 0) <= safeMs) break
+      }
+      this.#built = { checkpointOffset, offset }
+    }
+    return Math.max(minOffset, this.#built.offset)
+  }
+
+  #rangeOf(name: QueueName, unbuilt: UnbuiltQueues): LogRange {
+    const found = unbuilt.offsetsOf(name)
+    const descriptors = new DescriptorCache(this.#files, { intent: 'read', countMax: 1 })
+    try {
+      const location = this.#queues.locate(name)
+      const queue = openQueue(this.#files, { ...name, location, descriptors })
+      const maxOffset = found?.next ?? queue.minQueueOffset(unbuilt.startOffset)
+      if (unbuilt.startOffset <= this.#startOffset) {
+        return { minOffset: found?.first ?? maxOffset, maxOffset }
+      }
+      return { minOffset: Math.min(queue.minQueueOffset(this.#startOffset), maxOffset), maxOffset }
+    } finally {
+      descriptors.close()
+    }
+  }
+}
+
+/** Undefined when the system has no watch left: polling then finds the changes. */
+function watchFolder(path: string, onChange: () => void): FSWatcher | undefined {
+  try {
+    const watcher = watch(path, { persistent: false }, onChange)
+    return watcher.on('error', () => watcher.close())
+  } catch (error) {
+    const code = systemErrorCode(error)
+    if (code === 'ENOSPC' || code === 'EMFILE') return undefined
+    throw error
+  }
+}

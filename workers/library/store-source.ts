@@ -1,0 +1,100 @@
+/** Scans in the process that writes the store. */
+import type { ProcessHold } from '../../engine/base/process-hold.ts'
+import { nodeFileSystem } from '../../engine/file/node-file-system.ts'
+import type { QueueTail } from '../../engine/log/queue-tail.ts'
+import { queuesPlace } from '../../engine/queue/queues-place.ts'
+import type { ThreadedStore } from '../threaded-store.ts'
+import type { QueueName } from './arguments.ts'
+import type { LogAppender } from './log-appender.ts'
+import type { LazyRecord } from './log-record.ts'
+import type { LogRange, LogSource, QueuePart, QueueRange, ScanTarget } from './log-source.ts'
+import { listedQueues, QueueFiles } from './queue-files.ts'
+import { closedError } from './scan-pages.ts'
+import { SegmentFiles } from './segment-files.ts'
+import { WakeUps } from './wake-ups.ts'
+
+export class StoreSource implements LogSource {
+  readonly segments: SegmentFiles
+  isOpen = true
+  readonly #store: ThreadedStore
+  readonly #appender: LogAppender
+  readonly #hold: ProcessHold
+  readonly #queues: QueueFiles
+  /** By queue, so that an append wakes only its own readers. Undefined is the whole log. */
+  readonly #wakeUps = new WakeUps<QueueTail | undefined>()
+
+  constructor(store: ThreadedStore, appender: LogAppender, hold: ProcessHold) {
+    const files = nodeFileSystem()
+    const { segmentBytes } = store.log.segments
+    this.segments = new SegmentFiles(files, { directory: store.layout.logFolders, segmentBytes })
+    this.#store = store
+    this.#appender = appender
+    this.#hold = hold
+    this.#queues = new QueueFiles(files, queuesPlace(store), this.segments)
+    store.listen({
+      onWritten: (_, queues) => {
+        if (this.#wakeUps.isEmpty) return
+        for (const tail of queues) this.#wakeUps.wake(tail)
+        this.#wakeUps.wake(undefined)
+      },
+      onReadOnly: () => this.#wakeUps.wakeAll(),
+    })
+  }
+
+  /** Includes what is appended and not written yet. */
+  range(queue: QueueName | undefined): LogRange {
+    const { log } = this.#store
+    if (queue === undefined) {
+      return { minOffset: log.segments.startOffset, maxOffset: log.appendedOffset }
+    }
+    const maxOffset = this.#store.maxQueueOffset(queue.topic, queue.queueId)
+    const minOffset = maxOffset === 0 ? 0 : this.#store.minQueueOffset(queue.topic, queue.queueId)
+    return { minOffset, maxOffset }
+  }
+
+  queues(): QueueRange[] {
+    // A new queue has no files until it is built.
+    const known = this.#store.tails.map(({ topic, queueId }) => ({ topic, queueId }))
+    return listedQueues([...this.#queues.names(), ...known])
+      .map((queue) => ({ ...queue, ...this.range(queue) }))
+      .filter(({ maxOffset }) => maxOffset > 0)
+  }
+
+  /** Includes everything that was appended before the call, and waits until it can be read. */
+  readable({ queue, durable }: ScanTarget): Promise<LogRange> {
+    return this.#hold.during(async () => {
+      if (!this.isOpen) throw closedError()
+      const { log, progress } = this.#store
+      if (this.#appender.isBlocked) await this.#appender.whenAppended()
+      const tail = queue && this.#store.tail(queue.topic, queue.queueId)
+      const endOf = (): number => tail?.lastRecordEnd ?? log.appendedOffset
+      // After a failed write, the queue's end is where it was before.
+      if (endOf() > log.writtenOffset) log.commitStaged()
+      const endOffset = endOf()
+      const maxOffset = tail?.nextQueueOffset ?? endOffset
+      if (durable) await progress.whenFlushed(endOffset)
+      if (tail !== undefined) await progress.whenBuilt(endOffset)
+      if (!this.isOpen) throw closedError()
+      const { minOffset } = this.range(queue)
+      return { minOffset, maxOffset: Math.max(minOffset, maxOffset) }
+    })
+  }
+
+  readQueue(part: QueuePart): Promise<LazyRecord[]> {
+    return this.#queues.read(part)
+  }
+
+  /** @throws {StoreError} why the store is read-only, since no record can follow */
+  async whenBeyond({ queue }: ScanTarget, offset: number, signal: AbortSignal): Promise<void> {
+    const { log } = this.#store
+    const tail = queue && this.#store.tail(queue.topic, queue.queueId)
+    if (!this.isOpen || (tail?.nextQueueOffset ?? log.appendedOffset) > offset) return
+    if (log.refusal !== undefined) throw log.refusal
+    await this.#wakeUps.wait(tail, signal)
+  }
+
+  close(): void {
+    this.isOpen = false
+    this.#wakeUps.wakeAll()
+  }
+}

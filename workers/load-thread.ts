@@ -1,0 +1,47 @@
+import { StoreError } from '../engine/base/errors.ts'
+import { type BlockLoader, LOADS_MAX, type LogBlock } from '../engine/read/read-ahead.ts'
+import type { ReadFailures } from '../engine/read/read-failures.ts'
+import { TaskThread } from './task-thread.ts'
+import { threadScript } from './thread-script.ts'
+
+/** The thread ends after this time without a task, in ms, which also closes its files. */
+const IDLE_MS = 30_000
+/** After a failure, everything is read on demand for this time, in ms. */
+const PAUSE_MS = 10_000
+
+/** Loads blocks of the log in a thread that runs while consumers read from the disk. */
+export class LoadThread implements BlockLoader {
+  /** It gets all tasks at once, so that it never waits for the event loop. */
+  readonly #thread = new TaskThread<LogBlock, Uint32Array>(
+    threadScript('load-task'),
+    IDLE_MS,
+    LOADS_MAX,
+  )
+  readonly #failures: ReadFailures | undefined
+  #pausedUntilMs = 0
+
+  constructor(failures?: ReadFailures) {
+    this.#failures = failures
+  }
+
+  get isAvailable(): boolean {
+    return performance.now() >= this.#pausedUntilMs
+  }
+
+  async load(block: LogBlock): Promise<Uint32Array | undefined> {
+    try {
+      return await this.#thread.run(block)
+    } catch (cause) {
+      this.#pausedUntilMs = Math.max(this.#pausedUntilMs, performance.now() + PAUSE_MS)
+      const message = `cannot read ahead in ${block.path}`
+      this.#failures?.report(new StoreError('STORE_IO_FAILED', message, { cause }))
+      return undefined
+    }
+  }
+
+  /** Waits for the loads in progress. */
+  close(): Promise<void> {
+    this.#pausedUntilMs = Number.POSITIVE_INFINITY
+    return this.#thread.close()
+  }
+}

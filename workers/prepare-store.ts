@@ -1,0 +1,102 @@
+/** The steps of a start before the store is changed: options, lock, and the scan of the log. */
+import { StoreError } from '../engine/base/errors.ts'
+import { silentLogger } from '../engine/base/logger.ts'
+import { KIB, MIB } from '../engine/base/units.ts'
+import { loadMmapIoRegions } from '../engine/file/mmap-io-region.ts'
+import { nodeFileSystem } from '../engine/file/node-file-system.ts'
+import { storeErrorOf } from '../engine/file/posix.ts'
+import { storeLayout } from '../engine/file/store-layout.ts'
+import type { ScannedRuns } from '../engine/log/log-run.ts'
+import { listSegmentStarts } from '../engine/log/segment-listing.ts'
+import { loadLibrarySettings } from '../engine/store/library-settings.ts'
+import {
+  MessageStore,
+  type MessageStorePlace,
+  type PreparedStore,
+} from '../engine/store/message-store.ts'
+import {
+  parseStoreOptions,
+  STORE_DEFAULTS,
+  type StoreOptions,
+  withDefaults,
+} from '../engine/store/store-options.ts'
+import { scanAhead } from './scan-log.ts'
+import type { ThreadedStoreOptions } from './threaded-store-options.ts'
+import type { ThreadUse } from './worker-handle.ts'
+
+/** A segment still has room for the largest message. */
+const SMALL_SIZES = {
+  segmentBytes: 8 * MIB,
+  consumeQueueFileBytes: 600_000,
+  indexSlotCount: 50_000,
+  indexEntryCount: 200_000,
+} as const satisfies StoreOptions
+
+/** A log with a size limit gets segments of about this part of it, which is what a trim frees. */
+const SEGMENTS_PER_LIMIT = 8
+const LIMITED_SEGMENT_BYTES_MIN = 4 * KIB
+
+/** A locked directory that is ready for {@link MessageStore.open}. */
+export interface StoreStart extends MessageStorePlace {
+  readonly prepared: PreparedStore
+  readonly scannedRuns: ScannedRuns
+  readonly threads: ThreadUse
+  readonly isBuildingLimited: boolean
+}
+
+/** @throws {StoreError} as {@link MessageStore.prepare}; `STORE_OPTION_INVALID` */
+export async function prepareStore(
+  directory: string,
+  given: ThreadedStoreOptions,
+  batchTopics: readonly string[],
+): Promise<StoreStart> {
+  const {
+    logger = silentLogger,
+    onScanProgress,
+    isBuildingLimited = false,
+    clock,
+    size,
+    ...options
+  } = given
+  parseStoreOptions(options)
+  const config = parseStoreOptions(withDefaults(options, sizesFor(directory, given)))
+  const files = nodeFileSystem(config.mapping === 'mmap-io' ? loadMmapIoRegions() : undefined)
+  const place = { files, directory, config, logger, batchTopics, clock }
+  const prepared = MessageStore.prepare(place)
+  const { input, scan } = prepared.plan
+  const { segmentBytes } = input.listing
+  if (config.logBytesMax > 0 && config.logBytesMax < 2 * segmentBytes) {
+    prepared.lock.release()
+    throw invalid(`logBytesMax must be at least two segments of ${segmentBytes} bytes`)
+  }
+  const scannedRuns = await scanAhead(input, scan, { logger, onProgress: onScanProgress })
+  const ownThreads = isBuildingLimited ? 'reused' : 'own'
+  const threads = size === 'small' ? 'shared' : ownThreads
+  return { ...place, prepared, scannedRuns, threads, isBuildingLimited }
+}
+
+/** The sizes that an existing store has saved, or those that suit a new one. */
+function sizesFor(directory: string, options: ThreadedStoreOptions): StoreOptions {
+  const { size = 'large', logBytesMax = 0 } = options
+  if (size !== 'large' && size !== 'small') throw invalid('size must be large or small')
+  const files = nodeFileSystem()
+  let saved: StoreOptions
+  let isNew: boolean
+  try {
+    saved = loadLibrarySettings(files, directory)?.sizes ?? {}
+    isNew = listSegmentStarts(files, storeLayout(directory, options).logFolders).length === 0
+  } catch (error) {
+    throw error instanceof StoreError ? error : storeErrorOf(error, 'open the store in', directory)
+  }
+  if (!isNew) return saved
+  const sizes = size === 'small' ? SMALL_SIZES : undefined
+  if (logBytesMax === 0) return sizes ?? saved
+  const part = 2 ** Math.floor(Math.log2(logBytesMax / SEGMENTS_PER_LIMIT))
+  const { segmentBytes } = sizes ?? STORE_DEFAULTS
+  const fitted = Math.max(LIMITED_SEGMENT_BYTES_MIN, Math.min(part, segmentBytes))
+  return { ...sizes, segmentBytes: fitted }
+}
+
+function invalid(message: string): StoreError {
+  return new StoreError('STORE_OPTION_INVALID', message)
+}

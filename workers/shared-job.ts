@@ -1,0 +1,80 @@
+/**
+ * A thread takes about 9 MB of memory, so small stores share theirs: the process has one for each
+ * kind of job, as long as such a store is open.
+ */
+import { EventEmitter } from 'node:events'
+import { MessageChannel, type MessagePort, Worker } from 'node:worker_threads'
+import { clearArena } from '../engine/file/shared-region.ts'
+import type { JobLaunch } from './messages.ts'
+import { storeThreadOptions, threadScript } from './thread-script.ts'
+
+interface SharedThread {
+  readonly worker: Worker
+  readonly jobs: Set<SharedJob>
+}
+
+const threads = new Map<string, SharedThread>()
+
+/** A store's job in a shared thread. It has the events of a `Worker`. */
+export class SharedJob extends EventEmitter {
+  readonly #port: MessagePort
+  readonly #ended: Promise<void>
+
+  constructor({ name, setup, transferList }: JobLaunch) {
+    super()
+    const { port1, port2 } = new MessageChannel()
+    const thread = threads.get(name) ?? startThread(name)
+    this.#port = port1
+    this.#ended = new Promise((resolve) => port1.once('close', resolve))
+    thread.jobs.add(this)
+    thread.worker.postMessage({ name, setup, port: port2 }, [port2, ...transferList])
+    port1.on('message', (message) => this.emit('message', message))
+    port1.once('close', () => {
+      thread.jobs.delete(this)
+      if (thread.jobs.size === 0) endThread(name, thread)
+      this.emit('exit', 0)
+    })
+  }
+
+  postMessage(message: object): void {
+    this.#port.postMessage(message)
+  }
+
+  unref(): void {
+    this.#port.unref()
+  }
+
+  /** Waits for the end of a job that was told to abort. */
+  terminate(): Promise<void> {
+    return this.#ended
+  }
+}
+
+/** Starts a thread that gets its jobs as messages. */
+export function startJobThread(name: string): Worker {
+  const worker = new Worker(threadScript('shared-worker'), storeThreadOptions(name))
+  const arenas: SharedArrayBuffer[] = []
+  worker.on('message', (arena: SharedArrayBuffer) => arenas.push(arena))
+  worker.on('exit', () => {
+    for (const arena of arenas) clearArena(arena)
+  })
+  // The ports of its jobs keep the process alive.
+  worker.unref()
+  return worker
+}
+
+function startThread(name: string): SharedThread {
+  const thread = { worker: startJobThread(name), jobs: new Set<SharedJob>() }
+  thread.worker.on('error', (error) => {
+    endThread(name, thread)
+    for (const job of thread.jobs) job.emit('error', error)
+  })
+  threads.set(name, thread)
+  return thread
+}
+
+function endThread(name: string, thread: SharedThread): void {
+  if (threads.get(name) !== thread) return
+  threads.delete(name)
+  void thread.worker.terminate()
+}

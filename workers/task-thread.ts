@@ -1,0 +1,63 @@
+import { createRequire } from 'node:module'
+import type { Piscina } from 'piscina'
+import { threadFlags } from './thread-script.ts'
+
+/**
+ * Runs tasks in a thread that starts on demand and ends when it is idle. A thread that fails, also
+ * while it loads, rejects its tasks and nothing else. The next task starts a new one.
+ */
+export class TaskThread<Task, Result> {
+  readonly #script: URL
+  readonly #idleMs: number
+  readonly #queuedMax: number
+  /** Rejects each task in progress. */
+  readonly #rejects = new Set<(error: unknown) => void>()
+  #pool: Piscina<Task, Result> | undefined
+  #destroyed: Promise<unknown> | undefined
+
+  /** @param queuedMax number of tasks that are handed to the thread at the same time */
+  constructor(script: URL, idleMs: number, queuedMax = 1) {
+    this.#queuedMax = queuedMax
+    this.#script = script
+    this.#idleMs = idleMs
+  }
+
+  run(task: Task): Promise<Result> {
+    return new Promise((resolve, reject) => {
+      this.#pool ??= this.#open()
+      this.#rejects.add(reject)
+      void this.#pool
+        .run(task)
+        .then(resolve, reject)
+        .finally(() => this.#rejects.delete(reject))
+    })
+  }
+
+  /** Waits for the tasks in progress. */
+  async close(): Promise<void> {
+    await Promise.all([this.#pool?.close(), this.#destroyed])
+  }
+
+  #open(): Piscina<Task, Result> {
+    // Loaded here, because most stores need no such thread for a long time.
+    const piscina = createRequire(import.meta.url)('piscina') as typeof import('piscina')
+    const pool = new piscina.Piscina<Task, Result>({
+      ...threadFlags(),
+      filename: this.#script.href,
+      minThreads: 0,
+      // A second thread might still be loading its native module when the pool closes, and
+      // terminating it then would abort the process.
+      maxThreads: 1,
+      concurrentTasksPerWorker: this.#queuedMax,
+      idleTimeout: this.#idleMs,
+    })
+    // Piscina emits the errors that it cannot attribute to a task. Unhandled, they end the process.
+    pool.on('error', (error: unknown) => {
+      if (this.#pool !== pool) return
+      this.#pool = undefined
+      for (const reject of this.#rejects) reject(error)
+      this.#destroyed = Promise.allSettled([this.#destroyed, pool.destroy()])
+    })
+    return pool
+  }
+}
