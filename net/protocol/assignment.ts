@@ -8,6 +8,7 @@ import { MessageQueue } from './message-queue.ts'
 
 /** How a consumer gets its messages (Java: MessageRequestMode). */
 export const MODE_PULL = 'PULL'
+export const MODE_POP = 'POP'
 
 /** Java: QueryAssignmentRequestBody. */
 export const QueryAssignmentRequestBody = object({

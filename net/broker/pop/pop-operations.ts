@@ -1,0 +1,124 @@
+/**
+ * POP consumption, independent of the protocol: the remoting routes and gRPC both call these
+ * operations. Only a master has them. The caller authorizes each call (`needsToConsume`).
+ *
+ * Failures are `BrokerError`s with RocketMQ's response codes.
+ */
+import type { RetryKind } from '../../protocol/pop/retry-topics.ts'
+
+export interface PopOperations {
+  /**
+   * Takes messages and makes them invisible to the group. Without any, it waits up to `waitMs` and
+   * then resolves with none. It never throws: the result rejects with TOPIC_NOT_EXIST,
+   * SUBSCRIPTION_GROUP_NOT_EXIST, NO_PERMISSION (topic, group or broker is not readable),
+   * SUBSCRIPTION_PARSE_FAILED, INVALID_PARAMETER, POLLING_FULL (too many wait), FLOW_CONTROL (too
+   * many messages are in flight) or SERVICE_NOT_AVAILABLE (the broker stops or no longer leads).
+   */
+  pop(request: PopRequest): Pending<PopResult>
+
+  /**
+   * Ends a delivery for good.
+   * @returns false when the delivery has already ended: it was acknowledged, timed out or reset
+   */
+  ack(handle: PopHandle): boolean
+
+  /**
+   * Makes a message visible `invisibleMs` from now. That renews a delivery, rejects it with a
+   * back-off, or releases it (0). The handle stays valid until then.
+   * @returns when it becomes visible, in ms since 1970; undefined when the delivery has ended
+   * @throws {BrokerError} INVALID_PARAMETER for a negative time, or one beyond three days
+   */
+  changeInvisibleTime(handle: PopHandle, change: InvisibleTimeChange): number | undefined
+
+  /**
+   * Copies a message to the dead letters of its group, and ends the delivery when the copy is
+   * durable.
+   * @returns false when the delivery has already ended
+   */
+  deadLetter(handle: PopHandle): Promise<boolean>
+}
+
+/** A request that may wait for messages. */
+export interface Pending<T> {
+  readonly result: Promise<T>
+  /** Stops waiting: the result resolves without messages. Does nothing after it has settled. */
+  cancel(): void
+}
+
+/** Selects the messages of a group. */
+export interface PopSelection {
+  readonly group: string
+  readonly topic: string
+  /** -1 for all queues of this broker. The group's retries are read in either case. */
+  readonly queueId: number
+  /** Longest wait for a message, in ms. */
+  readonly waitMs: number
+  /**
+   * Messages that do not match are skipped for the whole group. Tags are compared by their hash, so
+   * the caller compares the tags themselves and acknowledges the others. @default all messages
+   */
+  readonly filter?: PopFilter | undefined
+  /**
+   * Locks each queue until its messages are acknowledged or visible again, and redelivers them in
+   * place, without a limit on attempts. @default false
+   */
+  readonly isOrderly?: boolean | undefined
+  /** An orderly request with the id of the one that locked a queue gets its messages again. */
+  readonly attemptId?: string | undefined
+}
+
+export interface PopFilter {
+  /** `TAG` or `SQL92`. */
+  readonly type: string
+  readonly expression: string
+}
+
+export interface PopRequest extends PopSelection {
+  /** 1 to 32. */
+  readonly messageCountMax: number
+  /** Up to three days. */
+  readonly invisibleMs: number
+  /**
+   * Where a group without an offset starts. As in RocketMQ, `last` is the newest message, or the
+   * first one while none has expired.
+   */
+  readonly startAt: 'first' | 'last'
+}
+
+export interface PopResult {
+  /** In ms since 1970. The messages are invisible from then on. */
+  readonly popTimeMs: number
+  /** The messages of a queue are adjacent, and in its order. */
+  readonly messages: readonly PoppedMessage[]
+  /** Messages in the selected queues that the group has not popped yet. */
+  readonly remainingCount: number
+}
+
+export interface PoppedMessage {
+  readonly handle: PopHandle
+  /**
+   * A copy of the commit-log record (`decodeMessage`). A retry names its retry topic, not
+   * `handle.topic`.
+   */
+  readonly record: Buffer
+  /** Failed deliveries before this one. For orderly messages, the record does not count them. */
+  readonly reconsumeTimes: number
+}
+
+/** Names one delivery of a message, and is valid as long as that lasts, also across restarts. */
+export interface PopHandle {
+  readonly group: string
+  /** The topic of the request, also for retries. */
+  readonly topic: string
+  readonly retryKind: RetryKind
+  /** Position in the topic or, for a retry, in its retry topic. */
+  readonly queueId: number
+  readonly queueOffset: number
+  readonly popTimeMs: number
+}
+
+export interface InvisibleTimeChange {
+  readonly invisibleMs: number
+  /** This delivery does not count as a failed attempt. @default false */
+  readonly isSuspended?: boolean | undefined
+}
