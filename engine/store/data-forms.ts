@@ -132,14 +132,6 @@ const TAKEOVER_FORMS: readonly DataForm[] = [
     find: findEntry('consumequeue', '%LMQ%'),
   },
   {
-    data: 'the checkpoints of popped messages',
-    setting: 'POP or gRPC consumers',
-    solution:
-      'let these consumers acknowledge all messages and retries with RocketMQ, ' +
-      'then move the folder away',
-    find: findEntry('consumequeue', 'rmq_sys_REVIVE_LOG_'),
-  },
-  {
     data: 'the queue mappings of static topics',
     setting: 'mqadmin updateStaticTopic',
     solution: 'let RocketMQ serve it until they are consumed, then delete these topics',

@@ -38,6 +38,9 @@ import { ReplicatedOffsets } from './offsets/replicated-offsets.ts'
 import { SlaveCommits } from './offsets/slave-commits.ts'
 import { topicGroupRoutes } from './offsets/topic-group-routes.ts'
 import { configRoutes } from './options/config-routes.ts'
+import { ackRoutes } from './pop/ack-routes.ts'
+import { PopService } from './pop/pop-service.ts'
+import { ReceiveRoutes } from './pop/receive-routes.ts'
 import { openPulls } from './pull/open-pulls.ts'
 import { RoleAdvice } from './pull/reader-advice.ts'
 import { queryRoutes } from './query/query-routes.ts'
@@ -76,6 +79,8 @@ export class BrokerParts implements Closable {
   /** The role: one of the two exists. */
   master: MasterRole | undefined
   slave: SlaveRole | undefined
+  /** Only a master has it. */
+  pops: PopService | undefined
   readonly #context: BrokerContext
   readonly #locks = new QueueLocks()
   readonly #advice = new RoleAdvice()
@@ -146,6 +151,10 @@ export class BrokerParts implements Closable {
     const { topics, deletions, filters, clients, stats, member } = context
     const positions = new ConsumerPositions(context)
     const pulls = openPulls({ ...context, positions, advice: this.#advice })
+    const releaseGroup = (group: string, topic: string) => {
+      pulls.releaseGroup(group, topic)
+      this.pops?.releaseGroup(group, topic)
+    }
     return [
       clients,
       { routes: clientRoutes(context) },
@@ -160,9 +169,9 @@ export class BrokerParts implements Closable {
       // At a promotion, it looks at the deletions as they were adopted.
       new ReplicatedOffsets(context),
       { routes: topicGroupRoutes(context) },
-      resetRoutes({ ...context, pulls }),
+      resetRoutes({ ...context, pulls: { releaseGroup } }),
       assignmentRoutes(context),
-      subscriptionRoutes(context),
+      subscriptionRoutes({ ...context, positions }),
       { tables: [filters] },
       topicRoutes({ ...context, positions }),
       deletions,
@@ -221,6 +230,8 @@ export class BrokerParts implements Closable {
     this.master = role
     new Capabilities(this.#shared).onPromotion()
     makeNewTopics(copiedTopics, context)
+    const pops = new PopService(context)
+    this.pops = pops
     const schedule = new ScheduleService({ ...context, delays: this.#delays })
     const transactions = new Transactions({ ...context, known: this.#decidedHalves?.known })
     const putHooks = [new DeadLetters(context), schedule.delayed, timer.timed, transactions.halves]
@@ -244,6 +255,9 @@ export class BrokerParts implements Closable {
       { routes: transactionRoutes({ ...context, transactions }) },
       openSends({ ...context, admission, locks: this.#locks, putHooks, hooks }),
       { routes: retryRoutes({ ...context, putHooks }) },
+      pops,
+      new ReceiveRoutes({ ...context, pops }),
+      { routes: ackRoutes({ ...context, pops }) },
       { routes: replyRoutes({ ...context, admission }) },
     ])
   }

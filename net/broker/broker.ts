@@ -28,7 +28,7 @@ export interface BrokerExtras {
   /** See {@link ThreadedStoreOptions}. @default none */
   readonly onScanProgress?: ThreadedStoreOptions['onScanProgress']
   /**
-   * Returns the time for store timestamps, scheduled and delayed messages and retention, in
+   * Returns the time for store timestamps, scheduled, delayed and popped messages and retention, in
    * milliseconds since 1970. The broker notices a jump within a second, so a test need not wait.
    * @default the system's
    */

@@ -2,7 +2,7 @@
 import { DataVersion } from './data-version.ts'
 import { optional, required } from './header-table.ts'
 import type { ShapeOf } from './json-shape.ts'
-import { int64, numberMap, object, optional as optionalMember, textMap } from './json-shape.ts'
+import { int64, numberMap, object, optional as optionalMember, text, textMap } from './json-shape.ts'
 
 /** Java: QueryConsumerOffsetRequestHeader. */
 export const QueryConsumerOffsetRequestHeader = {
@@ -29,5 +29,7 @@ export const ConsumerOffsetTable = object({
   dataVersion: optionalMember(DataVersion),
   /** `topic@group` to queue id to offset. */
   offsetTable: textMap(numberMap(int64)),
+  /** Agena's own, with the same keys: popped messages in flight. Missing when there are none. */
+  popTable: optionalMember(textMap(numberMap(text))),
 })
 export type ConsumerOffsetTable = ShapeOf<typeof ConsumerOffsetTable>

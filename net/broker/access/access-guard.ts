@@ -6,6 +6,7 @@ import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { PropertyName } from '../../../engine/format/message-const.ts'
 import { decodeMessage } from '../../../engine/format/stored-message.ts'
+import { poppedTopicOf } from '../../protocol/pop/retry-topics.ts'
 import { ACCESS_KEY, isSignedWith } from '../../protocol/request-signature.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { isSystemTopic } from '../../protocol/system-topics.ts'
@@ -265,10 +266,12 @@ function wrongSignature(name: string): string {
   return `the signature of ${name} is wrong`
 }
 
-/** Scheduled and half messages are stored in internal topics, and name their own. */
+/** Scheduled and half messages, and retries of popped ones, are stored outside of their topic. */
 function topicOf(record: Buffer): string {
   const { topic, properties } = decodeMessage(record)
-  return isSystemTopic(topic) ? (properties.get(PropertyName.REAL_TOPIC) ?? topic) : topic
+  if (isSystemTopic(topic)) return properties.get(PropertyName.REAL_TOPIC) ?? topic
+  const group = properties.get(PropertyName.ORIGIN_GROUP)
+  return (group === undefined ? undefined : poppedTopicOf(topic, group)) ?? topic
 }
 
 function reasonOf(need: Need, entry: PolicyEntry | undefined, all: readonly PolicyEntry[]): string {

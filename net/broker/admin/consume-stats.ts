@@ -7,7 +7,7 @@ import {
   type OffsetWrapper,
 } from '../../protocol/topic-stats.ts'
 import type { ClientRegistry } from '../clients/client-registry.ts'
-import { type ConsumerOffsets, topicAndGroup } from '../offsets/consumer-offsets.ts'
+import { type ConsumerOffsets, offsetKeyOf, topicAndGroup } from '../offsets/consumer-offsets.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import type { BrokerStats } from '../stats/broker-stats.ts'
 import type { SubscriptionGroups } from '../subscriptions/subscription-groups.ts'
@@ -148,10 +148,13 @@ async function queueProgress(
   const consumerOffset = Math.max(0, offsets.get(group, topic, queueId))
   const storedMs =
     consumerOffset > 0 ? await storeTimeOf(store, topic, queueId, consumerOffset - 1) : 0
+  const popped = offsets.popped.get(offsetKeyOf(topic, group), queueId)
   return {
     brokerOffset: store.maxQueueOffset(topic, queueId),
-    consumerOffset,
+    // Tools subtract the offsets. Popped messages are acknowledged in any order, so this offset
+    // is where the lag would begin if the acknowledged ones came first.
+    consumerOffset: popped === undefined ? consumerOffset : popped.nextOffset - popped.inFlightCount,
     lastTimestamp: Math.max(0, storedMs),
-    pullOffset: Math.max(consumerOffset, stats.pullOffset(group, topic, queueId)),
+    pullOffset: popped?.nextOffset ?? Math.max(consumerOffset, stats.pullOffset(group, topic, queueId)),
   }
 }

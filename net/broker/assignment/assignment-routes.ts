@@ -6,12 +6,14 @@ import type { ThreadedStore } from '../../../workers/threaded-store.ts'
 import {
   MessageRequestMode,
   MessageRequestModeTable,
+  MODE_POP,
   MODE_PULL,
   QueryAssignmentRequestBody,
   QueryAssignmentResponseBody,
 } from '../../protocol/assignment.ts'
 import { decodeBody, encodeBody } from '../../protocol/json-shape.ts'
 import { compareQueues, compareText, type MessageQueue } from '../../protocol/message-queue.ts'
+import { ALL_QUEUES } from '../../protocol/pop/pop-headers.ts'
 import { averageShare, circleShare } from '../../protocol/queue-share.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
@@ -37,7 +39,7 @@ const STRATEGIES: ReadonlyMap<string, Share> = new Map([
 ])
 
 export interface AssignmentRouteParts extends TopicQueuesParts {
-  readonly config: Pick<BrokerConfig, 'serverLoadBalancerEnable'>
+  readonly config: Pick<BrokerConfig, 'serverLoadBalancerEnable' | 'defaultMessageRequestMode'>
   readonly store: Pick<ThreadedStore, 'layout'>
   readonly clients: ClientRegistry
   readonly topics: TopicConfigs
@@ -68,19 +70,35 @@ async function queryAssignment(
   request: RemotingCommand,
 ): Promise<RemotingCommand> {
   const asked = decodeBody(QueryAssignmentRequestBody, request.body)
-  const queues = await allocateQueues(parts, asked)
+  const { mode, popShareQueueNum } = modeOf(parts, asked)
+  const queues = await allocateQueues(parts, asked, mode === MODE_POP ? popShareQueueNum : undefined)
   const body = encodeBody(QueryAssignmentResponseBody, {
     messageQueueAssignments: queues?.map((messageQueue) => {
-      return { attachments: undefined, messageQueue, mode: MODE_PULL }
+      return { attachments: undefined, messageQueue, mode }
     }),
   })
   return createResponse(request, ResponseCode.SUCCESS, { body })
 }
 
-/** Returns undefined when the client has to keep its queues (doLoadBalance). */
+/** Retry topics are always pulled, and so is what a group broadcasts. */
+function modeOf(
+  { config, modes }: AssignmentParts,
+  { topic, consumerGroup, messageModel }: QueryAssignmentRequestBody,
+): Pick<MessageRequestMode, 'mode' | 'popShareQueueNum'> {
+  const isPulled = topic.startsWith(RETRY_PREFIX) || messageModel === BROADCASTING
+  if (isPulled) return { mode: MODE_PULL, popShareQueueNum: 0 }
+  const fallback = { mode: config.defaultMessageRequestMode, popShareQueueNum: 0 }
+  return modes.get(topic, consumerGroup) ?? fallback
+}
+
+/**
+ * Returns undefined when the client has to keep its queues (doLoadBalance).
+ * @param sharedCount see `popShareQueueNum`; undefined for a client that pulls
+ */
 async function allocateQueues(
   { config, clients, queues }: AssignmentParts,
   asked: QueryAssignmentRequestBody,
+  sharedCount: number | undefined,
 ): Promise<readonly MessageQueue[] | undefined> {
   const all = await queues.find(asked.topic)
   if (all === undefined || asked.messageModel === BROADCASTING) return all
@@ -90,7 +108,28 @@ async function allocateQueues(
   if (clientIds === undefined || share === undefined) return undefined
   if (all.length === 0 || asked.clientId === '') return undefined
   const index = clientIds.toSorted(compareText).indexOf(asked.clientId)
-  return index === -1 ? [] : share(all.toSorted(compareQueues), index, clientIds.length)
+  const sorted = all.toSorted(compareQueues)
+  const memberCount = clientIds.length
+  if (sharedCount === undefined) return index === -1 ? [] : share(sorted, index, memberCount)
+  return popShare(sorted, share, { index, memberCount, sharedCount })
+}
+
+/** A client that pops gets its share and those of the next members, or all (allocate4Pop). */
+function popShare(
+  queues: readonly MessageQueue[],
+  share: Share,
+  member: { readonly index: number; readonly memberCount: number; readonly sharedCount: number },
+): MessageQueue[] {
+  const { index, memberCount, sharedCount } = member
+  if (sharedCount <= 0 || sharedCount >= memberCount - 1) {
+    const ofBrokers = new Map(queues.map((queue) => [queue.brokerName, queue]))
+    return [...ofBrokers.values()].map((queue) => ({ ...queue, queueId: ALL_QUEUES }))
+  }
+  if (index === -1) return []
+  if (memberCount > queues.length) return [queues[index % queues.length]!]
+  return Array.from({ length: sharedCount + 1 }, (_, step) =>
+    share(queues, (index + step) % memberCount, memberCount),
+  ).flat()
 }
 
 function setMode(parts: AssignmentParts, request: RemotingCommand): RemotingCommand {
@@ -106,9 +145,8 @@ function setMode(parts: AssignmentParts, request: RemotingCommand): RemotingComm
       'subscription group does not exist',
     )
   }
-  // In another mode consumers would pop, which this broker does not support.
-  if (mode.mode !== MODE_PULL) {
-    throw new BrokerError(ResponseCode.INVALID_PARAMETER, `mode ${mode.mode} is not supported yet`)
+  if (mode.mode !== MODE_PULL && mode.mode !== MODE_POP) {
+    throw new BrokerError(ResponseCode.INVALID_PARAMETER, `mode ${mode.mode} is neither PULL nor POP`)
   }
   modes.put(mode)
   return createResponse(request, ResponseCode.SUCCESS)

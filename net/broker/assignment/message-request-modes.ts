@@ -38,6 +38,10 @@ export class MessageRequestModes implements ReplicatedTable {
     this.#modes = this.#file.load()?.messageRequestModeMap ?? new Map()
   }
 
+  get(topic: string, group: string): MessageRequestMode | undefined {
+    return this.#modes.get(topic)?.get(group)
+  }
+
   put(mode: MessageRequestMode): void {
     const groups = this.#modes.get(mode.topic) ?? new Map<string, MessageRequestMode>()
     this.#modes.set(mode.topic, groups.set(mode.consumerGroup, mode))

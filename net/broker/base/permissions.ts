@@ -9,9 +9,12 @@ import {
 } from '../../protocol/heartbeat.ts'
 import { decodeBody } from '../../protocol/json-shape.ts'
 import { LockBatchRequestBody } from '../../protocol/lock.ts'
+import { BatchAckRequestBody } from '../../protocol/pop/batch-ack.ts'
+import { poppedTopicOf } from '../../protocol/pop/retry-topics.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import {
   groupOfRetryTopic,
+  REVIVE_TOPIC_PREFIX,
   replyTopicOf,
   SCHEDULE_TOPIC,
   TIMER_TOPIC,
@@ -65,7 +68,7 @@ const seeTopicIfNamed = onTopicIfNamed('topic', ['Get'])
 const changeTopicIfNamed = onTopicIfNamed('topic', ['Update'])
 const readGroup = onGroup('consumerGroup', READ)
 const seeGroup = onGroup('consumerGroup', ['Get'])
-const consume = both(onTopic('topic', ['Sub']), onGroup('consumerGroup', ['Sub']))
+const consume = both(onConsumedTopic(['Sub']), onGroup('consumerGroup', ['Sub']))
 
 const PERMISSIONS = {
   [RequestCode.SEND_MESSAGE]: sendTo('topic'),
@@ -80,14 +83,21 @@ const PERMISSIONS = {
 
   [RequestCode.PULL_MESSAGE]: consume,
   [RequestCode.LITE_PULL_MESSAGE]: consume,
+  [RequestCode.POP_MESSAGE]: consume,
+  [RequestCode.ACK_MESSAGE]: consume,
+  [RequestCode.BATCH_ACK_MESSAGE]: batchAckNeeds,
+  [RequestCode.CHANGE_MESSAGE_INVISIBLETIME]: consume,
+  [RequestCode.NOTIFICATION]: consume,
+  [RequestCode.PEEK_MESSAGE]: consume,
+  [RequestCode.POLLING_INFO]: both(readTopic, readGroup),
   [RequestCode.HEART_BEAT]: heartbeatNeeds,
   [RequestCode.UNREGISTER_CLIENT]: onGroup('consumerGroup', ['Sub']),
   [RequestCode.CONSUMER_SEND_MSG_BACK]: onGroup('group', ['Sub']),
   [RequestCode.LOCK_BATCH_MQ]: lockNeeds,
   [RequestCode.UNLOCK_BATCH_MQ]: lockNeeds,
-  [RequestCode.QUERY_CONSUMER_OFFSET]: both(readTopic, readGroup),
+  [RequestCode.QUERY_CONSUMER_OFFSET]: both(onConsumedTopic(READ), readGroup),
   [RequestCode.UPDATE_CONSUMER_OFFSET]: both(
-    onTopic('topic', COMMIT),
+    onConsumedTopic(COMMIT),
     onGroup('consumerGroup', COMMIT),
   ),
   [RequestCode.GET_CONSUMER_LIST_BY_GROUP]: readGroup,
@@ -228,7 +238,7 @@ export function needToUpdate(topic: string): Need {
 
 /** What a group needs to consume these topics. */
 export function needsToConsume(group: string, topics: readonly string[]): readonly Need[] {
-  const ofTopics = topics.map((topic) => topicNeed(topic, ['Sub']))
+  const ofTopics = topics.map((topic) => topicNeed(poppedTopicOf(topic, group) ?? topic, ['Sub']))
   return [{ type: 'Group', name: group, actions: ['Sub'] }, ...ofTopics]
 }
 
@@ -243,6 +253,16 @@ function onTopic(field: string, actions: readonly Action[]): Needs {
   return ({ extFields }) => {
     const name = extFields.get(field) ?? ''
     return name === '' ? [{ type: 'Cluster', name, actions }] : [topicNeed(name, actions)]
+  }
+}
+
+/** For the group of the request, the retries of a popped topic count as that topic. */
+function onConsumedTopic(actions: readonly Action[]): Needs {
+  const onNamed = onTopic('topic', actions)
+  return (request, clusterName) => {
+    const { extFields } = request
+    const popped = poppedTopicOf(extFields.get('topic') ?? '', extFields.get('consumerGroup') ?? '')
+    return popped === undefined ? onNamed(request, clusterName) : [topicNeed(popped, actions)]
   }
 }
 
@@ -265,8 +285,8 @@ function onEach(field: string, separator: string, type: 'Topic' | 'Group'): Need
 function topicNeed(topic: string, actions: readonly Action[]): Need {
   const group = groupOfRetryTopic(topic)
   if (group === undefined) {
-    const isExact =
-      CARRIER_TOPICS.has(topic) && actions.every((one) => one === 'Pub' || one === 'Sub')
+    const isCarrier = CARRIER_TOPICS.has(topic) || topic.startsWith(REVIVE_TOPIC_PREFIX)
+    const isExact = isCarrier && actions.every((one) => one === 'Pub' || one === 'Sub')
     return { type: 'Topic', name: topic, actions, isExact }
   }
   const ofGroup = actions.map((action) => (action === 'Pub' ? 'Sub' : action))
@@ -309,6 +329,12 @@ function heartbeatNeeds({ body }: Pick<RemotingCommand, 'body'>): readonly Need[
     const topics = subscriptionDataSet.map(({ topic }: SubscriptionData) => topic)
     return needsToConsume(groupName, topics)
   })
+}
+
+function batchAckNeeds({ body }: Pick<RemotingCommand, 'body'>): readonly Need[] {
+  if (body.length === 0) return []
+  const { acks } = decodeBody(BatchAckRequestBody, body)
+  return acks.flatMap(({ c: group, t: topic }) => needsToConsume(group, [topic]))
 }
 
 function lockNeeds({ body }: Pick<RemotingCommand, 'body'>): readonly Need[] {

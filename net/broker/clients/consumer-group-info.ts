@@ -1,4 +1,5 @@
 import type { ConsumerData, SubscriptionData } from '../../protocol/heartbeat.ts'
+import { poppedTopicOf } from '../../protocol/pop/retry-topics.ts'
 import type { Connection } from '../../remoting/connection.ts'
 import type { ClientMember } from './client-member.ts'
 
@@ -60,7 +61,8 @@ export class ConsumerGroupInfo {
 
   /** Whether its members no longer consume a topic. Pull consumers may declare no subscriptions. */
   hasLeftTopic(topic: string): boolean {
-    return this.#subscriptions.size > 0 && !this.#subscriptions.has(topic)
+    if (this.#subscriptions.size === 0 || this.#subscriptions.has(topic)) return false
+    return !this.#subscriptions.has(poppedTopicOf(topic, this.name) ?? topic)
   }
 
   memberOf(connection: Connection): ClientMember | undefined {

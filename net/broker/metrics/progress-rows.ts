@@ -30,6 +30,8 @@ interface QueueProgress {
 
 /** A group and a topic. */
 interface GroupProgress {
+  /** `topic@group`. */
+  readonly key: string
   readonly group: string
   readonly topic: string
   readonly isRetry: string
@@ -81,6 +83,7 @@ export class ProgressRows {
   #describe(key: string): GroupProgress {
     const [topic, group] = topicAndGroup(key)
     return {
+      key,
       group,
       topic,
       isRetry: String(groupOfRetryTopic(topic) !== undefined),
@@ -95,8 +98,8 @@ export class ProgressRows {
     committed: ReadonlyMap<number, number>,
     queueCount: number,
   ): void {
-    const { store, stats } = this.#parts
-    const { group, topic, queues } = progress
+    const { offsets, store, stats } = this.#parts
+    const { key, group, topic, queues } = progress
     const pullOffsets = stats.pullsOf(group, topic)?.pullOffsets ?? []
     let lag = 0
     let ready = 0
@@ -112,8 +115,12 @@ export class ProgressRows {
         continue
       }
       const queue = queues.get(queueId) ?? openQueue(progress, queueId)
-      const pullOffset = Math.min(endOffset, Math.max(offset, pullOffsets[queueId] ?? offset))
-      lag += endOffset - offset
+      const popped = offsets.popped.get(key, queueId)
+      const nextOffset = popped?.nextOffset ?? pullOffsets[queueId] ?? offset
+      const pullOffset = Math.min(endOffset, Math.max(offset, nextOffset))
+      // Popped messages are acknowledged in any order.
+      const queueLag = endOffset - pullOffset + (popped?.inFlightCount ?? pullOffset - offset)
+      lag += queueLag
       ready += endOffset - pullOffset
       lagSinceMs = Math.min(lagSinceMs, this.#sinceMs(queue.unconsumed, offset))
       if (pullOffset < endOffset) {
@@ -123,7 +130,7 @@ export class ProgressRows {
       writer.label(group)
       writer.label(topic)
       writer.label(queue.queueText)
-      writer.value(endOffset - offset)
+      writer.value(queueLag)
       writer.value(committedOffset)
     }
     if (!writer.row(PROGRESS)) return

@@ -19,6 +19,7 @@ import {
 import { TableJournal } from '../base/table-journal.ts'
 import { TableVersion } from '../base/table-version.ts'
 import { needsMove, OffsetResets } from './offset-resets.ts'
+import { type PopProgress, PopTable } from './pop-table.ts'
 
 /** Separates topic and group in the table's keys. Neither name may contain it. */
 const SEPARATOR = '@'
@@ -32,6 +33,8 @@ export class ConsumerOffsets implements ReplicatedTable {
   readonly journal = new TableJournal()
   /** Resets that the consumers do not know yet. Removals of offsets count as its changes too. */
   readonly resets: OffsetResets
+  /** Every change of an offset, except by {@link commitPopped}, discards its entry here. */
+  readonly popped = new PopTable()
   /** Called for each commit that changes an offset. */
   onCommit: ((key: string, queueId: number, offset: number) => void) | undefined
   readonly #file: ConfigFile<ConsumerOffsetTable>
@@ -56,6 +59,7 @@ export class ConsumerOffsets implements ReplicatedTable {
     this.#logger = logger
     const saved = this.#file.load()
     this.#offsets = saved?.offsetTable ?? new Map()
+    this.popped.adopt(saved?.popTable, undefined)
     this.#version.restore(saved?.dataVersion)
     const resetsPath =
       workDirectory === undefined ? undefined : join(workDirectory, 'offset-resets.json')
@@ -90,8 +94,15 @@ export class ConsumerOffsets implements ReplicatedTable {
       )
     }
     queues.set(queueId, offset)
+    this.popped.discard(key, queueId)
     this.#noteChange(key)
     this.onCommit?.(key, queueId, offset)
+  }
+
+  /** Notes a change in a queue that is attached to {@link popped}. */
+  commitPopped({ key, queueId, committedOffset }: PopProgress): void {
+    queuesOf(this.#offsets, key).set(queueId, committedOffset)
+    this.#noteChange(key)
   }
 
   /**
@@ -101,6 +112,7 @@ export class ConsumerOffsets implements ReplicatedTable {
   reset(group: string, topic: string, queueId: number, offset: number): void {
     this.resets.set(group, topic, queueId, { offset })
     queuesOf(this.#offsets, topic + SEPARATOR + group).set(queueId, offset)
+    this.popped.discard(topic + SEPARATOR + group, queueId)
     this.#noteChange(topic + SEPARATOR + group)
   }
 
@@ -158,14 +170,18 @@ export class ConsumerOffsets implements ReplicatedTable {
   }
 
   snapshot(keys: TableKeys): Buffer {
-    const { dataVersion, offsetTable } = this.table()
-    const entries = entriesOf(offsetTable, keys)
-    return encodeBody(ConsumerOffsetTable, { dataVersion, offsetTable: entries })
+    this.#noteVersion()
+    return encodeBody(ConsumerOffsetTable, {
+      dataVersion: this.#version.value,
+      offsetTable: entriesOf(this.#offsets, keys),
+      popTable: this.popped.encode(keys),
+    })
   }
 
   adopt(snapshot: Buffer, keys: TableKeys): void {
-    const { offsetTable, dataVersion } = decodeBody(ConsumerOffsetTable, snapshot)
+    const { offsetTable, popTable, dataVersion } = decodeBody(ConsumerOffsetTable, snapshot)
     replaceEntries(this.#offsets, offsetTable, keys)
+    this.popped.adopt(popTable, keys)
     this.#version.restore(dataVersion)
     this.#file.noteChange()
   }
@@ -181,6 +197,7 @@ export class ConsumerOffsets implements ReplicatedTable {
       for (const [queueId, offset] of queues) {
         if (offset <= (own.get(queueId) ?? OFFSET_UNKNOWN)) continue
         own.set(queueId, offset)
+        this.popped.discard(key, queueId)
         this.#noteChange(key)
       }
     }
@@ -227,6 +244,7 @@ export class ConsumerOffsets implements ReplicatedTable {
         const group = key.slice(topic.length + SEPARATOR.length)
         this.resets.set(group, topic, queueId, { offset: end, isUpperLimit: true })
         queues.set(queueId, end)
+        this.popped.discard(key, queueId)
         this.#noteChange(key)
       }
     }
@@ -247,7 +265,8 @@ export class ConsumerOffsets implements ReplicatedTable {
    */
   table(): ConsumerOffsetTable {
     this.#noteVersion()
-    return { dataVersion: this.#version.value, offsetTable: this.#offsets }
+    const popTable = this.popped.encode(undefined)
+    return { dataVersion: this.#version.value, offsetTable: this.#offsets, popTable }
   }
 
   #noteChange(key: string): void {
@@ -259,6 +278,7 @@ export class ConsumerOffsets implements ReplicatedTable {
    * A change that may not lag, unlike a commit: replicas get all offsets with the next decision.
    */
   #noteDecision(key: string): void {
+    this.popped.discard(key)
     this.#noteChange(key)
     this.resets.journal.note(topicAndGroup(key)[0])
   }
@@ -287,6 +307,10 @@ export class ConsumerOffsets implements ReplicatedTable {
       this.#noteDecision(key)
     }
   }
+}
+
+export function offsetKeyOf(topic: string, group: string): string {
+  return topic + SEPARATOR + group
 }
 
 /** The names in a key of the table. */

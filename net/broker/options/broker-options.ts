@@ -208,6 +208,25 @@ export interface BrokerOptions {
    *  gets all of them (`serverLoadBalancerEnable`).
    *  @default true */
   readonly serverLoadBalancerEnable?: boolean | undefined
+  /** Whether clients that ask the broker for their queues pull or pop, unless `setConsumeMode` has
+   *  decided it (`defaultMessageRequestMode`).
+   *  @default 'PULL' */
+  readonly defaultMessageRequestMode?: 'PULL' | 'POP' | undefined
+  /** Stores the retries of popped messages in `%RETRY%group+topic` instead of `%RETRY%group_topic`.
+   *  Both are read (`enableRetryTopicV2`).
+   *  @default false */
+  readonly enableRetryTopicV2?: boolean | undefined
+  /** Most pops of a group that wait for one queue, or for all queues of a topic (`popPollingSize`).
+   *  @default 1024 */
+  readonly popPollingSize?: number | undefined
+  /** Moves a popped message to the dead letters after its group's `retryMaxTimes` retries;
+   *  otherwise it is retried without limit (`popDeadLetterEnable`).
+   *  @default true */
+  readonly popDeadLetterEnable?: boolean | undefined
+  /** Popped messages without an acknowledgement, beyond which a group gets no more from queues in
+   *  which it has 1,000 (`popInFlightMessagesMax`).
+   *  @default 1500000 */
+  readonly popInFlightMessagesMax?: number | undefined
   /** Stores replies, besides handing them to the client that asked (`storeReplyMessageEnable`).
    *  @default true */
   readonly storeReplyMessageEnable?: boolean | undefined
@@ -405,6 +424,11 @@ export const BROKER_DEFAULTS = Object.freeze({
   transferBytesOnDiskMax: ANSWER_LIMITS.onDisk.bytesMax,
   useServerSideResetOffset: true,
   serverLoadBalancerEnable: true,
+  defaultMessageRequestMode: 'PULL',
+  enableRetryTopicV2: false,
+  popPollingSize: 1024,
+  popDeadLetterEnable: true,
+  popInFlightMessagesMax: 1_500_000,
   storeReplyMessageEnable: true,
   regionId: 'DefaultRegion',
   traceOn: true,

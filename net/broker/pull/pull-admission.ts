@@ -8,26 +8,17 @@ import type { ConsumerFilters } from '../filter/consumer-filters.ts'
 import {
   checkEnabled,
   isTagType,
-  propertyFilter,
-  tagFilter,
   tagFilterOf,
 } from '../filter/filter-expression.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import type { BrokerSettings } from '../options/broker-settings.ts'
 import type { SubscriptionGroups } from '../subscriptions/subscription-groups.ts'
-import { isReadablePermission } from '../topics/permission.ts'
+import { ExpressionFilters } from '../filter/expression-filters.ts'
 import type { TopicConfigs } from '../topics/topic-configs.ts'
-
+import { checkConsumable, checkNotForbidden } from './consumable.ts'
 import { ForbiddenType, PullForbidden } from './pull-forbidden.ts'
 import type { Pull } from './pull-request.ts'
 
-/**
- * Number of filters that are cached for pulls with a subscription of their own: a few for each
- * group.
- */
-const FILTERS_KEPT_MAX = 1000
-/** Their expressions together have at most this length. */
-const FILTER_CHARACTERS_KEPT_MAX = 1_000_000
 /**
  * Pulls with a newer subscription than the last heartbeat are refused for this time, in ms, because
  * the heartbeat is usually on its way. Java's consumers come back after three seconds.
@@ -53,8 +44,7 @@ export interface PullAdmissionParts {
 
 export class PullAdmission {
   readonly #parts: PullAdmissionParts
-  readonly #expressionFilters = new Map<string, MessageFilter | undefined>()
-  #expressionCharacters = 0
+  readonly #ownFilters = new ExpressionFilters()
   readonly #tagFilters = new WeakMap<
     SubscriptionData,
     { readonly filter: MessageFilter | undefined }
@@ -81,67 +71,18 @@ export class PullAdmission {
    * @throws {BrokerError} with the code on which consumers branch
    */
   admit(pull: Pull): void {
-    this.#check(pull)
+    checkConsumable(this.#parts, pull)
     const { expression, expressionType } = pull
     const filter =
       expression === undefined
         ? this.#groupFilter(pull)
-        : this.#ownFilter(expressionType, expression)
+        : this.#ownFilters.get(expressionType, expression, this.#parts.config.enablePropertyFilter)
     if (filter !== pull.filter) {
       // The new filter may match messages that the old one skipped.
       pull.offset = pull.askedOffset
       pull.filter = filter
     }
     pull.admittedVersion = this.version
-  }
-
-  #check({ group: groupName, topic: topicName, queueId }: Pull): void {
-    const { config, groups, topics } = this.#parts
-    if (!isReadablePermission(config.brokerPermission)) {
-      throw denied(
-        `the broker[${config.brokerIP1}] pulling message is forbidden`,
-        ForbiddenType.BROKER,
-      )
-    }
-    const group = groups.find(groupName)
-    if (group === undefined) {
-      const remark = `subscription group [${groupName}] does not exist`
-      throw new BrokerError(ResponseCode.SUBSCRIPTION_GROUP_NOT_EXIST, remark)
-    }
-    if (!group.consumeEnable) {
-      throw denied(`subscription group no permission, ${groupName}`, ForbiddenType.GROUP)
-    }
-    const topic = topics.find(topicName)
-    if (topic === undefined) {
-      const remark = `topic[${topicName}] not exist, apply first please!`
-      throw new BrokerError(ResponseCode.TOPIC_NOT_EXIST, remark)
-    }
-    if (!topic.isReadable) {
-      throw denied(`the topic[${topicName}] pulling message is forbidden`, ForbiddenType.TOPIC)
-    }
-    const { readQueueNums } = topic.config
-    if (queueId < 0 || queueId >= readQueueNums) {
-      const remark =
-        `queueId[${queueId}] is illegal, topic:[${topicName}] ` + `readQueueNums:[${readQueueNums}]`
-      throw new BrokerError(ResponseCode.INVALID_PARAMETER, remark)
-    }
-  }
-
-  #ownFilter(expressionType: string, expression: string): MessageFilter | undefined {
-    checkEnabled(expressionType, this.#parts.config.enablePropertyFilter)
-    const key = `${expressionType}\n${expression}`
-    if (this.#expressionFilters.has(key)) return this.#expressionFilters.get(key)
-    const filter = isTagType(expressionType)
-      ? tagFilter(expression)
-      : propertyFilter(expressionType, expression)
-    this.#expressionCharacters += key.length
-    const isLong = this.#expressionCharacters > FILTER_CHARACTERS_KEPT_MAX
-    if (isLong || this.#expressionFilters.size >= FILTERS_KEPT_MAX) {
-      this.#expressionFilters.clear()
-      this.#expressionCharacters = key.length
-    }
-    this.#expressionFilters.set(key, filter)
-    return filter
   }
 
   #groupFilter(pull: Pull): MessageFilter | undefined {
@@ -156,12 +97,9 @@ export class PullAdmission {
     pull.isMember = isMember
     if (members?.isBroadcasting === true && groups.get(group)?.consumeBroadcastEnable === false) {
       const remark = `the consumer group[${group}] can not consume by broadcast way`
-      throw denied(remark, ForbiddenType.BROADCASTING)
+      throw new PullForbidden(remark, ForbiddenType.BROADCASTING)
     }
-    if (!groups.mayRead(group, topic)) {
-      const remark = `the consumer group[${group}] is forbidden for topic[${topic}]`
-      throw denied(remark, ForbiddenType.SUBSCRIPTION)
-    }
+    checkNotForbidden(groups, group, topic)
     const subscription = clients.subscriptionOf(group, topic)
     if (subscription === undefined) {
       const remark = `the consumer's subscription not exist: group ${group}, topic ${topic}`
@@ -216,8 +154,4 @@ export class PullAdmission {
     checkEnabled(expressionType, config.enablePropertyFilter)
     return classFilterMode ? undefined : known.filter
   }
-}
-
-function denied(remark: string, forbiddenType: ForbiddenType): PullForbidden {
-  return new PullForbidden(remark, forbiddenType)
 }

@@ -25,6 +25,16 @@ const STORING_CODES = [
   RequestCode.SEND_REPLY_MESSAGE,
   RequestCode.SEND_REPLY_MESSAGE_V2,
 ]
+/** Only the master knows which messages are in flight. */
+const POP_CODES = [
+  RequestCode.POP_MESSAGE,
+  RequestCode.ACK_MESSAGE,
+  RequestCode.BATCH_ACK_MESSAGE,
+  RequestCode.CHANGE_MESSAGE_INVISIBLETIME,
+  RequestCode.NOTIFICATION,
+  RequestCode.PEEK_MESSAGE,
+  RequestCode.POLLING_INFO,
+]
 /** Admin requests that change messages. A slave has no handlers for them, and forwards them. */
 const FORWARDED_CODES = [
   RequestCode.CANCEL_WAITING_MESSAGE,
@@ -49,6 +59,7 @@ export class SlaveRole implements Role {
   readonly isReplicated = true
   readonly routes: readonly Route[] = [
     ...STORING_CODES.map((code): Route => [code, reject]),
+    ...POP_CODES.map((code): Route => [code, rejectPop]),
     ...FORWARDED_CODES.map((code): Route => [code, (request) => this.#forward(request)]),
     [RequestCode.SYNC_TABLES, rejectSlave],
   ]
@@ -117,6 +128,11 @@ function noMaster(): BrokerError {
 /** A peer may hear of an election first. It would poll a master that does not know the request. */
 function rejectSlave(): never {
   throw new BrokerError(ResponseCode.SERVICE_NOT_AVAILABLE, 'this broker is not the master yet')
+}
+
+function rejectPop(): never {
+  const remark = 'this broker is a slave: pop from its master'
+  throw new BrokerError(ResponseCode.SERVICE_NOT_AVAILABLE, remark)
 }
 
 function reject(): never {

@@ -2,6 +2,7 @@
 import { GroupForbidden, UpdateGroupForbiddenRequestHeader } from '../../protocol/group-query.ts'
 import { decodeHeader } from '../../protocol/header-table.ts'
 import { decodeBody, encodeBody } from '../../protocol/json-shape.ts'
+import { poppedTopicOf, RetryKind, retryKindOf } from '../../protocol/pop/retry-topics.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import {
@@ -17,13 +18,18 @@ import { attributeChangesOf, changedAttributes } from '../base/attributes.ts'
 import { BrokerError } from '../base/broker-error.ts'
 import type { Capability } from '../base/capability.ts'
 import { pageOf } from '../base/table-page.ts'
+import { removeTopic, type TopicRemovalParts } from '../topics/topic-removal.ts'
 import { validateGroupName } from '../topics/topic-validator.ts'
 import { GROUP_ATTRIBUTES } from './group-attributes.ts'
+import { isSharedRetryName } from './shared-retry-name.ts'
 import type { SubscriptionGroups } from './subscription-groups.ts'
 
-export interface SubscriptionRouteParts {
+export interface SubscriptionRouteParts extends TopicRemovalParts {
   readonly groups: SubscriptionGroups
-  readonly offsets: { removeGroup(group: string): void }
+  readonly offsets: TopicRemovalParts['offsets'] & {
+ topicsOf(group: string): readonly string[]
+ removeGroup(group: string): void
+}
   readonly stats: { forgetGroup(group: string): void }
 }
 
@@ -76,15 +82,29 @@ function changedConfig(
   return { ...config, attributes: changedAttributes(GROUP_ATTRIBUTES, current, changes) }
 }
 
-function deleteGroup(
-  { groups, offsets, stats }: SubscriptionRouteParts,
+async function deleteGroup(
+  parts: SubscriptionRouteParts,
   request: RemotingCommand,
-): RemotingCommand {
+): Promise<RemotingCommand> {
+  const { groups, offsets, stats } = parts
   const header = decodeHeader(DeleteSubscriptionGroupRequestHeader, request.extFields)
-  groups.remove(header.groupName)
-  stats.forgetGroup(header.groupName)
-  if (header.cleanOffset) offsets.removeGroup(header.groupName)
+  const group = header.groupName
+  groups.remove(group)
+  stats.forgetGroup(group)
+  if (header.cleanOffset) {
+    // Without their offsets, a new group of this name would pop all old retries again.
+    const retries = offsets.topicsOf(group).filter((topic) => isOwnPopRetry(parts, group, topic))
+    const removals = retries.map((topic) => removeTopic(parts, topic))
+    offsets.removeGroup(group)
+    await Promise.all(removals)
+  }
   return createResponse(request, ResponseCode.SUCCESS)
+}
+
+function isOwnPopRetry(parts: SubscriptionRouteParts, group: string, storedTopic: string): boolean {
+  const topic = poppedTopicOf(storedTopic, group)
+  if (topic === undefined) return false
+  return retryKindOf(storedTopic) === RetryKind.V2 || !isSharedRetryName(parts, group, topic)
 }
 
 function allGroups(groups: SubscriptionGroups, request: RemotingCommand): RemotingCommand {

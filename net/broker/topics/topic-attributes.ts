@@ -50,6 +50,11 @@ export function wantsWholeBatches({ attributes }: Pick<TopicConfig, 'attributes'
   return attributes.get(QUEUE_TYPE) === BATCH_QUEUE
 }
 
+/** Whether the queue ids of a topic are priorities. */
+export function isPriorityTopic({ attributes }: Pick<TopicConfig, 'attributes'>): boolean {
+  return attributes.get(MESSAGE_TYPE) === 'PRIORITY'
+}
+
 const MIXED = `${MESSAGE_TYPE}=MIXED`
 
 /**

@@ -1,6 +1,5 @@
 /** Requests that create, show and delete topics (AdminBrokerProcessor). */
 import { isDeepStrictEqual } from 'node:util'
-import type { Logger } from '../../../engine/base/logger.ts'
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
 import { type AttributeChange, parseAttributeChanges } from '../../protocol/attribute-changes.ts'
 import { decodeHeader } from '../../protocol/header-table.ts'
@@ -27,19 +26,14 @@ import type { BrokerConfig } from '../options/broker-options.ts'
 import { checkTopicFeatures, TOPIC_ATTRIBUTES, wantsWholeBatches } from './topic-attributes.ts'
 import type { TopicConfigs } from './topic-configs.ts'
 import type { TopicDeletions } from './topic-deletions.ts'
+import { removeTopic, type TopicRemovalParts } from './topic-removal.ts'
 import { validateTopicName } from './topic-validator.ts'
 
 const QUEUE_NUMS_MAX = 0xffff
 
-export interface TopicRouteParts {
-  readonly topics: TopicConfigs
-  readonly logger: Logger
+export interface TopicRouteParts extends TopicRemovalParts {
   /** The committed offsets of consumer groups. */
-  readonly offsets: {
-    groupsOf(topic: string): readonly string[]
-    removeOffsetsOf(topic: string): void
-  }
-  readonly positions: { removeTopic(topic: string, queueCount: number): void }
+  readonly offsets: TopicRemovalParts['offsets'] & { groupsOf(topic: string): readonly string[] }
   readonly deletions: Pick<TopicDeletions, 'delete' | 'whenDone'>
   readonly store: Pick<ThreadedStore, 'keepBatches'>
   readonly config: Pick<BrokerConfig, 'enableMixedMessageType'>
@@ -142,25 +136,16 @@ function changedConfig(parts: TopicRouteParts, { config, changes }: AskedTopic):
  * (AdminBrokerProcessor.deleteTopic).
  */
 async function deleteTopic(
-  { topics, offsets, positions, deletions, logger }: TopicRouteParts,
+  parts: TopicRouteParts,
   request: RemotingCommand,
 ): Promise<RemotingCommand> {
+  const { topics, offsets } = parts
   const { topic } = decodeHeader(DeleteTopicRequestHeader, request.extFields)
   if (topic.trim() === '') throw invalid('The specified topic is blank.')
   checkNotSystem(topics, topic)
   const retries = offsets.groupsOf(topic).flatMap((group) => popRetryTopicsOf(topic, group))
   const known = retries.filter((retry) => topics.find(retry) !== undefined)
-  const deleted = [topic, ...known].map((name) => {
-    const queueCount = topics.find(name)?.queueCount ?? 0
-    const deletion = deletions.delete(name)
-    topics.remove(name)
-    if (queueCount > 0) logger.info(`topic ${name} is deleted`)
-    // A repeated deletion keeps the resets with which the first has sent consumers to the start.
-    if (queueCount > 0) positions.removeTopic(name, queueCount)
-    else offsets.removeOffsetsOf(name)
-    return deletion
-  })
-  await Promise.all(deleted)
+  await Promise.all([topic, ...known].map((name) => removeTopic(parts, name)))
   return createResponse(request, ResponseCode.SUCCESS)
 }
 

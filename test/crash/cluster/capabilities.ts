@@ -1,5 +1,6 @@
 import { faults } from './capabilities/faults.ts'
 import { groups } from './capabilities/groups.ts'
+import { popConsumers } from './capabilities/pop-consumers.ts'
 import { pushConsumers } from './capabilities/push-consumers.ts'
 import { requestModes } from './capabilities/request-modes.ts'
 import { retention } from './capabilities/retention.ts'
@@ -21,4 +22,5 @@ export const CAPABILITIES: readonly ((world: World) => Capability)[] = [
   scheduled,
   retention,
   pushConsumers,
+  popConsumers,
 ]

@@ -25,7 +25,6 @@ test.each([
   ['consumequeue_rocksdb/CURRENT', 'useSeparateStorePathForRocksdbCQ', 'rebuilt from the log'],
   ['config/lmqConsumerOffset.json', 'enableLmq=true', 'rename it to consumerOffset.json'],
   ['consumequeue/%LMQ%$Chat$room/0/00000000000000000000', 'enableLmq=true', 'consumed'],
-  ['consumequeue/rmq_sys_REVIVE_LOG_C/3/00000000000000000000', 'POP', 'acknowledge'],
   ['config/topicQueueMapping.json', 'updateStaticTopic', 'consumed'],
   ['config/users/000004.log', 'authenticationMetadataProvider', 'copyUser'],
   ['config/acls/000008.sst', 'authenticationMetadataProvider', 'copyAcl'],

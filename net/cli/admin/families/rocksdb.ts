@@ -105,7 +105,7 @@ export const rocksdbCommands = [
       isDry: optional('d', 'dryRun', 'whether to change nothing', TRUE_OR_FALSE),
     },
     someOf: TARGET_NAMES,
-    javaFeature: 'POP consumption',
+    javaFeature: 'POP records in RocksDB',
     ask: async (admin, { isDry = false, ...target }) => {
       const names = new Map<string, string>()
       for (const broker of await targetsOf(admin, target, 'all')) {

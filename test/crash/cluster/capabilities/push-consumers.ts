@@ -13,7 +13,7 @@ import type { World } from '../world.ts'
 import { offsetsOf } from './groups.ts'
 import { rangesOf } from './topics.ts'
 
-const TOPIC = 'ShopEvents'
+export const TOPIC = 'ShopEvents'
 const QUEUE_COUNT = 2
 const SEND_INTERVAL_MS = 500
 const BURST_COUNT = 8

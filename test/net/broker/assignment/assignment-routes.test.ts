@@ -135,8 +135,35 @@ describe('the mode of a group', () => {
       ResponseCode.SUBSCRIPTION_GROUP_NOT_EXIST,
       'subscription group does not exist',
     ],
-    [{ mode: 'POP' }, ResponseCode.INVALID_PARAMETER, 'mode POP is not supported yet'],
+    [{ mode: 'PUSH' }, ResponseCode.INVALID_PARAMETER, 'mode PUSH is neither PULL nor POP'],
   ])('with %o is refused', async (more, code, remark) => {
     expect(await setMode(more)).toMatchObject({ code, remark })
+  })
+})
+
+describe('an assignment in POP mode', () => {
+  async function popShare(more: object): Promise<string[] | undefined> {
+    const asked = { topic: TOPIC, consumerGroup: 'poppers', clientId: 'a', strategyName: 'AVG' }
+    const body = Buffer.from(JSON.stringify({ ...asked, ...more }))
+    const answer = await running.ask(RequestCode.QUERY_ASSIGNMENT, {}, body)
+    const { messageQueueAssignments } = decodeBody(QueryAssignmentResponseBody, answer.body)
+    return messageQueueAssignments?.map(({ mode, messageQueue }) => `${mode} ${messageQueue.queueId}`)
+  }
+
+  test.each([
+    [0, ['POP -1']],
+    [1, ['POP 4', 'POP 0', 'POP 1']],
+    [2, ['POP -1']],
+  ])('shares the queues of %i other members', async (popShareQueueNum, expected) => {
+    for (const member of members) await member.beat({ group: 'poppers', topics: { [TOPIC]: '*' } })
+    await setMode({ consumerGroup: 'poppers', mode: 'POP', popShareQueueNum })
+    expect(await popShare({ clientId: 'c' })).toEqual(expected)
+    expect(await popShare({ messageModel: 'BROADCASTING' })).toContain('PULL 0')
+  })
+
+  test('can be the default', async () => {
+    await members[0]!.beat({ group: 'undecided', topics: { [TOPIC]: '*' } })
+    await using _changed = await running.change({ defaultMessageRequestMode: 'POP' })
+    expect(await popShare({ consumerGroup: 'undecided', clientId: 'b' })).toEqual(['POP -1'])
   })
 })

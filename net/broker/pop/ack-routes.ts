@@ -1,0 +1,103 @@
+/** ACK_MESSAGE (200051), CHANGE_MESSAGE_INVISIBLETIME (200053), BATCH_ACK_MESSAGE (200151). */
+import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import { decodeHeader, encodeHeaderFields, type HeaderOf } from '../../protocol/header-table.ts'
+import { decodeBody } from '../../protocol/json-shape.ts'
+import { BatchAckRequestBody, decodeAckBits } from '../../protocol/pop/batch-ack.ts'
+import { decodeExtraInfo, parseRetryKind } from '../../protocol/pop/extra-info.ts'
+import {
+  AckMessageRequestHeader,
+  ChangeInvisibleTimeRequestHeader,
+  ChangeInvisibleTimeResponseHeader,
+} from '../../protocol/pop/pop-headers.ts'
+import { poppedTopicOf, RetryKind, retryKindOf } from '../../protocol/pop/retry-topics.ts'
+import { RequestCode } from '../../protocol/request-code.ts'
+import { ResponseCode } from '../../protocol/response-code.ts'
+import { createResponse, type RemotingCommand } from '../../remoting/remoting-command.ts'
+import { BrokerError } from '../base/broker-error.ts'
+import type { Route } from '../base/routes.ts'
+import type { TopicConfigs } from '../topics/topic-configs.ts'
+import type { PopHandle, PopOperations } from './pop-operations.ts'
+
+/** Bounds the work of one request. A response has at most 32 messages. */
+const BATCH_OFFSETS_MAX = 100_000
+
+export interface AckRouteParts {
+  readonly store: Pick<ThreadedStore, 'minQueueOffset' | 'maxQueueOffset'>
+  readonly topics: TopicConfigs
+  readonly pops: PopOperations
+}
+
+type AckHeader = HeaderOf<typeof AckMessageRequestHeader>
+
+export function ackRoutes(parts: AckRouteParts): readonly Route[] {
+  return [
+    [RequestCode.ACK_MESSAGE, (request) => ack(parts, request)],
+    [RequestCode.BATCH_ACK_MESSAGE, (request) => ackBatch(parts, request)],
+    [RequestCode.CHANGE_MESSAGE_INVISIBLETIME, (request) => changeInvisibleTime(parts, request)],
+  ]
+}
+
+/** As in RocketMQ, an acknowledgement that comes twice or too late succeeds. */
+function ack(parts: AckRouteParts, request: RemotingCommand): RemotingCommand {
+  const header = decodeHeader(AckMessageRequestHeader, request.extFields)
+  const { popTimeMs } = decodeExtraInfo(header.extraInfo)
+  if (!parts.pops.ack(handleOf(header, popTimeMs))) checkPosition(parts, header)
+  return createResponse(request, ResponseCode.SUCCESS)
+}
+
+function ackBatch({ pops }: AckRouteParts, request: RemotingCommand): RemotingCommand {
+  const acks = request.body.length === 0 ? [] : decodeBody(BatchAckRequestBody, request.body).acks
+  if (acks.length === 0) throw new BrokerError(ResponseCode.NO_MESSAGE, 'the batch is empty')
+  const handles: PopHandle[] = []
+  for (const { c: group, t: topic, r, q: queueId, pt: popTimeMs, so, b } of acks) {
+    const retryKind = parseRetryKind('r', r)
+    for (const queueOffset of decodeAckBits(so, b)) {
+      handles.push({ group, topic, retryKind, queueId, queueOffset, popTimeMs })
+      if (handles.length <= BATCH_OFFSETS_MAX) continue
+      const remark = `a batch acknowledges at most ${BATCH_OFFSETS_MAX} messages`
+      throw new BrokerError(ResponseCode.INVALID_PARAMETER, remark)
+    }
+  }
+  for (const handle of handles) pops.ack(handle)
+  return createResponse(request, ResponseCode.SUCCESS)
+}
+
+/** The response keeps the pop time, so the receipts from before and after it are both valid. */
+function changeInvisibleTime(parts: AckRouteParts, request: RemotingCommand): RemotingCommand {
+  const header = decodeHeader(ChangeInvisibleTimeRequestHeader, request.extFields)
+  const { popTimeMs, reviveQueueId } = decodeExtraInfo(header.extraInfo)
+  const change = { invisibleMs: header.invisibleTime, isSuspended: header.suspend }
+  const dueMs = parts.pops.changeInvisibleTime(handleOf(header, popTimeMs), change)
+  if (dueMs === undefined) {
+    checkPosition(parts, header)
+    const remark = 'the message is not in flight: it was acknowledged, or is delivered again'
+    throw new BrokerError(ResponseCode.NO_MESSAGE, remark)
+  }
+  const extFields = encodeHeaderFields(ChangeInvisibleTimeResponseHeader, {
+    popTime: popTimeMs,
+    invisibleTime: dueMs - popTimeMs,
+    reviveQid: reviveQueueId,
+  })
+  return createResponse(request, ResponseCode.SUCCESS, { extFields })
+}
+
+function handleOf(header: AckHeader, popTimeMs: number): PopHandle {
+  const { consumerGroup: group, topic: storedTopic, queueId, offset: queueOffset } = header
+  const popped = poppedTopicOf(storedTopic, group)
+  const retryKind = popped === undefined ? RetryKind.NONE : retryKindOf(storedTopic)
+  return { group, topic: popped ?? storedTopic, retryKind, queueId, queueOffset, popTimeMs }
+}
+
+/** @throws {BrokerError} TOPIC_NOT_EXIST, MESSAGE_ILLEGAL or NO_MESSAGE, as RocketMQ */
+function checkPosition({ store, topics }: AckRouteParts, header: AckHeader): void {
+  const { topic, queueId, offset } = header
+  if (!topics.existing(topic).hasQueue(queueId)) {
+    const remark = `queueId[${queueId}] is illegal, topic:[${topic}]`
+    throw new BrokerError(ResponseCode.MESSAGE_ILLEGAL, remark)
+  }
+  const first = store.minQueueOffset(topic, queueId)
+  const end = store.maxQueueOffset(topic, queueId)
+  if (offset >= first && offset <= end) return
+  const remark = `offset is illegal, key:${topic}@${queueId}, commit:${offset}, store:${first}~${end}`
+  throw new BrokerError(ResponseCode.NO_MESSAGE, remark)
+}

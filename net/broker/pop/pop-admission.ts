@@ -1,0 +1,135 @@
+/** Checks requests for messages, and finds the queues that they select (PopMessageProcessor). */
+import type { MessageFilter } from '../../../engine/read/message-filter.ts'
+import { ALL_QUEUES, POP_MESSAGE_COUNT_MAX } from '../../protocol/pop/pop-headers.ts'
+import { RetryKind, storedTopicOf } from '../../protocol/pop/retry-topics.ts'
+import { ResponseCode } from '../../protocol/response-code.ts'
+import type { SubscriptionGroupConfig } from '../../protocol/subscription-group.ts'
+import { RETRY_PREFIX } from '../../protocol/system-topics.ts'
+import { BrokerError } from '../base/broker-error.ts'
+import { DEPOSED, type Durability } from '../base/durability.ts'
+import { ExpressionFilters } from '../filter/expression-filters.ts'
+import { type ConsumableParts, checkConsumable, checkNotForbidden } from '../pull/consumable.ts'
+import type { Topic } from '../topics/topic.ts'
+import { isPriorityTopic, wantsWholeBatches } from '../topics/topic-attributes.ts'
+import type { TopicDeletions } from '../topics/topic-deletions.ts'
+import type { PopSelection } from './pop-operations.ts'
+import type { QueueName } from './pop-queue.ts'
+import { OwnRetries } from './own-retries.ts'
+
+/** RocketMQ's timer holds nothing longer. */
+const INVISIBLE_MS_MAX = 3 * 24 * 60 * 60 * 1000
+/** Clients use UUIDs. */
+const ATTEMPT_ID_LENGTH_MAX = 256
+/** The share of requests that read retries before new messages (`popFromRetryProbability`). */
+const RETRIES_FIRST_SHARE = 0.2
+const PERCENT = 100
+
+export interface PopAdmissionParts extends ConsumableParts {
+  readonly deletions: Pick<TopicDeletions, 'isPending'>
+  readonly durability: Pick<Durability, 'isDeposed'>
+}
+
+/** A queue to read, and the messages in it that the request wants. */
+export interface Source extends QueueName {
+  readonly storedTopic: string
+  readonly filter: MessageFilter | undefined
+}
+
+export class PopAdmission {
+  readonly #parts: PopAdmissionParts
+  readonly #filters = new ExpressionFilters()
+
+  constructor(parts: PopAdmissionParts) {
+    this.#parts = parts
+  }
+
+  /**
+   * The queues of a request, in the order in which it reads them.
+   * @throws {BrokerError} with the code on which consumers branch
+   */
+  admit(selection: PopSelection): Source[] {
+    const { group, topic } = this.#check(selection)
+    const { enablePropertyFilter } = this.#parts.config
+    const asked = selection.filter
+    const filter = asked && this.#filters.get(asked.type, asked.expression, enablePropertyFilter)
+    const own = sourcesOf(selection, RetryKind.NONE, topic, filter)
+    const retries = [RetryKind.V1, RetryKind.V2].flatMap((kind) => {
+      const found = this.#retryTopic(selection, kind)
+      return found ? sourcesOf(selection, kind, found, new OwnRetries(selection.group, filter)) : []
+    })
+    if (selection.isOrderly !== true && readsByPriority(topic, group)) {
+      return [...own, ...retries].sort((one, other) => other.queueId - one.queueId)
+    }
+    const start = Math.floor(Math.random() * own.length)
+    const rotated = [...own.slice(start), ...own.slice(0, start)]
+    const areRetriesFirst = Math.random() < RETRIES_FIRST_SHARE
+    return areRetriesFirst ? [...retries, ...rotated] : [...rotated, ...retries]
+  }
+
+  #check(selection: PopSelection): { group: SubscriptionGroupConfig; topic: Topic } {
+    const { deletions, durability, groups } = this.#parts
+    const { group, topic, queueId, attemptId = '' } = selection
+    if (durability.isDeposed) throw new BrokerError(DEPOSED.code, DEPOSED.remark)
+    const found = checkConsumable(this.#parts, { group, topic, queueId: Math.max(0, queueId) })
+    checkNotForbidden(groups, group, topic)
+    if (deletions.isPending(topic)) {
+      const remark = `topic[${topic}] is still being deleted, try again`
+      throw new BrokerError(ResponseCode.TOPIC_NOT_EXIST, remark)
+    }
+    if (topic.startsWith(RETRY_PREFIX)) {
+      throw invalid(`topic[${topic}] holds retries: pop the topic that they belong to`)
+    }
+    if (wantsWholeBatches(found.topic.config)) {
+      throw invalid(`topic[${topic}] stores batches whole (queue.type=BatchCQ): pull it instead`)
+    }
+    if (attemptId.length > ATTEMPT_ID_LENGTH_MAX) {
+      throw invalid(`the attempt id is longer than ${ATTEMPT_ID_LENGTH_MAX} characters`)
+    }
+    return found
+  }
+
+  #retryTopic({ group, topic }: PopSelection, kind: RetryKind): Topic | undefined {
+    const { topics, deletions } = this.#parts
+    const found = topics.find(storedTopicOf(topic, group, kind))
+    return found?.isReadable === true && !deletions.isPending(found.name) ? found : undefined
+  }
+}
+
+/** @throws {BrokerError} INVALID_PARAMETER */
+export function checkMessageCount(count: number): void {
+  if (Number.isInteger(count) && count >= 1 && count <= POP_MESSAGE_COUNT_MAX) return
+  throw invalid(`a request takes 1 to ${POP_MESSAGE_COUNT_MAX} messages, not ${count}`)
+}
+
+/** @throws {BrokerError} INVALID_PARAMETER */
+export function checkInvisibleTime(invisibleMs: number): void {
+  if (Number.isInteger(invisibleMs) && invisibleMs >= 0 && invisibleMs <= INVISIBLE_MS_MAX) return
+  throw invalid(`the invisible time is 0 to ${INVISIBLE_MS_MAX} ms, not ${invisibleMs}`)
+}
+
+/** A request for one queue also reads all retry queues, which nobody is assigned to. */
+function sourcesOf(
+  { group, topic, queueId: askedId }: PopSelection,
+  retryKind: RetryKind,
+  { name: storedTopic, config }: Topic,
+  filter: MessageFilter | undefined,
+): Source[] {
+  if (retryKind === RetryKind.NONE && askedId > ALL_QUEUES) {
+    return [{ group, topic, retryKind, queueId: askedId, storedTopic, filter }]
+  }
+  const sources: Source[] = []
+  for (let queueId = 0; queueId < config.readQueueNums; queueId += 1) {
+    sources.push({ group, topic, retryKind, queueId, storedTopic, filter })
+  }
+  return sources
+}
+
+/** The group's `priority.factor` is the percentage of requests that start at the highest queue. */
+function readsByPriority(topic: Topic, group: SubscriptionGroupConfig): boolean {
+  if (!isPriorityTopic(topic.config)) return false
+  return Math.random() * PERCENT < Number(group.attributes.get('priority.factor') ?? PERCENT)
+}
+
+function invalid(remark: string): BrokerError {
+  return new BrokerError(ResponseCode.INVALID_PARAMETER, remark)
+}

@@ -1,0 +1,197 @@
+/**
+ * One queue as a group pops it:
+ *
+ *     acknowledged or skipped │ in flight, with gaps │ not popped yet
+ *                             ▲ committed offset     ▲ nextOffset
+ */
+import { type RetryKind, storedTopicOf } from '../../protocol/pop/retry-topics.ts'
+import { offsetKeyOf } from '../offsets/consumer-offsets.ts'
+import type { PopProgress } from '../offsets/pop-table.ts'
+import { type Deliveries, type Delivery, NO_ROW } from './deliveries.ts'
+import type { PopHandle } from './pop-operations.ts'
+import { encodeProgress, type QueueProgress } from './progress-format.ts'
+
+const NEVER = Number.POSITIVE_INFINITY
+
+export type QueueName = Pick<PopHandle, 'group' | 'topic' | 'retryKind' | 'queueId'>
+/** Names a delivery within its queue. */
+export type DeliveryId = Pick<Delivery, 'queueOffset' | 'popTimeMs'>
+
+export interface QueueOwner {
+  /** @param addedCount by how many messages `inFlightCount` has changed */
+  onChange(queue: PopQueue, addedCount: number): void
+  onDiscard(queue: PopQueue): void
+}
+
+export class PopQueue implements PopProgress, QueueName {
+  readonly group: string
+  readonly topic: string
+  readonly retryKind: RetryKind
+  readonly queueId: number
+  readonly storedTopic: string
+  readonly key: string
+  /** No message in flight needs attention before this time. */
+  checkMs = 0
+  readonly #owner: QueueOwner
+  readonly #deliveries: Deliveries
+  #nextOffset: number
+  #isOrderly: boolean
+  #attemptId: string | undefined
+  #encoded: string | undefined
+
+  constructor(name: QueueName, progress: QueueProgress, owner: QueueOwner) {
+    this.group = name.group
+    this.topic = name.topic
+    this.retryKind = name.retryKind
+    this.queueId = name.queueId
+    this.storedTopic = storedTopicOf(name.topic, name.group, name.retryKind)
+    this.key = offsetKeyOf(this.storedTopic, name.group)
+    this.#owner = owner
+    this.#deliveries = progress.deliveries
+    this.#nextOffset = progress.nextOffset
+    this.#isOrderly = progress.isOrderly
+    this.#attemptId = progress.attemptId
+  }
+
+  get nextOffset(): number {
+    return this.#nextOffset
+  }
+
+  get committedOffset(): number {
+    return this.#deliveries.firstOffset ?? this.#nextOffset
+  }
+
+  get inFlightCount(): number {
+    return this.#deliveries.count
+  }
+
+  /** Whether due messages are redelivered in place. The latest request decides. */
+  get isOrderly(): boolean {
+    return this.#isOrderly
+  }
+
+  set isOrderly(isOrderly: boolean) {
+    if (isOrderly === this.#isOrderly) return
+    this.#isOrderly = isOrderly
+    this.checkMs = 0
+    this.#changed(0)
+  }
+
+  /** Whether an orderly request has to leave the queue alone. */
+  isLocked(attemptId: string | undefined, nowMs: number): boolean {
+    const hiddenUntilMs = this.#deliveries.hiddenUntilMs(nowMs)
+    return hiddenUntilMs === NEVER || (hiddenUntilMs !== undefined && !this.isRepeat(attemptId))
+  }
+
+  /** Whether a request repeats the one that has the messages in flight. */
+  isRepeat(attemptId: string | undefined): boolean {
+    return attemptId !== undefined && attemptId === this.#attemptId && this.inFlightCount > 0
+  }
+
+  /** Puts the messages that were read from {@link nextOffset} on in flight. */
+  advance(nextOffset: number, popped: readonly Delivery[], attemptId?: string): void {
+    for (const delivery of popped) this.#deliveries.add(delivery)
+    this.#nextOffset = nextOffset
+    this.#attemptId = attemptId
+    this.checkMs = Math.min(this.checkMs, popped[0]?.dueMs ?? NEVER)
+    this.#changed(popped.length)
+  }
+
+  /** The oldest messages in flight. */
+  oldest(countMax: number): Delivery[] {
+    const deliveries = this.#deliveries
+    const oldest: Delivery[] = []
+    for (let row = deliveries.next(); row !== NO_ROW && oldest.length < countMax; ) {
+      oldest.push(deliveries.at(row))
+      row = deliveries.next(row + 1)
+    }
+    return oldest
+  }
+
+  /** Hands an orderly message out again, in place of its delivery so far. */
+  redeliver(before: DeliveryId, after: Delivery, attemptId: string | undefined): void {
+    this.#attemptId = attemptId
+    this.#replace(this.#rowOf(before), after)
+  }
+
+  has(id: DeliveryId): boolean {
+    return this.#rowOf(id) !== NO_ROW
+  }
+
+  /** Ends a delivery. @returns false when it has ended before */
+  end(id: DeliveryId): boolean {
+    const row = this.#rowOf(id)
+    if (row === NO_ROW) return false
+    this.#deliveries.remove(row)
+    // The others may be visible already.
+    if (this.#isOrderly) this.checkMs = 0
+    this.#changed(-1)
+    return true
+  }
+
+  /** @returns false when the delivery has ended, or is about to */
+  hide(id: DeliveryId, dueMs: number, isSuspended: boolean): boolean {
+    const row = this.#rowOf(id)
+    if (row === NO_ROW || this.#deliveries.isMoving(row)) return false
+    this.#replace(row, { ...this.#deliveries.at(row), dueMs, isSuspended })
+    return true
+  }
+
+  /** Reserves a message for a copy elsewhere. Follow it with {@link end} or {@link cancelMove}. */
+  startMove(id: DeliveryId): Delivery | undefined {
+    const row = this.#rowOf(id)
+    if (row === NO_ROW || this.#deliveries.isMoving(row)) return undefined
+    this.#deliveries.markMoving(row)
+    return this.#deliveries.at(row)
+  }
+
+  /** Like {@link startMove}, for messages that are due. */
+  startDueMoves(nowMs: number, countMax: number): Delivery[] {
+    const due: Delivery[] = []
+    this.checkMs = this.#deliveries.takeDue(nowMs, due, countMax)
+    return due
+  }
+
+  cancelMove(delivery: Delivery, dueMs: number): void {
+    const row = this.#rowOf(delivery)
+    if (row !== NO_ROW) this.#replace(row, { ...delivery, dueMs })
+  }
+
+  /** Whether an orderly queue is free for all requests. Sets the time of the next check. */
+  checkLock(nowMs: number): boolean {
+    const hiddenUntilMs = this.#deliveries.hiddenUntilMs(nowMs)
+    this.checkMs = hiddenUntilMs ?? NEVER
+    return hiddenUntilMs === undefined
+  }
+
+  encode(): string | undefined {
+    if (this.inFlightCount === 0) return undefined
+    this.#encoded ??= encodeProgress({
+      nextOffset: this.#nextOffset,
+      isOrderly: this.#isOrderly,
+      attemptId: this.#attemptId,
+      deliveries: this.#deliveries,
+    })
+    return this.#encoded
+  }
+
+  discard(): void {
+    this.#owner.onDiscard(this)
+    this.#deliveries.clear()
+  }
+
+  #rowOf({ queueOffset, popTimeMs }: DeliveryId): number {
+    return this.#deliveries.find(queueOffset, popTimeMs)
+  }
+
+  #replace(row: number, delivery: Delivery): void {
+    this.#deliveries.set(row, delivery)
+    this.checkMs = Math.min(this.checkMs, delivery.dueMs)
+    this.#changed(0)
+  }
+
+  #changed(addedCount: number): void {
+    this.#encoded = undefined
+    this.#owner.onChange(this, addedCount)
+  }
+}

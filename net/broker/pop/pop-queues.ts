@@ -1,0 +1,126 @@
+/**
+ * The queues that groups pop. Their progress is part of the consumer offsets (`PopTable`), which
+ * save and replicate it, and discard it when an offset is reset or deleted.
+ */
+import type { Logger } from '../../../engine/base/logger.ts'
+import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import { poppedTopicOf, retryKindOf, storedTopicOf } from '../../protocol/pop/retry-topics.ts'
+import { type ConsumerOffsets, OFFSET_UNKNOWN, topicAndGroup } from '../offsets/consumer-offsets.ts'
+import { Deliveries } from './deliveries.ts'
+import type { PopRequest } from './pop-operations.ts'
+import { PopQueue, type QueueName, type QueueOwner } from './pop-queue.ts'
+import { decodeProgress, type QueueProgress } from './progress-format.ts'
+
+export interface PopQueuesParts {
+  readonly store: Pick<ThreadedStore, 'minQueueOffset' | 'maxQueueOffset'>
+  readonly offsets: ConsumerOffsets
+  readonly logger: Logger
+  /** Called when {@link PopQueues.active} is no longer empty. */
+  readonly onActive: () => void
+}
+
+export class PopQueues implements QueueOwner {
+  /** The queues with messages in flight. */
+  readonly active = new Set<PopQueue>()
+  /** Of all groups. */
+  inFlightCount = 0
+  readonly #parts: PopQueuesParts
+  /** By group, stored topic and queue id. */
+  readonly #queues = new Map<string, Map<string, Map<number, PopQueue>>>()
+  #isChanged = false
+
+  constructor(parts: PopQueuesParts) {
+    this.#parts = parts
+  }
+
+  /** Resumes the saved deliveries. Call it before the first append, which may reuse lost offsets. */
+  restore(): void {
+    const { offsets, store, logger } = this.#parts
+    for (const [key, queueId, text] of offsets.popped.saved()) {
+      const [storedTopic, group] = topicAndGroup(key)
+      const topic = poppedTopicOf(storedTopic, group) ?? storedTopic
+      const name = { group, topic, retryKind: retryKindOf(storedTopic), queueId }
+      const startOffset = offsets.get(group, storedTopic, queueId)
+      // A replica may have adopted a reset before the offsets that go with it.
+      if (startOffset === OFFSET_UNKNOWN || offsets.isReset(group, storedTopic, queueId)) {
+        offsets.popped.discard(key, queueId)
+        continue
+      }
+      const endOffset = store.maxQueueOffset(storedTopic, queueId)
+      const progress = decodeProgress(text, { startOffset, endOffset })
+      if (progress === undefined) {
+        const consequence = `messages from offset ${startOffset} on are delivered again`
+        logger.warn(`the POP state of ${key} queue ${queueId} is unreadable: ${consequence}`)
+      }
+      this.#add(name, progress ?? progressAt(startOffset))
+    }
+  }
+
+  find({ group, topic, retryKind, queueId }: QueueName): PopQueue | undefined {
+    const storedTopic = storedTopicOf(topic, group, retryKind)
+    return this.#queues.get(group)?.get(storedTopic)?.get(queueId)
+  }
+
+  /** Finds a queue, or starts to pop it at the group's offset. That ends a pending reset. */
+  open(name: QueueName, startAt: PopRequest['startAt']): PopQueue {
+    const known = this.find(name)
+    if (known !== undefined) return known
+    const { group, queueId } = name
+    const offset = this.nextOffsetOf(name, startAt)
+    this.#parts.offsets.resets.remove(group, storedTopicOf(name.topic, group, name.retryKind), queueId)
+    return this.#add(name, progressAt(offset))
+  }
+
+  /** Where {@link open} would continue. */
+  nextOffsetOf(name: QueueName, startAt: PopRequest['startAt']): number {
+    const known = this.find(name)
+    if (known !== undefined) return known.nextOffset
+    const { offsets, store } = this.#parts
+    const { group, queueId } = name
+    const storedTopic = storedTopicOf(name.topic, group, name.retryKind)
+    const committed = offsets.get(group, storedTopic, queueId)
+    const end = store.maxQueueOffset(storedTopic, queueId)
+    if (committed >= 0) return Math.min(committed, end)
+    const first = Math.max(0, store.minQueueOffset(storedTopic, queueId))
+    return startAt === 'first' || first === 0 ? first : Math.max(first, end - 1)
+  }
+
+  /** Saves the offsets if something was popped or acknowledged since the last call. */
+  saveChanges(): void {
+    if (!this.#isChanged) return
+    this.#isChanged = false
+    void this.#parts.offsets.save()
+  }
+
+  onChange(queue: PopQueue, addedCount: number): void {
+    this.#isChanged = true
+    this.#parts.offsets.commitPopped(queue)
+    this.inFlightCount += addedCount
+    if (queue.inFlightCount === 0) this.active.delete(queue)
+    else if (addedCount > 0 && this.active.add(queue).size === 1) this.#parts.onActive()
+  }
+
+  onDiscard(queue: PopQueue): void {
+    this.inFlightCount -= queue.inFlightCount
+    this.active.delete(queue)
+    const topics = this.#queues.get(queue.group)
+    const queues = topics?.get(queue.storedTopic)
+    queues?.delete(queue.queueId)
+    if (queues?.size === 0) topics?.delete(queue.storedTopic)
+    if (topics?.size === 0) this.#queues.delete(queue.group)
+  }
+
+  #add(name: QueueName, progress: QueueProgress): PopQueue {
+    const queue = new PopQueue(name, progress, this)
+    const topics = this.#queues.get(queue.group) ?? new Map<string, Map<number, PopQueue>>()
+    const queues = topics.get(queue.storedTopic) ?? new Map<number, PopQueue>()
+    this.#queues.set(queue.group, topics.set(queue.storedTopic, queues.set(queue.queueId, queue)))
+    this.#parts.offsets.popped.attach(queue)
+    this.onChange(queue, queue.inFlightCount)
+    return queue
+  }
+}
+
+function progressAt(nextOffset: number): QueueProgress {
+  return { nextOffset, isOrderly: false, attemptId: undefined, deliveries: new Deliveries() }
+}

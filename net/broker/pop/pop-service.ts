@@ -1,0 +1,165 @@
+/** POP consumption on a master. `docs/pop.md` describes it for users. */
+import type { QueueTail } from '../../../engine/log/queue-tail.ts'
+import type { StoreListener } from '../../../workers/threaded-store.ts'
+import { ResponseCode } from '../../protocol/response-code.ts'
+import { BrokerError } from '../base/broker-error.ts'
+import type { Capability } from '../base/capability.ts'
+import type { Durability } from '../base/durability.ts'
+import type { ConsumerOffsets } from '../offsets/consumer-offsets.ts'
+import type { BrokerConfig } from '../options/broker-options.ts'
+import { LongPoll } from './long-poll.ts'
+import { hasMessages, type PeekResult, peek } from './peek.ts'
+import {
+  checkInvisibleTime,
+  checkMessageCount,
+  PopAdmission,
+  type PopAdmissionParts,
+  type Source,
+} from './pop-admission.ts'
+import { PopAttempt, type PopAttemptParts } from './pop-attempt.ts'
+import { PopHolder } from './pop-holder.ts'
+import type {
+  InvisibleTimeChange,
+  Pending,
+  PopHandle,
+  PopOperations,
+  PopRequest,
+  PopResult,
+  PopSelection,
+} from './pop-operations.ts'
+import { PopQueues } from './pop-queues.ts'
+import { QueueReader } from './queue-reader.ts'
+import { Redelivery } from './redelivery.ts'
+import { RetryCopier, type RetryCopierParts } from './retry-copier.ts'
+import { ReviveLog } from './revive-log.ts'
+
+export interface PopServiceParts extends PopAdmissionParts, Omit<RetryCopierParts, 'queues'> {
+  readonly config: BrokerConfig
+  readonly durability: Durability
+  readonly offsets: ConsumerOffsets
+}
+
+export class PopService implements PopOperations, Capability, StoreListener {
+  readonly #parts: PopAttemptParts
+  readonly #admission: PopAdmission
+  readonly #holder: PopHolder
+  readonly #redelivery: Redelivery
+  readonly #reviveLog: ReviveLog
+  /** A broker from which nobody has popped does not listen to its store. */
+  #unlisten: (() => void) | undefined
+  #isClosed = false
+
+  constructor(parts: PopServiceParts) {
+    const { config, store, stats } = parts
+    const holder = new PopHolder(config)
+    const queues = new PopQueues({ ...parts, onActive: () => this.#redelivery.start() })
+    const reader = new QueueReader(store, (storedTopic) => holder.wakeTopic(storedTopic))
+    const copier = new RetryCopier({ ...parts, queues })
+    this.#parts = { config, store, stats, queues, reader }
+    this.#admission = new PopAdmission(parts)
+    this.#holder = holder
+    this.#redelivery = new Redelivery({
+      ...parts,
+      queues,
+      copier,
+      clock: store.log.clock,
+      onUnlocked: ({ group, topic }) => holder.wakeGroup(group, topic),
+    })
+    this.#reviveLog = new ReviveLog({ ...parts, copier })
+    queues.restore()
+  }
+
+  pop(request: PopRequest): Pending<PopResult> {
+    const look = () => {
+      checkMessageCount(request.messageCountMax)
+      checkInvisibleTime(request.invisibleMs)
+      const attempt = new PopAttempt(this.#parts, request, this.#admit(request))
+      const { popTimeMs, messages, remainingCount, isReading } = attempt
+      const value = { popTimeMs, messages, remainingCount }
+      return { value, isFound: messages.length > 0, isReading }
+    }
+    return new LongPoll({ holder: this.#holder, selection: request, isTaker: true, look })
+  }
+
+  ack(handle: PopHandle): boolean {
+    const queue = this.#parts.queues.find(handle)
+    if (queue?.end(handle) !== true) return false
+    if (queue.isOrderly && queue.inFlightCount === 0) this.releaseGroup(queue.group, queue.topic)
+    return true
+  }
+
+  changeInvisibleTime(handle: PopHandle, change: InvisibleTimeChange): number | undefined {
+    checkInvisibleTime(change.invisibleMs)
+    const dueMs = this.#parts.store.log.clock() + change.invisibleMs
+    const isHidden = this.#parts.queues.find(handle)?.hide(handle, dueMs, change.isSuspended === true)
+    return isHidden === true ? dueMs : undefined
+  }
+
+  async deadLetter(handle: PopHandle): Promise<boolean> {
+    if (this.#isClosed) throw closing()
+    const queue = this.#parts.queues.find(handle)
+    return queue !== undefined && (await this.#redelivery.deadLetter(queue, handle))
+  }
+
+  /** Waits like {@link pop}, but only tells whether that may find messages. */
+  awaitMessages(selection: PopSelection): Pending<boolean> {
+    const look = () => {
+      const isFound = hasMessages(this.#parts, selection, this.#admit(selection))
+      return { value: isFound, isFound, isReading: false }
+    }
+    return new LongPoll({ holder: this.#holder, selection, isTaker: false, look })
+  }
+
+  /** The messages that a pop would get. They stay visible. */
+  peek(selection: PopSelection, messageCountMax: number): Promise<PeekResult> {
+    checkMessageCount(messageCountMax)
+    return peek(this.#parts, this.#admit(selection), messageCountMax)
+  }
+
+  /** Number of requests that wait with this group, topic and queue id. */
+  waitingCount(selection: PopSelection): number {
+    this.#admit(selection)
+    return this.#holder.countOf(selection)
+  }
+
+  /** Lets the waiting requests of a group look again, for example after a reset of its offsets. */
+  releaseGroup(group: string, topic: string): void {
+    this.#holder.wakeGroup(group, topic)
+  }
+
+  onWritten(_writtenOffset: number, tails: readonly QueueTail[]): void {
+    if (this.#holder.isEmpty) return
+    for (const topic of new Set(tails.map((tail) => tail.topic))) this.#holder.wakeTopic(topic)
+  }
+
+  onReput(): void {
+    this.#parts.reader.onReput()
+  }
+
+  /** The requests look again in the next tick, when a deletion has also removed the offsets. */
+  onTopicChange(topic: string): void {
+    if (!this.#holder.isEmpty) this.#parts.reader.continueSoon(topic)
+  }
+
+  everySecond(): void {
+    this.#parts.queues.saveChanges()
+    this.#reviveLog.check()
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true
+    this.#unlisten?.()
+    this.#holder.close(closing())
+    await Promise.all([this.#redelivery.close(), this.#reviveLog.close()])
+  }
+
+  #admit(selection: PopSelection): Source[] {
+    if (this.#isClosed) throw closing()
+    this.#unlisten ??= this.#parts.store.listen(this)
+    return this.#admission.admit(selection)
+  }
+}
+
+function closing(): BrokerError {
+  return new BrokerError(ResponseCode.SERVICE_NOT_AVAILABLE, 'the broker is shutting down')
+}

@@ -1,0 +1,177 @@
+/**
+ * Acts when invisible times end: it copies messages to their retry topics, and reports orderly
+ * queues that are free again.
+ *
+ * A message stays in flight until its copy is flushed and safe from elections. So a crash in
+ * between repeats the copy, and never loses the message.
+ */
+import { setImmediate as nextTick } from 'node:timers/promises'
+import type { Clock } from '../../../engine/base/clock.ts'
+import { describeError } from '../../../engine/base/errors.ts'
+import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
+import type { Logger } from '../../../engine/base/logger.ts'
+import { MIB } from '../../../engine/base/units.ts'
+import { assertDurable, type Durability } from '../base/durability.ts'
+import type { Delivery } from './deliveries.ts'
+import type { DeliveryId, PopQueue } from './pop-queue.ts'
+import type { PopQueues } from './pop-queues.ts'
+import type { RetryCopier, StartedCopy } from './retry-copier.ts'
+
+/** While messages are in flight, their times are checked this often. */
+const TICK_MS = 25
+/** Limits for the copies between which other requests are served. */
+const ROUND_MESSAGES_MAX = 256
+const ROUND_BYTES_MAX = MIB
+/** Pause before a message that could not be copied is tried again. */
+const FAILURE_PAUSE_MS = 1_000
+
+export interface RedeliveryParts {
+  readonly queues: PopQueues
+  readonly copier: RetryCopier
+  readonly durability: Pick<Durability, 'whenSettled'>
+  readonly clock: Clock
+  readonly logger: Logger
+  readonly onUnlocked: (queue: PopQueue) => void
+}
+
+interface Move {
+  readonly queue: PopQueue
+  readonly delivery: Delivery
+}
+
+export class Redelivery {
+  readonly #parts: RedeliveryParts
+  readonly #log: LimitedLogger
+  #timer: NodeJS.Timeout | undefined
+  #copying: Promise<void> | undefined
+  #settling: Promise<void> | undefined
+  /** Messages whose copies are written. */
+  readonly #copied: Move[] = []
+  #isClosed = false
+
+  constructor(parts: RedeliveryParts) {
+    this.#parts = parts
+    this.#log = new LimitedLogger(parts.logger)
+  }
+
+  /** Checks the times until no message is in flight. */
+  start(): void {
+    if (!this.#isClosed) this.#timer ??= setInterval(() => this.#tick(), TICK_MS).unref()
+  }
+
+  /** See `PopOperations.deadLetter`. */
+  async deadLetter(queue: PopQueue, id: DeliveryId): Promise<boolean> {
+    const delivery = queue.startMove(id)
+    if (delivery === undefined) return false
+    const move = { queue, delivery }
+    const written = await this.#startCopy(move, true)
+      .then((copy) => copy?.written)
+      .catch((error: unknown) => {
+        queue.cancelMove(delivery, delivery.dueMs)
+        throw error
+      })
+    this.#copied.push(move)
+    await this.#settle()
+    assertDurable(written?.late)
+    return true
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true
+    this.#stop()
+    await this.#copying
+    await this.#settle()
+  }
+
+  #stop(): void {
+    clearInterval(this.#timer)
+    this.#timer = undefined
+  }
+
+  #tick(): void {
+    const { queues, onUnlocked } = this.#parts
+    const nowMs = this.#parts.clock()
+    let isDue = false
+    for (const queue of queues.active) {
+      if (queue.checkMs > nowMs) continue
+      if (!queue.isOrderly) isDue = true
+      else if (queue.checkLock(nowMs)) onUnlocked(queue)
+    }
+    if (isDue) this.#copying ??= this.#copyDue().finally(() => (this.#copying = undefined))
+    void this.#settle()
+    if (queues.active.size === 0) this.#stop()
+  }
+
+  async #copyDue(): Promise<void> {
+    for (let due = this.#takeDue(); due.length > 0; due = this.#takeDue()) {
+      const writes: Promise<void>[] = []
+      let bytes = 0
+      for (const move of due) {
+        try {
+          const copy = await this.#startCopy(move, false)
+          writes.push(this.#noteWritten(move, copy))
+          bytes += copy?.bytes ?? 0
+        } catch (error) {
+          this.#postpone(move, error)
+        }
+        if (bytes < ROUND_BYTES_MAX) continue
+        await Promise.all(writes.splice(0))
+        bytes = 0
+      }
+      await Promise.all([...writes, nextTick()])
+    }
+  }
+
+  #takeDue(): Move[] {
+    const { active } = this.#parts.queues
+    const nowMs = this.#parts.clock()
+    const due: Move[] = []
+    for (const queue of this.#isClosed ? [] : active) {
+      if (queue.isOrderly || queue.checkMs > nowMs) continue
+      const deliveries = queue.startDueMoves(nowMs, ROUND_MESSAGES_MAX - due.length)
+      for (const delivery of deliveries) due.push({ queue, delivery })
+      if (due.length < ROUND_MESSAGES_MAX) continue
+      // The next round begins with the other queues.
+      active.delete(queue)
+      active.add(queue)
+      break
+    }
+    return due
+  }
+
+  #startCopy({ queue, delivery }: Move, isDead: boolean): Promise<StartedCopy | undefined> {
+    return this.#parts.copier.start({ queue, delivery, isDead, isOpen: () => queue.has(delivery) })
+  }
+
+  async #noteWritten(move: Move, copy: StartedCopy | undefined): Promise<void> {
+    try {
+      await copy?.written
+      this.#copied.push(move)
+    } catch (error) {
+      this.#postpone(move, error)
+    }
+  }
+
+  #postpone({ queue, delivery }: Move, error: unknown): void {
+    const what = `redelivery from ${queue.storedTopic} to group ${queue.group} failed`
+    this.#log.error(what, `${what}, and is tried again: ${describeError(error)}`)
+    queue.cancelMove(delivery, this.#parts.clock() + FAILURE_PAUSE_MS)
+  }
+
+  /** Ends the deliveries whose copies are written, once those are safe. Otherwise a tick retries. */
+  #settle(): Promise<void> | undefined {
+    if (this.#copied.length === 0) return this.#settling
+    this.#settling ??= this.#endCopied().finally(() => (this.#settling = undefined))
+    return this.#settling
+  }
+
+  async #endCopied(): Promise<void> {
+    while (this.#copied.length > 0) {
+      const count = this.#copied.length
+      if (!(await this.#parts.durability.whenSettled())) return
+      for (const { queue, delivery } of this.#copied.splice(0, count)) {
+        if (queue.end(delivery) && queue.isOrderly) this.#parts.onUnlocked(queue)
+      }
+    }
+  }
+}

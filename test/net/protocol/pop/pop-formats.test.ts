@@ -1,0 +1,45 @@
+/** Goal: the texts of POP consumption are those of Java's ExtraInfoUtil and BitSet. */
+import { expect, test } from 'vitest'
+import { decodeAckBits, encodeAckBits } from '../../../../net/protocol/pop/batch-ack.ts'
+import { decodeExtraInfo, encodeExtraInfo } from '../../../../net/protocol/pop/extra-info.ts'
+import { decodeOffsetInfo, encodeOffsetInfo } from '../../../../net/protocol/pop/offset-info.ts'
+import { poppedTopicOf } from '../../../../net/protocol/pop/retry-topics.ts'
+
+test('a receipt has eight parts, and a proxy may add more', () => {
+  const text = '4 1797611230616 60000 999 2 broker-a 3 7'
+  const info = decodeExtraInfo(`${text} 2642`)
+  expect(info).toMatchObject({ startOffset: 4, retryKind: 2, queueId: 3, queueOffset: 7 })
+  expect(encodeExtraInfo(info)).toBe(text)
+  expect(() => decodeExtraInfo('4 1 6 0 3 b 3 7')).toThrow('<extraInfo> has a kind of topic')
+})
+
+test('offsets and attempts are listed by kind of topic and queue', () => {
+  const queues = [
+    { retryKind: 0, queueId: 2, startOffset: 5, queueOffsets: [5, 9], orderCounts: [3, 0] },
+    { retryKind: 1, queueId: 2, startOffset: 0, queueOffsets: [0], orderCounts: [0] },
+  ] as const
+  const info = {
+    startOffsetInfo: '0 2 5;1 2 0',
+    msgOffsetInfo: '0 2 5,9;1 2 0',
+    orderCountInfo: '0 qo2%5 3;0 2 0;1 2 0',
+  }
+  expect(encodeOffsetInfo(queues)).toEqual(info)
+  expect(decodeOffsetInfo(info)).toEqual(queues)
+  expect(() => decodeOffsetInfo({ msgOffsetInfo: '0 2' })).toThrow('three parts')
+})
+
+test('the bits of a batch count from the lowest', () => {
+  expect(Buffer.from(encodeAckBits(100, [100, 107, 117]), 'base64')).toEqual(Buffer.of(0x81, 0, 2))
+  expect([...decodeAckBits(100, 'gQAC')]).toEqual([100, 107, 117])
+})
+
+test.each([
+  ['%RETRY%a_b_c', 'b_c'],
+  ['%RETRY%a+b_c', 'b_c'],
+  ['%RETRY%a_b+c', undefined],
+  ['%RETRY%a', undefined],
+  ['%RETRY%a_', undefined],
+  ['a_b', undefined],
+])('for group a, %s holds the retries of %s', (storedTopic, topic) => {
+  expect(poppedTopicOf(storedTopic, 'a')).toBe(topic)
+})
