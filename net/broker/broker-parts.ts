@@ -41,6 +41,7 @@ import { configRoutes } from './options/config-routes.ts'
 import { ackRoutes } from './pop/ack-routes.ts'
 import { PopService } from './pop/pop-service.ts'
 import { ReceiveRoutes } from './pop/receive-routes.ts'
+import { removeRetries } from './pop/retry-removal.ts'
 import { openPulls } from './pull/open-pulls.ts'
 import { RoleAdvice } from './pull/reader-advice.ts'
 import { queryRoutes } from './query/query-routes.ts'
@@ -171,7 +172,7 @@ export class BrokerParts implements Closable {
       { routes: topicGroupRoutes(context) },
       resetRoutes({ ...context, pulls: { releaseGroup } }),
       assignmentRoutes(context),
-      subscriptionRoutes({ ...context, positions }),
+      subscriptionRoutes({ ...context, removeRetries: (group) => removeRetries({ ...context, positions }, group) }),
       { tables: [filters] },
       topicRoutes({ ...context, positions }),
       deletions,
@@ -257,7 +258,7 @@ export class BrokerParts implements Closable {
       { routes: retryRoutes({ ...context, putHooks }) },
       pops,
       new ReceiveRoutes({ ...context, pops }),
-      { routes: ackRoutes({ ...context, pops }) },
+      ackRoutes({ ...context, pops }),
       { routes: replyRoutes({ ...context, admission }) },
     ])
   }

@@ -2,6 +2,7 @@
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
 import { decodeHeader, encodeHeaderFields, type HeaderOf } from '../../protocol/header-table.ts'
 import { decodeBody } from '../../protocol/json-shape.ts'
+import { AckScanner } from '../../protocol/pop/ack-scanner.ts'
 import { BatchAckRequestBody, decodeAckBits } from '../../protocol/pop/batch-ack.ts'
 import { decodeExtraInfo, parseRetryKind } from '../../protocol/pop/extra-info.ts'
 import {
@@ -12,9 +13,11 @@ import {
 import { poppedTopicOf, RetryKind, retryKindOf } from '../../protocol/pop/retry-topics.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
+import { SUCCESS_BYTES_MAX, writeSuccess } from '../../protocol/success-response.ts'
+import { type HotHandler, HotOutcome } from '../../remoting/request-routes.ts'
 import { createResponse, type RemotingCommand } from '../../remoting/remoting-command.ts'
 import { BrokerError } from '../base/broker-error.ts'
-import type { Route } from '../base/routes.ts'
+import type { Capability } from '../base/capability.ts'
 import type { TopicConfigs } from '../topics/topic-configs.ts'
 import type { PopHandle, PopOperations } from './pop-operations.ts'
 
@@ -27,14 +30,28 @@ export interface AckRouteParts {
   readonly pops: PopOperations
 }
 
-type AckHeader = HeaderOf<typeof AckMessageRequestHeader>
+type AckHeader = Pick<HeaderOf<typeof AckMessageRequestHeader>, 'consumerGroup' | 'topic' | 'queueId' | 'offset'>
 
-export function ackRoutes(parts: AckRouteParts): readonly Route[] {
-  return [
-    [RequestCode.ACK_MESSAGE, (request) => ack(parts, request)],
-    [RequestCode.BATCH_ACK_MESSAGE, (request) => ackBatch(parts, request)],
-    [RequestCode.CHANGE_MESSAGE_INVISIBLETIME, (request) => changeInvisibleTime(parts, request)],
-  ]
+export function ackRoutes(parts: AckRouteParts): Capability {
+  let scanner: AckScanner | undefined
+  const hot: HotHandler = (frame, connection) => {
+    scanner ??= new AckScanner()
+    // Whatever acknowledges nothing is decoded, and gets its response from `ack`.
+    if (!scanner.scan(frame) || !parts.pops.ack(handleOf(scanner, scanner.popTimeMs))) {
+      return HotOutcome.DECLINED
+    }
+    const { buffer, at } = connection.reserve(SUCCESS_BYTES_MAX)
+    connection.commit(writeSuccess(buffer, at, frame.serializeType, scanner.opaque) - at)
+    return HotOutcome.HANDLED
+  }
+  return {
+    hotRoutes: [[RequestCode.ACK_MESSAGE, hot]],
+    routes: [
+      [RequestCode.ACK_MESSAGE, (request) => ack(parts, request)],
+      [RequestCode.BATCH_ACK_MESSAGE, (request) => ackBatch(parts, request)],
+      [RequestCode.CHANGE_MESSAGE_INVISIBLETIME, (request) => changeInvisibleTime(parts, request)],
+    ],
+  }
 }
 
 /** As in RocketMQ, an acknowledgement that comes twice or too late succeeds. */

@@ -2,7 +2,6 @@
 import { GroupForbidden, UpdateGroupForbiddenRequestHeader } from '../../protocol/group-query.ts'
 import { decodeHeader } from '../../protocol/header-table.ts'
 import { decodeBody, encodeBody } from '../../protocol/json-shape.ts'
-import { poppedTopicOf, RetryKind, retryKindOf } from '../../protocol/pop/retry-topics.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import {
@@ -18,19 +17,16 @@ import { attributeChangesOf, changedAttributes } from '../base/attributes.ts'
 import { BrokerError } from '../base/broker-error.ts'
 import type { Capability } from '../base/capability.ts'
 import { pageOf } from '../base/table-page.ts'
-import { removeTopic, type TopicRemovalParts } from '../topics/topic-removal.ts'
 import { validateGroupName } from '../topics/topic-validator.ts'
 import { GROUP_ATTRIBUTES } from './group-attributes.ts'
-import { isSharedRetryName } from './shared-retry-name.ts'
 import type { SubscriptionGroups } from './subscription-groups.ts'
 
-export interface SubscriptionRouteParts extends TopicRemovalParts {
+export interface SubscriptionRouteParts {
   readonly groups: SubscriptionGroups
-  readonly offsets: TopicRemovalParts['offsets'] & {
- topicsOf(group: string): readonly string[]
- removeGroup(group: string): void
-}
+  readonly offsets: { removeGroup(group: string): void }
   readonly stats: { forgetGroup(group: string): void }
+  /** Deletes the retry topics that the offsets of a group name. @default it has none */
+  readonly removeRetries?: (group: string) => Promise<unknown>
 }
 
 export function subscriptionRoutes(parts: SubscriptionRouteParts): Capability {
@@ -83,28 +79,18 @@ function changedConfig(
 }
 
 async function deleteGroup(
-  parts: SubscriptionRouteParts,
+  { groups, offsets, stats, removeRetries }: SubscriptionRouteParts,
   request: RemotingCommand,
 ): Promise<RemotingCommand> {
-  const { groups, offsets, stats } = parts
   const header = decodeHeader(DeleteSubscriptionGroupRequestHeader, request.extFields)
-  const group = header.groupName
-  groups.remove(group)
-  stats.forgetGroup(group)
+  groups.remove(header.groupName)
+  stats.forgetGroup(header.groupName)
   if (header.cleanOffset) {
-    // Without their offsets, a new group of this name would pop all old retries again.
-    const retries = offsets.topicsOf(group).filter((topic) => isOwnPopRetry(parts, group, topic))
-    const removals = retries.map((topic) => removeTopic(parts, topic))
-    offsets.removeGroup(group)
-    await Promise.all(removals)
+    const removal = removeRetries?.(header.groupName)
+    offsets.removeGroup(header.groupName)
+    await removal
   }
   return createResponse(request, ResponseCode.SUCCESS)
-}
-
-function isOwnPopRetry(parts: SubscriptionRouteParts, group: string, storedTopic: string): boolean {
-  const topic = poppedTopicOf(storedTopic, group)
-  if (topic === undefined) return false
-  return retryKindOf(storedTopic) === RetryKind.V2 || !isSharedRetryName(parts, group, topic)
 }
 
 function allGroups(groups: SubscriptionGroups, request: RemotingCommand): RemotingCommand {

@@ -1,6 +1,6 @@
 /**
- * Lets sends and pulls pass without decoding them. It rejects nothing: a request that does not pass
- * is decoded, and {@link AccessGuard} decides and explains.
+ * Lets sends, pulls and acks pass without decoding them. It rejects nothing: a request that does not
+ * pass is decoded, and {@link AccessGuard} decides and explains.
  *
  * The permission of a subject (request code, address, user, topic and group) is looked up once, and
  * holds until a user, a policy or a setting changes. The signature is checked for every request.
@@ -38,6 +38,7 @@ const CODES: ReadonlySet<number> = new Set([
   RequestCode.END_TRANSACTION,
   RequestCode.PULL_MESSAGE,
   RequestCode.LITE_PULL_MESSAGE,
+  RequestCode.ACK_MESSAGE,
 ])
 const SUBJECTS_BYTES = 3 * MIB
 /** Of SHA-1. */

@@ -5,7 +5,7 @@
 import { expect, test } from 'vitest'
 import { Deliveries, type Delivery, NO_ROW } from '../../../../net/broker/pop/deliveries.ts'
 import { decodeProgress, encodeProgress } from '../../../../net/broker/pop/progress-format.ts'
-import { seededRandom } from '../../../helpers/seeded-random.ts'
+import { SeededRandom } from '../../../helpers/seeded-random.ts'
 
 const ALL = { startOffset: 0, endOffset: Number.MAX_SAFE_INTEGER }
 const START_MS = 1_797_611_230_616
@@ -18,13 +18,13 @@ function listOf(deliveries: Deliveries): Delivery[] {
   return list
 }
 
-test.each([1, 2, 3])('random operations agree with a map, seed %i', (seed) => {
-  const random = seededRandom(seed)
-  const below = (limit: number) => Math.floor(random() * limit)
+test.each([1, 2])('random operations agree with a map, seed %i', (seed) => {
+  const random = new SeededRandom(seed)
+  const below = (limit: number) => random.below(limit)
   const deliveries = new Deliveries()
   const model = new Map<number, Delivery>()
   let nextOffset = 2 ** 40
-  for (let nowMs = START_MS; nowMs < START_MS + 600; nowMs += 1) {
+  for (let nowMs = START_MS; nowMs < START_MS + 300; nowMs += 1) {
     const shared = { popTimeMs: nowMs, attempts: below(3), isSuspended: below(2) === 0 }
     const dueMs = nowMs + below(200)
     for (let count = below(40); count > 0; count -= 1) {

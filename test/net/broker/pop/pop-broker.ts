@@ -1,5 +1,6 @@
 /** A broker whose clock only a test moves, and a group that pops a topic with raw requests. */
 import { expect } from 'vitest'
+import { encodeBatch } from '../../../../engine/format/batch-format.ts'
 import { encodeProperties } from '../../../../engine/format/properties-codec.ts'
 import { messagesIn, type StoredMessage } from '../../../../engine/format/stored-message.ts'
 import { Broker } from '../../../../net/broker/broker.ts'
@@ -122,6 +123,15 @@ export class Subscription {
       const response = await this.ask(RequestCode.SEND_MESSAGE_V2, fields, Buffer.from(body))
       expect(response.code, response.remark).toBe(ResponseCode.SUCCESS)
     }
+  }
+
+  /** Sends many messages without properties to queue 0. */
+  async sendBatch(count: number): Promise<void> {
+    const message = { flag: 0, body: Buffer.from('filler'), properties: new Map<string, string>() }
+    const body = encodeBatch(Array.from({ length: count }, () => message))
+    const fields = sendFields(this.topic, { m: true })
+    const response = await this.ask(RequestCode.SEND_BATCH_MESSAGE, fields, body)
+    expect(response.code, response.remark).toBe(ResponseCode.SUCCESS)
   }
 
   request(more: Fields = {}, code: number = RequestCode.POP_MESSAGE): Promise<RemotingCommand> {

@@ -70,6 +70,7 @@ describe('a pop', () => {
     await reader.send(['no', 'no'], { TAGS: 'new', amount: 5 })
     await reader.send(['yes'], { TAGS: 'paid', amount: 500 })
     await reader.send(['no'], { TAGS: 'new', amount: 5 })
+    await whenBuilt(running.broker.store)
     const popped = await reader.take(1, { expType, exp })
     expect(bodiesOf(popped)).toEqual(['yes'])
     expect(await reader.pop({ expType, exp })).toEqual([])
@@ -79,7 +80,7 @@ describe('a pop', () => {
 
   test('finds a match behind more messages than one pass looks at', async () => {
     const reader = await running.subscribe()
-    await Promise.all(Array.from({ length: 100 }, () => reader.send(numbered(70), { TAGS: 'a' })))
+    await reader.sendBatch(7_000)
     await reader.send(['last'], { TAGS: 'b' })
     expect(bodiesOf(await reader.take(1, { expType: 'TAG', exp: 'b' }))).toEqual(['last'])
   })

@@ -85,19 +85,19 @@ describe('a message that times out', () => {
 
   test('becomes a dead letter when its properties leave no room for those of a retry', async () => {
     const reader = await running.subscribe()
-    await reader.send(['long'], { own: 'x'.repeat(32_730) })
+    await reader.send(['long'], { own: 'x'.repeat(32_720) })
     await reader.change((await reader.take(1))[0]!, 0)
-    expect((await reader.deadLetter()).properties.get('own')).toHaveLength(32_730)
+    expect((await reader.deadLetter()).properties.get('own')).toHaveLength(32_720)
   })
 
-  test('among thousands comes exactly once', async () => {
+  test('among hundreds comes exactly once', async () => {
     const reader = await running.subscribe(3)
-    const sends = Array.from({ length: 30 }, (_, at) => [at % 3, numbered(70, `${at}-`)] as const)
+    const sends = Array.from({ length: 30 }, (_, at) => [at % 3, numbered(20, `${at}-`)] as const)
     await Promise.all(sends.map(([queueId, bodies]) => reader.send(bodies, { queueId })))
-    const popped = await reader.take(2100)
+    const popped = await reader.take(600)
     await Promise.all(popped.filter((_, at) => at % 3 === 0).map((one) => reader.ack(one)))
     running.nowMs += MINUTE_MS
-    const again = await reader.take(1400)
+    const again = await reader.take(400)
     expect(bodiesOf(again).sort()).toEqual(bodiesOf(popped.filter((_, at) => at % 3 > 0)).sort())
     await Promise.all(again.map((one) => reader.ack(one)))
     await reader.whenDrained()

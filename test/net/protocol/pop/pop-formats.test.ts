@@ -1,9 +1,14 @@
 /** Goal: the texts of POP consumption are those of Java's ExtraInfoUtil and BitSet. */
-import { expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
+import { AckScanner } from '../../../../net/protocol/pop/ack-scanner.ts'
 import { decodeAckBits, encodeAckBits } from '../../../../net/protocol/pop/batch-ack.ts'
 import { decodeExtraInfo, encodeExtraInfo } from '../../../../net/protocol/pop/extra-info.ts'
 import { decodeOffsetInfo, encodeOffsetInfo } from '../../../../net/protocol/pop/offset-info.ts'
 import { poppedTopicOf } from '../../../../net/protocol/pop/retry-topics.ts'
+import { RequestCode } from '../../../../net/protocol/request-code.ts'
+import { encodeFrame } from '../../../../net/remoting/command-codec.ts'
+import { type Fields, requestOf } from '../../../helpers/request-of.ts'
+import { rawFrameOf } from '../../raw-frame.ts'
 
 test('a receipt has eight parts, and a proxy may add more', () => {
   const text = '4 1797611230616 60000 999 2 broker-a 3 7'
@@ -42,4 +47,26 @@ test.each([
   ['a_b', undefined],
 ])('for group a, %s holds the retries of %s', (storedTopic, topic) => {
   expect(poppedTopicOf(storedTopic, 'a')).toBe(topic)
+})
+
+describe('the scanner of acks', () => {
+  const scanner = new AckScanner()
+  const usual = { consumerGroup: 'billing', topic: 'Orders', queueId: 3, offset: 2 ** 40 }
+  const extraInfo = '4 1797611230616 60000 1 0 broker-a 3 7'
+  const scans = (fields: Fields) => {
+    const request = requestOf(RequestCode.ACK_MESSAGE, fields)
+    return scanner.scan(rawFrameOf(encodeFrame({ ...request, opaque: 9 }))!)
+  }
+
+  test.each(['Orders', 'Orderz', '%RETRY%billing+Orders'])('reads topic %s', (topic) => {
+    expect(scans({ bname: 'broker-a', ...usual, topic, extraInfo })).toBe(true)
+    expect(scanner).toMatchObject({ ...usual, topic, opaque: 9, popTimeMs: 1_797_611_230_616 })
+  })
+
+  test.each([{}, { extraInfo: '4 5' }, { extraInfo, topic: '订单' }, { extraInfo, offset: '1e3' }])(
+    'leaves %j to the command codec',
+    (fields) => {
+      expect(scans({ ...usual, ...fields })).toBe(false)
+    },
+  )
 })

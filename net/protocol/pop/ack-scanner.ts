@@ -1,0 +1,60 @@
+/** Reads ACK_MESSAGE (200051) in the receive buffer, because it comes for every popped message. */
+import type { RawFrame } from '../../remoting/frame-splitter.ts'
+import { HeaderReader } from '../../remoting/header-reader.ts'
+import { NameTable } from '../name-table.ts'
+import { RequestCode } from '../request-code.ts'
+
+const NAMES = new NameTable(['consumerGroup', 'topic', 'queueId', 'offset', 'extraInfo'])
+const [GROUP, TOPIC, QUEUE_ID, OFFSET, EXTRA_INFO] = [0, 1, 2, 3, 4]
+const ALL_SEEN = (1 << (EXTRA_INFO + 1)) - 1
+/** A receipt that `decodeExtraInfo` accepts. It captures the pop time. */
+const RECEIPT = /^\d+ (\d{1,15}) \d+ \d{1,9} [012] [^ ]+ \d{1,9} \d+$/
+
+/** The fields of the last request, by their names in `AckMessageRequestHeader`. */
+export class AckScanner {
+  opaque = 0
+  consumerGroup = ''
+  topic = ''
+  queueId = 0
+  offset = 0
+  /** Of `extraInfo`. */
+  popTimeMs = 0
+  readonly #header = new HeaderReader()
+
+  /** False for another command and for anything unusual, which the command codec then reads. */
+  scan(frame: RawFrame): boolean {
+    const header = this.#header
+    if (!header.read(frame) || header.code !== RequestCode.ACK_MESSAGE || header.flag !== 0) {
+      return false
+    }
+    const { buffer } = frame
+    const { fields } = header
+    let seen = 0
+    for (let index = 0; index < fields.count; index += 1) {
+      const field = NAMES.indexOf(buffer, fields.nameStart(index), fields.nameEnd(index))
+      if (field > EXTRA_INFO) continue
+      seen |= 1 << field
+      if (field === QUEUE_ID) this.queueId = fields.int32(index)
+      else if (field === OFFSET) this.offset = fields.integer(index)
+      else if (fields.isPlain(index)) this.#take(field, buffer, fields.start(index), fields.end(index))
+      else return false
+    }
+    this.opaque = header.opaque
+    return seen === ALL_SEEN && !Number.isNaN(this.queueId + this.offset + this.popTimeMs)
+  }
+
+  #take(field: number, buffer: Buffer, start: number, end: number): void {
+    if (field === GROUP) this.consumerGroup = textOf(buffer, start, end, this.consumerGroup)
+    else if (field === TOPIC) this.topic = textOf(buffer, start, end, this.topic)
+    else this.popTimeMs = Number(RECEIPT.exec(buffer.toString('latin1', start, end))?.[1])
+  }
+}
+
+/** Names mostly repeat, and a string that was used before needs no new hash. */
+function textOf(buffer: Buffer, start: number, end: number, previous: string): string {
+  let isSame = previous.length === end - start
+  for (let at = start; isSame && at < end; at += 1) {
+    isSame = buffer[at] === previous.charCodeAt(at - start)
+  }
+  return isSame ? previous : buffer.toString('latin1', start, end)
+}

@@ -1,0 +1,49 @@
+/** Goal: popped messages that are not acknowledged come again from whoever takes the store over. */
+import { mkdir } from 'node:fs/promises'
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+import { RemotingClient } from '../../net/remoting/remoting-client.ts'
+import { requestOf } from '../helpers/request-of.ts'
+import { bodiesOf, numbered, Subscription } from '../net/broker/pop/pop-broker.ts'
+import type { Side } from './cluster.ts'
+import { describeSide, startCluster } from './lane.ts'
+import { Suite } from './suite.ts'
+
+/** Outlasts the acknowledgements and the stop on a busy machine. */
+const INVISIBLE_MS = 15_000
+const WAIT_MS = 60_000
+
+describeSide('agena', 'popped messages in a store written by Apache RocketMQ', () => {
+  exchange('java', 'agena', ['订单 1', '订单 3'])
+})
+
+describeSide('agena', 'popped messages in a store written for Apache RocketMQ', () => {
+  // It continues at the oldest message in flight.
+  exchange('agena', 'java', ['订单 1', '订单 2', '订单 3'])
+})
+
+function exchange(writer: Side, reader: Side, expected: readonly string[]): void {
+  const suite = new Suite(writer)
+
+  test('come again', async () => {
+    await using client = new RemotingClient()
+    const popper = new Subscription((...request) =>
+      client.invoke(suite.cluster.broker, requestOf(...request), WAIT_MS),
+    )
+    await popper.createTopic(1)
+    await popper.send(numbered(4))
+    const [first, , third, fourth] = await popper.take(4, { invisibleTime: INVISIBLE_MS })
+    await popper.ack(first!, third!)
+    expect((await popper.change(fourth!, INVISIBLE_MS)).code).toBe(0)
+    await suite.cluster.stop()
+
+    const scratch = join(suite.scratch, 'reader')
+    await mkdir(scratch)
+    const { dataDirectory } = suite.cluster
+    suite.cluster = await startCluster(reader, { scratch, dataDirectory })
+    const again = await popper.take(expected.length, { pollTime: WAIT_MS })
+    expect(bodiesOf(again).sort()).toEqual(expected)
+    await popper.ack(...again)
+    expect(await popper.pop({ pollTime: 2_000 })).toEqual([])
+  })
+}
