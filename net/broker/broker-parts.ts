@@ -172,7 +172,10 @@ export class BrokerParts implements Closable {
       { routes: topicGroupRoutes(context) },
       resetRoutes({ ...context, pulls: { releaseGroup } }),
       assignmentRoutes(context),
-      subscriptionRoutes({ ...context, removeRetries: (group) => removeRetries({ ...context, positions }, group) }),
+      subscriptionRoutes({
+        ...context,
+        removeRetries: (group) => removeRetries({ ...context, positions }, group),
+      }),
       { tables: [filters] },
       topicRoutes({ ...context, positions }),
       deletions,

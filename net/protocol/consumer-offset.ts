@@ -2,7 +2,14 @@
 import { DataVersion } from './data-version.ts'
 import { optional, required } from './header-table.ts'
 import type { ShapeOf } from './json-shape.ts'
-import { int64, numberMap, object, optional as optionalMember, text, textMap } from './json-shape.ts'
+import {
+  int64,
+  numberMap,
+  object,
+  optional as optionalMember,
+  text,
+  textMap,
+} from './json-shape.ts'
 
 /** Java: QueryConsumerOffsetRequestHeader. */
 export const QueryConsumerOffsetRequestHeader = {

@@ -65,6 +65,13 @@ export const SETTING_GROUPS: Readonly<Record<string, readonly string[]>> = {
     'useServerSideResetOffset',
     'flushConsumerOffsetInterval',
   ],
+  'POP consumption': [
+    'defaultMessageRequestMode',
+    'enableRetryTopicV2',
+    'popPollingSize',
+    'popDeadLetterEnable',
+    'popInFlightMessagesMax',
+  ],
   Sending: [
     'maxMessageSize',
     'frameMaxLength',

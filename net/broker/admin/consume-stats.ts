@@ -153,8 +153,10 @@ async function queueProgress(
     brokerOffset: store.maxQueueOffset(topic, queueId),
     // Tools subtract the offsets. Popped messages are acknowledged in any order, so this offset
     // is where the lag would begin if the acknowledged ones came first.
-    consumerOffset: popped === undefined ? consumerOffset : popped.nextOffset - popped.inFlightCount,
+    consumerOffset:
+      popped === undefined ? consumerOffset : popped.nextOffset - popped.inFlightCount,
     lastTimestamp: Math.max(0, storedMs),
-    pullOffset: popped?.nextOffset ?? Math.max(consumerOffset, stats.pullOffset(group, topic, queueId)),
+    pullOffset:
+      popped?.nextOffset ?? Math.max(consumerOffset, stats.pullOffset(group, topic, queueId)),
   }
 }

@@ -71,7 +71,11 @@ async function queryAssignment(
 ): Promise<RemotingCommand> {
   const asked = decodeBody(QueryAssignmentRequestBody, request.body)
   const { mode, popShareQueueNum } = modeOf(parts, asked)
-  const queues = await allocateQueues(parts, asked, mode === MODE_POP ? popShareQueueNum : undefined)
+  const queues = await allocateQueues(
+    parts,
+    asked,
+    mode === MODE_POP ? popShareQueueNum : undefined,
+  )
   const body = encodeBody(QueryAssignmentResponseBody, {
     messageQueueAssignments: queues?.map((messageQueue) => {
       return { attachments: undefined, messageQueue, mode }
@@ -146,7 +150,10 @@ function setMode(parts: AssignmentParts, request: RemotingCommand): RemotingComm
     )
   }
   if (mode.mode !== MODE_PULL && mode.mode !== MODE_POP) {
-    throw new BrokerError(ResponseCode.INVALID_PARAMETER, `mode ${mode.mode} is neither PULL nor POP`)
+    throw new BrokerError(
+      ResponseCode.INVALID_PARAMETER,
+      `mode ${mode.mode} is neither PULL nor POP`,
+    )
   }
   modes.put(mode)
   return createResponse(request, ResponseCode.SUCCESS)

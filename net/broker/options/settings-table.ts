@@ -120,7 +120,10 @@ const BROKER_SETTINGS: Readonly<Record<BrokerField, readonly [key: string, row: 
   transferBytesOnDiskMax: ['maxTransferBytesOnMessageInDisk', live(wholeNumber(0))],
   useServerSideResetOffset: ['useServerSideResetOffset', live(flag)],
   serverLoadBalancerEnable: ['serverLoadBalancerEnable', live(flag)],
-  defaultMessageRequestMode: ['defaultMessageRequestMode', live(choice({ PULL: 'PULL', POP: 'POP' }))],
+  defaultMessageRequestMode: [
+    'defaultMessageRequestMode',
+    live(choice({ PULL: 'PULL', POP: 'POP' })),
+  ],
   enableRetryTopicV2: ['enableRetryTopicV2', live(flag)],
   popPollingSize: ['popPollingSize', live(wholeNumber(0))],
   popDeadLetterEnable: ['popDeadLetterEnable', live(flag)],

@@ -14,8 +14,8 @@ import { poppedTopicOf, RetryKind, retryKindOf } from '../../protocol/pop/retry-
 import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { SUCCESS_BYTES_MAX, writeSuccess } from '../../protocol/success-response.ts'
-import { type HotHandler, HotOutcome } from '../../remoting/request-routes.ts'
 import { createResponse, type RemotingCommand } from '../../remoting/remoting-command.ts'
+import { type HotHandler, HotOutcome } from '../../remoting/request-routes.ts'
 import { BrokerError } from '../base/broker-error.ts'
 import type { Capability } from '../base/capability.ts'
 import type { TopicConfigs } from '../topics/topic-configs.ts'
@@ -30,7 +30,10 @@ export interface AckRouteParts {
   readonly pops: PopOperations
 }
 
-type AckHeader = Pick<HeaderOf<typeof AckMessageRequestHeader>, 'consumerGroup' | 'topic' | 'queueId' | 'offset'>
+type AckHeader = Pick<
+  HeaderOf<typeof AckMessageRequestHeader>,
+  'consumerGroup' | 'topic' | 'queueId' | 'offset'
+>
 
 export function ackRoutes(parts: AckRouteParts): Capability {
   let scanner: AckScanner | undefined
@@ -115,6 +118,7 @@ function checkPosition({ store, topics }: AckRouteParts, header: AckHeader): voi
   const first = store.minQueueOffset(topic, queueId)
   const end = store.maxQueueOffset(topic, queueId)
   if (offset >= first && offset <= end) return
-  const remark = `offset is illegal, key:${topic}@${queueId}, commit:${offset}, store:${first}~${end}`
+  const range = `${first}~${end}`
+  const remark = `offset is illegal, key:${topic}@${queueId}, commit:${offset}, store:${range}`
   throw new BrokerError(ResponseCode.NO_MESSAGE, remark)
 }

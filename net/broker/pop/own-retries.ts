@@ -32,7 +32,8 @@ export class OwnRetries implements MessageFilter {
 
   matchesRecord(bytes: Buffer, start: number, end: number): boolean {
     // A corrupt record matches, so that the consumer gets an error.
-    if (readRecord(bytes, start, end, view, { checkCrc: false }) !== RecordVerdict.WHOLE) return true
+    if (readRecord(bytes, start, end, view, { checkCrc: false }) !== RecordVerdict.WHOLE)
+      return true
     finder ??= new PropertyFinder([PropertyName.ORIGIN_GROUP, PropertyName.FIRST_POP_TIME])
     finder.scan(bytes, view.propertiesStart, view.propertiesEnd)
     // Earlier versions of RocketMQ do not name the group.

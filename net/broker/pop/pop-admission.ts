@@ -12,9 +12,9 @@ import { type ConsumableParts, checkConsumable, checkNotForbidden } from '../pul
 import type { Topic } from '../topics/topic.ts'
 import { isPriorityTopic, wantsWholeBatches } from '../topics/topic-attributes.ts'
 import type { TopicDeletions } from '../topics/topic-deletions.ts'
+import { OwnRetries } from './own-retries.ts'
 import type { PopSelection } from './pop-operations.ts'
 import type { QueueName } from './pop-queue.ts'
-import { OwnRetries } from './own-retries.ts'
 
 /** RocketMQ's timer holds nothing longer. */
 const INVISIBLE_MS_MAX = 3 * 24 * 60 * 60 * 1000

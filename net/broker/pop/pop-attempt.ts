@@ -1,4 +1,5 @@
 /** One pass of a request over its queues. It takes the messages that can be read right now. */
+import { toError } from '../../../engine/base/realms.ts'
 import { createRecordView, readRecord } from '../../../engine/format/record-decoder.ts'
 import type { GetRequest } from '../../../engine/read/message-reader.ts'
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
@@ -45,7 +46,7 @@ export class PopAttempt implements PopResult {
     this.#request = request
     this.popTimeMs = parts.store.log.clock()
     this.#bytesLeft = parts.store.reader.limits.inMemory.bytesMax
-    let failure: unknown
+    let failure: Error | undefined
     for (const source of request.isOrderly === true ? this.#repeatsFirst(sources) : sources) {
       // Every queue is opened, so that a new group starts in all of them now.
       const startAt = source.retryKind === RetryKind.NONE ? request.startAt : 'first'
@@ -54,7 +55,7 @@ export class PopAttempt implements PopResult {
       try {
         if (this.#hasRoom) this.#popQueue(queue, source, tail.nextQueueOffset)
       } catch (error) {
-        failure ??= error
+        failure ??= toError(error)
       }
       this.remainingCount += tail.nextQueueOffset - queue.nextOffset
       if (queue.nextOffset === tail.nextQueueOffset) parts.store.follow(tail)

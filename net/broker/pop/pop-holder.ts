@@ -159,7 +159,10 @@ export class PopHolder {
       this.#deadlines.delete(atMs)
       for (const waiter of waiters) if (this.unpark(waiter)) waiter.expire()
     }
-    const deadline = { timer: setTimeout(expire, Math.max(0, atMs - performance.now())).unref(), waiters }
+    const deadline = {
+      timer: setTimeout(expire, Math.max(0, atMs - performance.now())).unref(),
+      waiters,
+    }
     this.#deadlines.set(atMs, deadline)
     return deadline
   }

@@ -33,7 +33,7 @@ export class PopQueues implements QueueOwner {
     this.#parts = parts
   }
 
-  /** Resumes the saved deliveries. Call it before the first append, which may reuse lost offsets. */
+  /** Resumes saved deliveries. Call it before the first append, which may reuse lost offsets. */
   restore(): void {
     const { offsets, store, logger } = this.#parts
     for (const [key, queueId, text] of offsets.popped.saved()) {
@@ -67,7 +67,11 @@ export class PopQueues implements QueueOwner {
     if (known !== undefined) return known
     const { group, queueId } = name
     const offset = this.nextOffsetOf(name, startAt)
-    this.#parts.offsets.resets.remove(group, storedTopicOf(name.topic, group, name.retryKind), queueId)
+    this.#parts.offsets.resets.remove(
+      group,
+      storedTopicOf(name.topic, group, name.retryKind),
+      queueId,
+    )
     return this.#add(name, progressAt(offset))
   }
 

@@ -91,7 +91,9 @@ export class PopService implements PopOperations, Capability, StoreListener {
   changeInvisibleTime(handle: PopHandle, change: InvisibleTimeChange): number | undefined {
     checkInvisibleTime(change.invisibleMs)
     const dueMs = this.#parts.store.log.clock() + change.invisibleMs
-    const isHidden = this.#parts.queues.find(handle)?.hide(handle, dueMs, change.isSuspended === true)
+    const isHidden = this.#parts.queues
+      .find(handle)
+      ?.hide(handle, dueMs, change.isSuspended === true)
     return isHidden === true ? dueMs : undefined
   }
 

@@ -39,7 +39,11 @@ export function encodeProgress(progress: QueueProgress): string {
     do {
       length += 1
       row = deliveries.next(row + 1)
-    } while (row !== NO_ROW && length < RUN_LENGTH_MAX && follows(deliveries.at(row), first, length))
+    } while (
+      row !== NO_ROW &&
+      length < RUN_LENGTH_MAX &&
+      follows(deliveries.at(row), first, length)
+    )
     const invisibleMs = first.dueMs - first.popTimeMs
     writer.write(first.queueOffset - before.endOffset)
     writer.write(length)

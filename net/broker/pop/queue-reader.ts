@@ -3,6 +3,7 @@
  * needed, and reports the topic once another read may succeed.
  */
 import { StoreError } from '../../../engine/base/errors.ts'
+import { toError } from '../../../engine/base/realms.ts'
 import type { ColdRange } from '../../../engine/file/cold-range.ts'
 import { readInt32 } from '../../../engine/format/big-endian.ts'
 import { RECORD_MIN_BYTES, RECORD_SIZE_AT } from '../../../engine/format/record-format.ts'
@@ -26,7 +27,7 @@ export class QueueReader {
   readonly #result = createGetResult()
   readonly #warming = new Set<PopQueue>()
   /** The error of a queue's last read from the disk, for its next reader. */
-  readonly #failures = new WeakMap<PopQueue, unknown>()
+  readonly #failures = new WeakMap<PopQueue, Error>()
   /** Topics with messages that are not built, or not confirmed by the replicas. */
   readonly #unbuilt = new Set<string>()
   readonly #soon = new Set<string>()
@@ -81,7 +82,7 @@ export class QueueReader {
 
   async #warm(queue: PopQueue, ranges: readonly ColdRange[]): Promise<void> {
     this.#warming.add(queue)
-    const failure = await warmUnlessGone(this.#store.warm(ranges)).catch((error: unknown) => error)
+    const failure = await warmUnlessGone(this.#store.warm(ranges)).catch(toError)
     if (failure !== undefined) this.#failures.set(queue, failure)
     this.#warming.delete(queue)
     this.#onReadable(queue.storedTopic)

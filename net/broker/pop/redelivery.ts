@@ -158,7 +158,7 @@ export class Redelivery {
     queue.cancelMove(delivery, this.#parts.clock() + FAILURE_PAUSE_MS)
   }
 
-  /** Ends the deliveries whose copies are written, once those are safe. Otherwise a tick retries. */
+  /** Ends the deliveries whose copies are written, once those are safe. Each tick retries. */
   #settle(): Promise<void> | undefined {
     if (this.#copied.length === 0) return this.#settling
     this.#settling ??= this.#endCopied().finally(() => (this.#settling = undefined))

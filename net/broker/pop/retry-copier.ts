@@ -1,6 +1,6 @@
 /**
- * Copies a message that was not acknowledged to the retry topic of its group, or to the dead letters
- * (PopReviveService.reviveRetry).
+ * Copies a message that was not acknowledged to the retry topic of its group, or to the dead
+ * letters (PopReviveService.reviveRetry).
  */
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'

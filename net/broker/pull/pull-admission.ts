@@ -5,15 +5,11 @@ import { ResponseCode } from '../../protocol/response-code.ts'
 import { BrokerError } from '../base/broker-error.ts'
 import type { ConsumerGroupInfo } from '../clients/consumer-group-info.ts'
 import type { ConsumerFilters } from '../filter/consumer-filters.ts'
-import {
-  checkEnabled,
-  isTagType,
-  tagFilterOf,
-} from '../filter/filter-expression.ts'
+import { ExpressionFilters } from '../filter/expression-filters.ts'
+import { checkEnabled, isTagType, tagFilterOf } from '../filter/filter-expression.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import type { BrokerSettings } from '../options/broker-settings.ts'
 import type { SubscriptionGroups } from '../subscriptions/subscription-groups.ts'
-import { ExpressionFilters } from '../filter/expression-filters.ts'
 import type { TopicConfigs } from '../topics/topic-configs.ts'
 import { checkConsumable, checkNotForbidden } from './consumable.ts'
 import { ForbiddenType, PullForbidden } from './pull-forbidden.ts'

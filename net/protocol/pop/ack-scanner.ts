@@ -36,7 +36,8 @@ export class AckScanner {
       seen |= 1 << field
       if (field === QUEUE_ID) this.queueId = fields.int32(index)
       else if (field === OFFSET) this.offset = fields.integer(index)
-      else if (fields.isPlain(index)) this.#take(field, buffer, fields.start(index), fields.end(index))
+      else if (fields.isPlain(index))
+        this.#take(field, buffer, fields.start(index), fields.end(index))
       else return false
     }
     this.opaque = header.opaque

@@ -1,6 +1,6 @@
 /**
- * The fields of a pop's response from which clients build receipts (ExtraInfoUtil). Each has entries
- * for the queues of the response, separated by `;`:
+ * The fields of a pop's response from which clients build receipts (ExtraInfoUtil). Each has
+ * entries for the queues of the response, separated by `;`:
  *
  *     startOffsetInfo   retryKind queueId startOffset
  *     msgOffsetInfo     retryKind queueId offset,offset,…

@@ -1,6 +1,6 @@
 /**
- * Lets sends, pulls and acks pass without decoding them. It rejects nothing: a request that does not
- * pass is decoded, and {@link AccessGuard} decides and explains.
+ * Lets sends, pulls and acks pass without decoding them. It rejects nothing: a request that does
+ * not pass is decoded, and {@link AccessGuard} decides and explains.
  *
  * The permission of a subject (request code, address, user, topic and group) is looked up once, and
  * holds until a user, a policy or a setting changes. The signature is checked for every request.

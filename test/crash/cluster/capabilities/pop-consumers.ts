@@ -1,7 +1,7 @@
 /**
- * Two consumers that pop the load of `push-consumers.ts` through all faults, one concurrently and one
- * in order. They let some messages time out once, and acknowledge others at whichever broker leads
- * a moment later.
+ * Two consumers that pop the load of `push-consumers.ts` through all faults, one concurrently and
+ * one in order. They let some messages time out once, and acknowledge others at whichever broker
+ * leads a moment later.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { storedTopicOf } from '../../../../net/protocol/pop/retry-topics.ts'

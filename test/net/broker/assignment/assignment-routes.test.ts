@@ -147,7 +147,9 @@ describe('an assignment in POP mode', () => {
     const body = Buffer.from(JSON.stringify({ ...asked, ...more }))
     const answer = await running.ask(RequestCode.QUERY_ASSIGNMENT, {}, body)
     const { messageQueueAssignments } = decodeBody(QueryAssignmentResponseBody, answer.body)
-    return messageQueueAssignments?.map(({ mode, messageQueue }) => `${mode} ${messageQueue.queueId}`)
+    return messageQueueAssignments?.map(
+      ({ mode, messageQueue }) => `${mode} ${messageQueue.queueId}`,
+    )
   }
 
   test.each([

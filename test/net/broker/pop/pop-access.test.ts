@@ -57,7 +57,9 @@ test.each(['topic', 'group'])('every request needs the permission for its %s', a
   const { POP_MESSAGE, PEEK_MESSAGE, NOTIFICATION, POLLING_INFO } = RequestCode
   const acks = [{ c: root.group, t: root.topic, r: '1', b: 'AQ==' }]
   const responses = await Promise.all([
-    ...[POP_MESSAGE, PEEK_MESSAGE, NOTIFICATION, POLLING_INFO].map((code) => reader.request({}, code)),
+    ...[POP_MESSAGE, PEEK_MESSAGE, NOTIFICATION, POLLING_INFO].map((code) =>
+      reader.request({}, code),
+    ),
     reader.change(retry!, 0),
     user.ask(RequestCode.ACK_MESSAGE, ackFields(retry!)),
     user.ask(RequestCode.BATCH_ACK_MESSAGE, {}, { acks }),

@@ -1,5 +1,4 @@
 /** A broker whose clock only a test moves, and a group that pops a topic with raw requests. */
-import { expect } from 'vitest'
 import { encodeBatch } from '../../../../engine/format/batch-format.ts'
 import { encodeProperties } from '../../../../engine/format/properties-codec.ts'
 import { messagesIn, type StoredMessage } from '../../../../engine/format/stored-message.ts'
@@ -97,14 +96,18 @@ export class Subscription {
 
   async demand(code: number, fields: Fields, body?: object): Promise<RemotingCommand> {
     const response = await this.ask(code, fields, body && Buffer.from(JSON.stringify(body)))
-    expect(response.code, response.remark).toBe(ResponseCode.SUCCESS)
+    checkCode(response, ResponseCode.SUCCESS)
     return response
   }
 
   async createTopic(queueCount: number, more: Fields = {}): Promise<void> {
     const queues = { readQueueNums: queueCount, writeQueueNums: queueCount, perm: 6 }
     const rest = { defaultTopic: 'TBW102', topicFilterType: 'SINGLE_TAG', order: false, ...more }
-    await this.demand(RequestCode.UPDATE_AND_CREATE_TOPIC, { topic: this.topic, ...queues, ...rest })
+    await this.demand(RequestCode.UPDATE_AND_CREATE_TOPIC, {
+      topic: this.topic,
+      ...queues,
+      ...rest,
+    })
   }
 
   async saveGroup(settings: object): Promise<void> {
@@ -121,7 +124,7 @@ export class Subscription {
     const fields = sendFields(this.topic, { e: queueId, i })
     for (const body of bodies) {
       const response = await this.ask(RequestCode.SEND_MESSAGE_V2, fields, Buffer.from(body))
-      expect(response.code, response.remark).toBe(ResponseCode.SUCCESS)
+      checkCode(response, ResponseCode.SUCCESS)
     }
   }
 
@@ -131,7 +134,7 @@ export class Subscription {
     const body = encodeBatch(Array.from({ length: count }, () => message))
     const fields = sendFields(this.topic, { m: true })
     const response = await this.ask(RequestCode.SEND_BATCH_MESSAGE, fields, body)
-    expect(response.code, response.remark).toBe(ResponseCode.SUCCESS)
+    checkCode(response, ResponseCode.SUCCESS)
   }
 
   request(more: Fields = {}, code: number = RequestCode.POP_MESSAGE): Promise<RemotingCommand> {
@@ -141,7 +144,7 @@ export class Subscription {
   async pop(more: Fields = {}): Promise<Popped[]> {
     const response = await this.request(more)
     const isEmpty = response.body.length === 0
-    expect(response.code, response.remark).toBe(isEmpty ? ResponseCode.POLLING_TIMEOUT : 0)
+    checkCode(response, isEmpty ? ResponseCode.POLLING_TIMEOUT : 0)
     return poppedIn(response, this.topic, this.group)
   }
 
@@ -151,7 +154,7 @@ export class Subscription {
     while (taken.length < count) {
       const maxMsgNums = Math.min(32, count - taken.length)
       const popped = await this.pop({ pollTime: LONG_POLL_MS, maxMsgNums, ...more })
-      expect(popped, `after ${taken.length} of ${count} messages`).not.toEqual([])
+      if (popped.length === 0) throw new Error(`only ${taken.length} of ${count} messages came`)
       taken.push(...popped)
     }
     return taken
@@ -214,4 +217,8 @@ export function bodiesOf(messages: readonly Popped[]): string[] {
 
 export function numbered(count: number, prefix = '订单 '): string[] {
   return Array.from({ length: count }, (_, index) => `${prefix}${index}`)
+}
+
+function checkCode({ code, remark }: RemotingCommand, expected: number): void {
+  if (code !== expected) throw new Error(`code ${code} instead of ${expected}: ${remark}`)
 }

@@ -1,7 +1,8 @@
 /**
- * Goal: restarts, crashes, failovers, resets, deletions and retention lose no popped message, and an
- * old receipt never acknowledges another one.
- * Method: raw requests to brokers whose clocks the tests move. A crash is a copy of the saved offsets.
+ * Goal: restarts, crashes, failovers, resets, deletions and retention lose no popped message, and
+ * an old receipt never acknowledges another one.
+ * Method: raw requests to brokers whose clocks the tests move. A crash is a restart from older
+ * offsets.
  */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -51,7 +52,9 @@ describe('a restart', () => {
     await restart()
     expect(await reader.progress()).toEqual({ lag: 4, inFlight: 3 })
     expect(await orderly.pop(ORDERLY)).toEqual([])
-    expect(bodiesOf(await orderly.take(1, { ...ORDERLY, attemptId: 'one two' }))).toEqual(['订单 0'])
+    expect(bodiesOf(await orderly.take(1, { ...ORDERLY, attemptId: 'one two' }))).toEqual([
+      '订单 0',
+    ])
     await reader.ack(ackedLater!)
     for (const body of ['new', 'open', 'renewed']) {
       const popped = await reader.take(1)
@@ -244,7 +247,10 @@ describe('checkpoints that RocketMQ left', () => {
     await log.send([JSON.stringify({ ...batch, ao: -1, aol: [4, 6] })], { TAGS: 'bAck' })
     // A record for a later time shows that all acknowledgements have arrived.
     const later = { ...batch, so: 99, ao: 99 }
-    await log.send([JSON.stringify(later)], { TAGS: 'ack', TIMER_DELIVER_MS: running.nowMs + 5_000 })
+    await log.send([JSON.stringify(later)], {
+      TAGS: 'ack',
+      TIMER_DELIVER_MS: running.nowMs + 5_000,
+    })
     running.nowMs += 10_000
     const revived = await reader.take(2)
     expect(bodiesOf(revived)).toEqual(['订单 0', '订单 5'])

@@ -244,7 +244,7 @@ describe('requests that take nothing', () => {
     await reader.take(1)
     await whenBuilt(running.broker.store)
     const { body, extFields } = await reader.request({ maxMsgNums: 1 }, PEEK_MESSAGE)
-    expect([...messagesIn(body)].map((message) => `${message.body}`)).toEqual(['订单 1'])
+    expect([...messagesIn(body)].map((message) => message.body.toString())).toEqual(['订单 1'])
     expect(extFields.get('restNum')).toBe('1')
     expect(bodiesOf(await reader.take(2))).toEqual(['订单 1', '订单 2'])
   })

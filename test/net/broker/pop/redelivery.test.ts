@@ -55,7 +55,11 @@ describe('a message that times out', () => {
     const popTime = `${running.nowMs}`
     running.nowMs += 1000
     const { extFields } = await reader.change(renewed!, MINUTE_MS)
-    expect(Object.fromEntries(extFields)).toEqual({ popTime, invisibleTime: '61000', reviveQid: '0' })
+    expect(Object.fromEntries(extFields)).toEqual({
+      popTime,
+      invisibleTime: '61000',
+      reviveQid: '0',
+    })
     await reader.change(shortened!, 0)
     const early = await reader.take(1)
     await reader.ack(...early)
@@ -78,16 +82,17 @@ describe('a message that times out', () => {
     }
     expect(counts).toEqual([0, 0, 1, 1])
     const { body, properties } = await reader.deadLetter()
-    expect([`${body}`, properties.get('DLQ_ORIGIN_TOPIC')]).toEqual(['poison', reader.topic])
+    expect([body.toString(), properties.get('DLQ_ORIGIN_TOPIC')]).toEqual(['poison', reader.topic])
     expect(properties.get('DLQ_ORIGIN_MESSAGE_ID')).toBe('ABC')
     await reader.whenDrained()
   })
 
   test('becomes a dead letter when its properties leave no room for those of a retry', async () => {
-    const reader = await running.subscribe()
-    await reader.send(['long'], { own: 'x'.repeat(32_720) })
+    const reader = new Subscription(running.ask, undefined, 'L'.repeat(120))
+    await reader.createTopic(1)
+    await reader.send(['long'], { own: 'x'.repeat(32_650) })
     await reader.change((await reader.take(1))[0]!, 0)
-    expect((await reader.deadLetter()).properties.get('own')).toHaveLength(32_720)
+    expect((await reader.deadLetter()).properties.get('own')).toHaveLength(32_650)
   })
 
   test('among hundreds comes exactly once', async () => {
@@ -141,7 +146,9 @@ describe('retry topics', () => {
     await reader.createTopic(1)
     await reader.send(['one'])
     await reader.change((await reader.take(1))[0]!, 0)
-    await reader.ack(...(await reader.take(1)))
+    const again = await reader.take(1)
+    expect(again[0]!.stored.topic).toBe(reader.topic)
+    await reader.ack(...again)
     await reader.whenDrained()
   })
 })
