@@ -34,7 +34,7 @@ USER agena
 # The store is the folder agena-data here.
 WORKDIR /var/lib/agena
 VOLUME /var/lib/agena
-EXPOSE 9876 10911
+EXPOSE 9876 10911 8081
 ENTRYPOINT ["agena"]
 # Each client gets the broker's address by which it reached the name server.
 CMD ["standalone", "--host", "0.0.0.0", "--set", "brokerIP1=auto"]

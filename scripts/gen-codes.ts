@@ -32,6 +32,7 @@ const OWN_REQUESTS = `
   GET_CANCELLED_DELAYS: 30005,
   GET_HEALTH: 30006,
   SYNC_TABLES: 30007,
+  GET_GRPC_PORT: 30020,
 `
 
 const TABLES: readonly Table[] = [

@@ -50,6 +50,7 @@ const nativeSendto = libc.func('sendto', 'intptr_t', [
   'uint32',
 ])
 const nativeSyncfs = libc.func('int syncfs(int fd)')
+const nativeDuplicate = libc.func('fcntl', 'int', ['int', 'int', 'int'])
 const nativeGetpagesize = libc.func('int getpagesize()')
 const nativeFcntl = libc.func('fcntl', 'int', ['int', 'int', koffi.pointer(flockStruct)])
 
@@ -69,6 +70,7 @@ const WRITTEN_BYTES = MIB
 const POSIX_FADV_RANDOM = 1
 const RWF_NOWAIT = 0x8
 const F_OFD_SETLK = 37
+const F_DUPFD_CLOEXEC = 1030
 const F_RDLCK = 0
 const F_WRLCK = 1
 /**
@@ -398,6 +400,13 @@ export function sendDatagram(path: string, text: string): void {
 /** The file system, the kernel or a sandbox does not support the call. */
 function isUnsupported(errno: number): boolean {
   return errno === koffi.os.errno['EOPNOTSUPP'] || errno === koffi.os.errno['ENOSYS']
+}
+
+/** A second descriptor of the same file or socket, which child processes do not inherit. */
+export function duplicateDescriptor(descriptor: number): number {
+  const duplicate: number = nativeDuplicate(descriptor, F_DUPFD_CLOEXEC, 0)
+  if (duplicate < 0) throw systemError('fcntl', koffi.errno())
+  return duplicate
 }
 
 function systemError(call: string, errno: number): NodeJS.ErrnoException {

@@ -149,6 +149,11 @@ export class BrokerInstance extends Lifecycle implements Instance {
     return this.#server?.port ?? 0
   }
 
+  /** The port for gRPC clients; 0 without one. */
+  get grpcPort(): number {
+    return this.#parts?.grpc.port ?? 0
+  }
+
   /** `host:port` that it listens on. */
   get listenAddress(): string {
     return this.#server?.address ?? ''
@@ -281,6 +286,7 @@ export class BrokerInstance extends Lifecycle implements Instance {
     })
     this.attach(parts)
     this.attach(server)
+    this.attach(parts.grpc)
     const isOfLibrary =
       this.isLeading && (await adoptLibraryTopics(this.store, parts.topics, this.#logger))
     if (!isOfLibrary) await warnOfMissingTable(this.store, parts.topics, this.#logger)
@@ -289,6 +295,7 @@ export class BrokerInstance extends Lifecycle implements Instance {
     await parts.save()
     if (fixedPort > SECOND_PORT_DISTANCE) await this.#listenBelow(fixedPort)
     if (fixedPort > 0) await this.#listenForSlaves(parts)
+    await parts.grpc.listen()
     const registration = await Registration.start({
       config,
       client: this.#client,

@@ -29,6 +29,7 @@ import { clientRoutes } from './clients/client-routes.ts'
 import { groupQueryRoutes } from './clients/group-query-routes.ts'
 import { revokedClients } from './clients/revoked-clients.ts'
 import { makeNewTopics } from './failover/new-topics.ts'
+import { GrpcEndpoint } from './grpc/grpc-endpoint.ts'
 import { lockRoutes } from './lock/lock-routes.ts'
 import { QueueLocks } from './lock/queue-locks.ts'
 import { Metrics } from './metrics/metrics.ts'
@@ -77,6 +78,7 @@ import { waitingRoutes } from './waiting/waiting-routes.ts'
 export class BrokerParts implements Closable {
   readonly topics: TopicConfigs
   readonly metrics: Metrics
+  readonly grpc: GrpcEndpoint
   /** The role: one of the two exists. */
   master: MasterRole | undefined
   slave: SlaveRole | undefined
@@ -107,6 +109,13 @@ export class BrokerParts implements Closable {
     this.metrics = new Metrics({
       ...context,
       writeOthers: (writer) => this.#all.writeMetrics(writer),
+    })
+    this.grpc = new GrpcEndpoint({
+      ...context,
+      isLeading: () => this.master !== undefined,
+      handlerOf: (code) => this.routes.get(code),
+      pops: () => this.pops,
+      onConnectionClosed: (connection) => this.connectionClosed(connection),
     })
     this.#delays = new DelayTables(context)
     this.#timer = new TimerService(context)
@@ -198,6 +207,7 @@ export class BrokerParts implements Closable {
       ...(member === undefined ? [] : [{ routes: member.routes }]),
       new AccessControl({ ...context, isReplicated: () => this.#role.isReplicated }),
       this.metrics,
+      this.grpc,
     ]
   }
 

@@ -71,7 +71,9 @@ export class Broker extends Lifecycle {
       throw error
     }
     broker.markOpen()
-    for (const warning of exposureWarnings(unprotectedPorts(config, broker.port))) {
+    for (const warning of exposureWarnings(
+      unprotectedPorts(config, broker.port, broker.grpcPort),
+    )) {
       extras.logger?.warn(warning)
     }
     return broker
@@ -100,6 +102,11 @@ export class Broker extends Lifecycle {
   /** The port for clients. */
   get port(): number {
     return this.#roles.instance.port
+  }
+
+  /** The port for gRPC clients; 0 without one. */
+  get grpcPort(): number {
+    return this.#roles.instance.grpcPort
   }
 
   /** `host:port` that it listens on. */

@@ -178,6 +178,7 @@ export const RequestCode = {
   GET_CANCELLED_DELAYS: 30005,
   GET_HEALTH: 30006,
   SYNC_TABLES: 30007,
+  GET_GRPC_PORT: 30020,
 } as const
 
 export type RequestCode = (typeof RequestCode)[keyof typeof RequestCode]

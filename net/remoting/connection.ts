@@ -12,6 +12,8 @@ export interface Connection {
   /** The address by which the peer reached this side, or this side left. */
   readonly localHost: string
   readonly localPort: number
+  /** As RocketMQ's metrics name it. @default 'remoting' */
+  readonly protocol?: string
   /** State that the owner of the server or client keeps with this connection. */
   attachment: unknown
 

@@ -10,6 +10,7 @@ import {
 } from '../broker/options/broker-config.ts'
 import { BrokerOptionError } from '../broker/options/broker-option-error.ts'
 import type { NameServer } from '../namesrv/index.ts'
+import { formatAddress } from '../remoting/address.ts'
 import { besideNameServer, startOwnNameServer } from './own-name-server.ts'
 import { TEMPORARY_STORE, TemporaryData } from './temporary-data.ts'
 
@@ -82,6 +83,12 @@ export class Standalone extends Lifecycle {
   /** `host:port` of the broker. */
   get brokerAddress(): string {
     return this.broker.listenAddress
+  }
+
+  /** `host:port` for RocketMQ's gRPC clients; undefined with `grpcServerEnable: false`. */
+  get grpcAddress(): string | undefined {
+    const { config, grpcPort } = this.broker
+    return grpcPort === 0 ? undefined : formatAddress(config.listenHost, grpcPort)
   }
 
   /** Directory of the store and the broker's tables. */

@@ -5,6 +5,7 @@ import process from 'node:process'
 import { bundle, bundlesOf } from './bundle-step.mjs'
 import { EnsureError } from './ensure-error.mjs'
 import { installMark } from './install-step.mjs'
+import { copyProtocol } from './protocol-step.mjs'
 import { fileMark, readStamp, writeStamp } from './stamp.mjs'
 
 const STAMP = 'built'
@@ -32,6 +33,7 @@ export async function ensureBuilt(root) {
   const isIncremental = before?.startsWith(sources.settings) && hasScripts(built, outputs)
   compile(root, isIncremental ? ['-b'] : ['-b', '--force'])
   allowCommands(root)
+  copyProtocol(root, stems)
   await bundle(root, stems)
   writeStamp(root, STAMP, `${sources.settings}${sources.marks}`)
 }

@@ -3,9 +3,11 @@ import { join } from 'node:path'
 import { freePort } from '../java/free-ports.ts'
 import { packageRoot } from '../package-root.ts'
 import { Child, run } from './child.ts'
+import { checkGrpc } from './grpc-check.ts'
 
 const READY = /^agena ready namesrv=\S+:(\d+) broker=\S+:(\d+) data=(.+) pid=(\d+) in=[\d.]+ ms$/m
 const CONSOLE = /^console (http:\S+)$/m
+const GRPC = /gRPC clients connect to (\S+)$/m
 /** Of each folder that the package ships for the console, and of its libraries. */
 const CONSOLE_FILES = ['/', '/assets/sans.woff2', '/page/main.js', '/libraries/uplot.js']
 const READY_LIMIT_MS = 30_000
@@ -36,6 +38,8 @@ export async function checkStandalone(folder: string): Promise<void> {
       if (response.status === 200) continue
       throw new Error(`${path} of the console returns ${response.status}: ${await response.text()}`)
     }
+    const [, grpcAddress = ''] = await child.waitFor(GRPC, READY_LIMIT_MS)
+    await checkGrpc(grpcAddress)
     process.kill(Number(pid), 'SIGTERM')
     const code = await child.exit(STOP_LIMIT_MS)
     if (code !== 0) throw new Error(`ended with ${code} after SIGTERM:\n${child.output}`)

@@ -21,6 +21,8 @@ export const SETTING_GROUPS: Readonly<Record<string, readonly string[]>> = {
     'haMasterAddress',
     'haListenPort',
     'haListenEnable',
+    'grpcServerPort',
+    'grpcServerEnable',
     'haAllowedHosts',
     'inSyncReplicas',
     'enableAutoInSyncReplicas',

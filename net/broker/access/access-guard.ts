@@ -25,6 +25,25 @@ type AskedFor = Pick<RemotingCommand, 'code' | 'extFields' | 'body'>
 /** An authenticated user, or the reason why authentication failed. */
 type Identity = AccessUser | string
 
+/** The user that a request names, and the check of its signature, in any protocol. */
+export interface Claim {
+  /** Empty for a request that is not signed. */
+  readonly name: string
+  isSignedWith(password: string): boolean
+}
+
+/** A request that was translated from another protocol, in which it was signed. */
+export interface TranslatedRequest extends RemotingCommand {
+  readonly claim: Claim
+}
+
+/** Access control rejects a request. */
+export class AccessError extends BrokerError {
+  constructor(rejection: string) {
+    super(ResponseCode.NO_PERMISSION, rejection)
+  }
+}
+
 export interface AccessGuardParts {
   readonly config: BrokerConfig
   readonly tables: AccessTables
@@ -61,12 +80,26 @@ export class AccessGuard {
    * @throws {BrokerError} NO_PERMISSION
    */
   check(request: RemotingCommand, connection: Connection): void {
-    const identity = this.#authenticate(request, connection)
+    const needs = () => this.#needsOf(this.#permissionFor(request.code), request)
+    this.authorize(claimOf(request), request.code, needs, connection)
+  }
+
+  /**
+   * {@link check} for any protocol.
+   * @param code the remoting request with the same effect, which whitelists may name
+   * @throws {AccessError}
+   */
+  authorize(
+    claim: Claim,
+    code: number,
+    needs: () => readonly Need[],
+    connection: Connection,
+  ): void {
+    const identity = this.#authenticate(claim, code, connection)
     const user = typeof identity === 'string' ? undefined : identity
     connectionState(connection).signer = user
-    const permission = this.#permissionFor(request.code)
-    const needs = () => this.#needsOf(permission, request)
-    const rejection = this.#rejectionOf(identity, request.code, permission, needs, connection)
+    const permission = this.#permissionFor(code)
+    const rejection = this.#rejectionOf(identity, code, permission, needs, connection)
     this.#reject(rejection, user === undefined ? this.#authenticationLog : this.#authorizationLog)
   }
 
@@ -121,7 +154,7 @@ export class AccessGuard {
     if (!this.#parts.tables.hasAdministrator) return undefined
     const permission = permissionFor(request.code)
     const needs = () => this.#needsOf(permission, request)
-    const identity = this.#authenticate(request, connection)
+    const identity = this.#authenticate(claimOf(request), request.code, connection)
     return this.#rejectionOf(identity, request.code, permission, needs, connection)
   }
 
@@ -173,7 +206,7 @@ export class AccessGuard {
   #reject(rejection: string | undefined, log: LimitedLogger): void {
     if (rejection === undefined) return
     this.#note(rejection, log)
-    if (this.#isEnforced) throw new BrokerError(ResponseCode.NO_PERMISSION, rejection)
+    if (this.#isEnforced) throw new AccessError(rejection)
   }
 
   /** Logs in both modes, because the sender of a one-way request gets no response. */
@@ -183,12 +216,12 @@ export class AccessGuard {
     log.warn(line, line)
   }
 
-  #authenticate(request: RemotingCommand, { remoteHost }: Connection): Identity {
-    const name = nameIn(request)
-    if (name === '') return `request ${request.code} from ${remoteHost} is not signed (AccessKey)`
+  #authenticate(claim: Claim, code: number, { remoteHost }: Connection): Identity {
+    const { name } = claim
+    if (name === '') return `request ${code} from ${remoteHost} is not signed (AccessKey)`
     const user = this.#enabledUser(name)
     if (typeof user === 'string') return user
-    return isSignedWith(request, user.password) ? user : wrongSignature(name)
+    return claim.isSignedWith(user.password) ? user : wrongSignature(name)
   }
 
   #reauthenticate(signer: Signer | undefined): Identity {
@@ -256,6 +289,11 @@ export class AccessGuard {
     }
     return undefined
   }
+}
+
+function claimOf(request: RemotingCommand | TranslatedRequest): Claim {
+  if ('claim' in request) return request.claim
+  return { name: nameIn(request), isSignedWith: (password) => isSignedWith(request, password) }
 }
 
 function nameIn({ extFields }: Pick<RemotingCommand, 'extFields'>): string {

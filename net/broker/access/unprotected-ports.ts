@@ -4,19 +4,22 @@ import type { BrokerConfig } from '../options/broker-options.ts'
 /**
  * The ports of a broker that accept unauthenticated peers.
  * @param port the client port, which the system chooses for `listenPort=0`
+ * @param grpcPort 0 without one
  */
-export function unprotectedPorts(config: BrokerConfig, port: number): UnprotectedPort[] {
+export function unprotectedPorts(
+  config: BrokerConfig,
+  port: number,
+  grpcPort = 0,
+): UnprotectedPort[] {
   const { listenHost: host, tls } = config
   const isEnforced = config.accessControl === 'enforce'
   const ports: UnprotectedPort[] = []
   if (!isEnforced && !isMutualTls(tls)) {
-    ports.push({
-      name: 'the client port (listenPort)',
-      host,
-      port,
-      risk: 'send, consume and administer',
-      remedy: 'set accessControl=enforce, or require mutual TLS',
-    })
+    const remedy = 'set accessControl=enforce, or require mutual TLS'
+    const risk = 'send, consume and administer'
+    ports.push({ name: 'the client port (listenPort)', host, port, risk, remedy })
+    const grpc = { name: 'the gRPC port (grpcServerPort)', port: grpcPort }
+    if (grpcPort > 0) ports.push({ ...grpc, host, risk: 'send and consume', remedy })
   }
   const hasCertificates = tls.replicationEnable === true && tls.serverClientAuth === 'require'
   const areSlavesChecked = isEnforced || config.haAllowedHosts.length > 0 || hasCertificates

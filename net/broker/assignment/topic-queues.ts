@@ -26,7 +26,7 @@ export interface TopicQueuesParts {
 export class TopicQueues {
   readonly #parts: TopicQueuesParts
   /** The last answers of the name servers, for the time when none answers. */
-  readonly #known = new Map<string, readonly MessageQueue[]>()
+  readonly #known = new Map<string, TopicRouteData>()
 
   constructor(parts: TopicQueuesParts) {
     this.#parts = parts
@@ -34,12 +34,25 @@ export class TopicQueues {
 
   /** The readable queues; undefined when no broker has the topic. */
   async find(topic: string): Promise<readonly MessageQueue[] | undefined> {
+    const route = await this.route(topic)
+    return route?.queueDatas
+      .filter(({ perm }) => isReadablePermission(perm))
+      .flatMap(({ brokerName, readQueueNums }) =>
+        Array.from({ length: readQueueNums }, (_, queueId) => ({ brokerName, queueId, topic })),
+      )
+  }
+
+  /**
+   * The brokers with their queues; undefined when no broker has the topic.
+   * @param timeoutMs for each name server
+   */
+  async route(topic: string, timeoutMs = ROUTE_TIMEOUT_MS): Promise<TopicRouteData | undefined> {
     for (const address of this.#parts.nameServers.addresses) {
       try {
-        const queues = await this.#ask(address, topic)
-        if (queues === undefined) this.#known.delete(topic)
-        else this.#known.set(topic, queues)
-        return queues
+        const route = await this.#ask(address, topic, timeoutMs)
+        if (route === undefined) this.#known.delete(topic)
+        else this.#known.set(topic, route)
+        return route
       } catch (error) {
         // Ask the next name server.
         this.#parts.logger.warn(`no route of ${topic} from ${address}: ${describeError(error)}`)
@@ -48,18 +61,17 @@ export class TopicQueues {
     return this.#known.get(topic)
   }
 
-  async #ask(address: string, topic: string): Promise<MessageQueue[] | undefined> {
+  async #ask(
+    address: string,
+    topic: string,
+    timeoutMs: number,
+  ): Promise<TopicRouteData | undefined> {
     const header = { topic, acceptStandardJsonOnly: true }
     const extFields = encodeHeaderFields(GetRouteInfoRequestHeader, header)
     const request = createRequest(RequestCode.GET_ROUTEINFO_BY_TOPIC, { extFields })
-    const answer = await this.#parts.client.invoke(address, request, ROUTE_TIMEOUT_MS)
+    const answer = await this.#parts.client.invoke(address, request, timeoutMs)
     if (answer.code === ResponseCode.TOPIC_NOT_EXIST) return undefined
     if (answer.code !== ResponseCode.SUCCESS) throw new Error(answer.remark ?? `${answer.code}`)
-    const { queueDatas } = decodeBody(TopicRouteData, answer.body)
-    return queueDatas
-      .filter(({ perm }) => isReadablePermission(perm))
-      .flatMap(({ brokerName, readQueueNums }) =>
-        Array.from({ length: readQueueNums }, (_, queueId) => ({ brokerName, queueId, topic })),
-      )
+    return decodeBody(TopicRouteData, answer.body)
   }
 }

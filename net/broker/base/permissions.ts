@@ -208,6 +208,8 @@ const PERMISSIONS = {
   [RequestCode.EXCHANGE_BROKER_HA_INFO]: 'super',
   // Containers and service managers have no user.
   [RequestCode.GET_HEALTH]: 'anyone',
+  // Like the routes of name servers. Other brokers may have no user either.
+  [RequestCode.GET_GRPC_PORT]: 'anyone',
   // Name servers and controllers do not sign these, which only make the broker ask them.
   [RequestCode.NOTIFY_MIN_BROKER_ID_CHANGE]: 'anyone',
   [RequestCode.NOTIFY_BROKER_ROLE_CHANGED]: 'anyone',

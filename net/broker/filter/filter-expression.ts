@@ -24,11 +24,17 @@ export function isTagType(expressionType: string): boolean {
   return expressionType === '' || expressionType === EXPRESSION_TYPE_TAG
 }
 
+/** The tags of an expression; none for one that matches every message. */
+export function tagsIn(expression: string): string[] {
+  if (expression === ALL) return []
+  const tags = expression.split(TAG_SEPARATOR).map((tag) => tag.trim())
+  return tags.filter((tag) => tag !== '')
+}
+
 /** The filter for an expression of tags; undefined matches every message. */
 export function tagFilter(expression: string): MessageFilter | undefined {
   if (expression === '' || expression === ALL) return undefined
-  const tags = expression.split(TAG_SEPARATOR).map((tag) => tag.trim())
-  const codes = tags.filter((tag) => tag !== '').map(tagsCodeOf)
+  const codes = tagsIn(expression).map(tagsCodeOf)
   if (codes.length > 0) return new TagsFilter(codes)
   throw parseFailed(`${expression} names no tag`)
 }

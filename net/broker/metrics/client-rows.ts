@@ -6,8 +6,6 @@ import type { ClientMember } from '../clients/client-member.ts'
 import type { ClientRegistry } from '../clients/client-registry.ts'
 import { isSystemGroup } from '../subscriptions/subscription-groups.ts'
 
-/** The protocol of all connections, as RocketMQ names it beside gRPC. */
-const PROTOCOL = 'remoting'
 /** RocketMQ's names for its ConsumeType. */
 const MODES: ReadonlyMap<string, string> = new Map([
   ['CONSUME_ACTIVELY', 'pull'],
@@ -15,23 +13,24 @@ const MODES: ReadonlyMap<string, string> = new Map([
   ['CONSUME_POP', 'pop'],
 ])
 
-/** Clients of the same language and version. */
+/** Clients of the same language, version and protocol. */
 interface Kind {
   readonly language: string
   readonly version: string
+  readonly protocol: string
   count: number
 }
 
 /** The connected consumers by group, and all connected producers. */
 export function* clientRows(writer: SnapshotWriter, clients: ClientRegistry): Generator<void> {
   for (const { name, consumeType, members } of clients.consumerGroups) {
-    for (const { language, version, count } of kindsOf(members)) {
+    for (const { language, version, protocol, count } of kindsOf(members)) {
       if (!writer.row(CONSUMER_CONNECTIONS)) continue
       writer.label(name)
       writer.label(MODES.get(consumeType) ?? 'other')
       writer.label(language)
       writer.label(version)
-      writer.label(PROTOCOL)
+      writer.label(protocol)
       writer.label(String(isSystemGroup(name)))
       writer.value(count)
     }
@@ -42,11 +41,11 @@ export function* clientRows(writer: SnapshotWriter, clients: ClientRegistry): Ge
     addKinds(producers, clients.producers(group) ?? [])
     yield
   }
-  for (const { language, version, count } of producers.values()) {
+  for (const { language, version, protocol, count } of producers.values()) {
     if (!writer.row(PRODUCER_CONNECTIONS)) continue
     writer.label(language)
     writer.label(version)
-    writer.label(PROTOCOL)
+    writer.label(protocol)
     writer.value(count)
   }
 }
@@ -62,8 +61,9 @@ function addKinds(kinds: Map<string, Kind>, members: Iterable<ClientMember>): vo
     // Clients could otherwise invent any number of series.
     const language = languageOf(languageCode(member.language)).toLowerCase()
     const version = versionName(member.version).toLowerCase()
-    const key = `${language} ${version}`
-    const kind = kinds.get(key) ?? { language, version, count: 0 }
+    const { protocol = 'remoting' } = member.connection
+    const key = `${language} ${version} ${protocol}`
+    const kind = kinds.get(key) ?? { language, version, protocol, count: 0 }
     kind.count += 1
     kinds.set(key, kind)
   }

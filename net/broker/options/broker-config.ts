@@ -228,6 +228,7 @@ function complete({ broker, store, tls }: Gathered): BrokerConfig {
     ...merged,
     ...roleOf(given),
     ...accessOf(given),
+    grpcServerPort: grpcPortOf(given),
     initAuthenticationUser: given.initAuthenticationUser ?? NO_CREDENTIALS,
     innerClientCredentials: given.innerClientCredentials ?? NO_CREDENTIALS,
     brokerName: given.brokerName ?? (hostname() || BROKER_NAME_DEFAULT),
@@ -324,6 +325,12 @@ function electedRole({
   if (listenPort === 0)
     throw invalid('with enableControllerMode, a broker needs a fixed listenPort')
   return { brokerRole: 'SLAVE', brokerId: 1, inSyncReplicas: 1, totalReplicas }
+}
+
+/** A broker with a port of its own usually shares its host, so it leaves the default to others. */
+function grpcPortOf({ grpcServerPort, listenPort }: BrokerOptions): number {
+  const isUsual = (listenPort ?? BROKER_DEFAULTS.listenPort) === BROKER_DEFAULTS.listenPort
+  return grpcServerPort ?? (isUsual ? BROKER_DEFAULTS.grpcServerPort : 0)
 }
 
 /** Sets the replicas' port when the clients' port is known. */

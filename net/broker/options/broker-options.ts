@@ -148,6 +148,13 @@ export interface BrokerOptions {
   /** Whether a master opens the replication port, `haListenPort`.
    *  @default true */
   readonly haListenEnable?: boolean | undefined
+  /** Port for the gRPC clients of RocketMQ 5, 0 for a free one (`grpcServerPort`). If it is taken,
+   *  the broker warns and takes a free one. Without it, only a broker on port 10911 takes 8081.
+   *  @default 8081 */
+  readonly grpcServerPort?: number | undefined
+  /** Whether the broker opens the gRPC port, `grpcServerPort`.
+   *  @default true */
+  readonly grpcServerEnable?: boolean | undefined
   /** IP addresses and networks of slaves that replicate without authentication. With this list, or
    *  with `accessControl=enforce`, all other slaves have to authenticate.
    *  @default [] */
@@ -408,6 +415,8 @@ export const BROKER_DEFAULTS = Object.freeze({
   advertisedAddresses: Object.freeze([] as string[]),
   haListenPort: 0,
   haListenEnable: true,
+  grpcServerPort: 8081,
+  grpcServerEnable: true,
   haAllowedHosts: Object.freeze([]),
   namesrvAddresses: Object.freeze([] as string[]),
   store: Object.freeze({}),

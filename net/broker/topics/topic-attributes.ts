@@ -55,11 +55,19 @@ export function isPriorityTopic({ attributes }: Pick<TopicConfig, 'attributes'>)
   return attributes.get(MESSAGE_TYPE) === 'PRIORITY'
 }
 
+/** The attributes of a topic for messages of all types. */
+export const MIXED_TYPES: ReadonlyMap<string, string> = new Map([[MESSAGE_TYPE, 'MIXED']])
+
+/** The type of messages that a topic accepts over gRPC (TopicConfig.getTopicMessageType). */
+export function acceptedMessageType({ attributes }: Pick<TopicConfig, 'attributes'>): string {
+  return attributes.get(MESSAGE_TYPE) ?? 'NORMAL'
+}
+
 const MIXED = `${MESSAGE_TYPE}=MIXED`
 
 /**
- * Checks new attributes of a topic. `message.type` is only stored: RocketMQ's proxy checks it for
- * messages sent through it, and brokers accept messages of every type for every topic.
+ * Checks new attributes of a topic. As in RocketMQ, `message.type` applies to gRPC only: over the
+ * remoting protocol, every topic accepts messages of every type.
  * @param config `enableMixedMessageType` allows topics for messages of all types
  * @throws {BrokerError} INVALID_PARAMETER naming the missing feature
  */

@@ -47,6 +47,8 @@ export interface TopicForSend {
   readonly queueNums: number
   readonly remoteAddress: string
   readonly isUnit: boolean
+  /** @default none */
+  readonly attributes?: ReadonlyMap<string, string> | undefined
 }
 
 export class TopicConfigs implements Capability, ReplicatedTable {
@@ -235,6 +237,7 @@ export class TopicConfigs implements Capability, ReplicatedTable {
     )
     const made = this.put({
       ...topicConfig(topic, count, parent.config.perm & ~PERM_INHERIT),
+      attributes: new Map(request.attributes),
       topicFilterType: parent.config.topicFilterType,
       topicSysFlag: request.isUnit ? unitFlagOf(topic) : 0,
     })

@@ -58,7 +58,8 @@ export async function planReplicas(config: BrokerConfig, slaveCount: number): Pr
       listenPort: listenPort + brokerId * PORT_STRIDE,
       haListenPort: haListenPort + brokerId * PORT_STRIDE,
       advertisedAddresses: shiftAdvertisedPorts(master.advertisedAddresses, brokerId * PORT_STRIDE),
-      metricsPromExporterPort: metricsPort(master, brokerId),
+      metricsPromExporterPort: shifted(master.metricsPromExporterPort, brokerId),
+      grpcServerPort: shifted(master.grpcServerPort, brokerId),
       storeDirectory: join(master.storeDirectory, `replica-${brokerId}`),
       store: Object.freeze(store),
     }
@@ -85,7 +86,8 @@ export async function planCluster(config: BrokerConfig, count: number): Promise<
       listenPort,
       haListenPort: first.haListenPort + distance,
       advertisedAddresses: shiftAdvertisedPorts(first.advertisedAddresses, distance),
-      metricsPromExporterPort: metricsPort(first, index),
+      metricsPromExporterPort: shifted(first.metricsPromExporterPort, index),
+      grpcServerPort: shifted(first.grpcServerPort, index),
       storeDirectory: join(first.storeDirectory, `broker-${index + 1}`),
       store: Object.freeze(store),
     }
@@ -95,7 +97,7 @@ export async function planCluster(config: BrokerConfig, count: number): Promise<
   return [brokers]
 }
 
-function metricsPort({ metricsPromExporterPort: port }: BrokerConfig, index: number): number {
+function shifted(port: number, index: number): number {
   return port === 0 ? 0 : port + index * PORT_STRIDE
 }
 

@@ -38,6 +38,7 @@ export function planShards(config: BrokerConfig, count: number): BrokerConfig[] 
       brokerName: `${config.brokerName}-${index}`,
       listenPort: shardPort(config.listenPort, index),
       haListenPort: shardPort(config.haListenPort, index),
+      grpcServerPort: shardPort(config.grpcServerPort, index),
       advertisedAddresses: shiftAdvertisedPorts(
         config.advertisedAddresses,
         index * SHARD_PORT_STRIDE,

@@ -1,4 +1,4 @@
-import { createServer, type Server, type TLSSocket } from 'node:tls'
+import { createServer, type Server, type TLSSocket, type TlsOptions } from 'node:tls'
 import type { ServerTls } from './server-tls.ts'
 
 /** Longest time for a handshake, in ms. */
@@ -6,21 +6,29 @@ const HANDSHAKE_MS = 10_000
 
 /** A TLS server that uses new files when they are replaced. It does not listen yet. */
 export function createSecureServer({ files, clientAuth }: ServerTls): Server {
-  const server = createServer({
-    ...files.options,
+  const server = createTlsServer(files.options, clientAuth)
+  files.onChange(() => server.setSecureContext(files.options))
+  return server
+}
+
+/** A TLS server with one certificate. It does not listen yet. */
+export function createTlsServer(options: TlsOptions, clientAuth: ServerTls['clientAuth']): Server {
+  return createServer({
+    ...options,
     handshakeTimeout: HANDSHAKE_MS,
     requestCert: clientAuth !== 'none',
     rejectUnauthorized: clientAuth === 'require',
   })
-  files.onChange(() => server.setSecureContext(files.options))
-  return server
 }
 
 /**
  * Explains why a connection is refused after its handshake. Node.js accepts an invalid certificate
  * where none is required.
  */
-export function flawOfPeer(socket: TLSSocket, { clientAuth }: ServerTls): string | undefined {
+export function flawOfPeer(
+  socket: TLSSocket,
+  { clientAuth }: Pick<ServerTls, 'clientAuth'>,
+): string | undefined {
   if (clientAuth !== 'optional' || socket.authorized) return undefined
   if (socket.getPeerX509Certificate() === undefined) return undefined
   return `its certificate is not valid: ${socket.authorizationError}`

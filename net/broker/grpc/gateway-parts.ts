@@ -1,0 +1,30 @@
+import type { Logger } from '../../../engine/base/logger.ts'
+import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import type { Connection } from '../../remoting/connection.ts'
+import type { RemotingClient } from '../../remoting/remoting-client.ts'
+import type { HoldingHandler } from '../../remoting/request-routes.ts'
+import type { ServerList } from '../../remoting/server-list.ts'
+import type { OpenTls } from '../../remoting/tls/server-tls.ts'
+import type { AccessGuard } from '../access/access-guard.ts'
+import type { BrokerConfig } from '../options/broker-options.ts'
+import type { PopOperations } from '../pop/pop-operations.ts'
+import type { SubscriptionGroups } from '../subscriptions/subscription-groups.ts'
+import type { TopicConfigs } from '../topics/topic-configs.ts'
+
+/** What gRPC needs of its broker. The functions give what the present role has. */
+export interface GatewayParts {
+  readonly config: BrokerConfig
+  readonly store: ThreadedStore
+  readonly topics: TopicConfigs
+  readonly groups: SubscriptionGroups
+  readonly guard: AccessGuard
+  readonly client: RemotingClient
+  readonly nameServers: ServerList
+  readonly tls: OpenTls
+  readonly logger: Logger
+  readonly isLeading: () => boolean
+  /** With the checks of all requests in front of it. */
+  readonly handlerOf: (code: number) => HoldingHandler | undefined
+  readonly pops: () => PopOperations | undefined
+  readonly onConnectionClosed: (connection: Connection) => void
+}

@@ -1,0 +1,91 @@
+/** The gRPC port of a broker. All other code for gRPC is loaded when the first client connects. */
+import { once } from 'node:events'
+import { type AddressInfo, createServer, type Socket } from 'node:net'
+import { describeError } from '../../../engine/base/errors.ts'
+import { GetGrpcPortResponseHeader } from '../../protocol/grpc-port.ts'
+import { encodeHeaderFields } from '../../protocol/header-table.ts'
+import { RequestCode } from '../../protocol/request-code.ts'
+import { ResponseCode } from '../../protocol/response-code.ts'
+import { formatAddress } from '../../remoting/address.ts'
+import { createResponse, type RemotingCommand } from '../../remoting/remoting-command.ts'
+import type { Capability } from '../base/capability.ts'
+import type { Route } from '../base/routes.ts'
+import type { Gateway } from './gateway.ts'
+import type { GatewayParts } from './gateway-parts.ts'
+
+export class GrpcEndpoint implements Capability {
+  /** 0 while it does not listen. */
+  port = 0
+  readonly routes: readonly Route[] = [[RequestCode.GET_GRPC_PORT, (asked) => this.#tell(asked)]]
+  readonly #parts: GatewayParts
+  readonly #server = createServer({ pauseOnConnect: true, noDelay: true })
+  #loading: Promise<Gateway> | undefined
+  #gateway: Gateway | undefined
+
+  constructor(parts: GatewayParts) {
+    this.#parts = parts
+    this.#server.on('connection', (socket) => void this.#accept(socket))
+  }
+
+  /** Takes a free port if its own is taken: other brokers can still lead clients there. */
+  async listen(): Promise<void> {
+    const { config, logger } = this.#parts
+    if (!config.grpcServerEnable) return
+    const isListening = (await this.#listenOn(config.grpcServerPort)) || (await this.#listenOn(0))
+    if (!isListening) return
+    this.#server.on('error', (error) => logger.error(`cannot accept gRPC: ${error.message}`))
+    this.port = (this.#server.address() as AddressInfo).port
+    logger.info(`gRPC clients connect to ${formatAddress(config.listenHost, this.port)}`)
+  }
+
+  onSettingsChange(): void {
+    this.#gateway?.configure()
+  }
+
+  onTopicChange(topic: string): void {
+    this.#gateway?.onTopicChange(topic)
+  }
+
+  async close(): Promise<void> {
+    this.port = 0
+    this.#server.close()
+    // The connections that waited for it have logged a failure.
+    await this.#loading?.catch(() => undefined)
+    await this.#gateway?.close()
+  }
+
+  async #listenOn(port: number): Promise<boolean> {
+    const { config, logger } = this.#parts
+    try {
+      await once(this.#server.listen({ host: config.listenHost, port }), 'listening')
+      return true
+    } catch (error) {
+      const address = formatAddress(config.listenHost, port)
+      logger.warn(`gRPC cannot listen on ${address} (grpcServerPort): ${describeError(error)}`)
+      return false
+    }
+  }
+
+  async #accept(socket: Socket): Promise<void> {
+    try {
+      this.#loading ??= this.#load()
+      const gateway = await this.#loading
+      if (this.port === 0) socket.destroy()
+      else gateway.accept(socket)
+    } catch (error) {
+      socket.destroy()
+      this.#parts.logger.error(`a gRPC connection is rejected: ${describeError(error)}`)
+    }
+  }
+
+  async #load(): Promise<Gateway> {
+    const { Gateway: LoadedGateway } = await import('./gateway.ts')
+    this.#gateway = new LoadedGateway(this.#parts, this.port)
+    return this.#gateway
+  }
+
+  #tell(request: RemotingCommand): RemotingCommand {
+    const extFields = encodeHeaderFields(GetGrpcPortResponseHeader, { port: this.port })
+    return createResponse(request, ResponseCode.SUCCESS, { extFields })
+  }
+}

@@ -1,0 +1,141 @@
+/** Finds the masters of a topic, and their gRPC ports. */
+import { describeError } from '../../../engine/base/errors.ts'
+import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
+import type { BrokerQueues, Route, RouteRequest } from '../../grpc/operations.ts'
+import { Code, StatusError } from '../../grpc/protocol/status.ts'
+import { GetGrpcPortResponseHeader } from '../../protocol/grpc-port.ts'
+import { decodeHeader } from '../../protocol/header-table.ts'
+import { RequestCode } from '../../protocol/request-code.ts'
+import { ResponseCode } from '../../protocol/response-code.ts'
+import { AUTO_CREATE_TOPIC } from '../../protocol/system-topics.ts'
+import { MASTER_ID, type QueueData } from '../../protocol/topic-route.ts'
+import { parseAddress } from '../../remoting/address.ts'
+import { createRequest } from '../../remoting/remoting-command.ts'
+import { TopicQueues } from '../assignment/topic-queues.ts'
+import { needsToConsume } from '../base/permissions.ts'
+import { isReadablePermission, isWritablePermission } from '../topics/permission.ts'
+import { checkGroup, checkTopic, topicNotFound } from './failures.ts'
+import type { GatewayParts } from './gateway-parts.ts'
+import type { GrpcCaller } from './grpc-caller.ts'
+import { acceptedTypesOf, NEW_TOPIC_QUEUES } from './message-types.ts'
+
+/** For each server that is asked. Clients wait 3 s in all. */
+const TIMEOUT_MS = 1000
+/** The port of another broker is asked for again after this time. */
+const PORT_VALID_MS = 5000
+
+interface KnownPort {
+  readonly askedMs: number
+  /** 0 for a broker without gRPC, such as one of RocketMQ. */
+  readonly port: Promise<number>
+}
+
+export class GrpcRoutes {
+  readonly #parts: GatewayParts
+  readonly #ownPort: number
+  readonly #queues: TopicQueues
+  readonly #log: LimitedLogger
+  /** By the address for the remoting protocol. */
+  readonly #ports = new Map<string, KnownPort>()
+
+  constructor(parts: GatewayParts, ownPort: number) {
+    this.#parts = parts
+    this.#ownPort = ownPort
+    this.#queues = new TopicQueues(parts)
+    this.#log = new LimitedLogger(parts.logger)
+  }
+
+  async find(caller: GrpcCaller, { topic, group }: RouteRequest): Promise<Route> {
+    const { groups, topics } = this.#parts
+    checkTopic(topic)
+    if (group === undefined) {
+      const need = { type: 'Topic', name: topic, actions: ['Pub', 'Sub', 'Get'] } as const
+      caller.authorize(RequestCode.GET_TOPIC_CONFIG, [need])
+    } else {
+      checkGroup(group)
+      caller.authorize(RequestCode.POP_MESSAGE, needsToConsume(group, [topic]))
+    }
+    const brokers = (await this.#brokersOf(topic)) ?? (await this.#creators())
+    if (brokers === undefined) throw topicNotFound(topic)
+    if (brokers.length === 0) {
+      throw new StatusError(Code.HA_NOT_AVAILABLE, `no master of topic ${topic} serves gRPC`)
+    }
+    return {
+      brokers: brokers.sort((left, right) => (left.name < right.name ? -1 : 1)),
+      messageTypes: acceptedTypesOf(topics.find(topic)),
+      isFifo: group !== undefined && groups.get(group)?.consumeMessageOrderly === true,
+    }
+  }
+
+  /** As for remoting clients, a new topic has the route of the brokers that would create it. */
+  async #creators(): Promise<BrokerQueues[] | undefined> {
+    if (!this.#parts.config.autoCreateTopicEnable) return undefined
+    return (await this.#brokersOf(AUTO_CREATE_TOPIC))?.map((queues) => ({
+      ...queues,
+      readQueueCount: Math.min(queues.readQueueCount, NEW_TOPIC_QUEUES),
+      writeQueueCount: Math.min(queues.writeQueueCount, NEW_TOPIC_QUEUES),
+    }))
+  }
+
+  /** Undefined when no broker has the topic. A master knows its own queues before name servers. */
+  async #brokersOf(topic: string): Promise<BrokerQueues[] | undefined> {
+    const { config, isLeading, topics } = this.#parts
+    const { brokerDatas = [], queueDatas = [] } =
+      (await this.#queues.route(topic, TIMEOUT_MS)) ?? {}
+    const others = queueDatas.filter((one) => !isLeading() || one.brokerName !== config.brokerName)
+    const own = isLeading() ? topics.find(topic)?.config : undefined
+    if (own === undefined && others.length === 0) return undefined
+    const found = await Promise.all(
+      others.map((queues) => {
+        const group = brokerDatas.find(({ brokerName }) => brokerName === queues.brokerName)
+        return this.#otherBroker(queues, group?.brokerAddrs.get(MASTER_ID))
+      }),
+    )
+    if (own === undefined) return found.flat()
+    const counts = countsOf({ ...own, perm: own.perm & config.brokerPermission })
+    const self = { name: config.brokerName, host: config.brokerIP1, port: this.#ownPort }
+    return [...found.flat(), { ...self, ...counts, isSelf: true }]
+  }
+
+  async #otherBroker(queues: QueueData, address: string | undefined): Promise<BrokerQueues[]> {
+    const port = address === undefined ? 0 : await this.#portOf(address)
+    if (address === undefined || port === 0) return []
+    const { host } = parseAddress(address)
+    return [{ name: queues.brokerName, host, port, isSelf: false, ...countsOf(queues) }]
+  }
+
+  #portOf(address: string): Promise<number> {
+    const known = this.#ports.get(address)
+    const askedMs = performance.now()
+    if (known !== undefined && askedMs - known.askedMs < PORT_VALID_MS) return known.port
+    const port = this.#askForPort(address, known?.port)
+    this.#ports.set(address, { askedMs, port })
+    return port
+  }
+
+  /** A slow broker keeps its last port: leaving it out would move message groups to other ones. */
+  async #askForPort(address: string, last: Promise<number> | undefined): Promise<number> {
+    try {
+      const request = createRequest(RequestCode.GET_GRPC_PORT)
+      const { code, extFields } = await this.#parts.client.invoke(address, request, TIMEOUT_MS)
+      const isServed = code === ResponseCode.SUCCESS
+      const port = isServed ? decodeHeader(GetGrpcPortResponseHeader, extFields).port : 0
+      if (port === 0) this.#log.warn(address, `${address} has no gRPC port: routes leave it out`)
+      return port
+    } catch (error) {
+      this.#log.warn(address, `no gRPC port of ${address}: ${describeError(error)}`)
+      // The next route asks again.
+      if (last === undefined) this.#ports.delete(address)
+      return last ?? 0
+    }
+  }
+}
+
+function countsOf(
+  queues: Pick<QueueData, 'perm' | 'readQueueNums' | 'writeQueueNums'>,
+): Pick<BrokerQueues, 'readQueueCount' | 'writeQueueCount'> {
+  return {
+    readQueueCount: isReadablePermission(queues.perm) ? queues.readQueueNums : 0,
+    writeQueueCount: isWritablePermission(queues.perm) ? queues.writeQueueNums : 0,
+  }
+}

@@ -1,0 +1,101 @@
+import { describeError } from '../../../engine/base/errors.ts'
+import type { LimitedLogger } from '../../../engine/base/limited-logger.ts'
+import type { Credentials, InvisibleTime, PeerAddress, Receipts } from '../operations.ts'
+import { Code } from '../protocol/status.ts'
+import type { BrokerLink } from '../thread/broker-link.ts'
+import { RENEWED_MS, Renewals } from './renewals.ts'
+import type { TelemetryStream } from './telemetry-stream.ts'
+
+/** Clients open a broken telemetry stream again after 1 s, that of Go after 5 s. */
+const RECONNECT_MS = 6000
+/** Longer than the wait of a receive. */
+const SILENCE_MS = 30_000
+/** The messages of a client that has left are delivered again after this time. */
+const RELEASE_MS = 1000
+
+export interface ClientParts {
+  readonly broker: BrokerLink
+  readonly log: LimitedLogger
+}
+
+export interface Sender {
+  readonly address: PeerAddress
+  readonly credentials: Credentials | undefined
+}
+
+/** One producer or consumer. It outlasts its connections. Times are by `performance.now()`. */
+export class Client {
+  readonly renewals = new Renewals()
+  /** Each function ends one receive that waits. */
+  readonly receives = new Set<() => void>()
+  /** A client has one for each address under which it knows this broker. The last is the newest. */
+  readonly streams = new Set<TelemetryStream>()
+  /** Of its latest authorized call. Renewals are made in its name. */
+  #sender: Sender
+  #goneMs = 0
+  readonly #parts: ClientParts
+
+  constructor(parts: ClientParts, { address, credentials }: Sender) {
+    this.#parts = parts
+    this.#sender = { address, credentials }
+  }
+
+  noteCall({ address, credentials }: Sender): void {
+    this.#sender = { address, credentials }
+    this.#goneMs = performance.now() + SILENCE_MS
+  }
+
+  /** The stream on a connection. A proxy may spread the calls, so otherwise it is the newest. */
+  streamOn(connection: PeerAddress): TelemetryStream | undefined {
+    const streams = [...this.streams]
+    return streams.findLast(({ address }) => address === connection) ?? streams.at(-1)
+  }
+
+  detach(stream: TelemetryStream): void {
+    if (this.streams.delete(stream)) this.#goneMs = performance.now() + RECONNECT_MS
+  }
+
+  isGone(nowMs: number): boolean {
+    return this.streams.size === 0 && nowMs >= this.#goneMs
+  }
+
+  everySecond(nowMs: number): void {
+    for (const stream of this.streams) stream.repeatSettings()
+    for (const due of this.renewals.takeDue(nowMs)) void this.#hide(due, RENEWED_MS)
+  }
+
+  /** Leaves its groups, and gives its messages back. */
+  end(): void {
+    for (const stream of this.streams) stream.unregister()
+    for (const cancel of this.receives) cancel()
+    for (const open of this.renewals.takeAll()) void this.#hide(open, RELEASE_MS)
+  }
+
+  async #hide(receipts: Receipts, invisibleMs: number): Promise<void> {
+    const request = { ...receipts, invisibleMs, isSuspended: false }
+    const ended = await changeInvisibleTime(this.#parts, this.#sender, request)
+    this.renewals.remove({ ...receipts, receiptHandles: ended })
+  }
+}
+
+/**
+ * Changes invisible times in the name of a client, whose connection may be gone.
+ * @returns the handles whose deliveries have ended
+ */
+export async function changeInvisibleTime(
+  { broker, log }: ClientParts,
+  { address, credentials }: Sender,
+  request: Receipts & InvisibleTime,
+): Promise<string[]> {
+  const peer = broker.open(address, {})
+  try {
+    const statuses = await broker.run('changeInvisibleTime', { peer, credentials }, request)
+    return request.receiptHandles.filter((_, at) => statuses[at]?.code !== Code.OK)
+  } catch (error) {
+    const what = `messages of group ${request.group} keep their invisible time`
+    log.warn('renewal', `${what}: ${describeError(error)}`)
+    return []
+  } finally {
+    broker.close(peer)
+  }
+}

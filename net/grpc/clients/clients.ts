@@ -1,0 +1,50 @@
+import { Client, type ClientParts, type Sender } from './client.ts'
+
+/** Who has made a call. */
+export interface Origin extends Sender {
+  readonly clientId: string
+}
+
+/** The clients by their user and id, so that no user can act for the client of another one. */
+export class Clients {
+  readonly #parts: ClientParts
+  readonly #clients = new Map<string, Client>()
+
+  constructor(parts: ClientParts) {
+    this.#parts = parts
+  }
+
+  find(origin: Origin): Client | undefined {
+    return this.#clients.get(keyOf(origin))
+  }
+
+  /** Finds or adds the client of a call that the broker has authorized. */
+  admit(origin: Origin): Client {
+    const client = this.find(origin) ?? new Client(this.#parts, origin)
+    this.#clients.set(keyOf(origin), client)
+    client.noteCall(origin)
+    return client
+  }
+
+  remove(origin: Origin): void {
+    this.find(origin)?.end()
+    this.#clients.delete(keyOf(origin))
+  }
+
+  /** @param nowMs by `performance.now()` */
+  everySecond(nowMs: number): void {
+    for (const [key, client] of this.#clients) {
+      if (client.isGone(nowMs)) {
+        client.end()
+        this.#clients.delete(key)
+      } else {
+        client.everySecond(nowMs)
+      }
+    }
+  }
+}
+
+function keyOf({ clientId, credentials }: Origin): string {
+  // Headers contain no line breaks.
+  return `${credentials?.user ?? ''}\n${clientId}`
+}

@@ -1,0 +1,133 @@
+import { isDeepStrictEqual } from 'node:util'
+import { describeError } from '../../../engine/base/errors.ts'
+import type { LimitedLogger } from '../../../engine/base/limited-logger.ts'
+import { MIB } from '../../../engine/base/units.ts'
+import type {
+  Credentials,
+  GroupSettings,
+  Membership,
+  PeerAddress,
+  TransactionCheck,
+} from '../operations.ts'
+import { deliveredMessageOf } from '../protocol/delivered-message.ts'
+import type { Settings } from '../protocol/messages.ts'
+import { OK } from '../protocol/status.ts'
+import type { BrokerLink } from '../thread/broker-link.ts'
+import type { ServiceSettings } from '../thread/thread-messages.ts'
+import { type Call, GrpcStatus } from '../transport/call.ts'
+import { isNodeClient, membershipOf, settingsFor } from './client-settings.ts'
+
+/** A client that leaves more unread gets no further commands. Checks are repeated later. */
+const UNSENT_BYTES_MAX = 16 * MIB
+
+export interface TelemetryParts {
+  readonly broker: BrokerLink
+  readonly log: LimitedLogger
+  readonly settings: ServiceSettings
+}
+
+interface Registration {
+  readonly own: Settings
+  membership: Membership
+  group: GroupSettings | undefined
+}
+
+/** The stream on which a client is registered with the broker, and gets its commands. */
+export class TelemetryStream {
+  /** Of its connection. */
+  readonly address: PeerAddress
+  readonly #parts: TelemetryParts
+  readonly #call: Call
+  readonly #peer: number
+  #registration: Registration | undefined
+  #hasHeartbeat = false
+
+  constructor(parts: TelemetryParts, call: Call, address: PeerAddress) {
+    this.address = address
+    this.#parts = parts
+    this.#call = call
+    this.#peer = parts.broker.open(address, {
+      onEvicted: () => call.fail(GrpcStatus.UNAVAILABLE, 'the client sends no heartbeats'),
+      onCheck: (check) => void this.#check(check),
+    })
+  }
+
+  /** Registers the client, and responds with its settings. @throws {StatusError} */
+  async register(
+    clientId: string,
+    credentials: Credentials | undefined,
+    own: Settings,
+  ): Promise<void> {
+    const given = membershipOf(clientId, own)
+    const membership = withTopics(given, this.#registration?.membership.producedTopics ?? [])
+    const group = await this.#join(membership, credentials)
+    this.#registration = { own, membership, group }
+    this.#sendSettings()
+  }
+
+  /** Renews the registration. A consumer learns of changes to its group. @throws {StatusError} */
+  async heartbeat(credentials: Credentials | undefined): Promise<void> {
+    const registration = this.#registration
+    if (registration === undefined) return
+    const group = await this.#join(registration.membership, credentials)
+    this.#hasHeartbeat = true
+    if (isDeepStrictEqual(group, registration.group)) return
+    registration.group = group
+    this.#sendSettings()
+  }
+
+  /** From its next heartbeat on, the producer is asked about transactions of this topic, too. */
+  noteTransaction(topic: string): void {
+    const registration = this.#registration
+    if (registration === undefined || registration.membership.producedTopics.includes(topic)) return
+    registration.membership = withTopics(registration.membership, [topic])
+  }
+
+  /**
+   * The Node.js client misses settings that arrive before its last route, and its start waits for
+   * the next ones.
+   */
+  repeatSettings(): void {
+    const own = this.#registration?.own
+    if (!this.#hasHeartbeat && own !== undefined && isNodeClient(own)) this.#sendSettings()
+  }
+
+  /** The stream stays open, since clients would open another one. */
+  unregister(): void {
+    this.#registration = undefined
+    this.#parts.broker.close(this.#peer)
+  }
+
+  #join(
+    membership: Membership,
+    credentials: Credentials | undefined,
+  ): Promise<GroupSettings | undefined> {
+    return this.#parts.broker.run('join', { peer: this.#peer, credentials }, membership)
+  }
+
+  #sendSettings(): void {
+    if (this.#registration === undefined) return
+    const { own, group } = this.#registration
+    this.#send({ settings: settingsFor(own, group, this.#parts.settings.bodyBytesMax) })
+  }
+
+  async #check(check: TransactionCheck): Promise<void> {
+    const { log } = this.#parts
+    try {
+      const message = await deliveredMessageOf(check, log)
+      const { transactionId } = check
+      this.#send({ recoverOrphanedTransactionCommand: { message, transactionId } })
+    } catch (error) {
+      log.error('check', `transaction check failed: ${describeError(error)}`)
+    }
+  }
+
+  /** Python's client ignores a command without a status. */
+  #send(command: object): void {
+    if (this.#call.unsentBytes <= UNSENT_BYTES_MAX) this.#call.write({ status: OK, ...command })
+  }
+}
+
+function withTopics(membership: Membership, topics: readonly string[]): Membership {
+  return { ...membership, producedTopics: [...new Set([...membership.producedTopics, ...topics])] }
+}

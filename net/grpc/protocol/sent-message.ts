@@ -1,0 +1,177 @@
+/** Checks a producer's message, and gives it the form in which the log stores it. */
+import { unzipSync } from 'node:zlib'
+import { describeError, systemErrorCode } from '../../../engine/base/errors.ts'
+import { KIB } from '../../../engine/base/units.ts'
+import {
+  KEY_SEPARATOR,
+  PropertyName,
+  RESERVED_PROPERTY_NAMES,
+} from '../../../engine/format/message-const.ts'
+import { propertiesToString } from '../../../engine/format/properties-codec.ts'
+import type { NewMessage } from '../operations.ts'
+import {
+  Encoding,
+  MessageType,
+  type MessageTypeName,
+  msOf,
+  nameOf,
+  type SentMessage,
+  type SentProperties,
+} from './messages.ts'
+import { Code, liteUnsupported, StatusError } from './status.ts'
+
+/** The limits of RocketMQ's proxy. */
+const PROPERTY_COUNT_MAX = 128
+const PROPERTIES_BYTES_MAX = 16 * KIB
+const GROUP_BYTES_MAX = 63
+const RECOVERY_SECONDS_MAX = 3600
+const CONTROL_CHARACTER = /\p{Cc}/u
+
+/** Also set from fields of a message, though RocketMQ lets applications use these names. */
+export const FIELD_PROPERTY_NAMES: ReadonlySet<string> = new Set([
+  PropertyName.SHARDING_KEY,
+  PropertyName.TRACE_CONTEXT,
+])
+
+/** @throws {StatusError} naming the invalid part */
+export function newMessageOf(sent: SentMessage, bodyBytesMax: number): NewMessage {
+  const system = sent.systemProperties
+  if (system === null || system.messageId.trim() === '') {
+    throw new StatusError(Code.ILLEGAL_MESSAGE_ID, 'the message has no id')
+  }
+  if ((system.liteTopic ?? '') !== '') throw liteUnsupported()
+  const body = bodyOf(sent.body, system.bodyEncoding, bodyBytesMax)
+  const properties = applicationProperties(sent.userProperties, system)
+  const bornMs = system.bornTimestamp === null ? Date.now() : msOf(system.bornTimestamp)
+  if (!Number.isSafeInteger(bornMs)) throw badRequest('the born timestamp is out of range')
+  addFields(properties, system)
+  properties.set(PropertyName.BORN_TIMESTAMP, String(bornMs))
+  // Transaction checks go to a producer of the topic, since these clients have no groups.
+  properties.set(PropertyName.PRODUCER_GROUP, nameOf(sent.topic))
+  return {
+    type: messageTypeOf(properties),
+    messageGroup: system.messageGroup ?? '',
+    deliveryMs: system.deliveryTimestamp === null ? undefined : msOf(system.deliveryTimestamp),
+    bornMs,
+    properties: propertiesToString(properties),
+    body,
+  }
+}
+
+/** The type follows from the properties (TopicMessageType.parseFromMessageProperty). */
+export function messageTypeOf(properties: ReadonlyMap<string, string>): MessageTypeName {
+  if (properties.get(PropertyName.TRANSACTION_PREPARED) === 'true') return 'TRANSACTION'
+  const { DELAY_TIME_LEVEL, TIMER_DELIVER_MS, TIMER_DELAY_SEC, TIMER_DELAY_MS } = PropertyName
+  const delays = [DELAY_TIME_LEVEL, TIMER_DELIVER_MS, TIMER_DELAY_SEC, TIMER_DELAY_MS]
+  if (delays.some((name) => properties.has(name))) return 'DELAY'
+  if (properties.has(PropertyName.SHARDING_KEY)) return 'FIFO'
+  return properties.has(PropertyName.PRIORITY) ? 'PRIORITY' : 'NORMAL'
+}
+
+/** Returns a copy, because a view would take its whole buffer along to the other thread. */
+function bodyOf(sent: Uint8Array, encoding: number, bytesMax: number): Uint8Array {
+  if (sent.length === 0) throw new StatusError(Code.MESSAGE_BODY_EMPTY, 'the body is empty')
+  if (sent.length > bytesMax) throw bodyTooLarge(bytesMax)
+  if (encoding !== Encoding.GZIP) return new Uint8Array(sent)
+  try {
+    // Consumers of the remoting protocol cannot read gzip.
+    return new Uint8Array(unzipSync(sent, { maxOutputLength: bytesMax }))
+  } catch (error) {
+    if (systemErrorCode(error) === 'ERR_BUFFER_TOO_LARGE') throw bodyTooLarge(bytesMax)
+    throw new StatusError(Code.MESSAGE_CORRUPTED, `the body is no gzip: ${describeError(error)}`)
+  }
+}
+
+/** User properties, tag and keys, which share one limit. */
+function applicationProperties(
+  given: SentMessage['userProperties'],
+  system: SentProperties,
+): Map<string, string> {
+  const { keys } = system
+  const tag = system.tag ?? ''
+  const properties = new Map(Object.entries(given))
+  if (properties.size > PROPERTY_COUNT_MAX) {
+    const message = `a message has at most ${PROPERTY_COUNT_MAX} user properties`
+    throw new StatusError(Code.MESSAGE_PROPERTIES_TOO_LARGE, message)
+  }
+  let bytes = Buffer.byteLength(tag)
+  for (const [name, value] of properties) {
+    checkProperty(name, value)
+    bytes += Buffer.byteLength(name) + Buffer.byteLength(value)
+  }
+  for (const key of keys) {
+    checkText(key, 'a key', Code.ILLEGAL_MESSAGE_KEY)
+    bytes += Buffer.byteLength(key)
+  }
+  if (bytes > PROPERTIES_BYTES_MAX) {
+    const message = `user properties, tag and keys exceed ${PROPERTIES_BYTES_MAX} bytes`
+    throw new StatusError(Code.MESSAGE_PROPERTIES_TOO_LARGE, message)
+  }
+  checkText(tag, 'the tag', Code.ILLEGAL_MESSAGE_TAG)
+  if (tag.includes('|')) throw new StatusError(Code.ILLEGAL_MESSAGE_TAG, "the tag contains '|'")
+  if (tag !== '') properties.set(PropertyName.TAGS, tag)
+  if (keys.length > 0) properties.set(PropertyName.KEYS, keys.join(KEY_SEPARATOR))
+  return properties
+}
+
+function addFields(properties: Map<string, string>, system: SentProperties): void {
+  const { bornHost, deliveryTimestamp, messageId, priority } = system
+  const messageGroup = system.messageGroup ?? ''
+  const traceContext = system.traceContext ?? ''
+  checkText(messageId, 'the message id', Code.ILLEGAL_MESSAGE_ID)
+  checkText(messageGroup, 'the message group', Code.ILLEGAL_MESSAGE_GROUP)
+  checkText(bornHost, 'the born host', Code.BAD_REQUEST)
+  checkText(traceContext, 'the trace context', Code.BAD_REQUEST)
+  if (Buffer.byteLength(messageGroup) > GROUP_BYTES_MAX) {
+    const message = `the message group is longer than ${GROUP_BYTES_MAX} bytes`
+    throw new StatusError(Code.ILLEGAL_MESSAGE_GROUP, message)
+  }
+  properties.set(PropertyName.UNIQ_CLIENT_MESSAGE_ID_KEYIDX, messageId)
+  if (messageGroup !== '') properties.set(PropertyName.SHARDING_KEY, messageGroup)
+  if (bornHost !== '') properties.set(PropertyName.BORN_HOST, bornHost)
+  if (traceContext !== '') properties.set(PropertyName.TRACE_CONTEXT, traceContext)
+  if (deliveryTimestamp !== null) {
+    properties.set(PropertyName.TIMER_DELIVER_MS, String(Math.max(0, msOf(deliveryTimestamp))))
+  }
+  if (priority !== null) {
+    if (priority < 0) throw badRequest('the priority is negative')
+    properties.set(PropertyName.PRIORITY, String(priority))
+  }
+  if (system.messageType !== MessageType.TRANSACTION) return
+  properties.set(PropertyName.TRANSACTION_PREPARED, 'true')
+  const { seconds } = system.orphanedTransactionRecoveryDuration ?? {}
+  if (seconds === undefined) return
+  if (seconds < 0 || seconds > RECOVERY_SECONDS_MAX) {
+    throw badRequest(`the recovery time of a transaction is 0 to ${RECOVERY_SECONDS_MAX} s`)
+  }
+  properties.set(PropertyName.CHECK_IMMUNITY_TIME_IN_SECONDS, String(seconds))
+}
+
+function checkProperty(name: string, value: string): void {
+  const code = Code.ILLEGAL_MESSAGE_PROPERTY_KEY
+  if (RESERVED_PROPERTY_NAMES.has(name)) {
+    throw new StatusError(code, `the property ${name} is reserved`)
+  }
+  if (name === '') throw new StatusError(code, 'a property has no name')
+  if (CONTROL_CHARACTER.test(name) || CONTROL_CHARACTER.test(value)) {
+    throw new StatusError(code, 'a property contains a control character')
+  }
+}
+
+/** An empty text stands for a missing one, and passes. */
+function checkText(text: string, what: string, code: Code): void {
+  if (text === '') return
+  if (text.trim() === '') throw new StatusError(code, `${what} is blank`)
+  if (CONTROL_CHARACTER.test(text)) {
+    throw new StatusError(code, `${what} contains a control character`)
+  }
+}
+
+function bodyTooLarge(bytesMax: number): StatusError {
+  const message = `the body is longer than ${bytesMax} bytes (maxMessageSize)`
+  return new StatusError(Code.MESSAGE_BODY_TOO_LARGE, message)
+}
+
+function badRequest(message: string): StatusError {
+  return new StatusError(Code.BAD_REQUEST, message)
+}

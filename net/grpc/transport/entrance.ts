@@ -1,0 +1,100 @@
+/** Accepts plain and encrypted connections on one port. The first byte tells them apart. */
+import type { Socket } from 'node:net'
+import type { Server } from 'node:tls'
+import { describeError } from '../../../engine/base/errors.ts'
+import type { LimitedLogger } from '../../../engine/base/limited-logger.ts'
+import type { Logger } from '../../../engine/base/logger.ts'
+import { formatAddress, normaliseHost } from '../../remoting/address.ts'
+import { TLS_HANDSHAKE_BYTE } from '../../remoting/frame-format.ts'
+import { createTlsServer, flawOfPeer } from '../../remoting/tls/secure-server.ts'
+import type { ConfiguredTls, ServiceSettings } from '../thread/thread-messages.ts'
+
+export interface EntranceParts {
+  /** The present ones. */
+  readonly settings: ServiceSettings
+  readonly logger: Logger
+  readonly log: LimitedLogger
+}
+
+export class Entrance {
+  readonly #parts: EntranceParts
+  readonly #onReady: (socket: Socket) => void
+  readonly #sockets = new Set<Socket>()
+  /** Made for the first encrypted connection with these settings. It never listens. */
+  #secure: { readonly tls: ServiceSettings['tls']; readonly server: Promise<Server> } | undefined
+
+  /** @param onReady gets each socket when HTTP/2 can begin on it */
+  constructor(parts: EntranceParts, onReady: (socket: Socket) => void) {
+    this.#parts = parts
+    this.#onReady = onReady
+  }
+
+  accept(socket: Socket): void {
+    this.#sockets.add(socket)
+    socket.on('close', () => this.#sockets.delete(socket))
+    // A socket that fails is closed, too.
+    socket.on('error', () => undefined)
+    socket.setTimeout(this.#parts.settings.idleMs, () => socket.destroy())
+    socket.once('data', (firstBytes: Buffer) => {
+      socket.setTimeout(0).pause().unshift(firstBytes)
+      if (firstBytes[0] === TLS_HANDSHAKE_BYTE) void this.#decrypt(socket)
+      else this.#admitPlain(socket)
+    })
+  }
+
+  /** Ends all sockets. */
+  close(): void {
+    for (const socket of this.#sockets) socket.destroy()
+  }
+
+  #admitPlain(socket: Socket): void {
+    const { tls } = this.#parts.settings
+    if (typeof tls === 'string' || !tls.isRequired) this.#onReady(socket)
+    else this.#reject(socket, 'it has to use TLS (tls.server.mode=enforcing)')
+  }
+
+  async #decrypt(socket: Socket): Promise<void> {
+    const { tls } = this.#parts.settings
+    if (tls === 'disabled') {
+      this.#reject(socket, 'it uses TLS (tls.server.mode=disabled)')
+      return
+    }
+    if (this.#secure?.tls !== tls) this.#secure = { tls, server: this.#openSecure(tls) }
+    try {
+      const server = await this.#secure.server
+      if (!socket.destroyed) server.emit('connection', socket)
+    } catch (error) {
+      this.#reject(socket, `TLS is not available: ${describeError(error)}`)
+    }
+  }
+
+  async #openSecure(given: ConfiguredTls | 'self-signed'): Promise<Server> {
+    const tls = given === 'self-signed' ? await this.#selfSigned() : given
+    const server = createTlsServer({ ...tls.options, ALPNProtocols: ['h2'] }, tls.clientAuth)
+    server.on('tlsClientError', (error, socket) => {
+      this.#reject(socket, `the TLS handshake failed: ${describeError(error)}`)
+    })
+    server.on('secureConnection', (socket) => {
+      const flaw = socket.alpnProtocol === 'h2' ? flawOfPeer(socket, tls) : 'it offers no HTTP/2'
+      if (flaw === undefined) this.#onReady(socket)
+      else this.#reject(socket, flaw)
+    })
+    return server
+  }
+
+  async #selfSigned(): Promise<ConfiguredTls> {
+    const { selfSignedCertificate } = await import('./self-signed.ts')
+    const options = await selfSignedCertificate()
+    this.#parts.logger.info(
+      'gRPC uses a self-signed certificate, which encrypts but does not authenticate the broker: ' +
+        'set tls.server.certPath and tls.server.keyPath',
+    )
+    return { options, isRequired: false, clientAuth: 'none' }
+  }
+
+  #reject(socket: Socket, why: string): void {
+    const peer = formatAddress(normaliseHost(socket.remoteAddress ?? ''), socket.remotePort ?? 0)
+    this.#parts.log.warn('entrance', `gRPC client ${peer} is rejected: ${why}`)
+    socket.destroy()
+  }
+}

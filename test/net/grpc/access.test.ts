@@ -1,0 +1,100 @@
+/**
+ * Goal: the users and policies of the broker apply to every gRPC call.
+ * Method: least-privileged users over TLS.
+ */
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { RequestCode } from '../../../net/protocol/request-code.ts'
+import type { Credentials } from '../../../net/protocol/request-signature.ts'
+import { newName } from '../../helpers/running-standalone.ts'
+import { SecuredBroker } from '../../helpers/secured-broker.ts'
+import {
+  bodiesOf,
+  consumerSettings,
+  GrpcClient,
+  messageOf,
+  producerSettings,
+  receiveRequest,
+  responsesOf,
+} from './grpc-client.ts'
+
+let broker: SecuredBroker
+
+beforeAll(async () => {
+  broker = await SecuredBroker.start()
+})
+
+afterAll(() => broker[Symbol.asyncDispose]())
+
+function connect(credentials: Credentials | undefined, clientId = newName('client')): GrpcClient {
+  const options = { credentials, clientId, tls: { rejectUnauthorized: false } }
+  return new GrpcClient(broker.running.server.grpcAddress, options)
+}
+
+async function user(...policies: readonly string[]): Promise<Credentials> {
+  return (await broker.user(newName('user'), ...policies)).credentials!
+}
+
+test('each call needs a valid signature and a permission', async () => {
+  const [topic, group] = [{ name: 'Secret' }, { name: 'Insiders' }]
+  const requests = {
+    QueryRoute: { topic },
+    QueryAssignment: { topic, group },
+    SendMessage: { messages: [messageOf(topic.name, 'x')] },
+    EndTransaction: { topic, resolution: 'COMMIT' },
+    RecallMessage: { topic, recallHandle: 'x' },
+    ReceiveMessage: receiveRequest(group.name, topic.name),
+    AckMessage: { topic, group },
+    ChangeInvisibleDuration: { topic, group },
+    ForwardMessageToDeadLetterQueue: { topic, group },
+    NotifyClientTermination: { group },
+  }
+  const outsider = await user('Allow Pub,Sub Topic:Public', 'Allow Sub Group:Public')
+  for (const credentials of [undefined, { accessKey: 'root', secretKey: 'guess' }, outsider]) {
+    using client = connect(credentials)
+    for (const [method, request] of Object.entries(requests)) {
+      expect((await client.ask(method, request)).status.code, method).toBe('UNAUTHORIZED')
+    }
+    expect((await client.introduce(consumerSettings(group.name, topic.name)).ended).status).toBe(7)
+  }
+  const created = await broker.root.ask(RequestCode.GET_TOPIC_CONFIG, { topic: topic.name })
+  expect(created.code).not.toBe(0)
+})
+
+test('a producer needs Pub on its topic, and a consumer Sub on topic and group', async () => {
+  const [topic, group] = [newName(), newName('G')]
+  using producer = connect(await user(`Allow Pub Topic:${topic}`))
+  using consumer = connect(await user(`Allow Sub Topic:${topic}`, `Allow Sub Group:${group}`))
+  await producer.introduce(producerSettings(topic)).next('settings')
+  await consumer.introduce(consumerSettings(group, topic)).next('settings')
+  for (const client of [producer, consumer]) {
+    expect((await client.route(topic)).status.code).toBe('OK')
+    expect((await client.ask('Heartbeat', {})).status.code).toBe('OK')
+  }
+  const half = await producer.send(topic, 'paid', { messageType: 'TRANSACTION' })
+  await producer.ask('EndTransaction', { ...half, topic: { name: topic }, resolution: 'COMMIT' })
+  const [message] = await consumer.receive(group, topic)
+  expect(bodiesOf([message])).toEqual(['paid'])
+  expect(await consumer.settle('AckMessage', group, message)).toBe('OK')
+})
+
+test('another user with the same client id does not end a client', async () => {
+  using owner = connect(await user(), 'shared-id')
+  using other = connect(await user(), 'shared-id')
+  await owner.introduce(producerSettings('Orders')).next('settings')
+  await other.ask('NotifyClientTermination', {})
+  expect((await owner.ask('Heartbeat', {})).status.code).toBe('OK')
+})
+
+test('a user that is deleted while it waits gets no message', async () => {
+  const [topic, group] = [newName(), newName('G')]
+  await broker.root.createTopic(topic)
+  const credentials = await user(`Allow Sub Topic:${topic}`, `Allow Sub Group:${group}`)
+  using consumer = connect(credentials)
+  const waiting = consumer.startReceive(group, topic)
+  await consumer.roundTrip()
+  await broker.root.demand(RequestCode.AUTH_DELETE_USER, { username: credentials.accessKey })
+  await broker.root.send(topic, 'secret')
+  expect(await responsesOf(waiting)).toMatchObject([{ status: { code: 'UNAUTHORIZED' } }])
+  using root = connect(broker.root.credentials)
+  expect(bodiesOf(await root.receive(group, topic))).toEqual(['secret'])
+})

@@ -1,0 +1,61 @@
+/**
+ * Goal: a push consumer keeps its messages while it lives, for three hours at most.
+ * Method: the clients of the service with a broker that records its operations, at chosen times.
+ */
+import { setImmediate as nextTick } from 'node:timers/promises'
+import { expect, test } from 'vitest'
+import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
+import { silentLogger } from '../../../engine/base/logger.ts'
+import { Clients } from '../../../net/grpc/clients/clients.ts'
+import { Renewals } from '../../../net/grpc/clients/renewals.ts'
+import { OK } from '../../../net/grpc/protocol/status.ts'
+import { BrokerLink } from '../../../net/grpc/thread/broker-link.ts'
+import { MessageBatch } from '../../../net/grpc/thread/message-batch.ts'
+import type { FromGrpcThread } from '../../../net/grpc/thread/thread-messages.ts'
+
+const HOUR_MS = 3_600_000
+const receipts = (topic: string, ...receiptHandles: string[]) => ({
+  group: 'G',
+  topic,
+  receiptHandles,
+})
+
+test('open deliveries are renewed before their minute is over, for three hours', () => {
+  const renewals = new Renewals()
+  renewals.add(receipts('A', 'one', 'two'), 0)
+  renewals.add(receipts('B', 'one'), 10_000)
+  renewals.remove(receipts('A', 'one'))
+  expect(renewals.takeDue(39_000)).toEqual([])
+  expect(renewals.takeDue(40_000)).toEqual([receipts('A', 'two')])
+  expect(renewals.takeDue(79_000)).toEqual([receipts('B', 'one')])
+  expect(renewals.takeDue(3 * HOUR_MS)).toEqual([receipts('B', 'one')])
+  expect(renewals.takeDue(4 * HOUR_MS)).toEqual([])
+  expect(renewals.takeAll()).toEqual([])
+})
+
+test('a client renews in the name of its user, and gives its messages back when gone', async () => {
+  const calls: FromGrpcThread[] = []
+  const postMessage = (messages: readonly FromGrpcThread[]): void => {
+    for (const message of messages) {
+      if (message.kind !== 'call') continue
+      calls.push(message)
+      broker.resolve(message.id, [OK])
+    }
+  }
+  const broker = new BrokerLink(new MessageBatch({ postMessage }))
+  const clients = new Clients({ broker, log: new LimitedLogger(silentLogger) })
+  const address = { remoteHost: '127.0.0.1', remotePort: 1, localHost: '127.0.0.1', localPort: 2 }
+  const credentials = { user: 'shop', signature: 'AB', signedText: 'now' }
+  const origin = { clientId: 'c', address, credentials }
+  const nowMs = performance.now()
+  clients.admit(origin).renewals.add(receipts('A', 'one'), nowMs - 45_000)
+  clients.everySecond(nowMs)
+  await nextTick()
+  clients.everySecond(nowMs + HOUR_MS)
+  await nextTick()
+  expect(calls).toMatchObject([
+    { credentials, request: { ...receipts('A', 'one'), invisibleMs: 60_000 } },
+    { credentials, request: { ...receipts('A', 'one'), invisibleMs: 1000 } },
+  ])
+  expect(clients.find(origin)).toBeUndefined()
+})
