@@ -43,7 +43,7 @@ export function brokerReload(parts: BrokerReloadParts): () => Promise<ReloadOutc
   const { started, read, server } = parts
   let applied = started
   return async () => {
-    const { settingsDifference } = await import('../broker/options/settings-difference.ts')
+    const { settingsDifference } = await import('../broker/options/settings-table.ts')
     const next = await read()
     const difference = settingsDifference({ started, applied, next })
     await server.configure(difference.options)

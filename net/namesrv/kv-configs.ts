@@ -1,9 +1,9 @@
 import { readFile } from 'node:fs/promises'
 import { systemErrorCode } from '../../engine/base/errors.ts'
 import { replaceFile } from '../../engine/base/replace-file.ts'
+import { SerialTasks } from '../../engine/base/serial-tasks.ts'
 import { decodeFile, encodeBody, object, text, textMap } from '../protocol/json-shape.ts'
 import { NameServerError } from './errors.ts'
-import { SerialTasks } from './serial-tasks.ts'
 
 /** The file of Java's name server (KVConfigSerializeWrapper). */
 const KvConfigFile = object({ configTable: textMap(textMap(text)) })

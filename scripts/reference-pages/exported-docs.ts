@@ -2,6 +2,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { ClassElement, ParamPattern, TSSignature, TSTypeAnnotation } from 'oxc-parser'
+import { Visitor } from 'oxc-parser'
 import { packageRoot } from '../package-root.ts'
 import { exportsOf } from '../tidy/doc-rule.ts'
 import { SourceFile } from '../tidy/source-file.ts'
@@ -57,6 +58,29 @@ export function readExports(
     exports.set(name, exported.text === '' ? { ...exported, text } : exported)
   }
   return exports
+}
+
+/** Property of an object, with the last comment `// ## Heading` before it. */
+export interface RowDoc extends DocText {
+  readonly heading: string
+}
+
+/** The properties of the object that a module assigns to a constant, by name. */
+export function readRows(path: string, name: string): ReadonlyMap<string, RowDoc> {
+  const file = new SourceFile(path, readFileSync(join(packageRoot, path), 'utf8'))
+  const headings = file.syntax.comments.filter(({ value }) => value.startsWith(' ## '))
+  const rows = new Map<string, RowDoc>()
+  new Visitor({
+    VariableDeclarator: ({ id, init }) => {
+      if (id.type !== 'Identifier' || id.name !== name || init?.type !== 'ObjectExpression') return
+      for (const row of init.properties) {
+        if (row.type !== 'Property') throw new Error(`${path}: ${name} may only have properties`)
+        const heading = headings.findLast(({ end }) => end < row.start)?.value.slice(' ## '.length)
+        rows.set(textOf(file, row.key), { ...docAt(file, row.start), heading: heading ?? '' })
+      }
+    },
+  }).visit(file.syntax.program)
+  return rows
 }
 
 function exportedAt(file: SourceFile, start: number, name: string): Exported {

@@ -1,37 +1,37 @@
 import { dirname } from 'node:path'
-import { STORE_DEFAULTS } from '../../engine/store/store-options.ts'
-import { BROKER_DEFAULTS } from '../../net/broker/options/broker-options.ts'
-import { DATA_FORM_SETTINGS } from '../../net/broker/options/data-form-settings.ts'
-import {
-  MEANINGLESS_KEYS,
-  OWN_KEYS,
-  SETTINGS,
-  type Setting,
-} from '../../net/broker/options/settings-table.ts'
+import { JAVA_KEYS } from '../../net/broker/options/java-keys.ts'
+import { SETTINGS } from '../../net/broker/options/settings-table.ts'
+import { DATA_FORM_KEYS, MEANINGLESS_KEYS } from '../../net/broker/options/unsupported-keys.ts'
 import { brokerSources } from '../../net/cli/broker-arguments.ts'
 import type { SettingFact } from '../../net/console/setting-facts.ts'
-import { NAME_SERVER_DEFAULTS } from '../../net/namesrv/name-server-options.ts'
-import {
-  expectedOf,
-  isLiveSetting,
-  JAVA_KEYS,
-  settingOf,
-  writeSettings,
-} from '../../net/namesrv/setting-table.ts'
+import { SETTINGS as NAME_SERVER_SETTINGS } from '../../net/namesrv/name-server-settings.ts'
 import { SECURITY_DEMANDS } from '../../net/remoting/security-settings.ts'
 import { TLS_SETTINGS } from '../../net/remoting/tls/tls-settings.ts'
+import type { SettingTable } from '../../net/settings/setting-table.ts'
 import { markdownTable } from '../markdown-table.ts'
-import { type DocText, readExports } from './exported-docs.ts'
-import { groupSettings } from './setting-groups.ts'
+import { type DocText, type RowDoc, readExports, readRows } from './exported-docs.ts'
 import { settingSentence, settingValue } from './setting-text.ts'
+
+/** What the manual says about a setting. */
+interface Described extends SettingFact {
+  readonly key: string
+  /** Its place in the options of a program. */
+  readonly option: string
+  readonly heading: string
+  readonly defaultText: string
+}
 
 const HEAD = ['setting', 'default', 'live', 'meaning']
 
 /** The text of docs/settings.md. */
 export function settingsPage(): string {
-  const groups = [...brokerGroups()].map(([title, rows]) => {
-    return `### ${title}\n\n${markdownTable(HEAD, rows)}`
+  const broker = brokerSettings()
+  const groups = [...new Set(broker.map(({ heading }) => heading))].map((title) => {
+    const rows = broker.filter(({ heading }) => heading === title)
+    const cells = rows.map((row) => cellsOf(row, !JAVA_KEYS.has(row.key)))
+    return `### ${title}\n\n${markdownTable(HEAD, cells)}`
   })
+  const nameServer = nameServerSettings().map((row) => cellsOf(row, false))
   const withoutEffect = [...MEANINGLESS_KEYS].map(([key, why]) => [code(key), why])
   return `# Settings
 
@@ -41,6 +41,8 @@ export function settingsPage(): string {
 - **live**: the setting [can change while the server runs](operating.md#changing-settings). The
   others are read at the start.
 - **\\***: RocketMQ does not have this setting.
+- **Option**: its name in \`BrokerOptions\` or \`NameServerOptions\`, where that differs. Options
+  whose names end in \`Ms\` are in milliseconds.
 - A value that is not allowed stops the start. A key that is not on this page has no effect: a
   warning names it with its line, and after \`--set\` it is an error.
 
@@ -68,19 +70,14 @@ ${markdownTable(['setting', 'why'], withoutEffect)}
 
 ## Name server
 
-${markdownTable(HEAD, nameServerRows())}
+${markdownTable(HEAD, nameServer)}
 `
 }
 
 /** What the console tells about each setting of a broker, as JSON. */
 export function settingFacts(): string {
-  const facts = [...brokerGroups().values()].flat().map((row): [string, SettingFact] => {
-    const [name = '', , live = '', meaning = ''] = row
-    const key = name.replace(/[`\\* ]/g, '')
-    const setting = SETTINGS.get(key)
-    const value = setting === undefined ? undefined : defaultOf(optionOf(setting))
-    const text = value === undefined ? null : setting!.kind.write(value as never)
-    return [key, { value: text, isLive: live !== '', meaning: meaning.replaceAll('`', '') }]
+  const facts = brokerSettings().map(({ key, value, isLive, meaning }): [string, SettingFact] => {
+    return [key, { value, isLive, meaning: meaning.replaceAll('`', '') }]
   })
   return `${JSON.stringify(Object.fromEntries(facts), null, 2)}\n`
 }
@@ -92,58 +89,67 @@ function optionDocs(path: string, name: string): ReadonlyMap<string, DocText> {
   return new Map(options.members.map((option) => [option.name, option]))
 }
 
-/** The rows of the broker settings that allow more than one value, by group. */
-function brokerGroups(): ReadonlyMap<string, string[][]> {
-  const docs = new Map([
-    ...optionDocs('engine/store/store-options.ts', 'StoreOptions'),
-    ...optionDocs('net/broker/options/broker-options.ts', 'BrokerOptions'),
-  ])
-  const settings = [...SETTINGS].filter(([, { kind }]) => kind.soleValue === undefined)
-  const keys = new Map([...SETTINGS.values()].map((setting) => [optionOf(setting), setting.key]))
-  const rows = settings.map(([key, setting]): [string, string[]] => {
-    return [key, brokerRow(setting, docs.get(optionOf(setting)), keys)]
+function brokerSettings(): Described[] {
+  const storeDocs = optionDocs('engine/store/store-options.ts', 'StoreOptions')
+  const storeRows = readRows('net/broker/options/store-settings.ts', 'STORE_KEYS')
+  const docs = new Map(readRows('net/broker/options/broker-options.ts', 'BROKER_ROWS'))
+  for (const [option, row] of storeRows) docs.set(option, { ...row, ...storeDocs.get(option) })
+  // `agena broker` has defaults of its own.
+  const { defaults } = brokerSources({ set: [] }, undefined)
+  return describe(SETTINGS, docs, { ...defaults }).map((one) => {
+    return storeRows.has(one.option) ? { ...one, option: `store.${one.option}` } : one
   })
-  return groupSettings(new Map(rows))
 }
 
-function brokerRow(
-  setting: Setting,
-  doc: DocText | undefined,
-  keys: ReadonlyMap<string, string>,
+function nameServerSettings(): Described[] {
+  const docs = readRows('net/namesrv/name-server-options.ts', 'NAME_SERVER_ROWS')
+  return describe(NAME_SERVER_SETTINGS, docs, {})
+}
+
+function describe(
+  table: SettingTable,
+  docs: ReadonlyMap<string, RowDoc>,
+  defaults: Readonly<Record<string, unknown>>,
+): Described[] {
+  const keys = new Map([...table.byOption].map(([option, { key }]) => [option, key]))
+  return [...table.byKey.values()].map(({ key, option, kind, isLive, default: ofRow }) => {
+    const doc = docs.get(option)
+    if (doc === undefined || doc.text === '') throw new Error(`${option} has no description`)
+    const textOf = (word: string) => (kind.accepts(word) ? kind.write(word) : word)
+    const sentence = (text: string) => settingSentence(text, { key, ...kind, textOf }, keys)
+    const byDefault = defaults[option] ?? ofRow
+    const value = byDefault === undefined ? null : kind.write(byDefault)
+    const several = Array.isArray(byDefault)
+      ? ` Separate several by \`${kind.write(['', ''])}\`.`
+      : ''
+    return {
+      key,
+      option,
+      isLive,
+      value,
+      heading: doc.heading,
+      defaultText:
+        value === null ? sentence(doc.defaultText || 'none') : settingValue(value, option),
+      meaning: sentence(doc.text) + several,
+    }
+  })
+}
+
+function cellsOf(
+  { key, option, defaultText, isLive, meaning }: Described,
+  isOwn: boolean,
 ): string[] {
-  const { key, kind, isLive } = setting
-  const option = optionOf(setting)
-  const value = defaultOf(option)
-  const textOf = (word: string) => (kind.accepts(word) ? kind.write(word as never) : word)
-  const described = { key, expected: kind.expected, textOf }
-  const separator = Array.isArray(value) ? kind.write(['', ''] as never) : ''
-  const several = separator === '' ? '' : ` Separate several by \`${separator}\`.`
   return [
-    `${code(key)}${OWN_KEYS.has(key) ? ' \\*' : ''}`,
-    value === undefined
-      ? settingSentence(doc?.defaultText ?? '', described, keys)
-      : settingValue(kind.write(value as never), option),
+    isOwn ? `${code(key)} \\*` : code(key),
+    defaultText,
     isLive ? 'yes' : '',
-    settingSentence(doc?.text ?? '', described, keys) + several,
+    option === key ? meaning : `${meaning} Option: ${code(option)}.`,
   ]
 }
 
-function optionOf({ field, storeField }: Setting): string {
-  return field ?? storeField ?? ''
-}
-
-/** The default of `agena broker`. Undefined when it depends on the machine. */
-function defaultOf(option: string): unknown {
-  const { defaults } = brokerSources({ set: [] }, undefined)
-  return { ...STORE_DEFAULTS, ...BROKER_DEFAULTS, ...defaults }[option]
-}
-
 function soleValues(): string[][] {
-  const ofData = [...SETTINGS, ...DATA_FORM_SETTINGS].flatMap(([key, { kind }]) => {
-    const { soleValue } = kind
-    return soleValue === undefined ? [] : [[key, [soleValue.word], soleValue.why] as const]
-  })
-  const unmet = [...SECURITY_DEMANDS].filter(([key]) => !SETTINGS.has(key))
+  const ofData = [...DATA_FORM_KEYS].map(([key, { word, why }]) => [key, [word], why] as const)
+  const unmet = [...SECURITY_DEMANDS].filter(([key]) => !SETTINGS.byKey.has(key))
   const ofSecurity = unmet.map(([key, demand]) => {
     const why = `Agena does not have ${demand.protection}`
     return [key, demand.offValues.filter((word) => word !== ''), why] as const
@@ -165,27 +171,6 @@ function tlsRows(): string[][] {
       return settingSentence(text, described, keys).replaceAll(/'(\w+)'/g, '`$1`')
     })
     return [name, ...texts]
-  })
-}
-
-function nameServerRows(): string[][] {
-  const docs = optionDocs('net/namesrv/name-server-options.ts', 'NameServerOptions')
-  const defaults = new Map(writeSettings(NAME_SERVER_DEFAULTS))
-  const keys = new Map(JAVA_KEYS.map((key) => [settingOf(key) ?? '', key]))
-  return JAVA_KEYS.flatMap((key) => {
-    const option = settingOf(key)
-    if (option === undefined) return []
-    const described = { key, expected: expectedOf(option) }
-    const doc = docs.get(option)
-    const value = defaults.get(key)
-    return [
-      [
-        code(key),
-        value === undefined ? (doc?.defaultText ?? '') : settingValue(value, option),
-        isLiveSetting(option) ? 'yes' : '',
-        settingSentence(doc?.text ?? '', described, keys),
-      ],
-    ]
   })
 }
 

@@ -9,8 +9,7 @@ import { ResponseCode } from '../../net/protocol/response-code.ts'
 import { createRequest } from '../../net/remoting/remoting-command.ts'
 import { markdownTable } from '../../scripts/markdown-table.ts'
 import { codesByServer } from '../../scripts/reference-pages/answered-codes.ts'
-import { readExports } from '../../scripts/reference-pages/exported-docs.ts'
-import { groupSettings, SETTING_GROUPS } from '../../scripts/reference-pages/setting-groups.ts'
+import { readExports, readRows } from '../../scripts/reference-pages/exported-docs.ts'
 import { settingSentence, settingValue } from '../../scripts/reference-pages/setting-text.ts'
 import { RunningStandalone } from '../helpers/running-standalone.ts'
 
@@ -101,18 +100,14 @@ test('reads exports with their types, defaults, errors and union members', () =>
   expect(exports.get('ConsumeMode')?.type).toBe("'concurrently' | 'orderly'")
 })
 
-test('rejects a setting without a group, and a group with an unknown key', () => {
-  const all = new Map(
-    Object.values(SETTING_GROUPS)
-      .flat()
-      .map((key) => [key, key]),
-  )
-  expect([...groupSettings(all).values()].flat()).toEqual([...all.keys()])
-  expect(() => groupSettings(new Map([...all, ['newSetting', '']]))).toThrow(
-    'no group has newSetting',
-  )
-  all.delete('traceOn')
-  expect(() => groupSettings(all)).toThrow('"Traces" has traceOn')
+test('reads the description and the heading of a row', () => {
+  const rows = readRows('net/broker/options/broker-options.ts', 'BROKER_ROWS')
+  expect(rows.get('brokerIP2')).toMatchObject({
+    heading: 'Names and addresses',
+    text: 'Address under which replicas reach the broker.',
+    defaultText: 'as of `brokerIP1`',
+  })
+  expect(rows.get('traceOn')).toMatchObject({ heading: 'Traces', defaultText: '' })
 })
 
 test('a long cell does not widen the other rows of a table', () => {

@@ -1,25 +1,15 @@
 import { existsSync } from 'node:fs'
 import { homedir, hostname } from 'node:os'
 import { join, resolve } from 'node:path'
-import { didYouMean } from '../../../engine/base/closest-name.ts'
-import { AgenaError, describeError } from '../../../engine/base/errors.ts'
-import type { StoreOptions } from '../../../engine/store/store-options.ts'
-import { parseStoreOptions } from '../../../engine/store/store-options.ts'
-import { flawOfValue, type JavaProperty } from '../../protocol/java-properties.ts'
-import { NO_CREDENTIALS } from '../../protocol/request-signature.ts'
+import type { JavaProperty } from '../../protocol/java-properties.ts'
 import { shownValue } from '../../protocol/secrets.ts'
-import { unmetSecurity } from '../../remoting/security-settings.ts'
-import { checkTlsOptions, type TlsOptions } from '../../remoting/tls/tls-options.ts'
-import { readTlsSetting, TLS_SETTINGS } from '../../remoting/tls/tls-settings.ts'
-import { BrokerOptionError } from './broker-option-error.ts'
-import type { BrokerConfig, BrokerOptions } from './broker-options.ts'
-import { BROKER_DEFAULTS } from './broker-options.ts'
-import { DATA_FORM_SETTINGS } from './data-form-settings.ts'
-import { JAVA_KEYS } from './java-keys.ts'
+import { checkTlsOptions } from '../../remoting/tls/tls-options.ts'
+import { defaultsOf, type ValuesOf } from '../../settings/rows.ts'
+import type { Values } from '../../settings/setting-table.ts'
+import { BROKER_ROWS, type BrokerConfig, type BrokerOptions } from './broker-options.ts'
 import { isHeardOn, reachableAddress } from './local-address.ts'
-import type { SettingKind } from './setting-kinds.ts'
-import type { BrokerField, Setting } from './settings-table.ts'
-import { AUTO, brokerSetting, MEANINGLESS_KEYS, SETTINGS } from './settings-table.ts'
+import { AUTO, checkOptions, invalid, optionsOf, SETTINGS, whyNot } from './settings-table.ts'
+import { DATA_FORM_KEYS } from './unsupported-keys.ts'
 
 export type { BrokerConfig, BrokerOptions } from './broker-options.ts'
 export { settingsOf } from './settings-table.ts'
@@ -45,13 +35,6 @@ export interface ParsedBrokerConfig {
   readonly warnings: readonly string[]
 }
 
-/** Values by field, before they are checked together. */
-export interface Gathered {
-  readonly broker: Map<BrokerField, unknown>
-  store: StoreOptions
-  tls: TlsOptions
-}
-
 const OVERRIDE = /^([^=\s]+)=(.*)$/s
 /** Files of an elected broker, by the settings with which RocketMQ moves them. */
 const GROUP_FILES = new Map([
@@ -67,29 +50,24 @@ const BROKER_NAME_DEFAULT = 'DEFAULT_BROKER'
  *   listen
  */
 export function parseBrokerConfig(sources: BrokerConfigSources = {}): ParsedBrokerConfig {
-  const gathered = checkOptions(sources.defaults ?? {})
+  const { defaults = {} } = sources
+  const values: Values = { ...checkOptions(defaults), tls: { ...defaults.tls } }
   const warnings: string[] = []
   for (const { key, value, line } of sources.file?.properties ?? []) {
     const where = `${sources.file?.path} line ${line}`
-    assertSecure(key, value, where)
-    if (gatherTls(gathered, { key, value, where })) continue
-    const setting = SETTINGS.get(key) ?? DATA_FORM_SETTINGS.get(key)
-    if (setting === undefined) warnings.push(`${where}: ${key} has no effect: ${whyNot(key)}`)
-    else gather(gathered, setting, readSetting(setting, value, `${where}: `))
+    if (gather(values, key, value, where)) continue
+    warnings.push(`${where}: ${key} has no effect: ${whyNot(key)}`)
   }
   for (const override of sources.overrides ?? []) {
     const [, key = '', value = ''] = OVERRIDE.exec(override) ?? []
     if (key === '') throw invalid(`--set ${shownValue('', override)}: write key=value`)
-    assertSecure(key, value, '--set')
-    if (gatherTls(gathered, { key, value, where: '--set' })) continue
-    const setting = SETTINGS.get(key) ?? DATA_FORM_SETTINGS.get(key)
     // Without its value: the key may be a misspelt one for a password.
-    if (setting === undefined) throw invalid(`--set ${key}: ${whyNot(key)}`)
-    gather(gathered, setting, readSetting(setting, value, '--set: '))
+    if (!gather(values, key, value, '--set')) throw invalid(`--set ${key}: ${whyNot(key)}`)
   }
-  const config = complete(gathered)
+  const given = optionsOf(values, defaults.store)
+  const config = complete(given)
   if (config.enableControllerMode) assertGroupFilesInRoot(config, sources.file)
-  const givenId = Number(gathered.broker.get('brokerId') ?? 0)
+  const givenId = given.brokerId ?? 0
   if (config.brokerRole !== 'SLAVE' && givenId !== 0) {
     warnings.push(`brokerId=${givenId} has no effect: a master always has the id 0`)
   }
@@ -102,40 +80,17 @@ export function parseBrokerConfig(sources: BrokerConfigSources = {}): ParsedBrok
   }
   const mismatch = unheardAddress(config)
   // If both addresses are given, a proxy may connect them.
-  if (mismatch !== undefined && !gathered.broker.has('listenHost')) throw invalid(mismatch)
+  if (mismatch !== undefined && given.listenHost === undefined) throw invalid(mismatch)
   if (mismatch !== undefined) warnings.push(mismatch)
   return { config, warnings }
 }
 
-/**
- * Reads a value from the text in Java's properties.
- * @throws {BrokerOptionError} `BROKER_OPTION_INVALID`
- */
-export function readSetting(setting: Setting, value: string, where = ''): unknown {
-  const { key, kind } = setting
-  const trimmed = value.trim()
-  const read = kind.read(trimmed)
-  const flaw = flawOfValue(trimmed)
-  if (flaw === undefined && kind.accepts(read)) return read
-  const hint = flaw === undefined ? '' : `: ${flaw}`
-  throw invalid(
-    `${where}${key} is ${shown(kind, `"${value}"`)}, but must be ${kind.expected}${hint}`,
-  )
-}
-
-/** A refused value for a message, which must not have a password. */
-function shown({ isSecret }: SettingKind, value: unknown): string {
-  return isSecret === true ? 'not readable' : String(value)
-}
-
-/** Explains why there is no setting of this name. */
-export function whyNot(key: string): string {
-  const why = MEANINGLESS_KEYS.get(key)
-  if (why !== undefined) return `it has no meaning for Agena: ${why}`
-  if (TLS_SETTINGS.has(key)) return 'it is read at start only'
-  if (JAVA_KEYS.has(key)) return 'RocketMQ has this setting, Agena does not support it yet'
-  const known = [...SETTINGS.keys(), ...TLS_SETTINGS.keys(), ...JAVA_KEYS]
-  return `there is no such setting${didYouMean(key, known)}`
+/** Adds a property to `values`; false for a key that has no effect. */
+function gather(values: Values, key: string, value: string, where: string): boolean {
+  const kind = DATA_FORM_KEYS.get(key)
+  if (kind === undefined) return SETTINGS.gather(values, { key, value }, where)
+  SETTINGS.read({ key, kind }, value, `${where}: `)
+  return true
 }
 
 /** Without these files, the broker would join its group as a new member with an unknown history. */
@@ -150,11 +105,6 @@ function assertGroupFilesInRoot({ storeDirectory }: BrokerConfig, file?: BrokerC
   }
 }
 
-function assertSecure(key: string, value: string, where: string): void {
-  const why = SETTINGS.has(key) ? undefined : unmetSecurity(key, value)
-  if (why !== undefined) throw invalid(`${where}: ${why}`)
-}
-
 /**
  * Explains that the broker does not listen on the address that clients get; undefined when it does.
  */
@@ -166,77 +116,25 @@ function unheardAddress({ brokerIP1, listenHost }: BrokerConfig): string | undef
   )
 }
 
-function gather(gathered: Gathered, setting: Setting, value: unknown): void {
-  const { field, storeField } = setting
-  if (field !== undefined) gathered.broker.set(field, value)
-  if (storeField !== undefined) gathered.store = { ...gathered.store, [storeField]: value }
-}
-
-/** Takes a setting of TLS; false for another one. */
-function gatherTls(
-  gathered: Gathered,
-  { key, value, where }: { readonly key: string; readonly value: string; readonly where: string },
-): boolean {
-  const options = checked(where, () => readTlsSetting(key, value))
-  gathered.tls = { ...gathered.tls, ...options }
-  return options !== undefined
-}
-
-/** Checks each option. @throws {BrokerOptionError} `BROKER_OPTION_INVALID` */
-export function checkOptions({ store, tls, ...rest }: BrokerOptions): Gathered {
-  const gathered: Gathered = { broker: new Map(), store: {}, tls: { ...tls } }
-  if (store !== undefined) {
-    checked('option store', () => parseStoreOptions(store))
-    gathered.store = store
-  }
-  for (const [name, value] of Object.entries(rest)) {
-    if (value === undefined) continue
-    const field = FIELDS.get(name)
-    if (field === undefined) throw invalid(`there is no option ${name}`)
-    const { kind } = brokerSetting(field)
-    if (!kind.accepts(value)) {
-      throw invalid(`option ${name} is ${shown(kind, value)}, but must be ${kind.expected}`)
-    }
-    gathered.broker.set(field, value)
-  }
-  return gathered
-}
-
-/** What `check` returns. Its error becomes that of an option at `where`. */
-function checked<T>(where: string, check: () => T): T {
-  try {
-    return check()
-  } catch (error) {
-    if (!(error instanceof AgenaError)) throw error
-    const message = `${where}: ${describeError(error)}`
-    throw new BrokerOptionError('BROKER_OPTION_INVALID', message, { cause: error })
-  }
-}
-
-const FIELDS: ReadonlyMap<string, BrokerField> = new Map(
-  [...SETTINGS.values()].flatMap(({ field }) => (field === undefined ? [] : [[field, field]])),
-)
-
-function complete({ broker, store, tls }: Gathered): BrokerConfig {
-  checked('TLS', () => checkTlsOptions(tls))
-  const given: BrokerOptions = Object.fromEntries(broker)
+/** Adds the defaults, also those that depend on the host or on other settings. */
+function complete(given: BrokerOptions): BrokerConfig {
+  const tls = Object.freeze({ ...given.tls })
+  SETTINGS.checked('TLS', () => checkTlsOptions(tls))
   checkReplicationPort(given)
-  const merged = { ...BROKER_DEFAULTS, ...given } as BrokerConfig
+  const merged = { ...defaultsOf(BROKER_ROWS), ...given } as ValuesOf<typeof BROKER_ROWS>
   const reachable = reachableAddress(merged.listenHost)
   const isBrokerIP1Auto = given.brokerIP1 === AUTO
   return withPorts({
     ...merged,
     ...roleOf(given),
     ...accessOf(given),
-    initAuthenticationUser: given.initAuthenticationUser ?? NO_CREDENTIALS,
-    innerClientCredentials: given.innerClientCredentials ?? NO_CREDENTIALS,
     brokerName: given.brokerName ?? (hostname() || BROKER_NAME_DEFAULT),
     brokerIP1: isBrokerIP1Auto ? reachable : (given.brokerIP1 ?? reachable),
     brokerIP2: given.brokerIP2 ?? reachable,
     metricsPromExporterHost: given.metricsPromExporterHost ?? merged.listenHost,
     storeDirectory: given.storeDirectory ?? join(homedir(), 'store'),
-    store: Object.freeze({ ...store }),
-    tls: Object.freeze({ ...tls }),
+    store: Object.freeze({ ...given.store }),
+    tls,
     isBrokerIP1Auto,
   })
 }
@@ -331,8 +229,4 @@ export function withPorts(config: BrokerConfig): BrokerConfig {
   const { listenPort, haListenPort } = config
   const isDerived = haListenPort === 0 && listenPort !== 0
   return Object.freeze({ ...config, haListenPort: isDerived ? listenPort + 1 : haListenPort })
-}
-
-function invalid(message: string): BrokerOptionError {
-  return new BrokerOptionError('BROKER_OPTION_INVALID', message)
 }

@@ -1,14 +1,21 @@
+import { SerialTasks } from '../../../engine/base/serial-tasks.ts'
 import type { StoreOptions } from '../../../engine/store/store-options.ts'
 import type { DataVersion } from '../../protocol/data-version.ts'
 import { formatJavaProperties } from '../../protocol/java-properties.ts'
 import { editPropertiesFile } from '../../protocol/properties-edit.ts'
 import { TableVersion } from '../base/table-version.ts'
 import type { BrokerConfigFile } from './broker-config.ts'
-import { checkOptions, readSetting, whyNot, withPorts } from './broker-config.ts'
+import { withPorts } from './broker-config.ts'
 import { BrokerOptionError } from './broker-option-error.ts'
 import type { BrokerConfig, BrokerOptions } from './broker-options.ts'
-import type { BrokerField, Setting, StoreField } from './settings-table.ts'
-import { isLiveChange, SETTINGS, settingsOf } from './settings-table.ts'
+import {
+  type BrokerField,
+  checkOptions,
+  optionsOf,
+  SETTINGS,
+  settingsOf,
+  withOptions,
+} from './settings-table.ts'
 
 /**
  * No request may change these settings, whatever `configBlackList` says (Java:
@@ -24,8 +31,8 @@ export class BrokerSettings {
   readonly #version = new TableVersion()
   readonly #listeners: ((fields: ReadonlySet<BrokerField>) => void)[] = []
   readonly #storeListeners: ((changes: StoreOptions) => void)[] = []
+  readonly #changes = new SerialTasks()
   #current: BrokerConfig
-  #changes: Promise<void> = Promise.resolve()
 
   /** @param file the source of `config`. Changes are written into it, as in Java */
   constructor(config: BrokerConfig, file?: BrokerConfigFile) {
@@ -71,7 +78,12 @@ export class BrokerSettings {
    *   `BROKER_CHANGE_NOT_SAVED`
    */
   update(properties: ReadonlyMap<string, string>): Promise<void> {
-    return this.#inTurn(() => this.#update(properties))
+    return this.#changes.run(async () => {
+      const protectedKeys = [...ALWAYS_PROTECTED, ...this.#current.configBlackList]
+      const changes = SETTINGS.readChanges(properties, this.#current, protectedKeys)
+      await this.#save(properties)
+      this.#apply(optionsOf(changes))
+    })
   }
 
   /**
@@ -79,69 +91,24 @@ export class BrokerSettings {
    * @throws {BrokerOptionError} `BROKER_OPTION_INVALID`
    */
   configure(options: BrokerOptions): Promise<void> {
-    return this.#inTurn(async () => {
-      const { broker, store } = checkOptions(options)
-      const values = new Map<string, unknown>([...broker, ...Object.entries(store)])
-      for (const setting of SETTINGS.values()) {
-        const name = setting.field ?? setting.storeField ?? ''
-        if (values.has(name)) this.#checkLive(setting, values.get(name))
-      }
-      this.#apply(broker, store)
+    return this.#changes.run(async () => {
+      const { store = {} } = options
+      const changes = checkOptions(options)
+      SETTINGS.checkLive(this.#current, { ...changes, ...store })
+      this.#apply({ ...changes, store })
     })
   }
 
-  #inTurn(change: () => Promise<void>): Promise<void> {
-    const changed = this.#changes.then(change)
-    // The caller gets the error. The next change only waits for the end.
-    this.#changes = changed.catch(() => undefined)
-    return changed
-  }
-
-  async #update(properties: ReadonlyMap<string, string>): Promise<void> {
-    const isProtected = new Set([...ALWAYS_PROTECTED, ...this.#current.configBlackList])
-    const values = new Map<BrokerField, unknown>()
-    const storeValues = new Map<StoreField, unknown>()
-    for (const [key, text] of properties) {
-      if (isProtected.has(key)) {
-        throw new BrokerOptionError(
-          'BROKER_OPTION_PROTECTED',
-          `${key} cannot be changed by request`,
-        )
-      }
-      const setting = settingOf(key)
-      const { field, storeField } = setting
-      if (!setting.isLive) throw startOnly(key)
-      const value = readSetting(setting, text)
-      this.#checkLive(setting, value)
-      if (field !== undefined) values.set(field, value)
-      if (storeField !== undefined) storeValues.set(storeField, value)
-    }
-    await this.#save(properties)
-    this.#apply(values, Object.fromEntries(storeValues))
-  }
-
-  #checkLive(setting: Setting, value: unknown): void {
-    const { field, key } = setting
-    const before = field === undefined ? undefined : this.#current[field]
-    if (!isLiveChange(setting, before, value)) throw startOnly(key)
-  }
-
-  #apply(values: ReadonlyMap<BrokerField, unknown>, storeChanges: StoreOptions): void {
-    const store = Object.freeze({ ...this.#current.store, ...storeChanges })
-    const { accessControl = 'off' } = Object.fromEntries(values)
-    // It includes permissions, as at a start.
-    const { authorizationEnabled } = this.#current
-    this.#current = Object.freeze({
-      ...this.#current,
-      ...Object.fromEntries(values),
-      authorizationEnabled: authorizationEnabled || accessControl !== 'off',
-      store,
-    })
+  #apply({ store = {}, ...own }: BrokerOptions): void {
+    // Access control includes permissions, as at a start.
+    const { accessControl = 'off' } = own
+    const authorizationEnabled = this.#current.authorizationEnabled || accessControl !== 'off'
+    this.#current = withOptions(this.#current, { ...own, authorizationEnabled, store })
     this.#version.next()
-    const fields = new Set(values.keys())
+    const fields = new Set(Object.keys(own) as BrokerField[])
     for (const listener of this.#listeners) listener(fields)
-    if (Object.keys(storeChanges).length === 0) return
-    for (const listener of this.#storeListeners) listener(storeChanges)
+    if (Object.keys(store).length === 0) return
+    for (const listener of this.#storeListeners) listener(store)
   }
 
   async #save(properties: ReadonlyMap<string, string>): Promise<void> {
@@ -156,16 +123,6 @@ export class BrokerSettings {
       throw new BrokerOptionError('BROKER_CHANGE_NOT_SAVED', message, { cause: error })
     }
   }
-}
-
-function settingOf(key: string): Setting {
-  const setting = SETTINGS.get(key)
-  if (setting !== undefined) return setting
-  throw new BrokerOptionError('BROKER_OPTION_INVALID', `${key}: ${whyNot(key)}`)
-}
-
-function startOnly(key: string): BrokerOptionError {
-  return new BrokerOptionError('BROKER_OPTION_INVALID', `${key} is read at start only`)
 }
 
 /** An object that always has the fields of what `current` returns. */

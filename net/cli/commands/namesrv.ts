@@ -94,9 +94,9 @@ async function startNameServer(given: NameServerArguments): Promise<ServerProces
       'Ctrl+C stops it.',
     ],
     reload: async () => {
-      const { nameServerDifference } = await import('../../namesrv/settings-difference.ts')
+      const { SETTINGS } = await import('../../namesrv/name-server-settings.ts')
       const next = parseNameServerOptions(await readOptions(given))
-      const difference = nameServerDifference({ started, applied, next })
+      const difference = SETTINGS.difference({ started, applied, next })
       await server.configure(difference.options)
       applied = next
       return difference

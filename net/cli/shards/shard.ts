@@ -1,6 +1,6 @@
 import type { Logger } from '../../../engine/base/logger.ts'
 import type { BrokerOptions } from '../../broker/options/broker-options.ts'
-import { withOptions } from '../../broker/options/settings-difference.ts'
+import { withOptions } from '../../broker/options/settings-table.ts'
 import type { TopicConfig } from '../../protocol/topic-config.ts'
 import { ShardError } from './errors.ts'
 import { RestartPolicy, type RestartTimes } from './restart-policy.ts'

@@ -6,7 +6,6 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { silentLogger } from '../../../engine/base/logger.ts'
 import { NAME_SERVER_DEFAULTS } from '../../../net/namesrv/name-server-options.ts'
 import {
   NameServerSettings,
@@ -14,28 +13,6 @@ import {
   readNameServerProperties,
 } from '../../../net/namesrv/name-server-settings.ts'
 import { parseJavaProperties } from '../../../net/protocol/java-properties.ts'
-
-const SOURCE = new URL('../../../../net/namesrv/name-server-options.ts', import.meta.url)
-
-test('each option says the default that it has', async () => {
-  const source = await readFile(SOURCE, 'utf8')
-  const documented = new Map<string, string>()
-  const option = /@default ([^\n:*]*[^\s:*]).*\n(?:[^\n]*\*\/\n)?\s*readonly (\w+)\?:/g
-  for (const [, text = '', name = ''] of source.matchAll(option)) documented.set(name, text)
-  const expected = Object.entries(NAME_SERVER_DEFAULTS).map(([name, value]) => [
-    name,
-    asDocumented(value),
-  ])
-  expect(Object.fromEntries(documented)).toEqual(Object.fromEntries(expected))
-})
-
-function asDocumented(value: unknown): string {
-  if (Array.isArray(value)) return value.join(', ')
-  if (typeof value === 'string') return value
-  if (value === undefined) return 'none'
-  if (typeof value === 'function') return 'the registered address'
-  return value === silentLogger ? 'silent' : JSON.stringify(value)
-}
 
 test('an undefined option keeps its default', () => {
   expect(parseNameServerOptions({ port: undefined, kvConfigPath: undefined })).toEqual(

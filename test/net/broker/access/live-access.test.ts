@@ -9,7 +9,7 @@ import {
   type BrokerConfig,
   parseBrokerConfig,
 } from '../../../../net/broker/options/broker-config.ts'
-import { settingsDifference } from '../../../../net/broker/options/settings-difference.ts'
+import { settingsDifference } from '../../../../net/broker/options/settings-table.ts'
 import { AdminClient } from '../../../../net/client/admin/index.ts'
 import { Producer } from '../../../../net/client/index.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'

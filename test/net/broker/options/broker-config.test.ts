@@ -4,22 +4,19 @@
  * Method: options, properties text and overrides.
  */
 import { writeFileSync } from 'node:fs'
-import { readFile } from 'node:fs/promises'
 import { homedir, hostname } from 'node:os'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { parseStoreOptions } from '../../../../engine/store/store-options.ts'
 import type { BrokerConfigSources } from '../../../../net/broker/options/broker-config.ts'
 import { parseBrokerConfig, settingsOf } from '../../../../net/broker/options/broker-config.ts'
-import { BROKER_DEFAULTS } from '../../../../net/broker/options/broker-options.ts'
-import { JAVA_KEYS } from '../../../../net/broker/options/java-keys.ts'
+import { BROKER_ROWS } from '../../../../net/broker/options/broker-options.ts'
 import { reachableAddress } from '../../../../net/broker/options/local-address.ts'
-import { OWN_KEYS, SETTINGS } from '../../../../net/broker/options/settings-table.ts'
+import { SETTINGS } from '../../../../net/broker/options/settings-table.ts'
 import { parseJavaProperties } from '../../../../net/protocol/java-properties.ts'
 import { NO_CREDENTIALS } from '../../../../net/protocol/request-signature.ts'
+import { defaultsOf } from '../../../../net/settings/rows.ts'
 import { temporaryFolder } from '../../../helpers/temporary-folder.ts'
-
-const SOURCE = new URL('../../../../../net/broker/options/broker-options.ts', import.meta.url)
 
 function parseText(text: string, more: BrokerConfigSources = {}) {
   return parseBrokerConfig({
@@ -28,38 +25,13 @@ function parseText(text: string, more: BrokerConfigSources = {}) {
   })
 }
 
-test('each option says the default that it has', async () => {
-  const source = await readFile(SOURCE, 'utf8')
-  const documented: Record<string, string> = {}
-  const option = /@default ([^\n*]*[^\s*]).*\n(?:[^\n]*\*\/\n)?\s*readonly (\w+)\?:/g
-  for (const [, text = '', name = ''] of source.matchAll(option)) documented[name] = text
-  const derived = {
-    brokerName: "the host's name, DEFAULT_BROKER where it has none",
-    brokerIP1: "`listenHost`; where that is every address, the first that is not a loopback's",
-    brokerIP2: 'as of `brokerIP1`',
-    storeDirectory: "`store` in the user's home",
-    brokerId: '0, 1 for a slave',
-    brokerRole: "'ASYNC_MASTER', SLAVE with `slaveOf`",
-    inSyncReplicas: '2 for a `SYNC_MASTER`, otherwise 1',
-    totalReplicas: 'as many as sends need',
-    accessControl: "'off', 'enforce' with `authenticationEnabled` or `authorizationEnabled`",
-    authorizationEnabled: 'false, true with `accessControl`',
-    metricsPromExporterHost: 'as of `listenHost`',
-    initAuthenticationUser: 'nobody',
-    innerClientCredentials: 'nobody',
-  }
-  const constant = Object.entries(BROKER_DEFAULTS).map(([name, value]) => [
-    name,
-    JSON.stringify(value).replaceAll('"', "'").replaceAll(',', ', '),
-  ])
-  expect(documented).toEqual({ ...Object.fromEntries(constant), ...derived })
-})
-
 test('nothing said gives what Java has, on loopback', () => {
   const { config, warnings } = parseBrokerConfig()
   expect(warnings).toEqual([])
   expect(config).toEqual({
-    ...BROKER_DEFAULTS,
+    ...defaultsOf(BROKER_ROWS),
+    store: {},
+    tls: {},
     brokerName: hostname(),
     brokerId: 0,
     brokerRole: 'ASYNC_MASTER',
@@ -394,6 +366,7 @@ test.each([
   [{ namesrvAddresses: 'a:1' }, 'option namesrvAddresses'],
   [{ store: { flushIntervalMs: 0 } }, 'option store: flushIntervalMs is 0'],
   [{ nobody: 1 }, 'there is no option nobody'],
+  [{ flushIntervalMs: 1 }, 'there is no option flushIntervalMs'],
 ])('options %j are refused', (defaults, message) => {
   expect(() => parseBrokerConfig({ defaults: defaults as object })).toThrow(
     expect.objectContaining({
@@ -438,21 +411,13 @@ test('a free port has no port for replicas before it is known', () => {
 test('the settings in force read back as they were', () => {
   const { config } = parseText('namesrvAddr=192.0.2.1:1;192.0.2.2:2\nflushDiskType=SYNC_FLUSH')
   const settings = settingsOf(config)
-  expect([...settings.keys()]).toEqual([...SETTINGS.keys()].sort())
+  expect([...settings.keys()]).toEqual([...SETTINGS.byKey.keys()].sort())
   const overrides = [...settings].map(([key, value]) => `${key}=${value}`)
   const again = parseBrokerConfig({ overrides }).config
   expect({ ...again, store: parseStoreOptions(again.store) }).toEqual({
     ...config,
     store: { ...parseStoreOptions(config.store), isSegmentBytesGiven: true },
   })
-})
-
-test('every key that is supported is one of Java, or is told to be our own', async () => {
-  const own = [...SETTINGS.keys()].filter((key) => !JAVA_KEYS.has(key))
-  expect(own.sort()).toEqual([...OWN_KEYS].sort())
-  const page = await readFile(new URL('../../../../../docs/settings.md', import.meta.url), 'utf8')
-  const marked = [...page.matchAll(/^\| `(\w+)` \\\*/gm)].map(([, key]) => key)
-  expect(new Set(marked)).toEqual(OWN_KEYS)
 })
 
 test.each([

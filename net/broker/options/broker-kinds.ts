@@ -1,0 +1,96 @@
+/** Kinds of settings that only a broker has. */
+import { parseAdvertisedAddress } from '../../protocol/advertised-address.ts'
+import { type Credentials, NO_CREDENTIALS } from '../../protocol/request-signature.ts'
+import { isAddress } from '../../remoting/address.ts'
+import { isAddressRange } from '../../remoting/address-ranges.ts'
+import { isAddressServer } from '../../remoting/address-server.ts'
+import { type Kind, listOf, oneOf, readList, text, textOf } from '../../settings/kinds.ts'
+
+/** A name for requests and paths. */
+export const name = textOf('a name without blanks', (one) => /^[^\s\p{Cc}]+$/u.test(one))
+
+export const names = listOf('names separated by ;', (item) => name.accepts(item))
+
+/** A host name or address. An IPv6 address may be in brackets. */
+export const host: Kind<string> = {
+  ...textOf("a host's name or address", (one) => /^[\w.:%-]+$/.test(one)),
+  read: (given) => given.replace(/^\[(.*)\]$/, '$1'),
+}
+
+export const addressOrNone = textOf('host:port, or empty', (one) => one === '' || isAddress(one))
+
+export const addresses = listOf('host:port, several of them separated by ;', isAddress)
+
+/** As {@link addresses}, but an item may also be the URL of an address server. */
+export const nameServers = listOf(
+  addresses.expected,
+  (one) => isAddress(one) || isAddressServer(one),
+)
+
+/** Addresses for some clients. */
+export const advertised = listOf(
+  'listener=host:port or network/bits=host:port, several of them separated by ;',
+  (item) => parseAdvertisedAddress(String(item)) !== undefined,
+)
+
+export const addressRanges = listOf(
+  'IP addresses or networks such as 10.0.0.0/8, separated by ;',
+  (item) => isAddressRange(String(item)),
+)
+
+/** Labels of metrics. */
+export const labels = textOf('names and values such as zone:a,rack:b, or empty', (one) =>
+  /^$|^\w[^:,]*:[^:,]+(,\w[^:,]*:[^:,]+)*$/.test(one),
+)
+
+/** As in Java (MixAll.MULTI_PATH_SPLITTER). Paths with `;` between them are a likely mistake. */
+export const folders = listOf(
+  'a folder, or several separated by commas',
+  (item) => text.accepts(item) && !/;\s*\//.test(String(item)),
+  ',',
+)
+
+export const requestCodes: Kind<readonly number[]> = {
+  expected: 'request codes separated by commas',
+  read: (given) => readList(given, ',').map(Number),
+  accepts: (value) => Array.isArray(value) && value.every((code) => Number.isSafeInteger(code)),
+  write: (codes) => codes.join(','),
+}
+
+/** The parts of access control are only made at a start. */
+export const accessMode: Kind<'off' | 'report' | 'enforce'> = {
+  ...oneOf('off', 'report', 'enforce'),
+  startOnlyValue: 'off',
+}
+
+/**
+ * A name and a password as a JSON object with these keys, or nothing. The password is written as
+ * stars.
+ */
+export function account(nameKey: string, passwordKey: string): Kind<Credentials> {
+  const written = (user: string, password: string) =>
+    JSON.stringify({ [nameKey]: user, [passwordKey]: password })
+  return {
+    expected: `${written('…', '…')}, or empty`,
+    isSecret: true,
+    read: (given) => {
+      if (given === '') return NO_CREDENTIALS
+      const { [nameKey]: accessKey, [passwordKey]: secretKey } = readObject(given)
+      return { accessKey, secretKey }
+    },
+    accepts: (value) => {
+      const { accessKey, secretKey } = (value ?? {}) as Partial<Credentials>
+      return value === NO_CREDENTIALS || (name.accepts(accessKey) && text.accepts(secretKey))
+    },
+    write: ({ accessKey }) => (accessKey === '' ? '' : written(accessKey, '******')),
+  }
+}
+
+function readObject(given: string): Readonly<Record<string, unknown>> {
+  try {
+    return Object(JSON.parse(given))
+  } catch {
+    // A text without the fields is not accepted.
+    return {}
+  }
+}
