@@ -1,4 +1,4 @@
-/** The client of RocketMQ: sends messages, and consumes them by push or by pull. */
+/** The client of RocketMQ: sends messages, and consumes them by push, pull or POP. */
 export { type Logger, silentLogger } from '../../engine/base/logger.ts'
 export type { Credentials } from '../protocol/request-signature.ts'
 export type { QueryOptions } from './admin/message-query.ts'
@@ -21,7 +21,10 @@ export type {
   ConsumeResult,
   MessageListener,
   PushConsumerOptions,
+  RequestMode,
 } from './consumer/push-options.ts'
+export { SimpleConsumer } from './consumer/simple-consumer.ts'
+export type { ReceiveOptions, SimpleConsumerOptions } from './consumer/simple-options.ts'
 export type { ConsumeFrom } from './consumer/start-offset.ts'
 export type { Filter } from './consumer/subscription.ts'
 export type { ClaimStore, KeyClaim, KeyState } from './idempotence/claim-store.ts'

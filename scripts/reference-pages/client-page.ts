@@ -29,6 +29,7 @@ const SECTIONS: Readonly<Record<string, readonly string[]>> = {
     'ConsumeContext',
     'ConsumeResult',
     'ConsumeMode',
+    'RequestMode',
   ],
   'Idempotent consumption': [
     'idempotent',
@@ -60,6 +61,7 @@ const SECTIONS: Readonly<Record<string, readonly string[]>> = {
     'PollOptions',
     'SeekTarget',
   ],
+  'Simple consumers': ['SimpleConsumer', 'SimpleConsumerOptions', 'ReceiveOptions'],
   'Messages and results': [
     'Message',
     'SendableMessage',

@@ -1,3 +1,4 @@
+import { AssertionFailure } from '../../../engine/base/assert.ts'
 import { Lifecycle } from '../../../engine/base/lifecycle.ts'
 import {
   CheckClientRequestBody,
@@ -45,7 +46,25 @@ export interface GroupMemberOptions extends ConsumerRequestsOptions {
   readonly openSink: (queue: MessageQueue, startOffset: number) => PullSink
   /** Given when queues are consumed in order, by one member at a time. */
   readonly order?: OrderOptions | undefined
+  /** Given when topics are popped. The member pulls only the others. */
+  readonly pop?: PopOptions | undefined
 }
+
+/** Options for popping. */
+export interface PopOptions {
+  readonly isPopped: (topic: string) => boolean
+  /** Called with all brokers that have readable queues of a popped topic. */
+  readonly assign: (topic: string, brokerNames: ReadonlySet<string>) => void
+}
+
+/** Options of a member that pops every topic. */
+export const WITHOUT_PULLS = Object.freeze({
+  commitsWithPull: false,
+  pull: { isLite: false, messageCountMax: 0, messageBytesMax: 0, suspendMs: 0, timeoutMs: 0 },
+  openSink: () => {
+    throw new AssertionFailure('a member that pops every topic pulls no queue')
+  },
+}) satisfies Partial<GroupMemberOptions>
 
 /** Options for consuming in order. */
 export interface OrderOptions {
@@ -60,7 +79,7 @@ const SETTLE_TIMEOUT_MS = 1_000
 
 /**
  * Member of a consumer group: subscribes to topics, takes its share of their queues, pulls them,
- * and commits offsets. Its owner, a push or lite pull consumer, handles the messages.
+ * and commits offsets. Its owner, a consumer, handles the messages, and pops where it does so.
  */
 export class GroupMember extends Lifecycle implements RequestedConsumer {
   readonly instance: ClientInstance
@@ -107,7 +126,7 @@ export class GroupMember extends Lifecycle implements RequestedConsumer {
       stats: this.stats,
       openSink: options.openSink,
       startOffsetOf: (queue) => startOffsetOf(queue, config.consumeFrom, this.store, this.offsets),
-      subscriptionTo: (topic) => this.#subscriptionTo(topic),
+      subscriptionTo: (topic) => this.subscriptionTo(topic),
       isWanted: filters.isEmpty
         ? undefined
         : (message) => filters.wants(unwrapMessage(config.namespace, message), group),
@@ -119,11 +138,10 @@ export class GroupMember extends Lifecycle implements RequestedConsumer {
       group,
       intervalMs: config.rebalanceIntervalMs,
       strategy: config.allocateStrategy,
-      isShared: config.messageModel === 'clustering',
+      isShared: (topic) => config.messageModel === 'clustering' && !options.pop?.isPopped(topic),
       topics: () => [...this.#subscriptions.keys()],
       // The application may have unsubscribed since the rebalance began.
-      assign: (topic, queues) =>
-        this.queues.assignTopic(topic, this.#subscriptions.has(topic) ? queues : []),
+      assign: (topic, queues) => this.#assign(topic, this.#subscriptions.has(topic) ? queues : []),
     })
     this.#persistTask = new PeriodicTask({
       name: 'commit of offsets',
@@ -136,6 +154,11 @@ export class GroupMember extends Lifecycle implements RequestedConsumer {
 
   get subscriptions(): readonly SubscriptionData[] {
     return [...this.#subscriptions.values()]
+  }
+
+  /** The subscription to a topic; to all messages when its queues were assigned by `assign`. */
+  subscriptionTo(topic: string): SubscriptionData {
+    return this.#subscriptions.get(topic) ?? subscriptionOf(topic, '*', 0)
   }
 
   /** Divides the queues again, at once. */
@@ -173,7 +196,7 @@ export class GroupMember extends Lifecycle implements RequestedConsumer {
   /** Unsubscribes from a topic and revokes its queues. */
   async unsubscribe(topic: string): Promise<void> {
     this.#subscriptions.delete(checkedText('topic', topic))
-    await this.queues.assignTopic(topic, [])
+    await this.#assign(topic, [])
     this.stats.forget(topic)
     this.instance.routes.forget(topic)
     await this.instance.heartbeat()
@@ -265,9 +288,12 @@ export class GroupMember extends Lifecycle implements RequestedConsumer {
     await this.instance.brokers.invokeChecked(broker.address, request)
   }
 
-  /** The subscription to a topic; to all messages when its queues were assigned by `assign`. */
-  #subscriptionTo(topic: string): SubscriptionData {
-    return this.#subscriptions.get(topic) ?? subscriptionOf(topic, '*', 0)
+  /** Returns false when some of the queues are not free yet. */
+  async #assign(topic: string, queues: readonly MessageQueue[]): Promise<boolean> {
+    const { pop } = this.#options
+    if (pop?.isPopped(topic) !== true) return this.queues.assignTopic(topic, queues)
+    pop.assign(topic, new Set(queues.map(({ brokerName }) => brokerName)))
+    return true
   }
 }
 

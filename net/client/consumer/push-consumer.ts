@@ -9,10 +9,11 @@ import { consumeDirectly } from './consume-directly.ts'
 import { openConsumeHooks } from './consumer-trace.ts'
 import type { Consumption } from './consumption.ts'
 import { DropFailed } from './drop-failed.ts'
-import { GroupMember, type OrderOptions } from './group-member.ts'
+import { GroupMember, type OrderOptions, type PopOptions } from './group-member.ts'
 import { ListenerCalls } from './listener-calls.ts'
 import { ListenerLog } from './listener-log.ts'
 import { OrderlyConsumption } from './orderly-consumption.ts'
+import { CONSUME_POP } from './pop-options.ts'
 import type { QueueLimits } from './process-queue.ts'
 import {
   type PushConsumerConfig,
@@ -22,6 +23,7 @@ import {
   reconsumeTimesMaxOf,
   UNLIMITED,
 } from './push-options.ts'
+import { PushPopping, withoutManualCommits } from './push-popping.ts'
 import { PushQueue } from './push-queue.ts'
 import { INNER_PRODUCER_GROUP, SendBack } from './send-back.ts'
 import type { Filter } from './subscription.ts'
@@ -57,6 +59,8 @@ export class PushConsumer extends BackgroundLifecycle {
   readonly #member: GroupMember
   readonly #calls: ListenerCalls
   readonly #consumption: Consumption
+  /** Undefined unless the consumer pops. */
+  readonly #popping: PushPopping | undefined
   /** Number of calls of the listener that await a close of this consumer. */
   #closingCallCount = 0
 
@@ -66,7 +70,7 @@ export class PushConsumer extends BackgroundLifecycle {
     this.#member = this.attach(
       new GroupMember({
         config,
-        consumeType: 'CONSUME_PASSIVELY',
+        consumeType: this.#isPopping ? CONSUME_POP : 'CONSUME_PASSIVELY',
         producerGroups: [INNER_PRODUCER_GROUP],
         commitsWithPull: config.messageModel === 'clustering',
         pull: {
@@ -81,6 +85,7 @@ export class PushConsumer extends BackgroundLifecycle {
         consumeDirectly: (record, brokerName) =>
           consumeDirectly(this.#calls, { record, brokerName, isOrderly: this.#isOrderly }),
         order: this.#orderOptions(),
+        pop: this.#popOptions(),
       }),
     )
     const { consumeTimeoutMs, group, logger, namespace, onMessage } = config
@@ -89,7 +94,7 @@ export class PushConsumer extends BackgroundLifecycle {
     this.#calls = new ListenerCalls({
       group,
       namespace,
-      onMessage,
+      onMessage: this.#isPopping && this.#isOrderly ? withoutManualCommits(onMessage) : onMessage,
       isOrderly: this.#isOrderly,
       consumeTimeoutMs,
       stats: this.#member.stats,
@@ -104,6 +109,7 @@ export class PushConsumer extends BackgroundLifecycle {
       logger,
     })
     this.#consumption = this.#openConsumption()
+    if (this.#isPopping) this.#popping = new PushPopping(config, this.#member, this.#consumption)
     // Keeps the process alive until the consumer is closed.
     this.hold.begin()
     void this.closed.then(() => this.hold.end())
@@ -144,7 +150,8 @@ export class PushConsumer extends BackgroundLifecycle {
     return this.#member.instance.clientId
   }
 
-  /** Queues that are assigned to this consumer at the moment, with those of the retry topic. */
+  /** Queues that are assigned to this consumer at the moment, with those of the retry topic. Popped
+   *  topics have none. */
   get assigned(): readonly MessageQueue[] {
     const { namespace } = this.#config
     return this.#member.queues.list.map((queue) => unwrapQueue(namespace, queue))
@@ -192,13 +199,17 @@ export class PushConsumer extends BackgroundLifecycle {
       const calls = `${this.#calls.count} calls of its listener, at most ${closeTimeoutMs} ms`
       logger.warn(`a consumer of ${this.#config.group} is closing and waits for ${calls}`)
     }, CLOSE_LOG_MS)
+    this.#popping?.stop()
     await Promise.all([this.#member.stopPulling(), this.#consumption.end(closeTimeoutMs)])
     clearTimeout(timer)
+    await this.#popping?.end(this.#config.requestTimeoutMs)
   }
 
   protected override async abort(reason: Error): Promise<void> {
+    this.#popping?.stop()
     await this.#member.destroy(reason)
     await this.#consumption.end(0)
+    await this.#popping?.end(0)
   }
 
   /** Resolves when no call is in progress but those that await a close, which cannot end before. */
@@ -209,6 +220,22 @@ export class PushConsumer extends BackgroundLifecycle {
 
   get #isOrderly(): boolean {
     return this.#config.consumeMode === 'orderly'
+  }
+
+  get #isPopping(): boolean {
+    return this.#config.requestMode === 'pop'
+  }
+
+  /** The group's retry topic is always pulled: it may have messages from the time of pulls. */
+  #isPopped(topic: string): boolean {
+    return this.#isPopping && topic !== retryTopicOf(this.#config.group)
+  }
+
+  #popOptions(): PopOptions {
+    return {
+      isPopped: (topic) => this.#isPopped(topic),
+      assign: (topic, brokerNames) => this.#popping?.assign(topic, brokerNames),
+    }
   }
 
   /** Gives each queue an equal part of the total limits, so that a slow queue does not block the
@@ -253,14 +280,16 @@ export class PushConsumer extends BackgroundLifecycle {
         ...common,
         consumeTimeoutMs: this.#config.consumeTimeoutMs,
         log: this.#member.instance.log,
-        sendBack: (pulled, delayLevel) => failed.send(pulled, delayLevel),
+        sendBack: (pulled, delayLevel) =>
+          this.#popping?.sendBack(pulled, delayLevel, failed) ?? failed.send(pulled, delayLevel),
       })
     }
     return new OrderlyConsumption({
       ...common,
       suspendMs,
       reconsumeTimesMax: reconsumeTimesMaxOf(this.#config),
-      isHeld: (queue) => locks?.isHeld(queue) ?? true,
+      isHeld: (queue) =>
+        (this.#isPopped(queue.topic) ? this.#popping?.keeps(queue) : locks?.isHeld(queue)) ?? true,
       sendAsNew: (pulled) => failed.sendAsNew(pulled),
     })
   }

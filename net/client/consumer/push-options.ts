@@ -15,6 +15,7 @@ import {
   checkConsumerConfig,
   consumerDefaultsFor,
 } from './consumer-options.ts'
+import { checkPopConfig } from './pop-options.ts'
 
 /**
  * Result of a listener. `'success'`: the messages count as consumed. `'later'`: they are delivered
@@ -53,6 +54,13 @@ export interface ConsumeContext {
 export type ConsumeMode = 'concurrently' | 'orderly'
 
 /**
+ * How a push consumer gets messages. `'pull'`: the members divide the queues and commit offsets.
+ * `'pop'`: every member takes messages from all queues and acknowledges each of them, so a slow or
+ * dead member blocks no queue. RocketMQ: `MessageRequestMode`.
+ */
+export type RequestMode = 'pull' | 'pop'
+
+/**
  * Handles one message, or up to `batchSizeMax` messages of a queue. An error, and any other result
  * than those of {@link ConsumeResult}, is logged and means `'later'` for all of them. RocketMQ:
  * `MessageListenerConcurrently`, `MessageListenerOrderly`.
@@ -68,6 +76,13 @@ export interface PushConsumerOptions extends ConsumerOptions {
   readonly onMessage: MessageListener
   /** Order in which the listener gets messages. @default concurrently */
   readonly consumeMode?: ConsumeMode | undefined
+  /** Whether to pull or pop, the same for all consumers of a group. With `'pop'`, the limits of a
+   *  queue apply to a topic on one broker. @default pull */
+  readonly requestMode?: RequestMode | undefined
+  /** With `requestMode: 'pop'`, time after which other members get the messages of a dead consumer,
+   *  1000 to 43200000 milliseconds. A running one renews it.
+   *  @default 30000 (RocketMQ `popInvisibleTime`) */
+  readonly invisibleMs?: number | undefined
   /** Pause of a queue after `'later'` with `consumeMode: 'orderly'`, 10 to 30000 milliseconds.
    *  @default 1000 (RocketMQ `suspendCurrentQueueTimeMillis`) */
   readonly suspendMs?: number | undefined
@@ -112,6 +127,8 @@ export type PushConsumerConfig = Filled<PushConsumerOptions>
 export const PUSH_CONSUMER_DEFAULTS = Object.freeze({
   ...CONSUMER_DEFAULTS,
   consumeMode: 'concurrently',
+  requestMode: 'pull',
+  invisibleMs: 30_000,
   suspendMs: 1_000,
   lockIntervalMs: 20_000,
   consumeConcurrency: 20,
@@ -127,7 +144,7 @@ export const PUSH_CONSUMER_DEFAULTS = Object.freeze({
 }) satisfies Partial<PushConsumerConfig>
 
 const MINUTE_MS = 60_000
-const CONSUME_MODES: ReadonlySet<unknown> = new Set<ConsumeMode>(['concurrently', 'orderly'])
+export const CONSUME_MODES: ReadonlySet<unknown> = new Set<ConsumeMode>(['concurrently', 'orderly'])
 
 /** Limits of a queue's pause, in milliseconds
  *  (Java: ConsumeMessageOrderlyService.submitConsumeRequestLater). */
@@ -187,7 +204,9 @@ export function parsePushConsumerOptions(options: PushConsumerOptions): PushCons
   for (const name of ['totalCountMax', 'totalBytesMax'] as const) {
     if (config[name] !== UNLIMITED) requireInteger(config, name, 1)
   }
-  const { consumeMode } = config
+  const { consumeMode, requestMode } = config
+  if (requestMode === 'pop') checkPopConfig(config)
+  else if (requestMode !== 'pull') throw invalidOption('requestMode', requestMode)
   if (!CONSUME_MODES.has(consumeMode)) throw invalidOption('consumeMode', consumeMode)
   requireInteger(config, 'suspendMs', SUSPEND_MS_MIN, SUSPEND_MS_MAX)
   requireInteger(config, 'reconsumeTimesMax', -1, RECONSUME_TIMES_UNLIMITED)

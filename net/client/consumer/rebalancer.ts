@@ -14,8 +14,8 @@ export interface RebalancerOptions {
   readonly group: string
   readonly intervalMs: number
   readonly strategy: AllocateStrategy
-  /** Whether the members share the queues; otherwise each of them has all queues. */
-  readonly isShared: boolean
+  /** Whether the members share the queues of a topic; otherwise each of them has all queues. */
+  readonly isShared: (topic: string) => boolean
   /** The topics with a subscription. */
   readonly topics: () => readonly string[]
   /** Assigns exactly these queues of a topic. Returns false when some of them are not free yet. */
@@ -86,7 +86,7 @@ export class Rebalancer {
     const route = routes.get(topic) ?? (await routes.refresh(topic))
     // The topic does not exist yet. Brokers create retry topics with the first heartbeat.
     if (route === undefined || route.isTemplate) return false
-    if (!isShared) return assign(topic, route.readQueues)
+    if (!isShared(topic)) return assign(topic, route.readQueues)
     const clientIds = await this.#memberIds(topic)
     if (!clientIds.includes(instance.clientId)) {
       const member = `${instance.clientId} in group ${group}`

@@ -48,6 +48,9 @@ export type ClientErrorCode =
   | 'CLIENT_BODY_UNREADABLE'
   /** The queue is not assigned to this consumer, or no longer. Look it up in `assigned` first. */
   | 'CLIENT_QUEUE_NOT_ASSIGNED'
+  /** The invisible time of a received message has ended, or it is no longer in flight. The group
+   *  may get it again: choose a longer `invisibleMs`, or call `extend` in time. */
+  | 'CLIENT_RECEIPT_EXPIRED'
   /** The queue does not reach to the offset. Choose one between the two that the message names. */
   | 'CLIENT_OFFSET_OUT_OF_RANGE'
   /** A broadcasting consumer can read neither its offset file nor the backup. Repair one of

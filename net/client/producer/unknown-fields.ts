@@ -63,6 +63,8 @@ const CLIENT_FIELDS = {
   consumeHooks: true,
   filterHooks: true,
   consumeMode: true,
+  requestMode: true,
+  invisibleMs: true,
   suspendMs: true,
   lockIntervalMs: true,
   consumeConcurrency: true,

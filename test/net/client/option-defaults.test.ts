@@ -5,6 +5,7 @@ import { expect, test } from 'vitest'
 import { CONSUMER_DEFAULTS } from '../../../net/client/consumer/consumer-options.ts'
 import { LITE_PULL_CONSUMER_DEFAULTS } from '../../../net/client/consumer/lite-pull-options.ts'
 import { PUSH_CONSUMER_DEFAULTS } from '../../../net/client/consumer/push-options.ts'
+import { SIMPLE_CONSUMER_DEFAULTS } from '../../../net/client/consumer/simple-options.ts'
 import { IDEMPOTENT_DEFAULTS } from '../../../net/client/idempotence/idempotent.ts'
 import { CLIENT_DEFAULTS } from '../../../net/client/instance/client-options.ts'
 import { PRODUCER_DEFAULTS } from '../../../net/client/producer/producer-options.ts'
@@ -19,6 +20,7 @@ test.each([
   ['producer/producer-options', PRODUCER_DEFAULTS],
   ['consumer/push-options', PUSH_CONSUMER_DEFAULTS],
   ['consumer/lite-pull-options', LITE_PULL_CONSUMER_DEFAULTS],
+  ['consumer/simple-options', SIMPLE_CONSUMER_DEFAULTS],
   ['idempotence/idempotent', IDEMPOTENT_DEFAULTS],
 ])('%s', (file, defaults: object) => {
   const source = readFileSync(join(packageRoot, `net/client/${file}.ts`), 'utf8')

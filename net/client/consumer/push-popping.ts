@@ -1,0 +1,227 @@
+import { POP_MESSAGE_COUNT_MAX } from '../../protocol/pop/pop-headers.ts'
+import { invalidOption } from '../instance/option-merge.ts'
+import { PeriodicTask } from '../instance/periodic-task.ts'
+import { settledWithin } from '../instance/settled-within.ts'
+import { WorkInProgress } from '../instance/work-in-progress.ts'
+import { type MessageQueue, queueKey } from '../message/message-queue.ts'
+import type { PulledMessage } from '../message/pulled-messages.ts'
+import { type PopContext, type PoppedMessage, PopSource } from '../pop/pop-source.ts'
+import type { Consumption } from './consumption.ts'
+import type { GroupMember } from './group-member.ts'
+import { popContextOf } from './pop-context.ts'
+import { PopFeed } from './pop-feed.ts'
+import { PoppedBatch } from './popped-batch.ts'
+import {
+  type MessageListener,
+  type PushConsumerConfig,
+  reconsumeTimesMaxOf,
+  UNLIMITED,
+} from './push-options.ts'
+import type { SendBack } from './send-back.ts'
+
+/** Delays of the levels from 1 on, in seconds. They are those of a broker's default table. */
+const DELAY_SECONDS = [
+  1, 5, 10, 30, 60, 120, 180, 240, 300, 360, 420, 480, 540, 600, 1_200, 1_800, 3_600, 7_200,
+]
+/** Level of the first retry. Each further one has the next level. */
+const FIRST_DELAY_LEVEL = 3
+const TO_DEAD_LETTERS = -1
+/** Number of checks for messages to renew during one invisible time. */
+const RENEWAL_CHECKS = 8
+
+/**
+ * The POP mode of a push consumer: pops from every broker of its topics, keeps the messages
+ * invisible while they wait for the listener or are in it, and acknowledges them afterwards.
+ * RocketMQ: `ConsumeMessagePopConcurrentlyService`, and the renewal of its proxy.
+ */
+export class PushPopping {
+  readonly #config: PushConsumerConfig
+  readonly #member: GroupMember
+  readonly #consumption: Consumption
+  readonly #context: PopContext
+  readonly #feeds = new Set<PopFeed>()
+  readonly #batches = new Set<PoppedBatch>()
+  /** Requests that a close waits for. */
+  readonly #requests = new WorkInProgress()
+  readonly #renewalTask: PeriodicTask
+  #isStopped = false
+
+  constructor(config: PushConsumerConfig, member: GroupMember, consumption: Consumption) {
+    this.#config = config
+    this.#member = member
+    this.#consumption = consumption
+    this.#context = popContextOf(member, config, config.invisibleMs)
+    this.#renewalTask = new PeriodicTask({
+      name: 'renewal of popped messages',
+      intervalMs: config.invisibleMs / RENEWAL_CHECKS,
+      log: member.instance.log,
+      run: async () => this.#renew(),
+    })
+  }
+
+  /** Pops a topic from exactly these brokers. Messages that were popped are still consumed. */
+  assign(topic: string, brokerNames: ReadonlySet<string>): void {
+    const missing = new Set(this.#isStopped ? [] : brokerNames)
+    for (const feed of this.#feeds) {
+      if (feed.source.topic !== topic || missing.delete(feed.source.brokerName)) continue
+      this.#feeds.delete(feed)
+      void this.#track(feed.stop())
+    }
+    for (const brokerName of missing) this.#feeds.add(this.#openFeed(topic, brokerName))
+  }
+
+  /** Whether the consumer still has the batch of an orderly queue. Drops one that has expired. */
+  keeps(queue: MessageQueue): boolean {
+    const batch = this.#batchOf(queue)
+    if (batch === undefined) return false
+    if (!isExpired(batch)) return true
+    this.#drop(batch)
+    return false
+  }
+
+  /**
+   * Has the broker deliver a failed message again after a delay. Messages that were pulled, and
+   * dead letters, go to `failed`.
+   * @throws {ClientError} as any request
+   */
+  async sendBack(
+    pulled: PulledMessage,
+    delayLevel: number,
+    failed: Pick<SendBack, 'send'>,
+  ): Promise<void> {
+    const batch = [...this.#batches].find((each) => each.find(pulled) !== undefined)
+    if (batch === undefined) return failed.send(pulled, delayLevel)
+    const { reconsumeTimes } = pulled.message
+    const isDead = delayLevel < 0 || reconsumeTimes >= reconsumeTimesMaxOf(this.#config)
+    if (isDead) return failed.send(pulled, TO_DEAD_LETTERS)
+    const level = delayLevel > 0 ? delayLevel : FIRST_DELAY_LEVEL + reconsumeTimes
+    const invisibleMs = 1_000 * (DELAY_SECONDS[level - 1] ?? DELAY_SECONDS.at(-1)!)
+    for (const { receipt } of batch.take([pulled])) {
+      void this.#track(batch.feed.source.settle('release', receipt.change({ invisibleMs })))
+    }
+  }
+
+  /** Pops no more. */
+  stop(): void {
+    this.#isStopped = true
+    for (const feed of this.#feeds) void this.#track(feed.stop())
+    this.#feeds.clear()
+  }
+
+  /** Releases the messages that are not consumed, and waits at most `timeoutMs` for brokers. */
+  async end(timeoutMs: number): Promise<void> {
+    this.stop()
+    await this.#renewalTask.stop()
+    for (const batch of this.#batches) this.#drop(batch)
+    await settledWithin([this.#requests.ended()], timeoutMs)
+  }
+
+  #openFeed(topic: string, brokerName: string): PopFeed {
+    const { invisibleMs, pullCountMax } = this.#config
+    const { queues, stats } = this.#member
+    return new PopFeed({
+      source: new PopSource(this.#context, { topic, brokerName }),
+      countMax: Math.min(pullCountMax, POP_MESSAGE_COUNT_MAX),
+      invisibleMs,
+      hasRoom: (feed) => this.#hasRoom(feed),
+      resumed: () => queues.pauses.resumed({ topic, brokerName, queueId: 0 }),
+      accept: (feed, { messages }, ms) => {
+        stats.recordPull(topic, messages.length, ms)
+        for (const ofQueue of byQueue(messages)) this.#add(feed, ofQueue)
+      },
+    })
+  }
+
+  /** Takes little more than the listener can use, because other members may be idle. */
+  #hasRoom({ heldBytes, heldCount }: PopFeed): boolean {
+    const { batchSizeMax, consumeConcurrency, pullCountMax } = this.#config
+    const { queueBytesMax, queueCountMax, totalBytesMax, totalCountMax } = this.#config
+    const shareOf = (total: number): number =>
+      total === UNLIMITED ? Number.POSITIVE_INFINITY : total / this.#feeds.size
+    const usable = consumeConcurrency * batchSizeMax + pullCountMax
+    return (
+      heldCount < Math.min(usable, queueCountMax, shareOf(totalCountMax)) &&
+      heldBytes < Math.min(queueBytesMax, shareOf(totalBytesMax))
+    )
+  }
+
+  #add(feed: PopFeed, messages: readonly PoppedMessage[]): void {
+    const batch = new PoppedBatch(feed, messages, this.#acknowledge)
+    // An orderly queue has one batch in flight. After a failover, a second one may repeat it.
+    const repeated = this.#context.isOrderly ? this.#batchOf(batch.queue) : undefined
+    if (repeated !== undefined) this.#forget(repeated)
+    this.#batches.add(batch)
+    const all = messages.map(({ pulled }) => pulled)
+    this.#consumption.add(batch, all)
+  }
+
+  readonly #acknowledge = (batch: PoppedBatch, messages: readonly PoppedMessage[]): void => {
+    const { source } = batch.feed
+    for (const { receipt } of messages) void this.#track(source.settle('ack', receipt.ack()))
+    if (batch.isEmpty) this.#forget(batch)
+  }
+
+  #renew(): void {
+    const { invisibleMs } = this.#config
+    for (const batch of this.#batches) {
+      if (isExpired(batch)) this.#drop(batch)
+      for (const { receipt } of batch.held) {
+        if (receipt.isBusy || receipt.leftMs > invisibleMs / 2) continue
+        void batch.feed.source.settle('renewal', receipt.change({ invisibleMs }))
+      }
+    }
+  }
+
+  #batchOf(queue: MessageQueue): PoppedBatch | undefined {
+    const key = queueKey(queue)
+    return [...this.#batches].find((batch) => queueKey(batch.queue) === key)
+  }
+
+  /** Gives up a batch, and lets other members have its messages. */
+  #drop(batch: PoppedBatch): void {
+    void this.#track(batch.feed.source.release(this.#forget(batch)))
+  }
+
+  /** Returns the messages that were still held. Their results do not count. */
+  #forget(batch: PoppedBatch): readonly PoppedMessage[] {
+    this.#batches.delete(batch)
+    batch.processQueue.drop()
+    void this.#consumption.finish(batch)
+    return batch.take(batch.held.map(({ pulled }) => pulled))
+  }
+
+  /** `request` must not reject. */
+  async #track(request: Promise<void>): Promise<void> {
+    this.#requests.begin()
+    await request
+    this.#requests.end()
+  }
+}
+
+/**
+ * Makes a manual commit a failure of the listener. It would wait for later messages of the queue,
+ * which a broker sends only when the earlier ones are acknowledged.
+ */
+export function withoutManualCommits(onMessage: MessageListener): MessageListener {
+  return async (messages, context) => {
+    const result = await onMessage(messages, context)
+    if (context.autoCommit) return result
+    context.autoCommit = true
+    throw invalidOption('autoCommit', false, "true with requestMode 'pop'")
+  }
+}
+
+function isExpired(batch: PoppedBatch): boolean {
+  return batch.held.some(({ receipt }) => receipt.leftMs <= 0)
+}
+
+function byQueue(messages: readonly PoppedMessage[]): Iterable<readonly PoppedMessage[]> {
+  const queues = new Map<string, PoppedMessage[]>()
+  for (const popped of messages) {
+    const key = queueKey(popped.pulled.message.queue)
+    const ofQueue = queues.get(key) ?? []
+    queues.set(key, ofQueue)
+    ofQueue.push(popped)
+  }
+  return queues.values()
+}

@@ -1,0 +1,165 @@
+import { randomUUID } from 'node:crypto'
+import { AgenaError } from '../../../engine/base/errors.ts'
+import { encodeHeaderFields, type HeaderInput } from '../../protocol/header-table.ts'
+import type { SubscriptionData } from '../../protocol/heartbeat.ts'
+import {
+  ALL_QUEUES,
+  INIT_MODE,
+  NotificationRequestHeader,
+  PopMessageRequestHeader,
+} from '../../protocol/pop/pop-headers.ts'
+import { RequestCode } from '../../protocol/request-code.ts'
+import { ResponseCode } from '../../protocol/response-code.ts'
+import { createRequest, type RemotingCommand } from '../../remoting/remoting-command.ts'
+import type { ClientInstance } from '../instance/client-instance.ts'
+import { toClientError } from '../instance/remote-failure.ts'
+import { retryPauseMs } from '../instance/retry-while-away.ts'
+import type { PulledMessage } from '../message/pulled-messages.ts'
+import { askMaster, type BrokerTopic } from './master-calls.ts'
+import { decodePopped } from './popped-records.ts'
+import { Receipt, type ReceiptRequests } from './receipt.ts'
+
+/** What all sources of one consumer share. */
+export interface PopContext {
+  readonly instance: ClientInstance
+  readonly group: string
+  readonly isOrderly: boolean
+  /** Whether a new group starts at the first message of a queue. */
+  readonly isFromFirst: boolean
+  readonly requests: ReceiptRequests
+  /** The current subscription to a topic. */
+  readonly subscriptionTo: (topic: string) => SubscriptionData
+  /** Whether the application gets a message. The others are acknowledged. */
+  readonly isWanted: (pulled: PulledMessage, subscription: SubscriptionData) => boolean
+}
+
+export interface PopRequest {
+  readonly countMax: number
+  readonly invisibleMs: number
+  /** Time for which the broker holds the request when it has no message, in milliseconds. */
+  readonly waitMs: number
+}
+
+export interface PoppedMessage {
+  readonly pulled: PulledMessage
+  readonly receipt: Receipt
+}
+
+export interface PopResult {
+  readonly messages: readonly PoppedMessage[]
+  /** Whether the broker has more messages for the group. */
+  readonly hasMore: boolean
+}
+
+const NOTHING: PopResult = Object.freeze({ messages: [], hasMore: false })
+/** Lets the broker count the wait from the arrival of a request, whatever our clock says. */
+const BORN_ON_ARRIVAL = 0
+
+/** Pops from all queues of one topic on one broker. */
+export class PopSource implements BrokerTopic {
+  readonly topic: string
+  readonly brokerName: string
+  readonly #context: PopContext
+  /** Id of an orderly pop whose response may be lost. With it, the broker repeats the response. */
+  #lostAttemptId: string | undefined
+  #failureCount = 0
+
+  constructor(context: PopContext, { brokerName, topic }: BrokerTopic) {
+    this.topic = topic
+    this.brokerName = brokerName
+    this.#context = context
+  }
+
+  /** @throws {ClientError} as any request */
+  async pop({ countMax, invisibleMs, waitMs }: PopRequest): Promise<PopResult> {
+    const { instance, isFromFirst, isOrderly, subscriptionTo } = this.#context
+    const subscription = subscriptionTo(this.topic)
+    const attemptId = isOrderly ? (this.#lostAttemptId ?? randomUUID()) : undefined
+    this.#lostAttemptId = undefined
+    const extFields = encodeHeaderFields(PopMessageRequestHeader, {
+      ...this.#fieldsOf(subscription, waitMs),
+      maxMsgNums: countMax,
+      invisibleTime: invisibleMs,
+      initMode: isFromFirst ? INIT_MODE.FIRST : INIT_MODE.LAST,
+      attemptId,
+    })
+    try {
+      const request = createRequest(RequestCode.POP_MESSAGE, { extFields })
+      const response = await askMaster(instance, this, request, waitMs)
+      const isFound = response.code === ResponseCode.SUCCESS
+      const result = isFound ? await this.#resultOf(response, subscription) : NOTHING
+      this.#failureCount = 0
+      return result
+    } catch (error) {
+      this.#lostAttemptId ??= attemptId
+      throw toClientError(error, `broker ${this.brokerName}`)
+    }
+  }
+
+  /**
+   * Resolves when the broker has a message, or after `waitMs`. Takes no message.
+   * @throws {ClientError} as any request
+   */
+  async waitForMessage(waitMs: number): Promise<void> {
+    const { instance, subscriptionTo } = this.#context
+    const fields = this.#fieldsOf(subscriptionTo(this.topic), waitMs)
+    const extFields = encodeHeaderFields(NotificationRequestHeader, fields)
+    await askMaster(instance, this, createRequest(RequestCode.NOTIFICATION, { extFields }), waitMs)
+  }
+
+  /** Logs a failed request. Returns the pause before the next one, in milliseconds. */
+  noteFailure(error: unknown): number {
+    const { instance } = this.#context
+    const kind = error instanceof AgenaError ? error.code : 'other'
+    const what = `pop of ${this.topic} from ${this.brokerName} failed`
+    instance.log.failed(`pop ${kind}`, what, error)
+    this.#failureCount += 1
+    return retryPauseMs(this.#failureCount)
+  }
+
+  /** Lets other consumers have messages that the application never got. Never rejects. */
+  async release(messages: readonly PoppedMessage[]): Promise<void> {
+    const change = { invisibleMs: 0, isUndelivered: true }
+    const held = messages.filter(({ receipt }) => receipt.leftMs > 0)
+    await Promise.all(held.map(({ receipt }) => this.settle('release', receipt.change(change))))
+  }
+
+  /** Waits for a request about a message, and logs its failure: the message is delivered again. */
+  async settle(name: 'ack' | 'release' | 'renewal', request: Promise<void>): Promise<void> {
+    try {
+      await request
+    } catch (error) {
+      const what = `${name} of a message of ${this.topic} at ${this.brokerName} failed`
+      this.#context.instance.log.failed(name, what, error)
+    }
+  }
+
+  #fieldsOf(
+    subscription: SubscriptionData,
+    waitMs: number,
+  ): HeaderInput<typeof NotificationRequestHeader> {
+    return {
+      consumerGroup: this.#context.group,
+      topic: this.topic,
+      queueId: ALL_QUEUES,
+      bname: this.brokerName,
+      pollTime: waitMs,
+      bornTime: BORN_ON_ARRIVAL,
+      expType: subscription.expressionType,
+      exp: subscription.subString,
+      order: this.#context.isOrderly,
+    }
+  }
+
+  async #resultOf(response: RemotingCommand, subscription: SubscriptionData): Promise<PopResult> {
+    const { group, isWanted, requests } = this.#context
+    const { records, restCount } = await decodePopped(response, this, group)
+    const messages: PoppedMessage[] = []
+    for (const { info, pulled } of records) {
+      const receipt = new Receipt(requests, this.topic, info)
+      if (isWanted(pulled, subscription)) messages.push({ pulled, receipt })
+      else void this.settle('ack', receipt.ack())
+    }
+    return { messages, hasMore: restCount > 0 }
+  }
+}

@@ -1,0 +1,171 @@
+/** Goal: consumers that pop work with Agena's broker, in combination with other features. */
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { deferred } from '../../../../engine/base/deferred.ts'
+import { AdminClient } from '../../../../net/client/admin/index.ts'
+import {
+  type ClientOptions,
+  Producer,
+  PushConsumer,
+  type PushConsumerOptions,
+  SimpleConsumer,
+  silentLogger,
+} from '../../../../net/client/index.ts'
+import { bodiesOf, createTopic, receiveCount, texts } from '../../../helpers/popping.ts'
+import { newName, RunningStandalone } from '../../../helpers/running-standalone.ts'
+import { until } from '../../../helpers/until.ts'
+
+const HOUR_MS = 3_600_000
+
+let running: RunningStandalone
+let common: ClientOptions
+let admin: AdminClient
+let producer: Producer
+
+beforeAll(async () => {
+  running = await RunningStandalone.start()
+  const nameServers = [running.server.nameServerAddress]
+  common = { nameServers, requestTimeoutMs: 20_000, logger: silentLogger }
+  admin = new AdminClient(common)
+  producer = await Producer.start({ ...common, group: 'writers', sendTimeoutMs: 20_000 })
+})
+afterAll(async () => {
+  await Promise.all([producer.close(), admin.close()])
+  await running[Symbol.asyncDispose]()
+})
+
+async function filledTopic(bodies: readonly string[], topic = newName()): Promise<string> {
+  await createTopic(admin, running.server.brokerAddress, topic, 1)
+  for (const body of bodies) await producer.send({ topic, body })
+  return topic
+}
+
+function optionsOf(topic: string) {
+  const subscriptions = { [topic]: '*' }
+  return { ...common, group: `of-${topic}`, subscriptions, invisibleMs: HOUR_MS }
+}
+
+function push(topic: string, options: Partial<PushConsumerOptions>): Promise<PushConsumer> {
+  const onMessage = async (): Promise<'success'> => 'success'
+  return PushConsumer.start({ ...optionsOf(topic), requestMode: 'pop', onMessage, ...options })
+}
+
+/** A listener that adds the bodies of its messages to `bodies`. */
+function collectInto(bodies: string[]): PushConsumerOptions['onMessage'] {
+  return async (messages) => {
+    bodies.push(...bodiesOf(messages))
+    return 'success'
+  }
+}
+
+async function lagOf(topic: string): Promise<number> {
+  return (await admin.groups.progress(`of-${topic}`, topic)).lag
+}
+
+test('a message and its retry are in the namespace of the consumer', async () => {
+  const topic = newName()
+  await filledTopic(['one'], `shop%${topic}`)
+  await using consumer = await SimpleConsumer.start({ ...optionsOf(topic), namespace: 'shop' })
+  await consumer.extend(await receiveCount(consumer, 1), 0)
+  const retries = await receiveCount(consumer, 1)
+  expect(retries).toMatchObject([{ topic, reconsumeTimes: 1 }])
+  await consumer.ack(retries)
+})
+
+test('a consumer follows a topic that is created later, deleted and created again', async () => {
+  const topic = newName()
+  await using consumer = await SimpleConsumer.start(optionsOf(topic))
+  await filledTopic(['old 1', 'old 2'], topic)
+  expect(bodiesOf(await receiveCount(consumer, 2))).toEqual(['old 1', 'old 2'])
+  await admin.topics.deleteOn(running.server.brokerAddress, topic)
+  expect(await consumer.receive({ timeoutMs: 0 })).toEqual([])
+  await filledTopic(['new'], topic)
+  expect(bodiesOf(await receiveCount(consumer, 1))).toEqual(['new'])
+})
+
+test('a message can be acknowledged after its topic is unsubscribed', async () => {
+  const topic = await filledTopic(['one', 'two'])
+  await using consumer = await SimpleConsumer.start(optionsOf(topic))
+  const first = await receiveCount(consumer, 1)
+  await consumer.unsubscribe(topic)
+  await consumer.ack(first)
+  expect(await consumer.receive({ timeoutMs: 0 })).toEqual([])
+  expect(await lagOf(topic)).toBe(1)
+})
+
+test('messages that a filter hook rejects are acknowledged', async () => {
+  const topic = await filledTopic(['no', 'yes', 'no'])
+  const bodies: string[] = []
+  await using _ = await push(topic, {
+    filterHooks: [{ name: 'yes', wants: ({ body }) => body.toString() === 'yes' }],
+    onMessage: collectInto(bodies),
+  })
+  await until(async () => bodies.length > 0 && (await lagOf(topic)) === 0)
+  expect(bodies).toEqual(['yes'])
+})
+
+test('a stuck member holds few messages, and releases them at its close', async () => {
+  const sent = texts('job', 100)
+  const topic = await filledTopic(sent)
+  const called = deferred<void>()
+  await using stuck = await push(topic, {
+    consumeConcurrency: 1,
+    pullCountMax: 4,
+    closeTimeoutMs: 0,
+    onMessage: () => {
+      called.resolve()
+      return deferred<'success'>().promise
+    },
+  })
+  await called.promise
+  const bodies: string[] = []
+  await using _ = await push(topic, { batchSizeMax: 7, onMessage: collectInto(bodies) })
+  await until(() => bodies.length >= 92)
+  await stuck.close()
+  await until(() => bodies.length >= 100)
+  expect(bodies.sort()).toEqual(sent.sort())
+})
+
+test('a group that changes from pull to pop keeps its offsets and its retries', async () => {
+  const topic = await filledTopic(['consumed', 'failed'])
+  const called = deferred<void>()
+  await using pulling = await push(topic, {
+    requestMode: 'pull',
+    onMessage: async ([message], context) => {
+      if (message!.body.toString() === 'consumed') return 'success'
+      context.delayLevel = 1
+      called.resolve()
+      return 'later'
+    },
+  })
+  await called.promise
+  await pulling.close()
+  await producer.send({ topic, body: 'new' })
+  const bodies: string[] = []
+  await using _ = await push(topic, { onMessage: collectInto(bodies) })
+  await until(() => bodies.length >= 2)
+  expect(bodies.sort()).toEqual(['failed', 'new'])
+})
+
+test('a manual commit is a failure of the listener', async () => {
+  const topic = await filledTopic(['one'])
+  const attempts: number[] = []
+  await using _ = await push(topic, {
+    consumeMode: 'orderly',
+    suspendMs: 10,
+    onMessage: async ([message], context) => {
+      context.autoCommit = attempts.push(message!.reconsumeTimes) > 1
+      return 'success'
+    },
+  })
+  await until(async () => attempts.length > 0 && (await lagOf(topic)) === 0)
+  expect(attempts).toEqual([0, 1])
+})
+
+test.each([
+  { requestMode: 'push' },
+  { messageModel: 'broadcasting' },
+  { consumeFrom: new Date() },
+  { invisibleMs: 999 },
+])('a push consumer rejects %j', async (options) => {
+  await expect(push('T', options as never)).rejects.toMatchObject({ code: 'CLIENT_OPTION_INVALID' })
+})
