@@ -18,6 +18,8 @@ const LIBRARIES: readonly Contender[] = [...BROKERS, 'lmdb', 'classic-level', 'w
 const SIZES = [128, KIB]
 const FLUSHES = ['async', 'sync'] as const
 const FILL_COUNT = 400_000
+/** A round pops each message once, so it ends early with a fast broker. */
+const POP_COUNT = 1_000_000
 const COLD_COUNT = 400_000
 const SUSTAINED_MS = 60_000
 const SUSTAINED_ROUNDS = 1
@@ -34,6 +36,7 @@ export const rows: readonly Row[] = [
   ...sendRows,
   sweepRow(),
   ...SIZES.map(pullRow),
+  popRow(),
   ...[1000, 10_000, 50_000].map(endToEndRow),
   bothRow(),
   routeRow(),
@@ -96,6 +99,27 @@ function pullRow(bytes: number): Row {
     contenders: BROKERS,
     run: bytes === 128 ? 'quick' : 'usual',
     isMinor: true,
+  }
+}
+
+/** It has brokers of its own, since RocketMQ merges the acks a minute later. */
+function popRow(): Row {
+  const topics = wordsOfTopics(4)
+  return {
+    id: 'pop-128',
+    title: 'pop, with one ack per message',
+    level: 'read',
+    size: sizeText(128),
+    inFlight: '16',
+    batch: 32,
+    work: {
+      kind: 'broker',
+      fill: fillOf(128, topics, POP_COUNT),
+      loads: [{ benchmark: 'consume', words: [...topics, '--pop'] }],
+    },
+    contenders: BROKERS,
+    run: 'thorough',
+    store: 'pop',
   }
 }
 

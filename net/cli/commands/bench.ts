@@ -95,6 +95,12 @@ function consumeCommand(): Command {
     .addOption(mixOption('read the topics of this mix'))
     .option('--tags <expression>', 'filter by tags, "a || b"; "send" uses TagA and others')
     .addOption(new Option('--sql <condition>', 'filter by properties').conflicts('tags'))
+    .addOption(
+      new Option('--pop', 'pop the messages once, up to 32 at a time, and ack each').conflicts([
+        'tags',
+        'sql',
+      ]),
+    )
     .action(async (options: ConsumeBenchOptions) => {
       const { runConsume } = await import('../load/run-consume.ts')
       await report(options, await runConsume(options))

@@ -88,6 +88,8 @@ export interface ConsumeBenchOptions extends BenchOptions {
   readonly tags?: string
   /** Only messages whose properties meet this condition. */
   readonly sql?: string
+  /** Whether to pop messages, and acknowledge each of them. */
+  readonly pop?: boolean
 }
 
 export interface EndToEndBenchOptions extends SendBenchOptions {

@@ -32,6 +32,8 @@ export interface BenchReport extends MeasuredRates {
   readonly batchCount: number
   /** Whether each message was committed after its ack. */
   readonly isTransactional?: true | undefined
+  /** Whether messages were popped and acknowledged singly. The latency includes both. */
+  readonly isPop?: true | undefined
   /** 0 for the log library. */
   readonly connectionCount: number
   /** Maximum number of requests in flight on all connections. */
@@ -146,7 +148,8 @@ function formatConditions(report: BenchReport): string {
   const schedule = rate === undefined ? '' : `, ${formatCount(rate)} messages/s on a schedule`
   const connections = connectionCount === 1 ? ' connection' : ' connections'
   const spread = connectionCount === 0 ? '' : ` on ${connectionCount}${connections}`
-  return `${size}batch ${batchCount}, ${inFlightCount} in flight${spread}${schedule}`
+  const acks = report.isPop === true ? ' by POP with single acks' : ''
+  return `${size}batch ${batchCount}${acks}, ${inFlightCount} in flight${spread}${schedule}`
 }
 
 function formatSync({ p50Us, p99Us }: SyncProbe): string {

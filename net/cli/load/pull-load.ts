@@ -40,7 +40,7 @@ interface RunningPhase {
 }
 
 /** A queue that holds messages. */
-interface FullQueue {
+export interface FullQueue {
   readonly target: LoadTarget
   readonly topic: string
   readonly queueId: number
@@ -65,11 +65,6 @@ export class PullLoad implements PullLaneOwner {
   /** Connects. @throws {LoadError} `LOAD_TOPIC_EMPTY` when there is nothing to pull */
   static async open(shape: PullLoadShape): Promise<PullLoad> {
     const queues = await fullQueues(shape)
-    if (queues.length === 0) {
-      const name = shape.topics.at(0)
-      const message = `the topic ${name} is empty: fill it with "agena bench send" first`
-      throw new LoadError('LOAD_TOPIC_EMPTY', message)
-    }
     const load = new PullLoad(queues.reduce((sum, queue) => sum + queue.messageCount, 0))
     try {
       for (const { address, readers } of planLanes(shape, queues)) {
@@ -123,8 +118,8 @@ export class PullLoad implements PullLaneOwner {
   }
 }
 
-/** In the order of topics and queues. */
-async function fullQueues({ targets, topics }: PullLoadShape): Promise<FullQueue[]> {
+/** In the order of topics and queues. @throws {LoadError} `LOAD_TOPIC_EMPTY` without any */
+export async function fullQueues({ targets, topics }: PullLoadShape): Promise<FullQueue[]> {
   const queues: FullQueue[] = []
   for (const target of targets) {
     const names = [...topics]
@@ -134,7 +129,9 @@ async function fullQueues({ targets, topics }: PullLoadShape): Promise<FullQueue
       queues.push(...found.flat())
     }
   }
-  return queues
+  if (queues.length > 0) return queues
+  const message = `the topic ${topics.at(0)} is empty: fill it with "agena bench send" first`
+  throw new LoadError('LOAD_TOPIC_EMPTY', message)
 }
 
 async function fullQueuesOf(target: LoadTarget, topic: string): Promise<FullQueue[]> {

@@ -5,6 +5,7 @@
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { CommandReader } from '../../remoting/command-reader.ts'
 import { SERIALIZE_TYPE_JSON } from '../../remoting/frame-format.ts'
+import type { RemotingCommand } from '../../remoting/remoting-command.ts'
 import { ResponseField } from './response-field.ts'
 
 const nextBeginOffset = new ResponseField('nextBeginOffset')
@@ -31,7 +32,19 @@ export class ResponseHeader {
     this.remark = ''
   }
 
+  /** Parses the ext fields of the header at `start..end`. */
+  fieldsOf(buffer: Buffer, start: number, end: number): ReadonlyMap<string, string> {
+    return this.#commandOf(buffer, start, end).extFields
+  }
+
   #parse(buffer: Buffer, start: number, end: number): void {
+    const { code, opaque, remark = '' } = this.#commandOf(buffer, start, end)
+    this.code = code
+    this.opaque = opaque
+    this.remark = remark
+  }
+
+  #commandOf(buffer: Buffer, start: number, end: number): RemotingCommand {
     this.#reader.read({
       buffer,
       frameStart: start,
@@ -40,10 +53,7 @@ export class ResponseHeader {
       bodyEnd: end,
       serializeType: SERIALIZE_TYPE_JSON,
     })
-    const { code, opaque, remark = '' } = this.#reader.command()
-    this.code = code
-    this.opaque = opaque
-    this.remark = remark
+    return this.#reader.command()
   }
 }
 

@@ -1,4 +1,5 @@
 import { EXPRESSION_TYPE_SQL92, EXPRESSION_TYPE_TAG } from '../../protocol/heartbeat.ts'
+import { POP_MESSAGE_COUNT_MAX } from '../../protocol/pop/pop-headers.ts'
 import {
   type ConsumeBenchOptions,
   measureLimits,
@@ -8,13 +9,14 @@ import {
 import type { BenchReport } from './bench-report.ts'
 import { type BenchSession, sessionReport, withSession } from './bench-session.ts'
 import type { LoadFigures } from './load-meter.ts'
+import { PopLoad } from './pop-load.ts'
 import { PullLoad } from './pull-load.ts'
 import type { PullFilter } from './pull-template.ts'
 
-/** `agena bench consume`: rate, latency and CPU time of pulls. */
+/** `agena bench consume`: rate, latency and CPU time of pulls, or of pops and their acks. */
 export function runConsume(options: ConsumeBenchOptions): Promise<BenchReport> {
   return withSession(options, async (session) => {
-    const load = await PullLoad.open({
+    const load = await (options.pop === true ? PopLoad : PullLoad).open({
       targets: session.targets,
       topics: session.topics,
       consumerGroup: options.group,
@@ -26,7 +28,7 @@ export function runConsume(options: ConsumeBenchOptions): Promise<BenchReport> {
     try {
       return await measure(options, session, load)
     } finally {
-      load.close()
+      await load.close()
     }
   })
 }
@@ -39,7 +41,7 @@ function filterOf({ sql, tags }: ConsumeBenchOptions): PullFilter | undefined {
 async function measure(
   options: ConsumeBenchOptions,
   session: BenchSession,
-  load: PullLoad,
+  load: PullLoad | PopLoad,
 ): Promise<BenchReport> {
   const { cpu, latencies, progress } = session
   const runPhase = async (name: string, limits: PhaseLimits): Promise<LoadFigures> => {
@@ -56,7 +58,8 @@ async function measure(
   return {
     benchmark: 'consume',
     messageBytes: 0,
-    batchCount: options.pull,
+    batchCount: options.pop === true ? Math.min(options.pull, POP_MESSAGE_COUNT_MAX) : options.pull,
+    isPop: options.pop === true ? true : undefined,
     ...sessionReport(options, session, figures),
     storedCount: load.storedCount,
   }

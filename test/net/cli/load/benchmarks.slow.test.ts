@@ -6,11 +6,16 @@
 import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { afterEach, beforeEach, expect, test } from 'vitest'
+import { measureLimits } from '../../../../net/cli/load/bench-options.ts'
+import { withSession } from '../../../../net/cli/load/bench-session.ts'
+import { PopLoad } from '../../../../net/cli/load/pop-load.ts'
 import { runConsume } from '../../../../net/cli/load/run-consume.ts'
 import { runEndToEnd } from '../../../../net/cli/load/run-end-to-end.ts'
 import { runSend } from '../../../../net/cli/load/run-send.ts'
 import { runTimed } from '../../../../net/cli/load/run-timed.ts'
 import { TopicNames } from '../../../../net/cli/load/topic-names.ts'
+import { ConsumerOffsetTable } from '../../../../net/protocol/consumer-offset.ts'
+import { decodeBody } from '../../../../net/protocol/json-shape.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { ResponseCode } from '../../../../net/protocol/response-code.ts'
 import { createResponse } from '../../../../net/remoting/remoting-command.ts'
@@ -115,6 +120,29 @@ test('by default, consume and e2e read the topics that send writes', async () =>
   expect((await runConsume(reading)).storedCount).toBe(200)
   expect((await runConsume({ ...reading, tags: 'TagA' })).messageCount).toBeGreaterThan(0)
   expect((await runEndToEnd({ ...reading, rate: 2000 })).endToEnd?.count).toBe(200)
+})
+
+test('pops acknowledge every stored message, and leave no group', async () => {
+  await using running = await RunningStandalone.start()
+  const usual = { ...options, topic: undefined, broker: running.server.brokerAddress }
+  await runSend(usual)
+  const popping = { ...usual, group: 'poppers', pull: 7, pop: true, count: 1000, warmup: 10 }
+  expect(await runConsume(popping)).toMatchObject({ messageCount: 200, isPop: true, refusals: {} })
+  const groups = await running.ask(RequestCode.GET_ALL_SUBSCRIPTIONGROUP_CONFIG, {})
+  expect(groups.body.toString()).not.toContain('poppers')
+
+  await withSession(usual, async ({ latencies, targets, topics }) => {
+    const counts = { messageCountPerPull: 7, connectionCount: 2, inFlightCount: 3 }
+    const load = await PopLoad.open({ targets, topics, consumerGroup: 'poppers', ...counts })
+    await load.run({ ...measureLimits(popping), latencies, onProgress: () => undefined })
+    const { body } = await running.ask(RequestCode.GET_ALL_CONSUMER_OFFSET, {})
+    const { offsetTable } = decodeBody(ConsumerOffsetTable, body)
+    const offsets = [...offsetTable].flatMap(([key, ofQueues]) => {
+      return key.includes('poppers') ? [...ofQueues.values()] : []
+    })
+    expect(offsets.reduce((sum, offset) => sum + offset, 0)).toBe(200)
+    await load.close()
+  })
 })
 
 test('a payload file is the body of every message', async () => {
