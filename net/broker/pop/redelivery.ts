@@ -15,7 +15,7 @@ import { assertDurable, type Durability } from '../base/durability.ts'
 import type { Delivery } from './deliveries.ts'
 import type { DeliveryId, PopQueue } from './pop-queue.ts'
 import type { PopQueues } from './pop-queues.ts'
-import type { RetryCopier, StartedCopy } from './retry-copier.ts'
+import { NotBuiltError, type RetryCopier, type StartedCopy } from './retry-copier.ts'
 
 /** While messages are in flight, their times are checked this often. */
 const TICK_MS = 25
@@ -153,9 +153,10 @@ export class Redelivery {
   }
 
   #postpone({ queue, delivery }: Move, error: unknown): void {
+    queue.cancelMove(delivery, this.#parts.clock() + FAILURE_PAUSE_MS)
+    if (error instanceof NotBuiltError) return
     const what = `redelivery from ${queue.storedTopic} to group ${queue.group} failed`
     this.#log.error(what, `${what}, and is tried again: ${describeError(error)}`)
-    queue.cancelMove(delivery, this.#parts.clock() + FAILURE_PAUSE_MS)
   }
 
   /** Ends the deliveries whose copies are written, once those are safe. Each tick retries. */

@@ -11,6 +11,8 @@ import type { RecordSource } from '../../../engine/format/record-encoder.ts'
 import { type StoredMessage, toStoredMessage } from '../../../engine/format/stored-message.ts'
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
 import { RetryKind, retryKindOf, storedTopicOf } from '../../protocol/pop/retry-topics.ts'
+import { ResponseCode } from '../../protocol/response-code.ts'
+import { BrokerError } from '../base/broker-error.ts'
 import { setProperties, setQueue, sourceOfRecord } from '../base/message-source.ts'
 import type { MessageWriter, WrittenMessage } from '../base/message-writer.ts'
 import { DISPENSABLE_PROPERTIES, hasTooLongProperties, shrinkToFit } from '../base/stored-again.ts'
@@ -65,6 +67,13 @@ export interface StartedCopy {
   readonly written: Promise<WrittenMessage>
 }
 
+/** The message is not built or not confirmed yet, as after a crash. That passes by itself. */
+export class NotBuiltError extends BrokerError {
+  constructor(place: string) {
+    super(ResponseCode.SYSTEM_BUSY, `${place} is not readable yet`)
+  }
+}
+
 interface Copy {
   readonly source: RecordSource
   readonly topic: Topic
@@ -83,6 +92,7 @@ export class RetryCopier {
   /**
    * @returns undefined when there is nothing to copy any more
    * @throws {StoreError} when the message cannot be read
+   * @throws {NotBuiltError}
    */
   async start(failed: FailedDelivery): Promise<StartedCopy | undefined> {
     const { store, newTopics } = this.#parts
@@ -94,8 +104,7 @@ export class RetryCopier {
     if (!failed.isOpen()) return undefined
     if (read.messageCount === 0) {
       const place = `offset ${queueOffset} of ${storedTopic} queue ${queueId}`
-      // Until it is built or confirmed, as after a restart.
-      if (read.nextBeginOffset <= queueOffset) throw new Error(`${place} is not readable yet`)
+      if (read.nextBeginOffset <= queueOffset) throw new NotBuiltError(place)
       this.#log.warn(`expired ${group}`, `${place} expired before group ${group} acknowledged it`)
       return undefined
     }

@@ -26,7 +26,7 @@ import type { Durability } from '../base/durability.ts'
 import type { ConsumerOffsets } from '../offsets/consumer-offsets.ts'
 import type { SubscriptionGroups } from '../subscriptions/subscription-groups.ts'
 import type { TopicConfigs } from '../topics/topic-configs.ts'
-import type { RetryCopier } from './retry-copier.ts'
+import { NotBuiltError, type RetryCopier } from './retry-copier.ts'
 
 /** The acknowledgements of a checkpoint arrive within this time. A later one means a duplicate. */
 const ACK_WAIT_MS = 3_000
@@ -111,6 +111,7 @@ export class ReviveLog {
         await this.#reviveDue(queue)
         await this.#commit(queue)
       } catch (error) {
+        if (error instanceof NotBuiltError) continue
         const what = `redelivery from ${queue.topic} queue ${queue.queueId} failed`
         this.#log.error(what, `${what}, and is tried again: ${describeError(error)}`)
       }
