@@ -20,6 +20,8 @@ export class GrpcCaller implements Claim {
   onCancel: (() => void) | undefined
   readonly #guard: AccessGuard
   readonly #credentials: Credentials | undefined
+  /** A call is checked once for each of its messages. */
+  #provenPassword: string | undefined
 
   constructor(guard: AccessGuard, connection: LocalConnection, credentials?: Credentials) {
     this.name = credentials?.user ?? ''
@@ -31,9 +33,12 @@ export class GrpcCaller implements Claim {
   /** As in RocketMQ, only the header `x-mq-date-time` is signed, and its age is not checked. */
   isSignedWith(password: string): boolean {
     if (this.#credentials === undefined) return false
+    if (password === this.#provenPassword) return true
     const given = Buffer.from(this.#credentials.signature, 'hex')
     const expected = createHmac('sha1', password).update(this.#credentials.signedText).digest()
-    return given.length === expected.length && timingSafeEqual(given, expected)
+    const isValid = given.length === expected.length && timingSafeEqual(given, expected)
+    if (isValid) this.#provenPassword = password
+    return isValid
   }
 
   /** See {@link AccessGuard.authorize}. */

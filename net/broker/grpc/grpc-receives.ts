@@ -5,6 +5,7 @@ import type { InvisibleTime, Receipts, Received, ReceiveRequest } from '../../gr
 import { Code, OK, type Status } from '../../grpc/protocol/status.ts'
 import { EXPRESSION_TYPE_SQL92, EXPRESSION_TYPE_TAG } from '../../protocol/heartbeat.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
+import type { SubscriptionGroupConfig } from '../../protocol/subscription-group.ts'
 import { needsToConsume } from '../base/permissions.ts'
 import { tagsIn } from '../filter/filter-expression.ts'
 import type { PopHandle, PopOperations, PoppedMessage } from '../pop/pop-operations.ts'
@@ -13,12 +14,19 @@ import type { GatewayParts } from './gateway-parts.ts'
 import type { GrpcCaller } from './grpc-caller.ts'
 import { decodeReceiptHandle, encodeReceiptHandle } from './receipt-handle.ts'
 
-const ALL_QUEUES = -1
+const ALL_QUEUES = { queueId: -1, startAt: 'last' } as const
 const NOTHING: Received = { deliveries: [], isRepeatable: false }
 /** The only failure after which clients do not repeat an acknowledgement. */
 const ENDED: Status = {
   code: Code.INVALID_RECEIPT_HANDLE,
   message: 'the receipt handle names no delivery in progress',
+}
+
+interface Taking {
+  readonly pops: PopOperations
+  readonly groupConfig: SubscriptionGroupConfig
+  /** The end of the wait, by `performance.now()`. */
+  readonly untilMs: number
 }
 
 export class GrpcReceives {
@@ -32,34 +40,21 @@ export class GrpcReceives {
 
   async receive(caller: GrpcCaller, request: ReceiveRequest): Promise<Received> {
     const { config, groups, topics } = this.#parts
-    const { attemptId, filter, group, topic } = request
+    const { attemptId, group, topic } = request
     const pops = this.#authorize(caller, RequestCode.POP_MESSAGE, request)
     if (pops === undefined) throw notLeading()
-    const { consumeMessageOrderly: isOrderly, retryMaxTimes } = groups.existing(group)
+    const groupConfig = groups.existing(group)
     const untilMs = performance.now() + request.waitMs
     if (topics.find(topic) === undefined) await this.#awaitTopic(caller, request)
-    if (topics.find(topic) === undefined || caller.isCancelled) return NOTHING
-    const type = filter.isSql ? EXPRESSION_TYPE_SQL92 : EXPRESSION_TYPE_TAG
-    const pending = pops.pop({
-      ...request,
-      queueId: ALL_QUEUES,
-      waitMs: Math.max(0, Math.ceil(untilMs - performance.now())),
-      filter: { type, expression: filter.expression },
-      isOrderly,
-      startAt: 'last',
-    })
-    caller.onCancel = () => pending.cancel()
-    const { messages } = await pending.result
-    this.#recheck(caller, request, pops, messages)
-    const tags = filter.isSql ? [] : tagsIn(filter.expression)
-    const wanted = await sortOut(pops, messages, tags, retryMaxTimes)
+    if (topics.find(topic) === undefined) return NOTHING
+    const wanted = await this.#take(caller, request, { pops, groupConfig, untilMs })
     const deliveries = wanted.map(({ handle, record, reconsumeTimes }) => ({
       record: ownBytesOf(record),
       topic,
       receiptHandle: encodeReceiptHandle(handle, config.brokerName),
       attempt: reconsumeTimes + 1,
     }))
-    return { deliveries, isRepeatable: isOrderly && attemptId !== undefined }
+    return { deliveries, isRepeatable: groupConfig.consumeMessageOrderly && attemptId !== undefined }
   }
 
   ack(caller: GrpcCaller, receipts: Receipts): Status[] {
@@ -98,6 +93,29 @@ export class GrpcReceives {
     return this.#parts.pops()
   }
 
+  /** Pops until there are messages that the consumer may get, or the wait is over. */
+  async #take(
+    caller: GrpcCaller,
+    request: ReceiveRequest,
+    { pops, groupConfig, untilMs }: Taking,
+  ): Promise<PoppedMessage[]> {
+    const { isSql, expression } = request.filter
+    const filter = { type: isSql ? EXPRESSION_TYPE_SQL92 : EXPRESSION_TYPE_TAG, expression }
+    const tags = isSql ? [] : tagsIn(expression)
+    while (!caller.isCancelled) {
+      const waitMs = Math.max(0, Math.ceil(untilMs - performance.now()))
+      const isOrderly = groupConfig.consumeMessageOrderly
+      const pending = pops.pop({ ...request, ...ALL_QUEUES, waitMs, filter, isOrderly })
+      caller.onCancel = () => pending.cancel()
+      const { messages } = await pending.result
+      if (messages.length === 0) break
+      this.#recheck(caller, request, pops, messages)
+      const wanted = await sortOut(pops, messages, tags, groupConfig.retryMaxTimes)
+      if (wanted.length > 0 || waitMs === 0) return wanted
+    }
+    return []
+  }
+
   /** The user may have lost its permission while it waited. */
   #recheck(
     caller: GrpcCaller,
@@ -105,7 +123,6 @@ export class GrpcReceives {
     pops: PopOperations,
     messages: readonly PoppedMessage[],
   ): void {
-    if (messages.length === 0) return
     try {
       this.#authorize(caller, RequestCode.POP_MESSAGE, request)
     } catch (error) {

@@ -4,10 +4,14 @@ import type { Server } from 'node:tls'
 import { describeError } from '../../../engine/base/errors.ts'
 import type { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
+import { openFilesMax } from '../../../engine/base/open-files-limit.ts'
 import { formatAddress, normaliseHost } from '../../remoting/address.ts'
 import { TLS_HANDSHAKE_BYTE } from '../../remoting/frame-format.ts'
 import { createTlsServer, flawOfPeer } from '../../remoting/tls/secure-server.ts'
 import type { ConfiguredTls, ServiceSettings } from '../thread/thread-messages.ts'
+
+/** As on the other ports, so that clients leave descriptors for the store. */
+const CONNECTION_COUNT_MAX = openFilesMax('connections')
 
 export interface EntranceParts {
   /** The present ones. */
@@ -30,6 +34,10 @@ export class Entrance {
   }
 
   accept(socket: Socket): void {
+    if (this.#sockets.size >= CONNECTION_COUNT_MAX) {
+      this.#reject(socket, `${this.#sockets.size} connections are open`)
+      return
+    }
     this.#sockets.add(socket)
     socket.on('close', () => this.#sockets.delete(socket))
     // A socket that fails is closed, too.

@@ -37,5 +37,6 @@ test('broker and name server warn at their start', async () => {
   expect(warnings.map((line) => line.split(' on ')[0])).toEqual([
     'the name server',
     'the client port (listenPort)',
+    'the gRPC port (grpcServerPort)',
   ])
 })
