@@ -54,7 +54,8 @@ export class GrpcReceives {
       receiptHandle: encodeReceiptHandle(handle, config.brokerName),
       attempt: reconsumeTimes + 1,
     }))
-    return { deliveries, isRepeatable: groupConfig.consumeMessageOrderly && attemptId !== undefined }
+    const isRepeatable = groupConfig.consumeMessageOrderly && attemptId !== undefined
+    return { deliveries, isRepeatable }
   }
 
   ack(caller: GrpcCaller, receipts: Receipts): Status[] {

@@ -57,7 +57,7 @@ export class GrpcServer implements RequestBudget {
   constructor(parts: Http2Parts, onCall: CallHandler) {
     this.#parts = parts
     this.#onCall = onCall
-    this.#entrance = new Entrance(parts, (socket) => this.#server.emit('connection', socket))
+    this.#entrance = new Entrance(parts, (socket) => this.#begin(socket))
     this.#server.on('session', (session) => this.#open(session))
   }
 
@@ -90,14 +90,16 @@ export class GrpcServer implements RequestBudget {
     this.#entrance.close()
   }
 
+  /** Checks before there is a session: Node.js throws if one is destroyed in its first tick. */
+  #begin(socket: Socket): void {
+    const isGone = socket.destroyed || socket.remoteAddress === undefined
+    if (isGone) socket.destroy()
+    else this.#server.emit('connection', socket)
+  }
+
   #open(session: ServerHttp2Session): void {
     const { broker, log, settings } = this.#parts
     const address = addressOf(session.socket)
-    // A peer that is gone already has no address.
-    if (address.remoteHost === '') {
-      session.destroy()
-      return
-    }
     const peer = { address, id: broker.open(address, { onEvicted: () => session.destroy() }) }
     this.#sessions.add(session)
     session.setLocalWindowSize(CONNECTION_WINDOW_BYTES)

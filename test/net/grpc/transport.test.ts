@@ -149,6 +149,19 @@ test('other protocols are disconnected', async () => {
   await expectServed()
 })
 
+test('connections that are reset after their first bytes harm no other', async () => {
+  await expectServed()
+  for (let count = 0; count < 200; count += 1) {
+    const socket = connect(broker.server.broker.grpcPort, '127.0.0.1')
+    await once(socket, 'connect')
+    socket.write(count % 2 === 0 ? 'PRI * HT' : '\u0016\u0003')
+    await once(socket.resetAndDestroy(), 'close')
+  }
+  using next = new GrpcClient(broker.server.grpcAddress)
+  await expectServed(next)
+  await expectServed()
+})
+
 test('a broker that stops ends its telemetry streams', async () => {
   await using second = await RunningStandalone.start()
   using other = new GrpcClient(second.server.grpcAddress)
