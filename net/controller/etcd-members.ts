@@ -7,6 +7,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import type { SecureContext } from 'node:tls'
 import { describeError } from '../../engine/base/errors.ts'
 import { isError } from '../../engine/base/realms.ts'
+import { lookup } from '../remoting/host-lookup.ts'
 import { ControllerError } from './errors.ts'
 
 /** An attempt without a response is abandoned after this time. */
@@ -125,7 +126,8 @@ export class EtcdMembers {
     { path, body, token }: EtcdRequest,
   ): Promise<{ status: number; body: string }> {
     const url = new URL(`/v3/${path}`, base)
-    const options = { method: 'POST', headers: token === undefined ? {} : { authorization: token } }
+    const headers = token === undefined ? {} : { authorization: token }
+    const options = { method: 'POST', headers, lookup }
     const sent =
       url.protocol === 'https:'
         ? httpsRequest(url, { ...options, agent: this.#httpsAgent() })

@@ -1,5 +1,23 @@
-import { promises as dns } from 'node:dns'
-import { isIP } from 'node:net'
+/**
+ * Host name lookups that survive a slow resolver. Node.js runs only two lookups at a time, cannot
+ * cancel them, and the name of a lost node may take ten seconds to fail. Reconnecting to that node
+ * would queue lookups faster than they end, until no other name can be resolved either. So each
+ * name has one lookup at a time, and a slow one is not waited for if the name was resolved before.
+ */
+import { promises as dns, type LookupAddress } from 'node:dns'
+import { isIP, type LookupFunction } from 'node:net'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { callbackify } from 'node:util'
+
+type Addresses = readonly LookupAddress[]
+
+/** A lookup that takes longer continues in the background. */
+const PATIENCE_MS = 100
+const KNOWN_HOSTS_MAX = 4096
+
+const pending = new Map<string, Promise<Addresses>>()
+/** The last results, the oldest first. */
+const known = new Map<string, Addresses>()
 
 /**
  * The IP addresses of a host, sorted. They are of one family, IPv4 if possible: the two addresses
@@ -7,7 +25,36 @@ import { isIP } from 'node:net'
  */
 export async function addressesOfHost(host: string): Promise<readonly string[]> {
   if (isIP(host) !== 0) return [host]
-  const all = await dns.lookup(host, { all: true })
+  const all = await sharedLookup(host)
   const v4 = all.filter(({ family }) => family === 4)
   return [...new Set((v4.length > 0 ? v4 : all).map(({ address }) => address))].sort()
+}
+
+/** The option `lookup` of every connection to another server. */
+export const lookup: LookupFunction = (host, options, callback) => {
+  callbackify(timelyLookup)(host, (error: NodeJS.ErrnoException | null, all) => {
+    if (error !== null) callback(error, [])
+    else if (options.all === true) callback(null, [...all])
+    else callback(null, all[0]!.address, all[0]!.family)
+  })
+}
+
+function timelyLookup(host: string): Promise<Addresses> {
+  const last = known.get(host)
+  if (last === undefined) return sharedLookup(host)
+  return Promise.race([sharedLookup(host), sleep(PATIENCE_MS, last, { ref: false })])
+}
+
+function sharedLookup(host: string): Promise<Addresses> {
+  const current = pending.get(host) ?? lookUp(host).finally(() => pending.delete(host))
+  pending.set(host, current)
+  return current
+}
+
+async function lookUp(host: string): Promise<Addresses> {
+  const all = await dns.lookup(host, { all: true })
+  known.delete(host)
+  known.set(host, all)
+  if (known.size > KNOWN_HOSTS_MAX) known.delete(known.keys().next().value!)
+  return all
 }

@@ -6,6 +6,7 @@ import { parseAddress } from './address.ts'
 import type { Connection } from './connection.ts'
 import { ConnectionGroup } from './connection-group.ts'
 import { RemotingError } from './errors.ts'
+import { lookup } from './host-lookup.ts'
 import type { RemotingCommand } from './remoting-command.ts'
 import type { RemotingClientConfig, RemotingClientOptions } from './remoting-options.ts'
 import { parseClientOptions } from './remoting-options.ts'
@@ -134,6 +135,7 @@ export class RemotingClient extends Lifecycle {
     let connection: SocketConnection | undefined
     const socket = connect({
       ...parseAddress(address),
+      lookup,
       noDelay: true,
       onread: {
         buffer: receiveBuffer,

@@ -117,6 +117,11 @@ export class ComposeNetwork implements AsyncDisposable {
     return program
   }
 
+  /** What each program has logged. */
+  get logs(): string {
+    return [...this.#programs].map(([name, { stderr }]) => `== ${name}\n${stderr}`).join('')
+  }
+
   /** Kills services. Their names and published ports disappear. */
   async stop(names: readonly string[]): Promise<void> {
     await Promise.all(names.map((name) => this.#kill(name)))

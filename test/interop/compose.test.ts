@@ -4,8 +4,9 @@
  */
 import { execFile } from 'node:child_process'
 import { join } from 'node:path'
+import process from 'node:process'
 import { promisify } from 'node:util'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { missingJavaTools } from '../../scripts/java/java-toolchain.ts'
 import { NAMESPACES_MISSING } from '../crash/trials/trial-network.ts'
 import { runAgena } from '../helpers/agena-process.ts'
@@ -43,6 +44,7 @@ describe.skipIf(MISSING !== '')(`the Compose file in network namespaces${MISSING
       java[place] = await JavaToolbox.start(folder, {}, compose.under(place))
     }
   })
+  beforeEach(({ onTestFailed }) => onTestFailed(() => void process.stderr.write(compose.logs)))
   afterAll(async () => {
     for (const toolbox of Object.values(java)) await toolbox[Symbol.asyncDispose]()
     await compose?.[Symbol.asyncDispose]()

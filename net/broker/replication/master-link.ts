@@ -12,6 +12,7 @@ import { MIB } from '../../../engine/base/units.ts'
 import { type CopiedTopic, LogCopier } from '../../../workers/log-copier.ts'
 import type { StoreListener, ThreadedStore } from '../../../workers/threaded-store.ts'
 import { parseAddress } from '../../remoting/address.ts'
+import { lookup } from '../../remoting/host-lookup.ts'
 import type { OpenTls } from '../../remoting/tls/server-tls.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import type { ElectedGroup } from './elected-group.ts'
@@ -202,7 +203,7 @@ export class MasterLink implements StoreListener {
     const { replication } = this.#parts.tls
     const socket =
       replication === undefined
-        ? connect({ ...parseAddress(address), noDelay: true })
+        ? connect({ ...parseAddress(address), lookup, noDelay: true })
         : await connectSecurely(parseAddress(address), replication.client())
     this.#socket = socket
     const ended = whenEnded(socket, address)

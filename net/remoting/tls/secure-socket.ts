@@ -2,6 +2,7 @@
 import type { Socket } from 'node:net'
 import { type ConnectionOptions, connect, type TLSSocket } from 'node:tls'
 import type { Address } from '../address.ts'
+import { lookup } from '../host-lookup.ts'
 import type { SocketConnection } from '../socket-connection.ts'
 import { withCheckedKey } from './key-material.ts'
 
@@ -14,7 +15,7 @@ export function connectSecurely(
   options: ConnectionOptions,
 ): TLSSocket {
   const { servername = hostName } = options
-  const socket = connect({ ...withCheckedKey(options), servername, host, port })
+  const socket = connect({ lookup, ...withCheckedKey(options), servername, host, port })
   socket.setNoDelay(true)
   return socket
 }

@@ -154,6 +154,8 @@ test.each([
     fakeDns({ localhost })
     await using server = await startStandalone({ temporary: true, overrides: [setting] })
     expect(server.broker.address).toBe(`localhost:${server.broker.port}`)
+    // Clients resolve the name to the address on which the broker listens.
+    fakeDns({ localhost: ['127.0.0.1'] })
     const options = { nameServers: [server.nameServerAddress] }
     await using producer = await Producer.start({
       ...options,

@@ -1,0 +1,72 @@
+import { promises as dns } from 'node:dns'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { EtcdClient } from '../../../net/controller/etcd-client.ts'
+import { RemotingClient } from '../../../net/remoting/remoting-client.ts'
+import { RemotingServer } from '../../../net/remoting/remoting-server.ts'
+
+const PATIENT_MS = 10_000
+
+/** A resolver that never responds for names without a record. */
+function slowDns(records: Record<string, string | Error>): string[] {
+  const asked: string[] = []
+  const lookup = (name: string) => {
+    asked.push(name)
+    const record = records[name]
+    if (record === undefined) return new Promise(() => undefined)
+    if (record instanceof Error) return Promise.reject(record)
+    return Promise.resolve([{ address: record, family: 4 }])
+  }
+  const spy = vi.spyOn(dns, 'lookup').mockImplementation(lookup as never)
+  onTestFinished(() => spy.mockRestore())
+  return asked
+}
+
+function listen(host: string, port = 0): Promise<RemotingServer> {
+  return RemotingServer.listen({ host, port }, { route: () => undefined })
+}
+
+async function connectOnce(address: string, timeoutMs = PATIENT_MS): Promise<void> {
+  await using client = new RemotingClient()
+  await client.connection(address, timeoutMs)
+}
+
+test('reconnecting to a lost node does not pile up lookups', async () => {
+  const asked = slowDns({})
+  for (let attempt = 0; attempt < 5; attempt += 1) {
+    await expect(connectOnce('lost-broker.invalid:10911', 10)).rejects.toThrow(/lost-broker/)
+  }
+  expect(asked).toEqual(['lost-broker.invalid'])
+})
+
+test('requests to a lost member of etcd do not pile up lookups', async () => {
+  const asked = slowDns({})
+  const etcd = new EtcdClient(['http://lost-etcd.invalid:2379'])
+  const checks = await Promise.allSettled([etcd.check('a'), etcd.check('b'), etcd.check('c')])
+  etcd.close()
+  expect(checks.map(({ status }) => status)).toEqual(['rejected', 'rejected', 'rejected'])
+  expect(asked).toEqual(['lost-etcd.invalid'])
+})
+
+test('a name keeps its address while the resolver is silent', async () => {
+  const records: Record<string, string> = { 'kept.invalid': '127.0.0.1' }
+  const asked = slowDns(records)
+  await using server = await listen('127.0.0.1')
+  await connectOnce(`kept.invalid:${server.port}`)
+  delete records['kept.invalid']
+  await connectOnce(`kept.invalid:${server.port}`)
+  expect(asked).toEqual(['kept.invalid', 'kept.invalid'])
+})
+
+test('a new address and a removed name apply at once', async () => {
+  const records: Record<string, string | Error> = { 'moved.invalid': '127.0.0.2' }
+  slowDns(records)
+  const first = await listen('127.0.0.2')
+  await connectOnce(`moved.invalid:${first.port}`)
+  await first.close()
+  await using second = await listen('127.0.0.1')
+  records['moved.invalid'] = '127.0.0.1'
+  await connectOnce(`moved.invalid:${second.port}`)
+  records['moved.invalid'] = new Error('getaddrinfo ENOTFOUND moved.invalid')
+  const failure = { code: 'REMOTING_CONNECT_FAILED', cause: records['moved.invalid'] }
+  await expect(connectOnce(`moved.invalid:${second.port}`)).rejects.toMatchObject(failure)
+})
