@@ -109,12 +109,14 @@ export class NameServer extends Lifecycle {
 
   protected override async drain(): Promise<void> {
     clearTimeout(this.#scanTimer)
+    this.#stopElections()
     await Promise.all(this.#servers.map((server) => server.close()))
     await this.#finish()
   }
 
   protected override async abort(reason: Error): Promise<void> {
     clearTimeout(this.#scanTimer)
+    this.#stopElections()
     await Promise.all(this.#servers.map((server) => server.destroy(reason)))
     await this.#finish()
   }
@@ -123,6 +125,11 @@ export class NameServer extends Lifecycle {
     // A close in progress waits for the server: without it the close ends too.
     for (const server of this.#servers) void server.destroy(reason)
     return super.destroy(reason)
+  }
+
+  /** The controller would take a master for dead when this server closes its connection. */
+  #stopElections(): void {
+    void this.#context.controller?.close()
   }
 
   get #listening(): RemotingServer {

@@ -70,9 +70,9 @@ export class LiveController implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
+    await this.controller.close()
     for (const client of this.#brokers) await client.close()
     await this.#server?.close()
-    await this.controller.close()
   }
 }
 
