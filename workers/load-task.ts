@@ -15,7 +15,9 @@ const verifier = new BlockVerifier(files)
  */
 const openFiles = new Map<number, { fd: number; path: string; untilMs: number }>()
 
-export default function run(block: LogBlock): Uint32Array {
+/** @param block undefined for a task that only starts the thread */
+export default function run(block: LogBlock | undefined): Uint32Array {
+  if (block === undefined) return new Uint32Array()
   const { path, physicalOffset, lengthBytes } = block
   const fd = takeFile(physicalOffset, path) ?? files.open(path, 'read')
   const nextOffset = physicalOffset + lengthBytes

@@ -12,28 +12,41 @@ const PAUSE_MS = 10_000
 /** Loads blocks of the log in a thread that runs while consumers read from the disk. */
 export class LoadThread implements BlockLoader {
   /** It gets all tasks at once, so that it never waits for the event loop. */
-  readonly #thread = new TaskThread<LogBlock, Uint32Array>(
+  readonly #thread = new TaskThread<LogBlock | undefined, Uint32Array>(
     threadScript('load-task'),
     IDLE_MS,
     LOADS_MAX,
   )
   readonly #failures: ReadFailures | undefined
   #pausedUntilMs = 0
+  #runningUntilMs = 0
+  #starting: Promise<unknown> | undefined
 
   constructor(failures?: ReadFailures) {
     this.#failures = failures
   }
 
-  get isAvailable(): boolean {
-    return performance.now() >= this.#pausedUntilMs
+  /** Starting the thread takes as long as hundreds of reads, so consumers do not wait for it. */
+  prepare(): boolean {
+    const nowMs = performance.now()
+    if (nowMs < this.#pausedUntilMs) return false
+    if (nowMs < this.#runningUntilMs) return true
+    this.#starting ??= this.load(undefined).finally(() => {
+      this.#starting = undefined
+    })
+    return false
   }
 
-  async load(block: LogBlock): Promise<Uint32Array | undefined> {
+  /** @param block undefined only starts the thread */
+  async load(block: LogBlock | undefined): Promise<Uint32Array | undefined> {
     try {
-      return await this.#thread.run(block)
+      const starts = await this.#thread.run(block)
+      this.#runningUntilMs = performance.now() + IDLE_MS
+      return starts
     } catch (cause) {
+      this.#runningUntilMs = 0
       this.#pausedUntilMs = Math.max(this.#pausedUntilMs, performance.now() + PAUSE_MS)
-      const message = `cannot read ahead in ${block.path}`
+      const message = `cannot read ahead in ${block?.path ?? 'the log'}`
       this.#failures?.report(new StoreError('STORE_IO_FAILED', message, { cause }))
       return undefined
     }

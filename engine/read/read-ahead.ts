@@ -35,8 +35,11 @@ export interface LogBlock extends ColdRange {
 }
 
 export interface BlockLoader {
-  /** False for a while after a failure, and when it is closed. */
-  readonly isAvailable: boolean
+  /**
+   * Gets ready in the background.
+   * @returns whether a load would begin at once: not while it starts, nor after a failure
+   */
+  prepare(): boolean
   /**
    * Reads a block into memory. Never rejects.
    * @returns the positions in the block of the intact records; undefined after a failure
@@ -141,7 +144,7 @@ export class ReadAhead {
       if (block === undefined) return
       if (!this.#isResident(block)) use.coldUntil = number + 1 + KERNEL_BLOCKS_AHEAD
       if (number >= use.coldUntil || this.#loads.has(number)) continue
-      if (!loader.isAvailable) return
+      if (!loader.prepare()) return
       this.#forgetEvicted(number + 1, endOffset)
       const done = loader.load(block).then((starts) => this.#finish(block, starts))
       this.#loads.set(number, { block, done })

@@ -17,7 +17,7 @@ const OPTIONS = {
   indexEntryCount: 1000,
 }
 
-it('verifies blocks in any order, and pauses after a failure', async () => {
+it('starts in the background, verifies blocks in any order, and pauses after a failure', async () => {
   using folder = temporaryFolder('load-thread')
   const stepped = new SteppedStore(nodeFileSystem(), folder.path, OPTIONS)
   const offsets = Array.from({ length: 60 }, () => stepped.append({ body: '文'.repeat(9000) }))
@@ -31,7 +31,8 @@ it('verifies blocks in any order, and pauses after a failure', async () => {
   const error = vi.fn<(message: string) => void>()
   const thread = new LoadThread(new ReadFailures({ ...silentLogger, error }))
   try {
-    expect(thread.isAvailable).toBe(true)
+    expect(thread.prepare()).toBe(false)
+    await expect.poll(() => thread.prepare()).toBe(true)
     for (const block of [0, 1, 0, 2, 1].map(blockAt)) {
       const starts = offsets.map((offset) => offset - block.position)
       const expected = starts.filter((start) => start >= 0 && start < LOAD_BYTES)
@@ -39,7 +40,7 @@ it('verifies blocks in any order, and pauses after a failure', async () => {
     }
     expect(await thread.load({ ...blockAt(0), path: folder.path })).toBeUndefined()
     expect(error.mock.calls[0]?.[0]).toContain(`cannot read ahead in ${folder.path}`)
-    expect(thread.isAvailable).toBe(false)
+    expect(thread.prepare()).toBe(false)
   } finally {
     await thread.close()
   }

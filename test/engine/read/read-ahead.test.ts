@@ -59,7 +59,7 @@ class Backlog {
     this.segment.region.isResident = (position, lengthBytes) =>
       pagesOf({ position, lengthBytes }).every((page) => this.pages.has(page))
     readAheadOf(this.stepped.store.reader).loader = {
-      isAvailable: true,
+      prepare: () => true,
       load: (block) => Promise.resolve().then(() => this.#load(block)),
     }
   }
