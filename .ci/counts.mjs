@@ -16,11 +16,10 @@ function countReport(path) {
   const broken = report.testResults.filter(
     (file) => file.status === 'failed' && file.assertionResults.every(isNotFailed),
   )
-  return [
-    report.numPassedTests,
-    report.numFailedTests + broken.length,
-    report.numPendingTests + report.numTodoTests,
-  ]
+  const tests = report.testResults.flatMap((file) => file.assertionResults)
+  const countOf = (status) => tests.filter((test) => test.status === status).length
+  const [passed, failed] = [countOf('passed'), countOf('failed')]
+  return [passed, failed + broken.length, tests.length - passed - failed]
 }
 
 function isNotFailed(result) {

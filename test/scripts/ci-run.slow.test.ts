@@ -25,13 +25,15 @@ const NODE_24 = `#!/bin/sh
 
 /**
  * The fake npm looks up the act of the script and writes its report to `--outputFile.json`. It runs
- * on the first Node in PATH, like the real one; on Node 24 the acts are called `SCRIPT@24`.
+ * on the first Node in PATH, like the real one; on Node 24 the acts are called `SCRIPT@24`, and
+ * for a single file `SCRIPT FILE`.
  */
 const NPM = `
 const { mkdirSync, writeFileSync } = require('node:fs')
 const words = process.argv.slice(2)
 const script = words.find((word) => !word.startsWith('-') && word !== 'run')
-const name = process.env.IS_NODE_24 ? script + '@24' : script
+const file = words.filter((word) => word.endsWith('.test.js'))
+const name = [process.env.IS_NODE_24 ? script + '@24' : script, ...file].join(' ')
 const act = JSON.parse(process.env.ACTS)[name] ?? { print: '1 passed, 0 failed' }
 if (script === 'install' && !act.exitCode) {
   const bin = words[2] + '/node_modules/' + words.at(-1).split('@')[0] + '/bin'
@@ -71,16 +73,18 @@ function runLanes(acts: Readonly<Record<string, Act>>): { code: number | null; l
   return { code: status, lines: lines.slice(lines.indexOf('== summary') + 1) }
 }
 
-/** A report of the test runner. */
-function report(counts: readonly [number, number, number], files: readonly object[] = []): object {
-  const [passed, failed, skipped] = counts
-  return {
-    numPassedTests: passed,
-    numFailedTests: failed,
-    numPendingTests: skipped,
-    numTodoTests: 0,
-    testResults: files,
-  }
+type Counts = readonly [passed: number, failed: number, skipped: number]
+
+/** A report of the test runner with one file for each of `files`, named by its index. */
+function report(...files: readonly Counts[]): object {
+  const testResults = files.map((counts, index) => ({
+    name: join(packageRoot, `${index}.test.js`),
+    status: counts[1] > 0 ? 'failed' : 'passed',
+    assertionResults: ['passed', 'failed', 'skipped'].flatMap((status, at) => {
+      return Array.from({ length: counts[at]! }, () => ({ status }))
+    }),
+  }))
+  return { testResults }
 }
 
 test('sums the reports of test lanes and the last printed counts of the others', () => {
@@ -98,6 +102,30 @@ test('sums the reports of test lanes and the last printed counts of the others',
 test('fails when a test has failed', () => {
   const { code, lines } = runLanes({ test: { report: report([10, 2, 0]), exitCode: 1 } })
   expect(lines.at(-1)).toMatch(/^\d+ passed, 2 failed, 0 skipped$/)
+  expect(code).toBe(1)
+})
+
+test('names a file of a shared lane that passes alone', () => {
+  const { code, lines } = runLanes({
+    'test:interop': { report: report([4, 1, 0], [3, 0, 0]), exitCode: 1 },
+    'test:interop 0.test.js': { report: report([5, 0, 0]) },
+  })
+  expect(lines).toContainEqual(
+    expect.stringMatching(/^interop: 8 passed, 0 failed.*FLAKY.* 0.test/),
+  )
+  expect(code).toBe(0)
+})
+
+test.each<[string, string, readonly Counts[], Act]>([
+  ['fails again', 'test:slow', [[4, 1, 0]], { report: report([4, 1, 0]), exitCode: 1 }],
+  ['runs nothing alone', 'test:slow', [[4, 1, 0]], { report: report() }],
+  ['is a crash test', 'test:crash', [[4, 1, 0]], { report: report([5, 0, 0]) }],
+  ['is a unit test', 'test', [[4, 1, 0]], { report: report([5, 0, 0]) }],
+  ['is one of many', 'test:slow', Array(4).fill([4, 1, 0]), { report: report([5, 0, 0]) }],
+])('fails for a failed file that %s', (_, script, files, again) => {
+  const first = { report: report(...files), exitCode: 1 }
+  const { code, lines } = runLanes({ [script]: first, [`${script} 0.test.js`]: again })
+  expect(lines.at(-1)).toContain(`passed, ${files.length} failed`)
   expect(code).toBe(1)
 })
 
@@ -121,7 +149,7 @@ test('names Node 24 as skipped when it cannot be installed', () => {
 test('counts a test file that cannot be loaded as a failure', () => {
   const broken = { status: 'failed', assertionResults: [] }
   const whole = { status: 'passed', assertionResults: [{ status: 'passed' }] }
-  const acts = { test: { report: report([1, 0, 0], [broken, whole]), exitCode: 1 } }
+  const acts = { test: { report: { testResults: [broken, whole] }, exitCode: 1 } }
   expect(runLanes(acts).lines).toContainEqual(expect.stringMatching(/^tests: 1 passed, 1 failed/))
 })
 
