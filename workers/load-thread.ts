@@ -20,7 +20,7 @@ export class LoadThread implements BlockLoader {
   readonly #failures: ReadFailures | undefined
   #pausedUntilMs = 0
   #runningUntilMs = 0
-  #starting: Promise<unknown> | undefined
+  #isStarting = false
 
   constructor(failures?: ReadFailures) {
     this.#failures = failures
@@ -31,9 +31,7 @@ export class LoadThread implements BlockLoader {
     const nowMs = performance.now()
     if (nowMs < this.#pausedUntilMs) return false
     if (nowMs < this.#runningUntilMs) return true
-    this.#starting ??= this.load(undefined).finally(() => {
-      this.#starting = undefined
-    })
+    if (!this.#isStarting) void this.#start()
     return false
   }
 
@@ -56,5 +54,11 @@ export class LoadThread implements BlockLoader {
   close(): Promise<void> {
     this.#pausedUntilMs = Number.POSITIVE_INFINITY
     return this.#thread.close()
+  }
+
+  async #start(): Promise<void> {
+    this.#isStarting = true
+    await this.load(undefined)
+    this.#isStarting = false
   }
 }

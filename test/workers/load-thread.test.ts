@@ -17,7 +17,7 @@ const OPTIONS = {
   indexEntryCount: 1000,
 }
 
-it('starts in the background, verifies blocks in any order, and pauses after a failure', async () => {
+it('starts in the background, verifies blocks in any order, pauses after a failure', async () => {
   using folder = temporaryFolder('load-thread')
   const stepped = new SteppedStore(nodeFileSystem(), folder.path, OPTIONS)
   const offsets = Array.from({ length: 60 }, () => stepped.append({ body: '文'.repeat(9000) }))
