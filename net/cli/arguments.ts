@@ -1,7 +1,7 @@
 /** Parsers of command line arguments. The error for an invalid one says what is allowed. */
 import { domainToASCII } from 'node:url'
 import { InvalidArgumentError } from 'commander'
-import { KIB, MIB } from '../../engine/base/units.ts'
+import { GIB, KIB, MIB } from '../../engine/base/units.ts'
 import { parseListener } from '../protocol/advertised-address.ts'
 import { parseAddress } from '../remoting/address.ts'
 import { isAddressServer } from '../remoting/address-server.ts'
@@ -19,6 +19,8 @@ const BYTES_PER_UNIT: Readonly<Record<string, number>> = {
   kib: KIB,
   m: MIB,
   mib: MIB,
+  g: GIB,
+  gib: GIB,
 }
 const PORT_MAX = 0xffff
 
@@ -45,9 +47,9 @@ export function durationArgument(text: string): number {
   return Number(number) * MS_PER_UNIT[unit]!
 }
 
-/** A size in bytes: `128`, `4KiB`, `1MiB`. */
+/** A size in bytes: `128`, `4KiB`, `1MiB`, `1GiB`. */
 export function bytesArgument(text: string): number {
-  const [, number = '', unit = 'b'] = /^(\d+)(b|k|kib|m|mib)?$/i.exec(text) ?? []
+  const [, number = '', unit = 'b'] = /^(\d+)(b|k|kib|m|mib|g|gib)?$/i.exec(text) ?? []
   if (number === '') throw new InvalidArgumentError('It must be a size such as 128, 4KiB or 1MiB.')
   return Number(number) * BYTES_PER_UNIT[unit.toLowerCase()]!
 }

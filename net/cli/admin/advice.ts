@@ -4,6 +4,7 @@ import { describeError } from '../../../engine/base/errors.ts'
 import { ClientError, type ClientErrorCode } from '../../client/admin/index.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { credentialsAdvice } from '../cluster-options.ts'
+import { tlsAdvice } from '../given-tls.ts'
 import type { Subcommand } from './subcommand.ts'
 
 const BY_CODE: Readonly<Partial<Record<ClientErrorCode, string>>> = {
@@ -26,6 +27,7 @@ export function withAdvice(error: unknown, { javaFeature }: Subcommand): unknown
     isUnsupported && javaFeature !== undefined
       ? `only brokers of Apache RocketMQ have ${javaFeature}`
       : (credentialsAdvice(describeError(error)) ??
+        tlsAdvice(error) ??
         BY_RESPONSE.get(responseCode ?? 0) ??
         BY_CODE[code])
   if (advice === undefined) return error

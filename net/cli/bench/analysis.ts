@@ -35,6 +35,8 @@ const GENERATOR_SHARE = 0.25
 const NOISE_CORES_MIN = 0.3
 const NOISE_SHARE = 0.1
 const SPREAD_PERCENT_MAX = 20
+/** So many messages can be on their way at the end of a round without being a backlog. */
+const EDGE_COUNT = 8
 
 /** The bottleneck of each closed loop, and of the open loops that were too fast. */
 export function bottlenecksOf(results: Analysed): Bottleneck[] {
@@ -42,7 +44,7 @@ export function bottlenecksOf(results: Analysed): Bottleneck[] {
     return kind !== 'paced' || rounds.some(isBehind)
   })
   const { sweep, target } = results
-  if (sweep !== undefined) {
+  if (sweep !== undefined && sweep.ratesPerSecond.length > 0) {
     const best = medianOf(sweep.ratesPerSecond)
     const rounds = sweep.steps.filter((step) => {
       return step.offeredPerSecond >= best && !isSustained(step, sweep.p99LimitUs)
@@ -170,8 +172,9 @@ function noiseWarnings({ host, target, scenarios, sweep }: Analysed): string[] {
   return [`The host was noisy: other programs, the kernel or a hypervisor took ${most} ${when}.`]
 }
 
-function isBehind({ offeredPerSecond, ratePerSecond }: Measurement): boolean {
-  return offeredPerSecond !== undefined && !keptUp({ offeredPerSecond, ratePerSecond })
+function isBehind({ offeredPerSecond, ratePerSecond, elapsedMs }: Measurement): boolean {
+  if (offeredPerSecond === undefined || keptUp({ offeredPerSecond, ratePerSecond })) return false
+  return ((offeredPerSecond - ratePerSecond) * elapsedMs) / 1000 > EDGE_COUNT
 }
 
 export function percent(share: number): string {

@@ -30,10 +30,15 @@ export function compareRuns(pathA: string, pathB: string, options: CompareOption
   )
   const { threshold } = options
   if (threshold === undefined) return
-  const failed = differences.filter((difference) => isRegression(difference, threshold))
-  if (failed.length === 0) return
-  const names = failed.map(({ scenario, metric }) => `${scenario} ${metric}`).join(', ')
+  const names = differences
+    .filter((difference) => isRegression(difference, threshold))
+    .map(({ scenario, metric }) => `${scenario} ${metric}`)
+  const problems = [
+    ...(b.failure === undefined ? [] : [`${pathB} is incomplete: ${b.failure.message}`]),
+    ...(names.length === 0 ? [] : [`missing or over ${threshold} % worse: ${names.join(', ')}`]),
+  ]
+  if (problems.length === 0) return
   // Throwing would exit before a pipe has taken the output.
-  reportFailure(new LoadError('LOAD_REGRESSION', `missing or over ${threshold} % worse: ${names}`))
+  reportFailure(new LoadError('LOAD_REGRESSION', problems.join('; ')))
   process.exitCode = EXIT_FAILURE
 }

@@ -110,7 +110,7 @@ function verdictOf(ratio: Spread | undefined, metric: MetricName): Verdict {
 
 function figuresOf({ sweep, scenarios }: RunResults): Figure[] {
   const figures = scenarios.flatMap(scenarioFigures)
-  if (sweep === undefined) return figures
+  if (sweep === undefined || sweep.ratesPerSecond.length === 0) return figures
   const title = 'highest sustained rate'
   return [
     { scenario: 'sweep', title, metric: 'throughput', values: sweep.ratesPerSecond },

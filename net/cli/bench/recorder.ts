@@ -6,10 +6,12 @@ import {
   summariseLatencies,
 } from '../load/latency-log.ts'
 import { showProgress } from '../progress.ts'
+import type { LatencySpan } from './generator/generator.ts'
 import type { GeneratorProcess } from './generator/generator-process.ts'
 import { UsageMeter, type UsageSources } from './host/usage-meter.ts'
 import { formatValue } from './page/chart.ts'
-import type { Measurement, Scenario, Second } from './results.ts'
+import type { Measurement, Scenario, ScenarioDescription, Second } from './results.ts'
+import { medianOf } from './statistics.ts'
 
 /** The processes of a measurement. */
 export interface Probes extends UsageSources {
@@ -18,6 +20,8 @@ export interface Probes extends UsageSources {
   readonly subscriptionCount: number
   /** Called every few seconds. @throws {LoadError} `LOAD_DISK_SHORT` */
   readonly checkSpace: () => Promise<unknown> | void
+  /** See {@link withoutGaps}. @default false */
+  readonly isGapless?: boolean
 }
 
 /**
@@ -37,6 +41,7 @@ export interface Round {
 export type Work = () => Promise<Partial<Measurement>>
 
 const SECOND_MS = 1000
+const US_PER_MS = 1000
 /** The rates of a shorter rest at the end are too coarse for a chart. */
 const CHARTED_MS_MIN = 250
 const SPACE_CHECK_SECONDS = 5
@@ -45,6 +50,8 @@ const NINES = Array.from({ length: 51 }, (_, index) => index / 10)
 
 /** Samples the load generators and the host once a second, and shows the progress. */
 export class Recorder {
+  /** The title of the measurement that is in progress, or that has failed. */
+  unfinished: string | undefined
   readonly #startMs = performance.now()
   readonly #output: NodeJS.WriteStream | undefined
 
@@ -59,6 +66,7 @@ export class Recorder {
 
   /** Measures until `work` is done. */
   async record(title: string, measured: Measured, probes: Probes, work: Work): Promise<Round> {
+    this.unfinished = title
     let rate = ''
     const text = (): string => `${this.#clock()}  ${title} …${rate}`
     const endProgress = this.#output && showProgress(this.#output, text)
@@ -67,6 +75,7 @@ export class Recorder {
       rate = ` ${formatValue('rate', perSecond ?? 0)} msg/s`
     }
     const round = await this.#measure(measured, probes, work, onSecond).finally(endProgress)
+    this.unfinished = undefined
     const { ratePerSecond, latency } = round.measurement
     const p99 = latency === undefined ? '' : `, p99 ${formatValue('us', latency.p99Us)}`
     this.log(`${title}: ${formatValue('rate', ratePerSecond)} msg/s${p99}`)
@@ -80,13 +89,15 @@ export class Recorder {
     onSecond: (second: Second) => void,
   ): Promise<Round> {
     await probes.checkSpace()
+    const { isGapless = false } = probes
     // Discards the latencies since the last measurement.
-    await takeLatencies(probes)
+    if (!isGapless) await takeLatencies(probes)
     const meter = new UsageMeter(probes)
     const startMs = performance.now()
-    const done = work().then((figures) => ({ figures, elapsedMs: performance.now() - startMs }))
+    const done = work().then((figures) => ({ figures, workMs: performance.now() - startMs }))
     const seconds: Second[] = []
     let latencies = mergeLatencies([])
+    let recordedMs = 0
     let outcome: Awaited<typeof done> | undefined
     for (let count = 1, fromMs = startMs; outcome === undefined; count++) {
       const secondMeter = new UsageMeter(probes)
@@ -94,29 +105,37 @@ export class Recorder {
       outcome = await Promise.race([done, sleep(restMs, undefined, { ref: false })])
       const toMs = performance.now()
       const taken = await takeLatencies(probes)
-      latencies = mergeLatencies([latencies, measured === 'sends' ? taken.sent : taken.received])
-      if (toMs - fromMs >= CHARTED_MS_MIN || count === 1) {
-        const figures = secondOf(taken, toMs - fromMs, measured, secondMeter)
+      const span = measured === 'sends' ? taken.sent : taken.received
+      latencies = mergeLatencies([latencies, span.latencies])
+      const secondMs = isGapless ? span.elapsedMs : toMs - fromMs
+      recordedMs += secondMs
+      if (secondMs >= CHARTED_MS_MIN || count === 1) {
+        const figures = secondOf(taken, secondMs, measured, secondMeter)
         seconds.push({ atSeconds: (toMs - this.#startMs) / SECOND_MS, ...figures })
         onSecond(seconds.at(-1)!)
       }
       fromMs = toMs
       if (count % SPACE_CHECK_SECONDS === 0) await probes.checkSpace()
     }
-    const { elapsedMs, figures } = outcome
+    const elapsedMs = isGapless ? recordedMs : outcome.workMs
     const latency = summariseLatencies(latencies)
     const messageCount = latency.count / (measured === 'sends' ? 1 : probes.subscriptionCount)
-    const measurement: Measurement = {
+    const usage = meter.read()
+    // The meter's time is not quite that of the generators, so it gives only the rate of use.
+    const brokerUs = isGapless
+      ? usage.broker && usage.broker.cores * elapsedMs * US_PER_MS
+      : meter.brokerUs()
+    const measurement = withinOffer({
       elapsedMs,
       messageCount,
       ratePerSecond: (messageCount * SECOND_MS) / elapsedMs,
       latency: measured === 'backlog' ? undefined : latency,
       rejectedCount: 0,
-      cpuUs: perMessage(meter.brokerUs(), messageCount),
-      usage: meter.read(),
+      cpuUs: perMessage(brokerUs, messageCount),
+      usage,
       seconds,
-      ...figures,
-    }
+      ...outcome.figures,
+    })
     return { measurement, latencies }
   }
 
@@ -127,11 +146,18 @@ export class Recorder {
   }
 }
 
+/**
+ * The probes for a load that is about to start, and that goes on between its measurements. Each of
+ * them begins exactly where the last one has ended, and is timed by the processes that count its
+ * messages: the command hears of them later, by a time that matters in a short round.
+ */
+export async function withoutGaps(probes: Probes): Promise<Probes> {
+  await takeLatencies(probes)
+  return { ...probes, isGapless: true }
+}
+
 /** Completes a scenario with its rounds. */
-export function scenarioOf(
-  about: Omit<Scenario, 'rounds' | 'percentiles'>,
-  rounds: readonly Round[],
-): Scenario {
+export function scenarioOf(about: ScenarioDescription, rounds: readonly Round[]): Scenario {
   const latencies = mergeLatencies(rounds.map((round) => round.latencies))
   const hasLatency = rounds.every(({ measurement }) => measurement.latency !== undefined)
   const count = hasLatency ? summariseLatencies(latencies).count : 0
@@ -149,14 +175,25 @@ export function perMessage(total: number | undefined, messageCount: number): num
   return total === undefined || messageCount === 0 ? undefined : total / messageCount
 }
 
+/** Messages beyond the offered rate were due before the measurement, or just at its edge. */
+function withinOffer(measurement: Measurement): Measurement {
+  const { ratePerSecond, offeredPerSecond = ratePerSecond } = measurement
+  return { ...measurement, ratePerSecond: Math.min(ratePerSecond, offeredPerSecond) }
+}
+
 interface Taken {
-  readonly sent: Latencies
-  readonly received: Latencies
+  readonly sent: LatencySpan
+  readonly received: LatencySpan
 }
 
 async function takeLatencies({ producers, consumers }: Probes): Promise<Taken> {
-  const take = async (processes: readonly GeneratorProcess[]): Promise<Latencies> =>
-    mergeLatencies(await Promise.all(processes.map((one) => one.call('takeLatencies'))))
+  const take = async (processes: readonly GeneratorProcess[]): Promise<LatencySpan> => {
+    const spans = await Promise.all(processes.map((one) => one.call('takeLatencies')))
+    return {
+      latencies: mergeLatencies(spans.map(({ latencies }) => latencies)),
+      elapsedMs: medianOf(spans.map(({ elapsedMs }) => elapsedMs)),
+    }
+  }
   const [sent, received] = await Promise.all([take(producers), take(consumers)])
   return { sent, received }
 }
@@ -167,8 +204,8 @@ function secondOf(
   measured: Measured,
   meter: UsageMeter,
 ): Omit<Second, 'atSeconds'> {
-  const sent = summariseLatencies(taken.sent)
-  const received = summariseLatencies(taken.received)
+  const sent = summariseLatencies(taken.sent.latencies)
+  const received = summariseLatencies(taken.received.latencies)
   const { broker, generator, otherCores } = meter.read()
   const rateOf = (count: number): number => (count * SECOND_MS) / elapsedMs
   return {

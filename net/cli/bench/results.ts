@@ -25,6 +25,16 @@ export interface RunResults {
   /** Messages that were acknowledged, and that every subscription received. */
   readonly verifiedCount: number
   readonly warnings: readonly string[]
+  /** Why the run ended early. It then has only the rounds that were finished. */
+  readonly failure?: RunFailure | undefined
+}
+
+export interface RunFailure {
+  /** The stable code of the error; undefined for an internal error. */
+  readonly code: string | undefined
+  readonly message: string
+  /** The measurement that was in progress, if any. */
+  readonly during: string | undefined
 }
 
 export interface TargetDescription {
@@ -52,8 +62,7 @@ export interface LoadDescription {
  */
 export type LoadKind = 'saturated' | 'serial' | 'paced'
 
-/** One load, measured several times. */
-export interface Scenario {
+export interface ScenarioDescription {
   /** Scenarios of two runs are compared if their ids are equal. */
   readonly id: string
   readonly title: string
@@ -61,6 +70,10 @@ export interface Scenario {
   /** Whether each ack waits for `fdatasync`. */
   readonly isSynced: boolean
   readonly conditions: string
+}
+
+/** One load, measured several times. */
+export interface Scenario extends ScenarioDescription {
   readonly rounds: readonly Measurement[]
   /** Latency by percentile over all rounds, as far as the number of samples supports it. */
   readonly percentiles: readonly (readonly [percentile: number, latencyUs: number])[]
@@ -69,6 +82,7 @@ export interface Scenario {
 export interface Measurement {
   readonly elapsedMs: number
   readonly messageCount: number
+  /** Of an open loop, at most the offered rate: catching up on a backlog does not raise it. */
   readonly ratePerSecond: number
   /** The scheduled rate of an open loop. */
   readonly offeredPerSecond?: number | undefined
@@ -101,7 +115,7 @@ export interface Second {
 export interface Sweep {
   readonly p99LimitUs: number
   readonly conditions: string
-  /** The highest sustained rate of each round; 0 where there was none. */
+  /** The highest sustained rate of each finished round; 0 where there was none. */
   readonly ratesPerSecond: readonly number[]
   /** In the order of their measurement. */
   readonly steps: readonly SweepStep[]

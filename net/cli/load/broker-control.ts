@@ -1,3 +1,4 @@
+import { accessFailureIn } from '../../protocol/access-failure.ts'
 import { ClusterInfo } from '../../protocol/cluster-info.ts'
 import {
   decodeHeader,
@@ -31,7 +32,7 @@ import {
 import { type BrokerData, MASTER_ID, PERMISSION } from '../../protocol/topic-route.ts'
 import type { RemotingClient } from '../../remoting/remoting-client.ts'
 import { createRequest, type RemotingCommand } from '../../remoting/remoting-command.ts'
-import { LoadError } from './errors.ts'
+import { refusal } from './errors.ts'
 
 const TIMEOUT_MS = 5000
 const READER_GROUP = 'agena_bench_reader'
@@ -47,10 +48,15 @@ export class BrokerControl {
     this.address = address
   }
 
-  /** The broker's settings by their Java names; empty when it does not show them. */
+  /**
+   * The broker's settings by their Java names; empty when it does not show them.
+   * @throws {LoadError} `LOAD_REFUSED` when it does not accept the user at all
+   */
   async settings(): Promise<Map<string, string>> {
     const response = await this.#invoke(createRequest(RequestCode.GET_BROKER_CONFIG))
-    if (response.code !== ResponseCode.SUCCESS) return new Map()
+    const { code, remark = '' } = response
+    if (accessFailureIn(remark) === 'authentication') throw refusal('the user', code, remark)
+    if (code !== ResponseCode.SUCCESS) return new Map()
     return propertiesToMap(parseJavaProperties(response.body.toString('utf8')))
   }
 
@@ -59,7 +65,7 @@ export class BrokerControl {
     const request = requestOf(RequestCode.GET_TOPIC_CONFIG, GetTopicConfigRequestHeader, { topic })
     const response = await this.#invoke(request)
     if (response.code === ResponseCode.TOPIC_NOT_EXIST) return undefined
-    return decodeBody(TopicConfig, succeeded(response, `the topic ${topic}`).body)
+    return decodeBody(TopicConfig, succeeded(response, `describing the topic ${topic}`).body)
   }
 
   async createTopic(topic: string, queueCount: number): Promise<void> {
@@ -202,5 +208,5 @@ function offsetOf(response: RemotingCommand): number {
 function succeeded(response: RemotingCommand, what: string): RemotingCommand {
   if (response.code === ResponseCode.SUCCESS) return response
   const { code, remark = '' } = response
-  throw new LoadError('LOAD_REFUSED', `the broker refuses ${what} with code ${code}: ${remark}`)
+  throw refusal(what, code, remark)
 }

@@ -29,12 +29,11 @@ export class BrokerProcess {
   /** CPU time of each thread in microseconds, by its id. */
   threadsUs(): Map<string, number> {
     const threads = new Map<string, number>()
-    for (const id of readdirSync(`/proc/${this.#pid}/task`)) {
+    for (const id of this.#threadIds()) {
       try {
         threads.set(id, this.#usOf(readFileSync(`/proc/${this.#pid}/task/${id}/stat`, 'latin1')))
       } catch (error) {
-        const hasEnded = ['ENOENT', 'ESRCH'].includes(systemErrorCode(error) ?? '')
-        if (!hasEnded) throw error
+        if (!hasEnded(error)) throw error
       }
     }
     return threads
@@ -55,9 +54,27 @@ export class BrokerProcess {
     try {
       return readFileSync(path, 'latin1')
     } catch (cause) {
-      throw new LoadError('LOAD_PROCESS_UNKNOWN', `cannot read ${path}`, { cause })
+      throw this.#unknown(cause)
     }
   }
+
+  #threadIds(): string[] {
+    try {
+      return readdirSync(`/proc/${this.#pid}/task`)
+    } catch (cause) {
+      throw this.#unknown(cause)
+    }
+  }
+
+  #unknown(cause: unknown): LoadError {
+    const name = `the process ${this.#pid}`
+    if (hasEnded(cause)) return new LoadError('LOAD_PROCESS_UNKNOWN', `${name} is not running`)
+    return new LoadError('LOAD_PROCESS_UNKNOWN', `cannot read ${name}`, { cause })
+  }
+}
+
+function hasEnded(error: unknown): boolean {
+  return ['ENOENT', 'ESRCH'].includes(systemErrorCode(error) ?? '')
 }
 
 let knownTicksPerSecond: number | undefined

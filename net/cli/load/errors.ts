@@ -1,4 +1,5 @@
 import { AgenaError } from '../../../engine/base/errors.ts'
+import { credentialsAdvice } from '../cluster-options.ts'
 
 /** Codes of {@link LoadError}. */
 export type LoadErrorCode =
@@ -12,12 +13,14 @@ export type LoadErrorCode =
   | 'LOAD_NO_BROKER'
   /** There are fewer connections than brokers. */
   | 'LOAD_CONNECTIONS_TOO_FEW'
-  /** The payload file is unreadable, empty or too large, or bodies cannot hold a timestamp. */
+  /** The payload file is unreadable or empty, or bodies are too large or too small. */
   | 'LOAD_PAYLOAD_INVALID'
   /** There is no such process, or it cannot be read. */
   | 'LOAD_PROCESS_UNKNOWN'
   /** The temporary broker or a load generator process has ended. */
   | 'LOAD_PROCESS_ENDED'
+  /** A signal has stopped the run. */
+  | 'LOAD_INTERRUPTED'
   /** The disk has too little free space for the run. */
   | 'LOAD_DISK_SHORT'
   /** The directory to measure does not exist. */
@@ -34,4 +37,11 @@ export type LoadErrorCode =
 /** The failure of a benchmark. */
 export class LoadError extends AgenaError<LoadErrorCode> {
   override readonly name = 'LoadError'
+}
+
+/** The error for a rejected request, with advice if access control has rejected it. */
+export function refusal(what: string, code: number, remark: string): LoadError {
+  const message = `the broker rejects ${what} with code ${code}: ${remark}`
+  const advice = credentialsAdvice(remark)
+  return new LoadError('LOAD_REFUSED', advice === undefined ? message : `${message}: ${advice}`)
 }

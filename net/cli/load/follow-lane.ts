@@ -8,7 +8,7 @@ import {
 import { PULL_SYS_FLAG } from '../../protocol/pull-message.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { type FrameSink, FrameSplitter, type RawFrame } from '../../remoting/frame-splitter.ts'
-import { LoadError } from './errors.ts'
+import { LoadError, refusal } from './errors.ts'
 import { closeLaneSocket, type LaneOwner, openLaneSocket } from './lane-socket.ts'
 import type { QueuePosition } from './load-target.ts'
 import { OpaqueSlots } from './opaque-slots.ts'
@@ -102,7 +102,7 @@ export class FollowLane implements LaneOwner, FrameSink {
     if (slot === -1) return true
     const queue = this.#queues[slot]!
     if (header.code === ResponseCode.SUCCESS) this.#readRecords(buffer, headerEnd, bodyEnd)
-    else if (!isQueueEnd(header.code)) throw refused(header.code, header.remark)
+    else if (!isQueueEnd(header.code)) throw refusal('a pull', header.code, header.remark)
     queue.queueOffset = readNextBeginOffset(buffer, headerStart, headerEnd)
     return true
   }
@@ -143,8 +143,4 @@ export class FollowLane implements LaneOwner, FrameSink {
       this.#owner.onMessage(buffer.readDoubleBE(view.bodyStart), this.#readMs)
     }
   }
-}
-
-function refused(code: number, remark: string): LoadError {
-  return new LoadError('LOAD_REFUSED', `the broker answers a pull with code ${code}: ${remark}`)
 }

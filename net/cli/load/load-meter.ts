@@ -1,6 +1,6 @@
 import { type Deferred, deferred } from '../../../engine/base/deferred.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
-import { LoadError } from './errors.ts'
+import { LoadError, refusal } from './errors.ts'
 import type { LatencyLog, LatencySummary } from './latency-log.ts'
 
 /** The measurements of one phase. */
@@ -104,9 +104,7 @@ export class LoadMeter {
 
   /** Counts a request that was answered with `code`. @throws {LoadError} `LOAD_REFUSED` */
   refuse(code: number, remark: string, nowMs: number): void {
-    if (!PASSING_CODES.has(code)) {
-      throw new LoadError('LOAD_REFUSED', `the broker answers with code ${code}: ${remark}`)
-    }
+    if (!PASSING_CODES.has(code)) throw refusal('the load', code, remark)
     this.#refusals.set(code, (this.#refusals.get(code) ?? 0) + 1)
     this.#lastMs = nowMs
   }

@@ -1,5 +1,8 @@
+import { describeError } from '../../../engine/base/errors.ts'
 import { MASTER_ID } from '../../protocol/topic-route.ts'
+import { RemotingError } from '../../remoting/errors.ts'
 import type { RemotingClient } from '../../remoting/remoting-client.ts'
+import { tlsAdvice } from '../given-tls.ts'
 import { BrokerControl } from './broker-control.ts'
 import { LoadError } from './errors.ts'
 import type { TopicNames } from './topic-names.ts'
@@ -9,12 +12,16 @@ const CREATED_AT_ONCE = 16
 /** Number of queue offsets to request at the same time. */
 const REQUESTED_AT_ONCE = 256
 
-/** A broker, with the number of queues that every topic has there. */
-export interface LoadTarget {
+export interface Broker {
   readonly control: BrokerControl
+  /** Empty when it does not show them to this user. */
+  readonly settings: ReadonlyMap<string, string>
+}
+
+/** A broker, with the number of queues that every topic has there. */
+export interface LoadTarget extends Broker {
   readonly brokerName: string
   readonly queueCount: number
-  readonly settings: ReadonlyMap<string, string>
 }
 
 /** A position in a queue of a broker. */
@@ -24,12 +31,16 @@ export interface QueuePosition {
   readonly queueOffset: number
 }
 
-/** The brokers and topics of a load. */
-export interface TargetRequest {
+/** The brokers of a load. */
+export interface BrokerRequest {
   /** `host:port` of a name server. */
   readonly namesrvAddress: string
   /** The only broker to use. @default all masters of the name server */
   readonly brokerAddress: string | undefined
+}
+
+/** The brokers and topics of a load. */
+export interface TargetRequest extends BrokerRequest {
   readonly topics: TopicNames
   /** Queues of a new topic. */
   readonly queueCount: number
@@ -43,15 +54,35 @@ export async function findTargets(
   client: RemotingClient,
   request: TargetRequest,
 ): Promise<LoadTarget[]> {
-  const addresses = await brokerAddresses(client, request)
   const targets: LoadTarget[] = []
-  for (const address of addresses) {
-    const control = new BrokerControl(client, address)
-    const settings = await control.settings()
+  for (const { control, settings } of await findBrokers(client, request)) {
     const queueCount = await ensureTopics(control, request)
     targets.push({ control, settings, queueCount, brokerName: settings.get('brokerName') ?? '' })
   }
   return targets
+}
+
+/**
+ * Makes the first contact with the name server and the brokers. Only here can a lost connection
+ * mean that the two sides disagree about TLS.
+ * @throws {LoadError} `LOAD_NO_BROKER`, `LOAD_REFUSED`
+ */
+export async function findBrokers(
+  client: RemotingClient,
+  request: BrokerRequest,
+): Promise<Broker[]> {
+  const brokers: Broker[] = []
+  try {
+    for (const address of await brokerAddresses(client, request)) {
+      const control = new BrokerControl(client, address)
+      brokers.push({ control, settings: await control.settings() })
+    }
+  } catch (error) {
+    const advice = tlsAdvice(error)
+    if (advice === undefined || !(error instanceof RemotingError)) throw error
+    throw new RemotingError(error.code, `${describeError(error)}: ${advice}`, { cause: error })
+  }
+  return brokers
 }
 
 /** The position after the newest message of each queue of `topics`. */
@@ -75,7 +106,7 @@ export async function queueEnds(
 /** @throws {LoadError} `LOAD_NO_BROKER` */
 export async function brokerAddresses(
   client: RemotingClient,
-  request: Pick<TargetRequest, 'brokerAddress' | 'namesrvAddress'>,
+  request: BrokerRequest,
 ): Promise<string[]> {
   if (request.brokerAddress !== undefined) return [request.brokerAddress]
   const masters = await new BrokerControl(client, request.namesrvAddress).masters()

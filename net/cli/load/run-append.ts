@@ -15,7 +15,7 @@ import { LatencyLog } from './latency-log.ts'
 import { type LoadFigures, type LoadMeter, measurePhase, type OnProgress } from './load-meter.ts'
 import type { MixShape } from './mix/message-mix.ts'
 import { MessageSource } from './mix/message-source.ts'
-import { mixReport, mixShapeOf, topicsOf } from './mix/mix-options.ts'
+import { assertFits, mixReport, mixShapeOf, topicsOf } from './mix/mix-options.ts'
 import { probeSync } from './sync-probe.ts'
 
 /** The clock is read once for this number of acks: for each, it would cost a tenth of an append. */
@@ -25,6 +25,7 @@ const ACKS_PER_RECORD = 32
 export async function runAppend(options: AppendBenchOptions): Promise<BenchReport> {
   mkdirSync(options.data, { recursive: true })
   const mix = mixShapeOf(options)
+  assertFits({ ...mix, batchCount: 1 })
   const hostSync = probeSync(options.data)
   const latencies = await LatencyLog.create(options.hlog !== undefined)
   const progress = await createProgressView(process.stderr, options.quiet === true)

@@ -11,7 +11,7 @@ import type { DueTimes } from './due-times.ts'
 import type { LoadFigures } from './load-meter.ts'
 import { LoadSigner } from './load-signer.ts'
 import { toMachineMs } from './machine-clock.ts'
-import { assertStampable, mixReport, mixShapeOf } from './mix/mix-options.ts'
+import { assertFits, assertStampable, mixReport, mixShapeOf } from './mix/mix-options.ts'
 import type { SendLaneShape } from './send-lane.ts'
 import { SendLoad, type SendPhase } from './send-load.ts'
 import { LoadKeys, SendPool } from './send-pool.ts'
@@ -91,6 +91,7 @@ export function planSendLanes(
   dueTimes?: DueTimes,
 ): SendLaneShape[] {
   const mix = mixShapeOf(options)
+  assertFits(mix, targets)
   if (options.stamp === true) assertStampable(mix)
   const common = {
     mix,

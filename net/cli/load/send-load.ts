@@ -15,12 +15,15 @@ export interface SendPhase extends PhaseLimits {
   readonly onProgress: OnProgress
   /** Called for each acknowledged request, with the start of its latency. */
   readonly onAck?: (sinceMs: number) => void
+  /** Called for each request that is rejected without ending the phase. */
+  readonly onRefusal?: () => void
 }
 
 /** A phase in progress. */
 interface RunningPhase {
   readonly meter: LoadMeter
   readonly onAck: SendPhase['onAck']
+  readonly onRefusal: SendPhase['onRefusal']
   readonly schedule: SendSchedule | undefined
   readonly requestCountMax: number
   readonly endMs: number
@@ -93,6 +96,7 @@ export class SendLoad implements SendLaneOwner {
 
   onRefusal(code: number, remark: string, nowMs: number): void {
     this.#running?.meter.refuse(code, remark, nowMs)
+    this.#running?.onRefusal?.()
   }
 
   onAcks(lane: SendLane): void {
@@ -115,6 +119,7 @@ export class SendLoad implements SendLaneOwner {
       meter,
       done,
       onAck: phase.onAck,
+      onRefusal: phase.onRefusal,
       schedule:
         requestRate === undefined ? undefined : new SendSchedule(requestRate, startMs, waiting),
       requestCountMax: Math.ceil(messageCountMax / this.#batchCount),

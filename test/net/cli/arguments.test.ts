@@ -34,6 +34,7 @@ test.each([
   ['4k', 4096],
   ['4KiB', 4096],
   ['1mib', 1_048_576],
+  ['1GiB', 1_073_741_824],
 ])('the size %s', (text, bytes) => {
   expect(bytesArgument(text)).toBe(bytes)
 })

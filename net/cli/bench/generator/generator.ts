@@ -1,6 +1,7 @@
 import { once } from 'node:events'
 import { connect } from 'node:net'
 import { assert } from '../../../../engine/base/assert.ts'
+import { MIB } from '../../../../engine/base/units.ts'
 import type { LogStore } from '../../../../workers/index.ts'
 import { FollowLane, type FollowLaneOwner, type FollowShape } from '../../load/follow-lane.ts'
 import type { Latencies, LatencyLog } from '../../load/latency-log.ts'
@@ -25,6 +26,14 @@ export interface ProducerPlan {
   readonly share: number
 }
 
+/** The latencies that a process has recorded in a span of time. */
+export interface LatencySpan {
+  readonly latencies: Latencies
+  readonly elapsedMs: number
+}
+
+/** That of the library, which is raised only for larger bodies. */
+const MESSAGE_BYTES_DEFAULT = 4 * MIB
 const UNLIMITED = Number.POSITIVE_INFINITY
 /** Each process measures its own offset to the machine's clock. */
 const CLOCK_ERROR_MS = 1
@@ -43,6 +52,8 @@ export class Generator implements FollowLaneOwner {
   #load: SendLoad | undefined
   #library: { readonly store: LogStore; readonly load: AppendLoad } | undefined
   #failure: Error | undefined
+  #takenMs = performance.now()
+  #rejectedCount = 0
 
   constructor(latencies: LatencyLog) {
     this.#latencies = latencies
@@ -77,8 +88,16 @@ export class Generator implements FollowLaneOwner {
       latencies: this.#latencies,
       onProgress,
       onAck: (sinceMs) => this.#tally.add(toMachineMs(sinceMs)),
+      onRefusal: () => {
+        this.#rejectedCount += 1
+      },
     })
     return sumOf(Object.values(refusals))
+  }
+
+  /** The requests that were rejected so far. */
+  rejectedCount(): number {
+    return this.#rejectedCount
   }
 
   stopSending(): void {
@@ -101,7 +120,8 @@ export class Generator implements FollowLaneOwner {
   async openLibrary(directory: string, shape: AppendLoadShape, durationMs: number): Promise<void> {
     const { openStore } = await import('../../../../workers/index.ts')
     const appends = await import('../../load/run-append.ts')
-    const store = await openStore(directory)
+    const messageBytesMax = Math.max(MESSAGE_BYTES_DEFAULT, shape.mix.bodyBytes)
+    const store = await openStore(directory, { messageBytesMax })
     const load = new appends.AppendLoad(store, shape, { durationMs, messageCountMax: UNLIMITED })
     this.#library = { store, load }
   }
@@ -132,9 +152,11 @@ export class Generator implements FollowLaneOwner {
   }
 
   /** The latencies since the last call. @throws the failure of a pull */
-  takeLatencies(): Latencies {
+  takeLatencies(): LatencySpan {
     if (this.#failure !== undefined) throw this.#failure
-    return this.#latencies.take()
+    const fromMs = this.#takenMs
+    this.#takenMs = performance.now()
+    return { latencies: this.#latencies.take(), elapsedMs: this.#takenMs - fromMs }
   }
 
   onMessage(stampMs: number, nowMs: number): void {

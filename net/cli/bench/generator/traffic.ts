@@ -120,6 +120,11 @@ export class Traffic implements AsyncDisposable {
     return (await tallyOf(this.consumers)).count / length
   }
 
+  /** Requests that were rejected so far, also of a {@link send} that is in progress. */
+  async totalRejectedCount(): Promise<number> {
+    return sumOf(await Promise.all(this.producers.map((one) => one.call('rejectedCount'))))
+  }
+
   /** Deliveries that the consumers still have to receive. */
   async lag(): Promise<number> {
     return -(await this.#excess()).count

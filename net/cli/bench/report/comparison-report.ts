@@ -5,7 +5,7 @@ import type { MetricName } from '../run-options.ts'
 import { curveOf } from '../scenarios/rate-search.ts'
 import { percentileChart, sweepChart } from './charts.ts'
 import type { Block, Labelled, Report, Section } from './report.ts'
-import { setupOf, spreadText } from './run-report.ts'
+import { failureTexts, setupOf, spreadText } from './run-report.ts'
 
 const HEADINGS: Readonly<Record<MetricName, string>> = {
   throughput: 'msg/s',
@@ -22,7 +22,11 @@ export function comparisonReport(
   b: RunResults,
   differences: readonly Difference[],
 ): Report {
-  const warnings = differingConditions(a, b)
+  const warnings = [
+    ...failureTexts('Run A', a),
+    ...failureTexts('Run B', b),
+    ...differingConditions(a, b),
+  ]
   if (differences.some(({ hasSingleRound }) => hasSingleRound)) {
     warnings.push('Figures marked * have a single round, so their noise is unknown.')
   }

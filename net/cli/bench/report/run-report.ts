@@ -7,13 +7,14 @@ import { percentileChart, sweepChart, timelineCharts } from './charts.ts'
 import type { Block, Labelled, Report, Section } from './report.ts'
 
 export function runReport(results: RunResults): Report {
-  const { label, host, load, warnings } = results
+  const { label, host, load, warnings, failure } = results
   const top: Block[] = [
+    { kind: 'warnings', texts: failureTexts('The run', results) },
     { kind: 'highlights', items: highlightsOf(results) },
     { kind: 'warnings', texts: warnings },
   ]
   return {
-    title: `Benchmark of ${label}`,
+    title: `${failure === undefined ? 'Benchmark' : 'Incomplete benchmark'} of ${label}`,
     subtitle: `${dateOf(results)}, ${host.cores} cores (${host.processor}), ${load.messages}`,
     sections: [
       { blocks: top, isSummary: true },
@@ -26,6 +27,14 @@ export function runReport(results: RunResults): Report {
       },
     ],
   }
+}
+
+/** Says why a run ended early; nothing for one that is complete. */
+export function failureTexts(subject: string, { failure }: RunResults): string[] {
+  if (failure === undefined) return []
+  const when = failure.during === undefined ? '' : ` in "${failure.during}"`
+  const why = failure.code === undefined ? failure.message : `${failure.message} (${failure.code})`
+  return [`${subject} ended early${when}: ${why}. Only its finished rounds are shown.`]
 }
 
 /** A median with half the range of its rounds, as `125 k ±4 %`. */
@@ -81,7 +90,7 @@ function highlightsOf({ sweep, scenarios }: RunResults): Labelled[] {
     const rate = formatValue('rate', medianOf(rounds.map((round) => round.ratePerSecond)))
     return ['send', 'send-sync', 'catch-up'].includes(id) ? [[title, `${rate} msg/s`]] : []
   })
-  if (sweep === undefined) return items
+  if (sweep === undefined || sweep.ratesPerSecond.length === 0) return items
   const rate = medianOf(sweep.ratesPerSecond)
   const label = `highest rate with p99 ≤ ${formatValue('us', sweep.p99LimitUs)}`
   return [[label, rate === 0 ? 'none' : `${formatValue('rate', rate)} msg/s`], ...items]
@@ -93,7 +102,7 @@ function sweepSections({ sweep, label }: RunResults): Section[] {
   const text =
     'Messages are sent on a schedule, whatever the broker does (an open loop). A rate is ' +
     'sustained if p99 is within the limit, no send is rejected and the backlog does not grow. ' +
-    `The highest of each round: ${rates} msg/s.`
+    `The highest of each round: ${rates === '' ? 'none was finished' : `${rates} msg/s`}.`
   const chart = sweepChart([{ name: label, curve: curveOf(sweep.steps) }], sweep.p99LimitUs)
   return [
     {
@@ -107,7 +116,7 @@ function sweepSections({ sweep, label }: RunResults): Section[] {
 }
 
 function scenarioSections(results: RunResults): Section[] {
-  const { scenarios, verifiedCount } = results
+  const { scenarios } = results
   const head = ['scenario', 'msg/s', 'p50', 'p99', 'p99.9', 'max', 'CPU/msg']
   const table = { head, rows: scenarios.map(scenarioRow), textColumns: [0] }
   const text =
@@ -120,13 +129,8 @@ function scenarioSections(results: RunResults): Section[] {
           { kind: 'note', text },
           { kind: 'table', table },
         ]
-  if (verifiedCount > 0) {
-    const count = verifiedCount.toLocaleString('en-US')
-    figures.push({
-      kind: 'facts',
-      items: [['delivery', `all ${count} acknowledged messages arrived`]],
-    })
-  }
+  const delivery = deliveryOf(results)
+  if (delivery !== undefined) figures.push({ kind: 'facts', items: [['delivery', delivery]] })
   const items = bottlenecksOf(results).map((one): Labelled => [one.title, one.text])
   const timed = scenarios.filter(({ percentiles }) => percentiles.length > 0)
   const percentiles = timed.length === 0 ? [] : [percentileChart('All rounds', timed)]
@@ -147,6 +151,12 @@ function scenarioSections(results: RunResults): Section[] {
     },
   ]
   return sections.filter(({ blocks }) => blocks.length > 0)
+}
+
+function deliveryOf({ verifiedCount, failure }: RunResults): string | undefined {
+  if (verifiedCount === 0) return failure && 'not checked'
+  const arrived = `${verifiedCount.toLocaleString('en-US')} acknowledged messages arrived`
+  return failure === undefined ? `all ${arrived}` : `the first ${arrived}; the rest is unconfirmed`
 }
 
 function scenarioRow({ title, rounds }: Scenario): string[] {

@@ -2,25 +2,28 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { LoadError } from '../../load/errors.ts'
 import type { MixShape } from '../../load/mix/message-mix.ts'
+import { assertFits } from '../../load/mix/mix-options.ts'
 import { GeneratorProcess } from '../generator/generator-process.ts'
 import { assertSpace, localSpace } from '../host/disk-space.ts'
 import { UsageMeter } from '../host/usage-meter.ts'
-import { type Probes, perMessage, type Round, scenarioOf } from '../recorder.ts'
-import type { Scenario } from '../results.ts'
-import { inRounds, type Times } from './loads.ts'
+import { type Probes, perMessage, type Round } from '../recorder.ts'
+import { IN_FLIGHT_BYTES_MAX, inRounds, type Times } from './loads.ts'
 import { checkReserve, EMPTY_STORE_BYTES, estimateLogBytes, type Run } from './testbed.ts'
 
 /** As `agena bench append`. */
-const SHAPE = { inFlight: 1024, queues: 8 }
+const IN_FLIGHT_COUNT = 1024
+const QUEUE_COUNT = 8
 /** Part of the times of a broker: without a network, the figures are steadier. */
 const TIME_SHARE = 0.5
 
 /** Appends to the log library, with a new store in each round. */
-export async function measureLibrary(run: Run, mix: MixShape, times: Times): Promise<Scenario> {
+export async function measureLibrary(run: Run, mix: MixShape, times: Times): Promise<void> {
   const { options, directory, recorder, cleanup } = run
+  assertFits(mix)
   const longestMs = Math.max(times.durationMs, times.warmupMs)
   const logBytes = estimateLogBytes(mix.bodyBytes, longestMs)
   assertSpace(localSpace(options.data), logBytes + EMPTY_STORE_BYTES)
+  const inFlight = Math.min(IN_FLIGHT_COUNT, Math.ceil(IN_FLIGHT_BYTES_MAX / mix.bodyBytes))
   await using writer = new GeneratorProcess(cleanup)
   const probes: Probes = {
     producers: [writer],
@@ -33,7 +36,7 @@ export async function measureLibrary(run: Run, mix: MixShape, times: Times): Pro
   }
   const append = async (title: string, durationMs: number): Promise<Round> => {
     const store = mkdtempSync(join(directory, 'library-'))
-    await writer.call('openLibrary', store, { ...SHAPE, mix }, durationMs)
+    await writer.call('openLibrary', store, { inFlight, queues: QUEUE_COUNT, mix }, durationMs)
     const meter = new UsageMeter(probes)
     const { measurement, latencies } = await recorder.record(title, 'sends', probes, async () => {
       await writer.call('append')
@@ -52,10 +55,7 @@ export async function measureLibrary(run: Run, mix: MixShape, times: Times): Pro
   }
   if (times.warmupMs > 0) await append('warm-up', TIME_SHARE * times.warmupMs)
   const title = 'log library, append'
-  const rounds = await inRounds(title, times, (name) => append(name, TIME_SHARE * times.durationMs))
-  const conditions = `one process, ${SHAPE.inFlight.toLocaleString('en-US')} in flight, async flush`
-  return scenarioOf(
-    { id: 'library', title, kind: 'saturated', isSynced: false, conditions },
-    rounds,
-  )
+  const conditions = `one process, ${inFlight.toLocaleString('en-US')} in flight, async flush`
+  const about = { id: 'library', title, kind: 'saturated', isSynced: false, conditions } as const
+  await inRounds(run, about, times, (name) => append(name, TIME_SHARE * times.durationMs))
 }

@@ -1,12 +1,13 @@
 /** The loads that scenarios consist of. Each is one measurement. */
 import { setTimeout as sleep } from 'node:timers/promises'
+import { MIB } from '../../../../engine/base/units.ts'
 import type { Connections } from '../generator/traffic.ts'
 import { UsageMeter } from '../host/usage-meter.ts'
 import { formatValue } from '../page/chart.ts'
 import { type Measured, perMessage, type Round } from '../recorder.ts'
-import type { Sweep, SweepStep } from '../results.ts'
+import type { ScenarioDescription, SweepStep } from '../results.ts'
 import { searchRates } from './rate-search.ts'
-import type { Testbed } from './testbed.ts'
+import type { Run, Testbed } from './testbed.ts'
 
 export interface Times {
   readonly rounds: number
@@ -17,22 +18,29 @@ export interface Times {
 
 /** Requests that are overdue at the end of an open loop get this part of its time to leave. */
 const OVERTIME_SHARE = 0.25
+/** A load generator holds each request in flight in its memory. */
+export const IN_FLIGHT_BYTES_MAX = 256 * MIB
+/** A shorter step ends before a backlog or a stall can show. */
+const TRUSTED_STEP_MS = 1000
 
-/** Calls `measure` for each round, with the title for its progress. */
+/** Measures the rounds of a scenario. Calls `measure` for each, with the title for its progress. */
 export async function inRounds(
-  title: string,
+  { findings }: Pick<Run, 'findings'>,
+  scenario: ScenarioDescription,
   { rounds }: Pick<Times, 'rounds'>,
   measure: (title: string) => Promise<Round>,
-): Promise<Round[]> {
-  const measured: Round[] = []
+  afterRound?: () => Promise<void>,
+): Promise<void> {
   for (let round = 1; round <= rounds; round++) {
-    measured.push(await measure(`${title}, round ${round} of ${rounds}`))
+    findings.add(scenario, await measure(`${scenario.title}, round ${round} of ${rounds}`))
+    await afterRound?.()
   }
-  return measured
 }
 
 /** Connects the producers, and describes their connections. */
-export async function connect({ traffic }: Testbed, connections: Connections): Promise<string> {
+export async function connect({ traffic }: Testbed, wanted: Connections): Promise<string> {
+  const fitting = Math.ceil(IN_FLIGHT_BYTES_MAX / traffic.plan.mix.bodyBytes / wanted.count)
+  const connections = { ...wanted, inFlight: Math.min(wanted.inFlight, fitting) }
   const count = await traffic.connect(connections)
   const inFlight = (count * connections.inFlight).toLocaleString('en-US')
   return `${count} connection${count === 1 ? '' : 's'}, at most ${inFlight} in flight`
@@ -125,12 +133,18 @@ export interface SweepShape {
   readonly rounds: number
 }
 
-/** Measures latency at increasing rates, and searches the highest sustained one. */
-export async function sweepRates(testbed: Testbed, shape: SweepShape): Promise<Sweep> {
+/** Measures latency at increasing rates. Returns the highest sustained one of each round. */
+export async function sweepRates(testbed: Testbed, shape: SweepShape): Promise<number[]> {
   const { p99LimitUs, stepMs, rounds } = shape
-  const connections = await connect(testbed, shape.connections)
+  const step = formatValue('seconds', stepMs / 1000)
+  if (stepMs < TRUSTED_STEP_MS) {
+    testbed.warn(`Steps of ${step} can overstate the highest sustained rate: raise --duration.`)
+  }
+  const conditions = `${await connect(testbed, shape.connections)}, ${step} per step`
   const closed = await sendAndConsume(testbed, 'sweep, closed loop', stepMs / 2)
   const steps: SweepStep[] = []
+  const ratesPerSecond: number[] = []
+  testbed.findings.sweep = { p99LimitUs, conditions, ratesPerSecond, steps }
   const measure = async (ratePerSecond: number): Promise<SweepStep> => {
     const title = `sweep at ${formatValue('rate', ratePerSecond)} msg/s`
     const { measurement } = await sendAtRate(testbed, title, { ratePerSecond, durationMs: stepMs })
@@ -138,9 +152,10 @@ export async function sweepRates(testbed: Testbed, shape: SweepShape): Promise<S
     return steps.at(-1)!
   }
   const ceiling = closed.measurement.ratePerSecond
-  const ratesPerSecond = await searchRates(measure, { ceiling, p99LimitUs, rounds })
-  const conditions = `${connections}, ${stepMs / 1000} s per step`
-  return { p99LimitUs, conditions, ratesPerSecond, steps }
+  for await (const rate of searchRates(measure, { ceiling, p99LimitUs, rounds })) {
+    ratesPerSecond.push(rate)
+  }
+  return ratesPerSecond
 }
 
 /** A load without subscriptions ends with the acks. */

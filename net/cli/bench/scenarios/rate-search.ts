@@ -39,13 +39,13 @@ export function isSustained(step: Step, p99LimitUs: number): boolean {
 
 /**
  * Draws the latency curve with a few steps, then searches the highest sustained rate once in each
- * round. Returns these rates; 0 where even the lowest was not sustained.
+ * round. Yields these rates; 0 where even the lowest was not sustained.
  * @param ceiling the throughput of a closed loop
  */
-export async function searchRates(
+export async function* searchRates(
   measure: (ratePerSecond: number) => Promise<Step>,
   { ceiling, p99LimitUs, rounds }: { ceiling: number; p99LimitUs: number; rounds: number },
-): Promise<number[]> {
+): AsyncGenerator<number> {
   const levelAt = (share: number): number => levelOf(Math.max(1, share * ceiling))
   const bounds = { lowest: levelAt(SHARE_MIN), highest: levelAt(SHARE_MAX) }
   let start = levelAt(CURVE_SHARES[0]!)
@@ -55,13 +55,11 @@ export async function searchRates(
     else if (!keptUp(step)) break
   }
   const holds = async (level: number) => isSustained(await measure(rateOf(level)), p99LimitUs)
-  const rates: number[] = []
   for (let round = 0; round < rounds; round++) {
     const found = await highestLevel(holds, start, bounds)
-    rates.push(found < bounds.lowest ? 0 : rateOf(found))
+    yield found < bounds.lowest ? 0 : rateOf(found)
     start = Math.max(found, bounds.lowest)
   }
-  return rates
 }
 
 /** Gallops from `start` until the outcome changes, then bisects. Below `lowest` if none holds. */

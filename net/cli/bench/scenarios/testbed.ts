@@ -1,13 +1,18 @@
 import { randomBytes } from 'node:crypto'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { describeError } from '../../../../engine/base/errors.ts'
+import { toError } from '../../../../engine/base/realms.ts'
 import { GIB, MIB } from '../../../../engine/base/units.ts'
+import { accessFailureIn } from '../../../protocol/access-failure.ts'
 import type { MixShape } from '../../load/mix/message-mix.ts'
+import { assertFits } from '../../load/mix/mix-options.ts'
 import { TopicNames } from '../../load/topic-names.ts'
 import type { Cleanup } from '../cleanup.ts'
+import type { Findings } from '../findings.ts'
 import type { TopicPlan } from '../generator/generator.ts'
 import { Traffic } from '../generator/traffic.ts'
 import { assertSpace, localSpace } from '../host/disk-space.ts'
 import type { Probes, Recorder } from '../recorder.ts'
-import type { TargetDescription } from '../results.ts'
 import type { RunOptions } from '../run-options.ts'
 import { Cluster } from '../target/cluster.ts'
 import { startTemporaryBroker } from '../target/temporary-broker.ts'
@@ -19,6 +24,7 @@ export interface Run {
   readonly directory: string
   readonly generatorCount: number
   readonly recorder: Recorder
+  readonly findings: Findings
   readonly cleanup: Cleanup
   /** Shows a warning, and adds it to the results. */
   readonly warn: (text: string) => void
@@ -39,12 +45,10 @@ export interface TestbedShape {
 }
 
 /** Brokers with topics, and the producers and consumers that use them. */
-export interface Testbed {
-  readonly recorder: Recorder
+export interface Testbed extends Run {
   readonly cluster: Cluster
   readonly traffic: Traffic
   readonly probes: Probes
-  readonly target: TargetDescription
 }
 
 /** Two segments of the commit log, and the first index file. */
@@ -55,6 +59,9 @@ const RECORD_OVERHEAD_BYTES = 400
 const ASSUMED_PER_SECOND = { messages: 300_000, bytes: 500 * MIB }
 /** A run ends when less is left. */
 const RESERVE_BYTES = 256 * MIB
+/** The time for a restart or a failover, after which the topics of a run can be deleted. */
+const OUTAGE_MS = 20_000
+const RETRY_MS = 500
 
 /** Estimates the bytes that a broker stores. @param ratePerSecond undefined for a closed loop */
 export function estimateLogBytes(
@@ -75,12 +82,12 @@ export function isTemporary({ namesrv, broker }: RunOptions): boolean {
  * Runs `use` with the cluster of the options, or with a temporary broker, and removes what it made.
  * @throws {LoadError} `LOAD_DISK_SHORT`
  */
-export async function withTestbed<T>(
+export async function withTestbed(
   run: Run,
   shape: TestbedShape,
-  use: (testbed: Testbed) => Promise<T>,
-): Promise<T> {
-  const { options, directory, generatorCount, recorder, cleanup } = run
+  use: (testbed: Testbed) => Promise<void>,
+): Promise<void> {
+  const { options, directory, generatorCount, findings, cleanup } = run
   const { shards, set } = options
   if (isTemporary(options)) {
     assertSpace(localSpace(options.data), shape.logBytes + (shards ?? 1) * EMPTY_STORE_BYTES)
@@ -90,6 +97,7 @@ export async function withTestbed<T>(
     ? await startTemporaryBroker({ directory, shards, settings }, cleanup)
     : undefined
   await using cluster = await Cluster.connect(own ?? options)
+  assertFits(shape.mix, cluster.brokers)
   for (const address of own === undefined ? await cluster.checkSpace(shape.logBytes) : []) {
     run.warn(`The broker ${address} does not show its free disk space, so that was not checked.`)
   }
@@ -99,17 +107,19 @@ export async function withTestbed<T>(
     run.warn(`Without --namesrv, name servers may keep the routes of the topics ${names.name}*.`)
   }
   const created = cluster.ensureTopics(names, shape.queueCount)
-  await using _topics = cleanup.add(async () => {
-    if (own !== undefined || options.topic !== undefined) return
+  await using _names = cleanup.add(async () => {
+    if (own !== undefined) return
     // A topic that is still being created would stay.
-    await Promise.allSettled([created])
-    await cluster.deleteTopics(names).catch(leftBehind(`the topics ${names.name}*`))
+    const [creation] = await Promise.allSettled([created])
+    const ownTopics = options.topic === undefined ? names : undefined
+    // The first pull creates a group.
+    const ownGroups = options.group === undefined && creation.status === 'fulfilled' ? groups : []
+    await removeNames(run, cluster, ownTopics, ownGroups).catch((error: unknown) => {
+      // A user who may not create the topics has left none, and gets an error that says so.
+      if (creation.status === 'fulfilled' || !isDenied(creation.reason)) throw error
+    })
   })
   const targets = await created
-  await using _groups = cleanup.add(async () => {
-    if (own !== undefined || options.group !== undefined) return
-    await cluster.deleteGroups(groups).catch(leftBehind(`the groups ${groups.join(', ')}`))
-  })
   const plan = { ...shape, targets, topics, groups, generatorCount }
   await using traffic = await Traffic.open(plan, cleanup)
   const { producers, consumers } = traffic
@@ -124,12 +134,14 @@ export async function withTestbed<T>(
       own === undefined ? cluster.checkSpace(RESERVE_BYTES) : checkReserve(options.data),
   }
   const described = await cluster.describe(set.map((setting) => setting.split('=', 1)[0]!))
-  const target = { isTemporary: own !== undefined, ...described }
+  findings.target ??= { isTemporary: own !== undefined, ...described }
+  findings.checks.push(traffic)
   try {
-    return await use({ recorder, cluster, traffic, probes, target })
+    await use({ ...run, cluster, traffic, probes })
   } catch (error) {
     // The end of the broker explains a lost connection better than that does.
-    throw (await own?.failure()) ?? error
+    cleanup.failure = (await own?.failure()) ?? toError(error)
+    throw cleanup.failure
   }
 }
 
@@ -138,10 +150,35 @@ export function checkReserve(directory: string): void {
   assertSpace(localSpace(directory), RESERVE_BYTES)
 }
 
-function leftBehind(what: string): (cause: unknown) => never {
-  return (cause) => {
-    throw new Error(`${what} may remain`, { cause })
+/** Deletes the topics and groups of a run. Waits for brokers that restart or fail over. */
+async function removeNames(
+  { recorder, cleanup }: Run,
+  cluster: Cluster,
+  topics: TopicNames | undefined,
+  groups: readonly string[],
+): Promise<void> {
+  const what = [
+    ...(topics === undefined ? [] : [`the topics ${topics.name}*`]),
+    ...(groups.length > 1 ? [`the groups ${groups[0]} to ${groups.at(-1)}`] : []),
+    ...(groups.length === 1 ? [`the group ${groups[0]}`] : []),
+  ].join(' and ')
+  if (what === '') return
+  const endMs = performance.now() + OUTAGE_MS
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await cluster.delete(topics ?? [], groups)
+    } catch (cause) {
+      if (isDenied(cause) || cleanup.isInterrupted || performance.now() > endMs) {
+        throw new Error(`${what} may remain`, { cause })
+      }
+    }
+    if (attempt === 1) recorder.log(`waiting up to ${OUTAGE_MS / 1000} s to delete ${what}`)
+    await sleep(RETRY_MS)
   }
+}
+
+function isDenied(error: unknown): boolean {
+  return accessFailureIn(describeError(error)) !== undefined
 }
 
 /** Names that no other run uses, unless the options give them. */

@@ -8,7 +8,15 @@ import { givenCredentials } from '../../cluster-options.ts'
 import { givenTls } from '../../given-tls.ts'
 import { BrokerControl } from '../../load/broker-control.ts'
 import { waitUntilCaughtUp } from '../../load/catch-up.ts'
-import { brokerAddresses, ensureTopics, type LoadTarget } from '../../load/load-target.ts'
+import { LoadError } from '../../load/errors.ts'
+import {
+  type Broker,
+  type BrokerRequest,
+  brokerAddresses,
+  ensureTopics,
+  findBrokers,
+  type LoadTarget,
+} from '../../load/load-target.ts'
 import type { TopicNames } from '../../load/topic-names.ts'
 import { assertSpace, brokerSpace } from '../host/disk-space.ts'
 import type { TargetDescription } from '../results.ts'
@@ -18,11 +26,6 @@ import { sumOf } from '../statistics.ts'
 export interface ClusterAddresses {
   readonly namesrv?: string | undefined
   readonly broker?: string | undefined
-}
-
-interface Broker {
-  readonly control: BrokerControl
-  readonly settings: ReadonlyMap<string, string>
 }
 
 /** A report shows these, and not all: the others include paths and credentials. */
@@ -40,25 +43,21 @@ const SECRET_SETTING = /secret|password|credential|user|token/i
 
 /** The brokers of a run, for all requests apart from the load. */
 export class Cluster implements AsyncDisposable {
+  readonly brokers: readonly Broker[]
   readonly #client: RemotingClient
-  readonly #nameServer: BrokerControl | undefined
-  readonly #brokers: Broker[] = []
+  readonly #addresses: ClusterAddresses
 
-  private constructor(namesrv: string | undefined) {
-    const tls = connectionTls(givenTls())
-    this.#client = new RemotingClient({ sign: signerOf(givenCredentials()), tls })
-    this.#nameServer = namesrv === undefined ? undefined : new BrokerControl(this.#client, namesrv)
+  private constructor(client: RemotingClient, addresses: ClusterAddresses, brokers: Broker[]) {
+    this.brokers = brokers
+    this.#client = client
+    this.#addresses = addresses
   }
 
-  /** @throws {LoadError} `LOAD_NO_BROKER` */
-  static async connect({ namesrv, broker }: ClusterAddresses): Promise<Cluster> {
-    const cluster = new Cluster(namesrv)
-    const request = { namesrvAddress: namesrv ?? '', brokerAddress: broker }
-    for (const address of await brokerAddresses(cluster.#client, request)) {
-      const control = new BrokerControl(cluster.#client, address)
-      cluster.#brokers.push({ control, settings: await control.settings() })
-    }
-    return cluster
+  /** @throws {LoadError} `LOAD_NO_BROKER`, `LOAD_REFUSED` */
+  static async connect(addresses: ClusterAddresses): Promise<Cluster> {
+    const tls = connectionTls(givenTls())
+    const client = new RemotingClient({ sign: signerOf(givenCredentials()), tls })
+    return new Cluster(client, addresses, await findBrokers(client, requestOf(addresses)))
   }
 
   /** The flush mode of all brokers; undefined if they differ or do not show it. */
@@ -72,11 +71,11 @@ export class Cluster implements AsyncDisposable {
   async describe(moreSettings: readonly string[]): Promise<Omit<TargetDescription, 'isTemporary'>> {
     const names = [...SHOWN_SETTINGS, ...moreSettings.filter((name) => !SECRET_SETTING.test(name))]
     const settings = names.map((name) => [name, this.#setting(name)] as const)
-    const brokers = this.#brokers.map(async ({ control }) => {
+    const brokers = this.brokers.map(async ({ control }) => {
       const version = (await control.runtime()).get('brokerVersionDesc')
       return { address: control.address, version }
     })
-    const locals = await Promise.all(this.#brokers.map(({ control }) => isLocal(control.address)))
+    const locals = await Promise.all(this.brokers.map(({ control }) => isLocal(control.address)))
     return {
       isLocal: locals.every(Boolean),
       hasTls: givenTls() !== NO_TLS,
@@ -92,10 +91,10 @@ export class Cluster implements AsyncDisposable {
    */
   async checkSpace(bytes: number): Promise<string[]> {
     const unknown: string[] = []
-    for (const { control } of this.#brokers) {
+    for (const { control } of this.brokers) {
       const space = brokerSpace(control.address, await control.runtime())
       if (space === undefined) unknown.push(control.address)
-      else assertSpace(space, bytes / this.#brokers.length)
+      else assertSpace(space, bytes / this.brokers.length)
     }
     return unknown
   }
@@ -103,7 +102,7 @@ export class Cluster implements AsyncDisposable {
   /** Creates the topics that are missing. */
   async ensureTopics(topics: TopicNames, queueCount: number): Promise<LoadTarget[]> {
     const targets: LoadTarget[] = []
-    for (const { control, settings } of this.#brokers) {
+    for (const { control, settings } of this.brokers) {
       const count = await ensureTopics(control, { topics, queueCount })
       const brokerName = settings.get('brokerName') ?? ''
       targets.push({ control, settings, brokerName, queueCount: count })
@@ -111,28 +110,37 @@ export class Cluster implements AsyncDisposable {
     return targets
   }
 
-  async deleteTopics(topics: TopicNames): Promise<void> {
+  /**
+   * Deletes topics and groups on the masters of this moment, which after a failover are not those
+   * that created them.
+   * @throws {LoadError} `LOAD_NO_BROKER` while a master is missing, `LOAD_REFUSED`
+   */
+  async delete(topics: Iterable<string>, groups: readonly string[]): Promise<void> {
+    const { namesrv } = this.#addresses
+    const nameServer = namesrv === undefined ? undefined : new BrokerControl(this.#client, namesrv)
+    const addresses = await brokerAddresses(this.#client, requestOf(this.#addresses))
+    const masters = addresses.map((address) => new BrokerControl(this.#client, address))
     for (const topic of topics) {
-      await Promise.all(this.#brokers.map(({ control }) => control.deleteTopic(topic)))
-      await this.#nameServer?.deleteRoute(topic)
+      await Promise.all(masters.map((master) => master.deleteTopic(topic)))
+      await nameServer?.deleteRoute(topic)
     }
-  }
-
-  async deleteGroups(groups: readonly string[]): Promise<void> {
     for (const group of groups) {
-      await Promise.all(this.#brokers.map(({ control }) => control.deleteGroup(group)))
+      await Promise.all(masters.map((master) => master.deleteGroup(group)))
     }
+    if (masters.length >= this.brokers.length) return
+    const message = `only ${masters.length} of ${this.brokers.length} masters are registered`
+    throw new LoadError('LOAD_NO_BROKER', message)
   }
 
   /** The sum of the ends of the commit logs; undefined when a broker does not show its own. */
   async logEnd(): Promise<number | undefined> {
-    const ends = await Promise.all(this.#brokers.map(({ control }) => control.logEndOffset()))
+    const ends = await Promise.all(this.brokers.map(({ control }) => control.logEndOffset()))
     return ends.every((end) => end !== undefined) ? sumOf(ends) : undefined
   }
 
   /** Waits until queues and index hold all messages, if the brokers show that. */
   async caughtUp(): Promise<void> {
-    if ((await this.logEnd()) !== undefined) await waitUntilCaughtUp(this.#brokers)
+    if ((await this.logEnd()) !== undefined) await waitUntilCaughtUp(this.brokers)
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -141,10 +149,12 @@ export class Cluster implements AsyncDisposable {
 
   /** The different values of the brokers. */
   #setting(name: string): string {
-    return [...new Set(this.#brokers.flatMap(({ settings }) => settings.get(name) ?? []))].join(
-      ', ',
-    )
+    return [...new Set(this.brokers.flatMap(({ settings }) => settings.get(name) ?? []))].join(', ')
   }
+}
+
+function requestOf({ namesrv, broker }: ClusterAddresses): BrokerRequest {
+  return { namesrvAddress: namesrv ?? '', brokerAddress: broker }
 }
 
 async function isLocal(hostAndPort: string): Promise<boolean> {

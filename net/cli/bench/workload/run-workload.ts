@@ -7,8 +7,8 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { GIB } from '../../../../engine/base/units.ts'
 import type { MixShape } from '../../load/mix/message-mix.ts'
 import { formatValue } from '../page/chart.ts'
-import { type Measured, type Round, scenarioOf } from '../recorder.ts'
-import type { Scenario } from '../results.ts'
+import { type Measured, type Round, withoutGaps } from '../recorder.ts'
+import type { ScenarioDescription } from '../results.ts'
 import {
   connect,
   inRounds,
@@ -17,7 +17,6 @@ import {
   sweepRates,
   type Times,
 } from '../scenarios/loads.ts'
-import type { Outcome } from '../scenarios/standard-suite.ts'
 import { estimateLogBytes, type Run, type Testbed, withTestbed } from '../scenarios/testbed.ts'
 import { medianOf } from '../statistics.ts'
 import type { Workload } from './workload-file.ts'
@@ -35,7 +34,7 @@ const DRAINED_COUNT = 1000
 const BUILD_TITLE = 'send while consumers pause'
 const DRAIN_TITLE = 'drain the backlog under load'
 
-export async function runWorkload(run: Run, workload: Workload): Promise<Outcome> {
+export async function runWorkload(run: Run, workload: Workload): Promise<void> {
   const { options, generatorCount } = run
   const { topics, partitionsPerTopic, subscriptionsPerTopic, messageSize, producerRate } = workload
   const { rounds, seed } = options
@@ -70,21 +69,18 @@ export async function runWorkload(run: Run, workload: Workload): Promise<Outcome
       (workload.consumerBacklogSizeGB * GIB) / Math.max(1, subscriptionsPerTopic),
   }
   const queues = `${topics} × ${partitionsPerTopic} queues on each broker`
-  const load = {
+  run.findings.load = {
     messages: `workload "${workload.name}", bodies of ${formatValue('bytes', messageSize)}`,
     topics: `${queues}, subscriptions: ${subscriptionsPerTopic}`,
     generatorCount,
   }
-  return withTestbed(run, shape, async (testbed) => {
+  await withTestbed(run, shape, async (testbed) => {
     const conditions = await connect(testbed, connections)
     const isSearched = producerRate === 0
     if (isSearched && warmupMs > 0) await sendAndConsume(testbed, 'warm-up', stepMs)
     const steps = { connections, rounds, stepMs, p99LimitUs: options.p99 * 1000 }
-    const sweep = isSearched ? await sweepRates(testbed, steps) : undefined
-    const rate = sweep === undefined ? producerRate : medianOf(sweep.ratesPerSecond)
-    const scenarios = rate === 0 ? [] : await hold(testbed, workload, { rate, conditions }, times)
-    const { target, traffic } = testbed
-    return { target, load, scenarios, sweep, verifiedCount: traffic.verifiedCount }
+    const rate = isSearched ? medianOf(await sweepRates(testbed, steps)) : producerRate
+    if (rate > 0) await hold(testbed, workload, { rate, conditions }, times)
   })
 }
 
@@ -100,38 +96,34 @@ async function hold(
   workload: Workload,
   { rate, conditions }: { readonly rate: number; readonly conditions: string },
   times: Times,
-): Promise<Scenario[]> {
-  const { recorder, traffic, cluster, probes } = testbed
+): Promise<void> {
+  const { recorder, traffic, cluster } = testbed
+  let rejectedTotal = await traffic.totalRejectedCount()
+  const probes = await withoutGaps(testbed.probes)
   const sending = traffic.send(rate, Number.POSITIVE_INFINITY)
   // Each phase also waits for `sending`, which reports its failure.
   sending.catch(() => undefined)
   const phase: Phase = (title, measured, wait, offeredPerSecond) =>
     recorder.record(title, measured, probes, async () => {
       await Promise.race([sending, wait()])
-      return { offeredPerSecond }
+      const rejectedCount = (await traffic.totalRejectedCount()) - rejectedTotal
+      rejectedTotal += rejectedCount
+      return { offeredPerSecond, rejectedCount }
     })
   const measured = measuredOf(testbed)
-  if (times.warmupMs > 0) await phase('warm-up', measured, () => sleep(times.warmupMs))
+  if (times.warmupMs > 0) await phase('warm-up', measured, () => sleep(times.warmupMs), rate)
   const about = { isSynced: cluster.flush === 'sync', conditions }
-  const scenarios: Scenario[] = []
   if (workload.consumerBacklogSizeGB > 0) {
-    const [built, drained] = await buildAndDrain(testbed, workload, rate, phase)
-    scenarios.push(
-      scenarioOf({ ...about, id: 'backlog', title: BUILD_TITLE, kind: 'paced' }, [built]),
-      scenarioOf({ ...about, id: 'catch-up', title: DRAIN_TITLE, kind: 'saturated' }, [drained]),
-    )
+    await buildAndDrain(testbed, workload, { ...about, rate }, phase)
   }
   const what = measured === 'sends' ? 'send' : 'end to end'
   const title = `${what} at ${formatValue('rate', rate)} msg/s`
-  const rounds = await inRounds(title, times, (roundTitle) =>
-    phase(roundTitle, measured, () => sleep(times.durationMs), rate),
+  await inRounds(testbed, { ...about, id: 'workload', title, kind: 'paced' }, times, (name) =>
+    phase(name, measured, () => sleep(times.durationMs), rate),
   )
   await traffic.stopSending()
-  // The producers count their rejections only in total.
-  const last = rounds.pop()!
-  rounds.push({ ...last, measurement: { ...last.measurement, rejectedCount: await sending } })
+  await sending
   await traffic.verify()
-  return [scenarioOf({ ...about, id: 'workload', title, kind: 'paced' }, rounds), ...scenarios]
 }
 
 /** Measures until `wait` resolves, while the producers go on. */
@@ -143,11 +135,11 @@ type Phase = (
 ) => Promise<Round>
 
 async function buildAndDrain(
-  { traffic }: Testbed,
+  { traffic, findings }: Testbed,
   { consumerBacklogSizeGB, backlogDrainRatio, messageSize }: Workload,
-  rate: number,
+  { rate, ...about }: Pick<ScenarioDescription, 'isSynced' | 'conditions'> & { rate: number },
   phase: Phase,
-): Promise<[Round, Round]> {
+): Promise<void> {
   const untilLag = async (isReached: (lag: number) => boolean): Promise<void> => {
     while (!isReached(await traffic.lag())) await sleep(POLL_MS)
   }
@@ -155,9 +147,10 @@ async function buildAndDrain(
   const emptyCount = Math.max(DRAINED_COUNT, (1 - backlogDrainRatio) * fullCount)
   await traffic.pauseConsumers()
   const built = await phase(BUILD_TITLE, 'sends', () => untilLag((lag) => lag >= fullCount), rate)
+  findings.add({ ...about, id: 'backlog', title: BUILD_TITLE, kind: 'paced' }, built)
   const drained = await phase(DRAIN_TITLE, 'backlog', async () => {
     await traffic.resumeConsumers()
     await untilLag((lag) => lag <= emptyCount)
   })
-  return [built, drained]
+  findings.add({ ...about, id: 'catch-up', title: DRAIN_TITLE, kind: 'saturated' }, drained)
 }

@@ -3,6 +3,7 @@ import { I64_BYTES, MIB } from '../../../../engine/base/units.ts'
 import type { MessageOptions, TopicOptions } from '../bench-options.ts'
 import type { BenchReport } from '../bench-report.ts'
 import { LoadError } from '../errors.ts'
+import type { Broker } from '../load-target.ts'
 import { TopicNames } from '../topic-names.ts'
 import { type MixShape, topicSuffixesOf } from './message-mix.ts'
 
@@ -20,6 +21,25 @@ export function mixShapeOf({ mix, seed, size, batch, payloadFile }: MessageOptio
 export function assertStampable({ bodyBytes }: MixShape): void {
   if (bodyBytes >= I64_BYTES) return
   const message = `a body needs ${I64_BYTES} bytes for its time stamp, but has ${bodyBytes}`
+  throw new LoadError('LOAD_PAYLOAD_INVALID', message)
+}
+
+/**
+ * Checks the size of the requests before any is built. A broker would close the connection at one
+ * that is far too large, without a reason.
+ * @param brokers for those that do not show their limit, and for none, it is 16 MiB
+ * @throws {LoadError} `LOAD_PAYLOAD_INVALID`
+ */
+export function assertFits(
+  { bodyBytes, batchCount }: MixShape,
+  brokers: readonly Pick<Broker, 'settings'>[] = [],
+): void {
+  const shown = brokers.flatMap(({ settings }) => Number(settings.get('maxMessageSize')) || [])
+  const limitBytes = shown.length === 0 ? PAYLOAD_BYTES_MAX : Math.min(...shown)
+  if (bodyBytes * batchCount <= limitBytes) return
+  const what = batchCount === 1 ? 'a body' : `a batch of ${batchCount} bodies`
+  const limit = shown.length === 0 ? 'the limit' : "the broker's maxMessageSize"
+  const message = `${what} of ${bodyBytes} bytes is too large: ${limit} is ${limitBytes} bytes`
   throw new LoadError('LOAD_PAYLOAD_INVALID', message)
 }
 

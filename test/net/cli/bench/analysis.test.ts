@@ -27,6 +27,11 @@ test('warns of a rate that was not reached, and of rejections', () => {
   ])
 })
 
+test('a message at the edge of a short round is no backlog', () => {
+  const rounds = [{ offeredPerSecond: 100, ratePerSecond: 90, elapsedMs: 100 }]
+  expect(warningsOf(resultsOf(rounds, { kind: 'paced' }))).toEqual([])
+})
+
 test('warns of rounds that differ, also with one in flight and in the sweep', () => {
   const results = resultsOf([{ ratePerSecond: 600 }, { ratePerSecond: 1400 }], { kind: 'serial' })
   const sweep = { ratesPerSecond: [700, 1300], steps: [], p99LimitUs: 50_000, conditions: '' }

@@ -12,7 +12,11 @@ async function search(model: (rate: number) => Partial<Step>, ceiling = 100_000)
     steps.push({ ...step, latency: latencyOf(1000), ...model(rate) })
     return Promise.resolve(steps.at(-1)!)
   }
-  return { rates: await searchRates(measure, { ceiling, p99LimitUs: LIMIT_US, rounds: 2 }), steps }
+  const rates: number[] = []
+  for await (const rate of searchRates(measure, { ceiling, p99LimitUs: LIMIT_US, rounds: 2 })) {
+    rates.push(rate)
+  }
+  return { rates, steps }
 }
 
 test.each([2000, 9000, 47_000, 99_000, 310_000])('finds a knee at %i within 8 %', async (knee) => {

@@ -1,9 +1,11 @@
 import { expect, test } from 'vitest'
+import { differencesOf } from '../../../../net/cli/bench/comparison.ts'
 import { type Chart, formatValue } from '../../../../net/cli/bench/page/chart.ts'
 import { chartSvg } from '../../../../net/cli/bench/report/chart-svg.ts'
 import { htmlPage } from '../../../../net/cli/bench/report/html-page.ts'
+import { reportText } from '../../../../net/cli/bench/report/report.ts'
 import { runReport } from '../../../../net/cli/bench/report/run-report.ts'
-import { resultsOf } from './sample-results.ts'
+import { latencyOf, resultsOf, roundOf } from './sample-results.ts'
 
 test.each([
   ['rate', 999_700, '1 M'],
@@ -23,6 +25,21 @@ test('texts of the results do not become markup', () => {
   expect(page).toContain('&lt;b&gt;订单&#39;s&lt;/b&gt; &amp; co')
   expect(page).not.toContain('<b>')
   expect(page).not.toContain("订单's")
+})
+
+test('a run that failed in its first search claims no highest rate and no full delivery', () => {
+  const steps = [{ ...roundOf({}), offeredPerSecond: 2000, latency: latencyOf(900) }]
+  const results = {
+    ...resultsOf([{}]),
+    sweep: { p99LimitUs: 50_000, conditions: '', ratesPerSecond: [], steps },
+    failure: { code: 'LOAD_STALLED', message: 'no response', during: 'sweep at 4 k msg/s' },
+  }
+  const text = reportText(runReport(results), 200)
+  expect(text).toMatch(/^Incomplete benchmark of Agena/)
+  expect(text).toContain('ended early in "sweep at 4 k msg/s": no response (LOAD_STALLED)')
+  expect(text).toContain('the first 1,000 acknowledged messages arrived; the rest is unconfirmed')
+  expect(text).not.toMatch(/highest rate|rate sweep/)
+  expect(differencesOf(results, results, ['throughput'])).toMatchObject([{ scenario: 'send' }])
 })
 
 test('an SVG has the points at their places on linear and logarithmic axes, with gaps', () => {

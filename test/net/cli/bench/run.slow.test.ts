@@ -45,7 +45,7 @@ describe('a run with a temporary broker', { timeout: TIMEOUT_MS }, () => {
       scenarios.map(({ id, rounds }) => [id, rounds[0]!.messageCount]),
     )
     expect(Object.keys(counts).join()).toBe(
-      'send,send-serial,drain,end-to-end,send-sync,send-sync-serial,library',
+      'send,drain,send-serial,end-to-end,send-sync,send-sync-serial,library',
     )
     expect(Math.min(...Object.values(counts))).toBeGreaterThan(0)
     expect(verifiedCount).toBeGreaterThan(counts['send']! + counts['send-sync']!)
@@ -105,11 +105,32 @@ test('a workload with a backlog runs on a cluster, and leaves no topic', {
   const ended = await runAgena([...words, '--generators=2', '--json'], { cwd: folder.path })
   expect(ended.exitCode, ended.stderr).toBe(0)
   const { scenarios, verifiedCount, warnings } = JSON.parse(ended.stdout) as RunResults
-  expect(scenarios.map(({ id }) => id)).toEqual(['workload', 'backlog', 'catch-up'])
+  expect(scenarios.map(({ id }) => id)).toEqual(['backlog', 'catch-up', 'workload'])
   expect(verifiedCount).toBeGreaterThan(800)
   expect(warnings[0]).toContain('batchSize is not supported')
   expect(await namesOn(broker)).toMatch(/TBW102/)
   expect(await namesOn(broker)).not.toMatch(/AgenaBench|agena_bench/)
+})
+
+test('short rounds of a workload count no more messages than were due', {
+  timeout: TIMEOUT_MS,
+}, async () => {
+  using folder = temporaryFolder()
+  await using broker = await RunningStandalone.start()
+  const workload = { topics: 1, partitionsPerTopic: 1, messageSize: 100, testDurationMinutes: 1 }
+  const file = JSON.stringify({ ...workload, subscriptionsPerTopic: 1, producerRate: 2000 })
+  writeFileSync(join(folder.path, 'load.yaml'), file)
+  const words = [...SHORT, '-n', broker.server.nameServerAddress, '--workload=load.yaml', '--json']
+  const ended = await runAgena([...words, '--rounds=20', '--generators=1'], { cwd: folder.path })
+  const { rounds } = (JSON.parse(ended.stdout) as RunResults).scenarios[0]!
+  expect(rounds).toHaveLength(20)
+  // The first message is due at the start.
+  let dueCount = 1
+  for (const { messageCount, elapsedMs, ratePerSecond } of rounds) {
+    dueCount += 2 * elapsedMs - messageCount
+    expect(dueCount).toBeGreaterThanOrEqual(0)
+    expect(ratePerSecond).toBeLessThanOrEqual(2000)
+  }
 })
 
 test('a run that the disk cannot hold does not begin', async () => {
@@ -150,6 +171,18 @@ test('compare fails beyond its threshold', async () => {
   expect((await compare('25')).exitCode).toBe(0)
   const { exitCode, stderr } = await compare('15')
   expect(stderr).toContain('over 15 % worse: send throughput (LOAD_REGRESSION)')
+  expect(exitCode).toBe(1)
+})
+
+test('compare fails for an incomplete run, whatever its figures', async () => {
+  using folder = temporaryFolder()
+  const failure = { code: 'LOAD_STALLED', message: 'no response' }
+  writeFileSync(join(folder.path, 'a'), JSON.stringify(resultsOf([{}])))
+  writeFileSync(join(folder.path, 'b'), JSON.stringify({ ...resultsOf([{}]), failure }))
+  const words = ['bench', 'compare', 'a', 'b', '--threshold=50']
+  const { exitCode, stdout, stderr } = await runAgena(words, { cwd: folder.path })
+  expect(stdout).toContain('Run B ended early: no response')
+  expect(stderr).toContain('b is incomplete: no response (LOAD_REGRESSION)')
   expect(exitCode).toBe(1)
 })
 

@@ -42,6 +42,8 @@ test.each([
   { payloadFile: '/dev/null' },
   { payloadFile: process.execPath },
   { size: 7, stamp: true },
+  { size: 2 ** 30 },
+  { size: 2 ** 20, batch: 17 },
 ])('%j is rejected', async (own) => {
   await expect(runSend({ ...options, ...own })).rejects.toMatchObject({
     code: 'LOAD_PAYLOAD_INVALID',
@@ -53,7 +55,7 @@ test('a refusal for good ends the benchmark', async () => {
   broker.sendCode = () => ResponseCode.NO_PERMISSION
   await expect(runSend(options)).rejects.toMatchObject({
     code: 'LOAD_REFUSED',
-    message: 'the broker answers with code 16: as the test wants it',
+    message: 'the broker rejects the load with code 16: as the test wants it',
   })
 })
 
