@@ -98,12 +98,15 @@ function annotate(
   let labelsEnd = 0
   for (const { label, from, to } of bands) {
     const left = plot.valToPos(from, 'x', true)
+    const right = plot.valToPos(to, 'x', true)
     ctx.fillStyle = shade
-    ctx.fillRect(left, bbox.top, plot.valToPos(to, 'x', true) - left - 1, bbox.height)
-    if (left < labelsEnd) continue
+    ctx.fillRect(left, bbox.top, right - left - 1, bbox.height)
+    // The label of a narrow band reaches into the next one.
+    const labelLeft = Math.max(left, labelsEnd)
+    if (labelLeft >= right) continue
     ctx.fillStyle = faint
-    ctx.fillText(label, left, bbox.top - gap)
-    labelsEnd = left + ctx.measureText(label).width + gap
+    ctx.fillText(label, labelLeft, bbox.top - gap)
+    labelsEnd = labelLeft + ctx.measureText(label).width + gap
   }
   if (limit !== undefined) {
     const y = plot.valToPos(limit.y, 'y', true)

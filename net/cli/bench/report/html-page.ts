@@ -17,6 +17,7 @@ body { max-width: 1000px; margin: 0 auto; padding: 40px 20px 80px; background: v
 h1 { margin: 0; font-size: 28px; font-weight: 600; }
 h2 { margin: 48px 0 8px; font-size: 19px; font-weight: 600; }
 p { margin: 8px 0; max-width: 760px; color: var(--faint); }
+h1 + p { max-width: none; }
 dt, th, figcaption span { color: var(--faint); font-weight: 400; }
 dd { margin: 0; overflow-wrap: anywhere; }
 .highlights { display: flex; flex-wrap: wrap; gap: 16px 48px; margin: 32px 0; }
