@@ -18,14 +18,14 @@
  */
 
 import { assert } from '../base/assert.ts'
-import { I16_BYTES, I32_BYTES, I64_BYTES } from '../base/units.ts'
-import { readInt64, writeInt16, writeInt32, writeInt64 } from './big-endian.ts'
+import { equalBytes } from '../base/equal-bytes.ts'
+import { HIGH_WORD, I16_BYTES, I32_BYTES, I64_BYTES } from '../base/units.ts'
+import { readInt64, writeInt16, writeInt32 } from './big-endian.ts'
 import { formatHost } from './host.ts'
 import { HOST_V4_BYTES, HOST_V6_BYTES } from './record-format.ts'
 
 const HEX_DIGITS_PER_BYTE = 2
 const HEX_DIGITS = Buffer.from('0123456789ABCDEF', 'latin1')
-const NIBBLE_BITS = 4
 const NIBBLE_MASK = 0x0f
 
 const BYTE_BITS = 8
@@ -37,9 +37,8 @@ const HEX_OF_BYTE = Array.from({ length: BYTE_MASK + 1 }, (_, byte) => {
   return byte.toString(16).toUpperCase().padStart(HEX_DIGITS_PER_BYTE, '0')
 })
 
-/** Reused for each id, because an id is made for every message that is read or sent in a batch. */
-const idBytes = Buffer.alloc(HOST_V6_BYTES + I64_BYTES)
-const idDigits = Buffer.alloc(idBytes.length * HEX_DIGITS_PER_BYTE)
+/** Host and high word of the last offset message id, and their digits. Most ids repeat them. */
+let stem = { host: Buffer.alloc(0), high: 0, digits: '' }
 
 /** Id of the record at `physicalOffset`, stored by the host in `host[start, end)`. */
 export function offsetMessageIdOf(
@@ -50,15 +49,30 @@ export function offsetMessageIdOf(
 ): string {
   const hostSize = end - start
   assert(hostSize === HOST_V4_BYTES || hostSize === HOST_V6_BYTES, 'a host has 8 or 20 bytes')
-  const bytes = hostSize + I64_BYTES
-  for (let at = 0; at < hostSize; at += 1) idBytes[at] = host[start + at]!
-  writeInt64(idBytes, hostSize, physicalOffset)
-  for (let at = 0; at < bytes; at += 1) {
-    const byte = idBytes[at]!
-    idDigits[at * HEX_DIGITS_PER_BYTE] = HEX_DIGITS[byte >> NIBBLE_BITS]!
-    idDigits[at * HEX_DIGITS_PER_BYTE + 1] = HEX_DIGITS[byte & NIBBLE_MASK]!
+  const high = Math.floor(physicalOffset / HIGH_WORD)
+  if (high !== stem.high || !equalBytes(host, start, end, stem.host)) {
+    const digits = host.toString('hex', start, end).toUpperCase() + hexOfWord(high)
+    stem = { host: Buffer.from(host.subarray(start, end)), high, digits }
   }
-  return idDigits.toString('latin1', 0, bytes * HEX_DIGITS_PER_BYTE)
+  return stem.digits + hexOfWord(physicalOffset - high * HIGH_WORD)
+}
+
+/** The eight digits of a 32-bit word. */
+function hexOfWord(word: number): string {
+  return String.fromCharCode(
+    digitAt(word, 28),
+    digitAt(word, 24),
+    digitAt(word, 20),
+    digitAt(word, 16),
+    digitAt(word, 12),
+    digitAt(word, 8),
+    digitAt(word, 4),
+    digitAt(word, 0),
+  )
+}
+
+function digitAt(word: number, shift: number): number {
+  return HEX_DIGITS[(word >>> shift) & NIBBLE_MASK]!
 }
 
 /** Content of an offset message id. */

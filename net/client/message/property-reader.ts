@@ -1,14 +1,13 @@
 import { dataViewOf } from '../../../engine/base/data-view.ts'
-import { I32_BYTES } from '../../../engine/base/units.ts'
-import {
-  hasPropertySeparator,
-  NAME_VALUE_SEPARATOR,
-  PROPERTY_SEPARATOR,
-} from '../../../engine/format/properties-codec.ts'
 import { TextCache } from './text-cache.ts'
 
-/** The highest bit of each byte in a word. */
-const NON_ASCII_BITS = 0x8080_8080 | 0
+// The separators of properties-codec.ts. Node loads a constant of another module at each use.
+const NAME_VALUE_SEPARATOR = 0x01
+const PROPERTY_SEPARATOR = 0x02
+const WORD_BYTES = 4
+/** The lowest and the highest bit of each byte in a word. */
+const LOW_BITS = 0x0101_0101
+const HIGH_BITS = 0x8080_8080 | 0
 const NAMES = new TextCache()
 
 /**
@@ -23,9 +22,9 @@ export class PropertyReader {
   /** Whether the value that was scanned last is ASCII. */
   #isAscii = true
 
-  constructor(buffer: Buffer) {
+  constructor(buffer: Buffer, view: DataView = dataViewOf(buffer)) {
     this.#buffer = buffer
-    this.#view = dataViewOf(buffer)
+    this.#view = view
   }
 
   /** The properties in `[start, end)`, as `decodeProperties` returns them. */
@@ -41,7 +40,7 @@ export class PropertyReader {
       const value = this.#isAscii
         ? latin1.slice(valueStart - start, valueEnd - start)
         : buffer.toString('utf8', valueStart, valueEnd)
-      properties.set(NAMES.read(buffer, at, nameEnd), value)
+      properties.set(NAMES.read(buffer, this.#view, at, nameEnd), value)
     }
     return properties
   }
@@ -50,6 +49,11 @@ export class PropertyReader {
   #nameEnd(start: number, end: number): number {
     const buffer = this.#buffer
     let at = start
+    for (; at + WORD_BYTES <= end; at += WORD_BYTES) {
+      const word = this.#view.getInt32(at, true)
+      const marks = marksOf(word, NAME_VALUE_SEPARATOR) | marksOf(word, PROPERTY_SEPARATOR)
+      if (marks !== 0) return at + firstMarked(marks)
+    }
     while (at < end && buffer[at] !== NAME_VALUE_SEPARATOR && buffer[at] !== PROPERTY_SEPARATOR) {
       at += 1
     }
@@ -62,13 +66,30 @@ export class PropertyReader {
     const view = this.#view
     let at = start
     let bits = 0
-    for (; at + I32_BYTES <= end; at += I32_BYTES) {
+    for (; at + WORD_BYTES <= end; at += WORD_BYTES) {
       const word = view.getInt32(at, true)
-      if (hasPropertySeparator(word)) break
+      const marks = marksOf(word, PROPERTY_SEPARATOR)
+      if (marks !== 0) {
+        const before = ~marks & ((marks - 1) | 0)
+        this.#isAscii = ((bits | (word & before)) & HIGH_BITS) === 0
+        return at + firstMarked(marks)
+      }
       bits |= word
     }
     for (; at < end && buffer[at] !== PROPERTY_SEPARATOR; at += 1) bits |= buffer[at]!
-    this.#isAscii = (bits & NON_ASCII_BITS) === 0
+    this.#isAscii = (bits & HIGH_BITS) === 0
     return at
   }
+}
+
+/** Sets the high bit of the first byte of `word` that equals `byte`, and perhaps of later ones. */
+function marksOf(word: number, byte: number): number {
+  const rest = word ^ (byte * LOW_BITS)
+  // Only a byte that is zero now borrows.
+  return ((rest - LOW_BITS) | 0) & ~rest & HIGH_BITS
+}
+
+/** Index of the first marked byte. A loop would end with a mispredicted branch. */
+function firstMarked(marks: number): number {
+  return (31 - Math.clz32(marks & (-marks | 0))) >> 3
 }

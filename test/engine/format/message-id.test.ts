@@ -18,6 +18,15 @@ describe('offset message id', () => {
     expect(parseOffsetMessageId(id.toLowerCase())).toEqual(expected)
   })
 
+  it('does not depend on the id before it', () => {
+    const host = parseHost('10.0.0.1:10911')
+    const idAt = (offset: number): string => offsetMessageIdOf(host, 0, host.length, offset)
+    expect(idAt(2 ** 32 - 1)).toBe('0A00000100002A9F00000000FFFFFFFF')
+    expect(idAt(2 ** 32)).toBe('0A00000100002A9F0000000100000000')
+    host[3] = 2
+    expect(idAt(2 ** 32)).toBe('0A00000200002A9F0000000100000000')
+  })
+
   it('rejects any other string', () => {
     const { id } = golden.messageIds[0]!
     const others = ['', 'x', id.slice(1), `${id}0`, `${id.slice(0, -1)}G`, `${id.slice(0, -1)} `]

@@ -1,5 +1,6 @@
 /** Goal: the cache decodes a repeated text once, and its size is bounded. */
 import { expect, test } from 'vitest'
+import { dataViewOf } from '../../../../engine/base/data-view.ts'
 import { TextCache } from '../../../../net/client/message/text-cache.ts'
 
 /** Reads `texts` through a new cache, and returns those that it had to decode. */
@@ -11,7 +12,7 @@ function decodedOf(texts: readonly string[]): readonly string[] {
   })
   const read = texts.map((text) => {
     const buffer = Buffer.from(`<${text}>`)
-    return cache.read(buffer, 1, buffer.length - 1)
+    return cache.read(buffer, dataViewOf(buffer), 1, buffer.length - 1)
   })
   expect(read).toEqual(texts)
   return decoded
@@ -19,6 +20,14 @@ function decodedOf(texts: readonly string[]): readonly string[] {
 
 test('decodes a repeated text once', () => {
   expect(decodedOf(['a', '城市', '', 'ab', 'a', '', '城市'])).toEqual(['a', '城市', '', 'ab'])
+})
+
+test('tells apart texts that differ in one byte or in their length', () => {
+  const texts = Array.from({ length: 14 }, (_, length) => '\0'.repeat(length)).flatMap((zeros) => [
+    zeros,
+    ...Array.from(zeros, (_, at) => `${zeros.slice(0, at)}x${zeros.slice(at + 1)}`),
+  ])
+  expect(decodedOf([...texts, ...texts])).toEqual(texts)
 })
 
 test('keeps no long text', () => {
