@@ -24,8 +24,8 @@ export const PROPERTY_SEPARATOR = 0x02
  */
 const NUL_CHARACTER = '\0'
 
-const NAME_VALUE_CHARACTER = String.fromCharCode(NAME_VALUE_SEPARATOR)
-const PROPERTY_CHARACTER = String.fromCharCode(PROPERTY_SEPARATOR)
+export const NAME_VALUE_CHARACTER = String.fromCharCode(NAME_VALUE_SEPARATOR)
+export const PROPERTY_CHARACTER = String.fromCharCode(PROPERTY_SEPARATOR)
 const RESERVED_IN_NAME = new RegExp(
   `[${NUL_CHARACTER}${NAME_VALUE_CHARACTER}${PROPERTY_CHARACTER}]`,
 )
@@ -49,8 +49,13 @@ export function propertiesToString(properties: ReadonlyMap<string, string>): str
 
 /** Encodes one property. @throws {TypeError} as {@link propertiesToString} */
 export function propertyToString(name: string, value: string): string {
-  if (RESERVED_IN_NAME.test(name) || RESERVED_IN_VALUE.test(value)) throw reservedIn(name, value)
+  if (RESERVED_IN_NAME.test(name) || !isPropertyValue(value)) throw reservedIn(name, value)
   return name + NAME_VALUE_CHARACTER + value + PROPERTY_CHARACTER
+}
+
+/** Whether `value` is free of the characters that no value may contain. */
+export function isPropertyValue(value: string): boolean {
+  return !RESERVED_IN_VALUE.test(value)
 }
 
 function reservedIn(name: string, value: string): TypeError {
@@ -139,7 +144,7 @@ function skipWords(view: DataView, start: number, end: number): number {
 }
 
 /** Whether one of the four bytes of `word` ends an entry. */
-export function hasPropertySeparator(word: number): boolean {
+function hasPropertySeparator(word: number): boolean {
   const rest = word ^ 0x0202_0202
   // Only a byte that is zero now borrows.
   return (((rest - 0x0101_0101) | 0) & ~rest & 0x8080_8080) !== 0

@@ -25,7 +25,7 @@ export interface Credentials {
 /** Of a client whose requests are not signed. */
 export const NO_CREDENTIALS: Credentials = Object.freeze({ accessKey: '', secretKey: '' })
 
-type Signed = Pick<RemotingCommand, 'extFields' | 'extFieldsJson' | 'body' | 'version'>
+type Signed = Pick<RemotingCommand, 'extFields' | 'prepared' | 'body' | 'version'>
 
 /** Signs requests with these credentials; undefined for {@link NO_CREDENTIALS}. */
 export function signerOf(credentials: Credentials): ((request: Signed) => void) | undefined {
@@ -39,7 +39,8 @@ export function signRequest(
 ): void {
   const { extFields } = request
   extFields.set(ACCESS_KEY, accessKey)
-  const hasToken = securityToken !== undefined && securityToken !== null
+  // Java reads an empty value of a binary header as null, and would sign that word.
+  const hasToken = securityToken !== undefined && securityToken !== null && securityToken !== ''
   if (hasToken) extFields.set(SECURITY_TOKEN, String(securityToken))
   extFields.set(SIGNATURE, signatureOf(request, secretKey).toString('base64'))
 }
@@ -69,9 +70,9 @@ function signatureOf(request: Signed, secretKey: string): Buffer {
   return createHmac('sha1', secretKey).update(values).update(body).digest()
 }
 
-/** A request that is sent may have some fields as text already. */
-function fieldsOf({ extFields, extFieldsJson }: Signed): ReadonlyMap<string, string> {
-  if (extFieldsJson === undefined) return extFields
-  const written: Readonly<Record<string, string>> = JSON.parse(`{${extFieldsJson}}`)
-  return new Map([...Object.entries(written), ...extFields])
+function fieldsOf({ extFields, prepared }: Signed): ReadonlyMap<string, string> {
+  if (prepared === undefined) return extFields
+  const fields = prepared.toMap()
+  for (const [name, value] of extFields) fields.set(name, value)
+  return fields
 }

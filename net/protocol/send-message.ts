@@ -5,7 +5,6 @@
  */
 
 import type { ReceivedCommand } from '../remoting/command-reader.ts'
-import type { CommandParts } from '../remoting/remoting-command.ts'
 import { fieldMissing } from './errors.ts'
 import { parseInt32, parseInt64 } from './field-value.ts'
 import type { HeaderField, HeaderOf } from './header-table.ts'
@@ -88,7 +87,9 @@ export type StoredMessageHeader = Pick<
 >
 
 const INT32_MAX = 0x7fff_ffff
-const NEEDS_NO_ESCAPE = /^[\w%|.:-]*$/
+/** The values that most responses have. */
+const USUAL_REGION = 'DefaultRegion'
+const USUAL_TRACE_ON = 'true'
 
 /**
  * Reads a {@link SendMessageResponseHeader} without the map and the table of {@link decodeHeader}.
@@ -101,8 +102,8 @@ export function readSendResponse(response: ReceivedCommand): StoredMessageHeader
     msgId: offsetMessageId,
     queueId: integerOf(response, 'queueId', parseInt32),
     queueOffset: integerOf(response, 'queueOffset', parseInt64),
-    MSG_REGION: response.text('MSG_REGION'),
-    TRACE_ON: response.text('TRACE_ON'),
+    MSG_REGION: response.text('MSG_REGION', USUAL_REGION),
+    TRACE_ON: response.text('TRACE_ON', USUAL_TRACE_ON),
   }
 }
 
@@ -130,48 +131,6 @@ export function toShortNames(header: SendMessageRequestHeader): SendMessageReque
   const short: Record<string, unknown> = {}
   for (const [name, long] of Object.entries(SHORT_NAMES)) short[name] = header[long]
   return short as SendMessageRequestHeaderV2
-}
-
-/** The fields that all sends of a producer have in common. */
-export interface SendHeaderDefaults {
-  readonly producerGroup: string
-  readonly defaultTopic: string
-  readonly defaultTopicQueueNums: number
-}
-
-/** Writes the ext fields of codes 310 and 320 mostly as JSON, faster than by a map and a table. */
-export class SendHeaderWriter {
-  readonly #group: string
-  readonly #defaults: string
-
-  constructor({ producerGroup, defaultTopic, defaultTopicQueueNums }: SendHeaderDefaults) {
-    this.#group = `"a":${JSON.stringify(producerGroup)},"b":`
-    this.#defaults = `,"c":${JSON.stringify(defaultTopic)},"d":"${defaultTopicQueueNums}","e":"`
-  }
-
-  /** The parts of a request with this header and body. */
-  write(
-    header: Omit<SendMessageRequestHeader, keyof SendHeaderDefaults>,
-    body: Buffer,
-  ): CommandParts {
-    const { properties, maxReconsumeTimes, bname } = header
-    // The properties need escapes, which cost least while the frame is written.
-    const extFields = new Map<string, string>()
-    if (properties !== undefined) extFields.set('i' satisfies ShortName, properties)
-    const times = maxReconsumeTimes === undefined ? '' : `,"l":"${maxReconsumeTimes}"`
-    const name = bname === undefined ? '' : `,"n":${jsonText(bname)}`
-    const extFieldsJson =
-      `${this.#group}${jsonText(header.topic)}${this.#defaults}${header.queueId}` +
-      `","f":"${header.sysFlag}","g":"${header.bornTimestamp}","h":"${header.flag}"` +
-      `,"j":"${header.reconsumeTimes ?? 0}","k":"${header.unitMode}"${times}` +
-      `,"m":"${header.batch}"${name}`
-    return { extFieldsJson, extFields, body }
-  }
-}
-
-/** `JSON.stringify`, faster for the usual names of topics and brokers. */
-function jsonText(name: string): string {
-  return NEEDS_NO_ESCAPE.test(name) ? `"${name}"` : JSON.stringify(name)
 }
 
 function shortTable(): HeaderV2Table {

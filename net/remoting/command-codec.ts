@@ -1,6 +1,6 @@
 /** Reads and writes whole frames, in either encoding of the header. */
-import { assert } from '../../engine/base/assert.ts'
 import { CommandReader } from './command-reader.ts'
+import type { Reservation } from './connection-output.ts'
 import { RemotingError } from './errors.ts'
 import {
   FRAME_PREFIX_BYTES,
@@ -11,9 +11,9 @@ import {
   writeFrameWords,
 } from './frame-format.ts'
 import type { RawFrame } from './frame-splitter.ts'
-import { encodeHeaderBinary } from './header-binary.ts'
+import { binaryHeaderBytesMax, writeHeaderBinary } from './header-binary.ts'
 import { encodeHeaderJson } from './header-json.ts'
-import type { RemotingCommand } from './remoting-command.ts'
+import { EMPTY_BODY, type RemotingCommand } from './remoting-command.ts'
 
 const READER = new CommandReader()
 
@@ -26,46 +26,44 @@ export function decodeFrame(frame: RawFrame): RemotingCommand {
   return READER.command()
 }
 
-/**
- * The header of `command` in its own encoding, valid until the next call.
- * @throws {RemotingError} as {@link encodeFrame}
- */
-export function encodeHeader(command: RemotingCommand): Buffer {
-  const isComplete = command.serializeType === 'JSON' || command.extFieldsJson === undefined
-  assert(isComplete, 'only a JSON header can carry extFieldsJson')
-  const header =
-    command.serializeType === 'ROCKETMQ' ? encodeHeaderBinary(command) : encodeHeaderJson(command)
-  if (header.length <= HEADER_BYTES_MAX) return header
-  throw new RemotingError('REMOTING_HEADER_INVALID', `a header has ${header.length} bytes`)
+/** Memory in which frames are built. */
+interface FrameOutput {
+  reserve(bytes: number): Reservation
 }
 
-/** Writes length word, header word and header at `at`; returns the position of the body. */
-export function writeFrameHead(
-  buffer: Buffer,
-  at: number,
-  head: {
-    header: Buffer
-    serializeType: RemotingCommand['serializeType']
-    bodyBytes: number
-  },
-): number {
-  const { header, serializeType, bodyBytes } = head
-  buffer.set(header, at + HEADER_AT)
-  const type = serializeType === 'ROCKETMQ' ? SERIALIZE_TYPE_ROCKETMQ : SERIALIZE_TYPE_JSON
-  const headerEnd = at + HEADER_AT + header.length
-  writeFrameWords(buffer, at, type, headerEnd, bodyBytes)
-  return headerEnd
+/**
+ * Writes length word, header word and header of `command` to a new reservation of `output`;
+ * returns their size.
+ * @throws {RemotingError} `REMOTING_HEADER_INVALID` when the header cannot be written
+ */
+export function writeFrameHead(command: RemotingCommand, output: FrameOutput): number {
+  const json = command.serializeType === 'ROCKETMQ' ? undefined : encodeHeaderJson(command)
+  const headerBytesMax = json?.length ?? binaryHeaderBytesMax(command)
+  const { buffer, at } = output.reserve(FRAME_PREFIX_BYTES + headerBytesMax)
+  const start = at + HEADER_AT
+  const end =
+    json === undefined ? writeHeaderBinary(command, buffer, start) : start + json.copy(buffer, start)
+  if (end - start > HEADER_BYTES_MAX) {
+    throw new RemotingError('REMOTING_HEADER_INVALID', `a header has ${end - start} bytes`)
+  }
+  const type = json === undefined ? SERIALIZE_TYPE_ROCKETMQ : SERIALIZE_TYPE_JSON
+  writeFrameWords(buffer, at, type, end, command.body.length)
+  return end - at
 }
 
 /**
  * The whole frame of `command` in a buffer of its own.
- * @throws {RemotingError} `REMOTING_HEADER_INVALID` when the header cannot be written
+ * @throws {RemotingError} as {@link writeFrameHead}
  */
 export function encodeFrame(command: RemotingCommand): Buffer {
-  const { body, serializeType } = command
-  const header = encodeHeader(command)
-  const frame = Buffer.allocUnsafe(FRAME_PREFIX_BYTES + header.length + body.length)
-  const bodyAt = writeFrameHead(frame, 0, { header, serializeType, bodyBytes: body.length })
-  frame.set(body, bodyAt)
-  return frame
+  const { body } = command
+  let buffer = EMPTY_BODY
+  const bodyAt = writeFrameHead(command, {
+    reserve(bytes: number): Reservation {
+      buffer = Buffer.allocUnsafe(bytes + body.length)
+      return { buffer, at: 0 }
+    },
+  })
+  buffer.set(body, bodyAt)
+  return buffer.subarray(0, bodyAt + body.length)
 }

@@ -18,8 +18,9 @@ import {
 export interface ReceivedCommand {
   readonly code: number
   readonly opaque: number
-  /** The ext field `name`, which is ASCII; undefined without one. */
-  text(name: string): string | undefined
+  /** The ext field `name`, which is ASCII; undefined without one. A value that equals `usual`,
+   *  which is ASCII too, is not decoded. */
+  text(name: string, usual?: string): string | undefined
   /** The ext field `name` as a number: NaN without one, or when it is no integer in its shortest
    *  form with at most fifteen digits. */
   integer(name: string): number
@@ -60,11 +61,12 @@ export class CommandReader implements ReceivedCommand {
     return ((this.#parsed?.flag ?? this.#header.flag) & FLAG_RESPONSE) !== 0
   }
 
-  text(name: string): string | undefined {
+  text(name: string, usual?: string): string | undefined {
     if (this.#parsed !== undefined) return this.#parsed.extFields.get(name)
     const { fields } = this.#header
     const index = fields.find(name)
-    return index < 0 ? undefined : fields.text(index)
+    if (index < 0) return undefined
+    return usual !== undefined && fields.hasValue(index, usual) ? usual : fields.text(index)
   }
 
   integer(name: string): number {

@@ -134,7 +134,7 @@ export class ConnectionOutput implements Flushable {
     if (this.#released) return
     if (slice.length <= COPIED_SLICE_BYTES_MAX) {
       const { buffer, at } = this.reserve(slice.length)
-      slice.copy(buffer, at)
+      buffer.set(slice, at)
       this.commit(slice.length)
       return
     }

@@ -19,7 +19,6 @@ import {
   FLAG_AT,
   LANGUAGE_AT,
   OPAQUE_AT,
-  REMARK_AT,
   REMARK_LENGTH_AT,
   VERSION_AT,
 } from './frame-offsets.ts'
@@ -30,41 +29,68 @@ import type { RemotingCommand } from './remoting-command.ts'
 export const CODE_MAX = 0x7fff
 const NAME_BYTES_MAX = 0x7fff
 
-/**
- * The header of `command` as bytes.
- * @throws {RemotingError} `REMOTING_HEADER_INVALID` when a field is too large for the encoding
- */
-export function encodeHeaderBinary(command: RemotingCommand): Buffer {
-  const remark = command.remark ?? ''
-  const remarkBytes = Buffer.byteLength(remark)
-  const fieldsBytes = sizeOfExtFields(command.extFields)
-  const buffer = Buffer.allocUnsafe(BINARY_HEADER_BYTES_MIN + remarkBytes + fieldsBytes)
-  if (command.code > CODE_MAX) throw invalid(`code ${command.code} does not fit in 16 bits`)
-  buffer.writeInt16BE(command.code, CODE_AT)
-  buffer.writeInt8(languageCode(command.language), LANGUAGE_AT)
-  buffer.writeInt16BE(command.version, VERSION_AT)
-  buffer.writeInt32BE(command.opaque, OPAQUE_AT)
-  buffer.writeInt32BE(command.flag, FLAG_AT)
-  buffer.writeInt32BE(remarkBytes, REMARK_LENGTH_AT)
-  let at = REMARK_AT + buffer.write(remark, REMARK_AT)
-  at = buffer.writeInt32BE(fieldsBytes, at)
-  for (const [name, value] of command.extFields) {
-    at = buffer.writeInt16BE(Buffer.byteLength(name), at)
-    at += buffer.write(name, at)
-    at = buffer.writeInt32BE(Buffer.byteLength(value), at)
-    at += buffer.write(value, at)
+/** Most bytes of UTF-8 for one UTF-16 unit. */
+export const UTF8_BYTES_MAX = 3
+const NON_ASCII = 0x80
+/** Up to this length a loop copies a text faster than a call of the native encoder. */
+const SHORT_TEXT_LENGTH = 40
+
+/** Room that {@link writeHeaderBinary} needs. */
+export function binaryHeaderBytesMax({ extFields, prepared, remark }: RemotingCommand): number {
+  const bytes = BINARY_HEADER_BYTES_MIN + (prepared?.bytesMax ?? 0)
+  let textLength = remark?.length ?? 0
+  if (extFields.size > 0) {
+    for (const [name, value] of extFields) textLength += name.length + value.length
   }
-  return buffer
+  return bytes + extFields.size * (I16_BYTES + I32_BYTES) + textLength * UTF8_BYTES_MAX
 }
 
-function sizeOfExtFields(extFields: Map<string, string>): number {
-  let bytes = 0
-  for (const [name, value] of extFields) {
-    const nameBytes = Buffer.byteLength(name)
-    if (nameBytes > NAME_BYTES_MAX) throw invalid(`a field's name has ${nameBytes} bytes`)
-    bytes += I16_BYTES + nameBytes + I32_BYTES + Buffer.byteLength(value)
+/**
+ * Writes the header of `command` at `at`; returns the position after it.
+ * @throws {RemotingError} `REMOTING_HEADER_INVALID` when a field is too large for the encoding
+ */
+export function writeHeaderBinary(command: RemotingCommand, buffer: Buffer, at: number): number {
+  const { code, extFields, prepared } = command
+  if (code > CODE_MAX) throw invalid(`code ${code} does not fit in 16 bits`)
+  buffer.writeInt16BE(code, at + CODE_AT)
+  buffer.writeInt8(languageCode(command.language), at + LANGUAGE_AT)
+  buffer.writeInt16BE(command.version, at + VERSION_AT)
+  buffer.writeInt32BE(command.opaque, at + OPAQUE_AT)
+  buffer.writeInt32BE(command.flag, at + FLAG_AT)
+  const fieldsAt = writeValue(buffer, at + REMARK_LENGTH_AT, command.remark ?? '') + I32_BYTES
+  let end = prepared?.write(buffer, fieldsAt) ?? fieldsAt
+  if (extFields.size > 0) {
+    for (const [name, value] of extFields) {
+      end = writeValue(buffer, writeName(buffer, end, name), value)
+    }
   }
-  return bytes
+  buffer.writeInt32BE(end - fieldsAt, fieldsAt - I32_BYTES)
+  return end
+}
+
+/** Writes the name of an ext field after its length; returns the position after it. */
+export function writeName(buffer: Buffer, at: number, name: string): number {
+  const bytes = writeText(buffer, at + I16_BYTES, name)
+  if (bytes > NAME_BYTES_MAX) throw invalid(`a field's name has ${bytes} bytes`)
+  return buffer.writeInt16BE(bytes, at) + bytes
+}
+
+/** Writes the value of an ext field after its length; returns the position after it. */
+export function writeValue(buffer: Buffer, at: number, value: string): number {
+  const bytes = writeText(buffer, at + I32_BYTES, value)
+  return buffer.writeInt32BE(bytes, at) + bytes
+}
+
+/** Returns the number of bytes. */
+function writeText(buffer: Buffer, at: number, text: string): number {
+  const { length } = text
+  if (length > SHORT_TEXT_LENGTH) return buffer.write(text, at)
+  for (let index = 0; index < length; index += 1) {
+    const code = text.charCodeAt(index)
+    if (code >= NON_ASCII) return buffer.write(text, at)
+    buffer[at + index] = code
+  }
+  return length
 }
 
 function invalid(why: string): RemotingError {

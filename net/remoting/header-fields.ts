@@ -108,6 +108,11 @@ export class HeaderFields {
     return textAt(this.buffer, this.start(index), this.end(index), this.#form(index))
   }
 
+  /** Whether the bytes of a value are those of `text`, which is ASCII and needs no escapes. */
+  hasValue(index: number, text: string): boolean {
+    return this.#equals(this.start(index), this.end(index), text)
+  }
+
   /** A value as an int, NaN when it is none. */
   int32(index: number): number {
     return readDecimalInt32(this.buffer, this.start(index), this.end(index))
@@ -129,7 +134,7 @@ export class HeaderFields {
   /** Index of the field `name`, which is ASCII, or -1. Of several the last one counts. */
   find(name: string): number {
     for (let index = this.count - 1; index >= 0; index -= 1) {
-      if (this.#isNamed(index, name)) return index
+      if (this.#equals(this.nameStart(index), this.nameEnd(index), name)) return index
     }
     return -1
   }
@@ -161,11 +166,10 @@ export class HeaderFields {
     return map
   }
 
-  #isNamed(index: number, name: string): boolean {
-    const start = this.nameStart(index)
-    if (this.nameEnd(index) - start !== name.length) return false
-    for (let at = 0; at < name.length; at += 1) {
-      if (this.buffer[start + at] !== name.charCodeAt(at)) return false
+  #equals(start: number, end: number, text: string): boolean {
+    if (end - start !== text.length) return false
+    for (let at = 0; at < text.length; at += 1) {
+      if (this.buffer[start + at] !== text.charCodeAt(at)) return false
     }
     return true
   }

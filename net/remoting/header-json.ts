@@ -55,11 +55,11 @@ export function encodeHeaderJson(command: RemotingCommand): Buffer {
   return json.written()
 }
 
-function writeExtFields({ extFields, extFieldsJson = '' }: RemotingCommand): void {
-  let isFirst = extFieldsJson === ''
+function writeExtFields({ extFields, prepared }: RemotingCommand): void {
+  let isFirst = prepared === undefined
   if (isFirst && extFields.size === 0) return
   json.bytes(EXT_FIELDS)
-  if (!isFirst) json.raw(extFieldsJson)
+  if (prepared !== undefined) json.prepared(prepared)
   for (const [name, value] of extFields) {
     if (!isFirst) json.byte(COMMA)
     isFirst = false

@@ -1,6 +1,7 @@
 import { KIB } from '../../engine/base/units.ts'
 import { asciiBytes } from './ascii-bytes.ts'
 import { DECIMAL_BYTES_MAX, writeDecimal } from './decimal.ts'
+import type { PreparedFields } from './remoting-command.ts'
 
 const QUOTE = 0x22
 const NON_ASCII = 0x80
@@ -55,6 +56,11 @@ export class JsonWriter {
   /** Writes text that is JSON already. */
   raw(json: string): void {
     this.#at += this.#reserve(json.length * UTF8_BYTES_MAX).write(json, this.#at)
+  }
+
+  /** Writes members of an object. */
+  prepared(fields: PreparedFields): void {
+    this.#at = fields.write(this.#reserve(fields.bytesMax), this.#at)
   }
 
   /** Writes `text` in quotes, exactly as `JSON.stringify` does. */

@@ -22,14 +22,21 @@ export interface RemotingCommand {
   remark: string | undefined
   /** The fields of the command's own header, always as strings. */
   extFields: Map<string, string>
-  /**
-   * More ext fields, as the members of a JSON object: a frequent request writes them faster than it
-   * fills a map. Only a JSON header can carry them. @default none
-   */
-  readonly extFieldsJson?: string | undefined
+  /** More ext fields, which are sent before the others. @default none */
+  readonly prepared?: PreparedFields | undefined
   /** Empty when there is none. */
   body: Buffer
   serializeType: SerializeType
+}
+
+/** Ext fields of a frequent request, which writes them faster than it fills a map. */
+export interface PreparedFields {
+  /** Room that {@link write} needs. */
+  readonly bytesMax: number
+  /** Writes one or more fields in the encoding of the header; returns the position after them. */
+  write(buffer: Buffer, at: number): number
+  /** The same fields in a new map. */
+  toMap(): Map<string, string>
 }
 
 /** The version that this side announces: the ordinal of MQVersion.Version.V5_5_0. */
@@ -45,7 +52,7 @@ export const EMPTY_BODY: Buffer = Buffer.alloc(0)
 export interface CommandParts {
   readonly remark?: string | undefined
   readonly extFields?: Map<string, string> | undefined
-  readonly extFieldsJson?: string | undefined
+  readonly prepared?: PreparedFields | undefined
   readonly body?: Buffer | undefined
 }
 
@@ -96,7 +103,7 @@ function createCommand(
     flag,
     remark: parts.remark,
     extFields: parts.extFields ?? new Map(),
-    extFieldsJson: parts.extFieldsJson,
+    prepared: parts.prepared,
     body: parts.body ?? EMPTY_BODY,
     serializeType,
   }

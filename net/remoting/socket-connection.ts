@@ -6,13 +6,12 @@ import { Lifecycle } from '../../engine/base/lifecycle.ts'
 import { isError } from '../../engine/base/realms.ts'
 import { KIB } from '../../engine/base/units.ts'
 import { formatAddress, normaliseHost } from './address.ts'
-import { encodeHeader, writeFrameHead } from './command-codec.ts'
+import { writeFrameHead } from './command-codec.ts'
 import type { ReceivedCommand } from './command-reader.ts'
 import type { ConnectionHost } from './connection-host.ts'
 import type { BufferPart, Reservation } from './connection-output.ts'
 import { ConnectionOutput } from './connection-output.ts'
 import { RemotingError } from './errors.ts'
-import { FRAME_PREFIX_BYTES } from './frame-format.ts'
 import type { FrameSink, RawFrame } from './frame-splitter.ts'
 import { FrameSplitter, frameTooLarge } from './frame-splitter.ts'
 import { PendingRequests, type ResponseWaiter } from './pending-requests.ts'
@@ -147,12 +146,9 @@ export class SocketConnection extends Lifecycle implements Requester, FrameSink 
   }
 
   send(command: RemotingCommand): boolean {
-    const header = encodeHeader(command)
-    const { body, serializeType } = command
-    const bodyBytes = body.length
-    const { buffer, at } = this.#output.reserve(FRAME_PREFIX_BYTES + header.length)
-    this.#output.commit(writeFrameHead(buffer, at, { header, serializeType, bodyBytes }) - at)
-    if (bodyBytes > 0) this.#output.append(body)
+    const { body } = command
+    this.#output.commit(writeFrameHead(command, this.#output))
+    if (body.length > 0) this.#output.append(body)
     this.#checkOutput()
     return this.#socket.writable
   }

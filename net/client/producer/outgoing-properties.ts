@@ -5,7 +5,7 @@ import {
   PropertyName,
   RESERVED_PROPERTY_NAMES,
 } from '../../../engine/format/message-const.ts'
-import { propertyToString } from '../../../engine/format/properties-codec.ts'
+import { isPropertyValue, NAME_VALUE_CHARACTER, PROPERTY_CHARACTER, propertyToString } from '../../../engine/format/properties-codec.ts'
 import { describeGiven, isInt32 } from '../instance/given-values.ts'
 import type { Message } from '../message/message.ts'
 import { deliveryProperty, isDelayed } from './delivery-time.ts'
@@ -20,6 +20,14 @@ export interface SendProperties {
 }
 
 const WAIT = propertyToString(PropertyName.WAIT_STORE_MSG_OK, 'true')
+/** The start of a property: its name and the separator. */
+const KEYS = PropertyName.KEYS + NAME_VALUE_CHARACTER
+const TAGS = PropertyName.TAGS + NAME_VALUE_CHARACTER
+const UNIQUE_KEY = PropertyName.UNIQ_CLIENT_MESSAGE_ID_KEYIDX + NAME_VALUE_CHARACTER
+/** The same for names of the application that have passed the checks. Most use only a few. */
+const ownStarts = new Map<string, string>()
+const OWN_NAME_COUNT_MAX = 1024
+const OWN_NAME_LENGTH_MAX = 256
 
 /** All properties of `message`, encoded as in properties-codec.ts. No name occurs twice. */
 export function propertiesOf(message: Message, send: SendProperties): string {
@@ -28,10 +36,10 @@ export function propertiesOf(message: Message, send: SendProperties): string {
   const keys = keysOf(message)
   const tags = tagsOf(message)
   const wait = String(waitForStore ?? true)
-  let text = keys === '' ? '' : entryOf(PropertyName.KEYS, keys)
-  text += entryOf(PropertyName.UNIQ_CLIENT_MESSAGE_ID_KEYIDX, messageId)
+  let text = keys === '' ? '' : entryAfter(KEYS, keys)
+  text += UNIQUE_KEY + messageId + PROPERTY_CHARACTER
   text += wait === 'true' ? WAIT : entryOf(PropertyName.WAIT_STORE_MSG_OK, wait)
-  if (tags !== '') text += entryOf(PropertyName.TAGS, tags)
+  if (tags !== '') text += entryAfter(TAGS, tags)
   if (isDelayed(message)) text += entryOf(...deliveryProperty(message))
   if (priority !== undefined) text += priorityEntry(priority)
   // This name is not reserved, and the application's own property wins.
@@ -74,6 +82,17 @@ function priorityEntry(priority: number): string {
 
 /** A property of the application. */
 function ownEntry(name: string, value: unknown): string {
+  const start = ownStarts.get(name)
+  if (start !== undefined && typeof value === 'string' && value.trim() !== '') {
+    return entryAfter(start, value)
+  }
+  const entry = checkedOwnEntry(name, value)
+  if (ownStarts.size === OWN_NAME_COUNT_MAX) ownStarts.clear()
+  if (name.length <= OWN_NAME_LENGTH_MAX) ownStarts.set(name, name + NAME_VALUE_CHARACTER)
+  return entry
+}
+
+function checkedOwnEntry(name: string, value: unknown): string {
   if (RESERVED_PROPERTY_NAMES.has(name)) {
     throw illegalMessage(`the property name ${name} is reserved`)
   }
@@ -82,6 +101,12 @@ function ownEntry(name: string, value: unknown): string {
   }
   if (name.trim() !== '' && value.trim() !== '') return entryOf(name, value)
   throw illegalMessage(`the property "${name}" has no name or no value`)
+}
+
+/** {@link entryOf} for a name that is valid. */
+function entryAfter(start: string, value: string): string {
+  if (isPropertyValue(value)) return start + value + PROPERTY_CHARACTER
+  return entryOf(start.slice(0, -NAME_VALUE_CHARACTER.length), value)
 }
 
 function entryOf(name: string, value: string): string {

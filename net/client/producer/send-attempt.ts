@@ -3,7 +3,8 @@
 import { performance } from 'node:perf_hooks'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
-import { readSendResponse, SendHeaderWriter } from '../../protocol/send-message.ts'
+import { CommonSendFields, SendFields } from '../../protocol/send-fields.ts'
+import { readSendResponse } from '../../protocol/send-message.ts'
 import type { ReceivedCommand } from '../../remoting/command-reader.ts'
 import type { RemotingCommand } from '../../remoting/remoting-command.ts'
 import { createRequest } from '../../remoting/remoting-command.ts'
@@ -52,17 +53,18 @@ export class SendAttempts {
   readonly #instance: ClientInstance
   readonly #config: SenderConfig
   readonly #hooks: SendHooks
-  readonly #headers: SendHeaderWriter
+  readonly #commonFields: CommonSendFields
 
   constructor(instance: ClientInstance, config: SenderConfig) {
     this.#instance = instance
     this.#config = config
     this.faults = new LatencyFaults(config)
     const { forbiddenHooks, group, sendHooks, templateTopic, topicQueueCount } = config
-    this.#headers = new SendHeaderWriter({
+    this.#commonFields = new CommonSendFields({
       producerGroup: group,
       defaultTopic: templateTopic,
       defaultTopicQueueNums: topicQueueCount,
+      unitMode: false,
     })
     this.#hooks = new SendHooks(sendHooks, forbiddenHooks, instance.config.logger)
   }
@@ -257,20 +259,19 @@ export class SendAttempts {
   }
 
   #requestOf(queue: MessageQueue, message: OutgoingMessage): RemotingCommand {
-    const header = {
+    const prepared = new SendFields(this.#commonFields, {
       topic: message.topic,
       queueId: queue.queueId,
       sysFlag: message.sysFlag,
       bornTimestamp: Date.now(),
       flag: message.flag,
       properties: message.properties,
-      reconsumeTimes: message.reconsumeTimes,
-      unitMode: false,
+      reconsumeTimes: message.reconsumeTimes ?? 0,
       batch: message.isBatch,
       maxReconsumeTimes: message.maxReconsumeTimes,
       bname: queue.brokerName,
-    }
-    return createRequest(codeOf(message), this.#headers.write(header, message.body))
+    })
+    return createRequest(codeOf(message), { prepared, body: message.body }, 'ROCKETMQ')
   }
 }
 

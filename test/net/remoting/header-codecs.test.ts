@@ -5,7 +5,6 @@
 import { describe, expect, test } from 'vitest'
 import { decodeFrame, encodeFrame } from '../../../net/remoting/command-codec.ts'
 import { SERIALIZE_TYPE_JSON, SERIALIZE_TYPE_ROCKETMQ } from '../../../net/remoting/frame-format.ts'
-import { encodeHeaderBinary } from '../../../net/remoting/header-binary.ts'
 import { encodeHeaderJson } from '../../../net/remoting/header-json.ts'
 import {
   createRequest,
@@ -119,12 +118,17 @@ test.each([1, 2])('random headers survive both encodings (seed %i)', (seed) => {
   }
 })
 
+function headerOf(command: RemotingCommand): Buffer {
+  const { buffer, headerStart, headerEnd } = rawFrameOf(encodeFrame(command))!
+  return buffer.subarray(headerStart, headerEnd)
+}
+
 test('a binary header with any of its last bytes missing is refused', () => {
   const extFields = new Map([
     ['topic', 'ü'],
     ['queueId', '1'],
   ])
-  const header = encodeHeaderBinary(createRequest(10, { remark: 'why', extFields }, 'ROCKETMQ'))
+  const header = headerOf(createRequest(10, { remark: 'why', extFields }, 'ROCKETMQ'))
   const decode = (length: number) => decodeHeader(header, length, SERIALIZE_TYPE_ROCKETMQ)
   expect(decode(header.length).extFields).toEqual(extFields)
   for (let length = 0; length < header.length; length += 1) {
@@ -134,7 +138,7 @@ test('a binary header with any of its last bytes missing is refused', () => {
 
 test.each([1, 2, 3])('random binary headers are read or refused, never worse (seed %i)', (seed) => {
   const random = new SeededRandom(seed)
-  const whole = encodeHeaderBinary(
+  const whole = headerOf(
     createRequest(10, { remark: 'r', extFields: new Map([['a', 'b']]) }, 'ROCKETMQ'),
   )
   for (let round = 0; round < 2000; round += 1) {

@@ -79,8 +79,13 @@ test.each([
   ] as const
   for (const [name, escaped, request] of requests) {
     request.extFields.delete(name)
-    const extFieldsJson = twice.replaceAll('NAME', name).replace('ESCAPED', escaped)
-    const { body, code } = await outsider.invoke({ ...request, extFieldsJson })
+    const json = twice.replaceAll('NAME', name).replace('ESCAPED', escaped)
+    const prepared = {
+      bytesMax: json.length,
+      write: (buffer: Buffer, at: number) => at + buffer.write(json, at),
+      toMap: () => new Map(Object.entries<string>(JSON.parse(`{${json}}`))),
+    }
+    const { body, code } = await outsider.invoke({ ...request, prepared })
     expect(code).toBe(twice.endsWith('"Mine"') ? 0 : NO_PERMISSION)
     expect(body.includes('salaries')).toBe(false)
   }

@@ -439,6 +439,17 @@ test.each([
   await expect(failure).rejects.toMatchObject({ code: 'CLIENT_MESSAGE_ILLEGAL' })
 })
 
+test.each(['', ' ', 'b\u0002c', 'b\0', 7])(
+  'the value %j is rejected also for a name that was sent before',
+  async (value) => {
+    cluster.setTopic('T', [{ broker: brokerA, count: 1 }])
+    const producer = await place.start()
+    await producer.send({ topic: 'T', body: 'x', properties: { city: '杭州' } })
+    const failure = producer.send({ topic: 'T', body: 'x', properties: { city: value as string } })
+    await expect(failure).rejects.toMatchObject({ code: 'CLIENT_MESSAGE_ILLEGAL' })
+  },
+)
+
 test('a closed producer refuses to send', async () => {
   const producer = await place.start()
   await producer.close()
