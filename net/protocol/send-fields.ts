@@ -10,9 +10,9 @@ import type { PreparedFields } from '../remoting/remoting-command.ts'
 import { writeBytes } from './binary-fields.ts'
 import { encodeHeaderFields } from './header-table.ts'
 import {
-  SHORT_NAMES,
   type SendMessageRequestHeader,
   SendMessageRequestHeaderV2,
+  SHORT_NAMES,
   toShortNames,
 } from './send-message.ts'
 

@@ -42,7 +42,9 @@ export function writeFrameHead(command: RemotingCommand, output: FrameOutput): n
   const { buffer, at } = output.reserve(FRAME_PREFIX_BYTES + headerBytesMax)
   const start = at + HEADER_AT
   const end =
-    json === undefined ? writeHeaderBinary(command, buffer, start) : start + json.copy(buffer, start)
+    json === undefined
+      ? writeHeaderBinary(command, buffer, start)
+      : start + json.copy(buffer, start)
   if (end - start > HEADER_BYTES_MAX) {
     throw new RemotingError('REMOTING_HEADER_INVALID', `a header has ${end - start} bytes`)
   }

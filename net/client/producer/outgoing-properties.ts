@@ -5,7 +5,12 @@ import {
   PropertyName,
   RESERVED_PROPERTY_NAMES,
 } from '../../../engine/format/message-const.ts'
-import { isPropertyValue, NAME_VALUE_CHARACTER, PROPERTY_CHARACTER, propertyToString } from '../../../engine/format/properties-codec.ts'
+import {
+  isPropertyValue,
+  NAME_VALUE_CHARACTER,
+  PROPERTY_CHARACTER,
+  propertyToString,
+} from '../../../engine/format/properties-codec.ts'
 import { describeGiven, isInt32 } from '../instance/given-values.ts'
 import type { Message } from '../message/message.ts'
 import { deliveryProperty, isDelayed } from './delivery-time.ts'

@@ -1,16 +1,22 @@
 /** Goal: ext fields that a send writes itself equal those that the header table writes. */
 import { expect, test } from 'vitest'
 import { encodeHeaderFields } from '../../../net/protocol/header-table.ts'
-import { CommonSendFields, type OwnSendHeader, SendFields } from '../../../net/protocol/send-fields.ts'
 import {
-  SendMessageRequestHeaderV2,
-  toShortNames,
-} from '../../../net/protocol/send-message.ts'
+  CommonSendFields,
+  type OwnSendHeader,
+  SendFields,
+} from '../../../net/protocol/send-fields.ts'
+import { SendMessageRequestHeaderV2, toShortNames } from '../../../net/protocol/send-message.ts'
 import { decodeFrame, encodeFrame } from '../../../net/remoting/command-codec.ts'
 import { createRequest } from '../../../net/remoting/remoting-command.ts'
 import { rawFrameOf } from '../raw-frame.ts'
 
-const defaults = { producerGroup: 'a "group"', defaultTopic: 'TBW102', defaultTopicQueueNums: 4, unitMode: false }
+const defaults = {
+  producerGroup: 'a "group"',
+  defaultTopic: 'TBW102',
+  defaultTopicQueueNums: 4,
+  unitMode: false,
+}
 const plain = {
   topic: 'Orders',
   queueId: 3,
