@@ -261,7 +261,8 @@ export class SendAttempts {
   #requestOf(queue: MessageQueue, message: OutgoingMessage): RemotingCommand {
     const prepared = new SendFields(this.#commonFields, {
       topic: message.topic,
-      queueId: queue.queueId,
+      // An application may give it as text or as a BigInt.
+      queueId: Number(queue.queueId),
       sysFlag: message.sysFlag,
       bornTimestamp: Date.now(),
       flag: message.flag,

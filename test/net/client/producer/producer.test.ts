@@ -450,6 +450,15 @@ test.each(['', ' ', 'b\u0002c', 'b\0', 7])(
   },
 )
 
+test.each(['12', 12n])('the queue id may be given as %o', async (given) => {
+  cluster.setTopic('T', [{ broker: brokerA, count: 16 }])
+  const producer = await place.start()
+  const [first] = await producer.fetchQueues('T')
+  const queue = { ...first!, queueId: given as unknown as number }
+  await producer.send({ topic: 'T', body: 'x' }, { queue })
+  expect(brokerA.requests.at(-1)!.extFields.get('e')).toBe('12')
+})
+
 test('a closed producer refuses to send', async () => {
   const producer = await place.start()
   await producer.close()
