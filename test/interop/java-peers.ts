@@ -10,7 +10,7 @@ import {
   sharedBrokerSettings,
 } from './cluster.ts'
 
-const READY_TIMEOUT_MS = 60_000
+const READY_TIMEOUT_MS = 120_000
 const HEAP_MIB = 700
 
 /** Settings that only Java has: small files, and loopback addresses where possible. */
@@ -23,8 +23,17 @@ const JAVA_BROKER_SETTINGS: Readonly<Record<string, string>> = {
   osPageCacheBusyTimeOutMills: '10000',
 }
 
+export interface JavaPeerOptions extends PeerOptions {
+  /**
+   * Also accepts TLS, with a self-signed certificate. RocketMQ generates one for each listener,
+   * which takes much of its startup time.
+   * @default false
+   */
+  readonly acceptsTls?: boolean
+}
+
 /** Starts a broker of Apache RocketMQ, with a name server unless one is given. */
-export async function startJavaBroker(options: PeerOptions): Promise<Cluster> {
+export async function startJavaBroker(options: JavaPeerOptions): Promise<Cluster> {
   const roles: string[] = []
   const { ports } = options
   const nameServer = options.nameServer ?? `127.0.0.1:${ports?.nameServer ?? (await freePort())}`
@@ -41,7 +50,7 @@ export async function startJavaBroker(options: PeerOptions): Promise<Cluster> {
     storePathRootDir: dataDirectory,
   }
   roles.push('broker', await writeProperties(options.scratch, 'broker.conf', settings))
-  const host = await startHost(options.scratch, roles)
+  const host = await startHost(options, roles)
   return {
     nameServer,
     broker: `127.0.0.1:${port}`,
@@ -57,7 +66,7 @@ export async function startJavaNameServer(
 ): Promise<NameServerPeer> {
   const nameServer = `127.0.0.1:${await freePort()}`
   const roles = await nameServerRole(options, nameServer, options.settings)
-  const host = await startHost(options.scratch, roles)
+  const host = await startHost(options, roles)
   return { nameServer, stop: () => host.stop(), kill: () => host.kill() }
 }
 
@@ -76,11 +85,15 @@ async function nameServerRole(
   return ['namesrv', path]
 }
 
-async function startHost(scratch: string, roles: readonly string[]): Promise<JavaProcess> {
+async function startHost(
+  { scratch, acceptsTls = false }: JavaPeerOptions,
+  roles: readonly string[],
+): Promise<JavaProcess> {
   const toolchain = await javaToolchain()
   const host = new JavaProcess(toolchain, {
     mainClass: 'agena.interop.PeerHost',
     arguments: roles,
+    properties: { 'tls.server.mode': acceptsTls ? 'permissive' : 'disabled' },
     scratch,
     heapMib: HEAP_MIB,
   })

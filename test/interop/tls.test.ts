@@ -86,7 +86,7 @@ describeWithJava("Java's clients with certificates", () => {
 describeWithJava("Agena's client with TLS", () => {
   test('sends to a broker of RocketMQ, whose certificate nobody has issued', async () => {
     await using scratch = await makeScratch('java')
-    const broker = await startJavaBroker({ scratch: scratch.path })
+    const broker = await startJavaBroker({ acceptsTls: true, scratch: scratch.path })
     try {
       const common = { nameServers: [broker.nameServer], group: 'sealed' }
       const tls = { rejectUnauthorized: false }
