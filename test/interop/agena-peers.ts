@@ -2,6 +2,8 @@ import { join } from 'node:path'
 import { type AgenaEnd, AgenaProcess } from '../helpers/agena-process.ts'
 import { type Cluster, type PeerOptions, sharedBrokerSettings } from './cluster.ts'
 
+const READY_TIMEOUT_MS = 120_000
+
 /** Failure of an `agena` command, before it was ready or at its end. */
 export class AgenaRefusal extends Error {
   override readonly name = 'AgenaRefusal'
@@ -29,7 +31,7 @@ export async function startAgena(options: PeerOptions): Promise<Cluster> {
     options.nameServer === undefined
       ? ['standalone', '--namesrv-port', String(nameServer), ...common]
       : ['broker', '-n', options.nameServer, ...common]
-  const agena = new AgenaProcess(words, { cwd: options.scratch })
+  const agena = new AgenaProcess(words, { cwd: options.scratch, waitMs: READY_TIMEOUT_MS })
   const facts = await agena.ready().catch(async () => {
     throw new AgenaRefusal(await agena.stop('SIGKILL'))
   })

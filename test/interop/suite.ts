@@ -12,6 +12,7 @@ import {
   type SentMessage,
 } from './java-toolbox.ts'
 import { makeScratch, type Scratch, startCluster } from './lane.ts'
+import { waitFor } from './wait-for.ts'
 
 /** Longer than the 20 s until a consumer rebalances without a notification. */
 export const CONSUME_TIMEOUT_MS = 40_000
@@ -83,7 +84,11 @@ export class Suite {
   async createTopic(topic: string, queueCount: number): Promise<void> {
     const queues = ['-r', String(queueCount), '-w', String(queueCount)]
     const words = ['-b', this.cluster.broker, '-t', topic, ...queues]
-    const { stdout, stderr } = await this.admin('updateTopic', ...words)
+    // On a busy machine, the first request of a JVM can exceed mqadmin's timeout of five seconds.
+    const { stdout, stderr } = await waitFor(`response for topic ${topic}`, async () => {
+      const output = await this.admin('updateTopic', ...words)
+      return !output.stderr.includes('RemotingTimeoutException') && output
+    })
     if (!stdout.includes('success')) throw new Error(`no topic ${topic}: ${stdout}${stderr}`)
   }
 

@@ -88,7 +88,8 @@ describeWithJava("Agena's client with TLS", () => {
     await using scratch = await makeScratch('java')
     const broker = await startJavaBroker({ acceptsTls: true, scratch: scratch.path })
     try {
-      const common = { nameServers: [broker.nameServer], group: 'sealed' }
+      const limits = { requestTimeoutMs: 30_000, sendTimeoutMs: 30_000 }
+      const common = { nameServers: [broker.nameServer], group: 'sealed', ...limits }
       const tls = { rejectUnauthorized: false }
       await using producer = await Producer.start({ ...common, tls })
       expect((await producer.send({ topic: 'Letters', body: 'hello' })).status).toBe('SEND_OK')

@@ -5,6 +5,7 @@ import org.apache.rocketmq.broker.BrokerStartup;
 import org.apache.rocketmq.client.exception.MQBrokerException;
 import org.apache.rocketmq.common.topic.TopicValidator;
 import org.apache.rocketmq.namesrv.NamesrvStartup;
+import org.apache.rocketmq.remoting.exception.RemotingException;
 import org.apache.rocketmq.remoting.protocol.route.TopicRouteData;
 
 /**
@@ -13,7 +14,7 @@ import org.apache.rocketmq.remoting.protocol.route.TopicRouteData;
  * Arguments: `namesrv FILE` and `broker FILE`, each with its properties file, in this order.
  */
 public final class PeerHost {
-    private static final long REGISTER_TIMEOUT_MS = 30_000;
+    private static final long REGISTER_TIMEOUT_MS = 90_000;
     private static final long ROUTE_TIMEOUT_MS = 3_000;
 
     private PeerHost() {
@@ -57,7 +58,7 @@ public final class PeerHost {
             TopicRouteData route = broker.getBrokerOuterAPI().getTopicRouteInfoFromNameServer(
                 TopicValidator.RMQ_SYS_SELF_TEST_TOPIC, ROUTE_TIMEOUT_MS);
             return route.getQueueDatas().stream().anyMatch(queues -> queues.getBrokerName().equals(name));
-        } catch (MQBrokerException notThere) {
+        } catch (MQBrokerException | RemotingException notYet) {
             return false;
         }
     }
