@@ -1,7 +1,8 @@
 // Runs the tests against Apache RocketMQ: node scripts/interop-lane.mjs [--long] [ARGUMENT OF THE
 // TEST RUNNER...]
 //
-// With --long, also those in files that end in `.long.test.ts`.
+// With --long, tests that read `isLong` run more cases and larger ones, and the files that end in
+// `.long.test.ts` run too.
 
 import process from 'node:process'
 

@@ -10,7 +10,7 @@ const MS_PER_MINUTE = 60_000
 const LONG_MINUTES = Number(process.env['AGENA_LONG_MINUTES'] ?? 120)
 
 const givenSeed = process.env['AGENA_SEED']
-/** Whether the tests run with `--long`. */
+/** Whether the crash tests or the interop tests run with `--long`. */
 export const isLong = process.env['AGENA_LONG'] === '1'
 
 /** Timeout of a test that calls {@link runSeeds}. */

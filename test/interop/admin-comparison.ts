@@ -51,19 +51,8 @@ export const comparedCommands = [
   'consumeMessage -t AdminTopic',
 ] as const
 
-export type ComparedCommand = (typeof comparedCommands)[number]
-
-/** The outputs of {@link comparedCommands}. */
-export async function compareAdmins(
-  suite: Suite,
-): Promise<Readonly<Record<ComparedCommand, BothOutputs>>> {
-  const outputs: Partial<Record<ComparedCommand, BothOutputs>> = {}
-  for (const command of comparedCommands) {
-    const words = command
-      .replace('BROKER', suite.cluster.broker)
-      .replace('CLUSTER', clusterName)
-      .split(' ')
-    outputs[command] = await runInBoth(suite, words)
-  }
-  return outputs as Record<ComparedCommand, BothOutputs>
+/** The outputs of one of {@link comparedCommands}. */
+export function runCompared(suite: Suite, command: string): Promise<BothOutputs> {
+  const text = command.replace('BROKER', suite.cluster.broker).replace('CLUSTER', clusterName)
+  return runInBoth(suite, text.split(' '))
 }

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe } from 'vitest'
 import { missingJavaTools } from '../../scripts/java/java-toolchain.ts'
+import { isLong } from '../helpers/crash-lane.ts'
 import { startAgena } from './agena-peers.ts'
 import type { Cluster, PeerOptions, Side } from './cluster.ts'
 import { startJavaBroker } from './java-peers.ts'
@@ -32,6 +33,12 @@ export function describeSide(side: Side, name: string, body: () => void): void {
 /** Runs the same tests with Apache RocketMQ's broker and with Agena's. */
 export function describeEachSide(name: string, body: (side: Side) => void): void {
   for (const side of sides) describeSide(side, name, () => body(side))
+}
+
+/** Runs tests with Agena's broker, and with `--long` also with Apache RocketMQ's. */
+export function describeEachSideIfLong(name: string, body: (side: Side) => void): void {
+  if (isLong) describeEachSide(name, body)
+  else describeSide('agena', name, () => body('agena'))
 }
 
 /** Tests of behaviour in which Agena differs from Apache RocketMQ. A control run skips them. */

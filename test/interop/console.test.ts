@@ -1,20 +1,22 @@
 /**
- * The causes that the console names for Java's consumers, at both brokers. All groups are stuck at
- * the same time, each for a reason of its own.
+ * The causes that the console names for Java's consumers. All groups are stuck at the same time,
+ * each for a reason of its own. Without `--long`, the console's clock runs fast.
  */
 import { setTimeout as delay } from 'node:timers/promises'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { silentLogger } from '../../net/client/index.ts'
 import { ConsoleServer } from '../../net/console/console-server.ts'
 import type { GroupDetail } from '../../net/console/group-answers.ts'
+import { isLong } from '../helpers/crash-lane.ts'
 import { textOf } from '../net/console/live-view.ts'
-import { describeEachSide } from './lane.ts'
+import { describeEachSideIfLong } from './lane.ts'
 import { numbered, Suite } from './suite.ts'
 
 const HANG_MS = 600_000
 /** Consumers are judged when they have run for 45 seconds. */
 const CAUSE_MS_MAX = 150_000
 const SEND_EVERY_MS = 500
+const CLOCK_SPEED = isLong ? 1 : 4
 
 const CAUSES = [
   ['G-hangs', 'Hangs', /: the listener on \S+ has been stalled since …/],
@@ -24,7 +26,7 @@ const CAUSES = [
   ['G-differ', 'Differ', /: this topic is subscribed by only 1 of its 2 consumers/],
 ] as const
 
-describeEachSide('the console', (side) => {
+describeEachSideIfLong('the console', (side) => {
   const suite = new Suite(side)
   let console: ConsoleServer
   const end = new AbortController()
@@ -48,6 +50,7 @@ describeEachSide('the console', (side) => {
     await suite.admin('updateSubGroup', '-b', broker, '-g', 'G-off', '-s', 'false')
     sending = sendMore()
 
+    speedUpClock()
     const nameServers = [suite.cluster.nameServer]
     const place = { host: '127.0.0.1', port: 0, logger: silentLogger, lateMs: 2000 }
     console = await ConsoleServer.start({ nameServers, ...place })
@@ -56,6 +59,7 @@ describeEachSide('the console', (side) => {
     end.abort()
     await sending
     await console?.close()
+    vi.restoreAllMocks()
   })
 
   async function sendMore(): Promise<void> {
@@ -71,6 +75,12 @@ describeEachSide('the console', (side) => {
       const detail = (await (await fetch(url)).json()) as Partial<GroupDetail>
       return textOf(detail.finding?.says ?? [])
     }
-    await expect.poll(sentence, { timeout: CAUSE_MS_MAX, interval: 1000 }).toMatch(cause)
+    await expect.poll(sentence, { timeout: CAUSE_MS_MAX, interval: 250 }).toMatch(cause)
   })
 })
+
+function speedUpClock(): void {
+  const now = Date.now.bind(Date)
+  const startMs = now()
+  vi.spyOn(Date, 'now').mockImplementation(() => startMs + (now() - startMs) * CLOCK_SPEED)
+}

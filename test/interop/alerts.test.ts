@@ -1,7 +1,7 @@
 /**
  * Goal: each alert fires in a real Prometheus while its fault lasts.
  * Method: a broker with all faults at once, on a small disk whose writes are slow. In the rules, a
- * minute is three seconds.
+ * minute is three seconds. Without `--long`, alerts are pending for a third of that.
  */
 import { appendFileSync, writeFileSync } from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
@@ -10,6 +10,7 @@ import { expect, test } from 'vitest'
 import { ALERTS, alertRules } from '../../net/metrics/alerts.ts'
 import { RequestCode } from '../../net/protocol/request-code.ts'
 import { freePort } from '../../scripts/java/free-ports.ts'
+import { isLong } from '../helpers/crash-lane.ts'
 import { RawMember } from '../helpers/raw-member.ts'
 import { RunningStandalone, sendFields } from '../helpers/running-standalone.ts'
 import { findProgram, ServerProgram } from '../helpers/server-program.ts'
@@ -19,6 +20,7 @@ import { temporaryFolder } from '../helpers/temporary-folder.ts'
 const PROMETHEUS = findProgram('prometheus')
 const MISSING = PROMETHEUS === undefined ? ' (skipped: no prometheus here)' : ''
 const SECONDS_PER_MINUTE = 3
+const PENDING_SECONDS_PER_MINUTE = isLong ? SECONDS_PER_MINUTE : 1
 /** With less than 32 MiB of free space, all sends would be refused. */
 const DISK_MB = 256
 const MB = 1024 * 1024
@@ -28,9 +30,8 @@ const STANDING = 'standing'
 const GONE = 'gone'
 const WAIT = { timeout: 120_000, interval: 500 }
 const TEST_MS_MAX = 240_000
-/** These need a stopped broker, or a replica group. */
+/** These need a replica group. */
 const NOT_STAGED = new Set([
-  'BrokerDown',
   'NoMaster',
   'TooFewInSyncReplicas',
   'UnderReplicated',
@@ -44,15 +45,16 @@ interface FiringAlert {
   readonly labels: { readonly alertname: string }
 }
 
-const quickMinutes = (text: string) =>
-  text.replaceAll(/\b(\d+)m\b/g, (_, minutes) => `${minutes * SECONDS_PER_MINUTE}s`)
+const quickMinutes = (text: string, secondsPerMinute: number) =>
+  text.replaceAll(/\b(\d+)m\b/g, (_, minutes) => `${minutes * secondsPerMinute}s`)
 
 /** The rules with short minutes, also in the threshold of ConsumerFallsBehind. */
 function quickRules() {
+  const lagMs = String(5 * PENDING_SECONDS_PER_MINUTE * 1000)
   const rules = ALERTS.map(({ expression, duration, ...rest }) => ({
     ...rest,
-    expression: quickMinutes(expression).replace('300000', '15000'),
-    duration: quickMinutes(duration),
+    expression: quickMinutes(expression, SECONDS_PER_MINUTE).replace('300000', lagMs),
+    duration: quickMinutes(duration, PENDING_SECONDS_PER_MINUTE),
   }))
   return alertRules(rules)
 }
@@ -84,14 +86,17 @@ async function startPrometheus(folder: string, targetPort: number) {
     const { data } = (await answer.json()) as { data: unknown }
     return data
   }
+  const firing = async () => {
+    const { alerts } = (await ask('alerts')) as { alerts: readonly FiringAlert[] }
+    return alerts.filter(({ state }) => state === 'firing').map(({ labels }) => labels.alertname)
+  }
   /** Some alerts end before others begin, so all that ever fired count. */
   const fired = new Set<string>()
   const namesOfFired = async () => {
-    const { alerts } = (await ask('alerts')) as { alerts: readonly FiringAlert[] }
-    for (const { state, labels } of alerts) if (state === 'firing') fired.add(labels.alertname)
+    for (const name of await firing()) fired.add(name)
     return [...fired].sort()
   }
-  return { program, ask, namesOfFired }
+  return { program, ask, firing, namesOfFired }
 }
 
 /** Makes every write wait, as on a busy disk. */
@@ -150,7 +155,7 @@ test.skipIf(MISSING !== '')(
       port: 0,
       routeSets: [],
     })
-    const { program, ask, namesOfFired } = await startPrometheus(folder.path, port)
+    const { program, ask, firing, namesOfFired } = await startPrometheus(folder.path, port)
     await using _program = program
 
     for (let at = 0; at < 3; at += 1) {
@@ -167,11 +172,16 @@ test.skipIf(MISSING !== '')(
       using _faults = stage(running, disk.path)
       const dead = { group: STANDING, offset: 0, delayLevel: -1, originTopic: TOPIC }
       await running.ask(RequestCode.CONSUMER_SEND_MSG_BACK, dead)
-      const others = ALERTS.map(({ name }) => name).filter((name) => !NOT_STAGED.has(name))
-      await expect.poll(namesOfFired, WAIT).toEqual(others.sort())
+      // On a busy machine, a scrape that times out may also fire BrokerDown.
+      const isStaged = (name: string) => name !== 'BrokerDown'
+      const staged = ALERTS.map(({ name }) => name).filter((name) => !NOT_STAGED.has(name))
+      await expect
+        .poll(async () => (await namesOfFired()).filter(isStaged), WAIT)
+        .toEqual(staged.filter(isStaged).sort())
     }
+    await expect.poll(firing, WAIT).not.toContain('BrokerDown')
     await running.server.close()
-    await expect.poll(namesOfFired, WAIT).toContain('BrokerDown')
+    await expect.poll(firing, WAIT).toContain('BrokerDown')
     return undefined
   },
   TEST_MS_MAX,

@@ -1,11 +1,14 @@
 /** Apache RocketMQ opens a store whose oldest segments Agena has deleted. */
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
-import { expect, test, vi } from 'vitest'
-import type { ReceivedMessage } from './java-toolbox.ts'
+import { expect, test } from 'vitest'
+import { isLong } from '../helpers/crash-lane.ts'
+import type { ReceivedMessage, SentMessage } from './java-toolbox.ts'
 import { describeWithJava } from './lane.ts'
-import { smallSegmentSettings } from './small-segments.ts'
+import { awaitRoute } from './routes.ts'
+import { smallSegmentSettings, smallSegments } from './small-segments.ts'
 import { contents, long, numbered, Suite } from './suite.ts'
+import { waitFor } from './wait-for.ts'
 
 const HOURS_OF_DAY = 24
 const SETTINGS = {
@@ -14,18 +17,19 @@ const SETTINGS = {
   // Twelve hours from now, so that brokers delete nothing by the clock during the test.
   deleteWhen: String((new Date().getHours() + HOURS_OF_DAY / 2) % HOURS_OF_DAY),
 }
-const WAIT = { timeout: 20_000, interval: 100 }
+const WAIT = { timeout: 60_000, interval: 100 }
+/** An ordinary stop of RocketMQ takes several seconds. */
+const ENDS = isLong ? (['stop', 'kill'] as const) : (['kill'] as const)
 
 describeWithJava('a store whose oldest segments Agena has deleted', () => {
   const suite = new Suite('agena', SETTINGS)
 
-  test.each(['stop', 'kill'] as const)(
+  test.each(ENDS)(
     'has the same messages and offsets for Apache RocketMQ after a %s',
     async (end) => {
       const topic = `Expiring-${end}`
       await suite.createTopic(topic, 3)
-      await suite.produce(topic, long('old', 120))
-      await deleteSegments(suite)
+      await deleteSegments(suite, topic, await suite.produce(topic, long('old', 120)))
       const recent = long('recent', 20)
       await suite.produce(topic, recent)
       const before = await read(suite, topic)
@@ -40,7 +44,7 @@ describeWithJava('a store whose oldest segments Agena has deleted', () => {
       const added = numbered('added', 6)
       await suite.produce(topic, added)
 
-      await suite.cluster.stop()
+      await suite.cluster[end]()
       await suite.continueWith('agena')
       const again = await read(suite, topic)
       expect(again.ranges.map(({ min }) => min)).toEqual(before.ranges.map(({ min }) => min))
@@ -49,16 +53,24 @@ describeWithJava('a store whose oldest segments Agena has deleted', () => {
   )
 })
 
-/** Deletes all segments but the newest, and waits until the index follows. */
-async function deleteSegments(suite: Suite): Promise<void> {
+/** Deletes all segments but the current one, and waits until queues and index follow. */
+async function deleteSegments(suite: Suite, topic: string, sent: readonly SentMessage[]) {
   const { broker, dataDirectory } = suite.cluster
-  const names = (folder: string): Promise<string[]> => readdir(join(dataDirectory, folder))
-  const indexCount = (await names('index')).length
+  const names = async (folder: string) => (await readdir(join(dataDirectory, folder))).sort()
+  const oldestIndex = await waitFor('index file', async () => (await names('index'))[0])
   const { stdout } = await suite.admin('deleteExpiredCommitLog', '-b', broker)
   expect(stdout).toContain('success')
-  // The current segment is left, and perhaps the next one, which is created early.
-  await vi.waitFor(async () => expect((await names('commitlog')).length).toBeLessThan(3), WAIT)
-  await vi.waitFor(async () => expect((await names('index')).length).toBeLessThan(indexCount), WAIT)
+  const current = segmentOf(sent.at(-1)!)
+  const keptCount = sent.filter((message) => segmentOf(message) === current).length
+  await expect.poll(async () => Number((await names('commitlog'))[0]), WAIT).toBe(current)
+  await expect.poll(async () => countIn(await rangesOf(suite, topic)), WAIT).toBe(keptCount)
+  await expect.poll(() => names('index'), WAIT).not.toContain(oldestIndex)
+}
+
+/** First physical offset of a message's segment. An id ends with the offset of its message. */
+function segmentOf({ offsetMsgId }: SentMessage): number {
+  const offset = Number.parseInt(offsetMsgId.slice(-16), 16)
+  return offset - (offset % smallSegments.mappedFileSizeCommitLog)
 }
 
 /** Offsets of a queue as mqadmin shows them. */
@@ -75,13 +87,21 @@ async function read(
   readonly ranges: readonly OffsetRange[]
   readonly messages: readonly ReceivedMessage[]
 }> {
+  await awaitRoute(suite.cluster.nameServer, topic, [suite.cluster])
+  const ranges = await rangesOf(suite, topic)
+  return { ranges, messages: await suite.readTopic(topic, countIn(ranges)) }
+}
+
+async function rangesOf(suite: Suite, topic: string): Promise<readonly OffsetRange[]> {
   const { stdout } = await suite.admin('topicStatus', '-t', topic)
   const rows = stdout.matchAll(/^\S+\s+(?<queueId>\d+)\s+(?<min>\d+)\s+(?<max>\d+)\s/gm)
-  const ranges = [...rows].map(({ groups = {} }) => ({
+  return [...rows].map(({ groups = {} }) => ({
     queueId: Number(groups['queueId']),
     min: Number(groups['min']),
     max: Number(groups['max']),
   }))
-  const count = ranges.reduce((sum, { min, max }) => sum + max - min, 0)
-  return { ranges, messages: await suite.readTopic(topic, count) }
+}
+
+function countIn(ranges: readonly OffsetRange[]): number {
+  return ranges.reduce((sum, { min, max }) => sum + max - min, 0)
 }
