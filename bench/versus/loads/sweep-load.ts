@@ -8,7 +8,10 @@ import type { Side } from '../sides/side.ts'
 import type { LoadTimes } from './bench-command.ts'
 import { runForJson } from './child-report.ts'
 
-/** One round of the sweep of `agena bench run`: the highest sustained rate, and all steps. */
+/**
+ * One round of the sweep of `agena bench run`: the highest sustained rate, and all steps. It leaves
+ * out the CPU time per message, which cannot be compared at different rates.
+ */
 export async function measureSweep(
   { nameServer, broker, brokerPid, dataDirectory }: Side,
   { bodyBytes, p99LimitMs }: Extract<Work, { kind: 'sweep' }>,
@@ -28,7 +31,6 @@ export async function measureSweep(
   return {
     ratePerSecond: best?.offeredPerSecond ?? 0,
     ...(best && { p50Us: best.latency.p50Us, p99Us: best.latency.p99Us }),
-    ...(best?.cpuUs === undefined ? {} : { cpuUs: best.cpuUs }),
     steps: sweep.steps.map(({ offeredPerSecond, ratePerSecond, latency, rejectedCount }) => {
       return { offeredPerSecond, ratePerSecond, latency, rejectedCount }
     }),

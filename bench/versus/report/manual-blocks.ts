@@ -82,7 +82,7 @@ export function manualBlocks(results: Results): Blocks {
     features: features(figures),
     pulls: againstRocketMq(figures, 'pulls', READS),
     deliveries: deliveries(figures),
-    clients: sideBySide(figures, 'client', CLIENTS, ['Agena', 'RocketMQ']),
+    clients: againstRocketMq(figures, 'client', CLIENTS),
     footprint: footprint(figures),
   }
 }
@@ -214,8 +214,11 @@ function footprint(figures: Figures): string {
   return table(['', 'Agena', 'RocketMQ'], lines)
 }
 
-/** Leaves out the rows without figures. */
+/** Leaves out the rows and columns without figures. */
 function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
   const measured = rows.filter(([, ...cells]) => cells.some((cell) => cell !== ''))
-  return measured.length === 0 ? 'Not measured in this run.' : markdownTable(head, measured)
+  if (measured.length === 0) return 'Not measured in this run.'
+  const usedOf = (cells: readonly string[]): string[] =>
+    cells.filter((_, at) => measured.some((row) => row[at] !== ''))
+  return markdownTable(usedOf(head), measured.map(usedOf))
 }

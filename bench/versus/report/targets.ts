@@ -1,4 +1,4 @@
-/** The project's targets for sends, and whether a comparison has met them. */
+/** The project's targets, and whether a comparison has met them. */
 import { MIB } from '../../../engine/base/units.ts'
 import { ratioOf, type Spread, spreadOf } from '../../../net/cli/bench/statistics.ts'
 import { markdownTable } from '../../../scripts/markdown-table.ts'
@@ -7,12 +7,14 @@ import type { RowOutcome } from '../outcome.ts'
 import type { Contender } from '../row.ts'
 import { SWEEP } from '../rows.ts'
 
+const FIGURES = { ratePerSecond: 'throughput', cpuUs: 'CPU', p99Us: 'p99' } as const
+
 type Bound = readonly ['≥' | '≤', number]
 
 /** One contender's metric, divided by that of another. */
 type Target = readonly [
   rowId: string,
-  metric: MetricName,
+  metric: keyof typeof FIGURES,
   dividend: Contender,
   divisor: Contender,
   bound: Bound,
@@ -33,6 +35,12 @@ const TARGETS: readonly Target[] = [
     [id, 'cpuUs', 'Agena, index off', 'Kafka', ['≤', 1]],
   ]),
   [SWEEP.id, 'ratePerSecond', 'Agena', 'RocketMQ', ['≥', 5]],
+  ['pull-128', 'ratePerSecond', 'Agena', 'RocketMQ', ['≥', 3]],
+  ['pull-1k', 'ratePerSecond', 'Agena', 'RocketMQ', ['≥', 3]],
+  ['cold-1k', 'ratePerSecond', 'Agena', 'RocketMQ', ['≥', 1.5]],
+  ['cold-1k', 'p99Us', 'Agena', 'RocketMQ', ['≤', 1]],
+  ['client-send-128-256', 'ratePerSecond', 'Agena', 'RocketMQ', ['≥', 2.5]],
+  ['client-consume-128-1', 'ratePerSecond', 'Agena', 'RocketMQ', ['≥', 1.5]],
   ['timed-send', 'cpuUs', 'Agena', 'Agena, plain send', ['≤', 1.5]],
   ['transactions', 'cpuUs', 'Agena', 'Agena, plain send', ['≤', 2.5]],
 ]
@@ -43,7 +51,7 @@ const MEMORY_MIB: Bound = ['≤', 150]
 export function formatTargets(outcomes: readonly RowOutcome[]): string {
   const ratios = TARGETS.map(([id, metric, dividend, divisor, bound]) => {
     const values = (name: Contender) => valuesOf(outcomes, id, name, metric)
-    const what = `${metric === 'cpuUs' ? 'CPU' : 'throughput'}, ${dividend} / ${divisor}`
+    const what = `${FIGURES[metric]}, ${dividend} / ${divisor}`
     return lineOf(id, what, bound, ratioOf(values(dividend), values(divisor)))
   })
   const memory = MEMORY_ROWS.map((id) => {
