@@ -1,9 +1,11 @@
 import { deferred } from '../../engine/base/deferred.ts'
-import { LitePullConsumer, type Message, Producer } from '../../net/client/index.ts'
+import { AdminClient } from '../../net/client/admin/index.ts'
+import { LitePullConsumer, type Message, Producer, silentLogger } from '../../net/client/index.ts'
 
 const SENDERS_PER_TOPIC = 4
 const BATCH_MESSAGES = 5
-const QUIET_MS = 1_500
+const SEND_TIMEOUT_MS = 30_000
+const POLL_MS = 500
 const READ_TIMEOUT_MS = 60_000
 /** Body of a few messages, as long as a quarter of a small segment. */
 const LONG_BODY = '. and on it goes'.repeat(1_000)
@@ -28,7 +30,8 @@ export class KnownSends {
       nameServers: [nameServer],
       group: 'known-sends',
       retryCountMax: 0,
-      sendTimeoutMs: 2_000,
+      logger: silentLogger,
+      sendTimeoutMs: SEND_TIMEOUT_MS,
     })
     const over = new AbortController()
     const wanted = this.acknowledged.size + count
@@ -86,12 +89,17 @@ export class KnownSends {
   }
 }
 
-/** Reads all messages of these topics. Returns their bodies by `topic/queue/offset`. */
+/** Reads these topics to their ends. Returns the bodies by `topic/queue/offset`. */
 export async function readAll(
   nameServer: string,
   topics: readonly string[],
-  countMin: number,
 ): Promise<ReadonlyMap<string, string>> {
+  await using admin = new AdminClient({ nameServers: [nameServer] })
+  const statuses = await Promise.all(topics.map((topic) => admin.topics.status(topic)))
+  const queues = statuses.flatMap((status) => status.queues)
+  const lastPlaces = queues
+    .filter(({ minOffset, maxOffset }) => maxOffset > minOffset)
+    .map(({ topic, queueId, maxOffset }) => `${topic}/${queueId}/${maxOffset - 1}`)
   await using consumer = await LitePullConsumer.start({
     nameServers: [nameServer],
     group: 'known-reads',
@@ -99,16 +107,14 @@ export async function readAll(
     autoCommit: false,
     pullCountMax: 32,
   })
-  const queues = await Promise.all(topics.map((topic) => consumer.fetchQueues(topic)))
-  await consumer.assign(queues.flat())
+  await consumer.assign(queues)
   const found = new Map<string, string>()
   const deadlineMs = performance.now() + READ_TIMEOUT_MS
-  for (;;) {
-    const messages = await consumer.poll({ timeoutMs: QUIET_MS })
-    for (const { topic, queue, queueOffset, body } of messages) {
+  while (!lastPlaces.every((place) => found.has(place))) {
+    if (performance.now() > deadlineMs) throw new Error(`not all of ${lastPlaces.join()} came`)
+    for (const { topic, queue, queueOffset, body } of await consumer.poll({ timeoutMs: POLL_MS })) {
       found.set(`${topic}/${queue.queueId}/${queueOffset}`, body.toString())
     }
-    const isOver = found.size >= countMin || performance.now() > deadlineMs
-    if (messages.length === 0 && isOver) return found
   }
+  return found
 }

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { LitePullConsumer, Producer, PushConsumer } from '../../net/client/index.ts'
 import type { JavaToolbox } from './java-toolbox.ts'
+import { waitFor } from './wait-for.ts'
 
 export const TOPIC = 'Rolling'
 /** Longer than any outage, so that a send that is retried does not fail. */
@@ -18,7 +19,7 @@ type SendOne = (key: string, body: string) => Promise<unknown>
  * after the other to the same queue, and again when their answer is lost, as an application does
  * that needs their order.
  */
-export class OrderedLoad {
+export class OrderedLoad implements AsyncDisposable {
   readonly acknowledged = new Set<string>()
   /** Returns the bodies that a consumer has read, by its name. */
   readonly #read = new Map<string, () => Promise<readonly string[]>>()
@@ -47,7 +48,7 @@ export class OrderedLoad {
     const countOf = (sender: string): number =>
       [...this.acknowledged].filter((body) => body.startsWith(`${sender}/`)).length
     const wanted = ['agena', 'java', 'plain'].map((name) => [name, countOf(name) + count] as const)
-    while (wanted.some(([name, enough]) => countOf(name) < enough)) await sleep(RETRY_MS)
+    await waitFor('more sends', async () => wanted.every(([name, min]) => countOf(name) >= min))
   }
 
   /** Stops the producers when their last message is acknowledged. */
@@ -72,7 +73,7 @@ export class OrderedLoad {
     return [...this.acknowledged].filter((body) => !read.has(body))
   }
 
-  async close(): Promise<void> {
+  async [Symbol.asyncDispose](): Promise<void> {
     await this.end()
     for (const close of this.#closers) await close()
   }

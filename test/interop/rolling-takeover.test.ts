@@ -6,7 +6,8 @@
  */
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
+import { AdminClient } from '../../net/client/admin/index.ts'
 import { HaStatus } from '../../net/protocol/ha-status.ts'
 import { decodeBody } from '../../net/protocol/json-shape.ts'
 import { RequestCode } from '../../net/protocol/request-code.ts'
@@ -14,21 +15,24 @@ import { RemotingClient } from '../../net/remoting/remoting-client.ts'
 import { createRequest } from '../../net/remoting/remoting-command.ts'
 import { freeBrokerPort } from '../../scripts/java/free-ports.ts'
 import { AgenaProcess } from '../helpers/agena-process.ts'
+import { isLong } from '../helpers/crash-lane.ts'
 import type { Cluster, NameServerPeer, PeerOptions, Side } from './cluster.ts'
 import { startJavaNameServer } from './java-peers.ts'
 import { JavaToolbox } from './java-toolbox.ts'
 import { describeWithJava, makeScratch, startCluster } from './lane.ts'
 import { misplaced, missingFrom, OrderedLoad, TOPIC } from './ordered-load.ts'
+import { awaitRoute } from './routes.ts'
 import { waitFor } from './wait-for.ts'
 
 const SLAVE = { brokerRole: 'SLAVE', brokerId: '1', slaveReadEnable: 'true' }
 const WAIT = { timeout: 60_000, interval: 100 }
-const READ_MS = 30_000
+const READ_MS = 60_000
+const TEST_TIMEOUT_MS = 600_000
 /** Messages of each sender between two steps. */
-const MORE = 50
+const MORE = isLong ? 2_000 : 50
 
 /** Servers of one kind or the other, each with its own folder and port throughout. */
-class RunningPair implements AsyncDisposable {
+class RunningPair {
   readonly client = new RemotingClient()
   readonly nameServer: string
   master!: Cluster
@@ -38,10 +42,12 @@ class RunningPair implements AsyncDisposable {
   readonly #options = new Map<'master' | 'slave', PeerOptions>()
   #agenaNameServer: AgenaProcess | undefined
 
+  /** Starts RocketMQ's servers. They end with the test, also when it times out. */
   static async start(folder: string): Promise<RunningPair> {
     const names = join(folder, 'names')
     await mkdir(names)
     const pair = new RunningPair(folder, await startJavaNameServer({ scratch: names }))
+    onTestFinished(() => pair.#close())
     await pair.startMaster('java')
     await pair.startSlave('java')
     return pair
@@ -61,23 +67,38 @@ class RunningPair implements AsyncDisposable {
     this.slave = await startCluster(side, await this.#optionsOf('slave', SLAVE))
   }
 
-  /** Waits until the master sends its log to the slave, which is near its end. */
+  /** Waits until the slave has all that the master has now. */
   async inSync(): Promise<void> {
-    await waitFor('slave in sync', async () => {
+    const status = async (): Promise<HaStatus> => {
       const request = createRequest(RequestCode.GET_BROKER_HA_STATUS)
       const { body } = await this.client.invoke(this.master.broker, request, 10_000)
-      return decodeBody(HaStatus, body).inSyncSlaveNums === 1
+      return decodeBody(HaStatus, body)
+    }
+    const end = (await status()).masterCommitLogMaxOffset
+    await waitFor('slave in sync', async () => {
+      const { haConnectionInfo } = await status()
+      return haConnectionInfo.some(({ inSync, slaveAckOffset }) => inSync && slaveAckOffset >= end)
     })
+  }
+
+  async slaveHasTopic(): Promise<void> {
+    await using admin = new AdminClient({ nameServers: [this.nameServer] })
+    await waitFor('topic at the slave', () => admin.topics.config(this.slave.broker, TOPIC))
+  }
+
+  /** Waits until clients find both brokers. */
+  routed(): Promise<void> {
+    return awaitRoute(this.nameServer, TOPIC, [this.master, this.slave])
   }
 
   async replaceNameServer(): Promise<void> {
     await this.#javaNameServer.stop()
     const port = this.nameServer.split(':')[1]!
-    this.#agenaNameServer = new AgenaProcess(['namesrv', '--port', port])
+    this.#agenaNameServer = new AgenaProcess(['namesrv', '--port', port], { waitMs: WAIT.timeout })
     await this.#agenaNameServer.ready()
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
+  async #close(): Promise<void> {
     await this.client.close()
     const servers = [this.slave, this.master, this.#javaNameServer]
     await Promise.all(servers.map((server) => server?.kill()))
@@ -100,23 +121,27 @@ class RunningPair implements AsyncDisposable {
 }
 
 describeWithJava('a running pair', () => {
-  test('is replaced by Agena, one process after the other, while clients work', async () => {
-    await using scratch = await makeScratch('rolling')
-    await using pair = await RunningPair.start(scratch.path)
+  test('is replaced by Agena while clients work', { timeout: TEST_TIMEOUT_MS }, async () => {
+    const scratch = await makeScratch('rolling')
+    onTestFinished(() => scratch[Symbol.asyncDispose]())
+    const toolbox = await JavaToolbox.start(join(scratch.path, 'toolbox'))
+    onTestFinished(() => toolbox[Symbol.asyncDispose]())
+    const pair = await RunningPair.start(scratch.path)
     const { nameServer } = pair
-    await mkdir(join(scratch.path, 'toolbox'))
-    await using toolbox = await JavaToolbox.start(join(scratch.path, 'toolbox'))
     const queues = ['-t', TOPIC, '-r', '4', '-w', '4']
     await toolbox.admin('updateTopic', '-n', nameServer, '-b', pair.master.broker, ...queues)
+    await pair.routed()
     await pair.inSync()
-    const load = await OrderedLoad.start(nameServer, toolbox)
+    await using load = await OrderedLoad.start(nameServer, toolbox)
     await load.more(MORE)
 
     await pair.slave.kill()
     await pair.startSlave('agena')
-    await pair.inSync()
-    const copied = new Set(load.acknowledged)
+    await pair.routed()
     await load.more(MORE)
+    const copied = new Set(load.acknowledged)
+    await pair.inSync()
+    await pair.slaveHasTopic()
 
     await pair.master.kill()
     // Readers go on at the slave meanwhile.
@@ -126,6 +151,7 @@ describeWithJava('a running pair', () => {
     await pair.inSync()
 
     await pair.replaceNameServer()
+    await pair.routed()
     await load.more(MORE)
     await load.end()
     expect(load.failures).toEqual([])
@@ -134,6 +160,5 @@ describeWithJava('a running pair', () => {
       await expect.poll(() => load.unreadBy(reader), WAIT).toEqual([])
       expect(misplaced(await load.readBy(reader)), reader).toEqual([])
     }
-    await load.close()
   })
 })

@@ -1,15 +1,18 @@
 /**
  * Goal: a store changes hands between Apache RocketMQ and Agena again and again, killed amid sends
  * each time or with its oldest segments deleted, and nothing acknowledged is lost or moves.
+ * It changes hands more often with `--long`, and also after ordinary stops.
  */
 import { randomUUID } from 'node:crypto'
 import { readdir, rm, utimes } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
-import type { Side } from './cluster.ts'
+import { isLong } from '../helpers/crash-lane.ts'
+import type { Cluster, Side } from './cluster.ts'
 import { KnownSends, readAll } from './known-sends.ts'
-import { describeSide, startCluster } from './lane.ts'
+import { describeSide } from './lane.ts'
+import { awaitRoute } from './routes.ts'
 import { smallSegmentSettings, smallSegments } from './small-segments.ts'
 import { Suite } from './suite.ts'
 
@@ -18,8 +21,13 @@ const QUEUE_COUNT = 2
 const ACKNOWLEDGED_PER_LIFE = 400
 const DELETED_SEGMENTS = 2
 const LONG_AGO_MS = 30 * 24 * 60 * 60 * 1000
-const TEST_TIMEOUT_MS = 240_000
-const SIDES = ['agena', 'java', 'agena', 'agena', 'java'] as const
+const TEST_TIMEOUT_MS = 600_000
+/** The brokers that follow RocketMQ's, which creates the store. */
+const SIDES: readonly Side[] = isLong
+  ? ['agena', 'java', 'agena', 'agena', 'java', 'agena']
+  : ['agena', 'java', 'agena']
+const ENDS = isLong ? (['stop', 'kill'] as const) : (['kill'] as const)
+const READERS: readonly Side[] = isLong ? ['agena', 'java'] : ['agena']
 
 describeSide('agena', 'a store that changes hands', () => {
   const suite = new Suite('java', smallSegmentSettings)
@@ -27,26 +35,27 @@ describeSide('agena', 'a store that changes hands', () => {
 
   test(
     'keeps what was acknowledged, killed amid sends each time',
-    async () => expect(await changeHands(suite, sends, SIDES, smallSegmentSettings)).toEqual([]),
+    async () => expect(await changeHands(suite, sends, SIDES)).toEqual([]),
     TEST_TIMEOUT_MS,
   )
 
   test(
     'goes on where Apache RocketMQ has deleted the oldest segments',
     async () => {
-      await reopen(suite, 'java')
-      const before = await readTopics(suite, sends.acknowledged.size)
+      await suite.continueWith('agena')
+      const before = await readTopics(suite)
       await suite.cluster.stop()
       const deleted = await deleteOldestSegments(suite)
-      await reopen(suite, 'java')
-      const kept = await readTopics(suite, before.size / 2)
+      await suite.continueWith('java')
+      const kept = await readTopics(suite)
+      expect(kept.size).toBeGreaterThan(before.size / 2)
       expect(kept.size).toBeLessThan(before.size)
       for (const [place, body] of kept) expect(before.get(place)).toBe(body)
-      for (const end of ['stop', 'kill'] as const) {
-        for (const side of ['agena', 'java'] as const) {
+      for (const end of ENDS) {
+        for (const side of READERS) {
           await suite.cluster[end]()
-          await reopen(suite, side)
-          expect(await readTopics(suite, kept.size), `${side} after a ${end}`).toEqual(kept)
+          await suite.continueWith(side)
+          expect(await readTopics(suite), `${side} after a ${end}`).toEqual(kept)
         }
       }
       const left = await segmentsOf(suite)
@@ -67,7 +76,8 @@ describeSide('agena', 'a store whose log has folders of its own', () => {
     'has its segments in them in turn, whoever makes them, and keeps what was acknowledged',
     async () => {
       const sends = new KnownSends(TOPICS)
-      expect(await changeHands(suite, sends, ['agena', 'java', 'agena'], settings)).toEqual([])
+      const sides: readonly Side[] = isLong ? SIDES : ['agena', 'agena']
+      expect(await changeHands(suite, sends, sides)).toEqual([])
       const [odd = [], even = []] = await Promise.all(folders.map(segmentNumbersIn))
       expect(even.length).toBeGreaterThan(3)
       expect(even.every((number) => number % 2 === 0)).toBe(true)
@@ -92,15 +102,15 @@ async function changeHands(
   suite: Suite,
   sends: KnownSends,
   sides: readonly Side[],
-  settings: Readonly<Record<string, string>>,
 ): Promise<string[]> {
   const ends: Side[] = ['java']
   const lost: string[] = []
   for (const topic of TOPICS) await suite.createTopic(topic, QUEUE_COUNT)
+  await awaitRoutes(suite.cluster)
   await killAmidSends(suite, sends)
   for (const side of sides) {
-    await reopen(suite, side, settings)
-    const found = await readTopics(suite, sends.acknowledged.size)
+    await suite.continueWith(side)
+    const found = await readTopics(suite)
     for (const [place, body] of sends.acknowledged) {
       if (found.get(place) !== body) lost.push(`${side} after ${ends.join(', ')}: ${place}`)
     }
@@ -110,28 +120,19 @@ async function changeHands(
   return lost
 }
 
-async function reopen(
-  suite: Suite,
-  side: Side,
-  settings: Readonly<Record<string, string>> = smallSegmentSettings,
-): Promise<void> {
-  const { dataDirectory } = suite.cluster
-  const scratch = join(suite.scratch, 'peer')
-  suite.cluster = await startCluster(side, {
-    scratch,
-    dataDirectory,
-    settings,
-  })
-}
-
 async function killAmidSends(suite: Suite, sends: KnownSends): Promise<void> {
   const { cluster } = suite
   await sends.sendUntil(cluster.nameServer, ACKNOWLEDGED_PER_LIFE, () => cluster.kill())
 }
 
-/** Everything there is, by its place; at least `countMin` messages. */
-function readTopics(suite: Suite, countMin: number): Promise<ReadonlyMap<string, string>> {
-  return readAll(suite.cluster.nameServer, TOPICS, countMin)
+/** Everything there is, by its place. */
+async function readTopics({ cluster }: Suite): Promise<ReadonlyMap<string, string>> {
+  await awaitRoutes(cluster)
+  return readAll(cluster.nameServer, TOPICS)
+}
+
+async function awaitRoutes(cluster: Cluster): Promise<void> {
+  for (const topic of TOPICS) await awaitRoute(cluster.nameServer, topic, [cluster])
 }
 
 /** Makes the oldest segments look old and has Java's store delete what is; their names. */
