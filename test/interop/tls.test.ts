@@ -86,9 +86,10 @@ describeWithJava("Java's clients with certificates", () => {
 describeWithJava("Agena's client with TLS", () => {
   test('sends to a broker of RocketMQ, whose certificate nobody has issued', async () => {
     await using scratch = await makeScratch('java')
-    const broker = await startJavaBroker({ scratch: scratch.path })
+    const broker = await startJavaBroker({ acceptsTls: true, scratch: scratch.path })
     try {
-      const common = { nameServers: [broker.nameServer], group: 'sealed' }
+      const limits = { requestTimeoutMs: 30_000, sendTimeoutMs: 30_000 }
+      const common = { nameServers: [broker.nameServer], group: 'sealed', ...limits }
       const tls = { rejectUnauthorized: false }
       await using producer = await Producer.start({ ...common, tls })
       expect((await producer.send({ topic: 'Letters', body: 'hello' })).status).toBe('SEND_OK')

@@ -439,6 +439,26 @@ test.each([
   await expect(failure).rejects.toMatchObject({ code: 'CLIENT_MESSAGE_ILLEGAL' })
 })
 
+test.each(['', ' ', 'b\u0002c', 'b\0', 7])(
+  'the value %j is rejected also for a name that was sent before',
+  async (value) => {
+    cluster.setTopic('T', [{ broker: brokerA, count: 1 }])
+    const producer = await place.start()
+    await producer.send({ topic: 'T', body: 'x', properties: { city: '杭州' } })
+    const failure = producer.send({ topic: 'T', body: 'x', properties: { city: value as string } })
+    await expect(failure).rejects.toMatchObject({ code: 'CLIENT_MESSAGE_ILLEGAL' })
+  },
+)
+
+test.each(['12', 12n])('the queue id may be given as %o', async (given) => {
+  cluster.setTopic('T', [{ broker: brokerA, count: 16 }])
+  const producer = await place.start()
+  const [first] = await producer.fetchQueues('T')
+  const queue = { ...first!, queueId: given as unknown as number }
+  await producer.send({ topic: 'T', body: 'x' }, { queue })
+  expect(brokerA.requests.at(-1)!.extFields.get('e')).toBe('12')
+})
+
 test('a closed producer refuses to send', async () => {
   const producer = await place.start()
   await producer.close()
