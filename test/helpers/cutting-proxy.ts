@@ -6,6 +6,7 @@ export class CuttingProxy implements AsyncDisposable {
   readonly #server: Server
   readonly #sockets = new Set<Socket>()
   #leftBytes = Number.POSITIVE_INFINITY
+  #passedBytes = 0
 
   static async start(targetPort: () => number): Promise<CuttingProxy> {
     const proxy = new CuttingProxy(targetPort)
@@ -24,6 +25,9 @@ export class CuttingProxy implements AsyncDisposable {
         [far, near],
       ] as const) {
         this.#sockets.add(socket)
+        socket.on('data', (bytes: Buffer) => {
+          this.#passedBytes += bytes.length
+        })
         socket.on('error', () => other.destroy())
         socket.on('close', () => {
           this.#sockets.delete(socket)
@@ -36,6 +40,11 @@ export class CuttingProxy implements AsyncDisposable {
 
   get port(): number {
     return (this.#server.address() as AddressInfo).port
+  }
+
+  /** Bytes that have arrived from both sides. */
+  get passedBytes(): number {
+    return this.#passedBytes
   }
 
   /** Cuts the connection after so many more bytes from the target. */

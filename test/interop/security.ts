@@ -39,7 +39,8 @@ export class Security implements AsyncDisposable {
 
   static async open(): Promise<Security> {
     const issuer = await Issuer.make()
-    return new Security(issuer, await issuer.issue(SERVER_NAME))
+    const alternative = `DNS:${SERVER_NAME},IP:127.0.0.1`
+    return new Security(issuer, await issuer.issue(SERVER_NAME, { alternative }))
   }
 
   private constructor(

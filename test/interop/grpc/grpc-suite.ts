@@ -1,0 +1,106 @@
+import { join } from 'node:path'
+import { afterAll, beforeAll, test } from 'vitest'
+import { makeScratch, type Scratch } from '../lane.ts'
+import { Security } from '../security.ts'
+import { type Language, languages, obstacleOf, startClientProcess } from './client-programs.ts'
+import { Driver } from './driver.ts'
+import { quickStart } from './scenarios/connecting.ts'
+import type { BeforeRestart } from './scenarios/restarts.ts'
+import type { Scenario } from './scenarios/scenario.ts'
+import { GrpcServer, type ServerKind } from './servers.ts'
+import { Stage } from './stage.ts'
+
+/** Includes the downloads of the clients. */
+const TIMEOUT_MS = 600_000
+
+/** Servers and client programs of one test file. Each starts when a test first needs it. */
+export class GrpcSuite {
+  readonly #servers = new Map<ServerKind, Promise<GrpcServer>>()
+  readonly #drivers = new Map<Language, Promise<Driver>>()
+  readonly #closers: (() => PromiseLike<void>)[] = []
+  #scratch!: Scratch
+  #security!: Security
+  #nameCount = 0
+
+  constructor() {
+    beforeAll(async () => {
+      this.#scratch = await makeScratch('grpc')
+      this.#security = await Security.open()
+    })
+    afterAll(async () => {
+      await Promise.all(this.#closers.map(async (close) => close()))
+      await this.#security[Symbol.asyncDispose]()
+      await this.#scratch[Symbol.asyncDispose]()
+    })
+  }
+
+  /** Declares a test for each scenario, server and client. */
+  test(scenarios: readonly Scenario[], kinds: readonly ServerKind[]): void {
+    const pairs = kinds.flatMap((kind) => languages.map((language) => ({ kind, language })))
+    for (const scenario of scenarios) {
+      for (const { kind, language } of pairs) {
+        if (scenario.appliesTo?.(kind, language) === false) continue
+        const obstacle = obstacleOf(language)
+        const note = obstacle === undefined ? '' : ` [${obstacle}]`
+        // Requests of clients with default options fail after 3 s.
+        const retry = scenario === quickStart ? 2 : 0
+        const options = { timeout: TIMEOUT_MS, retry, skip: obstacle !== undefined }
+        test(`${language} ${kind.title} ${scenario.title}${note}`, options, async () => {
+          await expectSuccess(scenario, await this.#openStage(kind, language))
+        })
+      }
+    }
+  }
+
+  /** Declares a test that takes all clients through a restart. It must have the server alone. */
+  testRestart(title: string, kind: ServerKind, how: 'stop' | 'kill', before: BeforeRestart): void {
+    const expectRecovery = () => this.#restart(kind, how, before)
+    test(`all clients ${title}`, { timeout: TIMEOUT_MS }, () => expectRecovery())
+  }
+
+  async #restart(kind: ServerKind, how: 'stop' | 'kill', before: BeforeRestart): Promise<void> {
+    const available = languages.filter((language) => obstacleOf(language) === undefined)
+    const stages = await Promise.all(available.map((language) => this.#openStage(kind, language)))
+    try {
+      const rests = await Promise.all(stages.map(before))
+      await stages[0]!.server.restart(how)
+      await Promise.all(rests.map((rest) => rest()))
+    } finally {
+      await Promise.all(stages.map((stage) => stage[Symbol.asyncDispose]()))
+    }
+  }
+
+  async #openStage(kind: ServerKind, language: Language): Promise<Stage> {
+    const startDriver = () => this.#startDriver(language)
+    if (!this.#servers.has(kind)) this.#servers.set(kind, this.#startServer(kind))
+    if (!this.#drivers.has(language)) this.#drivers.set(language, startDriver())
+    const started = [this.#servers.get(kind)!, this.#drivers.get(language)!] as const
+    const [server, driver] = await Promise.all(started)
+    return Stage.open({ name: this.#newName(language), language, server, driver, startDriver })
+  }
+
+  async #startServer(kind: ServerKind): Promise<GrpcServer> {
+    const scratch = join(this.#scratch.path, this.#newName('agena'))
+    const server = await GrpcServer.start(kind, scratch, this.#security)
+    this.#closers.push(() => server[Symbol.asyncDispose]())
+    return server
+  }
+
+  async #startDriver(language: Language): Promise<Driver> {
+    const scratch = join(this.#scratch.path, this.#newName(language))
+    const process = await startClientProcess(language, scratch, this.#security.root.caPath)
+    const driver = new Driver(process)
+    this.#closers.push(() => driver.kill())
+    return driver
+  }
+
+  #newName(kind: string): string {
+    this.#nameCount += 1
+    return `${kind.toLowerCase()}${this.#nameCount}`
+  }
+}
+
+async function expectSuccess(scenario: Scenario, opened: Stage): Promise<void> {
+  await using stage = opened
+  await scenario.run(stage)
+}

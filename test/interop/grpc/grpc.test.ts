@@ -1,0 +1,22 @@
+/** Apache's gRPC clients for Java, Node and Python. */
+import { describe } from 'vitest'
+import { describeWithJava } from '../lane.ts'
+import { GrpcSuite } from './grpc-suite.ts'
+import { mappedPort, quickStart } from './scenarios/connecting.ts'
+import { quickScenarios } from './scenarios/index.ts'
+import { openWork } from './scenarios/restarts.ts'
+import { agena, securedAgena } from './servers.ts'
+
+describeWithJava('gRPC clients', () => {
+  const suite = new GrpcSuite()
+
+  describe.concurrent('at the same time', () => {
+    suite.test(quickScenarios, [securedAgena])
+    suite.test([mappedPort], [agena])
+  })
+
+  describe('one at a time', () => {
+    suite.test([quickStart], [agena, securedAgena])
+    suite.testRestart('commit and consume after a restart', securedAgena, 'stop', openWork)
+  })
+})
