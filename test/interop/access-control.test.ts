@@ -10,6 +10,7 @@ import { startAgena } from './agena-peers.ts'
 import { clusterName, type Side } from './cluster.ts'
 import { describeEachSide, describeWithJava } from './lane.ts'
 import { ownAdmin } from './own-admin.ts'
+import { JAVA_PROVIDERS } from './security.ts'
 import { contents, numbered, Suite } from './suite.ts'
 
 const ROOT = { accessKey: 'root', secretKey: 'root-password' }
@@ -17,15 +18,6 @@ const ALICE = { accessKey: 'alice', secretKey: 'alice-password' }
 const NO_PERMISSION = 16
 const FAILED = 'failed'
 
-const AUTHENTICATION = 'org.apache.rocketmq.auth.authentication.provider'
-const AUTHORIZATION = 'org.apache.rocketmq.auth.authorization.provider'
-/** RocketMQ refuses every request without these. */
-const PROVIDERS = {
-  authenticationProvider: `${AUTHENTICATION}.DefaultAuthenticationProvider`,
-  authenticationMetadataProvider: `${AUTHENTICATION}.LocalAuthenticationMetadataProvider`,
-  authorizationProvider: `${AUTHORIZATION}.DefaultAuthorizationProvider`,
-  authorizationMetadataProvider: `${AUTHORIZATION}.LocalAuthorizationMetadataProvider`,
-}
 const SETTINGS = {
   authenticationEnabled: 'true',
   authorizationEnabled: 'true',
@@ -86,7 +78,7 @@ interface Ran {
 }
 
 describeEachSide('access control', (side) => {
-  const suite = new Suite(side, side === 'java' ? { ...SETTINGS, ...PROVIDERS } : SETTINGS)
+  const suite = new Suite(side, side === 'java' ? { ...SETTINGS, ...JAVA_PROVIDERS } : SETTINGS)
 
   let both: readonly Ran[] = []
 

@@ -8,6 +8,16 @@ import type { Cluster } from './cluster.ts'
 const SERVER_NAME = 'broker'
 const ADMIN_TIMEOUT_MS = 60_000
 
+const AUTHENTICATION = 'org.apache.rocketmq.auth.authentication.provider'
+const AUTHORIZATION = 'org.apache.rocketmq.auth.authorization.provider'
+/** With access control, RocketMQ's broker refuses every request without these settings. */
+export const JAVA_PROVIDERS = {
+  authenticationProvider: `${AUTHENTICATION}.DefaultAuthenticationProvider`,
+  authenticationMetadataProvider: `${AUTHENTICATION}.LocalAuthenticationMetadataProvider`,
+  authorizationProvider: `${AUTHORIZATION}.DefaultAuthorizationProvider`,
+  authorizationMetadataProvider: `${AUTHORIZATION}.LocalAuthorizationMetadataProvider`,
+}
+
 /** Part of a request to a client program: its user, and the issuer that it trusts. */
 export interface SecuredRequest {
   readonly accessKey?: string
@@ -76,8 +86,11 @@ export class Security implements AsyncDisposable {
    * Creates a Normal user that may send to and consume from the topics that begin with its name,
    * in the groups that do, and send traces.
    */
-  async createUser(cluster: Cluster, name: string): Promise<Required<SecuredRequest>> {
-    const { access } = this.admin(cluster)
+  async createUser(
+    cluster: Cluster,
+    name: string,
+    { access }: AdminClient = this.admin(cluster),
+  ): Promise<Required<SecuredRequest>> {
     const password = `${name}-password`
     const user = { username: name, password, userType: 'Normal', userStatus: 'enable' }
     await access.createUser(cluster.broker, user)
