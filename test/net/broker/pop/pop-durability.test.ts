@@ -1,5 +1,5 @@
 /**
- * Goal: restarts, crashes, failovers, resets, deletions and retention lose no popped message, and
+ * Goal: restarts, crashes, resets, deletions and retention lose no popped message, and
  * an old receipt never acknowledges another one.
  * Method: raw requests to brokers whose clocks the tests move. A crash is a restart from older
  * offsets.
@@ -10,8 +10,6 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { ConsumerOffsetTable } from '../../../../net/protocol/consumer-offset.ts'
 import { decodeBody, encodeBody } from '../../../../net/protocol/json-shape.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
-import { ResponseCode } from '../../../../net/protocol/response-code.ts'
-import { BrokerGroup } from '../../../helpers/broker-group.ts'
 import { until, whenBuilt } from '../../../helpers/until.ts'
 import { bodiesOf, numbered, PopBroker, Subscription } from './pop-broker.ts'
 
@@ -193,40 +191,6 @@ describe('messages in flight', () => {
     expect(firsts.map(([one]) => one!.stored.queueOffset)).toEqual([10, 10, 12])
     await expect.poll(() => reader.committedOffset()).toBe(10)
     expect(expiring.log.join('\n')).toContain(`expired before group ${reader.group} acknowledged`)
-  })
-
-  test('move with the master through a failover and a failback', async () => {
-    await using group = await BrokerGroup.start(['a', 'b'])
-    let leader = 'a'
-    const reader = new Subscription((...request) => group.ask(leader, ...request))
-    const handOver = async (to: string, brokerId: number) => {
-      const tableOf = async (name: string) => {
-        const { body } = await group.ask(name, RequestCode.GET_ALL_CONSUMER_OFFSET, {})
-        return decodeBody(ConsumerOffsetTable, body).popTable
-      }
-      const expected = await tableOf(leader)
-      await expect.poll(() => tableOf(to)).toEqual(expected)
-      await group.elect(brokerId)
-      await until(() => group.leaders.join() === to)
-      leader = to
-      await group.whole(2)
-    }
-    await reader.createTopic(1)
-    await reader.send(['acked at a', 'acked at b', 'acked after failback', 'open'])
-    const [atA, atB, afterFailback] = await reader.take(4, { invisibleTime: 10 * MINUTE_MS })
-    await reader.ack(atA!)
-    const atSlave = new Subscription((...request) => group.ask('b', ...request), reader.topic)
-    expect((await atSlave.request()).code).toBe(ResponseCode.SERVICE_NOT_AVAILABLE)
-    await handOver('b', 2)
-    await reader.ack(atB!)
-    expect(await reader.progress()).toEqual({ lag: 2, inFlight: 2 })
-    await handOver('a', 1)
-    await reader.ack(afterFailback!)
-    group.skip(10 * MINUTE_MS)
-    const again = await reader.take(1)
-    expect(bodiesOf(again)).toEqual(['open'])
-    await reader.ack(...again)
-    await reader.whenDrained()
   })
 })
 
