@@ -36,6 +36,9 @@ const TESTED_ELSEWHERE = [
   'Sends that wait for a flush',
   // test/net/web/web-server.test.ts
   'HTTP request body',
+  // test/net/broker/pop/pop-routes.test.ts
+  'Waiting pops',
+  'Popped messages in flight',
 ]
 const OPEN_FILES = 1000
 const SUSPEND_WITH_SUBSCRIPTION = 6
