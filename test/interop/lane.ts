@@ -5,8 +5,8 @@ import { describe } from 'vitest'
 import { missingJavaTools } from '../../scripts/java/java-toolchain.ts'
 import { isLong } from '../helpers/crash-lane.ts'
 import { startAgena } from './agena-peers.ts'
-import type { Cluster, PeerOptions, Side } from './cluster.ts'
-import { startJavaBroker } from './java-peers.ts'
+import type { Cluster, Side } from './cluster.ts'
+import { type JavaPeerOptions, startJavaBroker } from './java-peers.ts'
 
 const missing = await missingJavaTools()
 /** Reason to skip these tests on this machine. */
@@ -51,7 +51,7 @@ function describeUnless(reason: string | undefined, name: string, body: () => vo
   describeOrSkip(reason === undefined ? name : `${name} [${reason}]`, body)
 }
 
-export function startCluster(side: Side, options: PeerOptions): Promise<Cluster> {
+export function startCluster(side: Side, options: JavaPeerOptions): Promise<Cluster> {
   return side === 'java' || isControl ? startJavaBroker(options) : startAgena(options)
 }
 

@@ -14,7 +14,8 @@ import {
 } from '../../net/client/index.ts'
 import { freeBrokerPort, freePort } from '../../scripts/java/free-ports.ts'
 import { createTopic } from '../helpers/popping.ts'
-import { brokerName, type Cluster, type PeerOptions, type Side } from './cluster.ts'
+import { brokerName, type Cluster, type Side } from './cluster.ts'
+import type { JavaPeerOptions } from './java-peers.ts'
 import { makeScratch, type Scratch, startCluster } from './lane.ts'
 import { JAVA_PROVIDERS, Security } from './security.ts'
 import { waitFor } from './wait-for.ts'
@@ -30,7 +31,7 @@ export class PopPlace {
   readonly #side: Side
   #scratch!: Scratch
   #security!: Security
-  #peerOptions!: PeerOptions
+  #peerOptions!: JavaPeerOptions
   #cluster!: Cluster
   #admin!: AdminClient
   #producer!: Producer
@@ -105,6 +106,7 @@ export class PopPlace {
     this.#peerOptions = {
       scratch: this.#scratch.path,
       settings: this.#side === 'java' ? ofJava : brokerSettings,
+      acceptsTls: true,
       ports: { nameServer: await freePort(), broker: await freeBrokerPort() },
     }
     this.#cluster = await startCluster(this.#side, this.#peerOptions)
