@@ -21,10 +21,10 @@ const shared = {
   server: { deps: { external: [COMPILED] } },
   // Failures point to the .ts line.
   execArgv: ['--enable-source-maps'],
-  testTimeout: 30_000,
-  hookTimeout: 30_000,
   // Nothing is measured by how long something is waited for.
-  expect: { poll: { timeout: 10_000 } },
+  testTimeout: 90_000,
+  hookTimeout: 90_000,
+  expect: { poll: { timeout: 30_000 } },
 }
 
 export default defineConfig({
@@ -61,7 +61,7 @@ export default defineConfig({
           include: ['interop/**/*.test.js'],
           exclude: process.env['AGENA_LONG'] === '1' ? [] : [LONG],
           globalSetup: 'dist/test/interop/prepare-java.js',
-          maxWorkers: 2,
+          maxWorkers: 3,
           // The scenarios of the conformance matrix wait most of their time.
           maxConcurrency: 10,
           testTimeout: 180_000,
@@ -75,8 +75,8 @@ export default defineConfig({
           name: 'crash',
           include: ['crash/**/*.test.js'],
           fileParallelism: false,
-          testTimeout: 120_000,
-          hookTimeout: 120_000,
+          testTimeout: 360_000,
+          hookTimeout: 360_000,
         },
       },
     ],

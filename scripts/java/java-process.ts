@@ -196,8 +196,18 @@ export async function runJavaOrFail(
 }
 
 /** Serial collector and first-tier compiler, since these programs run for seconds on few cores. */
-function shortLived({ heapMib = DEFAULT_HEAP_MIB }: JavaProgram): readonly string[] {
-  return [`-Xmx${heapMib}m`, '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1']
+function shortLived(
+  { classArchive }: JavaToolchain,
+  { heapMib = DEFAULT_HEAP_MIB }: JavaProgram,
+): readonly string[] {
+  // The JVM ignores an archive of another JDK, but would say so on standard output.
+  const archive = [`-XX:SharedArchiveFile=${classArchive}`, '-Xlog:cds*=off']
+  return [
+    `-Xmx${heapMib}m`,
+    '-XX:+UseSerialGC',
+    '-XX:TieredStopAtLevel=1',
+    ...(classArchive === undefined ? [] : archive),
+  ]
 }
 
 function commandLine(toolchain: JavaToolchain, program: JavaProgram): string[] {
@@ -208,7 +218,7 @@ function commandLine(toolchain: JavaToolchain, program: JavaProgram): string[] {
   }
   return [
     '-Dfile.encoding=UTF-8',
-    ...(program.machineOptions ?? shortLived(program)),
+    ...(program.machineOptions ?? shortLived(toolchain, program)),
     '--add-exports=java.base/jdk.internal.ref=ALL-UNNAMED',
     ...OPENED_PACKAGES.map((name) => `--add-opens=java.base/${name}=ALL-UNNAMED`),
     ...Object.entries(properties).map(([name, value]) => `-D${name}=${value}`),

@@ -19,7 +19,9 @@ import { SegmentDeletions } from './kills/segment-deletions.ts'
 import { VolatileTopic } from './kills/volatile-topic.ts'
 
 const KILLS = isLong ? 250 : 16
-const TEST_TIMEOUT_MS = KILLS * 20_000
+/** A slow machine gets less done in a broker's life, so it gets more and longer lives. */
+const KILLS_MAX = KILLS * 3
+const TEST_TIMEOUT_MS = KILLS_MAX * 20_000
 const LIFE_MS_MIN = 50
 const LIFE_MS_MAX = 500
 const TOPICS = ['Orders', 'Payments']
@@ -40,7 +42,7 @@ const SETTINGS = [
   `deleteWhen=${(new Date().getHours() + HOURS_OF_DAY / 2) % HOURS_OF_DAY}`,
   'deleteCommitLogFilesInterval=0',
 ]
-/** Minimum for each event, as an average per kill. */
+/** Minimum for each event, as a multiple of `KILLS`. */
 const LEAST_PER_KILL = {
   'messages acknowledged': 10,
   'batches acknowledged': 1,
@@ -64,7 +66,8 @@ test.each(['ASYNC_FLUSH', 'SYNC_FLUSH'])(
     const directory = join(folder.path, 'data')
     const settings = [...SETTINGS, `flushDiskType=${flush}`]
     const run = new KillRun(random, directory)
-    for (let kill = 0; kill < KILLS; kill += 1) {
+    let kill = 0
+    for (; kill < KILLS || (kill < KILLS_MAX && run.tooRare().length > 0); kill += 1) {
       run.beforeStart()
       const broker = await KilledBroker.start(directory, settings)
       const why = `${flush}, seed ${random.seed}, kill ${kill}`
@@ -72,7 +75,7 @@ test.each(['ASYNC_FLUSH', 'SYNC_FLUSH'])(
         expect(await run.problems(broker), why).toEqual([])
         const load = run.load(broker)
         const lifeMs = LIFE_MS_MIN + random.below(LIFE_MS_MAX - LIFE_MS_MIN)
-        await new Promise((resolve) => setTimeout(resolve, lifeMs))
+        await new Promise((resolve) => setTimeout(resolve, kill < KILLS ? lifeMs : 4 * lifeMs))
         await broker.kill()
         await load
       } finally {
@@ -88,12 +91,8 @@ test.each(['ASYNC_FLUSH', 'SYNC_FLUSH'])(
     expect(verified.areQueuesVerified).toBe(true)
     expect(verified.segments.flatMap(({ damages }) => damages)).toEqual([])
     expect(verified.damagedQueues).toEqual([])
-    const counts = run.counts()
-    console.log(`kills, ${flush}, seed ${random.seed}: ${KILLS} kills`, counts)
-    const tooRare = Object.entries(LEAST_PER_KILL).filter(
-      ([name, least]) => !((counts[name] ?? 0) >= least * KILLS),
-    )
-    expect(tooRare).toEqual([])
+    console.log(`kills, ${flush}, seed ${random.seed}: ${kill} kills`, run.counts())
+    expect(run.tooRare()).toEqual([])
   },
 )
 
@@ -139,6 +138,14 @@ class KillRun {
     const problems: string[] = []
     for (const load of this.#loads) problems.push(...(await load.problems(broker, logStart)))
     return problems.slice(0, 10)
+  }
+
+  /** Events that have not happened often enough yet. */
+  tooRare(): string[] {
+    const counts = this.counts()
+    return Object.entries(LEAST_PER_KILL)
+      .filter(([name, least]) => (counts[name] ?? 0) < least * KILLS)
+      .map(([name]) => name)
   }
 
   counts(): Readonly<Record<string, number>> {

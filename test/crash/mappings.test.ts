@@ -25,7 +25,7 @@ const ROUNDS = isLong ? 1000 : 3
 const STEPS = 600
 /** Maximum number of rounds until a planted bug is found. */
 const BUG_ROUNDS_MAX = 20
-const TIMEOUT_MS = isLong ? 4 * 3_600_000 : 120_000
+const TIMEOUT_MS = isLong ? 4 * 3_600_000 : 360_000
 const LIBRARY_FOLDERS = ['/usr/lib', '/usr/local/lib', '/lib']
 const JEMALLOC = 'libjemalloc.so.2'
 

@@ -13,6 +13,8 @@ const CRASHES_PER_RUN = 25
 const RUNS = 250
 /** Maximum number of runs until a planted bug is found. */
 const BUG_RUNS_MAX = 400
+/** Few, because the first test has the same seeds. */
+const CONTROL_RUNS = 3
 
 describe('a store that loses power again and again', () => {
   it(
@@ -48,7 +50,7 @@ test('the checker finds nothing in a store without bugs', () => {
 
 function firstFailure(options: Pick<PowerLossOptions, 'bug' | 'isPremature'>): Error | undefined {
   const isBroken = options.bug !== undefined || options.isPremature === true
-  for (let seed = 1; seed <= (isBroken ? BUG_RUNS_MAX : 40); seed += 1) {
+  for (let seed = 1; seed <= (isBroken ? BUG_RUNS_MAX : CONTROL_RUNS); seed += 1) {
     try {
       new PowerLossRun({ seed, crashes: CRASHES_PER_RUN, ...options }).run()
     } catch (error) {

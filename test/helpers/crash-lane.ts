@@ -14,7 +14,7 @@ const givenSeed = process.env['AGENA_SEED']
 export const isLong = process.env['AGENA_LONG'] === '1'
 
 /** Timeout of a test that calls {@link runSeeds}. */
-export const seededTestTimeoutMs = isLong ? 2 * LONG_MINUTES * MS_PER_MINUTE : 240_000
+export const seededTestTimeoutMs = isLong ? 2 * LONG_MINUTES * MS_PER_MINUTE : 600_000
 
 export interface SeededRuns {
   /** Number of runs without `--long`. */

@@ -30,7 +30,8 @@ describeWithJava('Agena’s broker with a Java name server', () => {
   const suite = new Suite('agena', {}, startUnderJava)
 
   test('is listed', async () => {
-    expect(await clusterList(suite)).toEqual(['interop-a'])
+    // A broker waits three seconds for its registration, and a cold JVM can take longer.
+    await expect.poll(() => clusterList(suite), { timeout: 60_000 }).toEqual(['interop-a'])
   })
 
   test('has registered a topic when its creation is answered', async () => {

@@ -1,6 +1,46 @@
-import { missingJavaTools, resolveJavaToolchain } from '../../scripts/java/java-toolchain.ts'
+import { readdir } from 'node:fs/promises'
+import { join } from 'node:path'
+import {
+  archiveClasses,
+  missingJavaTools,
+  resolveJavaToolchain,
+} from '../../scripts/java/java-toolchain.ts'
+import { temporaryFolder } from '../helpers/temporary-folder.ts'
+import { startJavaBroker } from './java-peers.ts'
+import { JavaToolbox } from './java-toolbox.ts'
 
-/** Runs Maven and javac before all test files, so that not each process has to. */
+/** Runs Maven and javac before all test files, and archives the classes that most of them load. */
 export async function setup(): Promise<void> {
-  if ((await missingJavaTools()).length === 0) await resolveJavaToolchain()
+  if ((await missingJavaTools()).length > 0) return
+  const { classArchive } = await resolveJavaToolchain()
+  if (classArchive !== undefined) return
+  using lists = temporaryFolder('class-lists')
+  const before = process.env['JAVA_TOOL_OPTIONS'] ?? ''
+  process.env['JAVA_TOOL_OPTIONS'] = `${before} -XX:DumpLoadedClassList=${lists.path}/%p.txt`
+  try {
+    await useBrokerAndClients()
+  } catch (error) {
+    console.warn('archiving only the classes that were loaded before this error:', error)
+  } finally {
+    process.env['JAVA_TOOL_OPTIONS'] = before
+    if (before === '') delete process.env['JAVA_TOOL_OPTIONS']
+  }
+  await archiveClasses((await readdir(lists.path)).map((name) => join(lists.path, name)))
+}
+
+/** The results do not matter, only the classes that it takes to get them. */
+async function useBrokerAndClients(): Promise<void> {
+  using scratch = temporaryFolder('class-use')
+  const { nameServer, broker, kill } = await startJavaBroker({ scratch: scratch.path })
+  try {
+    await using toolbox = await JavaToolbox.start(scratch.path)
+    const place = { nameServer, group: 'G', topic: 'T' }
+    await toolbox.admin('updateTopic', '-n', nameServer, '-b', broker, '-t', place.topic)
+    await toolbox.admin('clusterList', '-n', nameServer)
+    await toolbox.produce({ ...place, mode: 'sync', messages: [{ body: 'first' }] })
+    const { consumer = '' } = await toolbox.startConsumer(place)
+    await toolbox.awaitMessages(consumer, { count: 1, timeoutMs: 10_000, quietMs: 0 })
+  } finally {
+    await kill()
+  }
 }

@@ -32,7 +32,7 @@ const NPM = `
 const { mkdirSync, writeFileSync } = require('node:fs')
 const words = process.argv.slice(2)
 const script = words.find((word) => !word.startsWith('-') && word !== 'run')
-const file = words.filter((word) => word.endsWith('.test.js'))
+const file = words.filter((word) => word.endsWith('.test.js') && !word.startsWith('-'))
 const name = [process.env.IS_NODE_24 ? script + '@24' : script, ...file].join(' ')
 const act = JSON.parse(process.env.ACTS)[name] ?? { print: '1 passed, 0 failed' }
 if (script === 'install' && !act.exitCode) {
