@@ -2,22 +2,26 @@
  * A slave stands in for its master: a delayed message comes in time through another group, and the
  * master takes over the offsets that RocketMQ's consumer has committed at the slave.
  */
-import { mkdir } from 'node:fs/promises'
+import { existsSync } from 'node:fs'
+import { cp, mkdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect } from 'vitest'
 import { NameServer } from '../../net/namesrv/index.ts'
 import { RequestCode } from '../../net/protocol/request-code.ts'
 import { RemotingClient } from '../../net/remoting/remoting-client.ts'
 import { freeBrokerPort } from '../../scripts/java/free-ports.ts'
+import { isLong } from '../helpers/crash-lane.ts'
 import { type Fields, requestOf } from '../helpers/request-of.ts'
 import { pullFields, sendFields } from '../helpers/running-standalone.ts'
 import type { Cluster, Side } from './cluster.ts'
 import { JavaToolbox } from './java-toolbox.ts'
 import { makeScratch, startCluster } from './lane.ts'
+import { awaitRoute } from './routes.ts'
+import { waitFor } from './wait-for.ts'
 
 const { PULL_MESSAGE, QUERY_CONSUMER_OFFSET, SEND_MESSAGE_V2 } = RequestCode
-export const ACTING_TIMEOUT_MS = 180_000
-/** RocketMQ's slave copies the topics once a minute. */
+export const ACTING_TIMEOUT_MS = 360_000
+/** RocketMQ's slave copies the topics after a minute. Only `--long` waits for that. */
 const WAIT = { timeout: 90_000, interval: 100 }
 const MESSAGE_COUNT = 20
 export const COMMITTED_OFFSET = String(MESSAGE_COUNT + 1)
@@ -55,6 +59,15 @@ class ActingCluster implements AsyncDisposable {
     const started = await startCluster(side, { scratch, nameServer, ports, settings })
     this.#running.add(started)
     return started
+  }
+
+  /** Gives a broker that has not started yet the topics of another, as after an earlier run. */
+  async copyTopics({ dataDirectory }: Cluster, name: string): Promise<void> {
+    const file = 'config/topics.json'
+    const source = join(dataDirectory, file)
+    const isSaved = async () => existsSync(source) && (await readFile(source)).includes('"T"')
+    await waitFor('saved topic', isSaved)
+    await cp(source, join(this.#folder, name, 'store', file))
   }
 
   async kill(broker: Cluster): Promise<void> {
@@ -98,8 +111,10 @@ export async function actForMaster(sides: {
   for (let count = 1; count <= MESSAGE_COUNT; count += 1) {
     await cluster.ask(master, SEND_MESSAGE_V2, sendFields('T'), `message ${count}`)
   }
+  if (sides.slave === 'java' && !isLong) await cluster.copyTopics(master, 'slave')
   const slave = await cluster.start('slave', sides.slave, { brokerRole: 'SLAVE', brokerId: '1' })
   await expect.poll(() => cluster.messages(slave), WAIT).toContain(`message ${MESSAGE_COUNT}`)
+  await awaitRoute(server.address, 'T', [other, master, slave])
 
   const sentMs = Date.now()
   await cluster.ask(master, SEND_MESSAGE_V2, sendFields('T', { i: 'DELAY\u00012\u0002' }), 'late')

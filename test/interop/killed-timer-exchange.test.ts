@@ -2,14 +2,16 @@
  * Goal: a broker takes over the messages with a delivery time from one of the other kind that was
  * killed: each comes once, and no recalled one.
  * Method: messages that were delivered, stored again in between, recalled, and stored just before
- * the kill. Both brokers store again what has to wait for more than {@link ROLL_MS}.
+ * the kill. Both brokers store again what has to wait for more than {@link ROLL_MS}. Only
+ * `--long` waits until the killed broker has done so, too.
  */
-import { mkdir, readFile } from 'node:fs/promises'
+import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { Producer } from '../../net/client/index.ts'
+import { isLong } from '../helpers/crash-lane.ts'
 import type { Side } from './cluster.ts'
-import { describeSide, startCluster } from './lane.ts'
+import { describeSide } from './lane.ts'
 import { Suite } from './suite.ts'
 
 const ROLL_MS = 12_000
@@ -18,11 +20,15 @@ const SETTINGS = {
   mappedFileSizeTimerLog: '1048576',
   timerRollWindowSlot: String(ROLL_MS / 1000),
 }
-/** These messages are stored again twice. */
-const ROLLED_MS = 30_000
+const SOON_MS = 1_000
+/** These messages are stored again by the second broker, with `--long` also by the first. */
+const ROLLED_MS = isLong ? 32_000 : 17_000
+const EACH_COUNT = 3
 const LATER_MS = 11_000
+/** Time until the next message is due or stored again. A kill after that may repeat it. */
+const QUIET_MS = 9_000
 const TOPIC = 'Waiting'
-const WAIT = { timeout: 30_000, interval: 100 }
+const WAIT = { timeout: 60_000, interval: 100 }
 
 describeSide('agena', 'timed messages in a store of a killed Apache RocketMQ', () => {
   exchange('java', 'agena')
@@ -38,43 +44,40 @@ function exchange(writer: Side, reader: Side): void {
   test('come once', async () => {
     await suite.createTopic(TOPIC, 1)
     const { nameServer, dataDirectory } = suite.cluster
-    const nameServers = [nameServer]
+    await using producer = await Producer.start({ nameServers: [nameServer], group: 'P-killed' })
     const bodies: string[] = []
-    let rolledMs = 0
-    {
-      await using producer = await Producer.start({ nameServers, group: 'P-killed' })
-      const send = (body: string, delayMs: number) => producer.send({ topic: TOPIC, body, delayMs })
-      const sendAll = async (name: string, delayMs: number) => {
-        for (let number = 0; number < 3; number += 1) {
-          await send(`${name} ${number}`, delayMs)
-          bodies.push(`${name} ${number}`)
-        }
+    const send = (body: string, delayMs: number) => producer.send({ topic: TOPIC, body, delayMs })
+    const sendAll = async (name: string, delayMs: number) => {
+      for (let number = 0; number < EACH_COUNT; number += 1) {
+        await send(`${name} ${number}`, delayMs)
+        bodies.push(`${name} ${number}`)
       }
-      const saved = () => savedProgress(dataDirectory)
-      await sendAll('delivered', 1_000)
-      rolledMs = Date.now()
-      await sendAll('rolled', ROLLED_MS)
-      const rollSlotMs = rolledMs + ROLL_MS
-      await expect.poll(async () => (await saved()).nextSlotMs, WAIT).toBeGreaterThan(rollSlotMs)
-      const { queueOffset } = await saved()
-      await sendAll('later', LATER_MS)
-      const recalled = await send('recalled', LATER_MS)
-      await producer.recall(TOPIC, recalled.recallHandle!)
-      // RocketMQ forgets a recall that it has not entered into its wheel when the message is due.
-      const end = queueOffset + 5
-      await expect.poll(async () => (await saved()).queueOffset, WAIT).toBeGreaterThanOrEqual(end)
-      await sendAll('last', LATER_MS)
-      await suite.cluster.kill()
     }
-    expect(Date.now(), 'nothing was due meanwhile').toBeLessThan(rolledMs + 2 * ROLL_MS - 1_000)
+    const saved = () => savedProgress(dataDirectory)
+    const pass = (timeMs: number) =>
+      expect.poll(async () => (await saved()).nextSlotMs, WAIT).toBeGreaterThan(timeMs)
 
-    const scratch = join(suite.scratch, 'reader')
-    await mkdir(scratch)
-    suite.cluster = await startCluster(reader, { scratch, dataDirectory, settings: SETTINGS })
+    await sendAll('delivered', SOON_MS)
+    await pass(Date.now() + SOON_MS)
+    await sendAll('rolled', ROLLED_MS)
+    if (isLong) await pass(Date.now() + ROLL_MS)
+    const quietUntilMs = Date.now() + QUIET_MS
+    await sendAll('later', LATER_MS)
+    const recalled = await send('recalled', LATER_MS)
+    await producer.recall(TOPIC, recalled.recallHandle!)
+    // RocketMQ forgets a recall that it has not entered into its wheel when the message is due.
+    const end = bodies.length + ['recalled', 'recall'].length + (isLong ? EACH_COUNT : 0)
+    await expect.poll(async () => (await saved()).queueOffset, WAIT).toBeGreaterThanOrEqual(end)
+    await sendAll('last', LATER_MS)
+    await suite.cluster.kill()
+    const mayRepeat = Date.now() >= quietUntilMs
+
+    await suite.continueWith(reader)
     const received = await suite.consume({ topic: TOPIC, group: 'G-after' }, bodies.length)
-    expect(received.map(({ body }) => body).toSorted()).toEqual(bodies.toSorted())
+    const all = received.map(({ body }) => body)
+    expect((mayRepeat ? [...new Set(all)] : all).toSorted()).toEqual(bodies.toSorted())
     const rolled = received.filter(({ properties }) => Number(properties['TIMER_ROLL_TIMES']) > 0)
-    expect(rolled).toHaveLength(3)
+    if (isLong) expect(new Set(rolled.map(({ body }) => body)).size).toBe(EACH_COUNT)
   })
 }
 

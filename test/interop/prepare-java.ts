@@ -31,7 +31,8 @@ export async function setup(): Promise<void> {
 /** The results do not matter, only the classes that it takes to get them. */
 async function useBrokerAndClients(): Promise<void> {
   using scratch = temporaryFolder('class-use')
-  const { nameServer, broker, kill } = await startJavaBroker({ scratch: scratch.path })
+  const cluster = await startJavaBroker({ scratch: scratch.path })
+  const { nameServer, broker } = cluster
   try {
     await using toolbox = await JavaToolbox.start(scratch.path)
     const place = { nameServer, group: 'G', topic: 'T' }
@@ -41,6 +42,6 @@ async function useBrokerAndClients(): Promise<void> {
     const { consumer = '' } = await toolbox.startConsumer(place)
     await toolbox.awaitMessages(consumer, { count: 1, timeoutMs: 10_000, quietMs: 0 })
   } finally {
-    await kill()
+    await cluster.kill()
   }
 }
