@@ -1,7 +1,7 @@
 /**
  * Writes the manual's reference pages: the client's options, methods and errors, the settings, the
- * commands and the request codes. With `--check` it only compares, and ends with exit code 1 when a
- * page is out of date.
+ * commands and the request codes. It also writes the descriptions of settings for the console and
+ * for editors. With `--check` it only compares, and ends with exit code 1 when one is outdated.
  */
 import { join } from 'node:path'
 import { writeGenerated } from './generated-files.ts'
@@ -10,6 +10,7 @@ import { adminClientPage } from './reference-pages/admin-client-page.ts'
 import { adminPage } from './reference-pages/admin-page.ts'
 import { clientPage } from './reference-pages/client-page.ts'
 import { commandLinePage } from './reference-pages/command-line-page.ts'
+import { optionTypeFiles } from './reference-pages/option-types.ts'
 import { requestCodesPage } from './reference-pages/request-codes-page.ts'
 import { settingFacts, settingsPage } from './reference-pages/settings-page.ts'
 import { storePage } from './reference-pages/store-page.ts'
@@ -31,4 +32,5 @@ files.push({
   path: join(packageRoot, 'net/console/assets/settings.json'),
   text: settingFacts(),
 })
+files.push(...optionTypeFiles())
 await writeGenerated('reference-pages', files, process.argv.includes('--check'))

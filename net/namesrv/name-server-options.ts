@@ -2,20 +2,12 @@ import { type Logger, silentLogger } from '../../engine/base/logger.ts'
 import type { ConfigFile } from '../protocol/properties-file.ts'
 import type { Connection } from '../remoting/connection.ts'
 import type { TlsOptions } from '../remoting/tls/tls-options.ts'
-import { flag, logFormat, logLevel, port } from '../settings/kinds.ts'
-import { defaultsOf, fixed, live, type OptionsOf, type ValuesOf } from '../settings/rows.ts'
-import {
-  listeners,
-  milliseconds,
-  names,
-  password,
-  seconds,
-  text,
-  urls,
-} from './name-server-kinds.ts'
+import { defaultsOf, type ValuesOf } from '../settings/rows.ts'
+import type { DescribedNameServerOptions } from './described-options.ts'
+import { NAME_SERVER_ROWS } from './name-server-rows.ts'
 
 /** Options of a name server. docs/settings.md lists the defaults, and the keys in RocketMQ. */
-export interface NameServerOptions extends OptionsOf<typeof NAME_SERVER_ROWS> {
+export interface NameServerOptions extends DescribedNameServerOptions {
   /** Encrypted connections (`tls.server.mode` and others).
    *  @default {} */
   readonly tls?: TlsOptions | undefined
@@ -38,70 +30,6 @@ export type NameServerConfig = ValuesOf<typeof NAME_SERVER_ROWS> & {
   readonly brokerAddressFor: BrokerAddressFor
   readonly configFile: ConfigFile | undefined
   readonly logger: Logger
-}
-
-/** The settings of a name server (Java: NamesrvConfig, NettyServerConfig). */
-export const NAME_SERVER_ROWS = {
-  /** Address to listen on (in RocketMQ 0.0.0.0, which is all addresses). */
-  host: fixed(text, '127.0.0.1', 'bindAddress'),
-  /** Port to listen on, 0 for a free one. */
-  port: fixed(port, 9876, 'listenPort'),
-  /** Further ports as `name:port`, separated by `;` in a file. Their clients get the address that a
-   *  broker advertises for this name. RocketMQ does not have this setting. */
-  listeners: fixed(listeners, undefined),
-  /** Closes a connection after this time without traffic, in milliseconds. */
-  idleMs: fixed(seconds, 120_000, 'serverChannelMaxIdleTimeSeconds'),
-  /** File of the KV configs, read at start and written with every change.
-   *  @default none: they are in memory only */
-  kvConfigPath: fixed(text, undefined),
-  /** File to write all settings to when a request changes one, instead of `configFile`. */
-  configStorePath: fixed(text, undefined),
-  /** Interval of checks for brokers without heartbeats, in milliseconds. */
-  scanIntervalMs: live(milliseconds, 5_000, 'scanNotActiveBrokerInterval'),
-  /** Routes show the slave with the lowest id as the master of a group whose master is gone. */
-  supportActingMaster: live(flag, false),
-  /** Tells the brokers of a group when its lowest broker id changes. */
-  notifyMinBrokerIdChanged: live(flag, false),
-  /** Adds the queue list of namespace `ORDER_TOPIC_CONFIG` to routes. */
-  orderMessageEnable: live(flag, false),
-  /** Responds to a broker's registration with namespace `ORDER_TOPIC_CONFIG`. */
-  returnOrderTopicConfigToBroker: live(flag, true),
-  /** Serves requests for the list of all topics. */
-  enableAllTopicList: live(flag, true),
-  /** Serves requests for the other lists of topics. */
-  enableTopicList: live(flag, true),
-  /** Rejects requests for routes until `waitForServiceMs` after the start, so that all brokers can
-   *  register first. */
-  needWaitForService: live(flag, false),
-  /** Time for `needWaitForService`, in milliseconds. */
-  waitForServiceMs: live(seconds, 45_000, 'waitSecondsForService'),
-  /** Removes topics of a broker that are missing in its next registration. */
-  deleteTopicWithBrokerRegistration: live(flag, false),
-  /** Settings that no request may change, by their names in RocketMQ. */
-  configBlackList: live(names, ['configBlackList', 'configStorePath', 'kvConfigPath']),
-  /** Lowest level that is logged. */
-  logLevel: live(logLevel, 'info'),
-  /** Format of the log's lines. With `json`, each is an object with `time`, `level` and
-   *  `message`. */
-  logFormat: live(logFormat, 'text'),
-  /** URLs of etcd. With them, this name server elects the masters of brokers in controller mode,
-   *  and keeps their groups there. */
-  controllerEtcdUrls: fixed(urls, undefined),
-  /** User of etcd, with `readwrite` permission for the prefix `agena/`. A URL can also contain user
-   *  and password, percent-encoded. */
-  controllerEtcdUser: fixed(text, undefined),
-  /** Password of that user. It appears in no log or response, nor in `configStorePath`. */
-  controllerEtcdPassword: fixed(password, undefined),
-  /** PEM file with the CA of etcd's certificates. Without it, the CAs of Node.js are trusted. */
-  controllerEtcdCaPath: fixed(text, undefined),
-  /** PEM file with the client certificate for mutual TLS with etcd. If etcd also has authentication
-   *  enabled, it accepts only a certificate without a common name (CN). */
-  controllerEtcdCertPath: fixed(text, undefined),
-  /** PEM file with the private key of that certificate. All three files are reloaded when they
-   *  change. */
-  controllerEtcdKeyPath: fixed(text, undefined),
-  /** Name that all controllers with the same groups share; without it, `agena`. */
-  controllerGroup: fixed(text, undefined, 'controllerDLegerGroup'),
 }
 
 export const NAME_SERVER_DEFAULTS: NameServerConfig = Object.freeze({

@@ -14,10 +14,10 @@ import { resolveEtcdOptions } from './etcd-options.ts'
 import {
   JAVA_ONLY_KEYS,
   NAME_SERVER_DEFAULTS,
-  NAME_SERVER_ROWS,
   type NameServerConfig,
   type NameServerOptions,
 } from './name-server-options.ts'
+import { NAME_SERVER_ROWS } from './name-server-rows.ts'
 
 export const SETTINGS = new SettingTable(settingsIn(NAME_SERVER_ROWS), {
   invalid,

@@ -5,8 +5,9 @@
  *     └─ option       │    └─ kind       │      └─ key in Java's properties, if it differs
  *                     └─ or `fixed`      └─ default
  *
- * The documentation comment of the row describes the setting, in editors and in the manual. The
- * types of options follow from the rows here, and everything else in `SettingTable`.
+ * The documentation comment of the row describes the setting. `scripts/reference-pages.ts` copies
+ * it to the manual and, for editors, to `described-options.ts`. The types of options follow from
+ * the rows here, and everything else in `SettingTable`.
  */
 import type { Kind } from './kinds.ts'
 

@@ -92,7 +92,7 @@ function optionDocs(path: string, name: string): ReadonlyMap<string, DocText> {
 function brokerSettings(): Described[] {
   const storeDocs = optionDocs('engine/store/store-options.ts', 'StoreOptions')
   const storeRows = readRows('net/broker/options/store-settings.ts', 'STORE_KEYS')
-  const docs = new Map(readRows('net/broker/options/broker-options.ts', 'BROKER_ROWS'))
+  const docs = new Map(readRows('net/broker/options/broker-rows.ts', 'BROKER_ROWS'))
   for (const [option, row] of storeRows) docs.set(option, { ...row, ...storeDocs.get(option) })
   // `agena broker` has defaults of its own.
   const { defaults } = brokerSources({ set: [] }, undefined)
@@ -102,7 +102,7 @@ function brokerSettings(): Described[] {
 }
 
 function nameServerSettings(): Described[] {
-  const docs = readRows('net/namesrv/name-server-options.ts', 'NAME_SERVER_ROWS')
+  const docs = readRows('net/namesrv/name-server-rows.ts', 'NAME_SERVER_ROWS')
   return describe(NAME_SERVER_SETTINGS, docs, {})
 }
 

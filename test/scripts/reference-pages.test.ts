@@ -3,11 +3,16 @@
  * codes with the answers of a broker and a name server. `npm run check` compares the pages with the
  * code.
  */
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { expect, test } from 'vitest'
+import { BROKER_ROWS } from '../../net/broker/options/broker-rows.ts'
+import { NAME_SERVER_ROWS } from '../../net/namesrv/name-server-rows.ts'
 import { RequestCode } from '../../net/protocol/request-code.ts'
 import { ResponseCode } from '../../net/protocol/response-code.ts'
 import { createRequest } from '../../net/remoting/remoting-command.ts'
 import { markdownTable } from '../../scripts/markdown-table.ts'
+import { packageRoot } from '../../scripts/package-root.ts'
 import { codesByServer } from '../../scripts/reference-pages/answered-codes.ts'
 import { readExports, readRows } from '../../scripts/reference-pages/exported-docs.ts'
 import { settingSentence, settingValue } from '../../scripts/reference-pages/setting-text.ts'
@@ -101,13 +106,26 @@ test('reads exports with their types, defaults, errors and union members', () =>
 })
 
 test('reads the description and the heading of a row', () => {
-  const rows = readRows('net/broker/options/broker-options.ts', 'BROKER_ROWS')
+  const rows = readRows('net/broker/options/broker-rows.ts', 'BROKER_ROWS')
   expect(rows.get('brokerIP2')).toMatchObject({
     heading: 'Names and addresses',
     text: 'Address under which replicas reach the broker.',
     defaultText: 'as of `brokerIP1`',
   })
   expect(rows.get('traceOn')).toMatchObject({ heading: 'Traces', defaultText: '' })
+})
+
+test('the declarations of the options describe every setting', () => {
+  const declared = (path: string) => readFileSync(join(packageRoot, 'dist', path), 'utf8')
+  const tables = [
+    [declared('net/broker/options/described-options.d.ts'), BROKER_ROWS],
+    [declared('net/namesrv/described-options.d.ts'), NAME_SERVER_ROWS],
+  ] as const
+  for (const [text, rows] of tables) {
+    const described = text.matchAll(/\/\*\* \S.+\s+\* +@default .+ \*\/\s+readonly (\w+)\?/g)
+    expect([...described].map(([, name]) => name)).toEqual(Object.keys(rows))
+  }
+  expect(tables[1][0]).toMatch(/Port to listen on, 0 for a free one\.\s+\* +@default 9876 /)
 })
 
 test('a long cell does not widen the other rows of a table', () => {

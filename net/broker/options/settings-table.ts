@@ -11,7 +11,8 @@ import {
   type Values,
 } from '../../settings/setting-table.ts'
 import { BrokerOptionError } from './broker-option-error.ts'
-import { BROKER_ROWS, type BrokerConfig, type BrokerOptions } from './broker-options.ts'
+import type { BrokerConfig, BrokerOptions } from './broker-options.ts'
+import { BROKER_ROWS } from './broker-rows.ts'
 import { JAVA_KEYS } from './java-keys.ts'
 import { STORE_SETTINGS } from './store-settings.ts'
 import { MEANINGLESS_KEYS } from './unsupported-keys.ts'
