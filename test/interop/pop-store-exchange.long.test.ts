@@ -12,6 +12,7 @@ import { Suite } from './suite.ts'
 /** Outlasts the acknowledgements and the stop on a busy machine. */
 const INVISIBLE_MS = 15_000
 const WAIT_MS = 60_000
+const DRAINED = { lag: 2, inFlight: 0 }
 
 describeSide('agena', 'popped messages in a store written by Apache RocketMQ', () => {
   exchange('java', 'agena', ['订单 1', '订单 3'])
@@ -22,7 +23,17 @@ describeSide('agena', 'popped messages in a store written for Apache RocketMQ', 
   exchange('agena', 'java', ['订单 1', '订单 2', '订单 3'])
 })
 
-function exchange(writer: Side, reader: Side, expected: readonly string[]): void {
+describeSide('agena', 'retries in a store written for Apache RocketMQ', () => {
+  exchange('agena', 'java', ['订单 1', '订单 3'], { isDrained: true })
+})
+
+/** @param isDrained whether the invisible times end before the stop, as docs/pop.md advises */
+function exchange(
+  writer: Side,
+  reader: Side,
+  expected: readonly string[],
+  { isDrained = false } = {},
+): void {
   const suite = new Suite(writer)
 
   test('come again', async () => {
@@ -32,9 +43,13 @@ function exchange(writer: Side, reader: Side, expected: readonly string[]): void
     )
     await popper.createTopic(1)
     await popper.send(numbered(4))
-    const [first, , third, fourth] = await popper.take(4, { invisibleTime: INVISIBLE_MS })
+    const [first, second, third, fourth] = await popper.take(4, { invisibleTime: INVISIBLE_MS })
     await popper.ack(first!, third!)
     expect((await popper.change(fourth!, INVISIBLE_MS)).code).toBe(0)
+    if (isDrained) {
+      for (const message of [second!, fourth!]) await popper.change(message, 0)
+      await expect.poll(() => popper.progress(), { timeout: WAIT_MS }).toEqual(DRAINED)
+    }
     await suite.cluster.stop()
 
     const scratch = join(suite.scratch, 'reader')

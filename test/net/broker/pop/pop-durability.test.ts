@@ -4,7 +4,7 @@
  * Method: raw requests to brokers whose clocks the tests move. A crash is a restart from older
  * offsets.
  */
-import { readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { ConsumerOffsetTable } from '../../../../net/protocol/consumer-offset.ts'
@@ -110,6 +110,20 @@ describe('a restart', () => {
     await reader.ack({ ...lost!, topic: reader.topic, group: reader.group })
     expect(await reader.progress()).toEqual({ lag: 2, inFlight: 2 })
   })
+})
+
+test('pops and acknowledgements are saved before the interval of offsets ends', async () => {
+  await using rarely = await PopBroker.start({ flushConsumerOffsetIntervalMs: 60 * MINUTE_MS })
+  const reader = await rarely.subscribe()
+  const path = join(rarely.folder.path, 'config', 'consumerOffset.json')
+  const saved = () => decodeBody(ConsumerOffsetTable, readFileSync(path))
+  const key = `${reader.topic}@${reader.group}`
+  await reader.send(numbered(2))
+  const [first] = await reader.take(2)
+  await until(() => existsSync(path) && saved().popTable?.has(key) === true)
+  await reader.ack(first!)
+  await until(() => saved().offsetTable.get(key)?.get(0) !== 0)
+  expect(saved().offsetTable.get(key)?.get(0)).toBe(1)
 })
 
 describe('messages in flight', () => {
