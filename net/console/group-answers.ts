@@ -6,6 +6,8 @@ export interface GroupDetail {
   /** Its most urgent problem; null without one. */
   readonly finding: Finding | null
   readonly isOrderly: boolean
+  /** Its consumers pop messages, and share all queues. */
+  readonly isPop: boolean
   /** Each consumer gets all messages and keeps its own offsets. */
   readonly isBroadcast: boolean
   readonly queues: readonly QueueRow[]
@@ -25,7 +27,9 @@ export interface QueueRow {
   readonly end: number
   /** The consumer that has it; null when unknown. */
   readonly clientId: string | null
-  /** Messages that the consumer has and that are not done. */
+  /** Whether the group pops it, so that no single consumer has it. */
+  readonly isPop: boolean
+  /** Messages that consumers have and that are not done. */
   readonly cachedCount: number | null
 }
 

@@ -3,7 +3,15 @@
 import type { HeaderOf } from './header-table.ts'
 import { optional, required } from './header-table.ts'
 import type { ShapeOf } from './json-shape.ts'
-import { double, int64, object, objectKeyedMap } from './json-shape.ts'
+import {
+  boolean,
+  double,
+  int32,
+  int64,
+  optional as maybe,
+  object,
+  objectKeyedMap,
+} from './json-shape.ts'
 import { MessageQueue } from './message-queue.ts'
 
 /** Java: GetTopicStatsInfoRequestHeader. */
@@ -34,12 +42,20 @@ export const GetConsumeStatsRequestHeader = {
 } as const
 export type GetConsumeStatsRequestHeader = HeaderOf<typeof GetConsumeStatsRequestHeader>
 
+/** Only Agena sends it, and only for a popped queue. See `PopState` of the admin client. */
+const PopState = object({
+  committedOffset: int64,
+  isOrderly: boolean,
+  oldest: maybe(object({ failedCount: int32, heldMs: int64, invisibleMs: int64 })),
+})
+
 /** Java: OffsetWrapper. */
 export const OffsetWrapper = object({
   brokerOffset: int64,
   consumerOffset: int64,
   /** Store time of the last consumed message, in milliseconds. */
   lastTimestamp: int64,
+  pop: maybe(PopState),
   pullOffset: int64,
 })
 export type OffsetWrapper = ShapeOf<typeof OffsetWrapper>

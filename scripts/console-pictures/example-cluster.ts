@@ -163,6 +163,7 @@ const queues = Array.from({ length: 8 }, (_, index): QueueRow => {
     committed: 812_400 + index * 11,
     end: 913_200 + index * 14,
     clientId: isOfFirst ? '10.0.0.7@1' : '10.0.0.8@1',
+    isPop: false,
     cachedCount: isOfFirst ? 250 : 3,
   }
 })
@@ -190,6 +191,7 @@ export const billingDetail: GroupDetail = {
   row: billingRow,
   finding: now.findings[0] ?? null,
   isOrderly: false,
+  isPop: false,
   isBroadcast: false,
   queues,
   consumers,

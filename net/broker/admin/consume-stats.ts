@@ -8,6 +8,7 @@ import {
 } from '../../protocol/topic-stats.ts'
 import type { ClientRegistry } from '../clients/client-registry.ts'
 import { type ConsumerOffsets, offsetKeyOf, topicAndGroup } from '../offsets/consumer-offsets.ts'
+import type { PopProgress } from '../offsets/pop-table.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import type { BrokerStats } from '../stats/broker-stats.ts'
 import type { SubscriptionGroups } from '../subscriptions/subscription-groups.ts'
@@ -156,7 +157,19 @@ async function queueProgress(
     consumerOffset:
       popped === undefined ? consumerOffset : popped.nextOffset - popped.inFlightCount,
     lastTimestamp: Math.max(0, storedMs),
+    pop: popped && popStateOf(popped, store.log.clock()),
     pullOffset:
       popped?.nextOffset ?? Math.max(consumerOffset, stats.pullOffset(group, topic, queueId)),
   }
+}
+
+/** Times are relative, so that readers need no agreeing clock. */
+function popStateOf(popped: PopProgress, nowMs: number): OffsetWrapper['pop'] {
+  const [first] = popped.oldest(1)
+  const oldest = first && {
+    failedCount: first.attempts,
+    heldMs: Math.max(0, nowMs - first.popTimeMs),
+    invisibleMs: Math.max(0, first.dueMs - nowMs),
+  }
+  return { committedOffset: popped.committedOffset, isOrderly: popped.isOrderly, oldest }
 }

@@ -14,6 +14,9 @@ export interface PopProgress {
   /** The first message that was not popped. */
   readonly nextOffset: number
   readonly inFlightCount: number
+  readonly isOrderly: boolean
+  /** The oldest messages in flight. */
+  oldest(countMax: number): Readonly<Record<'popTimeMs' | 'dueMs' | 'attempts', number>>[]
   /** Undefined when the committed offset says everything. */
   encode(): string | undefined
   /** Something else has changed or deleted the offset. All deliveries end. */

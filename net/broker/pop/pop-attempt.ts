@@ -107,6 +107,7 @@ export class PopAttempt implements PopResult {
     stats.pulledTo(queue.group, queue.storedTopic, queue.queueId, read.nextOffset)
     if (popped.length === 0) return true
     stats.pulled(queue.group, queue.storedTopic, popped.length, read.totalBytes)
+    if (!queue.isOrderly) stats.pops.countCheckpoint(queue.group, queue.topic)
     return false
   }
 

@@ -84,6 +84,7 @@ export class PopService implements PopOperations, Capability, StoreListener {
   ack(handle: PopHandle): boolean {
     const queue = this.#parts.queues.find(handle)
     if (queue?.end(handle) !== true) return false
+    this.#parts.stats.pops.countAck(queue.group, queue.storedTopic)
     if (queue.isOrderly && queue.inFlightCount === 0) this.releaseGroup(queue.group, queue.topic)
     return true
   }
@@ -91,10 +92,14 @@ export class PopService implements PopOperations, Capability, StoreListener {
   changeInvisibleTime(handle: PopHandle, change: InvisibleTimeChange): number | undefined {
     checkInvisibleTime(change.invisibleMs)
     const dueMs = this.#parts.store.log.clock() + change.invisibleMs
-    const isHidden = this.#parts.queues
-      .find(handle)
-      ?.hide(handle, dueMs, change.isSuspended === true)
-    return isHidden === true ? dueMs : undefined
+    const queue = this.#parts.queues.find(handle)
+    if (queue?.hide(handle, dueMs, change.isSuspended === true) !== true) return undefined
+    if (!queue.isOrderly) {
+      // RocketMQ stores a new checkpoint, and acknowledges the old one.
+      this.#parts.stats.pops.countCheckpoint(queue.group, queue.storedTopic)
+      this.#parts.stats.pops.countAck(queue.group, queue.storedTopic)
+    }
+    return dueMs
   }
 
   async deadLetter(handle: PopHandle): Promise<boolean> {

@@ -6,6 +6,7 @@ import type { Capability } from '../base/capability.ts'
 import { BrokerTotal } from './broker-total.ts'
 import { FailureCounts } from './failure-counts.ts'
 import { GradualSampling } from './gradual-sampling.ts'
+import { PopStats } from './pop-stats.ts'
 import { PutTimes } from './put-times.ts'
 import { RateRing } from './rate-ring.ts'
 import { DAY_SAMPLE_MS, HOUR_SAMPLE_MS, MINUTE_SAMPLE_MS, type StatsItem } from './stats-item.ts'
@@ -54,6 +55,7 @@ export class BrokerStats implements Capability {
   /** Sends of clients that were appended and have not failed since. A batch counts once. */
   storedSendCount = 0
   #getMissCount = 0
+  #pops: PopStats | undefined
 
   readonly #clusterName: string
   readonly #isSystemTopic: (topic: string) => boolean
@@ -92,6 +94,12 @@ export class BrokerStats implements Capability {
   /** Time since the start, in ms. */
   get uptimeMs(): number {
     return performance.now() - this.#startedMs
+  }
+
+  /** The counters of POP, which exist from their first use on. */
+  get pops(): PopStats {
+    this.#pops ??= new PopStats()
+    return this.#pops
   }
 
   /** Number of messages that were refused or not written. */
@@ -187,6 +195,7 @@ export class BrokerStats implements Capability {
     if (sends !== undefined) this.put.retire(sends)
     this.#topics.delete(topic)
     this.sendFailures.forget(topic)
+    this.#pops?.forgetTopic(topic)
     for (const topics of this.#groups.values()) {
       const pulls = topics.get(topic)
       if (pulls !== undefined) this.got.retire(pulls)
@@ -199,6 +208,7 @@ export class BrokerStats implements Capability {
     for (const pulls of this.#groups.get(group)?.values() ?? []) this.got.retire(pulls)
     this.#groups.delete(group)
     this.pullFailures.forget(group)
+    this.#pops?.forgetGroup(group)
     this.#forgetSendBacks((_topic, itsGroup) => itsGroup === group)
   }
 
@@ -230,6 +240,9 @@ export class BrokerStats implements Capability {
         return this.#groups.get(group)?.get(topic)?.messages
       case 'GROUP_GET_SIZE':
         return this.#groups.get(group)?.get(topic)?.bytes
+      case 'GROUP_ACK_NUMS':
+      case 'GROUP_CK_NUMS':
+        return this.#pops?.groupItem(statsName, group, topic)
       case 'SNDBCK_PUT_NUMS':
         return this.#sendBacks.get(statsKey)?.messages
       default:
@@ -276,6 +289,9 @@ export class BrokerStats implements Capability {
         return this.put.withoutSystem
       case 'BROKER_GET_NUMS_WITHOUT_SYSTEM_TOPIC':
         return this.got.withoutSystem
+      case 'BROKER_ACK_NUMS':
+      case 'BROKER_CK_NUMS':
+        return this.#pops?.brokerItem(statsName)
       default:
         return undefined
     }
@@ -294,6 +310,7 @@ export class BrokerStats implements Capability {
     yield* this.#topics.values()
     yield* this.#pulls()
     yield* this.#sendBacks.values()
+    if (this.#pops !== undefined) yield* this.#pops.sampled()
   }
 
   *#pulls(): Generator<PullStats> {

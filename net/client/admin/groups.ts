@@ -32,12 +32,33 @@ import { answersOfAny, inParallel } from './in-parallel.ts'
 export interface QueueProgress extends MessageQueue {
   /** The offset that the next message will get. */
   readonly brokerOffset: number
-  /** The committed offset: that of the next message to consume. */
+  /** The committed offset: that of the next message to consume. With {@link pop}, it is
+   *  `pullOffset` less the messages in flight, so that differences are still counts. */
   readonly consumerOffset: number
   /** The offset up to which consumers have pulled. */
   readonly pullOffset: number
   /** Store time of the last consumed message in ms since 1970; 0 without one. */
   readonly lastTimestampMs: number
+  /** Present when the group pops the queue from a broker of Agena. */
+  readonly pop?: PopState | undefined
+}
+
+/** State of a queue that a group pops. */
+export interface PopState {
+  /** All messages before this offset are done. It is that of the oldest message in flight. */
+  readonly committedOffset: number
+  /** Whether messages in flight lock the queue. */
+  readonly isOrderly: boolean
+  /** The oldest message in flight: its failed orderly deliveries, the time since it was popped,
+   *  and the time until it is visible again. Undefined without one. */
+  readonly oldest:
+    | { readonly failedCount: number; readonly heldMs: number; readonly invisibleMs: number }
+    | undefined
+}
+
+/** The offset before which a group has consumed every message of a queue. */
+export function committedOffsetOf({ consumerOffset, pop }: QueueProgress): number {
+  return pop?.committedOffset ?? consumerOffset
 }
 
 /** Progress of a group in all its queues. */
@@ -240,8 +261,8 @@ function byClient({ connectionSet }: ConsumerConnection) {
 }
 
 function progressOf(group: string, { consumeTps, offsetTable }: ConsumeStats): GroupProgress {
-  const queues = offsetTable.map(([queue, { lastTimestamp, ...offsets }]) => {
-    return { ...queue, ...offsets, lastTimestampMs: lastTimestamp }
+  const queues = offsetTable.map(([queue, { lastTimestamp, pop, ...offsets }]) => {
+    return { ...queue, ...offsets, lastTimestampMs: lastTimestamp, ...(pop && { pop }) }
   })
   return merged(group, [{ group, queues, consumeTps, lag: 0, inflight: 0 }])
 }

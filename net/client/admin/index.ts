@@ -39,6 +39,7 @@ export type {
   GroupAdmin,
   GroupProgress,
   GroupSettings,
+  PopState,
   QueueProgress,
   RunningInfoOptions,
 } from './groups.ts'

@@ -2,7 +2,7 @@
 import type { ConsumerConnection } from '../../protocol/connections.ts'
 import { ClientError } from '../message/client-error.ts'
 import type { ReceivedMessage } from '../message/message.ts'
-import type { GroupAdmin } from './groups.ts'
+import { committedOffsetOf, type GroupAdmin } from './groups.ts'
 import { inParallel } from './in-parallel.ts'
 
 /**
@@ -64,7 +64,7 @@ async function stateOf(
   }
   const isConsumed = queues.some((queue) => {
     const isSame = queue.topic === topic && queue.brokerName === brokerName
-    return isSame && queue.queueId === queueId && queue.consumerOffset > message.queueOffset
+    return isSame && queue.queueId === queueId && committedOffsetOf(queue) > message.queueOffset
   })
   if (!isConsumed) return 'NOT_CONSUME_YET'
   return isWanted(connection, message) ? 'CONSUMED' : 'CONSUMED_BUT_FILTERED'

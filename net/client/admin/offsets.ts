@@ -14,7 +14,7 @@ import type { BrokerAddress } from '../instance/route-cache.ts'
 import { ClientError } from '../message/client-error.ts'
 import type { MessageQueue } from '../message/message-queue.ts'
 import { type AdminCalls, type BrokerTarget, isRefusal } from './admin-calls.ts'
-import { GroupAdmin, type QueueProgress } from './groups.ts'
+import { committedOffsetOf, GroupAdmin, type QueueProgress } from './groups.ts'
 import { brokersOfTopic } from './topic-brokers.ts'
 import { TopicAdmin } from './topics.ts'
 
@@ -127,7 +127,9 @@ export class OffsetAdmin {
   ): Promise<readonly QueueProgress[]> {
     const { queues } = await this.#groups.progress(sourceGroup, topic)
     const brokers = await brokersOfTopic(this.#calls, topic)
-    const cloned = queues.filter((queue) => queue.topic === topic && queue.consumerOffset >= 0)
+    const cloned = queues
+      .filter((queue) => queue.topic === topic && queue.consumerOffset >= 0)
+      .map((queue) => ({ ...queue, consumerOffset: committedOffsetOf(queue) }))
     for (const queue of cloned) {
       const broker = brokers.find(({ brokerName }) => brokerName === queue.brokerName)
       if (broker !== undefined) await this.#commit(broker, targetGroup, queue, queue.consumerOffset)
@@ -192,7 +194,9 @@ export class OffsetAdmin {
     place: string | undefined,
   ): Promise<readonly (MessageQueue & Pick<QueueProgress, 'brokerOffset' | 'consumerOffset'>)[]> {
     const { queues } = await this.#groups.progress(group, topic)
-    const consumed = queues.filter((queue) => queue.topic === topic)
+    const consumed = queues
+      .filter((queue) => queue.topic === topic)
+      .map((queue) => ({ ...queue, consumerOffset: committedOffsetOf(queue) }))
     if (consumed.length > 0) return consumed
     const status = await this.#topics.status(topic, place)
     return status.queues.map(({ maxOffset, minOffset, ...queue }) => {

@@ -1,5 +1,7 @@
 /** Moves a group's position in a topic: first a preview, then the move, and the way back. */
+
 import { describeError } from '../../../engine/base/errors.ts'
+import { committedOffsetOf } from '../../client/admin/groups.ts'
 import { inParallel } from '../../client/admin/in-parallel.ts'
 import type { QueueProgress } from '../../client/admin/index.ts'
 import type { MoveOutcome, MovePreview, PositionHistory, QueueMove } from '../action-answers.ts'
@@ -46,9 +48,9 @@ async function preview({ admin }: Workspace, input: Input): Promise<MovePreview>
   if (queues.length === 0) throw invalid(`${group} has no offsets in ${topic}.`)
   const status = await admin.topics.status(topic)
   const moves = await inParallel(queues, async (queue): Promise<QueueMove> => {
-    const { brokerName, brokerOffset, consumerOffset, queueId } = queue
+    const { brokerName, brokerOffset, queueId } = queue
     const first = status.queues.find((own) => isSamePlace(own, queue))?.minOffset ?? 0
-    const place = { topic, brokerName, queueId, from: Math.max(consumerOffset, first) }
+    const place = { topic, brokerName, queueId, from: Math.max(committedOffsetOf(queue), first) }
     if (target === 'first') return { ...place, to: first }
     if (target === 'end') return { ...place, to: brokerOffset }
     return { ...place, to: await admin.offsets.atTime({ topic, brokerName, queueId }, target) }

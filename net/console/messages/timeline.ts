@@ -78,8 +78,14 @@ function consumption({ costMs, group, isSuccess, timestampMs }: MessageTrace): M
 
 function deliveryTo(group: GroupTrack, { queue, queueOffset }: ReceivedMessage): MessageEvent {
   const track = group.queueLike(queue)
-  const { consumerOffset = 0, pullOffset = 0 } = track?.progress ?? {}
+  const { consumerOffset = 0, pullOffset = 0, pop } = track?.progress ?? {}
   const name = { text: group.name, to: groupPage(group.name) }
+  if (pop !== undefined && queueOffset >= pop.committedOffset && queueOffset < pullOffset) {
+    // The broker tells only which message in flight is the oldest.
+    const state = queueOffset === pop.committedOffset ? 'has not' : 'may have'
+    const says = [name, ` has popped it, and ${state} acknowledged it`]
+    return { timeMs: null, kind: 'waits', says }
+  }
   if (consumerOffset > queueOffset) {
     return { timeMs: null, kind: 'done', says: [name, ' has committed an offset past it'] }
   }

@@ -1,4 +1,5 @@
 /** Lists groups, and shows one with its queues and consumers. */
+import { committedOffsetOf } from '../../client/admin/groups.ts'
 import type { ClusterBroker } from '../../client/admin/index.ts'
 import type { ClientConnection } from '../../protocol/connections.ts'
 import type { ConsumerRunningInfo } from '../../protocol/consumer-running-info.ts'
@@ -39,10 +40,14 @@ async function groupDetail(
   const atMs = Date.now()
   const findings = watch.findingsOf(group, atMs)
   const connections = [...members.connections.values()]
+  const pops = group.queues.flatMap(({ progress }) => progress.pop ?? [])
   return {
     row: watch.rowOf(group, atMs),
     finding: findings.find(({ isUrgent }) => isUrgent) ?? findings[0] ?? null,
-    isOrderly: infos.some(({ properties }) => properties.get('PROP_CONSUMEORDERLY') === 'true'),
+    isOrderly:
+      pops.some(({ isOrderly }) => isOrderly) ||
+      infos.some(({ properties }) => properties.get('PROP_CONSUMEORDERLY') === 'true'),
+    isPop: pops.length > 0,
     isBroadcast: connections.some(({ messageModel }) => messageModel === 'BROADCASTING'),
     queues: group.queues.map((queue) => queueRow(queue, members, atMs)).sort(byPlace),
     consumers: consumerRows(members),
@@ -56,9 +61,9 @@ function brokersOf(watch: ClusterWatch, group: GroupTrack): readonly ClusterBrok
 
 function queueRow(track: QueueTrack, { answers }: GroupMembers, atMs: number): QueueRow {
   const { progress, waitingCount } = track
-  const { brokerName, brokerOffset, consumerOffset, queueId, topic } = progress
+  const { brokerName, brokerOffset, consumerOffset, pop, pullOffset, queueId, topic } = progress
   let clientId: string | null = null
-  let cachedCount: number | null = null
+  let cachedCount = pop === undefined ? null : pullOffset - consumerOffset
   for (const [id, answer] of answers) {
     if (typeof answer !== 'object') continue
     const held = answer.mqTable.find(([queue]) => isSame(queue, progress))
@@ -72,9 +77,10 @@ function queueRow(track: QueueTrack, { answers }: GroupMembers, atMs: number): Q
     queueId,
     waitingCount,
     behindMs: track.behindMs(atMs) ?? null,
-    committed: consumerOffset,
+    committed: committedOffsetOf(progress),
     end: brokerOffset,
     clientId,
+    isPop: pop !== undefined,
     cachedCount,
   }
 }

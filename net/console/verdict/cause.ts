@@ -17,6 +17,9 @@ export type CauseCode =
   | 'message-fails-in-order'
   | 'one-message-busy'
   | 'takes-nothing'
+  | 'unacknowledged'
+  | 'unacknowledged-in-order'
+  | 'not-popping'
   | 'most-fail'
   | 'too-slow'
 

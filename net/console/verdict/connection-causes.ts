@@ -3,6 +3,9 @@ import { counted } from '../text/duration.ts'
 import type { Cause } from './cause.ts'
 import type { GroupFacts, Inspection } from './group-facts.ts'
 
+/** A consumer that has popped within this time is taken to be there. */
+const POPPED_LATELY_MS = 30_000
+
 type Rule = (facts: GroupFacts, inspection: Inspection) => Cause | undefined
 
 const switchedOff: Rule = ({ group }, { isEnabled }) =>
@@ -11,7 +14,7 @@ const switchedOff: Rule = ({ group }, { isEnabled }) =>
     : {
         code: 'switched-off',
         clause: ['consumption is disabled for this group'],
-        detail: ['consumeEnable is false, so brokers reject its pulls.'],
+        detail: ['consumeEnable is false, so brokers reject its pulls and pops.'],
         steps: [{ text: 'Enable consumption', to: `${groupPage(group)}?enable` }],
       }
 
@@ -50,22 +53,15 @@ const notConnectedToBroker: Rule = (facts, { consumers, otherBrokers }) => {
   }
 }
 
-const RULES: readonly Rule[] = [
-  switchedOff,
-  topicNotReadable,
-  nobodyConnected,
-  notConnectedToBroker,
-]
+export const settingCause: Rule = (facts, inspection) =>
+  switchedOff(facts, inspection) ?? topicNotReadable(facts, inspection)
 
-export function connectionCause(facts: GroupFacts, inspection: Inspection): Cause | undefined {
-  for (const rule of RULES) {
-    const cause = rule(facts, inspection)
-    if (cause !== undefined) return cause
-  }
-  return undefined
-}
+export const connectionCause: Rule = (facts, inspection) =>
+  nobodyConnected(facts, inspection) ?? notConnectedToBroker(facts, inspection)
 
-function isMoving({ pace, deliveredPerSecond }: GroupFacts): boolean {
+function isMoving({ pace, deliveredPerSecond, queue }: GroupFacts): boolean {
+  // A pop needs no heartbeat, and moves no offset before its acknowledgement.
+  if ((queue.pop?.oldest?.heldMs ?? POPPED_LATELY_MS) < POPPED_LATELY_MS) return true
   return pace === undefined ? deliveredPerSecond > 0 : pace.consumes > 0
 }
 

@@ -4,10 +4,11 @@ import type { Finding, Piece, Sentence, Step } from '../answers.ts'
 import { counted, longDuration, wholeNumber } from '../text/duration.ts'
 import { doneInMs, type Pace } from '../watch/group-track.ts'
 import type { Cause } from './cause.ts'
-import { connectionCause, groupPage, topicPage } from './connection-causes.ts'
+import { connectionCause, groupPage, settingCause, topicPage } from './connection-causes.ts'
 import { divisionCause } from './division-causes.ts'
 import type { ConsumerAnswer, GroupFacts } from './group-facts.ts'
 import { holderCause } from './holder-causes.ts'
+import { inFlightCause, notPopping } from './pop-causes.ts'
 
 /** Without a consumer for longer than this, a group is probably not in use. */
 const ABANDONED_MS = 24 * 3_600_000
@@ -18,15 +19,17 @@ const SHRINKS_BY = 0.02
 
 /** The trouble of a group, or undefined when it has none of its own. */
 export function groupFinding(facts: GroupFacts): Finding | undefined {
-  const { group, inspection } = facts
+  const { group, inspection, queue } = facts
   // Its consumers keep their offsets themselves, and those at the broker mean nothing.
   if (inspection?.isBroadcast === true) return undefined
   const cause = causeOf(facts)
   const isShrinking = cause === undefined && shrinks(facts)
   const isAbandoned = cause?.code === 'nobody-connected' && facts.behindMs > ABANDONED_MS
+  // No message of the queue waits for a consumer, and those in flight come again by themselves.
+  const isPostponed = cause?.code === 'unacknowledged' && queue.pullOffset >= queue.brokerOffset
   return {
     key: `group ${group}`,
-    isUrgent: !isShrinking && !isAbandoned && cause?.code !== 'dividing-queues',
+    isUrgent: !isShrinking && !isAbandoned && !isPostponed && cause?.code !== 'dividing-queues',
     says: [
       ...troubleOf(facts),
       ...(cause === undefined ? shrinking(facts) : [': ', ...cause.clause]),
@@ -42,8 +45,11 @@ export function causeOf(facts: GroupFacts): Cause | undefined {
   const { inspection } = facts
   if (inspection === undefined) return undefined
   const { consumers } = inspection
-  const found = connectionCause(facts, inspection)
+  const found =
+    settingCause(facts, inspection) ?? inFlightCause(facts) ?? connectionCause(facts, inspection)
   if (found !== undefined || consumers.length === 0 || shrinks(facts)) return found
+  const { pop } = facts.queue
+  if (pop !== undefined) return notPopping(facts, pop) ?? tooSlow(facts)
   return (
     (inspection.isComplete ? divisionCause(facts, consumers) : undefined) ??
     holderCause(facts, consumers) ??

@@ -1,4 +1,5 @@
 /** Causes for a queue that a consumer has. */
+import { committedOffsetOf } from '../../client/admin/groups.ts'
 import type { Piece } from '../answers.ts'
 import { counted, longDuration } from '../text/duration.ts'
 import type { Cause } from './cause.ts'
@@ -151,7 +152,7 @@ const RULES: readonly Rule[] = [
 ]
 
 /** Address of the message that the group has to consume next in the queue. */
-function messagePage({ queue }: GroupFacts): string {
-  const place = `${queue.brokerName}:${queue.queueId}:${queue.consumerOffset}`
+export function messagePage({ queue }: GroupFacts): string {
+  const place = `${queue.brokerName}:${queue.queueId}:${committedOffsetOf(queue)}`
   return `/messages?topic=${encodeURIComponent(queue.topic)}&at=${encodeURIComponent(place)}`
 }

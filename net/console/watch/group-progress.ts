@@ -6,7 +6,12 @@
  *
  * With these keys as texts, it is ordinary JSON, which takes a quarter of the time.
  */
-import type { AdminClient, BrokerAddress, QueueProgress } from '../../client/admin/index.ts'
+import type {
+  AdminClient,
+  BrokerAddress,
+  PopState,
+  QueueProgress,
+} from '../../client/admin/index.ts'
 import { GetConsumeStatsInBrokerRequestHeader } from '../../protocol/consume-progress.ts'
 import { encodeHeaderFields } from '../../protocol/header-table.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
@@ -35,6 +40,7 @@ interface WrittenOffset {
   readonly consumerOffset: number
   readonly pullOffset?: number
   readonly lastTimestamp: number
+  readonly pop?: PopState
 }
 
 /** @throws {ClientError} as any request */
@@ -66,8 +72,8 @@ function groupOf([group, stats]: readonly [string, readonly WrittenStats[]]): Br
 }
 
 function queueOf([key, offsets]: readonly [string, WrittenOffset]): QueueProgress {
-  const { brokerOffset, consumerOffset, lastTimestamp, pullOffset = consumerOffset } = offsets
+  const { brokerOffset, consumerOffset, lastTimestamp, pop, pullOffset = consumerOffset } = offsets
   const { brokerName, queueId, topic } = JSON.parse(key) as QueueProgress
   const place = { topic, brokerName, queueId }
-  return { ...place, brokerOffset, consumerOffset, pullOffset, lastTimestampMs: lastTimestamp }
+  return { ...place, brokerOffset, consumerOffset, pullOffset, lastTimestampMs: lastTimestamp, pop }
 }

@@ -18,6 +18,7 @@ export interface QueueSettings {
 }
 
 const PULLS_BY_ITSELF = 'CONSUME_ACTIVELY'
+const POPS = 'CONSUME_POP'
 const BROADCASTING = 'BROADCASTING'
 
 /** @param queue the queue whose messages wait */
@@ -77,8 +78,9 @@ function answerOf(info: ConsumerRunningInfo, queue: MessageQueue): ConsumerAnswe
 
 /** Java's pull consumers report no queues, and POP consumers have none of their own. */
 export function listsQueues({ mqPopTable, mqTable, properties }: ConsumerRunningInfo): boolean {
-  const isPull = properties.get('PROP_CONSUME_TYPE') === PULLS_BY_ITSELF
-  return mqPopTable.length === 0 && (!isPull || mqTable.length > 0)
+  const type = properties.get('PROP_CONSUME_TYPE')
+  if (type === POPS || mqPopTable.length > 0) return false
+  return type !== PULLS_BY_ITSELF || mqTable.length > 0
 }
 
 function heldQueue({ mqTable }: ConsumerRunningInfo, queue: MessageQueue): HeldQueue | undefined {

@@ -224,5 +224,19 @@ function progressLines(progress: ShownProgress, withClients: boolean): readonly 
     `Consume TPS: ${consumeTps.toFixed(2)}`,
     `Consume Diff Total: ${lag}`,
     `Consume Inflight Total: ${inflight}`,
+    ...queues.flatMap(oldestInFlightLines),
   ]
+}
+
+function oldestInFlightLines({ brokerName, pop, queueId, topic }: QueueProgress): string[] {
+  if (pop?.oldest === undefined) return []
+  const { failedCount, heldMs, invisibleMs } = pop.oldest
+  const seconds = (ms: number) => `${Math.ceil(ms / 1000)} s`
+  const facts = [
+    `offset ${pop.committedOffset}`,
+    `popped ${seconds(heldMs)} ago`,
+    invisibleMs === 0 ? 'visible again' : `visible in ${seconds(invisibleMs)}`,
+    ...(pop.isOrderly ? [`delivery ${failedCount + 1}`, 'blocks its queue'] : []),
+  ]
+  return [`Oldest In Flight: ${topic} ${brokerName} ${queueId}: ${facts.join(', ')}`]
 }

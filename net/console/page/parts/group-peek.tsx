@@ -64,9 +64,7 @@ export function QueueTable({ consumers, queues }: QueueTableProps) {
             </td>
             <td class="number">{count(queue.waitingCount)}</td>
             <td class="number">{behindText(queue)}</td>
-            <td>
-              {queue.clientId === null ? '–' : (nameOf.get(queue.clientId) ?? queue.clientId)}
-            </td>
+            <td>{consumerText(queue, nameOf)}</td>
             <td class="number wide faint">
               {queue.cachedCount === null ? '–' : count(queue.cachedCount)}
             </td>
@@ -80,6 +78,11 @@ export function QueueTable({ consumers, queues }: QueueTableProps) {
 
 function topicName(topic: string): string {
   return topic.startsWith('%RETRY%') ? 'retry topic' : topic
+}
+
+function consumerText({ clientId, isPop }: QueueRow, nameOf: ReadonlyMap<string, string>): string {
+  if (isPop) return 'any (POP)'
+  return clientId === null ? '–' : (nameOf.get(clientId) ?? clientId)
 }
 
 function behindText({ behindMs, waitingCount }: QueueRow): string {

@@ -124,11 +124,11 @@ function Positions({ group: { isBroadcast, row } }: { readonly group: GroupDetai
   )
 }
 
-function describe({ isBroadcast, isOrderly, row }: GroupDetail): string {
+function describe({ isBroadcast, isOrderly, isPop, row }: GroupDetail): string {
   const how = isBroadcast
     ? 'Broadcast consumption of '
     : isOrderly
       ? 'Ordered consumption of '
       : 'Consumes '
-  return how + row.topics.join(', ')
+  return how + row.topics.join(', ') + (isPop ? ' with POP' : '')
 }

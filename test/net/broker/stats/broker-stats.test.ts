@@ -141,6 +141,19 @@ test('append times are shown by ranges and percentiles of the last whole minute'
   expect(times.maxMs).toBe(20_000)
 })
 
+test('the counters of POP exist from their first use until their topic or group is deleted', () => {
+  expect(stats.item('GROUP_ACK_NUMS', 'orders@shop')).toBeUndefined()
+  stats.everySecond(bootTimeMs)
+  for (const topic of ['orders', 'orders', 'bills']) stats.pops.countAck('shop', topic)
+  stats.everySecond(bootTimeMs + 10 * SECOND_MS)
+  expect(stats.item('GROUP_ACK_NUMS', 'orders@shop')?.minute.sum).toBe(2)
+  stats.forgetTopic('orders')
+  expect(stats.item('GROUP_ACK_NUMS', 'orders@shop')).toBeUndefined()
+  expect(stats.item('GROUP_ACK_NUMS', 'bills@shop')?.minute.sum).toBe(1)
+  stats.forgetGroup('shop')
+  expect(stats.item('GROUP_CK_NUMS', 'bills@shop')).toBeUndefined()
+})
+
 test('what a group gives back of a topic is counted until either is deleted', () => {
   stats.everySecond(bootTimeMs)
   for (let count = 0; count < 30; count += 1) stats.sentBack('shop', 'orders', 100)
