@@ -18,12 +18,10 @@ import type { MessageWriter, WrittenMessage } from '../base/message-writer.ts'
 import { DISPENSABLE_PROPERTIES, hasTooLongProperties, shrinkToFit } from '../base/stored-again.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import type { BrokerStats } from '../stats/broker-stats.ts'
-import { isSharedRetryName } from '../subscriptions/shared-retry-name.ts'
+import { popRetryTopic } from '../subscriptions/pop-retry-topic.ts'
 import type { SubscriptionGroups } from '../subscriptions/subscription-groups.ts'
-import { topicConfig } from '../topics/first-topics.ts'
 import type { NewTopics } from '../topics/new-topics.ts'
 import type { Topic } from '../topics/topic.ts'
-import { isPriorityTopic } from '../topics/topic-attributes.ts'
 import type { TopicConfigs } from '../topics/topic-configs.ts'
 import type { Delivery } from './deliveries.ts'
 import type { QueueName } from './pop-queue.ts'
@@ -128,7 +126,7 @@ export class RetryCopier {
     const retriesMax = groups.get(queue.group)?.retryMaxTimes ?? Number.POSITIVE_INFINITY
     const isExhausted = config.popDeadLetterEnable && source.reconsumeTimes > retriesMax
     if (!isDead && !isExhausted && !hasTooLongProperties(source)) {
-      const topic = this.#retryTopic(queue)
+      const topic = popRetryTopic(this.#parts, queue.group, queue.topic)
       const queueId = Math.max(0, Math.min(queue.queueId, topic.config.readQueueNums - 1))
       return { source, topic, queueId }
     }
@@ -139,18 +137,6 @@ export class RetryCopier {
     setQueue(source, topic.nameBytes, 0)
     shrinkToFit(source, store.log, ADDED_PROPERTIES)
     return { source, topic, queueId: 0 }
-  }
-
-  /** Creates it if it is missing. For a priority topic, it has a queue for each priority. */
-  #retryTopic({ group, topic }: QueueName): Topic {
-    const { config, topics } = this.#parts
-    const isV2 = config.enableRetryTopicV2 || isSharedRetryName(this.#parts, group, topic)
-    const name = storedTopicOf(topic, group, isV2 ? RetryKind.V2 : RetryKind.V1)
-    const own = topics.existing(topic)
-    const queueCount = isPriorityTopic(own.config) ? own.queueCount : 1
-    const known = topics.find(name)
-    if (known !== undefined && known.config.readQueueNums >= queueCount) return known
-    return topics.put(topicConfig(name, queueCount))
   }
 
   async #write({ source, topic, queueId }: Copy, origin: QueueName): Promise<WrittenMessage> {

@@ -23,6 +23,7 @@ import { BrokerError } from '../base/broker-error.ts'
 import { outcomeError } from '../base/store-failure.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import type { BrokerStats } from '../stats/broker-stats.ts'
+import { topicOfResentPop } from '../subscriptions/pop-retry-topic.ts'
 import type { SubscriptionGroups } from '../subscriptions/subscription-groups.ts'
 import type { NewTopics } from '../topics/new-topics.ts'
 import { isWritablePermission, sendingForbidden } from '../topics/permission.ts'
@@ -61,6 +62,8 @@ export class SendAdmission {
    * @throws {BrokerError} with RocketMQ's code and remark.
    */
   admit(header: SendMessageRequestHeader, connection: Connection): SendTarget | undefined {
+    const resent = topicOfResentPop(this.#parts, header)
+    if (resent !== undefined) return this.#targetOf(resent, undefined)
     const name = header.topic
     return this.#targets.get(name) ?? this.#check(name, () => this.#find(header, connection))
   }
@@ -85,7 +88,7 @@ export class SendAdmission {
   }
 
   #check(name: string, find: () => Topic): SendTarget | undefined {
-    const { config, stats, store } = this.#parts
+    const { config } = this.#parts
     // Clients learn from the route that a broker accepts no sends. As in Java, those that send
     // anyway are served, except for ordered topics: clients that know the new route already use
     // another broker.
@@ -104,14 +107,19 @@ export class SendAdmission {
       const remark = `message topic length too long, at most ${TOPIC_MAX_BYTES_V1} bytes`
       throw new BrokerError(ResponseCode.MESSAGE_ILLEGAL, remark)
     }
-    if (!this.#parts.newTopics.isSettled(topic)) return undefined
-    const target = new SendTarget(topic, {
-      retryGroup,
-      stats: stats.sendStats(name),
-      findTail: (queueId) => store.tail(name, queueId),
-    })
-    this.#targets.set(name, target)
+    const target = this.#targetOf(topic, retryGroup)
+    if (target !== undefined) this.#targets.set(name, target)
     return target
+  }
+
+  #targetOf(topic: Topic, retryGroup: string | undefined): SendTarget | undefined {
+    const { newTopics, stats, store } = this.#parts
+    if (!newTopics.isSettled(topic)) return undefined
+    return new SendTarget(topic, {
+      retryGroup,
+      stats: stats.sendStats(topic.name),
+      findTail: (queueId) => store.tail(topic.name, queueId),
+    })
   }
 
   /** Like {@link admit}, but waits until a new topic is durable. */

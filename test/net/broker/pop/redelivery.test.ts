@@ -4,9 +4,11 @@
  * Method: raw requests to a broker whose clock the tests move.
  */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { propertiesToString } from '../../../../engine/format/properties-codec.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { ResponseCode } from '../../../../net/protocol/response-code.ts'
 import { poppedIn } from '../../../helpers/pop-requests.ts'
+import { sendFields } from '../../../helpers/running-standalone.ts'
 import { whenBuilt } from '../../../helpers/until.ts'
 import { bodiesOf, LONG_POLL_MS, numbered, PopBroker, Subscription } from './pop-broker.ts'
 
@@ -84,6 +86,24 @@ describe('a message that times out', () => {
     const { body, properties } = await reader.deadLetter()
     expect([body.toString(), properties.get('DLQ_ORIGIN_TOPIC')]).toEqual(['poison', reader.topic])
     expect(properties.get('DLQ_ORIGIN_MESSAGE_ID')).toBe('ABC')
+    await reader.whenDrained()
+  })
+
+  test.each([0, 1])('comes again when it is resent after %i retries', async (retryMaxTimes) => {
+    const reader = await running.subscribe()
+    await reader.saveGroup({ retryMaxTimes })
+    await reader.send(['毒药'])
+    for (let tries = 0; tries <= retryMaxTimes; tries += 1) {
+      await reader.change((await reader.take(1))[0]!, 0)
+    }
+    const { properties } = await reader.deadLetter()
+    const fields = sendFields(`%RETRY%${reader.group}`, { i: propertiesToString(properties) })
+    const resent = await running.ask(RequestCode.SEND_MESSAGE_V2, fields, Buffer.from('毒药'))
+    expect(resent.code).toBe(0)
+    const again = await reader.take(1)
+    expect(again.map(({ stored }) => stored.reconsumeTimes)).toEqual([0])
+    expect(bodiesOf(again)).toEqual(['毒药'])
+    await reader.ack(...again)
     await reader.whenDrained()
   })
 

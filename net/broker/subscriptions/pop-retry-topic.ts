@@ -1,0 +1,49 @@
+/** The topic from which a group pops its retries, and the dead letters that are resent to it. */
+import { PropertyName } from '../../../engine/format/message-const.ts'
+import { propertiesFromString } from '../../../engine/format/properties-codec.ts'
+import { RetryKind, storedTopicOf } from '../../protocol/pop/retry-topics.ts'
+import type { SendMessageRequestHeader } from '../../protocol/send-message.ts'
+import { groupOfRetryTopic } from '../../protocol/system-topics.ts'
+import type { BrokerConfig } from '../options/broker-options.ts'
+import { topicConfig } from '../topics/first-topics.ts'
+import type { Topic } from '../topics/topic.ts'
+import { isPriorityTopic } from '../topics/topic-attributes.ts'
+import type { TopicConfigs } from '../topics/topic-configs.ts'
+import { isSharedRetryName } from './shared-retry-name.ts'
+import type { SubscriptionGroups } from './subscription-groups.ts'
+
+export interface PopRetryTopicParts {
+  readonly config: Pick<BrokerConfig, 'enableRetryTopicV2'>
+  readonly topics: TopicConfigs
+  readonly groups: SubscriptionGroups
+}
+
+/** Creates it if it is missing. For a priority topic, it has a queue for each priority. */
+export function popRetryTopic(parts: PopRetryTopicParts, group: string, topic: string): Topic {
+  const { config, topics } = parts
+  const isV2 = config.enableRetryTopicV2 || isSharedRetryName(parts, group, topic)
+  const name = storedTopicOf(topic, group, isV2 ? RetryKind.V2 : RetryKind.V1)
+  const own = topics.existing(topic)
+  const queueCount = isPriorityTopic(own.config) ? own.queueCount : 1
+  const known = topics.find(name)
+  if (known !== undefined && known.config.readQueueNums >= queueCount) return known
+  return topics.put(topicConfig(name, queueCount))
+}
+
+/**
+ * Tools resend a dead letter to `%RETRY%group`, which POP consumers do not read. One that the group
+ * has popped goes to its POP retry topic instead.
+ * @returns undefined for any other message
+ * @throws {BrokerError} when its topic or its group does not exist
+ */
+export function topicOfResentPop(
+  parts: PopRetryTopicParts,
+  header: SendMessageRequestHeader,
+): Topic | undefined {
+  const group = groupOfRetryTopic(header.topic)
+  if (group === undefined || header.batch || (header.reconsumeTimes ?? 0) > 0) return undefined
+  const properties = propertiesFromString(header.properties ?? '')
+  const topic = properties.get(PropertyName.DLQ_ORIGIN_TOPIC)
+  if (topic === undefined || properties.get(PropertyName.ORIGIN_GROUP) !== group) return undefined
+  return popRetryTopic(parts, parts.groups.existing(group).groupName, topic)
+}
