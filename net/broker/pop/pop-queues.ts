@@ -89,6 +89,18 @@ export class PopQueues implements QueueOwner {
     return startAt === 'first' || first === 0 ? first : Math.max(first, end - 1)
   }
 
+  /** Ends the deliveries of messages that retention has deleted. */
+  dropExpired(): void {
+    const { store, logger } = this.#parts
+    for (const queue of this.active) {
+      const { group, queueId, storedTopic } = queue
+      const count = queue.dropBefore(store.minQueueOffset(storedTopic, queueId))
+      if (count === 0) continue
+      const what = `${count} messages of ${storedTopic} queue ${queueId}`
+      logger.warn(`${what} expired before group ${group} acknowledged them`)
+    }
+  }
+
   /** Saves the offsets if something was popped or acknowledged since the last call. */
   saveChanges(): void {
     if (!this.#isChanged) return

@@ -47,6 +47,8 @@ export class PopService implements PopOperations, Capability, StoreListener {
   readonly #reviveLog: ReviveLog
   /** A broker from which nobody has popped does not listen to its store. */
   #unlisten: (() => void) | undefined
+  /** As of the last second. Retention moves it. */
+  #logStartOffset = 0
   #isClosed = false
 
   constructor(parts: PopServiceParts) {
@@ -149,7 +151,11 @@ export class PopService implements PopOperations, Capability, StoreListener {
   }
 
   everySecond(): void {
-    this.#parts.queues.saveChanges()
+    const { queues, store } = this.#parts
+    const { startOffset } = store.log.segments
+    if (startOffset !== this.#logStartOffset) queues.dropExpired()
+    this.#logStartOffset = startOffset
+    queues.saveChanges()
     this.#reviveLog.check()
   }
 

@@ -184,6 +184,20 @@ describe('messages in flight', () => {
     expect(await reader.progress()).toEqual({ lag: 0, inFlight: 0 })
   })
 
+  test('that retention deletes are no longer in flight', async () => {
+    const store = { fileReservedMs: 0, deleteSegmentIntervalMs: 10, cleanResourceIntervalMs: 100 }
+    await using expiring = await PopBroker.start({ store })
+    const reader = await expiring.subscribe()
+    await reader.send(numbered(13, 'x'.repeat(100_000)))
+    await reader.take(12)
+    await whenBuilt(expiring.broker.store)
+    expiring.nowMs += MINUTE_MS - 1
+    await reader.demand(RequestCode.DELETE_EXPIRED_COMMITLOG, {})
+    await expect.poll(() => reader.committedOffset()).toBe(10)
+    expect((await reader.progress()).inFlight).toBe(2)
+    expect(expiring.log.join('\n')).toContain(`10 messages of ${reader.topic} queue 0 expired`)
+  })
+
   test('that retention deletes do not hold up their queues', async () => {
     const store = { fileReservedMs: 0, deleteSegmentIntervalMs: 10, cleanResourceIntervalMs: 100 }
     await using expiring = await PopBroker.start({ store })
