@@ -141,8 +141,10 @@ export async function membersOf(
 
 /** Names of the groups that have consumed: brokers have a topic for the retries of each. */
 export async function consumingGroups(admin: AdminClient): Promise<readonly string[]> {
-  const names = (await admin.topics.names()).map(groupOfRetryTopic)
-  return [...new Set(names.filter((name) => name !== undefined))].sort()
+  const [topics, groups] = await Promise.all([admin.topics.names(), admin.groups.names()])
+  // Not every retry topic is named after a group: that of POP also contains the topic's name.
+  const retrying = new Set(topics.map(groupOfRetryTopic))
+  return groups.filter((group) => retrying.has(group))
 }
 
 async function listGroups(admin: AdminClient): Promise<readonly GroupSummary[]> {

@@ -83,6 +83,8 @@ async function offsetsOf(group: string): Promise<readonly number[]> {
 
 test('a group and its consumer are shown', async () => {
   await vi.waitFor(async () => expect(await offsetsOf('readers')).toEqual([2, 1]), 10_000)
+  // The retry topic of a POP consumer names no group.
+  await run('updateTopic -c DefaultCluster -t %RETRY%readers_Orders')
   expect(await json('consumerProgress')).toMatchObject([[{ group: 'readers', count: 1, lag: 0 }]])
   expect(await run('consumerProgress -g readers -s true')).toContain('Consume Diff Total: 0')
   expect(await run('consumerConnection -g readers')).toContain('MessageModel: CLUSTERING')
