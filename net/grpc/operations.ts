@@ -10,8 +10,8 @@ export interface Operations {
   /** Registers a client until its peer closes, and renews that. */
   join(request: Membership): GroupSettings | undefined
   send(request: SendRequest): readonly SendResult[]
-  /** Checks that the caller may end its client. */
-  leave(request: { readonly group: string | undefined }): void
+  /** Checks that the caller may act as a member of the group. */
+  checkMember(request: { readonly group: string | undefined }): void
   receive(request: ReceiveRequest): Received
   ack(request: Receipts): readonly Status[]
   changeInvisibleTime(request: Receipts & InvisibleTime): readonly Status[]

@@ -12,7 +12,7 @@ import { settledBefore } from '../../remoting/settled-before.ts'
 import { statusOf } from './failures.ts'
 import type { GatewayParts } from './gateway-parts.ts'
 import { GrpcCaller } from './grpc-caller.ts'
-import { join, leave } from './grpc-members.ts'
+import { checkMember, join } from './grpc-members.ts'
 import { GrpcReceives } from './grpc-receives.ts'
 import { GrpcRoutes } from './grpc-routes.ts'
 import { GrpcSends } from './grpc-sends.ts'
@@ -52,7 +52,7 @@ export class Gateway implements GrpcThreadOwner {
     this.#handlers = {
       route: (caller, request) => routes.find(caller, request),
       join: (caller, request) => join(parts, caller, request),
-      leave,
+      checkMember,
       send: (caller, request) => sends.send(caller, request),
       recall: (caller, request) => sends.recall(caller, request),
       endTransaction: (caller, request) => endTransaction(parts, caller, request),

@@ -52,7 +52,7 @@ export async function join(
   }
 }
 
-export function leave(caller: GrpcCaller, { group = '' }: RequestOf<'leave'>): void {
+export function checkMember(caller: GrpcCaller, { group = '' }: RequestOf<'checkMember'>): void {
   caller.authorize(RequestCode.UNREGISTER_CLIENT, group === '' ? [] : needsToConsume(group, []))
 }
 

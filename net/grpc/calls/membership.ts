@@ -29,9 +29,19 @@ export function telemetry(parts: ServiceParts, context: CallContext): void {
   })
 }
 
-export async function heartbeat({ clients }: ServiceParts, context: CallContext): Promise<object> {
-  const stream = clients.find(context)?.streamOn(context.address)
+export async function heartbeat(
+  { broker, clients }: ServiceParts,
+  context: CallContext,
+  { group }: { readonly group: Resource | null },
+): Promise<object> {
+  const client = clients.find(context)
+  const stream = client?.streamOn(context.address)
   if (stream === undefined) {
+    // Python's push consumer sends no settings after a restart, but must keep its messages.
+    if (client !== undefined) {
+      await broker.run('checkMember', context, { group: group?.name })
+      client.noteCall(context)
+    }
     const message = 'the client has sent no settings on a telemetry stream'
     throw new StatusError(Code.UNRECOGNIZED_CLIENT_TYPE, message)
   }
@@ -44,7 +54,7 @@ export async function notifyClientTermination(
   context: CallContext,
   { group }: { readonly group: Resource | null },
 ): Promise<object> {
-  await broker.run('leave', context, { group: group?.name })
+  await broker.run('checkMember', context, { group: group?.name })
   clients.remove(context)
   return { status: OK }
 }

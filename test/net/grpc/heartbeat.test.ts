@@ -1,0 +1,23 @@
+/** Goal: a consumer without a telemetry stream keeps its messages while it sends heartbeats. */
+import { afterEach, expect, test, vi } from 'vitest'
+import type { CallContext, ServiceParts } from '../../../net/grpc/calls/call-context.ts'
+import { heartbeat } from '../../../net/grpc/calls/membership.ts'
+import { Clients } from '../../../net/grpc/clients/clients.ts'
+
+afterEach(() => void vi.restoreAllMocks())
+
+test.each([
+  ['keeps its client', () => Promise.resolve(), 'no settings', true],
+  ['that is not authorized does not', () => Promise.reject(new Error('denied')), 'denied', false],
+])('a heartbeat without settings %s', async (_, run, failure, isKept) => {
+  const now = vi.spyOn(performance, 'now').mockReturnValue(0)
+  const parts = { broker: { run } } as unknown as ServiceParts
+  const clients = new Clients(parts)
+  const context = { clientId: 'python', address: {} } as CallContext
+  clients.admit(context)
+  now.mockReturnValue(20_000)
+  const beat = heartbeat({ ...parts, clients }, context, { group: null })
+  await expect(beat).rejects.toThrow(failure)
+  clients.everySecond(40_000)
+  expect(clients.find(context) !== undefined).toBe(isKept)
+})
