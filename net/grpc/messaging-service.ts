@@ -90,7 +90,8 @@ export class MessagingService implements ServiceParts {
   async #respond(handler: Handler, context: CallContext, request: unknown): Promise<void> {
     try {
       if (context.clientId === '') throw new StatusError(Code.CLIENT_ID_REQUIRED, NO_CLIENT_ID)
-      context.call.end([await handler(this, context, request as never)].flat())
+      const response = await handler(this, context, request as never)
+      context.call.end(Array.isArray(response) ? response : [response])
     } catch (error) {
       context.call.end([{ status: this.#statusOf(error) }])
     }

@@ -148,12 +148,9 @@ export class GrpcReceives {
     })
   }
 
-  #handlesOf({ group, topic, receiptHandles }: Receipts): (PopHandle | undefined)[] {
+  #handlesOf(receipts: Receipts): (PopHandle | undefined)[] {
     const { brokerName } = this.#parts.config
-    return receiptHandles.map((text) => {
-      const position = decodeReceiptHandle(text, brokerName)
-      return position && { group, topic, ...position }
-    })
+    return receipts.receiptHandles.map((text) => decodeReceiptHandle(text, receipts, brokerName))
   }
 }
 

@@ -4,18 +4,22 @@ import type { PopHandle } from '../pop/pop-operations.ts'
 
 const HANDLE = /^([012]) (\d{1,9}) (\d{1,15}) (\d{1,15}) (.*)$/
 
-type Position = Omit<PopHandle, 'group' | 'topic'>
-
-export function encodeReceiptHandle(position: Position, brokerName: string): string {
-  const { retryKind, queueId, queueOffset, popTimeMs } = position
+export function encodeReceiptHandle(handle: PopHandle, brokerName: string): string {
+  const { retryKind, queueId, queueOffset, popTimeMs } = handle
   return `${retryKind} ${queueId} ${queueOffset} ${popTimeMs} ${brokerName}`
 }
 
 /** Undefined for a text that is no handle of this broker. */
-export function decodeReceiptHandle(text: string, brokerName: string): Position | undefined {
+export function decodeReceiptHandle(
+  text: string,
+  { group, topic }: Pick<PopHandle, 'group' | 'topic'>,
+  brokerName: string,
+): PopHandle | undefined {
   const [, retryKind, queueId, queueOffset, popTimeMs, name] = HANDLE.exec(text) ?? []
   if (name !== brokerName) return undefined
   return {
+    group,
+    topic,
     retryKind: Number(retryKind) as RetryKind,
     queueId: Number(queueId),
     queueOffset: Number(queueOffset),

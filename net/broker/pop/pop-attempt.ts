@@ -1,7 +1,7 @@
 /** One pass of a request over its queues. It takes the messages that can be read right now. */
 import { toError } from '../../../engine/base/realms.ts'
 import { createRecordView, readRecord } from '../../../engine/format/record-decoder.ts'
-import type { GetRequest } from '../../../engine/read/message-reader.ts'
+import type { MessageFilter } from '../../../engine/read/message-filter.ts'
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
 import { RetryKind } from '../../protocol/pop/retry-topics.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
@@ -95,11 +95,8 @@ export class PopAttempt implements PopResult {
   /** @returns true when it only skipped messages that have expired or do not match */
   #popNext(queue: PopQueue, { filter }: Source): boolean {
     this.#checkInFlight(queue)
-    const read = this.#read(queue, {
-      queueOffset: queue.nextOffset,
-      messageCountMax: this.#request.messageCountMax - this.messages.length,
-      filter,
-    })
+    const countMax = this.#request.messageCountMax - this.messages.length
+    const read = this.#read(queue, queue.nextOffset, countMax, filter)
     if (read === undefined) return false
     const popped = read.records.map((record) => this.#deliver(queue, record, 0))
     queue.advance(read.nextOffset, popped, queue.isOrderly ? this.#request.attemptId : undefined)
@@ -116,7 +113,7 @@ export class PopAttempt implements PopResult {
     const { attemptId, messageCountMax } = this.#request
     const isRepeat = queue.isRepeat(attemptId)
     for (const before of queue.oldest(messageCountMax - this.messages.length)) {
-      const read = this.#read(queue, { queueOffset: before.queueOffset, messageCountMax: 1 })
+      const read = this.#read(queue, before.queueOffset, 1)
       if (read === undefined) return
       const [record] = read.records
       if (record === undefined || offsetOf(record) !== before.queueOffset) {
@@ -131,8 +128,14 @@ export class PopAttempt implements PopResult {
   }
 
   /** Undefined when the messages cannot be read yet, or do not fit into the response. */
-  #read(queue: PopQueue, request: Omit<GetRequest, 'bytesMax'>): QueueRead | undefined {
-    const read = this.#parts.reader.read(queue, { ...request, bytesMax: this.#bytesLeft })
+  #read(
+    queue: PopQueue,
+    queueOffset: number,
+    messageCountMax: number,
+    filter?: MessageFilter,
+  ): QueueRead | undefined {
+    const request = { queueOffset, messageCountMax, filter, bytesMax: this.#bytesLeft }
+    const read = this.#parts.reader.read(queue, request)
     if (read === undefined) this.isReading = true
     // A read returns its first record whatever its size.
     else if (this.messages.length === 0 || read.totalBytes <= this.#bytesLeft) return read

@@ -8,7 +8,7 @@ import { encodeExtraInfo, ORDERLY_REVIVE_QUEUE_ID } from '../../protocol/pop/ext
 import { encodeOffsetInfo, type PoppedQueue } from '../../protocol/pop/offset-info.ts'
 import { PopMessageResponseHeader } from '../../protocol/pop/pop-headers.ts'
 import { RetryKind } from '../../protocol/pop/retry-topics.ts'
-import type { CommandParts } from '../../remoting/remoting-command.ts'
+import { type CommandParts, EMPTY_BODY } from '../../remoting/remoting-command.ts'
 import { setProperties, setQueue, sourceOfRecord } from '../base/message-source.ts'
 import { hasTooLongProperties } from '../base/stored-again.ts'
 import type { PoppedMessage, PopRequest, PopResult } from './pop-operations.ts'
@@ -41,7 +41,20 @@ export function popResponse(
     ...encodeOffsetInfo(queues),
   })
   const remark = messages.length > 0 ? 'FOUND' : 'NO_MESSAGE_IN_QUEUE'
-  return { remark, extFields, body: Buffer.concat(records) }
+  return { remark, extFields, body: joined(records) }
+}
+
+/** The records of one read lie side by side, and need no second copy. */
+function joined(records: readonly Buffer[]): Buffer {
+  const [first] = records
+  if (first === undefined) return EMPTY_BODY
+  const { buffer, byteOffset: start } = first
+  let end = start
+  for (const record of records) {
+    if (record.buffer !== buffer || record.byteOffset !== end) return Buffer.concat(records)
+    end += record.length
+  }
+  return Buffer.from(buffer, start, end - start)
 }
 
 function addToQueue(

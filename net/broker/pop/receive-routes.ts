@@ -78,11 +78,12 @@ export class ReceiveRoutes implements Capability {
 
   #pop(command: RemotingCommand, connection: Connection): undefined {
     const header = decodeHeader(PopMessageRequestHeader, command.extFields)
+    // The spread is last: in Node.js 20, properties after one give each object its own class.
     const request: PopRequest = {
-      ...selectionOf(header),
       messageCountMax: header.maxMsgNums,
       invisibleMs: header.invisibleTime,
       startAt: header.initMode === INIT_MODE.FIRST ? 'first' : 'last',
+      ...selectionOf(header),
     }
     // Nobody would get its messages.
     if (isOneway(command)) return undefined

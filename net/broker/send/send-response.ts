@@ -7,6 +7,6 @@ export function sendResponseFields(
   header: HeaderInput<typeof SendMessageResponseHeader>,
   { regionId, traceOn }: Pick<BrokerConfig, 'regionId' | 'traceOn'>,
 ): Map<string, string> {
-  const added = { MSG_REGION: regionId, TRACE_ON: String(traceOn) }
-  return encodeHeaderFields(SendMessageResponseHeader, { ...header, ...added })
+  const fields = encodeHeaderFields(SendMessageResponseHeader, header)
+  return fields.set('MSG_REGION', regionId).set('TRACE_ON', String(traceOn))
 }

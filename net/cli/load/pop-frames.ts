@@ -93,7 +93,7 @@ export class PopFrames {
       topic: storedTopicOf(topic, group, info.retryKind),
       queueId: info.queueId,
       bname: brokerName,
-      extraInfo: encodeExtraInfo({ ...info, queueOffset: 0 }).replace(/0$/, mark),
+      extraInfo: encodeExtraInfo({ queueOffset: 0, ...info }).replace(/0$/, mark),
       offset: 0,
     })
     return this.#templateOf(RequestCode.ACK_MESSAGE, fields.set('offset', mark), mark)

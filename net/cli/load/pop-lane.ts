@@ -132,7 +132,7 @@ export class PopLane implements LaneOwner {
     }
     let count = 0
     for (const { queueId, queueOffsets, retryKind, startOffset } of decodeOffsetInfo(header)) {
-      const info = { ...ofPop, queueId, retryKind, startOffset }
+      const info = { queueId, retryKind, startOffset, ...ofPop }
       this.#frames.addAcks(shape, info, queueOffsets, firstOpaque + count)
       count += queueOffsets.length
     }

@@ -33,8 +33,9 @@ export async function sendMessage(
   if (results.some(({ transactionId }) => transactionId !== undefined)) {
     clients.find(context)?.streamOn(context.address)?.noteTransaction(topic)
   }
-  const entries = results.map((result, at) => {
-    return { ...result, messageId: sent[at]?.systemProperties?.messageId }
+  const entries = results.map(({ status, offset, transactionId, recallHandle }, at) => {
+    const messageId = sent[at]?.systemProperties?.messageId
+    return { status, messageId, offset, transactionId, recallHandle }
   })
   return { status: overallStatus(entries), entries }
 }

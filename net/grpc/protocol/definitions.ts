@@ -12,17 +12,22 @@ export interface MethodCodec {
   encode(response: object): Uint8Array
 }
 
-/** Reads the definitions. @returns the methods by their HTTP/2 path */
-export function loadMethods(): ReadonlyMap<string, MethodCodec> {
+/** Reads the definitions. */
+export function loadService(): protobuf.Service {
   // Offsets and times fit into numbers. Each thread has its own copy of the library.
   Object.assign(protobuf.util, { Long: undefined })
   protobuf.configure()
   const root = new protobuf.Root()
   root.resolvePath = (_origin, path) => fileURLToPath(new URL(`./${path}`, import.meta.url))
   root.loadSync(FILE).resolveAll()
-  const codecs = root.lookupService(SERVICE).methodsArray.map((method): MethodCodec => {
-    const requests = root.lookupType(method.requestType)
-    const responses = root.lookupType(method.responseType)
+  return root.lookupService(SERVICE)
+}
+
+/** @returns the methods by their HTTP/2 path */
+export function loadMethods(): ReadonlyMap<string, MethodCodec> {
+  const codecs = loadService().methodsArray.map((method): MethodCodec => {
+    const requests = method.resolvedRequestType!
+    const responses = method.resolvedResponseType!
     return {
       name: method.name,
       decode: (bytes) => requests.decode(bytes),

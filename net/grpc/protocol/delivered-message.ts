@@ -20,25 +20,20 @@ const GZIP_MAGIC = 0x1f8b
 
 /** @throws {StoreError} `STORE_RECORD_CORRUPT` */
 export async function deliveredMessageOf(delivery: Delivery, log: LimitedLogger): Promise<object> {
-  const { record, topic, receiptHandle, attempt } = delivery
+  const { record, topic } = delivery
   const stored = decodeMessage(Buffer.from(record.buffer, record.byteOffset, record.length))
-  const { body, bodyEncoding, checksum } = await contentOf(stored, log)
+  const content = await contentOf(stored, log)
   const userProperties: Record<string, string> = Object.create(null)
   for (const [name, value] of stored.properties) {
     const isField = RESERVED_PROPERTY_NAMES.has(name) || FIELD_PROPERTY_NAMES.has(name)
     if (!isField) userProperties[name] = value
   }
-  const systemProperties = {
-    ...fieldsOf(stored),
-    bodyDigest: { type: DIGEST_MD5, checksum },
-    bodyEncoding,
-    receiptHandle,
-    deliveryAttempt: attempt,
-  }
-  return { topic: { name: topic }, userProperties, systemProperties, body }
+  const systemProperties = systemPropertiesOf(stored, content, delivery)
+  return { topic: { name: topic }, userProperties, systemProperties, body: content.body }
 }
 
-function fieldsOf(stored: StoredMessage): object {
+/** One literal without a spread, so that the encoder always sees the same hidden class. */
+function systemPropertiesOf(stored: StoredMessage, content: Content, delivery: Delivery): object {
   const { properties } = stored
   const deliveryMs = Number(properties.get(PropertyName.TIMER_DELIVER_MS))
   const priority = Number(properties.get(PropertyName.PRIORITY))
@@ -61,6 +56,10 @@ function fieldsOf(stored: StoredMessage): object {
     traceContext: properties.get(PropertyName.TRACE_CONTEXT),
     deadLetterQueue: topic === undefined ? undefined : { topic, messageId },
     priority: priority >= 0 ? priority : undefined,
+    bodyDigest: { type: DIGEST_MD5, checksum: content.checksum },
+    bodyEncoding: content.bodyEncoding,
+    receiptHandle: delivery.receiptHandle,
+    deliveryAttempt: delivery.attempt,
   }
 }
 

@@ -15,6 +15,9 @@ import type { MethodCodec } from '../protocol/definitions.ts'
 const LENGTH_AT = I8_BYTES
 const PREFIX_BYTES = LENGTH_AT + I32_BYTES
 const RESPONSE_HEADERS = { ':status': 200, 'content-type': 'application/grpc' }
+/** Node.js sets `endStream` in a copy of these. Adding it there would cost a new hidden class. */
+const RESPONSE_OPTIONS = { endStream: false, waitForTrailers: true, sendDate: false }
+const OK_TRAILERS = { 'grpc-status': '0' }
 /** Keeps the trailers small, whatever a message quotes from the request. */
 const DETAILS_CHARS_MAX = 512
 
@@ -124,7 +127,7 @@ export class Call {
 
   /** Sends the last responses. */
   end(responses: readonly object[]): void {
-    if (this.isOpen) this.#finish(this.#frame(responses), { 'grpc-status': GrpcStatus.OK })
+    if (this.isOpen) this.#finish(this.#frame(responses), OK_TRAILERS)
   }
 
   fail(status: GrpcStatus, details: string): void {
@@ -188,24 +191,28 @@ export class Call {
   }
 
   #frame(responses: readonly object[]): Buffer {
-    const parts = responses.flatMap((response) => {
-      const message = this.#codec.encode(response)
-      const prefix = Buffer.allocUnsafe(PREFIX_BYTES)
-      prefix[0] = 0
-      prefix.writeUInt32BE(message.length, LENGTH_AT)
-      return [prefix, message]
-    })
-    return Buffer.concat(parts)
+    const messages = responses.map((response) => this.#codec.encode(response))
+    const bytes = Buffer.allocUnsafe(
+      messages.reduce((sum, one) => sum + PREFIX_BYTES + one.length, 0),
+    )
+    let at = 0
+    for (const message of messages) {
+      bytes[at] = 0
+      bytes.writeUInt32BE(message.length, at + LENGTH_AT)
+      bytes.set(message, at + PREFIX_BYTES)
+      at += PREFIX_BYTES + message.length
+    }
+    return bytes
   }
 
   #respond(): void {
-    if (!this.#stream.headersSent) this.#stream.respond(RESPONSE_HEADERS, { waitForTrailers: true })
+    if (!this.#stream.headersSent) this.#stream.respond(RESPONSE_HEADERS, RESPONSE_OPTIONS)
   }
 
   #finish(bytes: Buffer, trailers: Record<string, string | number>): void {
     this.#isEnded = true
     this.#respond()
-    this.#stream.once('wantTrailers', () => this.#stream.sendTrailers(trailers))
+    this.#stream.on('wantTrailers', () => this.#stream.sendTrailers(trailers))
     this.#stream.end(bytes)
   }
 

@@ -7,8 +7,9 @@ import { RequestCode } from '../request-code.ts'
 const NAMES = new NameTable(['consumerGroup', 'topic', 'queueId', 'offset', 'extraInfo'])
 const [GROUP, TOPIC, QUEUE_ID, OFFSET, EXTRA_INFO] = [0, 1, 2, 3, 4]
 const ALL_SEEN = (1 << (EXTRA_INFO + 1)) - 1
-/** A receipt that `decodeExtraInfo` accepts. It captures the pop time. */
-const RECEIPT = /^\d+ (\d{1,15}) \d+ \d{1,9} [012] [^ ]+ \d{1,9} \d+$/
+/** A receipt that `decodeExtraInfo` accepts, up to its offset. It captures the pop time. */
+const RECEIPT_HEAD = /^\d+ (\d{1,15}) \d+ \d{1,9} [012] [^ ]+ \d{1,9} $/
+const [DIGIT_0, DIGIT_9] = [0x30, 0x39]
 
 /** The fields of the last request, by their names in `AckMessageRequestHeader`. */
 export class AckScanner {
@@ -20,6 +21,8 @@ export class AckScanner {
   /** Of `extraInfo`. */
   popTimeMs = 0
   readonly #header = new HeaderReader()
+  #receiptHead = ''
+  #headPopTimeMs = Number.NaN
 
   /** False for another command and for anything unusual, which the command codec then reads. */
   scan(frame: RawFrame): boolean {
@@ -47,8 +50,24 @@ export class AckScanner {
   #take(field: number, buffer: Buffer, start: number, end: number): void {
     if (field === GROUP) this.consumerGroup = textOf(buffer, start, end, this.consumerGroup)
     else if (field === TOPIC) this.topic = textOf(buffer, start, end, this.topic)
-    else this.popTimeMs = Number(RECEIPT.exec(buffer.toString('latin1', start, end))?.[1])
+    else this.#takeReceipt(buffer, start, end)
   }
+
+  /** The receipts of one pop and queue differ only in the offset at their end. */
+  #takeReceipt(buffer: Buffer, start: number, end: number): void {
+    let offsetAt = end
+    while (offsetAt > start && isDigit(buffer[offsetAt - 1]!)) offsetAt -= 1
+    const head = textOf(buffer, start, offsetAt, this.#receiptHead)
+    if (head !== this.#receiptHead) {
+      this.#receiptHead = head
+      this.#headPopTimeMs = Number(RECEIPT_HEAD.exec(head)?.[1])
+    }
+    this.popTimeMs = offsetAt < end ? this.#headPopTimeMs : Number.NaN
+  }
+}
+
+function isDigit(code: number): boolean {
+  return code >= DIGIT_0 && code <= DIGIT_9
 }
 
 /** Names mostly repeat, and a string that was used before needs no new hash. */

@@ -63,6 +63,20 @@ describe('the scanner of acks', () => {
     expect(scanner).toMatchObject({ ...usual, topic, opaque: 9, popTimeMs: 1_797_611_230_616 })
   })
 
+  test('reads each receipt, whatever it shares with the one before', () => {
+    const ends = [
+      '5 6 1 0 b 3 7',
+      '5 6 1 0 b 3 18',
+      '5 6 1 0 b 3 ',
+      '8 6 1 0 b 3 7',
+      '8 6 1 3 b 3 7',
+    ]
+    const popTimes = [...ends, ends.at(-1)].map((end) => {
+      return scans({ ...usual, extraInfo: `4 ${end}` }) && scanner.popTimeMs
+    })
+    expect(popTimes).toEqual([5, 5, false, 8, false, false])
+  })
+
   test.each([{}, { extraInfo: '4 5' }, { extraInfo, topic: '订单' }, { extraInfo, offset: '1e3' }])(
     'leaves %j to the command codec',
     (fields) => {
