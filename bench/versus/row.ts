@@ -60,6 +60,9 @@ export type Work =
   | { readonly kind: 'sustained'; readonly load: BenchLoad }
   /** Reads of messages that are only on the disk. */
   | { readonly kind: 'cold'; readonly bodyBytes: number; readonly messageCount: number }
+  /** Pops without acks, and the redelivery of other messages meanwhile. */
+  | ({ readonly kind: 'in flight' } & FilledTopics)
+  | GrpcWork
   /** Route queries to the name server. */
   | { readonly kind: 'routes'; readonly connections: number; readonly inFlight: number }
   /** Consumers that wait for messages: ten in each group, or one each with several topics. */
@@ -70,6 +73,12 @@ export type Work =
   | { readonly kind: 'start'; readonly messageCount: number; readonly words: readonly string[] }
   /** Our client and the Java client with our broker. */
   | { readonly kind: 'client'; readonly client: ClientWork }
+
+/** Calls to Agena's gRPC endpoint, or to Apache's proxy in the process of its broker. */
+export type GrpcWork = Pick<SendShape, 'connections' | 'inFlight'> & { readonly kind: 'grpc' } & (
+    | { readonly call: 'send'; readonly bodyBytes: number }
+    | ({ readonly call: 'receive'; readonly batch: number } & FilledTopics)
+  )
 
 /** Work of a client. */
 export type ClientWork =
@@ -88,6 +97,13 @@ export interface Fill {
   readonly load: BenchLoad
   readonly topicWords: readonly string[]
   readonly messageCount: number
+}
+
+/** Numbered topics, and their messages. */
+export interface FilledTopics {
+  readonly topic: string
+  readonly topicCount: number
+  readonly fill: Fill
 }
 
 export interface AppendShape {
@@ -119,6 +135,11 @@ export interface Row {
   readonly run: RunName
   /** Duration of a measurement. @default that of the run */
   readonly durationMs?: number
+  /**
+   * A row may run code that the warm-up after a server's start did not. Its first round warms up
+   * for this multiple of that time. @default 0.25
+   */
+  readonly firstWarmUpShare?: number
   /** Maximum number of rounds, for a row that writes much. */
   readonly roundsMax?: number
   /** Whether the row gets fewer rounds, since it is similar to others. @default false */

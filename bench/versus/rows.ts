@@ -1,5 +1,6 @@
 import { KIB } from '../../engine/base/units.ts'
 import { clientRows } from './client-rows.ts'
+import { popRows } from './pop-rows.ts'
 import {
   type AppendShape,
   BROKERS,
@@ -18,8 +19,6 @@ const LIBRARIES: readonly Contender[] = [...BROKERS, 'lmdb', 'classic-level', 'w
 const SIZES = [128, KIB]
 const FLUSHES = ['async', 'sync'] as const
 const FILL_COUNT = 400_000
-/** A round pops each message once, so it ends early with a fast broker. */
-const POP_COUNT = 1_000_000
 const COLD_COUNT = 400_000
 const SUSTAINED_MS = 60_000
 const SUSTAINED_ROUNDS = 1
@@ -36,7 +35,7 @@ export const rows: readonly Row[] = [
   ...sendRows,
   sweepRow(),
   ...SIZES.map(pullRow),
-  popRow(),
+  ...popRows,
   ...[1000, 10_000, 50_000].map(endToEndRow),
   bothRow(),
   routeRow(),
@@ -102,27 +101,6 @@ function pullRow(bytes: number): Row {
   }
 }
 
-/** It has brokers of its own, since RocketMQ merges the acks a minute later. */
-function popRow(): Row {
-  const topics = wordsOfTopics(4)
-  return {
-    id: 'pop-128',
-    title: 'pop, with one ack per message',
-    level: 'read',
-    size: sizeText(128),
-    inFlight: '16',
-    batch: 32,
-    work: {
-      kind: 'broker',
-      fill: fillOf(128, topics, POP_COUNT),
-      loads: [{ benchmark: 'consume', words: [...topics, '--pop'] }],
-    },
-    contenders: BROKERS,
-    run: 'thorough',
-    store: 'pop',
-  }
-}
-
 function coldRow(): Row {
   return {
     id: 'cold-1k',
@@ -167,6 +145,7 @@ function sweepRow(): Row {
     isMinor: true,
     // Each step takes half of it.
     durationMs: 4000,
+    firstWarmUpShare: 0.5,
   }
 }
 
@@ -204,6 +183,7 @@ function routeRow(): Row {
     work: { kind: 'routes', connections: 16, inFlight: 4 },
     contenders: BROKERS,
     run: 'thorough',
+    firstWarmUpShare: 1,
   }
 }
 

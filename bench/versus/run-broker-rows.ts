@@ -1,7 +1,9 @@
 import { assert } from '../../engine/base/assert.ts'
+import { measureGrpc } from './grpc/grpc-load.ts'
 import { type LoadTimes, runLoads, sendMessages } from './loads/bench-command.ts'
 import { fillTopics } from './loads/fill-topics.ts'
 import { measureIdle } from './loads/idle-load.ts'
+import { measureInFlight } from './loads/in-flight-load.ts'
 import { measurePush } from './loads/push-load.ts'
 import { measureRoutes } from './loads/route-load.ts'
 import { measureSustained } from './loads/sustained-load.ts'
@@ -16,11 +18,18 @@ import type { Side } from './sides/side.ts'
 import { warmUpMsOf } from './sides/start-side.ts'
 import { measureStreams } from './streams/stream-load.ts'
 
-const BROKER_KINDS = ['send', 'broker', 'routes', 'push', 'sweep', 'sustained', 'idle'] as const
-/** A row may run code that the warm-up after the start did not. Its first round gets this part. */
-const FIRST_ROUND_SHARE = 0.25
-/** That warm-up includes neither the name server nor long polling. */
-const UNWARMED_SHARES: Partial<Record<Work['kind'], number>> = { routes: 1, sweep: 0.5 }
+const BROKER_KINDS = [
+  'send',
+  'broker',
+  'routes',
+  'push',
+  'sweep',
+  'sustained',
+  'idle',
+  'in flight',
+  'grpc',
+] as const
+const FIRST_WARM_UP_SHARE = 0.25
 
 type BrokerWork = Extract<Work, { kind: (typeof BROKER_KINDS)[number] }>
 type BrokerRow = Row & { readonly work: BrokerWork }
@@ -56,9 +65,14 @@ export async function* runBrokerRows(
 }
 
 /** The server of a contender. Controls with another load run on the broker that they control. */
-export function planOf({ level, copies, protection }: Row, contender: Contender): ServerPlan {
+export function planOf({ level, copies, protection, work }: Row, contender: Contender): ServerPlan {
   const flush = level === 'sync' ? 'sync' : 'async'
-  const shape = { flush, ...(copies && { copies }), ...(protection && { protection }) } as const
+  const shape = {
+    flush,
+    ...(copies && { copies }),
+    ...(protection && { protection }),
+    ...(work.kind === 'grpc' && { hasGrpc: true }),
+  } as const
   if (contender === 'Redis' || contender === 'Kafka') return { name: contender }
   if (contender === 'RocketMQ') return { name: contender, ...shape }
   if (contender === 'Agena, index off') return { name: 'Agena', ...shape, isIndexed: false }
@@ -87,7 +101,7 @@ function measure(
 ): Promise<Sample> {
   const { work } = row
   const plan = planOf(row, contender)
-  const share = UNWARMED_SHARES[work.kind] ?? FIRST_ROUND_SHARE
+  const share = row.firstWarmUpShare ?? FIRST_WARM_UP_SHARE
   const firstMs = round === 0 ? Math.ceil(share * warmUpMsOf(plan.name, options.javaWarmupMs)) : 0
   const warmupMs = Math.max(options.warmupMs, firstMs)
   const times = { durationMs: row.durationMs ?? options.durationMs, warmupMs }
@@ -102,7 +116,7 @@ function measure(
 }
 
 async function fill(work: BrokerWork, contender: Contender, side: Side): Promise<void> {
-  if (work.kind === 'broker' && work.fill !== undefined) await fillTopics(work.fill, side)
+  if ('fill' in work && work.fill !== undefined) await fillTopics(work.fill, side)
   if (work.kind === 'send' && work.fillCount !== undefined) {
     await sendMessages(side, [...loadOf(work, contender).words, `--count=${work.fillCount}`])
   }
@@ -127,6 +141,10 @@ function measureSide(
       return measureSweep(side, work, times)
     case 'idle':
       return measureIdle(side, work, times.durationMs)
+    case 'in flight':
+      return measureInFlight(side, work)
+    case 'grpc':
+      return measureGrpc(side, work, times)
     case 'sustained':
       return measureSustained(work.load, side, times)
   }

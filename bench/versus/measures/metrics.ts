@@ -51,6 +51,7 @@ export const metrics = {
     format: (ms) => formatTime(ms * THOUSAND),
   },
   rssAnonBytes: { heading: 'RssAnon MiB', isGain: false, format: formatMib },
+  addedBytes: { heading: 'of it added', isGain: false, format: formatMib },
   readyMs: { heading: 'ready', isGain: false, format: (ms) => formatTime(ms * THOUSAND) },
   diskReadBytes: { heading: 'disk MiB', isGain: false, format: formatMib },
   generatorUs: { heading: 'generator µs', isGain: false, format: (us) => us.toFixed(2) },

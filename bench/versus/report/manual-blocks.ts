@@ -22,6 +22,7 @@ const UNITS: Partial<Record<MetricName, string>> = {
   ratePerSecond: '/s',
   cpuUs: ' µs',
   rssAnonBytes: ' MiB',
+  addedBytes: ' MiB',
 }
 
 const SENDS: Labels = {
@@ -42,6 +43,11 @@ const READS: Labels = {
   'pull-128': '128 B from memory',
   'pull-1k': '1 KiB from memory',
   'cold-1k': '1 KiB from disk',
+}
+const POPS: Labels = {
+  'pop-128': 'pop and ack',
+  'grpc-send': 'gRPC send',
+  'grpc-receive': 'gRPC receive and ack',
 }
 const DELIVERIES: Labels = {
   'e2e-10k': 'send to push consumer, 10,000/s',
@@ -81,6 +87,8 @@ export function manualBlocks(results: Results): Blocks {
     kafka: sideBySide(figures, 'batches', batches, ['Agena', 'Agena, index off', 'Kafka']),
     features: features(figures),
     pulls: againstRocketMq(figures, 'pulls', READS),
+    pops: againstRocketMq(figures, '128 B', POPS),
+    'in flight': inFlight(figures),
     deliveries: deliveries(figures),
     clients: againstRocketMq(figures, 'client', CLIENTS),
     footprint: footprint(figures),
@@ -198,6 +206,18 @@ function deliveries(figures: Figures): string {
     return [label, of('Agena'), of('RocketMQ')]
   })
   return table(['p50, p99, CPU per message', 'Agena', 'RocketMQ'], rows)
+}
+
+function inFlight(figures: Figures): string {
+  const of = (...names: MetricName[]): string => figures.of('pop-1m', 'Agena', ...names)
+  return table(
+    ['a million messages in flight', 'Agena'],
+    [
+      ['memory of the broker', of('rssAnonBytes')],
+      ['more than before the pops', of('addedBytes')],
+      ['delay of a redelivery: p50, p99, p99.9', of('p50Us', 'p99Us', 'p999Us')],
+    ],
+  )
 }
 
 function footprint(figures: Figures): string {

@@ -39,13 +39,30 @@ const TARGETS: readonly Target[] = [
   ['pull-1k', 'ratePerSecond', 'Agena', 'RocketMQ', ['≥', 3]],
   ['cold-1k', 'ratePerSecond', 'Agena', 'RocketMQ', ['≥', 1.5]],
   ['cold-1k', 'p99Us', 'Agena', 'RocketMQ', ['≤', 1]],
+  ['pop-128', 'ratePerSecond', 'Agena', 'RocketMQ', ['≥', 5]],
+  ...['grpc-send', 'grpc-receive'].flatMap((id): Target[] => [
+    [id, 'ratePerSecond', 'Agena', 'RocketMQ', ['≥', 1.5]],
+    [id, 'cpuUs', 'RocketMQ', 'Agena', ['≥', 2]],
+  ]),
   ['client-send-128-256', 'ratePerSecond', 'Agena', 'RocketMQ', ['≥', 2.5]],
   ['client-consume-128-1', 'ratePerSecond', 'Agena', 'RocketMQ', ['≥', 1.5]],
   ['timed-send', 'cpuUs', 'Agena', 'Agena, plain send', ['≤', 1.5]],
   ['transactions', 'cpuUs', 'Agena', 'Agena, plain send', ['≤', 2.5]],
 ]
 const MEMORY_ROWS = ['send-128-256-async', 'send-1k-256-async', 'batch-128-async', 'sustained-1k']
-const MEMORY_MIB: Bound = ['≤', 150]
+
+const AMOUNTS = {
+  rssAnonBytes: { what: 'RssAnon MiB', unit: MIB },
+  addedBytes: { what: 'added RssAnon MiB', unit: MIB },
+  p999Us: { what: 'p99.9 ms', unit: 1000 },
+} as const
+
+/** Upper limits for a metric of Agena. */
+const LIMITS: readonly (readonly [rowId: string, metric: keyof typeof AMOUNTS, max: number])[] = [
+  ...MEMORY_ROWS.map((id) => [id, 'rssAnonBytes', 150] as const),
+  ['pop-1m', 'addedBytes', 100],
+  ['pop-1m', 'p999Us', 100],
+]
 
 /** A table of the targets whose rows were measured; empty without any. */
 export function formatTargets(outcomes: readonly RowOutcome[]): string {
@@ -54,12 +71,13 @@ export function formatTargets(outcomes: readonly RowOutcome[]): string {
     const what = `${FIGURES[metric]}, ${dividend} / ${divisor}`
     return lineOf(id, what, bound, ratioOf(values(dividend), values(divisor)))
   })
-  const memory = MEMORY_ROWS.map((id) => {
-    const values = valuesOf(outcomes, id, 'Agena', 'rssAnonBytes')
-    const mib = values.flatMap((bytes) => (bytes === undefined ? [] : bytes / MIB))
-    return lineOf(id, 'RssAnon MiB', MEMORY_MIB, spreadOf(mib))
+  const limits = LIMITS.map(([id, metric, max]) => {
+    const { what, unit } = AMOUNTS[metric]
+    const values = valuesOf(outcomes, id, 'Agena', metric)
+    const amounts = values.flatMap((value) => (value === undefined ? [] : value / unit))
+    return lineOf(id, what, ['≤', max], spreadOf(amounts))
   })
-  const lines = [...ratios, ...memory].filter((line) => line !== undefined)
+  const lines = [...ratios, ...limits].filter((line) => line !== undefined)
   if (lines.length === 0) return ''
   return `\n${markdownTable(['row', 'figure', 'target', 'median (range)', 'verdict'], lines)}\n`
 }

@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { freeBrokerPort } from '../../../scripts/java/free-ports.ts'
+import { freeBrokerPort, freePort } from '../../../scripts/java/free-ports.ts'
 import { AgenaProgram } from '../../agena-program.ts'
 import { pauseProcesses, resumeProcesses } from './paused-processes.ts'
 import { createProtection } from './protection.ts'
@@ -11,11 +11,13 @@ export async function startAgena(options: SideOptions): Promise<Side> {
   const protection = options.protection && createProtection(options.protection, scratch)
   const nameServerProgram = await AgenaProgram.start(['namesrv', '-p', '0'], scratch)
   const nameServer = nameServerProgram.fact('namesrv')
-  const settings = Object.entries({ ...brokerSettings(options), ...protection?.settings }).flatMap(
-    ([key, value]) => {
-      return ['--set', `${key}=${value}`]
-    },
-  )
+  const grpcServerPort = options.hasGrpc === true ? await freePort() : undefined
+  const all = {
+    ...brokerSettings(options),
+    ...protection?.settings,
+    ...(grpcServerPort !== undefined && { grpcServerPort }),
+  }
+  const settings = Object.entries(all).flatMap(([key, value]) => ['--set', `${key}=${value}`])
   // Slaves need a fixed port beside the one for clients.
   const port = options.copies === undefined ? 0 : await freeBrokerPort()
   const place = ['-n', nameServer, '--data', dataDirectory, '--broker-port', String(port)]
@@ -34,6 +36,7 @@ export async function startAgena(options: SideOptions): Promise<Side> {
     nameServerPid: nameServerProgram.pid,
     broker: broker.fact('broker'),
     brokerPid: broker.pid,
+    grpcEndpoint: grpcServerPort === undefined ? undefined : `127.0.0.1:${grpcServerPort}`,
     dataDirectory,
     environment: protection?.admit(broker.fact('broker')),
     readyMs,

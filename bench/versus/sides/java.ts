@@ -1,7 +1,7 @@
 import { mkdir, writeFile } from 'node:fs/promises'
 import { delimiter, join } from 'node:path'
 import { freeBrokerPort, freePort } from '../../../scripts/java/free-ports.ts'
-import { JavaProcess } from '../../../scripts/java/java-process.ts'
+import { JavaProcess, type JavaProgram } from '../../../scripts/java/java-process.ts'
 import {
   compileJava,
   type JavaToolchain,
@@ -12,10 +12,14 @@ import {
 import { packageRoot } from '../../../scripts/package-root.ts'
 import { guard, pauseProcesses, release, resumeProcesses } from './paused-processes.ts'
 import { NotInstalledError } from './server.ts'
-import { brokerSettings, type Side, type SideOptions, whenCopied } from './side.ts'
+import { brokerSettings, clusterName, type Side, type SideOptions, whenCopied } from './side.ts'
 
 const READY_MS_MAX = 120_000
+const READY_LINE = /boot success|startup successfully/
 const NAME_SERVER_HEAP = '512m'
+const BROKER_CLASS = 'org.apache.rocketmq.broker.BrokerStartup'
+const PROXY_POM = join(packageRoot, 'test/interop/grpc/proxy/pom.xml')
+const LOG_SETTINGS = join(packageRoot, 'test/interop/java/resources')
 
 /** The options of RocketMQ's runbroker.sh for Java 17, without those for the heap (8 GiB). */
 const SHIPPED_OPTIONS = [
@@ -64,13 +68,17 @@ export async function startJava(options: SideOptions, heap: string): Promise<Sid
   const nameServer = `127.0.0.1:${port}`
   const nameServerProcess = await startNameServer(options.scratch, port)
   const brokerPort = await freeBrokerPort()
+  const grpcPort = options.hasGrpc === true ? await freePort() : undefined
+  const config = await writeBrokerConfig(options, nameServer, brokerPort)
+  const place = { scratch: join(options.scratch, 'broker'), machineOptions: machineOptions(heap) }
   const startMs = performance.now()
-  const broker = await startProgram({
-    mainClass: 'org.apache.rocketmq.broker.BrokerStartup',
-    arguments: ['-c', await writeBrokerConfig(options, nameServer, brokerPort)],
-    scratch: join(options.scratch, 'broker'),
-    machineOptions: machineOptions(heap),
-  })
+  const broker = await (grpcPort === undefined
+    ? startProgram({ ...place, mainClass: BROKER_CLASS, arguments: ['-c', config] })
+    : startProxy(place, {
+        brokerConfigPath: config,
+        namesrvAddr: nameServer,
+        grpcServerPort: grpcPort,
+      }))
   const readyMs = performance.now() - startMs
   const processes = [broker, nameServerProcess]
   if (options.copies !== undefined) {
@@ -83,6 +91,7 @@ export async function startJava(options: SideOptions, heap: string): Promise<Sid
     nameServerPid: nameServerProcess.pid,
     broker: `127.0.0.1:${brokerPort}`,
     brokerPid: broker.pid,
+    grpcEndpoint: grpcPort === undefined ? undefined : `127.0.0.1:${grpcPort}`,
     dataDirectory: options.dataDirectory,
     readyMs,
     resume: () => resumeProcesses(processes),
@@ -99,6 +108,28 @@ export async function startJava(options: SideOptions, heap: string): Promise<Sid
   }
 }
 
+/** In local mode the proxy calls its broker without a network, which is its fastest setup. */
+async function startProxy(
+  place: Pick<JavaProgram, 'scratch' | 'machineOptions'>,
+  addresses: { brokerConfigPath: string; namesrvAddr: string; grpcServerPort: number },
+): Promise<JavaProcess> {
+  const path = join(place.scratch, 'proxy.json')
+  const settings = {
+    ...addresses,
+    proxyMode: 'local',
+    rocketMQClusterName: clusterName,
+    localServeAddr: '127.0.0.1',
+    remotingListenPort: await freePort(),
+    // By default, it dumps all threads once a minute.
+    enablePrintJstack: false,
+  }
+  await mkdir(place.scratch, { recursive: true })
+  await writeFile(path, JSON.stringify(settings))
+  const classPath = [LOG_SETTINGS, await resolveJars(PROXY_POM)].join(delimiter)
+  const mainClass = 'org.apache.rocketmq.proxy.ProxyStartup'
+  return startProgram({ ...place, mainClass, arguments: ['-pc', path] }, { classPath })
+}
+
 async function startSlave(
   options: SideOptions,
   nameServer: string,
@@ -109,7 +140,7 @@ async function startSlave(
   const place = { ...options, scratch, dataDirectory: join(scratch, 'store') }
   const role = { brokerRole: 'SLAVE', brokerId: '1' }
   return startProgram({
-    mainClass: 'org.apache.rocketmq.broker.BrokerStartup',
+    mainClass: BROKER_CLASS,
     arguments: ['-c', await writeBrokerConfig(place, nameServer, await freeBrokerPort(), role)],
     scratch,
     machineOptions: machineOptions(heap),
@@ -135,13 +166,11 @@ async function startNameServer(scratch: string, port: number): Promise<JavaProce
   })
 }
 
-async function startProgram(
-  program: ConstructorParameters<typeof JavaProcess>[1],
-): Promise<JavaProcess> {
-  const child = new JavaProcess(await javaToolchain(), program)
+async function startProgram(program: JavaProgram, toolchain?: JavaToolchain): Promise<JavaProcess> {
+  const child = new JavaProcess(toolchain ?? (await javaToolchain()), program)
   guard(child.pid)
   try {
-    await child.waitForLine((line) => line.includes('boot success'), READY_MS_MAX)
+    await child.waitForLine((line) => READY_LINE.test(line), READY_MS_MAX)
   } catch (error) {
     await child.kill()
     release(child.pid)

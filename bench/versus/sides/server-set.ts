@@ -98,7 +98,8 @@ export class ServerSet {
     if (Object.keys(shape).length === 1) {
       this.starts.set(name, [...(this.starts.get(name) ?? []), startSample(side)])
     }
-    return pausedAfter(side, warmUp(side, options))
+    // Rows of gRPC warm up with their own load, which takes longer.
+    return pausedAfter(side, shape.hasGrpc === true ? Promise.resolve() : warmUp(side, options))
   }
 }
 

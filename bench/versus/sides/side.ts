@@ -17,6 +17,8 @@ export interface Side extends Server {
   /** `host:port` of the name server. */
   readonly nameServer: string
   readonly nameServerPid: number
+  /** `host:port`, with `hasGrpc`. */
+  readonly grpcEndpoint: string | undefined
   /** Time from the start of the broker's process until it is ready. */
   readonly readyMs: number
   /** Shuts down cleanly, for a store that is opened again. */
@@ -41,6 +43,8 @@ export interface SideShape {
   readonly copies?: Copies | undefined
   /** Whether messages can be looked up by key. @default true */
   readonly isIndexed?: boolean
+  /** RocketMQ's broker then runs in Apache's proxy (local mode). @default false */
+  readonly hasGrpc?: boolean
   /** Only for Agena. @default none */
   readonly protection?: ProtectionName
 }

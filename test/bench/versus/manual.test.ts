@@ -1,5 +1,6 @@
 /** Tests the manual's tables and the targets with chosen figures. */
 import { expect, test } from 'vitest'
+import { metricNames } from '../../../bench/versus/measures/metrics.ts'
 import { usualTimes } from '../../../bench/versus/options.ts'
 import { manualBlocks, withBlocks } from '../../../bench/versus/report/manual-blocks.ts'
 import type { Results } from '../../../bench/versus/report/results-file.ts'
@@ -43,7 +44,7 @@ test('a table has the medians and ratios of the rows that were measured', () => 
 })
 
 test('the manual shows each row of the usual run, which fills all of its tables', () => {
-  const sample = { ratePerSecond: 1, cpuUs: 1, p50Us: 1, p99Us: 1, rssAnonBytes: 1, readyMs: 1 }
+  const sample = Object.fromEntries(metricNames.map((name) => [name, 1]))
   const usual = chooseRows([], 'usual').map(({ id, contenders }) => {
     return outcomeOf(id, Object.fromEntries(contenders.map((name) => [name, [sample]])))
   })
@@ -53,7 +54,7 @@ test('the manual shows each row of the usual run, which fills all of its tables'
       blocksOf(usual),
     )
   }
-  expect(formatTargets(usual).match(/met|MISSED/g)).toHaveLength(26)
+  expect(formatTargets(usual).match(/met|MISSED/g)).toHaveLength(33)
 })
 
 test('the pages show the sweep and its picture when the results have it', () => {

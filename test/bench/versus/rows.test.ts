@@ -19,7 +19,7 @@ describe('the rows', () => {
   })
 
   test('compare Agena with another contender', () => {
-    for (const { contenders } of rows) {
+    for (const { contenders } of rows.filter(({ id }) => id !== 'pop-1m')) {
       expect(contenders[0]).toBe('Agena')
       expect(contenders.length).toBeGreaterThan(1)
     }
@@ -41,8 +41,8 @@ describe('the rows', () => {
   const loads = rows.flatMap(({ id, work }) => {
     if (work.kind === 'sustained') return [{ id, ...work.load }]
     if (work.kind === 'send') return [{ id, ...loadOf(work, 'Agena, fixed mix') }]
-    if (work.kind !== 'broker') return []
-    const own = work.fill === undefined ? work.loads : [work.fill.load, ...work.loads]
+    const fills = 'fill' in work && work.fill !== undefined ? [work.fill.load] : []
+    const own = work.kind === 'broker' ? [...fills, ...work.loads] : fills
     return own.map(({ benchmark, words }) => ({ id, benchmark, words }))
   })
   test.each(loads)('$id: agena bench $benchmark $words', ({ benchmark, words }) => {

@@ -1,0 +1,95 @@
+/**
+ * Puts a gRPC load on Agena's endpoint or on Apache's proxy. Its argument is a `GrpcRequest` as
+ * JSON, its output a `Sample` as JSON.
+ */
+import { BrokerControl } from '../../../net/cli/load/broker-control.ts'
+import { waitUntilCaughtUp } from '../../../net/cli/load/catch-up.ts'
+import { CpuAccount } from '../../../net/cli/load/cpu-account.ts'
+import { LatencyLog } from '../../../net/cli/load/latency-log.ts'
+import { type LoadFigures, type LoadMeter, measurePhase } from '../../../net/cli/load/load-meter.ts'
+import { topicsOf } from '../../../net/cli/load/mix/mix-options.ts'
+import { TopicNames } from '../../../net/cli/load/topic-names.ts'
+import { encodeBody } from '../../../net/protocol/json-shape.ts'
+import { RequestCode } from '../../../net/protocol/request-code.ts'
+import { ResponseCode } from '../../../net/protocol/response-code.ts'
+import {
+  defaultSubscriptionGroup,
+  SubscriptionGroupConfig,
+} from '../../../net/protocol/subscription-group.ts'
+import { RemotingClient } from '../../../net/remoting/remoting-client.ts'
+import { createRequest } from '../../../net/remoting/remoting-command.ts'
+import { sampleOf } from '../measures/load-sample.ts'
+import type { Sample } from '../measures/metrics.ts'
+import { brokerName } from '../sides/side.ts'
+import { type GrpcCalls, QUEUE_COUNT, receiveCalls, sendCalls } from './grpc-calls.ts'
+import { GrpcConnection } from './grpc-connection.ts'
+import type { GrpcRequest } from './grpc-load.ts'
+
+const TIMEOUT_MS = 10_000
+/** This process starts anew in each round. V8 has optimized its code after so many calls. */
+const WARM_UP_COUNT_MIN = 5000
+
+async function measure(request: GrpcRequest): Promise<Sample> {
+  const { broker, endpoint, work } = request
+  await using client = new RemotingClient()
+  const targets = [{ control: new BrokerControl(client, broker) }]
+  const calls = await prepare(request, client)
+  const opening = Array.from({ length: work.connections }, () => {
+    return GrpcConnection.open(endpoint, calls.settings)
+  })
+  const connections = await Promise.all(opening)
+  const lanes = connections.flatMap((one) => Array<GrpcConnection>(work.inFlight).fill(one))
+  const latencies = await LatencyLog.create(false)
+  const cpu = new CpuAccount([request.pid])
+  const run = (durationMs: number, countMin = 0): Promise<LoadFigures> =>
+    measurePhase({ latencies, onProgress: () => undefined }, (meter, done) => {
+      const endMs = performance.now() + durationMs
+      const isOver = (): boolean => meter.messageCount >= countMin && performance.now() >= endMs
+      const running = lanes.map((connection) => runLane(connection, calls, meter, isOver))
+      Promise.all(running).then(() => done.resolve(), done.reject)
+    })
+  try {
+    await run(request.warmupMs, WARM_UP_COUNT_MIN)
+    await waitUntilCaughtUp(targets)
+    cpu.start()
+    const figures = await run(request.durationMs)
+    cpu.stopGenerator()
+    if (figures.messageCount === 0) throw new Error('the warm-up has received all messages')
+    await waitUntilCaughtUp(targets)
+    return sampleOf(figures, cpu)
+  } finally {
+    for (const connection of connections) connection.close()
+  }
+}
+
+/** Creates the topics, or a new group, which starts at their first message. The proxy does not. */
+async function prepare({ broker, work }: GrpcRequest, client: RemotingClient): Promise<GrpcCalls> {
+  if (work.call === 'send') {
+    const control = new BrokerControl(client, broker)
+    const topics = topicsOf({ mix: 'realistic' })
+    for (const topic of topics) await control.createTopic(topic, QUEUE_COUNT)
+    return sendCalls(topics, work.bodyBytes)
+  }
+  const group = `versus-${Date.now().toString(36)}`
+  const body = encodeBody(SubscriptionGroupConfig, defaultSubscriptionGroup(group))
+  const request = createRequest(RequestCode.UPDATE_AND_CREATE_SUBSCRIPTIONGROUP, { body })
+  const { code, remark } = await client.invoke(broker, request, TIMEOUT_MS)
+  if (code !== ResponseCode.SUCCESS) throw new Error(`cannot create the group: ${remark}`)
+  const topics = new TopicNames(work.topic, work.topicCount)
+  return receiveCalls(topics, { group, brokerName, batch: work.batch })
+}
+
+async function runLane(
+  connection: GrpcConnection,
+  calls: GrpcCalls,
+  meter: LoadMeter,
+  isOver: () => boolean,
+): Promise<void> {
+  while (!isOver()) {
+    const sinceMs = performance.now()
+    const count = await calls.next(connection)
+    if (count > 0) meter.record(count, 0, sinceMs, performance.now())
+  }
+}
+
+console.log(JSON.stringify(await measure(JSON.parse(process.argv[2] ?? '{}') as GrpcRequest)))

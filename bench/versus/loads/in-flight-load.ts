@@ -1,0 +1,135 @@
+/** Pops all messages of some topics without acks, and then times the redelivery of others. */
+import { setTimeout as sleep } from 'node:timers/promises'
+import { PropertyName } from '../../../engine/format/message-const.ts'
+import { messagesIn } from '../../../engine/format/stored-message.ts'
+import { BrokerProcess } from '../../../net/cli/load/broker-process.ts'
+import { LatencyLog } from '../../../net/cli/load/latency-log.ts'
+import { TopicNames } from '../../../net/cli/load/topic-names.ts'
+import { decodeHeader, encodeHeaderFields } from '../../../net/protocol/header-table.ts'
+import { decodeOffsetInfo } from '../../../net/protocol/pop/offset-info.ts'
+import {
+  ALL_QUEUES,
+  INIT_MODE,
+  POP_MESSAGE_COUNT_MAX,
+  PopMessageRequestHeader,
+  PopMessageResponseHeader,
+} from '../../../net/protocol/pop/pop-headers.ts'
+import { RequestCode } from '../../../net/protocol/request-code.ts'
+import { ResponseCode } from '../../../net/protocol/response-code.ts'
+import { RemotingClient } from '../../../net/remoting/remoting-client.ts'
+import { createRequest } from '../../../net/remoting/remoting-command.ts'
+import type { Sample } from '../measures/metrics.ts'
+import type { FilledTopics } from '../row.ts'
+import type { BrokerPlace } from '../sides/server.ts'
+import { sendMessages } from './bench-command.ts'
+
+const GROUP = 'versus-in-flight'
+const HELD_MS = 3_600_000
+const WAIT_MS = 1000
+const TIMEOUT_MS = 20_000
+/** The messages that are delivered again: 2,000 per second become due, for two seconds. */
+const DUE = { count: 4096, popEveryMs: 16, invisibleMs: 4000, consumerCount: 8 } as const
+
+interface Popped {
+  readonly count: number
+  /** Messages that no pop has taken yet. */
+  readonly restCount: number
+  readonly popTimeMs: number
+  readonly records: Buffer
+}
+
+type Pop = (topic: string, invisibleMs: number) => Promise<Popped>
+
+/** Latencies count from the end of an invisible time until a waiting pop has the message. */
+export async function measureInFlight(place: BrokerPlace, filled: FilledTopics): Promise<Sample> {
+  await using client = new RemotingClient()
+  const pop: Pop = (topic, invisibleMs) => popFrom(client, place.broker, topic, invisibleMs)
+  for (const topic of ['DueWarmUp', 'Due']) {
+    await sendMessages(place, ['--topic', topic, '--size=128', `--count=${DUE.count}`])
+  }
+  const broker = new BrokerProcess(place.brokerPid)
+  const startBytes = broker.rssAnonBytes()
+  let rssAnonBytes = startBytes
+  const sampler = setInterval(() => {
+    rssAnonBytes = Math.max(rssAnonBytes, broker.rssAnonBytes())
+  }, 50)
+  try {
+    const topics = [...new TopicNames(filled.topic, filled.topicCount)]
+    const counts = await Promise.all(topics.map((topic) => popAll(pop, topic)))
+    const count = counts.reduce((sum, one) => sum + one)
+    if (count < filled.fill.messageCount) throw new Error(`only ${count} messages are in flight`)
+    await timeRedeliveries(pop, 'DueWarmUp')
+    const lateness = await timeRedeliveries(pop, 'Due')
+    return { ...lateness, rssAnonBytes, addedBytes: rssAnonBytes - startBytes }
+  } finally {
+    clearInterval(sampler)
+  }
+}
+
+async function popAll(pop: Pop, topic: string): Promise<number> {
+  for (let total = 0; ; ) {
+    const { count, restCount } = await pop(topic, HELD_MS)
+    total += count
+    if (restCount === 0) return total
+  }
+}
+
+async function timeRedeliveries(pop: Pop, topic: string): Promise<Sample> {
+  const latencies = await LatencyLog.create(false)
+  const dueTimes = new Map<string, number>()
+  while (dueTimes.size < DUE.count) {
+    const { popTimeMs, records } = await pop(topic, DUE.invisibleMs)
+    if (records.length === 0) throw new Error(`${topic} has only ${dueTimes.size} messages`)
+    for (const id of idsIn(records)) dueTimes.set(id, popTimeMs + DUE.invisibleMs)
+    await sleep(DUE.popEveryMs)
+  }
+  const endMs = Date.now() + DUE.invisibleMs + TIMEOUT_MS
+  const consume = async (): Promise<void> => {
+    while (dueTimes.size > 0) {
+      const { records } = await pop(topic, HELD_MS)
+      const nowMs = Date.now()
+      if (nowMs > endMs) throw new Error(`${dueTimes.size} messages were not delivered again`)
+      for (const id of idsIn(records)) {
+        const dueMs = dueTimes.get(id)
+        if (dueMs === undefined || dueMs > nowMs) throw new Error(`${id} came twice, or early`)
+        latencies.record(nowMs - dueMs)
+        dueTimes.delete(id)
+      }
+    }
+  }
+  await Promise.all(Array.from({ length: DUE.consumerCount }, consume))
+  const { p50Us, p99Us, p999Us } = latencies.endInterval(Date.now())
+  return { p50Us, p99Us, p999Us }
+}
+
+function idsIn(records: Buffer): string[] {
+  return [...messagesIn(records)].map(({ properties }) => {
+    return properties.get(PropertyName.UNIQ_CLIENT_MESSAGE_ID_KEYIDX)!
+  })
+}
+
+async function popFrom(
+  client: RemotingClient,
+  broker: string,
+  topic: string,
+  invisibleTime: number,
+): Promise<Popped> {
+  const extFields = encodeHeaderFields(PopMessageRequestHeader, {
+    consumerGroup: GROUP,
+    topic,
+    queueId: ALL_QUEUES,
+    maxMsgNums: POP_MESSAGE_COUNT_MAX,
+    invisibleTime,
+    pollTime: WAIT_MS,
+    bornTime: 0,
+    initMode: INIT_MODE.FIRST,
+  })
+  const request = createRequest(RequestCode.POP_MESSAGE, { extFields })
+  const response = await client.invoke(broker, request, TIMEOUT_MS)
+  if (response.code !== ResponseCode.SUCCESS && response.code !== ResponseCode.POLLING_TIMEOUT) {
+    throw new Error(`a pop from ${topic} failed with code ${response.code}: ${response.remark}`)
+  }
+  const header = decodeHeader(PopMessageResponseHeader, response.extFields)
+  const count = decodeOffsetInfo(header).flatMap(({ queueOffsets }) => queueOffsets).length
+  return { count, restCount: header.restNum, popTimeMs: header.popTime, records: response.body }
+}
