@@ -47,6 +47,10 @@ function exchange(
     await popper.ack(first!, third!)
     expect((await popper.change(fourth!, INVISIBLE_MS)).code).toBe(0)
     if (isDrained) {
+      // Java's tools read the offsets of a popped queue, to which Agena adds its state.
+      const words = ['-g', popper.group, '-t', popper.topic]
+      const progress = async () => (await suite.admin('consumerProgress', ...words)).stdout
+      await expect.poll(progress, { timeout: WAIT_MS }).toContain('Consume Inflight Total: ')
       for (const message of [second!, fourth!]) await popper.change(message, 0)
       await expect.poll(() => popper.progress(), { timeout: WAIT_MS }).toEqual(DRAINED)
     }
