@@ -45,6 +45,8 @@ export interface RouteRequest {
   readonly topic: string
   /** Of a consumer that asks for its assignment. */
   readonly group: string | undefined
+  /** `host:port`, if the client is configured with exactly one endpoint. */
+  readonly endpoint: string | undefined
 }
 
 export interface Route {
@@ -59,8 +61,10 @@ export interface BrokerQueues {
   readonly name: string
   readonly host: string
   readonly port: number
-  /** Whether it is the broker that responds. */
-  readonly isSelf: boolean
+  /** Its `grpcAdvertisedAddresses`. */
+  readonly advertised: readonly string[]
+  /** Whether the endpoint in the request leads to it. */
+  readonly isEndpoint: boolean
   /** Zero without the permission. */
   readonly readQueueCount: number
   readonly writeQueueCount: number

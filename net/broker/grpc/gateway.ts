@@ -18,6 +18,7 @@ import { GrpcRoutes } from './grpc-routes.ts'
 import { GrpcSends } from './grpc-sends.ts'
 import { endTransaction, transactionCheckOf } from './grpc-transactions.ts'
 import { LocalConnection } from './local-connection.ts'
+import type { OwnEndpoints } from './own-endpoints.ts'
 
 /** Time for the operations in progress when the broker stops. */
 const CLOSE_MS = 2000
@@ -42,8 +43,8 @@ export class Gateway implements GrpcThreadOwner {
   #thread: GrpcThread | undefined
   #isClosing = false
 
-  constructor(parts: GatewayParts, port: number) {
-    const routes = new GrpcRoutes(parts, port)
+  constructor(parts: GatewayParts, port: number, ownEndpoints: OwnEndpoints) {
+    const routes = new GrpcRoutes(parts, port, ownEndpoints)
     const sends = new GrpcSends(parts)
     const receives = new GrpcReceives(parts)
     this.#parts = parts

@@ -12,6 +12,7 @@ import type { Capability } from '../base/capability.ts'
 import type { Route } from '../base/routes.ts'
 import type { Gateway } from './gateway.ts'
 import type { GatewayParts } from './gateway-parts.ts'
+import { OwnEndpoints } from './own-endpoints.ts'
 
 export class GrpcEndpoint implements Capability {
   /** 0 while it does not listen. */
@@ -19,6 +20,7 @@ export class GrpcEndpoint implements Capability {
   readonly routes: readonly Route[] = [[RequestCode.GET_GRPC_PORT, (asked) => this.#tell(asked)]]
   readonly #parts: GatewayParts
   readonly #server = createServer({ pauseOnConnect: true, noDelay: true })
+  readonly #ownEndpoints = new OwnEndpoints()
   #loading: Promise<Gateway> | undefined
   #gateway: Gateway | undefined
 
@@ -80,12 +82,14 @@ export class GrpcEndpoint implements Capability {
 
   async #load(): Promise<Gateway> {
     const { Gateway: LoadedGateway } = await import('./gateway.ts')
-    this.#gateway = new LoadedGateway(this.#parts, this.port)
+    this.#gateway = new LoadedGateway(this.#parts, this.port, this.#ownEndpoints)
     return this.#gateway
   }
 
   #tell(request: RemotingCommand): RemotingCommand {
-    const extFields = encodeHeaderFields(GetGrpcPortResponseHeader, { port: this.port })
+    this.#ownEndpoints.noteListing()
+    const advertised = this.#parts.config.grpcAdvertisedAddresses.join(';')
+    const extFields = encodeHeaderFields(GetGrpcPortResponseHeader, { port: this.port, advertised })
     return createResponse(request, ResponseCode.SUCCESS, { extFields })
   }
 }

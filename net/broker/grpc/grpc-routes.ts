@@ -18,44 +18,52 @@ import { checkGroup, checkTopic, topicNotFound } from './failures.ts'
 import type { GatewayParts } from './gateway-parts.ts'
 import type { GrpcCaller } from './grpc-caller.ts'
 import { acceptedTypesOf, NEW_TOPIC_QUEUES } from './message-types.ts'
+import type { OwnEndpoints } from './own-endpoints.ts'
 
 /** For each server that is asked. Clients wait 3 s in all. */
 const TIMEOUT_MS = 1000
 /** The port of another broker is asked for again after this time. */
 const PORT_VALID_MS = 5000
 
+type Port = Pick<BrokerQueues, 'port' | 'advertised'>
+/** Of a broker without gRPC, such as one of RocketMQ. */
+const NO_PORT: Port = { port: 0, advertised: [] }
+
 interface KnownPort {
   readonly askedMs: number
-  /** 0 for a broker without gRPC, such as one of RocketMQ. */
-  readonly port: Promise<number>
+  readonly port: Promise<Port>
 }
 
 export class GrpcRoutes {
   readonly #parts: GatewayParts
   readonly #ownPort: number
+  readonly #ownEndpoints: OwnEndpoints
   readonly #queues: TopicQueues
   readonly #log: LimitedLogger
   /** By the address for the remoting protocol. */
   readonly #ports = new Map<string, KnownPort>()
 
-  constructor(parts: GatewayParts, ownPort: number) {
+  constructor(parts: GatewayParts, ownPort: number, ownEndpoints: OwnEndpoints) {
     this.#parts = parts
     this.#ownPort = ownPort
+    this.#ownEndpoints = ownEndpoints
     this.#queues = new TopicQueues(parts)
     this.#log = new LimitedLogger(parts.logger)
   }
 
-  async find(caller: GrpcCaller, { topic, group }: RouteRequest): Promise<Route> {
+  async find(caller: GrpcCaller, { topic, group, endpoint }: RouteRequest): Promise<Route> {
     const { groups, topics } = this.#parts
     checkTopic(topic)
     if (group === undefined) {
       const need = { type: 'Topic', name: topic, actions: ['Pub', 'Sub', 'Get'] } as const
       caller.authorize(RequestCode.GET_TOPIC_CONFIG, [need])
+      if (endpoint !== undefined) this.#ownEndpoints.noteRouteQuery(endpoint)
     } else {
       checkGroup(group)
       caller.authorize(RequestCode.POP_MESSAGE, needsToConsume(group, [topic]))
     }
-    const brokers = (await this.#brokersOf(topic)) ?? (await this.#creators())
+    const isEndpoint = endpoint !== undefined && this.#ownEndpoints.leadsHere(endpoint)
+    const brokers = (await this.#brokersOf(topic, isEndpoint)) ?? (await this.#creators(isEndpoint))
     if (brokers === undefined) throw topicNotFound(topic)
     if (brokers.length === 0) {
       throw new StatusError(Code.HA_NOT_AVAILABLE, `no master of topic ${topic} serves gRPC`)
@@ -68,9 +76,9 @@ export class GrpcRoutes {
   }
 
   /** As for remoting clients, a new topic has the route of the brokers that would create it. */
-  async #creators(): Promise<BrokerQueues[] | undefined> {
+  async #creators(isEndpoint: boolean): Promise<BrokerQueues[] | undefined> {
     if (!this.#parts.config.autoCreateTopicEnable) return undefined
-    return (await this.#brokersOf(AUTO_CREATE_TOPIC))?.map((queues) => ({
+    return (await this.#brokersOf(AUTO_CREATE_TOPIC, isEndpoint))?.map((queues) => ({
       ...queues,
       readQueueCount: Math.min(queues.readQueueCount, NEW_TOPIC_QUEUES),
       writeQueueCount: Math.min(queues.writeQueueCount, NEW_TOPIC_QUEUES),
@@ -78,7 +86,7 @@ export class GrpcRoutes {
   }
 
   /** Undefined when no broker has the topic. A master knows its own queues before name servers. */
-  async #brokersOf(topic: string): Promise<BrokerQueues[] | undefined> {
+  async #brokersOf(topic: string, isEndpoint: boolean): Promise<BrokerQueues[] | undefined> {
     const { config, isLeading, topics } = this.#parts
     const { brokerDatas = [], queueDatas = [] } =
       (await this.#queues.route(topic, TIMEOUT_MS)) ?? {}
@@ -94,17 +102,19 @@ export class GrpcRoutes {
     if (own === undefined) return found.flat()
     const counts = countsOf({ ...own, perm: own.perm & config.brokerPermission })
     const self = { name: config.brokerName, host: config.brokerIP1, port: this.#ownPort }
-    return [...found.flat(), { ...self, ...counts, isSelf: true }]
+    const advertised = config.grpcAdvertisedAddresses
+    return [...found.flat(), { ...self, ...counts, advertised, isEndpoint }]
   }
 
   async #otherBroker(queues: QueueData, address: string | undefined): Promise<BrokerQueues[]> {
-    const port = address === undefined ? 0 : await this.#portOf(address)
-    if (address === undefined || port === 0) return []
+    if (address === undefined) return []
+    const told = await this.#portOf(address)
+    if (told.port === 0) return []
     const { host } = parseAddress(address)
-    return [{ name: queues.brokerName, host, port, isSelf: false, ...countsOf(queues) }]
+    return [{ name: queues.brokerName, host, ...told, isEndpoint: false, ...countsOf(queues) }]
   }
 
-  #portOf(address: string): Promise<number> {
+  #portOf(address: string): Promise<Port> {
     const known = this.#ports.get(address)
     const askedMs = performance.now()
     if (known !== undefined && askedMs - known.askedMs < PORT_VALID_MS) return known.port
@@ -114,19 +124,22 @@ export class GrpcRoutes {
   }
 
   /** A slow broker keeps its last port: leaving it out would move message groups to other ones. */
-  async #askForPort(address: string, last: Promise<number> | undefined): Promise<number> {
+  async #askForPort(address: string, last: Promise<Port> | undefined): Promise<Port> {
     try {
       const request = createRequest(RequestCode.GET_GRPC_PORT)
       const { code, extFields } = await this.#parts.client.invoke(address, request, TIMEOUT_MS)
       const isServed = code === ResponseCode.SUCCESS
-      const port = isServed ? decodeHeader(GetGrpcPortResponseHeader, extFields).port : 0
-      if (port === 0) this.#log.warn(address, `${address} has no gRPC port: routes leave it out`)
-      return port
+      const told = isServed ? decodeHeader(GetGrpcPortResponseHeader, extFields) : undefined
+      if (told !== undefined && told.port !== 0) {
+        return { port: told.port, advertised: told.advertised.split(';') }
+      }
+      this.#log.warn(address, `${address} has no gRPC port: routes leave it out`)
+      return NO_PORT
     } catch (error) {
       this.#log.warn(address, `no gRPC port of ${address}: ${describeError(error)}`)
       // The next route asks again.
       if (last === undefined) this.#ports.delete(address)
-      return last ?? 0
+      return last ?? NO_PORT
     }
   }
 }

@@ -1,5 +1,6 @@
 /** Kinds of settings that only a broker has. */
 import { parseAdvertisedAddress } from '../../protocol/advertised-address.ts'
+import { parseAdvertisedGrpcAddress } from '../../protocol/grpc-port.ts'
 import { type Credentials, NO_CREDENTIALS } from '../../protocol/request-signature.ts'
 import { isAddress } from '../../remoting/address.ts'
 import { isAddressRange } from '../../remoting/address-ranges.ts'
@@ -31,6 +32,11 @@ export const nameServers = listOf(
 export const advertised = listOf(
   'listener=host:port or network/bits=host:port, several of them separated by ;',
   (item) => parseAdvertisedAddress(String(item)) !== undefined,
+)
+
+export const advertisedGrpc = listOf(
+  'endpointHost=host:port, several of them separated by ;',
+  (item) => parseAdvertisedGrpcAddress(String(item)) !== undefined,
 )
 
 export const addressRanges = listOf(

@@ -22,6 +22,7 @@ import {
   addressOrNone,
   addressRanges,
   advertised,
+  advertisedGrpc,
   host,
   labels,
   name,
@@ -70,6 +71,9 @@ export const BROKER_ROWS = {
   /** Addresses for clients that cannot reach `brokerIP1`: `listener=host:port` for a listener of
    *  the name server, or `10.8.0.0/16=host:port` for a client network. The first match applies. */
   advertisedAddresses: fixed(advertised, []),
+  /** Addresses for gRPC clients that cannot reach `brokerIP1`: `endpointHost=host:port` applies to
+   *  those whose configured endpoint has that host. The first match applies. */
+  grpcAdvertisedAddresses: fixed(advertisedGrpc, []),
   /** Closes a connection after this time without traffic, in milliseconds. */
   idleMs: fixed(seconds, 120_000, 'serverChannelMaxIdleTimeSeconds'),
   /** Heartbeat timeout of clients, in milliseconds. */

@@ -32,6 +32,9 @@ export interface DescribedBrokerOptions extends Options {
   /** Addresses for clients that cannot reach `brokerIP1`: `listener=host:port` for a listener of the name server, or `10.8.0.0/16=host:port` for a client network. The first match applies.
    *  @default [] */
   readonly advertisedAddresses?: Options['advertisedAddresses']
+  /** Addresses for gRPC clients that cannot reach `brokerIP1`: `endpointHost=host:port` applies to those whose configured endpoint has that host. The first match applies.
+   *  @default [] */
+  readonly grpcAdvertisedAddresses?: Options['grpcAdvertisedAddresses']
   /** Closes a connection after this time without traffic, in milliseconds.
    *  @default 120000 */
   readonly idleMs?: Options['idleMs']

@@ -58,6 +58,10 @@ export async function planReplicas(config: BrokerConfig, slaveCount: number): Pr
       listenPort: listenPort + brokerId * PORT_STRIDE,
       haListenPort: haListenPort + brokerId * PORT_STRIDE,
       advertisedAddresses: shiftAdvertisedPorts(master.advertisedAddresses, brokerId * PORT_STRIDE),
+      grpcAdvertisedAddresses: shiftAdvertisedPorts(
+        master.grpcAdvertisedAddresses,
+        brokerId * PORT_STRIDE,
+      ),
       metricsPromExporterPort: shifted(master.metricsPromExporterPort, brokerId),
       grpcServerPort: shifted(master.grpcServerPort, brokerId),
       storeDirectory: join(master.storeDirectory, `replica-${brokerId}`),
@@ -86,6 +90,7 @@ export async function planCluster(config: BrokerConfig, count: number): Promise<
       listenPort,
       haListenPort: first.haListenPort + distance,
       advertisedAddresses: shiftAdvertisedPorts(first.advertisedAddresses, distance),
+      grpcAdvertisedAddresses: shiftAdvertisedPorts(first.grpcAdvertisedAddresses, distance),
       metricsPromExporterPort: shifted(first.metricsPromExporterPort, index),
       grpcServerPort: shifted(first.grpcServerPort, index),
       storeDirectory: join(first.storeDirectory, `broker-${index + 1}`),

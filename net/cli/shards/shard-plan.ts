@@ -43,6 +43,10 @@ export function planShards(config: BrokerConfig, count: number): BrokerConfig[] 
         config.advertisedAddresses,
         index * SHARD_PORT_STRIDE,
       ),
+      grpcAdvertisedAddresses: shiftAdvertisedPorts(
+        config.grpcAdvertisedAddresses,
+        index * SHARD_PORT_STRIDE,
+      ),
       metricsPromExporterPort: shardPort(config.metricsPromExporterPort, index),
       storeDirectory: shardDirectory(config.storeDirectory, index),
       store: shardStore(config.store, index),

@@ -1,7 +1,5 @@
 /** QueryRoute and QueryAssignment. */
-import { isIPv4, isIPv6 } from 'node:net'
-import { isLoopback } from '../../remoting/exposure.ts'
-import type { BrokerQueues } from '../operations.ts'
+import type { BrokerQueues, Route } from '../operations.ts'
 import {
   type Endpoints,
   type MessageQueue,
@@ -10,10 +8,10 @@ import {
   type Resource,
 } from '../protocol/messages.ts'
 import { Code, OK, StatusError } from '../protocol/status.ts'
+import { endpointsOf } from './broker-endpoints.ts'
 import type { CallContext, ServiceParts } from './call-context.ts'
 
 const Permission = { NONE: 1, READ: 2, WRITE: 3, READ_WRITE: 4 } as const
-const Scheme = { IPV4: 1, IPV6: 2, DOMAIN_NAME: 3 } as const
 const ALL_QUEUES = -1
 /** Time for the client to take the route. See `TelemetryStream.repeatSettings`. */
 const SETTINGS_DELAY_MS = 50
@@ -28,11 +26,12 @@ export async function queryRoute(
   context: CallContext,
   query: RouteQuery,
 ): Promise<object> {
-  const route = await broker.run('route', context, { topic: nameOf(query.topic), group: undefined })
+  const request = { topic: nameOf(query.topic), group: undefined, endpoint: onlyEndpointOf(query) }
+  const route = await broker.run('route', context, request)
   const acceptMessageTypes = route.messageTypes.map((name) => MessageType[name])
   const messageQueues = route.brokers.flatMap((queues) => {
     const count = Math.max(1, queues.readQueueCount, queues.writeQueueCount)
-    const shared = { ...placeOf(queues, query, context), acceptMessageTypes }
+    const shared = { ...placeOf(queues, route, query, context), acceptMessageTypes }
     return Array.from({ length: count }, (_, id): MessageQueue => {
       return { ...shared, id, permission: permissionOf(queues, id) }
     })
@@ -49,11 +48,15 @@ export async function queryAssignment(
   query: RouteQuery & { readonly group: Resource | null },
 ): Promise<object> {
   const topic = nameOf(query.topic)
-  const route = await broker.run('route', context, { topic, group: nameOf(query.group) })
+  const request = { topic, group: nameOf(query.group), endpoint: onlyEndpointOf(query) }
+  const route = await broker.run('route', context, request)
   const readable = route.brokers.filter(({ readQueueCount }) => readQueueCount > 0)
   if (readable.length === 0) throw new StatusError(Code.FORBIDDEN, `${topic} is not readable`)
   const assignments = readable.flatMap((queues) => {
-    const shared = { ...placeOf(queues, query, context), permission: permissionOf(queues, 0) }
+    const shared = {
+      ...placeOf(queues, route, query, context),
+      permission: permissionOf(queues, 0),
+    }
     const ids = route.isFifo ? [...new Array(queues.readQueueCount).keys()] : [ALL_QUEUES]
     return ids.map((id) => ({ messageQueue: { ...shared, id } }))
   })
@@ -67,28 +70,21 @@ function permissionOf({ readQueueCount, writeQueueCount }: BrokerQueues, id: num
 
 function placeOf(
   queues: BrokerQueues,
+  route: Route,
   { topic, endpoints }: RouteQuery,
   context: CallContext,
 ): Pick<MessageQueue, 'topic' | 'broker'> {
   return {
     topic,
-    broker: { name: queues.name, endpoints: endpointsOf(queues, endpoints, context) },
+    broker: {
+      name: queues.name,
+      endpoints: endpointsOf(queues, route, endpoints, context.address),
+    },
   }
 }
 
-/**
- * The address by which the client has reached this broker works also behind a mapped port. Of
- * several addresses, it is not known which one that is.
- */
-function endpointsOf(
-  { host: registered, port, isSelf }: BrokerQueues,
-  given: Endpoints | null,
-  { address }: CallContext,
-): Endpoints {
-  const only = given?.addresses.length === 1 ? given.addresses[0] : undefined
-  if (isSelf && given !== null && only !== undefined) return given
-  // Brokers of one command, such as shards, know each other by the loopback address.
-  const host = isLoopback(registered) ? (only?.host ?? address.localHost) : registered
-  const scheme = isIPv4(host) ? Scheme.IPV4 : isIPv6(host) ? Scheme.IPV6 : Scheme.DOMAIN_NAME
-  return { scheme, addresses: [{ host, port }] }
+/** Of several addresses, it is not known which one the client has used. */
+function onlyEndpointOf({ endpoints }: RouteQuery): string | undefined {
+  const [first, second] = endpoints?.addresses ?? []
+  return first === undefined || second !== undefined ? undefined : `${first.host}:${first.port}`
 }

@@ -42,6 +42,60 @@ test('a route has every master with a gRPC port, by its own address', async () =
   expect(placesIn(await client.ask('QueryRoute', request))).toEqual(expected)
 })
 
+/** The places in the route and in the assignment that a client with this endpoint gets. */
+function askerAt(host: string, port: number) {
+  const endpoints = { scheme: 'DOMAIN_NAME', addresses: [{ host, port }] }
+  const request = { topic: { name: 'All' }, group: { name: 'G' }, endpoints }
+  return {
+    route: async (client: GrpcClient) => placesIn(await client.ask('QueryRoute', request)),
+    async assignment(client: GrpcClient) {
+      const { assignments } = await client.ask('QueryAssignment', request)
+      return placesIn({ messageQueues: assignments.map((one: Decoded) => one.messageQueue) })
+    },
+  }
+}
+
+test("an assignment has the client's endpoint only for the broker that it leads to", async () => {
+  await using first = await RunningStandalone.start({ brokerName: 'a' })
+  await createTopic(first, 'NORMAL', { topic: 'All' })
+  using toFirst = connect(first.server.broker)
+  const mapped = askerAt('gateway', 1)
+  // As after a restart: the client has its route already.
+  expect(await mapped.assignment(toFirst)).toEqual(['a gateway:1'])
+
+  const namesrvAddresses = [first.server.nameServerAddress]
+  await using second = await RunningStandalone.start({ brokerName: 'b', namesrvAddresses })
+  await createTopic(second, 'NORMAL', { topic: 'All' })
+  using toSecond = connect(second.server.broker)
+  const ofSecond = `b gateway:${second.server.broker.grpcPort}`
+  await expect.poll(() => mapped.route(toFirst)).toEqual(['a gateway:1', ofSecond])
+  expect(await mapped.assignment(toSecond)).toContain(ofSecond)
+  expect(await mapped.assignment(toFirst)).toEqual(['a gateway:1', ofSecond])
+})
+
+test("the host of a client's endpoint selects the advertised addresses", async () => {
+  const entriesOf = (port: number) => [`mq.example=out.example:${port}`, `::1=[::2]:${port}`]
+  const settings = { brokerName: 'a', grpcAdvertisedAddresses: entriesOf(1) }
+  await using first = await RunningStandalone.start(settings)
+  await using second = await RunningStandalone.start({
+    brokerName: 'b',
+    namesrvAddresses: [first.server.nameServerAddress],
+    grpcAdvertisedAddresses: entriesOf(2),
+  })
+  for (const broker of [first, second]) await createTopic(broker, 'NORMAL', { topic: 'All' })
+  using toFirst = connect(first.server.broker)
+  using toSecond = connect(second.server.broker)
+  const outside = askerAt('MQ.example', 8081)
+  const expected = ['a out.example:1', 'b out.example:2']
+  await expect.poll(() => outside.route(toFirst)).toEqual(expected)
+  expect(await outside.assignment(toSecond)).toContain('b out.example:2')
+  // Python's client names the address that its route has for the broker.
+  expect(await askerAt('out.example', 1).assignment(toFirst)).toEqual(expected)
+  expect(await askerAt('::1', 8081).route(toFirst)).toEqual(['a ::2:1', 'b ::2:2'])
+  const inside = [`a ${first.server.grpcAddress}`, `b ${second.server.grpcAddress}`]
+  expect(placesIn(await toFirst.route('All'))).toEqual(inside)
+})
+
 test('a slave leads to its master, and serves its connections once it is promoted', async () => {
   await using nameServer = await NameServer.start({ port: 0 })
   await using pair = new BrokerPair()

@@ -34,6 +34,15 @@ test('no port that RocketMQ derives is that of another shard', () => {
   expect(new Set(ports).size).toBe(ports.length)
 })
 
+test('advertised gRPC ports are as far apart as the real ones', () => {
+  const plans = planShards(configOf('grpcAdvertisedAddresses=mq.example=[::1]:18081'), 2)
+  expect(plans.map((plan) => [plan.grpcServerPort, ...plan.grpcAdvertisedAddresses])).toEqual([
+    [8081, 'mq.example=[::1]:18081'],
+    [8091, 'mq.example=[::1]:18091'],
+  ])
+  expect(() => configOf('grpcAdvertisedAddresses=mq.example:18081')).toThrow('endpointHost=')
+})
+
 test('everything else is the same for all', () => {
   const ports = ['listenPort=0', 'metricsPromExporterPort=0']
   const config = configOf('flushDiskType=SYNC_FLUSH', 'brokerClusterName=town', ...ports)
