@@ -13,7 +13,7 @@ import type { LineProcess } from '../request-channel.ts'
 
 const run = promisify(execFile)
 
-const GRPC_SOURCES = join(packageRoot, 'test/interop/grpc')
+export const GRPC_SOURCES = join(packageRoot, 'test/interop/grpc')
 const CACHE = join(packageRoot, 'node_modules/.cache/agena/grpc-clients')
 const INSTALL_TIMEOUT_MS = 300_000
 

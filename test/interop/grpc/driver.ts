@@ -12,6 +12,8 @@ import type {
 } from './requests.ts'
 
 const CALL = /^\{"call":/
+/** The shortest that Apache's proxy accepts. */
+export const INVISIBLE_MS_MIN = 10_000
 /** Longer than any test. */
 const INVISIBLE_MS = 600_000
 const RECEIVE_COUNT_MAX = 32

@@ -1,16 +1,17 @@
 import { join } from 'node:path'
 import { afterAll, beforeAll, test } from 'vitest'
+import { type Deferred, deferred } from '../../../engine/base/deferred.ts'
 import { makeScratch, type Scratch } from '../lane.ts'
 import { Security } from '../security.ts'
 import { type Language, languages, obstacleOf, startClientProcess } from './client-programs.ts'
 import { Driver } from './driver.ts'
 import { quickStart } from './scenarios/connecting.ts'
-import type { BeforeRestart } from './scenarios/restarts.ts'
+import type { RestartScenario } from './scenarios/restarts.ts'
 import type { Scenario } from './scenarios/scenario.ts'
 import { GrpcServer, type ServerKind } from './servers.ts'
 import { Stage } from './stage.ts'
 
-/** Includes the downloads of the clients. */
+/** Includes the downloads of clients and proxy. */
 const TIMEOUT_MS = 600_000
 
 /** Servers and client programs of one test file. Each starts when a test first needs it. */
@@ -35,15 +36,19 @@ export class GrpcSuite {
   }
 
   /** Declares a test for each scenario, server and client. */
-  test(scenarios: readonly Scenario[], kinds: readonly ServerKind[]): void {
-    const pairs = kinds.flatMap((kind) => languages.map((language) => ({ kind, language })))
+  test(
+    scenarios: readonly Scenario[],
+    kinds: readonly ServerKind[],
+    clients: readonly Language[] = languages,
+  ): void {
+    const pairs = kinds.flatMap((kind) => clients.map((language) => ({ kind, language })))
     for (const scenario of scenarios) {
       for (const { kind, language } of pairs) {
         if (scenario.appliesTo?.(kind, language) === false) continue
         const obstacle = obstacleOf(language)
         const note = obstacle === undefined ? '' : ` [${obstacle}]`
-        // Requests of clients with default options fail after 3 s.
-        const retry = scenario === quickStart ? 2 : 0
+        // Requests of the proxy, and of clients with default options, fail after 3 s.
+        const retry = kind.hasProxy || scenario === quickStart ? 2 : 0
         const options = { timeout: TIMEOUT_MS, retry, skip: obstacle !== undefined }
         test(`${language} ${kind.title} ${scenario.title}${note}`, options, async () => {
           await expectSuccess(scenario, await this.#openStage(kind, language))
@@ -52,22 +57,31 @@ export class GrpcSuite {
     }
   }
 
-  /** Declares a test that takes all clients through a restart. It must have the server alone. */
-  testRestart(title: string, kind: ServerKind, how: 'stop' | 'kill', before: BeforeRestart): void {
-    const expectRecovery = () => this.#restart(kind, how, before)
+  /** Declares a test that takes all clients through restarts. It must have the server alone. */
+  testRestart(
+    title: string,
+    kind: ServerKind,
+    how: 'stop' | 'kill',
+    scenario: RestartScenario,
+  ): void {
+    const expectRecovery = () => this.#restart(kind, how, scenario)
     test(`all clients ${title}`, { timeout: TIMEOUT_MS }, () => expectRecovery())
   }
 
-  async #restart(kind: ServerKind, how: 'stop' | 'kill', before: BeforeRestart): Promise<void> {
-    const available = languages.filter((language) => obstacleOf(language) === undefined)
+  async #restart(kind: ServerKind, how: 'stop' | 'kill', scenario: RestartScenario): Promise<void> {
+    // Node's client accepts only one endpoint, and its producer keeps its first route for ever.
+    const able = languages.filter((language) => kind.broker !== 'Pair' || language !== 'Node')
+    const available = able.filter((language) => obstacleOf(language) === undefined)
     const stages = await Promise.all(available.map((language) => this.#openStage(kind, language)))
     try {
-      const rests = await Promise.all(stages.map(before))
-      await stages[0]!.server.restart(how)
-      await Promise.all(rests.map((rest) => rest()))
-    } finally {
-      await Promise.all(stages.map((stage) => stage[Symbol.asyncDispose]()))
+      const restart = barrier(stages.length, () => stages[0]!.server.restart(how))
+      await Promise.all(stages.map((stage) => scenario(stage, restart)))
+    } catch (error) {
+      // Without a broker, closing fails too and would hide the cause.
+      await Promise.allSettled(stages.map((stage) => stage[Symbol.asyncDispose]()))
+      throw error
     }
+    await Promise.all(stages.map((stage) => stage[Symbol.asyncDispose]()))
   }
 
   async #openStage(kind: ServerKind, language: Language): Promise<Stage> {
@@ -80,7 +94,7 @@ export class GrpcSuite {
   }
 
   async #startServer(kind: ServerKind): Promise<GrpcServer> {
-    const scratch = join(this.#scratch.path, this.#newName('agena'))
+    const scratch = join(this.#scratch.path, this.#newName(kind.broker))
     const server = await GrpcServer.start(kind, scratch, this.#security)
     this.#closers.push(() => server[Symbol.asyncDispose]())
     return server
@@ -103,4 +117,17 @@ export class GrpcSuite {
 async function expectSuccess(scenario: Scenario, opened: Stage): Promise<void> {
   await using stage = opened
   await scenario.run(stage)
+}
+
+/** Runs `action` once for every `count` calls, which all wait for it. */
+function barrier(count: number, action: () => Promise<void>): () => Promise<void> {
+  let waiting: Deferred<void>[] = []
+  return async () => {
+    const own = deferred<void>()
+    if (waiting.push(own) < count) return own.promise
+    const all = waiting
+    waiting = []
+    await action()
+    for (const one of all) one.resolve()
+  }
 }

@@ -1,12 +1,23 @@
-/** The scenarios of grpc.test.ts without TLS and access control. */
+/** All scenarios through Apache's proxy, their control, and those that wait for invisible times. */
 import { describe } from 'vitest'
 import { describeWithJava } from '../lane.ts'
 import { GrpcSuite } from './grpc-suite.ts'
-import { quickScenarios } from './scenarios/index.ts'
-import { agena } from './servers.ts'
+import { quickStart } from './scenarios/connecting.ts'
+import { longScenarios, quickScenarios } from './scenarios/index.ts'
+import { load } from './scenarios/restarts.ts'
+import { agena, control, proxiedAgena, securedAgena } from './servers.ts'
 
 describeWithJava('gRPC clients', () => {
   const suite = new GrpcSuite()
 
-  describe.concurrent('at the same time', () => suite.test(quickScenarios, [agena]))
+  describe.concurrent('at the same time', () => {
+    suite.test(longScenarios, [control, proxiedAgena], ['Java'])
+    suite.test(longScenarios, [securedAgena])
+    suite.test(quickScenarios, [agena, control, proxiedAgena])
+  })
+
+  describe('one at a time', () => {
+    suite.test([quickStart], [control, proxiedAgena])
+    suite.testRestart('lose no message when Agena is killed under load', agena, 'kill', load)
+  })
 })

@@ -1,11 +1,11 @@
-/** Apache's gRPC clients for Java, Node and Python. */
+/** Apache's gRPC clients for Java, Node and Python. The long tests run more through the proxy. */
 import { describe } from 'vitest'
 import { describeWithJava } from '../lane.ts'
 import { GrpcSuite } from './grpc-suite.ts'
 import { mappedPort, quickStart } from './scenarios/connecting.ts'
-import { quickScenarios } from './scenarios/index.ts'
+import { popScenarios, quickScenarios } from './scenarios/index.ts'
 import { openWork } from './scenarios/restarts.ts'
-import { agena, securedAgena } from './servers.ts'
+import { agena, batchedAgena, control, securedAgena } from './servers.ts'
 
 describeWithJava('gRPC clients', () => {
   const suite = new GrpcSuite()
@@ -18,5 +18,10 @@ describeWithJava('gRPC clients', () => {
   describe('one at a time', () => {
     suite.test([quickStart], [agena, securedAgena])
     suite.testRestart('commit and consume after a restart', securedAgena, 'stop', openWork)
+  })
+
+  // Last, so that the start of their JVMs does not delay the others.
+  describe.concurrent('through the proxy', () => {
+    suite.test(popScenarios, [batchedAgena, control], ['Java'])
   })
 })

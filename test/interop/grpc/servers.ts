@@ -1,28 +1,69 @@
 /** The servers that the gRPC clients are tested with. */
 import { mkdir } from 'node:fs/promises'
+import { join } from 'node:path'
 import { AdminClient } from '../../../net/client/admin/index.ts'
 import type { ClientOptions } from '../../../net/client/index.ts'
 import { freeBrokerPort, freePort } from '../../../scripts/java/free-ports.ts'
+import type { JavaProcess } from '../../../scripts/java/java-process.ts'
 import { CuttingProxy } from '../../helpers/cutting-proxy.ts'
 import { startAgena } from '../agena-peers.ts'
 import type { Cluster, PeerOptions } from '../cluster.ts'
+import { startJavaBroker } from '../java-peers.ts'
 import { type SecuredRequest, type Security, securedOptions } from '../security.ts'
+import { startApacheProxy } from './apache-proxy.ts'
+import { ReplicaPair } from './replica-pair.ts'
 
 const REQUEST_TIMEOUT_MS = 60_000
 
+const BROKERS = {
+  Agena: startAgena,
+  Apache: startJavaBroker,
+  Pair: (options: PeerOptions) => ReplicaPair.start(options),
+}
+
 export interface ServerKind {
   readonly title: string
+  readonly broker: keyof typeof BROKERS
+  /** Clients connect to Apache's proxy in cluster mode. */
+  readonly hasProxy: boolean
+  /** The proxy's `enableBatchAck`. */
+  readonly hasBatchAck: boolean
   /** The broker enforces TLS and access control, and creates no topics or groups. */
   readonly isSecured: boolean
 }
 
 export const agena: ServerKind = {
   title: 'on Agena',
+  broker: 'Agena',
+  hasProxy: false,
+  hasBatchAck: false,
   isSecured: false,
 }
 export const securedAgena: ServerKind = {
+  ...agena,
   title: 'on Agena as a least-privileged user over TLS',
   isSecured: true,
+}
+export const proxiedAgena: ServerKind = {
+  ...agena,
+  title: "on Agena behind Apache's proxy",
+  hasProxy: true,
+}
+export const batchedAgena: ServerKind = {
+  ...proxiedAgena,
+  title: "on Agena behind Apache's proxy with batch acknowledgments",
+  hasBatchAck: true,
+}
+export const replicatedAgena: ServerKind = {
+  ...agena,
+  title: 'on a replica group of Agena',
+  broker: 'Pair',
+}
+/** A scenario that fails here is wrong itself. */
+export const control: ServerKind = {
+  ...proxiedAgena,
+  title: "on Apache's broker behind Apache's proxy",
+  broker: 'Apache',
 }
 
 const BROKER_SETTINGS = {
@@ -36,15 +77,16 @@ const BROKER_SETTINGS = {
 
 export class GrpcServer implements AsyncDisposable {
   readonly kind: ServerKind
-  /** Port of the gRPC endpoint on 127.0.0.1. */
-  readonly port: number
   /** Options of a remoting client that may do everything. */
   readonly rootOptions: ClientOptions
   readonly admin: AdminClient
+  /** Port of the gRPC endpoint on 127.0.0.1. */
+  readonly #port: number
   readonly #security: Security
   readonly #options: PeerOptions
   readonly #mappings: CuttingProxy[] = []
   #cluster: Cluster
+  #proxy: JavaProcess | undefined
 
   static async start(kind: ServerKind, scratch: string, security: Security): Promise<GrpcServer> {
     await mkdir(scratch, { recursive: true })
@@ -52,12 +94,26 @@ export class GrpcServer implements AsyncDisposable {
     const closed = { autoCreateTopicEnable: 'false', autoCreateSubscriptionGroup: 'false' }
     const settings = {
       ...BROKER_SETTINGS,
-      grpcServerPort: String(port),
+      ...(kind.hasProxy ? {} : { grpcServerPort: String(port) }),
       ...(kind.isSecured ? { ...security.brokerSettings, ...closed } : {}),
     }
     const ports = { nameServer: await freePort(), broker: await freeBrokerPort() }
     const options = { scratch, settings, ports }
-    return new GrpcServer({ kind, port, security, options, cluster: await startAgena(options) })
+    const cluster = await BROKERS[kind.broker](options)
+    const server = new GrpcServer({ kind, port, security, options, cluster })
+    try {
+      const proxy = {
+        ...kind,
+        scratch: join(scratch, 'proxy'),
+        nameServer: cluster.nameServer,
+        port,
+      }
+      if (kind.hasProxy) server.#proxy = await startApacheProxy(proxy)
+    } catch (error) {
+      await server[Symbol.asyncDispose]()
+      throw error
+    }
+    return server
   }
 
   private constructor(parts: {
@@ -68,7 +124,7 @@ export class GrpcServer implements AsyncDisposable {
     readonly cluster: Cluster
   }) {
     this.kind = parts.kind
-    this.port = parts.port
+    this.#port = parts.port
     this.#security = parts.security
     this.#options = parts.options
     this.#cluster = parts.cluster
@@ -85,6 +141,18 @@ export class GrpcServer implements AsyncDisposable {
     return this.#cluster.broker
   }
 
+  /** The gRPC addresses. */
+  get endpoints(): readonly string[] {
+    if (this.kind.broker !== 'Pair') return [`127.0.0.1:${this.#port}`]
+    const { master, slave } = this.pair
+    return [master, slave].map(({ grpcPort }) => `127.0.0.1:${grpcPort}`)
+  }
+
+  get pair(): ReplicaPair {
+    if (this.#cluster instanceof ReplicaPair) return this.#cluster
+    throw new Error(`no replicas ${this.kind.title}`)
+  }
+
   /** On a secured server, creates a user for the topics and groups that begin with its name. */
   async createUser(name: string): Promise<SecuredRequest> {
     return this.kind.isSecured ? this.#security.createUser(this.#cluster, name) : {}
@@ -95,13 +163,14 @@ export class GrpcServer implements AsyncDisposable {
    * its process if a connection breaks right after its shutdown.
    */
   async mapPort(): Promise<CuttingProxy> {
-    const mapping = await CuttingProxy.start(() => this.port)
+    const mapping = await CuttingProxy.start(() => this.#port)
     this.#mappings.push(mapping)
     return mapping
   }
 
-  /** Ends Agena and starts it again on the same store and ports. */
+  /** Ends Agena and starts it again on the same store and ports. A master returns as a slave. */
   async restart(how: 'stop' | 'kill'): Promise<void> {
+    if (this.kind.broker === 'Pair') return this.pair.failOver(how)
     await this.#cluster[how]()
     this.#cluster = await startAgena(this.#options)
   }
@@ -109,6 +178,7 @@ export class GrpcServer implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     await this.admin.close()
     for (const mapping of this.#mappings) await mapping[Symbol.asyncDispose]()
+    await this.#proxy?.kill()
     await this.#cluster.kill()
   }
 }

@@ -1,4 +1,9 @@
-import { Producer, type ProducerOptions, PushConsumer } from '../../../net/client/index.ts'
+import {
+  Producer,
+  type ProducerOptions,
+  PushConsumer,
+  SimpleConsumer,
+} from '../../../net/client/index.ts'
 import type { ReceivedMessage } from '../../../net/client/message/message.ts'
 import {
   defaultSubscriptionGroup,
@@ -53,7 +58,7 @@ export class Stage implements AsyncDisposable {
 
   static async open(parts: StageParts): Promise<Stage> {
     const { caPath, ...user } = await parts.server.createUser(parts.name)
-    const endpoints = `127.0.0.1:${parts.server.port}`
+    const endpoints = parts.server.endpoints.join(';')
     return new Stage(parts, { endpoints, ...user, ...(caPath === undefined ? {} : { tls: true }) })
   }
 
@@ -129,6 +134,12 @@ export class Stage implements AsyncDisposable {
     return producer
   }
 
+  /** A consumer that pops with the remoting protocol. The caller closes it. */
+  remotingConsumer(topic: string, group: string): Promise<SimpleConsumer> {
+    const subscriptions = { [topic]: '*' }
+    return SimpleConsumer.start({ ...this.server.rootOptions, group, subscriptions })
+  }
+
   /** Reads at least `count` messages with a consumer of the remoting protocol. */
   async readByRemoting(topic: string, count: number): Promise<readonly ReceivedMessage[]> {
     await this.#routed(topic)
@@ -150,6 +161,12 @@ export class Stage implements AsyncDisposable {
   async storedCount(topic: string): Promise<number> {
     const { queues } = await this.server.admin.topics.status(topic)
     return queues.reduce((sum, { maxOffset }) => sum + maxOffset, 0)
+  }
+
+  /** Waits until a group has acknowledged all messages of a topic. */
+  async awaitNoLag(group: string, topic: string): Promise<void> {
+    const { groups } = this.server.admin
+    await waitFor('lag of 0', async () => (await groups.progress(group, topic)).lag === 0)
   }
 
   /** Closes the clients, which must succeed. */

@@ -2,15 +2,16 @@ import { randomBytes } from 'node:crypto'
 import { expect } from 'vitest'
 import { waitFor } from '../../wait-for.ts'
 import type { Incoming } from '../requests.ts'
-import { bodiesOf, collectInto, type Scenario } from './scenario.ts'
+import { bodiesOf, collectInto, type Scenario, withoutProxy } from './scenario.ts'
 
 export const quickStart: Scenario = {
   title: 'sends and receives with default options',
   async run(stage) {
-    const { isSecured } = stage.server.kind
+    const { hasProxy, isSecured } = stage.server.kind
     // Agena creates both on first use, unless that is turned off.
-    const topic = isSecured ? await stage.topic() : `${stage.name}-topic`
-    const group = isSecured ? await stage.group() : `${stage.name}-group`
+    const isPrepared = hasProxy || isSecured
+    const topic = isPrepared ? await stage.topic() : `${stage.name}-topic`
+    const group = isPrepared ? await stage.group() : `${stage.name}-group`
     const connection = stage.required
     const producer = await stage.producer([topic], { connection })
     const { messageId } = await producer.send({ topic, body: 'hello' })
@@ -39,6 +40,8 @@ export const mappedPort: Scenario = {
 
 export const threeTopics: Scenario = {
   title: 'starts with three topics',
+  // Node misses settings that come before its last route, and the proxy sends them only once.
+  appliesTo: (server, language) => withoutProxy(server) || language !== 'Node',
   async run(stage) {
     const topics = [await stage.topic(), await stage.topic(), await stage.topic()]
     for (const topic of topics) await (await stage.producer(topics)).send({ topic, body: topic })

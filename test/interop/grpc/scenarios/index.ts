@@ -1,5 +1,16 @@
 import { mappedPort, threeTopics, unauthorized } from './connecting.ts'
-import { deadLetter, fifo, oldHandle, redelivery } from './consuming.ts'
+import {
+  acknowledgments,
+  deadLetter,
+  fifo,
+  fifoTakeover,
+  invisibleTime,
+  lostResponse,
+  oldHandle,
+  redelivery,
+  retriesBetweenProtocols,
+  slowListener,
+} from './consuming.ts'
 import {
   betweenProtocols,
   contents,
@@ -27,6 +38,18 @@ export const quickScenarios: readonly Scenario[] = [
   filters,
   priorities,
   largestBody,
+  acknowledgments,
+  retriesBetweenProtocols,
   wrongType,
   unauthorized,
 ]
+
+export const longScenarios: readonly Scenario[] = [
+  fifoTakeover,
+  slowListener,
+  invisibleTime,
+  lostResponse,
+]
+
+/** The short form for Apache's proxy. */
+export const popScenarios: readonly Scenario[] = [deadLetter, fifo, acknowledgments, redelivery]

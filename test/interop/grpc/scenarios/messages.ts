@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { expect } from 'vitest'
 import { waitFor } from '../../wait-for.ts'
 import type { Outgoing } from '../requests.ts'
-import { bodiesOf, type Scenario } from './scenario.ts'
+import { bodiesOf, type Scenario, withoutProxy } from './scenario.ts'
 
 const BODY_BYTES_MAX = 4 * 1024 * 1024
 /** Time for a send and a recall on a busy machine. */
@@ -109,6 +109,8 @@ export const priorities: Scenario = {
 
 export const betweenProtocols: Scenario = {
   title: 'exchanges messages with remoting clients, which compress them',
+  // The proxy labels each compressed body as gzip.
+  appliesTo: withoutProxy,
   async run(stage) {
     const topic = await stage.topic()
     const bodyOf = (name: string) => `${name} ${'压缩 '.repeat(2_000)}`

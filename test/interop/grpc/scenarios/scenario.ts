@@ -10,6 +10,11 @@ export interface Scenario {
   run(stage: Stage): Promise<void>
 }
 
+/** For behavior that Apache's proxy does not have. */
+export function withoutProxy({ hasProxy }: ServerKind): boolean {
+  return !hasProxy
+}
+
 /** Sorted, since the order between queues varies. */
 export function bodiesOf(messages: readonly Pick<Incoming, 'body'>[]): string[] {
   return messages.map(({ body }) => body).sort()
