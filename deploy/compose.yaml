@@ -53,7 +53,8 @@ services:
       broker -c /etc/agena/broker.conf
       --set brokerIP1=broker-1
       --set advertisedAddresses=external=${AGENA_HOST:-127.0.0.1}:10911
-    ports: ["${AGENA_HOST:-127.0.0.1}:10911:10911"]
+      --set grpcAdvertisedAddresses=${AGENA_HOST:-127.0.0.1}=${AGENA_HOST:-127.0.0.1}:8081
+    ports: ["${AGENA_HOST:-127.0.0.1}:10911:10911", "${AGENA_HOST:-127.0.0.1}:8081:8081"]
     volumes: ["broker-1:/var/lib/agena", *broker-conf]
 
   etcd-2:
@@ -72,7 +73,8 @@ services:
       broker -c /etc/agena/broker.conf
       --set brokerIP1=broker-2
       --set advertisedAddresses=external=${AGENA_HOST:-127.0.0.1}:10921
-    ports: ["${AGENA_HOST:-127.0.0.1}:10921:10911"]
+      --set grpcAdvertisedAddresses=${AGENA_HOST:-127.0.0.1}=${AGENA_HOST:-127.0.0.1}:8091
+    ports: ["${AGENA_HOST:-127.0.0.1}:10921:10911", "${AGENA_HOST:-127.0.0.1}:8091:8081"]
     volumes: ["broker-2:/var/lib/agena", *broker-conf]
 
   etcd-3:
@@ -91,7 +93,8 @@ services:
       broker -c /etc/agena/broker.conf
       --set brokerIP1=broker-3
       --set advertisedAddresses=external=${AGENA_HOST:-127.0.0.1}:10931
-    ports: ["${AGENA_HOST:-127.0.0.1}:10931:10911"]
+      --set grpcAdvertisedAddresses=${AGENA_HOST:-127.0.0.1}=${AGENA_HOST:-127.0.0.1}:8101
+    ports: ["${AGENA_HOST:-127.0.0.1}:10931:10911", "${AGENA_HOST:-127.0.0.1}:8101:8081"]
     volumes: ["broker-3:/var/lib/agena", *broker-conf]
 
   console:

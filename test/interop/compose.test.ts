@@ -25,6 +25,13 @@ const PLACES: readonly Place[] = ['inside', 'outside']
 const PATIENT = { timeout: 60_000, interval: 500 }
 const NODES = [1, 2, 3]
 const TOPIC = 'Orders'
+/** Arguments: the client's module, a topic and endpoints. */
+const PRINT_GRPC_ROUTES = `
+  const [, module, topic, ...endpoints] = process.argv
+  const { GrpcClient } = await import(module)
+  const routes = await Promise.all(endpoints.map((one) => new GrpcClient(one).route(topic)))
+  const masters = routes.map(({ messageQueues }) => messageQueues[0].broker.endpoints.addresses)
+  process.stdout.write(JSON.stringify(masters), () => process.exit())`
 
 describe.skipIf(MISSING !== '')(`the Compose file in network namespaces${MISSING}`, () => {
   let scratch: Scratch
@@ -121,6 +128,18 @@ describe.skipIf(MISSING !== '')(`the Compose file in network namespaces${MISSING
     const [program, ...words] = [...compose.under('outside'), process.execPath]
     const { stdout } = await run(program, [...words, '--input-type=module', '-e', script, url])
     expect(JSON.parse(stdout)).toMatchObject({ nameServers: 'namesrv:9876', isReadOnly: true })
+  })
+
+  test('each published gRPC port leads to the published port of the master', async () => {
+    const client = new URL('../net/grpc/grpc-client.js', import.meta.url).href
+    const ports = [8081, 8091, 8101]
+    const endpoints = ports.map((port) => `${compose.gateway}:${port}`)
+    const [program, ...words] = [...compose.under('outside'), process.execPath]
+    const script = ['--input-type=module', '-e', PRINT_GRPC_ROUTES, client, TOPIC, ...endpoints]
+    const printed = async () => JSON.parse((await run(program, [...words, ...script])).stdout)
+    const master = Number(/\d/.exec((await route('inside')).get(0) ?? '')?.[0])
+    const address = { host: compose.gateway, port: ports[master - 1] }
+    await expect.poll(printed, PATIENT).toEqual(ports.map(() => [address]))
   })
 
   test('both sides continue after the loss of the node with the master', async () => {
