@@ -6,15 +6,14 @@ import { runReportedLoad, UNTIMED } from './bench-command.ts'
 /** Time for a broker to build its queues: RocketMQ creates 400 a second. */
 const SEEN_MS_MAX = 240_000
 const POLL_MS = 1000
+const SEND_ATTEMPTS = 5
 
 /** Sends messages to topics and waits until the queues have all of them. */
 export async function fillTopics(
   { load, topicWords, messageCount }: Fill,
   place: BrokerPlace,
 ): Promise<void> {
-  const { sample } = await runReportedLoad(load, place, UNTIMED)
-  const { refusalCount = 0 } = sample
-  if (refusalCount > 0) throw new Error(`${refusalCount} sends that fill the topics were refused`)
+  await sendAll(load, messageCount, place)
   const endMs = performance.now() + SEEN_MS_MAX
   for (;;) {
     const seenCount = await storedCount(topicWords, place)
@@ -26,6 +25,17 @@ export async function fillTopics(
     }
     await sleep(POLL_MS)
   }
+}
+
+/** RocketMQ rejects sends that have waited for 200 ms. Others are sent in their place. */
+async function sendAll(load: BenchLoad, messageCount: number, place: BrokerPlace): Promise<void> {
+  let missingCount = messageCount
+  for (let attempt = 0; attempt < SEND_ATTEMPTS && missingCount > 0; attempt++) {
+    const words = [...load.words, '--count', String(missingCount)]
+    const { report } = await runReportedLoad({ ...load, words }, place, UNTIMED)
+    missingCount -= report.messageCount
+  }
+  if (missingCount > 0) throw new Error(`${missingCount} messages to fill the topics were rejected`)
 }
 
 async function storedCount(topicWords: readonly string[], place: BrokerPlace): Promise<number> {
