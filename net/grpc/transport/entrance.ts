@@ -92,7 +92,7 @@ export class Entrance {
 
   async #selfSigned(): Promise<ConfiguredTls> {
     const { selfSignedCertificate } = await import('./self-signed.ts')
-    const options = await selfSignedCertificate()
+    const options = selfSignedCertificate()
     this.#parts.logger.info(
       'gRPC uses a self-signed certificate, which encrypts but does not authenticate the broker: ' +
         'set tls.server.certPath and tls.server.keyPath',
