@@ -17,7 +17,7 @@ export interface VersusOptions {
   readonly log: (line: string) => void
 }
 
-/** The main rows of the manual in about 25 minutes. */
+/** The main rows of the manual in about 35 minutes. */
 export const usualTimes = {
   rounds: 3,
   minorRounds: 2,
