@@ -110,9 +110,9 @@ test('an owner that stores nothing finishes each message itself', () => {
 
 test('a damaged record is skipped, with its place in the log', () => {
   const queue = openQueue()
-  const [, damaged] = add('a', 'b', 'c')
+  const [, damaged] = add('a', 'to be damaged', 'c')
   const { bytes } = store.log.segments.first!.region
-  bytes[bytes.indexOf('b', damaged)]! ^= 1
+  bytes[bytes.indexOf('to be damaged', damaged)]! ^= 1
   expect(takeAll(queue)).toEqual(['a', 'c'])
   expect(log).toEqual([
     expect.stringMatching(`^message 1 of the test, at byte ${damaged} of .*, is not delivered: `),

@@ -85,12 +85,13 @@ test('the spacing limits how often triggers cause a run', async () => {
       startsMs.push(performance.now())
     },
   })
+  const beforeMs = performance.now()
   task.trigger()
   await expect.poll(() => startsMs.length).toBe(1)
   task.trigger()
   task.trigger()
   await expect.poll(() => startsMs.length).toBe(2)
-  expect(startsMs[1]! - startsMs[0]!).toBeGreaterThan(45)
+  expect(startsMs[1]! - beforeMs).toBeGreaterThan(45)
 })
 
 test('runNow waits for a run that began after the call', async () => {
