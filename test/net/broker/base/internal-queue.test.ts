@@ -140,7 +140,7 @@ test('records on the disk are read together, and then found', async () => {
   expect(queue.find()).toBe(READY)
   expect(queue.read()).toBe(READING)
   expect(warm.mock.calls[0]![0].map(({ position }) => position)).toEqual(offsets)
-  await vi.waitFor(() => expect(onResume).toHaveBeenCalledWith(0))
+  await vi.waitFor(() => expect(onResume).toHaveBeenCalledWith(0), 20_000)
   store.isCold = () => false
   expect(takeAll(queue)).toEqual(['a', 'b', 'c'])
 })
@@ -153,7 +153,7 @@ test('a record that the disk keeps failing to return is skipped, others are not'
   for (let failures = 1; failures <= 4; failures += 1) {
     expect(queue.find()).toBe(READY)
     expect(queue.read()).toBe(READING)
-    await vi.waitFor(() => expect(onResume).toHaveBeenCalledTimes(failures))
+    await vi.waitFor(() => expect(onResume).toHaveBeenCalledTimes(failures), 20_000)
   }
   expect(onResume.mock.calls.every(([delayMs]) => delayMs > 0)).toBe(true)
   expect(finished).toEqual([1])

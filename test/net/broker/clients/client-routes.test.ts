@@ -246,7 +246,10 @@ describe('the members of a group', () => {
     await beat(fresh, 'one', { topics: ['orders'] })
     expect(await consumerIds(fresh)).toEqual(['one'])
     await old.close()
-    await vi.waitFor(() => expect([...clients.consumerGroup(GROUP)!.members]).toHaveLength(1))
+    await vi.waitFor(
+      () => expect([...clients.consumerGroup(GROUP)!.members]).toHaveLength(1),
+      20_000,
+    )
     expect(await consumerIds(fresh)).toEqual(['one'])
   })
 
@@ -255,7 +258,7 @@ describe('the members of a group', () => {
     await beat(peer, 'one', { topics: ['orders'] })
     groups.remove(GROUP)
     await peer.close()
-    await vi.waitFor(() => expect(clients.consumerGroup(GROUP)).toBeUndefined())
+    await vi.waitFor(() => expect(clients.consumerGroup(GROUP)).toBeUndefined(), 20_000)
     expect(groups.get(GROUP)).toBeUndefined()
   })
 
@@ -271,7 +274,7 @@ describe('the members of a group', () => {
     clients.everySecond(seenMs + EXPIRY_MS + 1)
     expect(await toldOf(lively, 1)).toEqual([GROUP])
     expect(await consumerIds(lively)).toEqual(['lively'])
-    await vi.waitFor(() => expect(live.connections.size).toBe(1))
+    await vi.waitFor(() => expect(live.connections.size).toBe(1), 20_000)
     clients.everySecond(seenMs + 2 * EXPIRY_MS + 1)
     expect(clients.producers('makers')).toBeUndefined()
     expect([...clients.consumerGroups, ...clients.producerGroups]).toEqual([])

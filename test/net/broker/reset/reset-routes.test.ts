@@ -3,7 +3,7 @@
  * their commits do not undo it.
  * Method: a broker on loopback, and members that talk to it over the wire.
  */
-import { afterAll, afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
+import { afterAll, afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { decodeBody } from '../../../../net/protocol/json-shape.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import {
@@ -181,9 +181,7 @@ describe('a reset without useServerSideResetOffset', () => {
       [3, 0],
     ])
     expect(table(await reset({ timestamp: -1, isForce: false }))[0]).toEqual([0, 2])
-    await vi.waitFor(() =>
-      expect(member.pushed(RequestCode.RESET_CONSUMER_CLIENT_OFFSET)).toHaveLength(2),
-    )
+    await expect.poll(() => member.pushed(RequestCode.RESET_CONSUMER_CLIENT_OFFSET)).toHaveLength(2)
     const [push] = member.pushed(RequestCode.RESET_CONSUMER_CLIENT_OFFSET)
     expect(Object.fromEntries(push?.extFields ?? [])).toMatchObject({
       topic,
@@ -199,9 +197,7 @@ describe('a reset without useServerSideResetOffset', () => {
     await using _changed = await running.change({ useServerSideResetOffset: false })
     for (const queueId of [0, 1, 2, 3]) await commit(queueId, 0)
     await reset({ timestamp: -1 }, 'CPP')
-    await vi.waitFor(() =>
-      expect(member.pushed(RequestCode.RESET_CONSUMER_CLIENT_OFFSET)).toHaveLength(1),
-    )
+    await expect.poll(() => member.pushed(RequestCode.RESET_CONSUMER_CLIENT_OFFSET)).toHaveLength(1)
     const [push] = member.pushed(RequestCode.RESET_CONSUMER_CLIENT_OFFSET)
     const { offsetTable } = decodeBody(ResetOffsetBodyForC, push?.body ?? Buffer.alloc(0))
     expect(offsetTable[0]).toMatchObject({ topic, queueId: 0, offset: 3 })

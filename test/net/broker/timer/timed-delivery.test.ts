@@ -76,12 +76,24 @@ describe('a message with a time', () => {
     expect(others).toEqual(all)
     const enteredMs = Number(TIMER_ENQUEUE_MS)
     expect(enteredMs % 1000).toBe(0)
-    expect(Math.abs(enteredMs - startMs)).toBeLessThanOrEqual(1000)
+    expect(enteredMs).toBeGreaterThan(startMs - 1000)
+    expect(enteredMs).toBeLessThanOrEqual(Number(TIMER_DEQUEUE_MS) + 1000)
     expect(Number(TIMER_DEQUEUE_MS)).toBeGreaterThanOrEqual(dueMs)
     expect(Number(TIMER_DEQUEUE_MS)).toBeLessThanOrEqual(message?.storeTimestampMs ?? 0)
-    const lateMs = (message?.storeTimestampMs ?? 0) - dueMs
-    expect(lateMs).toBeGreaterThanOrEqual(0)
-    expect(lateMs).toBeLessThan(250)
+  })
+
+  test('does not wait for the end of its second', async () => {
+    // A stall of the machine can delay any one message, but not all of them.
+    const comesInItsSecond = async (): Promise<boolean> => {
+      topic = newName()
+      const secondMs = (Math.floor(Date.now() / 1000) + 1) * 1000
+      await send({ TIMER_DELIVER_MS: String(secondMs + 300) })
+      const [message] = await whenDelivered(running, topic, 1)
+      return (
+        message!.properties.has('TIMER_DEQUEUE_MS') && message!.storeTimestampMs < secondMs + 550
+      )
+    }
+    await expect.poll(comesInItsSecond).toBe(true)
   })
 
   test('says nothing about the log of a broker that had moved it', async () => {

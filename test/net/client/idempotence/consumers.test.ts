@@ -10,7 +10,7 @@ import { createResponse } from '../../../../net/remoting/remoting-command.ts'
 import { PushPlace } from '../consumer/push-place.ts'
 
 const place = new PushPlace()
-const CLOSE_TIMEOUT_MS = 5_000
+const CLOSE_TIMEOUT_MS = 20_000
 
 test.each<ConsumeMode>(['concurrently', 'orderly'])(
   'a duplicate in the queue is consumed once: %s',

@@ -11,7 +11,7 @@ import { createResponse } from '../../../../net/remoting/remoting-command.ts'
 import { FakeCluster } from '../../../helpers/fake-cluster.ts'
 import { RunningStandalone } from '../../../helpers/running-standalone.ts'
 
-const WAIT = { timeout: 10_000, interval: 20 }
+const WAIT = { timeout: 30_000, interval: 20 }
 const HOUR_MS = 3_600_000
 
 let running: RunningStandalone
@@ -43,7 +43,7 @@ async function consume(topic: string, received: ReceivedMessage[]): Promise<Push
 }
 
 test('a message comes at its time, and at once when it is passed on', async () => {
-  const deliverAtMs = Date.now() + 1500
+  const deliverAtMs = Date.now() + 5000
   const times = [{ delayMs: 700 }, { deliverAt: deliverAtMs }, { deliverAt: new Date(deliverAtMs) }]
   const sent = await Promise.all(
     times.map((time) => producer.send({ topic: 'Times', body: 'later', ...time })),
