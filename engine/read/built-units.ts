@@ -60,7 +60,7 @@ export class BuiltUnits {
     const pages = wanted > PAGE_UNITS ? undefined : this.#pagesOf(queue)
     if (pages === undefined) {
       this.#page = this.#longPage
-      return this.#load(queue, queueOffset, wanted, wanted)
+      return this.#loadWhole(queue, queueOffset, wanted, wanted)
     }
     for (const page of pages) {
       const index = queueOffset - page.firstOffset
@@ -70,7 +70,7 @@ export class BuiltUnits {
       return wanted
     }
     this.#page = takePage(pages, queueOffset)
-    return this.#load(queue, queueOffset, wanted, PAGE_UNITS)
+    return this.#loadWhole(queue, queueOffset, wanted, PAGE_UNITS)
   }
 
   /** The range to warm when {@link read} returned -1. */
@@ -95,6 +95,18 @@ export class BuiltUnits {
     if (this.#pages.size >= CACHED_QUEUES_MAX) this.#pages.delete(this.#pages.keys().next().value!)
     this.#pages.set(queue, [])
     return undefined
+  }
+
+  /**
+   * A read that overlaps reput's write can see the size of a unit before its physical offset. The
+   * unit then seems to be the finished one of the log's first record, so that is read again.
+   */
+  #loadWhole(queue: ConsumeQueue, queueOffset: number, wanted: number, count: number): number {
+    const found = this.#load(queue, queueOffset, wanted, count)
+    if (found <= 0) return found
+    this.get(this.#page.builtCount - 1, this.#unit)
+    const mayBeTorn = this.#unit.physicalOffset === 0 && !isPreBlankUnit(this.#unit)
+    return mayBeTorn ? this.#load(queue, queueOffset, wanted, count) : found
   }
 
   /** Reads `count` units from `queueOffset` on, but checks no more of them than are wanted. */
