@@ -9,11 +9,12 @@ import { topics } from './capabilities/topics.ts'
 import { transactions } from './capabilities/transactions.ts'
 import { users } from './capabilities/users.ts'
 import type { Capability } from './capability.ts'
+import type { Setup } from './cluster-run.ts'
+import { ElectedGroup } from './servers/elected-group.ts'
 import type { World } from './world.ts'
 
 /** A new capability adds a file in `capabilities/` and a line here. Hooks run in this order. */
-export const CAPABILITIES: readonly ((world: World) => Capability)[] = [
-  faults,
+const CAPABILITIES: readonly ((world: World) => Capability)[] = [
   topics,
   users,
   requestModes,
@@ -24,3 +25,8 @@ export const CAPABILITIES: readonly ((world: World) => Capability)[] = [
   pushConsumers,
   popConsumers,
 ]
+
+export const ELECTED_GROUP: Setup<ElectedGroup> = {
+  create: (folder, findings) => ElectedGroup.create(folder, findings),
+  capabilities: [faults, ...CAPABILITIES],
+}

@@ -14,7 +14,8 @@ export interface Operation<Chosen extends Values = Values> {
   readonly isExclusive?: boolean
   /** The values that each parameter can have. */
   readonly choices: { readonly [Name in keyof Chosen]: readonly Chosen[Name][] }
-  run(chosen: Chosen): Promise<void>
+  /** @returns whether it took effect: it found something to act on, and was acknowledged */
+  run(chosen: Chosen): Promise<boolean>
 }
 
 /** Infers the parameters of an operation from its choices. */
@@ -26,6 +27,8 @@ export interface Capability {
   readonly operations: Readonly<Record<string, Operation>>
   /** Before the first step. */
   start?(): Promise<void>
+  /** Just before each fault: puts requests or messages in flight. */
+  beforeFault?(): Promise<void>
   /** Safety: compares the master with the model. Called after each election, and at the end. */
   check?(): Promise<void>
   /** After the last step: waits until everything that was deferred has happened. */

@@ -5,11 +5,10 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
 import type { JavaToolbox } from '../../interop/java-toolbox.ts'
-import { CAPABILITIES } from './capabilities.ts'
 import { type Capability, operation } from './capability.ts'
+import type { Deployment } from './deployment.ts'
 import { Abort, type Finding, Findings } from './model/findings.ts'
 import { formatStep, type Operations, type Step } from './schedule.ts'
-import { ElectedGroup } from './servers/elected-group.ts'
 import type { Member } from './servers/member.ts'
 import { World } from './world.ts'
 
@@ -17,79 +16,106 @@ const KEEPS_FOLDERS = process.env['AGENA_KEEP_SCRATCH'] === '1'
 
 type Hook = 'start' | 'finish' | 'quiesce' | 'onAgreed' | 'resume' | 'exercise' | 'close'
 
+/** The servers of a run, and the capabilities that apply to them, with the faults first. */
+export interface Setup<Servers extends Deployment> {
+  create(folder: string, findings: Findings): Promise<Servers>
+  readonly capabilities: readonly ((world: World<Servers>) => Capability)[]
+}
+
+/** Gives the steps one by one. `effective` grows by each step that has taken effect. */
+export type Plan = (operations: Operations, effective: readonly Step[]) => Iterable<Step>
+
 export interface RunResult {
+  readonly operations: Operations
+  /** The steps that began. */
   readonly steps: readonly Step[]
+  /** The steps that took effect. */
+  readonly effective: readonly Step[]
   readonly findings: readonly Finding[]
   /** The stores, the logs and the trace. It is kept only if there are findings. */
   readonly folder: string
   readonly summary: string
 }
 
-export async function runCluster(
-  plan: (operations: Operations) => readonly Step[],
+export async function runCluster<Servers extends Deployment>(
+  setup: Setup<Servers>,
+  plan: Plan,
   java: JavaToolbox | undefined,
 ): Promise<RunResult> {
   const folder = mkdtempSync(join(tmpdir(), 'agena-cluster-'))
   const findings = new Findings(join(folder, 'trace.log'))
-  const result = await runIn(folder, findings, plan, java)
+  const result = await runIn(setup, folder, findings, plan, java)
   if (result.findings.length === 0 && !KEEPS_FOLDERS) rmSync(folder, { recursive: true })
   return result
 }
 
-async function runIn(
+async function runIn<Servers extends Deployment>(
+  setup: Setup<Servers>,
   folder: string,
   findings: Findings,
-  plan: (operations: Operations) => readonly Step[],
+  plan: Plan,
   java: JavaToolbox | undefined,
 ): Promise<RunResult> {
-  await using group = await ElectedGroup.create(folder, findings)
+  await using group = await setup.create(folder, findings)
   await using world = new World(group, findings, java)
-  await using run = new ClusterRun(world)
-  const steps = plan(run.operations)
+  await using run = new ClusterRun(
+    world,
+    setup.capabilities.map((make) => make(world)),
+  )
+  const { operations, steps, effective } = run
   try {
-    await run.perform(steps)
+    await run.perform(plan(operations, effective))
   } catch (error) {
     if (!(error instanceof Abort)) throw error
   }
   const { messageCount, duplicateCount } = world.ledger
   const counts = `${messageCount} messages, ${duplicateCount} duplicates`
   const summary = `${steps.length} steps, ${group.terms.length} terms, ${counts}`
-  return { steps, findings: [...findings.all], folder, summary }
+  return { operations, steps, effective, findings: [...findings.all], folder, summary }
 }
 
 class ClusterRun implements AsyncDisposable {
   readonly operations: Operations
+  readonly steps: Step[] = []
+  readonly effective: Step[] = []
   readonly #world: World
   readonly #capabilities: readonly Capability[]
   /** The fault in progress. */
   #fault: Promise<void> = Promise.resolve()
   #checkedEpoch = 0
 
-  constructor(world: World) {
+  constructor(world: World, capabilities: readonly Capability[]) {
     this.#world = world
-    this.#capabilities = CAPABILITIES.map((make) => make(world))
+    this.#capabilities = capabilities
+    world.beforeFault = async () => {
+      await Promise.all(capabilities.map(async (capability) => capability.beforeFault?.()))
+    }
     const own = {
-      pause: operation({ weight: 2, choices: { ms: [200, 1_200] }, run: ({ ms }) => sleep(ms) }),
+      pause: operation({
+        weight: 2,
+        choices: { ms: [200, 1_200] },
+        run: ({ ms }) => sleep(ms, true),
+      }),
       agree: operation({
         weight: 1,
         isFault: true,
         isExclusive: true,
         choices: {},
-        run: () => this.#agree(),
+        run: () => this.#agree().then(() => true),
       }),
       conclude: operation({
         weight: 0,
         isFault: true,
         isExclusive: true,
         choices: {},
-        run: () => this.#conclude(1),
+        run: () => this.#conclude(1).then(() => true),
       }),
     }
     const tables = [own, ...this.#capabilities.map(({ operations }) => operations)]
     this.operations = new Map(tables.flatMap((table) => Object.entries(table)))
   }
 
-  async perform(steps: readonly Step[]): Promise<void> {
+  async perform(steps: Iterable<Step>): Promise<void> {
     const { group, findings } = this.#world
     findings.trace('start')
     await group.start()
@@ -98,7 +124,7 @@ class ClusterRun implements AsyncDisposable {
     this.#checkedEpoch = (await group.term()).epoch
     for (const step of steps) await this.#step(step)
     await this.#fault
-    await this.#conclude(group.members.length - 1)
+    if (findings.all.length === 0) await this.#conclude(group.members.length - 1)
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -112,9 +138,14 @@ class ClusterRun implements AsyncDisposable {
     const definition = this.operations.get(step.name)!
     if (definition.isFault === true) await this.#fault
     else await this.#checkNewMaster()
-    findings.stepCount += 1
+    // Later steps would only meet the consequences.
+    if (findings.all.length > 0) throw new Abort()
+    findings.stepCount = this.steps.push(step)
     findings.trace(`step ${findings.stepCount}: ${formatStep(step)}`)
-    const running = definition.run(step.chosen)
+    const running = definition.run(step.chosen).then((hasEffect) => {
+      if (hasEffect) this.effective.push(step)
+      else findings.trace(`${step.name} had no effect`)
+    })
     if (!step.overlaps || definition.isExclusive === true) return running
     this.#fault = running
     // The next fault, or the end of the schedule, awaits it and throws its error.
@@ -151,8 +182,6 @@ class ClusterRun implements AsyncDisposable {
     }
     await this.#check()
     findings.trace('concluded')
-    // Later steps would only meet the consequences.
-    if (findings.all.length > 0) throw new Abort()
   }
 
   /** Repairs all faults, and waits until all members report the same state. */

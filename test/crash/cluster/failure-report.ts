@@ -1,6 +1,5 @@
 import { rmSync } from 'node:fs'
-import type { JavaToolbox } from '../../interop/java-toolbox.ts'
-import { type RunResult, runCluster } from './cluster-run.ts'
+import type { RunResult } from './cluster-run.ts'
 import { formatStep, type Step, shorten } from './schedule.ts'
 
 export function describeFindings({ findings, folder }: RunResult): string {
@@ -16,14 +15,14 @@ export function describeFindings({ findings, folder }: RunResult): string {
  */
 export async function describeShortest(
   failed: RunResult,
-  java: JavaToolbox | undefined,
+  run: (steps: readonly Step[]) => Promise<RunResult>,
   searchMs: number,
 ): Promise<string> {
   const { rule, stepCount } = failed.findings[0]!
   const endMs = performance.now() + searchMs
   let shortest = failed
   const fails = async (steps: readonly Step[]): Promise<readonly Step[] | undefined> => {
-    const result = await runCluster(() => steps, java)
+    const result = await run(steps)
     const finding = result.findings.find((one) => one.rule === rule)
     const obsolete = finding === undefined ? result : shortest
     if (obsolete !== failed) rmSync(obsolete.folder, { recursive: true, force: true })

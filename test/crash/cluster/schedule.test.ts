@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { operation } from './capability.ts'
 import { formatStep, generateSchedule, parseSchedule, shorten } from './schedule.ts'
 
-const run = async (): Promise<void> => undefined
+const run = async (): Promise<boolean> => true
 const OPERATIONS = new Map([
   ['send', operation({ weight: 3, choices: { count: [1, 5], isOrdered: [false, true] }, run })],
   ['pause', operation({ weight: 1, choices: {}, run })],

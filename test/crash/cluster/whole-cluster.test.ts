@@ -6,6 +6,7 @@
 import { describe, expect, test } from 'vitest'
 import { isLong } from '../../helpers/crash-lane.ts'
 import { ETCD_MISSING } from '../../helpers/etcd-server.ts'
+import { ELECTED_GROUP } from './capabilities.ts'
 import { runCluster } from './cluster-run.ts'
 import { describeFindings, describeShortest } from './failure-report.ts'
 import { JAVA_MISSING, useJava } from './java-client.ts'
@@ -40,12 +41,13 @@ describe.skipIf(ETCD_MISSING !== '')(`an elected group acts as one broker${ETCD_
   const java = useJava()
 
   async function expectNoFinding(name: string, plan: (operations: Operations) => Step[]) {
-    const result = await runCluster(plan, java())
+    const result = await runCluster(ELECTED_GROUP, plan, java())
     console.log(`${name}: ${result.summary}`)
     if (result.findings.length === 0) return
     const found = `${name} fails:\n${describeFindings(result)}`
     console.log(found)
-    expect.fail(`${found}\n${await describeShortest(result, java(), SHORTEN_MS)}`)
+    const rerun = (steps: readonly Step[]) => runCluster(ELECTED_GROUP, () => steps, java())
+    expect.fail(`${found}\n${await describeShortest(result, rerun, SHORTEN_MS)}`)
   }
 
   const timeout = (SEEDS_PER_CLUSTER + 1) * SEED_TIMEOUT_MS + SHORTEN_MS

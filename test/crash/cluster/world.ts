@@ -19,10 +19,10 @@ import { type Fields, requestOf } from '../../helpers/request-of.ts'
 import { pullFields, sendFields } from '../../helpers/running-standalone.ts'
 import type { JavaToolbox } from '../../interop/java-toolbox.ts'
 import { coalesced } from './coalesced.ts'
+import type { Deployment, Term } from './deployment.ts'
 import { ABSENT, DecisionTable } from './model/decision-table.ts'
 import { attempt, type Findings, Rejection } from './model/findings.ts'
 import { Ledger, type MessageOptions, type ModelMessage, TopicModel } from './model/topic-model.ts'
-import type { ElectedGroup, Term } from './servers/elected-group.ts'
 import type { Member } from './servers/member.ts'
 import { APPLICATION, BROKER_NAME } from './servers/settings.ts'
 
@@ -63,8 +63,8 @@ export interface RequestOptions {
 }
 
 /** The servers, the clients and the model that all capabilities share. */
-export class World implements AsyncDisposable {
-  readonly group: ElectedGroup
+export class World<Servers extends Deployment = Deployment> implements AsyncDisposable {
+  readonly group: Servers
   readonly admin: AdminClient
   readonly findings: Findings
   readonly java: JavaToolbox | undefined
@@ -75,13 +75,13 @@ export class World implements AsyncDisposable {
   readonly topicTable: DecisionTable
   /** `retryMaxTimes` by consumer group. */
   readonly groupTable: DecisionTable
-  /** Called just before each fault. */
-  onFault: () => void = () => undefined
+  /** A fault calls this just before it strikes. It runs the hook of all capabilities. */
+  beforeFault: () => Promise<void> = async () => undefined
   readonly #client = new RemotingClient()
   readonly #servingTerm = coalesced(() => this.#probeMaster())
   #producer: Promise<Producer> | undefined
 
-  constructor(group: ElectedGroup, findings: Findings, java: JavaToolbox | undefined) {
+  constructor(group: Servers, findings: Findings, java: JavaToolbox | undefined) {
     this.group = group
     this.admin = group.admin
     this.findings = findings

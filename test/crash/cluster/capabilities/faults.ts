@@ -16,12 +16,12 @@ type Target = (typeof TARGETS)[number]
 type Signal = (typeof SIGNALS)[number]
 type Loss = (typeof LOSSES)[number]
 
-export function faults(world: World): Capability {
+export function faults(world: World<ElectedGroup>): Capability {
   return new Faults(world)
 }
 
 class Faults implements Capability {
-  readonly #world: World
+  readonly #world: World<ElectedGroup>
   readonly #group: ElectedGroup
   #full: Member | undefined
   /** A member has lost data. Until it has copied it again, the group cannot spare another one. */
@@ -74,11 +74,12 @@ class Faults implements Capability {
       run: async ({ byRestart }) => {
         if (byRestart) await this.#full?.stop('SIGTERM')
         await this.#recover()
+        return true
       },
     }),
   }
 
-  constructor(world: World) {
+  constructor(world: World<ElectedGroup>) {
     this.#world = world
     this.#group = world.group
   }
@@ -113,10 +114,11 @@ class Faults implements Capability {
     choices: { readonly [Name in keyof Chosen]: readonly Chosen[Name][] },
     inject: (chosen: Chosen) => Promise<void>,
   ) {
-    const run = async (chosen: Chosen): Promise<void> => {
+    const run = async (chosen: Chosen): Promise<boolean> => {
       await this.#recover()
-      this.#world.onFault()
+      await this.#world.beforeFault()
       await this.#group.timeline.during(() => inject(chosen))
+      return true
     }
     return operation<Chosen>({ weight, isFault: true, choices, run })
   }

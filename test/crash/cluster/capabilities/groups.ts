@@ -39,7 +39,10 @@ class Groups implements Capability {
     saveGroup: operation({
       weight: 1,
       choices: { group: GROUPS, retries: [3, 5, 8], via: VIA },
-      run: ({ group, retries, via }) => this.#world.saveGroup(group, retries, via),
+      run: async ({ group, retries, via }) => {
+        await this.#world.saveGroup(group, retries, via)
+        return true
+      },
     }),
     deleteGroup: operation({
       weight: 1,
@@ -52,7 +55,8 @@ class Groups implements Capability {
       run: async ({ group, topic, count, isNew }) => {
         const readers = await this.#readersOf(group, topic)
         if (isNew) for (const { model } of readers) model.position = undefined
-        await Promise.all(readers.map((reader) => this.#consume(reader, count)))
+        const counts = await Promise.all(readers.map((reader) => this.#consume(reader, count)))
+        return counts.some((consumed) => consumed > 0)
       },
     }),
     resetOffsets: operation({
@@ -108,13 +112,15 @@ class Groups implements Capability {
     return this.#allReaders().filter((one) => one.group === group && one.topic === topic)
   }
 
-  async #delete(group: string, via: Via): Promise<void> {
+  async #delete(group: string, via: Via): Promise<boolean> {
+    const existed = this.#world.groupTable.certain(group) !== ABSENT
     await this.#world.decide(via, (at) => this.#world.admin.groups.deleteOn(at, group, true))
     this.#world.groupTable.write(group, ABSENT, true)
     this.#readers = this.#readers.filter((reader) => reader.group !== group)
+    return existed
   }
 
-  async #reset(group: string, topic: string, timestamp: number, via: Via): Promise<void> {
+  async #reset(group: string, topic: string, timestamp: number, via: Via): Promise<true> {
     const readers = await this.#readersOf(group, topic)
     await this.#world.decide(via, async (address) => {
       const code = RequestCode.INVOKE_BROKER_TO_RESET_OFFSET
@@ -124,10 +130,11 @@ class Groups implements Capability {
         readers[queueId]?.model.reset(offset)
       }
     })
+    return true
   }
 
-  /** Pulls up to `count` messages and commits, as a consumer does. */
-  async #consume(reader: Reader, count: number): Promise<void> {
+  /** Pulls up to `count` messages and commits, as a consumer does. @returns their number */
+  async #consume(reader: Reader, count: number): Promise<number> {
     const { group: consumerGroup, topic, queueId, model } = reader
     const world = this.#world
     if (model.position === undefined) {
@@ -151,6 +158,7 @@ class Groups implements Capability {
       world.ask(master, RequestCode.UPDATE_CONSUMER_OFFSET, commit),
     )
     model.commit(found.next, fromMs, !(result instanceof Error))
+    return found.messages.length
   }
 
   /** Only a reset or retention may move a consumer, and a reset must. */

@@ -42,9 +42,14 @@ class PushConsumers implements Capability {
       choices: { queueId: [0, 1] },
       run: async ({ queueId }) => {
         await this.#world.send(this.#topic, { kind: FAILING_KIND, queueId })
+        return true
       },
     }),
-    awaitConsumers: operation({ weight: 0, choices: {}, run: () => this.exercise() }),
+    awaitConsumers: operation({
+      weight: 0,
+      choices: {},
+      run: () => this.exercise().then(() => true),
+    }),
   }
 
   constructor(world: World) {
@@ -81,9 +86,10 @@ class PushConsumers implements Capability {
     this.#timer = setInterval(() => {
       if (this.#sending.size === 0) this.#load(1)
     }, SEND_INTERVAL_MS)
-    this.#world.onFault = () => {
-      if (this.#timer !== undefined) this.#load(BURST_COUNT)
-    }
+  }
+
+  async beforeFault(): Promise<void> {
+    if (this.#timer !== undefined) this.#load(BURST_COUNT)
   }
 
   async exercise(): Promise<void> {

@@ -27,7 +27,9 @@ export function requestModes(world: World): Capability {
           const reader = { topic: SCRATCH_TOPIC, consumerGroup: AUDIT_GROUP }
           const mode = { ...reader, mode: MODE_PULL, popShareQueueNum: share }
           const set = (address: string) => world.admin.groups.setRequestMode(address, mode)
-          table.write(AUDIT_GROUP, `${MODE_PULL} ${share}`, await world.tryToDecide(via, set))
+          const isAcknowledged = await world.tryToDecide(via, set)
+          table.write(AUDIT_GROUP, `${MODE_PULL} ${share}`, isAcknowledged)
+          return isAcknowledged
         },
       }),
     },

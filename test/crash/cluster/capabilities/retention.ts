@@ -31,6 +31,7 @@ export function retention(world: World): Capability {
           })
           ledger.expiredBelow = Math.max(ledger.expiredBelow, boundary)
           await whenDeleted()
+          return true
         },
       }),
     },

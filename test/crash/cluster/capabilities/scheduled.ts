@@ -80,7 +80,7 @@ class ScheduledMessages implements Capability {
     await whenDelivered(this.#world, 'delayed')
   }
 
-  async #sendTimed(name: string, count: number, delayMs: number): Promise<void> {
+  async #sendTimed(name: string, count: number, delayMs: number): Promise<true> {
     const topic = await this.#world.topic(name)
     const send = async (at: number): Promise<Waiting> => {
       const dueMs = Date.now() + delayMs
@@ -93,15 +93,19 @@ class ScheduledMessages implements Capability {
       sent.push(...(await Promise.all(Array.from({ length }, (_, at) => send(at)))))
     }
     this.#withdrawable.push(sent.at(-1)!)
-    if (delayMs < DISTANT_MS) return this.#noteDue(delayMs)
+    if (delayMs < DISTANT_MS) {
+      this.#noteDue(delayMs)
+      return true
+    }
     for (const waiting of sent) {
       waiting.message.fate = 'forbidden'
       waiting.isListed = true
       this.#distant.push(waiting)
     }
+    return true
   }
 
-  async #sendDelayed(name: string, count: number, delayLevel: number): Promise<void> {
+  async #sendDelayed(name: string, count: number, delayLevel: number): Promise<true> {
     const topic = await this.#world.topic(name)
     const delayMs = LEVEL_DELAYS_MS[delayLevel - 1]!
     const options = {
@@ -114,24 +118,25 @@ class ScheduledMessages implements Capability {
     const sent = await Promise.all(Array.from({ length: count }, send))
     this.#withdrawable.push({ ...sent.at(-1)!, topic })
     this.#noteDue(delayMs)
+    return true
   }
 
   #noteDue(delayMs: number): void {
     this.#lastDueMs = Math.max(this.#lastDueMs, Date.now() + delayMs)
   }
 
-  async #recall(): Promise<void> {
+  async #recall(): Promise<boolean> {
     const waiting = this.#take(({ result }) => result.recallHandle !== undefined)
-    if (waiting === undefined) return
+    if (waiting === undefined) return false
     const { topic, result } = waiting
     const producer = await this.#world.producer()
     const recalled = await attempt(() => producer.recall(topic.name, result.recallHandle!))
-    this.#noteWithdrawal(waiting, !(recalled instanceof Error))
+    return this.#noteWithdrawal(waiting, !(recalled instanceof Error))
   }
 
-  async #cancel(via: (typeof VIA)[number]): Promise<void> {
+  async #cancel(via: (typeof VIA)[number]): Promise<boolean> {
     const waiting = this.#take(() => true)
-    if (waiting === undefined) return
+    if (waiting === undefined) return false
     let outcome = ''
     await this.#world.tryToDecide(via, async (address) => {
       const extFields = new Map([['msgId', waiting.result.messageId]])
@@ -139,8 +144,8 @@ class ScheduledMessages implements Capability {
       const { body } = await this.#world.admin.ask(address, code, { extFields })
       outcome = decodeBody(CancelledMessages, body).outcome
     })
-    if (outcome === CancelOutcome.DELIVERED || outcome === CancelOutcome.NOT_FOUND) return
-    this.#noteWithdrawal(waiting, outcome === CancelOutcome.CANCELLED)
+    if (outcome === CancelOutcome.DELIVERED || outcome === CancelOutcome.NOT_FOUND) return false
+    return this.#noteWithdrawal(waiting, outcome === CancelOutcome.CANCELLED)
   }
 
   /** The latest message that a step can withdraw. It may be too late. */
@@ -149,11 +154,12 @@ class ScheduledMessages implements Capability {
     return index === -1 ? undefined : this.#withdrawable.splice(index, 1)[0]
   }
 
-  #noteWithdrawal(waiting: Waiting, isAcknowledged: boolean): void {
+  #noteWithdrawal(waiting: Waiting, isAcknowledged: boolean): boolean {
     const { message } = waiting
     this.#world.findings.trace(`${message.id} is ${isAcknowledged ? '' : 'perhaps '}withdrawn`)
     waiting.isListed = isAcknowledged ? false : undefined
     message.fate = isAcknowledged ? 'forbidden' : 'optional'
+    return isAcknowledged
   }
 
   /** The ids of the distant messages that wait on a member. */

@@ -50,13 +50,17 @@ function adminOperations(world: World): Capability['operations'] {
     createTopic: operation({
       weight: 2,
       choices: { topic: TOPICS, queues: [1, 2, 3], via: VIA },
-      run: async ({ topic, queues, via }) => void (await world.topic(topic, queues, via)),
+      async run({ topic, queues, via }) {
+        if (world.topics.has(topic)) return false
+        await world.topic(topic, queues, via)
+        return true
+      },
     }),
     createTopicBySend: operation({
       weight: 1,
       choices: { topic: TOPICS, queues: [1, 2] },
       async run({ topic: name, queues }) {
-        if (world.topics.has(name)) return
+        if (world.topics.has(name)) return false
         const topic = world.addTopic(name, queues)
         await world.decide('master', async () => {
           const message = topic.newMessage({ kind: 'plain', queueId: 0 })
@@ -67,6 +71,7 @@ function adminOperations(world: World): Capability['operations'] {
           message.fate = 'required'
           message.physicalOffset = Number.parseInt(sent.extFields.get('msgId')!.slice(-16), 16)
         })
+        return true
       },
     }),
     growTopic: operation({
@@ -75,10 +80,11 @@ function adminOperations(world: World): Capability['operations'] {
       async run({ topic: name, via }) {
         const topic = await world.topic(name)
         const queueId = topic.queues.length
-        if (queueId === QUEUE_COUNT_MAX) return
+        if (queueId === QUEUE_COUNT_MAX) return false
         await world.saveTopic(name, queueId + 1, via)
         topic.grow()
         await world.send(topic, { kind: 'plain', queueId })
+        return true
       },
     }),
     deleteTopic: operation({
@@ -86,11 +92,12 @@ function adminOperations(world: World): Capability['operations'] {
       choices: { topic: TOPICS, via: VIA },
       async run({ topic: name, via }) {
         const topic = world.topics.get(name)
-        if (topic === undefined) return
+        if (topic === undefined) return false
         await world.decide(via, (address) => world.admin.topics.deleteOn(address, name))
         topic.isDeleted = true
         world.topics.delete(name)
         world.topicTable.write(name, ABSENT, true)
+        return true
       },
     }),
   }
@@ -113,6 +120,7 @@ function sendOperations(world: World): Capability['operations'] {
         }
         if (isOrdered) for (let at = 0; at < count; at += 1) await send(at)
         else await Promise.all(Array.from({ length: count }, (_, at) => send(at)))
+        return true
       },
     }),
   }

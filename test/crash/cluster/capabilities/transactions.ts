@@ -33,6 +33,7 @@ class Transactions implements Capability {
         const send = () => this.#send(topic, outcome, staysOpen)
         const insist = () => this.#world.findings.insist('send', send)
         await Promise.all(Array.from({ length: count }, insist))
+        return true
       },
     }),
     endTransactions: operation({ weight: 1, choices: {}, run: async () => this.#endAll() }),
@@ -77,9 +78,11 @@ class Transactions implements Capability {
     return true
   }
 
-  #endAll(): void {
+  #endAll(): boolean {
+    const openCount = this.#open.size
     for (const [message, outcome] of this.#open) this.#end(message, outcome)
     this.#open.clear()
+    return openCount > 0
   }
 
   #end(message: ModelMessage, outcome: Outcome): void {

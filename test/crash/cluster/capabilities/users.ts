@@ -67,7 +67,7 @@ class Users implements Capability {
     return { users: Object.fromEntries(listed), acls: Object.fromEntries(acls) }
   }
 
-  async #save(username: string, password: string, via: Via): Promise<void> {
+  async #save(username: string, password: string, via: Via): Promise<boolean> {
     const { access } = this.#world.admin
     const isAcknowledged = await this.#world.tryToDecide(via, async (address) => {
       const user = { username, password, userType: 'Normal', userStatus: 'enable' }
@@ -76,22 +76,27 @@ class Users implements Capability {
       } else await access.updateUser(address, user)
     })
     this.#passwords.write(username, password, isAcknowledged)
+    return isAcknowledged
   }
 
-  async #delete(user: string, via: Via): Promise<void> {
+  async #delete(user: string, via: Via): Promise<boolean> {
     const { access } = this.#world.admin
+    const existed = this.#passwords.certain(user) !== ABSENT
     const isAcknowledged = await this.#world.tryToDecide(via, (at) => access.deleteUser(at, user))
     this.#passwords.write(user, ABSENT, isAcknowledged)
     this.#decisions.write(user, ABSENT, isAcknowledged)
+    return existed && isAcknowledged
   }
 
-  async #saveAcl(user: string, decision: string, via: Via): Promise<void> {
+  async #saveAcl(user: string, decision: string, via: Via): Promise<boolean> {
     if (this.#passwords.certain(user) === ABSENT) await this.#save(user, PASSWORDS[0], 'master')
     const resource = `Topic:${SCRATCH_TOPIC}`
     const entries = [{ resource, actions: ['Pub'], sourceIps: undefined, decision }]
     const acl = { subject: `User:${user}`, policies: [{ policyType: 'Custom', entries }] }
     const save = (address: string) => this.#world.admin.access.createAcl(address, acl)
-    this.#decisions.write(user, decision, await this.#world.tryToDecide(via, save))
+    const isAcknowledged = await this.#world.tryToDecide(via, save)
+    this.#decisions.write(user, decision, isAcknowledged)
+    return isAcknowledged
   }
 
   /** The credentials with which a send succeeds, as `user:password`. */

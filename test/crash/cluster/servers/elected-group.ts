@@ -8,6 +8,7 @@ import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { freeBrokerPort, freePort } from '../../../../scripts/java/free-ports.ts'
 import { EtcdServer } from '../../../helpers/etcd-server.ts'
 import { coalesced } from '../coalesced.ts'
+import type { Deployment, Term } from '../deployment.ts'
 import { attempt, type Findings } from '../model/findings.ts'
 import { Timeline } from '../model/timeline.ts'
 import { commandOf, MEMBER_NAMES } from './builds.ts'
@@ -17,13 +18,8 @@ import { ADMIN, BROKER_NAME, BROKER_SETTINGS, CLUSTER_NAME } from './settings.ts
 
 const WATCH_INTERVAL_MS = 1_000
 
-export interface Term {
-  readonly master: Member
-  readonly epoch: number
-}
-
 /** Three brokers, a name server that elects their master, and etcd. */
-export class ElectedGroup implements AsyncDisposable {
+export class ElectedGroup implements Deployment {
   readonly members: readonly Member[]
   readonly nameServer: ServerProcess
   readonly nameServerAddress: string
