@@ -39,6 +39,7 @@ const STEPS = [
   { name: 'reference pages', check: `${REFERENCE_PAGES} --check`, fix: REFERENCE_PAGES },
   { name: 'API report', check: `${API_REPORT} --check` },
   { name: 'benchmark tables', check: `${BENCHMARK_TABLES} --check`, fix: BENCHMARK_TABLES },
+  { name: 'mutants fit the code', check: 'dist/scripts/mutants.js --check' },
   { name: 'package', check: 'node_modules/publint/src/cli.js --strict' },
   { name: 'lock file', check: `${LOCK_FILE} --check`, fix: LOCK_FILE },
 ]
