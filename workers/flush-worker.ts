@@ -1,6 +1,7 @@
-/** Entry of a store's flush thread. */
-import { parentPort, workerData } from 'node:worker_threads'
+/** Entry of a flush thread. */
 import { flushJob } from './flush-job.ts'
-import { runAlone } from './job-steps.ts'
+import { runSteps } from './job-steps.ts'
+import type { WorkerSetup } from './messages.ts'
+import { serveJobs } from './serve-jobs.ts'
 
-runAlone(flushJob(workerData, parentPort!), workerData.state)
+serveJobs<WorkerSetup>((job) => runSteps(flushJob(job.setup, job.port), job))

@@ -1,5 +1,6 @@
-/** Entry of a store's housekeeping thread. */
-import { parentPort, workerData } from 'node:worker_threads'
+/** Entry of a housekeeping thread. */
 import { startHousekeeping } from './housekeeping-job.ts'
+import type { HousekeepingSetup } from './messages.ts'
+import { serveJobs } from './serve-jobs.ts'
 
-startHousekeeping(workerData, parentPort!)
+serveJobs<HousekeepingSetup>((job) => startHousekeeping(job.setup, job.port))

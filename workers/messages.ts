@@ -43,18 +43,24 @@ export type Job =
 
 export type JobLaunch = Job & { readonly transferList: readonly MessagePort[] }
 
-/** From the event loop to a shared thread. All other messages of the job go through the port. */
-export type JobStart = Job & {
+/** From the event loop to a thread. All other messages of the job go through the port. */
+export interface JobStart<Setup extends WorkerSetup = WorkerSetup> {
+  readonly setup: Setup
   readonly port: MessagePort
-  /** Whether the job has the thread to itself. @default false */
-  readonly isAlone?: boolean
+  /** Whether the job has the thread to itself. */
+  readonly isAlone: boolean
 }
+
+/** From a thread to the event loop, outside of any job. */
+export type FromThread =
+  /** Files will be mapped over this memory, so it must outlive the thread. */
+  | { readonly kind: 'arena'; readonly buffer: SharedArrayBuffer }
+  /** The job that had the thread to itself has ended. */
+  | { readonly kind: 'idle' }
 
 /** From any worker to the event loop. */
 export type FromWorker =
   | { readonly kind: 'ready' }
-  /** Files will be mapped over this memory, so it must outlive the worker. */
-  | { readonly kind: 'arena'; readonly buffer: SharedArrayBuffer }
   /** The flushed offset reached the requested one. */
   | { readonly kind: 'flushed' }
   /** The reput offset moved after a request. */

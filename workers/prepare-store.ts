@@ -70,8 +70,7 @@ export async function prepareStore(
     throw invalid(`logBytesMax must be at least two segments of ${segmentBytes} bytes`)
   }
   const scannedRuns = await scanAhead(input, scan, { logger, onProgress: onScanProgress })
-  const ownThreads = isBuildingLimited ? 'reused' : 'own'
-  const threads = size === 'small' ? 'shared' : ownThreads
+  const threads = size === 'small' ? 'shared' : 'own'
   return { ...place, prepared, scannedRuns, threads, isBuildingLimited }
 }
 

@@ -1,8 +1,7 @@
-/** Entry of a store's reput thread. */
-import { parentPort, workerData } from 'node:worker_threads'
-import { handArenasTo } from '../engine/file/shared-region.ts'
-import { runAlone } from './job-steps.ts'
+/** Entry of a reput thread. */
+import { runSteps } from './job-steps.ts'
+import type { ReputSetup } from './messages.ts'
 import { reputJob } from './reput-job.ts'
+import { serveJobs } from './serve-jobs.ts'
 
-handArenasTo((buffer) => parentPort?.postMessage({ kind: 'arena', buffer }))
-runAlone(reputJob(workerData, parentPort!), workerData.state)
+serveJobs<ReputSetup>((job) => runSteps(reputJob(job.setup, job.port), job))

@@ -3,10 +3,9 @@
  * kind of job, as long as such a store is open.
  */
 import { EventEmitter } from 'node:events'
-import { MessageChannel, type MessagePort, Worker } from 'node:worker_threads'
-import { clearArena } from '../engine/file/shared-region.ts'
-import type { JobLaunch } from './messages.ts'
-import { storeThreadOptions, threadScript } from './thread-script.ts'
+import { MessageChannel, type MessagePort, type Worker } from 'node:worker_threads'
+import type { JobLaunch, JobStart } from './messages.ts'
+import { startJobThread } from './start-job-thread.ts'
 
 interface SharedThread {
   readonly worker: Worker
@@ -27,7 +26,8 @@ export class SharedJob extends EventEmitter {
     this.#port = port1
     this.#ended = new Promise((resolve) => port1.once('close', resolve))
     thread.jobs.add(this)
-    thread.worker.postMessage({ name, setup, port: port2 }, [port2, ...transferList])
+    const start: JobStart = { setup, port: port2, isAlone: false }
+    thread.worker.postMessage(start, [port2, ...transferList])
     port1.on('message', (message) => this.emit('message', message))
     port1.once('close', () => {
       thread.jobs.delete(this)
@@ -48,19 +48,6 @@ export class SharedJob extends EventEmitter {
   terminate(): Promise<void> {
     return this.#ended
   }
-}
-
-/** Starts a thread that gets its jobs as messages. */
-export function startJobThread(name: string): Worker {
-  const worker = new Worker(threadScript('shared-worker'), storeThreadOptions(name))
-  const arenas: SharedArrayBuffer[] = []
-  worker.on('message', (arena: SharedArrayBuffer) => arenas.push(arena))
-  worker.on('exit', () => {
-    for (const arena of arenas) clearArena(arena)
-  })
-  // The ports of its jobs keep the process alive.
-  worker.unref()
-  return worker
 }
 
 function startThread(name: string): SharedThread {

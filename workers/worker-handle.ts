@@ -1,24 +1,13 @@
-import type { EventEmitter } from 'node:events'
-import { Worker } from 'node:worker_threads'
 import { type Deferred, deferred } from '../engine/base/deferred.ts'
 import { StoreError } from '../engine/base/errors.ts'
-import { clearArena } from '../engine/file/shared-region.ts'
 import type { FromWorker, JobLaunch } from './messages.ts'
 import { ReusedJob } from './reused-job.ts'
 import { SharedJob } from './shared-job.ts'
-import { storeThreadOptions, threadScript } from './thread-script.ts'
 
-/** A `Worker`, or a job in a shared one. */
-interface Thread extends EventEmitter {
-  postMessage(message: object): void
-  unref(): void
-  terminate(): Promise<unknown>
-}
-
-export type ThreadUse = 'own' | 'shared' | 'reused'
+export type ThreadUse = 'own' | 'shared'
 
 export interface WorkerLaunch {
-  /** Other stores use a `shared` thread at the same time, and a `reused` one afterwards. */
+  /** Other stores use a `shared` thread at the same time, and an `own` one only afterwards. */
   readonly threads: ThreadUse
   readonly onMessage: (message: FromWorker) => void
   /** The thread ended unexpectedly. */
@@ -27,26 +16,21 @@ export interface WorkerLaunch {
 
 /** A worker thread. It reports when it is ready, and an unexpected end is noticed. */
 export class WorkerHandle {
-  readonly #worker: Thread
+  readonly #worker: ReusedJob | SharedJob
   readonly #name: string
   readonly #ready: Deferred<void> = deferred()
   readonly #ended: Deferred<void> = deferred()
-  /**
-   * Memory over which the thread may have mapped files. It is cleared after the thread has ended.
-   */
-  readonly #arenas: SharedArrayBuffer[] = []
   #isExpectedToEnd = false
   #hasFailed = false
 
   constructor(job: JobLaunch, launch: WorkerLaunch) {
     this.#name = job.name
-    this.#worker = startThread(job, launch.threads)
+    this.#worker = launch.threads === 'shared' ? new SharedJob(job) : new ReusedJob(job)
     // When the thread is terminated early, there may be no other handler for this promise.
     this.#ready.promise.catch(() => undefined)
     this.#worker.on('message', (message: FromWorker) => this.#receive(message, launch))
     this.#worker.on('error', (error: unknown) => this.#die(launch, 'by an error', error))
     this.#worker.on('exit', (exitCode: number) => {
-      for (const arena of this.#arenas.splice(0)) clearArena(arena)
       if (!this.#isExpectedToEnd) this.#die(launch, `with code ${exitCode}`)
       this.#ended.resolve()
     })
@@ -93,7 +77,6 @@ export class WorkerHandle {
 
   #receive(message: FromWorker, launch: WorkerLaunch): void {
     if (message.kind === 'ready') this.#ready.resolve()
-    else if (message.kind === 'arena') this.#arenas.push(message.buffer)
     else if (message.kind === 'failed') {
       this.#fail(launch, new StoreError(message.code, message.message))
     } else launch.onMessage(message)
@@ -111,12 +94,4 @@ export class WorkerHandle {
     this.#ready.reject(error)
     launch.onDeath(error)
   }
-}
-
-function startThread(job: JobLaunch, use: ThreadUse): Thread {
-  if (use === 'shared') return new SharedJob(job)
-  if (use === 'reused') return new ReusedJob(job)
-  const { name, setup, transferList } = job
-  const options = { workerData: setup, transferList: [...transferList] }
-  return new Worker(threadScript(name), { ...storeThreadOptions(name), ...options })
 }

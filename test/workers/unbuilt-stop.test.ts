@@ -80,7 +80,7 @@ it('builds nothing unconfirmed when a reused thread is ahead of the event loop',
   const post = vi.spyOn(Worker.prototype, 'postMessage')
   post.mockImplementation(function (this: Worker, ...job) {
     POST.apply(this, job)
-    if (job[0].name !== 'reput-worker') return
+    if (!('housekeeping' in job[0].setup)) return
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 200)
   })
   await using store = await open(folder.path).finally(() => post.mockRestore())

@@ -17,11 +17,7 @@ const trigger = process.env['AGENA_DYING_TRIGGER'] ?? ''
 
 /** The name of this thread, from its worker data. */
 function thisThread(): string {
-  const setup = (workerData ?? {}) as Record<string, unknown>
-  if ('housekeeping' in setup) return 'reput'
-  if ('fromReput' in setup) return 'housekeeping'
-  if ('redoFromOffset' in setup) return 'flush'
-  return 'pool'
+  return typeof workerData === 'string' ? workerData.replace('-worker', '') : 'pool'
 }
 
 function endIfTriggered(): void {

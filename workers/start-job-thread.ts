@@ -1,0 +1,18 @@
+import { Worker } from 'node:worker_threads'
+import { clearArena } from '../engine/file/shared-region.ts'
+import type { FromThread } from './messages.ts'
+import { storeThreadOptions, threadScript } from './thread-script.ts'
+
+/** Starts a thread that gets its jobs as messages. It does not keep the process alive. */
+export function startJobThread(name: string): Worker {
+  const worker = new Worker(threadScript(name), storeThreadOptions(name))
+  const arenas: SharedArrayBuffer[] = []
+  worker.on('message', (message: FromThread) => {
+    if (message.kind === 'arena') arenas.push(message.buffer)
+  })
+  worker.on('exit', () => {
+    for (const arena of arenas) clearArena(arena)
+  })
+  worker.unref()
+  return worker
+}
