@@ -14,7 +14,7 @@ import { ElectedGroup } from './servers/elected-group.ts'
 import type { World } from './world.ts'
 
 /** A new capability adds a file in `capabilities/` and a line here. Hooks run in this order. */
-const CAPABILITIES: readonly ((world: World) => Capability)[] = [
+export const CAPABILITIES: readonly ((world: World) => Capability)[] = [
   topics,
   users,
   requestModes,

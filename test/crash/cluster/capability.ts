@@ -14,6 +14,10 @@ export interface Operation<Chosen extends Values = Values> {
   readonly isExclusive?: boolean
   /** The values that each parameter can have. */
   readonly choices: { readonly [Name in keyof Chosen]: readonly Chosen[Name][] }
+  /** Values with which it has to take effect in each run of CI. @default once, with any values */
+  readonly cases?: readonly Partial<NoInfer<Chosen>>[]
+  /** Steps that give it something to act on. They take their other values from it. @default none */
+  readonly preparation?: string
   /** @returns whether it took effect: it found something to act on, and was acknowledged */
   run(chosen: Chosen): Promise<boolean>
 }

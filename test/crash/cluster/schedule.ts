@@ -8,7 +8,7 @@ const OPERATIONS_PER_FAULT_MAX = 14
 const EMPHASES = [0, 1, 1, 1, 3]
 /** Chance that a step takes a parameter from the step before, such as its topic. */
 const SAME_VALUE_PERCENT = 50
-const OVERLAP_PERCENT = 30
+export const OVERLAP_PERCENT = 30
 const OVERLAP_MARK = '&'
 
 export interface Step {
@@ -55,14 +55,22 @@ export function formatStep({ name, chosen, overlaps }: Step): string {
   return [name, ...values, ...(overlaps ? [OVERLAP_MARK] : [])].join(' ')
 }
 
-/** Reads steps that are separated by `;` or lines. A missing parameter has its first value. */
-export function parseSchedule(text: string, operations: Operations): Step[] {
+/**
+ * Reads steps that are separated by `;` or lines. A missing parameter has its value in `defaults`,
+ * if it can, or else its first one.
+ */
+export function parseSchedule(text: string, operations: Operations, defaults: Values = {}): Step[] {
   const lines = text.split(/[;\n]/).filter((line) => line.trim() !== '')
   return lines.map((line) => {
     const [name = '', ...words] = line.trim().split(/\s+/)
     const choices = operations.get(name)?.choices
     if (choices === undefined) throw new Error(`no operation is named ${name}`)
-    const chosen = Object.fromEntries(Object.entries(choices).map(([key, all]) => [key, all[0]!]))
+    const chosen = Object.fromEntries(
+      Object.entries(choices).map(([key, all]) => [
+        key,
+        all.find((one) => one === defaults[key]) ?? all[0]!,
+      ]),
+    )
     for (const word of words.filter((one) => one !== OVERLAP_MARK)) {
       const [parameter = '', given] = word.split('=')
       const value = choices[parameter]?.find((one) => String(one) === given)

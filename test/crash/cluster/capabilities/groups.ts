@@ -38,6 +38,7 @@ class Groups implements Capability {
   readonly operations = {
     saveGroup: operation({
       weight: 1,
+      cases: [{ via: 'slave' }],
       choices: { group: GROUPS, retries: [3, 5, 8], via: VIA },
       run: async ({ group, retries, via }) => {
         await this.#world.saveGroup(group, retries, via)
@@ -46,11 +47,13 @@ class Groups implements Capability {
     }),
     deleteGroup: operation({
       weight: 1,
+      preparation: 'send; consume',
       choices: { group: GROUPS, via: VIA },
       run: ({ group, via }) => this.#delete(group, via),
     }),
     consume: operation({
       weight: 10,
+      preparation: 'send',
       choices: { group: GROUPS, topic: TOPICS, count: [3, ALL, ALL], isNew: [false, true] },
       run: async ({ group, topic, count, isNew }) => {
         const readers = await this.#readersOf(group, topic)
@@ -61,6 +64,8 @@ class Groups implements Capability {
     }),
     resetOffsets: operation({
       weight: 3,
+      cases: [{ to: 'start' }, { to: 'end' }],
+      preparation: 'send count=5; consume count=3',
       choices: { group: GROUPS, topic: TOPICS, to: ['start', 'start', 'end'], via: VIA },
       run: ({ group, topic, to, via }) => this.#reset(group, topic, RESET_TIMESTAMPS[to], via),
     }),

@@ -34,6 +34,21 @@ export function popConsumers(world: World): Capability {
   }
 }
 
+/** Describes what the master still has for a group that pops the load; undefined for nothing. */
+export async function popLagOf(world: World, group: string): Promise<string | undefined> {
+  const { master } = await world.group.term()
+  const offsets = await offsetsOf(world, master)
+  const retryTopic = storedTopicOf(TOPIC, group, 1)
+  const hasRetries = `${retryTopic}@${group} 0` in offsets
+  for (const topic of hasRetries ? [TOPIC, retryTopic] : [TOPIC]) {
+    for (const { queueId, maxOffset } of await rangesOf(world, master, topic)) {
+      const offset = offsets[`${topic}@${group} ${queueId}`] ?? 0
+      if (offset !== maxOffset) return `it is at ${offset} of ${maxOffset} in ${topic}`
+    }
+  }
+  return undefined
+}
+
 class PopConsumer {
   readonly #world: World
   readonly #isOrderly: boolean
@@ -59,19 +74,9 @@ class PopConsumer {
 
   /** Waits until the master has nothing left for the group, which then must have had everything. */
   async drain(): Promise<void> {
-    const { findings, group, ledger } = this.#world
+    const { findings, ledger } = this.#world
     const isDrained = await findings.eventually(`${this.#group}-stalled`, async () => {
-      const { master } = await group.term()
-      const offsets = await offsetsOf(this.#world, master)
-      const retryTopic = storedTopicOf(TOPIC, this.#group, 1)
-      const hasRetries = `${retryTopic}@${this.#group} 0` in offsets
-      for (const topic of hasRetries ? [TOPIC, retryTopic] : [TOPIC]) {
-        for (const { queueId, maxOffset } of await rangesOf(this.#world, master, topic)) {
-          const offset = offsets[`${topic}@${this.#group} ${queueId}`] ?? 0
-          if (offset !== maxOffset) return `it is at ${offset} of ${maxOffset} in ${topic}`
-        }
-      }
-      return true
+      return (await popLagOf(this.#world, this.#group)) ?? true
     })
     const lost = [...this.#topic.messages.values()].find((message) => {
       return ledger.isRequired(message) && !this.#ackedMs.has(message.id)

@@ -39,6 +39,7 @@ class ScheduledMessages implements Capability {
   readonly operations = {
     sendTimed: operation({
       weight: 4,
+      cases: [{ delayMs: 3_000 }, { delayMs: DISTANT_MS }],
       choices: { topic: TOPICS, count: [1, 3, 20], delayMs: [100, 1_000, 3_000, DISTANT_MS] },
       run: ({ topic, count, delayMs }) => this.#sendTimed(topic, count, delayMs),
     }),
@@ -52,8 +53,18 @@ class ScheduledMessages implements Capability {
       choices: { topic: TOPICS, count: [1, 10], level: [1, 2] },
       run: ({ topic, count, level }) => this.#sendDelayed(topic, count, level),
     }),
-    recall: operation({ weight: 2, choices: {}, run: () => this.#recall() }),
-    cancel: operation({ weight: 2, choices: { via: VIA }, run: ({ via }) => this.#cancel(via) }),
+    recall: operation({
+      weight: 2,
+      preparation: `sendTimed delayMs=${DISTANT_MS}`,
+      choices: {},
+      run: () => this.#recall(),
+    }),
+    cancel: operation({
+      weight: 2,
+      preparation: 'sendDelayed level=2',
+      choices: { via: VIA },
+      run: ({ via }) => this.#cancel(via),
+    }),
   }
 
   constructor(world: World) {

@@ -49,6 +49,7 @@ function adminOperations(world: World): Capability['operations'] {
   return {
     createTopic: operation({
       weight: 2,
+      preparation: 'deleteTopic',
       choices: { topic: TOPICS, queues: [1, 2, 3], via: VIA },
       async run({ topic, queues, via }) {
         if (world.topics.has(topic)) return false
@@ -58,6 +59,7 @@ function adminOperations(world: World): Capability['operations'] {
     }),
     createTopicBySend: operation({
       weight: 1,
+      preparation: 'deleteTopic',
       choices: { topic: TOPICS, queues: [1, 2] },
       async run({ topic: name, queues }) {
         if (world.topics.has(name)) return false
@@ -89,6 +91,7 @@ function adminOperations(world: World): Capability['operations'] {
     }),
     deleteTopic: operation({
       weight: 4,
+      preparation: 'consume; send; sendTimed delayMs=3000',
       choices: { topic: TOPICS, via: VIA },
       async run({ topic: name, via }) {
         const topic = world.topics.get(name)

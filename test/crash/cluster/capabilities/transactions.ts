@@ -22,6 +22,11 @@ class Transactions implements Capability {
   readonly operations = {
     sendInTransaction: operation({
       weight: 5,
+      cases: [
+        { outcome: 'commit', staysOpen: false },
+        { outcome: 'rollback', staysOpen: false },
+        { staysOpen: true },
+      ],
       choices: {
         topic: TOPICS,
         count: [1, 5],
@@ -36,7 +41,12 @@ class Transactions implements Capability {
         return true
       },
     }),
-    endTransactions: operation({ weight: 1, choices: {}, run: async () => this.#endAll() }),
+    endTransactions: operation({
+      weight: 1,
+      preparation: 'sendInTransaction staysOpen=true',
+      choices: {},
+      run: async () => this.#endAll(),
+    }),
   }
 
   constructor(world: World) {

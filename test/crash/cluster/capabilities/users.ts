@@ -28,6 +28,7 @@ class Users implements Capability {
     }),
     deleteUser: operation({
       weight: 2,
+      preparation: 'saveAcl',
       choices: { user: USERS, via: VIA },
       run: ({ user, via }) => this.#delete(user, via),
     }),

@@ -21,7 +21,7 @@ export interface MemberOptions {
 /** A broker of the group, and what an operator can do to its files. */
 export class Member extends ServerProcess {
   readonly address: string
-  readonly #store: string
+  readonly store: string
   readonly #findings: Findings
 
   constructor({ name, host, port, folder, settings, findings }: MemberOptions) {
@@ -32,18 +32,18 @@ export class Member extends ServerProcess {
     ]
     super(name, words, `${store}.log`, findings)
     this.address = `${host}:${port}`
-    this.#store = store
+    this.store = store
     this.#findings = findings
   }
 
   wipe(): void {
-    rmSync(this.#store, { recursive: true })
+    rmSync(this.store, { recursive: true })
   }
 
   /** Loses the disk of the commit log, and repairs the store as the manual says. */
   async loseLog(): Promise<void> {
     rmSync(this.#log, { recursive: true })
-    const words = ['store', 'repair', this.#store, '--new-log']
+    const words = ['store', 'repair', this.store, '--new-log']
     const { exitCode, stderr } = await runAgena(words, { module: this.command })
     if (exitCode === 0) return
     this.#findings.add('store-repair', `the repair of ${this.name} failed: ${stderr}`)
@@ -53,12 +53,12 @@ export class Member extends ServerProcess {
   /** Takes a snapshot of the store, as a file system would. */
   async backUp(): Promise<void> {
     this.signal('SIGSTOP')
-    await replaceFolder(this.#store, `${this.#store}-backup`)
+    await replaceFolder(this.store, `${this.store}-backup`)
     this.signal('SIGCONT')
   }
 
   restore(): Promise<void> {
-    return replaceFolder(`${this.#store}-backup`, this.#store)
+    return replaceFolder(`${this.store}-backup`, this.store)
   }
 
   /** Makes the segments below an offset old enough for retention. @returns their number */
@@ -76,7 +76,7 @@ export class Member extends ServerProcess {
   }
 
   get #log(): string {
-    return join(this.#store, 'commitlog')
+    return join(this.store, 'commitlog')
   }
 }
 
