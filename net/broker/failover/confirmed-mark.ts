@@ -10,6 +10,7 @@
 import { constants, existsSync, readFileSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { assert } from '../../../engine/base/assert.ts'
 import { replaceFile } from '../../../engine/base/replace-file.ts'
 import { storeLayout } from '../../../engine/file/store-layout.ts'
 
@@ -79,6 +80,7 @@ export class ConfirmedMark {
   }
 
   async #save(offset: number): Promise<void> {
+    assert(offset <= this.#offset, 'the saved mark is never ahead of what is confirmed')
     if (offset === this.#savedOffset) return
     await replaceFile(this.#path, `${offset}\n`)
     this.#savedOffset = offset

@@ -6,12 +6,14 @@ import { readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
+import { assert } from '../../../engine/base/assert.ts'
 import { systemErrorCode } from '../../../engine/base/errors.ts'
 import { beginEpoch, cutEpochs, type EpochStart } from '../../controller/log-epochs.ts'
 
 const NAME = 'epochFileCheckpoint'
 /** Java compares the sum as a positive number. */
 const CRC_MASK = 0x7fffffff
+const BEFORE_ALL: EpochStart = { epoch: -1, start: -1 }
 
 export class EpochFile {
   readonly #path: string
@@ -33,9 +35,17 @@ export class EpochFile {
     return this.#epochs
   }
 
+  /** The newest epoch; 0 without one. */
+  get newest(): number {
+    return this.#epochs.at(-1)?.epoch ?? 0
+  }
+
   /** Notes who wrote what follows, before anybody relies on it. */
   begin(epoch: EpochStart): void {
-    this.#save(beginEpoch(this.#epochs, epoch))
+    const last = this.#epochs.at(-1)
+    if (last?.epoch === epoch.epoch && last.start <= epoch.start) return
+    this.#save(this.#with(epoch))
+    assert(this.newest === epoch.epoch, 'the epoch that began is the newest')
   }
 
   /**
@@ -43,7 +53,7 @@ export class EpochFile {
    * sync can take longer than a new master may be silent.
    */
   async prepare(epoch: EpochStart): Promise<void> {
-    const text = formatEpochs(beginEpoch(cutEpochs(this.#epochs, epoch.start), epoch))
+    const text = formatEpochs(this.#with(epoch))
     this.#prepared = undefined
     await writeFile(`${this.#path}.next`, text, { flush: true })
     this.#prepared = text
@@ -54,8 +64,14 @@ export class EpochFile {
     this.#save(cutEpochs(this.#epochs, endOffset))
   }
 
+  /** An epoch may have been noted for records that never reached the log, as on a full disk. */
+  #with(epoch: EpochStart): readonly EpochStart[] {
+    return beginEpoch(cutEpochs(this.#epochs, epoch.start), epoch)
+  }
+
   #save(epochs: readonly EpochStart[]): void {
     if (sameEpochs(epochs, this.#epochs)) return
+    assert(areAscending(epochs), 'epochs and their starts increase')
     const text = formatEpochs(epochs)
     const isPrepared = text === this.#prepared
     const temporary = `${this.#path}.${isPrepared ? 'next' : 'tmp'}`
@@ -80,7 +96,14 @@ export function parseEpochs(text: string): readonly EpochStart[] | undefined {
   })
   const isWhole =
     formatEpochs(epochs) === `${count}\n${sum}\n${lines.map((l) => `${l}\n`).join('')}`
-  return isWhole ? epochs : undefined
+  return isWhole && areAscending(epochs) ? epochs : undefined
+}
+
+function areAscending(epochs: readonly EpochStart[]): boolean {
+  return epochs.every(({ epoch, start }, at) => {
+    const before = epochs[at - 1] ?? BEFORE_ALL
+    return epoch > before.epoch && start > before.start
+  })
 }
 
 function sameEpochs(left: readonly EpochStart[], right: readonly EpochStart[]): boolean {

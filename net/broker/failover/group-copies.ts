@@ -1,3 +1,4 @@
+import { assert } from '../../../engine/base/assert.ts'
 import {
   confirmableEnd,
   isMaster,
@@ -52,7 +53,7 @@ export class GroupCopies implements CopyRule {
   }
 
   confirmedEnd(writtenOffset: number, copies: Copies): number {
-    return confirmableEnd(this.#member.view, writtenOffset, reportsOf(copies))
+    return this.#confirmable(writtenOffset, reportsOf(copies))
   }
 
   /** The same rule, with the number of a decision in place of an offset. */
@@ -60,7 +61,7 @@ export class GroupCopies implements CopyRule {
     const reports = new Map<number, ReplicaReport>()
     for (const [id, { epoch, decision }] of reportsOf(copies))
       reports.set(id, { epoch, end: decision })
-    return confirmableEnd(this.#member.view, Number.POSITIVE_INFINITY, reports)
+    return this.#confirmable(Number.POSITIVE_INFINITY, reports)
   }
 
   /** A member that does not answer is taken out of the set, so waiting is not in vain. */
@@ -80,6 +81,19 @@ export class GroupCopies implements CopyRule {
 
   protocol(reply: (bytes: Buffer) => void): FeedProtocol {
     return new EpochFeedProtocol(this.#master, reply)
+  }
+
+  #confirmable(ownEnd: number, reports: ReadonlyMap<number, ReplicaReport>): number {
+    const { view } = this.#member
+    const end = confirmableEnd(view, ownEnd, reports)
+    if (end <= 0) return end
+    for (const id of view.set) {
+      if (id === view.self) continue
+      const report = reports.get(id)
+      assert(report?.epoch === view.epoch, 'only reports of this epoch confirm something')
+      assert(report.end >= end, 'every member of the in-sync set has what is confirmed')
+    }
+    return end
   }
 }
 

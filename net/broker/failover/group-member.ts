@@ -170,6 +170,7 @@ export class GroupMember extends Lifecycle implements ElectedGroup {
     const isBehind = !isAgena && greeting.epoch < epoch
     const found = { id, epoch: isBehind ? epoch : greeting.epoch, log: greeting.log }
     const end = cutToFollow(this.#view, { epochs, end: endOffset }, found)
+    assert((end ?? 0) <= endOffset, 'two logs share no more than one of them has')
     // Without epochs, this log was written before there was a controller: only bytes can tell.
     return epochs.length === 0 && end !== undefined ? Number.POSITIVE_INFINITY : end
   }
@@ -208,6 +209,7 @@ export class GroupMember extends Lifecycle implements ElectedGroup {
 
   /** Notes that this master asks for a set, and returns the number of the request. */
   askFor(set: readonly number[]): number {
+    assert(isMaster(this.#view), 'only the master asks for a set')
     this.#requestCount += 1
     this.#change(askFor(this.#view, this.#requestCount, set))
     return this.#requestCount
@@ -343,7 +345,7 @@ export class GroupMember extends Lifecycle implements ElectedGroup {
       {
         brokerAddr: formatAddress(brokerIP1, listenPort),
         brokerId: this.id,
-        epoch: this.epochs.epochs.at(-1)?.epoch ?? 0,
+        epoch: this.epochs.newest,
         maxOffset,
         confirmOffset,
         heartbeatTimeoutMills: controllerHeartbeatTimeoutMs,
@@ -372,8 +374,9 @@ export class GroupMember extends Lifecycle implements ElectedGroup {
   }
 
   #hear({ news, masterAddress }: GroupReport): void {
-    const logEpoch = this.epochs.epochs.at(-1)?.epoch ?? 0
-    if (this.#view.epoch === 0 && news.epoch > 0 && news.epoch < logEpoch) {
+    const logEpoch = this.epochs.newest
+    const hasElected = news.epoch > 0 || news.master !== undefined
+    if (this.#view.epoch === 0 && hasElected && news.epoch < logEpoch) {
       this.#log.error(
         'epoch',
         `the controller reports epoch ${news.epoch}, but this log has epoch ${logEpoch}: if the ` +
@@ -390,8 +393,11 @@ export class GroupMember extends Lifecycle implements ElectedGroup {
   #change(next: GroupView): void {
     const before = this.#view
     if (next === before) return
-    this.#view = next
     assert(next.epoch >= before.epoch, 'epochs never go back')
+    if (next.epoch === before.epoch) assert(next.setEpoch >= before.setEpoch, 'sets never go back')
+    if (next.epoch > 0) assert(this.epochs.newest <= next.epoch, 'the log has no future epoch')
+    if (!isMaster(next)) assert(next.asked.size === 0, 'only a master waits for a set')
+    this.#view = next
     const isElection = next.master !== undefined && next.master !== before.master
     if (before.epoch > 0 && isElection) this.electionCount += 1
     if (next.epoch !== before.epoch) {

@@ -59,6 +59,8 @@ export class InSyncSet {
   #check(): void {
     const { member, slaves, decisions } = this.#parts
     const nowMs = performance.now()
+    assert(slaves.writtenOffset >= this.#checkedOffset, 'the log of a master only grows')
+    assert(decisions.latest >= this.#checkedDecision, 'decisions are numbered upwards')
     for (const [slaveId, { end, decision }] of reportsOf(slaves)) {
       const isCurrent = end >= this.#checkedOffset && decision >= this.#checkedDecision
       if (isCurrent) this.#caughtUpMs.set(slaveId, nowMs)
@@ -79,7 +81,7 @@ export class InSyncSet {
 
   #wantedSet(nowMs: number): readonly number[] {
     const { member, slaves, config } = this.#parts
-    const { set } = member.view
+    const set = [...new Set(member.view.set)]
     const keepsUp = (id: number) =>
       nowMs - (this.#caughtUpMs.get(id) ?? this.#startedMs) <= config.haLagMsMax
     const staying = set.filter((id) => id === member.id || keepsUp(id))
@@ -89,13 +91,16 @@ export class InSyncSet {
       const isNew = slaveId !== undefined && !isLearner && !set.includes(slaveId)
       return isNew && this.#caughtUpMs.has(slaveId) && keepsUp(slaveId) ? [slaveId] : []
     })
-    return [...kept, ...joining]
+    // A controller may have left the master out, and a slave may have two connections.
+    return [...new Set([member.id, ...kept, ...joining])]
   }
 
   async #ask(set: readonly number[]): Promise<void> {
-    const { member } = this.#parts
-    const joining = set.filter((id) => !member.view.set.includes(id))
+    const { member, config } = this.#parts
+    const joining = set.filter((id) => id !== member.id && !member.view.set.includes(id))
+    const sizeMin = Math.min(config.minInSyncReplicas, new Set(member.view.set).size)
     assert(set.includes(member.id), 'the master is in its in-sync set')
+    assert(set.length >= sizeMin, 'a set never shrinks below minInSyncReplicas')
     // From here on nothing is confirmed without the new members, so they can get it all.
     const request = member.askFor(set)
     if (await this.#haveAll(joining)) await member.requestSet(request)

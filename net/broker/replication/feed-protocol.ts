@@ -1,4 +1,5 @@
 /** What a master sends to a slave besides the log, and how it reads the slave's reports. */
+import { assert } from '../../../engine/base/assert.ts'
 import type { EpochStart, LogEpochs } from '../../controller/log-epochs.ts'
 import {
   decodeSlaveGreeting,
@@ -77,7 +78,11 @@ export class EpochFeedProtocol implements FeedProtocol {
 
   writeHead(target: Buffer, at: number, physicalOffset: number, lengthBytes: number): void {
     const { confirmedOffset, log } = this.#master
-    const epoch = log.epochs.findLast(({ start }) => start <= physicalOffset) ?? NO_EPOCH
+    const index = log.epochs.findLastIndex(({ start }) => start <= physicalOffset)
+    const epoch = log.epochs[index] ?? NO_EPOCH
+    const epochEnd = log.epochs[index + 1]?.start ?? Number.POSITIVE_INFINITY
+    assert(physicalOffset + lengthBytes <= epochEnd, 'a frame never spans two epochs')
+    assert(confirmedOffset <= log.end, 'slaves are told only of confirmations of written bytes')
     writeEpochHead(target, at, { lengthBytes, physicalOffset, epoch, confirmedOffset })
   }
 

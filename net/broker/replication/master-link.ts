@@ -5,12 +5,14 @@
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import type { ConnectionOptions } from 'node:tls'
+import { assert } from '../../../engine/base/assert.ts'
 import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { toError } from '../../../engine/base/realms.ts'
 import { MIB } from '../../../engine/base/units.ts'
 import { type CopiedTopic, LogCopier } from '../../../workers/log-copier.ts'
 import type { StoreListener, ThreadedStore } from '../../../workers/threaded-store.ts'
+import type { EpochStart } from '../../controller/log-epochs.ts'
 import { parseAddress } from '../../remoting/address.ts'
 import { lookup } from '../../remoting/host-lookup.ts'
 import type { OpenTls } from '../../remoting/tls/server-tls.ts'
@@ -135,6 +137,7 @@ export class MasterLink implements StoreListener {
 
   close(): void {
     this.#isClosed = true
+    this.#copier.restart()
     this.#attempt.abort()
     clearTimeout(this.#timer)
     this.#socket?.destroy()
@@ -200,6 +203,8 @@ export class MasterLink implements StoreListener {
     // The master has to know of the tables before it counts a report.
     const asked = Promise.all([master.replicationAddress(), prepareTables()])
     const [address, copyTables] = await Promise.race([asked, whenAborted(attempt.signal)])
+    // Records of the last connection that still wait must not reach the log after the comparison.
+    this.#copier.restart()
     const { replication } = this.#parts.tls
     const socket =
       replication === undefined
@@ -306,7 +311,7 @@ export class MasterLink implements StoreListener {
         : new FrameReader(EPOCH_HEAD, {
             onFrame: (head) => {
               this.#expect(head)
-              if (head.lengthBytes > 0) member.epochs.begin(head.epoch)
+              if (head.lengthBytes > 0) enterEpoch(member, head.epoch)
               store.building.limit(head.confirmedOffset)
               // RocketMQ's masters also confirm what the next one may lack.
               const confirmedOffset = Math.min(head.confirmedOffset, store.log.writtenOffset)
@@ -314,6 +319,7 @@ export class MasterLink implements StoreListener {
             },
             onLogBytes,
           })
+    assert(!this.#isCopying, 'a slave follows one master at a time')
     this.#address = address
     this.#failure = ''
     this.#isCopying = true
@@ -343,11 +349,24 @@ export class MasterLink implements StoreListener {
   #report(offset: number, isSignOfLife = false): void {
     if (!this.#isCopying) return
     if (offset <= this.#reportedOffset && !isSignOfLife) return
+    assert(offset <= this.endOffset, 'a slave reports only what it has written')
     this.#reportedOffset = offset
     this.#lastReportMs = performance.now()
     const encode = this.#parts.member === undefined ? encodeReport : encodeEpochReport
     this.#socket?.write(encode(offset))
   }
+}
+
+/** @throws {ReplicationError} `REPLICATION_LOG_DIFFERS` for an epoch that cannot follow here */
+function enterEpoch({ epochs, view }: ElectedGroup, entered: EpochStart): void {
+  const { epoch, start } = entered
+  if (epoch < epochs.newest || epoch > view.epoch || start < 0) {
+    const message =
+      `the master sends messages of epoch ${epoch} from offset ${start}, but this log has epoch ` +
+      `${epochs.newest} and the group has epoch ${view.epoch}`
+    throw new ReplicationError('REPLICATION_LOG_DIFFERS', message)
+  }
+  epochs.begin(entered)
 }
 
 function objection(member: ElectedGroup, sharedOffset: number): ReplicationError {

@@ -210,6 +210,8 @@ export class SlaveFeed {
 
   #send(segment: LogSegment, lengthBytes: number): void {
     const { region } = segment
+    assert(lengthBytes > 0, 'only a heartbeat is an empty frame')
+    assert(this.#nextOffset >= segment.startOffset, 'a frame begins in its segment')
     this.#sendHead(lengthBytes)
     region.retain()
     this.#part = [{ start: this.#nextOffset - segment.startOffset, lengthBytes }]
@@ -220,6 +222,11 @@ export class SlaveFeed {
 
   #sendHead(lengthBytes: number): void {
     const { headBytes } = this.#protocol
+    const { writtenOffset } = this.#parts.store.log
+    assert(this.hasReported, 'a slave says first where its log ends')
+    if (lengthBytes > 0) {
+      assert(this.#nextOffset + lengthBytes <= writtenOffset, 'only written bytes are sent')
+    }
     const { buffer, at } = this.#output.reserve(headBytes)
     this.#protocol.writeHead(buffer, at, this.#nextOffset, lengthBytes)
     this.#output.commit(headBytes)

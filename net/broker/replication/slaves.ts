@@ -183,8 +183,10 @@ export class Slaves implements Capability, StoreListener, Replicas, Copies {
   /** Looks again how much is confirmed: a slave has reported, or the rule has changed. */
   confirm(): void {
     if (!this.areWaitedFor) return
-    const confirmed = this.#copies.confirmedEnd(this.writtenOffset, this)
-    assert(confirmed <= this.writtenOffset, 'only written messages are confirmed')
+    const { writtenOffset } = this
+    const confirmed = this.#copies.confirmedEnd(writtenOffset, this)
+    assert(confirmed <= writtenOffset, 'only written messages are confirmed')
+    assert(this.#irrevocableOffset <= writtenOffset, 'a master keeps what it has confirmed')
     if (confirmed > this.#confirmedOffset) {
       assert(!this.isDeposed, 'a deposed master confirms nothing')
       this.#confirmedOffset = confirmed
@@ -200,6 +202,7 @@ export class Slaves implements Capability, StoreListener, Replicas, Copies {
 
   /** Disconnects all slaves. What they have reported counts no more. */
   restart(): void {
+    assert(this.#copies.isElected, 'only an election takes confirmations back')
     this.#confirmedOffset = 0
     for (const feed of this.#feeds) feed.close()
     this.#feeds.clear()
@@ -252,6 +255,7 @@ export class Slaves implements Capability, StoreListener, Replicas, Copies {
   #push(): void {
     clearTimeout(this.#timer)
     this.#timer = undefined
+    assert(this.#pushedOffset <= this.writtenOffset, 'a master keeps what it has sent')
     this.#pushedOffset = this.writtenOffset
     for (const feed of this.#feeds) feed.push()
   }

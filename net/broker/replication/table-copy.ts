@@ -132,5 +132,8 @@ export class TableCopy {
 }
 
 function adopt({ table, version, coveredCount, keys, snapshot }: TableUpdate): void {
-  table.journal.adopt(version, coveredCount, () => table.adopt(snapshot, keys))
+  const { journal } = table
+  const { count } = journal
+  journal.adopt(version, coveredCount, () => table.adopt(snapshot, keys))
+  assert(journal.count === count, 'what a slave adopts is no change of its own')
 }

@@ -106,6 +106,7 @@ export class TableFeeds {
     const changes = tables
       .filter((table) => table.isReadable?.(request, connection) !== false)
       .flatMap((table) => changeOf(table, asked.tables.get(table.name)) ?? [])
+    assert(decision <= decisions.latest, 'a slave has no decision that its master lacks')
     const position = { decision: decisions.latest, logOffset: store.log.writtenOffset }
     const body = encodeTableSync({ term: this.#term, ...position, changes })
     return createResponse(request, ResponseCode.SUCCESS, { body })

@@ -36,6 +36,7 @@ export interface Instance {
   /** Ids of the slaves to which a master may hand over. */
   readonly successors: readonly number[]
   readonly memberLog: MemberLog
+  readonly store: { readonly log: { readonly segments: { readonly segmentBytes: number } } }
   lead(): Promise<void>
   groupChanged(before: GroupView, after: GroupView): void
   configure(options: BrokerOptions): Promise<void>
@@ -150,13 +151,16 @@ export class RoleMachine<T extends Instance> {
     }
     const isElected = isMaster(member.view)
     if (isElected === instance.isLeading) return
-    if (isElected) await instance.lead()
-    else await this.#reopen(instance)
+    if (!isElected) return this.#reopen(instance)
+    await instance.lead()
+    assert(instance.isLeading || instance.status !== 'open', 'an elected broker leads')
   }
 
   async #open(): Promise<void> {
     const member = this.#member
     const { view } = member ?? {}
+    assert(this.#instance?.status !== 'open', 'only one instance has the store')
+    assert(member?.log === undefined, 'a broker without an open log cannot be elected')
     this.#config = await withMasterIdentity(this.#config, this.#parts.logger)
     await finishLogChange(this.#closedStore)
     const opening: Promise<T> = this.#parts.open(this.#config, {
@@ -169,6 +173,7 @@ export class RoleMachine<T extends Instance> {
     const instance = await opening
     this.#instance = instance
     if (member === undefined || view === undefined) return
+    assert(!instance.isLeading, 'a member of a group opens as a slave')
     member.epochs.cut(instance.memberLog.endOffset)
     member.log = instance.memberLog
     // It was not told of what happened while it opened.
@@ -181,6 +186,7 @@ export class RoleMachine<T extends Instance> {
     // An election may have made the difference irrelevant.
     const isOutdated = divergence !== undefined && instance.isLeading
     if (this.#isClosing || instance.status !== 'open' || isOutdated) return
+    if (divergence !== undefined) this.#assertRevocable(instance, divergence)
     if (this.#member !== undefined) this.#member.log = undefined
     await instance.close()
     // Requests may have changed settings, also while it closed.
@@ -200,6 +206,16 @@ export class RoleMachine<T extends Instance> {
       await changeLog(this.#closedStore, { divergence, segmentBytes, usedUntilOffset })
     }
     if (!this.#isClosing) await this.#open()
+  }
+
+  #assertRevocable({ store, memberLog }: T, { kind, offset }: Divergence): void {
+    if (kind === 'cut') assert(offset <= memberLog.endOffset, 'a log is cut before its end')
+    const confirmedOffset = this.#member?.confirmed.offset ?? 0
+    if (confirmedOffset <= offset) return
+    // Only the blank at the end of a segment may go.
+    const { segmentBytes } = store.log.segments
+    const segmentEnd = offset - (offset % segmentBytes) + segmentBytes
+    assert(confirmedOffset === segmentEnd, 'confirmed messages are never cut')
   }
 
   #inTurn(change: () => Promise<void>): void {

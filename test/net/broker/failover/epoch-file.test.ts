@@ -14,7 +14,8 @@ const TEXT = '2\n773307083\n7-7000\n8-8000\n'
 it('has the text that RocketMQ writes', () => {
   expect(formatEpochs(EPOCHS)).toBe(TEXT)
   expect(parseEpochs(TEXT)).toEqual(EPOCHS)
-  for (const damaged of [TEXT.replace('7000', '7001'), TEXT.slice(0, -8), '', 'x']) {
+  const unordered = formatEpochs(EPOCHS.toReversed())
+  for (const damaged of [TEXT.replace('7000', '7001'), TEXT.slice(0, -8), unordered, '', 'x']) {
     expect(parseEpochs(damaged), damaged).toBeUndefined()
   }
 })
@@ -54,4 +55,12 @@ it('keeps epochs over a restart, and tells of a damaged file', () => {
   writeFileSync(path, 'x')
   expect(open().epochs).toEqual([])
   expect(damaged).toEqual([path])
+})
+
+it('forgets an epoch whose records never reached the log when the next one begins', () => {
+  using folder = temporaryFolder('epochs')
+  const file = new EpochFile(folder.path, () => expect.unreachable())
+  for (const epoch of EPOCHS) file.begin(epoch)
+  file.begin({ epoch: 9, start: 7500 })
+  expect(file.epochs).toEqual([EPOCHS[0], { epoch: 9, start: 7500 }])
 })

@@ -65,3 +65,16 @@ test('a member that has the log, but stays behind with decisions, leaves', async
   await until(() => master.events.length > 0)
   expect(master.events[0]).toBe('requested 1')
 })
+
+test('a master that its controller has left out of the set asks to be in it', async () => {
+  await using master = startSet([2])
+  await until(() => master.events.length > 0)
+  expect(master.events[0]).toBe('requested 1,2')
+})
+
+test('a slave with two connections joins once', async () => {
+  await using master = startSet([1])
+  master.slaves.feeds.add({ ...master.feed })
+  await until(() => master.events.length > 0)
+  expect(master.events[0]).toBe('requested 1,2')
+})
