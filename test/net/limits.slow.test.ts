@@ -192,18 +192,18 @@ test('Decompressed body', async () => {
 
 test('Delay of a scheduled message', async () => {
   const response = await send('T', 'x', { i: 'TIMER_DELAY_SEC\u0001259201\u0002' })
-  expect(response).toMatchObject(rejection(13, 'max delay 259200000ms'))
+  expect(response).toMatchObject(rejection(13, 'at most 259200000 ms ahead'))
 })
 
 test('Topic name', async () => {
   expect(await send('t'.repeat(127), 'x')).toMatchObject({ code: 0 })
-  expect(await send('t'.repeat(128), 'x')).toMatchObject(rejection(29, 'max length: 127'))
+  expect(await send('t'.repeat(128), 'x')).toMatchObject(rejection(29, 'longer than 127'))
 })
 
 test('Group name', async () => {
   const body = JSON.stringify({ groupName: 'g'.repeat(121) })
   const response = await ask(RequestCode.UPDATE_AND_CREATE_SUBSCRIPTIONGROUP, {}, body)
-  expect(response).toMatchObject(rejection(29, 'max length: 120'))
+  expect(response).toMatchObject(rejection(29, 'longer than 120'))
 })
 
 test('Queues of a topic', async () => {

@@ -40,7 +40,7 @@ export function aclOf(tables: AccessTables, subject: string, resourceFilter = ''
 
 /** @throws {BrokerError} NO_PERMISSION */
 export function userOf({ username: name = '', password = '', ...info }: UserInfo): AccessUser {
-  if (password === '') throw failed('The password can not be blank')
+  if (password === '') throw failed('a user needs a password')
   return {
     name,
     password,

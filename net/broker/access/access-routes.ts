@@ -101,7 +101,7 @@ export function accessRoutes(tables: AccessTables): readonly Route[] {
 function nameIn({ extFields }: RemotingCommand): string {
   const { username } = decodeHeader(UserHeader, extFields)
   if (username.trim() !== '') return username
-  throw new BrokerError(ResponseCode.INVALID_PARAMETER, 'The username is blank')
+  throw new BrokerError(ResponseCode.INVALID_PARAMETER, 'the request names no user')
 }
 
 /** In a change, what is missing stays. */
@@ -115,8 +115,8 @@ function putUser(tables: AccessTables, request: RemotingCommand, isNew: boolean)
     username: name,
   })
   if (isNew && known !== undefined && isDeepStrictEqual(known, user)) return
-  if (isNew && known !== undefined) throw failed('The user is existed')
-  if (!isNew && known === undefined) throw failed('The user is not exist')
+  if (isNew && known !== undefined) throw failed(`user ${name} already exists`)
+  if (!isNew && known === undefined) throw failed(`user ${name} does not exist`)
   assertMayChange(tables, request, [known, user])
   tables.putUser(user)
 }
@@ -150,7 +150,7 @@ function putPolicies(tables: AccessTables, request: RemotingCommand): void {
   const subject = subjectIn(tables, request)
   if (subject === undefined) {
     const { subject: unknown } = decodeHeader(SubjectHeader, request.extFields)
-    throw failed(`The subject of ${unknown} is not exist.`)
+    throw failed(`subject ${unknown} does not exist`)
   }
   const given = policiesOf(decodeBody(AclInfo, request.body))
   const { custom, defaults } = tables.policiesOf(subject)
@@ -172,7 +172,7 @@ function merged(
 function deletePolicies(tables: AccessTables, request: RemotingCommand, mayRepeat: boolean): void {
   const subject = knownSubject(tables, request)
   const { policyType, resource } = decodeHeader(DeleteAclHeader, request.extFields)
-  if (!mayRepeat && !tables.subjects.includes(subject)) throw failed('The acl is not exist.')
+  if (!mayRepeat && !tables.subjects.includes(subject)) throw failed(`${subject} has no ACL`)
   if (resource === '') {
     tables.putPolicies(subject, NO_POLICIES)
     return
@@ -192,7 +192,7 @@ function deletePolicies(tables: AccessTables, request: RemotingCommand, mayRepea
 function knownSubject(tables: AccessTables, request: RemotingCommand): string {
   const subject = subjectIn(tables, request)
   if (subject !== undefined) return subject
-  throw failed('The subject is not exist.')
+  throw failed('the subject does not exist')
 }
 
 function subjectIn(tables: AccessTables, { extFields }: RemotingCommand): string | undefined {

@@ -67,7 +67,7 @@ function switchTimerEngine(
   request: Request,
 ): Response {
   const engine = request.extFields.get(TIMER_ENGINE)
-  if (!timerWheelEnable) throw invalid('broker timerWheelEnable is false')
+  if (!timerWheelEnable) throw invalid('the timer is off: timerWheelEnable is false')
   if (engine === FILE_ENGINE) return done(request, 'switch timer engine success')
   throw invalid(
     engine === ROCKSDB_ENGINE

@@ -140,13 +140,16 @@ function setMode(parts: AssignmentParts, request: RemotingCommand): RemotingComm
   const { topics, groups, modes } = parts
   const mode = decodeBody(MessageRequestMode, request.body)
   if (mode.topic.startsWith(RETRY_PREFIX)) {
-    throw new BrokerError(ResponseCode.NO_PERMISSION, 'retry topic is not allowed to set mode')
+    throw new BrokerError(
+      ResponseCode.NO_PERMISSION,
+      'a retry topic has no request mode of its own',
+    )
   }
   topics.existing(mode.topic)
   if (groups.find(mode.consumerGroup) === undefined) {
     throw new BrokerError(
       ResponseCode.SUBSCRIPTION_GROUP_NOT_EXIST,
-      'subscription group does not exist',
+      `group ${mode.consumerGroup} does not exist`,
     )
   }
   if (mode.mode !== MODE_PULL && mode.mode !== MODE_POP) {

@@ -28,12 +28,12 @@ export function changedAttributes(
   const changed = new Map(current)
   for (const { name, value } of changes) {
     const rule = rules.get(name)
-    if (rule === undefined) throw refusal(`unsupported key: ${name}`)
+    if (rule === undefined) throw refusal(`unknown attribute ${name}`)
     if (current !== undefined && !rule.isChangeable) {
-      throw refusal(`attempt to update an unchangeable attribute. key: ${name}`)
+      throw refusal(`attribute ${name} cannot change after creation`)
     }
     if (value === undefined) {
-      if (!changed.delete(name)) throw refusal(`attempt to delete a nonexistent key: ${name}`)
+      if (!changed.delete(name)) throw refusal(`cannot delete attribute ${name}: it is not set`)
       continue
     }
     if (!rule.accepts(value)) throw refusal(`${name} is ${value}, but must be ${rule.expected}`)

@@ -13,7 +13,7 @@ export function outcomeError(outcome: AppendOutcome, store: ThreadedStore): Erro
     case AppendOutcome.MESSAGE_TOO_LARGE:
       return illegal(`message body is longer than ${log.messageBytesMax} bytes (maxMessageSize)`)
     case AppendOutcome.TOPIC_TOO_LONG:
-      return illegal('message topic length too long')
+      return illegal('its topic name is too long')
     case AppendOutcome.PROPERTIES_TOO_LONG:
       return illegal('message properties are longer than 32767 bytes')
     case AppendOutcome.SEGMENT_TOO_SMALL: {

@@ -49,10 +49,7 @@ async function callMember(
 ): Promise<RemotingCommand> {
   const { clientId, connection } = member
   if (member.version < CALL_VERSION_MIN) {
-    throw refusal(
-      `The Consumer <${clientId}> Version <${member.version}> too low to finish, ` +
-        'please upgrade it to V3_1_8_SNAPSHOT',
-    )
+    throw refusal(`consumer ${clientId} has version ${member.version}, older than client 3.1.8`)
   }
   const { code, body } = request
   const extFields = withoutSignature(request.extFields)

@@ -77,6 +77,6 @@ async function recordOf(
 }
 
 function notFound(messageId: string): BrokerError {
-  const remark = `can not find message by the offset message id <${messageId}>`
+  const remark = `no message has the offset message id ${messageId}`
   return new BrokerError(ResponseCode.SYSTEM_ERROR, remark)
 }

@@ -37,7 +37,7 @@ export async function consumerStatus(
   const { topic, group, clientAddr = '' } = header
   const members = [...(parts.clients.consumerGroup(group)?.members ?? [])]
   if (members.length === 0) {
-    const remark = `No Any Consumer online in the consumer group: [${group}]`
+    const remark = `no consumer of group ${group} is connected`
     throw new BrokerError(ResponseCode.SYSTEM_ERROR, remark)
   }
   const isAll = clientAddr.trim() === ''

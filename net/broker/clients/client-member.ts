@@ -28,6 +28,6 @@ export function clientConnectionOf(member: ClientMember): ClientConnection {
 export function checkVersions(members: readonly ClientMember[], versionMin: number): void {
   const old = members.find(({ version }) => version < versionMin)
   if (old === undefined) return
-  const remark = `the client does not support this feature. version=${old.version}`
+  const remark = `consumer ${old.clientId} is too old for this request: version ${old.version}`
   throw new BrokerError(ResponseCode.SYSTEM_ERROR, remark)
 }

@@ -74,7 +74,7 @@ export function propertyFilter(expressionType: string, expression: string): Mess
  */
 export function checkEnabled(expressionType: string, isEnabled: boolean): void {
   if (isEnabled || isTagType(expressionType)) return
-  const remark = `The broker does not support consumer to filter message by ${expressionType}`
+  const remark = `${expressionType} filters are disabled`
   throw new BrokerError(ResponseCode.SYSTEM_ERROR, `${remark}: enablePropertyFilter is false`)
 }
 

@@ -37,7 +37,7 @@ export class GrpcSends {
     if (!this.#parts.isLeading()) throw notLeading()
     const topic = this.#parts.topics.find(name) ?? this.#create(name, caller)
     const queueCount = topic.config.writeQueueNums
-    if (!topic.isWritable || queueCount === 0) throw sendingForbidden(`topic[${name}]`)
+    if (!topic.isWritable || queueCount === 0) throw sendingForbidden(`topic ${name}`)
     for (const message of messages) this.#check(message, topic)
     const turn = this.#turns.get(topic) ?? 0
     this.#turns.set(topic, turn + 1)

@@ -87,14 +87,14 @@ function updateOffset(
   const header = decodeHeader(UpdateConsumerOffsetRequestHeader, request.extFields)
   const { consumerGroup, topic, queueId, commitOffset } = header
   if (groups.get(consumerGroup) === undefined) {
-    const remark = `Group ${consumerGroup} not exist!`
+    const remark = `group ${consumerGroup} does not exist`
     throw new BrokerError(ResponseCode.SUBSCRIPTION_GROUP_NOT_EXIST, remark)
   }
   if (topics.find(topic) === undefined) {
-    throw new BrokerError(ResponseCode.TOPIC_NOT_EXIST, `Topic ${topic} not exist!`)
+    throw new BrokerError(ResponseCode.TOPIC_NOT_EXIST, `topic ${topic} does not exist`)
   }
   if (offsets.isReset(consumerGroup, topic, queueId)) {
-    const remark = 'Offset has been previously reset'
+    const remark = 'the commit is ignored: an offset reset is pending'
     return createResponse(request, ResponseCode.SUCCESS, { remark })
   }
   const position = { connection, group: consumerGroup, topic, queueId, offset: commitOffset }

@@ -112,13 +112,13 @@ function handleOf(header: AckHeader, popTimeMs: number): PopHandle {
 function checkPosition({ store, topics }: AckRouteParts, header: AckHeader): void {
   const { topic, queueId, offset } = header
   if (!topics.existing(topic).hasQueue(queueId)) {
-    const remark = `queueId[${queueId}] is illegal, topic:[${topic}]`
+    const remark = `topic ${topic} has no queue ${queueId}`
     throw new BrokerError(ResponseCode.MESSAGE_ILLEGAL, remark)
   }
   const first = store.minQueueOffset(topic, queueId)
   const end = store.maxQueueOffset(topic, queueId)
   if (offset >= first && offset <= end) return
-  const range = `${first}~${end}`
-  const remark = `offset is illegal, key:${topic}@${queueId}, commit:${offset}, store:${range}`
+  const range = `${first} to ${end}`
+  const remark = `offset ${offset} is outside queue ${queueId} of ${topic}, which has ${range}`
   throw new BrokerError(ResponseCode.NO_MESSAGE, remark)
 }

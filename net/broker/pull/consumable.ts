@@ -25,30 +25,30 @@ export function checkConsumable(
   const { config, groups, topics } = parts
   const { group: groupName, topic: topicName, queueId } = asked
   if (!isReadablePermission(config.brokerPermission)) {
-    const remark = `the broker[${config.brokerIP1}] pulling message is forbidden`
+    const remark = `broker ${config.brokerIP1} has no read permission (brokerPermission)`
     throw new PullForbidden(remark, ForbiddenType.BROKER)
   }
   const group = groups.find(groupName)
   if (group === undefined) {
-    const remark = `subscription group [${groupName}] does not exist`
+    const remark = `group ${groupName} does not exist`
     throw new BrokerError(ResponseCode.SUBSCRIPTION_GROUP_NOT_EXIST, remark)
   }
   if (!group.consumeEnable) {
-    throw new PullForbidden(`subscription group no permission, ${groupName}`, ForbiddenType.GROUP)
+    const remark = `consumption is disabled for group ${groupName} (consumeEnable)`
+    throw new PullForbidden(remark, ForbiddenType.GROUP)
   }
   const topic = topics.find(topicName)
   if (topic === undefined) {
-    const remark = `topic[${topicName}] not exist, apply first please!`
+    const remark = `topic ${topicName} does not exist`
     throw new BrokerError(ResponseCode.TOPIC_NOT_EXIST, remark)
   }
   if (!topic.isReadable) {
-    const remark = `the topic[${topicName}] pulling message is forbidden`
+    const remark = `topic ${topicName} has no read permission`
     throw new PullForbidden(remark, ForbiddenType.TOPIC)
   }
   const { readQueueNums } = topic.config
   if (queueId < 0 || queueId >= readQueueNums) {
-    const remark =
-      `queueId[${queueId}] is illegal, topic:[${topicName}] ` + `readQueueNums:[${readQueueNums}]`
+    const remark = `topic ${topicName} has no queue ${queueId}: readQueueNums is ${readQueueNums}`
     throw new BrokerError(ResponseCode.INVALID_PARAMETER, remark)
   }
   if (config.accessControl === 'enforce') checkNotShared(parts, groupName, topicName)
@@ -58,7 +58,7 @@ export function checkConsumable(
 /** Checks that an administrator has not forbidden the topic to the group. */
 export function checkNotForbidden(groups: SubscriptionGroups, group: string, topic: string): void {
   if (groups.mayRead(group, topic)) return
-  const remark = `the consumer group[${group}] is forbidden for topic[${topic}]`
+  const remark = `group ${group} is barred from reading topic ${topic}`
   throw new PullForbidden(remark, ForbiddenType.SUBSCRIPTION)
 }
 

@@ -92,18 +92,18 @@ export class PullAdmission {
     }
     pull.isMember = isMember
     if (members?.isBroadcasting === true && groups.get(group)?.consumeBroadcastEnable === false) {
-      const remark = `the consumer group[${group}] can not consume by broadcast way`
+      const remark = `broadcasting is disabled for group ${group} (consumeBroadcastEnable)`
       throw new PullForbidden(remark, ForbiddenType.BROADCASTING)
     }
     checkNotForbidden(groups, group, topic)
     const subscription = clients.subscriptionOf(group, topic)
     if (subscription === undefined) {
-      const remark = `the consumer's subscription not exist: group ${group}, topic ${topic}`
+      const remark = `no heartbeat of group ${group} has a subscription to ${topic}`
       throw new BrokerError(ResponseCode.SUBSCRIPTION_NOT_EXIST, remark)
     }
     if (subscription.subVersion < pull.subVersion) {
       if (this.#takesAll(pull, subscription)) return undefined
-      const remark = `the consumer's subscription not latest: group ${group}, topic ${topic}`
+      const remark = `the subscription of group ${group} to ${topic} is newer than its heartbeat`
       throw new BrokerError(ResponseCode.SUBSCRIPTION_NOT_LATEST, remark)
     }
     if (!isTagType(subscription.expressionType)) return this.#propertyFilter(pull, subscription)
@@ -139,12 +139,12 @@ export class PullAdmission {
     const { classFilterMode, expressionType, topic } = subscription
     const known = filters.get(topic, group)
     if (known === undefined) {
-      const why = filters.flawOf(subscription) ?? 'your expression may be wrong'
-      const remark = `the broker's consumer filter data is not exist: ${why}`
+      const why = filters.flawOf(subscription) ?? 'check its expression'
+      const remark = `group ${group} has no valid filter for ${topic}: ${why}`
       throw new BrokerError(ResponseCode.FILTER_DATA_NOT_EXIST, remark)
     }
     if (known.data.clientVersion < subVersion) {
-      const remark = `the consumer filter data not latest: group ${group}, topic ${topic}`
+      const remark = `the filter of group ${group} for ${topic} is newer than its heartbeat`
       throw new BrokerError(ResponseCode.FILTER_DATA_NOT_LATEST, remark)
     }
     checkEnabled(expressionType, config.enablePropertyFilter)

@@ -45,7 +45,7 @@ export async function queryQueueUnits(
   const { topic, queueId, index, count, consumerGroup } = header
   const { store, topics } = parts
   if (topics.find(topic)?.hasQueue(queueId) !== true) {
-    throw new BrokerError(ResponseCode.SYSTEM_ERROR, `${queueId}@${topic} is not exist!`)
+    throw new BrokerError(ResponseCode.SYSTEM_ERROR, `topic ${topic} has no queue ${queueId}`)
   }
   const minQueueIndex = store.minQueueOffset(topic, queueId)
   const maxQueueIndex = store.maxQueueOffset(topic, queueId)
@@ -67,7 +67,7 @@ export async function queryQueueUnits(
     queueData,
     subscriptionData: group?.subscriptionData,
   })
-  const remark = isThere ? undefined : `Index ${index} of ${queueId}@${topic} is not exist!`
+  const remark = isThere ? undefined : `queue ${queueId} of ${topic} has no offset ${index}`
   return createResponse(request, ResponseCode.SUCCESS, { body, remark })
 }
 

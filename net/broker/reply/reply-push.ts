@@ -39,11 +39,11 @@ export async function pushReply(
   const properties = propertiesFromString(header.properties ?? '')
   const clientId = properties.get(PropertyName.MESSAGE_REPLY_TO_CLIENT)
   if (clientId === undefined) {
-    return `reply message properties[${PropertyName.MESSAGE_REPLY_TO_CLIENT}] is null`
+    return `the reply lacks the property ${PropertyName.MESSAGE_REPLY_TO_CLIENT}`
   }
   const connection = clients.producerOf(clientId)?.connection
   if (connection === undefined) {
-    return `push reply message fail, channel of <${clientId}> not found.`
+    return `the reply was not delivered: ${clientId} is not connected`
   }
   const nowMs = Date.now()
   properties.set(PropertyName.PUSH_REPLY_TIME, String(nowMs))
@@ -62,5 +62,5 @@ export async function pushReply(
   } catch (error) {
     logger.warn(`${clientId} did not acknowledge a reply: ${describeError(error)}`)
   }
-  return `push reply message to ${clientId}fail.`
+  return `${clientId} did not accept the reply`
 }

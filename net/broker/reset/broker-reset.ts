@@ -21,15 +21,15 @@ export async function resetInBroker(
   const { topic: name, group } = asked
   const topic = topics.find(name)
   if (topic === undefined) {
-    throw new BrokerError(ResponseCode.TOPIC_NOT_EXIST, `Topic ${name} does not exist`)
+    throw new BrokerError(ResponseCode.TOPIC_NOT_EXIST, `topic ${name} does not exist`)
   }
   if (groups.get(group) === undefined) {
-    const remark = `Group ${group} does not exist`
+    const remark = `group ${group} does not exist`
     throw new BrokerError(ResponseCode.SUBSCRIPTION_GROUP_NOT_EXIST, remark)
   }
   const targets =
     asked.queueId >= 0 ? await oneQueue(parts, topic, asked) : await allQueues(parts, topic, asked)
-  if (targets.size === 0) throw refusal('No queues to reset.')
+  if (targets.size === 0) throw refusal(`topic ${name} has no queue whose offset can be reset`)
   for (const [queueId, offset] of targets) offsets.reset(group, name, queueId, offset)
   pulls.releaseGroup(group, name)
   const { brokerName } = parts.config
@@ -61,7 +61,7 @@ async function oneQueue(
   const least = store.minQueueOffset(name, queueId)
   const most = store.maxQueueOffset(name, queueId)
   if (offset < Math.max(0, least) || offset > most + 1) {
-    throw refusal(`Target offset ${offset} not in consume queue range [${least}-${most}]`)
+    throw refusal(`offset ${offset} is outside the queue, which has ${least} to ${most}`)
   }
   return new Map([[queueId, offset]])
 }

@@ -36,9 +36,7 @@ export async function resetInClients(
   const targets = await queueTargets(parts, asked)
   const members = [...(parts.clients.consumerGroup(group)?.members ?? [])]
   if (members.length === 0) {
-    const remark =
-      'Consumer not online, so can not reset offset, ' +
-      `Group: ${group} Topic: ${topic} Timestamp: ${timestamp}`
+    const remark = `no consumer of group ${group} is connected to reset its offsets in ${topic}`
     throw new BrokerError(ResponseCode.CONSUMER_NOT_ONLINE, remark)
   }
   checkVersions(members, RESET_VERSION_MIN)
@@ -63,15 +61,15 @@ async function queueTargets(
 ): Promise<QueueOffsets> {
   const queueCount = topics.find(topic)?.config.writeQueueNums
   if (queueCount === undefined) {
-    const remark = `[reset-offset] reset offset failed, no topic in this broker. topic=${topic}`
-    throw new BrokerError(ResponseCode.TOPIC_NOT_EXIST, remark)
+    throw new BrokerError(ResponseCode.TOPIC_NOT_EXIST, `topic ${topic} does not exist`)
   }
   const { brokerName } = config
   const targets: QueueOffsets = []
   for (let queueId = 0; queueId < queueCount; queueId += 1) {
     const current = offsets.get(group, topic, queueId)
     if (current === OFFSET_UNKNOWN) {
-      throw new BrokerError(ResponseCode.SYSTEM_ERROR, `THe consumer group <${group}> not exist`)
+      const remark = `group ${group} has no offset in queue ${queueId} of ${topic}`
+      throw new BrokerError(ResponseCode.SYSTEM_ERROR, remark)
     }
     const target = await resetTarget(store, topic, queueId, timestamp)
     targets.push([{ brokerName, queueId, topic }, isForce ? target : Math.min(target, current)])

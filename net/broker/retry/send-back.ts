@@ -66,16 +66,16 @@ async function takeBack(
   const { config, groups } = parts
   const group = groups.existing(header.group)
   if (!isWritablePermission(config.brokerPermission)) {
-    throw sendingForbidden(`broker[${config.brokerIP1}]`)
+    throw sendingForbidden(`broker ${config.brokerIP1}`)
   }
   // A group without retry queues wants no retries.
   if (group.retryQueueNums <= 0) return createResponse(request, ResponseCode.SUCCESS)
   const topic = parts.topics.createRetryTopic(header.group, group.retryQueueNums, header.unitMode)
-  if (!topic.isWritable) throw sendingForbidden(`topic[${topic.name}]`)
+  if (!topic.isWritable) throw sendingForbidden(`topic ${topic.name}`)
   const stored = await parts.store.readRecord(header.offset)
   const record = parts.guard.readable(stored, request, connection)
   if (record === undefined) {
-    const remark = `look message by offset failed, ${header.offset}`
+    const remark = `no message is at physical offset ${header.offset}`
     throw new BrokerError(ResponseCode.SYSTEM_ERROR, remark)
   }
   const isOfClient = request.version >= VERSION_WITH_MAX_TIMES

@@ -94,17 +94,17 @@ export class SendAdmission {
     // another broker.
     const isOrdered = this.#parts.topics.find(name)?.config.order === true
     if (isOrdered && !isWritablePermission(config.brokerPermission)) {
-      throw sendingForbidden(`broker[${config.brokerIP1}]`)
+      throw sendingForbidden(`broker ${config.brokerIP1}`)
     }
     validateTopicName(name)
     if (isNotAllowedSendTopic(name)) {
-      const remark = `Sending message to topic[${name}] is forbidden.`
+      const remark = `clients cannot send to the internal topic ${name}`
       throw new BrokerError(ResponseCode.NO_PERMISSION, remark)
     }
     const topic = find()
     const retryGroup = groupOfRetryTopic(name)
     if (retryGroup === undefined && topic.nameBytes.length > TOPIC_MAX_BYTES_V1) {
-      const remark = `message topic length too long, at most ${TOPIC_MAX_BYTES_V1} bytes`
+      const remark = `the topic name is longer than ${TOPIC_MAX_BYTES_V1} bytes`
       throw new BrokerError(ResponseCode.MESSAGE_ILLEGAL, remark)
     }
     const target = this.#targetOf(topic, retryGroup)
@@ -170,7 +170,7 @@ export class SendAdmission {
     const feature = properties.featureOfSingles
     let remark: string | undefined
     if (target.retryGroup !== undefined) {
-      remark = `batch request does not support retry group ${target.name}`
+      remark = `the retry topic ${target.name} accepts no batches`
     } else if (feature !== undefined) {
       remark = unsupportedRemark(feature)
     } else if (isWholeBatch(header) && !target.keepsBatches) {
@@ -196,7 +196,7 @@ export class SendAdmission {
     }
     const { brokerIP1, rejectTransactionMessage } = this.#parts.config
     if (!rejectTransactionMessage) return
-    const remark = `the broker[${brokerIP1}] sending transaction message is forbidden`
+    const remark = `broker ${brokerIP1} rejects transactional messages (rejectTransactionMessage)`
     throw new BrokerError(ResponseCode.NO_PERMISSION, remark)
   }
 
@@ -217,7 +217,7 @@ export class SendAdmission {
       const group = name.slice(RETRY_PREFIX.length)
       return topics.createRetryTopic(group, groups.existing(group).retryQueueNums, header.unitMode)
     }
-    const remark = `topic[${name}] not exist, apply first please!`
+    const remark = `topic ${name} does not exist`
     throw new BrokerError(ResponseCode.TOPIC_NOT_EXIST, remark)
   }
 }

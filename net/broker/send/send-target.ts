@@ -53,9 +53,8 @@ export class SendTarget {
     if (queueId < 0) return Math.floor(Math.random() * Math.max(1, this.#writeQueueNums))
     if (queueId < this.queueCount) return queueId
     const remark =
-      `request queueId[${queueId}] is illegal, ` +
-      `topic ${this.name} has ${this.queueCount} queues, ` +
-      `Producer: ${connection.remoteAddress}`
+      `${connection.remoteAddress} sent to queue ${queueId}, but ` +
+      `topic ${this.name} has ${this.queueCount} queues`
     throw new BrokerError(ResponseCode.INVALID_PARAMETER, remark)
   }
 

@@ -122,7 +122,7 @@ export class SubscriptionGroups implements ReplicatedTable {
   existing(group: string): SubscriptionGroupConfig {
     const config = this.find(group)
     if (config !== undefined) return config
-    const remark = `subscription group not exist, ${group}`
+    const remark = `group ${group} does not exist`
     throw new BrokerError(ResponseCode.SUBSCRIPTION_GROUP_NOT_EXIST, remark)
   }
 

@@ -64,16 +64,16 @@ async function recall(
   const { config, topics } = parts
   const header = decodeHeader(RecallMessageRequestHeader, request.extFields)
   if (!config.recallMessageEnable) {
-    throw new BrokerError(ResponseCode.NO_PERMISSION, 'recall failed, operation is forbidden')
+    throw new BrokerError(ResponseCode.NO_PERMISSION, 'recalls are disabled (recallMessageEnable)')
   }
   if (topics.find(header.topic) === undefined) {
-    const remark = `recall failed, the topic[${header.topic}] not exist`
+    const remark = `topic ${header.topic} does not exist`
     throw new BrokerError(ResponseCode.TOPIC_NOT_EXIST, remark)
   }
   const handle = decodeRecallHandle(header.recallHandle)
-  if (handle === undefined) throw refused('recall handle is invalid')
-  if (handle.topic !== header.topic) throw refused('topic not match')
-  if (handle.brokerName !== config.brokerName) throw refused('broker service not available')
+  if (handle === undefined) throw refused('the handle is malformed')
+  if (handle.topic !== header.topic) throw refused('the handle is for another topic')
+  if (handle.brokerName !== config.brokerName) throw refused('the handle is for another broker')
   const { bornHost } = connectionState(connection)
   await cancel(parts, handle, { group: header.producerGroup ?? '', bornHost })
   const extFields = encodeHeaderFields(RecallMessageResponseHeader, { msgId: handle.messageId })
@@ -97,7 +97,9 @@ async function cancel(
   const newest = records.find((record) => !isTombstone(record))
   if (newest === undefined) {
     const leftMs = () => handle.timestampMs - store.log.clock()
-    if (leftMs() > config.timerMaxDelaySeconds * SECOND_MS) throw refused('timestamp invalid')
+    if (leftMs() > config.timerMaxDelaySeconds * SECOND_MS) {
+      throw refused('the delivery time is beyond timerMaxDelaySec')
+    }
     // After the clock was set back, a slot may be done before its time.
     const isWaiting = () =>
       leftMs() > 0 && secondOf(slotMsOf(handle.timestampMs)) >= timer.nextSecond
@@ -128,5 +130,5 @@ function isCopy({ properties }: StoredMessage): boolean {
 }
 
 function refused(why: string): BrokerError {
-  return new BrokerError(ResponseCode.ILLEGAL_OPERATION, `recall failed, ${why}`)
+  return new BrokerError(ResponseCode.ILLEGAL_OPERATION, `cannot recall the message: ${why}`)
 }

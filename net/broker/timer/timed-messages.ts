@@ -51,14 +51,15 @@ export class TimedMessages implements FastHook {
     const deliveryMs = properties.deliveryMs(now)
     if (deliveryMs === undefined) return undefined
     if (!config.timerWheelEnable) {
-      const remark = 'accurate timer message is not enabled, timerWheelEnable is false'
+      const remark = 'scheduled messages are disabled: timerWheelEnable is false'
       throw new BrokerError(ResponseCode.SYSTEM_ERROR, remark)
     }
     const maxMs = config.timerMaxDelaySeconds * SECOND_MS
     if (!(deliveryMs - now <= maxMs) || (deliveryMs <= now && properties.isTombstone)) {
-      const limit = `should not be bigger than the max delay ${maxMs}ms`
-      const rest = 'or if set del msg, the delay time should be bigger than the current time'
-      const remark = `timer message illegal, the delay time ${limit}; ${rest}`
+      const remark =
+        deliveryMs <= now
+          ? 'a cancellation needs a delivery time in the future'
+          : `the delivery time must be at most ${maxMs} ms ahead (timerMaxDelaySec)`
       throw new BrokerError(ResponseCode.MESSAGE_ILLEGAL, remark)
     }
     if (deliveryMs <= now) return undefined

@@ -20,5 +20,5 @@ export function isInheritedPermission(permission: number): boolean {
 
 /** The error for a send to a broker or topic (`place`) that accepts none. */
 export function sendingForbidden(place: string): BrokerError {
-  return new BrokerError(ResponseCode.NO_PERMISSION, `the ${place} sending message is forbidden`)
+  return new BrokerError(ResponseCode.NO_PERMISSION, `${place} has no write permission`)
 }

@@ -80,9 +80,9 @@ export function checkTopicFeatures(
     const isReserved = name === RESERVE_TIME && value !== undefined
     const isMixed = asked === MIXED && !config.enableMixedMessageType
     const remark = isReserved
-      ? 'Update topic reserveTime not supported'
+      ? `attribute ${RESERVE_TIME} is not supported`
       : isMixed
-        ? 'MIXED message type is not supported.'
+        ? 'message.type MIXED needs enableMixedMessageType=true'
         : UNSUPPORTED.get(asked)
     if (remark !== undefined) throw new BrokerError(ResponseCode.INVALID_PARAMETER, remark)
   }

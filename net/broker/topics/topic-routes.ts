@@ -141,7 +141,7 @@ async function deleteTopic(
 ): Promise<RemotingCommand> {
   const { topics, offsets } = parts
   const { topic } = decodeHeader(DeleteTopicRequestHeader, request.extFields)
-  if (topic.trim() === '') throw invalid('The specified topic is blank.')
+  if (topic.trim() === '') throw invalid('the topic name is empty')
   checkNotSystem(topics, topic)
   const retries = offsets.groupsOf(topic).flatMap((group) => popRetryTopicsOf(topic, group))
   const known = retries.filter((retry) => topics.find(retry) !== undefined)
@@ -182,7 +182,7 @@ function oneTopic(topics: TopicConfigs, request: RemotingCommand): RemotingComma
 }
 
 function checkNotSystem(topics: TopicConfigs, topic: string): void {
-  if (topics.isSystem(topic)) throw invalid(`The topic[${topic}] is conflict with system topic.`)
+  if (topics.isSystem(topic)) throw invalid(`${topic} is a system topic`)
 }
 
 /** Java accepts any number. A typing error would make every loop over the queues endless. */

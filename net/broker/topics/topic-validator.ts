@@ -24,7 +24,7 @@ export function validateGroupName(group: string): void {
 export function flawOfGroupName(group: string): string | undefined {
   const flaw = flawOfName('group', group)
   if (flaw !== undefined || group.length <= GROUP_LENGTH_MAX) return flaw
-  return `The specified group: ${group}, is longer than group max length: ${GROUP_LENGTH_MAX}`
+  return `the group name ${group} is longer than ${GROUP_LENGTH_MAX} characters`
 }
 
 /** Like {@link flawOfGroupName}. */
@@ -33,18 +33,14 @@ export function flawOfTopicName(topic: string): string | undefined {
 }
 
 function flawOfName(kind: 'topic' | 'group', name: string): string | undefined {
-  if (name.trim() === '') return `The specified ${kind} is blank.`
+  if (name.trim() === '') return `the ${kind} name is empty`
   if (NAME_PATTERN.test(name)) return undefined
-  const allowed = 'contains illegal characters, allowing only ^[%|a-zA-Z0-9_-]+$'
-  return `The specified ${kind}: ${name}, ${allowed}`
+  return `the ${kind} name ${name} has illegal characters: use letters, digits, %, |, _ and -`
 }
 
 function flawOfTopicLength(topic: string): string | undefined {
-  if (topic.startsWith(RETRY_PREFIX) || topic.startsWith(DEAD_LETTER_PREFIX)) {
-    if (topic.length <= RETRY_TOPIC_LENGTH_MAX) return undefined
-    const which = `The specified topic is DLQ or Retry topic: ${topic}`
-    return `${which}, and it's longer than topic max length: ${RETRY_TOPIC_LENGTH_MAX}`
-  }
-  if (topic.length <= TOPIC_LENGTH_MAX) return undefined
-  return `The specified topic: ${topic}, is longer than topic max length: ${TOPIC_LENGTH_MAX}`
+  const isOfGroup = topic.startsWith(RETRY_PREFIX) || topic.startsWith(DEAD_LETTER_PREFIX)
+  const lengthMax = isOfGroup ? RETRY_TOPIC_LENGTH_MAX : TOPIC_LENGTH_MAX
+  if (topic.length <= lengthMax) return undefined
+  return `the topic name ${topic} is longer than ${lengthMax} characters`
 }

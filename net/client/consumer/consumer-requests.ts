@@ -114,6 +114,6 @@ export class ConsumerRequests {
 }
 
 function unknownGroup(request: RemotingCommand, group: string): RemotingCommand {
-  const remark = `The Consumer Group <${group}> not exist in this consumer`
+  const remark = `this client has no consumer of group ${group}`
   return createResponse(request, ResponseCode.SYSTEM_ERROR, { remark })
 }

@@ -165,7 +165,7 @@ export class PendingReplies {
     } catch (error) {
       waiting.reject(toError(error))
       this.#log.warn('unreadable', `reply ${correlationId}: ${describeError(error)}`)
-      const remark = 'process reply message fail'
+      const remark = 'the reply cannot be read'
       return createResponse(push, ResponseCode.SYSTEM_ERROR, { remark })
     }
   }

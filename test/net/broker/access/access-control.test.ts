@@ -129,7 +129,7 @@ describe('a broker that enforces access control', () => {
     expect((await ask(ALICE, RequestCode.VIEW_MESSAGE_BY_ID, view)).code).not.toBe(0)
     const back = { group: 'readers', offset, delayLevel: 0, originTopic: 'Mine' }
     const refusal = await ask(ALICE, RequestCode.CONSUMER_SEND_MSG_BACK, back)
-    expect(refusal.remark).toContain('look message by offset failed')
+    expect(refusal.remark).toContain('no message is at physical offset')
   })
 
   it('lets nobody end the transaction of another topic', async () => {

@@ -187,7 +187,7 @@ describe('the units of a queue', () => {
 
   test.each([3, 99, -1])('from %i on are none', async (index) => {
     const none = await units({ index })
-    expect(none.remark).toBe(`Index ${index} of 0@orders is not exist!`)
+    expect(none.remark).toBe(`queue 0 of orders has no offset ${index}`)
     expect(none.queueData).toEqual([])
   })
 
@@ -195,7 +195,7 @@ describe('the units of a queue', () => {
     const asked = { topic: TOPIC, queueId: 0, index: 0, count: 1, ...fields }
     const answer = await member.ask(RequestCode.QUERY_CONSUME_QUEUE, asked)
     expect(answer.code).toBe(ResponseCode.SYSTEM_ERROR)
-    expect(answer.remark).toBe(`${asked.queueId}@${asked.topic} is not exist!`)
+    expect(answer.remark).toBe(`topic ${asked.topic} has no queue ${asked.queueId}`)
   })
 })
 

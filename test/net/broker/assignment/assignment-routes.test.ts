@@ -127,13 +127,13 @@ describe('the mode of a group', () => {
     [
       { topic: '%RETRY%shop' },
       ResponseCode.NO_PERMISSION,
-      'retry topic is not allowed to set mode',
+      'a retry topic has no request mode of its own',
     ],
     [{ topic: 'nowhere' }, ResponseCode.TOPIC_NOT_EXIST, 'topic[nowhere] not exist'],
     [
       { consumerGroup: 'a b' },
       ResponseCode.SUBSCRIPTION_GROUP_NOT_EXIST,
-      'subscription group does not exist',
+      'group a b does not exist',
     ],
     [{ mode: 'PUSH' }, ResponseCode.INVALID_PARAMETER, 'mode PUSH is neither PULL nor POP'],
   ])('with %o is refused', async (more, code, remark) => {

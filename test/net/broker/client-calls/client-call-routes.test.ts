@@ -127,7 +127,7 @@ test('a message is consumed directly by the client that was named', async () => 
   const nothing = await ask(RequestCode.CONSUME_MESSAGE_DIRECTLY, { ...fields, msgId: 'none' })
   expect(nothing).toMatchObject({
     code: 1,
-    remark: 'can not find message by the offset message id <none>',
+    remark: 'no message has the offset message id none',
   })
 })
 
@@ -154,7 +154,7 @@ test('the status of consumers is gathered, without those that do not tell', asyn
   const nobody = await ask(RequestCode.INVOKE_BROKER_TO_GET_CONSUMER_STATUS, fields)
   expect(nobody).toMatchObject({
     code: 1,
-    remark: 'No Any Consumer online in the consumer group: [nobody]',
+    remark: 'no consumer of group nobody is connected',
   })
 })
 

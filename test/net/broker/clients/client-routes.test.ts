@@ -339,9 +339,7 @@ describe('questions about clients', () => {
     config.enablePropertyFilter = false
     const answer = await checkFilter('SQL92', 'a > 1')
     expect(answer.code).toBe(ResponseCode.SYSTEM_ERROR)
-    expect(answer.remark).toMatch(
-      /^The broker does not support consumer to filter message by SQL92: enablePropertyFilter/,
-    )
+    expect(answer.remark).toMatch(/^SQL92 filters are disabled: enablePropertyFilter/)
     expect((await checkFilter('TAG', 'red')).code).toBe(ResponseCode.SUCCESS)
   })
 })

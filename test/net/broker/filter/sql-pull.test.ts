@@ -103,7 +103,7 @@ describe('a pull with a filter of its own', () => {
     await send({ a: '1' })
     const answer = await pull({ subscription: 'a > 1' })
     expect(answer.code).toBe(ResponseCode.SYSTEM_ERROR)
-    expect(answer.remark).toMatch(/does not support consumer to filter message by SQL92/)
+    expect(answer.remark).toMatch(/SQL92 filters are disabled/)
   })
 
   it('that waits is ended only by a message that it matches', async () => {
@@ -157,7 +157,7 @@ describe("a pull with its group's filter", () => {
     await beat('a > 5 and', 1)
     const answer = await ofGroup()
     expect(answer.code).toBe(ResponseCode.FILTER_DATA_NOT_EXIST)
-    expect(answer.remark).toMatch(/filter data is not exist.*at column 10/)
+    expect(answer.remark).toMatch(/has no valid filter.*at column 10/)
   })
 
   it('is refused where the broker is told to', async () => {

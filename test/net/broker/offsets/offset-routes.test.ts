@@ -170,8 +170,12 @@ describe('a query', () => {
 
 describe('a commit', () => {
   test.each([
-    [{ consumerGroup: 'none' }, ResponseCode.SUBSCRIPTION_GROUP_NOT_EXIST, 'Group none not exist!'],
-    [{ topic: 'none' }, ResponseCode.TOPIC_NOT_EXIST, 'Topic none not exist!'],
+    [
+      { consumerGroup: 'none' },
+      ResponseCode.SUBSCRIPTION_GROUP_NOT_EXIST,
+      'group none does not exist',
+    ],
+    [{ topic: 'none' }, ResponseCode.TOPIC_NOT_EXIST, 'topic none does not exist'],
   ])('for %j is refused', async (changes, code, remark) => {
     const answer = await commit(changes)
     expect(answer.code).toBe(code)

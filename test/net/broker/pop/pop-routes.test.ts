@@ -100,7 +100,7 @@ describe('a pop', () => {
   test.each([
     [{ topic: 'nowhere' }, ResponseCode.TOPIC_NOT_EXIST, 'not exist'],
     [{ consumerGroup: 'a b' }, ResponseCode.SUBSCRIPTION_GROUP_NOT_EXIST, 'does not exist'],
-    [{ queueId: 1 }, ResponseCode.INVALID_PARAMETER, 'queueId[1] is illegal'],
+    [{ queueId: 1 }, ResponseCode.INVALID_PARAMETER, 'has no queue 1'],
     [{ maxMsgNums: 33 }, ResponseCode.INVALID_PARAMETER, '1 to 32 messages, not 33'],
     [{ maxMsgNums: 0 }, ResponseCode.INVALID_PARAMETER, '1 to 32 messages, not 0'],
     [{ invisibleTime: -1 }, ResponseCode.INVALID_PARAMETER, 'invisible time'],

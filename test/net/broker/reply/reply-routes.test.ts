@@ -119,14 +119,14 @@ test('who replied hears that nobody took the reply, which is stored nevertheless
   await asker('grumpy', (request) => createResponse(request, 1, { remark: 'no' }))
   expect(await reply(undefined, 'a')).toMatchObject({
     code: ResponseCode.SYSTEM_ERROR,
-    remark: 'reply message properties[REPLY_TO_CLIENT] is null',
+    remark: 'the reply lacks the property REPLY_TO_CLIENT',
   })
   expect((await reply('nobody', 'b')).remark).toBe(
-    'push reply message fail, channel of <nobody> not found.',
+    'the reply was not delivered: nobody is not connected',
   )
   expect(await reply('grumpy', 'c')).toMatchObject({
     code: ResponseCode.SYSTEM_ERROR,
-    remark: 'push reply message to grumpyfail.',
+    remark: 'grumpy did not accept the reply',
   })
   // The last of them may not have its unit yet.
   await expect.poll(storedReplies).toEqual(['a', 'b', 'c'])

@@ -115,7 +115,10 @@ describe('a reset in the broker', () => {
     await commit(0, 3)
     await reset({ queueId: 0, offset: 1, timestamp: 0 })
     const late = await commit(0, 3)
-    expect(late).toMatchObject({ code: 0, remark: 'Offset has been previously reset' })
+    expect(late).toMatchObject({
+      code: 0,
+      remark: 'the commit is ignored: an offset reset is pending',
+    })
     const told = await pull(3, { sysFlag: COMMIT | SUSPEND, commitOffset: 3 })
     expect(told).toMatchObject({ code: ResponseCode.PULL_OFFSET_MOVED, remark: 'OFFSET_RESET' })
     expect(Object.fromEntries(told.extFields)).toMatchObject({
@@ -150,12 +153,12 @@ describe('a reset in the broker', () => {
   })
 
   test.each([
-    [{ topic: 'nowhere' }, ResponseCode.TOPIC_NOT_EXIST, 'Topic nowhere does not exist'],
-    [{ group: 'nobody' }, ResponseCode.SUBSCRIPTION_GROUP_NOT_EXIST, 'Group nobody does not exist'],
+    [{ topic: 'nowhere' }, ResponseCode.TOPIC_NOT_EXIST, 'topic nowhere does not exist'],
+    [{ group: 'nobody' }, ResponseCode.SUBSCRIPTION_GROUP_NOT_EXIST, 'group nobody does not exist'],
     [
       { queueId: 0, offset: 5 },
       ResponseCode.SYSTEM_ERROR,
-      'Target offset 5 not in consume queue range [0-3]',
+      'offset 5 is outside the queue, which has 0 to 3',
     ],
     [{ queueId: 9, offset: 0 }, ResponseCode.SYSTEM_ERROR, 'has no queue 9'],
   ])('with %o is refused', async (fields, code, remark) => {
@@ -207,7 +210,7 @@ describe('a reset without useServerSideResetOffset', () => {
     await using _changed = await running.change({ useServerSideResetOffset: false })
     expect(await reset({})).toMatchObject({
       code: 1,
-      remark: `THe consumer group <${group}> not exist`,
+      remark: expect.stringContaining(`group ${group} has no offset in queue 0`),
     })
     for (const queueId of [0, 1, 2, 3]) await commit(queueId, 0)
     await member.ask(RequestCode.UNREGISTER_CLIENT, { clientID: 'one', consumerGroup: group })

@@ -217,7 +217,7 @@ describe('a send back is refused', () => {
     const sent = await send()
     const answer = await back(7)
     expect(answer.code).toBe(ResponseCode.SYSTEM_ERROR)
-    expect(answer.remark).toContain('offset failed, 7')
+    expect(answer.remark).toContain('physical offset 7')
     expect((await lastOf()).physicalOffset).toBe(sent.physicalOffset)
   })
 
@@ -226,7 +226,7 @@ describe('a send back is refused', () => {
     await using _changed = await running.change({ autoCreateSubscriptionGroup: false })
     const answer = await back(sent.physicalOffset)
     expect(answer.code).toBe(ResponseCode.SUBSCRIPTION_GROUP_NOT_EXIST)
-    expect(answer.remark).toContain(`subscription group not exist, ${group}`)
+    expect(answer.remark).toContain(`group ${group} does not exist`)
     expect((await lastOf()).physicalOffset).toBe(sent.physicalOffset)
   })
 
@@ -247,7 +247,7 @@ describe('a send back is refused', () => {
     await using _changed = await running.change({ brokerPermission: 4 })
     const ofBroker = await back(sent.physicalOffset)
     expect(ofBroker.code).toBe(ResponseCode.NO_PERMISSION)
-    expect(ofBroker.remark).toContain('the broker')
+    expect(ofBroker.remark).toContain('broker 127.0.0.1 has no write permission')
   })
 })
 

@@ -270,14 +270,14 @@ describe('a batch', () => {
 describe('a send is refused', () => {
   it.each([
     ['an unknown topic', { c: 'NoSuchTopic' }, ResponseCode.TOPIC_NOT_EXIST, 'not exist'],
-    ['a queue that is not there', { e: 4 }, ResponseCode.INVALID_PARAMETER, 'queueId[4]'],
+    ['a queue that is not there', { e: 4 }, ResponseCode.INVALID_PARAMETER, 'sent to queue 4'],
     ['a topic with illegal characters', { b: 'a b' }, ResponseCode.INVALID_PARAMETER, 'illegal'],
-    ['a blank topic', { b: '' }, ResponseCode.INVALID_PARAMETER, 'blank'],
+    ['a blank topic', { b: '' }, ResponseCode.INVALID_PARAMETER, 'is empty'],
     [
       'a topic of the system',
       { b: 'SCHEDULE_TOPIC_XXXX' },
       ResponseCode.NO_PERMISSION,
-      'forbidden',
+      'cannot send to the internal topic',
     ],
     ['a topic that is too long', { b: 't'.repeat(128) }, ResponseCode.INVALID_PARAMETER, '127'],
     [
@@ -354,7 +354,7 @@ describe('a send is refused', () => {
     await using _changed = await running.change({ autoCreateTopicEnable: false })
     const answer = await running.ask(SEND_MESSAGE_V2, sendFields(topic))
     expect(answer.code).toBe(ResponseCode.TOPIC_NOT_EXIST)
-    expect(answer.remark).toContain(`topic[${topic}] not exist`)
+    expect(answer.remark).toContain(`topic ${topic} does not exist`)
   })
 
   it('for a feature that is off, with a code after which Java tries another broker', async () => {

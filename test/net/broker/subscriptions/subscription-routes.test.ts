@@ -93,8 +93,8 @@ describe('a request for a group', () => {
     ['+priority.factor', '101', 'must be a whole number from 0 to 100'],
     ['+lite.sub.model', 'shared', 'must be one of Shared, Exclusive'],
     ['+lite.sub.reset.offset.exclusive', 'yes', 'must be true or false'],
-    ['+unknown', '1', 'unsupported key: unknown'],
-    ['-priority.factor', '', 'attempt to delete a nonexistent key: priority.factor'],
+    ['+unknown', '1', 'unknown attribute unknown'],
+    ['-priority.factor', '', 'cannot delete attribute priority.factor: it is not set'],
     ['priority.factor', '1', 'must begin with + to be set or with - to be deleted'],
   ])('with attribute %s=%s is refused', async (key, value, remark) => {
     const answer = await put({}, { [key]: value })
@@ -106,7 +106,7 @@ describe('a request for a group', () => {
   test('with a name that cannot be is refused', async () => {
     const answer = await put({ groupName: 'a.b' })
     expect(answer.code).toBe(ResponseCode.INVALID_PARAMETER)
-    expect(answer.remark).toContain('The specified group: a.b, contains illegal characters')
+    expect(answer.remark).toContain('the group name a.b has illegal characters')
   })
 })
 

@@ -121,7 +121,7 @@ describe('a send to the timer topic', () => {
       const { code, remark } = await sendLater(indexed, TIMER_TOPIC, properties, { fields })
       expect([code, remark]).toEqual([
         ResponseCode.NO_PERMISSION,
-        expect.stringMatching('forbidden'),
+        expect.stringMatching('cannot send to the internal topic'),
       ])
     }
   })

@@ -122,7 +122,7 @@ describe('a message with a time', () => {
   ])('that is too far or no number is refused: %o', async (properties) => {
     const answer = await send(properties)
     expect(answer.code).toBe(ResponseCode.MESSAGE_ILLEGAL)
-    expect(answer.remark).toContain('should not be bigger than the max delay 259200000ms')
+    expect(answer.remark).toContain('at most 259200000 ms ahead')
   })
 })
 
@@ -172,10 +172,10 @@ describe('a recall', () => {
     const unknown = { topic, brokerName, timestampMs: Date.now() + 9000, messageId: 'nobody' }
     const refused = [
       [encodeRecallHandle({ ...unknown, timestampMs: 1001 }), 'time has passed'],
-      [encodeRecallHandle({ ...unknown, timestampMs: 2 ** 45 }), 'timestamp invalid'],
-      [encodeRecallHandle({ ...unknown, topic: 'U' }), 'topic not match'],
-      [encodeRecallHandle({ ...unknown, brokerName: 'b' }), 'broker service not available'],
-      ['nonsense', 'recall handle is invalid'],
+      [encodeRecallHandle({ ...unknown, timestampMs: 2 ** 45 }), 'beyond timerMaxDelaySec'],
+      [encodeRecallHandle({ ...unknown, topic: 'U' }), 'for another topic'],
+      [encodeRecallHandle({ ...unknown, brokerName: 'b' }), 'for another broker'],
+      ['nonsense', 'the handle is malformed'],
     ] as const
     expect(await recall(encodeRecallHandle(unknown))).toMatchObject({ code: 0 })
     for (const [text, why] of refused) {

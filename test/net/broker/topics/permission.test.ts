@@ -88,7 +88,7 @@ test.each([
     await permitTopic(READ | WRITE, true)
     const answer = await running.ask(code, sendFields(topic), Buffer.from('a'))
     expect(answer.code).toBe(NO_PERMISSION)
-    expect(answer.remark).toMatch(/^the broker\[.+\] sending message is forbidden$/)
+    expect(answer.remark).toMatch(/^broker .+ has no write permission$/)
   },
 )
 

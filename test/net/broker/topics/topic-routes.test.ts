@@ -24,7 +24,7 @@ import type { RemotingCommand } from '../../../../net/remoting/remoting-command.
 import { type TemporaryFolder, temporaryFolder } from '../../../helpers/temporary-folder.ts'
 import { type LivePeer, LiveRoutes, rowsOf } from '../live-routes.ts'
 
-const CONFLICT = (topic: string) => `The topic[${topic}] is conflict with system topic.`
+const CONFLICT = (topic: string) => `${topic} is a system topic`
 
 let folder: TemporaryFolder
 let directory = ''
@@ -162,7 +162,7 @@ describe('a request for a topic', () => {
   })
 
   test.each([
-    ['a.b', {}, 'The specified topic: a.b, contains illegal characters'],
+    ['a.b', {}, 'the topic name a.b has illegal characters'],
     ['TBW102', {}, CONFLICT('TBW102')],
     ['cluster', {}, CONFLICT('cluster')],
     ['cluster_REPLY_TOPIC', {}, CONFLICT('cluster_REPLY_TOPIC')],
@@ -171,8 +171,8 @@ describe('a request for a topic', () => {
     ['orders', { writeQueueNums: '65536' }, 'a topic has 0 to 65535 queues, not 65536'],
     ['orders', { attributes: '+cleanup.policy=COMPACTION' }, 'COMPACTION is not supported yet'],
     ['orders', { attributes: '+message.type=LITE' }, 'message.type LITE is not supported yet'],
-    ['orders', { attributes: '+message.type=MIXED' }, 'MIXED message type is not supported.'],
-    ['orders', { attributes: '+reserve.time=5' }, 'Update topic reserveTime not supported'],
+    ['orders', { attributes: '+message.type=MIXED' }, 'needs enableMixedMessageType=true'],
+    ['orders', { attributes: '+reserve.time=5' }, 'attribute reserve.time is not supported'],
   ])('%s with %j is refused', async (topic, fields, remark) => {
     const before = topics.find(topic)?.config
     const answer = await create(topic, fields)
@@ -213,12 +213,12 @@ describe('attributes', () => {
   })
 
   test.each([
-    ['+message.typ=NORMAL', 'unsupported key: message.typ'],
+    ['+message.typ=NORMAL', 'unknown attribute message.typ'],
     ['+message.type=normal', 'message.type is normal, but must be one of UNSPECIFIED, '],
     ['+lite.topic.expiration=31', 'must be a whole number from -1 to 30'],
     ['+lite.topic.expiration=1x', 'must be a whole number from -1 to 30'],
-    ['-message.type', 'attempt to delete a nonexistent key: message.type'],
-    ['+queue.type=SimpleCQ', 'attempt to update an unchangeable attribute. key: queue.type'],
+    ['-message.type', 'cannot delete attribute message.type: it is not set'],
+    ['+queue.type=SimpleCQ', 'attribute queue.type cannot change after creation'],
     ['message.type=NORMAL', 'neither +name=value nor -name'],
   ])('%s is refused', async (attributes, remark) => {
     await create('orders')
@@ -313,7 +313,7 @@ describe('a deletion', () => {
   })
 
   test.each([
-    [' ', 'The specified topic is blank.'],
+    [' ', 'the topic name is empty'],
     ['SELF_TEST_TOPIC', CONFLICT('SELF_TEST_TOPIC')],
     ['broker', CONFLICT('broker')],
   ])('of %j is refused', async (topic, remark) => {

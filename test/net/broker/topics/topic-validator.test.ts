@@ -14,7 +14,7 @@ import {
   retryTopicOf,
 } from '../../../../net/protocol/system-topics.ts'
 
-const ALLOWED = 'contains illegal characters, allowing only ^[%|a-zA-Z0-9_-]+$'
+const ALLOWED = 'has illegal characters: use letters, digits, %, |, _ and -'
 
 function flawOfTopicName(topic: string): string | undefined {
   try {
@@ -33,34 +33,29 @@ test.each([
   ['a'.repeat(127), undefined],
   [`%RETRY%${'a'.repeat(248)}`, undefined],
   [`%DLQ%${'a'.repeat(250)}`, undefined],
-  ['', 'The specified topic is blank.'],
-  [' \t', 'The specified topic is blank.'],
-  ['a.b', `The specified topic: a.b, ${ALLOWED}`],
-  ['a\nb', `The specified topic: a\nb, ${ALLOWED}`],
-  ['größe', `The specified topic: größe, ${ALLOWED}`],
+  ['', 'the topic name is empty'],
+  [' \t', 'the topic name is empty'],
+  ['a.b', `the topic name a.b ${ALLOWED}`],
+  ['a\nb', `the topic name a\nb ${ALLOWED}`],
+  ['größe', `the topic name größe ${ALLOWED}`],
 ])('topic %j', (topic, flaw) => {
   expect(flawOfTopicName(topic)).toBe(flaw)
 })
 
 test('topics that are too long', () => {
   const long = 'a'.repeat(128)
-  const ofTopic = `The specified topic: ${long}, is longer than topic max length: 127`
+  const ofTopic = `the topic name ${long} is longer than 127 characters`
   expect(flawOfTopicName(long)).toBe(ofTopic)
   const retry = `%RETRY%${'a'.repeat(249)}`
-  expect(flawOfTopicName(retry)).toBe(
-    `The specified topic is DLQ or Retry topic: ${retry}, ` +
-      "and it's longer than topic max length: 255",
-  )
+  expect(flawOfTopicName(retry)).toBe(`the topic name ${retry} is longer than 255 characters`)
 })
 
 test('groups', () => {
   const long = 'a'.repeat(121)
   expect(flawOfGroupName('a'.repeat(120))).toBeUndefined()
-  expect(flawOfGroupName(' ')).toBe('The specified group is blank.')
-  expect(flawOfGroupName('a@b')).toBe(`The specified group: a@b, ${ALLOWED}`)
-  expect(flawOfGroupName(long)).toBe(
-    `The specified group: ${long}, is longer than group max length: 120`,
-  )
+  expect(flawOfGroupName(' ')).toBe('the group name is empty')
+  expect(flawOfGroupName('a@b')).toBe(`the group name a@b ${ALLOWED}`)
+  expect(flawOfGroupName(long)).toBe(`the group name ${long} is longer than 120 characters`)
   expect(() => validateGroupName(long)).toThrow(BrokerError)
 })
 
