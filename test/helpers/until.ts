@@ -1,4 +1,5 @@
 import { RemotingError } from '../../net/remoting/errors.ts'
+import { realNowMs } from './test-clock.ts'
 
 const POLL_MS = 5
 /** Shorter than the timeout of a test, so that the failure names the condition. */
@@ -6,9 +7,9 @@ const WAIT_MS_MAX = 20_000
 
 /** Waits until `condition` is true. Fails after {@link WAIT_MS_MAX}. */
 export async function until(condition: () => boolean | Promise<boolean>): Promise<void> {
-  const deadlineMs = performance.now() + WAIT_MS_MAX
+  const deadlineMs = realNowMs() + WAIT_MS_MAX
   while (!(await condition())) {
-    if (performance.now() > deadlineMs) throw new Error(`still false: ${condition.toString()}`)
+    if (realNowMs() > deadlineMs) throw new Error(`still false: ${condition.toString()}`)
     await new Promise((resolve) => setTimeout(resolve, POLL_MS))
   }
 }
@@ -29,13 +30,13 @@ export function whenBuilt(store: BuiltStore): Promise<void> {
  * @param listen fails with `REMOTING_LISTEN_FAILED` in that case
  */
 export async function whenPortIsFree<T>(listen: () => Promise<T>): Promise<T> {
-  const deadlineMs = performance.now() + WAIT_MS_MAX
+  const deadlineMs = realNowMs() + WAIT_MS_MAX
   for (;;) {
     try {
       return await listen()
     } catch (error) {
       const isTaken = error instanceof RemotingError && error.code === 'REMOTING_LISTEN_FAILED'
-      if (!isTaken || performance.now() > deadlineMs) throw error
+      if (!isTaken || realNowMs() > deadlineMs) throw error
       await new Promise((resolve) => setTimeout(resolve, POLL_MS))
     }
   }
