@@ -1,9 +1,6 @@
 import { availableParallelism } from 'node:os'
 import { defineConfig } from 'vitest/config'
 
-/** Compiled sources, in which worker threads start from real files. */
-const COMPILED = /\/dist\/(engine|workers|net|bench|scripts)\//
-
 const SLOW = '**/*.slow.test.js'
 /** Run with `--long` only, to keep the lane short. */
 const LONG = '**/*.long.test.js'
@@ -11,16 +8,21 @@ const LONG = '**/*.long.test.js'
 /** For tests that wait for disks, sockets and timers half of the time. */
 const WAITING_WORKERS = Math.max(3, availableParallelism())
 
+/** Loading the product costs more than most files' tests. */
+const SHARED_PROCESSES = { isolate: false }
+
+/** With extra certificates, every start of Node parses all built-in ones too, which takes 0.1 s. */
+const LOOPBACK_ONLY = { NODE_EXTRA_CA_CERTS: '' }
+
 const shared = {
   root: import.meta.dirname,
   dir: 'dist/test',
   globals: false,
   pool: 'forks',
   environment: process.env['NODE_V8_COVERAGE'] ? './scripts/coverage-environment.mjs' : 'node',
-  // The sources run as Node runs them, not rewritten by the test runner.
-  server: { deps: { external: [COMPILED] } },
-  // Failures point to the .ts line.
-  execArgv: ['--enable-source-maps'],
+  // Tests and sources run as Node runs them, not rewritten by the test runner. The runner reads
+  // their source maps only to report a failure.
+  experimental: { viteModuleRunner: false, nodeLoader: false },
   // Nothing is measured by how long something is waited for.
   testTimeout: 90_000,
   hookTimeout: 90_000,
@@ -38,8 +40,8 @@ export default defineConfig({
           name: 'unit',
           include: ['**/*.test.js'],
           exclude: ['interop/**', 'crash/**', SLOW],
-          // Loading the product costs more than most files' tests, so files share a process.
-          isolate: false,
+          ...SHARED_PROCESSES,
+          env: LOOPBACK_ONLY,
           maxWorkers: WAITING_WORKERS,
         },
       },
@@ -50,6 +52,7 @@ export default defineConfig({
           name: 'slow',
           include: [SLOW],
           exclude: ['interop/**', 'crash/**'],
+          ...SHARED_PROCESSES,
           maxWorkers: WAITING_WORKERS,
         },
       },
@@ -75,6 +78,7 @@ export default defineConfig({
           name: 'crash',
           include: ['crash/**/*.test.js'],
           fileParallelism: false,
+          env: LOOPBACK_ONLY,
           testTimeout: 360_000,
           hookTimeout: 360_000,
         },
