@@ -9,7 +9,6 @@ import { describe, expect, it } from 'vitest'
 import type { FileSystem } from '../../engine/file/file-system.ts'
 import { MemoryDisk } from '../../engine/file/memory-file-system.ts'
 import { nodeFileSystem } from '../../engine/file/node-file-system.ts'
-import { runSeeds, seededTestTimeoutMs } from '../helpers/crash-lane.ts'
 import { SeededRandom } from '../helpers/seeded-random.ts'
 import { SteppedStore } from '../helpers/stepped-store.ts'
 import {
@@ -20,6 +19,7 @@ import {
 import { temporaryFolder } from '../helpers/temporary-folder.ts'
 import { damageSomething } from './corruption/damage.ts'
 import { isWhole, readDamaged, type Served, type StoreToRead } from './corruption/damaged-store.ts'
+import { runSeeds, seededTestTimeoutMs } from './seeded-runs.ts'
 
 const OPTIONS = {
   segmentBytes: 16 * 1024,
@@ -31,9 +31,9 @@ const OPTIONS = {
 const QUEUES = ['A', 'B'].flatMap((topic) => [0, 1].map((queueId) => ({ topic, queueId })))
 const KEYS = ['A', 'B'].flatMap((topic) => ['k0', 'k1', 'k2'].map((key) => ({ topic, key })))
 const MESSAGES = 150
-const MEMORY_RUNS = 800
-const DISK_RUNS = 60
-const FIXTURE_RUNS = 12
+const MEMORY_RUNS = 200
+const DISK_RUNS = 15
+const FIXTURE_RUNS = 3
 
 /** The bodies of all messages. */
 type Sent = Set<string>

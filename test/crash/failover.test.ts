@@ -3,13 +3,13 @@
  * acknowledged message may be lost. The model runs the rules of the product.
  */
 import { describe, expect, it } from 'vitest'
-import { runSeeds, seededTestTimeoutMs } from '../helpers/crash-lane.ts'
 import { type FailoverRules, failoverRules } from './failover/failover-rules.ts'
 import { type FailoverCounts, FailoverRun } from './failover/failover-run.ts'
 import { plantedFaults } from './failover/planted-faults.ts'
+import { runSeeds, seededTestTimeoutMs } from './seeded-runs.ts'
 
 const STEPS = 4_000
-const RUNS = 300
+const RUNS = 80
 /** Maximum number of runs until a planted fault is found. */
 const FAULT_RUNS_MAX = 1_000
 

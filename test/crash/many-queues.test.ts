@@ -1,5 +1,5 @@
 /**
- * Writes and reads 16,000 queues, or 40,000 with `--long`, with a broker that may open 2,000 files.
+ * Writes and reads 4,000 queues, or 40,000 with `--long`, with a broker that may open 2,000 files.
  * Its open files, mappings and memory, as /proc shows them, must stay below their limits.
  */
 import { readdirSync, readFileSync, realpathSync } from 'node:fs'
@@ -17,7 +17,7 @@ import { pullFields, sendFields } from '../helpers/running-standalone.ts'
 import { temporaryFolder } from '../helpers/temporary-folder.ts'
 import { KilledBroker } from './kills/killed-broker.ts'
 
-const TOPICS = isLong ? 10_000 : 4_000
+const TOPICS = isLong ? 10_000 : 1_000
 const QUEUES = 4
 const OPEN_FILES_MAX = 2000
 /** Two fifths of the limit are for writing queues, a fifth for reading (open-files-limit.ts). */

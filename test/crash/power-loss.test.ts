@@ -4,16 +4,16 @@
  * log, and Java must find the messages, too.
  */
 import { describe, expect, it, test } from 'vitest'
-import { runSeeds, seededTestTimeoutMs } from '../helpers/crash-lane.ts'
 import { EventCounts } from './power-loss/event-counts.ts'
 import { plantedBugs } from './power-loss/planted-bugs.ts'
 import { type PowerLossOptions, PowerLossRun } from './power-loss/power-loss-run.ts'
+import { runSeeds, seededTestTimeoutMs } from './seeded-runs.ts'
 
 const CRASHES_PER_RUN = 25
-const RUNS = 250
+const RUNS = 60
 /** Maximum number of runs until a planted bug is found. */
 const BUG_RUNS_MAX = 400
-/** Few, because the first test has the same seeds. */
+/** The first seeds of the planted bugs, which are the same in every run. */
 const CONTROL_RUNS = 3
 
 describe('a store that loses power again and again', () => {

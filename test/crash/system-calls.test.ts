@@ -37,7 +37,9 @@ function failing(call: string, error: string, path: string, when = '1+'): string
 /** The strace command that injects `fault` into `call` for the file at `path`. */
 function injecting(call: string, fault: string, path: string, when: string): string[] {
   const inject = `inject=${call}:${fault}:when=${when}`
-  return ['strace', '-f', '-qq', '-o', '/dev/null', '-e', `trace=${call}`, '-P', path, '-e', inject]
+  // With the filter, the kernel stops the broker only at the traced calls.
+  const strace = ['strace', '-f', '--seccomp-bpf', '-qq', '-o', '/dev/null']
+  return [...strace, '-e', `trace=${call}`, '-P', path, '-e', inject]
 }
 
 /** Sends messages to a broker and records which ones were acknowledged. */

@@ -47,7 +47,7 @@ test.skipIf(!canTrace())(
     const root = realpathSync(folder.path)
     const directory = join(root, 'data')
     const trace = join(root, 'trace')
-    const under = ['strace', '-f', '-y', '-qq', '-o', trace, '-e', CALLS]
+    const under = ['strace', '-f', '--seccomp-bpf', '-y', '-qq', '-o', trace, '-e', CALLS]
     const settings = ['flushConsumerOffsetInterval=50']
     const broker = await KilledBroker.start(directory, settings, { under })
     try {
@@ -109,7 +109,7 @@ test.skipIf(!canTrace())(
     const old = Array.from({ length: MANY_TOPICS }, (_, number) => [`Old-${number}`, { perm: 6 }])
     writeFileSync(table, JSON.stringify({ topicConfigTable: Object.fromEntries(old) }))
     const trace = join(root, 'trace')
-    const under = ['strace', '-f', '-y', '-qq', '-o', trace, '-e', CALLS]
+    const under = ['strace', '-f', '--seccomp-bpf', '-y', '-qq', '-o', trace, '-e', CALLS]
     const broker = await KilledBroker.start(directory, [], { under })
     const names = Array.from({ length: NEW_TOPICS }, (_, number) => `New-${number}`)
     try {

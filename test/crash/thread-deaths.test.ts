@@ -11,6 +11,7 @@ import { propertiesToString } from '../../engine/format/properties-codec.ts'
 import { RequestCode } from '../../net/protocol/request-code.ts'
 import { ResponseCode } from '../../net/protocol/response-code.ts'
 import type { RemotingCommand } from '../../net/remoting/remoting-command.ts'
+import { rotating } from '../helpers/rotation.ts'
 import { pullFields, sendFields } from '../helpers/running-standalone.ts'
 import { temporaryFolder } from '../helpers/temporary-folder.ts'
 import { KilledBroker } from './kills/killed-broker.ts'
@@ -24,6 +25,7 @@ const SENDS_BEFORE = 200
 const INDEXED_BEFORE = 600
 const ONE_SLOT = ['maxHashSlotNum=1', 'maxIndexNum=10000']
 const BODY_BYTES = 2000
+const FLUSH_MODES = ['SYNC_FLUSH', 'ASYNC_FLUSH']
 const POLL_MS = 300
 
 /** Beginnings of the acknowledged bodies, by queue offset. */
@@ -114,14 +116,14 @@ function sendUntilRefused(dying: DyingBroker): Promise<RemotingCommand[]> {
   return Promise.all(senders)
 }
 
-describe.each([
-  ['flush', 'SYNC_FLUSH'],
-  ['flush', 'ASYNC_FLUSH'],
-  ['reput', 'SYNC_FLUSH'],
-  ['reput', 'ASYNC_FLUSH'],
-  ['housekeeping', 'SYNC_FLUSH'],
-  ['housekeeping', 'ASYNC_FLUSH'],
-])('the %s thread of a broker with %s', (thread, flush) => {
+/** The flush thread has two different jobs. The others work alike in both modes. */
+const DEATHS = [
+  ...FLUSH_MODES.map((flush) => ['flush', flush]),
+  ...rotating(FLUSH_MODES).map((flush) => ['reput', flush]),
+  ...rotating(FLUSH_MODES.toReversed()).map((flush) => ['housekeeping', flush]),
+] as [string, string][]
+
+describe.each(DEATHS)('the %s thread of a broker with %s', (thread, flush) => {
   test('ends: the store becomes read-only, and the next start loses nothing', async () => {
     using folder = temporaryFolder('thread-deaths')
     const directory = join(folder.path, 'data')

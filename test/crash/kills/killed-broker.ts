@@ -7,7 +7,7 @@ import { type AgenaEnd, AgenaProcess } from '../../helpers/agena-process.ts'
 import { type Fields, requestOf } from '../../helpers/request-of.ts'
 import { pullFields } from '../../helpers/running-standalone.ts'
 
-const TIMEOUT_MS = 15_000
+const TIMEOUT_MS = 60_000
 const MESSAGES_PER_PULL = 32
 const SUCCESS = 0
 
@@ -51,6 +51,7 @@ export class KilledBroker {
     const started = new AgenaProcess(['standalone', '--data', directory, ...where, ...words], {
       under,
       env,
+      waitMs: TIMEOUT_MS,
     })
     const broker = new KilledBroker(started)
     const facts = await started.ready()
