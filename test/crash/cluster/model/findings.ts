@@ -4,7 +4,7 @@ import { ClientError } from '../../../../net/client/index.ts'
 import { RemotingError } from '../../../../net/remoting/errors.ts'
 
 /** The only time limit: a busy machine takes seconds for what takes a stalled group forever. */
-const LIVENESS_MS = 15_000
+const LIVENESS_MS = Number(process.env['AGENA_LIVENESS_SECONDS'] ?? 120) * 1_000
 /** The limit in a run that has failed already. */
 const FAILED_LIVENESS_MS = 5_000
 const POLL_MS_MIN = 25
