@@ -1,5 +1,7 @@
+import { broadcastConsumers } from './capabilities/broadcast-consumers.ts'
 import { faults } from './capabilities/faults.ts'
 import { groups } from './capabilities/groups.ts'
+import { grpcConsumer } from './capabilities/grpc-consumer.ts'
 import { popConsumers } from './capabilities/pop-consumers.ts'
 import { pushConsumers } from './capabilities/push-consumers.ts'
 import { requestModes } from './capabilities/request-modes.ts'
@@ -11,6 +13,7 @@ import { users } from './capabilities/users.ts'
 import type { Capability } from './capability.ts'
 import type { Setup } from './cluster-run.ts'
 import { ElectedGroup } from './servers/elected-group.ts'
+import type { GroupNetwork } from './servers/group-network.ts'
 import type { World } from './world.ts'
 
 /** A new capability adds a file in `capabilities/` and a line here. Hooks run in this order. */
@@ -26,7 +29,15 @@ export const CAPABILITIES: readonly ((world: World) => Capability)[] = [
   popConsumers,
 ]
 
-export const ELECTED_GROUP: Setup<ElectedGroup> = {
-  create: (folder, findings) => ElectedGroup.create(folder, findings),
-  capabilities: [faults, ...CAPABILITIES],
+/** @param network one in which this process runs. Without it, there are no partitions. */
+export function electedGroup(network?: GroupNetwork): Setup<ElectedGroup> {
+  return {
+    create: (folder, findings) => ElectedGroup.create(folder, findings, network),
+    capabilities: [
+      (world) => faults(world, network),
+      grpcConsumer,
+      ...CAPABILITIES,
+      broadcastConsumers,
+    ],
+  }
 }

@@ -88,7 +88,7 @@ class ClusterRun implements AsyncDisposable {
     this.#world = world
     this.#capabilities = capabilities
     world.beforeFault = async () => {
-      await Promise.all(capabilities.map(async (capability) => capability.beforeFault?.()))
+      for (const capability of capabilities) await capability.beforeFault?.()
     }
     const own = {
       pause: operation({

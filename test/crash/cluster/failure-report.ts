@@ -1,12 +1,18 @@
-import { rmSync } from 'node:fs'
+import { readFileSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
 import type { RunResult } from './cluster-run.ts'
 import { formatStep, type Step, shorten } from './schedule.ts'
+
+/** The folder of a run in CI is gone when somebody reads its output. */
+const TRACE_LINE_COUNT = 30
 
 export function describeFindings({ findings, folder }: RunResult): string {
   const lines = findings.map(({ rule, detail, stepCount }) => {
     return `${rule} after step ${stepCount}: ${detail}`
   })
-  return [...lines, `logs, trace and stores: ${folder}`].join('\n')
+  if (lines.length === 0) return ''
+  const trace = readFileSync(join(folder, 'trace.log'), 'utf8').split('\n').slice(-TRACE_LINE_COUNT)
+  return [...lines, `logs, trace and stores: ${folder}`, ...trace].join('\n')
 }
 
 /**

@@ -4,7 +4,7 @@ import { temporaryFolder } from '../../helpers/temporary-folder.ts'
 import { JavaToolbox } from '../../interop/java-toolbox.ts'
 
 /** Maven may have to fetch Apache RocketMQ. */
-const START_TIMEOUT_MS = 780_000
+export const JAVA_START_TIMEOUT_MS = 780_000
 
 const missing = await missingJavaTools()
 /** Reason to do without Java's consumer, or an empty text. */
@@ -19,7 +19,7 @@ export function useJava(): () => JavaToolbox | undefined {
       const scratch = temporaryFolder('cluster-java')
       folder = scratch
       java = await JavaToolbox.start(scratch.path)
-    }, START_TIMEOUT_MS)
+    }, JAVA_START_TIMEOUT_MS)
     afterAll(async () => {
       await java?.[Symbol.asyncDispose]()
       folder?.[Symbol.dispose]()

@@ -5,7 +5,7 @@
 import { describe, expect, test } from 'vitest'
 import { isLong } from '../../helpers/crash-lane.ts'
 import { ETCD_MISSING } from '../../helpers/etcd-server.ts'
-import { ELECTED_GROUP } from './capabilities.ts'
+import { electedGroup } from './capabilities.ts'
 import { runCluster } from './cluster-run.ts'
 import { describeFindings } from './failure-report.ts'
 import { JAVA_MISSING, useJava } from './java-client.ts'
@@ -33,7 +33,7 @@ describe.skipIf(MISSING !== '')(`Java's push consumer${MISSING}`, () => {
   test(`keeps consuming through ${ROUND_COUNT} failovers and failbacks`, { timeout }, async () => {
     const schedule = Array.from({ length: ROUND_COUNT }, (_, at) => roundOf(at)).join('\n')
     const result = await runCluster(
-      ELECTED_GROUP,
+      electedGroup(),
       (operations) => parseSchedule(schedule, operations),
       java(),
     )

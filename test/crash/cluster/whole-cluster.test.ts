@@ -1,69 +1,74 @@
 /**
  * To its clients, an elected group has to look like one broker that sometimes restarts. Real
- * servers run a seeded schedule of operations and faults, and are compared with a model of that
- * broker. The README in this folder has the rules and the environment variables.
+ * servers run schedules of operations and faults, and are compared with a model of that broker.
+ * The README in this folder has the rules and the environment variables.
  */
-import { describe, expect, test } from 'vitest'
+import { fileURLToPath } from 'node:url'
+import { beforeAll, describe, expect, test } from 'vitest'
+import { resolveJavaToolchain } from '../../../scripts/java/java-toolchain.ts'
+import { AgenaProcess } from '../../helpers/agena-process.ts'
 import { isLong } from '../../helpers/crash-lane.ts'
 import { ETCD_MISSING } from '../../helpers/etcd-server.ts'
-import { ELECTED_GROUP } from './capabilities.ts'
-import { runCluster } from './cluster-run.ts'
-import { describeFindings, describeShortest } from './failure-report.ts'
-import { JAVA_MISSING, useJava } from './java-client.ts'
-import { generateSchedule, type Operations, parseSchedule, type Step } from './schedule.ts'
+import { rotation } from '../../helpers/rotation.ts'
+import { NAMESPACES_MISSING } from '../trials/trial-network.ts'
+import type { ClusterRequest, Schedules } from './cluster-main.ts'
+import { JAVA_MISSING, JAVA_START_TIMEOUT_MS } from './java-client.ts'
+import { GroupNetwork } from './servers/group-network.ts'
 
 const { AGENA_SEED, AGENA_SEEDS, AGENA_SCHEDULE, AGENA_WITHOUT, AGENA_SHORTEN_MINUTES } =
   process.env
 
-const FIRST_SEED = Number(AGENA_SEED ?? (isLong ? Date.now() % 2 ** 30 : 1))
-const SEED_COUNT = Number(AGENA_SEEDS ?? (AGENA_SEED === undefined ? (isLong ? 200 : 3) : 1))
-const SHORTEN_MS = Number(AGENA_SHORTEN_MINUTES ?? (AGENA_SEED === undefined ? 1 : 5)) * 60_000
+const PROGRAM = fileURLToPath(new URL('cluster-main.js', import.meta.url))
+const FIRST_SEED = Number(AGENA_SEED ?? Date.now() % 2 ** 30)
+const SEED_COUNT = Number(AGENA_SEEDS ?? (AGENA_SEED === undefined ? (isLong ? 200 : 0) : 1))
+const COVERING_SEED = Number(process.env['AGENA_COVERING_SEED'] ?? (isLong ? FIRST_SEED : 1))
+const SHORTEN_MS = Number(AGENA_SHORTEN_MINUTES ?? (SEED_COUNT > 0 ? 5 : 0)) * 60_000
 /** Starting a cluster costs more than a seed, and later seeds meet the history of earlier ones. */
 const SEEDS_PER_CLUSTER = 20
-const SEED_TIMEOUT_MS = 300_000
-const LEFT_OUT = AGENA_WITHOUT?.split(',') ?? []
+/** Each wait of a run has its own limit, so this only ends a program that hangs. */
+const TIMEOUT_MS = (SEED_COUNT > 0 ? 100 : 25) * 60_000 + SHORTEN_MS
 
-/** Whether a step has none of the names and `parameter=value` pairs that are left out. */
-function isWanted({ name, chosen }: Step): boolean {
-  const words = [name, ...Object.entries(chosen).map((pair) => pair.join('='))]
-  return !words.some((word) => LEFT_OUT.includes(word))
-}
-
-/** Each seed ends with the liveness checks. The run itself adds those of the last one. */
-function scheduleOf(seeds: readonly number[], operations: Operations): Step[] {
-  const conclusion = parseSchedule('conclude', operations)
-  return seeds.flatMap((seed, at) => {
-    return [...(at === 0 ? [] : conclusion), ...generateSchedule(seed, operations).filter(isWanted)]
+/** @param variables those that repeat this run */
+function testCluster(title: string, variables: string, schedules: Schedules): void {
+  const suffix = JAVA_MISSING === '' ? '' : `, without Java's consumer${JAVA_MISSING}`
+  test(`${title}${suffix}`, { timeout: TIMEOUT_MS }, async ({ onTestFinished }) => {
+    const network = NAMESPACES_MISSING === '' ? new GroupNetwork() : undefined
+    onTestFinished(() => network?.[Symbol.dispose]())
+    const request: ClusterRequest = {
+      ...schedules,
+      leftOut: AGENA_WITHOUT?.split(',') ?? [],
+      shortenMs: SHORTEN_MS,
+      hasJava: JAVA_MISSING === '',
+      networkOwnerPid: network && process.pid,
+    }
+    const options = { module: PROGRAM, under: network?.under ?? [] }
+    const program = new AgenaProcess([JSON.stringify(request)], options)
+    onTestFinished(() => program[Symbol.asyncDispose]())
+    const { exitCode, stdout, stderr } = await program.ended
+    console.log(`${variables}: ${stdout}`)
+    expect(exitCode, `${variables} fails:\n${stderr}`).toBe(0)
   })
 }
 
 describe.skipIf(ETCD_MISSING !== '')(`an elected group acts as one broker${ETCD_MISSING}`, () => {
-  const java = useJava()
+  // Maven cannot fetch anything from inside the group's network.
+  if (JAVA_MISSING === '')
+    beforeAll(async () => void (await resolveJavaToolchain()), JAVA_START_TIMEOUT_MS)
+  if (NAMESPACES_MISSING !== '') test.skip(`in network partitions${NAMESPACES_MISSING}`)
 
-  async function expectNoFinding(name: string, plan: (operations: Operations) => Step[]) {
-    const result = await runCluster(ELECTED_GROUP, plan, java())
-    console.log(`${name}: ${result.summary}`)
-    if (result.findings.length === 0) return
-    const found = `${name} fails:\n${describeFindings(result)}`
-    console.log(found)
-    const rerun = (steps: readonly Step[]) => runCluster(ELECTED_GROUP, () => steps, java())
-    expect.fail(`${found}\n${await describeShortest(result, rerun, SHORTEN_MS)}`)
-  }
-
-  const timeout = (SEEDS_PER_CLUSTER + 1) * SEED_TIMEOUT_MS + SHORTEN_MS
-  const suffix = JAVA_MISSING === '' ? '' : `, without Java's consumer${JAVA_MISSING}`
   if (AGENA_SCHEDULE !== undefined) {
-    test(`the given schedule${suffix}`, { timeout }, async () => {
-      await expectNoFinding('AGENA_SCHEDULE', (all) => parseSchedule(AGENA_SCHEDULE, all))
-    })
+    testCluster('in the given schedule', 'AGENA_SCHEDULE', { text: AGENA_SCHEDULE })
     return
+  }
+  if (AGENA_SEED === undefined) {
+    const variables = `AGENA_COVERING_SEED=${COVERING_SEED} AGENA_ROTATION=${rotation()}`
+    const schedules = { coveringSeed: COVERING_SEED, seeds: [rotation()] }
+    testCluster('in every operation and fault, and in the seed of the commit', variables, schedules)
   }
   for (let done = 0; done < SEED_COUNT; done += SEEDS_PER_CLUSTER) {
     const [first, length] = [FIRST_SEED + done, Math.min(SEEDS_PER_CLUSTER, SEED_COUNT - done)]
     const seeds = Array.from({ length }, (_, at) => first + at)
-    test(`seeds ${first} to ${seeds.at(-1)}${suffix}`, { timeout }, async () => {
-      const name = `AGENA_SEED=${first} AGENA_SEEDS=${length}`
-      await expectNoFinding(name, (all) => scheduleOf(seeds, all))
-    })
+    const variables = `AGENA_SEED=${first} AGENA_SEEDS=${length}`
+    testCluster(`in seeds ${first} to ${seeds.at(-1)}`, variables, { seeds })
   }
 })

@@ -9,6 +9,7 @@
  */
 import { spawnSync } from 'node:child_process'
 import process from 'node:process'
+import { systemErrorCode } from '../../../engine/base/errors.ts'
 
 const TABLE_RANK = '100'
 
@@ -17,12 +18,20 @@ export const NAMESPACES_MISSING = canMakeNamespaces()
   ? ''
   : ' (skipped: needs root and the program ip of iproute2)'
 
+export interface Ports {
+  readonly source?: number | undefined
+  readonly destination?: number | undefined
+}
+
 export class TrialNetwork implements Disposable {
-  readonly #prefix = `agena-${process.pid}`
+  readonly #prefix: string
   readonly #names: readonly string[]
 
-  constructor(names: readonly string[]) {
+  /** @param ownerPid another process that has made this network, and will dispose of it */
+  constructor(names: readonly string[], ownerPid = process.pid) {
+    this.#prefix = `agena-${ownerPid}`
     this.#names = names
+    if (ownerPid !== process.pid) return
     const router = this.#space('router')
     ip('netns', 'add', router)
     run('ip', ['netns', 'exec', router, 'sh', '-c', 'echo 1 > /proc/sys/net/ipv4/ip_forward'])
@@ -48,13 +57,13 @@ export class TrialNetwork implements Disposable {
     return ['ip', 'netns', 'exec', this.#space(name)]
   }
 
-  /** Drops everything that `from` sends to `to`, without a word to either. */
-  cut(from: string, to: string): void {
-    this.#rule('add', from, to)
+  /** Silently drops what `from` sends to `to`: everything, or only with these TCP ports. */
+  cut(from: string, to: string, ports: Ports = {}): void {
+    this.#rule('add', from, to, ports)
   }
 
-  mend(from: string, to: string): void {
-    this.#rule('del', from, to)
+  mend(from: string, to: string, ports: Ports = {}): void {
+    this.#rule('del', from, to, ports)
   }
 
   /** Limits what `name` gets and sends, in kilobits per second. */
@@ -67,14 +76,19 @@ export class TrialNetwork implements Disposable {
     this.#shape('del', name, ['root'])
   }
 
+  /** Also ends the programs that still run in it, which nobody could reach any more. */
   [Symbol.dispose](): void {
     for (const name of [...this.#names, 'router']) {
+      const pids = spawnSync('ip', ['netns', 'pids', this.#space(name)], { encoding: 'utf8' })
+      for (const pid of pids.stdout.match(/\d+/g) ?? []) killIfRunning(Number(pid))
       spawnSync('ip', ['netns', 'del', this.#space(name)])
     }
   }
 
-  #rule(action: string, from: string, to: string): void {
+  #rule(action: string, from: string, to: string, ports: Ports): void {
     const packets = ['from', this.hostOf(from), 'to', this.hostOf(to)]
+    if (ports.source !== undefined) packets.push('sport', `${ports.source}`)
+    if (ports.destination !== undefined) packets.push('dport', `${ports.destination}`)
     ip('-n', this.#space('router'), 'rule', action, 'pref', TABLE_RANK, ...packets, 'blackhole')
   }
 
@@ -88,6 +102,14 @@ export class TrialNetwork implements Disposable {
 
   #space(name: string): string {
     return `${this.#prefix}-${name}`
+  }
+}
+
+function killIfRunning(pid: number): void {
+  try {
+    process.kill(pid, 'SIGKILL')
+  } catch (error) {
+    if (systemErrorCode(error) !== 'ESRCH') throw error
   }
 }
 

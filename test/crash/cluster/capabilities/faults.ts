@@ -1,94 +1,73 @@
 /** Faults. Between them at most one member is impaired, so that the group can acknowledge. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { type Capability, operation } from '../capability.ts'
+import { type Capability, type Operation, operation, type Values } from '../capability.ts'
+import { Abort, attempt } from '../model/findings.ts'
 import { isUpgrade } from '../servers/builds.ts'
 import type { ElectedGroup } from '../servers/elected-group.ts'
+import type { GroupNetwork } from '../servers/group-network.ts'
 import type { Member } from '../servers/member.ts'
+import { HEARTBEAT_TIMEOUT_MS } from '../servers/settings.ts'
 import type { World } from '../world.ts'
+import { FailoverRecalls } from './failover-recalls.ts'
+import { partitions } from './partitions.ts'
 
 const TARGETS = ['master', 'master', 'master', 'slave', 'otherSlave'] as const
 const SIGNALS = ['SIGKILL', 'SIGKILL', 'SIGTERM'] as const
 const LOSSES = ['wipe', 'repair', 'restore'] as const
 /** The highest valid value, and the default. */
 const FREE_BYTES_MIN = { full: 2 ** 40, usual: 2 ** 25 }
+/** A master hands over two seconds after its disk is full. These sends take ten times as long. */
+const FULL_SEND_COUNT_MAX = 80
+const FULL_SEND_INTERVAL_MS = 250
 
 type Target = (typeof TARGETS)[number]
 type Signal = (typeof SIGNALS)[number]
 type Loss = (typeof LOSSES)[number]
 
-export function faults(world: World<ElectedGroup>): Capability {
-  return new Faults(world)
+export function faults(world: World<ElectedGroup>, network?: GroupNetwork): Capability {
+  return new Faults(world, network)
 }
 
 class Faults implements Capability {
   readonly #world: World<ElectedGroup>
   readonly #group: ElectedGroup
+  readonly #recalls: FailoverRecalls
   #full: Member | undefined
   /** A member has lost data. Until it has copied it again, the group cannot spare another one. */
   #isRebuilding = false
   /** Its backup has an id that the group forgets. */
   #wiped: Member | undefined
 
-  readonly operations = {
-    stop: this.#fault(6, { target: TARGETS, signal: SIGNALS }, async ({ target, signal }) => {
-      await (await this.#find(target)).stop(signal)
-    }),
-    freeze: this.#fault(
-      3,
-      { target: TARGETS, ms: [1_000, 3_500, 3_500] },
-      async ({ target, ms }) => {
-        await freeze(await this.#find(target), ms)
-      },
-    ),
-    handOver: this.#fault(2, { target: ['slave', 'otherSlave'] }, async ({ target }) => {
-      await this.#group.elect(await this.#find(target))
-    }),
-    failBack: this.#fault(2, {}, async () => {
-      const { master } = await this.#group.term()
-      const before = this.#group.terms.findLast((term) => term.master !== master)
-      await this.#group.elect(before?.master ?? master)
-    }),
-    killTwoMasters: this.#fault(2, { gapMs: [0, 30, 300], second: ['kill', 'freeze'] }, (chosen) =>
-      this.#killTwoMasters(chosen.gapMs, chosen.second),
-    ),
-    fillDisk: this.#fault(2, { target: TARGETS }, async ({ target }) => {
-      this.#full = await this.#find(target)
-      await this.#setFreeBytesMin(this.#full, FREE_BYTES_MIN.full)
-    }),
-    loseData: this.#fault(3, { target: TARGETS, loss: LOSSES }, async ({ target, loss }) => {
-      await this.#group.whenWhole()
-      const member = await this.#find(target)
-      await member.stop('SIGKILL')
-      await this.#lose(member, loss)
-    }),
-    restartAll: this.#fault(
-      3,
-      { signal: SIGNALS, first: TARGETS, loss: ['none', 'none', ...LOSSES] },
-      ({ signal, first, loss }) => this.#restartAll(signal, first, loss),
-    ),
-    backUp: this.#fault(1, {}, () => this.start()),
-    recover: operation({
-      weight: 4,
-      isFault: true,
-      choices: { byRestart: [false, true] },
-      run: async ({ byRestart }) => {
-        if (byRestart) await this.#full?.stop('SIGTERM')
-        await this.#recover()
-        return true
-      },
-    }),
-  }
+  readonly operations: Capability['operations']
 
-  constructor(world: World<ElectedGroup>) {
+  constructor(world: World<ElectedGroup>, network: GroupNetwork | undefined) {
     this.#world = world
     this.#group = world.group
+    this.#recalls = new FailoverRecalls(world)
+    this.operations = {
+      recallAndFailOver: this.#fault({
+        weight: 1,
+        choices: { by: ['handOver', 'kill'] },
+        run: ({ by }) =>
+          this.#recalls.across(() =>
+            by === 'kill' ? this.#stop('master', 'SIGKILL') : this.#handOver('slave'),
+          ),
+      }),
+      fillDisk: this.#fault({
+        weight: 2,
+        choices: { target: TARGETS },
+        cases: [{ target: 'master' }, { target: 'slave' }],
+        run: ({ target }) => this.#fillDisk(target),
+      }),
+      ...(network && { partition: this.#fault(partitions(world, network)) }),
+      ...this.#processFaults(),
+      ...this.#dataFaults(),
+    }
   }
 
-  /** Takes the backups that `restore` uses. */
   async start(): Promise<void> {
-    await this.#group.timeline.during(async () => {
-      for (const member of this.#group.members) await member.backUp()
-    })
+    await this.#recalls.start()
+    await this.#backUp()
   }
 
   async finish(): Promise<void> {
@@ -108,19 +87,90 @@ class Faults implements Capability {
     await this.#group.whenWhole()
   }
 
+  #processFaults(): Capability['operations'] {
+    return {
+      stop: this.#fault({
+        weight: 6,
+        choices: { target: TARGETS, signal: SIGNALS },
+        cases: [
+          { target: 'master', signal: 'SIGKILL' },
+          { target: 'master', signal: 'SIGTERM' },
+          { target: 'slave' },
+        ],
+        run: ({ target, signal }) => this.#stop(target, signal),
+      }),
+      recover: operation({
+        weight: 4,
+        isFault: true,
+        choices: { byRestart: [false, true] },
+        run: async ({ byRestart }) => {
+          const isImpaired = this.#full !== undefined || this.#stopped.length > 0
+          if (byRestart) await this.#full?.stop('SIGTERM')
+          await this.#recover()
+          return isImpaired
+        },
+      }),
+      freeze: this.#fault({
+        weight: 3,
+        choices: { target: TARGETS, ms: [1_000, 3_500, 3_500] },
+        cases: [
+          { target: 'master', ms: 3_500 },
+          { target: 'slave', ms: 1_000 },
+        ],
+        run: ({ target, ms }) => this.#freeze(target, ms),
+      }),
+      handOver: this.#fault({
+        weight: 2,
+        choices: { target: ['slave', 'otherSlave'] },
+        run: ({ target }) => this.#handOver(target),
+      }),
+      failBack: this.#fault({ weight: 2, choices: {}, run: () => this.#failBack() }),
+      killTwoMasters: this.#fault({
+        weight: 2,
+        choices: { gapMs: [0, 30, 300], second: ['kill', 'freeze'] },
+        cases: [{ second: 'kill' }, { second: 'freeze' }],
+        run: ({ gapMs, second }) => this.#killTwoMasters(gapMs, second),
+      }),
+    }
+  }
+
+  #dataFaults(): Capability['operations'] {
+    return {
+      backUp: this.#fault({ weight: 1, choices: {}, run: () => this.#backUp() }),
+      loseData: this.#fault({
+        weight: 3,
+        choices: { target: TARGETS, loss: LOSSES },
+        cases: LOSSES.map((loss) => ({ loss })),
+        run: ({ target, loss }) => this.#loseData(target, loss),
+      }),
+      restartAll: this.#fault({
+        weight: 3,
+        choices: { signal: SIGNALS, first: TARGETS, loss: ['none', 'none', ...LOSSES] },
+        cases: [
+          { signal: 'SIGTERM', loss: 'none' },
+          { signal: 'SIGKILL', first: 'master', loss: 'restore' },
+        ],
+        run: ({ signal, first, loss }) => this.#restartAll(signal, first, loss),
+      }),
+    }
+  }
+
   /** A fault that begins when the one before it is repaired. */
-  #fault<const Chosen extends Record<string, string | number>>(
-    weight: number,
-    choices: { readonly [Name in keyof Chosen]: readonly Chosen[Name][] },
-    inject: (chosen: Chosen) => Promise<void>,
-  ) {
+  #fault<const Chosen extends Values>(definition: Operation<Chosen>): Operation {
     const run = async (chosen: Chosen): Promise<boolean> => {
       await this.#recover()
       await this.#world.beforeFault()
-      await this.#group.timeline.during(() => inject(chosen))
-      return true
+      let hasEffect = false
+      await this.#group.timeline.during(async () => {
+        hasEffect = await definition.run(chosen)
+      })
+      return hasEffect
     }
-    return operation<Chosen>({ weight, isFault: true, choices, run })
+    return operation<Chosen>({ ...definition, isFault: true, run })
+  }
+
+  get #stopped(): Member[] {
+    return this.#group.members.filter(({ isRunning }) => !isRunning)
   }
 
   async #find(target: Target): Promise<Member> {
@@ -136,7 +186,7 @@ class Faults implements Capability {
       await this.#setFreeBytesMin(this.#full, FREE_BYTES_MIN.usual)
     }
     this.#full = undefined
-    await this.#start(this.#group.members.filter(({ isRunning }) => !isRunning))
+    await this.#start(this.#stopped)
     if (!this.#isRebuilding) return
     await this.#group.forgetReplaced()
     await this.#group.whenWhole()
@@ -154,13 +204,79 @@ class Faults implements Capability {
     })
   }
 
-  async #killTwoMasters(gapMs: number, second: 'kill' | 'freeze'): Promise<void> {
+  async #stop(target: Target, signal: Signal): Promise<true> {
+    await (await this.#find(target)).stop(signal)
+    return true
+  }
+
+  /** A master that is silent for longer than the controller waits has to be replaced. */
+  async #freeze(target: Target, ms: number): Promise<true> {
+    const member = await this.#find(target)
+    const isFailover = target === 'master' && ms > HEARTBEAT_TIMEOUT_MS
+    await freeze(member, () => Promise.all([sleep(ms), isFailover && this.#group.term(member)]))
+    return true
+  }
+
+  async #handOver(target: Target): Promise<true> {
+    await this.#group.elect(await this.#find(target))
+    return true
+  }
+
+  async #failBack(): Promise<boolean> {
+    const { master } = await this.#group.term()
+    const before = this.#group.terms.findLast((term) => term.master !== master)
+    if (before !== undefined) await this.#group.elect(before.master)
+    return before !== undefined
+  }
+
+  async #killTwoMasters(gapMs: number, second: 'kill' | 'freeze'): Promise<true> {
     const first = await this.#find('master')
     await first.stop('SIGKILL')
     const { master } = await this.#group.term(first)
     await sleep(gapMs)
-    const fault = second === 'kill' ? master.stop('SIGKILL') : freeze(master, 700)
+    const fault = second === 'kill' ? master.stop('SIGKILL') : freeze(master, () => sleep(700))
     await Promise.all([fault, this.#start([first])])
+    return true
+  }
+
+  async #fillDisk(target: Target): Promise<true> {
+    await this.#group.whenWhole()
+    const member = await this.#find(target)
+    this.#full = member
+    await this.#setFreeBytesMin(member, FREE_BYTES_MIN.full)
+    if (target === 'master') await this.#whenHandedOver(member)
+    return true
+  }
+
+  /** The limit counts responses of the master, so the time in which it does not run is free. */
+  async #whenHandedOver(full: Member): Promise<void> {
+    const { findings } = this.#world
+    for (let count = 0; (await this.#group.term()).master === full; ) {
+      const result = await attempt(() => this.#world.sendToScratch(full))
+      count += 1
+      if (count > FULL_SEND_COUNT_MAX) {
+        const last = result instanceof Error ? result.message : 'the last one succeeded'
+        findings.add('full-master-stays', `${full.name} still leads after ${count} sends: ${last}`)
+        throw new Abort()
+      }
+      await sleep(FULL_SEND_INTERVAL_MS)
+    }
+  }
+
+  /** Takes the backups that `restore` uses. */
+  async #backUp(): Promise<true> {
+    await this.#group.timeline.during(async () => {
+      for (const member of this.#group.members) await member.backUp()
+    })
+    return true
+  }
+
+  async #loseData(target: Target, loss: Loss): Promise<true> {
+    await this.#group.whenWhole()
+    const member = await this.#find(target)
+    await member.stop('SIGKILL')
+    await this.#lose(member, loss)
+    return true
   }
 
   async #lose(member: Member, loss: Loss): Promise<void> {
@@ -174,7 +290,7 @@ class Faults implements Capability {
   /**
    * Stops the slaves, the master, the name server and etcd. One member starts before the others.
    */
-  async #restartAll(signal: Signal, target: Target, loss: Loss | 'none'): Promise<void> {
+  async #restartAll(signal: Signal, target: Target, loss: Loss | 'none'): Promise<true> {
     const { members, nameServer, etcd } = this.#group
     if (loss !== 'none') await this.#group.whenWhole()
     // Members save only some times per second how far the log is confirmed.
@@ -189,6 +305,7 @@ class Faults implements Capability {
     const started = this.#start([first])
     await Promise.race([started, sleep(2_000)])
     await Promise.all([started, this.#recover()])
+    return true
   }
 
   async #setFreeBytesMin({ address }: Member, bytes: number): Promise<void> {
@@ -200,8 +317,8 @@ class Faults implements Capability {
   }
 }
 
-async function freeze(member: Member, ms: number): Promise<void> {
+async function freeze(member: Member, wait: () => Promise<unknown>): Promise<void> {
   member.signal('SIGSTOP')
-  await sleep(ms)
+  await wait()
   member.signal('SIGCONT')
 }

@@ -34,13 +34,17 @@ export function popConsumers(world: World): Capability {
   }
 }
 
-/** Describes what the master still has for a group that pops the load; undefined for nothing. */
-export async function popLagOf(world: World, group: string): Promise<string | undefined> {
+/** Describes what the master still has for a group that pops a topic; undefined for nothing. */
+export async function popLagOf(
+  world: World,
+  name: string,
+  group: string,
+): Promise<string | undefined> {
   const { master } = await world.group.term()
   const offsets = await offsetsOf(world, master)
-  const retryTopic = storedTopicOf(TOPIC, group, 1)
+  const retryTopic = storedTopicOf(name, group, 1)
   const hasRetries = `${retryTopic}@${group} 0` in offsets
-  for (const topic of hasRetries ? [TOPIC, retryTopic] : [TOPIC]) {
+  for (const topic of hasRetries ? [name, retryTopic] : [name]) {
     for (const { queueId, maxOffset } of await rangesOf(world, master, topic)) {
       const offset = offsets[`${topic}@${group} ${queueId}`] ?? 0
       if (offset !== maxOffset) return `it is at ${offset} of ${maxOffset} in ${topic}`
@@ -76,7 +80,7 @@ class PopConsumer {
   async drain(): Promise<void> {
     const { findings, ledger } = this.#world
     const isDrained = await findings.eventually(`${this.#group}-stalled`, async () => {
-      return (await popLagOf(this.#world, this.#group)) ?? true
+      return (await popLagOf(this.#world, TOPIC, this.#group)) ?? true
     })
     const lost = [...this.#topic.messages.values()].find((message) => {
       return ledger.isRequired(message) && !this.#ackedMs.has(message.id)

@@ -12,6 +12,7 @@ import type { Deployment, Term } from '../deployment.ts'
 import { attempt, type Findings } from '../model/findings.ts'
 import { Timeline } from '../model/timeline.ts'
 import { commandOf, MEMBER_NAMES } from './builds.ts'
+import type { GroupNetwork } from './group-network.ts'
 import { Member } from './member.ts'
 import { ServerProcess } from './server-process.ts'
 import { ADMIN, BROKER_NAME, BROKER_SETTINGS, CLUSTER_NAME } from './settings.ts'
@@ -33,17 +34,22 @@ export class ElectedGroup implements Deployment {
   readonly #findings: Findings
   readonly #watch: NodeJS.Timeout
 
-  /** Starts etcd only. */
-  static async create(folder: string, findings: Findings): Promise<ElectedGroup> {
+  /** Starts etcd only. @param network one in which this process runs. @default loopback */
+  static async create(
+    folder: string,
+    findings: Findings,
+    network?: GroupNetwork,
+  ): Promise<ElectedGroup> {
     // On a loopback address of its own, no other test takes the port of a server that is down.
-    const host = `127.${randomInt(1, 255)}.${randomInt(1, 255)}.1`
+    const host = network?.ownHost ?? `127.${randomInt(1, 255)}.${randomInt(1, 255)}.1`
     const port = await freePort()
     const address = `${host}:${port}`
     const settings = { ...BROKER_SETTINGS, namesrvAddr: address, controllerAddr: address }
     const members: Member[] = []
     for (const name of MEMBER_NAMES) {
-      const place = { host, port: await freeBrokerPort(), folder }
-      members.push(new Member({ name, ...place, settings, findings }))
+      const ports = { port: await freeBrokerPort(), grpcPort: await freePort() }
+      const place = network?.placeOf(name) ?? { host }
+      members.push(new Member({ name, ...place, ...ports, folder, settings, findings }))
     }
     const etcd = await EtcdServer.start()
     const words = ['namesrv', '--host', host, '--port', `${port}`, '--controller', etcd.url]
@@ -133,6 +139,11 @@ export class ElectedGroup implements Deployment {
 
   async logEnd(member: Member): Promise<number> {
     return (await this.admin.brokers.epochs(member.address)).maxOffset
+  }
+
+  /** Whether the controller has a member in the in-sync set, and gets its heartbeats. */
+  async isInSync(member: Member): Promise<boolean> {
+    return idInSet(await this.state(), member) !== undefined
   }
 
   /** Hands over to a member, as soon as it is in sync. */

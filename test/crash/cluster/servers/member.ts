@@ -13,25 +13,43 @@ export interface MemberOptions {
   readonly name: string
   readonly host: string
   readonly port: number
+  /** @default a free one at each start, which {@link Member.grpcAddress} does not know */
+  readonly grpcPort?: number
   readonly folder: string
   readonly settings: Readonly<Record<string, string | number | boolean>>
   readonly findings: Findings
+  /** A program that starts it, with its arguments. @default none */
+  readonly under?: readonly string[] | undefined
 }
 
 /** A broker of the group, and what an operator can do to its files. */
 export class Member extends ServerProcess {
   readonly address: string
+  readonly grpcAddress: string
   readonly store: string
   readonly #findings: Findings
 
-  constructor({ name, host, port, folder, settings, findings }: MemberOptions) {
+  constructor({
+    name,
+    host,
+    port,
+    grpcPort = 0,
+    folder,
+    settings,
+    findings,
+    under,
+  }: MemberOptions) {
     const store = join(folder, name)
     const words = [
       ...['broker', '--host', host, '--broker-port', `${port}`, '--data', store],
-      ...Object.entries(settings).flatMap(([key, value]) => ['--set', `${key}=${value}`]),
+      ...Object.entries({ ...settings, grpcServerPort: grpcPort }).flatMap(([key, value]) => [
+        '--set',
+        `${key}=${value}`,
+      ]),
     ]
-    super(name, words, `${store}.log`, findings)
+    super(name, words, `${store}.log`, findings, under)
     this.address = `${host}:${port}`
+    this.grpcAddress = `${host}:${grpcPort}`
     this.store = store
     this.#findings = findings
   }

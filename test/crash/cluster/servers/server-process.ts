@@ -10,10 +10,19 @@ export class ServerProcess {
   readonly #words: readonly string[]
   readonly #logPath: string
   readonly #findings: Findings
+  readonly #under: readonly string[]
   #process: AgenaProcess | undefined
   #startCount = 0
 
-  constructor(name: string, words: readonly string[], logPath: string, findings: Findings) {
+  /** @param under a program that starts it, with its arguments */
+  constructor(
+    name: string,
+    words: readonly string[],
+    logPath: string,
+    findings: Findings,
+    under: readonly string[] = [],
+  ) {
+    this.#under = under
     this.name = name
     this.#words = words
     this.#logPath = logPath
@@ -39,7 +48,7 @@ export class ServerProcess {
   /** Resolves when the server is ready, or when {@link stop} has ended it. */
   async start(): Promise<void> {
     this.#startCount += 1
-    const started = new AgenaProcess(this.#words, { module: this.command })
+    const started = new AgenaProcess(this.#words, { module: this.command, under: this.#under })
     this.#process = started
     started.child.stderr?.on('data', (chunk: Buffer) => appendFileSync(this.#logPath, chunk))
     void started.ended.then(({ exitCode, stderr }) => {
