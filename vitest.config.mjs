@@ -64,7 +64,9 @@ export default defineConfig({
           include: ['interop/**/*.test.js'],
           exclude: process.env['AGENA_LONG'] === '1' ? [] : [LONG],
           globalSetup: 'dist/test/interop/prepare-java.js',
-          maxWorkers: 3,
+          // The files of a process share a JVM.
+          isolate: false,
+          maxWorkers: 4,
           // The scenarios of the conformance matrix wait most of their time.
           maxConcurrency: 10,
           testTimeout: 180_000,

@@ -1,74 +1,72 @@
 import { createServer, type Server } from 'node:net'
 
-/** The ports of a Java broker relative to `listenPort`: fast listener, listener, replication. */
-const BROKER_PORT_STEPS = [-2, 0, 1]
-const MAX_TRIES = 50
-
 /**
  * Linux takes ports for outgoing connections from a higher range, so none of them takes a port
- * before it is used. Each process of the test runner has its own part of the range.
+ * before it is used. A process owns a block of this range while it listens on its first port, so
+ * test runs on the same machine never get the same port.
  */
 const FIRST_PORT = 20_000
-const PORTS_PER_PROCESS = 1_500
-const PROCESSES = 8
-const poolId = Number(process.env['VITEST_POOL_ID'] ?? 1) % PROCESSES
+const BLOCK_PORTS = 40
+const BLOCK_COUNT = 300
+/** A Java broker listens on `listenPort`, on the port two below it, and on the one above it. */
+const BROKER_PORTS = 4
+const LISTEN_PORT_STEP = 2
 
-/** Ports returned before. Nobody may listen on them yet. */
-const givenPorts = new Set<number>()
+/** The ports of the last block that have not been returned yet. */
+let unused = { next: 0, end: 0 }
 
 /** Finds a free port. */
-export async function freePort(): Promise<number> {
-  const port = await freePortWith([0])
-  if (port === undefined) throw new Error('no free port')
-  return port
+export function freePort(): Promise<number> {
+  return freeRange(1)
 }
 
 /** Finds a free port for a Java broker, which also listens on neighbouring ports. */
 export async function freeBrokerPort(): Promise<number> {
-  const port = await freePortWith(BROKER_PORT_STEPS)
-  if (port === undefined) throw new Error('no three free ports near each other')
-  return port
+  return (await freeRange(BROKER_PORTS)) + LISTEN_PORT_STEP
 }
 
-async function freePortWith(steps: readonly number[]): Promise<number | undefined> {
-  for (let tries = 0; tries < MAX_TRIES; tries++) {
-    const port = candidate()
-    const ports = steps.map((step) => port + step)
-    if (ports.some((one) => givenPorts.has(one))) continue
-    for (const one of ports) givenPorts.add(one)
-    if (await areFree(ports)) return port
-  }
-  return undefined
-}
-
-function candidate(): number {
-  const first = FIRST_PORT + poolId * PORTS_PER_PROCESS
-  return first + Math.floor(Math.random() * PORTS_PER_PROCESS)
-}
-
-async function areFree(ports: readonly number[]): Promise<boolean> {
-  const servers: Server[] = []
-  try {
-    for (const port of ports) servers.push(await listen(port))
-    return true
-  } catch {
-    // Another program listens on one of them, so the caller tries others.
-    return false
-  } finally {
-    for (const server of servers) await close(server)
+/** Returns the first of `count` successive ports. */
+async function freeRange(count: number): Promise<number> {
+  for (;;) {
+    if (unused.next + count > unused.end) unused = await claimBlock()
+    const first = unused.next
+    unused.next += count
+    if (await areFree(first, count)) return first
   }
 }
 
-function listen(port: number): Promise<Server> {
+async function claimBlock(): Promise<typeof unused> {
+  // The servers of a process that has just ended may still use its block.
+  const start = Math.floor(Math.random() * BLOCK_COUNT)
+  for (let step = 0; step < BLOCK_COUNT; step++) {
+    const port = FIRST_PORT + ((start + step) % BLOCK_COUNT) * BLOCK_PORTS
+    const claim = await listen(port)
+    if (claim === undefined) continue
+    claim.unref()
+    return { next: port + 1, end: port + BLOCK_PORTS }
+  }
+  throw new Error('no free port')
+}
+
+async function areFree(first: number, count: number): Promise<boolean> {
+  for (let port = first; port < first + count; port++) {
+    const server = await listen(port)
+    if (server === undefined) return false
+    await new Promise((resolve) => {
+      server.close(resolve)
+    })
+  }
+  return true
+}
+
+/** Returns undefined if another program has the port. */
+function listen(port: number): Promise<Server | undefined> {
   return new Promise((resolve, reject) => {
-    const server = createServer()
-    server.once('error', reject)
+    const server = createServer((socket) => socket.destroy())
+    server.once('error', (error: NodeJS.ErrnoException) => {
+      if (error.code === 'EADDRINUSE') resolve(undefined)
+      else reject(error)
+    })
     server.listen(port, '127.0.0.1', () => resolve(server))
-  })
-}
-
-function close(server: Server): Promise<void> {
-  return new Promise((resolve) => {
-    server.close(() => resolve())
   })
 }

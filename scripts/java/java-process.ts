@@ -195,7 +195,7 @@ export async function runJavaOrFail(
   throw new Error(`${program.mainClass} ended with ${result.exitCode}: ${result.logTail}`)
 }
 
-/** Serial collector and first-tier compiler, since these programs run for seconds on few cores. */
+/** Options for a cheap start, since these programs run for seconds on few cores. */
 function shortLived(
   { classArchive }: JavaToolchain,
   { heapMib = DEFAULT_HEAP_MIB }: JavaProgram,
@@ -206,6 +206,9 @@ function shortLived(
     `-Xmx${heapMib}m`,
     '-XX:+UseSerialGC',
     '-XX:TieredStopAtLevel=1',
+    '-XX:-UsePerfData',
+    '-XX:+UnlockDiagnosticVMOptions',
+    '-XX:-BytecodeVerificationRemote',
     ...(classArchive === undefined ? [] : archive),
   ]
 }

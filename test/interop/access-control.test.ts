@@ -1,7 +1,7 @@
 /** Users and permissions, made by mqadmin and used by Java clients. */
-import { mkdir, writeFile } from 'node:fs/promises'
+import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
-import { beforeAll, expect, test, vi } from 'vitest'
+import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { importPlainAcl } from '../../net/client/admin/import-plain-acl.ts'
 import { AdminClient } from '../../net/client/admin/index.ts'
 import { Producer } from '../../net/client/index.ts'
@@ -83,12 +83,15 @@ describeEachSide('access control', (side) => {
   let both: readonly Ran[] = []
 
   beforeAll(async () => {
+    if (side === 'java') await warmUp(suite)
     both = await runCommands(suite)
     outputs.set(
       side,
       both.map(({ printed }) => printed),
     )
   })
+
+  afterAll(() => vi.unstubAllEnvs())
 
   test('agena admin shows the same as mqadmin', () => {
     const compared = both.filter(({ agena }) => agena !== undefined)
@@ -213,11 +216,20 @@ function comparable(output: string, broker: string): string {
   return lines.filter((line) => !/^\s+(at |\.\.\.)/.test(line)).join('\n')
 }
 
+/** In a new JVM on a busy machine, the first changes take longer than mqadmin waits. */
+async function warmUp({ cluster: { broker, nameServer } }: Suite): Promise<void> {
+  const options = { nameServers: [nameServer], credentials: ROOT, requestTimeoutMs: 60_000 }
+  await using admin = new AdminClient(options)
+  const user = { username: 'first', password: 'first', userType: 'Normal', userStatus: 'enable' }
+  await admin.access.createUser(broker, user)
+  const entry = { resource: 'Topic:T', actions: ['Pub'], sourceIps: undefined, decision: 'Allow' }
+  const policies = [{ policyType: 'Custom', entries: [entry] }]
+  await admin.access.createAcl(broker, { subject: 'User:first', policies })
+  await admin.access.deleteUser(broker, 'first')
+}
+
 async function runCommands(suite: Suite): Promise<readonly Ran[]> {
-  const folder = join(suite.scratch, 'toolbox', 'conf')
-  await mkdir(folder, { recursive: true })
-  const lines = Object.entries(ROOT).map(([key, value]) => `${key}: ${value}\n`)
-  await writeFile(join(folder, 'tools.yml'), lines.join(''))
+  suite.administrator = ROOT
   vi.stubEnv('AGENA_ACCESS_KEY', ROOT.accessKey)
   vi.stubEnv('AGENA_SECRET_KEY', ROOT.secretKey)
   const { broker, nameServer } = suite.cluster

@@ -6,13 +6,13 @@ import { RequestCode } from '../../net/protocol/request-code.ts'
 import { RemotingClient } from '../../net/remoting/remoting-client.ts'
 import { requestOf } from '../helpers/request-of.ts'
 import { sendFields } from '../helpers/running-standalone.ts'
-import { describeEachSide } from './lane.ts'
+import { describeEachSideIfLong } from './lane.ts'
 import { Suite } from './suite.ts'
 
 const TOPIC = 'Batches'
 const TIMEOUT_MS = 10_000
 
-describeEachSide('the response to a batch', (side) => {
+describeEachSideIfLong('the response to a batch', (side) => {
   const suite = new Suite(side)
   const client = new RemotingClient({})
   afterAll(() => client.close())

@@ -10,8 +10,9 @@ import { AppendOutcome } from '../../engine/log/append-outcome.ts'
 import { appendWholeBatch } from '../../engine/log/whole-batch.ts'
 import { ThreadedStore } from '../../workers/threaded-store.ts'
 import { until } from '../helpers/until.ts'
-import { JavaToolbox } from './java-toolbox.ts'
+import type { JavaToolbox } from './java-toolbox.ts'
 import { describeWithJava, makeScratch, type Scratch } from './lane.ts'
+import { borrowToolbox } from './shared-toolbox.ts'
 import { smallSegments, smallStoreOptions } from './small-segments.ts'
 
 /** Topic that Stores.java configures as `BatchCQ`. */
@@ -30,7 +31,7 @@ describeWithJava('batches that Agena has stored as one record each', () => {
   let toolbox: JavaToolbox
   beforeAll(async () => {
     scratch = await makeScratch('batches')
-    toolbox = await JavaToolbox.start(join(scratch.path, 'toolbox'))
+    toolbox = await borrowToolbox()
   })
   afterAll(async () => {
     await toolbox?.[Symbol.asyncDispose]()

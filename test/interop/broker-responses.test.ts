@@ -2,24 +2,21 @@
  * Agena's broker and Apache RocketMQ's return the same responses to the requests of tools, also for
  * unknown names. Both brokers are prepared in the same way.
  */
-import { mkdir } from 'node:fs/promises'
-import { join } from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { encodeProperties } from '../../engine/format/properties-codec.ts'
 import { parseLooseJson } from '../../net/protocol/loose-json.ts'
 import { RequestCode } from '../../net/protocol/request-code.ts'
 import type { RemotingCommand } from '../../net/remoting/remoting-command.ts'
-import { RawMember } from '../helpers/raw-member.ts'
+import type { RawMember } from '../helpers/raw-member.ts'
 import type { Fields } from '../helpers/request-of.ts'
 import { sendFields } from '../helpers/running-standalone.ts'
 import type { Cluster } from './cluster.ts'
-import { startJavaBroker } from './java-peers.ts'
-import { describeWithJava, makeScratch, type Scratch, startCluster } from './lane.ts'
+import { ComparedBrokers } from './compared-brokers.ts'
+import { describeWithJava } from './lane.ts'
 import { sortedJson } from './sorted-json.ts'
 
 type ToolRequest = readonly [name: keyof typeof RequestCode, fields: Fields]
 
-const START_TIMEOUT_MS = 120_000
 const TOPIC = 'Known'
 const GROUP = 'shop'
 
@@ -111,34 +108,16 @@ const ABOUT_ALL: readonly ToolRequest[] = [
 ]
 
 describeWithJava('the brokers’ responses to tools', () => {
-  const clusters: Cluster[] = []
-  const members: RawMember[] = []
-  let scratch: Scratch
-
-  beforeAll(async () => {
-    scratch = await makeScratch('responses')
-    const agena = { scratch: join(scratch.path, 'agena') }
-    const java = { scratch: join(scratch.path, 'java') }
-    for (const options of [agena, java]) await mkdir(options.scratch)
-    clusters.push(...(await Promise.all([startCluster('agena', agena), startJavaBroker(java)])))
-    members.push(...clusters.map(({ broker }) => new RawMember(broker, 'one')))
-    await Promise.all(members.map(prepare))
-  }, START_TIMEOUT_MS)
-  afterAll(async () => {
-    await Promise.all(members.map((member) => member[Symbol.asyncDispose]()))
-    await Promise.all(clusters.map((cluster) => cluster.kill()))
-    await scratch[Symbol.asyncDispose]()
-  })
+  const brokers = new ComparedBrokers('broker-responses', { prepare })
 
   test.each([...ABOUT_QUEUES, ...ABOUT_TOPICS, ...ABOUT_GROUPS, ...ABOUT_ALL])(
     'to %s with %j are the same',
     async (name, fields) => {
-      const responses = await Promise.all(
-        members.map(async (member, at) => {
-          return comparable(await member.ask(RequestCode[name], fields), clusters[at]!)
-        }),
+      const request = [name, ...Object.entries(fields).map((field) => field.join('='))].join(' ')
+      const { agena, java } = await brokers.run(request, async (member, cluster) =>
+        comparable(await member.ask(RequestCode[name], fields), cluster),
       )
-      expect(responses[0]).toEqual(responses[1])
+      expect(agena).toEqual(java)
     },
   )
 })

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { freePort } from '../../scripts/java/free-ports.ts'
 import { runAgena } from '../helpers/agena-process.ts'
 import { TestTransactionProducer } from './conformance/transaction-producer.ts'
-import { startJavaBroker } from './java-peers.ts'
+import { startJavaBroker, TIMER_FLUSHES } from './java-peers.ts'
 import { describeAgenaAlone, startCluster } from './lane.ts'
 import { contents, long, numbered, Suite } from './suite.ts'
 
@@ -22,6 +22,7 @@ describeAgenaAlone('a DLedger store', () => {
   const suite = new Suite('java', {}, async (options) => {
     const settings = {
       ...SHARED,
+      ...TIMER_FLUSHES,
       enableDLegerCommitLog: 'true',
       dLegerGroup: 'raft',
       dLegerSelfId: 'n0',

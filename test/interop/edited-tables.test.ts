@@ -3,13 +3,12 @@ import { expect, test } from 'vitest'
 import { decodeFile } from '../../net/protocol/json-shape.ts'
 import { TopicConfigTable } from '../../net/protocol/topic-config.ts'
 import { EDITED_TOPICS } from '../helpers/edited-topics.ts'
-import { JavaToolbox } from './java-toolbox.ts'
-import { describeWithJava, makeScratch } from './lane.ts'
+import { describeWithJava } from './lane.ts'
+import { borrowToolbox } from './shared-toolbox.ts'
 
 describeWithJava('topics.json', () => {
   test('is read like in Java after any edit', async () => {
-    await using scratch = await makeScratch('edited-tables')
-    await using java = await JavaToolbox.start(scratch.path)
+    await using java = await borrowToolbox()
     for (const [edit, text] of EDITED_TOPICS) {
       expect(readByAgena(text), edit).toEqual(await java.ask('topicsRead', { text }))
     }

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest'
-import { describeEachSide } from './lane.ts'
+import { describeEachSideIfLong } from './lane.ts'
 import { contents, numbered, Suite } from './suite.ts'
 import { waitFor } from './wait-for.ts'
 
-describeEachSide('a group of Java consumers', (side) => {
+describeEachSideIfLong('a group of Java consumers', (side) => {
   const suite = new Suite(side)
 
   test('gets all messages when the broker allocates the queues', async () => {

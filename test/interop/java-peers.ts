@@ -21,7 +21,14 @@ const JAVA_BROKER_SETTINGS: Readonly<Record<string, string>> = {
   // On a busy machine the default of 200 ms would refuse messages.
   waitTimeMillsInSendQueue: '20000',
   osPageCacheBusyTimeOutMills: '10000',
+  // A thread of the broker spins until this interval has passed once. The default is 10 s.
+  transactionMetricFlushInterval: '300',
+  // Each flush compares the 38 MB of the timer wheel byte by byte. An orderly stop flushes too.
+  timerFlushIntervalMs: '3600000',
 }
+
+/** RocketMQ's default, for a broker that is killed while it has messages with a delivery time. */
+export const TIMER_FLUSHES = { timerFlushIntervalMs: '1000' }
 
 export interface JavaPeerOptions extends PeerOptions {
   /**

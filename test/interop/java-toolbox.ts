@@ -6,6 +6,14 @@ import { RequestChannel } from './request-channel.ts'
 const READY_TIMEOUT_MS = 60_000
 /** Interval at which consumers check for free queues. RocketMQ's default is 20 s. */
 const REBALANCE_INTERVAL_MS = 1_000
+/**
+ * Properties for clients whose servers never hang. On a busy machine, a request in a new JVM can
+ * take longer than RocketMQ's timeouts of 3 s.
+ */
+export const PATIENT_CLIENTS = {
+  'agena.requestTimeoutMs': '30000',
+  'com.rocketmq.remoting.client.connect.timeout': '30000',
+}
 
 export interface AdminOutput {
   readonly stdout: string
@@ -166,6 +174,7 @@ export type StoreReport = Pick<
 export class JavaToolbox implements AsyncDisposable {
   readonly #process: JavaProcess
   readonly #channel: RequestChannel
+  #giveBack: (() => void) | undefined
 
   private constructor(process: JavaProcess) {
     this.#process = process
@@ -195,9 +204,19 @@ export class JavaToolbox implements AsyncDisposable {
     return new JavaToolbox(process)
   }
 
+  /** Lets the next disposal call `giveBack` instead of ending the JVM, if nothing runs in it. */
+  lend(giveBack: () => void): this {
+    this.#giveBack = giveBack
+    return this
+  }
+
   /** Runs an mqadmin command. */
   admin(...words: readonly string[]): Promise<AdminOutput> {
-    return this.ask('admin', { arguments: words }) as Promise<AdminOutput>
+    return this.adminAs({}, ...words)
+  }
+
+  adminAs(user: JavaCredentials, ...words: readonly string[]): Promise<AdminOutput> {
+    return this.ask('admin', { ...user, arguments: words }) as Promise<AdminOutput>
   }
 
   produce(request: ProduceRequest): Promise<ProduceResult> {
@@ -267,11 +286,18 @@ export class JavaToolbox implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.#process.kill()
+    const giveBack = this.#giveBack
+    this.#giveBack = undefined
+    if (giveBack !== undefined && (await this.#isIdle())) giveBack()
+    else await this.#process.kill()
   }
 
   /** Runs a tool of Toolbox.java. */
   ask(tool: string, request: object): Promise<unknown> {
     return this.#channel.ask(tool, request)
+  }
+
+  async #isIdle(): Promise<boolean> {
+    return this.#channel.isIdle && (await this.ask('isIdle', {})) === true
   }
 }

@@ -11,6 +11,7 @@ import { expect, test } from 'vitest'
 import { Producer } from '../../net/client/index.ts'
 import { isLong } from '../helpers/crash-lane.ts'
 import type { Side } from './cluster.ts'
+import { TIMER_FLUSHES } from './java-peers.ts'
 import { describeSide } from './lane.ts'
 import { Suite } from './suite.ts'
 
@@ -39,7 +40,7 @@ describeSide('agena', 'timed messages for Apache RocketMQ in a store of a killed
 })
 
 function exchange(writer: Side, reader: Side): void {
-  const suite = new Suite(writer, SETTINGS)
+  const suite = new Suite(writer, writer === 'java' ? { ...SETTINGS, ...TIMER_FLUSHES } : SETTINGS)
 
   test('come once', async () => {
     await suite.createTopic(TOPIC, 1)
@@ -72,7 +73,7 @@ function exchange(writer: Side, reader: Side): void {
     await suite.cluster.kill()
     const mayRepeat = Date.now() >= quietUntilMs
 
-    await suite.continueWith(reader)
+    await suite.continueWith(reader, SETTINGS)
     const received = await suite.consume({ topic: TOPIC, group: 'G-after' }, bodies.length)
     const all = received.map(({ body }) => body)
     expect((mayRepeat ? [...new Set(all)] : all).toSorted()).toEqual(bodies.toSorted())

@@ -2,7 +2,6 @@
  * Goal: Java's push consumer pops from Agena after `mqadmin setConsumeMode`.
  * Method: over TLS, as a user who may only subscribe to one topic in one group.
  */
-import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, beforeAll, test } from 'vitest'
 import { Producer } from '../../net/client/index.ts'
@@ -35,11 +34,6 @@ describeAgenaAlone("Java's push consumer in POP mode", () => {
     const properties = { ...security.javaProperties, 'tls.enable': 'true' }
     toolbox = await JavaToolbox.start(join(scratch.path, 'toolbox'), properties)
     cluster = await starting
-    // `mqadmin` reads its user from this file.
-    const { accessKey, secretKey } = security.root
-    const folder = join(scratch.path, 'toolbox', 'conf')
-    await mkdir(folder, { recursive: true })
-    await writeFile(join(folder, 'tools.yml'), `accessKey: ${accessKey}\nsecretKey: ${secretKey}\n`)
     const options = { nameServers: [cluster.nameServer], sendTimeoutMs: CONSUME_TIMEOUT_MS }
     producer = await Producer.start({ ...options, ...securedOptions(security.root), group: 'P' })
   })
@@ -131,7 +125,7 @@ async function openPopped(topic: string, queueCount: number): Promise<string> {
   const policies = [{ policyType: 'Custom', entries }]
   await admin.access.createAcl(broker, { subject: `User:${group}`, policies })
   const words = ['-n', nameServer, '-b', broker, '-t', topic, '-g', group, '-m', 'POP']
-  const { stderr, stdout } = await toolbox.admin('setConsumeMode', ...words)
+  const { stderr, stdout } = await toolbox.adminAs(security.root, 'setConsumeMode', ...words)
   if (!stdout.includes('success')) throw new Error(`the mode is not set: ${stdout}${stderr}`)
   return topic
 }

@@ -1,5 +1,6 @@
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
+import type { TestProject } from 'vitest/node'
 import {
   archiveClasses,
   missingJavaTools,
@@ -9,9 +10,23 @@ import { temporaryFolder } from '../helpers/temporary-folder.ts'
 import { startJavaBroker } from './java-peers.ts'
 import { JavaToolbox } from './java-toolbox.ts'
 
-/** Runs Maven and javac before all test files, and archives the classes that most of them load. */
-export async function setup(): Promise<void> {
-  if ((await missingJavaTools()).length > 0) return
+declare module 'vitest' {
+  interface ProvidedContext {
+    /** Folder for the files of JVMs that outlive a test file. */
+    readonly toolboxHomes: string
+  }
+}
+
+/** Runs before all test files. Returns the function that runs after them. */
+export async function setup(project: TestProject): Promise<() => void> {
+  if ((await missingJavaTools()).length === 0) await prepareClasses()
+  const homes = temporaryFolder('toolboxes')
+  project.provide('toolboxHomes', homes.path)
+  return () => homes[Symbol.dispose]()
+}
+
+/** Runs Maven and javac, and archives the classes that most test files load. */
+async function prepareClasses(): Promise<void> {
   const { classArchive } = await resolveJavaToolchain()
   if (classArchive !== undefined) return
   using lists = temporaryFolder('class-lists')

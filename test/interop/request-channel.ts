@@ -24,19 +24,27 @@ export class RequestChannel {
   readonly #process: LineProcess
   readonly #pending = new Map<number, Deferred<unknown>>()
   #lastId = 0
+  #end: Error | undefined
 
   constructor(process: LineProcess) {
     this.#process = process
     process.onLine((line) => this.#settle(line))
     void process.exited.then(async () => {
+      this.#end = new Error('the process has ended')
       if (this.#pending.size === 0) return
       const error = new Error(`the process ended: ${await process.logTail()}`)
       for (const { reject } of this.#pending.values()) reject(error)
     })
   }
 
+  /** Whether the process runs, and has responded to all requests. */
+  get isIdle(): boolean {
+    return this.#end === undefined && this.#pending.size === 0
+  }
+
   /** Runs a tool of the process and returns its result. */
   async ask(tool: string, request: object & { readonly id?: never }): Promise<unknown> {
+    if (this.#end !== undefined) throw this.#end
     this.#lastId += 1
     const id = this.#lastId
     const pending = deferred<unknown>()

@@ -18,10 +18,10 @@ import { AgenaProcess } from '../helpers/agena-process.ts'
 import { isLong } from '../helpers/crash-lane.ts'
 import type { Cluster, NameServerPeer, PeerOptions, Side } from './cluster.ts'
 import { startJavaNameServer } from './java-peers.ts'
-import { JavaToolbox } from './java-toolbox.ts'
 import { describeWithJava, makeScratch, startCluster } from './lane.ts'
 import { misplaced, missingFrom, OrderedLoad, TOPIC } from './ordered-load.ts'
 import { awaitRoute } from './routes.ts'
+import { borrowToolbox } from './shared-toolbox.ts'
 import { waitFor } from './wait-for.ts'
 
 const SLAVE = { brokerRole: 'SLAVE', brokerId: '1', slaveReadEnable: 'true' }
@@ -124,7 +124,7 @@ describeWithJava('a running pair', () => {
   test('is replaced by Agena while clients work', { timeout: TEST_TIMEOUT_MS }, async () => {
     const scratch = await makeScratch('rolling')
     onTestFinished(() => scratch[Symbol.asyncDispose]())
-    const toolbox = await JavaToolbox.start(join(scratch.path, 'toolbox'))
+    const toolbox = await borrowToolbox()
     onTestFinished(() => toolbox[Symbol.asyncDispose]())
     const pair = await RunningPair.start(scratch.path)
     const { nameServer } = pair

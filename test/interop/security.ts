@@ -4,6 +4,7 @@ import { AdminClient } from '../../net/client/admin/index.ts'
 import type { ClientOptions } from '../../net/client/index.ts'
 import { Issuer } from '../helpers/certificates.ts'
 import type { Cluster } from './cluster.ts'
+import { PATIENT_CLIENTS } from './java-toolbox.ts'
 
 const SERVER_NAME = 'broker'
 const ADMIN_TIMEOUT_MS = 60_000
@@ -40,7 +41,7 @@ export function securedOptions(
 export class Security implements AsyncDisposable {
   /** Settings of a broker that enforces both. */
   readonly brokerSettings: Readonly<Record<string, string>>
-  /** System properties with which Java's clients verify its certificate. */
+  /** System properties of Java's clients, with which they verify its certificate. */
   readonly javaProperties: Readonly<Record<string, string>>
   /** The Super user. */
   readonly root: Required<SecuredRequest>
@@ -69,6 +70,7 @@ export class Security implements AsyncDisposable {
       'tls.client.trustCertPath': caPath,
     }
     this.javaProperties = {
+      ...PATIENT_CLIENTS,
       'tls.test.mode.enable': 'false',
       'tls.client.authServer': 'true',
       'tls.client.trustCertPath': caPath,

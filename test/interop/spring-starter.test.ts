@@ -7,6 +7,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { JavaProcess } from '../../scripts/java/java-process.ts'
 import { compileJava, resolveJars } from '../../scripts/java/java-toolchain.ts'
 import { packageRoot } from '../../scripts/package-root.ts'
+import { rotating } from '../helpers/rotation.ts'
 import { startAgena } from './agena-peers.ts'
 import type { Cluster } from './cluster.ts'
 import { describeWithJava, makeScratch, type Scratch } from './lane.ts'
@@ -102,7 +103,7 @@ describeWithJava('the Spring Boot starter', () => {
     await scratch[Symbol.asyncDispose]()
   })
 
-  test.concurrent.each(['boot-2', 'boot-3'])(
+  test.concurrent.each(rotating(['boot-2', 'boot-3']))(
     'sends and consumes in every way with %s',
     async (project) => {
       const shop = await startShop(project)

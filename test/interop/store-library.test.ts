@@ -10,8 +10,9 @@ import type { ExpectedQueue, ExpectedStore } from '../../scripts/java/expected-s
 import { packageRoot } from '../../scripts/package-root.ts'
 import { type LogStore, openStore, type StoredMessage } from '../../workers/index.ts'
 import { storeFixtureNames, unpackStoreFixture } from '../helpers/store-fixtures.ts'
-import { JavaToolbox, type StoreReport } from './java-toolbox.ts'
+import type { JavaToolbox, StoreReport } from './java-toolbox.ts'
 import { describeWithJava, makeScratch, type Scratch } from './lane.ts'
+import { borrowToolbox } from './shared-toolbox.ts'
 import { smallSegments, smallStoreOptions } from './small-segments.ts'
 
 const WRITER = join(packageRoot, 'dist/test/interop/store-writer-peer.js')
@@ -28,7 +29,7 @@ describeWithJava('Agena’s store library and Apache RocketMQ’s store', () => 
 
   beforeAll(async () => {
     scratch = await makeScratch('library')
-    toolbox = await JavaToolbox.start(join(scratch.path, 'toolbox'))
+    toolbox = await borrowToolbox()
   })
   afterAll(async () => {
     for (const part of [toolbox, scratch]) await part?.[Symbol.asyncDispose]()

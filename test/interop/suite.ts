@@ -5,13 +5,15 @@ import type { Cluster, PeerOptions, Side } from './cluster.ts'
 import {
   type AdminOutput,
   type ConsumerRequest,
-  JavaToolbox,
+  type JavaCredentials,
+  type JavaToolbox,
   type OutgoingMessage,
   type ProduceRequest,
   type ReceivedMessage,
   type SentMessage,
 } from './java-toolbox.ts'
 import { makeScratch, type Scratch, startCluster } from './lane.ts'
+import { borrowToolbox } from './shared-toolbox.ts'
 import { waitFor } from './wait-for.ts'
 
 /** Longer than the 20 s until a consumer rebalances without a notification. */
@@ -24,6 +26,8 @@ type Subscription = Omit<ConsumerRequest, 'nameServer'>
 
 /** Cluster and Java's tools for the tests of one suite, with the steps that most of them share. */
 export class Suite {
+  /** User of mqadmin. */
+  administrator: JavaCredentials = {}
   readonly #side: Side
   readonly #settings: Readonly<Record<string, string>>
   readonly #start: StartPeer
@@ -78,7 +82,13 @@ export class Suite {
 
   /** Runs an mqadmin command with the cluster's name server. */
   admin(command: string, ...words: readonly string[]): Promise<AdminOutput> {
-    return this.toolbox.admin(command, '-n', this.cluster.nameServer, ...words)
+    return this.toolbox.adminAs(
+      this.administrator,
+      command,
+      '-n',
+      this.cluster.nameServer,
+      ...words,
+    )
   }
 
   async createTopic(topic: string, queueCount: number): Promise<void> {
@@ -145,7 +155,7 @@ export class Suite {
     this.#scratch = await makeScratch(this.#side)
     await mkdir(this.#peerOptions().scratch)
     const cluster = this.#start(this.#peerOptions())
-    this.#toolbox = await JavaToolbox.start(join(this.scratch, 'toolbox'))
+    this.#toolbox = await borrowToolbox()
     this.#cluster = await cluster
   }
 

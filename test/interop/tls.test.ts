@@ -8,7 +8,7 @@ import { Issuer } from '../helpers/certificates.ts'
 import { startAgena } from './agena-peers.ts'
 import type { Cluster } from './cluster.ts'
 import { startJavaBroker } from './java-peers.ts'
-import { JavaToolbox } from './java-toolbox.ts'
+import { JavaToolbox, PATIENT_CLIENTS } from './java-toolbox.ts'
 import { describeWithJava, makeScratch, type Scratch } from './lane.ts'
 import { CONSUME_TIMEOUT_MS, contents, long, numbered } from './suite.ts'
 
@@ -41,7 +41,7 @@ describeWithJava("Java's clients with certificates", () => {
         'tls.server.need.client.auth': 'require',
       },
     })
-    const ofJava = { 'tls.enable': 'true', 'tls.test.mode.enable': 'false' }
+    const ofJava = { ...PATIENT_CLIENTS, 'tls.enable': 'true', 'tls.test.mode.enable': 'false' }
     toolbox = await JavaToolbox.start(join(scratch.path, 'toolbox'), { ...ofClients, ...ofJava })
     cluster = await peer
   })

@@ -50,7 +50,9 @@ export async function collectTransaction(member: RawMember): Promise<Transaction
   const op = await waitFor('op message', () => firstOf(member, OP_TOPIC))
   const open = await sendHalf(member, 'open')
   const check = await waitFor('check', async () => {
-    return member.pushed(RequestCode.CHECK_TRANSACTION_STATE)[0]
+    // On a busy machine, a broker may also have checked the first one before its commit.
+    const checks = member.pushed(RequestCode.CHECK_TRANSACTION_STATE)
+    return checks.find(({ extFields }) => extFields.get('transactionId') === 'key-open')
   })
   return {
     half: await recordAt(member, committed.commitLogOffset),

@@ -8,8 +8,9 @@ import { RemotingClient } from '../../net/remoting/remoting-client.ts'
 import { type Fields, requestOf } from '../helpers/request-of.ts'
 import type { Cluster } from './cluster.ts'
 import { startJavaBroker, startJavaNameServer } from './java-peers.ts'
-import { type AdminOutput, JavaToolbox } from './java-toolbox.ts'
+import type { AdminOutput, JavaToolbox } from './java-toolbox.ts'
 import { makeScratch } from './lane.ts'
+import { borrowToolbox } from './shared-toolbox.ts'
 import { sortedJson } from './sorted-json.ts'
 import { waitFor } from './wait-for.ts'
 
@@ -126,7 +127,7 @@ async function openAll(closers: Close[]): Promise<TwoNameServers> {
     nameServer: `${addresses.agena};${addresses.java}`,
   })
   closers.push(() => broker.kill())
-  const toolbox = await JavaToolbox.start(await folderOf('toolbox'))
+  const toolbox = await borrowToolbox()
   closers.push(() => toolbox[Symbol.asyncDispose]())
   return new TwoNameServers({ addresses, broker, toolbox, closers })
 }

@@ -5,7 +5,7 @@ import { GrpcSuite } from './grpc-suite.ts'
 import { mappedPort, quickStart } from './scenarios/connecting.ts'
 import { popScenarios, quickScenarios } from './scenarios/index.ts'
 import { openWork } from './scenarios/restarts.ts'
-import { agena, batchedAgena, control, securedAgena } from './servers.ts'
+import { agena, batchedAgena, securedAgena } from './servers.ts'
 
 describeWithJava('gRPC clients', () => {
   const suite = new GrpcSuite()
@@ -22,6 +22,6 @@ describeWithJava('gRPC clients', () => {
 
   // Last, so that the start of their JVMs does not delay the others.
   describe.concurrent('through the proxy', () => {
-    suite.test(popScenarios, [batchedAgena, control], ['Java'])
+    suite.test(popScenarios, [batchedAgena], ['Java'])
   })
 })

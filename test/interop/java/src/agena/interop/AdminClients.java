@@ -20,14 +20,12 @@ import org.apache.rocketmq.remoting.protocol.body.ProcessQueueInfo;
 import org.apache.rocketmq.remoting.protocol.subscription.SubscriptionGroupConfig;
 import org.apache.rocketmq.tools.admin.DefaultMQAdminExt;
 
-/**
- * Runs administrative actions with one client for each name server. The mqadmin commands start a
- * client each time, which takes a second, and some of them fail when they run again in one process.
- */
+/** Runs administrative actions at the same time, with one client for each name server. */
 final class AdminClients {
     /** Properties in a consumer's running info that have the same meaning in every client. */
     private static final List<String> PROPERTIES = List.of("PROP_CONSUME_TYPE", "PROP_CONSUMEORDERLY",
         "consumeThreadMax", "consumeMessageBatchMaxSize", "maxReconsumeTimes", "pullBatchSize");
+    private static final long TIMEOUT_MS = Math.max(5_000, Clients.REQUEST_TIMEOUT_MS);
 
     private final Map<String, DefaultMQAdminExt> clients = new ConcurrentHashMap<>();
 
@@ -128,7 +126,7 @@ final class AdminClients {
 
     private static DefaultMQAdminExt open(JSONObject request) {
         try {
-            DefaultMQAdminExt admin = new DefaultMQAdminExt(Clients.signer(request));
+            DefaultMQAdminExt admin = new DefaultMQAdminExt(Clients.signer(request), TIMEOUT_MS);
             admin.setUseTLS(request.containsKey("caPath"));
             admin.setNamesrvAddr(request.getString("nameServer"));
             admin.setInstanceName(UUID.randomUUID().toString());

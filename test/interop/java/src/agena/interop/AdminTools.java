@@ -6,16 +6,17 @@ import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import org.apache.rocketmq.common.MixAll;
 import org.apache.rocketmq.tools.command.MQAdminStartup;
 
 /** Runs mqadmin commands and returns their output. */
-final class AdminTools {
+final class AdminTools extends MQAdminStartup {
     private AdminTools() {
     }
 
     /**
-     * Request: `{"arguments": ["topicList", "-n", …]}`. Runs one command at a time, because it replaces
-     * the standard output of the process.
+     * Request: `{"arguments": ["topicList", "-n", …]}`, and optionally a user ({@link Clients#signer}).
+     * Runs one command at a time, because it replaces the standard output of the process.
      */
     static synchronized Object run(JSONObject request) {
         PrintStream output = System.out;
@@ -25,8 +26,11 @@ final class AdminTools {
         System.setOut(new PrintStream(printed, true, StandardCharsets.UTF_8));
         System.setErr(new PrintStream(complaints, true, StandardCharsets.UTF_8));
         try {
-            MQAdminStartup.main0(request.getList("arguments", String.class).toArray(new String[0]), null);
+            main0(request.getList("arguments", String.class).toArray(new String[0]), Clients.signer(request));
         } finally {
+            // The next command starts as in a new process.
+            SUB_COMMANDS.clear();
+            System.clearProperty(MixAll.NAMESRV_ADDR_PROPERTY);
             System.setOut(output);
             System.setErr(errors);
         }

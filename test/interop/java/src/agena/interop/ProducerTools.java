@@ -119,7 +119,7 @@ final class ProducerTools {
     private static DefaultMQProducer open(JSONObject request) throws Exception {
         DefaultMQProducer producer = new DefaultMQProducer(request.getString("group"), Clients.signer(request));
         Clients.configure(producer, request);
-        producer.setSendMsgTimeout(10_000);
+        producer.setSendMsgTimeout(Math.max(10_000, Clients.REQUEST_TIMEOUT_MS));
         producer.setRetryTimesWhenSendFailed(request.getIntValue("retries", 2));
         producer.setRetryTimesWhenSendAsyncFailed(request.getIntValue("retries", 2));
         producer.setCompressMsgBodyOverHowmuch(request.getIntValue("compressFromBytes", 4096));

@@ -10,7 +10,7 @@ import org.apache.rocketmq.store.queue.ConsumeQueueStore;
 
 /** Opens store folders with Apache RocketMQ's own store. */
 final class StoreTools {
-    private DefaultMessageStore held;
+    private volatile DefaultMessageStore held;
 
     /** Opens a store, reads its content, and closes it. Request: `root`, `settings`, and optionally `log`. */
     Object read(JSONObject request) throws Exception {
@@ -34,6 +34,10 @@ final class StoreTools {
         } catch (Exception refusal) {
             return Map.of("failure", String.valueOf(refusal));
         }
+    }
+
+    boolean isOpen() {
+        return held != null;
     }
 
     /** Appends messages to the open store. Request: `topic`, `count`. */

@@ -26,12 +26,14 @@ public final class Toolbox {
 
     private final Map<String, Tool> tools = new LinkedHashMap<>();
 
-    private Toolbox() {
+    private Toolbox() throws ReflectiveOperationException {
+        ClientInstances clients = new ClientInstances();
         ProducerTools producers = new ProducerTools();
         PushConsumerTools consumers = new PushConsumerTools();
         LitePullTools pullers = new LitePullTools();
         StoreTools stores = new StoreTools();
         TransactionTools transactions = new TransactionTools();
+        tools.put("isIdle", request -> clients.isEmpty() && !stores.isOpen());
         tools.put("admin", AdminTools::run);
         tools.put("adminDo", new AdminClients()::run);
         tools.put("produce", producers::produce);

@@ -24,6 +24,7 @@ final class TransactionTools {
     Object start(JSONObject request) throws Exception {
         Running started = new Running(new TransactionMQProducer(request.getString("group"), Clients.signer(request)));
         Clients.configure(started.producer, request);
+        started.producer.setSendMsgTimeout(Clients.REQUEST_TIMEOUT_MS);
         started.producer.setTransactionListener(started);
         started.producer.start();
         running.put(started.producer.getInstanceName(), started);
