@@ -5,7 +5,7 @@ import { run } from './child.ts'
 
 /** Nothing else may be in the tarball. */
 const SHIPPED = [
-  /^(package\.json|(\w+\/)*README\.md|LICENSE)$/,
+  /^(package\.json|(\w+\/)*README\.md|LICENSE|NOTICE)$/,
   /^(docs|deploy|bench\/results|dist\/(engine|workers|net)|net\/console\/assets)\//,
 ]
 
@@ -24,6 +24,7 @@ export async function installPackage(folder: string): Promise<void> {
   if (strange.length > 0) {
     throw new Error(`unexpected files:\n${strange.map(({ path }) => path).join('\n')}`)
   }
+  if (!report.files.some(({ path }) => path === 'NOTICE')) throw new Error('NOTICE is not packed')
   await writeFile(join(folder, 'package.json'), '{ "private": true, "type": "module" }\n')
   const tarball = join(folder, report.filename)
   await run('npm', ['install', '--omit=dev', '--no-audit', '--no-fund', tarball], folder)
