@@ -205,11 +205,14 @@ function docAt(file: SourceFile, start: number): DocText {
   const lines = (file.docBefore(start)?.value ?? '').split('\n')
   const comment = lines.map((line) => line.replace(/^\s*\*? ?/, '')).join('\n')
   const withoutExamples = comment.replaceAll(/^```.*?^```$/gms, '')
-  const [text = '', ...tags] = withoutExamples.split(/(?=@(?:default|throws)\b)/)
+  // The space gives a comment that starts with a tag an empty text.
+  const [text = '', ...tags] = ` ${withoutExamples}`.split(/(?=@(?:default|throws)\b)/)
   const tagOf = (name: string): string =>
     paragraphsOf(tags.find((tag) => tag.startsWith(name))?.slice(name.length) ?? '')
   return {
-    text: paragraphsOf(text.replaceAll(/@param (\w+)/g, '`$1`:')),
+    text: paragraphsOf(
+      text.replaceAll(/@param (\w+)/g, '`$1`:').replace('@deprecated', 'Deprecated.'),
+    ),
     defaultText: tagOf('@default'),
     throwsText: tagOf('@throws').replace(/^\{(Client|Store)Error\} /, ''),
   }

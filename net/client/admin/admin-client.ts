@@ -19,6 +19,12 @@ import { OffsetAdmin } from './offsets.ts'
 import { ProducerAdmin } from './producers.ts'
 import { TopicAdmin } from './topics.ts'
 
+/** Response of a broker to `ask`. */
+export interface BrokerResponse extends RemotingCommand {
+  /** @deprecated Always undefined: `extFields` has every field of a response. */
+  readonly extFieldsJson?: string | undefined
+}
+
 /**
  * Administers a cluster of Agena's or Apache RocketMQ's brokers.
  */
@@ -80,7 +86,7 @@ export class AdminClient implements AsyncDisposable {
     broker: BrokerTarget,
     code: RequestCode,
     content: RequestContent = {},
-  ): Promise<RemotingCommand> {
+  ): Promise<BrokerResponse> {
     return this.#calls.broker(broker, code, content)
   }
 

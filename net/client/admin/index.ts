@@ -24,7 +24,7 @@ export type { MessageQueue } from '../message/message-queue.ts'
 export type { TracedStep } from '../trace/trace-decoder.ts'
 export type { AccessAdmin, AclFilter } from './access.ts'
 export type { BrokerTarget, RequestContent } from './admin-calls.ts'
-export { AdminClient } from './admin-client.ts'
+export { AdminClient, type BrokerResponse } from './admin-client.ts'
 export type { BrokerAdmin } from './brokers.ts'
 export type { ClusterBroker } from './cluster-brokers.ts'
 export type {
