@@ -1,7 +1,8 @@
 /**
  * Writes the manual's reference pages: the client's options, methods and errors, the settings, the
- * commands and the request codes. It also writes the descriptions of settings for the console and
- * for editors. With `--check` it only compares, and ends with exit code 1 when one is outdated.
+ * commands, the request codes and the defaults that differ from RocketMQ's. It also writes the
+ * descriptions of settings for the console and for editors. With `--check` it only compares, and
+ * ends with exit code 1 when one is outdated.
  */
 import { join } from 'node:path'
 import { writeGenerated } from './generated-files.ts'
@@ -10,6 +11,7 @@ import { adminClientPage } from './reference-pages/admin-client-page.ts'
 import { adminPage } from './reference-pages/admin-page.ts'
 import { clientPage } from './reference-pages/client-page.ts'
 import { commandLinePage } from './reference-pages/command-line-page.ts'
+import { migrationPage } from './reference-pages/migration-page.ts'
 import { optionTypeFiles } from './reference-pages/option-types.ts'
 import { requestCodesPage } from './reference-pages/request-codes-page.ts'
 import { settingFacts, settingsPage } from './reference-pages/settings-page.ts'
@@ -19,6 +21,7 @@ const pages = {
   'client-reference.md': clientPage(),
   'store-reference.md': storePage(),
   'settings.md': settingsPage(),
+  'migration.md': migrationPage(),
   'command-line.md': commandLinePage(),
   'admin-reference.md': adminPage(),
   'admin-client-reference.md': adminClientPage(),

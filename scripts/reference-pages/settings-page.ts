@@ -13,7 +13,7 @@ import { type DocText, type RowDoc, readExports, readRows } from './exported-doc
 import { settingSentence, settingValue } from './setting-text.ts'
 
 /** What the manual says about a setting. */
-interface Described extends SettingFact {
+export interface Described extends SettingFact {
   readonly key: string
   /** Its place in the options of a program. */
   readonly option: string
@@ -89,7 +89,8 @@ function optionDocs(path: string, name: string): ReadonlyMap<string, DocText> {
   return new Map(options.members.map((option) => [option.name, option]))
 }
 
-function brokerSettings(): Described[] {
+/** The settings of a broker, with the defaults of the command line. */
+export function brokerSettings(): Described[] {
   const storeDocs = optionDocs('engine/store/store-options.ts', 'StoreOptions')
   const storeRows = readRows('net/broker/options/store-settings.ts', 'STORE_KEYS')
   const docs = new Map(readRows('net/broker/options/broker-rows.ts', 'BROKER_ROWS'))
@@ -101,7 +102,8 @@ function brokerSettings(): Described[] {
   })
 }
 
-function nameServerSettings(): Described[] {
+/** The settings of a name server. */
+export function nameServerSettings(): Described[] {
   const docs = readRows('net/namesrv/name-server-rows.ts', 'NAME_SERVER_ROWS')
   return describe(NAME_SERVER_SETTINGS, docs, {})
 }

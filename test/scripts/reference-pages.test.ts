@@ -15,6 +15,7 @@ import { markdownTable } from '../../scripts/markdown-table.ts'
 import { packageRoot } from '../../scripts/package-root.ts'
 import { codesByServer } from '../../scripts/reference-pages/answered-codes.ts'
 import { readExports, readRows } from '../../scripts/reference-pages/exported-docs.ts'
+import { differingDefaults } from '../../scripts/reference-pages/migration-page.ts'
 import { settingSentence, settingValue } from '../../scripts/reference-pages/setting-text.ts'
 import { RunningStandalone } from '../helpers/running-standalone.ts'
 
@@ -126,6 +127,18 @@ test('the declarations of the options describe every setting', () => {
     expect([...described].map(([, name]) => name)).toEqual(Object.keys(rows))
   }
   expect(tables[1][0]).toMatch(/Port to listen on, 0 for a free one\.\s+\* +@default 9876 /)
+})
+
+test('lists the settings of both products whose defaults differ', () => {
+  const values = { same: '1', other: '2', own: '3', unset: null, derived: null }
+  const settings = Object.entries(values).map(([key, value]) => {
+    return { key, option: key, value, defaultText: value ?? 'it depends' }
+  })
+  const defaults = { same: '1', other: '9', unset: null, derived: '1', theirs: '4' }
+  expect(differingDefaults(settings, defaults)).toEqual([
+    ['`other`', '2', '`9`'],
+    ['`derived`', 'it depends', '`1`'],
+  ])
 })
 
 test('a long cell does not widen the other rows of a table', () => {
