@@ -42,6 +42,10 @@ const BANNED_TEXTS: readonly BannedText[] = [
     instead: "under Jest this is false for Node's own errors: use isError of engine/base/realms.ts",
     where: /^(?!engine\/base\/realms|net\/console\/page)(engine|workers|net)\/.*\.ts$/,
   },
+  {
+    pattern: /\b(npx|npm (i|install|exec))( (-[gy]|--global|--yes))* agen[a](?![\w./-])/,
+    instead: 'this name is not ours on npm: write agena, or npx --no-install agena',
+  },
   { pattern: /@ts-(ignore|nocheck|expect-error)/, instead: 'correct the type' },
 ]
 

@@ -1,7 +1,7 @@
 /**
  * Runs the code of the manual. Each TypeScript block is type-checked, then runs in a process of its
  * own with a new broker. It must print what its `→` comments show and exit with 0, after a SIGINT
- * if it waits for one. The `npx agena` commands of the shell blocks run, too.
+ * if it waits for one. The commands in blocks fenced as `shell` run, too; `sh` is only shown.
  */
 import { execFile } from 'node:child_process'
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
@@ -148,13 +148,17 @@ async function runSnippet(
 }
 
 describe('shell commands in the manual', () => {
-  const commands = blocksIn('sh').flatMap(({ code, line, page }) =>
+  const commands = blocksIn('shell').flatMap(({ code, line, page }) =>
     code
       .split('\n')
-      .map((command, at) => ({ page, line: line + at, command }))
-      .filter(({ command }) => command.includes('npx agena ')),
+      .map((text, at) => ({
+        page,
+        line: line + at,
+        command: text.replace('npx --no-install ', ''),
+      }))
+      .filter(({ command }) => command !== ''),
   )
-  const isOfStore = (command: string): boolean => command.includes('npx agena store ')
+  const isOfStore = (command: string): boolean => command.includes('agena store ')
   let server: Standalone
   /** Ids for the `7F00…` in commands, by how those begin. */
   const messageIds = new Map<string, string>()
@@ -166,10 +170,10 @@ describe('shell commands in the manual', () => {
       brokerPort: 0,
       broker: { store: STORE },
     })
-    messageIds.set('npx agena dlq', await leaveDeadLetter(server))
-    messageIds.set('npx agena timer', await leaveWaiting(server))
+    messageIds.set('agena dlq', await leaveDeadLetter(server))
+    messageIds.set('agena timer', await leaveWaiting(server))
     for (const decision of ['commit', 'rollback']) {
-      messageIds.set(`npx agena transaction ${decision}`, await leaveUndecided(server))
+      messageIds.set(`agena transaction ${decision}`, await leaveUndecided(server))
     }
   })
   afterAll(() => server.close())
@@ -194,10 +198,10 @@ describe('shell commands in the manual', () => {
       .replace(/ +# .*$/, '')
       .replaceAll(ADDRESS, server.nameServerAddress)
       .replace('7F00…', idFor(command))
-      .replace(/npx agena (dlq|timer|transaction) .*/, `$& -n ${server.nameServerAddress}`)
+      .replace(/agena (dlq|timer|transaction) .*/, `$& -n ${server.nameServerAddress}`)
     const main = join(packageRoot, 'dist/net/cli/main.js')
-    const npx = `npx() { shift; "${process.execPath}" "${main}" "$@"; }`
-    const { stderr, stdout } = await run('bash', ['-c', `${npx}\n${line}`], { cwd: folder.path })
+    const agena = `agena() { "${process.execPath}" "${main}" "$@"; }`
+    const { stderr, stdout } = await run('bash', ['-c', `${agena}\n${line}`], { cwd: folder.path })
     return stdout + stderr
   }
 

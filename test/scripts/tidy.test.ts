@@ -106,6 +106,8 @@ describe('words', () => {
     `const host = 'repo1.mav${'en'}.org'`,
     `// asked for by issue ${12}`,
     `// @ts-ig${'nore'}`,
+    `// npx ag${'ena'} health`,
+    `// npm install --global ag${'ena'}`,
   ])('%s', (text) => {
     expect(inspect(text)).toEqual([expect.stringMatching(/^scripts\/example\.ts:1 "[^"]+": /)])
   })
@@ -115,6 +117,8 @@ describe('words', () => {
     "const path = './work/main'",
     'const folder = join(tmpdir(), name)',
     '// The issue is the order.',
+    '// npx --no-install agena health',
+    '// npm install agena-1.0.0.tgz',
   ])('allows %s', (text) => {
     expect(inspect(text)).toEqual([])
   })

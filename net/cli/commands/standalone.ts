@@ -238,12 +238,15 @@ async function startReplicas(
 function hintsOf(nameServerAddress: string): string[] {
   const { host } = parseAddress(nameServerAddress)
   const names = `-n ${shellWord(reachable(nameServerAddress))}`
+  // A second terminal lacks npm's PATH. Without the flag, npx could fetch a stranger's package.
+  const isUnderNpm = process.env['npm_command'] !== undefined
+  const agena = isUnderNpm ? 'npx --no-install agena' : 'agena'
   return [
     '',
     reachHint(host),
-    'In a second terminal:',
-    `  echo 'hello' | npx agena produce ${names} -t Greetings`,
-    `  npx agena consume ${names} -t Greetings -g readers --from first`,
+    isUnderNpm ? 'In a second terminal, in this folder:' : 'In a second terminal:',
+    `  echo 'hello' | ${agena} produce ${names} -t Greetings`,
+    `  ${agena} consume ${names} -t Greetings -g readers --from first`,
     'Ctrl+C stops it.',
   ]
 }

@@ -11,8 +11,12 @@ export function FirstSteps() {
     <section class="first-steps">
       <h2>Getting started</h2>
       <p>Send a message, and consume it:</p>
-      <Command text={`echo 'hello' | npx agena produce ${names} -t Greetings`} />
-      <Command text={`npx agena consume ${names} -t Greetings -g readers --from first`} />
+      <Command text={`echo 'hello' | agena produce ${names} -t Greetings`} />
+      <Command text={`agena consume ${names} -t Greetings -g readers --from first`} />
+      <p>
+        In a clone or a project, run <code>npx --no-install agena</code> instead of{' '}
+        <code>agena</code>.
+      </p>
     </section>
   )
 }
