@@ -174,7 +174,7 @@ export class BrokerParts implements Closable {
       { routes: lockRoutes(this.#locks) },
       pulls,
       revokedClients(context),
-      { routes: queryRoutes({ ...context, positions }) },
+      { routes: queryRoutes(context) },
       { routes: offsetRoutes({ ...context, positions }) },
       // At a promotion, it looks at the deletions as they were adopted.
       new ReplicatedOffsets(context),

@@ -61,14 +61,14 @@ describeAgenaAlone('a Java consumer that runs on', () => {
   )
 
   test(
-    'gets all messages of a store whose folder was emptied',
+    'gets all messages of an emptied store that has fewer than it had read',
     async () => {
       const consumer = await startReader('Emptied')
       await suite.cluster.stop()
       await rm(suite.cluster.dataDirectory, { recursive: true })
       await suite.reopen()
       await suite.createTopic('Emptied', 1)
-      const messages = numbered('new', 7)
+      const messages = numbered('new', 2)
       await suite.produce('Emptied', messages, 'batch')
       await expectFrom(consumer, [...numbered('old', 3), ...messages])
       await suite.toolbox.stopConsumer(consumer)

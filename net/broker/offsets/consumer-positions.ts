@@ -1,9 +1,10 @@
 /**
  * Checks the offsets from which consumers pull and which they commit.
  *
- * A consumer only has a number. When its topic was deleted and made again, or the store was
- * emptied, that number belongs to messages that are gone. The consumer would then miss new
- * messages, or wait far beyond the end of the queue. Apache RocketMQ's broker lets that happen.
+ * A consumer only has a number. When its topic was deleted and made again, that number belongs to
+ * messages that are gone, and the consumer would miss new ones. Apache RocketMQ's broker lets that
+ * happen. An emptied store has no record of its earlier consumers: it serves every offset that a
+ * queue has, and can only recognize those beyond its end.
  */
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
 import { PULL_SYS_FLAG } from '../../protocol/pull-message.ts'
@@ -15,10 +16,6 @@ import type { BrokerConfig } from '../options/broker-options.ts'
 import type { TopicConfigs } from '../topics/topic-configs.ts'
 import type { TopicDeletions } from '../topics/topic-deletions.ts'
 import type { ConsumerOffsets } from './consumer-offsets.ts'
-import { type QueuePosition, StalePositions } from './stale-positions.ts'
-
-/** The type that push consumers send in heartbeats (Java: ConsumeType). */
-const PUSH = 'CONSUME_PASSIVELY'
 
 /**
  * Clients use the time in milliseconds as the version of a subscription. Smaller numbers are no
@@ -35,8 +32,13 @@ export interface ConsumerPositionsParts {
   readonly config: Pick<BrokerConfig, 'brokerRole'>
 }
 
-export interface ConsumerPosition extends QueuePosition {
+/** The offset in a queue that a consumer pulls from or commits. */
+export interface ConsumerPosition {
+  readonly connection: Connection
   readonly group: string
+  readonly topic: string
+  readonly queueId: number
+  readonly offset: number
 }
 
 /** The fields of a pull that tell the kind of its consumer. */
@@ -48,13 +50,12 @@ export interface PullKind {
 
 export class ConsumerPositions {
   readonly #parts: ConsumerPositionsParts
-  /** Undefined when the store had messages at the start of this process, or copies a master's. */
-  readonly #stale: StalePositions | undefined
+  /** Whether this process has written the whole log, so that no queue was ever longer. */
+  readonly #isStoreNew: boolean
 
   constructor(parts: ConsumerPositionsParts) {
     this.#parts = parts
-    const isNew = parts.store.log.writtenOffset === 0 && parts.config.brokerRole !== 'SLAVE'
-    this.#stale = isNew ? new StalePositions() : undefined
+    this.#isStoreNew = parts.store.log.writtenOffset === 0 && parts.config.brokerRole !== 'SLAVE'
   }
 
   /**
@@ -73,48 +74,31 @@ export class ConsumerPositions {
   }
 
   /**
-   * The offset from which a consumer has to pull when its own offset belongs to an earlier store;
-   * undefined for all other consumers.
+   * The start of the queue, for a consumer whose offset this store has never had; undefined for all
+   * other consumers. At the end of the queue, it would miss the messages so far.
    * @throws {BrokerError} TOPIC_NOT_EXIST while the messages of a deleted topic of that name are
    *   still there
    */
   correctedStart(position: ConsumerPosition, pull: PullKind): number | undefined {
-    const { topic } = position
-    if (this.#parts.deletions.isPending(topic)) {
+    const { deletions, store } = this.#parts
+    const { topic, queueId, offset } = position
+    if (deletions.isPending(topic)) {
       const remark = `topic[${topic}] is still being deleted, try again`
       throw new BrokerError(ResponseCode.TOPIC_NOT_EXIST, remark)
     }
-    if (this.#stale === undefined || !asksBeforeItPulls(pull)) return undefined
-    return this.#stale.correctedStart(this.#readerOf(position.group, position.connection), position)
+    if (!this.#isStoreNew || !asksBeforeItPulls(pull)) return undefined
+    const isBeyond = offset > store.maxQueueOffset(topic, queueId)
+    return isBeyond ? store.minQueueOffset(topic, queueId) : undefined
   }
 
   /** Whether a committed offset can belong to the messages in this store. */
   mayCommit(position: ConsumerPosition): boolean {
     const { clients, store, topics } = this.#parts
     const { connection, group, topic, queueId, offset } = position
-    const members = clients.consumerGroup(group)
     // Tools may commit any offset.
-    if (members?.has(connection) !== true) return true
+    if (clients.consumerGroup(group)?.has(connection) !== true) return true
     if (topics.find(topic)?.hasQueue(queueId) !== true) return true
-    if (offset > store.maxQueueOffset(topic, queueId)) return false
-    const subVersion = members.subscriptions.get(topic)?.subVersion ?? 0
-    if (this.#stale === undefined || !asksBeforeItPulls({ sysFlag: 0, subVersion })) return true
-    return members.consumeType !== PUSH || this.#stale.isKnown(group, position)
-  }
-
-  /**
-   * The broker returned the first offset of a group; undefined when its consumers choose it.
-   * Requests for missing topics do not count for the next topic of that name.
-   */
-  noteStart(group: string, topic: string, queueId: number, offset?: number): void {
-    if (this.#parts.topics.find(topic) === undefined) return
-    this.#stale?.noteStart(group, topic, queueId, offset)
-  }
-
-  /** A client asked for an end of a queue, or for the offset at a time. */
-  noteLookUp(connection: Connection, topic: string, queueId: number): void {
-    if (this.#parts.topics.find(topic) === undefined) return
-    this.#stale?.noteLookUp(connection, topic, queueId)
+    return offset <= store.maxQueueOffset(topic, queueId)
   }
 
   /**
@@ -130,7 +114,6 @@ export class ConsumerPositions {
         readers.add(this.#readerOf(group, connection))
       }
     }
-    this.#stale?.forgetTopic(topic)
     offsets.removeTopic(topic)
     offsets.startOver(readers, topic, queueCount)
   }

@@ -25,7 +25,7 @@ export interface OffsetRouteParts {
   readonly groups: SubscriptionGroups
   readonly topics: TopicConfigs
   readonly store: ThreadedStore
-  readonly positions: Pick<ConsumerPositions, 'mayCommit' | 'noteStart'>
+  readonly positions: Pick<ConsumerPositions, 'mayCommit'>
 }
 
 export function offsetRoutes(parts: OffsetRouteParts): readonly Route[] {
@@ -45,7 +45,6 @@ function queryOffset(parts: OffsetRouteParts, request: RemotingCommand): Remotin
   const mayStart = header.setZeroIfNotFound !== false
   const committed = parts.offsets.get(consumerGroup, topic, queueId)
   const offset = committed < 0 ? startOf(parts, topic, queueId) : committed
-  parts.positions.noteStart(consumerGroup, topic, queueId, offset)
   if (offset !== undefined && (committed >= 0 || mayStart)) return offsetResponse(request, offset)
   const remark = mayStart
     ? 'Not found, V3_0_6_SNAPSHOT maybe this group consumer boot first'

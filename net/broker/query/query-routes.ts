@@ -31,7 +31,6 @@ import { BrokerError } from '../base/broker-error.ts'
 import { readLiveRecord } from '../base/messages-by-key.ts'
 import { whenCaughtUp } from '../base/reput-wait.ts'
 import type { Route } from '../base/routes.ts'
-import type { ConsumerPositions } from '../offsets/consumer-positions.ts'
 import { offsetAtTime } from './offset-at-time.ts'
 import { type QueueUnitParts, queryQueueUnits } from './queue-unit-query.ts'
 
@@ -43,7 +42,6 @@ const INDEX_TYPE_TAG = 'T'
 const NOT_FOUND = -1
 
 export interface QueryRouteParts extends QueueUnitParts {
-  readonly positions: Pick<ConsumerPositions, 'noteLookUp'>
   readonly guard: Pick<AccessGuard, 'readable'>
 }
 
@@ -60,9 +58,9 @@ export function queryRoutes(parts: QueryRouteParts): readonly Route[] {
       RequestCode.VIEW_MESSAGE_BY_ID,
       inTurn((request, connection) => viewMessage(parts, request, connection)),
     ],
-    [RequestCode.SEARCH_OFFSET_BY_TIMESTAMP, placing(parts, searchOffset)],
-    [RequestCode.GET_MAX_OFFSET, placing(parts, maxOffset)],
-    [RequestCode.GET_MIN_OFFSET, placing(parts, minOffset)],
+    [RequestCode.SEARCH_OFFSET_BY_TIMESTAMP, (request) => searchOffset(parts, request)],
+    [RequestCode.GET_MAX_OFFSET, (request) => maxOffset(parts, request)],
+    [RequestCode.GET_MIN_OFFSET, (request) => minOffset(parts, request)],
     [RequestCode.GET_EARLIEST_MSG_STORETIME, (request) => earliestTime(parts, request)],
     [RequestCode.QUERY_CONSUME_QUEUE, (request) => queryQueueUnits(parts, request)],
   ]
@@ -86,21 +84,6 @@ function inTurn(lookUp: LookUp): RequestHandler {
       Promise.allSettled([response]).then(() => nextTick()),
     )
     return response
-  }
-}
-
-/** A request by which consumers find their first offset in a queue. */
-function placing(
-  parts: QueryRouteParts,
-  answer: (
-    parts: QueryRouteParts,
-    request: RemotingCommand,
-  ) => RemotingCommand | Promise<RemotingCommand>,
-): RequestHandler {
-  return (request, connection) => {
-    const { topic, queueId } = decodeHeader(GetMinOffsetRequestHeader, request.extFields)
-    parts.positions.noteLookUp(connection, topic, queueId)
-    return answer(parts, request)
   }
 }
 

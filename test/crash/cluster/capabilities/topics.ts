@@ -91,7 +91,7 @@ function adminOperations(world: World): Capability['operations'] {
     }),
     deleteTopic: operation({
       weight: 4,
-      preparation: 'consume; send; sendTimed delayMs=3000',
+      preparation: 'send; consume; send; sendTimed delayMs=3000',
       choices: { topic: TOPICS, via: VIA },
       async run({ topic: name, via }) {
         const topic = world.topics.get(name)
@@ -172,8 +172,6 @@ export async function whenDelivered(world: World, kind: string): Promise<void> {
 async function readQueue(world: World, member: Member, topic: string, range: QueueRange) {
   const { queueId } = range
   const messages: StoredMessage[] = []
-  // As a consumer does, which the broker would otherwise take for one of an earlier store.
-  await world.ask(member, RequestCode.GET_MIN_OFFSET, { topic, queueId })
   for (let queueOffset = range.minOffset; queueOffset < range.maxOffset; ) {
     const pulled = await world.pull(member, topic, { queueId, queueOffset })
     messages.push(...pulled.messages)

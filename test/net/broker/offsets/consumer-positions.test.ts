@@ -1,6 +1,6 @@
 /**
- * Goal: on a store that began empty, a consumer with an offset of an earlier store starts at the
- * first message. No other consumer is moved.
+ * Goal: on a store that began empty, every offset of a queue is served. A consumer beyond its end
+ * comes from an earlier store, and starts at the first message.
  * Method: members that talk to a broker over the wire, like Java's consumers.
  */
 import { afterAll, afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
@@ -47,9 +47,13 @@ afterEach(async () => {
   await member[Symbol.asyncDispose]()
 })
 
-async function pull(queueOffset: number, more: Fields = {}): Promise<readonly [number, string]> {
+async function pull(
+  queueOffset: number,
+  more: Fields = {},
+  from = member,
+): Promise<readonly [number, string]> {
   const fields = { ...place, queueOffset, sysFlag: 0, subVersion: SUB_VERSION, ...more }
-  const answer = await member.ask(RequestCode.PULL_MESSAGE, pullFields(topic, fields))
+  const answer = await from.ask(RequestCode.PULL_MESSAGE, pullFields(topic, fields))
   return [answer.code, answer.extFields.get('nextBeginOffset') ?? '']
 }
 
@@ -64,59 +68,59 @@ async function committed(): Promise<string | undefined> {
 }
 
 const SERVED = [ResponseCode.SUCCESS, '4']
+const TO_END = [ResponseCode.PULL_OFFSET_MOVED, '4']
 const TO_FIRST = [ResponseCode.PULL_OFFSET_MOVED, '0']
 
-describe('a first pull in the middle of a queue', () => {
-  test.each([
-    ['a push consumer', {}],
-    ['one that commits with it', { sysFlag: COMMIT, commitOffset: 3 }],
-    ['a lite pull consumer', { sysFlag: OWN_SUBSCRIPTION | LITE, subVersion: 0 }],
-  ])('by %s that never asked where to begin leads to the first message', async (_, more) => {
-    expect(await pull(3, more)).toEqual(TO_FIRST)
-    expect(await committed()).toBeUndefined()
-    // The answer may have been lost.
-    expect(await pull(3, more)).toEqual(TO_FIRST)
-    expect(await pull(0, more)).toEqual(SERVED)
+const CONSUMERS = [
+  ['a push consumer', {}],
+  ['a lite pull consumer', { sysFlag: OWN_SUBSCRIPTION | LITE, subVersion: 0 }],
+] as const
+
+describe('a pull in the middle of a queue is served', () => {
+  test.each(CONSUMERS)('for %s that never asked where to begin', async (_, more) => {
     expect(await pull(3, more)).toEqual(SERVED)
   })
 
-  test('by a consumer that chooses its offsets itself is served', async () => {
-    expect(await pull(3, { sysFlag: OWN_SUBSCRIPTION })).toEqual(SERVED)
-  })
-
-  test.each([
-    ['the end', RequestCode.GET_MAX_OFFSET],
-    ['the start', RequestCode.GET_MIN_OFFSET],
-    ['a time', RequestCode.SEARCH_OFFSET_BY_TIMESTAMP],
-  ])('by one that asked for %s of the queue is served', async (_, code) => {
-    await member.ask(code, { ...place, timestamp: 1 })
-    await commit(3)
+  test('beyond the committed offset, and commits', async () => {
+    await commit(1)
+    await member.ask(RequestCode.QUERY_CONSUMER_OFFSET, place)
+    expect(await pull(3, { sysFlag: COMMIT, commitOffset: 3 })).toEqual(SERVED)
     expect(await committed()).toBe('3')
-    expect(await pull(3)).toEqual(SERVED)
   })
 
-  test('by one that asked, and holds on to its place all the same, is not served', async () => {
-    // Consumers that lost their broker ask again, and go on after what they have consumed.
-    const asked = { ...place, setZeroIfNotFound: false }
-    await member.ask(RequestCode.QUERY_CONSUMER_OFFSET, asked)
-    expect(await pull(3)).toEqual(TO_FIRST)
+  test('for a broadcasting consumer that has reconnected, before its next heartbeat', async () => {
+    const beat = { group, topics: { [topic]: '*' }, subVersion: SUB_VERSION }
+    await member.beat({ ...beat, messageModel: 'BROADCASTING' })
+    expect(await pull(0)).toEqual(SERVED)
+    await using again = new RawMember(running.server.brokerAddress, member.clientId)
+    expect(await pull(3, {}, again)).toEqual(SERVED)
   })
 
-  test('by one that asked before the topic was there is not served', async () => {
-    const asked = { ...place, topic: 'late' }
-    await member.ask(RequestCode.QUERY_CONSUMER_OFFSET, asked)
-    await member.ask(RequestCode.GET_MAX_OFFSET, asked)
-    await member.ask(RequestCode.SEND_MESSAGE_V2, sendFields('late'), Buffer.from('e'))
-    await member.beat({ group, topics: { late: '*' }, subVersion: SUB_VERSION })
-    expect(await pull(3, { topic: 'late' })).toEqual(TO_FIRST)
+  test('for one that asked for the end on another connection', async () => {
+    await using second = new RawMember(running.server.brokerAddress, member.clientId)
+    await second.ask(RequestCode.GET_MAX_OFFSET, place)
+    expect(await pull(4)).toEqual([ResponseCode.PULL_NOT_FOUND, '4'])
+  })
+})
+
+describe('a pull beyond the end of a queue', () => {
+  test.each(CONSUMERS)('by %s leads to the first message', async (_, more) => {
+    expect(await pull(5, more)).toEqual(TO_FIRST)
   })
 
-  test('by one that was told its place is served there, and not beyond', async () => {
-    await using tool = new RawMember(running.server.brokerAddress, 'tool')
-    expect((await commit(2, tool)).remark).toBeUndefined()
-    const answer = await member.ask(RequestCode.QUERY_CONSUMER_OFFSET, place)
-    expect(answer.extFields.get('offset')).toBe('2')
-    expect(await pull(3)).toEqual([ResponseCode.PULL_OFFSET_MOVED, '2'])
+  test('commits nothing', async () => {
+    expect(await pull(5, { sysFlag: COMMIT, commitOffset: 5 })).toEqual(TO_FIRST)
+    expect(await committed()).toBeUndefined()
+  })
+
+  test('by a consumer that chooses its offsets itself leads to the end', async () => {
+    expect(await pull(5, { sysFlag: OWN_SUBSCRIPTION })).toEqual(TO_END)
+  })
+
+  test('leads to the first message after a commit before the heartbeat, too', async () => {
+    await using again = new RawMember(running.server.brokerAddress, member.clientId)
+    await commit(9, again)
+    expect(await pull(9)).toEqual(TO_FIRST)
   })
 })
 
@@ -131,15 +135,8 @@ test('no pull is served from the messages of a deleted topic of the same name', 
   expect((await pull(0))[0]).toBe(ResponseCode.SUCCESS)
 })
 
-test('a commit before the consumer has begun here, or beyond the end, is not taken', async () => {
-  expect(await commit(3)).toMatchObject({
-    code: 0,
-    remark: expect.stringContaining('does not have'),
-  })
-  expect(await committed()).toBeUndefined()
-  expect(await pull(0)).toEqual(SERVED)
+test("a consumer's commit beyond the end of a queue is ignored", async () => {
   await commit(3)
-  expect(await committed()).toBe('3')
-  await commit(5)
+  expect(await commit(5)).toMatchObject({ code: ResponseCode.SUCCESS, remark: expect.any(String) })
   expect(await committed()).toBe('3')
 })
