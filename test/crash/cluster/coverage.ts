@@ -59,7 +59,12 @@ export function* coveringSchedule(
     }
   }
 
-  for (const other of others) yield* stepsOf(other)
+  const needsFault = ({ operation }: Case): boolean => {
+    const preparation = parseSchedule(operation.preparation ?? '', operations)
+    return preparation.some(({ name }) => operations.get(name)!.isFault)
+  }
+  for (const other of others) if (!needsFault(other)) yield* stepsOf(other)
+  for (const other of others) if (needsFault(other)) yield* stepsOf(other)
   const deck = shuffled(others, random)
   for (const [at, fault] of faults.entries()) {
     const overlaps = random.below(100) < OVERLAP_PERCENT
