@@ -14,6 +14,16 @@ const SHARED_PROCESSES = { isolate: false }
 /** With extra certificates, every start of Node parses all built-in ones too, which takes 0.1 s. */
 const LOOPBACK_ONLY = { NODE_EXTRA_CA_CERTS: '' }
 
+/**
+ * V8 collects all garbage after every second store that opens, because of the size of its
+ * WebAssembly memory. Helper threads make that cost more, and so does compiling code again.
+ */
+const CHEAP_COLLECTIONS = [
+  '--single-threaded-gc',
+  '--no-flush-bytecode',
+  '--min-semi-space-size=16',
+]
+
 const shared = {
   root: import.meta.dirname,
   dir: 'dist/test',
@@ -42,6 +52,8 @@ export default defineConfig({
           exclude: ['interop/**', 'crash/**', SLOW],
           ...SHARED_PROCESSES,
           env: LOOPBACK_ONLY,
+          execArgv: CHEAP_COLLECTIONS,
+          expect: { poll: { ...shared.expect.poll, interval: 10 } },
           maxWorkers: WAITING_WORKERS,
         },
       },

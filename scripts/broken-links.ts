@@ -5,15 +5,24 @@ import { join, relative, resolve } from 'node:path'
 const LINK = /\]\((?<target>[^)\s]+)\)/g
 const FENCE = /^```.*?^```$/gms
 const HEADING = /^#+ (?<text>.+)$/gm
-const LEFT_OUT = /(^|\/)(node_modules|dist|fixtures)(\/|$)/
+const LEFT_OUT = new Set(['node_modules', 'dist', 'fixtures', '.git'])
 
 /** Relative links in the pages below a folder whose file or heading does not exist. */
 export async function brokenLinks(root: string): Promise<readonly string[]> {
-  const files = await readdir(root, { recursive: true })
-  const pages = files.filter((path) => path.endsWith('.md') && !LEFT_OUT.test(path))
+  const pages = await pagesIn(root)
   if (pages.length === 0) throw new Error(`${root} has no page`)
-  const broken = await Promise.all(pages.map((page) => brokenLinksOf(root, join(root, page))))
+  const broken = await Promise.all(pages.map((page) => brokenLinksOf(root, page)))
   return broken.flat()
+}
+
+async function pagesIn(folder: string): Promise<string[]> {
+  const pages: string[] = []
+  for (const entry of await readdir(folder, { withFileTypes: true })) {
+    const path = join(folder, entry.name)
+    if (entry.name.endsWith('.md')) pages.push(path)
+    else if (entry.isDirectory() && !LEFT_OUT.has(entry.name)) pages.push(...(await pagesIn(path)))
+  }
+  return pages
 }
 
 async function brokenLinksOf(root: string, page: string): Promise<readonly string[]> {

@@ -15,6 +15,7 @@ import { flipByte } from '../helpers/damage.ts'
 import { hashStore, scrubPlaceOf } from '../helpers/hashed-store.ts'
 import { unpackStoreFixture } from '../helpers/store-fixtures.ts'
 import { temporaryFolder } from '../helpers/temporary-folder.ts'
+import { TestClock } from '../helpers/test-clock.ts'
 import { until } from '../helpers/until.ts'
 
 const files = nodeFileSystem()
@@ -122,11 +123,15 @@ test('closing stops a scrub that would take a minute', async () => {
 })
 
 test('a store hashes each full segment after its flush', async () => {
+  using clock = new TestClock()
   using folder = temporaryFolder('background')
-  await using store = await openStore(folder.path, { segmentBytes: 64 * 1024 })
+  await using store = await openStore(folder.path, { segmentBytes: 64 * 1024, flush: 'sync' })
   const body = Buffer.alloc(10_000, 1)
   await store.appendBatch(Array.from({ length: 14 }, () => ({ topic: 'T', body })))
   const layout = storeLayout(folder.path)
-  await until(() => listHashedSegments(files, layout).length === 2)
+  await clock.hurry(
+    until(() => listHashedSegments(files, layout).length === 2),
+    5000,
+  )
   expect(existsSync(blockHashesPath(layout, 2 * 64 * 1024))).toBe(false)
 })

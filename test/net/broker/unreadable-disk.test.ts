@@ -11,6 +11,7 @@ import { RequestCode } from '../../../net/protocol/request-code.ts'
 import { ResponseCode } from '../../../net/protocol/response-code.ts'
 import { DrivenBroker } from '../../helpers/driven-broker.ts'
 import { pullFields, sendFields } from '../../helpers/running-standalone.ts'
+import { TestClock } from '../../helpers/test-clock.ts'
 import { until, whenBuilt } from '../../helpers/until.ts'
 
 const { CONSUMER_SEND_MSG_BACK, PULL_MESSAGE, SEND_MESSAGE_V2, VIEW_MESSAGE_BY_ID } = RequestCode
@@ -78,6 +79,7 @@ test('a look-up and a message that comes back are told why, others are served', 
 })
 
 test('a delayed message is delivered when the disk gives it back, others meanwhile', async () => {
+  using clock = new TestClock()
   const lines: string[] = []
   const note = (line: string): void => void lines.push(line)
   await using broker = await DrivenBroker.start(
@@ -95,7 +97,10 @@ test('a delayed message is delivered when the disk gives it back, others meanwhi
   }
   expect(await send(broker, 'bad', 1)).toBe(0)
   await send(broker, 'good', 2)
-  await until(() => broker.store.maxQueueOffset('T', 0) === 2)
+  await clock.hurry(
+    until(() => broker.store.maxQueueOffset('T', 0) === 2),
+    3000,
+  )
   await whenBuilt(broker.store)
   const pulled = await broker.ask(PULL_MESSAGE, pullFields('T'))
   const bodies = [...messagesIn(pulled.body)].map(({ body }) => body.toString())

@@ -3,6 +3,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { silentLogger } from '../../../net/client/index.ts'
 import { ConsoleServer } from '../../../net/console/console-server.ts'
 import { startStandalone } from '../../../net/standalone/index.ts'
+import { TestClock } from '../../helpers/test-clock.ts'
 import { ConsoleShop } from './console-shop.ts'
 
 const ACTION = { method: 'POST', headers: { 'x-agena-action': '1' } }
@@ -73,6 +74,7 @@ describe('a console', () => {
   })
 
   it('lets users of the brokers sign in, and shows nothing to others', async () => {
+    using clock = new TestClock()
     await using server = await startStandalone({
       temporary: true,
       overrides: ['accessControl=enforce', `initAuthenticationUser=${JSON.stringify(ROOT)}`],
@@ -87,7 +89,7 @@ describe('a console', () => {
     }
     expect(await (await fetch(`${url}/api/about`)).json()).toMatchObject({ needsUser: true })
     expect((await fetch(`${url}/api/settings`)).status).toBe(401)
-    expect((await signIn('guessed')).status).toBe(403)
+    expect((await clock.hurry(signIn('guessed'), 1000)).status).toBe(403)
 
     const signed = await signIn(ROOT.password)
     const cookie = signed.headers.get('set-cookie') ?? ''

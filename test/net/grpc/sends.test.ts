@@ -5,11 +5,13 @@
 import { gzipSync } from 'node:zlib'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { RequestCode } from '../../../net/protocol/request-code.ts'
+import { clockOfFile } from '../../helpers/clock-of-file.ts'
 import { newName, RunningStandalone } from '../../helpers/running-standalone.ts'
 import { createTopic, storedIn } from './broker-setup.ts'
 import { type Decoded, GrpcClient, messageOf, producerSettings } from './grpc-client.ts'
 
 const BODY_BYTES_MAX = 4 * 1024 * 1024
+const clock = clockOfFile()
 let broker: RunningStandalone
 let client: GrpcClient
 
@@ -202,7 +204,10 @@ test.each([true, false])('a producer is asked about its transaction (declared: %
   const fields = { messageType: 'TRANSACTION', orphanedTransactionRecoveryDuration: { seconds: 0 } }
   const { messageId } = await producer.send(topic, 'undecided', fields)
   expect((await producer.ask('Heartbeat', {})).status.code).toBe('OK')
-  const { message, transactionId } = await telemetry.next('recoverOrphanedTransactionCommand')
+  const { message, transactionId } = await clock.hurry(
+    telemetry.next('recoverOrphanedTransactionCommand'),
+    1000,
+  )
   expect(message).toMatchObject({ topic: { name: topic }, systemProperties: { messageId } })
   expect((await end(topic, { messageId, transactionId }, 'COMMIT')).status.code).toBe('OK')
   expect(await storedIn(broker, topic)).toHaveLength(1)

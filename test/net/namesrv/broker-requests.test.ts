@@ -13,13 +13,14 @@ import { KVTable } from '../../../net/protocol/runtime-info.ts'
 import type { RemotingCommand } from '../../../net/remoting/remoting-command.ts'
 import { createRequest, createResponse } from '../../../net/remoting/remoting-command.ts'
 import { RemotingServer } from '../../../net/remoting/remoting-server.ts'
+import { TestClock } from '../../helpers/test-clock.ts'
 import { BROKER, BROKER_FIELDS, LiveNameServer, until } from './live-name-server.ts'
 import { topicConfig, VERSION_1, VERSION_2 } from './registrations.ts'
 
 const FRAMES = new URL('../../../../test/fixtures/frames/', import.meta.url)
 
 /** Longer than a busy machine keeps a process waiting. */
-const LIFE_MS = 2_500
+const LIFE_MS = 60_000
 
 let live: LiveNameServer
 beforeEach(async () => {
@@ -203,6 +204,7 @@ test('the expiry of one broker does not end its neighbour on the same connection
 })
 
 test('brokers live on by heartbeats, and by questions for their version', async () => {
+  using clock = new TestClock()
   const other = { brokerName: 'broker-b', brokerAddr: '192.0.2.2:10911' }
   const third = { brokerName: 'broker-c', brokerAddr: '192.0.2.3:10911' }
   const life = { heartbeatTimeoutMillis: LIFE_MS }
@@ -213,6 +215,7 @@ test('brokers live on by heartbeats, and by questions for their version', async 
     (await live.route('topic-1'))?.brokerDatas.map(({ brokerName }) => brokerName)
   expect(await names()).toEqual(['broker-a', 'broker-b', 'broker-c'])
   const beat = async () => {
+    await clock.skip(LIFE_MS / 4)
     await live.ask(RequestCode.BROKER_HEARTBEAT, BROKER_FIELDS)
     await live.ask(RequestCode.QUERY_DATA_VERSION, { ...BROKER_FIELDS, ...other })
     return names()

@@ -18,6 +18,7 @@ import { TopicRouteData } from '../../../net/protocol/topic-route.ts'
 import { RemotingClient } from '../../../net/remoting/remoting-client.ts'
 import type { RemotingCommand } from '../../../net/remoting/remoting-command.ts'
 import { createRequest } from '../../../net/remoting/remoting-command.ts'
+import { realNowMs } from '../../helpers/test-clock.ts'
 import { whenPortIsFree } from '../../helpers/until.ts'
 import { topicConfig, VERSION_1 } from './registrations.ts'
 
@@ -133,9 +134,9 @@ export function fieldsOf<T extends HeaderTable>(
 
 /** Asks again and again until `isDone`; returns the last answer when that takes too long. */
 export async function until<T>(ask: () => Promise<T>, isDone: (value: T) => boolean): Promise<T> {
-  const deadlineMs = performance.now() + WAIT_MS_MAX
+  const deadlineMs = realNowMs() + WAIT_MS_MAX
   let value = await ask()
-  while (!isDone(value) && performance.now() < deadlineMs) {
+  while (!isDone(value) && realNowMs() < deadlineMs) {
     await new Promise((resolve) => setTimeout(resolve, 10))
     value = await ask()
   }

@@ -18,6 +18,7 @@ import { loadTls } from '../../../net/remoting/tls/load-tls.ts'
 import { connectSecurely } from '../../../net/remoting/tls/secure-socket.ts'
 import type { TlsOptions } from '../../../net/remoting/tls/tls-options.ts'
 import { Issuer } from '../../helpers/certificates.ts'
+import { TestClock } from '../../helpers/test-clock.ts'
 import { until } from '../../helpers/until.ts'
 import { closeAfterTest } from './opened.ts'
 
@@ -96,6 +97,7 @@ describe('a server with a certificate', () => {
   })
 
   it('uses a new certificate for new connections, and keeps the old ones', async () => {
+    using clock = new TestClock()
     const { certPath, keyPath } = await issuer.issue('old')
     const server = await serve({ serverCertPath: certPath, serverKeyPath: keyPath })
     const client = await clientOf(trusting)
@@ -103,10 +105,13 @@ describe('a server with a certificate', () => {
     const renewed = await issuer.issue('renewed')
     await copyFile(renewed.certPath, certPath)
     await copyFile(renewed.keyPath, keyPath)
-    await until(async () => {
-      const named = await clientOf({ ...trusting, clientServerName: 'renewed' })
-      return echoOf(named, server).catch(() => false)
-    })
+    await clock.hurry(
+      until(async () => {
+        const named = await clientOf({ ...trusting, clientServerName: 'renewed' })
+        return echoOf(named, server).catch(() => false)
+      }),
+      2000,
+    )
     expect(await echoOf(client, server)).toBe(true)
   })
 })

@@ -2,9 +2,10 @@
  * Goal: `/metrics` has what happened in the broker, with RocketMQ's names and labels.
  * Method: raw requests to a running broker, and scrapes of the server in its thread.
  */
-import { afterAll, beforeAll, describe, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { createResponse } from '../../../../net/remoting/remoting-command.ts'
+import { clockOfFile } from '../../../helpers/clock-of-file.ts'
 import { RawMember } from '../../../helpers/raw-member.ts'
 import {
   newName,
@@ -18,6 +19,7 @@ import { type Sample, samplesOf } from '../../metrics/samples.ts'
 
 const OWN_LABELS = ['cluster', 'node_id', 'node_type', 'zone']
 
+const clock = clockOfFile()
 let running: RunningStandalone
 let port: number
 
@@ -29,6 +31,8 @@ beforeAll(async () => {
 afterAll(() => running[Symbol.asyncDispose]())
 
 async function scrape(): Promise<Sample[]> {
+  // Snapshots are a second apart, or more.
+  await clock.skip(1000)
   const answer = await fetch(`http://127.0.0.1:${port}/metrics`)
   return samplesOf(await answer.text())
 }
@@ -58,7 +62,7 @@ async function consume(topic: string, group: string, messageCount: number, commi
   await running.ask(RequestCode.UPDATE_CONSUMER_OFFSET, offset)
 }
 
-test.concurrent('counts what a topic gets, and shows how far a group is', async ({ expect }) => {
+test('counts what a topic gets, and shows how far a group is', async () => {
   const [topic, group] = [newName('Orders'), newName('billing')]
   await send(topic, 5)
   await consume(topic, group, 3, 2)
@@ -77,7 +81,7 @@ test.concurrent('counts what a topic gets, and shows how far a group is', async 
   expect(ageMs).toBeLessThan(60_000)
 })
 
-test.concurrent('deleted topics and groups are gone from the next scrapes', async ({ expect }) => {
+test('deleted topics and groups are gone from the next scrapes', async () => {
   const topics = [newName(), newName()]
   const group = newName('shipping')
   for (const topic of topics) {
@@ -96,9 +100,7 @@ test.concurrent('deleted topics and groups are gone from the next scrapes', asyn
   expect(text).toContain(topics[1])
 })
 
-test.concurrent('counts refused sends by topic and reason, without invented names', async ({
-  expect,
-}) => {
+test('counts refused sends by topic and reason, without invented names', async () => {
   const topic = newName()
   const bad = sendFields(newName(), { c: 'NoSuchTopic' })
   expect(await running.ask(RequestCode.SEND_MESSAGE_V2, bad)).toMatchObject({ code: 17 })
@@ -110,8 +112,8 @@ test.concurrent('counts refused sends by topic and reason, without invented name
   expect(await failed({ response_code: 'topic_not_exist', topic: '' })).toEqual([1])
 })
 
-describe.concurrent('the series that RocketMQ has, too', () => {
-  test('have its labels', async ({ expect }) => {
+describe('the series that RocketMQ has, too', () => {
+  test('have its labels', async () => {
     await send(newName(), 1)
     await expect.poll(() => valuesOf('rocketmq_messages_in_total', {})).not.toEqual([])
     for (const { name, labels } of await scrape()) {
@@ -126,9 +128,7 @@ describe.concurrent('the series that RocketMQ has, too', () => {
   })
 })
 
-test.concurrent('shows clients, and what consumers tell about their listeners', async ({
-  expect,
-}) => {
+test('shows clients, and what consumers tell about their listeners', async () => {
   const [topic, group] = [newName(), newName('shipping')]
   const status = { consumeFailedMsgs: 1, consumeFailedTPS: 0.5, consumeOKTPS: 4, consumeRT: 250 }
   const body = Buffer.from(
@@ -147,7 +147,7 @@ test.concurrent('shows clients, and what consumers tell about their listeners', 
   expect(member.pushed(RequestCode.GET_CONSUMER_RUNNING_INFO)).toHaveLength(1)
 })
 
-test.concurrent('a client cannot invent labels or series', async ({ expect }) => {
+test('a client cannot invent labels or series', async () => {
   const group = newName('inventive')
   const forged = 'x"} 1\nforged{a="\\'
   await using member = new RawMember(running.server.brokerAddress, 'c-2')
@@ -158,7 +158,7 @@ test.concurrent('a client cannot invent labels or series', async ({ expect }) =>
   await expect.poll(() => valuesOf('rocketmq_consumer_connections', labels)).toEqual([1])
 })
 
-test.concurrent('serves the rules for alerts and a board', async ({ expect }) => {
+test('serves the rules for alerts and a board', async () => {
   const metrics = await fetch(`http://127.0.0.1:${port}/metrics`)
   expect(metrics.headers.get('content-type')).toBe('text/plain; version=0.0.4; charset=utf-8')
   const rules = await fetch(`http://127.0.0.1:${port}/metrics/alerts.yml`)
@@ -167,9 +167,7 @@ test.concurrent('serves the rules for alerts and a board', async ({ expect }) =>
   expect(await board.json()).toMatchObject({ title: 'Agena' })
 })
 
-test.concurrent('PROM opens the port, and a broker whose port is taken works without', async ({
-  expect,
-}) => {
+test('PROM opens the port, and a broker whose port is taken works without', async () => {
   const lines: string[] = []
   const log = (line: string) => lines.push(line)
   const options = { metricsExporterType: 'PROM', metricsPromExporterPort: port } as const

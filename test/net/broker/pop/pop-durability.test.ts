@@ -10,12 +10,14 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { ConsumerOffsetTable } from '../../../../net/protocol/consumer-offset.ts'
 import { decodeBody, encodeBody } from '../../../../net/protocol/json-shape.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
+import { clockOfFile } from '../../../helpers/clock-of-file.ts'
 import { until, whenBuilt } from '../../../helpers/until.ts'
 import { bodiesOf, numbered, PopBroker, Subscription } from './pop-broker.ts'
 
 const MINUTE_MS = 60_000
 const ORDERLY = { order: true }
 
+const clock = clockOfFile()
 let running: PopBroker
 
 beforeAll(async () => {
@@ -67,7 +69,10 @@ describe('a restart', () => {
     const reader = await running.subscribe()
     await reader.send(numbered(3))
     const [first] = await reader.take(1)
-    await until(() => savedOffsets().popTable?.has(`${reader.topic}@${reader.group}`) === true)
+    await clock.hurry(
+      until(() => savedOffsets().popTable?.has(`${reader.topic}@${reader.group}`) === true),
+      1000,
+    )
     const older = savedOffsets()
     const [second] = await reader.take(1)
     await reader.ack(first!)
@@ -120,9 +125,15 @@ test('pops and acknowledgements are saved before the interval of offsets ends', 
   const key = `${reader.topic}@${reader.group}`
   await reader.send(numbered(2))
   const [first] = await reader.take(2)
-  await until(() => existsSync(path) && saved().popTable?.has(key) === true)
+  await clock.hurry(
+    until(() => existsSync(path) && saved().popTable?.has(key) === true),
+    1000,
+  )
   await reader.ack(first!)
-  await until(() => saved().offsetTable.get(key)?.get(0) !== 0)
+  await clock.hurry(
+    until(() => saved().offsetTable.get(key)?.get(0) !== 0),
+    1000,
+  )
   expect(saved().offsetTable.get(key)?.get(0)).toBe(1)
 })
 
@@ -244,10 +255,10 @@ describe('checkpoints that RocketMQ left', () => {
       TIMER_DELIVER_MS: running.nowMs + 5_000,
     })
     running.nowMs += 10_000
-    const revived = await reader.take(2)
+    const revived = await clock.hurry(reader.take(2), 1000)
     expect(bodiesOf(revived)).toEqual(['订单 0', '订单 5'])
     await reader.ack(...revived)
-    await expect.poll(() => log.committedOffset()).toBe(4)
+    await clock.hurry(expect.poll(() => log.committedOffset()).toBe(4), 1000)
     await restart()
     expect(await reader.progress()).toEqual({ lag: 0, inFlight: 0 })
   })

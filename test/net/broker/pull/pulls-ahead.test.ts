@@ -11,6 +11,7 @@ import { ResponseCode } from '../../../../net/protocol/response-code.ts'
 import type { RemotingCommand } from '../../../../net/remoting/remoting-command.ts'
 import { RawMember } from '../../../helpers/raw-member.ts'
 import { pullFields, RunningStandalone, sendFields } from '../../../helpers/running-standalone.ts'
+import { TestClock } from '../../../helpers/test-clock.ts'
 
 const TOPIC = 'orders'
 const GROUP = 'shop'
@@ -38,9 +39,13 @@ function pull(expressionType = 'TAG'): Promise<RemotingCommand> {
 }
 
 test('it is refused at first, then gets what its old subscription passes over', async () => {
+  using clock = new TestClock()
   await member.beat({ group: GROUP, topics: { [TOPIC]: 'blue' }, subVersion: TOLD_VERSION })
   expect((await pull()).code).toBe(ResponseCode.SUBSCRIPTION_NOT_LATEST)
-  await expect.poll(async () => (await pull()).code, WAIT).toBe(ResponseCode.SUCCESS)
+  await clock.hurry(
+    expect.poll(async () => (await pull()).code, WAIT).toBe(ResponseCode.SUCCESS),
+    1000,
+  )
   // Consumers look at the tags of what they get, not at properties.
   expect((await pull('SQL92')).code).toBe(ResponseCode.SUBSCRIPTION_NOT_LATEST)
   const codes = new Set(member.pushes.map(({ code }) => code))

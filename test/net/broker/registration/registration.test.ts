@@ -15,6 +15,7 @@ import { Registration } from '../../../../net/broker/registration/registration.t
 import type { DataVersion } from '../../../../net/protocol/data-version.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { RemotingClient } from '../../../../net/remoting/remoting-client.ts'
+import { TestClock } from '../../../helpers/test-clock.ts'
 import { LiveNameServer, until } from '../../namesrv/live-name-server.ts'
 import { topicConfig } from '../../namesrv/registrations.ts'
 
@@ -286,13 +287,14 @@ test('a topic has no permission that the broker lacks', async () => {
 })
 
 test('one name server that is gone or says nothing delays none of the others', async () => {
+  using clock = new TestClock()
   const live = await liveNameServer()
   const silent = await silentServer()
   const addresses = [GONE, silent.address, live.server.address]
   const starting = register(addresses, { registerTimeoutMs: 10_000 })
   const known = (found: unknown): boolean => found !== undefined
   expect(await until(() => live.route('topic-1'), known)).toBeDefined()
-  const { topics, registration, log } = await starting
+  const { topics, registration, log } = await clock.hurry(starting, 3000)
   topics.add('topic-2')
   expect(await until(() => live.route('topic-2'), known)).toBeDefined()
   expect(log.filter((line) => line.includes(GONE))).toEqual([
@@ -307,6 +309,7 @@ test('one name server that is gone or says nothing delays none of the others', a
 }, 20_000)
 
 test('a name server that comes later, or comes back, is told everything', async () => {
+  using clock = new TestClock()
   const address = await freeAddress()
   const { topics, log } = await register([address])
   const port = Number(address.split(':')[1])
@@ -318,11 +321,11 @@ test('a name server that comes later, or comes back, is told everything', async 
     return route !== undefined
   }
   const first = await LiveNameServer.start({ port })
-  expect(await known(first, 'topic-1')).toBe(true)
+  expect(await clock.hurry(known(first, 'topic-1'), 1000)).toBe(true)
   await first[Symbol.asyncDispose]()
   topics.add('topic-2')
   const second = use(await LiveNameServer.start({ port }))
-  expect(await known(second, 'topic-2')).toBe(true)
+  expect(await clock.hurry(known(second, 'topic-2'), 1000)).toBe(true)
   expect(log.filter((line) => line.startsWith('registered'))).toHaveLength(2)
 }, 20_000)
 

@@ -13,6 +13,7 @@ import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { ResponseCode } from '../../../../net/protocol/response-code.ts'
 import type { RemotingCommand } from '../../../../net/remoting/remoting-command.ts'
 import { createRequest } from '../../../../net/remoting/remoting-command.ts'
+import { clockOfFile } from '../../../helpers/clock-of-file.ts'
 import { newName, RunningStandalone, sendFields } from '../../../helpers/running-standalone.ts'
 import { readExpectedStore } from '../../../helpers/store-fixtures.ts'
 
@@ -25,6 +26,7 @@ const SHORT_LEVEL = 5
 
 type Fields = Readonly<Record<string, string | number | boolean>>
 
+const clock = clockOfFile()
 let running: RunningStandalone
 let topic: string
 let group: string
@@ -152,7 +154,7 @@ describe('a message that comes back', () => {
     const { store } = running.server.broker
     const ends = () => [0, 1, 2, 3].map((queueId) => store.maxQueueOffset(retryTopic, queueId))
     const sum = () => ends().reduce((total, end) => total + end, 0)
-    await expect.poll(sum).toBe(20)
+    await clock.hurry(expect.poll(sum).toBe(20), 1000)
     expect(ends()[3]).toBe(0)
   })
 

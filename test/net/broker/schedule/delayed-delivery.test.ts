@@ -3,9 +3,10 @@
  * Method: a running broker and its clients, and a folder with waiting messages that a broker of
  * Apache RocketMQ 5.5.0 wrote.
  */
-import { afterAll, beforeEach, describe, expect, test, vi } from 'vitest'
+import { afterAll, beforeEach, describe, expect, test } from 'vitest'
 import { messagesIn, type StoredMessage } from '../../../../engine/format/stored-message.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
+import { clockOfFile } from '../../../helpers/clock-of-file.ts'
 import { startOnJavaStore } from '../../../helpers/java-store-broker.ts'
 import { newName, pullFields, RunningStandalone } from '../../../helpers/running-standalone.ts'
 import { unpackStoreFixture } from '../../../helpers/store-fixtures.ts'
@@ -14,9 +15,11 @@ import { QUEUE_ID, sendLater, storedFor, whenDelivered } from '../../../helpers/
 
 const { PULL_MESSAGE } = RequestCode
 const SCHEDULE = 'SCHEDULE_TOPIC_XXXX'
+const HOUR_MS = 3_600_000
 const LEVELS = { store: { delayLevels: '1s 2s 1h' } }
 const WAIT = { timeout: 10_000, interval: 20 }
 
+const clock = clockOfFile()
 const running = await RunningStandalone.start(LEVELS)
 afterAll(() => running[Symbol.asyncDispose]())
 let topic: string
@@ -52,7 +55,7 @@ describe('a message with a level', () => {
     expect(Object.fromEntries(waiting.properties)).toEqual(all)
     expect(await readQueue(running, topic, QUEUE_ID)).toEqual([])
 
-    const [message] = await whenDelivered(running, topic, 1)
+    const [message] = await clock.hurry(whenDelivered(running, topic, 1), 2000)
     expect(message?.storeTimestampMs).toBeGreaterThanOrEqual(waiting.storeTimestampMs + 2000)
     expect(Object.fromEntries(message?.properties ?? [])).toEqual(all)
     const { bornHost, bornTimestampMs, storeHost, bodyCrc } = waiting
@@ -80,15 +83,14 @@ describe('a message with a level', () => {
   test('of a clock that was set back waits its delay and no longer, and not less', async () => {
     await send({ DELAY: '1' }, 'before')
     const startedMs = performance.now()
-    const nowMs = Date.now
-    const clock = vi.spyOn(Date, 'now').mockImplementation(() => nowMs() - 3_600_000)
+    clock.setBack(HOUR_MS)
     try {
       await send({ DELAY: '1' }, 'after')
-      const messages = await whenDelivered(running, topic, 2)
+      const messages = await clock.hurry(whenDelivered(running, topic, 2), 2000)
       expect(messages.map(({ body }) => body.toString())).toEqual(['before', 'after'])
       expect(performance.now() - startedMs).toBeGreaterThanOrEqual(1000)
     } finally {
-      clock.mockRestore()
+      clock.setBack(-HOUR_MS)
     }
   })
 })

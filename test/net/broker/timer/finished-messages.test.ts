@@ -6,16 +6,18 @@ import { FinishedMessages } from '../../../../net/broker/timer/finished-messages
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import type { ThreadedStore } from '../../../../workers/threaded-store.ts'
 import { newName, RunningStandalone, sendFields } from '../../../helpers/running-standalone.ts'
+import { TestClock } from '../../../helpers/test-clock.ts'
 import { sendLater, whenDelivered } from '../../../helpers/waiting-messages.ts'
 
 const HOUR_MS = 3_600_000
 
 test('are known until their slots are done, also when these lie ahead', async () => {
+  using clock = new TestClock()
   await using running = await RunningStandalone.start()
   const topic = newName()
   const dueMs = Date.now() + 1_200
   expect((await sendLater(running, topic, { TIMER_DELIVER_MS: String(dueMs) })).code).toBe(0)
-  await whenDelivered(running, topic, 1)
+  await clock.hurry(whenDelivered(running, topic, 1), 1200)
   const { store } = running.server.broker
   const startMs = dueMs - HOUR_MS
   const finished = new FinishedMessages()

@@ -8,6 +8,7 @@ import type { StoredMessage } from '../../../../engine/format/stored-message.ts'
 import { decodeRecallHandle, encodeRecallHandle } from '../../../../net/protocol/recall-message.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { ResponseCode } from '../../../../net/protocol/response-code.ts'
+import { clockOfFile } from '../../../helpers/clock-of-file.ts'
 import { startOnJavaStore } from '../../../helpers/java-store-broker.ts'
 import { newName, RunningStandalone } from '../../../helpers/running-standalone.ts'
 import { unpackStoreFixture } from '../../../helpers/store-fixtures.ts'
@@ -16,6 +17,7 @@ import { sendLater, storedFor, whenDelivered } from '../../../helpers/waiting-me
 const TIMER_TOPIC = 'rmq_sys_wheel_timer'
 const WAIT = { timeout: 10_000, interval: 20 }
 
+const clock = clockOfFile()
 const running = await RunningStandalone.start()
 afterAll(() => running[Symbol.asyncDispose]())
 let topic: string
@@ -69,7 +71,7 @@ describe('a message with a time', () => {
     const { brokerName } = running.server.broker.config
     expect(handle).toEqual({ topic, brokerName, timestampMs: outMs + 1, messageId: 'mine' })
 
-    const [message] = await whenDelivered(running, topic, 1)
+    const [message] = await clock.hurry(whenDelivered(running, topic, 1), 1500)
     const { bornHost, bornTimestampMs, storeHost, bodyCrc } = waiting
     expect(message).toMatchObject({ bornHost, bornTimestampMs, storeHost, bodyCrc, queueOffset: 0 })
     const { TIMER_ENQUEUE_MS, TIMER_DEQUEUE_MS, ...others } = propertiesOf(message)
@@ -88,6 +90,7 @@ describe('a message with a time', () => {
       topic = newName()
       const secondMs = (Math.floor(Date.now() / 1000) + 1) * 1000
       await send({ TIMER_DELIVER_MS: String(secondMs + 300) })
+      await clock.skip(Math.max(0, secondMs + 250 - Date.now()))
       const [message] = await whenDelivered(running, topic, 1)
       return (
         message!.properties.has('TIMER_DEQUEUE_MS') && message!.storeTimestampMs < secondMs + 550
@@ -148,7 +151,7 @@ describe('a recall', () => {
     const answer = await recall(handle)
     expect(answer).toMatchObject({ code: 0 })
     expect(answer.extFields.get('msgId')).toBe('first')
-    const messages = await whenDelivered(running, topic, 1)
+    const messages = await clock.hurry(whenDelivered(running, topic, 1), 1500)
     expect(messages[0]?.properties.get('UNIQ_KEY')).toBe('second')
   })
 
@@ -158,14 +161,14 @@ describe('a recall', () => {
     const answer = await recall(first.extFields.get('recallHandle') ?? '')
     expect(answer).toMatchObject({ code: 0 })
     await send(properties, 'second')
-    const [message] = await whenDelivered(running, topic, 1)
+    const [message] = await clock.hurry(whenDelivered(running, topic, 1), 1500)
     expect(message?.body.toString()).toBe('second')
   })
 
   test('is refused when the message is delivered, out of range, or of another topic', async () => {
     const sent = await send({ TIMER_DELAY_MS: '50', UNIQ_KEY: 'gone' })
     const handle = sent.extFields.get('recallHandle') ?? ''
-    await whenDelivered(running, topic, 1)
+    await clock.hurry(whenDelivered(running, topic, 1), 1500)
     const late = await recall(handle)
     expect(late).toMatchObject({ code: ResponseCode.ILLEGAL_OPERATION })
     const { brokerName } = running.server.broker.config

@@ -11,6 +11,7 @@ import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { TimerMetricsTable } from '../../../../net/protocol/timer-metrics.ts'
 import { RunningStandalone, sendFields } from '../../../helpers/running-standalone.ts'
 import { temporaryFolder } from '../../../helpers/temporary-folder.ts'
+import { TestClock } from '../../../helpers/test-clock.ts'
 
 const HOUR_MS = 3_600_000
 const WAIT = { timeout: 10_000, interval: 20 }
@@ -38,17 +39,22 @@ async function countsOf(running: RunningStandalone): Promise<Record<string, numb
 }
 
 test('a re-created topic does not count the messages of the deleted one', async () => {
+  using clock = new TestClock()
   await using running = await RunningStandalone.start()
   for (const delayMs of [HOUR_MS, 2 * HOUR_MS, 300]) await send(running, 'Again', delayMs)
   await running.ask(RequestCode.DELETE_TOPIC_IN_BROKER, { topic: 'Again' })
   await send(running, 'Again', 3 * HOUR_MS)
   // When this one is delivered, the deleted topic's earliest message has left the wheel.
   await send(running, 'Later', 400)
-  await expect.poll(() => running.server.broker.store.maxQueueOffset('Later', 0), WAIT).toBe(1)
+  await clock.hurry(
+    expect.poll(() => running.server.broker.store.maxQueueOffset('Later', 0), WAIT).toBe(1),
+    2000,
+  )
   expect(await countsOf(running)).toEqual({ Again: 1 })
 })
 
 test('waiting messages are counted by topic, also after a restart', async () => {
+  using clock = new TestClock()
   using folder = temporaryFolder()
   const dataDirectory = folder.path
   const path = join(dataDirectory, 'config', 'timermetrics')
@@ -59,9 +65,9 @@ test('waiting messages are counted by topic, also after a restart', async () => 
     const recallHandle = await send(running, 'Many', 2 * HOUR_MS)
     await send(running, 'Many', 50)
     await send(running, 'Few', HOUR_MS)
-    await expect.poll(() => countsOf(running), WAIT).toEqual({ Many: 2, Few: 1 })
+    await clock.hurry(expect.poll(() => countsOf(running), WAIT).toEqual({ Many: 2, Few: 1 }), 2000)
     await running.ask(RequestCode.RECALL_MESSAGE, { topic: 'Many', recallHandle })
-    await expect.poll(() => countsOf(running), WAIT).toEqual({ Many: 1, Few: 1 })
+    await clock.hurry(expect.poll(() => countsOf(running), WAIT).toEqual({ Many: 1, Few: 1 }), 2000)
   }
   const saved = readFileSync(path)
   expect(JSON.parse(saved.toString())).toEqual({
@@ -75,7 +81,7 @@ test('waiting messages are counted by topic, also after a restart', async () => 
     await using running = await RunningStandalone.start({}, { dataDirectory })
     expect(await metricsOf(running)).toEqual(decodeBody(TimerMetricsTable, saved))
     await send(running, 'Few', 3 * HOUR_MS)
-    await expect.poll(() => countsOf(running), WAIT).toEqual({ Many: 1, Few: 2 })
+    await clock.hurry(expect.poll(() => countsOf(running), WAIT).toEqual({ Many: 1, Few: 2 }), 2000)
     await running.ask(RequestCode.DELETE_TOPIC_IN_BROKER, { topic: 'Many' })
     expect(await countsOf(running)).toEqual({ Few: 2 })
   }
@@ -85,6 +91,7 @@ test('waiting messages are counted by topic, also after a restart', async () => 
 })
 
 test('a slave gets the progress that RocketMQ would read from the file', async () => {
+  using clock = new TestClock()
   await using running = await RunningStandalone.start()
   const progress = async () => (await running.ask(RequestCode.GET_TIMER_CHECK_POINT, {})).body
   const before = await progress()
@@ -92,7 +99,10 @@ test('a slave gets the progress that RocketMQ would read from the file', async (
   expect(Date.now() - Number(before.readBigInt64BE())).toBeLessThan(WAIT.timeout)
   expect(before.readBigInt64BE(16)).toBe(0n)
   await send(running, 'T', HOUR_MS)
-  await expect.poll(async () => (await progress()).readBigInt64BE(16), WAIT).toBe(1n)
+  await clock.hurry(
+    expect.poll(async () => (await progress()).readBigInt64BE(16), WAIT).toBe(1n),
+    2000,
+  )
   const path = join(running.directory, 'config', 'timercheck')
   const saved = readFileSync(path).subarray(0, CHECK_BYTES)
   // A broker that starts on this store is to continue after the newest record of the timer log.
@@ -110,6 +120,7 @@ test('without a wheel there is neither', async () => {
 })
 
 test('statistics count a message when it is sent and when it is delivered', async () => {
+  using clock = new TestClock()
   await using running = await RunningStandalone.start()
   const rows = async (): Promise<Record<string, string>> => {
     const { body } = await running.ask(RequestCode.GET_BROKER_RUNTIME_INFO, {})
@@ -121,8 +132,17 @@ test('statistics count a message when it is sent and when it is delivered', asyn
   const recallHandle = await send(running, 'T', HOUR_MS)
   await running.ask(RequestCode.RECALL_MESSAGE, { topic: 'T', recallHandle })
   // Two messages and a tombstone, then the message that is due.
-  await expect.poll(async () => (await rows())['putMessageTimesTotal'], WAIT).toBe('4')
-  await expect.poll(async () => Number((await rows())['timerDequeueTps']), WAIT).toBeGreaterThan(0)
+  await clock.hurry(
+    expect.poll(async () => (await rows())['putMessageTimesTotal'], WAIT).toBe('4'),
+    2000,
+  )
+  await clock.hurry(
+    expect.poll(async () => Number((await rows())['timerDequeueTps']), WAIT).toBeGreaterThan(0),
+    2000,
+  )
   expect(Number((await rows())['timerEnqueueTps'])).toBeGreaterThan(0)
-  await expect.poll(async () => (await rows())['timerCongestNum'], WAIT).toBe('0')
+  await clock.hurry(
+    expect.poll(async () => (await rows())['timerCongestNum'], WAIT).toBe('0'),
+    2000,
+  )
 })

@@ -9,6 +9,7 @@ import { OpenTransactions } from '../../../../net/protocol/open-transaction.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import type { Fields } from '../../../helpers/request-of.ts'
 import { RunningStandalone } from '../../../helpers/running-standalone.ts'
+import { TestClock } from '../../../helpers/test-clock.ts'
 import {
   deliveredBodies,
   endHalf,
@@ -74,11 +75,12 @@ function joinProducer({ server }: RunningStandalone): Promise<TransactionProduce
 }
 
 test('it says who is asked, how often, and what was answered', async () => {
+  using clock = new TestClock()
   await using running = await RunningStandalone.start(ASKING)
   await sendHalf(running, 'a')
   await using _producer = await joinProducer(running)
   const answered = async () => (await list(running)).transactions[0]?.unknownTimestamp
-  await expect.poll(answered, WAIT).toBeGreaterThan(0)
+  await clock.hurry(expect.poll(answered, WAIT).toBeGreaterThan(0), 2000)
   const [transaction] = (await list(running)).transactions
   expect(transaction?.questionCount).toBeGreaterThan(0)
   expect(transaction?.producers).toEqual([expect.stringMatching(/@doubtful$/)])
@@ -101,11 +103,12 @@ test('a decision is carried out once, also by offset message id', async () => {
 })
 
 test('a transaction that the broker gave up can still be committed, once', async () => {
+  using clock = new TestClock()
   await using running = await RunningStandalone.start({ ...ASKING, transactionCheckMax: 1 })
   await sendHalf(running, 'a')
   {
     await using _producer = await joinProducer(running)
-    await expect.poll(() => idsOf(running), WAIT).toEqual([])
+    await clock.hurry(expect.poll(() => idsOf(running), WAIT).toEqual([]), 2000)
   }
   expect(await deliveredBodies(running)).toEqual([])
   expect(await decide(running, 'key-a', true)).toBe('DECIDED')

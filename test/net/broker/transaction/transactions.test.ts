@@ -2,7 +2,7 @@
  * Goal: a transactional message is delivered once after a commit, and never without one.
  * Method: a running broker, and producers that send raw requests.
  */
-import { describe, expect, test, vi } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { decodeMessage } from '../../../../engine/format/stored-message.ts'
 import type { BrokerOptions } from '../../../../net/broker/options/broker-config.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
@@ -13,6 +13,7 @@ import { type Fields, requestOf } from '../../../helpers/request-of.ts'
 import { RunningStandalone } from '../../../helpers/running-standalone.ts'
 import { unpackStoreFixture } from '../../../helpers/store-fixtures.ts'
 import { temporaryFolder } from '../../../helpers/temporary-folder.ts'
+import { TestClock } from '../../../helpers/test-clock.ts'
 import {
   COMMIT,
   deliveredBodies,
@@ -175,10 +176,11 @@ describe('a decision', () => {
 
 describe('without a decision', () => {
   test('a connected producer of the group is asked, and its answer counts', async () => {
+    using clock = new TestClock()
     await using running = await RunningStandalone.start(SOON)
     const half = await sendHalf(running, 'late')
     await using producer = await joinProducer(running.server.brokerAddress, COMMIT)
-    await expect.poll(() => deliveredBodies(running), WAIT).toEqual(['late'])
+    await clock.hurry(expect.poll(() => deliveredBodies(running), WAIT).toEqual(['late']), 3000)
     const [question, ...others] = producer.pushed(CHECK_TRANSACTION_STATE)
     expect(others).toEqual([])
     const { tranStateTableOffset, commitLogOffset } = half
@@ -197,10 +199,14 @@ describe('without a decision', () => {
   })
 
   test('of the producers a message is given up, and can be put back', async () => {
+    using clock = new TestClock()
     await using running = await RunningStandalone.start({ ...SOON, transactionCheckMax: 2 })
     await sendHalf(running, 'forgotten')
     const undecided = await joinProducer(running.server.brokerAddress, 0)
-    await expect.poll(() => readQueue(running, GIVEN_UP_TOPIC), WAIT).toHaveLength(1)
+    await clock.hurry(
+      expect.poll(() => readQueue(running, GIVEN_UP_TOPIC), WAIT).toHaveLength(1),
+      3000,
+    )
     expect(undecided.pushed(CHECK_TRANSACTION_STATE)).toHaveLength(2)
     await undecided[Symbol.asyncDispose]()
     expect(await deliveredBodies(running)).toEqual([])
@@ -209,34 +215,36 @@ describe('without a decision', () => {
     const answer = await running.ask(RESUME_CHECK_HALF_MESSAGE, { msgId: given!.messageId })
     expect(answer.code).toBe(0)
     await using _producer = await joinProducer(running.server.brokerAddress, COMMIT)
-    await expect.poll(() => deliveredBodies(running), WAIT).toEqual(['forgotten'])
+    await clock.hurry(
+      expect.poll(() => deliveredBodies(running), WAIT).toEqual(['forgotten']),
+      3000,
+    )
   })
 })
 
 test('when the clock is set back, producers are asked as soon, also after a restart', async () => {
+  using clock = new TestClock()
   using folder = temporaryFolder()
   const extras = { dataDirectory: folder.path }
-  const nowMs = Date.now
-  const clock = vi.spyOn(Date, 'now')
-  try {
-    {
-      await using running = await RunningStandalone.start(SOON, extras)
-      await sendHalf(running, 'first')
-      await sendHalf(running, 'second', { CHECK_IMMUNITY_TIME_IN_SECONDS: '3' })
-      clock.mockImplementation(() => nowMs() - 3_600_000)
-      await using _producer = await joinProducer(running.server.brokerAddress, COMMIT)
-      await expect.poll(() => deliveredBodies(running), WAIT).toEqual(['first'])
-    }
+  {
     await using running = await RunningStandalone.start(SOON, extras)
+    await sendHalf(running, 'first')
+    await sendHalf(running, 'second', { CHECK_IMMUNITY_TIME_IN_SECONDS: '3' })
+    clock.setBack(3_600_000)
     await using _producer = await joinProducer(running.server.brokerAddress, COMMIT)
-    await expect.poll(() => deliveredBodies(running), WAIT).toEqual(['first', 'second'])
-  } finally {
-    clock.mockRestore()
+    await clock.hurry(expect.poll(() => deliveredBodies(running), WAIT).toEqual(['first']), 3000)
   }
+  await using running = await RunningStandalone.start(SOON, extras)
+  await using _producer = await joinProducer(running.server.brokerAddress, COMMIT)
+  await clock.hurry(
+    expect.poll(() => deliveredBodies(running), WAIT).toEqual(['first', 'second']),
+    3000,
+  )
 })
 
 describe('after a restart', () => {
   test('only undecided messages are asked about', async () => {
+    using clock = new TestClock()
     using folder = temporaryFolder()
     const extras = { dataDirectory: folder.path }
     {
@@ -247,7 +255,10 @@ describe('after a restart', () => {
     }
     await using running = await RunningStandalone.start(SOON, extras)
     await using producer = await joinProducer(running.server.brokerAddress, COMMIT)
-    await expect.poll(() => deliveredBodies(running), WAIT).toEqual(['committed', 'open'])
+    await clock.hurry(
+      expect.poll(() => deliveredBodies(running), WAIT).toEqual(['committed', 'open']),
+      3000,
+    )
     const asked = producer.pushed(CHECK_TRANSACTION_STATE).map(({ body }) => decodeMessage(body))
     expect(asked.map(({ body }) => body.toString())).toEqual(['open'])
   })
@@ -270,6 +281,7 @@ describe('after a restart', () => {
   })
 
   test('on a store of RocketMQ its undecided message is asked about', async () => {
+    using clock = new TestClock()
     // The message is older than fileReservedTime: the broker stores it again before it asks.
     await using java = await unpackStoreFixture('broker')
     const server = await startOnJavaStore(java, SOON)
@@ -279,7 +291,7 @@ describe('after a restart', () => {
       await using producer = new RawMember(server.brokerAddress, 'client')
       await producer.beat({ group: 'unused', producers: [group] })
       const questions = () => producer.pushed(CHECK_TRANSACTION_STATE).length
-      await expect.poll(questions, WAIT).toBeGreaterThan(0)
+      await clock.hurry(expect.poll(questions, WAIT).toBeGreaterThan(0), 3000)
       const offsets = producer
         .pushed(CHECK_TRANSACTION_STATE)
         .map(({ extFields }) => extFields.get('tranStateTableOffset'))

@@ -8,6 +8,7 @@ import { expect, test } from 'vitest'
 import { deferred } from '../../../../engine/base/deferred.ts'
 import type { PushConsumer } from '../../../../net/client/consumer/push-consumer.ts'
 import type { PushConsumerOptions } from '../../../../net/client/consumer/push-options.ts'
+import { TestClock } from '../../../helpers/test-clock.ts'
 import { PushPlace } from './push-place.ts'
 
 const place = new PushPlace()
@@ -79,6 +80,7 @@ test('close waits for the other calls of the listener', async () => {
 })
 
 test('a slow close logs what it waits for', async () => {
+  using clock = new TestClock()
   const held = deferred<void>()
   const lines: string[] = []
   const logger = { info: () => undefined, warn: (line: string) => lines.push(line), error: fail }
@@ -94,6 +96,7 @@ test('a slow close logs what it waits for', async () => {
   })
   await expect.poll(() => isCalled).toBe(true)
   const closing = consumer.close()
+  await clock.skip(2000)
   await expect
     .poll(() => lines)
     .toEqual([

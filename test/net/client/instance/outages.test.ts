@@ -12,6 +12,7 @@ import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { createResponse } from '../../../../net/remoting/remoting-command.ts'
 import { FakeCluster, type FakePeer, storedAnswer } from '../../../helpers/fake-cluster.ts'
 import { FakeMessageBroker } from '../../../helpers/fake-message-broker.ts'
+import { TestClock } from '../../../helpers/test-clock.ts'
 
 /** Longer than any machine takes. */
 const LONG_MS = 20_000
@@ -47,6 +48,7 @@ async function takeAway(peer: FakePeer): Promise<() => Promise<void>> {
 }
 
 test('a send waits for its broker with growing pauses, and logs that once', async () => {
+  using clock = new TestClock()
   const { broker, cluster } = await clusterWithTopic()
   await using _ = cluster
   const triedAtMs: number[] = []
@@ -59,9 +61,9 @@ test('a send waits for its broker with growing pauses, and logs that once', asyn
   const comeBack = await takeAway(broker)
   triedAtMs.length = 0
   const sending = producer.send({ topic: 'T', body: 'x' })
-  await expect.poll(() => triedAtMs.length).toBeGreaterThan(4)
+  await clock.hurry(expect.poll(() => triedAtMs.length).toBeGreaterThan(4), 750)
   await comeBack()
-  expect((await sending).status).toBe('SEND_OK')
+  expect((await clock.hurry(sending, 1000)).status).toBe('SEND_OK')
   const pausesMs = triedAtMs.slice(1, 4).map((atMs, index) => atMs - triedAtMs[index]!)
   // Timers may end a little early.
   expect(pausesMs[0]).toBeGreaterThan(45)

@@ -8,12 +8,14 @@ import { Producer, PushConsumer, TransactionProducer } from '../../../../net/cli
 import { encodeRecallHandle } from '../../../../net/protocol/recall-message.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { createResponse } from '../../../../net/remoting/remoting-command.ts'
+import { clockOfFile } from '../../../helpers/clock-of-file.ts'
 import { FakeCluster } from '../../../helpers/fake-cluster.ts'
 import { RunningStandalone } from '../../../helpers/running-standalone.ts'
 
 const WAIT = { timeout: 30_000, interval: 20 }
 const HOUR_MS = 3_600_000
 
+const clock = clockOfFile()
 let running: RunningStandalone
 let producer: Producer
 
@@ -51,6 +53,8 @@ test('a message comes at its time, and at once when it is passed on', async () =
   for (const { recallHandle } of sent) expect(recallHandle).toBeTypeOf('string')
   const received: ReceivedMessage[] = []
   await using _ = await consume('Times', received)
+  await clock.hurry(expect.poll(() => received.length, WAIT).toBe(1), 700)
+  await clock.skip(deliverAtMs - Date.now() - 100)
   await expect.poll(() => received.length, WAIT).toBe(3)
   const [first, ...others] = received
   expect(first!.storeTimestampMs - first!.bornTimestampMs).toBeGreaterThanOrEqual(700)
@@ -118,7 +122,7 @@ test('a recalled message does not come; one that was delivered cannot be recalle
   await using _ = await consume('Calls', received)
   await send('last', 2200)
   const bodies = () => received.map(({ body }) => body.toString())
-  await expect.poll(bodies, WAIT).toEqual(['late', 'last'])
+  await clock.hurry(expect.poll(bodies, WAIT).toEqual(['late', 'last']), 2200)
   await expect(producer.recall('Calls', late.recallHandle!)).rejects.toMatchObject({
     code: 'CLIENT_RECALL_TOO_LATE',
     responseCode: 604,

@@ -10,10 +10,12 @@ import type { MessageQueue } from '../../../../net/client/message/message-queue.
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import type { RemotingCommand } from '../../../../net/remoting/remoting-command.ts'
 import { createResponse } from '../../../../net/remoting/remoting-command.ts'
+import { clockOfFile } from '../../../helpers/clock-of-file.ts'
 import { type FakePeer, storedAnswer } from '../../../helpers/fake-cluster.ts'
 import { ProducerPlace } from './producer-place.ts'
 
 const QUIET = { warn: () => undefined, error: () => undefined, info: () => undefined }
+const clock = clockOfFile()
 /** Routes are not refreshed at their interval within a test, and no send runs out of time. */
 const place = new ProducerPlace(['broker-a', 'broker-a'], {
   routeIntervalMs: 3_600_000,
@@ -45,7 +47,7 @@ const routesAsked = (): number =>
 /** Resolves when the client has asked for the route a few times more. */
 async function untilAsked(): Promise<void> {
   const before = routesAsked()
-  await expect.poll(routesAsked).toBeGreaterThan(before + 2)
+  await clock.hurry(expect.poll(routesAsked).toBeGreaterThan(before + 2), 500)
 }
 
 describe.each([

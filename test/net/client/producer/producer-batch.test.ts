@@ -11,6 +11,7 @@ import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import type { RemotingCommand } from '../../../../net/remoting/remoting-command.ts'
 import { createResponse } from '../../../../net/remoting/remoting-command.ts'
 import { type FakePeer, storedAnswer } from '../../../helpers/fake-cluster.ts'
+import { TestClock } from '../../../helpers/test-clock.ts'
 import { ProducerPlace } from './producer-place.ts'
 
 const ILLEGAL = 13
@@ -112,17 +113,21 @@ test('a part that fails ends the batch, and the error has the results before it'
 })
 
 test('the time limit is for all parts together', async () => {
+  using clock = new TestClock()
   let count = 0
   broker.on(RequestCode.SEND_BATCH_MESSAGE, (request) => {
     count += 1
     return count === 1 ? stored(request) : new Promise(() => undefined)
   })
   const producer = await place.start()
-  const failure = producer.sendBatch(messages(30), { timeoutMs: 1_000 })
+  const failure = producer.sendBatch(messages(30), { timeoutMs: 20_000 })
+  await expect.poll(() => count).toBe(2)
+  const skipped = clock.skip(20_000)
   await expect(failure).rejects.toMatchObject({
     code: 'CLIENT_TIMEOUT',
     batchesStored: [{ queueOffset: 7 }],
   })
+  await skipped
   await broker.stop()
   await broker.listen()
 })

@@ -10,6 +10,7 @@ import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import type { RemotingCommand } from '../../../../net/remoting/remoting-command.ts'
 import { createResponse } from '../../../../net/remoting/remoting-command.ts'
 import { type FakeCluster, type FakePeer, storedAnswer } from '../../../helpers/fake-cluster.ts'
+import { TestClock } from '../../../helpers/test-clock.ts'
 import { ProducerPlace } from './producer-place.ts'
 
 const HOUR_MS = 3_600_000
@@ -115,6 +116,7 @@ test('one-way sends and sends to a given queue count too', async () => {
 })
 
 test('the detector sends requests to a lost broker until it is back', async () => {
+  using clock = new TestClock()
   let isBack = false
   brokerA.on(RequestCode.GET_MAX_OFFSET, (request) =>
     createResponse(request, isBack ? 0 : 1, { extFields: new Map([['offset', '0']]) }),
@@ -127,7 +129,7 @@ test('the detector sends requests to a lost broker until it is back', async () =
   answer(brokerA, 0)
   isBack = true
   const asked = (): number => brokerA.requestsOf(RequestCode.GET_MAX_OFFSET).length
-  await expect.poll(asked, { timeout: 10_000 }).toBeGreaterThan(0)
+  await clock.hurry(expect.poll(asked, { timeout: 10_000 }).toBeGreaterThan(0), 3000)
   // Both are still to be avoided, but only one of them is known to be reachable.
   const sendsAstray = async (): Promise<number> => {
     const before = sendsTo(brokerB)

@@ -10,12 +10,14 @@ import {
 } from '../../../../net/client/producer/transaction-producer.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import type { RemotingCommand } from '../../../../net/remoting/remoting-command.ts'
+import { clockOfFile } from '../../../helpers/clock-of-file.ts'
 import { FakeCluster } from '../../../helpers/fake-cluster.ts'
 import { RunningStandalone } from '../../../helpers/running-standalone.ts'
 import { OP_TOPIC, readQueue } from '../../../helpers/transactions.ts'
 
 const WAIT = { timeout: 10_000, interval: 20 }
 
+const clock = clockOfFile()
 let running: RunningStandalone
 
 beforeAll(async () => {
@@ -70,7 +72,7 @@ test.each<unknown>(['ROLLBACK', false, null])(
     const sent = await producer.sendInTransaction(message, async () => returned as undefined)
     expect(sent.decision).toBe('unknown')
     expect(errors).toEqual([expect.stringContaining("instead of 'commit', 'rollback', 'unknown'")])
-    await expect.poll(() => check.mock.calls.length, WAIT).toBeGreaterThan(0)
+    await clock.hurry(expect.poll(() => check.mock.calls.length, WAIT).toBeGreaterThan(0), 1000)
     expect(await delivered(message.topic)).toEqual([])
   },
 )
@@ -84,7 +86,7 @@ test('a producer that cannot tell is asked, and so is the successor of a dead on
   await first.close()
   await using second = await start(check, 'heirs')
   await second.send({ topic: 'Heirs', body: 'hello' })
-  await expect.poll(() => delivered('Heirs'), WAIT).toContain('legacy')
+  await clock.hurry(expect.poll(() => delivered('Heirs'), WAIT).toContain('legacy'), 1000)
   expect(check).toHaveBeenCalledExactlyOnceWith(
     expect.objectContaining({ topic: 'Heirs', body: Buffer.from('legacy') }),
   )
@@ -105,7 +107,7 @@ test.each(['before', 'after'])(
     expect(decision).toBe('commit')
     const second: TransactionProducer = await start(() => closeFrom(second), topic)
     await second.sendInTransaction({ topic, body: 'looked up' }, async () => 'unknown')
-    await second.closed
+    await clock.hurry(second.closed, 1000)
     await expect
       .poll(async () => (await delivered(topic)).sort(), WAIT)
       .toEqual(['at once', 'looked up'])
@@ -118,7 +120,7 @@ test('nobody looks up a transaction that still runs', async () => {
   await producer.sendInTransaction({ topic: 'Slow', body: 'slow' }, async () => {
     // The broker asks about this second message, so it has asked about the first one, too.
     await producer.sendInTransaction({ topic: 'Slow', body: 'other' }, async () => 'unknown')
-    await expect.poll(() => check.mock.calls.length, WAIT).toBeGreaterThan(0)
+    await clock.hurry(expect.poll(() => check.mock.calls.length, WAIT).toBeGreaterThan(0), 1000)
   })
   expect(await delivered('Slow')).toEqual(['slow'])
 })
@@ -128,7 +130,7 @@ test('a restarted producer is asked before it sends anything', async () => {
   await first.sendInTransaction({ topic: 'Restarts', body: 'kept' }, async () => 'unknown')
   await first.close()
   await using _second = await start(() => 'commit', 'restarted')
-  await expect.poll(() => delivered('Restarts'), WAIT).toEqual(['kept'])
+  await clock.hurry(expect.poll(() => delivered('Restarts'), WAIT).toEqual(['kept']), 1000)
 })
 
 test('a send whose answer is lost, and its repetition: one delivery', async () => {
@@ -165,7 +167,7 @@ test('a send whose answer is lost, and its repetition: one delivery', async () =
   const ended = async (): Promise<string> => {
     return (await readQueue(running, OP_TOPIC)).map(({ body }) => body.toString()).join('')
   }
-  await expect.poll(ended, WAIT).toContain(`${queueOffset},${queueOffset - 1},`)
+  await clock.hurry(expect.poll(ended, WAIT).toContain(`${queueOffset},${queueOffset - 1},`), 1000)
   expect(check).toHaveBeenCalledOnce()
   expect(await delivered('Lost')).toEqual(['once'])
 })

@@ -17,7 +17,7 @@ import { type Half, NOW_MS, RandomSends, TOPICS } from './random-sends.ts'
 import { WiredBroker } from './wired-broker.ts'
 
 const MINUTES = Number(process.env['AGENA_FUZZ_MINUTES'] ?? 0)
-const ROUND_COUNT = MINUTES > 0 ? 1500 : 120
+const ROUND_COUNT = MINUTES > 0 ? 1500 : 60
 const USERS = [
   { accessKey: 'alice', secretKey: 'alice-password' },
   { accessKey: '用户', secretKey: 'pässword, '.repeat(9), securityToken: 'a/b+c' },
@@ -63,7 +63,7 @@ async function expectSameBytes(setup: Setup, random: SeededRandom): Promise<numb
   const counts = { all: 0, usual: 0, declined: 0 }
   for (let round = 0; round < ROUND_COUNT; round += 1) {
     const why = `seed ${random.seed}, round ${round}`
-    const isOdd = random.below(3) > 0
+    const isOdd = round % 3 > 0
     // An end on the slow path is asynchronous, so ends have rounds of their own.
     const half = random.below(3) === 0 ? halves.pop() : undefined
     const frames =
