@@ -17,15 +17,14 @@ import { RemotingClient } from '../../../net/remoting/remoting-client.ts'
 import { createRequest } from '../../../net/remoting/remoting-command.ts'
 import { type Standalone, startStandalone } from '../../../net/standalone/index.ts'
 import { packageRoot } from '../../../scripts/package-root.ts'
-import { runAgena } from '../../helpers/agena-process.ts'
 import { temporaryFolder } from '../../helpers/temporary-folder.ts'
 import { unpackFolder } from '../../helpers/unpack-folder.ts'
-import { STATE_SUFFIX } from './released-state/fixture.ts'
+import { expectWholeStore } from './released-state/whole-store.ts'
 
 const FIXTURES = join(packageRoot, 'test/fixtures/store-agena')
-const CASES = readdirSync(FIXTURES, { withFileTypes: true })
-  .filter((entry) => entry.isDirectory() && !entry.name.endsWith(STATE_SUFFIX))
-  .flatMap(({ name }) => [`${name}/stopped`, `${name}/killed`])
+const CASES = readdirSync(FIXTURES)
+  .filter((name) => /^[\d.]+$/.test(name))
+  .flatMap((name) => [`${name}/stopped`, `${name}/killed`])
 /** The settings that the stores were made with. */
 const STORE = { consumeQueueFileBytes: 2_000, indexSlotCount: 64, indexEntryCount: 256 }
 const WAIT = { timeout: 15_000, interval: 20 }
@@ -77,8 +76,7 @@ describe.each(CASES)('the store of release %s', (name) => {
 
     await producer.close()
     await server.close()
-    const verified = await runAgena(['store', 'verify', folder.path, '--all', '--quiet'])
-    expect(verified).toMatchObject({ exitCode: 0, stderr: '' })
+    await expectWholeStore(folder.path)
   })
 })
 

@@ -1,14 +1,13 @@
-import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { AdminClient, type ReplicasInfo } from '../../../../net/client/admin/index.ts'
 import type { ClientOptions, ReceivedMessage } from '../../../../net/client/index.ts'
 import { type Credentials, silentLogger } from '../../../../net/client/index.ts'
 import { freeBrokerPort } from '../../../../scripts/java/free-ports.ts'
-import { AgenaProcess, runAgena } from '../../../helpers/agena-process.ts'
+import { runAgena } from '../../../helpers/agena-process.ts'
 import { until } from '../../../helpers/until.ts'
 import { BROKER_NAME, TOPICS, USERS } from './fixture.ts'
+import type { Server, Servers } from './servers.ts'
 
-const SET_CLOCK = new URL('../../../helpers/set-clock.js', import.meta.url).href
 const SETTINGS = [
   `brokerName=${BROKER_NAME}`,
   'mappedFileSizeCommitLog=32768',
@@ -29,48 +28,33 @@ const GROUP_SETTINGS = [
 ]
 
 export interface DeploymentOptions {
+  readonly servers: Servers
   /** Parent folder of the brokers' stores. */
   readonly directory: string
   /** URL of etcd. With it, the name server elects the master. */
   readonly etcdUrl?: string | undefined
-  /** Time to set the servers' clocks to, in milliseconds since 1970. @default the real time */
-  readonly nowMs?: number | undefined
   /** Ports of the brokers, by the name of their store's folder. @default free ports */
   readonly ports?: ReadonlyMap<string, number> | undefined
 }
 
-/** A name server and the brokers of one name, each in a process, with access control. */
+/** A name server and the brokers of one name, with access control. */
 export class Deployment implements AsyncDisposable {
   readonly #options: DeploymentOptions
-  readonly #env: Readonly<Record<string, string>>
-  readonly #nameServer: AgenaProcess
-  readonly #brokers = new Map<string, AgenaProcess>()
+  readonly #nameServer: Server
+  readonly #brokers = new Map<string, Server>()
   readonly nameServerAddress: string
   /** `host:port` of the running brokers, by the name of their store's folder. */
   readonly addresses = new Map<string, string>()
   readonly admin: AdminClient
 
   static async start(options: DeploymentOptions): Promise<Deployment> {
-    const { directory, etcdUrl, nowMs } = options
-    const clockFile = join(directory, 'clock')
-    writeFileSync(clockFile, String(nowMs === undefined ? 0 : nowMs - Date.now()))
-    const env = { NODE_OPTIONS: `--import=${SET_CLOCK}`, AGENA_CLOCK_FILE: clockFile }
-    const controller = etcdUrl === undefined ? [] : ['--controller', etcdUrl]
-    const nameServer = new AgenaProcess(['namesrv', '--port', '0', ...controller], { env })
-    const { namesrv = '' } = await nameServer.ready()
-    return new Deployment(options, env, nameServer, namesrv)
+    return new Deployment(options, await options.servers.startNameServer(options.etcdUrl))
   }
 
-  private constructor(
-    options: DeploymentOptions,
-    env: Readonly<Record<string, string>>,
-    nameServer: AgenaProcess,
-    address: string,
-  ) {
+  private constructor(options: DeploymentOptions, nameServer: Server) {
     this.#options = options
-    this.#env = env
     this.#nameServer = nameServer
-    this.nameServerAddress = address
+    this.nameServerAddress = nameServer.address
     this.admin = new AdminClient(this.clientOptions(USERS.admin))
   }
 
@@ -79,16 +63,31 @@ export class Deployment implements AsyncDisposable {
   }
 
   async startBroker(name: string, moreSettings: readonly string[] = []): Promise<void> {
-    const { directory, etcdUrl, ports } = this.#options
+    const { servers, directory, etcdUrl, ports } = this.#options
     const elected =
       etcdUrl === undefined ? [] : [...GROUP_SETTINGS, `controllerAddr=${this.nameServerAddress}`]
-    const settings = [...SETTINGS, ...elected, ...moreSettings].flatMap((line) => ['--set', line])
-    const port = ports?.get(name) ?? (await freeBrokerPort())
-    const place = ['--data', join(directory, name), '--broker-port', String(port)]
-    const words = ['broker', '-n', this.nameServerAddress, ...place, ...settings]
-    const broker = new AgenaProcess(words, { env: this.#env })
+    const place = [
+      `namesrvAddr=${this.nameServerAddress}`,
+      `storePathRootDir=${join(directory, name)}`,
+      `listenPort=${ports?.get(name) ?? (await freeBrokerPort())}`,
+    ]
+    const broker = await servers.startBroker([...place, ...SETTINGS, ...elected, ...moreSettings])
     this.#brokers.set(name, broker)
-    this.addresses.set(name, (await broker.ready())['broker']!)
+    this.addresses.set(name, broker.address)
+  }
+
+  /** Starts a slave of a group without a controller. */
+  startSlave(name: string, brokerId: number): Promise<void> {
+    return this.startBroker(name, ['brokerRole=SLAVE', `brokerId=${brokerId}`])
+  }
+
+  /** Waits until `count` slaves have the whole log of the master. */
+  async slavesCaughtUp(count: number): Promise<void> {
+    const master = await this.master()
+    await until(async () => {
+      const { haConnectionInfo } = await this.admin.brokers.haStatus(master)
+      return haConnectionInfo.filter(({ diff }) => diff === 0).length === count
+    })
   }
 
   async stopBroker(name: string, signal: NodeJS.Signals): Promise<void> {

@@ -20,6 +20,11 @@ export const USERS = {
   disabled: { accessKey: 'disabled', secretKey: 'disabled-fixture' },
   deleted: { accessKey: 'deleted', secretKey: 'deleted-fixture' },
 } as const satisfies Record<string, Credentials>
+/** The setting that creates `admin`. */
+export const FIRST_USER = `initAuthenticationUser=${JSON.stringify({
+  username: USERS.admin.accessKey,
+  password: USERS.admin.secretKey,
+})}`
 /** Password of `shop` before it was changed. */
 export const OLD_PASSWORD = '商店的旧口令'
 

@@ -16,12 +16,11 @@ import { RedisServer } from '../../../helpers/redis-server.ts'
 import { temporaryFolder } from '../../../helpers/temporary-folder.ts'
 import { Deployment } from './deployment.ts'
 import { dumpEtcd } from './etcd-dump.ts'
-import { type Expected, type ExpectedGroup, STATE_SUFFIX, USERS } from './fixture.ts'
+import { type Expected, type ExpectedGroup, FIRST_USER, STATE_SUFFIX } from './fixture.ts'
 import { CLAIM, consumeOrders, KEY_TABLE } from './idempotent-consumers.ts'
+import { OWN_PROCESSES } from './servers.ts'
 import { Workload } from './workload.ts'
 
-const { accessKey: username, secretKey: password } = USERS.admin
-const FIRST_USER = [`initAuthenticationUser=${JSON.stringify({ username, password })}`]
 const MEMBERS = ['a', 'b', 'c']
 /** Replaces the machine's boot id, so that the stores open as after a reboot on every machine. */
 const BOOT_ID = '00000000-0000-4000-8000-000000000000'
@@ -38,8 +37,11 @@ async function main(version: string): Promise<void> {
 async function writeSingle(target: string, signal: NodeJS.Signals): Promise<void> {
   await mkdir(target, { recursive: true })
   using folder = temporaryFolder('state')
-  await using deployment = await Deployment.start({ directory: folder.path })
-  await deployment.startBroker('a', FIRST_USER)
+  await using deployment = await Deployment.start({
+    servers: OWN_PROCESSES,
+    directory: folder.path,
+  })
+  await deployment.startBroker('a', [FIRST_USER])
   const workload = new Workload(deployment)
   await workload.createTopicsAndUsers()
   await workload.sendAllKinds()
@@ -59,10 +61,14 @@ async function writeSingle(target: string, signal: NodeJS.Signals): Promise<void
 async function writeGroup(target: string, signal: NodeJS.Signals): Promise<void> {
   using folder = temporaryFolder('state')
   await using etcd = await EtcdServer.start()
-  await using deployment = await Deployment.start({ directory: folder.path, etcdUrl: etcd.url })
+  await using deployment = await Deployment.start({
+    servers: OWN_PROCESSES,
+    directory: folder.path,
+    etcdUrl: etcd.url,
+  })
   const brokerIds: Record<string, number> = {}
   for (const name of MEMBERS) {
-    await deployment.startBroker(name, FIRST_USER)
+    await deployment.startBroker(name, [FIRST_USER])
     await deployment.inSync()
     const { inSyncReplicas } = await deployment.replicas()
     const address = deployment.addresses.get(name)

@@ -10,6 +10,8 @@ import { Redis } from 'ioredis'
 import { Pool } from 'pg'
 import { describe, expect, test } from 'vitest'
 import { AdminClient } from '../../../../net/client/admin/index.ts'
+import { listOpenTransactions } from '../../../../net/client/admin/open-transactions.ts'
+import { listWaitingMessages } from '../../../../net/client/admin/waiting-messages.ts'
 import {
   ClientError,
   type Credentials,
@@ -22,7 +24,6 @@ import {
 import { ResponseCode } from '../../../../net/protocol/response-code.ts'
 import { freeBrokerPort } from '../../../../scripts/java/free-ports.ts'
 import { packageRoot } from '../../../../scripts/package-root.ts'
-import { runAgena } from '../../../helpers/agena-process.ts'
 import { ETCD_MISSING, EtcdServer } from '../../../helpers/etcd-server.ts'
 import { POSTGRES_MISSING, PostgresServer } from '../../../helpers/postgres-server.ts'
 import { REDIS_MISSING, RedisServer } from '../../../helpers/redis-server.ts'
@@ -42,7 +43,10 @@ import {
   TRANSACTION_GROUP,
   USERS,
 } from './fixture.ts'
+import { FixtureClock } from './fixture-clock.ts'
 import { CLAIM, consumeOrders, KEY_GROUPS, type RedisDump } from './idempotent-consumers.ts'
+import { THIS_PROCESS as servers } from './servers.ts'
+import { expectWholeStore } from './whole-store.ts'
 
 const FIXTURES = join(packageRoot, 'test/fixtures/store-agena')
 const RELEASES = readdirSync(FIXTURES).filter((name) => name.endsWith(STATE_SUFFIX))
@@ -58,20 +62,21 @@ describe.each(RELEASES)('the state of release %s', (release) => {
     using folder = temporaryFolder('released-state')
     const directory = folder.path
     const { endedAtMs, messages } = await unpack(join(release, name), directory)
+    using clock = new FixtureClock(endedAtMs + MINUTE_MS)
     {
-      await using deployment = await Deployment.start({ directory, nowMs: endedAtMs + MINUTE_MS })
+      await using deployment = await Deployment.start({ servers, directory })
       await deployment.startBroker('a', QUICK_CHECKS)
       await expectAsLeft(deployment, messages)
       await expectUsers(deployment)
       await finishTransactionsAndRecall(deployment, messages)
       await deployment.stop('SIGTERM')
     }
-    await using later = await Deployment.start({ directory, nowMs: endedAtMs + MONTH_MS })
+    clock.set(endedAtMs + MONTH_MS)
+    await using later = await Deployment.start({ servers, directory })
     await later.startBroker('a')
     await expectAllDelivered(later, messages)
     await later.stop('SIGTERM')
-    const verified = await runAgena(['store', 'verify', join(directory, 'a'), '--all', '--quiet'])
-    expect(verified).toMatchObject({ exitCode: 0, stderr: '' })
+    await expectWholeStore(join(directory, 'a'))
   })
 
   test.skipIf(ETCD_MISSING !== '').each(['group-stopped', 'group-killed'])(
@@ -82,12 +87,10 @@ describe.each(RELEASES)('the state of release %s', (release) => {
       const { endedAtMs, group, messages } = await unpack(join(release, name), folder.path)
       await using etcd = await EtcdServer.start()
       const ports = await restoreGroup(etcd, read(join(release, name, 'etcd.json')), group!)
-      const options = { directory: folder.path, etcdUrl: etcd.url, ports }
+      const options = { servers, directory: folder.path, etcdUrl: etcd.url, ports }
+      using clock = new FixtureClock(endedAtMs + MINUTE_MS)
       {
-        await using deployment = await Deployment.start({
-          ...options,
-          nowMs: endedAtMs + MINUTE_MS,
-        })
+        await using deployment = await Deployment.start(options)
         await expectGroupResumes(deployment, group!)
         await expectAsLeft(deployment, messages)
         // The first master has missed the second epoch, or copied it as a slave.
@@ -97,7 +100,8 @@ describe.each(RELEASES)('the state of release %s', (release) => {
         await finishTransactionsAndRecall(deployment, messages)
         await deployment.stop('SIGTERM')
       }
-      await using later = await Deployment.start({ ...options, nowMs: endedAtMs + MONTH_MS })
+      clock.set(endedAtMs + MONTH_MS)
+      await using later = await Deployment.start(options)
       await Promise.all([...ports.keys()].map((member) => later.startBroker(member)))
       await expectAllDelivered(later, messages)
     },
@@ -152,11 +156,15 @@ async function expectVisible(deployment: Deployment, messages: readonly Expected
     .toEqual(messages.map(({ content }) => content).toSorted(byId))
 }
 
-/** Rows of `agena timer list` or `agena transaction list`, sorted by message id. */
+/** The scheduled messages or the open transactions, sorted by message id. */
 async function list(deployment: Deployment, command: 'timer' | 'transaction') {
-  const lines = await deployment.run([command, 'list', '--json'])
-  const rows = lines.map((line) => JSON.parse(line) as { messageId: string; deliverTime?: string })
-  return rows.toSorted((a, b) => (a.messageId < b.messageId ? -1 : 1))
+  const { admin } = deployment
+  const master = { brokerName: BROKER_NAME, brokerId: 0, address: await deployment.master() }
+  const rows =
+    command === 'timer'
+      ? (await listWaitingMessages(admin, master, {})).messages
+      : (await listOpenTransactions(admin, master, {})).transactions
+  return rows.toSorted((a, b) => (a.msgId < b.msgId ? -1 : 1))
 }
 
 async function expectListed(
@@ -166,8 +174,8 @@ async function expectListed(
 ): Promise<void> {
   const rows = idsOf(messages).map((messageId) => {
     const { content, deliverAtMs } = messages.find((one) => one.content.messageId === messageId)!
-    const time = deliverAtMs === undefined ? {} : { deliverTime: new Date(deliverAtMs).toJSON() }
-    return { messageId, topic: content.topic, keys: content.keys, ...time }
+    const time = deliverAtMs === undefined ? {} : { deliverTimestamp: deliverAtMs }
+    return { msgId: messageId, topic: content.topic, keys: content.keys.join(' '), ...time }
   })
   await expect.poll(() => list(deployment, command), WAIT).toMatchObject(rows)
 }
@@ -322,8 +330,8 @@ async function expectOnlyNewOrders<Transaction>(
 ): Promise<void> {
   using folder = temporaryFolder('released-state')
   const { endedAtMs, messages } = await unpack(join(release, 'single-stopped'), folder.path)
-  const nowMs = endedAtMs + MINUTE_MS
-  await using deployment = await Deployment.start({ directory: folder.path, nowMs })
+  using _clock = new FixtureClock(endedAtMs + MINUTE_MS)
+  await using deployment = await Deployment.start({ servers, directory: folder.path })
   await deployment.startBroker('a')
   await deployment.master()
   const orders = inState(messages, 'stored')
