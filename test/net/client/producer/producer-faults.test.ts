@@ -9,7 +9,7 @@ import type { Producer } from '../../../../net/client/producer/producer.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import type { RemotingCommand } from '../../../../net/remoting/remoting-command.ts'
 import { createResponse } from '../../../../net/remoting/remoting-command.ts'
-import { type FakeCluster, type FakePeer, storedAnswer } from '../../../helpers/fake-cluster.ts'
+import { FakeCluster, type FakePeer, storedAnswer } from '../../../helpers/fake-cluster.ts'
 import { TestClock } from '../../../helpers/test-clock.ts'
 import { ProducerPlace } from './producer-place.ts'
 
@@ -201,4 +201,16 @@ test.each([
   ['half an attempt', { attemptTimeoutMs: 0.5 }],
 ])('%s are refused at start', async (_, options) => {
   await expect(place.start(options)).rejects.toMatchObject({ code: 'CLIENT_OPTION_INVALID' })
+})
+
+test('without any name server a send fails with that code', async () => {
+  using clock = new TestClock()
+  const gone = await FakeCluster.start()
+  const nameServers = [gone.nameServer.address]
+  await gone[Symbol.asyncDispose]()
+  const producer = await place.start({ nameServers })
+  const failure = producer.send({ topic: 'T', body: 'x' })
+  await expect(clock.hurry(failure, 2500)).rejects.toMatchObject({
+    code: 'CLIENT_NAME_SERVER_UNREACHABLE',
+  })
 })

@@ -18,7 +18,6 @@ import type { RemotingCommand } from '../../../../net/remoting/remoting-command.
 import { createResponse } from '../../../../net/remoting/remoting-command.ts'
 import { FakeCluster, type FakePeer, storedAnswer } from '../../../helpers/fake-cluster.ts'
 import { SeededRandom } from '../../../helpers/seeded-random.ts'
-import { TestClock } from '../../../helpers/test-clock.ts'
 import { ProducerPlace } from './producer-place.ts'
 
 const place = new ProducerPlace(['broker-a', 'broker-b'])
@@ -257,18 +256,6 @@ test('the next name server is used when one is gone', async () => {
     const producer = await place.start({ nameServers: servers })
     expect((await producer.send({ topic: 'T', body: 'x' })).status).toBe('SEND_OK')
   }
-})
-
-test('without any name server a send fails with that code', async () => {
-  using clock = new TestClock()
-  const gone = await FakeCluster.start()
-  const nameServers = [gone.nameServer.address]
-  await gone[Symbol.asyncDispose]()
-  const producer = await place.start({ nameServers })
-  const failure = producer.send({ topic: 'T', body: 'x' })
-  await expect(clock.hurry(failure, 2500)).rejects.toMatchObject({
-    code: 'CLIENT_NAME_SERVER_UNREACHABLE',
-  })
 })
 
 test('the route is refreshed when a broker refuses the topic', async () => {
