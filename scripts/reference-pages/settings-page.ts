@@ -35,15 +35,15 @@ export function settingsPage(): string {
   const withoutEffect = [...MEANINGLESS_KEYS].map(([key, why]) => [code(key), why])
   return `# Settings
 
-\`-c FILE\` reads the properties file of a Java broker or name server as it is, and
-\`--set key=value\` wins over it. Names and units are RocketMQ's.
+\`-c FILE\` reads the properties file of a Java broker or name server unchanged, and
+\`--set key=value\` overrides it. Names and units are RocketMQ's.
 
 - **live**: the setting [can change while the server runs](operating.md#changing-settings). The
   others are read at the start.
 - **\\***: RocketMQ does not have this setting.
 - **Option**: its name in \`BrokerOptions\` or \`NameServerOptions\`, where that differs. Options
   whose names end in \`Ms\` are in milliseconds.
-- A value that is not allowed stops the start. A key that is not on this page has no effect: a
+- An invalid value prevents the start. A key that is not on this page has no effect: a
   warning names it with its line, and after \`--set\` it is an error.
 
 ## Broker
@@ -52,15 +52,15 @@ ${groups.join('\n\n')}
 
 ## TLS
 
-Of brokers and name servers. [TLS](tls.md) explains them.
+These apply to brokers and name servers. [TLS](tls.md) explains them.
 
 ${markdownTable(['setting', 'default', 'meaning'], tlsRows())}
 
-## Settings that stop a start
+## Settings that prevent the start
 
 With any other value a broker does not start, since Agena does not support it. The
-settings of access control stop a name server too, also \`authenticationEnabled=true\` and
-\`authorizationEnabled=true\`, because it has no users.
+settings of access control prevent the start of a name server too, including
+\`authenticationEnabled=true\` and \`authorizationEnabled=true\`, because it has no users.
 
 ${markdownTable(['setting', 'allowed', 'why'], soleValues())}
 
