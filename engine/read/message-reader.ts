@@ -281,8 +281,10 @@ export class MessageReader {
   ): StoreError | undefined {
     const { segment, start, lengthBytes } = slice
     const end = start + lengthBytes
-    if (end > segment.sizeBytes) return corrupt(slice, queue, 'no record fits there')
     const physicalOffset = segment.startOffset + start
+    const isInLog =
+      end <= segment.sizeBytes && physicalOffset + lengthBytes <= this.#log.writtenOffset
+    if (!isInLog) return corrupt(slice, queue, 'no record fits there')
     const isOld = physicalOffset < this.#recentOffset()
     const isLookedInto = isOld || filter?.matchesRecord !== undefined
     if (isLookedInto && (this.#readAhead.isLoading(physicalOffset) || !this.#isResident(slice))) {

@@ -250,6 +250,16 @@ describe('a read by queue offset', () => {
     expect(stepped.get(0).messageCount).toBe(10)
   })
 
+  it('refuses a unit that points beyond the end of the log', () => {
+    const { disk, stepped } = filled(10)
+    const fd = disk.open(segmentPath(stepped.store.queue('T', 0).location.directory, 0), 'write')
+    const offset = Buffer.alloc(8)
+    offset.writeBigInt64BE(BigInt(stepped.store.log.writtenOffset))
+    disk.write(fd, offset, 0, offset.length, 3 * 20)
+    expect(stepped.get(0).messageCount).toBe(3)
+    expect(() => stepped.get(3)).toThrow(CORRUPT)
+  })
+
   it('refuses a record of another topic each time', () => {
     const { stepped } = filled(10)
     const record = leftMemory(stepped, 3)
