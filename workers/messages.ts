@@ -15,6 +15,8 @@ export interface WorkerSetup {
   readonly config: StoreConfig
   readonly segmentBytes: number
   readonly state: SharedArrayBuffer
+  /** See `BuiltCounts`. */
+  readonly counts: SharedArrayBuffer
   /** Flush and reput start here. */
   readonly endOffset: number
   readonly redoFromOffset: number

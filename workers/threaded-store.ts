@@ -14,7 +14,7 @@ import type { QueueTail } from '../engine/log/queue-tail.ts'
 import type { ReadableQueue } from '../engine/queue/readable-queue.ts'
 import type { GetResult } from '../engine/read/get-result.ts'
 import { type GetRequest, type MessageReader, readAheadOf } from '../engine/read/message-reader.ts'
-import { MessageStore } from '../engine/store/message-store.ts'
+import { builtCountsOf, MessageStore } from '../engine/store/message-store.ts'
 import {
   changeStoreConfig,
   type StoreConfig,
@@ -139,9 +139,10 @@ export class ThreadedStore extends Lifecycle {
       logger,
     })
     const begin = { endOffset, redoFromOffset, cutOffset, restartOffsets, wasAborted }
+    const counts = builtCountsOf(this.#store).buffer
     this.#threads = new StoreThreads(
       this.#state,
-      { directory, config, segmentBytes, hasReaders, ...begin },
+      { directory, config, segmentBytes, hasReaders, counts, ...begin },
       {
         threads: start.threads,
         onMessage: (message) => this.#onMessage(message),

@@ -1,17 +1,14 @@
 import type { FileSystem } from '../file/file-system.ts'
-import type { UnsyncedFiles } from '../file/sync-files.ts'
 import { createBatchQueueUnit, writeBatchQueueUnit } from '../format/batch-queue-format.ts'
-import { type ConsumeQueueLocation, findQueueEnd, findUnitEnd } from './consume-queue-files.ts'
+import { type ConsumeQueueLocation, findQueueEnd } from './consume-queue-files.ts'
 import type { UnitWriter } from './unit-writer.ts'
 
 /** Writes the units of a queue that stores batches whole, see {@link UnitWriter}. */
 export class BatchQueueWriter {
   readonly topic: string
   readonly queueId: number
-  readonly #units: UnitWriter
+  readonly units: UnitWriter
   readonly #unit = createBatchQueueUnit()
-  /** Index of the next unit in the queue. */
-  #unitEnd: number
   #nextQueueOffset: number
 
   constructor(
@@ -23,20 +20,10 @@ export class BatchQueueWriter {
       readonly location: ConsumeQueueLocation
     },
   ) {
-    this.#units = units
+    this.units = units
     this.topic = queue.topic
     this.queueId = queue.queueId
-    this.#unitEnd = findUnitEnd(files, queue.location)
     this.#nextQueueOffset = findQueueEnd(files, queue.location)
-  }
-
-  get hasStaged(): boolean {
-    return this.#units.hasStaged
-  }
-
-  /** Bytes written since the last sync. */
-  get unsyncedBytes(): number {
-    return this.#units.unsyncedBytes
   }
 
   /**
@@ -59,24 +46,8 @@ export class BatchQueueWriter {
     unit.storeTimestampMs = storeTimestampMs
     unit.firstOffset = queueOffset
     unit.messageCount = messageCount
-    const at = this.#units.place(this.#unitEnd)
-    writeBatchQueueUnit(this.#units.target, at, unit)
-    this.#unitEnd += 1
+    const at = this.units.place(this.units.unitEnd)
+    writeBatchQueueUnit(this.units.target, at, unit)
     this.#nextQueueOffset = queueOffset + messageCount
-  }
-
-  /** Writes the staged units. */
-  writeStaged(): void {
-    this.#units.writeStaged()
-  }
-
-  /** Call this before the queue's files are deleted. */
-  close(): void {
-    this.#units.closePage()
-  }
-
-  /** Adds the files that were written since the last call. */
-  takeUnsynced(unsynced: UnsyncedFiles): void {
-    this.#units.takeUnsynced(unsynced)
   }
 }

@@ -3,7 +3,8 @@ import type { FileSystem } from '../file/file-system.ts'
 import { segmentPath } from '../file/store-layout.ts'
 import { BATCH_QUEUE_UNIT_BYTES, type BatchQueueUnit } from '../format/batch-queue-format.ts'
 import { findBatch } from './batch-search.ts'
-import { type ConsumeQueueLocation, findQueueEnd, readBatch } from './consume-queue-files.ts'
+import { builtCountOf } from './built-counts.ts'
+import { type ConsumeQueueLocation, readBatch } from './consume-queue-files.ts'
 
 /** Index of a unit in its queue, and the queue offset of its first message. */
 export interface BatchPlace {
@@ -102,11 +103,14 @@ export class BatchQueue {
   }
 
   #findFrom(physicalOffset: number): BatchPlace | undefined {
+    const unitEnd = builtCountOf(this) ?? Number.POSITIVE_INFINITY
+    if (unitEnd === 0) return undefined
     const isBefore = (unit: BatchQueueUnit) => unit.physicalOffset < physicalOffset
-    const unitIndex = findBatch(this.#files, this.location, isBefore)
+    const unitIndex = findBatch(this.#files, this.location, isBefore, unitEnd)
     if (unitIndex === undefined) return undefined
-    const unit = readBatch(this.#files, this.location, unitIndex)
-    const queueOffset = unit?.firstOffset ?? findQueueEnd(this.#files, this.location)
-    return { unitIndex, queueOffset }
+    const unit = unitIndex < unitEnd ? readBatch(this.#files, this.location, unitIndex) : undefined
+    if (unit !== undefined) return { unitIndex, queueOffset: unit.firstOffset }
+    const last = readBatch(this.#files, this.location, unitIndex - 1)
+    return { unitIndex, queueOffset: last === undefined ? 0 : last.firstOffset + last.messageCount }
   }
 }

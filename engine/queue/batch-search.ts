@@ -16,11 +16,13 @@ import {
 /**
  * Index of the first unit for which `isBefore` returns false. `isBefore` must return true for all
  * units before that one. Undefined for a queue without files.
+ * @param unitEnd index from which no unit is looked at. @default none
  */
 export function findBatch(
   files: FileSystem,
   location: ConsumeQueueLocation,
   isBefore: (unit: BatchQueueUnit) => boolean,
+  unitEnd?: number,
 ): number | undefined {
   const unit = createBatchQueueUnit()
   const isWrittenBefore = (bytes: Buffer) => {
@@ -30,7 +32,7 @@ export function findBatch(
   const unitsInFile = location.fileBytes / BATCH_QUEUE_UNIT_BYTES
   let found: number | undefined
   for (const start of listConsumeQueueFiles(files, location)) {
-    const count = countUnitsLeft(files, location, start, isWrittenBefore)
+    const count = countUnitsLeft(files, location, start, isWrittenBefore, unitEnd)
     found = start / BATCH_QUEUE_UNIT_BYTES + count
     if (count < unitsInFile) break
   }
@@ -43,9 +45,10 @@ function countUnitsLeft(
   location: ConsumeQueueLocation,
   start: number,
   isBefore: (bytes: Buffer) => boolean,
+  unitEnd: number | undefined,
 ): number {
   try {
-    return countUnits(files, location, start, isBefore)
+    return countUnits(files, location, start, isBefore, unitEnd)
   } catch (error) {
     if (systemErrorCode(error) !== 'ENOENT') throw error
     return location.fileBytes / BATCH_QUEUE_UNIT_BYTES

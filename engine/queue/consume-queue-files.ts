@@ -175,13 +175,18 @@ export function readBatch(
 /**
  * Number of units in the file at `start` before the first that does not match (binary search). All
  * units before that one must match.
+ * @param unitEnd index in the queue from which no unit is looked at. @default none
  */
 export function countUnits(
   files: FileSystem,
   location: ConsumeQueueLocation,
   start: number,
   matches: (unit: Buffer) => boolean,
+  unitEnd = Number.POSITIVE_INFINITY,
 ): number {
+  const unitBytes = unitBytesOf(location)
+  const searchedBytes = Math.min(location.fileBytes, unitEnd * unitBytes - start)
+  if (searchedBytes <= 0) return 0
   const path = segmentPath(location.directory, start)
   const fd = files.open(path, 'read')
   try {
@@ -191,7 +196,7 @@ export function countUnits(
       const message = `${path} has ${foundBytes} bytes, but ${wanted}`
       throw new StoreError('STORE_FILE_INVALID', message)
     }
-    return searchUnits(files, fd, location, matches)
+    return searchUnits(files, fd, { fileBytes: searchedBytes, unitBytes }, matches)
   } finally {
     files.close(fd)
   }

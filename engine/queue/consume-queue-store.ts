@@ -7,6 +7,7 @@ import { BATCH_QUEUE_UNIT_BYTES } from '../format/batch-queue-format.ts'
 import { CONSUME_QUEUE_FILE_BYTES_DEFAULT } from '../format/consume-queue-format.ts'
 import { parseSegmentName } from '../format/segment-name.ts'
 import { BatchQueueWriter } from './batch-queue-writer.ts'
+import { BuiltCounts } from './built-counts.ts'
 import {
   type ConsumeQueueLocation,
   cutConsumeQueue,
@@ -39,19 +40,21 @@ export class ConsumeQueueStore {
   readonly #location: ConsumeQueueStoreLocation
   readonly #tools: UnitWriterTools
   #writers: QueueWriter[] = []
-  readonly #staged: QueueWriter[] = []
+  readonly #unpublished: UnitWriter[] = []
   readonly #topics = new TopicEntries<TopicWriters>((name) => ({ name, writers: [] }))
 
+  /** @param counts the table that the readers use. @default there are no readers */
   constructor(
     files: FileSystem,
     location: ConsumeQueueStoreLocation,
     limits: { readonly openFilesMax: number; readonly mappedPagesMax: number },
+    counts = new BuiltCounts(),
   ) {
     this.#location = location
     const { openFilesMax, mappedPagesMax } = limits
     const descriptors = new DescriptorCache(files, { intent: 'write', countMax: openFilesMax })
     const pages = new MappedPages(files, mappedPagesMax)
-    this.#tools = { files, workDirectory: location.workDirectory, descriptors, pages }
+    this.#tools = { files, workDirectory: location.workDirectory, descriptors, pages, counts }
   }
 
   /** The writer of a queue. `bytes[start, end)` is the topic's name. */
@@ -77,21 +80,23 @@ export class ConsumeQueueStore {
     storeTimestampMs = 0,
     messageCount = 1,
   ): void {
-    const hadStaged = writer.hasStaged
+    const { units } = writer
+    const isListed = units.hasUnpublished
     writer.put(queueOffset, physicalOffset, recordBytes, tagsCode, storeTimestampMs, messageCount)
-    if (!hadStaged && writer.hasStaged) this.#staged.push(writer)
+    if (!isListed && units.hasUnpublished) this.#unpublished.push(units)
   }
 
+  /** Writes the staged units, and lets readers see all that were put. */
   writeStaged(): void {
-    for (const writer of this.#staged) writer.writeStaged()
-    this.#staged.length = 0
+    for (const units of this.#unpublished) units.publish()
+    this.#unpublished.length = 0
   }
 
   /** Adds the files of every queue that has at least `bytesMin` unsynced. */
   takeUnsynced(unsynced: UnsyncedFiles, bytesMin: number): void {
-    for (const writer of this.#writers) {
-      const { unsyncedBytes } = writer
-      if (unsyncedBytes > 0 && unsyncedBytes >= bytesMin) writer.takeUnsynced(unsynced)
+    for (const { units } of this.#writers) {
+      const { unsyncedBytes } = units
+      if (unsyncedBytes > 0 && unsyncedBytes >= bytesMin) units.takeUnsynced(unsynced)
     }
   }
 
@@ -152,12 +157,12 @@ export class ConsumeQueueStore {
   }
 
   close(): void {
-    this.#forget(() => true)
+    for (const { units } of this.#writers.splice(0)) units.closePage()
     this.#tools.descriptors.close()
   }
 
   #forget(isGone: (writer: QueueWriter) => boolean): void {
-    for (const writer of this.#writers) if (isGone(writer)) writer.close()
+    for (const writer of this.#writers) if (isGone(writer)) writer.units.retract()
     this.#writers = this.#writers.filter((writer) => !isGone(writer))
   }
 
@@ -172,11 +177,11 @@ export class ConsumeQueueStore {
     const { root, batches } = this.#location
     const location = locateQueue(files, this.#location, topic, queueId)
     const isBatched = isBatchQueue(location)
-    const units = new UnitWriter(this.#tools, isBatched ? batches!.root : root, location)
     const queue = { topic, queueId, location }
+    const units = new UnitWriter(this.#tools, isBatched ? batches!.root : root, queue)
     const writer = isBatched
       ? new BatchQueueWriter(files, units, queue)
-      : new ConsumeQueueWriter(files, units, queue)
+      : new ConsumeQueueWriter(units, queue)
     this.#writers.push(writer)
     return writer
   }

@@ -1,11 +1,9 @@
-import type { FileSystem } from '../file/file-system.ts'
-import type { UnsyncedFiles } from '../file/sync-files.ts'
 import {
   CONSUME_QUEUE_UNIT_BYTES,
   writeConsumeQueueUnit,
   writePreBlankUnits,
 } from '../format/consume-queue-format.ts'
-import { type ConsumeQueueLocation, findQueueEnd } from './consume-queue-files.ts'
+import type { ConsumeQueueLocation } from './consume-queue-files.ts'
 import type { UnitWriter } from './unit-writer.ts'
 
 /** Writes the units of one queue, see {@link UnitWriter}. */
@@ -13,11 +11,10 @@ export class ConsumeQueueWriter {
   readonly topic: string
   readonly queueId: number
   readonly #location: ConsumeQueueLocation
-  readonly #units: UnitWriter
+  readonly units: UnitWriter
   #nextQueueOffset: number
 
   constructor(
-    files: FileSystem,
     units: UnitWriter,
     queue: {
       readonly topic: string
@@ -25,25 +22,16 @@ export class ConsumeQueueWriter {
       readonly location: ConsumeQueueLocation
     },
   ) {
-    this.#units = units
+    this.units = units
     this.#location = queue.location
     this.topic = queue.topic
     this.queueId = queue.queueId
-    this.#nextQueueOffset = findQueueEnd(files, queue.location)
+    this.#nextQueueOffset = units.unitEnd
   }
 
   /** Queue offset after the newest unit. */
   get nextQueueOffset(): number {
     return this.#nextQueueOffset
-  }
-
-  get hasStaged(): boolean {
-    return this.#units.hasStaged
-  }
-
-  /** Bytes written since the last sync. */
-  get unsyncedBytes(): number {
-    return this.#units.unsyncedBytes
   }
 
   /**
@@ -53,25 +41,10 @@ export class ConsumeQueueWriter {
   put(queueOffset: number, physicalOffset: number, recordBytes: number, tagsCode: number): void {
     if (queueOffset < this.#nextQueueOffset) return
     if (queueOffset > this.#nextQueueOffset) this.#skipTo(queueOffset)
-    const units = this.#units
+    const { units } = this
     const at = units.place(queueOffset)
     writeConsumeQueueUnit(units.target, at, physicalOffset, recordBytes, tagsCode)
     this.#nextQueueOffset = queueOffset + 1
-  }
-
-  /** Writes the staged units. */
-  writeStaged(): void {
-    this.#units.writeStaged()
-  }
-
-  /** Call this before the queue's files are deleted. */
-  close(): void {
-    this.#units.closePage()
-  }
-
-  /** Adds the files that were written since the last call. */
-  takeUnsynced(unsynced: UnsyncedFiles): void {
-    this.#units.takeUnsynced(unsynced)
   }
 
   /**
@@ -79,13 +52,13 @@ export class ConsumeQueueWriter {
    * because the log no longer contains the messages before it.
    */
   #skipTo(queueOffset: number): void {
-    this.writeStaged()
+    this.units.writeStaged()
     const end = queueOffset * CONSUME_QUEUE_UNIT_BYTES
     const fileStart = end - (end % this.#location.fileBytes)
     const from = Math.max(fileStart, this.#nextQueueOffset * CONSUME_QUEUE_UNIT_BYTES)
     const blanks = Buffer.alloc(end - from)
     writePreBlankUnits(blanks, 0, blanks.length / CONSUME_QUEUE_UNIT_BYTES)
-    if (blanks.length > 0) this.#units.write(blanks, 0, blanks.length, from)
+    if (blanks.length > 0) this.units.write(blanks, 0, blanks.length, from)
     this.#nextQueueOffset = queueOffset
   }
 }

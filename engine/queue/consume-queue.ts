@@ -10,6 +10,7 @@ import {
   readConsumeQueueUnit,
 } from '../format/consume-queue-format.ts'
 import type { ExtendedUnit } from '../format/extended-unit-format.ts'
+import { builtCountOf } from './built-counts.ts'
 import {
   type ConsumeQueueLocation,
   countUnits,
@@ -124,9 +125,11 @@ export class ConsumeQueue {
 
   /**
    * Queue offset of the first unit whose record starts at or after `physicalOffset`; undefined for
-   * a queue without files.
+   * a queue without units.
    */
   findByPhysicalOffset(physicalOffset: number): number | undefined {
+    const unitEnd = builtCountOf(this)
+    if (unitEnd === 0) return undefined
     const starts = listConsumeQueueFiles(this.#files, this.location)
     const unit = createConsumeQueueUnit()
     const isBefore = (bytes: Buffer) => {
@@ -137,7 +140,7 @@ export class ConsumeQueue {
     if (starts[0] === undefined) return undefined
     let found = starts[0] / CONSUME_QUEUE_UNIT_BYTES
     for (const start of starts) {
-      const count = this.#countUnits(start, isBefore)
+      const count = this.#countUnits(start, isBefore, unitEnd)
       if (count === 0) break
       found = start / CONSUME_QUEUE_UNIT_BYTES + count
       if (count * CONSUME_QUEUE_UNIT_BYTES < this.location.fileBytes) break
@@ -146,9 +149,9 @@ export class ConsumeQueue {
   }
 
   /** Counts all units of a file that reput has just deleted. */
-  #countUnits(start: number, isBefore: (bytes: Buffer) => boolean): number {
+  #countUnits(start: number, isBefore: (bytes: Buffer) => boolean, unitEnd?: number): number {
     try {
-      return countUnits(this.#files, this.location, start, isBefore)
+      return countUnits(this.#files, this.location, start, isBefore, unitEnd)
     } catch (error) {
       if (systemErrorCode(error) !== 'ENOENT') throw error
       return this.location.fileBytes / CONSUME_QUEUE_UNIT_BYTES

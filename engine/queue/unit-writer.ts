@@ -7,7 +7,8 @@ import { systemPageBytes } from '../file/posix.ts'
 import { prepareFile } from '../file/preallocator.ts'
 import { segmentPath } from '../file/store-layout.ts'
 import { addFolders, type UnsyncedFiles } from '../file/sync-files.ts'
-import { type ConsumeQueueLocation, unitBytesOf } from './consume-queue-files.ts'
+import type { BuiltCounts, QueueKey } from './built-counts.ts'
+import { type ConsumeQueueLocation, findUnitEnd, unitBytesOf } from './consume-queue-files.ts'
 import type { MappedPages, PageOwner } from './mapped-pages.ts'
 
 const STAGED_UNITS_AT_FIRST = 8
@@ -27,6 +28,7 @@ export interface UnitWriterTools {
   readonly workDirectory: string
   readonly descriptors: DescriptorCache
   readonly pages: MappedPages
+  readonly counts: BuiltCounts
 }
 
 /**
@@ -50,6 +52,10 @@ export class UnitWriter implements PageOwner {
   readonly #root: string
   readonly #location: ConsumeQueueLocation
   readonly #unitBytes: number
+  readonly #countSlot: number
+  /** Index after the last unit that was placed, and its value when readers were last told. */
+  #unitEnd: number
+  #publishedEnd: number
   #staging: Buffer = NOTHING
   #stagedBytes = 0
   /** Index of the first staged unit in the queue. */
@@ -71,15 +77,28 @@ export class UnitWriter implements PageOwner {
   #namedFile = ''
 
   /** @param root folder of all queues of this kind */
-  constructor(tools: UnitWriterTools, root: string, location: ConsumeQueueLocation) {
+  constructor(
+    tools: UnitWriterTools,
+    root: string,
+    queue: QueueKey & { readonly location: ConsumeQueueLocation },
+  ) {
+    const { location } = queue
     this.#tools = tools
     this.#root = root
     this.#location = location
     this.#unitBytes = unitBytesOf(location)
+    this.#unitEnd = findUnitEnd(tools.files, location)
+    this.#publishedEnd = this.#unitEnd
+    this.#countSlot = tools.counts.open(queue, this.#unitEnd)
   }
 
-  get hasStaged(): boolean {
-    return this.#stagedBytes > 0
+  /** Index of the next unit. */
+  get unitEnd(): number {
+    return this.#unitEnd
+  }
+
+  get hasUnpublished(): boolean {
+    return this.#unitEnd > this.#publishedEnd
   }
 
   /**
@@ -87,6 +106,7 @@ export class UnitWriter implements PageOwner {
    * {@link target}, at the returned position.
    */
   place(index: number): number {
+    this.#unitEnd = index + 1
     const pageBytes = this.#pageBytes
     const at = index * this.#unitBytes - this.#pageStart
     if (this.#stagedBytes > 0 || at < 0 || at + this.#unitBytes > pageBytes.length) {
@@ -97,6 +117,19 @@ export class UnitWriter implements PageOwner {
     this.unsyncedBytes += this.#unitBytes
     this.target = pageBytes
     return at
+  }
+
+  /** Writes the staged units, and lets readers see all that were placed. */
+  publish(): void {
+    this.writeStaged()
+    this.#publishedEnd = this.#unitEnd
+    this.#tools.counts.publish(this.#countSlot, this.#unitEnd)
+  }
+
+  /** Call this before the queue's files are deleted. */
+  retract(): void {
+    this.closePage()
+    this.#tools.counts.publish(this.#countSlot, 0)
   }
 
   /** Writes the staged units. */

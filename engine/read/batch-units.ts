@@ -7,6 +7,7 @@ import {
 } from '../format/batch-queue-format.ts'
 import type { ConsumeQueueUnit } from '../format/consume-queue-format.ts'
 import type { BatchPlace, BatchQueue } from '../queue/batch-queue.ts'
+import { builtCountOf } from '../queue/built-counts.ts'
 
 const COLD = -1
 
@@ -21,6 +22,8 @@ export class BatchUnits {
   readonly #countMax: number
   readonly #unit = createBatchQueueUnit()
   readonly #page: Buffer
+  /** The reput offset at the start of the present read. */
+  #builtOffset = 0
 
   /** @param countMax maximum number of units per read */
   constructor(countMax: number, reputOffset: () => number) {
@@ -36,9 +39,12 @@ export class BatchUnits {
    * @returns the number of units; -1 when they are not in memory
    */
   read(queue: BatchQueue, queueOffset: number, count: number, oldest: BatchPlace): number {
-    const unitIndex = this.#search(queue, queueOffset, oldest)
+    this.#builtOffset = this.#reputOffset()
+    const unitEnd = builtCountOf(queue) ?? 0
+    const unitIndex = this.#search(queue, queueOffset, oldest, unitEnd)
     if (unitIndex < 0) return COLD
-    const wanted = Math.min(count, this.#countMax)
+    const wanted = Math.min(count, this.#countMax, unitEnd - unitIndex)
+    if (wanted <= 0) return 0
     const read = queue.readUnits(unitIndex, this.#page, wanted)
     if (read < 0) return this.#missed(queue, unitIndex, wanted)
     let found = 0
@@ -67,14 +73,14 @@ export class BatchUnits {
    * Index of the unit that contains `queueOffset`, or of the first after it; -1 when it is not in
    * memory.
    */
-  #search(queue: BatchQueue, queueOffset: number, oldest: BatchPlace): number {
+  #search(queue: BatchQueue, queueOffset: number, oldest: BatchPlace, unitEnd: number): number {
     const { lastRead } = queue
     const isBehind =
       lastRead.queueOffset <= queueOffset && lastRead.queueOffset >= oldest.queueOffset
     const from = isBehind ? lastRead : oldest
     // Each unit contains at least one message, so there are no more units than messages in between.
     let low = from.unitIndex
-    let high = from.unitIndex + Math.max(0, queueOffset - from.queueOffset) + 1
+    let high = Math.min(unitEnd, low + Math.max(0, queueOffset - from.queueOffset) + 1)
     while (low < high) {
       const middle = Math.floor((low + high) / 2)
       const read = queue.readUnits(middle, this.#page, 1)
@@ -108,6 +114,6 @@ export class BatchUnits {
 
   #isBuilt(index: number): boolean {
     const { recordBytes, physicalOffset } = this.at(index)
-    return recordBytes > 0 && physicalOffset + recordBytes <= this.#reputOffset()
+    return recordBytes > 0 && physicalOffset + recordBytes <= this.#builtOffset
   }
 }

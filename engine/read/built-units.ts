@@ -7,6 +7,7 @@ import {
   isPreBlankUnit,
   readConsumeQueueUnit,
 } from '../format/consume-queue-format.ts'
+import { builtCountOf } from '../queue/built-counts.ts'
 import type { ConsumeQueue } from '../queue/consume-queue.ts'
 
 /** Number of units to read at once and cache: a page of memory. */
@@ -60,7 +61,7 @@ export class BuiltUnits {
     const pages = wanted > PAGE_UNITS ? undefined : this.#pagesOf(queue)
     if (pages === undefined) {
       this.#page = this.#longPage
-      return this.#loadWhole(queue, queueOffset, wanted, wanted)
+      return this.#load(queue, queueOffset, wanted, wanted)
     }
     for (const page of pages) {
       const index = queueOffset - page.firstOffset
@@ -70,7 +71,7 @@ export class BuiltUnits {
       return wanted
     }
     this.#page = takePage(pages, queueOffset)
-    return this.#loadWhole(queue, queueOffset, wanted, PAGE_UNITS)
+    return this.#load(queue, queueOffset, wanted, PAGE_UNITS)
   }
 
   /** The range to warm when {@link read} returned -1. */
@@ -98,25 +99,19 @@ export class BuiltUnits {
   }
 
   /**
-   * A read that overlaps reput's write can see the size of a unit before its physical offset. The
-   * unit then seems to be the finished one of the log's first record, so that is read again.
+   * Reads `count` units from `queueOffset` on, but checks no more of them than are wanted. Complete
+   * units may still be beyond the reput offset: after a restart, the files have those of records
+   * that are built again, or that the replicas have not confirmed.
    */
-  #loadWhole(queue: ConsumeQueue, queueOffset: number, wanted: number, count: number): number {
-    const found = this.#load(queue, queueOffset, wanted, count)
-    if (found <= 0) return found
-    this.get(this.#page.builtCount - 1, this.#unit)
-    const mayBeTorn = this.#unit.physicalOffset === 0 && !isPreBlankUnit(this.#unit)
-    return mayBeTorn ? this.#load(queue, queueOffset, wanted, count) : found
-  }
-
-  /** Reads `count` units from `queueOffset` on, but checks no more of them than are wanted. */
   #load(queue: ConsumeQueue, queueOffset: number, wanted: number, count: number): number {
     const page = this.#page
     const reputOffset = this.#reputOffset()
     this.#firstIndex = 0
     page.firstOffset = queueOffset
     page.builtCount = 0
-    const read = queue.readUnits(queueOffset, page.bytes, count * CONSUME_QUEUE_UNIT_BYTES)
+    const completeCount = Math.min(count, (builtCountOf(queue) ?? 0) - queueOffset)
+    if (completeCount <= 0) return 0
+    const read = queue.readUnits(queueOffset, page.bytes, completeCount * CONSUME_QUEUE_UNIT_BYTES)
     if (read < 0) return read
     // Units are in the order of the log: when one is finished, all before it are too.
     if (read > 0 && this.#isBuilt(read - 1, reputOffset)) page.builtCount = read

@@ -20,11 +20,13 @@ import type { ScannedRuns } from '../log/log-run.ts'
 import { LogSegment } from '../log/log-segment.ts'
 import { QueueTails } from '../log/queue-tail.ts'
 import { BatchQueue } from '../queue/batch-queue.ts'
+import { BuiltCounts, setBuiltCount } from '../queue/built-counts.ts'
 import { ConsumeQueue } from '../queue/consume-queue.ts'
 import {
   type ConsumeQueueLocation,
   extendedRoot,
   findQueueEnd,
+  findUnitEnd,
   locateQueue,
 } from '../queue/consume-queue-files.ts'
 import { DelayLevels } from '../queue/delay-levels.ts'
@@ -90,6 +92,13 @@ interface StoreStop {
   readonly lastRecordOffset: number
   /** Whether they have all records. @default true */
   readonly isBuilt?: boolean
+}
+
+const builtCounts = new WeakMap<MessageStore, BuiltCounts>()
+
+/** The table that a store's reput has to write. It is not a member, because the type is public. */
+export function builtCountsOf(store: MessageStore): BuiltCounts {
+  return builtCounts.get(store)!
 }
 
 export class MessageStore {
@@ -158,6 +167,7 @@ export class MessageStore {
     this.layout = layout
     this.config = config
     this.failures = new ReadFailures(logger)
+    builtCounts.set(this, new BuiltCounts())
     this.#files = files
     this.#lock = lock
     this.#descriptors = new DescriptorCache(files, {
@@ -231,7 +241,7 @@ export class MessageStore {
     if (queue === undefined) {
       const location = this.#queueLocation(topic, queueId)
       const tools = { descriptors: this.#descriptors, extended: this.#extended }
-      queue = new ConsumeQueue(this.#files, { topic, queueId, location, ...tools })
+      queue = this.#watched(new ConsumeQueue(this.#files, { topic, queueId, location, ...tools }))
       queues[queueId] = queue
     }
     return queue
@@ -255,7 +265,9 @@ export class MessageStore {
     if (known !== undefined) return known
     const location = this.#queueLocation(topic, queueId)
     const descriptors = this.#descriptors
-    const queue = new BatchQueue(this.#files, { topic, queueId, location, descriptors })
+    const queue = this.#watched(
+      new BatchQueue(this.#files, { topic, queueId, location, descriptors }),
+    )
     queues[queueId] = queue
     return queue
   }
@@ -358,6 +370,12 @@ export class MessageStore {
     const position = offset - segment.startOffset
     readFully(this.#files, segment.fd, size, { start: 0, lengthBytes: size.length, position })
     return offset + size.readInt32BE(0)
+  }
+
+  #watched<Queue extends ReadableQueue>(queue: Queue): Queue {
+    const countInFiles = (): number => findUnitEnd(this.#files, queue.location)
+    setBuiltCount(queue, builtCountsOf(this).watch(queue, countInFiles))
+    return queue
   }
 
   #queueLocation(topic: string, queueId: number): ConsumeQueueLocation {

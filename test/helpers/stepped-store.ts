@@ -25,7 +25,7 @@ import type { GetRequest } from '../../engine/read/message-reader.ts'
 import type { LinearMemory } from '../../engine/simd/linear-memory.ts'
 import { type BuiltFiles, CheckpointKeeper } from '../../engine/store/checkpoint-keeper.ts'
 import { DurableMarkWriter } from '../../engine/store/durable-mark.ts'
-import { MessageStore } from '../../engine/store/message-store.ts'
+import { builtCountsOf, MessageStore } from '../../engine/store/message-store.ts'
 import { newSegmentFolder } from '../../engine/store/new-segment-folder.ts'
 import { deleteSegment } from '../../engine/store/segment-deletion.ts'
 import { parseStoreOptions, type StoreOptions } from '../../engine/store/store-options.ts'
@@ -96,7 +96,7 @@ export class SteppedStore {
     this.#builtOffset = recovered.redoFromOffset
     const workDirectory = layout.work
     const queueLocation = { ...queuesPlace({ layout, config }), workDirectory }
-    this.queues = new ConsumeQueueStore(files, queueLocation, LIMITS)
+    this.queues = new ConsumeQueueStore(files, queueLocation, LIMITS, builtCountsOf(this.store))
     this.index = new IndexStore(files, {
       directory: layout.index,
       workDirectory,

@@ -7,6 +7,7 @@ import { MIB } from '../../engine/base/units.ts'
 import { storeLayout } from '../../engine/file/store-layout.ts'
 import { createRecordSource, type RecordSource } from '../../engine/format/record-encoder.ts'
 import { AppendOutcome } from '../../engine/log/append-outcome.ts'
+import { BuiltCounts } from '../../engine/queue/built-counts.ts'
 import { parseStoreOptions } from '../../engine/store/store-options.ts'
 import { SharedState } from '../../workers/shared-state.ts'
 import { StoreThreads } from '../../workers/store-threads.ts'
@@ -85,6 +86,7 @@ function startThreads(directory: string, segmentFd: number, segmentBytes = SEGME
       directory,
       config,
       segmentBytes,
+      counts: new BuiltCounts().buffer,
       endOffset: 0,
       redoFromOffset: 0,
       cutOffset: 0,

@@ -1,3 +1,4 @@
+import { builtCountOf } from '../../../engine/queue/built-counts.ts'
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
 import { whenCaughtUp } from '../base/reput-wait.ts'
 
@@ -14,11 +15,13 @@ export async function offsetAtTime(
 ): Promise<number> {
   const { topic, queueId } = queue
   await whenCaughtUp(store)
+  // The units of batches have their own times and offsets.
+  const builtEnd = store.keepsBatches(topic) ? undefined : builtCountOf(store.queue(topic, queueId))
   return store.queries.findByTime({
     topic,
     queueId,
     minOffset: store.minQueueOffset(topic, queueId),
-    endOffset: store.maxQueueOffset(topic, queueId),
+    endOffset: builtEnd ?? store.maxQueueOffset(topic, queueId),
     timestampMs,
     boundary,
   })

@@ -8,6 +8,7 @@ import {
   createConsumeQueueUnit,
   writeConsumeQueueUnit,
 } from '../../../engine/format/consume-queue-format.ts'
+import { setBuiltCount } from '../../../engine/queue/built-counts.ts'
 import type { ConsumeQueue } from '../../../engine/queue/consume-queue.ts'
 import { BuiltUnits } from '../../../engine/read/built-units.ts'
 
@@ -15,11 +16,14 @@ const RECORD_BYTES = 100
 
 /** A queue whose unit n refers to the n-th record of the log. */
 class FilledQueue {
+  readonly topic = 'T'
+  readonly queueId = 0
   readCount = 0
   writtenCount: number
 
   constructor(writtenCount: number) {
     this.writtenCount = writtenCount
+    setBuiltCount(this, () => this.writtenCount)
   }
 
   readUnits(queueOffset: number, target: Buffer, lengthBytes: number): number {
