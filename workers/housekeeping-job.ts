@@ -22,11 +22,11 @@ import { folderState, lackOfRoom } from '../engine/store/retention.ts'
 import { deleteSegment } from '../engine/store/segment-deletion.ts'
 import type { StoreConfig } from '../engine/store/store-options.ts'
 import type { FromWorker, HousekeepingSetup, ToHousekeeping } from './messages.ts'
-import { isDiskFull } from './retry-when-full.ts'
+import { shortageOf } from './retry-when-full.ts'
 import { SharedState, StopStage } from './shared-state.ts'
 import { reportFailure } from './worker-failure.ts'
 
-/** Time between two attempts while the disk is full. */
+/** Time between two attempts while the disk is full, or no descriptor is free. */
 const ROOM_WAIT_MS = 500
 
 /** Descriptions for error messages, to follow "cannot" and precede "the store". */
@@ -117,7 +117,7 @@ class Housekeeping {
       try {
         this.#keeper.syncBuilt(built)
       } catch (error) {
-        if (!isDiskFull(error)) throw error
+        if (shortageOf(error) === undefined) throw error
         this.#waitForRoom(error)
         return
       }
@@ -129,7 +129,7 @@ class Housekeeping {
 
   #waitForRoom(error: unknown): void {
     if (!this.#isWaitingForRoom) {
-      const message = `the disk is full, so the checkpoint is late: ${describeError(error)}`
+      const message = `${shortageOf(error)}, so the checkpoint is late: ${describeError(error)}`
       this.#post({ kind: 'warning', message })
     }
     this.#isWaitingForRoom = true

@@ -13,6 +13,7 @@ import { nodeFileSystem } from '../engine/file/node-file-system.ts'
 import { storeLayout } from '../engine/file/store-layout.ts'
 import { createUnsyncedFiles } from '../engine/file/sync-files.ts'
 import { indexFileBytes } from '../engine/format/index-format.ts'
+import { BuiltCounts } from '../engine/queue/built-counts.ts'
 import { ConsumeQueueStore } from '../engine/queue/consume-queue-store.ts'
 import { DelayLevels } from '../engine/queue/delay-levels.ts'
 import { DeletedTopics } from '../engine/queue/deleted-topics.ts'
@@ -24,7 +25,7 @@ import type { StoreConfig } from '../engine/store/store-options.ts'
 import type { JobSteps } from './job-steps.ts'
 import type { DeleteTopic, FromWorker, ReputSetup, ToHousekeeping, ToReput } from './messages.ts'
 import { ReputPublisher } from './reput-signals.ts'
-import { retryWhenFull } from './retry-when-full.ts'
+import { retryWhenFull, shortageOf } from './retry-when-full.ts'
 import { SharedState, StopStage } from './shared-state.ts'
 import { reportFailure } from './worker-failure.ts'
 
@@ -39,7 +40,7 @@ const NAP_BYTES_MAX = MIB
 const SLEEP_IDLE_MS = 1000
 /** Time for deleting old files before the thread looks for new messages again. */
 const TRIM_SLICE_MS = 2
-/** Time between two attempts while the disk is full. */
+/** Time between two attempts while the disk is full, or no descriptor is free. */
 const ROOM_WAIT_MS = 200
 /**
  * After this many bytes the checkpoint moves early. That limits the part of the log that is built
@@ -102,7 +103,7 @@ class ReputLoop {
   #wantedTrimOffset = 0
   #trimming: Generator<readonly string[], void, undefined> | undefined
   #isSyncWanted = false
-  #isDiskFull = false
+  #isPaused = false
 
   constructor(setup: ReputSetup, port: MessagePort) {
     const { config } = setup
@@ -112,14 +113,15 @@ class ReputLoop {
     this.#config = config
     this.#publisher = new ReputPublisher(this.#state)
     this.#lastThoroughSyncOffset = setup.redoFromOffset
-    const onDiskFull = (error: unknown) => this.#waitForRoom(error)
-    const files = retryWhenFull(nodeFileSystem(), onDiskFull)
+    const onShortage = (error: unknown) => this.#waitForRoom(error)
+    const files = retryWhenFull(nodeFileSystem(), onShortage)
     const layout = storeLayout(setup.directory, config)
     const workDirectory = layout.work
     this.#queues = new ConsumeQueueStore(
       files,
       { ...queuesPlace({ layout, config }), workDirectory },
       { openFilesMax: openFilesMax('queue-writers'), mappedPagesMax: queuePagesMax() },
+      new BuiltCounts(setup.counts),
     )
     const indexLocation = {
       directory: layout.index,
@@ -128,7 +130,7 @@ class ReputLoop {
       entryCount: config.indexEntryCount,
     }
     const { memory, regions } = reserveMemory(config)
-    const indexFiles = retryWhenFull(nodeFileSystem(regions), onDiskFull)
+    const indexFiles = retryWhenFull(nodeFileSystem(regions), onShortage)
     this.#index = config.index ? new IndexStore(indexFiles, indexLocation) : undefined
     this.#index?.cut(setup.cutOffset, setup)
     this.#deletedTopics = new DeletedTopics(files, workDirectory)
@@ -202,7 +204,7 @@ class ReputLoop {
     const { lastUnitOffset } = this.#reputter
     if (lastUnitOffset > 0) this.#state.publishLastBuilt(lastUnitOffset)
     this.#publisher.publish(builtOffset)
-    this.#isDiskFull = false
+    this.#isPaused = false
     if (this.#publisher.takeRequest()) this.#post({ kind: 'reput' })
     return builtOffset > reputOffset
   }
@@ -263,15 +265,15 @@ class ReputLoop {
     if (paths.length > 0) this.#post({ kind: 'trimmed', paths })
   }
 
-  /** The disk is full: pause building. Nothing is lost, since the log already has every message. */
+  /** Pauses building during a shortage. Nothing is lost, since the log has every message. */
   #waitForRoom(error: unknown): boolean {
     if (this.#state.stopStage >= StopStage.REPUT) return false
-    if (!this.#isDiskFull) {
+    if (!this.#isPaused) {
       const reason = describeError(error)
-      const message = `the disk is full, so building queues and index pauses: ${reason}`
+      const message = `${shortageOf(error)}, so building queues and index pauses: ${reason}`
       this.#post({ kind: 'warning', message })
     }
-    this.#isDiskFull = true
+    this.#isPaused = true
     this.#state.sleep('REPUT', this.#state.tick('REPUT'), ROOM_WAIT_MS)
     return true
   }

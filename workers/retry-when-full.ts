@@ -3,8 +3,8 @@ import { isError } from '../engine/base/realms.ts'
 import type { FileSystem } from '../engine/file/file-system.ts'
 
 /**
- * Calls that can fail on a full disk and succeed later. A sync is not among them: when it fails,
- * data is already lost.
+ * Calls that can fail for lack of disk space or of a descriptor, and succeed later. Those that sync
+ * open a file first.
  */
 const TAKES_ROOM = [
   'open',
@@ -14,18 +14,29 @@ const TAKES_ROOM = [
   'setLength',
   'rename',
   'makeDirectory',
+  'list',
+  'syncAll',
+  'syncDirectory',
 ] as const satisfies readonly (keyof FileSystem)[]
 
-/** Whether a call failed because the disk is full, and may succeed later. */
-export function isDiskFull(error: unknown): boolean {
-  const code = systemErrorCode(error)
-  if (code !== 'ENOSPC' && code !== 'EDQUOT') return false
+const SHORTAGES = new Map([
+  ['ENOSPC', 'the disk is full'],
+  ['EDQUOT', 'the disk is full'],
+  ['EMFILE', 'too many files are open'],
+  ['ENFILE', 'too many files are open'],
+])
+
+/**
+ * The shortage for which a call failed, if it may succeed later. Never for a sync: when that fails,
+ * data is already lost.
+ */
+export function shortageOf(error: unknown): string | undefined {
   const call = isError(error) && 'syscall' in error ? String(error.syscall) : ''
-  return !call.includes('sync')
+  return call.includes('sync') ? undefined : SHORTAGES.get(systemErrorCode(error) ?? '')
 }
 
 /**
- * A file system that retries calls on a full disk, as long as `waitForRoom` returns true. For
+ * A file system that retries calls during a shortage, as long as `waitForRoom` returns true. For
  * threads that may sleep.
  */
 export function retryWhenFull(
@@ -40,7 +51,7 @@ export function retryWhenFull(
         try {
           return once(...values)
         } catch (error) {
-          if (!isDiskFull(error) || !waitForRoom(error)) throw error
+          if (shortageOf(error) === undefined || !waitForRoom(error)) throw error
         }
       }
     }

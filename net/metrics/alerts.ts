@@ -96,6 +96,22 @@ export const ALERTS: readonly Alert[] = [
     action: 'Free disk space, or shorten the retention (fileReservedTime).',
   },
   {
+    name: 'DeliveriesStalled',
+    expression: 'increase(agena_delivery_read_failures_total[3m]) > 0',
+    duration: '0m',
+    severity: 'critical',
+    summary: `${BROKER} cannot read scheduled or transactional messages`,
+    action: 'Its log names the error. Check the disk and the limit of open files.',
+  },
+  {
+    name: 'CorruptMessagesSkipped',
+    expression: 'increase(agena_corrupt_messages_skipped_total[1h]) > 0',
+    duration: '0m',
+    severity: 'critical',
+    summary: `${BROKER} has skipped corrupt messages`,
+    action: 'Its log names them. Check the disk, and run agena store verify.',
+  },
+  {
     name: 'ConsumerStands',
     expression:
       'count by (cluster, node_id, consumer_group, topic) (agena_consumer_queue_lag_messages > 0 ' +

@@ -84,6 +84,15 @@ export const SEND_PATHS: Table = {
   ],
 }
 
+/** The broker's own reads of scheduled, delayed and transactional messages. */
+export const OWN_READS: Table = {
+  labels: [],
+  columns: [
+    counter('agena_delivery_read_failures_total', 'Failed reads that stalled a delivery.'),
+    counter('agena_corrupt_messages_skipped_total', 'Waiting messages that were corrupt.'),
+  ],
+}
+
 /** The file systems of the store. */
 export const DISKS: Table = {
   labels: ['folder'],
@@ -242,6 +251,7 @@ export const TABLES: readonly Table[] = [
   BROKER,
   APPENDS,
   REQUEST_QUEUES,
+  OWN_READS,
   DISKS,
   TOPICS,
   SEND_FAILURES,

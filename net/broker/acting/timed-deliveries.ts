@@ -1,14 +1,8 @@
 /** Delivers the messages of {@link WaitingTimers} to other masters when they are due. */
-import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
-import {
-  createRecordView,
-  RecordVerdict,
-  readRecord,
-} from '../../../engine/format/record-decoder.ts'
 import { AppendOutcome } from '../../../engine/log/append-outcome.ts'
-import type { LogSlice } from '../../../engine/read/get-result.ts'
 import { createDueMessage, type DueMessage } from '../../../engine/timer/due-heap.ts'
+import { RecordReader, RecordStep } from '../../../workers/record-reader.ts'
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
 import type { Capability } from '../base/capability.ts'
 import { DeliverOutcome, type DeliverySource } from '../base/delivery-scheduler.ts'
@@ -40,14 +34,19 @@ export class TimedDeliveries implements Capability {
   readonly #original: OriginalMessage
   readonly #lanes: readonly Lane[]
   readonly #record = new TimedRecord()
-  readonly #view = createRecordView()
+  readonly #records: RecordReader
   readonly #next = createDueMessage()
-  #isReading = false
   #timer: NodeJS.Timeout | undefined
   #isClosed = false
 
   constructor(parts: TimedDeliveriesParts) {
     this.#parts = parts
+    this.#records = new RecordReader({
+      store: parts.store,
+      logger: parts.logger,
+      name: 'the delivery of scheduled messages',
+      onResume: (afterMs) => this.#waitFor(afterMs),
+    })
     this.#original = originalMessageOf(parts)
     this.#lanes = Array.from({ length: LANE_COUNT }, () => new Lane(this))
     this.wake()
@@ -71,17 +70,14 @@ export class TimedDeliveries implements Capability {
 
   /** Sends the next message that is due. */
   deliverNext(lane: Lane): DeliverOutcome {
-    const { waiting, store, scheduler } = this.#parts
+    const { waiting, scheduler } = this.#parts
     const next = this.#next
     while (!scheduler.isLimitReached) {
-      if (this.#isReading || !waiting.isReady || !waiting.hasCaughtUp) return DeliverOutcome.IDLE
+      if (!waiting.isReady || !waiting.hasCaughtUp) return DeliverOutcome.IDLE
       if (!waiting.get(next)) return DeliverOutcome.IDLE
       const leftMs = next.dueMs - this.#parts.store.log.clock()
       if (leftMs > 0) return this.#waitFor(leftMs)
-      const slice = store.reader.slice(next.physicalOffset, next.recordBytes)
-      if (slice !== undefined && !store.reader.isInMemory(slice)) return this.#readFromDisk(slice)
-      const fault =
-        slice === undefined ? 'the commit log no longer has it' : this.#send(slice, lane)
+      const fault = this.#send(lane)
       if (fault === undefined) return DeliverOutcome.IDLE
       if (fault !== '') {
         const { physicalOffset } = next
@@ -114,16 +110,17 @@ export class TimedDeliveries implements Capability {
    * @returns undefined when the message is on its way, or cannot be at the moment; why it has to be
    *   left out; an empty text when it was recalled or stored again
    */
-  #send(slice: LogSlice, lane: Lane): string | undefined {
+  #send(lane: Lane): string | undefined {
     const { waiting, scheduler } = this.#parts
-    const { bytes } = slice.segment.region
-    const end = slice.start + slice.lengthBytes
-    const verdict = readRecord(bytes, slice.start, end, this.#view, { checkCrc: true })
-    if (verdict !== RecordVerdict.WHOLE) return verdict
-    this.#record.read(bytes, this.#view)
+    const step = this.#records.read(this.#next)
+    if (step === RecordStep.WAITING) return undefined
+    if (step === RecordStep.EXPIRED) return 'the commit log no longer has it'
+    if (step === RecordStep.CORRUPT) return this.#records.flaw
+    const { bytes, view } = this.#records
+    this.#record.read(bytes, view)
     if (waiting.isVoid(this.#record, this.#next.physicalOffset)) return ''
-    if (this.#original.isOrphaned(bytes, this.#view)) return ''
-    if (this.#original.take(bytes, this.#view) === undefined) {
+    if (this.#original.isOrphaned(bytes, view)) return ''
+    if (this.#original.take(bytes, view) === undefined) {
       return 'it has no valid REAL_TOPIC and REAL_QID'
     }
     const outcome = scheduler.append(lane, this.#original.source)
@@ -136,23 +133,6 @@ export class TimedDeliveries implements Capability {
     if (!this.#isClosed) {
       this.#timer = setTimeout(() => this.wake(), Math.min(Math.ceil(afterMs), TIMER_MS_MAX))
     }
-    return DeliverOutcome.IDLE
-  }
-
-  #readFromDisk({ segment, start, lengthBytes }: LogSlice): DeliverOutcome {
-    this.#isReading = true
-    const ranges = [{ path: segment.path, position: start, lengthBytes }]
-    const resume = (afterMs: number): void => {
-      this.#isReading = false
-      this.#waitFor(afterMs)
-    }
-    this.#parts.store.warm(ranges).then(
-      () => resume(0),
-      (error: unknown) => {
-        this.#parts.logger.error(`cannot read scheduled messages: ${describeError(error)}`)
-        resume(RETRY_MS)
-      },
-    )
     return DeliverOutcome.IDLE
   }
 }

@@ -3,10 +3,12 @@
  * append a limited number of messages, which are written together with those of clients. Sources
  * with more to deliver continue in the next tick, after those that had to wait.
  */
+import type { Logger } from '../../../engine/base/logger.ts'
 import { KIB } from '../../../engine/base/units.ts'
 import type { RecordSource } from '../../../engine/format/record-encoder.ts'
 import { AppendOutcome } from '../../../engine/log/append-outcome.ts'
 import type { QueueTail } from '../../../engine/log/queue-tail.ts'
+import { FailedReads, isFailedRead, READ_RETRY_MS } from '../../../workers/failed-reads.ts'
 import type { StoreListener, ThreadedStore } from '../../../workers/threaded-store.ts'
 import { appendAgain } from './stored-again.ts'
 
@@ -45,10 +47,13 @@ export interface DeliverySource {
 
 export class DeliveryScheduler implements StoreListener {
   readonly #store: ThreadedStore
+  readonly #failures: FailedReads
   readonly #unlisten: () => void
   #scheduled: DeliverySource[] = []
   readonly #notReady = new Set<DeliverySource>()
   readonly #unbuilt = new Set<DeliverySource>()
+  /** Sources that wait after a failed read. */
+  readonly #failed = new Set<DeliverySource>()
   /** Sources with messages that are not written yet. */
   readonly #touched = new Set<DeliverySource>()
   #immediate: NodeJS.Immediate | undefined
@@ -56,7 +61,8 @@ export class DeliveryScheduler implements StoreListener {
   #bytesLeft = 0
   #isOver = false
 
-  constructor(store: ThreadedStore) {
+  constructor(store: ThreadedStore, logger: Logger) {
+    this.#failures = new FailedReads(store, logger, 'a delivery')
     this.#store = store
     this.#unlisten = store.listen(this)
   }
@@ -150,7 +156,7 @@ export class DeliveryScheduler implements StoreListener {
 
   #serve(source: DeliverySource): DeliverOutcome {
     const { reputOffset } = this.#store
-    const outcome = source.deliver(this)
+    const outcome = this.#tryToDeliver(source)
     if (outcome === DeliverOutcome.NOT_READY) this.#notReady.add(source)
     if (outcome === DeliverOutcome.UNBUILT) {
       this.#unbuilt.add(source)
@@ -158,6 +164,20 @@ export class DeliveryScheduler implements StoreListener {
       if (!this.#store.wantReput(reputOffset)) this.#release(this.#unbuilt)
     }
     return outcome
+  }
+
+  /** Besides its records, a source reads the ends of the queues that it delivers to. */
+  #tryToDeliver(source: DeliverySource): DeliverOutcome {
+    try {
+      return source.deliver(this)
+    } catch (error) {
+      if (!isFailedRead(error)) throw error
+      this.#failures.report(error)
+      if (this.#failed.size === 0)
+        setTimeout(() => this.#release(this.#failed), READ_RETRY_MS).unref()
+      this.#failed.add(source)
+      return DeliverOutcome.IDLE
+    }
   }
 
   #release(waiting: Set<DeliverySource>): void {

@@ -3,8 +3,9 @@ import { describeError } from '../../../engine/base/errors.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { decodeMessage } from '../../../engine/format/stored-message.ts'
+import { readCountsOf } from '../../../workers/failed-reads.ts'
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
-import { APPENDS, BROKER, DISKS } from '../../metrics/series.ts'
+import { APPENDS, BROKER, DISKS, OWN_READS } from '../../metrics/series.ts'
 import type { SnapshotWriter } from '../../metrics/snapshot-writer.ts'
 import type { PausedCounts } from '../../remoting/remoting-server.ts'
 import { type DiskUsage, diskUsage } from '../admin/disk-usage.ts'
@@ -93,6 +94,8 @@ export class BrokerRows {
     ]
     if (writer.row(BROKER)) for (const value of values) writer.value(value)
     if (writer.row(APPENDS)) this.#writeAppends(writer)
+    const { failedCount, corruptCount } = readCountsOf(store)
+    if (writer.row(OWN_READS)) for (const value of [failedCount, corruptCount]) writer.value(value)
     for (const [folder, { availableBytes, usedRatio }] of this.#disks) {
       if (!writer.row(DISKS)) continue
       writer.label(folder)

@@ -55,7 +55,7 @@ export class ScheduleService implements Capability {
     this.#store = store
     this.#offsets = delays.offsets
     this.#cancelled = delays.cancelled
-    this.#scheduler = scheduler ?? new DeliveryScheduler(store)
+    this.#scheduler = scheduler ?? new DeliveryScheduler(store, logger)
     this.#original = originalMessageOf(given)
     const delivered = new DeliveredOffsets({ ...given, offsets: delays.offsets })
     const parts = {

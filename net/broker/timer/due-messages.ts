@@ -2,23 +2,18 @@
  * Delivers the messages of the wheel when they are due: in the order of their times, never early,
  * and in the millisecond in which they are due (TimerMessageStore.dequeue).
  *
- * No message that is due is ever dropped. While the disk is full, it waits.
+ * No message that is due is ever dropped. While the disk is full or cannot be read, it waits.
  */
 import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
-import type { ColdRange } from '../../../engine/file/cold-range.ts'
 import { PropertyName } from '../../../engine/format/message-const.ts'
 import { decodeProperties, encodeProperties } from '../../../engine/format/properties-codec.ts'
-import {
-  createRecordView,
-  RecordVerdict,
-  readRecord,
-} from '../../../engine/format/record-decoder.ts'
+import type { RecordView } from '../../../engine/format/record-decoder.ts'
 import { AppendOutcome } from '../../../engine/log/append-outcome.ts'
-import type { LogSlice } from '../../../engine/read/get-result.ts'
 import { createDueMessage, DueKind } from '../../../engine/timer/due-heap.ts'
 import { LoadStep, type TimerSlots } from '../../../engine/timer/timer-slots.ts'
 import { secondOf } from '../../../engine/timer/timer-wheel.ts'
+import { type RecordPlace, RecordReader, RecordStep } from '../../../workers/record-reader.ts'
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
 import { TIMER_TOPIC } from '../../protocol/system-topics.ts'
 import {
@@ -42,12 +37,6 @@ const LOADED_PER_TICK = 2048
 const TIMER_MS_MAX = 500
 /** Pause after a failure that may pass, in milliseconds. */
 const RETRY_MS = 100
-/** Records that are read from the disk together. */
-const COLD_RECORDS_MAX = 64
-/** A record that the disk fails to return more often than this is skipped. */
-const DISK_FAILURES_MAX = 3
-/** A record that left memory this often between a read from the disk and its use is used anyway. */
-const DISK_READS_MAX = 8
 
 const TOPIC_BYTES = Buffer.from(TIMER_TOPIC)
 const DISPENSABLE_AT_DELIVERY = [...WHEEL_TIMES, ...DISPENSABLE_PROPERTIES]
@@ -76,24 +65,28 @@ export interface DueMessagesParts {
 export class DueMessages implements DeliverySource {
   readonly #parts: DueMessagesParts
   readonly #next = createDueMessage()
-  readonly #later = createDueMessage()
-  readonly #view = createRecordView()
+  readonly #records: RecordReader
+  readonly #view: RecordView
   readonly #record = new TimedRecord()
   readonly #times = new WheelTimes()
   #timer: NodeJS.Timeout | undefined
-  /** Reads from the disk since the last message. */
-  #diskReadCount = 0
-  #diskFailureCount = 0
-  #isReading = false
   #isClosed = false
 
   constructor(parts: DueMessagesParts) {
     this.#parts = parts
+    this.#records = new RecordReader({
+      store: parts.store,
+      logger: parts.logger,
+      name: 'the delivery of scheduled messages',
+      onResume: (afterMs) => (afterMs > 0 ? this.#waitFor(afterMs) : this.wake()),
+      following: () => this.#following(),
+    })
+    this.#view = this.#records.view
   }
 
   /** There are new messages, which may be due before all others. */
   wake(): void {
-    if (!this.#isClosed && !this.#isReading) this.#parts.scheduler.schedule(this)
+    if (!this.#isClosed && !this.#records.isWaiting) this.#parts.scheduler.schedule(this)
   }
 
   close(): void {
@@ -103,13 +96,13 @@ export class DueMessages implements DeliverySource {
 
   deliver(scheduler: DeliveryScheduler): DeliverOutcome {
     const { slots } = this.#parts
-    if (this.#isClosed || this.#isReading) return DeliverOutcome.IDLE
+    if (this.#isClosed || this.#records.isWaiting) return DeliverOutcome.IDLE
     const loaded = this.#load()
     while (!scheduler.isLimitReached) {
       const outcome = this.#deliverNext(scheduler)
       if (outcome === undefined) continue
       this.#pass()
-      const isIdle = outcome === DeliverOutcome.IDLE && !this.#isReading
+      const isIdle = outcome === DeliverOutcome.IDLE && !this.#records.isWaiting
       return isIdle && loaded === LoadStep.MORE ? DeliverOutcome.MORE : outcome
     }
     this.#pass()
@@ -142,7 +135,7 @@ export class DueMessages implements DeliverySource {
     const { slots, logger } = this.#parts
     try {
       const step = slots.load(this.#parts.store.log.clock(), LOADED_PER_TICK)
-      if (step === LoadStep.COLD) this.#readFromDisk([slots.coldRange])
+      if (step === LoadStep.COLD) this.#records.load([slots.coldRange])
       return step
     } catch (error) {
       logger.error(`cannot write the timer log: ${describeError(error)}`)
@@ -154,7 +147,7 @@ export class DueMessages implements DeliverySource {
   #deliverNext(scheduler: DeliveryScheduler): DeliverOutcome | undefined {
     const { slots, store, moved, hasCaughtUp } = this.#parts
     const next = this.#next
-    if (this.#isReading) return DeliverOutcome.IDLE
+    if (this.#records.isWaiting) return DeliverOutcome.IDLE
     if (!slots.get(0, next) || !hasCaughtUp()) return this.#waitFor(TIMER_MS_MAX)
     const leftMs = next.dueMs - store.log.nextTimestampMs
     if (leftMs > 0) return this.#waitFor(leftMs)
@@ -166,21 +159,11 @@ export class DueMessages implements DeliverySource {
       scheduler.countSkipped()
       return undefined
     }
-    const slice = store.reader.slice(next.physicalOffset, next.recordBytes)
-    if (slice === undefined) return this.#lose('the commit log no longer has it', scheduler)
-    if (this.#diskFailureCount > DISK_FAILURES_MAX) {
-      return this.#lose('the disk does not return it', scheduler)
-    }
-    if (this.#diskReadCount < DISK_READS_MAX && !store.reader.isInMemory(slice)) {
-      return this.#readFromDisk(this.#coldRanges())
-    }
-    this.#diskReadCount = 0
-    this.#diskFailureCount = 0
-    const { bytes } = slice.segment.region
-    const end = slice.start + slice.lengthBytes
-    const verdict = readRecord(bytes, slice.start, end, this.#view, { checkCrc: true })
-    if (verdict !== RecordVerdict.WHOLE) return this.#lose(verdict, scheduler)
-    return this.#deliverRecord(bytes, scheduler)
+    const step = this.#records.read(next)
+    if (step === RecordStep.WAITING) return DeliverOutcome.IDLE
+    if (step === RecordStep.EXPIRED) return this.#lose('the commit log no longer has it', scheduler)
+    if (step === RecordStep.CORRUPT) return this.#lose(this.#records.flaw, scheduler)
+    return this.#deliverRecord(this.#records.bytes, scheduler)
   }
 
   #deliverRecord(bytes: Buffer, scheduler: DeliveryScheduler): DeliverOutcome | undefined {
@@ -274,7 +257,6 @@ export class DueMessages implements DeliverySource {
   #lose(why: string, scheduler: DeliveryScheduler): undefined {
     const { slots, logger } = this.#parts
     const { physicalOffset } = this.#next
-    this.#diskFailureCount = 0
     logger.error(`the scheduled message at offset ${physicalOffset} is not delivered: ${why}`)
     slots.drop()
     scheduler.countSkipped()
@@ -288,43 +270,8 @@ export class DueMessages implements DeliverySource {
     return DeliverOutcome.IDLE
   }
 
-  /** The next record, and later ones that are not in memory either. */
-  #coldRanges(): ColdRange[] {
-    const { slots, store } = this.#parts
-    const ranges: ColdRange[] = []
-    const later = this.#later
-    // The disk failed on one of several: read them one by one to find out which.
-    const countMax = this.#diskFailureCount > 0 ? 1 : COLD_RECORDS_MAX
-    for (let index = 0; index < countMax && slots.get(index, later); index += 1) {
-      const slice = store.reader.slice(later.physicalOffset, later.recordBytes)
-      if (slice !== undefined && !store.reader.isInMemory(slice)) ranges.push(rangeOf(slice))
-    }
-    return ranges
+  *#following(): Generator<RecordPlace, void, undefined> {
+    const later = createDueMessage()
+    for (let index = 1; this.#parts.slots.get(index, later); index += 1) yield later
   }
-
-  #readFromDisk(ranges: readonly ColdRange[]): DeliverOutcome {
-    this.#isReading = true
-    this.#diskReadCount += 1
-    this.#parts.store.warm(ranges).then(
-      () => this.#resume(0),
-      (error: unknown) => {
-        this.#parts.logger.error(`cannot read scheduled messages: ${describeError(error)}`)
-        // A mapped page that the disk cannot return is never touched: that would end the process.
-        this.#diskReadCount = 0
-        this.#diskFailureCount += 1
-        this.#resume(RETRY_MS)
-      },
-    )
-    return DeliverOutcome.IDLE
-  }
-
-  #resume(afterMs: number): void {
-    this.#isReading = false
-    if (afterMs > 0) this.#waitFor(afterMs)
-    else this.wake()
-  }
-}
-
-function rangeOf({ segment, start, lengthBytes }: LogSlice): ColdRange {
-  return { path: segment.path, position: start, lengthBytes }
 }

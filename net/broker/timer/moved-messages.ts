@@ -6,19 +6,14 @@
  *   commit log:  | moved, void … | waiting … delivered … |  next segment …
  *                                ^offset                 ^wanted end
  */
-import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { decodeProperties, encodeProperties } from '../../../engine/format/properties-codec.ts'
-import {
-  createRecordView,
-  RecordVerdict,
-  readRecord,
-} from '../../../engine/format/record-decoder.ts'
 import { createTimerRecord } from '../../../engine/format/timer-format.ts'
 import { AppendOutcome } from '../../../engine/log/append-outcome.ts'
 import type { TimerFiles } from '../../../engine/timer/timer-files.ts'
 import type { TimerSlots } from '../../../engine/timer/timer-slots.ts'
 import { secondOf } from '../../../engine/timer/timer-wheel.ts'
+import { RecordReader, RecordStep } from '../../../workers/record-reader.ts'
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
 import { TIMER_TOPIC } from '../../protocol/system-topics.ts'
 import {
@@ -56,7 +51,7 @@ export interface MovedMessagesParts {
 export class MovedMessages implements DeliverySource {
   readonly #parts: MovedMessagesParts
   readonly #entry = createTimerRecord()
-  readonly #view = createRecordView()
+  readonly #records: RecordReader
   /** Position in the timer log of the next entry to look at. */
   #position: number
   #offset: number
@@ -73,6 +68,12 @@ export class MovedMessages implements DeliverySource {
   /** @param offset where an earlier process stopped */
   constructor(offset: number, parts: MovedMessagesParts) {
     this.#parts = parts
+    this.#records = new RecordReader({
+      store: parts.store,
+      logger: parts.logger,
+      name: 'the retention of a segment with scheduled messages',
+      onResume: (afterMs) => (afterMs > 0 ? this.#wait() : parts.scheduler.schedule(this)),
+    })
     this.#offset = offset
     this.#writtenOffset = offset
     this.#position = parts.files.log.startPosition
@@ -137,7 +138,10 @@ export class MovedMessages implements DeliverySource {
     this.#position = Math.max(this.#position, log.startPosition)
     const isEnd = this.#position >= log.writtenPosition
     const isRead = isEnd ? false : log.read(this.#position, entry)
-    if (isRead === undefined) return this.#warm([log.rangeOf(this.#position)])
+    if (isRead === undefined) {
+      this.#records.load([log.rangeOf(this.#position)])
+      return DeliverOutcome.IDLE
+    }
     if (!isRead || entry.physicalOffset >= this.#wantedEnd) {
       // Without a later entry there may be messages that are not entered yet.
       return isRead || areAllEntered() ? this.#finish() : this.#wait()
@@ -157,22 +161,17 @@ export class MovedMessages implements DeliverySource {
 
   #copy(scheduler: DeliveryScheduler): DeliverOutcome | undefined {
     const { store, place, storeHost, logger } = this.#parts
-    const { physicalOffset, recordBytes } = this.#entry
+    const { physicalOffset } = this.#entry
     // Copying most of a segment would free no space.
     if (this.#copiedBytes > store.log.segments.segmentBytes / 2) return this.#wait()
-    const slice = store.reader.slice(physicalOffset, recordBytes)
-    if (slice === undefined) return undefined
-    const { segment, start, lengthBytes } = slice
-    if (!store.reader.isInMemory(slice)) {
-      return this.#warm([{ path: segment.path, position: start, lengthBytes }])
+    const records = this.#records
+    const step = records.read(this.#entry)
+    if (step === RecordStep.WAITING) return DeliverOutcome.IDLE
+    if (step === RecordStep.CORRUPT) {
+      logger.error(`the scheduled message at offset ${physicalOffset} is corrupt: ${records.flaw}`)
     }
-    const { bytes } = segment.region
-    const view = this.#view
-    const verdict = readRecord(bytes, start, start + lengthBytes, view, { checkCrc: true })
-    if (verdict !== RecordVerdict.WHOLE) {
-      logger.error(`the scheduled message at offset ${physicalOffset} is corrupt: ${verdict}`)
-      return undefined
-    }
+    if (step !== RecordStep.READY) return undefined
+    const { bytes, view } = records
     if (this.#parts.original.isOrphaned(bytes, view)) return undefined
     const source = sourceOfRecord(bytes, view)
     source.storeHost = storeHost
@@ -204,18 +203,6 @@ export class MovedMessages implements DeliverySource {
       this.#timer = undefined
       this.#parts.scheduler.schedule(this)
     }, RETRY_MS).unref()
-    return DeliverOutcome.IDLE
-  }
-
-  #warm(ranges: Parameters<ThreadedStore['warm']>[0]): DeliverOutcome {
-    const { store, scheduler, logger } = this.#parts
-    store.warm(ranges).then(
-      () => scheduler.schedule(this),
-      (error: unknown) => {
-        logger.error(`cannot read scheduled messages: ${describeError(error)}`)
-        this.#wait()
-      },
-    )
     return DeliverOutcome.IDLE
   }
 }

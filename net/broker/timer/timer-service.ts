@@ -66,7 +66,7 @@ export class TimerService implements Capability, StoreListener {
     const { config, store, logger } = parts
     this.#parts = parts
     this.progress = new TimerProgressTable(store, logger)
-    this.#scheduler = new DeliveryScheduler(store)
+    this.#scheduler = new DeliveryScheduler(store, logger)
     this.#original = originalMessageOf(parts)
     this.timed = new TimedMessages({
       config,

@@ -3,13 +3,15 @@
  * affected. If the disk returns the record later, it is delivered, so nothing is lost.
  * Method: a broker over a store whose reads fail as the test says, with the errors of the system.
  */
-import { expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { StoreError } from '../../../engine/base/errors.ts'
 import { encodeProperties } from '../../../engine/format/properties-codec.ts'
 import { messagesIn } from '../../../engine/format/stored-message.ts'
 import { RequestCode } from '../../../net/protocol/request-code.ts'
 import { ResponseCode } from '../../../net/protocol/response-code.ts'
+import { READ_RETRY_MS, readCountsOf } from '../../../workers/failed-reads.ts'
 import { DrivenBroker } from '../../helpers/driven-broker.ts'
+import type { DrivenStore } from '../../helpers/driven-store.ts'
 import { pullFields, sendFields } from '../../helpers/running-standalone.ts'
 import { TestClock } from '../../helpers/test-clock.ts'
 import { until, whenBuilt } from '../../helpers/until.ts'
@@ -22,9 +24,8 @@ function badSector(path: string): StoreError {
   return new StoreError('STORE_IO_FAILED', `cannot read ${path} at 0`, { cause })
 }
 
-async function send(broker: DrivenBroker, text: string, delay?: number): Promise<number> {
-  const properties = delay === undefined ? [] : [['DELAY', String(delay)] as const]
-  const i = encodeProperties(new Map(properties)).toString()
+async function send(broker: DrivenBroker, text: string, properties = {}): Promise<number> {
+  const i = encodeProperties(new Map(Object.entries<string>(properties))).toString()
   const answer = await broker.ask(SEND_MESSAGE_V2, sendFields('T', { i }), Buffer.from(text))
   expect(answer.code).toBe(ResponseCode.SUCCESS)
   return broker.store.log.lastPhysicalOffset
@@ -78,32 +79,59 @@ test('a look-up and a message that comes back are told why, others are served', 
   expect((await broker.ask(CONSUMER_SEND_MSG_BACK, { ...fields, offset: goodOffset })).code).toBe(0)
 })
 
-test('a delayed message is delivered when the disk gives it back, others meanwhile', async () => {
-  using clock = new TestClock()
-  const lines: string[] = []
-  const note = (line: string): void => void lines.push(line)
-  await using broker = await DrivenBroker.start(
-    { store: { delayLevels: '1s 2s' } },
-    { logger: { info: note, warn: note, error: note } },
-  )
-  let failureCount = 0
-  // Before the first is due, however slow the machine: it begins the log.
-  broker.store.isCold = (start) => start === 0
-  broker.store.onWarm = ([range]) => {
-    failureCount += 1
-    // It comes back at the third try.
-    if (failureCount === 3) broker.store.isCold = () => false
-    return failureCount < 3 ? Promise.reject(badSector(range!.path)) : Promise.resolve()
+describe.each([
+  ['a delayed', 'DELAY', '1'],
+  ['a scheduled', 'TIMER_DELAY_SEC', '60'],
+])('%s message', (_, property, value) => {
+  /** Lets the message fall due, and ten reads fail. @returns the log */
+  async function deliverDespite(fail: (store: DrivenStore) => () => void): Promise<string[]> {
+    using clock = new TestClock()
+    const lines: string[] = []
+    const note = (line: string): void => void lines.push(line)
+    await using broker = await DrivenBroker.start(
+      { store: { delayLevels: '60s' } },
+      { logger: { info: note, warn: note, error: note } },
+    )
+    const { store } = broker
+    await send(broker, 'late', { [property]: value })
+    await whenBuilt(store)
+    await clock.skip(5_000)
+    const recover = fail(store)
+    await clock.skip(55_000)
+    await until(async () => {
+      await clock.skip(READ_RETRY_MS)
+      return readCountsOf(store.asThreaded).failedCount >= 10
+    })
+    recover()
+    await clock.hurry(
+      until(() => store.maxQueueOffset('T', 0) === 1),
+      2_000,
+    )
+    await whenBuilt(store)
+    const pulled = await broker.ask(PULL_MESSAGE, pullFields('T'))
+    expect([...messagesIn(pulled.body)].map(({ body }) => body.toString())).toEqual(['late'])
+    return lines.filter((line) => line.includes('stalled'))
   }
-  expect(await send(broker, 'bad', 1)).toBe(0)
-  await send(broker, 'good', 2)
-  await clock.hurry(
-    until(() => broker.store.maxQueueOffset('T', 0) === 2),
-    3000,
-  )
-  await whenBuilt(broker.store)
-  const pulled = await broker.ask(PULL_MESSAGE, pullFields('T'))
-  const bodies = [...messagesIn(pulled.body)].map(({ body }) => body.toString())
-  expect(bodies.sort()).toEqual(['bad', 'good'])
-  expect(lines.filter((line) => /message 0 of delay level 1: .*EIO/.test(line))).toHaveLength(2)
+
+  test('is delivered when the disk returns it, however often that has failed', async () => {
+    const lines = await deliverDespite((store) => {
+      store.isCold = () => true
+      store.onWarm = ([range]) => Promise.reject(badSector(range!.path))
+      return () => (store.isCold = () => false)
+    })
+    expect(lines).toEqual([expect.stringMatching(/is stalled until a read succeeds: .*EIO/)])
+  })
+
+  test('is delivered when the end of its queue can be read again', async () => {
+    const lines = await deliverDespite((store) => {
+      const tail = store.tail.bind(store)
+      const failure = Object.assign(new Error('EMFILE: too many open files'), { code: 'EMFILE' })
+      store.tail = (topic, queueId) => {
+        if (topic === 'T') throw failure
+        return tail(topic, queueId)
+      }
+      return () => (store.tail = tail)
+    })
+    expect(lines).toEqual([expect.stringMatching(/is stalled until a read succeeds: EMFILE/)])
+  })
 })

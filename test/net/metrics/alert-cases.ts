@@ -29,6 +29,8 @@ const FREE = `agena_disk_free_bytes{${DISK}}`
 const USED = `agena_disk_used_ratio{${DISK}}`
 const DLQ = `rocketmq_send_to_dlq_messages_total{${GROUP}}`
 const FAILED = `agena_sends_failed_total{${BROKER}, topic="Orders", response_code="system_busy"}`
+const FAILED_READS = `agena_delivery_read_failures_total{${BROKER}}`
+const CORRUPT = `agena_corrupt_messages_skipped_total{${BROKER}}`
 const SENT = `agena_sends_total{${BROKER}}`
 const APPENDS = `agena_append_seconds_bucket{${BROKER}`
 const ON_FIRST = { ...ON_BROKER, instance: 'x:5557' }
@@ -180,6 +182,22 @@ export const ALERT_CASES: readonly AlertCase[] = [
     labels: OF_GROUP,
   },
   { name: 'DeadLetters', series: { [DLQ]: '4x20' }, at: 5 },
+  {
+    name: 'DeliveriesStalled',
+    series: { [FAILED_READS]: '0+120x20' },
+    at: 5,
+    summary: 'b cannot read scheduled or transactional messages',
+    labels: ON_BROKER,
+  },
+  { name: 'DeliveriesStalled', series: { [FAILED_READS]: '0 6x20' }, at: 10 },
+  {
+    name: 'CorruptMessagesSkipped',
+    series: { [CORRUPT]: '0 0 1x20' },
+    at: 15,
+    summary: 'b has skipped corrupt messages',
+    labels: ON_BROKER,
+  },
+  { name: 'CorruptMessagesSkipped', series: { [CORRUPT]: '0x20' }, at: 15 },
 
   // An alert keeps firing for as long as its fault lasts.
   {

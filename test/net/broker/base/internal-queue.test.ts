@@ -3,10 +3,12 @@
  * can never be read.
  * Method: a real store without threads. The test builds its queues and breaks its disk.
  */
+import { setImmediate } from 'node:timers/promises'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { MIB } from '../../../../engine/base/units.ts'
 import { nodeFileSystem } from '../../../../engine/file/node-file-system.ts'
 import { InternalQueue, QueueStep } from '../../../../net/broker/base/internal-queue.ts'
+import { READ_RETRY_MS, readCountsOf } from '../../../../workers/failed-reads.ts'
 import { DrivenStore } from '../../../helpers/driven-store.ts'
 import { type TemporaryFolder, temporaryFolder } from '../../../helpers/temporary-folder.ts'
 
@@ -117,6 +119,7 @@ test('a damaged record is skipped, with its place in the log', () => {
   expect(log).toEqual([
     expect.stringMatching(`^message 1 of the test, at byte ${damaged} of .*, is not delivered: `),
   ])
+  expect(readCountsOf(store.asThreaded).corruptCount).toBe(1)
   // Skipping it does not finish the message before it.
   expect(finished).toEqual([])
   queue.onWritten()
@@ -145,18 +148,32 @@ test('records on the disk are read together, and then found', async () => {
   expect(takeAll(queue)).toEqual(['a', 'b', 'c'])
 })
 
-test('a record that the disk keeps failing to return is skipped, others are not', async () => {
+test('a record that the disk keeps failing to return is not skipped', async () => {
   const queue = openQueue()
   const [bad] = add('a', 'b', 'c')
   store.isCold = (start) => start === bad
   store.onWarm = () => Promise.reject(new Error('EIO'))
-  for (let failures = 1; failures <= 4; failures += 1) {
+  for (let failures = 1; failures <= 20; failures += 1) {
     expect(queue.find()).toBe(READY)
     expect(queue.read()).toBe(READING)
-    await vi.waitFor(() => expect(onResume).toHaveBeenCalledTimes(failures), 20_000)
+    await setImmediate()
+    expect(onResume).toHaveBeenNthCalledWith(failures, READ_RETRY_MS)
   }
-  expect(onResume.mock.calls.every(([delayMs]) => delayMs > 0)).toBe(true)
-  expect(finished).toEqual([1])
-  expect(takeAll(queue)).toEqual(['b', 'c'])
-  expect(log.at(-1)).toBe('message 0 of the test is not delivered: the disk does not return it')
+  store.isCold = () => false
+  expect(takeAll(queue)).toEqual(['a', 'b', 'c'])
+  expect(log).toEqual(['the test is stalled until a read succeeds: EIO'])
+  expect(readCountsOf(store.asThreaded)).toEqual({ failedCount: 20, corruptCount: 0 })
+})
+
+test('a queue file that cannot be opened is tried again, but a mistake is thrown', async () => {
+  const queue = openQueue()
+  add('a')
+  const failing = (error: Error) => vi.spyOn(store, 'queue').mockThrowOnce(error)
+  failing(new TypeError('a mistake'))
+  expect(() => queue.find()).toThrow('a mistake')
+  failing(Object.assign(new Error('too many open files'), { code: 'EMFILE' }))
+  expect(queue.find()).toBe(READING)
+  await setImmediate()
+  expect(onResume).toHaveBeenCalledExactlyOnceWith(READ_RETRY_MS)
+  expect(takeAll(queue)).toEqual(['a'])
 })
