@@ -14,6 +14,7 @@ import {
 import { queryAssignment, queryRoute } from './calls/routes.ts'
 import { endTransaction, recallMessage, sendMessage } from './calls/sends.ts'
 import { Clients } from './clients/clients.ts'
+import { MissedResponses } from './clients/missed-responses.ts'
 import { clientIdOf, credentialsOf } from './protocol/metadata.ts'
 import { Code, liteUnsupported, type Status, StatusError } from './protocol/status.ts'
 import type { BrokerLink } from './thread/broker-link.ts'
@@ -46,6 +47,7 @@ export class MessagingService implements ServiceParts {
   readonly logger: Logger
   readonly log: LimitedLogger
   readonly clients: Clients
+  readonly missed = new MissedResponses()
   settings: ServiceSettings
   readonly #server: GrpcServer
   readonly #telemetryCalls = new Set<Call>()

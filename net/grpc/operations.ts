@@ -132,6 +132,8 @@ export interface Received {
   readonly deliveries: readonly (Delivery & { readonly receiptHandle: string })[]
   /** Whether a request with the same attempt id gets them again. */
   readonly isRepeatable: boolean
+  /** The group's `retryMaxTimes`. */
+  readonly retryCountMax: number
 }
 
 /** Deliveries to one group. Operations return a status for each. */

@@ -15,7 +15,7 @@ import type { GrpcCaller } from './grpc-caller.ts'
 import { decodeReceiptHandle, encodeReceiptHandle } from './receipt-handle.ts'
 
 const ALL_QUEUES = { queueId: -1, startAt: 'last' } as const
-const NOTHING: Received = { deliveries: [], isRepeatable: false }
+const NOTHING: Received = { deliveries: [], isRepeatable: false, retryCountMax: 0 }
 /** The only failure after which clients do not repeat an acknowledgement. */
 const ENDED: Status = {
   code: Code.INVALID_RECEIPT_HANDLE,
@@ -55,7 +55,7 @@ export class GrpcReceives {
       attempt: reconsumeTimes + 1,
     }))
     const isRepeatable = groupConfig.consumeMessageOrderly && attemptId !== undefined
-    return { deliveries, isRepeatable }
+    return { deliveries, isRepeatable, retryCountMax: groupConfig.retryMaxTimes }
   }
 
   ack(caller: GrpcCaller, receipts: Receipts): Status[] {

@@ -1,9 +1,9 @@
 /** ReceiveMessage, and the calls that end or prolong its deliveries. */
-import { changeInvisibleTime } from '../clients/client.ts'
+import { changeInvisibleTime, moveToDeadLetters } from '../clients/client.ts'
 import { LONG_POLLING_MS, RECEIVE_COUNT_MAX } from '../clients/client-settings.ts'
 import { RENEWED_MS } from '../clients/renewals.ts'
 import type { Receipts, Received, ReceiveRequest } from '../operations.ts'
-import { deliveredMessageOf } from '../protocol/delivered-message.ts'
+import { type DeliveredFields, deliveredMessageOf } from '../protocol/delivered-message.ts'
 import {
   type FilterExpression,
   filterOf,
@@ -50,26 +50,67 @@ export async function receiveMessage(
   context: CallContext,
   given: ReceiveMessageRequest,
 ): Promise<object[]> {
-  const { clients, log } = parts
+  const { clients, log, missed } = parts
   const request = receiveRequestOf(given, timeoutMsOf(context.call.headers))
-  const { deliveries, isRepeatable } = await receive(parts, context, request)
-  if (deliveries.length === 0) return [{ status: NO_MESSAGE }]
-  const messages = await Promise.all(deliveries.map((one) => deliveredMessageOf(one, log)))
+  const received = await receive(parts, context, request)
+  if (received.deliveries.length === 0) return [{ status: NO_MESSAGE }]
+  const messages = await Promise.all(received.deliveries.map((one) => deliveredMessageOf(one, log)))
   const { group, topic } = request
-  const receipts = { group, topic, receiptHandles: deliveries.map((one) => one.receiptHandle) }
+  const receiptHandles = received.deliveries.map((one) => one.receiptHandle)
+  const receipts = { group, topic, receiptHandles }
   const { call } = context
-  const onClosed = (): void => {
-    if (call.isDelivered) return
+  if (!call.isOpen) {
     clients.find(context)?.renewals.remove(receipts)
-    const unseen = { ...receipts, invisibleMs: 0, isSuspended: true }
-    if (!isRepeatable) void changeInvisibleTime(parts, context, unseen)
+    if (!received.isRepeatable) giveBack(parts, context, receipts)
+    return []
   }
-  if (call.isOpen) call.onClose(onClosed)
-  else onClosed()
-  if (call.isOpen && given.autoRenew)
-    clients.admit(context).renewals.add(receipts, performance.now())
+  const largest = messages.reduce((one, other) =>
+    other.body.length > one.body.length ? other : one,
+  )
+  call.onClose(() => {
+    if (call.isDelivered) missed.noteArrival(group, largest.systemProperties)
+    else onMissed(parts, context, { ...received, receipts, suspect: largest.systemProperties })
+  })
+  if (given.autoRenew) clients.admit(context).renewals.add(receipts, performance.now())
   const deliveryTimestamp = timeOf(Date.now())
   return [{ status: OK }, ...messages.map((message) => ({ message })), { deliveryTimestamp }]
+}
+
+interface Miss extends Received {
+  readonly receipts: Receipts
+  readonly suspect: DeliveredFields
+}
+
+/** The response was begun, but did not arrive: see `MissedResponses`. */
+function onMissed(parts: ServiceParts, context: CallContext, miss: Miss): void {
+  const { receipts, suspect } = miss
+  parts.clients.find(context)?.renewals.remove(receipts)
+  const missCount = parts.missed.noteMiss(receipts.group, suspect, performance.now())
+  const isFailed = missCount > 1
+  if (isFailed) {
+    const what = `message ${suspect.messageId} of topic ${receipts.topic} does not reach group`
+    const why = "the client's limit for responses may be too low"
+    parts.log.warn(`missed ${receipts.group}`, `${what} ${receipts.group}: ${why}`)
+  }
+  if (!miss.isRepeatable) {
+    // A failed message keeps its invisible time, and then returns with one more attempt.
+    const others = receipts.receiptHandles.filter(
+      (one) => !isFailed || one !== suspect.receiptHandle,
+    )
+    giveBack(parts, context, { ...receipts, receiptHandles: others })
+  } else if (missCount > Math.max(0, miss.retryCountMax) + 1) {
+    // The client repeats its request, for which the broker counts no attempts.
+    void moveToDeadLetters(parts, context, {
+      ...receipts,
+      receiptHandles: [suspect.receiptHandle!],
+    })
+  }
+}
+
+/** The messages become visible at once, and no attempt is counted. */
+function giveBack(parts: ServiceParts, context: CallContext, receipts: Receipts): void {
+  if (receipts.receiptHandles.length === 0) return
+  void changeInvisibleTime(parts, context, { ...receipts, invisibleMs: 0, isSuspended: true })
 }
 
 export async function ackMessage(

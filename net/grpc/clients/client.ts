@@ -99,3 +99,20 @@ export async function changeInvisibleTime(
     broker.close(peer)
   }
 }
+
+/** Like {@link changeInvisibleTime}, for the dead-letter queue. */
+export async function moveToDeadLetters(
+  { broker, log }: ClientParts,
+  { address, credentials }: Sender,
+  receipts: Receipts,
+): Promise<void> {
+  const peer = broker.open(address, {})
+  try {
+    await broker.run('deadLetter', { peer, credentials }, receipts)
+  } catch (error) {
+    const what = `a message of group ${receipts.group} stays in its queue`
+    log.warn('dead letter', `${what}: ${describeError(error)}`)
+  } finally {
+    broker.close(peer)
+  }
+}

@@ -11,15 +11,31 @@ import { decodeMessage, type StoredMessage } from '../../../engine/format/stored
 import { compressionOf } from '../../../engine/format/sys-flag.ts'
 import { decompress } from '../../client/message/decompress.ts'
 import type { Delivery } from '../operations.ts'
-import { Encoding, MessageType, timeOf } from './messages.ts'
+import { Encoding, MessageType, type Time, timeOf } from './messages.ts'
 import { FIELD_PROPERTY_NAMES, messageTypeOf } from './sent-message.ts'
 
 /** Clients write CRC32 in three different ways, but agree on MD5 in upper case. */
 const DIGEST_MD5 = 2
 const GZIP_MAGIC = 0x1f8b
 
+/** The fields of a protocol `Message` that the service itself reads. */
+export interface DeliveredMessage {
+  readonly systemProperties: DeliveredFields
+  readonly body: Buffer
+}
+
+export interface DeliveredFields {
+  readonly messageId: string
+  readonly bodyDigest: { readonly checksum: string }
+  readonly bornTimestamp: Time
+  readonly receiptHandle: string | undefined
+}
+
 /** @throws {StoreError} `STORE_RECORD_CORRUPT` */
-export async function deliveredMessageOf(delivery: Delivery, log: LimitedLogger): Promise<object> {
+export async function deliveredMessageOf(
+  delivery: Delivery,
+  log: LimitedLogger,
+): Promise<DeliveredMessage> {
   const { record, topic } = delivery
   const stored = decodeMessage(Buffer.from(record.buffer, record.byteOffset, record.length))
   const content = await contentOf(stored, log)
@@ -29,11 +45,12 @@ export async function deliveredMessageOf(delivery: Delivery, log: LimitedLogger)
     if (!isField) userProperties[name] = value
   }
   const systemProperties = systemPropertiesOf(stored, content, delivery)
-  return { topic: { name: topic }, userProperties, systemProperties, body: content.body }
+  const message = { topic: { name: topic }, userProperties, systemProperties, body: content.body }
+  return message
 }
 
 /** One literal without a spread, so that the encoder always sees the same hidden class. */
-function systemPropertiesOf(stored: StoredMessage, content: Content, delivery: Delivery): object {
+function systemPropertiesOf(stored: StoredMessage, content: Content, delivery: Delivery) {
   const { properties } = stored
   const deliveryMs = Number(properties.get(PropertyName.TIMER_DELIVER_MS))
   const priority = Number(properties.get(PropertyName.PRIORITY))

@@ -3,10 +3,12 @@
  * Method: raw gRPC calls to one broker.
  */
 import { createHash } from 'node:crypto'
+import { once } from 'node:events'
 import { deflateSync } from 'node:zlib'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { RequestCode } from '../../../net/protocol/request-code.ts'
 import { newName, RunningStandalone, sendFields } from '../../helpers/running-standalone.ts'
+import { whenBuilt } from '../../helpers/until.ts'
 import { createGroup, createTopic } from './broker-setup.ts'
 import {
   bodiesOf,
@@ -173,6 +175,49 @@ test('abandoned receives take no message', async () => {
   await client.send(topic, 'kept')
   const [message] = await client.receive(group, topic)
   expect(message.systemProperties.deliveryAttempt).toBe(1)
+})
+
+describe('a message above the limit of its client', () => {
+  const LARGE = 'x'.repeat(200_000)
+
+  /** Cancels the call at the first bytes of a message, as gRPC libraries do. */
+  async function miss(group: string, topic: string, more: object): Promise<void> {
+    const { stream } = client.startReceive(group, topic, more)
+    stream.on('data', () => stream.close(8))
+    await once(stream, 'close')
+  }
+
+  async function filledWithLarge(config: object) {
+    const { topic, group } = await filled(['small'], config)
+    await client.send(topic, LARGE)
+    return { topic, group }
+  }
+
+  const endOf = (topic: string) => broker.server.broker.store.maxQueueOffset(topic, 0)
+
+  test('returns once at no cost, and then holds up no other message', async () => {
+    const { topic, group } = await filledWithLarge({})
+    await miss(group, topic, {})
+    await expect.poll(() => endOf(`%RETRY%${group}_${topic}`)).toBe(2)
+    await whenBuilt(broker.server.broker.store)
+    await miss(group, topic, {})
+    const messages = await client.receive(group, topic)
+    expect(bodiesOf(messages)).toEqual(['small'])
+    expect(messages[0].systemProperties.deliveryAttempt).toBe(1)
+    expect(endOf(`%RETRY%${group}_${topic}`)).toBe(3)
+  })
+
+  test('becomes a dead letter when an orderly consumer repeats its request', async () => {
+    const { topic, group } = await filledWithLarge({
+      consumeMessageOrderly: true,
+      retryMaxTimes: 1,
+    })
+    await whenBuilt(broker.server.broker.store)
+    const repeated = { attemptId: 'the same' }
+    for (let count = 0; count < 3; count += 1) await miss(group, topic, repeated)
+    await expect.poll(() => endOf(`%DLQ%${group}`)).toBe(1)
+    expect(bodiesOf(await client.receive(group, topic, 1, repeated))[0]).toBe('small')
+  })
 })
 
 test('a push consumer that terminates stops waiting, and gives its messages back', async () => {
