@@ -25,6 +25,7 @@ import type { BrokerSettings } from './options/broker-settings.ts'
 import { nameServersOf } from './registration/name-servers.ts'
 import type { Divergence } from './replication/log-comparison.ts'
 import { BrokerStats } from './stats/broker-stats.ts'
+import { retryOwnersOf } from './subscriptions/retry-owners.ts'
 import { SubscriptionGroups } from './subscriptions/subscription-groups.ts'
 import { NewTopics } from './topics/new-topics.ts'
 import { TopicConfigs } from './topics/topic-configs.ts'
@@ -116,7 +117,12 @@ export function openContext(
   const deletions = new TopicDeletions({ store, durability, logger })
   const newTopics = new NewTopics({ topics, deletions, durability })
   const writer = new MessageWriter(store, surroundings.storeHost, durability)
-  const guard = new AccessGuard({ config, tables: access, logger })
+  const guard = new AccessGuard({
+    config,
+    tables: access,
+    logger,
+    retryOwnersOf: (topic) => retryOwnersOf({ groups, topics, offsets }, topic),
+  })
   const scanner = store.log.memory && new RequestScanner(store.log.memory)
   const frameGuard = scanner && guard.isOn ? new FrameGuard(scanner, guard) : undefined
   const tables = { topics, groups, offsets, filters, access, deletions }

@@ -2,6 +2,7 @@
  * Authenticates requests by their signature, and authorizes them by the policies of their user
  * (AuthenticationEvaluator, AuthorizationEvaluator).
  */
+import { assert } from '../../../engine/base/assert.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { PropertyName } from '../../../engine/format/message-const.ts'
@@ -14,7 +15,15 @@ import type { Connection } from '../../remoting/connection.ts'
 import type { RemotingCommand } from '../../remoting/remoting-command.ts'
 import { BrokerError } from '../base/broker-error.ts'
 import { connectionState, type Sender, type Signer } from '../base/connection-state.ts'
-import { type Need, needToRead, type Permission, permissionFor } from '../base/permissions.ts'
+import {
+  isOnRetryTopic,
+  type Need,
+  needsOfOwner,
+  needToRead,
+  type Permission,
+  permissionFor,
+  type RetryOwner,
+} from '../base/permissions.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import { type AccessTables, type AccessUser, subjectOf } from './access-tables.ts'
 import { decidingEntry, type PolicyEntry } from './decision.ts'
@@ -48,6 +57,8 @@ export interface AccessGuardParts {
   readonly config: BrokerConfig
   readonly tables: AccessTables
   readonly logger: Logger
+  /** The groups whose retries may be in a topic, as the tables are now. */
+  readonly retryOwnersOf: (topic: string) => readonly RetryOwner[]
 }
 
 export class AccessGuard {
@@ -108,13 +119,19 @@ export class AccessGuard {
     connectionState(connection).signer = this.#parts.tables.user(name)
   }
 
-  /** The user in a request, if the request passes when its signature is valid. */
+  /**
+   * The user in a request, if the request passes when its signature is valid, for as long as
+   * {@link version} stays the same.
+   */
   permittedUser(request: AskedFor, connection: Connection): AccessUser | undefined {
     const user = this.#enabledUser(nameIn(request))
     if (typeof user === 'string') return undefined
     const permission = this.#permissionFor(request.code)
-    const needs = () => this.#needsOf(permission, request)
-    const rejection = this.#rejectionOf(user, request.code, permission, needs, connection)
+    const needs = this.#needsOf(permission, request)
+    // A retry topic can get another owner without a change of any user or policy.
+    const mayChange = needs.some((need) => isOnRetryTopic(need) && need.name.includes('_'))
+    if (mayChange && user.type !== 'Super') return undefined
+    const rejection = this.#rejectionOf(user, request.code, permission, () => needs, connection)
     return rejection === undefined ? user : undefined
   }
 
@@ -278,9 +295,15 @@ export class AccessGuard {
     needs: readonly Need[],
     { remoteHost: sourceIp }: Connection,
   ): string | undefined {
-    const { tables, config } = this.#parts
+    const { tables, config, retryOwnersOf } = this.#parts
     const policies = tables.policiesOf(subjectOf(name))
-    for (const need of needs) {
+    const resolved = needs.flatMap((need) => {
+      if (!isOnRetryTopic(need)) return need
+      const owners = retryOwnersOf(need.name)
+      assert(owners.length > 0, 'every retry topic belongs to a group')
+      return owners.flatMap((owner) => needsOfOwner(need, owner))
+    })
+    for (const need of resolved) {
       const entry = decidingEntry(need, { policies, sourceIp, clusterName: config.clusterName })
       if (entry?.decision === 'Allow') continue
       const what = `${need.actions.join(' or ')} to ${need.type}:${need.name || config.clusterName}`

@@ -13,9 +13,10 @@ import { BatchAckRequestBody } from '../../protocol/pop/batch-ack.ts'
 import { poppedTopicOf } from '../../protocol/pop/retry-topics.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import {
-  groupOfRetryTopic,
+  RETRY_PREFIX,
   REVIVE_TOPIC_PREFIX,
   replyTopicOf,
+  retryTopicOf,
   SCHEDULE_TOPIC,
   TIMER_TOPIC,
   TRANSACTION_CHECK_TOPIC,
@@ -34,6 +35,13 @@ export interface Need {
   readonly actions: readonly Action[]
   /** Only a policy with the full name counts, or for reading one for all topics. @default false */
   readonly isExact?: boolean
+}
+
+/** A group whose retries are in a topic. */
+export interface RetryOwner {
+  readonly group: string
+  /** The topic that it pops; undefined for the retries of a group that pulls. */
+  readonly topic?: string
 }
 
 export type Permission =
@@ -92,7 +100,7 @@ const PERMISSIONS = {
   [RequestCode.POLLING_INFO]: both(readTopic, readGroup),
   [RequestCode.HEART_BEAT]: heartbeatNeeds,
   [RequestCode.UNREGISTER_CLIENT]: onGroup('consumerGroup', ['Sub']),
-  [RequestCode.CONSUMER_SEND_MSG_BACK]: onGroup('group', ['Sub']),
+  [RequestCode.CONSUMER_SEND_MSG_BACK]: sendBackNeeds,
   [RequestCode.LOCK_BATCH_MQ]: lockNeeds,
   [RequestCode.UNLOCK_BATCH_MQ]: lockNeeds,
   [RequestCode.QUERY_CONSUMER_OFFSET]: both(onConsumedTopic(READ), readGroup),
@@ -244,6 +252,21 @@ export function needsToConsume(group: string, topics: readonly string[]): readon
   return [{ type: 'Group', name: group, actions: ['Sub'] }, ...ofTopics]
 }
 
+/** Policies do not name such a topic, see {@link needsOfOwner}. */
+export function isOnRetryTopic({ type, name }: Need): boolean {
+  return type === 'Topic' && name.startsWith(RETRY_PREFIX)
+}
+
+/**
+ * What stands for a need on a retry topic. That belongs to its group, whose consumers also send
+ * there. The retries of a popped topic count as that topic, too.
+ */
+export function needsOfOwner({ actions }: Need, { group, topic }: RetryOwner): readonly Need[] {
+  const ofGroup = actions.map((action) => (action === 'Pub' ? 'Sub' : action))
+  const ofTopic = topic === undefined ? [] : [topicNeed(topic, actions)]
+  return [{ type: 'Group', name: group, actions: ofGroup }, ...ofTopic]
+}
+
 function onCluster(action: Action): Permission {
   return () => [{ type: 'Cluster', name: '', actions: [action] }]
 }
@@ -283,16 +306,16 @@ function onEach(field: string, separator: string, type: 'Topic' | 'Group'): Need
   }
 }
 
-/** The retry topic of a group belongs to it: who may consume also sends there. */
 function topicNeed(topic: string, actions: readonly Action[]): Need {
-  const group = groupOfRetryTopic(topic)
-  if (group === undefined) {
-    const isCarrier = CARRIER_TOPICS.has(topic) || topic.startsWith(REVIVE_TOPIC_PREFIX)
-    const isExact = isCarrier && actions.every((one) => one === 'Pub' || one === 'Sub')
-    return { type: 'Topic', name: topic, actions, isExact }
-  }
-  const ofGroup = actions.map((action) => (action === 'Pub' ? 'Sub' : action))
-  return { type: 'Group', name: group, actions: ofGroup }
+  const isCarrier = CARRIER_TOPICS.has(topic) || topic.startsWith(REVIVE_TOPIC_PREFIX)
+  const isExact = isCarrier && actions.every((one) => one === 'Pub' || one === 'Sub')
+  return { type: 'Topic', name: topic, actions, isExact }
+}
+
+/** The message goes to the group's retry topic. */
+function sendBackNeeds({ extFields }: Pick<RemotingCommand, 'extFields'>): readonly Need[] {
+  const group = extFields.get('group') ?? ''
+  return group === '' ? [] : needsToConsume(group, [retryTopicOf(group)])
 }
 
 /** Clients leave the field out when they have no group of that kind. */

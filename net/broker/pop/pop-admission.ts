@@ -9,6 +9,7 @@ import { BrokerError } from '../base/broker-error.ts'
 import { DEPOSED, type Durability } from '../base/durability.ts'
 import { ExpressionFilters } from '../filter/expression-filters.ts'
 import { type ConsumableParts, checkConsumable, checkNotForbidden } from '../pull/consumable.ts'
+import { hasOffset, isSharedRetryName } from '../subscriptions/retry-owners.ts'
 import type { Topic } from '../topics/topic.ts'
 import { isPriorityTopic, wantsWholeBatches } from '../topics/topic-attributes.ts'
 import type { TopicDeletions } from '../topics/topic-deletions.ts'
@@ -91,7 +92,11 @@ export class PopAdmission {
   #retryTopic({ group, topic }: PopSelection, kind: RetryKind): Topic | undefined {
     const { topics, deletions } = this.#parts
     const found = topics.find(storedTopicOf(topic, group, kind))
-    return found?.isReadable === true && !deletions.isPending(found.name) ? found : undefined
+    if (found?.isReadable !== true || deletions.isPending(found.name)) return undefined
+    if (kind === RetryKind.V2 || hasOffset(this.#parts, group, found.name)) return found
+    // The broker has copied nothing there for this group. Popping it would make it the group's.
+    const isGuarded = this.#parts.config.accessControl !== 'off'
+    return isGuarded || isSharedRetryName(this.#parts, group, topic) ? undefined : found
   }
 }
 

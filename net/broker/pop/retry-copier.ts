@@ -16,6 +16,7 @@ import { BrokerError } from '../base/broker-error.ts'
 import { setProperties, setQueue, sourceOfRecord } from '../base/message-source.ts'
 import type { MessageWriter, WrittenMessage } from '../base/message-writer.ts'
 import { DISPENSABLE_PROPERTIES, hasTooLongProperties, shrinkToFit } from '../base/stored-again.ts'
+import type { ConsumerOffsets } from '../offsets/consumer-offsets.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import type { BrokerStats } from '../stats/broker-stats.ts'
 import { popRetryTopic } from '../subscriptions/pop-retry-topic.ts'
@@ -44,6 +45,7 @@ export interface RetryCopierParts {
   readonly topics: TopicConfigs
   readonly newTopics: NewTopics
   readonly groups: SubscriptionGroups
+  readonly offsets: ConsumerOffsets
   readonly stats: BrokerStats
   readonly writer: MessageWriter
   readonly logger: Logger

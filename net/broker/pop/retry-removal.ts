@@ -1,6 +1,6 @@
 import { poppedTopicOf, RetryKind, retryKindOf } from '../../protocol/pop/retry-topics.ts'
 import type { ConsumerOffsets } from '../offsets/consumer-offsets.ts'
-import { isSharedRetryName } from '../subscriptions/shared-retry-name.ts'
+import { isSharedRetryName } from '../subscriptions/retry-owners.ts'
 import type { SubscriptionGroups } from '../subscriptions/subscription-groups.ts'
 import { removeTopic, type TopicRemovalParts } from '../topics/topic-removal.ts'
 

@@ -3,8 +3,9 @@ import { poppedTopicOf, RetryKind, retryKindOf } from '../../protocol/pop/retry-
 import { ResponseCode } from '../../protocol/response-code.ts'
 import type { SubscriptionGroupConfig } from '../../protocol/subscription-group.ts'
 import { BrokerError } from '../base/broker-error.ts'
+import type { ConsumerOffsets } from '../offsets/consumer-offsets.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
-import { isSharedRetryName } from '../subscriptions/shared-retry-name.ts'
+import { isSharedRetryName } from '../subscriptions/retry-owners.ts'
 import type { SubscriptionGroups } from '../subscriptions/subscription-groups.ts'
 import { isReadablePermission } from '../topics/permission.ts'
 import type { Topic } from '../topics/topic.ts'
@@ -15,6 +16,7 @@ export interface ConsumableParts {
   readonly config: BrokerConfig
   readonly topics: TopicConfigs
   readonly groups: SubscriptionGroups
+  readonly offsets: Pick<ConsumerOffsets, 'queuesOf'>
 }
 
 /** Checks that broker, group and topic exist and allow reading, and that the queue exists. */

@@ -7,6 +7,7 @@ import type { ConsumerGroupInfo } from '../clients/consumer-group-info.ts'
 import type { ConsumerFilters } from '../filter/consumer-filters.ts'
 import { ExpressionFilters } from '../filter/expression-filters.ts'
 import { checkEnabled, isTagType, tagFilterOf } from '../filter/filter-expression.ts'
+import type { ConsumerOffsets } from '../offsets/consumer-offsets.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import type { BrokerSettings } from '../options/broker-settings.ts'
 import type { SubscriptionGroups } from '../subscriptions/subscription-groups.ts'
@@ -34,6 +35,7 @@ export interface PullAdmissionParts {
   readonly settings: Pick<BrokerSettings, 'version'>
   readonly topics: TopicConfigs
   readonly groups: SubscriptionGroups
+  readonly offsets: Pick<ConsumerOffsets, 'queuesOf'>
   readonly clients: GroupSubscriptions
   readonly filters: ConsumerFilters
 }

@@ -21,6 +21,7 @@ import type { Connection } from '../../remoting/connection.ts'
 import { FRAME_OVERHEAD_BYTES } from '../../remoting/frame-format.ts'
 import { BrokerError } from '../base/broker-error.ts'
 import { outcomeError } from '../base/store-failure.ts'
+import type { ConsumerOffsets } from '../offsets/consumer-offsets.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import type { BrokerStats } from '../stats/broker-stats.ts'
 import { topicOfResentPop } from '../subscriptions/pop-retry-topic.ts'
@@ -40,6 +41,7 @@ export interface SendAdmissionParts {
   readonly topics: TopicConfigs
   readonly newTopics: NewTopics
   readonly groups: SubscriptionGroups
+  readonly offsets: ConsumerOffsets
   readonly stats: BrokerStats
 }
 

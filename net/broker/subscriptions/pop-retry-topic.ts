@@ -9,25 +9,36 @@ import { topicConfig } from '../topics/first-topics.ts'
 import type { Topic } from '../topics/topic.ts'
 import { isPriorityTopic } from '../topics/topic-attributes.ts'
 import type { TopicConfigs } from '../topics/topic-configs.ts'
-import { isSharedRetryName } from './shared-retry-name.ts'
+import { hasOffset, isSharedRetryName, type RetryTables } from './retry-owners.ts'
 import type { SubscriptionGroups } from './subscription-groups.ts'
 
 export interface PopRetryTopicParts {
   readonly config: Pick<BrokerConfig, 'enableRetryTopicV2'>
   readonly topics: TopicConfigs
   readonly groups: SubscriptionGroups
+  readonly offsets: RetryTables['offsets'] & {
+    commit(group: string, topic: string, queueId: number, offset: number, by: string): void
+  }
 }
 
 /** Creates it if it is missing. For a priority topic, it has a queue for each priority. */
 export function popRetryTopic(parts: PopRetryTopicParts, group: string, topic: string): Topic {
-  const { config, topics } = parts
-  const isV2 = config.enableRetryTopicV2 || isSharedRetryName(parts, group, topic)
-  const name = storedTopicOf(topic, group, isV2 ? RetryKind.V2 : RetryKind.V1)
+  const { offsets, topics } = parts
+  const name = storedTopicOf(topic, group, retryKindFor(parts, group, topic))
+  if (!hasOffset(parts, group, name)) offsets.commit(group, name, 0, 0, 'the broker')
   const own = topics.existing(topic)
   const queueCount = isPriorityTopic(own.config) ? own.queueCount : 1
   const known = topics.find(name)
   if (known !== undefined && known.config.readQueueNums >= queueCount) return known
   return topics.put(topicConfig(name, queueCount))
+}
+
+/** The old form of the name, which all clients know, unless someone else may have used it. */
+function retryKindFor(parts: PopRetryTopicParts, group: string, topic: string): RetryKind {
+  const name = storedTopicOf(topic, group, RetryKind.V1)
+  const isTaken = parts.topics.find(name) !== undefined && !hasOffset(parts, group, name)
+  const isV2 = parts.config.enableRetryTopicV2 || isTaken || isSharedRetryName(parts, group, topic)
+  return isV2 ? RetryKind.V2 : RetryKind.V1
 }
 
 /**

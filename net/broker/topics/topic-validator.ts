@@ -4,7 +4,7 @@ import { DEAD_LETTER_PREFIX, RETRY_PREFIX } from '../../protocol/system-topics.t
 import { BrokerError } from '../base/broker-error.ts'
 
 const TOPIC_LENGTH_MAX = 127
-const RETRY_TOPIC_LENGTH_MAX = 255
+export const RETRY_TOPIC_LENGTH_MAX = 255
 const GROUP_LENGTH_MAX = 120
 const NAME_PATTERN = /^[%|a-zA-Z0-9_-]+$/
 

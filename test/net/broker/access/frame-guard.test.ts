@@ -37,7 +37,12 @@ beforeAll(async () => {
   folder = await mkdtemp(join(tmpdir(), 'agena-access-'))
   tables = new AccessTables(folder)
   const { config } = parseBrokerConfig({ defaults: { accessControl: 'enforce' } })
-  guard = new AccessGuard({ config, tables, logger: silentLogger })
+  guard = new AccessGuard({
+    retryOwnersOf: (topic) => [{ group: topic.slice('%RETRY%'.length) }],
+    config,
+    tables,
+    logger: silentLogger,
+  })
   frameGuard = new FrameGuard(new RequestScanner(reservedMemory(16 << 20)), guard)
   const alice = { name: ALICE.accessKey, password: ALICE.secretKey } as const
   tables.putUser({ ...alice, type: 'Normal', status: 'enable' })

@@ -106,7 +106,12 @@ const ROWS: readonly Row[] = [
 async function openGuard(folder: string) {
   const tables = new AccessTables(folder)
   const { config } = parseBrokerConfig({ defaults: { accessControl: 'enforce' } })
-  const guard = new AccessGuard({ config, tables, logger: silentLogger })
+  const guard = new AccessGuard({
+    retryOwnersOf: (name) => [{ group: name.slice('%RETRY%'.length) }],
+    config,
+    tables,
+    logger: silentLogger,
+  })
   tables.putUser({ name: 'alice', password: 'secret', type: 'Normal', status: 'enable' })
   const allow = (needs: readonly string[]) => {
     const custom = needs.map((need) => {

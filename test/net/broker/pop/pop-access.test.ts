@@ -82,6 +82,74 @@ test('the retries of a group with the name group_topic stay closed', async () =>
   expect(await reader.pop()).toEqual([])
 })
 
+/** A user of all groups whose names begin with the name of this one, and of a topic of its own. */
+async function neighbourOf(root: Subscription): Promise<SignedClient> {
+  const policies = [`Allow All Group:${root.group}_*`, `Allow All Topic:${root.topic}News`]
+  return secured.user(newName('user'), ...policies)
+}
+
+test('no other reading of its name opens a retry topic', async () => {
+  const { root, user } = await leastPrivileged()
+  const neighbour = await neighbourOf(root)
+  const whole = `${root.group}_${root.topic}`
+  const consumerGroup = `${root.group}_eu`
+  // A permission that the broker has seen before the topic existed is not remembered.
+  expect((await neighbour.pull(root.retryTopic, { consumerGroup })).code).not.toBe(NO_PERMISSION)
+  await root.change((await root.take(1))[0]!, 0)
+  const [retry] = await root.take(1)
+  const own = await neighbour.send(`${root.topic}News`, 'news')
+  const offset = Number.parseInt(own.extFields.get('msgId')!.slice(-16), 16)
+  const topic = root.retryTopic
+  const tries = () => [
+    neighbour.pull(topic, { consumerGroup }),
+    neighbour.pull(topic, { consumerGroup: whole }),
+    neighbour.send(topic, 'forged'),
+    neighbour.ask(RequestCode.CONSUMER_SEND_MSG_BACK, { offset, group: whole, delayLevel: 0 }),
+    neighbour.ask(RequestCode.QUERY_MESSAGE, { topic, key: 'k', maxNum: 1 }),
+    neighbour.ask(RequestCode.DELETE_TOPIC_IN_BROKER, { topic }),
+  ]
+  const codes = async () => (await Promise.all(tries())).map(({ code }) => code)
+  expect(await codes()).toEqual(Array(6).fill(NO_PERMISSION))
+  // That creates the group with the whole name.
+  await neighbour.pull(`${root.topic}News`, { consumerGroup: whole })
+  expect(await codes()).toEqual(Array(6).fill(NO_PERMISSION))
+  await as(user, root.topic, root.group).ack(retry!)
+  await root.whenDrained()
+})
+
+test('messages that were put into a retry topic before it had retries are not popped', async () => {
+  const { root, user } = await leastPrivileged()
+  const neighbour = await neighbourOf(root)
+  const i = `ORIGIN_GROUP\u0001${root.group}\u0002`
+  expect((await neighbour.send(root.retryTopic, 'forged', { i })).code).toBe(0)
+  const groupName = `${root.group}_${root.topic}`
+  await neighbour.demand(RequestCode.DELETE_SUBSCRIPTIONGROUP, { groupName })
+  const reader = as(user, root.topic, root.group)
+  await reader.change((await reader.take(1))[0]!, 0)
+  const retries = await reader.take(1)
+  expect(bodiesOf(retries)).toEqual(['one'])
+  await reader.ack(...retries)
+  expect(await reader.pop()).toEqual([])
+})
+
+test('the permission for a group does not open its retries of a topic', async () => {
+  const { root } = await leastPrivileged()
+  const user = await secured.user(newName('user'), `Allow Sub Group:${root.group}*`)
+  const topic = `%RETRY%${root.group}+${root.topic}`
+  const response = await user.pull(topic, { consumerGroup: `${root.group}2` })
+  expect(response.remark).toContain(`may not Sub to Topic:${root.topic} `)
+})
+
+test('a group that pulls keeps its retries, although a part of its name pops', async () => {
+  const { root } = await leastPrivileged()
+  const neighbour = await neighbourOf(root)
+  const consumerGroup = `${root.group}_${root.topic}`
+  expect((await neighbour.send(root.retryTopic, 'own')).code).toBe(0)
+  await root.change((await root.take(1))[0]!, 0)
+  await root.take(1)
+  expect((await neighbour.pull(root.retryTopic, { consumerGroup })).code).toBe(0)
+})
+
 test('a waiting pop is rejected when its user is deleted, and takes nothing', async () => {
   const { root, user } = await leastPrivileged()
   await root.take(1)

@@ -38,6 +38,7 @@ function pulled(subVersion: number, filterVersion: number): unknown {
   const filter = { matchesTagsCode: () => true }
   const topic = { isReadable: true, config: { readQueueNums: 1 } }
   const admission = new PullAdmission({
+    offsets: { queuesOf: () => new Map() },
     config: { brokerPermission: PERM_READ, enablePropertyFilter: true } as BrokerConfig,
     settings: new BrokerSettings({} as BrokerConfig),
     topics: { find: () => topic, dataVersion: VERSION } as unknown as TopicConfigs,
