@@ -33,6 +33,11 @@ export interface Capability {
   start?(): Promise<void>
   /** Just before each fault: puts requests or messages in flight. */
   beforeFault?(): Promise<void>
+  /**
+   * One round of the load that `killUnderLoad` interrupts. No check runs meanwhile.
+   * @returns whether its requests were acknowledged
+   */
+  load?(): Promise<boolean>
   /** Safety: compares the master with the model. Called after each election, and at the end. */
   check?(): Promise<void>
   /** After the last step: waits until everything that was deferred has happened. */

@@ -90,6 +90,7 @@ class ClusterRun implements AsyncDisposable {
     world.beforeFault = async () => {
       for (const capability of capabilities) await capability.beforeFault?.()
     }
+    world.loads = capabilities.flatMap((capability) => capability.load?.bind(capability) ?? [])
     const own = {
       pause: operation({
         weight: 2,
@@ -137,7 +138,7 @@ class ClusterRun implements AsyncDisposable {
     const { findings } = this.#world
     const definition = this.operations.get(step.name)!
     if (definition.isFault === true) await this.#fault
-    else await this.#checkNewMaster()
+    if (definition.isFault !== true || definition.isExclusive === true) await this.#checkNewMaster()
     // Later steps would only meet the consequences.
     if (findings.all.length > 0) throw new Abort()
     findings.stepCount = this.steps.push(step)

@@ -22,7 +22,13 @@ import { coalesced } from './coalesced.ts'
 import type { Deployment, Term } from './deployment.ts'
 import { ABSENT, DecisionTable } from './model/decision-table.ts'
 import { attempt, type Findings, Rejection } from './model/findings.ts'
-import { Ledger, type MessageOptions, type ModelMessage, TopicModel } from './model/topic-model.ts'
+import {
+  Ledger,
+  type MessageOptions,
+  type ModelMessage,
+  TopicModel,
+  USER_PROPERTIES,
+} from './model/topic-model.ts'
 import type { Member } from './servers/member.ts'
 import { APPLICATION, BROKER_NAME } from './servers/settings.ts'
 
@@ -33,6 +39,8 @@ export const GROUPS = ['shop-billing', 'shop-search'] as const
 export const VIA = ['master', 'master', 'master', 'slave'] as const
 /** Topic for messages that the model does not have. */
 export const SCRATCH_TOPIC = 'ShopScratch'
+/** Topic of the loads, which no step deletes. */
+export const LOAD_TOPIC = 'ShopLoad'
 /** Group that reads whole queues, and never commits. */
 export const AUDIT_GROUP = 'shop-audit'
 
@@ -40,7 +48,7 @@ export const AUDIT_GROUP = 'shop-audit'
 const REQUEST_TIMEOUT_MS = 20_000
 /** Older builds poll the tables of their master once per second. */
 const POLLED_MS = 2_500
-const PULL_CODES = [
+export const PULL_CODES = [
   ResponseCode.PULL_NOT_FOUND,
   ResponseCode.PULL_RETRY_IMMEDIATELY,
   ResponseCode.PULL_OFFSET_MOVED,
@@ -77,6 +85,8 @@ export class World<Servers extends Deployment = Deployment> implements AsyncDisp
   readonly groupTable: DecisionTable
   /** A fault calls this just before it strikes. It runs the hook of all capabilities. */
   beforeFault: () => Promise<void> = async () => undefined
+  /** The `load` hooks of all capabilities. */
+  loads: readonly (() => Promise<boolean>)[] = []
   readonly #client = new RemotingClient()
   readonly #servingTerm = coalesced(() => this.#probeMaster())
   #producer: Promise<Producer> | undefined
@@ -173,6 +183,14 @@ export class World<Servers extends Deployment = Deployment> implements AsyncDisp
     this.topicTable.write(name, `${queueCount}`, true)
   }
 
+  /** For a topic that has no messages in the model. @returns whether it was acknowledged */
+  async tryToSaveTopic(name: string, queueCount: number): Promise<boolean> {
+    const save = (address: string) => this.#saveTopic(address, name, queueCount)
+    const isAcknowledged = await this.tryToDecide('master', save)
+    this.topicTable.write(name, `${queueCount}`, isAcknowledged)
+    return isAcknowledged
+  }
+
   /** Creates a consumer group if it does not exist. */
   async consumerGroup(name: string): Promise<void> {
     if (this.groupTable.certain(name) === ABSENT) await this.saveGroup(name, 16, 'master')
@@ -195,7 +213,13 @@ export class World<Servers extends Deployment = Deployment> implements AsyncDisp
     const knownEnd = topic.queues[queueId]!.end
     const producer = await this.producer()
     const queue = { topic: topic.name, brokerName: BROKER_NAME, queueId }
-    const content = { topic: topic.name, body: message.body, keys: message.id, ...delay }
+    const content = {
+      topic: topic.name,
+      body: message.body,
+      keys: message.id,
+      properties: USER_PROPERTIES,
+      ...delay,
+    }
     const result = await attempt(() => producer.send(content, { queue }))
     if (result instanceof Error) return result.message
     if (result.status !== 'SEND_OK') return result.status
@@ -290,6 +314,6 @@ export interface Pulled {
   readonly next: number
 }
 
-export function physicalOffsetOf({ offsetMessageId }: SendResult): number {
+export function physicalOffsetOf({ offsetMessageId }: Pick<SendResult, 'offsetMessageId'>): number {
   return Number.parseInt(offsetMessageId.slice(-16), 16)
 }

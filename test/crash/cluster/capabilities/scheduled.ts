@@ -1,5 +1,6 @@
 /** Scheduled messages, by time and by delay level, and their recall or cancellation. */
 import { setTimeout as sleep } from 'node:timers/promises'
+import { decodeMessage } from '../../../../engine/format/stored-message.ts'
 import { decodeBody } from '../../../../net/protocol/json-shape.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import {
@@ -9,15 +10,17 @@ import {
 } from '../../../../net/protocol/waiting-message.ts'
 import { type Capability, operation } from '../capability.ts'
 import { attempt } from '../model/findings.ts'
-import type { TopicModel } from '../model/topic-model.ts'
+import { type ModelMessage, SHARED_STORE_TIME_MS, type TopicModel } from '../model/topic-model.ts'
 import type { Member } from '../servers/member.ts'
 import { ADMIN, LEVEL_DELAYS_MS } from '../servers/settings.ts'
-import { type Acknowledged, TOPICS, VIA, type World } from '../world.ts'
+import { type Acknowledged, LOAD_TOPIC, TOPICS, VIA, type World } from '../world.ts'
 import { whenDelivered } from './topics.ts'
 
 /** A message with this delay is still waiting at the end of the run. */
 const DISTANT_MS = 3_600_000
 const SENDS_IN_FLIGHT = 250
+/** Some are delivered just before a kill, and some wait through several. */
+const LOAD_DELAYS_MS = [20, 300, 1_000, 3_000]
 
 interface Waiting extends Acknowledged {
   readonly topic: TopicModel
@@ -35,6 +38,7 @@ class ScheduledMessages implements Capability {
   /** The last message of each step, until it is withdrawn. */
   readonly #withdrawable: Waiting[] = []
   #lastDueMs = 0
+  #roundCount = 0
 
   readonly operations = {
     sendTimed: operation({
@@ -63,12 +67,27 @@ class ScheduledMessages implements Capability {
       weight: 2,
       preparation: 'sendDelayed level=2',
       choices: { via: VIA },
-      run: ({ via }) => this.#cancel(via),
+      run: ({ via }) => this.#cancel(via, () => true),
     }),
   }
 
   constructor(world: World) {
     this.#world = world
+  }
+
+  async load(): Promise<boolean> {
+    this.#roundCount += 1
+    await Promise.all([
+      ...LOAD_DELAYS_MS.map((delayMs) => this.#sendTimed(LOAD_TOPIC, 2, delayMs)),
+      this.#sendDelayed(LOAD_TOPIC, 2, 1 + (this.#roundCount % LEVEL_DELAYS_MS.length)),
+    ])
+    // These may be too late, so the round counts without them.
+    await Promise.all([
+      this.#recall(),
+      this.#cancel('master', ({ message }) => message.kind === 'timed'),
+      this.#cancel('master', ({ message }) => message.kind === 'delayed'),
+    ])
+    return true
   }
 
   async check(): Promise<void> {
@@ -122,14 +141,23 @@ class ScheduledMessages implements Capability {
     const options = {
       kind: 'delayed',
       queueId: 0,
-      dueMs: Date.now() + delayMs,
+      dueMs: Date.now() + delayMs - SHARED_STORE_TIME_MS,
       isAtLeastOnce: true,
     }
     const send = () => this.#world.send(topic, options, { delayLevel })
     const sent = await Promise.all(Array.from({ length: count }, send))
     this.#withdrawable.push({ ...sent.at(-1)!, topic })
     this.#noteDue(delayMs)
+    await attempt(() => this.#learnDueTime(sent[0]!.message, delayMs))
     return true
+  }
+
+  /** Replaces the estimate by the exact time. */
+  async #learnDueTime(message: ModelMessage, delayMs: number): Promise<void> {
+    const { master } = await this.#world.group.term()
+    const [code, fields] = [RequestCode.VIEW_MESSAGE_BY_ID, { offset: message.physicalOffset! }]
+    const { body } = await this.#world.ask(master, code, fields, { credentials: ADMIN })
+    message.dueMs = decodeMessage(body).storeTimestampMs + delayMs
   }
 
   #noteDue(delayMs: number): void {
@@ -145,8 +173,8 @@ class ScheduledMessages implements Capability {
     return this.#noteWithdrawal(waiting, !(recalled instanceof Error))
   }
 
-  async #cancel(via: (typeof VIA)[number]): Promise<boolean> {
-    const waiting = this.#take(() => true)
+  async #cancel(via: (typeof VIA)[number], fits: (waiting: Waiting) => boolean): Promise<boolean> {
+    const waiting = this.#take(fits)
     if (waiting === undefined) return false
     let outcome = ''
     await this.#world.tryToDecide(via, async (address) => {

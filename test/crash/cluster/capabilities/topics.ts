@@ -9,9 +9,11 @@ import { ABSENT } from '../model/decision-table.ts'
 import type { TopicModel } from '../model/topic-model.ts'
 import type { Member } from '../servers/member.ts'
 import { ADMIN } from '../servers/settings.ts'
-import { TOPICS, VIA, type World } from '../world.ts'
+import { LOAD_TOPIC, TOPICS, VIA, type World } from '../world.ts'
 
 const QUEUE_COUNT_MAX = 4
+/** The messages of one round of the load. The producer would compress longer ones. */
+const LOAD_PADDINGS = [0, 90, 1_200, 2_500, 2_500, 2_500]
 
 interface QueueRange {
   readonly queueId: number
@@ -22,6 +24,13 @@ interface QueueRange {
 export function topics(world: World): Capability {
   return {
     operations: { ...adminOperations(world), ...sendOperations(world) },
+    async load() {
+      const topic = await world.topic(LOAD_TOPIC)
+      const sends = LOAD_PADDINGS.map((padding, at) => {
+        return world.tryToSend(topic, { kind: 'plain', queueId: at % topic.queues.length, padding })
+      })
+      return (await Promise.all(sends)).every((sent) => typeof sent !== 'string')
+    },
     async check() {
       const { master, found } = await world.read((member) => queueCounts(world, member))
       world.topicTable.check(master.name, found)
@@ -93,17 +102,24 @@ function adminOperations(world: World): Capability['operations'] {
       weight: 4,
       preparation: 'send; consume; send; sendTimed delayMs=3000',
       choices: { topic: TOPICS, via: VIA },
-      async run({ topic: name, via }) {
-        const topic = world.topics.get(name)
-        if (topic === undefined) return false
-        await world.decide(via, (address) => world.admin.topics.deleteOn(address, name))
-        topic.isDeleted = true
-        world.topics.delete(name)
-        world.topicTable.write(name, ABSENT, true)
-        return true
-      },
+      run: ({ topic, via }) => deleteTopic(world, topic, via),
     }),
   }
+}
+
+/** @returns whether the topic existed */
+export async function deleteTopic(
+  world: World,
+  name: string,
+  via: (typeof VIA)[number],
+): Promise<boolean> {
+  const topic = world.topics.get(name)
+  if (topic === undefined) return false
+  await world.decide(via, (address) => world.admin.topics.deleteOn(address, name))
+  topic.isDeleted = true
+  world.topics.delete(name)
+  world.topicTable.write(name, ABSENT, true)
+  return true
 }
 
 function sendOperations(world: World): Capability['operations'] {

@@ -42,6 +42,10 @@ export class Timeline {
     return overlaps(this.#disturbances, fromMs, toMs + LAG_MS)
   }
 
+  hasFaultSince(sinceMs: number): boolean {
+    return overlaps(this.#disturbances, sinceMs, Date.now())
+  }
+
   hasRestartSince(sinceMs: number): boolean {
     return overlaps(this.#restarts, sinceMs, Date.now())
   }

@@ -4,6 +4,13 @@ import type { Findings } from './findings.ts'
 import type { Timeline } from './timeline.ts'
 
 const PADDING = '订单 Grüße 1871234567890123457 '
+/**
+ * Messages that are written together have the store time of the first one, from which a delay level
+ * counts. So a broker that is preempted in between begins a delay before its message was sent.
+ */
+export const SHARED_STORE_TIME_MS = 500
+/** Those of each message that a producer sends by itself. */
+export const USER_PROPERTIES = { colour: 'röd' }
 
 export interface MessageOptions {
   /** First word of the message's id. It also names the rules that the message breaks. */
@@ -23,6 +30,7 @@ export interface ModelMessage extends MessageOptions {
   readonly body: string
   /** Whether it has to reach its queue. */
   fate: 'required' | 'optional' | 'forbidden'
+  dueMs?: number
   /** Position in the commit log at which it was acknowledged. */
   physicalOffset?: number
   /** Store time of each copy that was read, by queue offset. */
@@ -101,6 +109,15 @@ export class TopicModel {
     const before = queue.entries.get(offset)
     if (before !== undefined && before.id !== entry.id) {
       this.#add('offset-reused', `${queueId}:${offset} had ${before.id}, and now has ${entry.id}`)
+    } else if (
+      before !== undefined &&
+      before.physicalOffset !== entry.physicalOffset &&
+      this.messages.get(entry.id)?.physicalOffset === before.physicalOffset
+    ) {
+      this.#add(
+        'message-moved',
+        `${entry.id} was acknowledged at ${before.physicalOffset}, and is at ${entry.physicalOffset}`,
+      )
     }
     queue.entries.set(offset, entry)
     queue.end = Math.max(queue.end, offset + 1)
