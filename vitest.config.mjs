@@ -86,12 +86,12 @@ export default defineConfig({
         },
       },
       {
-        // Real kills: one file at a time.
+        // Real kills. Each file has servers of its own, and waits for events instead of times.
         test: {
           ...shared,
           name: 'crash',
           include: ['crash/**/*.test.js'],
-          fileParallelism: false,
+          maxWorkers: 3,
           env: LOOPBACK_ONLY,
           testTimeout: 360_000,
           hookTimeout: 360_000,

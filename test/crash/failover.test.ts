@@ -9,7 +9,7 @@ import { plantedFaults } from './failover/planted-faults.ts'
 import { runSeeds, seededTestTimeoutMs } from './seeded-runs.ts'
 
 const STEPS = 4_000
-const RUNS = 80
+const RUNS = 300
 /** Maximum number of runs until a planted fault is found. */
 const FAULT_RUNS_MAX = 1_000
 

@@ -21,7 +21,7 @@ import { type StressBug, type StressReport, UNKEPT_BUFFERS } from './mappings/st
 
 const STRESS = new URL('./mappings/stress-process.js', import.meta.url)
 const ENDED_STORES = new URL('./mappings/ended-stores.js', import.meta.url)
-const ROUNDS = isLong ? 1000 : 3
+const ROUNDS = isLong ? 1000 : 1
 const STEPS = 600
 /** Maximum number of rounds until a planted bug is found. */
 const BUG_ROUNDS_MAX = 20

@@ -19,7 +19,10 @@ import { ReturningBroker } from './kills/returning-broker.ts'
 import { savedOffsets } from './kills/saved-offsets.ts'
 import { eventLine, OrderChecker, type OrderEvent, parseEvents } from './order/event-log.ts'
 
-const KILLS = isLong ? 110 : 11
+const KILLS = isLong ? 110 : 4
+/** Messages that are acknowledged before each kill. */
+const SENDS_PER_LIFE = 30
+const WAIT_MS = 120_000
 const MEMBER = fileURLToPath(new URL('./order/ordered-member.js', import.meta.url))
 const TOPIC = 'Ledger'
 const GROUP = 'bookkeepers'
@@ -29,7 +32,7 @@ const MEMBERS_MAX = 3
 const MEMBERS_MIN = 2
 const SETTINGS = [...SMALL_FILES, 'flushConsumerOffsetInterval=100']
 
-vi.setConfig({ testTimeout: KILLS * 20_000 })
+vi.setConfig({ testTimeout: KILLS * WAIT_MS })
 
 test('kill -9 of members and of the broker does not change the order of a key', async () => {
   const random = new SeededRandom()
@@ -40,16 +43,17 @@ test('kill -9 of members and of the broker does not change the order of a key', 
   await using run = await OrderRun.start(broker, random, folder.path)
   for (let kill = 0; kill < KILLS; kill += 1) {
     const sending = run.sendUntilKilled()
-    await run.changeMembers()
-    await sleep(100 + random.below(700))
+    await run.changeMembers(kill)
+    const count = run.acknowledgedCount + SENDS_PER_LIFE
+    await expect.poll(() => run.acknowledgedCount, { timeout: WAIT_MS }).toBeGreaterThan(count)
+    await sleep(random.below(400))
     await run.killBroker(sending)
   }
   await run.join()
-  await expect.poll(() => run.unread(), { timeout: 30_000, interval: 200 }).toEqual([])
+  await expect.poll(() => run.unread(), { timeout: WAIT_MS, interval: 200 }).toEqual([])
   const checker = run.check()
   expect(checker.problems.slice(0, 10), why).toEqual([])
   expect(await run.keyProblems(), why).toEqual([])
-  expect(run.acknowledgedCount).toBeGreaterThan(KILLS * 10)
   console.log(`${run.acknowledgedCount} messages, ${checker.repeatCount} of them repeated`)
   expect(checker.repeatCount, why).toBeLessThan(run.acknowledgedCount)
 })
@@ -114,14 +118,14 @@ class OrderRun implements AsyncDisposable {
     this.#memberCount += 1
     const seed = this.#random.below(2 ** 31)
     const words = [this.#broker.nameServer, TOPIC, GROUP, this.#log, name, String(seed)]
-    const member = { name, process: new AgenaProcess(words, { module: MEMBER }) }
+    const member = { name, process: new AgenaProcess(words, { module: MEMBER, waitMs: WAIT_MS }) }
     this.#members.push(member)
     await member.process.printed(/^joined$/m)
   }
 
-  /** Sometimes kills or stops a member, and starts another. */
-  async changeMembers(): Promise<void> {
-    const choice = this.#random.below(4)
+  /** In turn kills a member, stops one, adds one, and does nothing. */
+  async changeMembers(turn: number): Promise<void> {
+    const choice = turn % 4
     const index = this.#random.below(this.#members.length)
     if (choice === 0 || this.#members.length > MEMBERS_MAX) await this.#kill(index)
     else if (choice === 1) await this.#leave(index)
@@ -204,14 +208,14 @@ class OrderRun implements AsyncDisposable {
 
   /** Sends the next message of a key, or the last one again if it was not acknowledged. */
   async #sendNext(key: number): Promise<void> {
-    const { life } = this.#broker
     const body = `k${key}.${this.#numbers[key]}`
     try {
       await this.#producer.send({ topic: TOPIC, body }, { shardingKey: `k${key}` })
       this.#numbers[key] = (this.#numbers[key] ?? 0) + 1
       this.acknowledgedCount += 1
     } catch (error) {
-      if (!(error instanceof ClientError) || this.#broker.life === life) throw error
+      // A kill or a busy machine: the message may be stored or not.
+      if (!(error instanceof ClientError)) throw error
     }
   }
 

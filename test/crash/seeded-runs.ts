@@ -7,6 +7,8 @@ import { isLong } from '../helpers/crash-lane.ts'
 import { rotation } from '../helpers/rotation.ts'
 
 const SEED_LIMIT = 2 ** 31
+/** Runs that lack an event grow to at most this multiple of their number. */
+const EXTENSION_MAX = 8
 const MS_PER_MINUTE = 60_000
 const LONG_MINUTES = Number(process.env['AGENA_LONG_MINUTES'] ?? 120)
 
@@ -18,6 +20,8 @@ export const seededTestTimeoutMs = isLong ? 2 * LONG_MINUTES * MS_PER_MINUTE : 6
 export interface SeededRuns {
   /** Number of runs without `--long`. */
   readonly count: number
+  /** Whether the runs have met every event. Until then, more follow. @default always */
+  readonly isCovered?: () => boolean
   /** Part of the test file's name, for the command that repeats a run. */
   readonly name: string
 }
@@ -28,13 +32,18 @@ export interface SeededRuns {
  * @returns the number of runs
  * @throws the failure of a run, with the command that repeats it
  */
-export function runSeeds({ count, name }: SeededRuns, run: (seed: number) => void): number {
+export function runSeeds(
+  { count, name, isCovered = () => true }: SeededRuns,
+  run: (seed: number) => void,
+): number {
   const defaultSeed = isLong ? Date.now() % SEED_LIMIT : rotation()
   const first = givenSeed === undefined ? defaultSeed : Number(givenSeed)
   const endMs = performance.now() + LONG_MINUTES * MS_PER_MINUTE
+  const hasEnough = (runs: number) =>
+    runs === count * EXTENSION_MAX || (runs >= count && isCovered())
   for (let runs = 0; ; runs += 1) {
     const isDone =
-      givenSeed !== undefined ? runs === 1 : isLong ? performance.now() > endMs : runs === count
+      givenSeed !== undefined ? runs === 1 : isLong ? performance.now() > endMs : hasEnough(runs)
     if (isDone) {
       console.log(`${name}: ${runs} runs, seeds from ${first} on`)
       return runs

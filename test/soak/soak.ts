@@ -16,8 +16,12 @@ import {
 } from './side-loads.ts'
 import type { SoakLoad } from './soak-load.ts'
 
+export type Counts = Readonly<Record<string, number>>
+
 export interface SoakOptions {
   readonly durationMs: number
+  /** Ends the load before its duration. @default never */
+  readonly isEnough?: (counts: Counts) => boolean
   readonly sampleEveryMs: number
   readonly random: SeededRandom
   readonly folder: string
@@ -35,7 +39,7 @@ export interface BothFigures {
 export interface SoakReport {
   readonly broker: readonly Trend[]
   readonly clients: readonly Trend[]
-  readonly counts: Readonly<Record<string, number>>
+  readonly counts: Counts
   readonly problems: readonly string[]
 }
 
@@ -80,7 +84,15 @@ export async function runSoak(options: SoakOptions): Promise<SoakReport> {
     const check = () => {
       for (const load of loads) load.check()
     }
-    const samples = await sampleAll(broker.pid, probePath, { ...options, check })
+    const counts = (): Counts => ({
+      ...Object.fromEntries(ledgers.map(({ name, settledCount }) => [name, settledCount])),
+      repeats: ledgers.reduce((sum, { repeatCount }) => sum + repeatCount, 0),
+      members: mixed.joinedCount,
+      topics: visited.topicCount,
+      queries: queries.foundCount,
+    })
+    const isOver = () => options.isEnough?.(counts()) === true
+    const samples = await sampleAll(broker.pid, probePath, { ...options, check, isOver })
     for (const load of loads) await load.stop()
     const endMs = performance.now() + DRAIN_MS_MAX
     const openCount = () => ledgers.reduce((sum, ledger) => sum + ledger.openCount, 0)
@@ -94,11 +106,7 @@ export async function runSoak(options: SoakOptions): Promise<SoakReport> {
       broker: trendsOf(samples.map(({ atMs, broker: figures }) => ({ atMs, figures }))),
       clients: trendsOf(samples.map(({ atMs, clients: figures }) => ({ atMs, figures }))),
       counts: {
-        ...Object.fromEntries(ledgers.map(({ name, settledCount }) => [name, settledCount])),
-        repeats: ledgers.reduce((sum, { repeatCount }) => sum + repeatCount, 0),
-        members: mixed.joinedCount,
-        topics: visited.topicCount,
-        queries: queries.foundCount,
+        ...counts(),
         expiredBytes: Number(firstSegment),
         samples: samples.length,
       },
@@ -109,14 +117,19 @@ export async function runSoak(options: SoakOptions): Promise<SoakReport> {
   }
 }
 
+interface LoadState {
+  readonly check: () => void
+  readonly isOver: () => boolean
+}
+
 async function sampleAll(
   pid: number,
   probePath: string,
-  { check, durationMs, sampleEveryMs, onSample }: SoakOptions & { readonly check: () => void },
+  { check, isOver, durationMs, sampleEveryMs, onSample }: SoakOptions & LoadState,
 ): Promise<readonly BothFigures[]> {
   const samples: BothFigures[] = []
   const startedMs = performance.now()
-  for (let atMs = 0; atMs < durationMs; atMs = performance.now() - startedMs) {
+  for (let atMs = 0; atMs < durationMs && !isOver(); atMs = performance.now() - startedMs) {
     const broker = { ...(await probed(pid, probePath, samples.length)), ...outerFigures(pid) }
     const clients = { ...innerFigures(), ...outerFigures(process.pid) }
     const sample = { atMs, broker, clients }
