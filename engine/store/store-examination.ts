@@ -112,7 +112,9 @@ function findStopOffset(
   { startOffsets, segmentBytes }: SegmentListing,
 ): number | undefined {
   const offset = loadStopOffset(files, layout)
-  if (offset === undefined) return undefined
+  // The log may have been replaced by one that begins later.
+  if (offset === undefined || offset < (startOffsets[0] ?? Number.POSITIVE_INFINITY))
+    return undefined
   const location = { directory: layout.logFolders, segmentBytes }
   const scanner = new LogScanner(files, location, { checkCrc: false })
   try {

@@ -9,7 +9,7 @@ import { nodeFileSystem } from '../../engine/file/node-file-system.ts'
 import { createRecordSource } from '../../engine/format/record-encoder.ts'
 import { messagesIn } from '../../engine/format/stored-message.ts'
 import { AppendOutcome } from '../../engine/log/append-outcome.ts'
-import { endLogAt } from '../../engine/store/replaced-log.ts'
+import { endLogAt, restartLogAt } from '../../engine/store/replaced-log.ts'
 import { ReputListener } from '../../workers/reput-signals.ts'
 import { SharedState } from '../../workers/shared-state.ts'
 import { ThreadedStore } from '../../workers/threaded-store.ts'
@@ -100,6 +100,25 @@ it('continues likewise after a cut, which reads only the removed records', async
   append(store, 'other')
   expect(await confirmAndRead(store)).toEqual(['一', '二', '三', 'other'])
 })
+
+it.each([0, OPTIONS.segmentBytes])(
+  'opens after its log was replaced by one at %i',
+  async (offset) => {
+    using folder = temporaryFolder('unbuilt')
+    await stopUnbuilt(folder.path)
+    const closed = {
+      files: nodeFileSystem(),
+      directory: folder.path,
+      options: OPTIONS,
+      logger: silentLogger,
+    }
+    restartLogAt(closed, { offset })
+    await using store = await open(folder.path)
+    expect(store.log.writtenOffset).toBe(offset)
+    append(store, 'new')
+    expect(await confirmAndRead(store)).toEqual(['new'])
+  },
+)
 
 it('recovers from a later crash, also of a program that leaves the marker as it is', async () => {
   using folder = temporaryFolder('unbuilt')
