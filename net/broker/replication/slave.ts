@@ -10,8 +10,12 @@ import { MasterLink, type MasterLinkParts } from './master-link.ts'
 import { TableCopy, type TableCopyParts } from './table-copy.ts'
 import { connectTables, type TableSource, type TableSourceParts } from './table-source.ts'
 
-/** In a group with a controller, masters send heartbeats much more often. */
-const HEARD_MS = 300
+/**
+ * An elected master counts as heard for this part of `controllerHeartBeatTimeoutMills`, so that one
+ * setting makes a group patient with a busy machine. It sends a heartbeat every 50 ms.
+ */
+const HEARD_SHARE = 0.4
+const HEARD_MS_MIN = 300
 
 export interface SlaveParts
   extends Omit<MasterLinkParts, 'master' | 'prepareTables'>,
@@ -79,7 +83,9 @@ export class Slave implements Capability {
 
   /** Whether the master that leads now was heard a moment ago. */
   get isMasterHeard(): boolean {
-    return this.link.silenceMs(performance.now()) < HEARD_MS
+    const { controllerHeartbeatTimeoutMs } = this.#parts.config
+    const heardMs = Math.max(HEARD_MS_MIN, HEARD_SHARE * controllerHeartbeatTimeoutMs)
+    return this.link.silenceMs(performance.now()) < heardMs
   }
 
   everySecond(nowMs: number): void {
