@@ -16,6 +16,11 @@ export interface LogEpochs {
   readonly end: number
 }
 
+/** The number of the newest epoch; 0 without one. */
+export function newestEpoch(epochs: readonly EpochStart[]): number {
+  return epochs.at(-1)?.epoch ?? 0
+}
+
 /** Begins an epoch. It replaces one in which nothing was written. */
 export function beginEpoch(
   epochs: readonly EpochStart[],

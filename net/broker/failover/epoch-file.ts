@@ -8,7 +8,8 @@ import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import { assert } from '../../../engine/base/assert.ts'
 import { systemErrorCode } from '../../../engine/base/errors.ts'
-import { beginEpoch, cutEpochs, type EpochStart } from '../../controller/log-epochs.ts'
+import { beginEpoch, cutEpochs, type EpochStart, newestEpoch } from '../../controller/log-epochs.ts'
+import { ReplicationError } from '../replication/replication-error.ts'
 
 const NAME = 'epochFileCheckpoint'
 /** Java compares the sum as a positive number. */
@@ -35,17 +36,20 @@ export class EpochFile {
     return this.#epochs
   }
 
-  /** The newest epoch; 0 without one. */
-  get newest(): number {
-    return this.#epochs.at(-1)?.epoch ?? 0
-  }
-
-  /** Notes who wrote what follows, before anybody relies on it. */
+  /**
+   * Notes who wrote what follows, before anybody relies on it.
+   * @throws {ReplicationError} `REPLICATION_LOG_DIFFERS` for one that cannot continue this log
+   */
   begin(epoch: EpochStart): void {
     const last = this.#epochs.at(-1)
     if (last?.epoch === epoch.epoch && last.start <= epoch.start) return
+    if (epoch.epoch < newestEpoch(this.#epochs) || epoch.start < 0) {
+      const found = `epoch ${epoch.epoch} from offset ${epoch.start}`
+      const message = `${found} cannot follow epoch ${newestEpoch(this.#epochs)} of this log`
+      throw new ReplicationError('REPLICATION_LOG_DIFFERS', message)
+    }
     this.#save(this.#with(epoch))
-    assert(this.newest === epoch.epoch, 'the epoch that began is the newest')
+    assert(newestEpoch(this.#epochs) === epoch.epoch, 'an epoch begins as the newest')
   }
 
   /**

@@ -9,6 +9,7 @@ import { describeError } from '../../../engine/base/errors.ts'
 import { Lifecycle } from '../../../engine/base/lifecycle.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
+import { newestEpoch } from '../../controller/log-epochs.ts'
 import {
   askFailed,
   askFor,
@@ -345,7 +346,7 @@ export class GroupMember extends Lifecycle implements ElectedGroup {
       {
         brokerAddr: formatAddress(brokerIP1, listenPort),
         brokerId: this.id,
-        epoch: this.epochs.newest,
+        epoch: newestEpoch(this.epochs.epochs),
         maxOffset,
         confirmOffset,
         heartbeatTimeoutMills: controllerHeartbeatTimeoutMs,
@@ -374,7 +375,7 @@ export class GroupMember extends Lifecycle implements ElectedGroup {
   }
 
   #hear({ news, masterAddress }: GroupReport): void {
-    const logEpoch = this.epochs.newest
+    const logEpoch = newestEpoch(this.epochs.epochs)
     const hasElected = news.epoch > 0 || news.master !== undefined
     if (this.#view.epoch === 0 && hasElected && news.epoch < logEpoch) {
       this.#log.error(
@@ -395,7 +396,8 @@ export class GroupMember extends Lifecycle implements ElectedGroup {
     if (next === before) return
     assert(next.epoch >= before.epoch, 'epochs never go back')
     if (next.epoch === before.epoch) assert(next.setEpoch >= before.setEpoch, 'sets never go back')
-    if (next.epoch > 0) assert(this.epochs.newest <= next.epoch, 'the log has no future epoch')
+    const logEpoch = newestEpoch(this.epochs.epochs)
+    if (next.epoch > 0) assert(logEpoch <= next.epoch, 'the log has no future epoch')
     if (!isMaster(next)) assert(next.asked.size === 0, 'only a master waits for a set')
     this.#view = next
     const isElection = next.master !== undefined && next.master !== before.master

@@ -10,7 +10,7 @@ export interface ElectedGroup {
   /** `host:port` of the master for clients; empty while there is none, or this is it. */
   readonly masterAddress: string
   /** Who wrote which part of this log. */
-  readonly epochs: { readonly newest: number; begin(epoch: EpochStart): void }
+  readonly epochs: { begin(epoch: EpochStart): void }
   /** How far this log holds confirmed messages. It is never cut before that. */
   readonly confirmed: { readonly offset: number; raise(offset: number): void }
   /** Tells the controllers that the present master lacks confirmed messages. */

@@ -359,11 +359,8 @@ export class MasterLink implements StoreListener {
 
 /** @throws {ReplicationError} `REPLICATION_LOG_DIFFERS` for an epoch that cannot follow here */
 function enterEpoch({ epochs, view }: ElectedGroup, entered: EpochStart): void {
-  const { epoch, start } = entered
-  if (epoch < epochs.newest || epoch > view.epoch || start < 0) {
-    const message =
-      `the master sends messages of epoch ${epoch} from offset ${start}, but this log has epoch ` +
-      `${epochs.newest} and the group has epoch ${view.epoch}`
+  if (entered.epoch > view.epoch) {
+    const message = `the master sends messages of epoch ${entered.epoch}, not of ${view.epoch}`
     throw new ReplicationError('REPLICATION_LOG_DIFFERS', message)
   }
   epochs.begin(entered)

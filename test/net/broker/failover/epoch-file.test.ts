@@ -64,3 +64,15 @@ it('forgets an epoch whose records never reached the log when the next one begin
   file.begin({ epoch: 9, start: 7500 })
   expect(file.epochs).toEqual([EPOCHS[0], { epoch: 9, start: 7500 }])
 })
+
+it.each([
+  { epoch: 7, start: 9000 },
+  { epoch: 9, start: -1 },
+])("rejects a master's epoch $epoch from offset $start", (epoch) => {
+  using folder = temporaryFolder('epochs')
+  const file = new EpochFile(folder.path, () => expect.unreachable())
+  for (const known of EPOCHS) file.begin(known)
+  const rejection = expect.objectContaining({ code: 'REPLICATION_LOG_DIFFERS' })
+  expect(() => file.begin(epoch)).toThrow(rejection)
+  expect(file.epochs).toEqual(EPOCHS)
+})
