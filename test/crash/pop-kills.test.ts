@@ -15,14 +15,13 @@ import {
 } from '../../net/client/index.ts'
 import { NameServer } from '../../net/namesrv/name-server.ts'
 import { RequestCode } from '../../net/protocol/request-code.ts'
-import { BrokerGroup } from '../helpers/broker-group.ts'
+import { BrokerGroup, NAMES } from '../helpers/broker-group.ts'
 import { bodiesOf, receiveCount, texts } from '../helpers/popping.ts'
 import { temporaryFolder } from '../helpers/temporary-folder.ts'
 import { until } from '../helpers/until.ts'
 import { SMALL_FILES } from './kills/killed-broker.ts'
 import { ReturningBroker } from './kills/returning-broker.ts'
 
-const MEMBERS = ['one', 'two', 'three']
 const COUNT = 10_000
 const SEND_COUNT = 500
 const TOPIC = 'Orders'
@@ -49,12 +48,11 @@ test('kill -9 loses no message in flight', async () => {
 
 test('a failover loses no message in flight', async () => {
   await using nameServer = await NameServer.start({ port: 0 })
-  const overrides = ['minInSyncReplicas=2', `namesrvAddr=${nameServer.address}`]
-  await using group = await BrokerGroup.start(MEMBERS, overrides)
+  await using group = await BrokerGroup.start([], { nameServer: nameServer.address })
   const offsetsOf = async (name: string): Promise<string> =>
     (await group.ask(name, RequestCode.GET_ALL_CONSUMER_OFFSET, {})).body.toString()
   const outcome = await surviveLoss(nameServer.address, {
-    savedOffsets: () => Promise.all(MEMBERS.map(offsetsOf)),
+    savedOffsets: () => Promise.all(NAMES.map(offsetsOf)),
     lose: () => group.kill(group.leaders[0]!),
   })
   expect(outcome).toEqual({ missing: [], repeated: [] })
@@ -62,8 +60,7 @@ test('a failover loses no message in flight', async () => {
 
 test('orderly push consumers skip no message through a failover and a failback', async () => {
   await using nameServer = await NameServer.start({ port: 0 })
-  const overrides = ['minInSyncReplicas=2', `namesrvAddr=${nameServer.address}`]
-  await using group = await BrokerGroup.start(MEMBERS, overrides)
+  await using group = await BrokerGroup.start([], { nameServer: nameServer.address })
   const options = optionsOf(nameServer.address)
   await using producer = await Producer.start({ ...options, group: 'P', sendTimeoutMs: WAIT_MS })
   const consumed: number[] = []
@@ -91,11 +88,10 @@ test('orderly push consumers skip no message through a failover and a failback',
   for (let kills = 0; kills < 2; kills += 1) {
     await sendMore()
     await until(() => consumed.includes(sentCount - 50))
-    const [leader] = group.leaders
-    await group.kill(leader!)
+    const { master } = group
+    await group.kill(master)
     await sendMore()
-    await group.startBroker(leader!, overrides)
-    await group.whole(3)
+    await group.bringBack(master)
   }
   await until(() => consumed.includes(sentCount - 1))
   expect([...new Set(consumed)]).toEqual(Array.from({ length: sentCount }, (_, index) => index))

@@ -14,8 +14,7 @@ const KEYS = ['a', 'b', 'c', 'd']
 
 test('clients go on when masters are killed, and read every acknowledged message', async () => {
   await using nameServer = await NameServer.start({ port: 0 })
-  const overrides = ['minInSyncReplicas=2', `namesrvAddr=${nameServer.address}`]
-  await using group = await BrokerGroup.start(['one', 'two', 'three'], overrides)
+  await using group = await BrokerGroup.start([], { nameServer: nameServer.address })
   const options = { nameServers: [nameServer.address], group: 'g', logger: QUIET }
   const read = new Set<string>()
   await using consumer = await PushConsumer.start({
@@ -43,12 +42,9 @@ test('clients go on when masters are killed, and read every acknowledged message
   }
   for (let kills = 0; kills < 2; kills += 1) {
     await more()
-    const [leader] = group.leaders
-    await group.kill(leader!)
-    await until(() => group.leaders.length === 1)
+    const killed = await group.failOver()
     await more()
-    await group.startBroker(leader!, overrides)
-    await group.whole(3)
+    await group.bringBack(killed)
   }
   over.abort()
   await sending

@@ -10,8 +10,9 @@ import { decodeBody } from '../../../net/protocol/json-shape.ts'
 import { RequestCode } from '../../../net/protocol/request-code.ts'
 import { KVTable } from '../../../net/protocol/runtime-info.ts'
 import { LogCopier } from '../../../workers/log-copier.ts'
+import { NAMES } from '../../helpers/broker-group.ts'
 import { until } from '../../helpers/until.ts'
-import { NAMES, Trio } from '../broker/role/group-requests.ts'
+import { Trio } from '../broker/role/group-requests.ts'
 import { samplesOf } from '../metrics/samples.ts'
 import { LiveView } from './live-view.ts'
 
@@ -51,7 +52,7 @@ class Witness {
       const lagBytes = trio.broker().store.log.writtenOffset - store.log.writtenOffset
       // The controller assigns ids in the order of the starts.
       const id = NAMES.indexOf(name) + 1
-      const state = { isMaster: name === trio.master, isInSync: trio.group.set.includes(id) }
+      const state = { isMaster: name === trio.master, isInSync: trio.stored.set.includes(id) }
       return { name, id, address, lagBytes, electionCount, ...state }
     })
   }
@@ -74,7 +75,7 @@ class Witness {
   }
 
   series({ electionCount, isMaster }: Truth, slaves: readonly Truth[]): Record<string, number> {
-    const { epoch, set } = this.#trio.group
+    const { epoch, set } = this.#trio.stored
     const common = {
       agena_replication_master: Number(isMaster),
       agena_replication_epoch: epoch,
@@ -96,13 +97,13 @@ class Witness {
 
   /** Lists are sorted. */
   async rows({ name }: Truth): Promise<Record<string, string>> {
-    const { body } = await this.#trio.group.ask(name, RequestCode.GET_BROKER_RUNTIME_INFO, {})
+    const { body } = await this.#trio.ask(name, RequestCode.GET_BROKER_RUNTIME_INFO, {})
     const rows = [...decodeBody(KVTable, body).table]
     return Object.fromEntries(rows.map(([key, text]) => [key, text.split(',').sort().join()]))
   }
 
   expectedRows(member: Truth, slaves: readonly Truth[]): Record<string, string> {
-    const { epoch, set } = this.#trio.group
+    const { epoch, set } = this.#trio.stored
     const common = {
       replicationBrokerId: String(member.id),
       replicationEpoch: String(epoch),
@@ -124,7 +125,7 @@ class Witness {
   }
 
   consoleRow({ electionCount, id, isInSync, isMaster, lagBytes }: Truth): object {
-    const { epoch, set } = this.#trio.group
+    const { epoch, set } = this.#trio.stored
     const inSyncSet = set.toSorted((left, right) => left - right)
     const ofRole = isMaster
       ? { inSyncSet, inSyncCount: set.length, minInSyncCount: 2, replicaCount: 3 }
@@ -147,8 +148,8 @@ async function check(witness: Witness, elections: Elections): Promise<void> {
 test('role, epoch, in-sync set, replica lag and elections are true across a failover', async () => {
   await using nameServer = await NameServer.start({ port: 0 })
   const address = `127.0.0.1:${nameServer.port}`
-  const settings = [`namesrvAddr=${address}`, 'brokerIP1=127.0.0.1', 'totalReplicas=3']
-  await using trio = await Trio.start(settings)
+  const settings = ['brokerIP1=127.0.0.1', 'totalReplicas=3']
+  await using trio = await Trio.start(settings, { nameServer: address })
   await using view = await LiveView.open(address)
   const witness = new Witness(trio, view)
   await check(witness, { one: 0, two: 0, three: 0 })
@@ -158,7 +159,7 @@ test('role, epoch, in-sync set, replica lag and elections are true across a fail
   const killed = await trio.failOver()
   const { master } = trio
   const [slave = ''] = trio.slaves
-  await trio.group.whole(2)
+  await trio.whenWhole()
   await check(witness, { [master]: 1, [slave]: 1 })
   expect(view.headlines).toEqual([
     `g at ${trio.broker().address} has 2 of 3 replicas in sync.`,
@@ -177,7 +178,7 @@ test('role, epoch, in-sync set, replica lag and elections are true across a fail
   add.mockRestore()
   using _discarding = vi.spyOn(stalled as LogCopier, 'add').mockReturnValue(true)
   const sent = trio.send('Orders', '订单'.repeat(1000))
-  await until(() => trio.group.set.length === 2)
+  await until(() => trio.stored.set.length === 2)
   await sent
   await check(witness, elections)
   const lags = view.now.brokers.map(({ replication }) => replication.lagBytes ?? 0)

@@ -98,10 +98,9 @@ test("the host of a client's endpoint selects the advertised addresses", async (
 
 test('a slave leads to its master, and serves its connections once it is promoted', async () => {
   await using nameServer = await NameServer.start({ port: 0 })
-  await using pair = new BrokerPair()
-  const settings = [`namesrvAddr=${nameServer.address}`]
-  using toMaster = connect(await pair.startMaster(settings))
-  using toSlave = connect(await pair.startSlave(settings))
+  await using pair = new BrokerPair(nameServer.address)
+  using toMaster = connect(await pair.startMaster())
+  using toSlave = connect(await pair.startSlave())
   const half = await toMaster.send('Orders', 'half', { messageType: 'TRANSACTION' })
   const master = [`pair 127.0.0.1:${pair.master.grpcPort}`]
   await expect.poll(async () => placesIn(await toSlave.route('Orders'))).toEqual(master)

@@ -39,7 +39,7 @@ test('users and permissions reach the slave', async () => {
   expect(statSync(pair.path('slave', 'agena/access.json')).mode & 0o777).toBe(0o600)
 
   const { port } = pair.slave
-  await pair.killMaster()
+  await pair.kill('master')
   await pair.promoteSlave(SETTINGS)
   const send = requestOf(RequestCode.SEND_MESSAGE_V2, sendFields('Orders'), Buffer.from('m'))
   signRequest(send, ALICE)

@@ -76,7 +76,9 @@ test('a slave with credentials replicates until its user is deleted', async () =
   const end = pair.slave.store.log.writtenOffset
   await root.demand(RequestCode.AUTH_DELETE_USER, { username: 'brokers' })
   await root.send('Payroll', 'after the revocation')
-  await until(() => pair.log.some((line) => /^replication stalled.*no user brokers/.test(line)))
+  await until(() =>
+    pair.log.some((line) => /^slave: replication stalled.*no user brokers/.test(line)),
+  )
   expect(pair.slave.store.log.writtenOffset).toBe(end)
 })
 

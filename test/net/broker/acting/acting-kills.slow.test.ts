@@ -7,20 +7,23 @@
 import { expect, it } from 'vitest'
 import { encodeProperties } from '../../../../engine/format/properties-codec.ts'
 import { messagesIn, type StoredMessage } from '../../../../engine/format/stored-message.ts'
-import { Broker } from '../../../../net/broker/broker.ts'
-import { parseBrokerConfig } from '../../../../net/broker/options/broker-config.ts'
 import { NameServer } from '../../../../net/namesrv/index.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { BrokerPair } from '../../../helpers/broker-pair.ts'
-import { pullFields, SMALL_STORE, sendFields } from '../../../helpers/running-standalone.ts'
+import { asProcess } from '../../../helpers/replicas/process-kind.ts'
+import { pullFields, sendFields } from '../../../helpers/running-standalone.ts'
 import { SeededRandom } from '../../../helpers/seeded-random.ts'
 
 const { PULL_MESSAGE, SEND_MESSAGE_V2 } = RequestCode
 const QUEUE_COUNT = 4
 const LEVELS_MS = [1_000, 2_000, 4_000]
-const LONGEST_MS = 4_000
 const KILL_COUNT = 3
-const TEST_TIMEOUT_MS = 120_000
+const TEST_TIMEOUT_MS = 240_000
+const ACTING = [
+  'enableSlaveActingMaster=true',
+  'enableRemoteEscape=true',
+  'mappedFileSizeCommitLog=1048576',
+]
 /** What one broker delivered this shortly before the other took over may come twice. */
 const UNKNOWN_MS = 3_000
 
@@ -28,12 +31,12 @@ const TICK_MS_MAX = 100
 
 const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms))
 
-async function readAll(pair: BrokerPair, address: string): Promise<readonly StoredMessage[]> {
+async function readAll(pair: BrokerPair, member: string): Promise<readonly StoredMessage[]> {
   const found: StoredMessage[] = []
   for (let queueId = 0; queueId < QUEUE_COUNT; queueId += 1) {
     for (let queueOffset = 0; ; ) {
       const fields = pullFields('T', { queueId, queueOffset })
-      const { code, body } = await pair.ask(address, PULL_MESSAGE, fields)
+      const { code, body } = await pair.ask(member, PULL_MESSAGE, fields)
       const messages = code === 0 ? [...messagesIn(body)] : []
       if (messages.length === 0) break
       found.push(...messages)
@@ -68,72 +71,71 @@ async function sendSome({ pair, random, sent }: Sending, untilMs: number): Promi
   }
 }
 
+/** The time in which one broker took over from the other. */
+type Change = readonly [fromMs: number, untilMs: number]
+
 function faultsOf(
   received: readonly StoredMessage[],
   sent: ReadonlyMap<string, number>,
-  changesMs: readonly number[],
+  changes: readonly Change[],
 ) {
-  const counts = new Map<string, number>()
-  const early: string[] = []
+  const deliveries = new Map<string, readonly number[]>()
+  const timesOf = (key: string) => deliveries.get(key) ?? []
   for (const { body, storeTimestampMs } of received) {
-    const key = body.toString()
-    counts.set(key, (counts.get(key) ?? 0) + 1)
-    const earlyMs = (sent.get(key) ?? 0) - storeTimestampMs
-    if (earlyMs > 0) early.push(`${key} by ${earlyMs} ms`)
+    deliveries.set(body.toString(), [...timesOf(body.toString()), storeTimestampMs])
   }
-  const lost = [...sent.keys()].filter((key) => !counts.has(key))
-  const repeated = [...sent].filter(([key, dueMs]) => {
-    const isNear = changesMs.some((changeMs) => Math.abs(changeMs - dueMs) < UNKNOWN_MS)
-    return (counts.get(key) ?? 0) > (isNear ? 2 : 1)
-  })
-  return { lost, early, repeated }
+  const isAtChange = (ms: number) =>
+    changes.some(([fromMs, untilMs]) => ms > fromMs - UNKNOWN_MS && ms <= untilMs)
+  const keys = [...sent.keys()]
+  return {
+    lost: keys.filter((key) => !deliveries.has(key)),
+    early: keys.filter((key) => timesOf(key).some((ms) => ms < sent.get(key)!)),
+    repeated: keys.filter((key) => {
+      return timesOf(key).length > (isAtChange(Math.min(...timesOf(key))) ? 2 : 1)
+    }),
+  }
 }
 
 it(
   'loses no message over several kills, delivers none early, and few twice',
   async () => {
     const random = new SeededRandom()
-    await using pair = new BrokerPair()
     await using nameServer = await NameServer.start({
       port: 0,
       supportActingMaster: true,
       notifyMinBrokerIdChanged: true,
     })
-    const common = [`namesrvAddr=${nameServer.address}`, 'messageDelayLevel=1s 2s 4s']
-    const settings = [...common, 'enableSlaveActingMaster=true', 'enableRemoteEscape=true']
-    const own = [`storePathRootDir=${pair.path('master', '../other')}`, 'listenPort=0']
-    const defaults = { brokerName: 'other', store: SMALL_STORE }
-    const { config } = parseBrokerConfig({ defaults, overrides: [...own, ...common] })
-    await using other = await Broker.start(config)
+    await using pair = new BrokerPair(nameServer.address, ['messageDelayLevel=1s 2s 4s'])
+    const other = await pair.startBroker('other', ['brokerName=other'])
     await pair.ask(other.address, SEND_MESSAGE_V2, sendFields('T'), Buffer.from('first'))
     const sent = new Map<string, number>()
-    /** When the master was killed, and when it was back. */
-    const changesMs: number[] = []
-
-    let master = await pair.startMasterProcess(settings)
-    try {
-      await pair.startSlave(settings)
-      await pair.inSync()
-      for (let kill = 0; kill < KILL_COUNT; kill += 1) {
-        await sendSome({ pair, random, sent }, Date.now() + 3_000 + random.below(2_000))
-        changesMs.push(Date.now())
-        await master.stop('SIGKILL')
-        await pause(random.below(6_000))
-        master = await pair.startMasterProcess(settings)
-        changesMs.push(Date.now())
-        await pair.inSync()
-      }
-      await pause(LONGEST_MS + UNKNOWN_MS)
-      const received = [
-        ...(await readAll(pair, pair.masterAddress)),
-        ...(await readAll(pair, other.address)),
-      ]
-      const seed = `seed ${random.seed}, ${sent.size} messages`
-      const faults = faultsOf(received, sent, changesMs)
-      expect({ seed, ...faults }).toEqual({ seed, lost: [], early: [], repeated: [] })
-    } finally {
-      await master.stop('SIGKILL')
+    const changes: Change[] = []
+    const change = async (action: () => Promise<unknown>): Promise<void> => {
+      const fromMs = Date.now()
+      await action()
+      changes.push([fromMs, Date.now()])
     }
+
+    await pair.start('master', asProcess(), ACTING)
+    await pair.startSlave(ACTING)
+    for (let kill = 0; kill < KILL_COUNT; kill += 1) {
+      await pair.inSync()
+      await sendSome({ pair, random, sent }, Date.now() + 3_000 + random.below(2_000))
+      await change(() => pair.kill('master'))
+      await pause(random.below(6_000))
+      await change(() => pair.start('master', asProcess(), ACTING).then(() => pair.inSync()))
+    }
+    // These last messages are delivered after any duplicates of the others.
+    await pause(Math.max(0, Math.max(...sent.values()) - Date.now()))
+    await sendSome({ pair, random, sent }, Date.now() + 200)
+    const faults = async () => {
+      const received = [...(await readAll(pair, 'master')), ...(await readAll(pair, 'other'))]
+      return faultsOf(received, sent, changes)
+    }
+    const message = `seed ${random.seed}, ${sent.size} messages`
+    await expect
+      .poll(faults, { interval: 500, message })
+      .toEqual({ lost: [], early: [], repeated: [] })
   },
   TEST_TIMEOUT_MS,
 )

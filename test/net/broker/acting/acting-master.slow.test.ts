@@ -2,14 +2,14 @@
 import { describe, expect, it } from 'vitest'
 import { encodeProperties } from '../../../../engine/format/properties-codec.ts'
 import { decodeMessage } from '../../../../engine/format/stored-message.ts'
-import { Broker } from '../../../../net/broker/broker.ts'
-import { parseBrokerConfig } from '../../../../net/broker/options/broker-config.ts'
+import { readDeliveredElsewhere } from '../../../../net/broker/timer/delivered-elsewhere.ts'
 import { NameServer } from '../../../../net/namesrv/index.ts'
 import { decodeBody } from '../../../../net/protocol/json-shape.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { TopicRouteData } from '../../../../net/protocol/topic-route.ts'
 import { BrokerPair } from '../../../helpers/broker-pair.ts'
-import { pullFields, SMALL_STORE, sendFields } from '../../../helpers/running-standalone.ts'
+import { asProcess } from '../../../helpers/replicas/process-kind.ts'
+import { pullFields, sendFields } from '../../../helpers/running-standalone.ts'
 import {
   answeringProducer,
   COMMIT,
@@ -27,13 +27,12 @@ const PREPARED = 4
 const READ = 4
 const READ_AND_WRITE = 6
 const QUEUE = { consumerGroup: 'readers', topic: 'T', queueId: 0 }
+const MINUTE_MS = 60_000
+const ACTING = ['enableSlaveActingMaster=true']
+const ESCAPING = [...ACTING, 'enableRemoteEscape=true', 'messageDelayLevel=1m 2m']
 
 function startNameServer(): Promise<NameServer> {
   return NameServer.start({ port: 0, supportActingMaster: true, notifyMinBrokerIdChanged: true })
-}
-
-function settingsFor({ address }: NameServer): readonly string[] {
-  return [`namesrvAddr=${address}`, 'enableSlaveActingMaster=true']
 }
 
 /** The permission and the addresses of topic T. */
@@ -46,10 +45,9 @@ async function routeOf(pair: BrokerPair, { address }: NameServer) {
 
 describe('a slave that stands in for its master', () => {
   it('is shown as a read-only master, and its master takes over the offsets', async () => {
-    await using pair = new BrokerPair()
     await using nameServer = await startNameServer()
-    const settings = settingsFor(nameServer)
-    await pair.startMaster(settings)
+    await using pair = new BrokerPair(nameServer.address, ACTING)
+    await pair.startMaster()
     for (const body of ['one', 'two', 'three']) {
       await pair.ask(pair.masterAddress, SEND_MESSAGE_V2, sendFields('T'), Buffer.from(body))
     }
@@ -57,7 +55,7 @@ describe('a slave that stands in for its master', () => {
       pair.ask(address, UPDATE_CONSUMER_OFFSET, { ...QUEUE, commitOffset })
     await pair.ask(pair.masterAddress, PULL_MESSAGE, pullFields('T'))
     await commit(pair.masterAddress, 1)
-    const { listenAddress } = await pair.startSlave(settings)
+    const { listenAddress } = await pair.startSlave()
     await pair.caughtUp()
     const offsetAt = async (address: string) =>
       (await pair.ask(address, QUERY_CONSUMER_OFFSET, QUEUE)).extFields.get('offset')
@@ -72,7 +70,7 @@ describe('a slave that stands in for its master', () => {
       ],
     })
 
-    await pair.killMaster()
+    await pair.kill('master')
     await expect.poll(route).toEqual({ perm: READ, addresses: [[0, listenAddress]] })
     const { body } = await pair.ask(
       listenAddress,
@@ -83,7 +81,7 @@ describe('a slave that stands in for its master', () => {
     await commit(listenAddress, 3)
     expect(await offsetAt(listenAddress)).toBe('3')
 
-    await pair.startMaster(settings)
+    await pair.startMaster()
     expect(await offsetAt(masterAddress)).toBe('3')
     await expect.poll(route).toEqual({
       perm: READ_AND_WRITE,
@@ -98,38 +96,35 @@ describe('a slave that stands in for its master', () => {
 })
 
 it('is shown in place of a master that hangs', async () => {
-  await using pair = new BrokerPair()
   await using nameServer = await NameServer.start({
     port: 0,
     supportActingMaster: true,
     scanIntervalMs: 200,
   })
-  const settings = [...settingsFor(nameServer), 'brokerNotActiveTimeoutMillis=2500']
-  await using master = await pair.startMasterProcess(settings)
+  const settings = [
+    ...ACTING,
+    'brokerNotActiveTimeoutMillis=2500',
+    'mappedFileSizeCommitLog=1048576',
+  ]
+  await using pair = new BrokerPair(nameServer.address, settings)
+  const master = await pair.start('master', asProcess())
   await pair.ask(pair.masterAddress, SEND_MESSAGE_V2, sendFields('T'), Buffer.from('one'))
-  const { listenAddress } = await pair.startSlave(settings)
+  const { listenAddress } = await pair.startSlave()
   const addresses = [
     [0, pair.masterAddress],
     [1, listenAddress],
   ]
   const route = () => routeOf(pair, nameServer)
   await expect.poll(route).toEqual({ perm: READ_AND_WRITE, addresses })
-  master.child.kill('SIGSTOP')
+  master.signal('SIGSTOP')
   await expect.poll(route).toEqual({ perm: READ, addresses: [[0, listenAddress]] })
-  master.child.kill('SIGCONT')
+  master.signal('SIGCONT')
   await expect.poll(route).toEqual({ perm: READ_AND_WRITE, addresses })
 })
 
 /** The master of another group. */
-async function startOther(
-  pair: BrokerPair,
-  { address }: NameServer,
-  settings: readonly string[] = [],
-): Promise<Broker> {
-  const own = [`storePathRootDir=${pair.path('master', '../other')}`, 'listenPort=0']
-  const overrides = [...own, `namesrvAddr=${address}`, ...settings]
-  const defaults = { brokerName: 'other', store: SMALL_STORE }
-  const other = await Broker.start(parseBrokerConfig({ defaults, overrides }).config)
+async function startOther(pair: BrokerPair, settings: readonly string[] = []) {
+  const other = await pair.startBroker('other', ['brokerName=other', ...settings])
   // Now it has the topic.
   await pair.ask(other.address, SEND_MESSAGE_V2, sendFields('T'), Buffer.from('first'))
   return other
@@ -149,39 +144,46 @@ async function bodiesAt(pair: BrokerPair, address: string): Promise<readonly str
   return bodies
 }
 
+/** Waits until the slave has saved that all scheduled messages before a time are delivered. */
+function whenPassed({ slave }: BrokerPair, timeMs: number): Promise<void> {
+  const { store } = slave
+  return until(() => {
+    const { untilMs = 0, queueOffset } = readDeliveredElsewhere(store.layout.work) ?? {}
+    return untilMs > timeMs && queueOffset === store.maxQueueOffset('rmq_sys_wheel_timer', 0)
+  })
+}
+
 describe('with enableRemoteEscape, the slave', () => {
   it('sends delayed messages to another master, and its own does not repeat them', async () => {
-    await using pair = new BrokerPair()
     await using nameServer = await startNameServer()
-    await using other = await startOther(pair, nameServer)
-    const settings = [...settingsFor(nameServer), 'enableRemoteEscape=true']
-    await pair.startMaster(settings, { delayLevels: '3s 8s' })
-    await pair.startSlave([...settings, 'messageDelayLevel=3s 8s'])
+    await using pair = new BrokerPair(nameServer.address, ESCAPING)
+    const other = await startOther(pair)
+    await pair.startMaster()
+    await pair.startSlave()
     const delayed = (level: number, body: string) => {
       const fields = sendFields('T', { i: `DELAY\u0001${level}\u0002UNIQ_KEY\u0001${body}\u0002` })
       return pair.ask(pair.masterAddress, SEND_MESSAGE_V2, fields, Buffer.from(body))
     }
-    const sentMs = Date.now()
     await delayed(1, 'soon')
     await delayed(2, 'later')
     await pair.caughtUp()
-    await pair.killMaster()
+    await pair.kill('master')
+    pair.skip(MINUTE_MS)
     await expect.poll(() => bodiesAt(pair, other.address)).toEqual(['first', 'soon'])
-    expect(Date.now() - sentMs).toBeGreaterThanOrEqual(3_000)
-    expect(Date.now() - sentMs).toBeLessThan(6_000)
 
-    await pair.startMaster(settings, { delayLevels: '3s 8s' })
+    await pair.startMaster()
+    expect(await bodiesAt(pair, pair.masterAddress)).toEqual([])
+    await pair.inSync()
+    pair.skip(MINUTE_MS)
     await expect.poll(() => bodiesAt(pair, pair.masterAddress)).toEqual(['later'])
-    expect(Date.now() - sentMs).toBeGreaterThanOrEqual(8_000)
     expect(await bodiesAt(pair, other.address)).toEqual(['first', 'soon'])
   })
   it('sends timed messages to another master, also after a restart', async () => {
-    await using pair = new BrokerPair()
     await using nameServer = await startNameServer()
-    await using other = await startOther(pair, nameServer)
-    const settings = [...settingsFor(nameServer), 'enableRemoteEscape=true']
-    await pair.startMaster(settings)
-    await pair.startSlave(settings)
+    await using pair = new BrokerPair(nameServer.address, ESCAPING)
+    const other = await startOther(pair)
+    await pair.startMaster()
+    await pair.startSlave()
     const startMs = Date.now()
     const timed = (afterMs: number, body: string) => {
       const time = { TIMER_DELIVER_MS: String(startMs + afterMs), UNIQ_KEY: body }
@@ -194,37 +196,37 @@ describe('with enableRemoteEscape, the slave', () => {
       )
     }
     await timed(500, 'before')
-    await timed(7_000, 'meanwhile')
-    await timed(11_000, 'after')
-    const recalled = await timed(7_000, 'recalled')
+    await timed(MINUTE_MS, 'meanwhile')
+    await timed(2 * MINUTE_MS, 'after')
+    const recalled = await timed(MINUTE_MS, 'recalled')
     const recallHandle = recalled.extFields.get('recallHandle') ?? ''
     const recall = { producerGroup: 'writers', topic: 'T', recallHandle }
     expect(await pair.ask(pair.masterAddress, RECALL_MESSAGE, recall)).toMatchObject({ code: 0 })
     await expect.poll(() => bodiesAt(pair, pair.masterAddress)).toEqual(['before'])
     await pair.caughtUp()
-    // The slave asks every second how far its master is.
-    await until(() => Date.now() > startMs + 3_000)
-    await pair.killMaster()
+    pair.skip(10_000)
+    await whenPassed(pair, startMs + 5_000)
+    await pair.kill('master')
     await pair.slave.close()
-    await pair.startSlave(settings)
+    await pair.startSlave()
+    pair.skip(MINUTE_MS)
     await expect.poll(() => bodiesAt(pair, other.address)).toEqual(['first', 'meanwhile'])
-    expect(Date.now() - startMs).toBeGreaterThanOrEqual(7_000)
-    expect(Date.now() - startMs).toBeLessThan(8_500)
 
-    await until(() => Date.now() > startMs + 8_000)
-    await pair.startMaster(settings)
+    await whenPassed(pair, startMs + MINUTE_MS + 5_000)
+    await pair.startMaster()
+    await pair.inSync()
+    expect(await bodiesAt(pair, pair.masterAddress)).toEqual(['before'])
+    pair.skip(MINUTE_MS)
     await expect.poll(() => bodiesAt(pair, pair.masterAddress)).toEqual(['before', 'after'])
-    expect(Date.now() - startMs).toBeGreaterThanOrEqual(11_000)
     expect(await bodiesAt(pair, other.address)).toEqual(['first', 'meanwhile'])
   })
 
   it('hands undecided transactions over to another master, which asks the producers', async () => {
-    await using pair = new BrokerPair()
     await using nameServer = await startNameServer()
-    await using other = await startOther(pair, nameServer, ['transactionTimeOut=500'])
-    const settings = [...settingsFor(nameServer), 'enableRemoteEscape=true']
-    await pair.startMaster(settings)
-    await pair.startSlave(settings)
+    await using pair = new BrokerPair(nameServer.address, ESCAPING)
+    const other = await startOther(pair, ['transactionTimeOut=500'])
+    await pair.startMaster()
+    await pair.startSlave()
     const sendHalf = async (body: string) => {
       const half = { TRAN_MSG: 'true', PGROUP: PRODUCER_GROUP, UNIQ_KEY: body }
       const i = encodeProperties(new Map(Object.entries(half))).toString()
@@ -253,12 +255,12 @@ describe('with enableRemoteEscape, the slave', () => {
       return body.toString() === 'good' ? COMMIT : ROLLBACK
     })
     expect(producer).toBeDefined()
-    await pair.killMaster()
+    await pair.kill('master')
     await expect.poll(() => bodiesAt(pair, other.address)).toEqual(['first', 'good'])
     await expect.poll(() => [...asked].sort()).toEqual(['bad', 'good'])
 
     // The master does not ask about them any more.
-    await pair.startMaster(settings)
+    await pair.startMaster()
     const halves = { consumerGroup: 'CID_RMQ_SYS_TRANS', topic: HALF_TOPIC, queueId: 0 }
     const { extFields } = await pair.ask(pair.masterAddress, QUERY_CONSUMER_OFFSET, halves)
     expect(extFields.get('offset')).toBe('3')

@@ -12,10 +12,9 @@ import { until } from '../../../helpers/until.ts'
 const { SEND_MESSAGE_V2: SEND, CONSUMER_SEND_MSG_BACK: SEND_BACK } = RequestCode
 const BODY = Buffer.from('订单')
 const BACK = { offset: 0, group: 'readers', delayLevel: 0, unitMode: false }
-const PATIENT = ['waitTimeMillsInSendQueue=10000', 'controllerHeartBeatTimeoutMills=20000']
 
 test('without its replica, a master confirms no retry and wakes no pull', async () => {
-  await using group = await BrokerGroup.start(['one', 'two'], [...PATIENT, 'minInSyncReplicas=2'])
+  await using group = await BrokerGroup.start([], { names: ['one', 'two'] })
   const [master = ''] = group.leaders
   const broker = group.brokers.get(master)!
   expect((await group.ask(master, SEND, sendFields('T'), BODY)).code).toBe(0)
@@ -33,18 +32,18 @@ test('without its replica, a master confirms no retry and wakes no pull', async 
 })
 
 test('a master with too few replicas stores nothing, on the fast path either', async () => {
-  await using group = await BrokerGroup.start(['one'], [...PATIENT, 'minInSyncReplicas=2'])
+  await using group = await BrokerGroup.start([], { names: ['one'] })
   const broker = group.brokers.get('one')!
   const queues = { readQueueNums: 1, writeQueueNums: 1, perm: 6, topicFilterType: 'SINGLE_TAG' }
   const topic = { topic: 'T', defaultTopic: 'TBW102', order: false, ...queues }
   expect((await group.ask('one', RequestCode.UPDATE_AND_CREATE_TOPIC, topic)).code).toBe(0)
   // Only after it has had a replica is the topic known to the fast path.
-  await group.startBroker('two', [...PATIENT, 'minInSyncReplicas=1'])
-  await group.whole(2)
+  await group.bringBack('two', ['minInSyncReplicas=1'])
   const i = 'UNIQ_KEY\u0001C0A8\u0002'
   await until(async () => (await group.ask('one', SEND, sendFields('T', { i }), BODY)).code === 0)
   await group.kill('two')
-  await group.remove(2)
+  const forgotten = { brokerName: 'g', brokerIds: [2], withLiving: true }
+  await group.admin.controllers.forgetBrokers(group.controller, forgotten)
   await until(() => broker.slaveIds.length === 0)
   await broker.configure({ slaveTimeoutMs: 100 })
   const send = () => group.ask('one', SEND, sendFields('T', { i }), BODY)
@@ -66,7 +65,7 @@ test('with SYNC_FLUSH, a retry is flushed when it is acknowledged', async () => 
 
 test('enableAutoInSyncReplicas waits for a slave only while there is one', async () => {
   await using pair = new BrokerPair()
-  await pair.startMaster([...PATIENT, 'brokerRole=SYNC_MASTER', 'enableAutoInSyncReplicas=true'])
+  await pair.startMaster(['brokerRole=SYNC_MASTER', 'enableAutoInSyncReplicas=true'])
   const send = async () => (await pair.ask(pair.masterAddress, SEND, sendFields('T'), BODY)).code
   expect(await send()).toBe(0)
   await pair.startSlave()

@@ -9,8 +9,8 @@ import { bodiesOf, Subscription } from './pop-broker.ts'
 
 const INVISIBLE_MS = 600_000
 
-async function popTableOf({ group }: Trio, name: string) {
-  const { body } = await group.ask(name, RequestCode.GET_ALL_CONSUMER_OFFSET, {})
+async function popTableOf(trio: Trio, name: string) {
+  const { body } = await trio.ask(name, RequestCode.GET_ALL_CONSUMER_OFFSET, {})
   return decodeBody(ConsumerOffsetTable, body).popTable
 }
 
@@ -23,9 +23,8 @@ async function handOver(trio: Trio, name: string): Promise<void> {
 
 test('receipts stay valid through a failover and a failback', { timeout: 90_000 }, async () => {
   await using trio = await Trio.start()
-  await trio.whenWhole()
   const [first, second] = [trio.master, trio.slaves[0]!]
-  const reader = new Subscription((...request) => trio.group.ask(trio.master, ...request))
+  const reader = new Subscription((...request) => trio.ask(trio.master, ...request))
   await reader.createTopic(1)
   await reader.send([
     'acked before',
@@ -37,7 +36,7 @@ test('receipts stay valid through a failover and a failback', { timeout: 90_000 
     invisibleTime: INVISIBLE_MS,
   })
   await reader.ack(before!)
-  const atSlave = new Subscription((...request) => trio.group.ask(second, ...request), reader.topic)
+  const atSlave = new Subscription((...request) => trio.ask(second, ...request), reader.topic)
   expect((await atSlave.request()).code).toBe(ResponseCode.SERVICE_NOT_AVAILABLE)
 
   await handOver(trio, second)
@@ -46,7 +45,7 @@ test('receipts stay valid through a failover and a failback', { timeout: 90_000 
 
   await handOver(trio, first)
   await reader.ack(afterFailback!)
-  trio.group.skip(INVISIBLE_MS)
+  trio.skip(INVISIBLE_MS)
   const again = await reader.take(1)
   expect(bodiesOf(again)).toEqual(['open'])
   await reader.ack(...again)

@@ -45,7 +45,7 @@ test.each(['master', 'slave'])('a promoted slave omits those cancelled on the %s
   const copied = pair.path('slave', 'agena/cancelled-delays')
   const own = readFileSync(pair.path('master', 'agena/cancelled-delays'), 'utf8')
   await until(() => existsSync(copied) && readFileSync(copied, 'utf8') === own)
-  await pair.killMaster()
+  await pair.kill('master')
   await pair.promoteSlave([DELAYS])
   expect(await waitingIds(pair, listenAddress)).toEqual(['left'])
 })

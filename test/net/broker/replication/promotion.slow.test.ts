@@ -10,8 +10,8 @@ import { COMMIT, PRODUCER_GROUP } from '../../../helpers/transactions.ts'
 import { until, whenBuilt } from '../../../helpers/until.ts'
 
 const { SEND_MESSAGE_V2, PULL_MESSAGE, END_TRANSACTION } = RequestCode
-const DELAYS = 'messageDelayLevel=1s 8s'
-const WAIT_MS = 8_000
+const DELAYS = 'messageDelayLevel=1s 2m'
+const WAIT_MS = 120_000
 
 /** Sends a message with these properties. Returns its queue offset and physical offset. */
 async function send(pair: BrokerPair, body: string, properties: Readonly<Record<string, string>>) {
@@ -30,7 +30,7 @@ async function send(pair: BrokerPair, body: string, properties: Readonly<Record<
 /** Sends one message of each kind: delayed, at a time, and the half of a transaction. */
 async function sendEach(pair: BrokerPair, name: string, level: number, waitMs: number) {
   await send(pair, `${name} delayed`, { DELAY: String(level) })
-  await send(pair, `${name} timed`, { TIMER_DELIVER_MS: String(Date.now() + waitMs) })
+  await send(pair, `${name} timed`, { TIMER_DELIVER_MS: String(pair.clock() + waitMs) })
   const half = { TRAN_MSG: 'true', PGROUP: PRODUCER_GROUP }
   return send(pair, `${name} transaction`, half)
 }
@@ -60,10 +60,11 @@ it('delivers each waiting message once, and none that its master has delivered',
   await pair.caughtUp()
   const delays = pair.path('slave', 'config/delayOffset.json')
   await until(() => /\b1\D*:1\b/.test(readFileSync(delays, 'utf8')))
-  await pair.killMaster()
+  await pair.kill('master')
   await pair.promoteSlave([DELAYS])
   expect(await delivered(pair, listenAddress)).toEqual(bodies('early'))
   await commit(pair, listenAddress, open)
+  pair.skip(WAIT_MS)
   await until(() => pair.master.store.maxQueueOffset('T', 0) >= 2 * KINDS.length)
   await whenBuilt(pair.master.store)
   expect(await delivered(pair, listenAddress)).toEqual(bodies('early', 'late'))

@@ -22,7 +22,11 @@ const SEGMENT_BYTES = 128 * 1024
 const STORE = { segmentBytes: SEGMENT_BYTES }
 const STEP_COUNT = 16
 const SEND_COUNT_MAX = 60
-const MASTER = ['brokerRole=SYNC_MASTER', 'slaveTimeout=500']
+const MASTER = [
+  'brokerRole=SYNC_MASTER',
+  'slaveTimeout=500',
+  `mappedFileSizeCommitLog=${SEGMENT_BYTES}`,
+]
 
 class RandomRun {
   readonly pair = new BrokerPair()
@@ -43,7 +47,9 @@ class RandomRun {
   }
 
   async start(): Promise<void> {
-    await this.pair.startMaster(MASTER, STORE)
+    await this.pair.startMaster(MASTER)
+    // A slave with a foreign log would wait for the first message of an empty master.
+    await this.#send()
     await this.#startSlave()
   }
 
@@ -72,17 +78,16 @@ class RandomRun {
       await this.#startSlave()
     },
     'kill the slave': async () => {
-      await this.pair.slave.store.destroy(new Error('killed'))
-      await this.pair.slave.close()
+      await this.pair.kill('slave')
       await this.#startSlave()
     },
     'restart the master': async () => {
       await this.pair.master.close()
-      await this.pair.startMaster(MASTER, STORE)
+      await this.pair.startMaster(MASTER)
     },
     'kill the master': async () => {
-      await this.pair.killMaster()
-      await this.pair.startMaster(MASTER, STORE)
+      await this.pair.kill('master')
+      await this.pair.startMaster(MASTER)
     },
     'take the tail from the master': async () => {
       await this.settle()
@@ -92,7 +97,7 @@ class RandomRun {
       const store = { files: nodeFileSystem(), directory: this.pair.path('master', '') }
       const closed = { ...store, options: {}, logger: silentLogger }
       if (offset > 0) endLogAt(closed, { offset, lastTimestampMs: Date.now() })
-      await this.pair.startMaster(MASTER, STORE)
+      await this.pair.startMaster(MASTER)
     },
     'empty the slave': async () => this.#replaceSlave(async () => undefined),
     'put a foreign log into the slave': async () => this.#replaceSlave(() => this.#writeForeign()),

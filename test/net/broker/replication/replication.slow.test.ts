@@ -47,7 +47,7 @@ describe('a slave', () => {
     await using pair = new BrokerPair()
     await pair.startMaster()
     await send(pair, numbered('before', 3000))
-    await pair.startSlave()
+    await pair.startSlave(['flushConsumerOffsetInterval=100'])
     await send(pair, numbered('after', 500), 'U')
     await pair.ask(pair.masterAddress, UPDATE_CONSUMER_OFFSET, {
       consumerGroup: 'readers',
@@ -124,11 +124,9 @@ describe('a slave', () => {
 })
 
 describe('a SYNC_MASTER', () => {
-  const SYNC = ['brokerRole=SYNC_MASTER', 'slaveTimeout=300']
-
   it('says that no slave is there, and then acknowledges what its slave has', async () => {
     await using pair = new BrokerPair()
-    await pair.startMaster(SYNC)
+    await pair.startMaster(['brokerRole=SYNC_MASTER'])
     const alone = await pair.ask(pair.masterAddress, SEND_MESSAGE_V2, sendFields('T'))
     expect(alone.code).toBe(ResponseCode.SLAVE_NOT_AVAILABLE)
     expect(alone.remark).toContain('1 needed (inSyncReplicas), 0 connected')

@@ -4,7 +4,6 @@ import { existsSync, renameSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { expect, it } from 'vitest'
 import { Broker } from '../../../../net/broker/broker.ts'
-import { parseBrokerConfig } from '../../../../net/broker/options/broker-config.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { freeBrokerPort } from '../../../../scripts/java/free-ports.ts'
 import { BrokerPair } from '../../../helpers/broker-pair.ts'
@@ -23,12 +22,7 @@ it('refuses a slave as its master', async () => {
   await using pair = new BrokerPair()
   await pair.startMaster()
   const { listenAddress } = await pair.startSlave()
-  const port = await freeBrokerPort()
-  const other = pair.startSlave([
-    `slaveOf=${listenAddress}`,
-    `listenPort=${port}`,
-    `storePathRootDir=${pair.path('slave', 'other')}`,
-  ])
+  const other = pair.startBroker('other', [`slaveOf=${listenAddress}`])
   await expect(other).rejects.toMatchObject({
     code: 'REPLICATION_REFUSED',
     message: `${listenAddress} is a slave itself: name its master instead`,
@@ -78,7 +72,7 @@ it('keeps its log while the one of its master is empty, and then takes the new o
   await pair.caughtUp()
   await pair.master.close()
   renameSync(pair.path('master', ''), pair.path('master', '../unmounted'))
-  await pair.startMaster([], { segmentBytes: 2 * 1024 * 1024 })
+  await pair.startMaster([`mappedFileSizeCommitLog=${2 * 1024 * 1024}`])
   await until(() => pair.log.some((line) => line.includes("the master's log is empty")))
   expect(pair.slave.store.log.writtenOffset).toBeGreaterThan(0)
   await send(pair, [Buffer.from('the first one here')])
@@ -130,16 +124,9 @@ it('needs the port for slaves when it waits for them', async () => {
   taken.listen(0, '127.0.0.1')
   await once(taken, 'listening')
   const { port } = taken.address() as { port: number }
-  const start = async (role: string): Promise<Broker> => {
-    const overrides = [
-      `storePathRootDir=${pair.path('master', role)}`,
-      `listenPort=${await freeBrokerPort()}`,
-      `haListenPort=${port}`,
-      `brokerRole=${role}`,
-    ]
-    return Broker.start(parseBrokerConfig({ overrides }).config)
-  }
-  await using alone = await start('ASYNC_MASTER')
+  const start = (role: string) =>
+    pair.startBroker(role, [`haListenPort=${port}`, `brokerRole=${role}`])
+  const alone = await start('ASYNC_MASTER')
   expect(alone.status).toBe('open')
   await expect(start('SYNC_MASTER')).rejects.toMatchObject({ code: 'REMOTING_LISTEN_FAILED' })
   taken.close()

@@ -7,22 +7,23 @@ import { beginNewLog } from '../../../../engine/store/new-log.ts'
 import { ConfirmedMark } from '../../../../net/broker/failover/confirmed-mark.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { ResponseCode } from '../../../../net/protocol/response-code.ts'
+import { NAMES } from '../../../helpers/broker-group.ts'
 import { until } from '../../../helpers/until.ts'
-import { CALM, NAMES, Trio } from './group-requests.ts'
+import { Trio } from './group-requests.ts'
 
 /** Stops all members, the master last, so that it stays the master. @returns its name */
 async function stopAll(trio: Trio): Promise<string> {
   const { master, slaves } = trio
-  for (const name of [...slaves, master]) await trio.group.stop(name)
+  for (const name of [...slaves, master]) await trio.stop(name)
   return master
 }
 
 async function startAll(trio: Trio, first: string): Promise<void> {
-  const { setEpoch } = trio.group
-  const starting = trio.group.startBroker(first, CALM)
-  await until(() => trio.group.setEpoch > setEpoch)
+  const { setEpoch } = trio.stored
+  const starting = trio.startBroker(first)
+  await until(() => trio.stored.setEpoch > setEpoch)
   const others = NAMES.filter((name) => name !== first)
-  await Promise.all([starting, ...others.map((name) => trio.group.startBroker(name, CALM))])
+  await Promise.all([starting, ...others.map((name) => trio.startBroker(name))])
   await trio.whenWhole()
 }
 
@@ -30,14 +31,14 @@ test('a master with a new log copies the messages back', async () => {
   await using trio = await Trio.start()
   await trio.send('Orders', 'old')
   const master = await stopAll(trio)
-  const directory = join(trio.group.folder.path, master)
+  const directory = trio.path(master)
   rmSync(join(directory, 'commitlog'), { recursive: true })
   beginNewLog(nodeFileSystem(), directory, { isDryRun: false })
-  await trio.group.restartController()
+  await trio.restartController()
   await startAll(trio, master)
   await trio.send('Orders', 'new')
   expect(await trio.read('Orders')).toEqual(['old', 'new'])
-  expect(trio.group.log.join('\n')).toContain('but was confirmed up to')
+  expect(trio.log.join('\n')).toContain('but was confirmed up to')
 })
 
 test('a slave with a new log does not lead after all members were killed', async () => {
@@ -45,13 +46,13 @@ test('a slave with a new log does not lead after all members were killed', async
   await trio.send('Orders', 'old')
   const { master, slaves } = trio
   const [repaired = ''] = slaves
-  const directory = join(trio.group.folder.path, repaired)
+  const directory = trio.path(repaired)
   await until(() => new ConfirmedMark(directory, true).offset > 0)
-  await trio.group.stopController()
-  for (const name of [...slaves, master]) await trio.group.kill(name)
+  await trio.stopController()
+  for (const name of [...slaves, master]) await trio.kill(name)
   rmSync(join(directory, 'commitlog'), { recursive: true })
   beginNewLog(nodeFileSystem(), directory, { isDryRun: false })
-  await trio.group.restartController()
+  await trio.restartController()
   await startAll(trio, repaired)
   expect(await trio.read('Orders')).toEqual(['old'])
 })
@@ -62,7 +63,7 @@ test.each(['remembers the confirmed offset', 'has restarted too'])(
     await using trio = await Trio.start()
     await trio.send('Orders', 'in the backup')
     const master = await stopAll(trio)
-    const directory = join(trio.group.folder.path, master)
+    const directory = trio.path(master)
     cpSync(directory, `${directory}-backup`, { recursive: true })
     await startAll(trio, master)
     await trio.elect(master)
@@ -79,43 +80,42 @@ test.each(['remembers the confirmed offset', 'has restarted too'])(
     await stopAll(trio)
     rmSync(directory, { recursive: true })
     cpSync(`${directory}-backup`, directory, { recursive: true })
-    if (controller.includes('restarted')) await trio.group.restartController()
+    if (controller.includes('restarted')) await trio.restartController()
     await startAll(trio, master)
-    await until(() => trio.group.leaders.some((name) => name !== master))
+    await until(() => trio.leaders.some((name) => name !== master))
     await trio.whenWhole()
     await trio.send('Orders', 'new')
     expect(await trio.read('Orders')).toEqual(['in the backup', 'after the backup', 'new'])
-    const hasObjected = trio.group.log.some((line) => line.includes('lacks the confirmed messages'))
+    const hasObjected = trio.log.some((line) => line.includes('lacks the confirmed messages'))
     expect(hasObjected).toBe(controller.includes('restarted'))
   },
 )
 
 test('a master that was restored from an expired backup forgets the epoch it led in', async () => {
   await using trio = await Trio.start(['cleanResourceInterval=100', 'flushIntervalConsumeQueue=50'])
-  const { group } = trio
   await trio.send('Orders', 'in the backup')
   const [restored = ''] = trio.slaves
-  const directory = join(group.folder.path, restored)
-  await group.stop(restored)
+  const directory = trio.path(restored)
+  await trio.stop(restored)
   cpSync(directory, `${directory}-backup`, { recursive: true })
   await trio.bringBack(restored)
   for (const _ of [1, 2, 3]) await trio.send('Busy', 'x'.repeat(600_000))
-  group.skip(100 * 3_600_000)
+  trio.skip(100 * 3_600_000)
   for (const name of NAMES)
-    await trio.ask(RequestCode.DELETE_EXPIRED_COMMITLOG, {}, undefined, name)
+    await trio.demand(RequestCode.DELETE_EXPIRED_COMMITLOG, {}, undefined, name)
   await until(() => NAMES.every((name) => trio.broker(name).store.log.segments.startOffset > 0))
   await trio.elect(restored)
   await trio.send('Orders', 'after the backup')
   await stopAll(trio)
   rmSync(directory, { recursive: true })
   cpSync(`${directory}-backup`, directory, { recursive: true })
-  await group.restartController()
+  await trio.restartController()
 
-  await group.startBroker(restored, [...CALM, 'slaveTimeout=100'])
+  await trio.startBroker(restored, ['slaveTimeout=100'])
   await expect(trio.send('Orders', 'unconfirmed')).rejects.toThrow('not on enough slaves')
   const others = NAMES.filter((name) => name !== restored)
-  await Promise.all(others.map((name) => group.startBroker(name, CALM)))
-  await until(() => group.leaders.some((name) => name !== restored))
+  await Promise.all(others.map((name) => trio.startBroker(name)))
+  await until(() => trio.leaders.some((name) => name !== restored))
   await trio.whenWhole()
   expect(await trio.read('Orders')).toEqual(['after the backup'])
 })
@@ -129,19 +129,19 @@ test('a replaced member knows where the queues with only expired messages end', 
     attributes: '+queue.type=BatchCQ',
     order: false,
   }
-  await trio.ask(RequestCode.UPDATE_AND_CREATE_TOPIC, { ...whole, ...queues })
+  await trio.demand(RequestCode.UPDATE_AND_CREATE_TOPIC, { ...whole, ...queues })
   for (const body of ['a', 'b', 'c'])
     for (const topic of ['Quiet', 'Whole']) await trio.send(topic, body)
   for (const _ of [1, 2, 3]) await trio.send('Busy', 'x'.repeat(600_000))
   const [replaced = ''] = trio.slaves
-  await trio.group.kill(replaced)
-  rmSync(join(trio.group.folder.path, replaced), { recursive: true })
-  trio.group.skip(100 * 3_600_000)
-  await trio.ask(RequestCode.DELETE_EXPIRED_COMMITLOG, {})
+  await trio.kill(replaced)
+  rmSync(trio.path(replaced), { recursive: true })
+  trio.skip(100 * 3_600_000)
+  await trio.demand(RequestCode.DELETE_EXPIRED_COMMITLOG, {})
   await until(() => trio.broker().store.log.segments.startOffset > 0)
-  await trio.group.whole(2)
+  await trio.whenWhole()
   await trio.bringBack(replaced)
-  await trio.group.kill(replaced)
+  await trio.kill(replaced)
   await trio.bringBack(replaced)
   await trio.elect(replaced)
   for (const topic of ['Quiet', 'Whole']) {
@@ -158,7 +158,7 @@ test('a master with a full disk hands over to a member that has room', async () 
   await trio.send('Orders', 'a')
   const { master, slaves } = trio
   for (const name of [slaves[0]!, master]) {
-    await trio.ask(
+    await trio.demand(
       RequestCode.UPDATE_BROKER_CONFIG,
       {},
       Buffer.from(`diskFreeBytesMin=${2 ** 40}`),
@@ -166,16 +166,15 @@ test('a master with a full disk hands over to a member that has room', async () 
     )
     await until(() => trio.broker(name).store.log.obstacle !== undefined)
   }
-  await until(() => trio.group.leaders.join() === slaves[1])
-  expect(trio.group.epoch).toBe(2)
+  await until(() => trio.leaders.join() === slaves[1])
+  expect(trio.stored.epoch).toBe(2)
 })
 
 test('a slave without a master rejects decisions', async () => {
   await using trio = await Trio.start()
   const { master, slaves } = trio
-  await trio.group.stopController()
-  await trio.group.kill(master)
-  const remove = () =>
-    trio.group.ask(slaves[0]!, RequestCode.DELETE_TOPIC_IN_BROKER, { topic: 'T' })
+  await trio.stopController()
+  await trio.kill(master)
+  const remove = () => trio.ask(slaves[0]!, RequestCode.DELETE_TOPIC_IN_BROKER, { topic: 'T' })
   expect((await remove()).code).toBe(ResponseCode.SERVICE_NOT_AVAILABLE)
 })

@@ -1,6 +1,5 @@
 /** Goal: an acknowledged admin change survives a failover, also one in the same millisecond. */
 import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { expect, test, vi } from 'vitest'
 import { BrokerParts } from '../../../../net/broker/broker-parts.ts'
 import { Master } from '../../../../net/broker/replication/master.ts'
@@ -12,7 +11,7 @@ import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { ResponseCode } from '../../../../net/protocol/response-code.ts'
 import { pullFields } from '../../../helpers/running-standalone.ts'
 import { until } from '../../../helpers/until.ts'
-import { Trio } from './group-requests.ts'
+import { KEEPS_SLAVES, Trio } from './group-requests.ts'
 
 const { UPDATE_AND_CREATE_TOPIC: CREATE, DELETE_TOPIC_IN_BROKER: DELETE } = RequestCode
 
@@ -29,68 +28,69 @@ function topicFields(topic: string) {
 }
 
 function saved(trio: Trio, name: string, file: string): string {
-  return readFileSync(join(trio.group.folder.path, name, file), 'utf8')
+  return readFileSync(trio.path(name, file), 'utf8')
 }
 
 test('every slave has saved a decision when it is acknowledged', async () => {
-  await using trio = await Trio.start()
+  await using trio = await Trio.start(KEEPS_SLAVES)
   const expectSaved = (file: string, text: string, isThere = true) => {
     for (const name of trio.slaves)
       expect(saved(trio, name, file).includes(text), name).toBe(isThere)
   }
-  await trio.ask(CREATE, topicFields('Orders'))
+  await trio.demand(CREATE, topicFields('Orders'))
   expectSaved('config/topics.json', 'Orders')
   await trio.send('Implicit', 'a')
   expectSaved('config/topics.json', 'Implicit')
   const user = { username: '', password: '密码', userType: 'Normal', userStatus: 'enable' }
   for (const username of ['alice', 'bob']) {
-    await trio.ask(RequestCode.AUTH_CREATE_USER, { username }, encodeBody(UserInfo, user))
+    await trio.demand(RequestCode.AUTH_CREATE_USER, { username }, encodeBody(UserInfo, user))
   }
-  await trio.ask(RequestCode.AUTH_DELETE_USER, { username: 'bob' })
+  await trio.demand(RequestCode.AUTH_DELETE_USER, { username: 'bob' })
   expectSaved('agena/access.json', 'alice')
   expectSaved('agena/access.json', 'bob', false)
   const mode = { topic: 'Orders', consumerGroup: 'billing', mode: 'PULL', popShareQueueNum: 0 }
-  await trio.ask(RequestCode.SET_MESSAGE_REQUEST_MODE, {}, encodeBody(MessageRequestMode, mode))
+  await trio.demand(RequestCode.SET_MESSAGE_REQUEST_MODE, {}, encodeBody(MessageRequestMode, mode))
   expectSaved('config/messageRequestMode.json', 'billing')
   expectSaved('config/subscriptionGroup.json', 'billing')
-  await trio.ask(DELETE, { topic: 'Implicit' })
+  await trio.demand(DELETE, { topic: 'Implicit' })
   expectSaved('config/topics.json', 'Implicit', false)
 
   await trio.failOver()
-  const { body } = await trio.ask(RequestCode.GET_ALL_MESSAGE_REQUEST_MODE, {})
+  const { body } = await trio.demand(RequestCode.GET_ALL_MESSAGE_REQUEST_MODE, {})
   expect(body.toString()).toContain('billing')
 })
 
 test('a new topic is copied alone, also when forwarded or after a failover', async () => {
   await using trio = await Trio.start()
-  await trio.ask(CREATE, topicFields('First'))
+  await trio.demand(CREATE, topicFields('First'))
   using snapshots = vi.spyOn(TopicConfigs.prototype, 'snapshot')
-  await trio.ask(CREATE, topicFields('Second'), undefined, trio.slaves[0])
+  await trio.demand(CREATE, topicFields('Second'), undefined, trio.slaves[0])
   await trio.failOver()
   await until(() => trio.broker().slaveIds.length === 1)
-  await trio.ask(CREATE, topicFields('Third'))
-  await trio.ask(RequestCode.GET_TOPIC_CONFIG, { topic: 'Second' })
+  await trio.demand(CREATE, topicFields('Third'))
+  await trio.demand(RequestCode.GET_TOPIC_CONFIG, { topic: 'Second' })
   const copied = snapshots.mock.calls.flatMap(([keys]) => keys ?? ['all'])
   expect(new Set(copied.filter((key) => key !== ''))).toEqual(new Set(['Second', 'Third']))
 })
 
 test('nothing of a deleted topic reaches the next one, on a member that was down', async () => {
-  await using trio = await Trio.start(['messageDelayLevel=2s'])
+  await using trio = await Trio.start(['messageDelayLevel=1m'])
   for (const body of ['old-0', 'old-1', 'old-2']) await trio.send('Orders', body)
   await trio.send('Orders', 'old-in-1', {}, { e: 1 })
   await trio.commit('billing', 'Orders', 3)
   const [absent = ''] = trio.slaves
   await until(async () => (await trio.offsetOf('billing', 'Orders', absent)) === 3)
-  await trio.group.kill(absent)
-  await trio.group.whole(2)
-  await trio.send('Orders', 'old by time', { TIMER_DELAY_MS: '2000' })
+  await trio.kill(absent)
+  await trio.whenWhole()
+  await trio.send('Orders', 'old by time', { TIMER_DELAY_MS: '60000' })
   await trio.send('Orders', 'old by level', { DELAY: '1' })
-  await trio.ask(DELETE, { topic: 'Orders' })
+  await trio.demand(DELETE, { topic: 'Orders' })
   await trio.send('Orders', 'new')
-  await trio.send('Orders', 'new by time', { TIMER_DELAY_MS: '2000' })
+  await trio.send('Orders', 'new by time', { TIMER_DELAY_MS: '60000' })
   await trio.send('Orders', 'new by level', { DELAY: '1' })
   await trio.bringBack(absent)
   await trio.elect(absent)
+  trio.skip(60_000)
   await until(async () => new Set(await trio.read('Orders')).size >= 3)
   expect(new Set(await trio.read('Orders'))).toEqual(
     new Set(['new', 'new by time', 'new by level']),
@@ -111,11 +111,11 @@ test('a reset survives a failover, and does not fire again at the failback', asy
     timestamp: 0,
     isForce: true,
   }
-  await trio.ask(RequestCode.INVOKE_BROKER_TO_RESET_OFFSET, reset)
+  await trio.demand(RequestCode.INVOKE_BROKER_TO_RESET_OFFSET, reset)
   const first = await trio.failOver()
   const pull = async (queueOffset: number) => {
     const fields = pullFields('Orders', { queueOffset })
-    const { code, extFields } = await trio.group.ask(trio.master, RequestCode.PULL_MESSAGE, fields)
+    const { code, extFields } = await trio.ask(trio.master, RequestCode.PULL_MESSAGE, fields)
     return [code, Number(extFields.get('nextBeginOffset'))]
   }
   await trio.read('Orders')
@@ -133,11 +133,11 @@ test('a deletion that a member lacks is not acknowledged, and deletes no queue',
   await trio.send('Orders', 'a')
   await trio.broker().configure({ slaveTimeoutMs: 300 })
   const [absent = ''] = trio.slaves
-  await trio.group.kill(absent)
-  const response = await trio.group.ask(trio.master, DELETE, { topic: 'Orders' })
+  await trio.kill(absent)
+  const response = await trio.ask(trio.master, DELETE, { topic: 'Orders' })
   expect(response.code).toBe(ResponseCode.FLUSH_SLAVE_TIMEOUT)
   const ends = () =>
-    [...trio.group.brokers.values()].map(({ store }) => store.maxQueueOffset('Orders', 0))
+    [...trio.brokers.values()].map(({ store }) => store.maxQueueOffset('Orders', 0))
   expect(ends()).toEqual([1, 1])
   await trio.bringBack(absent)
   await expect.poll(ends, { timeout: 20_000 }).toEqual([0, 0, 0])
@@ -147,7 +147,7 @@ test('offsets that are committed to a slave reach the master', async () => {
   await using trio = await Trio.start()
   for (const body of ['a', 'b', 'c']) await trio.send('Orders', body)
   await trio.commit('readers', 'Orders', 1)
-  await trio.ask(CREATE, topicFields('Later'))
+  await trio.demand(CREATE, topicFields('Later'))
   await trio.commit('readers', 'Orders', 3, trio.slaves[0])
   await until(async () => (await trio.offsetOf('readers', 'Orders')) === 3)
   await trio.commit('readers', 'Orders', 2, trio.slaves[0])
@@ -165,9 +165,9 @@ test('a slave that asks before the promotion does not fall back to polling', asy
     await until(() => settings.mock.calls.length > 0)
     return this.lead()
   })
-  const { code } = await trio.group.ask(next, RequestCode.SYNC_TABLES, {})
+  const { code } = await trio.ask(next, RequestCode.SYNC_TABLES, {})
   expect(code).toBe(ResponseCode.SERVICE_NOT_AVAILABLE)
   await trio.elect(next)
-  await trio.ask(CREATE, topicFields('Orders'), undefined, early)
+  await trio.demand(CREATE, topicFields('Orders'), undefined, early)
   expect(saved(trio, next, 'config/topics.json')).toContain('Orders')
 })

@@ -3,15 +3,13 @@ import { decodeBody } from '../../../../net/protocol/json-shape.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { KVTable } from '../../../../net/protocol/runtime-info.ts'
 import { BrokerPair } from '../../../helpers/broker-pair.ts'
-import { requestOf } from '../../../helpers/request-of.ts'
 
 test('a slave reports every request queue that its master reports', async () => {
   await using pair = new BrokerPair()
   const brokers = [await pair.startMaster(), await pair.startSlave()]
   const [ofMaster, ofSlave] = await Promise.all(
     brokers.map(async ({ address }) => {
-      const request = requestOf(RequestCode.GET_BROKER_RUNTIME_INFO, {})
-      const { body } = await pair.client.invoke(address, request, 10_000)
+      const { body } = await pair.ask(address, RequestCode.GET_BROKER_RUNTIME_INFO, {})
       return new Map([...decodeBody(KVTable, body).table].filter(([key]) => /Queue[SCH]/.test(key)))
     }),
   )
