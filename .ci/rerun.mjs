@@ -1,33 +1,32 @@
-// Runs a lane of the test runner, and its failed files once more, alone:
-// node .ci/rerun.mjs SCRIPT REPORT
+// Runs a lane of the test runner, and then those failed files that flaky.json lists, once more and
+// alone: node .ci/rerun.mjs SCRIPT REPORT
 //
-// For lanes in which many real servers share two cores. A file that passes alone is flaky: it does
-// not fail the lane, but its failure stays in the log, and REPORT.flaky names it for the summary.
+// flaky.json maps the path of a test's source to the cause for which it fails now and then. A file
+// that passes alone does not fail the lane, but REPORT.flaky names it for the summary.
 
 import { spawnSync } from 'node:child_process'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { relative } from 'node:path'
 import process from 'node:process'
 
-/** More failed files than this are not a matter of load. */
-const FILES_MAX = 3
-
 const [script, reportPath] = process.argv.slice(2)
+const causes = JSON.parse(readFileSync('.ci/flaky.json', 'utf8'))
 process.exitCode = main()
 
 function main() {
   const { status, report } = run(reportPath, [])
   const failed = report?.testResults.filter((file) => file.status === 'failed') ?? []
-  if (failed.length === 0 || failed.length > FILES_MAX) return status
+  if (failed.length === 0) return status
   const flaky = []
   for (const [index, file] of failed.entries()) {
-    const name = relative('.', file.name)
-    process.stdout.write(`\n== ${name} again, alone\n`)
-    const again = run(`${reportPath}.${index}`, [name])
+    const source = relative('dist', file.name).replace(/\.js$/, '.ts')
+    if (!causes[source]) continue
+    process.stdout.write(`\n== ${source} again, alone: ${causes[source]}\n`)
+    const again = run(`${reportPath}.${index}`, [relative('.', file.name)])
     const result = again.report?.testResults.find((other) => other.name === file.name)
     if (again.status !== 0 || result === undefined) continue
     Object.assign(file, result)
-    flaky.push(name)
+    flaky.push(source)
   }
   writeFileSync(reportPath, JSON.stringify(report))
   writeFileSync(`${reportPath}.flaky`, flaky.join(', '))

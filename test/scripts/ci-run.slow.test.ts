@@ -3,13 +3,12 @@
  * use, and a fake npm that prints and reports what a test tells it to.
  */
 import { spawnSync } from 'node:child_process'
-import { mkdtemp, rm, symlink, writeFile } from 'node:fs/promises'
+import { cp, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { packageRoot } from '../../scripts/package-root.ts'
 
-const CI_RUN = join(packageRoot, '.ci/run')
 const TOOLS = ['bash', 'cat', 'dirname', 'mktemp', 'nice', 'rm', 'tee', 'timeout']
 
 /** Behaviour of the fake npm for a lane. */
@@ -46,11 +45,12 @@ if (act.print) console.log(act.print)
 process.exitCode = act.exitCode ?? 0
 `
 
-let folder: string
+let folder = ''
 
 beforeEach(async () => {
   folder = await mkdtemp(join(tmpdir(), 'agena-ci-'))
   await writeFile(join(folder, 'npm'), `#!/usr/bin/env node\n${NPM}`, { mode: 0o755 })
+  await cp(join(packageRoot, '.ci'), join(folder, '.ci'), { recursive: true })
   await symlink(process.execPath, join(folder, 'node'))
   for (const tool of [...TOOLS, 'mvn', 'c++', 'python3'])
     await symlink(findTool(tool), join(folder, tool))
@@ -68,7 +68,7 @@ function findTool(name: string): string {
 
 function runLanes(acts: Readonly<Record<string, Act>>): { code: number | null; lines: string[] } {
   const env = { PATH: folder, TMPDIR: folder, ACTS: JSON.stringify(acts) }
-  const { status, stdout } = spawnSync(CI_RUN, { env, encoding: 'utf8' })
+  const { status, stdout } = spawnSync(join(folder, '.ci/run'), { env, encoding: 'utf8' })
   const lines = stdout.trimEnd().split('\n')
   return { code: status, lines: lines.slice(lines.indexOf('== summary') + 1) }
 }
@@ -78,7 +78,7 @@ type Counts = readonly [passed: number, failed: number, skipped: number]
 /** A report of the test runner with one file for each of `files`, named by its index. */
 function report(...files: readonly Counts[]): object {
   const testResults = files.map((counts, index) => ({
-    name: join(packageRoot, `${index}.test.js`),
+    name: join(folder, `dist/test/${index}.test.js`),
     status: counts[1] > 0 ? 'failed' : 'passed',
     assertionResults: ['passed', 'failed', 'skipped'].flatMap((status, at) => {
       return Array.from({ length: counts[at]! }, () => ({ status }))
@@ -105,33 +105,40 @@ test('fails when a test has failed', () => {
   expect(code).toBe(1)
 })
 
-test('names a file of a shared lane that passes alone', () => {
+const FIRST_FILE = 'dist/test/0.test.js'
+
+function listAsFlaky(cause: string): Promise<void> {
+  return writeFile(join(folder, '.ci/flaky.json'), JSON.stringify({ 'test/0.test.ts': cause }))
+}
+
+test('names a listed file that passes alone', async () => {
+  await listAsFlaky('a port is taken')
   const { code, lines } = runLanes({
     'test:interop': { report: report([4, 1, 0], [3, 0, 0]), exitCode: 1 },
-    'test:interop 0.test.js': { report: report([5, 0, 0]) },
+    [`test:interop ${FIRST_FILE}`]: { report: report([5, 0, 0]) },
   })
   expect(lines).toContainEqual(
-    expect.stringMatching(/^interop: 8 passed, 0 failed.*FLAKY.* 0.test/),
+    expect.stringMatching(/^interop: 8 passed, 0 failed.*FLAKY.* test.0.test.ts$/),
   )
   expect(code).toBe(0)
 })
 
-test.each<[string, string, readonly Counts[], Act]>([
-  ['fails again', 'test:slow', [[4, 1, 0]], { report: report([4, 1, 0]), exitCode: 1 }],
-  ['runs nothing alone', 'test:slow', [[4, 1, 0]], { report: report() }],
-  ['is a crash test', 'test:crash', [[4, 1, 0]], { report: report([5, 0, 0]) }],
-  ['is a unit test', 'test', [[4, 1, 0]], { report: report([5, 0, 0]) }],
-  ['is one of many', 'test:slow', Array(4).fill([4, 1, 0]), { report: report([5, 0, 0]) }],
-])('fails for a failed file that %s', (_, script, files, again) => {
-  const first = { report: report(...files), exitCode: 1 }
-  const { code, lines } = runLanes({ [script]: first, [`${script} 0.test.js`]: again })
-  expect(lines.at(-1)).toContain(`passed, ${files.length} failed`)
+test.each<[string, string | undefined, () => Act]>([
+  ['is not listed', undefined, () => ({ report: report([5, 0, 0]) })],
+  ['is listed without a cause', '', () => ({ report: report([5, 0, 0]) })],
+  ['fails again', 'a cause', () => ({ report: report([4, 1, 0]), exitCode: 1 })],
+  ['runs nothing alone', 'a cause', () => ({ report: report() })],
+])('fails for a failed file that %s', async (_, cause, again) => {
+  if (cause !== undefined) await listAsFlaky(cause)
+  const first = { report: report([4, 1, 0]), exitCode: 1 }
+  const { code, lines } = runLanes({ 'test:slow': first, [`test:slow ${FIRST_FILE}`]: again() })
+  expect(lines.at(-1)).toContain('passed, 1 failed')
   expect(code).toBe(1)
 })
 
-test('runs the unit tests and the package check on Node 24 too', () => {
+test('runs the tests of the runtime and the package check on Node 24 too', () => {
   const { code, lines } = runLanes({
-    'test@24': { report: report([9, 1, 0]), exitCode: 1 },
+    'test:runtime@24': { report: report([9, 1, 0]), exitCode: 1 },
     'check:pack@24': { print: 'pack: 7 passed, 0 failed' },
   })
   expect(lines).toContainEqual(expect.stringMatching(/^tests-node24: 9 passed, 1 failed, /))
