@@ -218,6 +218,10 @@ export class MemoryDisk implements FileSystem {
     return this.#names.hasFolder(path)
   }
 
+  realPath(path: string): string {
+    return path
+  }
+
   list(path: string): string[] {
     return this.#names.list(path)
   }

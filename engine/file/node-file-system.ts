@@ -1,5 +1,5 @@
 import * as fs from 'node:fs'
-import { dirname, resolve } from 'node:path'
+import { basename, dirname, join, resolve } from 'node:path'
 import { systemErrorCode } from '../base/errors.ts'
 import type { DiskSpace } from './disk-space.ts'
 import type { FileSystem, OpenIntent } from './file-system.ts'
@@ -56,11 +56,18 @@ export function nodeFileSystem(regions: RegionProvider = sharedRegions): FileSys
     makeDirectory,
     exists: (path) => fs.existsSync(path),
     isDirectory: (path) => fs.statSync(path, { throwIfNoEntry: false })?.isDirectory() ?? false,
+    realPath,
     list,
     syncDirectory,
     lock: tryLockFirstByte,
     map: (fd, lengthBytes, position) => regions.map(fd, lengthBytes, position),
   }
+}
+
+function realPath(path: string): string {
+  if (fs.existsSync(path)) return fs.realpathSync.native(path)
+  const absolute = resolve(path)
+  return join(realPath(dirname(absolute)), basename(absolute))
 }
 
 function list(path: string): string[] {

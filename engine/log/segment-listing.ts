@@ -1,8 +1,10 @@
 /** Lists the files in the folders of a log, and decides about files that do not fit. */
+
 import { basename, join } from 'node:path'
 import { DecisionTable } from '../base/decision-table.ts'
 import { StoreError } from '../base/errors.ts'
 import type { FileSystem } from '../file/file-system.ts'
+import { listStoreFiles } from '../file/folder-entries.ts'
 import { findSegment, type SegmentFolders } from '../file/store-layout.ts'
 import { parseSegmentName } from '../format/segment-name.ts'
 
@@ -145,12 +147,12 @@ interface FoundFile {
 }
 
 /**
- * All files in the folders of a log, sorted by name across the folders. Subfolders are ignored, as
- * in RocketMQ: a disk may have its `lost+found` there.
+ * All files in the folders of a log, sorted by name across the folders. Litter is ignored, and so
+ * are subfolders, as in RocketMQ.
  */
 export function listLogFiles(files: FileSystem, folders: SegmentFolders): string[] {
   const paths = [folders].flat().flatMap((folder) => {
-    const names = files.list(folder)
+    const names = listStoreFiles(files, folder)
     const found = names.map((name) => join(folder, name))
     return found.filter((path) => isSegmentFile(path) || !files.isDirectory(path))
   })

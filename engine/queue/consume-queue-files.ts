@@ -7,10 +7,12 @@
  * Units are written in order and files start as zeros, so the first unit of size 0 is the end of
  * the queue.
  */
+
 import { basename, dirname, join } from 'node:path'
 import { assert } from '../base/assert.ts'
 import { StoreError } from '../base/errors.ts'
 import { type FileSystem, openIfExists } from '../file/file-system.ts'
+import { listStoreFiles } from '../file/folder-entries.ts'
 import { segmentPath } from '../file/store-layout.ts'
 import type { UnsyncedFiles } from '../file/sync-files.ts'
 import {
@@ -103,8 +105,7 @@ export function extendedDirectory(directory: string): string {
 export function listConsumeQueueFiles(files: FileSystem, location: ConsumeQueueLocation): number[] {
   const { directory, fileBytes } = location
   assert(fileBytes % unitBytesOf(location) === 0, 'a file holds whole units')
-  return files
-    .list(directory)
+  return listStoreFiles(files, directory)
     .map((name) => {
       const start = parseSegmentName(name)
       if (start === undefined || start % fileBytes !== 0) {

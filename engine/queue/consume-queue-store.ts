@@ -2,6 +2,7 @@ import { dirname, join } from 'node:path'
 import { StoreError } from '../base/errors.ts'
 import { DescriptorCache } from '../file/descriptor-cache.ts'
 import type { FileSystem } from '../file/file-system.ts'
+import { listQueueIds, listStoreFiles, removeFolder } from '../file/folder-entries.ts'
 import { createUnsyncedFiles, syncFiles, type UnsyncedFiles } from '../file/sync-files.ts'
 import { BATCH_QUEUE_UNIT_BYTES } from '../format/batch-queue-format.ts'
 import { CONSUME_QUEUE_FILE_BYTES_DEFAULT } from '../format/consume-queue-format.ts'
@@ -10,6 +11,7 @@ import { BatchQueueWriter } from './batch-queue-writer.ts'
 import { BuiltCounts } from './built-counts.ts'
 import {
   type ConsumeQueueLocation,
+  consumeQueueDirectory,
   cutConsumeQueue,
   extendedRoot,
   findLastRecord,
@@ -134,10 +136,7 @@ export class ConsumeQueueStore {
     const { files } = this.#tools
     this.writeStaged()
     const locate = (queueId: number) => locateQueue(files, this.#location, topic, queueId)
-    const queueIds = files
-      .list(dirname(locate(0).directory))
-      .map(Number)
-      .filter(Number.isInteger)
+    const queueIds = listQueueIds(files, dirname(dirname(locate(0).directory)), topic)
     const kept = queueIds.filter((id) => findLastRecord(files, locate(id)) >= physicalOffset)
     if (kept.length === 0) this.delete(topic)
     else for (const id of queueIds) if (!kept.includes(id)) this.deleteQueue(topic, id)
@@ -152,7 +151,7 @@ export class ConsumeQueueStore {
     this.#topics.of(name, 0, name.length).writers[queueId] = undefined
     const { directory } = locateQueue(files, this.#location, topic, queueId)
     descriptors.closeWhere((path) => path.startsWith(join(directory, '/')))
-    for (const file of files.list(directory)) files.unlink(join(directory, file))
+    for (const file of listStoreFiles(files, directory)) files.unlink(join(directory, file))
     if (files.exists(directory)) files.syncDirectory(directory)
   }
 
@@ -198,13 +197,8 @@ export function deleteConsumeQueues(files: FileSystem, place: QueuesPlace, topic
   const roots = foldersOf(place).map(({ root }) => root)
   for (const root of [...roots, extendedRoot(place.root)]) {
     const directory = join(root, topic)
-    if (!files.exists(directory)) continue
-    for (const queue of files.list(directory)) {
-      const queueDirectory = join(directory, queue)
-      for (const name of files.list(queueDirectory)) files.unlink(join(queueDirectory, name))
-      files.removeDirectory(queueDirectory)
-    }
-    files.removeDirectory(directory)
+    if (!files.isDirectory(directory)) continue
+    removeFolder(files, directory)
     files.syncDirectory(root)
   }
 }
@@ -224,14 +218,11 @@ export function* listConsumeQueues(
   files: FileSystem,
   place: QueuesPlace,
 ): Generator<{ topic: string; queueId: number; location: ConsumeQueueLocation }> {
-  // RocketMQ can also keep its queues in RocksDB, in the same folder. Then no queue has files.
-  if (files.exists(join(place.root, 'CURRENT'))) return
   for (const { root, ...kind } of foldersOf(place)) {
     for (const topic of files.list(root)) {
-      for (const name of files.list(join(root, topic))) {
-        const queueId = Number(name)
-        if (!Number.isInteger(queueId)) continue
-        yield { topic, queueId, location: { directory: join(root, topic, name), ...kind } }
+      for (const queueId of listQueueIds(files, root, topic)) {
+        const directory = consumeQueueDirectory(root, topic, queueId)
+        yield { topic, queueId, location: { directory, ...kind } }
       }
     }
   }

@@ -2,9 +2,11 @@
  * Finds index files that do not match the log, to remove and rebuild them. The examination changes
  * nothing. (IndexService.load removes files that may be ahead of the log after a crash.)
  */
+
 import { basename, join } from 'node:path'
 import { DecisionTable } from '../base/decision-table.ts'
 import { type FileSystem, readFully } from '../file/file-system.ts'
+import { listStoreFiles } from '../file/folder-entries.ts'
 import {
   createIndexHeader,
   FIRST_INDEX_ENTRY,
@@ -128,7 +130,7 @@ export function examineIndex(
   const repairs: IndexRepair[] = []
   let isRebuilt = false
   let newest: NewestFile | undefined
-  for (const name of files.list(location.directory)) {
+  for (const name of listStoreFiles(files, location.directory)) {
     const path = join(location.directory, name)
     const { facts, header } = measure(files, path, location)
     const row = INDEX_FILES.decide({ ...facts, place: isRebuilt ? 'after' : 'in-line' })

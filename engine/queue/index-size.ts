@@ -1,5 +1,6 @@
 import { join } from 'node:path'
 import type { FileSystem } from '../file/file-system.ts'
+import { listStoreFiles } from '../file/folder-entries.ts'
 import {
   INDEX_ENTRY_COUNT_DEFAULT,
   INDEX_SLOT_COUNT_DEFAULT,
@@ -19,7 +20,7 @@ export function indexSizeOf(
   files: FileSystem,
   directory: string,
 ): IndexFileSize | 'none' | 'unknown' {
-  const [name] = files.list(directory)
+  const [name] = listStoreFiles(files, directory)
   if (name === undefined) return 'none'
   const fd = files.open(join(directory, name), 'read')
   let sizeBytes: number

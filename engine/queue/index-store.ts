@@ -1,6 +1,7 @@
 import { basename, join } from 'node:path'
 import { StoreError } from '../base/errors.ts'
 import type { FileSystem } from '../file/file-system.ts'
+import { listStoreFiles } from '../file/folder-entries.ts'
 import { prepareFile } from '../file/preallocator.ts'
 import type { UnsyncedFiles } from '../file/sync-files.ts'
 import {
@@ -24,7 +25,7 @@ const NOTHING_BEFORE = -1
 
 /** Paths of the index files, oldest first. */
 export function listIndexFiles(files: FileSystem, directory: string): string[] {
-  return files.list(directory).map((name) => {
+  return listStoreFiles(files, directory).map((name) => {
     if (isIndexFileName(name)) return join(directory, name)
     const message = `${join(directory, name)} is not the name of an index file`
     throw new StoreError('STORE_FILE_INVALID', message)

@@ -3,10 +3,12 @@
  * prevents a start. Its files are repaired or removed, and the missing units are rebuilt from the
  * log. The examination changes nothing. One thread does it: a second saved only 10-25 %.
  */
+
 import { dirname, join } from 'node:path'
 import { DecisionTable } from '../base/decision-table.ts'
 import { KIB } from '../base/units.ts'
 import { type FileSystem, readFully } from '../file/file-system.ts'
+import { listStoreFiles } from '../file/folder-entries.ts'
 import { type StoreLayout, segmentPath } from '../file/store-layout.ts'
 import { createUnsyncedFiles, syncFiles } from '../file/sync-files.ts'
 import {
@@ -155,7 +157,7 @@ export function examineQueues(files: FileSystem, location: QueuesPlace): QueueFi
   let queueCount = 0
   let rebuildFromOffset = NOTHING_MISSING
   for (const queue of listConsumeQueues(files, location)) {
-    const found = files.list(queue.location.directory)
+    const found = listStoreFiles(files, queue.location.directory)
     if (found.length > 0) queueCount += 1
     const from = examineQueue(files, queue.location, found, repairs)
     rebuildFromOffset = Math.min(rebuildFromOffset, from)
@@ -172,7 +174,7 @@ export function countQueues(
   const location = { root, fileBytes, batches: { root: batchConsumeQueue, fileBytes } }
   let count = 0
   for (const queue of listConsumeQueues(files, location)) {
-    if (files.list(queue.location.directory).length > 0) count += 1
+    if (listStoreFiles(files, queue.location.directory).length > 0) count += 1
   }
   return count
 }

@@ -1,5 +1,7 @@
 /** Deletes queue and index files after the oldest segments of the log were deleted. */
+
 import { type FileSystem, openIfExists, readFully } from '../file/file-system.ts'
+import { listStoreFiles } from '../file/folder-entries.ts'
 import { segmentPath } from '../file/store-layout.ts'
 import {
   createConsumeQueueUnit,
@@ -49,7 +51,7 @@ export function trimConsumeQueue(
  */
 function trimExtendedUnits(files: FileSystem, location: ConsumeQueueLocation): string[] {
   const directory = extendedDirectory(location.directory)
-  const starts = files.list(directory).map((name) => parseSegmentName(name) ?? 0)
+  const starts = listStoreFiles(files, directory).map((name) => parseSegmentName(name) ?? 0)
   if (starts.length === 0) return []
   const firstOffset = firstExtendedOffset(files, location)
   // A file ends where the next one starts. The end of the last one is unknown.

@@ -2,11 +2,14 @@
  * Data of RocketMQ that Agena cannot read. Without this check, such a store would open and silently
  * lack topics, groups, offsets or messages. It is refused before anything in it is changed.
  */
+
 import { join } from 'node:path'
 import { StoreError } from '../base/errors.ts'
 import { type FileSystem, readWholeFile } from '../file/file-system.ts'
+import { listTopics } from '../file/folder-entries.ts'
 import { storeLayout } from '../file/store-layout.ts'
 import { loadDurableMark } from './durable-mark.ts'
+import { loadLibrarySettings } from './library-settings.ts'
 import { findOtherTimerPrecision } from './timer-precision.ts'
 
 interface DataForm {
@@ -20,10 +23,14 @@ interface DataForm {
   readonly find: (files: FileSystem, root: string) => string | undefined
 }
 
-/** Every RocksDB folder has this file. */
+/** The folder of a DLedger member has one of these. */
+const DLEDGER_PARTS = ['data', 'index', 'currterm']
+/** Every RocksDB folder has this file. A folder of this name is a topic. */
 const ROCKSDB_MARK = 'CURRENT'
 /** Files with data in a RocksDB folder: tables, and the log of recent changes. */
 const ROCKSDB_DATA = /\.(sst|log)$/
+
+const LIGHT_QUEUE_PREFIX = '%LMQ%'
 
 const EXPORT_TABLES =
   'export them with "mqadmin rocksDBConfigToJson" into topics.json, subscriptionGroup.json and ' +
@@ -108,7 +115,7 @@ const TAKEOVER_FORMS: readonly DataForm[] = [
     data: 'compacted topics',
     setting: 'the attribute cleanup.policy=COMPACTION of a topic',
     solution: 'let RocketMQ serve it until they are consumed, then move the folder away',
-    find: findEntry('compaction/compactionLog', ''),
+    find: findTopic('compaction/compactionLog'),
   },
   {
     data: 'consume queues in RocksDB',
@@ -129,7 +136,7 @@ const TAKEOVER_FORMS: readonly DataForm[] = [
     setting: 'enableLmq=true',
     solution:
       'let RocketMQ serve it until they are all consumed, then move the %LMQ%* folders away',
-    find: findEntry('consumequeue', '%LMQ%'),
+    find: findLightQueue,
   },
   {
     data: 'the queue mappings of static topics',
@@ -186,10 +193,12 @@ export function checkConvertible(files: FileSystem, root: string): void {
   reject(files, root, OTHER_FORMS)
 }
 
-/** Names of the folders `dledger-<dLegerSelfId>`. */
+/** Names of the folders `dledger-<dLegerSelfId>`. A backup or a log may have such a name too. */
 export function listDLedgerFolders(files: FileSystem, root: string): string[] {
   const names = files.list(root).filter((name) => name.startsWith('dledger-'))
-  return names.filter((name) => files.isDirectory(join(root, name)))
+  const isMember = (name: string) =>
+    DLEDGER_PARTS.some((part) => files.exists(join(root, name, part)))
+  return names.filter((name) => isMember(name) && !files.exists(join(root, name, 'consumequeue')))
 }
 
 function reject(files: FileSystem, root: string, forms: readonly DataForm[]): void {
@@ -198,11 +207,18 @@ function reject(files: FileSystem, root: string, forms: readonly DataForm[]): vo
   throw new StoreError('STORE_FORM_UNSUPPORTED', `${found.join('. ')}. Nothing was changed`)
 }
 
-function findEntry(folder: string, prefix: string): DataForm['find'] {
-  return (files, root) => {
-    const name = files.list(join(root, folder)).find((one) => one.startsWith(prefix))
-    return name === undefined ? undefined : join(folder, name)
-  }
+function findTopic(folder: string): DataForm['find'] {
+  return (files, root) => listTopics(files, join(root, folder)).map((name) => join(folder, name))[0]
+}
+
+/** A topic may have the same prefix. It is in the table of topics, or a program's own. */
+function findLightQueue(files: FileSystem, root: string): string | undefined {
+  const { consumeQueue, config } = storeLayout(root)
+  const names = files.list(consumeQueue).filter((name) => name.startsWith(LIGHT_QUEUE_PREFIX))
+  if (names.length === 0 || loadLibrarySettings(files, root) !== undefined) return undefined
+  const table = readWholeFile(files, join(config, 'topics.json'))
+  const name = names.find((one) => table?.includes(JSON.stringify(one)) !== true)
+  return name === undefined ? undefined : join('consumequeue', name)
 }
 
 function findText(path: string, text: string): DataForm['find'] {
@@ -215,7 +231,11 @@ function findPath(...paths: readonly string[]): DataForm['find'] {
 }
 
 function findRocksDb(...folders: readonly string[]): DataForm['find'] {
-  return (files, root) => folders.find((folder) => files.exists(join(root, folder, ROCKSDB_MARK)))
+  return (files, root) =>
+    folders.find((folder) => {
+      const mark = join(root, folder, ROCKSDB_MARK)
+      return files.exists(mark) && !files.isDirectory(mark)
+    })
 }
 
 /** RocketMQ always creates these folders, and may leave them empty. */

@@ -2,6 +2,7 @@
  * The store within one thread: the appender, the readers of queues, and the steps to open and close
  * a directory. Flush and reput are separate steps that other threads run.
  */
+
 import { join } from 'node:path'
 import type { Clock } from '../base/clock.ts'
 import { StoreError } from '../base/errors.ts'
@@ -11,6 +12,7 @@ import { DISK_BLOCK_BYTES, I32_BYTES } from '../base/units.ts'
 import { DescriptorCache } from '../file/descriptor-cache.ts'
 import { makeDurableDirectory } from '../file/durable-directory.ts'
 import { type FileSystem, readFully } from '../file/file-system.ts'
+import { listQueueIds, listTopics } from '../file/folder-entries.ts'
 import { storeErrorOf } from '../file/posix.ts'
 import { findSegment, type StoreLayout, storeLayout } from '../file/store-layout.ts'
 import { type StoreLock, StoreLocks } from '../file/store-lock.ts'
@@ -184,7 +186,8 @@ export class MessageStore {
     }
     for (const folder of newLogFolders) removeEmptyWorkFolder(files, folder, work)
     saveLogFolders(files, layout)
-    for (const topic of files.list(layout.batchConsumeQueue)) this.#batchQueues.set(topic, [])
+    for (const topic of listTopics(files, layout.batchConsumeQueue))
+      this.#batchQueues.set(topic, [])
     this.tails = new QueueTails((topic, queueId) =>
       findQueueEnd(files, this.#queueLocation(topic, queueId)),
     )
@@ -289,7 +292,7 @@ export class MessageStore {
   /** Loads the ends of all queues of a topic from their files. */
   loadTails(topic: string): void {
     for (const root of [this.layout.consumeQueue, this.layout.batchConsumeQueue]) {
-      for (const name of this.#files.list(join(root, topic))) this.tails.tail(topic, Number(name))
+      for (const queueId of listQueueIds(this.#files, root, topic)) this.tails.tail(topic, queueId)
     }
   }
 

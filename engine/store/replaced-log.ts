@@ -1,8 +1,10 @@
 /** Changes the log of a closed store, so that it can continue as a copy of another one. */
+
 import { join } from 'node:path'
 import { StoreError } from '../base/errors.ts'
 import type { Logger } from '../base/logger.ts'
 import { type FileSystem, readWholeFile } from '../file/file-system.ts'
+import { listStoreFiles } from '../file/folder-entries.ts'
 import { prepareFile } from '../file/preallocator.ts'
 import { findSegment, type StoreLayout, segmentPath, storeLayout } from '../file/store-layout.ts'
 import { takeStoreLock } from '../file/store-lock.ts'
@@ -96,7 +98,7 @@ function isTimerBefore(files: FileSystem, { config }: StoreLayout, offset: numbe
  */
 function removeTimer(files: FileSystem, { root, config }: StoreLayout): void {
   const log = join(root, 'timerlog')
-  const logFiles = files.exists(log) ? files.list(log).map((name) => join(log, name)) : []
+  const logFiles = listStoreFiles(files, log).map((name) => join(log, name))
   // Without the checkpoint, the others count for nothing.
   for (const path of [join(config, 'timercheck'), join(root, 'timerwheel'), ...logFiles]) {
     if (files.exists(path)) files.unlink(path)

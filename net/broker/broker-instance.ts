@@ -289,7 +289,7 @@ export class BrokerInstance extends Lifecycle implements Instance {
     this.attach(parts.grpc)
     const isOfLibrary =
       this.isLeading && (await adoptLibraryTopics(this.store, parts.topics, this.#logger))
-    if (!isOfLibrary) await warnOfMissingTable(this.store, parts.topics, this.#logger)
+    if (!isOfLibrary) warnOfMissingTable(this.store, parts.topics, this.#logger)
     // Offsets went back to the end of their queue after a crash. A second crash must not find them
     // beyond it again, and take them to a later end.
     await parts.save()

@@ -34,6 +34,6 @@ function answered(act: () => void | Promise<void>): RequestHandler {
 
 /** Deletes the queues of topics that do not exist any more. */
 async function deleteUnusedTopics(store: ThreadedStore, topics: TopicConfigs): Promise<void> {
-  const unused = await unknownTopics(store, topics)
+  const unused = unknownTopics(store, topics)
   await Promise.all(unused.map((topic) => store.deleteTopic(topic)))
 }

@@ -1,7 +1,7 @@
-import { existsSync } from 'node:fs'
-import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Logger } from '../../../engine/base/logger.ts'
+import { listTopics } from '../../../engine/file/folder-entries.ts'
+import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
 import type { TopicConfigs } from './topic-configs.ts'
 
@@ -11,10 +11,10 @@ const LIGHT_QUEUE_PREFIX = '%LMQ%'
 const NAMED_MAX = 5
 
 /** The topics that have queues in the store, but do not exist (any more). */
-export async function unknownTopics(store: ThreadedStore, topics: TopicConfigs): Promise<string[]> {
+export function unknownTopics(store: ThreadedStore, topics: TopicConfigs): string[] {
   const { batchConsumeQueue, consumeQueue } = store.layout
-  const folders = [consumeQueue, batchConsumeQueue].filter((folder) => existsSync(folder))
-  const stored = await Promise.all(folders.map((folder) => readdir(folder)))
+  const files = nodeFileSystem()
+  const stored = [consumeQueue, batchConsumeQueue].map((root) => listTopics(files, root))
   return [...new Set(stored.flat())].filter((topic) => {
     const isKept = topics.isSystem(topic) || topic.startsWith(LIGHT_QUEUE_PREFIX)
     return !isKept && topics.find(topic) === undefined
@@ -22,13 +22,13 @@ export async function unknownTopics(store: ThreadedStore, topics: TopicConfigs):
 }
 
 /** Warns of a store whose table of topics is missing, for example because it was not copied. */
-export async function warnOfMissingTable(
+export function warnOfMissingTable(
   store: ThreadedStore,
   topics: TopicConfigs,
   logger: Logger,
-): Promise<void> {
+): void {
   if (topics.hadTable) return
-  const unknown = (await unknownTopics(store, topics)).sort()
+  const unknown = unknownTopics(store, topics).sort()
   if (unknown.length === 0) return
   const names = unknown.slice(0, NAMED_MAX).join(', ')
   const more = unknown.length > NAMED_MAX ? ` and ${unknown.length - NAMED_MAX} more` : ''

@@ -1,7 +1,9 @@
 /** Converts the store of a DLedger member into an ordinary one. The source is only read. */
+
 import { cpSync } from 'node:fs'
 import { join } from 'node:path'
 import { StoreError } from '../../../engine/base/errors.ts'
+import { listTopics } from '../../../engine/file/folder-entries.ts'
 import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
 import { storeErrorOf } from '../../../engine/file/posix.ts'
 import type { RaftPosition } from '../../../engine/format/dledger-format.ts'
@@ -79,7 +81,7 @@ function writeState(source: Source, { layout }: TargetFolder, { endOffset }: Con
     cpSync(store.layout.config, layout.config, { recursive: true, dereference: true })
   }
   convertTimer(source, layout.root)
-  for (const topic of files.list(store.layout.batchConsumeQueue)) {
+  for (const topic of listTopics(files, store.layout.batchConsumeQueue)) {
     files.makeDirectory(join(layout.batchConsumeQueue, topic))
   }
   const { fileBytes, batches } = queues.place

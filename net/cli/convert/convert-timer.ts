@@ -2,8 +2,10 @@
  * Carries over the state of scheduled messages, so that the new broker continues exactly where the
  * old one stopped. Of the timer's files, only the timer log has physical offsets.
  */
+
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { listStoreFiles } from '../../../engine/file/folder-entries.ts'
 import {
   createTimerRecord,
   readTimerRecord,
@@ -23,7 +25,7 @@ export function convertTimer({ store, log }: Source, target: string): void {
     writeFileSync(join(target, name), readFileSync(join(root, name)))
   }
   const record = createTimerRecord()
-  for (const name of files.list(join(root, TIMER_LOG))) {
+  for (const name of listStoreFiles(files, join(root, TIMER_LOG))) {
     const bytes = readFileSync(join(root, TIMER_LOG, name))
     for (let at = 0; readTimerRecord(bytes, at, record); at += TIMER_RECORD_BYTES) {
       record.physicalOffset = log.convertOffset(record.physicalOffset)

@@ -3,11 +3,13 @@
  * renamed last. Until then no command accepts the folder as a store, and another conversion starts
  * over in it. The folder itself is not renamed, because it is often the mount point of a new disk.
  */
+
 import { realpathSync, rmSync } from 'node:fs'
 import { basename, dirname, join, resolve, sep } from 'node:path'
 import { StoreError } from '../../../engine/base/errors.ts'
 import { makeDurableDirectory } from '../../../engine/file/durable-directory.ts'
 import type { FileSystem } from '../../../engine/file/file-system.ts'
+import { listStoreFiles } from '../../../engine/file/folder-entries.ts'
 import { type StoreLayout, storeLayout } from '../../../engine/file/store-layout.ts'
 import { type StoreLock, takeStoreLock } from '../../../engine/file/store-lock.ts'
 import { TIMER_WHEEL_NAME } from '../../../engine/format/timer-format.ts'
@@ -17,7 +19,6 @@ import type { DLedgerStore } from './dledger-store.ts'
 
 /** Besides these, a conversion creates only its lock and the log. */
 const CREATED = ['abort', 'agena', 'batchconsumequeue', 'config', 'consumequeue', TIMER_LOG]
-const IGNORED = ['lost+found', 'lock']
 
 export class TargetFolder implements Disposable {
   readonly layout: StoreLayout
@@ -33,8 +34,8 @@ export class TargetFolder implements Disposable {
     this.#files = files
     this.layout = storeLayout(root)
     this.logDirectory = join(root, CONVERTING_FOLDER)
-    const inside = (folder: string) => (realPath(files, root) + sep).startsWith(folder + sep)
-    if ([source.root, ...source.logFolders].some((folder) => inside(realPath(files, folder)))) {
+    const inside = (folder: string) => (files.realPath(root) + sep).startsWith(folder + sep)
+    if ([source.root, ...source.logFolders].some((folder) => inside(files.realPath(folder)))) {
       throw unusable(`${root} is inside the source, which has to stay unchanged`)
     }
     this.#checkIsEmpty()
@@ -81,7 +82,7 @@ export class TargetFolder implements Disposable {
     const { root } = this.layout
     if (files.exists(root) && !files.isDirectory(root)) throw unusable(`${root} is no folder`)
     const isOurs = (name: string) => name === CONVERTING_FOLDER || isCreated(name)
-    const names = files.list(root).filter((name) => !IGNORED.includes(name))
+    const names = listStoreFiles(files, root).filter((name) => name !== 'lock')
     const other = files.exists(this.logDirectory) ? names.find((one) => !isOurs(one)) : names[0]
     if (other !== undefined) throw unusable(`${root} is not empty: it contains ${other}`)
   }
@@ -99,13 +100,6 @@ export class TargetFolder implements Disposable {
 
 function isCreated(name: string): boolean {
   return CREATED.includes(name) || TIMER_WHEEL_NAME.test(name)
-}
-
-/** Without symbolic links, also for a path that does not exist yet. */
-function realPath(files: FileSystem, path: string): string {
-  if (files.exists(path)) return realpathSync(path)
-  const absolute = resolve(path)
-  return join(realPath(files, dirname(absolute)), basename(absolute))
 }
 
 function unusable(message: string): StoreError {

@@ -2,6 +2,7 @@ import { join } from 'node:path'
 import { describeError, StoreError } from '../../../engine/base/errors.ts'
 import { DescriptorCache } from '../../../engine/file/descriptor-cache.ts'
 import type { FileSystem } from '../../../engine/file/file-system.ts'
+import { listStoreFiles } from '../../../engine/file/folder-entries.ts'
 import { type StoreLayout, segmentPath } from '../../../engine/file/store-layout.ts'
 import { isPreBlankUnit } from '../../../engine/format/consume-queue-format.ts'
 import type { LogLocation } from '../../../engine/log/log-scanner.ts'
@@ -74,7 +75,7 @@ function inspectQueue(
   const extended = extendedDirectory(location.directory)
   const paths = [
     ...starts.map((start) => segmentPath(location.directory, start)),
-    ...files.list(extended).map((name) => join(extended, name)),
+    ...listStoreFiles(files, extended).map((name) => join(extended, name)),
   ]
   return {
     topic,

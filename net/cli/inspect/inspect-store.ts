@@ -1,8 +1,10 @@
 /** Collects the facts about a store, and changes nothing in it. */
+
 import { existsSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { StoreError } from '../../../engine/base/errors.ts'
 import type { FileSystem } from '../../../engine/file/file-system.ts'
+import { listStoreFiles } from '../../../engine/file/folder-entries.ts'
 import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
 import type { LogFolderOptions, StoreLayout } from '../../../engine/file/store-layout.ts'
 import {
@@ -72,7 +74,7 @@ function inspectIndex(
   problems: string[],
 ): IndexInspection[] {
   const found: IndexInspection[] = []
-  for (const name of files.list(layout.index)) {
+  for (const name of listStoreFiles(files, layout.index)) {
     const path = join(layout.index, name)
     if (isIndexFileName(name)) found.push(inspectIndexFile(files, path))
     else problems.push(`${path} is not the name of an index file`)

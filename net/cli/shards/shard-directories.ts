@@ -1,7 +1,9 @@
 /** The directories of the shards' stores, and checks of their contents. */
+
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { systemErrorCode } from '../../../engine/base/errors.ts'
+import { isLitter } from '../../../engine/file/folder-entries.ts'
 import { storeLayout } from '../../../engine/file/store-layout.ts'
 import { ShardError } from './errors.ts'
 
@@ -62,7 +64,7 @@ async function holdsLog(storeDirectory: string): Promise<boolean> {
   // The log itself may be in another folder.
   const { commitLog, consumeQueue } = storeLayout(storeDirectory)
   const found = await Promise.all([commitLog, consumeQueue].map(entriesOf))
-  return found.some((entries) => entries.length > 0)
+  return found.some((entries) => entries.some((name) => !isLitter(name)))
 }
 
 /** Empty for a missing or unreadable directory: opening the store reports that. */

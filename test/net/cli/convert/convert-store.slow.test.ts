@@ -197,7 +197,7 @@ test('rejects a source in use or with unreadable data, and a target that is not 
   expect(into(root)).toThrow(failure('STORE_DIRECTORY_UNUSABLE', 'not empty'))
   fs.mkdirSync(join(source, 'consumequeue/%LMQ%door'))
   expect(into(target)).toThrow(failure('STORE_FORM_UNSUPPORTED', 'enableLmq'))
-  fs.mkdirSync(join(source, 'dledger-n1'))
+  fs.mkdirSync(join(source, 'dledger-n1/data'), { recursive: true })
   expect(into(target)).toThrow(failure('STORE_DIRECTORY_UNUSABLE', 'several DLedger logs'))
   expect(fs.existsSync(target)).toBe(false)
 })
