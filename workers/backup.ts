@@ -7,6 +7,7 @@
  *
  * It needs nothing from the writer: open descriptors keep segments that retention deletes.
  */
+
 import { type FileHandle, mkdir, mkdtemp, open, readdir, rename, rm } from 'node:fs/promises'
 import { basename, dirname, join, relative } from 'node:path'
 import { StoreError, systemErrorCode } from '../engine/base/errors.ts'
@@ -25,6 +26,7 @@ import { ScannedQueues } from '../engine/log/scanned-queues.ts'
 import { listSegmentStarts } from '../engine/log/segment-listing.ts'
 import { findTornCommit } from '../engine/log/torn-commit.ts'
 import { loadDurableMark, saveDurableMark } from '../engine/store/durable-mark.ts'
+import { beginGeneration } from '../engine/store/log-ownership.ts'
 import { listStoreSegments } from '../engine/store/store-segments.ts'
 import { FileCopier } from './file-copier.ts'
 
@@ -120,6 +122,8 @@ async function copyStore(
   if (copied.startOffset > firstDurableOffset) {
     throw new StoreError('STORE_IO_FAILED', 'retention has overtaken the backup: try again')
   }
+  // The copy continues on its own, so its log and that of the source must never be exchanged.
+  beginGeneration({ files, layout: target })
   files.close(files.open(target.abort, 'create'))
   await copier.syncFolders()
   return copied

@@ -2,6 +2,7 @@
  * Verifies a store with one thread for each core. It only reads, so a broker may be running on the
  * store.
  */
+
 import { StoreError } from '../engine/base/errors.ts'
 import { DescriptorCache } from '../engine/file/descriptor-cache.ts'
 import type { FileSystem } from '../engine/file/file-system.ts'
@@ -16,6 +17,7 @@ import { listIndexFiles } from '../engine/queue/index-store.ts'
 import { foundQueuesPlace } from '../engine/queue/queues-place.ts'
 import { openQueue } from '../engine/queue/readable-queue.ts'
 import { findStore } from '../engine/store/found-store.ts'
+import { assertOwnLog } from '../engine/store/log-ownership.ts'
 import { assertLogIsThere } from '../engine/store/missing-log.ts'
 import { listStoreSegments } from '../engine/store/store-segments.ts'
 import type { IndexVerification } from '../engine/verify/index-verify.ts'
@@ -74,6 +76,7 @@ export async function verifyStore(
 ): Promise<StoreVerification> {
   const files = nodeFileSystem()
   const layout = findStore(files, directory, options.folders)
+  assertOwnLog({ files, layout })
   assertLogIsThere({ files, layout })
   const listing = listStoreSegments(files, layout)
   const place = { files, layout, listing }

@@ -45,6 +45,16 @@ export type StoreErrorCode =
    * a disk is not mounted. Nothing was changed.
    */
   | 'STORE_LOG_MISSING'
+  /**
+   * A folder of the log belongs to another store, or to this one before or after a backup or
+   * repair. Nothing was changed.
+   */
+  | 'STORE_LOG_FOREIGN'
+  /**
+   * The store of a reader was restored, repaired or replaced, so its offsets may mean other
+   * records. Open a new reader.
+   */
+  | 'STORE_GENERATION_CHANGED'
   /** The log is corrupt in a part that had been flushed: acknowledged messages are affected. */
   | 'STORE_LOG_CORRUPT'
   /** A record that was read is corrupt. */

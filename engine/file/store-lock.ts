@@ -14,18 +14,26 @@ export interface StoreLock {
  * @throws {StoreError} `STORE_LOCKED` when another process holds it
  */
 export function takeStoreLock(files: FileSystem, path: string): StoreLock {
-  const fd = files.open(path, 'create')
-  let taken = false
+  const lock = takeLock(files, path, `another process uses this store: ${path} is locked`)
   try {
-    taken = files.lock(fd)
-    if (taken) files.write(fd, LOCK_CONTENT, 0, LOCK_CONTENT.length, 0)
+    files.write(lock.fd, LOCK_CONTENT, 0, LOCK_CONTENT.length, 0)
+  } catch (error) {
+    lock.release()
+    throw error
+  }
+  return lock
+}
+
+function takeLock(files: FileSystem, path: string, refusal: string): StoreLock & { fd: number } {
+  const fd = files.open(path, 'create')
+  let isTaken = false
+  try {
+    isTaken = files.lock(fd)
   } finally {
-    if (!taken) files.close(fd)
+    if (!isTaken) files.close(fd)
   }
-  if (!taken) {
-    throw new StoreError('STORE_LOCKED', `another process uses this store: ${path} is locked`)
-  }
-  return { release: () => files.close(fd) }
+  if (!isTaken) throw new StoreError('STORE_LOCKED', refusal)
+  return { fd, release: () => files.close(fd) }
 }
 
 /** Several locks that are released together. */
@@ -40,6 +48,15 @@ export class StoreLocks implements StoreLock {
   /** Takes another lock, unless it is held already. @throws {StoreError} `STORE_LOCKED` */
   take(path: string): void {
     if (!this.#locks.has(path)) this.#locks.set(path, takeStoreLock(this.#files, path))
+  }
+
+  /** The same for a folder of the log. Its file stays empty, so it needs no space. */
+  takeOfLog(folder: string, path: string): void {
+    if (this.#locks.has(path)) return
+    const refusal =
+      `another store that is open has its log in ${folder}: ${path} is locked. Does ` +
+      'storePathCommitLog (logDirectories), or a link, lead to the wrong folder?'
+    this.#locks.set(path, takeLock(this.#files, path, refusal))
   }
 
   release(): void {

@@ -44,7 +44,9 @@ export function withKnownFolders(
 ): LogFolderOptions {
   if (folders.logDirectories !== undefined && folders.logDirectories.length > 0) return folders
   const { commitLog, work } = storeLayout(directory)
-  const known = loadLogFolders(files, { work }) ?? []
+  const known = (loadLogFolders(files, { work }) ?? []).filter(
+    (folder) => files.realPath(folder) !== files.realPath(commitLog),
+  )
   if (known.length === 0) return folders
   const isInsideUsed = listSegmentStarts(files, commitLog).length > 0
   return { ...folders, logDirectories: isInsideUsed ? [commitLog, ...known] : known }

@@ -9,17 +9,16 @@
  * Java ignores folders among the segments.
  */
 import { join, resolve } from 'node:path'
-import { makeDurableDirectory } from '../file/durable-directory.ts'
 import { type FileSystem, readWholeFile } from '../file/file-system.ts'
 import { replaceSmallFile } from '../file/replace-small-file.ts'
 import type { StoreLayout } from '../file/store-layout.ts'
-import type { StoreLocks } from '../file/store-lock.ts'
 import { innerWorkFolder } from '../file/work-folder.ts'
 
-/** All log folders except for the store's own `commitlog`. */
-export function outerLogFolders({ root, logFolders }: StoreLayout): string[] {
-  const inside = resolve(root, 'commitlog')
-  return logFolders.map((folder) => resolve(folder)).filter((folder) => folder !== inside)
+/** All log folders except for the store's own `commitlog`, however that is spelled. */
+export function outerLogFolders(files: FileSystem, { root, logFolders }: StoreLayout): string[] {
+  const inside = files.realPath(join(root, 'commitlog'))
+  const outer = logFolders.filter((folder) => files.realPath(folder) !== inside)
+  return outer.map((folder) => resolve(folder))
 }
 
 function recordPath({ work }: Pick<StoreLayout, 'work'>): string {
@@ -47,7 +46,7 @@ export function loadLogFolders(
 
 /** Records the current folders of the log. */
 export function saveLogFolders(files: FileSystem, layout: StoreLayout): void {
-  const folders = outerLogFolders(layout)
+  const folders = outerLogFolders(files, layout)
   const known = loadLogFolders(files, layout)
   if (JSON.stringify(known ?? []) === JSON.stringify(folders)) return
   replaceSmallFile(
@@ -60,18 +59,4 @@ export function saveLogFolders(files: FileSystem, layout: StoreLayout): void {
 /** Whether a store has used this log folder, even if it contains no segments. */
 export function isKnownLogFolder(files: FileSystem, layout: StoreLayout, folder: string): boolean {
   return files.exists(innerWorkFolder(folder, layout.work))
-}
-
-/**
- * Locks the outer log folders for this process, because two stores may name the same one by
- * mistake. The folders must exist.
- * @throws {StoreError} `STORE_LOCKED`
- */
-export function lockLogFolders(files: FileSystem, layout: StoreLayout, locks: StoreLocks): void {
-  for (const folder of outerLogFolders(layout)) {
-    const workFolder = innerWorkFolder(folder, layout.work)
-    // Otherwise a folder without segments could look like one whose disk is not mounted.
-    makeDurableDirectory(files, workFolder)
-    locks.take(join(workFolder, 'lock'))
-  }
 }

@@ -15,8 +15,8 @@ import { type FileSystem, readFully } from '../file/file-system.ts'
 import { listQueueIds, listTopics } from '../file/folder-entries.ts'
 import { storeErrorOf } from '../file/posix.ts'
 import { findSegment, type StoreLayout, storeLayout } from '../file/store-layout.ts'
-import { type StoreLock, StoreLocks } from '../file/store-lock.ts'
-import { removeEmptyWorkFolder, workFolderFor } from '../file/work-folder.ts'
+import type { StoreLock, StoreLocks } from '../file/store-lock.ts'
+import { workFolderFor } from '../file/work-folder.ts'
 import { CommitLog, type CommitLogListener } from '../log/commit-log.ts'
 import type { ScannedRuns } from '../log/log-run.ts'
 import { LogSegment } from '../log/log-segment.ts'
@@ -43,7 +43,8 @@ import { markClosed, markOpen, markUnbuilt } from './abort-marker.ts'
 import { checkDataForms } from './data-forms.ts'
 import { saveDurableMark } from './durable-mark.ts'
 import { saveEndMark } from './end-mark.ts'
-import { lockLogFolders, saveLogFolders } from './log-folders.ts'
+import { saveLogFolders } from './log-folders.ts'
+import { claimStore, lockStore } from './log-ownership.ts'
 import { checkMappings } from './mapping-check.ts'
 import { assertLogIsThere } from './missing-log.ts'
 import type { StoreConfig } from './store-options.ts'
@@ -123,28 +124,27 @@ export class MessageStore {
   /**
    * Locks a directory and plans its recovery. Creates the directory if it does not exist.
    * Afterwards, either open the store or release the lock.
-   * @throws {StoreError} `STORE_LOCKED`, `STORE_LOG_MISSING`, `STORE_DIRECTORY_UNUSABLE`,
-   * `STORE_FORM_UNSUPPORTED`, `STORE_FILE_INVALID`, `STORE_IO_FAILED`
+   * @throws {StoreError} `STORE_LOCKED`, `STORE_LOG_MISSING`, `STORE_LOG_FOREIGN`,
+   * `STORE_DIRECTORY_UNUSABLE`, `STORE_FORM_UNSUPPORTED`, `STORE_FILE_INVALID`, `STORE_IO_FAILED`
    */
   static prepare(place: MessageStorePlace): PreparedStore {
     const { files, directory } = place
     const layout = storeLayout(directory, place.config)
-    const lock = new StoreLocks(files)
+    let lock: StoreLocks | undefined
     try {
       checkDataForms(files, layout.root)
-      // Create and change nothing before it is certain that the log is there.
-      if (files.exists(layout.lock)) lock.take(layout.lock)
+      // Create and change nothing before it is certain that the log is there, and is its own.
+      lock = claimStore({ files, layout })
       assertLogIsThere({ files, layout })
       const { work, logFolders, consumeQueue, index } = layout
       for (const path of [work, ...logFolders, consumeQueue, index]) {
         makeDurableDirectory(files, path)
       }
-      lock.take(layout.lock)
-      lockLogFolders(files, layout, lock)
+      lockStore({ files, layout }, lock)
       for (const topic of place.batchTopics ?? []) keepBatchesOf(files, layout, topic)
       return { layout, lock, plan: planRecovery({ ...place, layout }) }
     } catch (error) {
-      lock.release()
+      lock?.release()
       throw openError(error, directory)
     }
   }
@@ -184,7 +184,6 @@ export class MessageStore {
     ])) {
       checkMappings(files, folder)
     }
-    for (const folder of newLogFolders) removeEmptyWorkFolder(files, folder, work)
     saveLogFolders(files, layout)
     for (const topic of listTopics(files, layout.batchConsumeQueue))
       this.#batchQueues.set(topic, [])

@@ -35,7 +35,7 @@ export function assertLogIsThere(place: Place): void {
   if (left !== undefined) throw formerFolderError(layout, left)
   const isOurs = loadDurableMark(files, layout) !== undefined
   const known = loadLogFolders(files, layout) ?? (isOurs ? [] : undefined)
-  for (const folder of outerLogFolders(layout)) {
+  for (const folder of outerLogFolders(files, layout)) {
     if (listLogFiles(files, folder).length > 0 || isKnownLogFolder(files, layout, folder)) continue
     // A store written by Java does not record its folders. Java creates all of them at the first
     // start.
@@ -84,7 +84,7 @@ function traceOfLog({ files, layout }: Place, startOffset?: number): string | un
  */
 function formerFolder({ files, layout }: Place): string | undefined {
   const inside = join(layout.root, 'commitlog')
-  const named = new Set([...layout.logFolders, ...outerLogFolders(layout)])
+  const named = new Set([...layout.logFolders, ...outerLogFolders(files, layout)])
   const starts = listSegmentStarts(files, layout.logFolders)
   return [inside, ...(loadLogFolders(files, layout) ?? [])].find((folder) => {
     if (named.has(folder)) return false

@@ -8,12 +8,13 @@ import { BACKUP_SUFFIX } from '../base/replace-file.ts'
 import { type FileSystem, readWholeFile } from '../file/file-system.ts'
 import { replaceSmallFile } from '../file/replace-small-file.ts'
 import { type LogFolderOptions, storeLayout } from '../file/store-layout.ts'
-import { takeStoreLock } from '../file/store-lock.ts'
 import { extendedRoot } from '../queue/consume-queue-files.ts'
 import { blockHashesPath, listHashedSegments } from '../verify/block-hashes.ts'
 import { checkLogForm } from './data-forms.ts'
 import { withKnownFolders } from './found-store.ts'
+import { beginGeneration, claimStore, lockStore } from './log-ownership.ts'
 import { isLogEmpty } from './missing-log.ts'
+import { IDENTITY_FILE } from './store-identity.ts'
 
 /** Agena's own files that refer to the log. */
 const WORK_FILES = [
@@ -45,7 +46,8 @@ export interface NewLogOptions {
 
 /**
  * @throws {StoreError} `STORE_LOCKED`; `STORE_FILE_INVALID` when the log contains messages;
- * `STORE_DIRECTORY_UNUSABLE` when there is nothing to move; `STORE_FORM_UNSUPPORTED`
+ * `STORE_LOG_FOREIGN`; `STORE_DIRECTORY_UNUSABLE` when there is nothing to move;
+ * `STORE_FORM_UNSUPPORTED`
  */
 export function beginNewLog(
   files: FileSystem,
@@ -69,29 +71,32 @@ export function beginNewLog(
   if (moved.length === 0) {
     throw new StoreError('STORE_DIRECTORY_UNUSABLE', `there is no store in ${directory}`)
   }
-  const lock = files.exists(layout.lock) ? takeStoreLock(files, layout.lock) : undefined
+  const locks = claimStore({ files, layout })
   try {
     if (!isLogEmpty({ files, layout })) {
       const where = layout.logFolders.join(', ')
       const message = `the log is not missing: there are messages in ${where}`
       throw new StoreError('STORE_FILE_INVALID', message)
     }
-    const copied = OFFSET_TABLES.map((name) => join(layout.config, name)).filter((path) =>
-      files.exists(path),
-    )
+    const copied = [
+      ...OFFSET_TABLES.map((name) => join(layout.config, name)),
+      join(work, IDENTITY_FILE),
+    ].filter((path) => files.exists(path))
     const folder = freeFolder(files, join(work, 'old-log'))
     if (isDryRun) return { folder, moved, copied }
+    lockStore({ files, layout }, locks)
     files.makeDirectory(folder)
     for (const path of copied) {
       const content = readWholeFile(files, path) ?? Buffer.alloc(0)
       replaceSmallFile(files, { path: join(folder, basename(path)), workDirectory: work }, content)
     }
+    beginGeneration({ files, layout })
     // Move checkpoint and marks last. While they exist, the store refuses to start.
     for (const path of moved) files.rename(path, join(folder, basename(path)))
     for (const changed of [folder, layout.root, work]) files.syncDirectory(changed)
     return { folder, moved, copied }
   } finally {
-    lock?.release()
+    locks.release()
   }
 }
 

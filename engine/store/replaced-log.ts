@@ -7,11 +7,11 @@ import { type FileSystem, readWholeFile } from '../file/file-system.ts'
 import { listStoreFiles } from '../file/folder-entries.ts'
 import { prepareFile } from '../file/preallocator.ts'
 import { findSegment, type StoreLayout, segmentPath, storeLayout } from '../file/store-layout.ts'
-import { takeStoreLock } from '../file/store-lock.ts'
 import { readTimerCheck } from '../format/timer-format.ts'
 import { createEmptyQueue, type EmptyQueue } from '../queue/empty-queue.ts'
 import { queuesPlace } from '../queue/queues-place.ts'
 import { setAside } from './log-cut.ts'
+import { beginGeneration, claimStore, lockStore } from './log-ownership.ts'
 import { beginNewLog } from './new-log.ts'
 import { cutStore, type StoreCut } from './store-cut.ts'
 import { parseStoreOptions, type StoreOptions } from './store-options.ts'
@@ -27,17 +27,14 @@ export interface ClosedStore {
 
 /**
  * Ends the log at an offset.
- * @throws {StoreError} `STORE_LOCKED`, `STORE_IO_FAILED`
+ * @throws {StoreError} `STORE_LOCKED`, `STORE_LOG_FOREIGN`, `STORE_IO_FAILED`
  */
 export function endLogAt({ files, directory, options, logger }: ClosedStore, cut: StoreCut): void {
   const layout = storeLayout(directory, options)
-  const lock = takeStoreLock(files, layout.lock)
-  try {
+  changeHistory(files, layout, () => {
     if (!isTimerBefore(files, layout, cut.offset)) removeTimer(files, layout)
     cutStore({ files, layout, logger }, listStoreSegments(files, layout), cut)
-  } finally {
-    lock.release()
-  }
+  })
 }
 
 export interface LogStart {
@@ -57,15 +54,12 @@ export function restartLogAt(store: ClosedStore, start: LogStart): void {
   const { files, directory, options, logger } = store
   const layout = storeLayout(directory, options)
   const { startOffsets, segmentBytes } = listStoreSegments(files, layout)
-  const lock = takeStoreLock(files, layout.lock)
-  try {
+  changeHistory(files, layout, () => {
     removeTimer(files, layout)
     for (const offset of [...startOffsets].reverse()) {
       setAside({ files, layout, logger }, findSegment(files, layout.logFolders, offset))
     }
-  } finally {
-    lock.release()
-  }
+  })
   try {
     beginNewLog(files, directory, { isDryRun: false, folders: options })
   } catch (error) {
@@ -82,6 +76,17 @@ export function restartLogAt(store: ClosedStore, start: LogStart): void {
   const place = queuesPlace({ layout, config: parseStoreOptions(options) })
   for (const queue of start.emptyQueues ?? []) {
     createEmptyQueue(files, { ...place, workDirectory: layout.work }, queue)
+  }
+}
+
+function changeHistory(files: FileSystem, layout: StoreLayout, change: () => void): void {
+  const locks = claimStore({ files, layout })
+  try {
+    lockStore({ files, layout }, locks)
+    beginGeneration({ files, layout })
+    change()
+  } finally {
+    locks.release()
   }
 }
 

@@ -3,6 +3,7 @@
  * index files that do not match, and finds the offset from which to rebuild them. It examines
  * everything before it changes anything, so a refused store stays unchanged.
  */
+
 import type { FileSystem } from '../file/file-system.ts'
 import { prepareFile, removeUnfinishedFiles } from '../file/preallocator.ts'
 import { findSegment, type StoreLayout, segmentPath } from '../file/store-layout.ts'
@@ -28,6 +29,7 @@ import { queuesPlace } from '../queue/queues-place.ts'
 import { corruptLogError } from './corrupt-log.ts'
 import { removeWrittenMark, saveDurableMark } from './durable-mark.ts'
 import { cutSegment, setAside } from './log-cut.ts'
+import { adoptLog, beginGeneration } from './log-ownership.ts'
 import { newSegmentFolder } from './new-segment-folder.ts'
 import { folderState } from './retention.ts'
 import { clampCheckpoint } from './store-checkpoint.ts'
@@ -105,6 +107,7 @@ export function recoverStore(
         `queues and index are rebuilt from ${result.redoFromOffset}`,
     )
   }
+  if (result.decision === 'cut-durable') beginGeneration(place)
   removeWrittenMark(files, layout)
   repairFiles(place, findings, result)
   cutLog(place, findings, result)
@@ -119,6 +122,7 @@ export function recoverStore(
   if (wasAborted) syncSegments(files, opened.segments, result.redoFromOffset)
   const { segmentBytes } = listing
   saveDurableMark(files, layout, { durableOffset: result.endOffset, segmentBytes })
+  if (!adoptLog(place)) logger.warn('the disk is full: the log gets its identity at a later start')
   const isAtMark = !wasAborted && result.redoFromOffset === endMark?.endOffset
   const lastBuiltOffset = isAtMark ? endMark.lastRecordOffset : -1
   return { ...opened, ...result, lastBuiltOffset, cutOffset, restartOffsets, wasAborted }

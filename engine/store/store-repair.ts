@@ -6,7 +6,6 @@
 import { silentLogger } from '../base/logger.ts'
 import type { FileSystem } from '../file/file-system.ts'
 import { findSegment, type LogFolderOptions, type StoreLayout } from '../file/store-layout.ts'
-import { takeStoreLock } from '../file/store-lock.ts'
 import {
   type LogRecoveryInput,
   type LogRecoveryResult,
@@ -23,6 +22,7 @@ import { loadDurableMark } from './durable-mark.ts'
 import { loadEndMark } from './end-mark.ts'
 import { findStore } from './found-store.ts'
 import { cutPath, setAside } from './log-cut.ts'
+import { beginGeneration, claimStore, lockStore } from './log-ownership.ts'
 import { assertLogIsThere } from './missing-log.ts'
 import { loadCheckpoint, safeOffset, safeTimestampMs } from './store-checkpoint.ts'
 import { cutStore } from './store-cut.ts'
@@ -77,7 +77,7 @@ interface Place {
 /**
  * Repairs the store in a directory, or proposes the repair.
  * @throws {StoreError} `STORE_DIRECTORY_UNUSABLE` when there is none; `STORE_LOG_MISSING`;
- * `STORE_LOCKED` while a process uses it; `STORE_IO_FAILED`
+ * `STORE_LOG_FOREIGN`; `STORE_LOCKED` while a process uses it; `STORE_IO_FAILED`
  */
 export function repairStore(
   files: FileSystem,
@@ -85,17 +85,16 @@ export function repairStore(
   options: RepairOptions,
 ): StoreRepair {
   const layout = findStore(files, directory, options.folders)
-  // A store that was never opened has no lock file, and a dry run does not create one.
-  const isLockable = !options.isDryRun || files.exists(layout.lock)
-  const lock = isLockable ? takeStoreLock(files, layout.lock) : undefined
+  const locks = claimStore({ files, layout })
   try {
     assertLogIsThere({ files, layout })
+    if (!options.isDryRun) lockStore({ files, layout }, locks)
     const listing = listStoreSegments(files, layout, 'cut')
     const repair = examine({ files, layout }, listing, options)
     if (!options.isDryRun) apply({ files, layout }, listing, repair)
     return repair
   } finally {
-    lock?.release()
+    locks.release()
   }
 }
 
@@ -189,6 +188,7 @@ function describeCut(place: Place, listing: SegmentListing, offset: number): Rep
 function apply({ files, layout }: Place, listing: SegmentListing, { cut }: StoreRepair): void {
   const place = { files, layout, logger: silentLogger }
   files.makeDirectory(layout.work)
+  if (cut !== undefined) beginGeneration(place)
   applySegmentRepairs(files, listing, (path) => setAside(place, path))
   if (cut !== undefined) cutStore(place, listing, cut)
 }

@@ -3,12 +3,14 @@
  * group consumes, and old segments are deleted. After each start, everything is read and compared
  * with the broker's responses.
  */
-import { existsSync, readdirSync } from 'node:fs'
+
+import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test, vi } from 'vitest'
 import { verifyStore } from '../../workers/verify-store.ts'
 import { isLong } from '../helpers/crash-lane.ts'
 import { SeededRandom } from '../helpers/seeded-random.ts'
+import { segmentNames } from '../helpers/segment-names.ts'
 import { temporaryFolder } from '../helpers/temporary-folder.ts'
 import { ChangingTopic } from './kills/changing-topic.ts'
 import { GroupOffsets } from './kills/group-offsets.ts'
@@ -132,7 +134,7 @@ class KillRun {
 
   /** Differences between the broker's data and its earlier responses. */
   async problems(broker: KilledBroker): Promise<string[]> {
-    const starts = readdirSync(join(this.#directory, 'commitlog')).map(Number)
+    const starts = segmentNames(join(this.#directory, 'commitlog')).map(Number)
     this.#segmentCount = Math.max(0, ...starts) / SEGMENT_BYTES
     const logStart = starts.length === 0 ? 0 : Math.min(...starts)
     const problems: string[] = []

@@ -2,7 +2,8 @@
  * Writes and reads 4,000 queues, or 40,000 with `--long`, with a broker that may open 2,000 files.
  * Its open files, mappings and memory, as /proc shows them, must stay below their limits.
  */
-import { readdirSync, readFileSync, realpathSync } from 'node:fs'
+
+import { readFileSync, realpathSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test, vi } from 'vitest'
 import { MIB } from '../../engine/base/units.ts'
@@ -14,6 +15,7 @@ import { CreateTopicListRequestBody, TopicConfig } from '../../net/protocol/topi
 import { isLong } from '../helpers/crash-lane.ts'
 import { descriptorTargets } from '../helpers/process-files.ts'
 import { pullFields, sendFields } from '../helpers/running-standalone.ts'
+import { segmentNames } from '../helpers/segment-names.ts'
 import { temporaryFolder } from '../helpers/temporary-folder.ts'
 import { KilledBroker } from './kills/killed-broker.ts'
 
@@ -58,7 +60,7 @@ function expectBounded(broker: KilledBroker, directory: string): OpenFiles {
   expect(found.all - found.queues).toBeLessThan(OTHER_FILES_MAX)
   // Only segments that are read are mapped, and the newest index file. A queue's page would be
   // mapped after its second message.
-  const segments = readdirSync(join(directory, 'commitlog')).length
+  const segments = segmentNames(join(directory, 'commitlog')).length
   expect(found.mapped).toBeLessThanOrEqual(segments + 1)
   expect(found.memoryMib).toBeLessThan(MEMORY_MIB_MAX)
   return found

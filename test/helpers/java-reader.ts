@@ -74,6 +74,7 @@ function load(
 ): { startOffset: number; bytes: Buffer }[] {
   const names = files.list(directory)
   return names.flatMap((name, index) => {
+    if (files.isDirectory(`${directory}/${name}`)) return []
     const fd = files.open(`${directory}/${name}`, 'read')
     try {
       const lengthBytes = files.sizeBytes(fd)

@@ -3,12 +3,14 @@
  * each time or with its oldest segments deleted, and nothing acknowledged is lost or moves.
  * It changes hands more often with `--long`, and also after ordinary stops.
  */
+
 import { randomUUID } from 'node:crypto'
 import { readdir, rm, utimes } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
 import { isLong } from '../helpers/crash-lane.ts'
+import { segmentNames } from '../helpers/segment-names.ts'
 import type { Cluster, Side } from './cluster.ts'
 import { KnownSends, readAll } from './known-sends.ts'
 import { describeSide } from './lane.ts'
@@ -151,5 +153,5 @@ async function deleteOldestSegments(suite: Suite): Promise<readonly string[]> {
 }
 
 async function segmentsOf(suite: Suite): Promise<readonly string[]> {
-  return (await readdir(join(suite.cluster.dataDirectory, 'commitlog'))).sort()
+  return segmentNames(join(suite.cluster.dataDirectory, 'commitlog'))
 }

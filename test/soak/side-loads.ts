@@ -1,7 +1,8 @@
-import { readdirSync, utimesSync } from 'node:fs'
+import { utimesSync } from 'node:fs'
 import { join } from 'node:path'
 import { Producer, PushConsumer } from '../../net/client/index.ts'
 import { RequestCode } from '../../net/protocol/request-code.ts'
+import { segmentNames } from '../helpers/segment-names.ts'
 import { Ledger } from './ledger.ts'
 import { keyOf, MIXED_TOPIC, type MixedTraffic } from './mixed-traffic.ts'
 import { PATIENCE, Repeated, type SoakLoad, type SoakPlace } from './soak-load.ts'
@@ -226,7 +227,7 @@ export class AgeingSegments implements SoakLoad {
   }
 
   #names(): string[] {
-    return readdirSync(this.#folder).toSorted()
+    return segmentNames(this.#folder)
   }
 }
 

@@ -50,7 +50,7 @@ async function fill(store: ThreadedStore, from: number, to: number, topic = 'T')
 }
 
 function segmentNames(store: ThreadedStore): number[] {
-  return readdirSync(store.layout.commitLog).map(Number)
+  return readdirSync(store.layout.commitLog).map(Number).filter(Number.isInteger)
 }
 
 /** Deletes all segments that can be deleted. */

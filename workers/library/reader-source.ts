@@ -2,6 +2,7 @@
  * Scans of a store that another process or thread writes. They read up to the writer's marks:
  * checksums alone would also accept a write that is taken back or cut later.
  */
+
 import { type FSWatcher, watch } from 'node:fs'
 import { setImmediate } from 'node:timers/promises'
 import { StoreError, systemErrorCode } from '../../engine/base/errors.ts'
@@ -16,6 +17,7 @@ import { loadDurableMark } from '../../engine/store/durable-mark.ts'
 import { loadLibrarySettings } from '../../engine/store/library-settings.ts'
 import { loadCheckpoint, safeTimestampMs } from '../../engine/store/store-checkpoint.ts'
 import type { QueueName } from './arguments.ts'
+import { FollowedHistory } from './followed-history.ts'
 import type { LazyRecord } from './log-record.ts'
 import type { LogRange, LogSource, QueuePart, QueueRange, ScanTarget } from './log-source.ts'
 import { listedQueues, QueueFiles } from './queue-files.ts'
@@ -33,12 +35,12 @@ export class ReaderSource implements LogSource {
   readonly #files: FileSystem
   readonly #layout: StoreLayout
   readonly #queues: QueueFiles
+  readonly #history: FollowedHistory
   /** By whether the scans are durable, since those end earlier. */
   readonly #unbuilt = new Map<boolean, UnbuiltQueues>()
   readonly #wakeUps = new WakeUps<undefined>()
   readonly #watcher: FSWatcher | undefined
   #startOffset = 0
-  #durableOffset = 0
   #writtenOffset = 0
   #built = { checkpointOffset: -1, offset: 0 }
   /** Walks of the log run one after the other. */
@@ -59,6 +61,7 @@ export class ReaderSource implements LogSource {
     this.segments = new SegmentFiles(files, { directory: layout.logFolders, segmentBytes })
     this.#files = files
     this.#layout = layout
+    this.#history = new FollowedHistory(files, layout)
     this.#queues = new QueueFiles(files, { ...found, fileBytes }, this.segments)
     this.#watcher = watchFolder(layout.work, () => this.#wakeUps.wakeAll())
   }
@@ -110,15 +113,14 @@ export class ReaderSource implements LogSource {
   #logRange(durable: boolean): LogRange {
     if (!this.isOpen) throw closedError()
     const [files, layout] = [this.#files, this.#layout]
-    const markOf = (name: 'durable' | 'written') =>
-      loadDurableMark(files, layout, name)?.durableOffset
-    this.#durableOffset = Math.max(this.#durableOffset, markOf('durable') ?? markOf('durable') ?? 0)
-    if (!durable) this.#writtenOffset = markOf('written') ?? markOf('written') ?? 0
+    const durableOffset = this.#history.durableOffset()
+    const writtenOffset = () => loadDurableMark(files, layout, 'written')?.durableOffset
+    if (!durable) this.#writtenOffset = writtenOffset() ?? writtenOffset() ?? 0
     if (!files.exists(findSegment(files, layout.logFolders, this.#startOffset))) {
       this.#startOffset = listSegmentStarts(files, layout.logFolders)[0] ?? this.#startOffset
     }
     const minOffset = this.#startOffset
-    const maxOffset = Math.max(minOffset, this.#durableOffset, durable ? 0 : this.#writtenOffset)
+    const maxOffset = Math.max(minOffset, durableOffset, durable ? 0 : this.#writtenOffset)
     return { minOffset, maxOffset }
   }
 

@@ -4,8 +4,8 @@
  * over in it. The folder itself is not renamed, because it is often the mount point of a new disk.
  */
 
-import { realpathSync, rmSync } from 'node:fs'
-import { basename, dirname, join, resolve, sep } from 'node:path'
+import { rmSync } from 'node:fs'
+import { join, sep } from 'node:path'
 import { StoreError } from '../../../engine/base/errors.ts'
 import { makeDurableDirectory } from '../../../engine/file/durable-directory.ts'
 import type { FileSystem } from '../../../engine/file/file-system.ts'

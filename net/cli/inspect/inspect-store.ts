@@ -16,6 +16,7 @@ import {
 } from '../../../engine/format/index-format.ts'
 import { describeForeignData } from '../../../engine/store/data-forms.ts'
 import { findStore } from '../../../engine/store/found-store.ts'
+import { assertOwnLog } from '../../../engine/store/log-ownership.ts'
 import { assertLogIsThere } from '../../../engine/store/missing-log.ts'
 import { loadCheckpoint } from '../../../engine/store/store-checkpoint.ts'
 import { diskBytesOf } from './disk-bytes.ts'
@@ -57,9 +58,10 @@ export function inspectStore(directory: string, folders?: LogFolderOptions): Sto
   }
 }
 
-/** The error of a start that would not find the log. */
+/** The error of a start that would not find the store's log. */
 function missingLog(files: FileSystem, layout: StoreLayout): string[] {
   try {
+    assertOwnLog({ files, layout })
     assertLogIsThere({ files, layout })
     return []
   } catch (error) {

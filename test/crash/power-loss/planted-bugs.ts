@@ -1,6 +1,7 @@
 import { type FileSystem, readWholeFile } from '../../../engine/file/file-system.ts'
 import type { Call, Instead } from '../../helpers/power-cut.ts'
 import type { SeededRandom } from '../../helpers/seeded-random.ts'
+import { segmentNames } from '../../helpers/segment-names.ts'
 
 /** Bug that a store could have. It changes the store's calls to the disk. */
 export type PlantedBug = (random: SeededRandom) => Instead
@@ -78,7 +79,7 @@ const deletedOutOfOrder: PlantedBug =
     const oldest = String(values[0])
     if (call !== 'unlink' || !/\/commitlog\/\d+$/.test(oldest)) return undefined
     const folder = oldest.slice(0, oldest.lastIndexOf('/'))
-    const next = disk.list(folder)[1]
+    const next = segmentNames(folder, disk)[1]
     return next === undefined ? undefined : () => disk.unlink(`${folder}/${next}`)
   }
 

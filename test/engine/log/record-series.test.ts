@@ -2,6 +2,7 @@
  * Goal: a series of messages gets the same records as single messages.
  * Method: random series are appended to two logs, once as a series and once one by one.
  */
+
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { MemoryDisk } from '../../../engine/file/memory-file-system.ts'
 import { hostOf } from '../../../engine/format/host.ts'
@@ -9,6 +10,7 @@ import { createRecordSource } from '../../../engine/format/record-encoder.ts'
 import { AppendOutcome } from '../../../engine/log/append-outcome.ts'
 import { RecordSeries } from '../../../engine/log/record-series.ts'
 import { SeededRandom } from '../../helpers/seeded-random.ts'
+import { segmentNames } from '../../helpers/segment-names.ts'
 import { SteppedStore } from '../../helpers/stepped-store.ts'
 
 const OPTIONS = { segmentBytes: 64 * 1024, indexSlotCount: 10, indexEntryCount: 100 }
@@ -21,7 +23,7 @@ function openLog() {
   const disk = new MemoryDisk()
   const { store } = new SteppedStore(disk, '/store', OPTIONS)
   const bytes = () =>
-    disk.list('/store/commitlog').map((name) => {
+    segmentNames('/store/commitlog', disk).map((name) => {
       const fd = disk.open(`/store/commitlog/${name}`, 'read')
       const read = Buffer.alloc(disk.sizeBytes(fd))
       disk.read(fd, read, 0, read.length, 0)

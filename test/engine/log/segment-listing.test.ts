@@ -1,4 +1,5 @@
 /** Files in the log's folder. Each row of the tables is tested with such files. */
+
 import { describe, expect, it } from 'vitest'
 import { MemoryDisk } from '../../../engine/file/memory-file-system.ts'
 import { segmentName } from '../../../engine/format/segment-name.ts'
@@ -11,6 +12,7 @@ import {
   SURPLUS_SEGMENTS,
 } from '../../../engine/log/segment-listing.ts'
 import { expectRowsTested } from '../../helpers/decision-rows.ts'
+import { segmentNames } from '../../helpers/segment-names.ts'
 import { SteppedStore } from '../../helpers/stepped-store.ts'
 
 const BYTES = 4096
@@ -136,7 +138,7 @@ describe('a segment behind the end', () => {
     const { disk, store } = reopened(2 * BYTES, Buffer.alloc(0))
     expect(store.store.recovered.nextSegment?.startOffset).toBe(BYTES)
     expect(disk.exists(`/store/agena/cut-${segmentName(2 * BYTES)}`)).toBe(true)
-    expect(disk.list('/store/commitlog')).toEqual([segmentName(0), segmentName(BYTES)])
+    expect(segmentNames('/store/commitlog', disk)).toEqual([segmentName(0), segmentName(BYTES)])
   })
 
   it('a segment with data behind the end is set aside', () => {

@@ -2,11 +2,13 @@
  * Consume queues that do not match the log. Each row of the tables is tested by damaging a store
  * with three queue files, opening it and reading every message.
  */
+
 import { describe, expect, it } from 'vitest'
 import { MemoryDisk } from '../../../engine/file/memory-file-system.ts'
 import { segmentName } from '../../../engine/format/segment-name.ts'
 import { BUILT_UNITS, QUEUE_FILES } from '../../../engine/queue/queue-recovery.ts'
 import { expectRowsTested } from '../../helpers/decision-rows.ts'
+import { segmentNames } from '../../helpers/segment-names.ts'
 import { SteppedStore } from '../../helpers/stepped-store.ts'
 
 const ROOT = '/store'
@@ -169,7 +171,7 @@ describe('intact units', () => {
     const { disk } = damaged
     for (const name of disk.list(`${ROOT}/agena`)) disk.unlink(`${ROOT}/agena/${name}`)
     disk.unlink(`${ROOT}/abort`)
-    for (const name of disk.list(`${ROOT}/commitlog`)) {
+    for (const name of segmentNames(`${ROOT}/commitlog`, disk)) {
       const start = Math.max(0, kept - Number(name))
       if (start >= SEGMENT_BYTES) continue
       damaged.change(`${ROOT}/commitlog/${name}`, (fd) =>

@@ -2,6 +2,7 @@
  * Damage behind the durable point is a torn write, and is cut off. Damage before it prevents the
  * store from opening until an operator decides.
  */
+
 import { describe, expect, it } from 'vitest'
 import type { StoreErrorCode } from '../../../engine/base/errors.ts'
 import { StoreError } from '../../../engine/base/errors.ts'
@@ -13,6 +14,7 @@ import { loadDurableMark, saveDurableMark } from '../../../engine/store/durable-
 import { loadCheckpoint, saveCheckpoint } from '../../../engine/store/store-checkpoint.ts'
 import type { StoreOptions } from '../../../engine/store/store-options.ts'
 import { repairStore } from '../../../engine/store/store-repair.ts'
+import { segmentNames } from '../../helpers/segment-names.ts'
 import { SteppedStore } from '../../helpers/stepped-store.ts'
 
 const ROOT = '/store'
@@ -155,7 +157,7 @@ describe('damage before the durable point', () => {
     const { disk, offsets } = filled(60, 500)
     const at = offsets[6] ?? 0
     write(disk, at, Buffer.alloc(30, 0xee))
-    const segments = disk.list(LAYOUT.commitLog)
+    const segments = segmentNames(LAYOUT.commitLog, disk)
     const bytes = content(disk, `${LAYOUT.commitLog}/${segments[0]}`)
     saveCheckpoint(disk, LAYOUT, { ...createCheckpoint(), commitLogTimestampMs: Date.now() + 9 })
     // Only a scan that starts earlier finds this damage.
@@ -283,7 +285,7 @@ describe('a repair', () => {
     const { cut } = repairStore(disk, ROOT, { isDryRun: false, isWholeLog: true })
     expect(cut?.offset).toBe(at)
     expect(cut?.segmentsAside.length).toBeGreaterThan(1)
-    expect(disk.list(LAYOUT.commitLog)).toEqual([segmentName(0)])
+    expect(segmentNames(LAYOUT.commitLog, disk)).toEqual([segmentName(0)])
     expect(countOf(open(disk))).toBe(2)
   })
 

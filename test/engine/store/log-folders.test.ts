@@ -2,12 +2,14 @@
  * A log in separate folders, for example on other disks: the folders of old and new segments, and
  * refused starts that change nothing while a part of the log is missing.
  */
+
 import { describe, expect, it } from 'vitest'
 import type { FileSystem } from '../../../engine/file/file-system.ts'
 import { MemoryDisk } from '../../../engine/file/memory-file-system.ts'
 import { segmentName } from '../../../engine/format/segment-name.ts'
 import type { StoreOptions } from '../../../engine/store/store-options.ts'
 import { repairStore } from '../../../engine/store/store-repair.ts'
+import { segmentNames } from '../../helpers/segment-names.ts'
 import { separated } from '../../helpers/separate-disks.ts'
 import { SteppedStore } from '../../helpers/stepped-store.ts'
 
@@ -101,7 +103,7 @@ describe('a log outside of its store', () => {
     const again = open(disk, log)
     append(again, 30)
     expect(countOf(again)).toBe(50)
-    expect(disk.list(`${ROOT}/commitlog`)).toHaveLength(2)
+    expect(segmentNames(`${ROOT}/commitlog`, disk)).toHaveLength(2)
     expect(disk.list('/fast-a/log').length).toBeGreaterThan(2)
   })
 
@@ -128,7 +130,7 @@ describe('a log outside of its store', () => {
     const other = () => new SteppedStore(disk, '/data/other', { ...SIZES, ...TWO })
     expect(other).toThrow(expect.objectContaining({ code: 'STORE_LOCKED' }))
     stepped.close()
-    expect(countOf(other())).toBe(0)
+    expect(other).toThrow(expect.objectContaining({ code: 'STORE_LOG_FOREIGN' }))
   })
 
   it('has its unfinished and removed files on its own disk', () => {
@@ -157,7 +159,8 @@ describe('a missing log', () => {
   it('is noticed from each file that was built from it', () => {
     const disk = filled(10)
     for (const folder of ['commitlog', 'agena']) {
-      for (const name of disk.list(`${ROOT}/${folder}`)) disk.unlink(`${ROOT}/${folder}/${name}`)
+      for (const name of segmentNames(`${ROOT}/${folder}`, disk))
+        disk.unlink(`${ROOT}/${folder}/${name}`)
     }
     expectRefused(disk, {}, `${ROOT}/consumequeue refers to messages`)
     move(disk, `${ROOT}/consumequeue/T/0`, '/queue')
@@ -179,7 +182,8 @@ describe('a missing log', () => {
 
   it('is not assumed when all messages have expired', () => {
     const disk = filled(50)
-    for (const name of disk.list(`${ROOT}/commitlog`)) disk.unlink(`${ROOT}/commitlog/${name}`)
+    for (const name of segmentNames(`${ROOT}/commitlog`, disk))
+      disk.unlink(`${ROOT}/commitlog/${name}`)
     const next = disk.open(`${ROOT}/commitlog/${segmentName(4 * SEGMENT_BYTES)}`, 'create')
     disk.setLength(next, SEGMENT_BYTES)
     for (const name of disk.list(`${ROOT}/agena`)) disk.unlink(`${ROOT}/agena/${name}`)
@@ -204,7 +208,7 @@ describe('a missing part of a log', () => {
   it('makes the start fail when a used folder is empty, as without its disk', () => {
     const disk = filled(50, TWO)
     move(disk, '/fast-a/log', '/unmounted')
-    disk.unlink('/fast-a/log/agena/lock')
+    for (const name of ['lock', 'identity.json']) disk.unlink(`/fast-a/log/agena/${name}`)
     disk.removeDirectory('/fast-a/log/agena')
     expectRefused(disk, TWO, '/fast-a/log is missing or empty')
     disk.makeDirectory('/fast-a/log/agena')
@@ -214,7 +218,7 @@ describe('a missing part of a log', () => {
 
   it('makes the start fail when its folder is no longer configured', () => {
     const disk = filled(50)
-    const names = disk.list(`${ROOT}/commitlog`)
+    const names = segmentNames(`${ROOT}/commitlog`, disk)
     disk.makeDirectory('/fast-a/log')
     for (const name of names.slice(2)) {
       disk.rename(`${ROOT}/commitlog/${name}`, `/fast-a/log/${name}`)
@@ -241,7 +245,7 @@ describe('a missing part of a log', () => {
   it('makes the start fail after Java when queues refer to missing segments at the end', () => {
     const disk = filled(50)
     for (const name of disk.list(`${ROOT}/agena`)) disk.unlink(`${ROOT}/agena/${name}`)
-    const [, ...later] = disk.list(`${ROOT}/commitlog`)
+    const [, ...later] = segmentNames(`${ROOT}/commitlog`, disk)
     for (const name of later) disk.unlink(`${ROOT}/commitlog/${name}`)
     const refusal = expect.objectContaining({ code: 'STORE_LOG_CORRUPT' })
     expect(() => open(disk)).toThrow(refusal)

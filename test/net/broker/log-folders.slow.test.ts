@@ -3,12 +3,14 @@
  * A start without that disk changes nothing.
  * Method: a store that a broker of RocketMQ wrote, with its segments moved to another folder.
  */
+
 import { mkdirSync, readdirSync, readFileSync, renameSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { parseJavaProperties } from '../../../net/protocol/java-properties.ts'
 import { Broker, parseBrokerConfig } from '../../../net/standalone/index.ts'
 import { runAgena } from '../../helpers/agena-process.ts'
+import { segmentNames } from '../../helpers/segment-names.ts'
 import { unpackStoreFixture } from '../../helpers/store-fixtures.ts'
 import { temporaryFolder } from '../../helpers/temporary-folder.ts'
 
@@ -40,7 +42,7 @@ function everything(root: string): [string, string][] {
 function spread(root: string, disks: string): string {
   const folders = ['a', 'b'].map((name) => join(disks, name, 'commitlog'))
   for (const folder of folders) mkdirSync(folder, { recursive: true })
-  for (const name of readdirSync(join(root, 'commitlog'))) {
+  for (const name of segmentNames(join(root, 'commitlog'))) {
     const folder = folders[(Number(name) / 65536) % 2] ?? ''
     renameSync(join(root, 'commitlog', name), join(folder, name))
   }

@@ -3,11 +3,13 @@
  * room again. A disk that is too small for all messages keeps the newest.
  * Method: real processes on a real file system of a few megabytes.
  */
+
 import { randomBytes } from 'node:crypto'
-import { readdirSync, rmSync, statfsSync, writeFileSync } from 'node:fs'
+import { rmSync, statfsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
 import { AgenaProcess, runAgena } from '../../helpers/agena-process.ts'
+import { segmentNames } from '../../helpers/segment-names.ts'
 import { SmallDisk } from '../../helpers/small-disk.ts'
 
 const DISK_MEGABYTES = 96
@@ -110,7 +112,7 @@ describe.skipIf(disk === undefined)('a full disk (skipped where nothing may be m
       expect(exitCode).toBe(0)
       expect(freeBytes()).toBeGreaterThanOrEqual(FLOOR_BYTES)
     }
-    const names = readdirSync(join(data, 'commitlog')).map(Number)
+    const names = segmentNames(join(data, 'commitlog')).map(Number)
     expect(names[0]).toBeGreaterThan(0)
     expect(names.length).toBeLessThan(DISK_MEGABYTES)
     expect(await consume(20)).toBe(20)

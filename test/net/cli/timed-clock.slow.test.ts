@@ -3,13 +3,15 @@
  * than the wheel reaches, although their segments have expired meanwhile, and a clock that is set.
  * Method: real processes, for which a file says how far the clock is off.
  */
-import { readdirSync, writeFileSync } from 'node:fs'
+
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { encodeProperties } from '../../../engine/format/properties-codec.ts'
 import { RequestCode } from '../../../net/protocol/request-code.ts'
 import { KilledBroker, SMALL_FILES } from '../../crash/kills/killed-broker.ts'
 import { sendFields } from '../../helpers/running-standalone.ts'
+import { segmentNames } from '../../helpers/segment-names.ts'
 import { temporaryFolder } from '../../helpers/temporary-folder.ts'
 
 const SET_CLOCK = new URL('../../helpers/set-clock.js', import.meta.url).href
@@ -24,7 +26,7 @@ test('waiting messages come once after 16 days of downtime, and when the clock j
   const directory = join(folder.path, 'data')
   const env = { NODE_OPTIONS: `--import=${SET_CLOCK}`, AGENA_CLOCK_FILE: clockFile }
   const start = () => KilledBroker.start(directory, SMALL_FILES, { env })
-  const segments = () => readdirSync(join(directory, 'commitlog')).toSorted()
+  const segments = () => segmentNames(join(directory, 'commitlog'))
   writeFileSync(clockFile, '0')
   let broker = await start()
   try {

@@ -1,4 +1,5 @@
 /** The calls of the log library at their limits. model.slow.test.ts has their ordinary results. */
+
 import { once } from 'node:events'
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -12,6 +13,7 @@ import {
   openReader,
   openStore,
 } from '../../../workers/index.ts'
+import { segmentNames } from '../../helpers/segment-names.ts'
 import { type TemporaryFolder, temporaryFolder } from '../../helpers/temporary-folder.ts'
 
 /** A store in a program without type checks. */
@@ -245,7 +247,7 @@ test('leaves no empty segment when it closes while one is being created', async 
   const store = await open({}, path)
   await store.appendBatch(numbered(5, 40_000))
   await store.close()
-  expect(readdirSync(join(path, 'commitlog'))).toHaveLength(5)
+  expect(segmentNames(join(path, 'commitlog'))).toHaveLength(5)
 })
 
 test('warns once of a misspelt field, and accepts records and other objects', async () => {

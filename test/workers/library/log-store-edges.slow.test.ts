@@ -1,8 +1,10 @@
 /** The log library when calls coincide with a full segment, a close or a thread's death. */
+
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { openStore, type StoreError, type ThreadedStoreOptions } from '../../../workers/index.ts'
+import { segmentNames } from '../../helpers/segment-names.ts'
 import { temporaryFolder } from '../../helpers/temporary-folder.ts'
 
 const SEGMENT_BYTES = 64 * 1024
@@ -197,7 +199,7 @@ describe('a batch', () => {
       body: Uint8Array.from(Buffer.from(`${index}:${'x'.repeat(1000)}`)),
     }))
     const results = await store.appendBatch(batch)
-    expect(readdirSync(join(folder.path, 'commitlog')).length).toBeGreaterThan(5)
+    expect(segmentNames(join(folder.path, 'commitlog')).length).toBeGreaterThan(5)
     expect(results.map(({ queueOffset }) => queueOffset)).toEqual(
       batch.map((_, index) => Math.floor(index / 2)),
     )

@@ -1,13 +1,15 @@
 /** The log library: acknowledged messages are stored, even after kills. */
+
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { describe, expect, it, vi } from 'vitest'
 import { packageRoot } from '../../../scripts/package-root.ts'
 import { type LogStore, openStore, type ThreadedStoreOptions } from '../../../workers/index.ts'
 import { SeededRandom } from '../../helpers/seeded-random.ts'
+import { segmentNames } from '../../helpers/segment-names.ts'
 import { temporaryFolder } from '../../helpers/temporary-folder.ts'
 
 const SMALL: ThreadedStoreOptions = {
@@ -46,7 +48,7 @@ describe.each(['async', 'sync'] as const)('a log with %s flush', (flush) => {
       expect(results.map(({ queueOffset }) => queueOffset)).toEqual(bodies.map((_, i) => i))
       expect(await readAll(store, 'T')).toEqual(bodies)
     }
-    expect(readdirSync(join(folder.path, 'commitlog')).length).toBeGreaterThan(3)
+    expect(segmentNames(join(folder.path, 'commitlog')).length).toBeGreaterThan(3)
     expect(existsSync(join(folder.path, 'abort'))).toBe(false)
     await using store = await openStore(folder.path, { ...SMALL, flush })
     expect(await readAll(store, 'T')).toEqual(bodies)

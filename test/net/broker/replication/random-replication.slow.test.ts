@@ -3,7 +3,8 @@
  * with code 0 has to be in the files of the slave when its answer comes, and in the end both logs
  * are equal, byte for byte. `AGENA_SEED` repeats a run.
  */
-import { readdirSync, readFileSync, rmSync } from 'node:fs'
+
+import { readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { silentLogger } from '../../../../engine/base/logger.ts'
@@ -17,6 +18,7 @@ import { BrokerPair } from '../../../helpers/broker-pair.ts'
 import { CuttingProxy } from '../../../helpers/cutting-proxy.ts'
 import { sendFields } from '../../../helpers/running-standalone.ts'
 import { SeededRandom } from '../../../helpers/seeded-random.ts'
+import { segmentNames } from '../../../helpers/segment-names.ts'
 
 const SEGMENT_BYTES = 128 * 1024
 const STORE = { segmentBytes: SEGMENT_BYTES }
@@ -172,7 +174,7 @@ it('has acknowledged messages on the slave, and equal logs in the end (seeded)',
   await pair.master.close()
   const log = (side: 'master' | 'slave') => {
     const folder = pair.path(side, 'commitlog')
-    const files = readdirSync(folder).map((name) => [
+    const files = segmentNames(folder).map((name) => [
       name,
       readFileSync(join(folder, name), 'latin1'),
     ])

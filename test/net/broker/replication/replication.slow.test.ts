@@ -26,7 +26,7 @@ const numbered = (name: string, count: number) =>
 /** The contents of all files below a folder. Index files are named after the time. */
 function contents(folder: string): readonly string[] {
   return readdirSync(folder, { recursive: true, withFileTypes: true })
-    .filter((entry) => entry.isFile())
+    .filter((entry) => entry.isFile() && /^\d+$/.test(entry.name))
     .map((entry) => readFileSync(join(entry.parentPath, entry.name)).toString('base64'))
 }
 

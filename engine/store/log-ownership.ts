@@ -1,0 +1,211 @@
+/**
+ * Keeps a store from using the log of another one: of a different store, of the original of which
+ * it is a copy, or of its own before or after a restore or repair. Every folder of the log has a
+ * lock and the store's identity in its subfolder `agena`, however its path is spelled.
+ *
+ * A start that finds everything in order writes nothing. So snapshots of a store and of its log
+ * still fit when they were taken at different times.
+ */
+
+import { basename, dirname, join, resolve } from 'node:path'
+import { StoreError, systemErrorCode } from '../base/errors.ts'
+import { makeDurableDirectory } from '../file/durable-directory.ts'
+import type { FileSystem } from '../file/file-system.ts'
+import { type StoreLayout, storeLayout } from '../file/store-layout.ts'
+import { StoreLocks } from '../file/store-lock.ts'
+import { innerWorkFolder } from '../file/work-folder.ts'
+import { listSegmentStarts } from '../log/segment-listing.ts'
+import { loadLogFolders } from './log-folders.ts'
+import {
+  IDENTITY_FILE,
+  isOfStore,
+  loadIdentity,
+  nextIdentity,
+  type StoreIdentity,
+  saveIdentity,
+} from './store-identity.ts'
+
+interface Place {
+  readonly files: FileSystem
+  readonly layout: StoreLayout
+}
+
+/**
+ * Takes the locks that the store and the folders of its log have already, and checks that the log
+ * is the store's. Creates and changes nothing.
+ * @throws {StoreError} `STORE_LOCKED`, and as {@link assertOwnLog}
+ */
+export function claimStore(place: Place): StoreLocks {
+  const { files, layout } = place
+  assertDistinctFolders(place)
+  const locks = new StoreLocks(files)
+  try {
+    if (files.exists(layout.lock)) locks.take(layout.lock)
+    for (const folder of layout.logFolders) {
+      const path = lockPath(layout, folder)
+      if (files.exists(path)) locks.takeOfLog(folder, path)
+    }
+    assertOwnLog(place)
+    return locks
+  } catch (error) {
+    locks.release()
+    throw error
+  }
+}
+
+/**
+ * Creates and takes the remaining locks, before the first change of a claimed store.
+ * @throws {StoreError} as {@link claimStore}
+ */
+export function lockStore(place: Place, locks: StoreLocks): void {
+  const { files, layout } = place
+  locks.take(layout.lock)
+  for (const folder of layout.logFolders.filter((one) => files.exists(one))) {
+    const path = lockPath(layout, folder)
+    // A full store must open, because only an open one deletes segments.
+    unlessFull(() => {
+      makeDurableDirectory(files, dirname(path))
+      locks.takeOfLog(folder, path)
+    })
+  }
+  // Another store may have come and gone since the claim.
+  assertOwnLog(place)
+}
+
+/** @throws {StoreError} `STORE_LOG_FOREIGN` with the folder, its owner and the solution */
+export function assertOwnLog(place: Place): void {
+  const { files, layout } = place
+  const store = identityOf(place)
+  for (const folder of layout.logFolders) {
+    const log = loadIdentity(files, innerWorkFolder(folder, layout.work))
+    const owner = otherOwner(place, folder, log)
+    if (owner !== undefined) throw ownedError(place, folder, owner)
+    if (store === undefined || log === undefined || isOfStore(log, store)) continue
+    if (holdsSegments(files, folder)) throw foreignError(layout, folder, { log, store })
+  }
+}
+
+/**
+ * Gives a locked store an identity if it has none, and copies it to the folders of the log. The
+ * next call finishes one that was interrupted.
+ * @returns false when the disk is too full for it
+ */
+export function adoptLog(place: Place): boolean {
+  return unlessFull(() => spreadIdentity(place, identityOf(place) ?? nextIdentity(undefined)))
+}
+
+/** Call it on a locked store, before records are removed from the end of its log. */
+export function beginGeneration(place: Place): void {
+  const former = identityOf(place)
+  const formerGenerations = former && [former.generation, ...(former.formerGenerations ?? [])]
+  spreadIdentity(place, { ...nextIdentity(former), formerGenerations })
+}
+
+function spreadIdentity({ files, layout }: Place, identity: StoreIdentity): void {
+  const { storeId, generation, formerGenerations } = identity
+  saveIdentity(files, layout.work, { storeId, generation, formerGenerations })
+  const inside = join(files.realPath(layout.root), 'commitlog')
+  for (const folder of layout.logFolders.filter((one) => files.exists(one))) {
+    const root = files.realPath(folder) === inside ? undefined : resolve(layout.root)
+    const work = innerWorkFolder(folder, layout.work)
+    makeDurableDirectory(files, work)
+    saveIdentity(files, work, { storeId, generation, root })
+  }
+  saveIdentity(files, layout.work, { storeId, generation })
+}
+
+/** A store that has lost its identity, or all but its log, takes that of the log. */
+function identityOf({ files, layout }: Place): StoreIdentity | undefined {
+  return (
+    loadIdentity(files, layout.work) ??
+    layout.logFolders
+      .filter((folder) => holdsSegments(files, folder))
+      .map((folder) => loadIdentity(files, innerWorkFolder(folder, layout.work)))
+      .find((identity) => identity !== undefined)
+  )
+}
+
+/**
+ * The folder of another store that still has `folder` in its log. This tells a copy of a store,
+ * which has the same identity, from a store that has moved. It also protects the `commitlog` of a
+ * store without an identity.
+ */
+function otherOwner(
+  { files, layout }: Place,
+  folder: string,
+  log: StoreIdentity | undefined,
+): string | undefined {
+  const real = files.realPath(folder)
+  const root = log?.root ?? dirname(real)
+  if (files.realPath(root) === files.realPath(layout.root)) return undefined
+  const other = storeLayout(root)
+  if (!files.isDirectory(other.consumeQueue)) return undefined
+  const folders = [other.commitLog, ...(loadLogFolders(files, other) ?? [])]
+  if (!folders.some((one) => files.realPath(one) === real)) return undefined
+  const store = loadIdentity(files, other.work)
+  return log === undefined || store === undefined || isOfStore(log, store) ? root : undefined
+}
+
+function assertDistinctFolders({ files, layout: { logFolders } }: Place): void {
+  const reals = logFolders.map((folder) => files.realPath(folder))
+  for (const [at, real] of reals.entries()) {
+    const first = reals.indexOf(real)
+    if (first === at) continue
+    const message = `${logFolders[first]} and ${logFolders[at]} are the same folder of the log`
+    throw new StoreError('STORE_OPTION_INVALID', `${message}: name it in one way`)
+  }
+}
+
+function holdsSegments(files: FileSystem, folder: string): boolean {
+  return listSegmentStarts(files, folder).length > 0
+}
+
+function lockPath({ work }: StoreLayout, folder: string): string {
+  return join(innerWorkFolder(folder, work), 'lock')
+}
+
+/** @returns false when `change` has found the disk full */
+function unlessFull(change: () => void): boolean {
+  try {
+    change()
+    return true
+  } catch (error) {
+    const code = systemErrorCode(error)
+    if (code === 'ENOSPC' || code === 'EDQUOT') return false
+    throw error
+  }
+}
+
+const OWN_LOG =
+  'To use the log that this store came with, remove or correct storePathCommitLog ' +
+  '(logDirectories) and readOnlyCommitLogStorePaths, or the link that leads there'
+
+function ownedError({ files, layout }: Place, folder: string, owner: string): StoreError {
+  const real = files.realPath(folder)
+  const isInOwner = dirname(real) === files.realPath(owner)
+  const solution = isInOwner ? `move ${basename(real)} out of that one` : `rename ${owner}`
+  return new StoreError(
+    'STORE_LOG_FOREIGN',
+    `${folder} is the log of the store in ${owner}, not of that in ${layout.root}. Nothing was ` +
+      `changed. ${OWN_LOG}. If this store replaces the other, ${solution}`,
+  )
+}
+
+function foreignError(
+  layout: StoreLayout,
+  folder: string,
+  { log, store }: Readonly<Record<'log' | 'store', StoreIdentity>>,
+): StoreError {
+  const order = log.generation < store.generation ? 'before' : 'after'
+  const whose =
+    log.storeId === store.storeId
+      ? `from ${order} a backup or repair of the store in ${layout.root}: it has generation ` +
+        `${log.generation}, and the store ${store.generation}`
+      : `of the store ${log.storeId}, but ${layout.root} is the store ${store.storeId}`
+  const path = join(innerWorkFolder(folder, layout.work), IDENTITY_FILE)
+  return new StoreError(
+    'STORE_LOG_FOREIGN',
+    `${folder} has a log ${whose}. Nothing was changed. ${OWN_LOG}. If you have put this ` +
+      `store's segments there, delete ${path}`,
+  )
+}

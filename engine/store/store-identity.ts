@@ -1,0 +1,64 @@
+/**
+ * The file that says which store, and which of its histories, a folder belongs to:
+ *
+ *   root/agena/identity.json             {"storeId":"…","generation":1767268800000,"crc":…}
+ *   root/commitlog/agena/identity.json   the same, in every folder of the log
+ *
+ * RocketMQ 5 ignores folders among the segments.
+ */
+import { randomUUID } from 'node:crypto'
+import { join } from 'node:path'
+import { crc32 } from 'node:zlib'
+import { type FileSystem, readWholeFile } from '../file/file-system.ts'
+import { replaceSmallFile } from '../file/replace-small-file.ts'
+
+export const IDENTITY_FILE = 'identity.json'
+
+export interface StoreIdentity {
+  readonly storeId: string
+  /**
+   * Grows when the log's history changes. It is the time of the change in ms, unless the clock was
+   * set back, so that a store and its backups do not count up to the same number.
+   */
+  readonly generation: number
+  /** In a store: the generations that folders of its log still have, until a change is finished. */
+  readonly formerGenerations?: readonly number[] | undefined
+  /** In a folder of the log that is not the store's own `commitlog`: the folder of the store. */
+  readonly root?: string | undefined
+}
+
+/** The next generation of a store, or the first one of a store without an identity. */
+export function nextIdentity(identity: StoreIdentity | undefined): StoreIdentity {
+  const { storeId = randomUUID(), generation = 0 } = identity ?? {}
+  return { storeId, generation: Math.max(generation + 1, Date.now()) }
+}
+
+/** Whether a folder with the identity `log` is a part of the store. */
+export function isOfStore(log: StoreIdentity, store: StoreIdentity): boolean {
+  const generations = [store.generation, ...(store.formerGenerations ?? [])]
+  return log.storeId === store.storeId && generations.includes(log.generation)
+}
+
+/**
+ * @param work the folder `agena` of a store, or of a folder of its log
+ * @returns undefined when the file is missing or corrupt: the next start writes it again
+ */
+export function loadIdentity(files: FileSystem, work: string): StoreIdentity | undefined {
+  const text = readWholeFile(files, join(work, IDENTITY_FILE))?.toString('utf8') ?? ''
+  const [, fields, crc] = /^(\{.+),"crc":(\d+)\}\n$/s.exec(text) ?? []
+  if (fields === undefined || crc32(fields) !== Number(crc)) return undefined
+  return JSON.parse(`${fields}}`) as StoreIdentity
+}
+
+/** Replaces the file durably, unless it has this identity already. */
+export function saveIdentity(files: FileSystem, work: string, identity: StoreIdentity): void {
+  const content = encodeIdentity(identity)
+  const path = join(work, IDENTITY_FILE)
+  if (readWholeFile(files, path)?.equals(content) === true) return
+  replaceSmallFile(files, { path, workDirectory: work }, content)
+}
+
+function encodeIdentity({ storeId, generation, formerGenerations, root }: StoreIdentity): Buffer {
+  const fields = JSON.stringify({ storeId, generation, formerGenerations, root }).slice(0, -1)
+  return Buffer.from(`${fields},"crc":${crc32(fields)}}\n`)
+}
