@@ -16,16 +16,22 @@ export interface ReaderAdvice {
 /** A master keeps its readers, or lets slaves serve what is not in memory (`slaveReadEnable`). */
 export class MasterAdvice implements ReaderAdvice {
   readonly isSendingBack = false
-  readonly isBehind = false
   readonly #config: Pick<BrokerConfig, 'slaveReadEnable'>
   readonly #groups: SubscriptionGroups
+  readonly #mayLackMessages: () => boolean
 
   constructor(parts: {
     readonly config: Pick<BrokerConfig, 'slaveReadEnable'>
     readonly groups: SubscriptionGroups
+    readonly mayLackMessages: () => boolean
   }) {
     this.#config = parts.config
     this.#groups = parts.groups
+    this.#mayLackMessages = parts.mayLackMessages
+  }
+
+  get isBehind(): boolean {
+    return this.#mayLackMessages()
   }
 
   brokerFor(group: string, isFarBehind: boolean): number {

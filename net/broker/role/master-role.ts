@@ -38,7 +38,6 @@ export class MasterRole implements Role {
   constructor(parts: MasterRoleParts) {
     const { config, member, store, durability } = parts
     this.#parts = parts
-    this.advice = new MasterAdvice(parts)
     const log = {
       get writtenOffset() {
         return store.log.writtenOffset
@@ -48,6 +47,9 @@ export class MasterRole implements Role {
     const copies = member && new GroupCopies(member, config.minInSyncReplicas, log)
     const slaves: Slaves = new Slaves({ ...parts, copies })
     this.slaves = slaves
+    // One that was restored from a backup leads until a member of its set has compared the logs.
+    const mayLackMessages = () => copies?.confirmedEnd(Number.POSITIVE_INFINITY, slaves) === 0
+    this.advice = new MasterAdvice({ ...parts, mayLackMessages })
     this.routes = [masterStatusRoute(slaves)]
     if (member !== undefined) {
       // Consumers get a message when every broker that may lead next has it.
