@@ -73,7 +73,7 @@ class Faults implements Capability {
   async finish(): Promise<void> {
     await this.#recover()
     if (!isUpgrade) return
-    for (const server of [...this.#group.members, this.#group.nameServer]) {
+    for (const server of [...this.#group.members, this.#group.nameServerProcess]) {
       await this.#group.whenWhole()
       await this.#group.timeline.duringRestart(async () => {
         await server.stop('SIGTERM')
@@ -291,7 +291,7 @@ class Faults implements Capability {
    * Stops the slaves, the master, the name server and etcd. One member starts before the others.
    */
   async #restartAll(signal: Signal, target: Target, loss: Loss | 'none'): Promise<true> {
-    const { members, nameServer, etcd } = this.#group
+    const { members, nameServerProcess: nameServer, etcd } = this.#group
     if (loss !== 'none') await this.#group.whenWhole()
     // Members save only some times per second how far the log is confirmed.
     if (loss === 'restore') await sleep(1_000)

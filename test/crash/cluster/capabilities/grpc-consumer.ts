@@ -30,23 +30,30 @@ export function grpcConsumer(world: World): Capability {
 
 class GrpcConsumer implements Capability {
   readonly #world: World
-  readonly #held: Held[] = []
+  #held: Held[] = []
   /** When each message was last acknowledged, with or without a response. */
   readonly #ackedMs = new Map<string, number>()
   #topic!: TopicModel
 
   readonly operations = {
+    holdMessages: operation({
+      weight: 1,
+      choices: {},
+      run: () =>
+        this.#world.findings.insist('grpc-consumer-stalled', async () => {
+          return (await this.#sendAndReceive()) > 0 || 'it receives nothing'
+        }),
+    }),
     /** It takes effect if the master accepts a receipt handle of an earlier one. */
     acknowledgeHeld: operation({
       weight: 3,
       choices: {},
-      preparation: 'stop',
+      // The next master only knows the deliveries that were replicated before the fault.
+      preparation: 'holdMessages; pause ms=1200; stop',
       run: async () => {
-        const { epoch } = await this.#world.group.term()
-        const acknowledged = await this.#world.findings.insist('grpc-route', () =>
-          this.#acknowledge(),
-        )
-        return acknowledged.some((held) => held.epoch < epoch)
+        const held = await this.#heldFromEarlierTerms()
+        const acknowledge = () => this.#acknowledge(held)
+        return (await this.#world.findings.insist('grpc-route', acknowledge)).length > 0
       },
     }),
   }
@@ -63,12 +70,8 @@ class GrpcConsumer implements Capability {
   /** Tries only once, so that a fault can also meet a group that has not recovered yet. */
   async beforeFault(): Promise<void> {
     await attempt(async () => {
-      await this.#acknowledge()
-      const sends = [...this.#topic.queues.keys()].map((queueId) => {
-        return this.#world.tryToSend(this.#topic, { kind: 'plain', queueId })
-      })
-      const isSent = (await Promise.all(sends)).some((sent) => typeof sent !== 'string')
-      await this.#receive(isSent ? 1 : 0)
+      await this.#acknowledge(await this.#heldFromEarlierTerms())
+      await this.#sendAndReceive()
     })
   }
 
@@ -76,7 +79,7 @@ class GrpcConsumer implements Capability {
     const { findings, ledger } = this.#world
     const isDrained = await findings.eventually('grpc-consumer-stalled', async () => {
       await this.#receive(0)
-      await this.#acknowledge()
+      await this.#acknowledge([...this.#held])
       return (await popLagOf(this.#world, TOPIC, GROUP)) ?? true
     })
     const lost = [...this.#topic.messages.values()].find((message) => {
@@ -87,31 +90,48 @@ class GrpcConsumer implements Capability {
     }
   }
 
-  async #receive(waitSeconds: number): Promise<void> {
+  async #sendAndReceive(): Promise<number> {
+    const sends = [...this.#topic.queues.keys()].map((queueId) => {
+      return this.#world.tryToSend(this.#topic, { kind: 'plain', queueId })
+    })
+    const isSent = (await Promise.all(sends)).some((sent) => typeof sent !== 'string')
+    return this.#receive(isSent ? 1 : 0)
+  }
+
+  /** @returns the number of messages */
+  async #receive(waitSeconds: number): Promise<number> {
     const request = receiveRequest(GROUP, TOPIC, {
       invisibleDuration: { seconds: INVISIBLE_SECONDS },
       longPollingTimeout: { seconds: waitSeconds },
     })
     const responses = await call(await this.#masterInRoute(), 'ReceiveMessage', request)
     const { epoch } = await this.#world.group.term()
-    for (const { body, systemProperties } of responses.flatMap(({ message }) => message ?? [])) {
+    const messages = responses.flatMap(({ message }) => message ?? [])
+    for (const { body, systemProperties } of messages) {
       const id = idOf(Buffer.from(body).toString())
       this.#check(id)
       this.#held.push({ id, receiptHandle: systemProperties.receiptHandle, epoch })
     }
+    return messages.length
   }
 
-  /** Acknowledges each held message once. @returns those for which that succeeded */
-  async #acknowledge(): Promise<Held[]> {
-    if (this.#held.length === 0) return []
+  async #heldFromEarlierTerms(): Promise<Held[]> {
+    const { epoch } = await this.#world.group.term()
+    return this.#held.filter((held) => held.epoch < epoch)
+  }
+
+  /** @returns the messages whose receipt handles the master has accepted */
+  async #acknowledge(held: readonly Held[]): Promise<Held[]> {
+    if (held.length === 0) return []
     const address = await this.#masterInRoute()
-    const held = [...this.#held]
     for (const { id } of held) this.#ackedMs.set(id, Date.now())
     const entries = held.map(({ receiptHandle }) => ({ receiptHandle }))
     const request = { group: { name: GROUP }, topic: { name: TOPIC }, entries }
     const [response] = await call(address, 'AckMessage', request)
-    this.#held.splice(0, held.length)
-    return held.filter((_, at) => response.entries[at]?.status.code === 'OK')
+    this.#held = this.#held.filter((one) => !held.includes(one))
+    const codes = held.map((_, at) => (response.entries[at] ?? response).status.code)
+    this.#world.findings.trace(`gRPC acknowledgements: ${[...new Set(codes)].join(', ')}`)
+    return held.filter((_, at) => codes[at] === 'OK')
   }
 
   #check(id: string): void {

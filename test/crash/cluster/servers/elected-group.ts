@@ -1,11 +1,8 @@
 import { randomInt } from 'node:crypto'
 import { join } from 'node:path'
-import { AdminClient, type ReplicasInfo } from '../../../../net/client/admin/index.ts'
-import { silentLogger } from '../../../../net/client/index.ts'
-import { BrokerNames, BrokerReplicasInfo } from '../../../../net/protocol/controller.ts'
-import { decodeBody, encodeBody } from '../../../../net/protocol/json-shape.ts'
-import { RequestCode } from '../../../../net/protocol/request-code.ts'
+import type { ReplicasInfo } from '../../../../net/client/admin/index.ts'
 import { freeBrokerPort, freePort } from '../../../../scripts/java/free-ports.ts'
+import { Elections } from '../../../../scripts/replicas/elections.ts'
 import { EtcdServer } from '../../../helpers/etcd-server.ts'
 import { coalesced } from '../coalesced.ts'
 import type { Deployment, Term } from '../deployment.ts'
@@ -20,17 +17,14 @@ import { ADMIN, BROKER_NAME, BROKER_SETTINGS, CLUSTER_NAME } from './settings.ts
 const WATCH_INTERVAL_MS = 1_000
 
 /** Three brokers, a name server that elects their master, and etcd. */
-export class ElectedGroup implements Deployment {
-  readonly members: readonly Member[]
-  readonly nameServer: ServerProcess
+export class ElectedGroup extends Elections<Member> implements Deployment {
+  readonly nameServerProcess: ServerProcess
   readonly nameServerAddress: string
   readonly etcd: EtcdServer
-  readonly admin: AdminClient
   readonly timeline = new Timeline()
   /** All terms that were seen, oldest first. */
   readonly terms: Term[] = []
-  /** The group as the controller has it. */
-  readonly state = coalesced(() => this.#askState())
+  readonly #state = coalesced(() => this.#askState())
   readonly #findings: Findings
   readonly #watch: NodeJS.Timeout
 
@@ -60,17 +54,22 @@ export class ElectedGroup implements Deployment {
   private constructor(
     members: readonly Member[],
     nameServer: ServerProcess,
-    nameServerAddress: string,
+    address: string,
     etcd: EtcdServer,
     findings: Findings,
   ) {
-    this.members = members
-    this.nameServer = nameServer
-    this.nameServerAddress = nameServerAddress
+    super({
+      control: { nameServer: address, controller: address },
+      brokerName: BROKER_NAME,
+      clusterName: CLUSTER_NAME,
+      credentials: ADMIN,
+      wait: (rule, poll) => findings.insist(rule, poll),
+    })
+    this.members.push(...members)
+    this.nameServerProcess = nameServer
+    this.nameServerAddress = address
     this.etcd = etcd
     this.#findings = findings
-    const nameServers = [nameServerAddress]
-    this.admin = new AdminClient({ nameServers, credentials: ADMIN, logger: silentLogger })
     this.#watch = setInterval(() => void attempt(() => this.state()), WATCH_INTERVAL_MS)
   }
 
@@ -81,19 +80,42 @@ export class ElectedGroup implements Deployment {
   }
 
   async start(): Promise<void> {
-    await this.nameServer.start()
+    await this.nameServerProcess.start()
     await Promise.all(this.members.map((member) => member.start()))
     await this.whenWhole()
+  }
+
+  override state(): Promise<ReplicasInfo | undefined> {
+    return this.#state()
+  }
+
+  /** Waits until all members are in the in-sync set, and have the log as it is now. */
+  async whenWhole(): Promise<void> {
+    await this.whenInSync(this.members)
+  }
+
+  /** Whether the controller has a member in the in-sync set, and gets its heartbeats. */
+  async isInSync({ address }: Member): Promise<boolean> {
+    const replicas = (await this.state())?.inSyncReplicas ?? []
+    return replicas.some(({ alive, brokerAddress }) => alive && brokerAddress === address)
+  }
+
+  elect(member: Member): Promise<void> {
+    return this.handOverTo(member)
+  }
+
+  override async [Symbol.asyncDispose](): Promise<void> {
+    clearInterval(this.#watch)
+    const servers = [...this.members, this.nameServerProcess]
+    await Promise.all(servers.map((server) => server.stop('SIGKILL')))
+    await this.etcd[Symbol.asyncDispose]()
+    await super[Symbol.asyncDispose]()
   }
 
   /** The timeline learns of elections that no fault caused. */
   async #askState(): Promise<ReplicasInfo | undefined> {
     const askedMs = Date.now()
-    // `controllers.replicas` would first ask for the leading controller, which doubles the cost.
-    const code = RequestCode.CONTROLLER_GET_SYNC_STATE_DATA
-    const content = { body: encodeBody(BrokerNames, [BROKER_NAME]) }
-    const { body } = await this.admin.ask(this.nameServerAddress, code, content)
-    const state = decodeBody(BrokerReplicasInfo, body).replicasInfoTable.get(BROKER_NAME)
+    const state = await super.state()
     if (state === undefined) return undefined
     this.timeline.noteEpochs(state.masterEpoch + state.syncStateSetEpoch, askedMs)
     const master = this.members.find(({ address }) => address === state.masterAddress)
@@ -103,103 +125,4 @@ export class ElectedGroup implements Deployment {
     }
     return state
   }
-
-  /** Waits until the controller names a running master. */
-  term(other?: Member): Promise<Term> {
-    return this.#findings.insist('election', async () => {
-      const state = await this.state()
-      const master = this.members.find(({ address }) => address === state?.masterAddress)
-      if (state === undefined || master?.isRunning !== true || master === other) {
-        return `no master is elected: ${JSON.stringify(state)}`
-      }
-      return { master, epoch: state.masterEpoch }
-    })
-  }
-
-  /** Waits until all members are in the in-sync set, and have the log as it is now. */
-  async whenWhole(): Promise<void> {
-    let endOffset: number | undefined
-    await this.#findings.insist('in-sync-set', async () => {
-      const { master, epoch } = await this.term()
-      const state = await this.state()
-      const outside = this.members.filter((member) => idInSet(state, member) === undefined)
-      if (outside.length > 0) return `${namesOf(outside)} not in sync: ${JSON.stringify(state)}`
-      endOffset ??= await this.logEnd(master)
-      for (const member of this.members) {
-        const end = await this.logEnd(member)
-        if (end >= endOffset) continue
-        const reason = `the log of ${member.name} ends at ${end}, before ${endOffset}`
-        // An election may have truncated the log.
-        endOffset = Math.min(endOffset, await this.logEnd(master))
-        return reason
-      }
-      return (await this.term()).epoch === epoch || 'elections do not end'
-    })
-  }
-
-  async logEnd(member: Member): Promise<number> {
-    return (await this.admin.brokers.epochs(member.address)).maxOffset
-  }
-
-  /** Whether the controller has a member in the in-sync set, and gets its heartbeats. */
-  async isInSync(member: Member): Promise<boolean> {
-    return idInSet(await this.state(), member) !== undefined
-  }
-
-  /** Hands over to a member, as soon as it is in sync. */
-  async elect(member: Member): Promise<void> {
-    await this.#findings.insist('handover', async () => {
-      const state = await this.state()
-      if (state?.masterAddress === member.address) return true
-      const brokerId = idInSet(state, member)
-      if (brokerId === undefined) return `${member.name} is not in sync: ${JSON.stringify(state)}`
-      const elected = { clusterName: CLUSTER_NAME, brokerName: BROKER_NAME, brokerId }
-      await this.admin.controllers.electMaster(this.nameServerAddress, elected)
-      return true
-    })
-  }
-
-  /** Removes the ids that wiped members had before, as the manual says. */
-  async forgetReplaced(): Promise<void> {
-    await this.#findings.insist('replacement', async () => {
-      const state = await this.state()
-      if (state === undefined) return 'the controller does not know the group'
-      const brokerIds = replicasOf(state)
-        .filter(({ brokerAddress, brokerId }) => brokerId !== latestId(state, brokerAddress))
-        .map(({ brokerId }) => brokerId)
-      if (brokerIds.length === 0) return true
-      const forgotten = { clusterName: CLUSTER_NAME, brokerName: BROKER_NAME, brokerIds }
-      await this.admin.controllers.forgetBrokers(this.nameServerAddress, forgotten)
-      return true
-    })
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    clearInterval(this.#watch)
-    await Promise.all([...this.members, this.nameServer].map((server) => server.stop('SIGKILL')))
-    await this.etcd[Symbol.asyncDispose]()
-    await this.admin.close()
-  }
-}
-
-function replicasOf(state: ReplicasInfo): ReplicasInfo['inSyncReplicas'] {
-  return [...state.inSyncReplicas, ...state.notInSyncReplicas]
-}
-
-function latestId(state: ReplicasInfo, address: string): number {
-  const replicas = replicasOf(state).filter(({ brokerAddress }) => brokerAddress === address)
-  return Math.max(...replicas.map(({ brokerId }) => brokerId))
-}
-
-/** The id of a member that is alive and in the in-sync set. */
-function idInSet(state: ReplicasInfo | undefined, { address }: Member): number | undefined {
-  if (state === undefined) return undefined
-  const id = latestId(state, address)
-  return state.inSyncReplicas.some(({ brokerId, alive }) => alive && brokerId === id)
-    ? id
-    : undefined
-}
-
-function namesOf(members: readonly Member[]): string {
-  return members.map(({ name }) => name).join(', ')
 }

@@ -3,6 +3,7 @@ import { existsSync, readdirSync, rmSync, utimesSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { systemErrorCode } from '../../../../engine/base/errors.ts'
+import { brokerWords } from '../../../../scripts/replicas/replica-group.ts'
 import { runAgena } from '../../../helpers/agena-process.ts'
 import { Abort, type Findings } from '../model/findings.ts'
 import { ServerProcess } from './server-process.ts'
@@ -40,13 +41,11 @@ export class Member extends ServerProcess {
     under,
   }: MemberOptions) {
     const store = join(folder, name)
-    const words = [
-      ...['broker', '--host', host, '--broker-port', `${port}`, '--data', store],
-      ...Object.entries({ ...settings, grpcServerPort: grpcPort }).flatMap(([key, value]) => [
-        '--set',
-        `${key}=${value}`,
-      ]),
-    ]
+    const pairs = Object.entries({ ...settings, grpcServerPort: grpcPort })
+    const words = brokerWords(
+      { name, host, port, directory: store },
+      pairs.map((pair) => pair.join('=')),
+    )
     super(name, words, `${store}.log`, findings, under)
     this.address = `${host}:${port}`
     this.grpcAddress = `${host}:${grpcPort}`

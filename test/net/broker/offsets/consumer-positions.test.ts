@@ -128,11 +128,14 @@ test('no pull is served from the messages of a deleted topic of the same name', 
   const deletion = deferred<void>()
   vi.spyOn(running.server.broker.store, 'deleteTopic').mockReturnValueOnce(deletion.promise)
   const deleted = member.ask(RequestCode.DELETE_TOPIC_IN_BROKER, { topic })
+  const remarkOfPull = async () => {
+    return (await member.ask(RequestCode.PULL_MESSAGE, pullFields(topic, place))).remark
+  }
+  expect(await remarkOfPull()).toBeDefined()
   // It creates the topic at once, and then waits for the deletion.
-  const sent = member.ask(RequestCode.SEND_MESSAGE_V2, sendFields(topic), Buffer.from('new'))
-  const refusal = await member.ask(RequestCode.PULL_MESSAGE, pullFields(topic, place))
-  expect(refusal.code).toBe(ResponseCode.TOPIC_NOT_EXIST)
-  expect(refusal.remark).toContain('still being deleted')
+  const sent = running.ask(RequestCode.SEND_MESSAGE_V2, sendFields(topic), Buffer.from('new'))
+  await expect.poll(remarkOfPull).toContain('still being deleted')
+  expect(await pull(0)).toEqual([ResponseCode.TOPIC_NOT_EXIST, ''])
   deletion.resolve()
   expect((await deleted).code).toBe(ResponseCode.SUCCESS)
   expect((await sent).code).toBe(ResponseCode.SUCCESS)

@@ -8,6 +8,7 @@ import { ConfirmedMark } from '../../../../net/broker/failover/confirmed-mark.ts
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { ResponseCode } from '../../../../net/protocol/response-code.ts'
 import { NAMES } from '../../../helpers/broker-group.ts'
+import { pullFields } from '../../../helpers/running-standalone.ts'
 import { until } from '../../../helpers/until.ts'
 import { Trio } from './group-requests.ts'
 
@@ -113,6 +114,10 @@ test('a master that was restored from an expired backup forgets the epoch it led
 
   await trio.startBroker(restored, ['slaveTimeout=100'])
   await expect(trio.send('Orders', 'unconfirmed')).rejects.toThrow('not on enough slaves')
+  // A consumer that it sent back would get everything since the backup again.
+  const ahead = pullFields('Orders', { queueOffset: 9 })
+  const { code, extFields } = await trio.ask(restored, RequestCode.PULL_MESSAGE, ahead)
+  expect([code, extFields.get('nextBeginOffset')]).toEqual([ResponseCode.PULL_NOT_FOUND, '9'])
   const others = NAMES.filter((name) => name !== restored)
   await Promise.all(others.map((name) => trio.startBroker(name)))
   await until(() => trio.leaders.some((name) => name !== restored))
