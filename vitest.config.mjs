@@ -1,5 +1,6 @@
 import { availableParallelism } from 'node:os'
 import { defineConfig } from 'vitest/config'
+import { BaseSequencer } from 'vitest/node'
 
 const SLOW = '**/*.slow.test.js'
 /** Run with `--long` only, to keep the lane short. */
@@ -24,6 +25,16 @@ const CHEAP_COLLECTIONS = [
   '--min-semi-space-size=16',
 ]
 
+/** Small files with long tests. Without the times of an earlier run, small files start last. */
+const STARTING_FIRST = /interop\/(conformance\/|grpc\/|our-client\/|acting|pop-store|store-exch)/
+
+class LongFilesFirst extends BaseSequencer {
+  async sort(files) {
+    const rank = ({ moduleId }) => (STARTING_FIRST.test(moduleId) ? 0 : 1)
+    return (await super.sort(files)).toSorted((left, right) => rank(left) - rank(right))
+  }
+}
+
 const shared = {
   root: import.meta.dirname,
   dir: 'dist/test',
@@ -43,6 +54,7 @@ export default defineConfig({
   test: {
     // Most tests wait for disks and sockets, so two share even a single core well.
     maxWorkers: Math.max(2, availableParallelism()),
+    sequence: { sequencer: LongFilesFirst },
     projects: [
       {
         test: {
@@ -80,7 +92,7 @@ export default defineConfig({
           isolate: false,
           maxWorkers: 4,
           // The scenarios of the conformance matrix wait most of their time.
-          maxConcurrency: 10,
+          maxConcurrency: 8,
           testTimeout: 180_000,
           hookTimeout: 180_000,
         },

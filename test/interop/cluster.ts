@@ -44,6 +44,8 @@ export const sharedBrokerSettings: Readonly<Record<string, string>> = {
   mappedFileSizeConsumeQueue: '20000',
   maxHashSlotNum: '1000',
   maxIndexNum: '4000',
+  // On a busy machine the defaults would refuse messages.
+  waitTimeMillsInSendQueue: '20000',
   // RocketMQ's default is false.
   enablePropertyFilter: 'true',
 }

@@ -18,8 +18,7 @@ const JAVA_BROKER_SETTINGS: Readonly<Record<string, string>> = {
   bindAddress: '127.0.0.1',
   mappedFileSizeTimerLog: '1048576',
   enableCompaction: 'false',
-  // On a busy machine the default of 200 ms would refuse messages.
-  waitTimeMillsInSendQueue: '20000',
+  // On a busy machine the default of one second would refuse messages.
   osPageCacheBusyTimeOutMills: '10000',
   // A thread of the broker spins until this interval has passed once. The default is 10 s.
   transactionMetricFlushInterval: '300',

@@ -63,9 +63,9 @@ export class Recording {
   }
 
   #save(): void {
-    const sorted = Object.entries(this.#results!).sort(([left], [right]) => (left < right ? -1 : 1))
-    const saved: Saved = { sources: this.#sources, results: Object.fromEntries(sorted) }
-    writeFileSync(this.#path, `${format(JSON.parse(JSON.stringify(saved)), '')}\n`)
+    const results = JSON.parse(JSON.stringify(this.#results), (_name, value) => sorted(value))
+    const saved: Saved = { sources: this.#sources, results }
+    writeFileSync(this.#path, `${format(saved, '')}\n`)
   }
 }
 
@@ -75,6 +75,14 @@ function hashOf(paths: readonly string[]): string {
     hash.update(readFileSync(join(SOURCES, path), 'utf8').replace(NO_CODE, ''))
   }
   return hash.digest('hex').slice(0, 16)
+}
+
+/** Java writes members in the order of hash tables, which differs between runs. */
+function sorted(value: unknown): unknown {
+  if (!isNested(value) || Array.isArray(value)) return value
+  return Object.fromEntries(
+    Object.entries(value).sort(([left], [right]) => (left < right ? -1 : 1)),
+  )
 }
 
 /** JSON in which short values and lists of plain values take one line. */

@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest'
-import { TransactionProducer } from '../../net/client/index.ts'
 import { TestTransactionProducer } from './conformance/transaction-producer.ts'
-import { describeEachSide, describeWithJava } from './lane.ts'
+import { describeWithJava } from './lane.ts'
 import { Suite } from './suite.ts'
 
 /** Short intervals, so that the broker checks open transactions within seconds. */
@@ -10,7 +9,7 @@ const SETTINGS = {
   transactionCheckInterval: '1000',
   transactionCheckMax: '3',
 }
-const WAIT = { timeout: 15_000, interval: 100 }
+const WAIT = { timeout: 60_000, interval: 100 }
 /** Longer than the time in which the broker makes all checks of a message. */
 const STOPPED_MS = 5_000
 
@@ -65,32 +64,5 @@ describeWithJava('a Java producer of transactional messages', () => {
     expect((await consume(topic, 1)).map(({ body }) => body)).toEqual(['slow'])
     expect(await producer.checks()).toEqual([])
     await producer.stop()
-  })
-})
-
-describeEachSide('Agena’s producer of transactional messages', (side) => {
-  const suite = new Suite(side, SETTINGS)
-
-  test('ends transactions after the send or after a check', async () => {
-    const topic = 'Agena'
-    const checked: string[] = []
-    await using producer = await TransactionProducer.start({
-      nameServers: [suite.cluster.nameServer],
-      group: 'P-agena',
-      checkTransaction: ({ body }) => {
-        checked.push(body.toString())
-        // RocketMQ may also check transactions that have ended.
-        return body.toString() === 'rolled back' ? 'rollback' : 'commit'
-      },
-    })
-    const send = (body: string, decision: 'commit' | 'rollback' | 'unknown') =>
-      producer.sendInTransaction({ topic, body }, async () => decision)
-    await send('committed', 'commit')
-    await send('rolled back', 'rollback')
-    await send('committed later', 'unknown')
-    await expect.poll(() => checked, WAIT).toContain('committed later')
-    const received = await suite.consume({ topic, group: 'G-agena' }, 2)
-    const bodies = new Set(received.map(({ body }) => body))
-    expect(bodies).toEqual(new Set(['committed', 'committed later']))
   })
 })

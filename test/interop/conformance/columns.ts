@@ -1,3 +1,4 @@
+import { rotating } from '../../helpers/rotation.ts'
 import type { Side } from '../cluster.ts'
 
 /** Pair of client and broker. */
@@ -13,13 +14,23 @@ export interface Column {
 /** Apache RocketMQ's client and broker, with which the other columns are compared. */
 export const control: Column = { name: 'java-java', client: 'java', broker: 'java' }
 
-export const columns: readonly Column[] = [
-  { name: 'java-agena', client: 'java', broker: 'agena' },
-  { name: 'agena-java', client: 'agena', broker: 'java' },
-  { name: 'agena-agena', client: 'agena', broker: 'agena' },
-]
+const javaOnAgena: Column = { name: 'java-agena', client: 'java', broker: 'agena' }
+const agenaOnJava: Column = { name: 'agena-java', client: 'agena', broker: 'java' }
+const agenaOnAgena: Column = { name: 'agena-agena', client: 'agena', broker: 'agena' }
+const javaSecured: Column = { ...javaOnAgena, name: 'java-secured', isSecured: true }
+const agenaSecured: Column = { ...agenaOnAgena, name: 'agena-secured', isSecured: true }
 
-export const securedColumns: readonly Column[] = [
-  { name: 'java-secured', client: 'java', broker: 'agena', isSecured: true },
-  { name: 'agena-secured', client: 'agena', broker: 'agena', isSecured: true },
-]
+/** The columns of the manual's table. */
+export const columns: readonly Column[] = [javaOnAgena, agenaOnJava, agenaOnAgena]
+
+/**
+ * The columns of a scenario: all three pairs, one of them secured. Which one changes from each
+ * scenario to the next, and with the commit. With `--long`, both pairs run in both ways.
+ */
+export function columnsOf(scenarioIndex: number): readonly Column[] {
+  const choices = [
+    [javaOnAgena, agenaSecured],
+    [javaSecured, agenaOnAgena],
+  ]
+  return [agenaOnJava, ...rotating(scenarioIndex % 2 === 0 ? choices : choices.toReversed()).flat()]
+}

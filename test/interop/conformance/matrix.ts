@@ -24,10 +24,10 @@ const SETTINGS: Readonly<Record<string, string>> = {
   transactionCheckInterval: '3000',
 }
 
-/** Number of columns with the same broker. */
-const COLUMNS_OF_BROKER = 2
+/** RocketMQ delivers a message twice if it checks the transaction before it has stored the commit. */
+const JAVA_SETTINGS = { transactionOpBatchInterval: '50' }
 
-/** Broker of two columns. */
+/** Broker of one or two columns. */
 class MatrixBroker {
   cluster!: Cluster
   readonly #side: Side
@@ -45,16 +45,17 @@ class MatrixBroker {
 
   async start(): Promise<void> {
     this.#ports ??= { nameServer: await freePort(), broker: await freeBrokerPort() }
-    const options = { scratch: this.#scratch, settings: this.#settings, ports: this.#ports }
+    const settings = { ...this.#settings, ...(this.#side === 'java' ? JAVA_SETTINGS : {}) }
+    const options = { scratch: this.#scratch, settings, ports: this.#ports }
     // A control run has no broker of RocketMQ with the settings of the secured one.
     const isOpen = this.#settings === SETTINGS
     this.cluster = await (isOpen ? startCluster(this.#side, options) : startAgena(options))
   }
 
-  /** Restarts the broker once, when both columns have requested it. */
-  async restart(): Promise<void> {
+  /** Restarts the broker once, when all its columns have requested it. */
+  async restart(columnCount: number): Promise<void> {
     this.#restartRequests += 1
-    if (this.#restartRequests === COLUMNS_OF_BROKER) {
+    if (this.#restartRequests === columnCount) {
       this.#restart().then(this.#restarted.resolve, this.#restarted.reject)
     }
     await this.#restarted.promise
@@ -108,10 +109,14 @@ export class Matrix implements AsyncDisposable {
     return new Matrix({ scratch, security }, { java, agena, secured }, await tools, program)
   }
 
-  /** @param name begins the names of all topics and groups of the scenario */
-  async pairOf(column: Column, name: string): Promise<Pair> {
+  /**
+   * @param name begins the names of all topics and groups of the scenario
+   * @param running all columns in which the scenario runs
+   */
+  async pairOf(column: Column, name: string, running: readonly Column[]): Promise<Pair> {
     const isSecured = column.isSecured === true
-    const broker = this.#brokers[isSecured ? 'secured' : column.broker]
+    const broker = this.#brokerOf(column)
+    const columnCount = running.filter((other) => this.#brokerOf(other) === broker).length
     return {
       user: isSecured ? await this.#security.createUser(broker.cluster, name) : {},
       root: isSecured ? this.#security.root : {},
@@ -121,7 +126,7 @@ export class Matrix implements AsyncDisposable {
         return broker.cluster
       },
       tools: this.#tools,
-      restartBroker: () => broker.restart(),
+      restartBroker: () => broker.restart(columnCount),
     }
   }
 
@@ -130,6 +135,10 @@ export class Matrix implements AsyncDisposable {
     await this.#security[Symbol.asyncDispose]()
     for (const { cluster } of Object.values(this.#brokers)) await cluster.kill()
     await this.#scratch[Symbol.asyncDispose]()
+  }
+
+  #brokerOf({ broker, isSecured }: Column): MatrixBroker {
+    return this.#brokers[isSecured === true ? 'secured' : broker]
   }
 
   async #startClient(side: Side): Promise<ClientProgram> {

@@ -12,6 +12,8 @@ import type { ClientRequest, Refusal, Subscription } from '../requests.ts'
 /** Short intervals as in Clients.java, instead of 30 s and 5 s. */
 const ROUTE_INTERVAL_MS = 1_000
 export const PERSIST_INTERVAL_MS = 500
+/** As for Java's patient clients. */
+export const REQUEST_TIMEOUT_MS = 30_000
 
 export function connection(request: ClientRequest): ClientOptions {
   return {
@@ -21,6 +23,7 @@ export function connection(request: ClientRequest): ClientOptions {
     instanceName: request.instanceName,
     namespace: request.namespace,
     enableTrace: request.trace,
+    requestTimeoutMs: REQUEST_TIMEOUT_MS,
     routeIntervalMs: ROUTE_INTERVAL_MS,
     logger: stderrLogger,
   }

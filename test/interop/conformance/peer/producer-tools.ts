@@ -11,10 +11,9 @@ import type {
   Send,
   SendOutcome,
 } from '../requests.ts'
-import { connection, messageOf, refusalOf } from './connection.ts'
+import { connection, messageOf, REQUEST_TIMEOUT_MS, refusalOf } from './connection.ts'
 import { rowOf as rowOfReceived } from './received-rows.ts'
 
-const SEND_TIMEOUT_MS = 10_000
 /** Algorithms by their Java names. */
 const COMPRESS_TYPES = { ZLIB: 'zlib', LZ4: 'lz4', ZSTD: 'zstd' } as const
 
@@ -27,7 +26,7 @@ export class ProducerTools {
     const producer = await Producer.start({
       ...connection(request),
       group: request.group,
-      sendTimeoutMs: SEND_TIMEOUT_MS,
+      sendTimeoutMs: REQUEST_TIMEOUT_MS,
       compressFromBytes: request.compressFromBytes,
       autoBatch: request.autoBatch,
       compressType: COMPRESS_TYPES[request.compressType ?? 'ZLIB'],

@@ -1,6 +1,6 @@
 /**
  * Goal: every type of compression makes bodies smaller, and our own consumer reads them.
- * test/interop/producer.test.ts shows that Java reads them too.
+ * test/interop/our-client/producer.ts shows that Java reads them too.
  */
 import { deflateSync } from 'node:zlib'
 import { describe, expect, test } from 'vitest'

@@ -9,22 +9,18 @@ import {
   type Message,
   Producer,
   type ProducerOptions,
-} from '../../net/client/index.ts'
-import type { OutgoingMessage } from './java-toolbox.ts'
-import { describeSide, sides } from './lane.ts'
-import { contents, numbered, Suite } from './suite.ts'
+} from '../../../net/client/index.ts'
+import type { OutgoingMessage } from '../java-toolbox.ts'
+import { contents, numbered, type Suite } from '../suite.ts'
 
 const TYPES: readonly CompressType[] = ['zlib', 'lz4', 'zstd']
 const GROUP = 'P-ours'
 const READ_TIMEOUT_MS = 30_000
 
-for (const side of sides) {
-  describeSide(side, 'our producer', () => {
-    const suite = new Suite(side)
-    testCompression(suite)
-    testBatches(suite)
-    testQueries(suite)
-  })
+export function testProducer(suite: Suite): void {
+  testCompression(suite)
+  testBatches(suite)
+  testQueries(suite)
 }
 
 function testCompression(suite: Suite): void {

@@ -1,12 +1,9 @@
 import { expect, test } from 'vitest'
-import { PushConsumer, type ReceivedMessage } from '../../net/client/index.ts'
-import { describeEachSide } from './lane.ts'
-import { numbered, Suite } from './suite.ts'
-import { waitFor } from './wait-for.ts'
+import { PushConsumer, type ReceivedMessage } from '../../../net/client/index.ts'
+import { numbered, type Suite } from '../suite.ts'
+import { waitFor } from '../wait-for.ts'
 
-describeEachSide('Agena’s client', (side) => {
-  const suite = new Suite(side)
-
+export function testMixedGroup(suite: Suite): void {
   test('shares the queues of a group with a Java consumer', async () => {
     await suite.createTopic('Shared', 4)
     const received: ReceivedMessage[] = []
@@ -32,4 +29,4 @@ describeEachSide('Agena’s client', (side) => {
     const bodies = [...received, ...receivedByJava].map(({ body }) => body.toString())
     expect(new Set(bodies)).toEqual(new Set(messages.map(({ body }) => body)))
   })
-})
+}

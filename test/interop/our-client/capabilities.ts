@@ -9,9 +9,8 @@ import {
   Producer,
   PushConsumer,
   type PushConsumerOptions,
-} from '../../net/client/index.ts'
-import { describeSide, sides } from './lane.ts'
-import { CONSUME_TIMEOUT_MS, Suite } from './suite.ts'
+} from '../../../net/client/index.ts'
+import { CONSUME_TIMEOUT_MS, type Suite } from '../suite.ts'
 
 const LONG = 'long '.repeat(2_000)
 const QUESTIONS = ['one', 'two', LONG]
@@ -176,11 +175,8 @@ function tryNamespaces(suite: Suite): void {
   })
 }
 
-for (const side of sides) {
-  describeSide(side, 'our client and what Java clients can besides sending', () => {
-    const suite = new Suite(side, { traceTopicEnable: 'true' })
-    tryRequests(suite)
-    tryTraces(suite)
-    tryNamespaces(suite)
-  })
+export function testCapabilities(suite: Suite): void {
+  tryRequests(suite)
+  tryTraces(suite)
+  tryNamespaces(suite)
 }

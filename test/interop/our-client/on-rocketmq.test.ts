@@ -1,0 +1,4 @@
+import { describeSide } from '../lane.ts'
+import { testOurClient } from './all-subjects.ts'
+
+describeSide('java', 'our client', () => testOurClient('java'))
