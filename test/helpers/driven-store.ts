@@ -48,6 +48,7 @@ export class DrivenStore {
     this.config = parseStoreOptions(options)
     const seen = withColdRegions(files, (start) => this.isCold(start))
     this.stepped = new SteppedStore(seen, directory, options, {
+      isForBroker: true,
       onWritten: (offset, _timestampMs, queues) => this.#onWritten(offset, queues),
       onFirstStaged: () => void setImmediate(() => this.log.commitStaged()),
     })

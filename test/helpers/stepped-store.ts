@@ -1,5 +1,6 @@
 import { join } from 'node:path'
 import { silentLogger } from '../../engine/base/logger.ts'
+import { MIB } from '../../engine/base/units.ts'
 import type { FileSystem } from '../../engine/file/file-system.ts'
 import { prepareFile } from '../../engine/file/preallocator.ts'
 import { segmentPath } from '../../engine/file/store-layout.ts'
@@ -22,10 +23,14 @@ import { queuesPlace } from '../../engine/queue/queues-place.ts'
 import { Reputter } from '../../engine/queue/reput-step.ts'
 import { createGetResult, type GetResult } from '../../engine/read/get-result.ts'
 import type { GetRequest } from '../../engine/read/message-reader.ts'
-import type { LinearMemory } from '../../engine/simd/linear-memory.ts'
+import { LinearMemory } from '../../engine/simd/linear-memory.ts'
 import { type BuiltFiles, CheckpointKeeper } from '../../engine/store/checkpoint-keeper.ts'
 import { DurableMarkWriter } from '../../engine/store/durable-mark.ts'
-import { builtCountsOf, MessageStore } from '../../engine/store/message-store.ts'
+import {
+  builtCountsOf,
+  MessageStore,
+  type MessageStoreParts,
+} from '../../engine/store/message-store.ts'
 import { newSegmentFolder } from '../../engine/store/new-segment-folder.ts'
 import { deleteSegment } from '../../engine/store/segment-deletion.ts'
 import { parseStoreOptions, type StoreOptions } from '../../engine/store/store-options.ts'
@@ -48,6 +53,31 @@ export interface SteppedMessage {
   readonly batch?: readonly string[]
 }
 
+interface SteppedExtras {
+  /** Tells readers how far queues are built. */
+  readonly reputOffset: () => number
+  /** Reput works in it. */
+  readonly memory: LinearMemory
+  /** Whether the log's memory has room for the fast paths of a broker. */
+  readonly isForBroker: boolean
+}
+
+/**
+ * V8 collects all garbage after every 64 MiB of new linear memory, and tests open hundreds of
+ * stores. Without a broker, a log needs little more than its staging buffer.
+ */
+function openStore(isForBroker: boolean, parts: MessageStoreParts): MessageStore {
+  if (isForBroker) return MessageStore.open(parts)
+  const bytesMax = Math.max(parts.config.messageBytesMax, 4 * MIB) + MIB / 2
+  const reserve = Reflect.get(LinearMemory, 'reserve')
+  LinearMemory.reserve = (bytes) => reserve(Math.min(bytes, bytesMax))
+  try {
+    return MessageStore.open(parts)
+  } finally {
+    LinearMemory.reserve = reserve
+  }
+}
+
 /** Store without threads: a test calls flush and reput itself, and chooses the file system. */
 export class SteppedStore {
   readonly store: MessageStore
@@ -64,19 +94,16 @@ export class SteppedStore {
   /** Queues and index are on the disk up to this physical offset. */
   #builtOffset: number
 
-  /**
-   * @param listener also gets the events of the log. Its `reputOffset` tells readers how far queues
-   * are built. Reput works in its `memory`.
-   */
+  /** @param listener also gets the events of the log */
   constructor(
     files: FileSystem,
     directory: string,
     options: StoreOptions,
-    listener: Partial<CommitLogListener & { reputOffset: () => number; memory: LinearMemory }> = {},
+    listener: Partial<CommitLogListener & SteppedExtras> = {},
   ) {
     this.#files = files
     const config = parseStoreOptions(options)
-    this.store = MessageStore.open({
+    this.store = openStore(listener.isForBroker === true, {
       files,
       directory,
       config,
