@@ -1,4 +1,6 @@
+import { existsSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
+import { join } from 'node:path'
 import { defineConfig } from 'vitest/config'
 import { BaseSequencer } from 'vitest/node'
 
@@ -50,25 +52,65 @@ const shared = {
   expect: { poll: { timeout: 30_000 } },
 }
 
+const unit = {
+  ...shared,
+  ...SHARED_PROCESSES,
+  exclude: ['interop/**', 'crash/**', SLOW],
+  env: LOOPBACK_ONLY,
+  execArgv: CHEAP_COLLECTIONS,
+  expect: { poll: { ...shared.expect.poll, interval: 10 } },
+  maxWorkers: WAITING_WORKERS,
+}
+
+/** The unit tests that depend most on the version of Node: folders and files in `test/`. */
+const RUNTIME_TESTS = [
+  // Mappings, koffi and WebAssembly
+  'engine/file',
+  'engine/simd',
+  'engine/base/realms',
+  'net/broker/send/fast/fast-sends',
+  // Threads
+  'workers/threaded-store',
+  'workers/reused-threads',
+  'workers/failures',
+  'workers/query-pool',
+  'workers/load-thread',
+  'net/web',
+  // Compression
+  'net/client/message/zstd',
+  'net/client/message/compress',
+  'net/client/message/decompress',
+  // Sockets, TLS and HTTP/2
+  'net/remoting/remoting-server',
+  'net/remoting/remoting-client',
+  'net/remoting/connection-output',
+  'net/remoting/backpressure',
+  'net/remoting/host-lookup',
+  'net/remoting/tls',
+  'net/grpc/transport',
+  'net/grpc/self-signed',
+  // From a producer to a consumer, and through a restart
+  'net/client/producer/delivery-time',
+  'net/standalone/restart',
+]
+
+/** A renamed test must not drop out of the list unnoticed. */
+function patternOf(path) {
+  const source = join(import.meta.dirname, 'test', path)
+  if (existsSync(`${source}.test.ts`)) return `${path}.test.js`
+  if (existsSync(source)) return `${path}/**/*.test.js`
+  throw new Error(`there is no test ${path}`)
+}
+
 export default defineConfig({
   test: {
     // Most tests wait for disks and sockets, so two share even a single core well.
     maxWorkers: Math.max(2, availableParallelism()),
     sequence: { sequencer: LongFilesFirst },
     projects: [
-      {
-        test: {
-          ...shared,
-          name: 'unit',
-          include: ['**/*.test.js'],
-          exclude: ['interop/**', 'crash/**', SLOW],
-          ...SHARED_PROCESSES,
-          env: LOOPBACK_ONLY,
-          execArgv: CHEAP_COLLECTIONS,
-          expect: { poll: { ...shared.expect.poll, interval: 10 } },
-          maxWorkers: WAITING_WORKERS,
-        },
-      },
+      { test: { ...unit, name: 'unit', include: ['**/*.test.js'] } },
+      // For a second version of Node.
+      { test: { ...unit, name: 'runtime', include: RUNTIME_TESTS.map(patternOf) } },
       {
         // Tests that start programs of their own, or take more than five seconds alone.
         test: {
