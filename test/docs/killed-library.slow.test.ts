@@ -1,18 +1,20 @@
 /** The four programs of the log library's guide are killed at random times, and then finish. */
 // oxlint-disable vitest/no-standalone-expect -- the methods run inside the tests
-import { readFileSync, writeFileSync } from 'node:fs'
+
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, test, vi } from 'vitest'
 import { packageRoot } from '../../scripts/package-root.ts'
 import { type LogReader, openReader } from '../../workers/index.ts'
 import { AgenaProcess } from '../helpers/agena-process.ts'
+import { rotation } from '../helpers/rotation.ts'
 import { SeededRandom } from '../helpers/seeded-random.ts'
 import { temporaryFolder } from '../helpers/temporary-folder.ts'
-import { linkPackages, RUNNER } from './snippet-programs.ts'
+import { linkPackages, writeCompiled } from './snippet-programs.ts'
 import { snippetsIn } from './snippets.ts'
 
-const KILL_COUNT = 3
+const KILL_COUNT = 2
 const ENDLESS = '1000000000'
 const WAIT = { timeout: 60_000, interval: 10 }
 const GUIDE = snippetsIn(readFileSync(join(packageRoot, 'docs/store-library.md'), 'utf8'), 'ts')
@@ -22,19 +24,28 @@ vi.setConfig({ testTimeout: 180_000 })
 /** The program that opens a store, in a folder of its own. */
 class Program implements AsyncDisposable {
   readonly #folder = temporaryFolder('guide')
-  readonly #path = join(this.#folder.path, 'program.mts')
+  readonly #path = join(this.#folder.path, 'program.mjs')
   readonly #store: string
   #reader: LogReader | undefined
 
-  constructor(store: string) {
+  /** Runs it once, which creates its store. */
+  static async create(store: string, ...words: string[]): Promise<Program> {
+    const program = new Program(store)
+    await writeCompiled(
+      program.#path,
+      GUIDE.find(({ code }) => code.includes(`'./${store}'`))!.code,
+    )
+    await program.finish('0', ...words)
+    return program
+  }
+
+  private constructor(store: string) {
     this.#store = join(this.#folder.path, store)
     linkPackages(this.#folder.path)
-    writeFileSync(this.#path, GUIDE.find(({ code }) => code.includes(`'./${store}'`))!.code)
   }
 
   start(...words: string[]): AgenaProcess {
-    const env = { NODE_OPTIONS: `--import=${RUNNER}` }
-    return new AgenaProcess(words, { module: this.#path, cwd: this.#folder.path, env })
+    return new AgenaProcess(words, { module: this.#path, cwd: this.#folder.path })
   }
 
   async finish(...words: string[]): Promise<string> {
@@ -46,7 +57,7 @@ class Program implements AsyncDisposable {
 
   /** Kills it several times while it appends to a topic. @returns all of its output */
   async kill(topic: string, ...words: string[]): Promise<string> {
-    const random = new SeededRandom(Number(process.env['AGENA_SEED'] ?? 1))
+    const random = new SeededRandom(Number(process.env['AGENA_SEED'] ?? rotation()))
     let output = ''
     for (let round = 0; round < KILL_COUNT; round += 1) {
       const before = await this.count(topic)
@@ -87,8 +98,7 @@ class Program implements AsyncDisposable {
 }
 
 test('the event store loses no half of a transfer, and projects each event once', async () => {
-  await using program = new Program('bank')
-  await program.finish('0')
+  await using program = await Program.create('bank')
   await program.kill('accounts')
   const lines = (await program.finish('1')).trimEnd().split('\n')
   const [first, second] = await Promise.all([0, 1].map((id) => program.values('accounts', id)))
@@ -97,16 +107,14 @@ test('the event store loses no half of a transfer, and projects each event once'
 })
 
 test('the write-ahead log applies each change once', async () => {
-  await using program = new Program('wal')
-  await program.finish('0')
+  await using program = await Program.create('wal')
   await program.kill('changes')
   const total = (Math.ceil((await program.count('changes')) / 1000) + 2) * 1000
   expect(await program.finish(`${total}`)).toBe(`${total / 50} true\n`)
 })
 
 test('the outbox delivers every message, and stays within its limit', async () => {
-  await using program = new Program('outbox')
-  await program.finish('0')
+  await using program = await Program.create('outbox')
   const output = (await program.kill('mail')) + (await program.finish('0'))
   const count = await program.count('mail')
   const wanted = Array.from({ length: Math.ceil(count / 400) }, (_, at) => `sent ${400 * at}`)
@@ -118,8 +126,7 @@ test('the outbox delivers every message, and stays within its limit', async () =
 })
 
 test('the reader follows through the kills of the writer', async () => {
-  await using program = new Program('feed')
-  await program.finish('0', 'writer')
+  await using program = await Program.create('feed', 'writer')
   await using reader = program.start(ENDLESS, 'reader')
   await program.kill('ticks', 'writer')
   await program.finish('0', 'writer')

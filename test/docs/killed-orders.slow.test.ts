@@ -14,7 +14,7 @@ import { POSTGRES_MISSING, PostgresServer } from '../helpers/postgres-server.ts'
 import { RunningStandalone } from '../helpers/running-standalone.ts'
 import { temporaryFolder } from '../helpers/temporary-folder.ts'
 import { OP_TOPIC, readQueue } from '../helpers/transactions.ts'
-import { ADDRESS, linkPackages, RUNNER } from './snippet-programs.ts'
+import { ADDRESS, linkPackages, writeCompiled } from './snippet-programs.ts'
 import { snippetsIn } from './snippets.ts'
 
 const KILLER = `
@@ -39,17 +39,16 @@ test.skipIf(POSTGRES_MISSING !== '')(
     await using database = await PostgresServer.start()
     using folder = temporaryFolder('orders')
     linkPackages(folder.path)
-    const program = join(folder.path, 'orders.mts')
-    writeFileSync(program, orderProgram().replaceAll(ADDRESS, running.server.nameServerAddress))
+    const program = join(folder.path, 'orders.mjs')
+    await writeCompiled(
+      program,
+      orderProgram().replaceAll(ADDRESS, running.server.nameServerAddress),
+    )
     const killer = join(folder.path, 'killer.mjs')
     writeFileSync(killer, KILLER)
     const run = (order: readonly string[], kill?: 'before' | 'after'): AgenaProcess => {
       const preload = kill === undefined ? '' : `--import=${killer}`
-      const env = {
-        ...database.env,
-        KILL: kill ?? '',
-        NODE_OPTIONS: `${preload} --import=${RUNNER}`,
-      }
+      const env = { ...database.env, KILL: kill ?? '', NODE_OPTIONS: preload }
       return new AgenaProcess(order, { module: program, cwd: folder.path, env })
     }
 

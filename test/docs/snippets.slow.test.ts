@@ -3,6 +3,7 @@
  * own with a new broker. It must print what its `→` comments show and exit with 0, after a SIGINT
  * if it waits for one. The commands in blocks fenced as `shell` run, too; `sh` is only shown.
  */
+
 import { execFile } from 'node:child_process'
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
@@ -16,9 +17,10 @@ import { AgenaProcess } from '../helpers/agena-process.ts'
 import { MARIADB_MISSING, MariadbServer } from '../helpers/mariadb-server.ts'
 import { POSTGRES_MISSING, PostgresServer } from '../helpers/postgres-server.ts'
 import { REDIS_MISSING, RedisServer } from '../helpers/redis-server.ts'
+import { rotating } from '../helpers/rotation.ts'
 import { RunningStandalone, SMALL_STORE } from '../helpers/running-standalone.ts'
 import { type TemporaryFolder, temporaryFolder } from '../helpers/temporary-folder.ts'
-import { ADDRESS, linkPackages, RUNNER } from './snippet-programs.ts'
+import { ADDRESS, linkPackages, RUNNER, writeCompiled } from './snippet-programs.ts'
 import { type Snippet, snippetsIn } from './snippets.ts'
 
 const run = promisify(execFile)
@@ -62,12 +64,15 @@ afterAll(() => folder[Symbol.dispose]())
 
 describe('TypeScript in the manual', () => {
   const snippets = blocksIn('ts')
+  const withThreads = snippets.filter(({ code }) => /from 'agena\/(store|broker)'/.test(code))
+  /** These run under tsx, as the manual says. The others are compiled first, which is faster. */
+  const underTsx = new Set([snippets[0], ...rotating(withThreads)])
 
   beforeAll(async () => {
     linkPackages(folder.path)
     write('package.json', { private: true })
     write('tsconfig.json', { compilerOptions: COMPILER_OPTIONS, include: ['*.mts'] })
-    for (const snippet of snippets) writeFileSync(pathOf(snippet), snippet.code)
+    for (const snippet of snippets) writeFileSync(pathOf(snippet, 'mts'), snippet.code)
   })
 
   test('has the right types', async () => {
@@ -82,18 +87,21 @@ describe('TypeScript in the manual', () => {
     const missing = missingFor(snippet.code)
     skip(missing !== '', missing)
     expect(snippet.shown, 'a comment "// → text" shows the output').not.toEqual([])
-    await using broker = await RunningStandalone.start({ store: STORE })
+    const isClient = snippet.code.includes(ADDRESS)
+    await using broker = isClient ? await RunningStandalone.start({ store: STORE }) : undefined
     await using database = await databaseFor(snippet.code)
-    const path = pathOf(snippet)
-    writeFileSync(path, snippet.code.replaceAll(ADDRESS, broker.server.nameServerAddress))
+    const code = snippet.code.replaceAll(ADDRESS, broker?.server.nameServerAddress ?? '')
+    const path = pathOf(snippet, underTsx.has(snippet) ? 'mts' : 'mjs')
+    if (underTsx.has(snippet)) writeFileSync(path, code)
+    else await writeCompiled(path, code)
     const { exitCode, stderr, stdout } = await runSnippet(path, snippet, database?.env)
     expect(stderr).toBe('')
     expect(stdout.trimEnd().split('\n')).toEqual(snippet.shown.map(linePattern))
     expect(exitCode).toBe(0)
   })
 
-  function pathOf({ page, line }: { readonly page: string; readonly line: number }): string {
-    return join(folder.path, `${basename(page, '.md')}-${line}.mts`)
+  function pathOf({ page, line }: (typeof snippets)[number], extension: string): string {
+    return join(folder.path, `${basename(page, '.md')}-${line}.${extension}`)
   }
 
   function write(name: string, content: object): void {
@@ -133,7 +141,8 @@ async function runSnippet(
   databaseEnv: Readonly<Record<string, string>> = {},
 ): ReturnType<AgenaProcess['stop']> {
   using place = temporaryFolder('snippet')
-  const options = `--import=${NOTE_LISTENER} --import=${RUNNER}`
+  const loader = path.endsWith('.mts') ? `--import=${RUNNER}` : ''
+  const options = `--import=${NOTE_LISTENER} ${loader}`
   const env = { ...databaseEnv, HOME: place.path, NODE_OPTIONS: options }
   await using program = new AgenaProcess([], { module: path, cwd: place.path, env })
   if (snippet.code.includes('SIGINT')) {
