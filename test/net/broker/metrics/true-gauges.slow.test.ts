@@ -2,15 +2,18 @@
  * Goal: gauges and counters stay true after unsubscribes, retention and repeated requests.
  * Method: a broker per test, and raw requests whose effects the test counts itself.
  */
+
 import { expect, test } from 'vitest'
 import { encodeProperties } from '../../../../engine/format/properties-codec.ts'
 import type { BrokerOptions } from '../../../../net/broker/options/broker-config.ts'
 import { decodeRecallHandle, encodeRecallHandle } from '../../../../net/protocol/recall-message.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { createResponse } from '../../../../net/remoting/remoting-command.ts'
+import { AHEAD_MS } from '../../../helpers/due-times.ts'
 import { EXPIRING, expireFirstSegment } from '../../../helpers/expired-segment.ts'
 import { RawMember } from '../../../helpers/raw-member.ts'
 import { RunningStandalone, sendFields } from '../../../helpers/running-standalone.ts'
+import { TestClock } from '../../../helpers/test-clock.ts'
 import { COMMIT, endHalf, ROLLBACK, sendHalf } from '../../../helpers/transactions.ts'
 import { samplesOf } from '../../metrics/samples.ts'
 
@@ -87,6 +90,7 @@ test('a send counts once, whatever the broker stores for it or is asked to repea
 })
 
 test('repeated recalls, and those of unknown messages, leave the count true', async () => {
+  using clock = new TestClock()
   await using broker = await start()
   const { running, send, values } = broker
   const recall = async (topic: string, recallHandle = '') => {
@@ -98,9 +102,11 @@ test('repeated recalls, and those of unknown messages, leave the count true', as
   const handle = extFields.get('recallHandle') ?? ''
   for (let count = 0; count < 2; count += 1) await recall('Far', handle)
   await send('Empty')
-  const unknown = { topic: 'Empty', messageId: 'unknown', timestampMs: Date.now() + 4000 }
+  const unknown = { topic: 'Empty', messageId: 'unknown', timestampMs: Date.now() + AHEAD_MS }
   await recall('Empty', encodeRecallHandle({ ...decodeRecallHandle(handle)!, ...unknown }))
-  await send('Later', { TIMER_DELAY_MS: '5000' })
+  await send('Later', { TIMER_DELAY_MS: String(AHEAD_MS + 1000) })
+  await expect.poll(() => values(SCHEDULED)).toMatchObject({ Later: 1 })
+  await clock.skip(AHEAD_MS + 1000)
   await expect.poll(() => values('rocketmq_messages_in_total')).toMatchObject({ Later: 1 })
   expect(await values(SCHEDULED)).toEqual({ Far: 1, Later: 0 })
 })

@@ -5,6 +5,7 @@
  * Method: sockets that are never read, beside a producer and a consumer that must finish their work
  * before and after the stopped ones are closed.
  */
+
 import { expect, test } from 'vitest'
 import { MIB } from '../../../../engine/base/units.ts'
 import { messagesIn } from '../../../../engine/format/stored-message.ts'
@@ -13,6 +14,7 @@ import { ResponseCode } from '../../../../net/protocol/response-code.ts'
 import { DrivenBroker } from '../../../helpers/driven-broker.ts'
 import { requestOf } from '../../../helpers/request-of.ts'
 import { pullFields, sendFields } from '../../../helpers/running-standalone.ts'
+import { TestClock } from '../../../helpers/test-clock.ts'
 import { until, whenBuilt } from '../../../helpers/until.ts'
 import { RawPeer } from '../../remoting/raw-peer.ts'
 
@@ -25,7 +27,7 @@ const STOPPED = 4
 const PULLS_EACH = 80
 const HIGH_BYTES = MIB
 /** Longer than the others' work takes, so that it is done beside the stopped ones. */
-const STALL_MS = 5_000
+const STALL_MS = 30_000
 
 function heartbeat(clientID: string): Buffer {
   const consumerData = {
@@ -70,6 +72,7 @@ async function work(broker: DrivenBroker, offset: number, count: number): Promis
 }
 
 test('consumers that stop reading slow nobody, are bounded, and are ended by name', async () => {
+  using clock = new TestClock()
   const lines: string[] = []
   const note = (line: string): void => void lines.push(line)
   await using broker = await DrivenBroker.start(
@@ -93,7 +96,10 @@ test('consumers that stop reading slow nobody, are bounded, and are ended by nam
   expect(broker.store.log.segments.first?.references ?? 0).toBeGreaterThan(0)
 
   const ended = () => lines.filter((line) => line.includes('is ended'))
-  await until(() => ended().length === STOPPED)
+  await clock.hurry(
+    until(() => ended().length === STOPPED),
+    2 * STALL_MS,
+  )
   for (const line of ended()) {
     expect(line).toMatch(/127\.0\.0\.1:\d+ \(consumer stopped-\d of readers\) is ended/)
     expect(line).toContain(`read nothing for ${STALL_MS} ms: `)

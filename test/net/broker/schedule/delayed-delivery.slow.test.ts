@@ -1,19 +1,23 @@
 /**
  * Goal: delayed messages keep their order, and none is lost while segments roll or the broker
- * restarts. Method: a running broker with delays of seconds.
+ * restarts. Method: a running broker, and a clock that skips the longer delay.
  */
+
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { RunningStandalone } from '../../../helpers/running-standalone.ts'
 import { temporaryFolder } from '../../../helpers/temporary-folder.ts'
+import { TestClock } from '../../../helpers/test-clock.ts'
 import { QUEUE_ID, sendLater, whenDelivered } from '../../../helpers/waiting-messages.ts'
 
 const SCHEDULE = 'SCHEDULE_TOPIC_XXXX'
-const LEVELS = { store: { delayLevels: '1s 2s 1h' } }
+const MINUTE_MS = 60_000
+const LEVELS = { store: { delayLevels: '1s 1m 1h' } }
 
 test('delivery keeps order and loses nothing while segments roll', async () => {
+  using clock = new TestClock()
   await using running = await RunningStandalone.start(LEVELS)
   const body = 'b'.repeat(20_000)
   const sends = Array.from({ length: 300 }, (_, index) => {
@@ -21,6 +25,7 @@ test('delivery keeps order and loses nothing while segments roll', async () => {
     return sendLater(running, 'T', properties, { body })
   })
   await Promise.all(sends)
+  await clock.skip(MINUTE_MS)
   const messages = await whenDelivered(running, 'T', 300)
   for (const level of [0, 1]) {
     const numbers = messages.map(({ properties }) => Number(properties.get('number')))
@@ -31,6 +36,7 @@ test('delivery keeps order and loses nothing while segments roll', async () => {
 })
 
 test('delivery continues after a restart where it stood, and says so as Java does', async () => {
+  using clock = new TestClock()
   using folder = temporaryFolder()
   const dataDirectory = folder.path
   await using running = await RunningStandalone.start(LEVELS, { dataDirectory })
@@ -48,6 +54,7 @@ test('delivery continues after a restart where it stood, and says so as Java doe
   expect(saved).toContain('"offsetTable":{"1":1,"2":0,"3":0}')
 
   await using again = await RunningStandalone.start(LEVELS, { dataDirectory })
+  await clock.skip(MINUTE_MS)
   const { store } = again.server.broker
   await expect.poll(() => store.maxQueueOffset('T', QUEUE_ID), { timeout: 10_000 }).toBe(2)
   expect(store.maxQueueOffset(SCHEDULE, 0)).toBe(1)

@@ -2,25 +2,28 @@
  * Goal: a full disk delays what falls due, and loses none of it.
  * Method: a real file system of a few megabytes, filled to the last byte while messages wait.
  */
+
 import { rmSync, statfsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
+import { AHEAD_MS, approach } from '../../../helpers/due-times.ts'
 import { RunningStandalone, sendFields } from '../../../helpers/running-standalone.ts'
 import { SmallDisk } from '../../../helpers/small-disk.ts'
+import { TestClock } from '../../../helpers/test-clock.ts'
 import { QUEUE_ID, sendLater, whenDelivered } from '../../../helpers/waiting-messages.ts'
 
 const DISK_MEGABYTES = 64
 const COUNT = 300
 /** All together are longer than a segment, so that some find no room. */
 const BODY = 'x'.repeat(8_000)
-const DELAY_MS = 4_000
 const WAIT = { timeout: 15_000, interval: 20 }
 
 const disk = SmallDisk.mount(DISK_MEGABYTES)
 
 test.skipIf(disk === undefined)('what is due while the disk is full comes later', async () => {
   using mounted = disk!
+  using clock = new TestClock()
   const filler = join(mounted.path, 'filler')
   // Nothing looks at the disk in time, and no old segment makes room.
   const store = {
@@ -30,7 +33,7 @@ test.skipIf(disk === undefined)('what is due while the disk is full comes later'
   }
   const dataDirectory = join(mounted.path, 'data')
   await using running = await RunningStandalone.start({ store }, { dataDirectory })
-  const dueMs = Date.now() + DELAY_MS
+  const dueMs = Date.now() + AHEAD_MS
   const keys = Array.from({ length: COUNT }, (_, number) => `m${number}`)
   const timed = (key: string) => {
     return sendLater(
@@ -48,6 +51,7 @@ test.skipIf(disk === undefined)('what is due while the disk is full comes later'
   await expect.poll(async () => (await fill()).code, WAIT).not.toBe(0)
   const end = () => running.server.broker.store.maxQueueOffset('T', QUEUE_ID)
   expect(Date.now(), 'the disk is full before they are due').toBeLessThan(dueMs)
+  await approach(clock, dueMs)
   await expect.poll(() => Date.now(), WAIT).toBeGreaterThan(dueMs + 1_500)
   expect(end()).toBeLessThan(COUNT)
 

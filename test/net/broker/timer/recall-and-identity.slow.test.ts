@@ -2,14 +2,17 @@
  * Goal: a scheduled message is identified by topic, time and id, and ends with its topic. Recalls
  * work without the index, and nobody writes into the timer topic.
  */
+
 import { afterAll, describe, expect, test } from 'vitest'
 import type { StoredMessage } from '../../../../engine/format/stored-message.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { ResponseCode } from '../../../../net/protocol/response-code.ts'
 import { TIMER_TOPIC } from '../../../../net/protocol/system-topics.ts'
 import type { RemotingCommand } from '../../../../net/remoting/remoting-command.ts'
+import { AHEAD_MS, approach } from '../../../helpers/due-times.ts'
 import { newName, RunningStandalone } from '../../../helpers/running-standalone.ts'
 import { temporaryFolder } from '../../../helpers/temporary-folder.ts'
+import { TestClock } from '../../../helpers/test-clock.ts'
 import { until } from '../../../helpers/until.ts'
 import {
   cancelWaiting,
@@ -20,14 +23,14 @@ import {
 } from '../../../helpers/waiting-messages.ts'
 
 const HOUR_MS = 3_600_000
-/** Leaves a loaded machine time to recall more than a second ahead. */
-const AHEAD_MS = 5_000
 
+const clock = new TestClock()
 const indexed = await RunningStandalone.start()
 const unindexed = await RunningStandalone.start({ store: { index: false } })
 afterAll(async () => {
   await indexed[Symbol.asyncDispose]()
   await unindexed[Symbol.asyncDispose]()
+  clock[Symbol.dispose]()
 })
 
 function schedule(running: RunningStandalone, topic: string, id: string, dueMs: number) {
@@ -44,7 +47,7 @@ function idsOf(messages: readonly StoredMessage[]): (string | undefined)[] {
   return messages.map(({ properties }) => properties.get('UNIQ_KEY'))
 }
 
-describe.concurrent.each([
+describe.each([
   ['with the index', indexed],
   ['without the index', unindexed],
 ])('%s', (_name, running) => {
@@ -56,6 +59,7 @@ describe.concurrent.each([
     const kept = await schedule(running, topic, 'same', dueMs + 1000)
     expect(await recall(running, topic, recalled)).toBe(ResponseCode.SUCCESS)
     expect(await recall(running, topic, recalled)).toBe(ResponseCode.SUCCESS)
+    await approach(clock, dueMs + 1000)
     const [delivered] = await whenDelivered(running, topic, 1)
     expect(delivered?.properties.get('TIMER_DELIVER_MS')).toBe(String(dueMs + 1000))
     expect(idsOf(await whenDelivered(running, other, 1))).toEqual(['same'])
@@ -66,10 +70,11 @@ describe.concurrent.each([
     const topic = newName()
     const dueMs = Date.now() + AHEAD_MS
     const old = await schedule(running, topic, 'by time', dueMs)
-    await sendLater(running, topic, { DELAY: '2', UNIQ_KEY: 'by level' })
+    await sendLater(running, topic, { DELAY: '4', UNIQ_KEY: 'by level' })
     expect((await running.ask(RequestCode.DELETE_TOPIC_IN_BROKER, { topic })).code).toBe(0)
     await schedule(running, topic, 'by time too', dueMs)
     await schedule(running, topic, 'new', dueMs + 2000)
+    await approach(clock, dueMs + 2000)
     expect(idsOf(await whenDelivered(running, topic, 2))).toEqual(['by time too', 'new'])
     expect(await recall(running, topic, old)).toBe(ResponseCode.ILLEGAL_OPERATION)
   })
@@ -97,16 +102,18 @@ test('without the index, a message is listed and cancelled by its id', async () 
 test('after a crash, a delivery does not count for another message with its id', async () => {
   using folder = temporaryFolder()
   const dataDirectory = folder.path
+  const dueMs = Date.now() + AHEAD_MS
   {
     await using running = await RunningStandalone.start({}, { dataDirectory })
     await sendLater(running, 'Later', {})
-    const dueMs = Date.now() + 1500
-    await schedule(running, 'Later', 'same', dueMs + 1500)
+    await schedule(running, 'Later', 'same', dueMs + AHEAD_MS)
     await schedule(running, 'Sooner', 'same', dueMs)
+    await approach(clock, dueMs)
     await whenDelivered(running, 'Sooner', 1)
     await running.server.broker.store.destroy(new Error('killed'))
   }
   await using running = await RunningStandalone.start({}, { dataDirectory })
+  await approach(clock, dueMs + AHEAD_MS)
   expect(idsOf(await whenDelivered(running, 'Later', 2)).at(-1)).toBe('same')
 })
 
@@ -128,13 +135,14 @@ describe('a send to the timer topic', () => {
 
   test('that a Java broker passes on is delivered to its own topic, at its time', async () => {
     const topic = newName()
-    const outMs = slotMs() + 1000
+    const outMs = slotMs() + AHEAD_MS
     const rolled = { REAL_TOPIC: topic, REAL_QID: '9', TIMER_ROLL_TIMES: '1' }
     const properties = { ...rolled, TIMER_DELAY_SEC: '200000', TIMER_OUT_MS: String(outMs) }
     const sent = await sendLater(indexed, TIMER_TOPIC, properties, { fields })
     const waiting = await storedFor(indexed, sent)
     expect(waiting.properties.get('TIMER_DELIVER_MS')).toBe(String(outMs + 1000))
     const queueId = Number(sent.extFields.get('queueId'))
+    await approach(clock, outMs + 1000)
     await until(() => indexed.server.broker.store.maxQueueOffset(topic, queueId) === 1)
   })
 })
