@@ -1,5 +1,5 @@
 /**
- * Runs the tests of engine/file with the optional package mmap-io: `npm run test:mmap-io`.
+ * Runs the tests of mapped regions with the optional package mmap-io: `npm run test:mmap-io`.
  *
  * The package is compiled when it is installed, so it is no dependency: `npm ci` would need a
  * compiler. This program installs it in a temporary folder and names that in NODE_PATH.
@@ -12,13 +12,16 @@ import { packageRoot } from './package-root.ts'
 
 /** The maintained fork: the original does not compile on Node 20. */
 const PACKAGE = 'mmap-io@npm:@riaskov/mmap-io@1.4.3'
-const TESTS = ['node_modules/vitest/vitest.mjs', 'run', '--project', 'unit', 'engine/file/']
+const TESTS = ['node_modules/vitest/vitest.mjs', 'run', '--project', 'unit', 'region-providers']
 
 /** Node's headers, where it is installed with them. Without this setting they are downloaded. */
 const nodeFolder = join(dirname(process.execPath), '..')
 if (existsSync(join(nodeFolder, 'include', 'node', 'node.h'))) {
   process.env['npm_config_nodedir'] ??= nodeFolder
 }
+
+// Optimizing takes longer than the tests.
+process.env['CXXFLAGS'] ??= '-O0'
 
 const folder = mkdtempSync(join(tmpdir(), 'agena-mmap-io-'))
 try {

@@ -2,12 +2,15 @@
  * Tests the package as a user gets it. `npm run check:pack` packs it, installs the tarball with
  * production dependencies in an empty folder, and runs, type-checks and imports it there.
  * Prints one line for each check, then `pack: N passed, N failed`. Arguments select the checks
- * whose names contain one of them.
+ * whose names contain one of them. `--also-node=PATH/node` runs the installed package with that
+ * Node too.
  */
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { delimiter, dirname, join, resolve } from 'node:path'
+import { parseArgs } from 'node:util'
 import { checkBundle } from './pack-try/bundle-check.ts'
+import { run } from './pack-try/child.ts'
 import { checkBenchmark, checkCommand, checkStandalone } from './pack-try/command-check.ts'
 import { checkGitInstall } from './pack-try/git-check.ts'
 import {
@@ -20,19 +23,30 @@ import { installPackage } from './pack-try/install-package.ts'
 import { checkJest } from './pack-try/jest-check.ts'
 import { checkLinks } from './pack-try/link-check.ts'
 
-const CHECKS = [
-  ['agena --version', checkCommand],
+type Check = readonly [name: string, check: (folder: string) => Promise<void>]
+
+/** The checks whose outcome depends on the version of Node. */
+const RUNTIME_CHECKS: readonly Check[] = [
   ['agena standalone', checkStandalone],
   ['agena bench run', checkBenchmark],
-  ['links between its pages', checkLinks],
   ['ES module project', checkModuleProject],
   ['CommonJS project', checkCommonJsProject],
-  ['CommonJS project with TypeScript 5', checkOlderProject],
   ['the client is pure JavaScript', checkClientIsPure],
   ['a bundled client', checkBundle],
   ['a broker under Jest', checkJest],
+]
+const CHECKS: readonly Check[] = [
+  ['agena --version', checkCommand],
+  ['links between its pages', checkLinks],
+  ...RUNTIME_CHECKS,
+  ['CommonJS project with TypeScript 5', checkOlderProject],
   ['installation from the repository', checkGitInstall],
-] as const
+]
+
+const { values, positionals: parts } = parseArgs({
+  options: { 'also-node': { type: 'string' } },
+  allowPositionals: true,
+})
 
 const folder = await mkdtemp(join(tmpdir(), 'agena-pack-'))
 try {
@@ -46,16 +60,24 @@ async function tryPackage(root: string): Promise<boolean> {
     console.log('pack: 0 passed, 1 failed')
     return false
   }
-  let passed = 1
-  let failed = 0
-  const parts = process.argv.slice(2)
-  for (const [name, check] of CHECKS) {
+  const outcomes = [true, ...(await checkWith(process.execPath, CHECKS, root))]
+  const other = values['also-node']
+  if (other !== undefined) outcomes.push(...(await checkWith(resolve(other), RUNTIME_CHECKS, root)))
+  const failedCount = outcomes.filter((isPassed) => !isPassed).length
+  console.log(`pack: ${outcomes.length - failedCount} passed, ${failedCount} failed`)
+  return failedCount === 0
+}
+
+/** Runs the selected checks with this program as `node`. @returns whether each has passed */
+async function checkWith(node: string, checks: readonly Check[], root: string): Promise<boolean[]> {
+  const version = (await run(node, ['--version'], root)).trim()
+  process.env['PATH'] = `${dirname(node)}${delimiter}${process.env['PATH']}`
+  const outcomes: boolean[] = []
+  for (const [name, check] of checks) {
     if (parts.length > 0 && !parts.some((part) => name.includes(part))) continue
-    if (await attempt(name, () => check(root))) passed += 1
-    else failed += 1
+    outcomes.push(await attempt(`${name} (Node ${version})`, () => check(root)))
   }
-  console.log(`pack: ${passed} passed, ${failed} failed`)
-  return failed === 0
+  return outcomes
 }
 
 async function attempt(name: string, check: () => Promise<void>): Promise<boolean> {

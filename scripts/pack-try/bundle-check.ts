@@ -40,7 +40,7 @@ console.log('at', (await startStandalone(options)).nameServerAddress)
 export async function checkBundle(folder: string): Promise<void> {
   const alone = await mkdtemp(join(tmpdir(), 'agena-bundle-'))
   await writeFile(join(folder, 'server.mjs'), SERVER)
-  const server = new Child(process.execPath, ['server.mjs'], folder)
+  const server = new Child('node', ['server.mjs'], folder)
   try {
     const [, address = ''] = await server.waitFor(/^at (\S+)$/m, READY_LIMIT_MS)
     for (const format of ['esm', 'cjs'] as const) {
@@ -61,6 +61,6 @@ export async function checkBundle(folder: string): Promise<void> {
 }
 
 async function expectOutput(words: string[], folder: string, expected: string): Promise<void> {
-  const printed = (await run(process.execPath, words, folder)).trim().replaceAll('\n', ' ')
+  const printed = (await run('node', words, folder)).trim().replaceAll('\n', ' ')
   if (printed !== expected) throw new Error(`${words[0]} prints ${printed}, not ${expected}`)
 }

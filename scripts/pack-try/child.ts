@@ -84,3 +84,8 @@ export async function run(
   if (code === 0) return child.stdout
   throw new Error(`${command} ${words.join(' ')} ended with ${code}:\n${child.output}`)
 }
+
+/** Runs `npm install` with these arguments. What npm has in its cache is not asked for again. */
+export async function install(words: readonly string[], folder: string): Promise<void> {
+  await run('npm', ['install', '--prefer-offline', '--no-audit', '--no-fund', ...words], folder)
+}

@@ -1,4 +1,4 @@
-import { readFile } from 'node:fs/promises'
+import { mkdtemp, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { freePort } from '../java/free-ports.ts'
 import { packageRoot } from '../package-root.ts'
@@ -23,7 +23,7 @@ export async function checkCommand(folder: string): Promise<void> {
 
 /** Starts a standalone broker, waits for its ready line and expects exit code 0 after SIGTERM. */
 export async function checkStandalone(folder: string): Promise<void> {
-  const data = join(folder, 'data')
+  const data = await mkdtemp(join(folder, 'data-'))
   // Other servers on this machine compete for the console's usual port.
   const consolePort = String(await freePort())
   const ports = ['--broker-port', '0', '--namesrv-port', '0', '--console-port', consolePort]
@@ -51,7 +51,8 @@ export async function checkStandalone(folder: string): Promise<void> {
 /** Runs a short benchmark, which starts processes and builds a page from files of the package. */
 export async function checkBenchmark(folder: string): Promise<void> {
   const short = ['--only=send', '--rounds=1', '--duration=200ms', '--warmup=0s']
-  await run('npx', ['agena', 'bench', 'run', ...short, '--out=report'], folder)
-  const page = await readFile(join(folder, 'report.html'), 'utf8')
+  const out = join(await mkdtemp(join(folder, 'bench-')), 'report')
+  await run('npx', ['agena', 'bench', 'run', ...short, `--out=${out}`], folder)
+  const page = await readFile(`${out}.html`, 'utf8')
   if (!page.includes('acknowledged messages arrived')) throw new Error('its report has no results')
 }

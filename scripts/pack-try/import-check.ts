@@ -1,7 +1,7 @@
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { packageRoot } from '../package-root.ts'
-import { run } from './child.ts'
+import { install, run } from './child.ts'
 
 /** Node's types, which every TypeScript project installs itself. */
 const TYPES = join(packageRoot, 'node_modules/@types')
@@ -59,7 +59,7 @@ export async function checkOlderProject(folder: string): Promise<void> {
   const place = join(folder, 'compiler')
   await mkdir(place)
   await writeFile(join(place, 'package.json'), '{ "private": true }\n')
-  await run('npm', ['install', '--no-audit', '--no-fund', OLDER_COMPILER], place)
+  await install([OLDER_COMPILER], place)
   const packages = join(place, 'node_modules')
   await checkProject(folder, 'older', {}, { module: 'CommonJS' }, packages)
 }
@@ -72,18 +72,18 @@ async function checkProject(
   compilers = join(packageRoot, 'node_modules'),
 ): Promise<void> {
   const project = join(folder, name)
-  await mkdir(project)
+  await mkdir(project, { recursive: true })
   const compilerOptions = { ...COMPILER_OPTIONS, ...options, typeRoots: [TYPES] }
   const settings = { compilerOptions, files: ['consumer.ts'] }
   await writeFile(join(project, 'package.json'), JSON.stringify({ private: true, ...manifest }))
   await writeFile(join(project, 'tsconfig.json'), JSON.stringify(settings))
   await writeFile(join(project, 'consumer.ts'), CONSUMER)
-  await run(process.execPath, [join(compilers, 'typescript/bin/tsc'), '-p', '.'], project)
-  await run(process.execPath, ['consumer.js'], project)
+  await run('node', [join(compilers, 'typescript/bin/tsc'), '-p', '.'], project)
+  await run('node', ['consumer.js'], project)
 }
 
 /** Fails when importing the client loads a native module or starts a thread. */
 export async function checkClientIsPure(folder: string): Promise<void> {
   await writeFile(join(folder, 'probe.mjs'), CLIENT_PROBE)
-  await run(process.execPath, ['probe.mjs'], folder)
+  await run('node', ['probe.mjs'], folder)
 }

@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { packageRoot } from '../package-root.ts'
-import { run } from './child.ts'
+import { install, run } from './child.ts'
 
 /** Nothing else may be in the tarball. */
 const SHIPPED = [
@@ -27,5 +27,5 @@ export async function installPackage(folder: string): Promise<void> {
   if (!report.files.some(({ path }) => path === 'NOTICE')) throw new Error('NOTICE is not packed')
   await writeFile(join(folder, 'package.json'), '{ "private": true, "type": "module" }\n')
   const tarball = join(folder, report.filename)
-  await run('npm', ['install', '--omit=dev', '--no-audit', '--no-fund', tarball], folder)
+  await install(['--omit=dev', tarball], folder)
 }

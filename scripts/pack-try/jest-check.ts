@@ -1,6 +1,7 @@
+import { existsSync } from 'node:fs'
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { run } from './child.ts'
+import { install, run } from './child.ts'
 
 const JEST = 'jest@30'
 
@@ -55,11 +56,15 @@ ${BODY}`,
 /** Runs a broker and its clients in Jest tests. */
 export async function checkJest(folder: string): Promise<void> {
   const project = join(folder, 'jest')
+  if (!existsSync(project)) await createProject(project)
+  const jest = ['node_modules/jest/bin/jest.js', '--runInBand', '--no-watchman']
+  await run('node', ['--experimental-vm-modules', ...jest], project)
+}
+
+async function createProject(project: string): Promise<void> {
   await mkdir(project)
   const manifest = { private: true, jest: { transform: {}, testTimeout: 60_000, cache: false } }
   await writeFile(join(project, 'package.json'), JSON.stringify(manifest))
-  await run('npm', ['install', '--ignore-scripts', '--no-audit', '--no-fund', JEST], project)
+  await install(['--ignore-scripts', JEST], project)
   for (const [name, text] of Object.entries(TEST_FILES)) await writeFile(join(project, name), text)
-  const jest = ['node_modules/jest/bin/jest.js', '--runInBand', '--no-watchman']
-  await run(process.execPath, ['--experimental-vm-modules', ...jest], project)
 }
