@@ -119,6 +119,7 @@ export default defineConfig({
           include: [SLOW],
           exclude: ['interop/**', 'crash/**'],
           ...SHARED_PROCESSES,
+          env: LOOPBACK_ONLY,
           maxWorkers: WAITING_WORKERS,
         },
       },

@@ -9,7 +9,7 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { parseJavaProperties } from '../../../net/protocol/java-properties.ts'
 import { Broker, parseBrokerConfig } from '../../../net/standalone/index.ts'
-import { runAgena } from '../../helpers/agena-process.ts'
+import { callAgena } from '../../helpers/called-agena.ts'
 import { segmentNames } from '../../helpers/segment-names.ts'
 import { unpackStoreFixture } from '../../helpers/store-fixtures.ts'
 import { temporaryFolder } from '../../helpers/temporary-folder.ts'
@@ -81,7 +81,7 @@ test('the commands for a store find its log: as it is named, or as it was last',
   const topic = messages[0]?.topic ?? ''
   const count = messages.filter((message) => message.topic === topic).length
   const exportedWith = async (...words: string[]) => {
-    const { exitCode, stdout, stderr } = await runAgena(['store', 'export', root, topic, ...words])
+    const { exitCode, stdout, stderr } = await callAgena(['store', 'export', root, topic, ...words])
     return exitCode === 0 ? stdout.trim().split('\n').length : stderr
   }
   expect(await exportedWith()).toContain('STORE_LOG_MISSING')
@@ -90,8 +90,8 @@ test('the commands for a store find its log: as it is named, or as it was last',
   const broker = await Broker.start(config(root, log))
   await broker.close()
   expect(await exportedWith()).toBe(count)
-  const { stdout } = await runAgena(['store', 'verify', root, '--all', '--json', '--quiet'])
+  const { stdout } = await callAgena(['store', 'verify', root, '--all', '--json', '--quiet'])
   expect(JSON.parse(stdout)).toMatchObject({ isDamaged: false, areQueuesVerified: true })
-  const { stdout: repaired } = await runAgena(['store', 'repair', root, '--dry-run'])
+  const { stdout: repaired } = await callAgena(['store', 'repair', root, '--dry-run'])
   expect(repaired).toContain('nothing to repair')
 })

@@ -3,10 +3,12 @@
  * Method: a real process that may use less memory than a segment has, as on a machine of that size
  * without swap.
  */
+
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { AgenaProcess, runAgena } from '../../helpers/agena-process.ts'
+import { AgenaProcess } from '../../helpers/agena-process.ts'
+import { callAgena } from '../../helpers/called-agena.ts'
 import { temporaryFolder } from '../../helpers/temporary-folder.ts'
 
 const LIMITER = '/usr/bin/prlimit'
@@ -21,10 +23,10 @@ test.skipIf(!existsSync(LIMITER))('segments may be longer than memory', async ()
   await using server = new AgenaProcess([...words, ...settings], { under })
   const { namesrv = '' } = await server.ready()
   // Their keys take an index file as well, which is as long as RocketMQ makes it.
-  const sent = await runAgena(['produce', '-n', namesrv, '-t', 'T', '--count', '20'])
+  const sent = await callAgena(['produce', '-n', namesrv, '-t', 'T', '--count', '20'])
   expect(sent.exitCode).toBe(0)
   const group = ['-g', 'readers', '--from', 'first', '--count', '20']
-  const consumed = await runAgena(['consume', '-n', namesrv, '-t', 'T', ...group])
+  const consumed = await callAgena(['consume', '-n', namesrv, '-t', 'T', ...group])
   expect(consumed.stdout.trim().split('\n')).toHaveLength(20)
   expect(server.stderr).not.toMatch(/ERROR|WARN/)
   expect((await server.stop()).exitCode).toBe(0)

@@ -1,10 +1,12 @@
 /**
  * Goal: the command explains itself to a new user, and a script can rely on its exit codes.
- * Method: the real command line in its own process.
+ * Method: the real command line, in its own process where a failure must end it.
  */
+
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { runAgena } from '../../helpers/agena-process.ts'
+import { callAgena } from '../../helpers/called-agena.ts'
 
 const UNREACHABLE = '127.0.0.1:1'
 
@@ -33,7 +35,7 @@ test.each([
   ['bench', 'e2e', 'agena bench send --size 128'],
   ['store', 'inspect', 'store'],
 ])('help of %s shows %s and an example', async (command, option, example) => {
-  const { exitCode, stdout } = await runAgena([command, '--help'])
+  const { exitCode, stdout } = await callAgena([command, '--help'])
   expect(exitCode).toBe(0)
   expect(stdout).toContain(option)
   expect(stdout).toContain(example)
@@ -52,7 +54,7 @@ test.each([
   [['bench', 'run', '--only', 'all'], 'It must be some of limits,send,'],
   [['store', 'inspect'], "error: missing required argument 'dir'"],
 ])('%j cannot be understood: exit code 2', async (words, message) => {
-  const { exitCode, stdout, stderr } = await runAgena(words)
+  const { exitCode, stdout, stderr } = await callAgena(words)
   expect(exitCode).toBe(2)
   expect(stdout).toBe('')
   expect(stderr).toContain(message)

@@ -1,11 +1,12 @@
 /**
  * Goal: dead letters are listed, read and sent again from a terminal, and keep their ids.
- * Method: the commands in their own processes against a standalone in this one, whose dead letters
+ * Method: the commands against a standalone in this process, whose dead letters
  * a consumer that gives up has made.
  */
+
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { Producer, PushConsumer, type ReceivedMessage } from '../../../net/client/index.ts'
-import { runAgena } from '../../helpers/agena-process.ts'
+import { callAgena } from '../../helpers/called-agena.ts'
 import { RunningStandalone } from '../../helpers/running-standalone.ts'
 
 const GROUP = 'readers'
@@ -67,7 +68,7 @@ function linesOf(text: string): string[] {
 }
 
 test('list says when, which, how often tried, and where from', async () => {
-  const listed = await runAgena(['dlq', 'list', GROUP, ...names])
+  const listed = await callAgena(['dlq', 'list', GROUP, ...names])
   expect(listed).toMatchObject({ exitCode: 0, stderr: '' })
   const rows = linesOf(listed.stdout).map((line) => line.split(' '))
   expect(new Set(rows.map(([, id]) => id))).toEqual(new Set(ids))
@@ -77,29 +78,29 @@ test('list says when, which, how often tried, and where from', async () => {
     const facts = ['1', 'Orders', origin?.offsetMessageId, origin?.body.toString()]
     expect([tries, topic, originId, keys]).toEqual(facts)
   }
-  const json = await runAgena(['dlq', 'list', GROUP, ...names, '--json', '--count', '1'])
+  const json = await callAgena(['dlq', 'list', GROUP, ...names, '--json', '--count', '1'])
   expect(JSON.parse(json.stdout)).toMatchObject({ originTopic: 'Orders', reconsumeTimes: 1 })
 })
 
 test('a group that never gave up has none', async () => {
-  const listed = await runAgena(['dlq', 'list', 'others', ...names])
+  const listed = await callAgena(['dlq', 'list', 'others', ...names])
   expect(listed).toEqual({ exitCode: 0, stdout: '', stderr: 'others has no dead letters\n' })
 })
 
 test('read prints bodies, or everything', async () => {
-  const all = await runAgena(['dlq', 'read', GROUP, ...names])
+  const all = await callAgena(['dlq', 'read', GROUP, ...names])
   expect(new Set(linesOf(all.stdout))).toEqual(new Set(['one', 'two', 'three']))
   const words = ['dlq', 'read', GROUP, ...names, '--id', ids[1] ?? '', '--json']
-  const message = JSON.parse((await runAgena(words)).stdout)
+  const message = JSON.parse((await callAgena(words)).stdout)
   expect(message).toMatchObject({ messageId: ids[1], body: 'two', originTopic: 'Orders' })
 })
 
 test('resend gives them to the group once more, with the same id and origin', async () => {
-  const which = await runAgena(['dlq', 'resend', GROUP, ...names])
+  const which = await callAgena(['dlq', 'resend', GROUP, ...names])
   expect(which).toMatchObject({ exitCode: 2, stdout: '' })
   expect(which.stderr).toContain('--id or --all')
   const words = ['dlq', 'resend', GROUP, ...names, '--id', ids[0] ?? '']
-  const sent = await runAgena(words)
+  const sent = await callAgena(words)
   expect(sent).toMatchObject({ exitCode: 0, stderr: `sent 1 dead letters of ${GROUP} again\n` })
   const [message] = await consume(async () => 'success', 1)
   const origin = first.find(({ messageId }) => messageId === ids[0])
@@ -118,11 +119,11 @@ test('resend to the topic is for all its groups; an unknown id is an error', asy
   const ends = () =>
     [0, 1, 2, 3].reduce((sum, queueId) => sum + store.maxQueueOffset('Orders', queueId), 0)
   const before = ends()
-  const sent = await runAgena(['dlq', 'resend', GROUP, ...names, '--all', '--to-topic'])
+  const sent = await callAgena(['dlq', 'resend', GROUP, ...names, '--all', '--to-topic'])
   expect(sent.exitCode).toBe(0)
   expect(linesOf(sent.stdout).map((line) => line.split(' ')[1])).toEqual(Array(3).fill('Orders'))
   expect(ends()).toBe(before + 3)
-  const unknown = await runAgena(['dlq', 'resend', GROUP, ...names, '--id', 'nobody'])
+  const unknown = await callAgena(['dlq', 'resend', GROUP, ...names, '--id', 'nobody'])
   expect(unknown.exitCode).toBe(1)
   expect(unknown.stderr).toContain('no dead letter')
 })

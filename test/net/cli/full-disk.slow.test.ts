@@ -8,12 +8,15 @@ import { randomBytes } from 'node:crypto'
 import { rmSync, statfsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
-import { AgenaProcess, runAgena } from '../../helpers/agena-process.ts'
+import { AgenaProcess } from '../../helpers/agena-process.ts'
+import { callAgena } from '../../helpers/called-agena.ts'
 import { segmentNames } from '../../helpers/segment-names.ts'
 import { SmallDisk } from '../../helpers/small-disk.ts'
 
 const DISK_MEGABYTES = 96
 const FILLER_BYTES = 86 * 1024 * 1024
+/** Leaves 30 MiB, which 210 messages fill. */
+const LESS_FILLER_BYTES = 66 * 1024 * 1024
 const FLOOR_BYTES = 1024 * 1024
 const SETTINGS = [
   'mappedFileSizeCommitLog=1048576',
@@ -58,13 +61,13 @@ describe.skipIf(disk === undefined)('a full disk (skipped where nothing may be m
   const produce = async (count: number): Promise<{ exitCode: number | null; stderr: string }> => {
     const { namesrv = '' } = await server.ready()
     const words = ['produce', '-n', namesrv, '-t', 'Full']
-    return runAgena(words, { input: `${BODY}\n`.repeat(count) })
+    return callAgena(words, { input: `${BODY}\n`.repeat(count) })
   }
   const consume = async (count: number): Promise<number> => {
     const { namesrv = '' } = await server.ready()
     const group = `readers-${Math.random().toString(36).slice(2)}`
     const words = ['consume', '-n', namesrv, '-t', 'Full', '-g', group, '--from', 'first', '--json']
-    const { stdout } = await runAgena([...words, '--count', String(count)])
+    const { stdout } = await callAgena([...words, '--count', String(count)])
     return stdout.trim().split('\n').length
   }
 
@@ -105,22 +108,23 @@ describe.skipIf(disk === undefined)('a full disk (skipped where nothing may be m
   }
 
   test('keeps the newest where more comes than fits, and refuses nothing', async () => {
+    writeFileSync(filler, Buffer.alloc(LESS_FILLER_BYTES, 1))
     server = start('deleteCommitLogFilesInterval=0')
     for (let round = 0; round < 3; round += 1) {
-      const { exitCode, stderr } = await produce(200)
+      const { exitCode, stderr } = await produce(75)
       expect(stderr).not.toMatch(/failed/)
       expect(exitCode).toBe(0)
       expect(freeBytes()).toBeGreaterThanOrEqual(FLOOR_BYTES)
     }
     const names = segmentNames(join(data, 'commitlog')).map(Number)
     expect(names[0]).toBeGreaterThan(0)
-    expect(names.length).toBeLessThan(DISK_MEGABYTES)
+    expect(names.length).toBeLessThan(30)
     expect(await consume(20)).toBe(20)
     expect((await server.stop()).exitCode).toBe(0)
   })
 
   test('that others have filled to the last byte only delays queues and index', async () => {
-    rmSync(data, { recursive: true })
+    for (const path of [data, filler]) rmSync(path, { recursive: true })
     // So that nothing looks at the disk in time.
     server = start('cleanResourceInterval=3600000', 'diskFreeBytesMin=0')
     await server.ready()

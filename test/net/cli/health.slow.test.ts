@@ -1,7 +1,9 @@
 /** `agena health`: a sentence and an exit code. */
+
 import { expect, test } from 'vitest'
 import { StoreError } from '../../../engine/base/errors.ts'
 import { runAgena } from '../../helpers/agena-process.ts'
+import { callAgena } from '../../helpers/called-agena.ts'
 import { RunningStandalone } from '../../helpers/running-standalone.ts'
 
 test('the exit code says whether all is well, and whether a restart may help', async () => {
@@ -17,13 +19,13 @@ test('the exit code says whether all is well, and whether a restart may help', a
   const shortage = new StoreError('STORE_SPACE_SHORT', 'not enough free disk space')
   running.server.broker.store.log.reportShortage(shortage)
   const of = ['health', '--broker', brokerAddress]
-  const json = await runAgena([...of, '--json'])
+  const json = await callAgena([...of, '--json'])
   expect(json.exitCode).toBe(1)
   expect(JSON.parse(json.stdout)).toMatchObject({
     isHealthy: false,
     servers: [{ kind: 'broker', address: brokerAddress }],
   })
-  expect((await runAgena([...of, '--liveness'])).exitCode).toBe(0)
+  expect((await callAgena([...of, '--liveness'])).exitCode).toBe(0)
 
   await running.server.close()
   const gone = await runAgena([...of, '--liveness'])

@@ -1,10 +1,11 @@
 /**
  * Goal: stuck transactions are found and decided from a terminal.
- * Method: the commands in their own processes against a standalone in this one.
+ * Method: the commands against a standalone in this process.
  */
+
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { TransactionProducer } from '../../../net/client/index.ts'
-import { runAgena } from '../../helpers/agena-process.ts'
+import { callAgena } from '../../helpers/called-agena.ts'
 import { RunningStandalone } from '../../helpers/running-standalone.ts'
 import { readQueue } from '../../helpers/transactions.ts'
 
@@ -34,7 +35,7 @@ afterAll(async () => {
 })
 
 function transaction(...words: string[]) {
-  return runAgena(['transaction', ...words, ...names])
+  return callAgena(['transaction', ...words, ...names])
 }
 
 test('list says since when, which, whose, and who is asked', async () => {

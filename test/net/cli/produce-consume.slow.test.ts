@@ -1,7 +1,8 @@
 /**
  * Goal: messages typed in one terminal are read in another.
- * Method: the commands in their own processes against a standalone in this one.
+ * Method: the commands against a standalone in this process.
  */
+
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -9,6 +10,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { decodeRecallHandle } from '../../../net/protocol/recall-message.ts'
 import { type Standalone, startStandalone } from '../../../net/standalone/index.ts'
 import { AgenaProcess, runAgena } from '../../helpers/agena-process.ts'
+import { callAgena } from '../../helpers/called-agena.ts'
 import { whenBuilt } from '../../helpers/until.ts'
 
 let directory: string
@@ -45,7 +47,7 @@ test('lines of standard input become messages, empty ones do not', async () => {
 
 test('a sharding key keeps the order; JSON tells everything', async () => {
   const produce = ['produce', ...names, '-t', 'Order', '--sharding-key', 'k', '--count', '20']
-  const sent = await runAgena([...produce, '--json', '--tags', 'red', '--keys', 'a,b'])
+  const sent = await callAgena([...produce, '--json', '--tags', 'red', '--keys', 'a,b'])
   const receipts = linesOf(sent.stdout).map((line) => JSON.parse(line))
   expect(receipts.map(({ queueOffset }) => queueOffset)).toEqual([...Array(20).keys()])
   expect(new Set(receipts.map(({ queueId }) => queueId)).size).toBe(1)
@@ -54,7 +56,7 @@ test('a sharding key keeps the order; JSON tells everything', async () => {
     brokerName: server.broker.config.brokerName,
   })
   const consume = ['consume', ...names, '-t', 'Order', '--from', 'first', '--count', '20', '--json']
-  const read = linesOf((await runAgena(consume)).stdout).map((line) => JSON.parse(line))
+  const read = linesOf((await callAgena(consume)).stdout).map((line) => JSON.parse(line))
   expect(read.map(({ body }) => body)).toEqual([...Array(20).keys()].map((n) => `message ${n + 1}`))
   expect(read[0]).toMatchObject({
     topic: 'Order',
@@ -67,38 +69,38 @@ test('a sharding key keeps the order; JSON tells everything', async () => {
 })
 
 test('without a group one only looks: a second look sees the same', async () => {
-  await runAgena(['produce', ...names, '-t', 'Look', '--count', '5'])
+  await callAgena(['produce', ...names, '-t', 'Look', '--count', '5'])
   const words = ['consume', ...names, '-t', 'Look', '--from', 'first', '--count', '5']
   for (let look = 0; look < 2; look++) {
-    expect(linesOf((await runAgena(words)).stdout)).toHaveLength(5)
+    expect(linesOf((await callAgena(words)).stdout)).toHaveLength(5)
   }
 })
 
 test('a group goes on where it was', async () => {
-  await runAgena(['produce', ...names, '-t', 'Group', '--count', '5'])
+  await callAgena(['produce', ...names, '-t', 'Group', '--count', '5'])
   const words = ['consume', ...names, '-t', 'Group', '-g', 'readers', '--from', 'first', '--count']
-  const first = linesOf((await runAgena([...words, '3'])).stdout)
-  const second = linesOf((await runAgena([...words, '2'])).stdout)
+  const first = linesOf((await callAgena([...words, '3'])).stdout)
+  const second = linesOf((await callAgena([...words, '2'])).stdout)
   const all = [...first, ...second].sort()
   expect(all).toEqual([1, 2, 3, 4, 5].map((number) => `message ${number}`))
 })
 
 test.each([[[]], [['-g', 'taggers']]])('tags are told apart %j', async (group) => {
   const topic = `Tags${group.length}`
-  await runAgena(['produce', ...names, '-t', topic, '--tags', 'a'], { input: 'with a\n' })
-  await runAgena(['produce', ...names, '-t', topic, '--tags', 'b'], { input: 'with b\n' })
+  await callAgena(['produce', ...names, '-t', topic, '--tags', 'a'], { input: 'with a\n' })
+  await callAgena(['produce', ...names, '-t', topic, '--tags', 'b'], { input: 'with b\n' })
   const words = ['consume', ...names, '-t', topic, ...group, '--from', 'first', '--count', '1']
-  const { stdout } = await runAgena([...words, '--tags', 'b || c'])
+  const { stdout } = await callAgena([...words, '--tags', 'b || c'])
   expect(stdout).toBe('with b\n')
 })
 
 test('by default only new messages are shown, and a signal ends it cleanly', async () => {
-  await runAgena(['produce', ...names, '-t', 'Live', '--count', '3'])
+  await callAgena(['produce', ...names, '-t', 'Live', '--count', '3'])
   await using consumer = new AgenaProcess(['consume', ...names, '-t', 'Live'])
   await whenBuilt(server.broker.store)
   // The consumer says nothing when it has begun: send until it has seen one.
   for (let number = 0; consumer.stdout === '' && number < 100; number++) {
-    await runAgena(['produce', ...names, '-t', 'Live'], { input: `live ${number}\n` })
+    await callAgena(['produce', ...names, '-t', 'Live'], { input: `live ${number}\n` })
   }
   await consumer.printed(/^live \d+$/m)
   const { exitCode, stdout } = await consumer.stop('SIGINT')
@@ -111,9 +113,9 @@ test("a line's bytes are sent unchanged", async () => {
   const lines = texts.map((text) => Buffer.from(text as string, 'latin1'))
   const input = Buffer.concat(lines.flatMap((line) => [line, Buffer.from('\r\n')]))
   const words = ['produce', ...names, '-t', 'Bytes', '--sharding-key', 'k']
-  expect((await runAgena(words, { input })).stderr).toBe('sent 3 messages to Bytes\n')
+  expect((await callAgena(words, { input })).stderr).toBe('sent 3 messages to Bytes\n')
   const consume = ['consume', ...names, '-t', 'Bytes', '--from', 'first', '--count', '3', '--json']
-  const read = linesOf((await runAgena(consume)).stdout).map((line) => JSON.parse(line))
+  const read = linesOf((await callAgena(consume)).stdout).map((line) => JSON.parse(line))
   const bodies = read.map(({ body = '', bodyBase64 }) =>
     Buffer.from(bodyBase64 ?? body, bodyBase64 && 'base64'),
   )
@@ -127,10 +129,10 @@ test.each([
   const topic = `Given${name}`
   const given = ['--property', 'from=Ada=Bo', '--property', 'to=Bo', name, value]
   const env = { NAMESRV_ADDR: server.nameServerAddress }
-  const sent = await runAgena(['produce', '-t', topic, '--count', '1', ...given], { env })
+  const sent = await callAgena(['produce', '-t', topic, '--count', '1', ...given], { env })
   expect(sent.exitCode).toBe(0)
   const words = ['consume', '-t', topic, '--wait', '--from', '-1h', '--count', '1', '--json']
-  const [line = ''] = linesOf((await runAgena(words, { env })).stdout)
+  const [line = ''] = linesOf((await callAgena(words, { env })).stdout)
   const { properties, storeTimestamp, bornTimestamp } = JSON.parse(line)
   expect(properties).toMatchObject({ from: 'Ada=Bo', ...delay })
   expect(storeTimestamp - bornTimestamp).toBeGreaterThanOrEqual(1000)
@@ -139,7 +141,7 @@ test.each([
 test('a message for a time waits for it, and can be recalled', async () => {
   const atMs = Date.now() + 3_600_000
   const words = ['produce', ...names, '-t', 'Timed', '--count', '1', '--json', '--at', `${atMs}`]
-  const { stdout } = await runAgena(words)
+  const { stdout } = await callAgena(words)
   const { recallHandle } = JSON.parse(stdout)
   const slotMs = Math.floor((atMs - 1) / 1000) * 1000
   expect(decodeRecallHandle(recallHandle)).toMatchObject({
@@ -153,7 +155,7 @@ test.each([
   [['--at', '1h'], 'It must be a time such as'],
   [['--at', '23:59', '--delay', '1s'], 'cannot be used with'],
 ])('%j is refused', async (words, why) => {
-  const { exitCode, stderr } = await runAgena(['produce', ...names, '-t', 'Given', ...words])
+  const { exitCode, stderr } = await callAgena(['produce', ...names, '-t', 'Given', ...words])
   expect(exitCode).not.toBe(0)
   expect(stderr).toContain(why)
 })
@@ -164,11 +166,11 @@ test('whole files are messages; one that fails is named, with the number sent', 
   for (const [at, path] of paths.entries()) writeFileSync(path, contents[at]!)
   const [whole, empty, bytes] = paths as [string, string, string]
   const produce = ['produce', ...names, '-t', 'Files', '--sharding-key', 'k', '--file']
-  expect((await runAgena([...produce, whole, bytes])).stderr).toBe('sent 2 messages to Files\n')
+  expect((await callAgena([...produce, whole, bytes])).stderr).toBe('sent 2 messages to Files\n')
   const consume = ['consume', ...names, '-t', 'Files', '--from', 'first', '--count', '2']
-  const { stdout } = await runAgena(consume)
+  const { stdout } = await callAgena(consume)
   expect(stdout).toContain('\ufeffone\ntwo\n\n')
-  const refused = await runAgena([...produce, whole, empty, bytes])
+  const refused = await callAgena([...produce, whole, empty, bytes])
   expect(refused.exitCode).toBe(1)
   expect(refused.stderr).toMatch(/^sent 1 messages to Files, all up to file .*empty but 2\n/)
   expect(refused.stderr).toMatch(/\nagena: file .*empty: .*\(CLIENT_MESSAGE_ILLEGAL\)\n$/)
@@ -191,7 +193,7 @@ test('a waiting consumer says so', async () => {
   await using member = new AgenaProcess(['consume', ...names, '-t', 'Awaited', '-g', 'waiters'])
   await looker.printed(/^waiting for the topic Awaited: its first message creates it$/m)
   await member.printed(/^waiting for the topic Awaited: its first message creates it$/m)
-  await runAgena(['produce', ...names, '-t', 'Awaited', '--count', '1'])
+  await callAgena(['produce', ...names, '-t', 'Awaited', '--count', '1'])
   await looker.printed(/^waiting for (new|more) messages in Awaited/m)
   await looker.stop('SIGINT')
   const unheard = ['consume', '-n', '127.0.0.1:1', '-t', 'Awaited', '--wait']

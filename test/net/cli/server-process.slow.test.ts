@@ -2,12 +2,14 @@
  * Goal: a server says when it is ready, stops on a signal, and says in one line why it cannot
  * start. Method: real processes, real signals, stores in temporary folders.
  */
+
 import { spawn } from 'node:child_process'
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterEach, beforeEach, expect, test } from 'vitest'
+import { NameServer } from '../../../net/namesrv/index.ts'
 import { AgenaProcess, COMMAND_LINE, runAgena } from '../../helpers/agena-process.ts'
 
 const STUBBORN_SERVER = fileURLToPath(new URL('./stubborn-server.js', import.meta.url))
@@ -116,8 +118,8 @@ test('a second process on the same directory is refused, and the first goes on',
 })
 
 test.each(['--namesrv-port', '--broker-port'])('a taken port is named: %s', async (option) => {
-  await using first = standalone(...FREE_PORTS)
-  const address = (await first.ready())['namesrv'] ?? ''
+  await using taker = await NameServer.start({ port: 0 })
+  const { address } = taker
   const other = join(directory, 'other')
   const words = ['standalone', '--data', other, ...SMALL, ...FREE_PORTS, option]
   const port = address.slice(address.indexOf(':') + 1)

@@ -28,7 +28,7 @@ test.skipIf(!hasPython())('the service manager is told the state of a server', a
     told += String(chunk)
   })
   try {
-    await expect.poll(() => told, { timeout: 5_000 }).toContain('bound')
+    await expect.poll(() => told).toContain('bound')
     const env = { NOTIFY_SOCKET: socket, WATCHDOG_USEC: '100000' }
     await using server = new AgenaProcess(['namesrv', '-c', path], { env })
     const { namesrv } = await server.ready()

@@ -100,8 +100,6 @@ test.skipIf(!existsSync(SCRIPT))('a terminal that closes stops a server with a f
   const terminal = spawn(SCRIPT, ['-qfc', command, '/dev/null'])
   for await (const text of terminal.stdout) if (String(text).includes('agena ready')) break
   terminal.kill('SIGKILL')
-  await expect
-    .poll(() => existsSync(exitFile) && readFileSync(exitFile, 'utf8'), { timeout: 5_000 })
-    .toBe('0\n')
+  await expect.poll(() => existsSync(exitFile) && readFileSync(exitFile, 'utf8')).toBe('0\n')
   expect(existsSync(join(data, 'abort'))).toBe(false)
 })

@@ -2,6 +2,7 @@
  * Goal: inspecting a store shows its content, and changes nothing.
  * Method: stores that Apache RocketMQ wrote, whose content is known message by message.
  */
+
 import { createHash } from 'node:crypto'
 import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -12,7 +13,7 @@ import { takeStoreLock } from '../../../engine/file/store-lock.ts'
 import { blockHashesPath } from '../../../engine/verify/block-hashes.ts'
 import { formatInspection } from '../../../net/cli/inspect/format-inspection.ts'
 import { inspectStore } from '../../../net/cli/inspect/inspect-store.ts'
-import { runAgena } from '../../helpers/agena-process.ts'
+import { callAgena } from '../../helpers/called-agena.ts'
 import { flipByte } from '../../helpers/damage.ts'
 import { hashStore } from '../../helpers/hashed-store.ts'
 import { storeFixtureNames, unpackStoreFixture } from '../../helpers/store-fixtures.ts'
@@ -94,7 +95,7 @@ test('a held lock, a wrong name and a wrong length are reported', async () => {
 
 test('the command prints tables or JSON', async () => {
   await using store = await unpackStoreFixture('plain')
-  const tables = await runAgena(['store', 'inspect', store.directory])
+  const tables = await callAgena(['store', 'inspect', store.directory])
   expect(tables.exitCode).toBe(0)
   for (const title of ['commit log', 'topics', 'consume queues', 'index']) {
     expect(tables.stdout).toMatch(new RegExp(`^${title}\n┌`, 'm'))
@@ -104,7 +105,7 @@ test('the command prints tables or JSON', async () => {
   expect(Math.max(...columns.slice(1))).toBeLessThanOrEqual(80)
   const wide = formatInspection(inspectStore(store.directory))
   expect(wide).toContain(' on disk │ oldest ')
-  const json = await runAgena(['store', 'inspect', store.directory, '--json'])
+  const json = await callAgena(['store', 'inspect', store.directory, '--json'])
   const inspection = JSON.parse(json.stdout) as { queues: unknown[] }
   expect(inspection.queues.length).toBeGreaterThan(0)
 })

@@ -2,11 +2,12 @@
  * Goal: a damaged store is refused with the command that mends it, and that command does.
  * Method: a store that Apache RocketMQ wrote, with a body changed in a sealed segment.
  */
+
 import { existsSync, openSync, readFileSync, rmSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { ThreadedStore } from '../../../workers/threaded-store.ts'
-import { runAgena } from '../../helpers/agena-process.ts'
+import { callAgena } from '../../helpers/called-agena.ts'
 import { unpackStoreFixture } from '../../helpers/store-fixtures.ts'
 
 /** Of a record with IPv4 addresses. */
@@ -36,7 +37,7 @@ test('a store of Java with a damaged body is shown, repaired, and opened', async
   const refusal = { code: 'STORE_LOG_CORRUPT' }
   await expect(ThreadedStore.open(directory, options)).rejects.toMatchObject(refusal)
 
-  const dry = await runAgena(['store', 'repair', directory, '--dry-run'])
+  const dry = await callAgena(['store', 'repair', directory, '--dry-run'])
   expect([dry.exitCode, dry.stderr]).toEqual([0, ''])
   expect(dry.stdout).toContain(`CORRUPT: ${file} from byte ${position} on: a record whose body`)
   expect(dry.stdout).toContain(`the log is cut at ${physicalOffset}`)
@@ -45,16 +46,16 @@ test('a store of Java with a damaged body is shown, repaired, and opened', async
   expect(existsSync(kept)).toBe(false)
   await expect(ThreadedStore.open(directory, options)).rejects.toMatchObject(refusal)
 
-  const done = await runAgena(['store', 'repair', directory])
+  const done = await callAgena(['store', 'repair', directory])
   expect(done.stdout).toMatch(/repaired\n$/)
   expect(existsSync(kept)).toBe(true)
   {
     await using opened = await ThreadedStore.open(directory, options)
     expect(opened.log.writtenOffset).toBe(physicalOffset)
-    const inUse = await runAgena(['store', 'repair', directory, '--dry-run'])
+    const inUse = await callAgena(['store', 'repair', directory, '--dry-run'])
     expect(inUse.exitCode).toBe(1)
     expect(inUse.stderr).toContain('STORE_LOCKED')
   }
-  const whole = await runAgena(['store', 'repair', directory, '--dry-run'])
+  const whole = await callAgena(['store', 'repair', directory, '--dry-run'])
   expect(whole.stdout).toMatch(/nothing to repair\n$/)
 })

@@ -2,6 +2,7 @@
  * Goal: an export holds the stored messages, and an import gives the same ones.
  * Method: stores that Apache RocketMQ wrote, whose content is known message by message.
  */
+
 import { spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { appendFileSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
@@ -18,6 +19,7 @@ import { exportedLine } from '../../../net/cli/transfer/exported-message.ts'
 import { importMessages } from '../../../net/cli/transfer/import-messages.ts'
 import { verifyStore } from '../../../workers/verify-store.ts'
 import { runAgena } from '../../helpers/agena-process.ts'
+import { callAgena } from '../../helpers/called-agena.ts'
 import type { ExpectedMessage } from '../../helpers/store-fixtures.ts'
 import { unpackStoreFixture } from '../../helpers/store-fixtures.ts'
 
@@ -104,15 +106,15 @@ test('a queue, a range of offsets and a range of times', async () => {
 
 test('a failed export or import is explained in one line', async () => {
   await using store = await unpackStoreFixture('plain')
-  const unknown = await runAgena(['store', 'export', store.directory, 'Nowhere'])
+  const unknown = await callAgena(['store', 'export', store.directory, 'Nowhere'])
   expect([unknown.exitCode, unknown.stdout]).toEqual([1, ''])
   expect(unknown.stderr).toMatch(/^agena: .*no topic Nowhere \(TRANSFER_TOPIC_UNKNOWN\)$/m)
-  const place = await runAgena(['store', 'export', store.directory, 'T', '--from', 'soon'])
+  const place = await callAgena(['store', 'export', store.directory, 'T', '--from', 'soon'])
   expect(place.exitCode).toBe(2)
   const good = JSON.stringify({ topic: 'T', queueId: 1, body: 'one', properties: { KEYS: 'a b' } })
   for (const bad of ['{', '[]x', '{"topic":7}', '{"topic":"T","body":"x","properties":{"a":1}}']) {
     const words = ['store', 'import', join(scratch, 'data')]
-    const { exitCode, stderr } = await runAgena(words, { input: `${good}\n${bad}\n${good}\n` })
+    const { exitCode, stderr } = await callAgena(words, { input: `${good}\n${bad}\n${good}\n` })
     expect(exitCode, bad).toBe(1)
     expect(stderr, bad).toMatch(/^agena: line 2: .*; 1 messages before .*TRANSFER_LINE_INVALID\)$/m)
   }
@@ -228,7 +230,7 @@ test('nothing is imported into a store that is in use, or whose files tell no si
   expect([locked.exitCode, locked.stdout]).toEqual([1, ''])
   expect(locked.stderr).toMatch(/^agena: another process uses this store: .* \(STORE_LOCKED\)$/m)
   lock.release()
-  expect((await runAgena(words, { input: line })).stdout).toBe('1 messages appended\n')
+  expect((await callAgena(words, { input: line })).stdout).toBe('1 messages appended\n')
   const [printed] = await exported(store.directory, 'T')
   expect(JSON.parse(printed!)).toMatchObject({ bodyEncoding: 'utf8', body: 'hello', keys: 'k' })
   appendFileSync(join(store.directory, 'index', '20990101000000000'), 'short')
@@ -254,13 +256,13 @@ test('the export ends when its reader closes the pipe', async () => {
 test('the command prints the messages that the broker then serves', async () => {
   await using store = await unpackStoreFixture('plain')
   const { topic } = store.expected.messages[0]!
-  const printed = await runAgena(['store', 'export', store.directory, topic])
+  const printed = await callAgena(['store', 'export', store.directory, topic])
   expect(printed.stderr).toBe('')
   const data = join(scratch, 'data')
   const taken = await runAgena(['store', 'import', data, '--topic', 'Copy'], {
     input: printed.stdout,
   })
   expect(taken.stdout).toBe(`${printed.stdout.trim().split('\n').length} messages appended\n`)
-  const again = await runAgena(['store', 'export', data, 'Copy'])
+  const again = await callAgena(['store', 'export', data, 'Copy'])
   expect(again.stdout.split('\n').length).toBe(printed.stdout.split('\n').length)
 })

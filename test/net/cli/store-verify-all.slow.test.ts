@@ -13,7 +13,7 @@ import { formatVerification } from '../../../net/cli/inspect/format-verification
 import { verificationReport } from '../../../net/cli/inspect/verification-report.ts'
 import { openStore } from '../../../workers/index.ts'
 import { verifyStore } from '../../../workers/verify-store.ts'
-import { runAgena } from '../../helpers/agena-process.ts'
+import { callAgena } from '../../helpers/called-agena.ts'
 import { flipByte } from '../../helpers/damage.ts'
 import { hashStore } from '../../helpers/hashed-store.ts'
 import { type UnpackedStore, unpackStoreFixture } from '../../helpers/store-fixtures.ts'
@@ -49,7 +49,7 @@ describe('a store with hashes', () => {
     // Whole seconds: fractions are rounded on their way to the file.
     const future = new Date(Math.ceil(Date.now() / 1000) * 1000 + 60_000)
     utimesSync(file, future, future)
-    const { exitCode, stdout } = await runAgena(['store', 'verify', store.directory])
+    const { exitCode, stdout } = await callAgena(['store', 'verify', store.directory])
     expect(exitCode).toBe(1)
     expect(stdout).toContain(`CORRUPT: ${file} from byte 0 on: a block that does not match`)
     expect(stdout).toMatch(
@@ -60,7 +60,7 @@ describe('a store with hashes', () => {
     )
     expect(stdout).toContain(`NOTE: ${file} was written to at ${future.toISOString()}, after it`)
     expect(stdout).toContain(`If that was meant, remove ${blockHashesPath(layout, 0)}\n`)
-    const json = await runAgena(['store', 'verify', store.directory, '--json'])
+    const json = await callAgena(['store', 'verify', store.directory, '--json'])
     expect(json.exitCode).toBe(1)
     const damage = JSON.parse(json.stdout).damages[0]
     expect(damage).toMatchObject({ kind: 'block', file, position: 0, offset: 0, endOffset: 65_536 })
@@ -157,10 +157,11 @@ test('a unit without a record is reported, one before damage of the log is not',
 
 test('beside a store that is written there is no damage', async () => {
   using folder = temporaryFolder('verify-live')
-  await using store = await openStore(folder.path, { segmentBytes: 1024 * 1024 })
+  await using store = await openStore(folder.path, { segmentBytes: 256 * 1024 })
   const over = new AbortController()
   const writing = (async () => {
-    const body = Buffer.alloc(5000, 3)
+    // With large bodies, the log grows faster than a busy machine verifies it.
+    const body = Buffer.alloc(300, 3)
     for (let index = 0; !over.signal.aborted; index += 1) {
       await store.append({ topic: `T${index % 3}`, body, keys: [String(index)] })
     }

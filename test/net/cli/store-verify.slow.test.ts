@@ -2,6 +2,7 @@
  * Goal: damage is found everywhere and named with its place and messages, and nothing else is
  * named. Method: stores that Apache RocketMQ wrote, whole and with planted damage.
  */
+
 import { existsSync, openSync, readFileSync, rmSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
@@ -12,6 +13,8 @@ import { createRequest, type RemotingCommand } from '../../../net/remoting/remot
 import { startStandalone } from '../../../net/standalone/index.ts'
 import { verifyStore } from '../../../workers/verify-store.ts'
 import { runAgena } from '../../helpers/agena-process.ts'
+import { callAgena } from '../../helpers/called-agena.ts'
+import { rotating } from '../../helpers/rotation.ts'
 import { sendFields } from '../../helpers/running-standalone.ts'
 import { SeededRandom } from '../../helpers/seeded-random.ts'
 import { storeFixtureNames, unpackStoreFixture } from '../../helpers/store-fixtures.ts'
@@ -66,40 +69,43 @@ test('a topic that was deleted and came again is whole', async () => {
 })
 
 describe('a store with damage', () => {
-  test.each([1, 2, 3])('in a body names its file, place and message (seed %i)', async (seed) => {
-    const random = new SeededRandom(seed)
-    await using store = await unpackStoreFixture('plain')
-    const message = random.pick(store.expected.messages.filter(({ bodyBytes }) => bodyBytes > 0))
-    const before = await verified(store.directory)
-    const segmentBytes = store.expected.settings.mappedFileSizeCommitLog
-    const file = join(
-      store.directory,
-      'commitlog',
-      String(message.physicalOffset - (message.physicalOffset % segmentBytes)).padStart(20, '0'),
-    )
-    const position = message.physicalOffset % segmentBytes
-    flipByte(file, position + BODY_AT + random.below(message.bodyBytes))
-    const report = await verified(store.directory)
-    expect(report.damages).toEqual([
-      {
-        kind: 'record',
-        file,
-        position,
-        offset: message.physicalOffset,
-        endOffset: message.physicalOffset + message.sizeBytes,
-        found: 'a record whose body does not match its checksum',
-        messages: [
-          {
-            topic: message.topic,
-            queueId: message.queueId,
-            fromOffset: message.queueOffset,
-            toOffset: message.queueOffset + 1,
-          },
-        ],
-      },
-    ])
-    expect(report.recordCount).toBe(before.recordCount - 1)
-  })
+  test.each(rotating([1, 2, 3]))(
+    'in a body names its file, place and message (seed %i)',
+    async (seed) => {
+      const random = new SeededRandom(seed)
+      await using store = await unpackStoreFixture('plain')
+      const message = random.pick(store.expected.messages.filter(({ bodyBytes }) => bodyBytes > 0))
+      const before = await verified(store.directory)
+      const segmentBytes = store.expected.settings.mappedFileSizeCommitLog
+      const file = join(
+        store.directory,
+        'commitlog',
+        String(message.physicalOffset - (message.physicalOffset % segmentBytes)).padStart(20, '0'),
+      )
+      const position = message.physicalOffset % segmentBytes
+      flipByte(file, position + BODY_AT + random.below(message.bodyBytes))
+      const report = await verified(store.directory)
+      expect(report.damages).toEqual([
+        {
+          kind: 'record',
+          file,
+          position,
+          offset: message.physicalOffset,
+          endOffset: message.physicalOffset + message.sizeBytes,
+          found: 'a record whose body does not match its checksum',
+          messages: [
+            {
+              topic: message.topic,
+              queueId: message.queueId,
+              fromOffset: message.queueOffset,
+              toOffset: message.queueOffset + 1,
+            },
+          ],
+        },
+      ])
+      expect(report.recordCount).toBe(before.recordCount - 1)
+    },
+  )
 
   test('in a queue names the record that its unit should lead to', async () => {
     await using store = await unpackStoreFixture('plain')
@@ -120,19 +126,19 @@ describe('a store with damage', () => {
   test('ends the command with 1, without with 0; a deleted topic is none', async () => {
     await using store = await unpackStoreFixture('plain')
     const [message] = store.expected.messages
-    const whole = await runAgena(['store', 'verify', store.directory, '--all', '--quiet'])
+    const whole = await callAgena(['store', 'verify', store.directory, '--all', '--quiet'])
     expect([whole.exitCode, whole.stderr]).toEqual([0, ''])
     expect(whole.stdout).toMatch(
       /segments, \d+ records, their places in the queues, the index\nno corruption\n$/,
     )
     rmSync(join(store.directory, 'consumequeue', message!.topic), { recursive: true })
-    expect((await runAgena(['store', 'verify', store.directory, '--all'])).exitCode).toBe(0)
+    expect((await callAgena(['store', 'verify', store.directory, '--all'])).exitCode).toBe(0)
     const file = join(store.directory, 'commitlog', '0'.repeat(20))
     flipByte(file, message!.physicalOffset)
     const damaged = await runAgena(['store', 'verify', store.directory, '--rate', '100MiB'])
     expect(damaged.exitCode).toBe(1)
     expect(damaged.stdout).toContain(`CORRUPT: ${file} from byte ${message!.physicalOffset} on`)
-    const { exitCode, stderr } = await runAgena(['store', 'verify', join(store.directory, 'none')])
+    const { exitCode, stderr } = await callAgena(['store', 'verify', join(store.directory, 'none')])
     expect(exitCode).toBe(1)
     expect(stderr).toMatch(/^agena: there is no store in .*STORE_DIRECTORY_UNUSABLE\)$/m)
   })

@@ -2,11 +2,13 @@
  * Goal: a store works on a file system that cannot reserve blocks.
  * Method: a real process on a real ext3 of a few megabytes.
  */
+
 import { randomBytes } from 'node:crypto'
 import { statSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
-import { AgenaProcess, runAgena } from '../../helpers/agena-process.ts'
+import { AgenaProcess } from '../../helpers/agena-process.ts'
+import { callAgena } from '../../helpers/called-agena.ts'
 import { SmallDisk } from '../../helpers/small-disk.ts'
 
 const SEGMENT_BYTES = 1_048_576
@@ -30,10 +32,10 @@ test.skipIf(disk === undefined)('segments are written out, and the log says so o
   await using server = new AgenaProcess([...words, ...settings])
   const { namesrv = '' } = await server.ready()
   const input = `${LINE}\n`.repeat(COUNT)
-  const sent = await runAgena(['produce', '-n', namesrv, '-t', 'T', '--keys', 'k'], { input })
+  const sent = await callAgena(['produce', '-n', namesrv, '-t', 'T', '--keys', 'k'], { input })
   expect(sent).toMatchObject({ exitCode: 0, stderr: `sent ${COUNT} messages to T\n` })
   const group = ['-g', 'readers', '--from', 'first', '--count', String(COUNT)]
-  const { stdout } = await runAgena(['consume', '-n', namesrv, '-t', 'T', ...group])
+  const { stdout } = await callAgena(['consume', '-n', namesrv, '-t', 'T', ...group])
   expect(stdout.split('\n').filter((line) => line === LINE)).toHaveLength(COUNT)
   expect(server.stderr.match(/WARN.*cannot reserve blocks/g)).toHaveLength(1)
   expect(server.stderr).not.toContain('ERROR')

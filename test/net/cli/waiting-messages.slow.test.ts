@@ -1,14 +1,15 @@
 /**
  * Goal: waiting messages are found and cancelled from a terminal, and every answer is honest.
- * Method: the commands in their own processes against a standalone in this one.
+ * Method: the commands against a standalone in this process.
  */
+
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { Producer } from '../../../net/client/index.ts'
 import { ClusterInfo } from '../../../net/protocol/cluster-info.ts'
 import { encodeBody } from '../../../net/protocol/json-shape.ts'
 import { RequestCode } from '../../../net/protocol/request-code.ts'
 import { createResponse } from '../../../net/remoting/remoting-command.ts'
-import { runAgena } from '../../helpers/agena-process.ts'
+import { callAgena } from '../../helpers/called-agena.ts'
 import { FakeCluster, routeOf } from '../../helpers/fake-cluster.ts'
 import { RunningStandalone } from '../../helpers/running-standalone.ts'
 
@@ -35,7 +36,7 @@ beforeAll(async () => {
 afterAll(() => running[Symbol.asyncDispose]())
 
 function timer(...words: string[]) {
-  return runAgena(['timer', ...words, ...names])
+  return callAgena(['timer', ...words, ...names])
 }
 
 function linesOf(text: string): string[][] {
@@ -105,7 +106,7 @@ test('a broker of RocketMQ does not support it, and the command says so', async 
     return createResponse(request, 0, { body })
   })
   const words = ['timer', 'list', '-n', cluster.nameServer.address]
-  const listed = await runAgena(words)
+  const listed = await callAgena(words)
   expect(listed).toMatchObject({ exitCode: 1, stdout: '' })
   expect(listed.stderr).toContain(
     'does not support LIST_WAITING_MESSAGES (30001), which only Agena has',

@@ -2,6 +2,7 @@
  * Brokers and clients find name servers and controllers behind a DNS name or an address server.
  * All of 127.0.0.0/8 is this host, so several servers can have the same port.
  */
+
 import { readFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
 import { Controllers } from '../../../net/broker/failover/controllers.ts'
@@ -14,6 +15,7 @@ import { RemotingServer } from '../../../net/remoting/remoting-server.ts'
 import type { RequestRoutes } from '../../../net/remoting/request-routes.ts'
 import { NameServer, startStandalone } from '../../../net/standalone/index.ts'
 import { runAgena } from '../../helpers/agena-process.ts'
+import { callAgena } from '../../helpers/called-agena.ts'
 import { Issuer } from '../../helpers/certificates.ts'
 import { fakeDns } from '../../helpers/fake-dns.ts'
 import { mockAddressServer } from '../../helpers/mock-address-server.ts'
@@ -125,7 +127,7 @@ test('brokers, clients and commands use an address server that is down at first'
   await first.close()
   await until(() => knowsBroker(second))
   expect((await producer.send({ ...MESSAGE, topic: 'Payments' })).status).toBe('SEND_OK')
-  const health = await runAgena(['health', '-n', mock.url])
+  const health = await callAgena(['health', '-n', mock.url])
   expect([health.exitCode, health.stdout]).toEqual([
     0,
     expect.stringMatching(/^healthy: 1 name server/),

@@ -3,19 +3,23 @@
  * Method: each capture of test/fixtures/sends is replayed against a new broker. The records are
  * compared with the manifest that the client program wrote, and the responses with the records.
  */
+
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import type {
   MessageQueue,
   ReadOptions,
   StoredMessage,
 } from '../../../../net/client/admin/index.ts'
+import { rotating } from '../../../helpers/rotation.ts'
 import { CaptureBroker, QUEUE_COUNT } from './capture-broker.ts'
 import {
   bodyHash,
   CAPTURE_NAMES,
   type Capture,
   type CapturedRequest,
+  CLIENTS,
   isSend,
+  isSignedCapture,
   loadCapture,
   type ManifestMessage,
   sentProperties,
@@ -40,7 +44,10 @@ const SYSTEM_PROPERTIES = new Set([
   ...['TIMER_DELAY_SEC', 'TIMER_DELAY_MS', 'TIMER_DELIVER_MS', 'TIMER_OUT_MS'],
 ])
 
-describe.each(CAPTURE_NAMES)('the capture %s', (name) => {
+/** Each client sends the same kinds of messages with and without signatures. */
+const REPLAYED = [...CAPTURE_NAMES.filter(isSignedCapture), ...rotating(CLIENTS, 2)]
+
+describe.each(REPLAYED)('the capture %s', (name) => {
   let capture: Capture
   let broker: CaptureBroker
   let responses: ReadonlyMap<CapturedRequest, WireFrame>

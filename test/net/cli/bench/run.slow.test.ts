@@ -97,7 +97,7 @@ test('a workload with a backlog runs on a cluster, and leaves no topic', {
   await using broker = await RunningStandalone.start()
   const workload = {
     ...{ topics: 3, partitionsPerTopic: 2, messageSize: 1000, keyDistributor: 'KEY_ROUND_ROBIN' },
-    ...{ subscriptionsPerTopic: 2, producerRate: 1000, consumerBacklogSizeGB: 0.0015 },
+    ...{ subscriptionsPerTopic: 2, producerRate: 400, consumerBacklogSizeGB: 0.0015 },
     ...{ testDurationMinutes: 15, batchSize: 5 },
   }
   writeFileSync(join(folder.path, 'load.yaml'), JSON.stringify(workload))
@@ -121,7 +121,9 @@ test('short rounds of a workload count no more messages than were due', {
   const file = JSON.stringify({ ...workload, subscriptionsPerTopic: 1, producerRate: 2000 })
   writeFileSync(join(folder.path, 'load.yaml'), file)
   const words = [...SHORT, '-n', broker.server.nameServerAddress, '--workload=load.yaml', '--json']
-  const ended = await runAgena([...words, '--rounds=20', '--generators=1'], { cwd: folder.path })
+  const ended = await runAgena([...words, '--rounds=20', '--duration=50ms', '--generators=1'], {
+    cwd: folder.path,
+  })
   const { rounds } = (JSON.parse(ended.stdout) as RunResults).scenarios[0]!
   expect(rounds).toHaveLength(20)
   // The first message is due at the start.

@@ -3,6 +3,7 @@
  * rejected. Method: a store that RocketMQ wrote (see the fixture's README), whole and with planted
  * faults.
  */
+
 import { createHash } from 'node:crypto'
 import * as fs from 'node:fs'
 import { join } from 'node:path'
@@ -19,7 +20,7 @@ import { readConfigFile } from '../../../../net/protocol/properties-file.ts'
 import { freePort } from '../../../../scripts/java/free-ports.ts'
 import { packageRoot } from '../../../../scripts/package-root.ts'
 import { verifyStore } from '../../../../workers/verify-store.ts'
-import { runAgena } from '../../../helpers/agena-process.ts'
+import { callAgena } from '../../../helpers/called-agena.ts'
 import { temporaryFolder } from '../../../helpers/temporary-folder.ts'
 import { unpackFolder } from '../../../helpers/unpack-folder.ts'
 import { until } from '../../../helpers/until.ts'
@@ -216,7 +217,7 @@ test('brokers and store commands reject the source, and name the conversion', as
   ]
   await expect(startBroker(source, ...elected)).rejects.toEqual(rejection)
   for (const words of [['verify'], ['repair'], ['repair', '--new-log']]) {
-    const { exitCode, stderr } = await runAgena(['store', ...words, source])
+    const { exitCode, stderr } = await callAgena(['store', ...words, source])
     expect([exitCode === 0, stderr]).toEqual([
       false,
       expect.stringContaining('agena store convert'),
@@ -239,7 +240,7 @@ test('the command finds the log by broker.conf, and writes the new settings', as
     'initAuthenticationUser={"username":"admin","password":"not-shown"}',
   ]
   fs.writeFileSync(path, lines.join('\n'))
-  const { exitCode, stdout } = await runAgena(['store', 'convert', source, target, '-c', path])
+  const { exitCode, stdout } = await callAgena(['store', 'convert', source, target, '-c', path])
   expect([exitCode, stdout]).toEqual([0, expect.stringContaining('messages: 67')])
   expect(stdout).not.toContain('not-shown')
   const file = await readConfigFile(join(target, 'broker.conf'))

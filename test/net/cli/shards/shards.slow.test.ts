@@ -3,19 +3,22 @@
  * all start, and all stop.
  * Method: real processes, real signals, stores in temporary folders.
  */
+
 import { existsSync, readFileSync } from 'node:fs'
 import { createServer, type Server } from 'node:net'
-import { join } from 'node:path'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { dirname, join } from 'node:path'
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { silentLogger } from '../../../../engine/base/logger.ts'
 import { parseBrokerConfig } from '../../../../net/broker/options/broker-config.ts'
-import type { StoreInspection } from '../../../../net/cli/inspect/store-inspection.ts'
+import { inspectStore } from '../../../../net/cli/inspect/inspect-store.ts'
 import { RESTART_TIMES } from '../../../../net/cli/shards/restart-policy.ts'
 import { ShardedStandalone } from '../../../../net/cli/shards/sharded-standalone.ts'
 import { Producer } from '../../../../net/client/index.ts'
 import { parseAddress } from '../../../../net/remoting/address.ts'
 import { freeBrokerPort } from '../../../../scripts/java/free-ports.ts'
 import { AgenaProcess, runAgena } from '../../../helpers/agena-process.ts'
+import { callAgena } from '../../../helpers/called-agena.ts'
+import { rotating } from '../../../helpers/rotation.ts'
 import { SMALL_STORE } from '../../../helpers/running-standalone.ts'
 import { type TemporaryFolder, temporaryFolder } from '../../../helpers/temporary-folder.ts'
 
@@ -32,8 +35,12 @@ beforeEach(() => {
 afterEach(() => folder[Symbol.dispose]())
 
 function shards(count: number, ...words: string[]): AgenaProcess {
-  const given = ['--shards', String(count), '--data', data, ...NAMED, ...SMALL, ...FREE]
-  return new AgenaProcess(['standalone', ...given, ...words], { cwd: folder.path })
+  return shardsIn(data, count, ...words)
+}
+
+function shardsIn(stores: string, count: number, ...words: string[]): AgenaProcess {
+  const given = ['--shards', String(count), '--data', stores, ...NAMED, ...SMALL, ...FREE]
+  return new AgenaProcess(['standalone', ...given, ...words], { cwd: dirname(stores) })
 }
 
 async function pidsOf(server: AgenaProcess): Promise<number[]> {
@@ -53,7 +60,7 @@ async function allGone(pids: readonly number[]): Promise<void> {
 
 async function send(namesrv: string, ...bodies: string[]): Promise<void> {
   const words = ['produce', '-n', namesrv, '-t', 'Spread']
-  const { exitCode, stderr } = await runAgena(words, { input: `${bodies.join('\n')}\n` })
+  const { exitCode, stderr } = await callAgena(words, { input: `${bodies.join('\n')}\n` })
   expect({ exitCode, stderr }).toEqual({
     exitCode: 0,
     stderr: `sent ${bodies.length} messages to Spread\n`,
@@ -62,7 +69,7 @@ async function send(namesrv: string, ...bodies: string[]): Promise<void> {
 
 async function consume(namesrv: string, group: string, count: number): Promise<string[]> {
   const from = ['-g', group, '--from', 'first', '--count', String(count)]
-  const { stdout } = await runAgena(['consume', '-n', namesrv, '-t', 'Spread', ...from])
+  const { stdout } = await callAgena(['consume', '-n', namesrv, '-t', 'Spread', ...from])
   return stdout.trimEnd().split('\n').sort()
 }
 
@@ -74,14 +81,11 @@ async function brokersOf(namesrv: string, topic: string): Promise<string[]> {
 }
 
 /** How many messages of a topic lie in each shard. */
-async function spreadOf(topic: string): Promise<number[]> {
-  return Promise.all(['shard-0', 'shard-1'].map((shard) => countIn(shard, topic)))
-}
-
-async function countIn(shard: string, name: string): Promise<number> {
-  const { stdout } = await runAgena(['store', 'inspect', join(data, shard), '--json'])
-  const { topics } = JSON.parse(stdout) as Pick<StoreInspection, 'topics'>
-  return topics.find(({ topic }) => topic === name)?.messageCount ?? 0
+function spreadOf(stores: string, name: string): number[] {
+  return ['shard-0', 'shard-1'].map((shard) => {
+    const { topics } = inspectStore(join(stores, shard))
+    return topics.find(({ topic }) => topic === name)?.messageCount ?? 0
+  })
 }
 
 /** Listens as soon as the port is free. */
@@ -102,26 +106,57 @@ function numbered(count: number): string[] {
   return Array.from({ length: count }, (_, at) => `message ${String(at).padStart(2, '0')}`)
 }
 
-test('one line tells of all, and messages go to both', async () => {
-  await using server = shards(2)
-  const { namesrv = '', ...facts } = await server.ready()
-  expect(server.stdout).toMatch(
-    /^agena ready namesrv=\S+ brokers=\S+,\S+ data=\S+ shard-pids=\d+,\d+ pid=\d+ in=\d+ ms\n$/,
-  )
-  expect(facts['data']).toBe(data)
-  await send(namesrv, ...numbered(32))
-  expect(await consume(namesrv, 'readers', 32)).toEqual(numbered(32))
-  const [first = 0, second = 0] = await spreadOf('Spread')
-  expect(first + second).toBe(32)
-  expect(Math.min(first, second)).toBeGreaterThan(0)
-})
+describe('two shards that keep running', () => {
+  const own = temporaryFolder('shards')
+  const stores = join(own.path, 'data')
+  let server: AgenaProcess
 
-test('a topic that one message makes is on both from then on', async () => {
-  await using server = shards(2)
-  const { namesrv = '' } = await server.ready()
-  await using producer = await Producer.start({ nameServers: [namesrv], group: 'writers' })
-  await producer.send({ topic: 'Single', body: 'one' })
-  await expect.poll(() => brokersOf(namesrv, 'Single')).toEqual(['corner-0', 'corner-1'])
+  beforeAll(() => {
+    server = shardsIn(stores, 2)
+  })
+
+  afterAll(async () => {
+    await server[Symbol.asyncDispose]()
+    own[Symbol.dispose]()
+  })
+
+  test('one line tells of all, and messages go to both', async () => {
+    const { namesrv = '', ...facts } = await server.ready()
+    expect(server.stdout).toMatch(
+      /^agena ready namesrv=\S+ brokers=\S+,\S+ data=\S+ shard-pids=\d+,\d+ pid=\d+ in=\d+ ms\n$/,
+    )
+    expect(facts['data']).toBe(stores)
+    await send(namesrv, ...numbered(32))
+    expect(await consume(namesrv, 'readers', 32)).toEqual(numbered(32))
+    const [first = 0, second = 0] = spreadOf(stores, 'Spread')
+    expect(first + second).toBe(32)
+    expect(Math.min(first, second)).toBeGreaterThan(0)
+  })
+
+  test('a topic that one message makes is on both from then on', async () => {
+    const { namesrv = '' } = await server.ready()
+    await using producer = await Producer.start({ nameServers: [namesrv], group: 'writers' })
+    await producer.send({ topic: 'Single', body: 'one' })
+    await expect.poll(() => brokersOf(namesrv, 'Single')).toEqual(['corner-0', 'corner-1'])
+  })
+
+  test('a load drives all of them, or says that it cannot', async () => {
+    const { namesrv = '', brokers = '' } = await server.ready()
+    const pids = (await pidsOf(server)).flatMap((pid) => ['--pid', String(pid)])
+    const words = ['bench', 'send', '-n', namesrv, '--count', '200', '--warmup', '0', '--json']
+    const driven = await runAgena([...words, '-t', 'Load', '--connections', '2', ...pids], {
+      cwd: own.path,
+    })
+    const report = JSON.parse(driven.stdout)
+    expect(report.target.split(', ').sort()).toEqual(brokers.split(',').sort())
+    expect(report.brokerRssAnonBytes).toBeGreaterThan(0)
+    const [first = 0, second = 0] = spreadOf(stores, 'Load')
+    expect(first + second).toBe(200)
+    expect(Math.min(first, second)).toBeGreaterThan(0)
+    const few = await runAgena([...words, '--connections', '1'], { cwd: own.path })
+    expect(few.exitCode).toBe(1)
+    expect(few.stderr).toMatch(/^agena: 2 brokers take 2 connections .*LOAD_CONNECTIONS_TOO_FEW/m)
+  })
 })
 
 test('a shard that was not there when a message made a topic has it afterwards', async () => {
@@ -137,18 +172,21 @@ test('a shard that was not there when a message made a topic has it afterwards',
   await expect.poll(topicBrokers, { timeout: 10_000 }).toEqual(['corner-0', 'corner-1'])
 })
 
-test.each(['SIGINT', 'SIGTERM', 'SIGHUP'] as const)('%s stops all cleanly', async (signal) => {
-  await using server = shards(2)
-  const pids = await pidsOf(server)
-  const { exitCode, stderr } = await server.stop(signal)
-  expect(exitCode).toBe(0)
-  expect(stderr).toContain(`agena: ${signal}, stopping\n`)
-  await allGone(pids)
-  for (const shard of ['shard-0', 'shard-1']) {
-    expect(existsSync(join(data, shard, 'commitlog'))).toBe(true)
-    expect(existsSync(join(data, shard, 'abort'))).toBe(false)
-  }
-})
+test.each(rotating(['SIGINT', 'SIGTERM', 'SIGHUP'] as const))(
+  '%s stops all cleanly',
+  async (signal) => {
+    await using server = shards(2)
+    const pids = await pidsOf(server)
+    const { exitCode, stderr } = await server.stop(signal)
+    expect(exitCode).toBe(0)
+    expect(stderr).toContain(`agena: ${signal}, stopping\n`)
+    await allGone(pids)
+    for (const shard of ['shard-0', 'shard-1']) {
+      expect(existsSync(join(data, shard, 'commitlog'))).toBe(true)
+      expect(existsSync(join(data, shard, 'abort'))).toBe(false)
+    }
+  },
+)
 
 test('a shard that is killed is named and started again with all it has', async () => {
   await using server = shards(2)
@@ -165,7 +203,7 @@ test('a shard that is killed is named and started again with all it has', async 
   expect((await server.stop()).exitCode).toBe(0)
 })
 
-test.each(['SIGTERM', 'SIGHUP'] as const)(
+test.each(rotating(['SIGTERM', 'SIGHUP'] as const))(
   'a shard that gets %s alone stops cleanly and is started anew',
   async (signal) => {
     await using server = shards(2)
@@ -265,25 +303,6 @@ test('stores of more shards, and of none, are refused and left alone', async () 
   const inner = await runAgena(words)
   expect(inner.exitCode).toBe(1)
   expect(inner.stderr).toContain('(SHARDS_STORE_UNSHARDED)')
-})
-
-test('a load drives all of them, or says that it cannot', async () => {
-  await using server = shards(2)
-  const { namesrv = '', brokers = '' } = await server.ready()
-  const pids = (await pidsOf(server)).flatMap((pid) => ['--pid', String(pid)])
-  const words = ['bench', 'send', '-n', namesrv, '--count', '200', '--warmup', '0', '--json']
-  const driven = await runAgena([...words, '-t', 'Load', '--connections', '2', ...pids], {
-    cwd: folder.path,
-  })
-  const report = JSON.parse(driven.stdout)
-  expect(report.target.split(', ').sort()).toEqual(brokers.split(',').sort())
-  expect(report.brokerRssAnonBytes).toBeGreaterThan(0)
-  const [first = 0, second = 0] = await spreadOf('Load')
-  expect(first + second).toBe(200)
-  expect(Math.min(first, second)).toBeGreaterThan(0)
-  const few = await runAgena([...words, '--connections', '1'], { cwd: folder.path })
-  expect(few.exitCode).toBe(1)
-  expect(few.stderr).toMatch(/^agena: 2 brokers take 2 connections .*LOAD_CONNECTIONS_TOO_FEW/m)
 })
 
 test('brokers side by side register with a name server elsewhere', async () => {
