@@ -116,7 +116,7 @@ describe('a close', () => {
       await store.append({ topic: 'T', body: Buffer.alloc(30_000) })
       await store.close()
     }
-    const marks = ['durable', 'end.json', 'index.json', 'library.json']
+    const marks = ['durable', 'end.json', 'identity.json', 'index.json', 'library.json']
     expect(readdirSync(join(folder.path, 'agena')).sort()).toEqual(marks)
     await using store = await openStore(folder.path, SMALL)
     expect((await store.read('T', 0, 0)).maxOffset).toBe(10)
