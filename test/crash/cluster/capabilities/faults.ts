@@ -89,6 +89,18 @@ class Faults implements Capability {
 
   #processFaults(): Capability['operations'] {
     return {
+      recover: operation({
+        weight: 4,
+        isFault: true,
+        choices: { byRestart: [false, true] },
+        preparation: 'stop target=slave',
+        run: async ({ byRestart }) => {
+          const isImpaired = this.#full !== undefined || this.#stopped.length > 0
+          if (byRestart) await this.#full?.stop('SIGTERM')
+          await this.#recover()
+          return isImpaired
+        },
+      }),
       stop: this.#fault({
         weight: 6,
         choices: { target: TARGETS, signal: SIGNALS },
@@ -98,17 +110,6 @@ class Faults implements Capability {
           { target: 'slave' },
         ],
         run: ({ target, signal }) => this.#stop(target, signal),
-      }),
-      recover: operation({
-        weight: 4,
-        isFault: true,
-        choices: { byRestart: [false, true] },
-        run: async ({ byRestart }) => {
-          const isImpaired = this.#full !== undefined || this.#stopped.length > 0
-          if (byRestart) await this.#full?.stop('SIGTERM')
-          await this.#recover()
-          return isImpaired
-        },
       }),
       freeze: this.#fault({
         weight: 3,
