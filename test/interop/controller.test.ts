@@ -2,77 +2,52 @@
  * Two brokers of Apache RocketMQ in controller mode, whose master Agena's name server elects: they
  * register, form a set, lose a master, and take it back as a slave.
  */
-import { mkdir } from 'node:fs/promises'
-import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
-import { NameServer } from '../../net/namesrv/index.ts'
-import { RemotingClient } from '../../net/remoting/remoting-client.ts'
-import { freeBrokerPort } from '../../scripts/java/free-ports.ts'
-import { ETCD_MISSING, EtcdServer } from '../helpers/etcd-server.ts'
-import { brokerName, type Cluster } from './cluster.ts'
+import { ETCD_MISSING } from '../helpers/etcd-server.ts'
+import { EtcdControl } from '../helpers/replicas/etcd-control.ts'
+import { brokerName } from './cluster.ts'
 import {
-  leaderOf,
+  asPeer,
+  interopGroup,
+  JAVA_ELECTED,
   MESSAGE_COUNT,
-  PATIENT,
   readAll,
-  replicasOf,
   send,
-  settingsFor,
   TEST_TIMEOUT_MS,
 } from './elected-group.ts'
 import { startJavaBroker } from './java-peers.ts'
-import { JavaToolbox } from './java-toolbox.ts'
-import { describeWithJava, makeScratch } from './lane.ts'
+import { describeWithJava } from './lane.ts'
 import { ownAdmin } from './own-admin.ts'
+import { borrowToolbox } from './shared-toolbox.ts'
 
 describe.skipIf(ETCD_MISSING !== '')(`the controller${ETCD_MISSING}`, () => {
   describeWithJava('elects masters for Java', () => {
-    test(
-      'a killed master is replaced, and returns as a slave',
-      async () => {
-        await using scratch = await makeScratch('controller')
-        await using etcd = await EtcdServer.start()
-        await using nameServer = await NameServer.start({ port: 0, controllerEtcdUrls: [etcd.url] })
-        await using client = new RemotingClient()
-        const { address } = nameServer
-        const start = async (name: string, port: number): Promise<Cluster> => {
-          const folder = join(scratch.path, name)
-          await mkdir(folder, { recursive: true })
-          const ports = { nameServer: 0, broker: port }
-          const settings = settingsFor(address)
-          return startJavaBroker({ scratch: folder, nameServer: address, ports, settings })
-        }
-        const setOf = async (): Promise<readonly number[]> =>
-          (await replicasOf(client, address)).inSyncReplicas.map(({ brokerId }) => brokerId)
+    test('a killed master is replaced, and returns as a slave', {
+      timeout: TEST_TIMEOUT_MS,
+    }, async () => {
+      await using group = interopGroup(await EtcdControl.start())
+      const start = (name: string) => group.start(name, asPeer(startJavaBroker), JAVA_ELECTED)
+      await start('first')
+      await start('second')
+      await group.whenInSync()
+      expect(await group.state()).toMatchObject({ masterBrokerId: 1 })
+      await send(group, 'before')
 
-        const [port, otherPort] = [await freeBrokerPort(), await freeBrokerPort()]
-        let first = await start('first', port)
-        const second = await start('second', otherPort)
-        try {
-          await expect.poll(setOf, PATIENT).toEqual([1, 2])
-          expect(await replicasOf(client, address)).toMatchObject({ masterBrokerId: 1 })
-          await send(address, 'before')
+      await group.kill('first')
+      await send(group, 'after')
+      expect(await group.state()).toMatchObject({ masterBrokerId: 2, masterEpoch: 2 })
+      expect(await readAll(group, 2 * MESSAGE_COUNT)).toBe(2 * MESSAGE_COUNT)
 
-          await first.kill()
-          const masterOf = async (): Promise<unknown> => replicasOf(client, address)
-          await expect.poll(masterOf, PATIENT).toMatchObject({ masterBrokerId: 2, masterEpoch: 2 })
-          await expect.poll(() => leaderOf(client, address), PATIENT).toBe(second.broker)
-          await send(address, 'after')
-          expect((await readAll(address, 2 * MESSAGE_COUNT)).size).toBe(2 * MESSAGE_COUNT)
-
-          first = await start('first', port)
-          await expect.poll(setOf, PATIENT).toEqual([1, 2])
-          await using toolbox = await JavaToolbox.start(join(scratch.path, 'first'))
-          const words = ['-n', address, '-a', address, '-b', brokerName]
-          const shown = await toolbox.admin('getSyncStateSet', ...words)
-          expect(shown.stdout).toMatch(/#MasterBrokerId\s+2/)
-          expect(await ownAdmin(address, ['getSyncStateSet', ...words.slice(2)])).toBe(shown.stdout)
-        } finally {
-          await first.kill()
-          await second.kill()
-        }
-      },
-      TEST_TIMEOUT_MS,
-    )
+      await start('first')
+      await group.whenInSync()
+      expect(await group.state()).toMatchObject({
+        inSyncReplicas: [{ brokerId: 1 }, { brokerId: 2 }],
+      })
+      await using toolbox = await borrowToolbox()
+      const words = ['-a', group.controller, '-b', brokerName]
+      const shown = await toolbox.admin('getSyncStateSet', '-n', group.nameServer, ...words)
+      expect(shown.stdout).toMatch(/#MasterBrokerId\s+2/)
+      expect(await ownAdmin(group.nameServer, ['getSyncStateSet', ...words])).toBe(shown.stdout)
+    })
   })
 })

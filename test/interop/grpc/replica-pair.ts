@@ -1,37 +1,30 @@
 /** Two brokers under a controller. Each has a mapped gRPC port, advertised for `localhost`. */
-import { mkdir } from 'node:fs/promises'
-import { join } from 'node:path'
-import { NameServer } from '../../../net/namesrv/index.ts'
-import { RemotingClient } from '../../../net/remoting/remoting-client.ts'
-import { freeBrokerPort, freePort } from '../../../scripts/java/free-ports.ts'
+import { freePort } from '../../../scripts/java/free-ports.ts'
 import { CuttingProxy } from '../../helpers/cutting-proxy.ts'
-import { EtcdServer } from '../../helpers/etcd-server.ts'
+import { EtcdControl } from '../../helpers/replicas/etcd-control.ts'
+import type { LocalGroup } from '../../helpers/replicas/local-group.ts'
 import { startAgena } from '../agena-peers.ts'
 import type { Cluster, PeerOptions } from '../cluster.ts'
-import { leaderOf, replicasOf } from '../elected-group.ts'
-import { waitFor } from '../wait-for.ts'
+import { AGENA_ELECTED, asPeer, interopGroup } from '../elected-group.ts'
 
 export interface Replica {
+  readonly name: string
   readonly grpcPort: number
   readonly mapping: CuttingProxy
-  readonly options: PeerOptions
-  process: Cluster
+  start(): Promise<unknown>
 }
 
 export class ReplicaPair implements Cluster {
-  readonly #etcd: EtcdServer
-  readonly #nameServer: NameServer
-  readonly #client = new RemotingClient()
+  readonly #group: LocalGroup
   /** The master is the first. */
   readonly #replicas: Replica[] = []
 
-  static async start(options: PeerOptions): Promise<ReplicaPair> {
-    const etcd = await EtcdServer.start()
-    const nameServer = await NameServer.start({ port: 0, controllerEtcdUrls: [etcd.url] })
-    const pair = new ReplicaPair(etcd, nameServer)
+  static async start({ settings = {} }: PeerOptions): Promise<ReplicaPair> {
+    const pair = new ReplicaPair(interopGroup(await EtcdControl.start()))
+    const shared = Object.entries(settings).map((entry) => entry.join('='))
     try {
-      for (const name of ['first', 'second']) await pair.#add(options, name)
-      await pair.#awaitSync()
+      for (const name of ['first', 'second']) await pair.#add(name, shared)
+      await pair.#group.whenInSync()
     } catch (error) {
       await pair.kill()
       throw error
@@ -39,9 +32,8 @@ export class ReplicaPair implements Cluster {
     return pair
   }
 
-  private constructor(etcd: EtcdServer, nameServer: NameServer) {
-    this.#etcd = etcd
-    this.#nameServer = nameServer
+  private constructor(group: LocalGroup) {
+    this.#group = group
   }
 
   get master(): Replica {
@@ -53,68 +45,46 @@ export class ReplicaPair implements Cluster {
   }
 
   get nameServer(): string {
-    return this.#nameServer.address
+    return this.#group.nameServer
   }
 
   get broker(): string {
-    return this.master.process.broker
+    return this.#group.member(this.master.name).address
   }
 
   get dataDirectory(): string {
-    return this.master.process.dataDirectory
+    return this.#group.path(this.master.name)
   }
 
   /** Ends the master, and starts it again after the slave was promoted. */
   async failOver(how: 'stop' | 'kill'): Promise<void> {
-    await this.master.process[how]()
+    await this.#group[how](this.master.name)
     this.#replicas.reverse()
-    const isPromoted = async () => (await leaderOf(this.#client, this.nameServer)) === this.broker
-    await waitFor('new master', isPromoted)
-    this.slave.process = await startAgena(this.slave.options)
-    await this.#awaitSync()
+    await this.#group.routedTerm()
+    await this.slave.start()
+    await this.#group.whenInSync()
   }
 
-  stop(): Promise<void> {
-    return this.#end('stop')
+  async stop(): Promise<void> {
+    for (const { name } of this.#replicas) await this.#group.stop(name)
+    await this.kill()
   }
 
-  kill(): Promise<void> {
-    return this.#end('kill')
+  async kill(): Promise<void> {
+    await this.#group[Symbol.asyncDispose]()
+    for (const { mapping } of this.#replicas) await mapping[Symbol.asyncDispose]()
   }
 
-  async #add(shared: PeerOptions, name: string): Promise<void> {
-    const { nameServer } = this
-    const scratch = join(shared.scratch, name)
-    await mkdir(scratch)
+  async #add(name: string, shared: readonly string[]): Promise<void> {
     const grpcPort = await freePort()
     const mapping = await CuttingProxy.start(() => grpcPort)
-    const settings = {
-      ...shared.settings,
-      enableControllerMode: 'true',
-      controllerAddr: nameServer,
-      // No failover because the machine is busy.
-      controllerHeartBeatTimeoutMills: '10000',
-      grpcServerPort: String(grpcPort),
-      grpcAdvertisedAddresses: `localhost=127.0.0.1:${mapping.port}`,
-    }
-    const ports = { nameServer: 0, broker: await freeBrokerPort() }
-    const options = { scratch, nameServer, settings, ports }
-    this.#replicas.push({ grpcPort, mapping, options, process: await startAgena(options) })
-  }
-
-  async #awaitSync(): Promise<void> {
-    await waitFor('slave in sync', async () => {
-      return (await replicasOf(this.#client, this.nameServer)).inSyncReplicas.length === 2
-    })
-  }
-
-  async #end(how: 'stop' | 'kill'): Promise<void> {
-    for (const { mapping, process } of this.#replicas) {
-      await process[how]()
-      await mapping[Symbol.asyncDispose]()
-    }
-    await this.#client[Symbol.asyncDispose]()
-    await this.#nameServer.close()
-    await this.#etcd[Symbol.asyncDispose]()
+    const own = [
+      `grpcServerPort=${grpcPort}`,
+      `grpcAdvertisedAddresses=localhost=127.0.0.1:${mapping.port}`,
+    ]
+    const start = () =>
+      this.#group.start(name, asPeer(startAgena), [...shared, ...AGENA_ELECTED, ...own])
+    this.#replicas.push({ name, grpcPort, mapping, start })
+    await start()
   }
 }
