@@ -87,20 +87,20 @@ async function measure(options: Options): Promise<void> {
   const pausesMs = { kill: [] as number[], failback: [] as number[] }
   const time = async (kind: keyof typeof pausesMs, action: () => Promise<void>): Promise<void> => {
     const calmMs = await probe.longestPauseMs(watch)
-    const { masterEpoch } = await group.state()
+    const { epoch } = await group.term()
     const pauseMs = Math.round(await probe.longestPauseMs(() => action().then(watch)))
-    const elections = (await group.state()).masterEpoch - masterEpoch
+    const elections = (await group.term()).epoch - epoch
     console.log(`${kind}: ${pauseMs} ms (${Math.round(calmMs)} ms before), elections: ${elections}`)
     pausesMs[kind].push(pauseMs)
   }
   for (let trial = 1; trial <= options.trials; trial += 1) {
-    const master = group.memberAt(await group.whenSteady())
-    await time('kill', () => group.killMember(master))
+    const master = await group.whenSteady()
+    await time('kill', () => group.kill(master.name))
     await timed('restart until steady', async () => {
-      await group.startMember(master)
+      await group.startMember(master.name)
       await group.whenSteady()
     })
-    await time('failback', () => group.elect(master))
+    await time('failback', () => group.handOverTo(master))
   }
   for (const [kind, pauses] of Object.entries(pausesMs)) {
     pauses.sort((left, right) => left - right)

@@ -1,42 +1,36 @@
 import { existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { LocalEtcd } from '../../net/cli/replicas/local-etcd.ts'
-import { AdminClient, type ReplicasInfo } from '../../net/client/admin/index.ts'
 import { type ClientOptions, silentLogger } from '../../net/client/index.ts'
-import { freeBrokerPort, freePort } from '../../scripts/java/free-ports.ts'
+import { freePort } from '../../scripts/java/free-ports.ts'
+import { waitUpTo } from '../../scripts/replicas/elections.ts'
+import {
+  brokerWords,
+  type Kind,
+  type Replica,
+  ReplicaGroup,
+  type ReplicaGroupOptions,
+} from '../../scripts/replicas/replica-group.ts'
 import { AgenaProgram } from '../agena-program.ts'
-import { retried } from './retried.ts'
 
-const BROKER_NAME = 'bench'
-const CLUSTER_NAME = 'DefaultCluster'
-const MEMBER_COUNT = 3
-const POLL_MS = 200
+const NAMES = ['broker-0', 'broker-1', 'broker-2']
 /** A member that was killed may have to check a long log. */
-const IN_SYNC_MS_MAX = 1_800_000
+const wait = waitUpTo(1_800_000)
 /** Queues and index lag by less than this while only probes are sent. */
 const STEADY_LAG_BYTES = 2 ** 20
 
-interface BenchGroupParts {
-  readonly folder: string
-  readonly isNew: boolean
-  readonly etcd: LocalEtcd
-  readonly nameServer: AgenaProgram
-  /** Of the name server. */
-  readonly address: string
-  readonly settings: readonly string[]
+const asProgram: Kind = async (place, settings) => {
+  const words = brokerWords({ ...place, directory: join(place.directory, 'store') }, settings)
+  const program = await AgenaProgram.start(words, place.directory)
+  return { stop: () => program.end('SIGTERM'), kill: () => program.end('SIGKILL') }
 }
 
 /** An elected group of three brokers on loopback, with a name server and etcd. */
-export class BenchGroup implements AsyncDisposable {
-  readonly clientOptions: ClientOptions
-  readonly admin: AdminClient
+export class BenchGroup extends ReplicaGroup {
   /** False when the data is that of an earlier run. */
   readonly isNew: boolean
-  readonly #parts: BenchGroupParts
-  readonly #ports: number[] = []
-  readonly #members: AgenaProgram[] = []
+  readonly #nameServer: AgenaProgram
 
   /**
    * @param settings of the brokers, each as `key=value`
@@ -55,86 +49,55 @@ export class BenchGroup implements AsyncDisposable {
     const words = ['namesrv', '--port', `${port}`, '--controller', etcd.url]
     const nameServer = await AgenaProgram.start(words, folder)
     const address = `127.0.0.1:${port}`
-    const group = new BenchGroup({ folder, isNew, etcd, nameServer, address, settings })
-    for (let count = 0; count < MEMBER_COUNT; count += 1) group.#ports.push(await freeBrokerPort())
-    await Promise.all(group.#ports.map((_, member) => group.startMember(member)))
+    const control = {
+      nameServer: address,
+      controller: address,
+      [Symbol.asyncDispose]: () => etcd.close(),
+    }
+    const names = { brokerName: 'bench', clusterName: 'DefaultCluster' }
+    const options = {
+      control,
+      ...names,
+      folder,
+      wait,
+      settings: ['minInSyncReplicas=2', ...settings],
+    }
+    const group = new BenchGroup(options, nameServer, isNew)
+    await Promise.all(NAMES.map((name) => group.startMember(name)))
     return group
   }
 
-  private constructor(parts: BenchGroupParts) {
-    this.#parts = parts
-    this.isNew = parts.isNew
-    this.clientOptions = { nameServers: [parts.address], logger: silentLogger }
-    this.admin = new AdminClient(this.clientOptions)
+  private constructor(options: ReplicaGroupOptions, nameServer: AgenaProgram, isNew: boolean) {
+    super(options)
+    this.#nameServer = nameServer
+    this.isNew = isNew
   }
 
-  async startMember(member: number): Promise<void> {
-    const { address, settings: given } = this.#parts
-    const folder = join(this.#parts.folder, `broker-${member}`)
-    const settings = [
-      ...[`brokerName=${BROKER_NAME}`, 'enableControllerMode=true', 'minInSyncReplicas=2'],
-      ...[`controllerAddr=${address}`, ...given],
-    ]
-    const words = [
-      ...['broker', '--broker-port', `${this.#ports[member]}`, '--data', join(folder, 'store')],
-      ...['-n', address, ...settings.flatMap((setting) => ['--set', setting])],
-    ]
-    this.#members[member] = await AgenaProgram.start(words, folder)
+  get clientOptions(): ClientOptions {
+    return { nameServers: [this.nameServer], logger: silentLogger }
   }
 
-  /** The number of the member with an address. */
-  memberAt(address: string): number {
-    return this.#ports.findIndex((port) => address.endsWith(`:${port}`))
+  async startMember(name: string): Promise<void> {
+    await this.start(name, asProgram)
   }
 
-  killMember(member: number): Promise<void> {
-    return this.#members[member]!.end('SIGKILL')
-  }
-
-  async state(): Promise<ReplicasInfo> {
-    const groups = await this.admin.controllers.replicas(this.#parts.address, [BROKER_NAME])
-    return groups.get(BROKER_NAME)!
-  }
-
-  /** Waits until all members are in sync. @returns the address of the master */
-  async whenInSync(): Promise<string> {
-    const endMs = performance.now() + IN_SYNC_MS_MAX
-    for (; performance.now() < endMs; await sleep(POLL_MS)) {
-      const { inSyncReplicas, masterAddress } = await this.state()
-      const isWhole = inSyncReplicas.filter(({ alive }) => alive).length === MEMBER_COUNT
-      if (isWhole && masterAddress !== undefined) return masterAddress
-    }
-    throw new Error(`the members are not in sync: ${JSON.stringify(await this.state())}`)
-  }
-
-  /**
-   * Waits until all members have also built their queues and timers. @returns as {@link whenInSync}
-   */
-  async whenSteady(): Promise<string> {
-    for (const port of this.#ports) {
-      for (; ; await sleep(POLL_MS)) {
-        await this.whenInSync()
-        const rows = await retried(() => this.admin.brokers.runtime(`127.0.0.1:${port}`))
+  /** Waits until all members are in sync, and have built their queues and timers. @returns the master */
+  whenSteady(): Promise<Replica> {
+    return wait('steady group', async () => {
+      const { master } = await this.whenInSync()
+      for (const { name, address } of this.members) {
+        const rows = await this.admin.brokers.runtime(address)
         const isBuilt = Number(rows.get('dispatchBehindBytes')) < STEADY_LAG_BYTES
-        if (isBuilt && Number(rows.get('timerOffsetBehind')) === 0) break
+        if (!isBuilt || Number(rows.get('timerOffsetBehind')) !== 0) return `${name} lags`
       }
-    }
-    return this.whenInSync()
+      return master
+    })
   }
 
-  /** Hands the group over to a member, as `agena admin electMaster` does. */
-  async elect(member: number): Promise<void> {
-    const { inSyncReplicas } = await this.state()
-    const { brokerId } = inSyncReplicas.find((one) => this.memberAt(one.brokerAddress) === member)!
-    const master = { clusterName: CLUSTER_NAME, brokerName: BROKER_NAME, brokerId }
-    await this.admin.controllers.electMaster(this.#parts.address, master)
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.admin.close()
+  override async [Symbol.asyncDispose](): Promise<void> {
     // Without a controller, nobody is elected while the members stop.
-    await this.#parts.nameServer.end('SIGKILL')
-    await Promise.all(this.#members.map((member) => member.end('SIGTERM')))
-    await this.#parts.etcd.close()
+    await this.#nameServer.end('SIGKILL')
+    await Promise.all(NAMES.map((name) => this.stop(name)))
+    await super[Symbol.asyncDispose]()
   }
 }

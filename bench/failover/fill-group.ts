@@ -69,8 +69,7 @@ async function extendLog(
 ): Promise<void> {
   const [short, long] = [randomBytes(KIB), randomBytes(16 * KIB)]
   const logBytes = async (): Promise<number> => {
-    const { masterAddress = '' } = await group.state()
-    return (await group.admin.brokers.epochs(masterAddress)).maxOffset
+    return group.logEnd((await group.term()).master)
   }
   let batchCount = 0
   for (;;) {
@@ -93,7 +92,9 @@ async function createTopics(group: BenchGroup, count: number): Promise<void> {
   }))
   for (let first = 0; first < count; first += TOPICS_PER_REQUEST) {
     const part = configs.slice(first, first + TOPICS_PER_REQUEST)
-    await retried(async () => group.admin.topics.saveAll(await group.whenInSync(), part))
+    await retried(async () =>
+      group.admin.topics.saveAll((await group.whenInSync()).master.address, part),
+    )
   }
   await retried(() => group.admin.topics.route(topicName(count - 1)))
 }
