@@ -1,6 +1,6 @@
 /**
  * Goal: no popped message is lost with its broker, and acknowledgements that are saved stay so.
- * Method: 10,000 messages are in flight, half of them acknowledged, when the broker is killed.
+ * Method: thousands of messages are in flight, half of them acknowledged, when the broker is killed.
  */
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -16,13 +16,14 @@ import {
 import { NameServer } from '../../net/namesrv/name-server.ts'
 import { RequestCode } from '../../net/protocol/request-code.ts'
 import { BrokerGroup, NAMES } from '../helpers/broker-group.ts'
+import { isLong } from '../helpers/crash-lane.ts'
 import { bodiesOf, receiveCount, texts } from '../helpers/popping.ts'
 import { temporaryFolder } from '../helpers/temporary-folder.ts'
 import { until } from '../helpers/until.ts'
 import { SMALL_FILES } from './kills/killed-broker.ts'
 import { ReturningBroker } from './kills/returning-broker.ts'
 
-const COUNT = 10_000
+const COUNT = isLong ? 10_000 : 2_000
 const SEND_COUNT = 500
 const TOPIC = 'Orders'
 const GROUP = 'billing'

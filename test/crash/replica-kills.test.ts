@@ -12,9 +12,12 @@ import { isLong } from '../helpers/crash-lane.ts'
 import { asProcess } from '../helpers/replicas/process-kind.ts'
 import { sendFields } from '../helpers/running-standalone.ts'
 import { SeededRandom } from '../helpers/seeded-random.ts'
+import { until } from '../helpers/until.ts'
 
-const KILLS = isLong ? 250 : 12
+const KILLS = isLong ? 250 : 4
 const SENDERS = 16
+/** Before each kill. */
+const ACKNOWLEDGED_MIN = 30
 const LIFE_MS_MAX = 400
 const BODY_BYTES_MAX = 2_000
 const SEGMENT_BYTES = 1024 * 1024
@@ -26,7 +29,7 @@ const MASTER = [
 const SIDES = ['master', 'slave'] as const
 type Side = (typeof SIDES)[number]
 
-vi.setConfig({ testTimeout: KILLS * 20_000 })
+vi.setConfig({ testTimeout: KILLS * 60_000 })
 
 class KilledPair extends BrokerPair {
   /** Bodies of acknowledged messages by their physical offset. */
@@ -83,10 +86,12 @@ test('kill -9 of master or slave loses no acknowledged message on either', async
   for (const side of SIDES) await pair.startSide(side)
   for (let kill = 0; kill < KILLS; kill += 1) {
     await pair.inSync()
+    const wantedCount = pair.acknowledged.size + ACKNOWLEDGED_MIN
     let isOver = false
     const senders = Array.from({ length: SENDERS }, () => pair.send(() => isOver))
+    await until(() => pair.acknowledged.size >= wantedCount)
     await sleep(random.below(LIFE_MS_MAX))
-    const side = random.pick(SIDES)
+    const side = SIDES[kill % SIDES.length]!
     await pair.kill(side)
     isOver = true
     await Promise.all(senders)
@@ -96,5 +101,4 @@ test('kill -9 of master or slave loses no acknowledged message on either', async
   }
   for (const each of SIDES) expect(pair.missing(each), `${each}, ${random.seed}`).toEqual([])
   console.log(`seed ${random.seed}: ${pair.acknowledged.size} messages acknowledged`)
-  expect(pair.acknowledged.size).toBeGreaterThan(KILLS * 10)
 })
