@@ -2,6 +2,7 @@
 import { writeFileSync } from 'node:fs'
 import { expect, it, vi } from 'vitest'
 import { messagesIn } from '../../../../engine/format/stored-message.ts'
+import { SlaveFeed } from '../../../../net/broker/replication/slave-feed.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { ResponseCode } from '../../../../net/protocol/response-code.ts'
 import { BrokerGroup } from '../../../helpers/broker-group.ts'
@@ -107,4 +108,14 @@ it('waits for a broker that may have lost messages before it counts on it again'
   expect(group.stored.epoch).toBe(epoch + 1)
   expect(group.master).toBe(first)
   await until(async () => (await send(group, first, 'b')) === 0)
+})
+
+it('a slave is as patient with a silent master as the controller', async () => {
+  await using group = await BrokerGroup.start([], { names: ['one', 'two'] })
+  const slave = group.broker('two')
+  await until(() => slave.memberLog.isMasterHeard)
+  using beats = vi.spyOn(SlaveFeed.prototype, 'beat').mockReturnValue()
+  // Half a second, which is too long for the default timeout.
+  await until(() => beats.mock.calls.length > 10)
+  expect(slave.memberLog.isMasterHeard).toBe(true)
 })

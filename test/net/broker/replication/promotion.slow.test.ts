@@ -1,9 +1,10 @@
 /** A slave that becomes the master: messages that wait for their delivery come once. */
 import { readFileSync } from 'node:fs'
-import { expect, it } from 'vitest'
+import { expect, it, vi } from 'vitest'
 import { encodeProperties } from '../../../../engine/format/properties-codec.ts'
 import { messagesIn } from '../../../../engine/format/stored-message.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
+import { LogCopier } from '../../../../workers/log-copier.ts'
 import { BrokerPair } from '../../../helpers/broker-pair.ts'
 import { pullFields, sendFields } from '../../../helpers/running-standalone.ts'
 import { COMMIT, PRODUCER_GROUP } from '../../../helpers/transactions.ts'
@@ -68,4 +69,34 @@ it('delivers each waiting message once, and none that its master has delivered',
   await until(() => pair.master.store.maxQueueOffset('T', 0) >= 2 * KINDS.length)
   await whenBuilt(pair.master.store)
   expect(await delivered(pair, listenAddress)).toEqual(bodies('early', 'late'))
+})
+
+it('drops the records of its old master that still wait for room on the disk', async () => {
+  await using pair = new BrokerPair(undefined, [
+    'cleanResourceInterval=50',
+    'cleanFileForciblyEnable=false',
+  ])
+  await pair.startMaster()
+  const { store, listenAddress } = await pair.startSlave()
+  await send(pair, 'copied', {})
+  await pair.caughtUp()
+  const setFreeMin = (bytes: number) =>
+    pair.ask(
+      'slave',
+      RequestCode.UPDATE_BROKER_CONFIG,
+      {},
+      Buffer.from(`diskFreeBytesMin=${bytes}`),
+    )
+  await setFreeMin(2 ** 40)
+  await until(() => store.log.obstacle !== undefined)
+  using add = vi.spyOn(LogCopier.prototype, 'add')
+  await send(pair, 'waiting', {})
+  await until(() => add.mock.results.some(({ value }) => value === false))
+  await pair.kill('master')
+  await pair.slave.lead()
+  await setFreeMin(1)
+  await until(() => store.log.obstacle === undefined)
+  await pair.ask('slave', SEND_MESSAGE_V2, sendFields('T'), Buffer.from('new'))
+  await whenBuilt(store)
+  expect(await delivered(pair, listenAddress)).toEqual(['copied', 'new'])
 })
