@@ -58,18 +58,19 @@ export class ReplicaGroup extends Elections<Replica> {
 
   /** Starts a member, or starts it again. */
   async start<R extends Running>(name: string, kind: Kind<R>, settings: Settings = []): Promise<R> {
-    const member = this.members.find((known) => known.name === name) ?? (await this.add(name))
+    const member =
+      this.members.find((known) => known.name === name) ?? this.add(name, await freeBrokerPort())
     const running = await kind(member, [...this.#settings, ...settings])
     this.#running.set(name, running)
     member.isRunning = true
     return running
   }
 
-  /** Adds a member without starting it. @param port @default a free one */
-  async add(name: string, port?: number): Promise<Replica> {
+  /** Adds a member without starting it. */
+  add(name: string, port: number): Replica {
     const host = this.#options.hostOf?.(name) ?? '127.0.0.1'
-    const place = { name, host, port: port ?? (await freeBrokerPort()), directory: this.path(name) }
-    const member = { ...place, address: `${host}:${place.port}`, isRunning: false }
+    const place = { name, host, port, directory: this.path(name) }
+    const member = { ...place, address: `${host}:${port}`, isRunning: false }
     this.members.push(member)
     return member
   }

@@ -20,26 +20,27 @@ const WAIT_MS_MAX = 60_000
 /** Of the log, when a wait fails. */
 const SHOWN_LINES = 40
 
-/** A group in a temporary folder, whose members can run in the process of the test. */
+/** A group whose members can run in the process of the test. */
 export class LocalGroup extends ReplicaGroup {
   readonly client = new RemotingClient()
   /** What the brokers in this process have logged, each line after the name of its member. */
   readonly log: string[]
   /** The running brokers in this process. */
   readonly brokers = new Map<string, Broker>()
-  readonly #folder: TemporaryFolder
+  readonly #temporary: TemporaryFolder | undefined
   #skippedMs = 0
 
-  constructor(options: Omit<ReplicaGroupOptions, 'folder' | 'wait'>) {
-    const folder = temporaryFolder('group')
+  /** @param folder @default a temporary one */
+  constructor(options: Omit<ReplicaGroupOptions, 'folder' | 'wait'>, folder?: string) {
+    const temporary = folder === undefined ? temporaryFolder('group') : undefined
     const log: string[] = []
     const wait: Wait = (awaited, poll) =>
       waitUpTo(WAIT_MS_MAX)(awaited, poll).catch((error: unknown) => {
         throw new Error([describeError(error), ...log.slice(-SHOWN_LINES)].join('\n'))
       })
-    super({ ...options, folder: folder.path, wait })
+    super({ ...options, folder: folder ?? temporary!.path, wait })
     this.log = log
-    this.#folder = folder
+    this.#temporary = temporary
   }
 
   /** Starts a member in this process. */
@@ -64,7 +65,7 @@ export class LocalGroup extends ReplicaGroup {
   override async [Symbol.asyncDispose](): Promise<void> {
     await super[Symbol.asyncDispose]()
     await this.client.close()
-    this.#folder[Symbol.dispose]()
+    this.#temporary?.[Symbol.dispose]()
   }
 
   readonly #inProcess: Kind<Running & { readonly broker: Broker }> = async (place, settings) => {

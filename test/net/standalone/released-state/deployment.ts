@@ -1,15 +1,13 @@
-import { join } from 'node:path'
 import { AdminClient, type ReplicasInfo } from '../../../../net/client/admin/index.ts'
 import type { ClientOptions, ReceivedMessage } from '../../../../net/client/index.ts'
 import { type Credentials, silentLogger } from '../../../../net/client/index.ts'
-import { freeBrokerPort } from '../../../../scripts/java/free-ports.ts'
 import { runAgena } from '../../../helpers/agena-process.ts'
+import { LocalGroup } from '../../../helpers/replicas/local-group.ts'
 import { until } from '../../../helpers/until.ts'
 import { BROKER_NAME, TOPICS, USERS } from './fixture.ts'
 import type { Server, Servers } from './servers.ts'
 
 const SETTINGS = [
-  `brokerName=${BROKER_NAME}`,
   'mappedFileSizeCommitLog=32768',
   'mappedFileSizeConsumeQueue=2000',
   'mappedFileSizeTimerLog=65536',
@@ -21,7 +19,6 @@ const SETTINGS = [
 ]
 /** A busy machine must not cause a failover. */
 const GROUP_SETTINGS = [
-  'enableControllerMode=true',
   'minInSyncReplicas=2',
   'controllerHeartBeatTimeoutMills=10000',
   'haMaxTimeSlaveNotCatchup=5000',
@@ -41,10 +38,8 @@ export interface DeploymentOptions {
 export class Deployment implements AsyncDisposable {
   readonly #options: DeploymentOptions
   readonly #nameServer: Server
-  readonly #brokers = new Map<string, Server>()
+  readonly #group: LocalGroup
   readonly nameServerAddress: string
-  /** `host:port` of the running brokers, by the name of their store's folder. */
-  readonly addresses = new Map<string, string>()
   readonly admin: AdminClient
 
   static async start(options: DeploymentOptions): Promise<Deployment> {
@@ -55,7 +50,25 @@ export class Deployment implements AsyncDisposable {
     this.#options = options
     this.#nameServer = nameServer
     this.nameServerAddress = nameServer.address
-    this.admin = new AdminClient(this.clientOptions(USERS.admin))
+    const isElected = options.etcdUrl !== undefined
+    const control = {
+      nameServer: nameServer.address,
+      controller: isElected ? nameServer.address : undefined,
+    }
+    const names = { brokerName: BROKER_NAME, clusterName: 'DefaultCluster' }
+    const settings = [...SETTINGS, ...(isElected ? GROUP_SETTINGS : [])]
+    this.#group = new LocalGroup(
+      { control, ...names, credentials: USERS.admin, settings },
+      options.directory,
+    )
+    this.admin = this.#group.admin
+    for (const [name, port] of options.ports ?? []) this.#group.add(name, port)
+  }
+
+  /** `host:port` of the running brokers, by the name of their store's folder. */
+  get addresses(): ReadonlyMap<string, string> {
+    const running = this.#group.members.filter(({ isRunning }) => isRunning)
+    return new Map(running.map(({ name, address }) => [name, address]))
   }
 
   clientOptions(credentials: Credentials | undefined): ClientOptions {
@@ -63,17 +76,7 @@ export class Deployment implements AsyncDisposable {
   }
 
   async startBroker(name: string, moreSettings: readonly string[] = []): Promise<void> {
-    const { servers, directory, etcdUrl, ports } = this.#options
-    const elected =
-      etcdUrl === undefined ? [] : [...GROUP_SETTINGS, `controllerAddr=${this.nameServerAddress}`]
-    const place = [
-      `namesrvAddr=${this.nameServerAddress}`,
-      `storePathRootDir=${join(directory, name)}`,
-      `listenPort=${ports?.get(name) ?? (await freeBrokerPort())}`,
-    ]
-    const broker = await servers.startBroker([...place, ...SETTINGS, ...elected, ...moreSettings])
-    this.#brokers.set(name, broker)
-    this.addresses.set(name, broker.address)
+    await this.#options.servers.startBroker(this.#group, name, moreSettings)
   }
 
   /** Starts a slave of a group without a controller. */
@@ -90,22 +93,19 @@ export class Deployment implements AsyncDisposable {
     })
   }
 
-  async stopBroker(name: string, signal: NodeJS.Signals): Promise<void> {
-    await this.#brokers.get(name)!.stop(signal)
-    this.#brokers.delete(name)
-    this.addresses.delete(name)
+  stopBroker(name: string, signal: NodeJS.Signals): Promise<void> {
+    return signal === 'SIGKILL' ? this.#group.kill(name) : this.#group.stop(name)
   }
 
   /** Stops the name server first, so that it elects no master while the brokers end. */
   async stop(signal: NodeJS.Signals): Promise<void> {
     await this.#nameServer.stop(signal)
-    await Promise.all([...this.#brokers.keys()].map((name) => this.stopBroker(name, signal)))
+    await Promise.all([...this.addresses.keys()].map((name) => this.stopBroker(name, signal)))
   }
 
   /** The controller's view of the group. */
   async replicas(): Promise<ReplicasInfo> {
-    const groups = await this.admin.controllers.replicas(this.nameServerAddress, [BROKER_NAME])
-    return groups.get(BROKER_NAME)!
+    return (await this.#group.state())!
   }
 
   /** Waits until a running broker is registered as the master, and returns its address. */
@@ -121,12 +121,7 @@ export class Deployment implements AsyncDisposable {
 
   /** Waits until exactly the running brokers are in sync. */
   async inSync(): Promise<void> {
-    const running = [...this.addresses.values()].toSorted().join()
-    await until(async () => {
-      const { inSyncReplicas } = await this.replicas()
-      const addresses = inSyncReplicas.map(({ brokerAddress }) => brokerAddress)
-      return addresses.toSorted().join() === running
-    })
+    await this.#group.whenInSync()
   }
 
   /** Runs an `agena` command as the Super user, and returns the lines of its output. */
@@ -157,7 +152,7 @@ export class Deployment implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.admin.close()
-    await this.stop('SIGKILL')
+    await this.stop('SIGTERM')
+    await this.#group[Symbol.asyncDispose]()
   }
 }
