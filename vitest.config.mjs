@@ -58,6 +58,7 @@ const unit = {
   exclude: ['interop/**', 'crash/**', SLOW],
   env: LOOPBACK_ONLY,
   execArgv: CHEAP_COLLECTIONS,
+  setupFiles: 'dist/test/helpers/buffer-equality.js',
   expect: { poll: { ...shared.expect.poll, interval: 10 } },
   maxWorkers: WAITING_WORKERS,
 }

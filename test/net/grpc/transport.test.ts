@@ -11,6 +11,7 @@ import { parseBrokerConfig } from '../../../net/broker/options/broker-config.ts'
 import { startStandalone } from '../../../net/standalone/index.ts'
 import { Issuer } from '../../helpers/certificates.ts'
 import { RunningStandalone } from '../../helpers/running-standalone.ts'
+import { TestClock } from '../../helpers/test-clock.ts'
 import { frameOf, GrpcClient, messageOf, producerSettings, responsesOf } from './grpc-client.ts'
 
 const MIB = 1024 * 1024
@@ -68,6 +69,7 @@ test('without a certificate, TLS uses a self-signed one and says so', async () =
 })
 
 test('mutual TLS admits only clients with a certificate, also after a renewal', async () => {
+  using clock = new TestClock()
   await using issuer = await Issuer.make()
   const own = await issuer.issue('broker', { alternative: 'IP:127.0.0.1' })
   const tls = {
@@ -94,7 +96,7 @@ test('mutual TLS admits only clients with a certificate, also after a renewal', 
     expect((await shop.route('Orders')).status.code).toBe('OK')
     return (shop.session.socket as TLSSocket).getPeerCertificate().subject.CN
   }
-  await expect.poll(subject, { timeout: 20_000 }).toBe('renewed')
+  await clock.hurry(expect.poll(subject, { timeout: 20_000 }).toBe('renewed'), 2000)
 })
 
 test('a request may arrive byte by byte', async () => {

@@ -4,6 +4,7 @@
  */
 import { afterEach, expect, test } from 'vitest'
 import { WebThread } from '../../../net/web/web-thread.ts'
+import { TestClock } from '../../helpers/test-clock.ts'
 
 const logged: string[] = []
 const log = (line: string) => logged.push(line)
@@ -50,10 +51,14 @@ test('serves routes from a thread until they are closed', async () => {
 })
 
 test('a thread that dies starts again with its servers on their ports', async () => {
+  using clock = new TestClock()
   const { port } = await newThread().serve(placeOf('again'))
   await expect(fetch(`http://127.0.0.1:${port}/die`)).rejects.toThrow('fetch failed')
+  await expect
+    .poll(() => logged)
+    .toContainEqual(expect.stringContaining('exit code 3; it starts again'))
+  await clock.skip(1000)
   await expect.poll(() => wordAt(port)).toMatchObject({ word: 'again' })
-  expect(logged).toContainEqual(expect.stringContaining('exit code 3; it starts again'))
 })
 
 test('a server that cannot start says why', async () => {

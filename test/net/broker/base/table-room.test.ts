@@ -87,6 +87,7 @@ test('after a loss of power during an addition, all earlier ones are there', asy
     const names = Array.from({ length: count }, (_, number) => `New-${known + number}`)
     expect(await add(room, names)).toBe(true)
     const after = readFileSync(path)
+    const earlier = [...readTable(before).topicConfigTable.keys()]
     const changed = changedSectors(before, after)
     expect(changed.length).toBeLessThanOrEqual(SECTORS_MAX)
     for (let written = 0; written < 2 ** changed.length; written += 1) {
@@ -95,7 +96,7 @@ test('after a loss of power during an addition, all earlier ones are there', asy
         if ((written & (1 << bit)) !== 0) after.copy(mixed, start, start, start + SECTOR_BYTES)
       }
       const { topicConfigTable } = readTable(mixed)
-      for (const name of readTable(before).topicConfigTable.keys()) {
+      for (const name of earlier) {
         if (!topicConfigTable.has(name)) expect.fail(`${name} is lost`)
       }
     }

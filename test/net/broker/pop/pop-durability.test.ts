@@ -204,7 +204,7 @@ describe('messages in flight', () => {
     await whenBuilt(expiring.broker.store)
     expiring.nowMs += MINUTE_MS - 1
     await reader.demand(RequestCode.DELETE_EXPIRED_COMMITLOG, {})
-    await expect.poll(() => reader.committedOffset()).toBe(10)
+    await clock.hurry(expect.poll(() => reader.committedOffset()).toBe(10), 1000)
     expect((await reader.progress()).inFlight).toBe(2)
     expect(expiring.log.join('\n')).toContain(`10 messages of ${reader.topic} queue 0 expired`)
   })
@@ -228,7 +228,7 @@ describe('messages in flight', () => {
       await late!.take(1, { initMode: 1 }),
     ]
     expect(firsts.map(([one]) => one!.stored.queueOffset)).toEqual([10, 10, 12])
-    await expect.poll(() => reader.committedOffset()).toBe(10)
+    await clock.hurry(expect.poll(() => reader.committedOffset()).toBe(10), 1000)
     expect(expiring.log.join('\n')).toContain(`expired before group ${reader.group} acknowledged`)
   })
 })

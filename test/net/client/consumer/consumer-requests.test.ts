@@ -224,7 +224,7 @@ test.each([
   await place.start()
   const response = await ask(code, { consumerGroup: 'others', clientId: 'any', ...more })
   expect(response.code).toBe(1)
-  expect(response.remark).toContain('<others>')
+  expect(response.remark).toContain('group others')
 })
 
 test('a change of the group causes a rebalance at once', async () => {

@@ -168,7 +168,7 @@ test.each([
   })
   const producer = await place.start()
   const sending = producer.send({ topic: 'T', body: 'x' })
-  await expect.poll(() => refusedCount).toBeGreaterThan(4)
+  await clock.hurry(expect.poll(() => refusedCount).toBeGreaterThan(4), 800)
   show({ 0: second, 1: first })
   expect((await sending).status).toBe('SEND_OK')
   expect(bodiesAt(second)).toEqual(['x'])
