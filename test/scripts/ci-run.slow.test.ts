@@ -32,7 +32,8 @@ const { mkdirSync, writeFileSync } = require('node:fs')
 const words = process.argv.slice(2)
 const script = words.find((word) => !word.startsWith('-') && word !== 'run')
 const file = words.filter((word) => word.endsWith('.test.js') && !word.startsWith('-'))
-const name = [process.env.IS_NODE_24 ? script + '@24' : script, ...file].join(' ')
+const second = words.some((word) => word.startsWith('--also-node=')) ? ['with a second Node'] : []
+const name = [process.env.IS_NODE_24 ? script + '@24' : script, ...file, ...second].join(' ')
 const act = JSON.parse(process.env.ACTS)[name] ?? { print: '1 passed, 0 failed' }
 if (script === 'install' && !act.exitCode) {
   const bin = words[2] + '/node_modules/' + words.at(-1).split('@')[0] + '/bin'
@@ -139,10 +140,10 @@ test.each<[string, string | undefined, () => Act]>([
 test('runs the tests of the runtime and the package check on Node 24 too', () => {
   const { code, lines } = runLanes({
     'test:runtime@24': { report: report([9, 1, 0]), exitCode: 1 },
-    'check:pack@24': { print: 'pack: 7 passed, 0 failed' },
+    'check:pack with a second Node': { print: 'pack: 7 passed, 0 failed' },
   })
   expect(lines).toContainEqual(expect.stringMatching(/^tests-node24: 9 passed, 1 failed, /))
-  expect(lines).toContainEqual(expect.stringMatching(/^pack-node24: 7 passed, 0 failed, /))
+  expect(lines).toContainEqual(expect.stringMatching(/^pack: 7 passed, 0 failed, /))
   expect(lines.at(-1)).toMatch(/^\d+ passed, 1 failed, 0 skipped$/)
   expect(code).toBe(1)
 })
