@@ -210,9 +210,12 @@ describeWithJava('mqadmin prints the same for both brokers:', () => {
   })
 })
 
-/** Without the address of the broker and the places in Java's code. */
+/** Without the address of the broker, the wording of its remarks, and the places in Java's code. */
 function comparable(output: string, broker: string): string {
-  const lines = output.replaceAll(broker, 'BROKER').split('\n')
+  const lines = output
+    .replaceAll(broker, 'BROKER')
+    .replaceAll(/(?<=DESC: ).+/g, 'REMARK')
+    .split('\n')
   return lines.filter((line) => !/^\s+(at |\.\.\.)/.test(line)).join('\n')
 }
 

@@ -11,6 +11,8 @@ const REBALANCE_INTERVAL_MS = 1_000
  * take longer than RocketMQ's timeouts of 3 s.
  */
 export const PATIENT_CLIENTS = {
+  // A broker may refuse the pulls of a consumer until its next heartbeat.
+  'agena.heartbeatIntervalMs': '5000',
   'agena.requestTimeoutMs': '30000',
   'com.rocketmq.remoting.client.connect.timeout': '30000',
 }

@@ -18,7 +18,8 @@ final class Clients {
     /** Short intervals instead of 30 s and 5 s, so that clients find new topics and groups soon. */
     private static final int ROUTE_INTERVAL_MS = 1_000;
     private static final int PERSIST_INTERVAL_MS = 500;
-    /** The default is RocketMQ's. */
+    /** The defaults of these two are RocketMQ's. */
+    private static final int HEARTBEAT_INTERVAL_MS = Integer.getInteger("agena.heartbeatIntervalMs", 30_000);
     static final int REQUEST_TIMEOUT_MS = Integer.getInteger("agena.requestTimeoutMs", 3_000);
 
     private Clients() {
@@ -30,6 +31,7 @@ final class Clients {
         client.setInstanceName(request.containsKey("instanceName")
             ? request.getString("instanceName") : UUID.randomUUID().toString());
         client.setMqClientApiTimeout(REQUEST_TIMEOUT_MS);
+        client.setHeartbeatBrokerInterval(HEARTBEAT_INTERVAL_MS);
         client.setPollNameServerInterval(ROUTE_INTERVAL_MS);
         client.setPersistConsumerOffsetInterval(PERSIST_INTERVAL_MS);
         if (request.containsKey("namespace")) {
