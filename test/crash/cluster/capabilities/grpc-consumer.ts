@@ -31,7 +31,7 @@ export function grpcConsumer(world: World): Capability {
 class GrpcConsumer implements Capability {
   readonly #world: World
   #held: Held[] = []
-  /** When each message was last acknowledged, with or without a response. */
+  /** When each message last had an acknowledgement that may have taken effect. */
   readonly #ackedMs = new Map<string, number>()
   #topic!: TopicModel
 
@@ -124,13 +124,22 @@ class GrpcConsumer implements Capability {
   async #acknowledge(held: readonly Held[]): Promise<Held[]> {
     if (held.length === 0) return []
     const address = await this.#masterInRoute()
-    for (const { id } of held) this.#ackedMs.set(id, Date.now())
     const entries = held.map(({ receiptHandle }) => ({ receiptHandle }))
     const request = { group: { name: GROUP }, topic: { name: TOPIC }, entries }
-    const [response] = await call(address, 'AckMessage', request)
-    this.#held = this.#held.filter((one) => !held.includes(one))
-    const codes = held.map((_, at) => (response.entries[at] ?? response).status.code)
+    const sentMs = Date.now()
+    const result = await attempt(() => call(address, 'AckMessage', request))
+    const codes = held.map((_, at): string => {
+      return result instanceof Error
+        ? 'no response'
+        : (result[0].entries[at] ?? result[0]).status.code
+    })
     this.#world.findings.trace(`gRPC acknowledgements: ${[...new Set(codes)].join(', ')}`)
+    for (const [at, { id }] of held.entries()) {
+      // The master does not know this delivery, so the message has to come again.
+      if (codes[at] !== 'INVALID_RECEIPT_HANDLE') this.#ackedMs.set(id, sentMs)
+    }
+    if (result instanceof Error) throw result
+    this.#held = this.#held.filter((one) => !held.includes(one))
     return held.filter((_, at) => codes[at] === 'OK')
   }
 
