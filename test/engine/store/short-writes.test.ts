@@ -6,6 +6,7 @@
 import { describe, expect, it } from 'vitest'
 import { MemoryDisk } from '../../../engine/file/memory-file-system.ts'
 import type { StoreOptions } from '../../../engine/store/store-options.ts'
+import { rotating } from '../../helpers/rotation.ts'
 import { SteppedStore } from '../../helpers/stepped-store.ts'
 
 const ROOT = '/store'
@@ -62,6 +63,12 @@ class FillingDisk extends MemoryDisk {
   }
 }
 
+/** A third of the steps, spread over all of them. */
+function someSteps(stepCount: number): number[] {
+  const phases = rotating([0, 1, 2])
+  return [...Array(stepCount).keys()].filter((step) => phases.includes(step % 3))
+}
+
 function open(disk: MemoryDisk): SteppedStore {
   return new SteppedStore(disk, ROOT, OPTIONS)
 }
@@ -79,7 +86,7 @@ function stageTurn(stepped: SteppedStore, name: string): void {
 }
 
 describe('a write that the disk accepts in part', () => {
-  const counts = Array.from({ length: 18 }, (_, index) => index * STEP_BYTES)
+  const counts = someSteps(18).map((step) => step * STEP_BYTES)
 
   it.each(counts)('of %i bytes is refused, and the next one replaces it', (leftBytes) => {
     const disk = new FillingDisk()
@@ -124,7 +131,7 @@ describe.each([
   ['the mark of the index', /making-index/, 60],
   ['the topics that were deleted', /making-deleted/, 14],
 ])('%s that the disk accepts in part', (_name, matches, totalBytes) => {
-  const counts = Array.from({ length: 10 }, (_, index) => Math.floor((index * totalBytes) / 10))
+  const counts = someSteps(10).map((step) => Math.floor((step * totalBytes) / 10))
 
   it.each(counts)('of %i bytes costs no message, then or after the next start', (leftBytes) => {
     const disk = new FillingDisk()

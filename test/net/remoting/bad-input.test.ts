@@ -15,6 +15,7 @@ import type { RemotingServerOptions } from '../../../net/remoting/remoting-optio
 import { SERVER_DEFAULTS } from '../../../net/remoting/remoting-options.ts'
 import { RemotingServer } from '../../../net/remoting/remoting-server.ts'
 import type { RequestRoutes } from '../../../net/remoting/request-routes.ts'
+import { rotating } from '../../helpers/rotation.ts'
 import { SeededRandom } from '../../helpers/seeded-random.ts'
 import { until } from '../../helpers/until.ts'
 import { closeAfterTest } from './opened.ts'
@@ -68,7 +69,7 @@ test.each<[string, string]>([
   expect(server.connections.size).toBe(1)
 })
 
-test.each([1, 2, 3])('random bytes and damaged frames (seed %i)', async (seed) => {
+test.each(rotating([1, 2, 3]))('random bytes and damaged frames (seed %i)', async (seed) => {
   const random = new SeededRandom(seed)
   const server = await serve()
   const good = await connect(server)

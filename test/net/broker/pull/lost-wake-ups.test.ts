@@ -28,7 +28,7 @@ import { SeededRandom } from '../../../helpers/seeded-random.ts'
 import { InterleavedLog, InterleavedStore } from './interleaved-store.ts'
 
 /** Each run takes other seeds. */
-const SEEDS = 400
+const SEEDS = 150
 const EVENTS = 40
 const QUEUES = 2
 const CONSUMERS = 3

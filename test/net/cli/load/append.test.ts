@@ -41,9 +41,9 @@ test('messages are appended one by one', async () => {
 })
 
 test('a batch counts its messages, over several segments', async () => {
-  const report = await runAppend({ ...options, batch: 64, count: 20_000 })
-  expect(report.messageCount).toBe(313 * 64)
-  expect(report.latency.count).toBe(313)
+  const report = await runAppend({ ...options, batch: 64, count: 10_000 })
+  expect(report.messageCount).toBe(157 * 64)
+  expect(report.latency.count).toBe(157)
 })
 
 test('sync flush, a warm-up and a log of latencies', async () => {

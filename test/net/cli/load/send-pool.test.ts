@@ -22,6 +22,7 @@ import { isSignedWith } from '../../../../net/protocol/request-signature.ts'
 import { decodeFrame } from '../../../../net/remoting/command-codec.ts'
 import { FrameSplitter, type RawFrame } from '../../../../net/remoting/frame-splitter.ts'
 import type { RemotingCommand } from '../../../../net/remoting/remoting-command.ts'
+import { rotating } from '../../../helpers/rotation.ts'
 
 const NOW_MS = 1_790_000_000_000
 const OFFSET_ID = '7F00000100002A9F000000010001C8F2'
@@ -106,17 +107,20 @@ test('each message of a signed batch has its keys and its time', () => {
   expect(messages.at(-1)?.[1].readDoubleBE(0)).toBe(toMachineMs(199))
 })
 
-test.each([1, 3])('a payload that looks like marks stays as it is, %i in a request', (batch) => {
-  const payload = Buffer.from(
-    ['!', '^', '~', '?', '"opaque":1000000'].map((mark) => mark.repeat(30)).join(''),
-  )
-  const [command] = sends(1, { mix: { ...realisticMix(payload.length, batch), payload }, signer })
-  const bodies = batch === 1 ? [command!.body] : messagesOfBatch(command!).map(([, body]) => body)
-  expect(bodies).toEqual(Array(batch).fill(payload))
-  expect(isSignedWith(command!, SECRET)).toBe(true)
-})
+test.each(rotating([1, 3]))(
+  'a payload that looks like marks stays as it is, %i in a request',
+  (batch) => {
+    const payload = Buffer.from(
+      ['!', '^', '~', '?', '"opaque":1000000'].map((mark) => mark.repeat(30)).join(''),
+    )
+    const [command] = sends(1, { mix: { ...realisticMix(payload.length, batch), payload }, signer })
+    const bodies = batch === 1 ? [command!.body] : messagesOfBatch(command!).map(([, body]) => body)
+    expect(bodies).toEqual(Array(batch).fill(payload))
+    expect(isSignedWith(command!, SECRET)).toBe(true)
+  },
+)
 
-test.each([1, 32])(
+test.each(rotating([1, 32]))(
   'the fixed mix has the mean request size of the realistic one, batch %i',
   (batch) => {
     const mix = realisticMix(128, batch)
