@@ -81,7 +81,7 @@ export class BenchGroup extends ReplicaGroup {
     await this.start(name, asProgram)
   }
 
-  /** Waits until all members are in sync, and have built their queues and timers. @returns the master */
+  /** Waits until all members have the log, its queues and its timers. @returns the master */
   whenSteady(): Promise<Replica> {
     return wait('steady group', async () => {
       const { master } = await this.whenInSync()

@@ -1,6 +1,6 @@
 /**
  * Goal: no popped message is lost with its broker, and acknowledgements that are saved stay so.
- * Method: thousands of messages are in flight, half of them acknowledged, when the broker is killed.
+ * Method: the broker is killed with thousands of messages in flight, half of them acknowledged.
  */
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
