@@ -145,9 +145,9 @@ describeEachSide('access control', (side) => {
   })
 
   test('an administrator may do everything', async () => {
-    const { stdout, stderr } = await suite.admin('brokerStatus', '-c', clusterName)
+    const { stdout, stderr } = await suite.admin('getBrokerConfig', '-c', clusterName)
     expect(stderr).toBe('')
-    expect(stdout).toContain('brokerVersionDesc')
+    expect(stdout).toContain('brokerClusterName')
   })
 })
 

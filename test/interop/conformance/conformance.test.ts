@@ -23,9 +23,9 @@ const NO_DIFFERENCE = 'is the same: remove it from gaps.json'
 const TEXT_LENGTH_MAX = 200
 /**
  * These run alone. With many scenarios, new JVMs load their classes in all threads at once, and
- * requests exceed the fixed timeouts of clients.
+ * requests exceed the fixed timeouts of clients, which then drop traces.
  */
-const WARM_UP: ReadonlySet<string> = new Set<ScenarioName>(['retry-level'])
+const WARM_UP: ReadonlySet<string> = new Set<ScenarioName>(['retry-level', 'message-trace'])
 const SCENARIO_FILES = readdirSync(join(packageRoot, 'test/interop/conformance/scenarios'))
   .sort()
   .map((file) => `conformance/scenarios/${file}`)
