@@ -2,10 +2,11 @@
  * Results of Apache RocketMQ, for tests in which it is only the control. With `--record` the tests
  * run it and save its results. With `--long` they run it and check the saved ones.
  */
+import { deepStrictEqual } from 'node:assert'
 import { createHash } from 'node:crypto'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, expect } from 'vitest'
+import { afterAll } from 'vitest'
 import { packageRoot } from '../../scripts/package-root.ts'
 import { isLong } from '../helpers/crash-lane.ts'
 
@@ -53,7 +54,7 @@ export class Recording {
     if (results === undefined) throw this.#outdated('has not been recorded with the present code')
     if (isRecording) results[request] = await run()
     if (!Object.hasOwn(results, request)) throw this.#outdated(`has no result for ${request}`)
-    if (isLong && !isRecording) expect(await run(), 'the recording').toEqual(results[request])
+    if (isLong && !isRecording) deepStrictEqual(asJson(await run()), results[request])
     return results[request]
   }
 
@@ -63,7 +64,7 @@ export class Recording {
   }
 
   #save(): void {
-    const results = JSON.parse(JSON.stringify(this.#results), (_name, value) => sorted(value))
+    const results = asJson(this.#results) as Saved['results']
     const saved: Saved = { sources: this.#sources, results }
     writeFileSync(this.#path, `${format(saved, '')}\n`)
   }
@@ -75,6 +76,11 @@ function hashOf(paths: readonly string[]): string {
     hash.update(readFileSync(join(SOURCES, path), 'utf8').replace(NO_CODE, ''))
   }
   return hash.digest('hex').slice(0, 16)
+}
+
+/** The value as a recording has it. */
+function asJson(value: unknown): unknown {
+  return JSON.parse(JSON.stringify(value), (_name, member) => sorted(member))
 }
 
 /** Java writes members in the order of hash tables, which differs between runs. */

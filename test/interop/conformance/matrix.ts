@@ -24,7 +24,7 @@ const SETTINGS: Readonly<Record<string, string>> = {
   transactionCheckInterval: '3000',
 }
 
-/** RocketMQ delivers a message twice if it checks the transaction before it has stored the commit. */
+/** RocketMQ delivers a message twice if it checks a transaction whose commit it has not stored. */
 const JAVA_SETTINGS = { transactionOpBatchInterval: '50' }
 
 /** Broker of one or two columns. */
