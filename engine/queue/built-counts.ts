@@ -13,6 +13,7 @@
  * queue without one is as the recovery has left it.
  */
 import { StoreError } from '../base/errors.ts'
+import { processLimit } from '../base/process-limits.ts'
 import { alignUp, I16_BYTES, I64_BYTES, MIB, PAGE_BYTES } from '../base/units.ts'
 
 const USED_BYTES_WORD = 0
@@ -21,6 +22,8 @@ const KEY_LENGTH_AT = I64_BYTES
 const KEY_AT = KEY_LENGTH_AT + I16_BYTES
 /** Address space, not memory. It is enough for millions of queues. */
 const TABLE_BYTES_MAX = 256 * MIB
+/** With `ulimit -v`, segments need the address space more. */
+const LIMITED_TABLE_BYTES_MAX = 16 * MIB
 
 export interface QueueKey {
   readonly topic: string
@@ -35,7 +38,7 @@ export class BuiltCounts {
   #knownBytes = FIRST_ENTRY_AT
 
   /** @param buffer that of another thread. @default a new table */
-  constructor(buffer = new SharedArrayBuffer(PAGE_BYTES, { maxByteLength: TABLE_BYTES_MAX })) {
+  constructor(buffer = createTable()) {
     this.buffer = buffer
     this.#words = new BigInt64Array(buffer)
   }
@@ -90,7 +93,7 @@ export class BuiltCounts {
   #add(key: string, count: number): number {
     const start = this.#knownBytes
     const end = start + alignUp(KEY_AT + Buffer.byteLength(key), I64_BYTES)
-    if (end > TABLE_BYTES_MAX) {
+    if (end > this.buffer.maxByteLength) {
       const message = `${this.#slots.size} queues were written since the start: restart the store`
       throw new StoreError('STORE_WORKER_FAILED', message)
     }
@@ -101,6 +104,12 @@ export class BuiltCounts {
     Atomics.store(this.#words, USED_BYTES_WORD, BigInt(end))
     return start / I64_BYTES
   }
+}
+
+function createTable(): SharedArrayBuffer {
+  const isLimited = Number.isFinite(processLimit('Max address space'))
+  const maxByteLength = isLimited ? LIMITED_TABLE_BYTES_MAX : TABLE_BYTES_MAX
+  return new SharedArrayBuffer(PAGE_BYTES, { maxByteLength })
 }
 
 function keyOf({ topic, queueId }: QueueKey): string {
