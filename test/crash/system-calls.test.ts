@@ -269,31 +269,47 @@ describe.skipIf(!canTrace())('a failing system call (skipped without strace)', (
     await expectCleanStart(directory, run)
   })
 
-  test.each(['EIO', 'EMFILE'])(
-    'openat with %s in any thread at most makes the store read-only',
-    async (error) => {
-      using folder = temporaryFolder('calls')
-      const directory = join(realpathSync(folder.path), 'data')
-      // strace counts the calls of each thread separately. The thread that creates the segment
-      // tries again, the reput thread does not.
-      const under = failing('openat', error, join(directory, SECOND_IN_PLACE), '1..3')
-      const run = new FailingRun(await KilledBroker.start(directory, SMALL_FILES, { under }))
-      try {
-        await run.broker.process.printed(new RegExp(`${error}.*; trying again`))
-        await run.sendUntil(run.broker.process.printed(new RegExp(`read-only.*${error}`)))
-        expect(run.acked.length).toBeGreaterThan(SENDS_TO_FILL)
-        const refused = await run.send()
-        expect(refused.code).toBe(ResponseCode.SERVICE_NOT_AVAILABLE)
-        expect(refused.remark).toContain(error)
-        const pulled = await run.broker.ask(RequestCode.PULL_MESSAGE, pullFields('T'))
-        expect(pulled.code).toBe(ResponseCode.SUCCESS)
-        expect((await run.broker.stop()).exitCode).toBe(0)
-      } finally {
-        run.broker.end()
-      }
-      await expectCleanStart(directory, run)
-    },
-  )
+  test('openat with EMFILE in any thread only delays its work', async () => {
+    using folder = temporaryFolder('calls')
+    const directory = join(realpathSync(folder.path), 'data')
+    const under = failing('openat', 'EMFILE', join(directory, SECOND_IN_PLACE), '1..3')
+    const run = new FailingRun(await KilledBroker.start(directory, SMALL_FILES, { under }))
+    try {
+      await run.broker.process.printed(/EMFILE.*; trying again/)
+      await run.sendUntil(run.broker.process.printed(/too many files are open, so building/))
+      await run.sendAcross(1)
+      await expect.poll(() => run.missing(run.broker)).toEqual([])
+      expect(run.broker.process.stderr).not.toContain('read-only')
+      expect((await run.broker.stop()).exitCode).toBe(0)
+    } finally {
+      run.broker.end()
+    }
+    await expectCleanStart(directory, run)
+  })
+
+  test('openat with EIO in any thread at most makes the store read-only', async () => {
+    const error = 'EIO'
+    using folder = temporaryFolder('calls')
+    const directory = join(realpathSync(folder.path), 'data')
+    // strace counts the calls of each thread separately. The thread that creates the segment
+    // tries again, the reput thread does not.
+    const under = failing('openat', error, join(directory, SECOND_IN_PLACE), '1..3')
+    const run = new FailingRun(await KilledBroker.start(directory, SMALL_FILES, { under }))
+    try {
+      await run.broker.process.printed(new RegExp(`${error}.*; trying again`))
+      await run.sendUntil(run.broker.process.printed(new RegExp(`read-only.*${error}`)))
+      expect(run.acked.length).toBeGreaterThan(SENDS_TO_FILL)
+      const refused = await run.send()
+      expect(refused.code).toBe(ResponseCode.SERVICE_NOT_AVAILABLE)
+      expect(refused.remark).toContain(error)
+      const pulled = await run.broker.ask(RequestCode.PULL_MESSAGE, pullFields('T'))
+      expect(pulled.code).toBe(ResponseCode.SUCCESS)
+      expect((await run.broker.stop()).exitCode).toBe(0)
+    } finally {
+      run.broker.end()
+    }
+    await expectCleanStart(directory, run)
+  })
 
   test('pwrite64 with ENOSPC refuses the message, and the next one is stored', async () => {
     using folder = temporaryFolder('calls')
