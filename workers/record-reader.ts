@@ -7,6 +7,7 @@
  * - Only a record that has expired, or was read and is corrupt, is given up.
  */
 import type { Logger } from '../engine/base/logger.ts'
+import { toError } from '../engine/base/realms.ts'
 import type { ColdRange } from '../engine/file/cold-range.ts'
 import { createRecordView, RecordVerdict, readRecord } from '../engine/format/record-decoder.ts'
 import type { LogSlice } from '../engine/read/get-result.ts'
@@ -106,7 +107,7 @@ export class RecordReader {
   /** Treats the owner's own failed read like any other. @throws `error` if it is of another kind */
   retryAfter(error: unknown): void {
     if (!isFailedRead(error)) throw error
-    if (!this.#isWaiting) this.#waitFor(Promise.reject(error))
+    if (!this.#isWaiting) this.#waitFor(Promise.reject(toError(error)))
   }
 
   /** Gives up the last record, which is whole but not the expected one. */

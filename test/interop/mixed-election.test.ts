@@ -74,8 +74,13 @@ describeWithJava("RocketMQ's controller", () => {
       controllerDLegerSelfId: 'n0',
       controllerStorePath: join(scratch.path, 'controller'),
     }
-    const { nameServer, kill } = await startJavaNameServer({ scratch: scratch.path, settings })
-    await using group = interopGroup({ nameServer, controller, [Symbol.asyncDispose]: kill })
+    const java = await startJavaNameServer({ scratch: scratch.path, settings })
+    const { nameServer } = java
+    await using group = interopGroup({
+      nameServer,
+      controller,
+      [Symbol.asyncDispose]: () => java.kill(),
+    })
     for (const name of ['first', 'second']) await group.startBroker(name, AGENA_ELECTED)
     expect((await group.whenInSync()).master.name).toBe('first')
     await send(group, 'before')

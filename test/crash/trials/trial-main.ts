@@ -49,13 +49,20 @@ async function whenAcknowledged(during: string): Promise<void> {
 }
 
 /** One fault, and the way back. Returns the longest time without an acknowledgement. */
-async function tryOut({ name, isElection, begin }: Fault): Promise<number> {
+async function tryOut(fault: Fault): Promise<number> {
+  const { name, isElection } = fault
   const before = await group.whenInSync()
   await whenAcknowledged(`before: ${name}`)
   const master = before.master.name
   const restart = () => startBroker(master)
   const beganMs = performance.now()
-  const end = await begin({ network, control, master, process: processes.get(master)!, restart })
+  const end = await fault.begin({
+    network,
+    control,
+    master,
+    process: processes.get(master)!,
+    restart,
+  })
   if (isElection === true) await group.term(before.master)
   else await sleep(FAULT_MS)
   await whenAcknowledged(name)

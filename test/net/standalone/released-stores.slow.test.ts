@@ -22,9 +22,9 @@ import { unpackFolder } from '../../helpers/unpack-folder.ts'
 import { expectWholeStore } from './released-state/whole-store.ts'
 
 const FIXTURES = join(packageRoot, 'test/fixtures/store-agena')
-const CASES = readdirSync(FIXTURES)
-  .filter((name) => /^[\d.]+$/.test(name))
-  .flatMap((name) => [`${name}/stopped`, `${name}/killed`])
+const CASES = readdirSync(FIXTURES).flatMap((name) =>
+  /^[\d.]+$/.test(name) ? [`${name}/stopped`, `${name}/killed`] : [],
+)
 /** The settings that the stores were made with. */
 const STORE = { consumeQueueFileBytes: 2_000, indexSlotCount: 64, indexEntryCount: 256 }
 const WAIT = { timeout: 15_000, interval: 20 }

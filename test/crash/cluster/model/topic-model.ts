@@ -116,7 +116,7 @@ export class TopicModel {
     ) {
       this.#add(
         'message-moved',
-        `${entry.id} was acknowledged at ${before.physicalOffset}, and is at ${entry.physicalOffset}`,
+        `${entry.id} was acknowledged at ${before.physicalOffset}, now at ${entry.physicalOffset}`,
       )
     }
     queue.entries.set(offset, entry)

@@ -32,9 +32,9 @@ import {
 import { Requests } from './requests.ts'
 
 const FIXTURES = join(packageRoot, 'test/fixtures/store-agena')
-const CASES = readdirSync(FIXTURES)
-  .filter((name) => name.endsWith(PROGRESS_SUFFIX))
-  .flatMap((name) => [`${name}/group-stopped`, `${name}/group-killed`])
+const CASES = readdirSync(FIXTURES).flatMap((name) =>
+  name.endsWith(PROGRESS_SUFFIX) ? [`${name}/group-stopped`, `${name}/group-killed`] : [],
+)
 const MINUTE_MS = 60_000
 
 describe.each(CASES)('the stores of %s', (name) => {
@@ -78,7 +78,9 @@ async function expectDecisions(deployment: Deployment): Promise<void> {
   // The changed password signs these requests.
   await using admin = new AdminClient(deployment.clientOptions(USERS.shop))
   const users = await admin.access.users(master)
-  expect(users.map(({ username }) => username).toSorted()).toEqual(['admin', 'brokers', 'shop'])
+  expect(new Set(users.map(({ username }) => username))).toEqual(
+    new Set(['admin', 'brokers', 'shop']),
+  )
 
   expect((await admin.topics.configs(master)).has('Gone')).toBe(false)
   expect(await requests.read('Reborn')).toEqual(['second life'])

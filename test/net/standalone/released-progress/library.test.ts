@@ -13,9 +13,9 @@ import { unpackFolder } from '../../../helpers/unpack-folder.ts'
 import { type ExpectedLibrary, type ExpectedRecord, PROGRESS_SUFFIX } from './fixture.ts'
 
 const FIXTURES = join(packageRoot, 'test/fixtures/store-agena')
-const CASES = readdirSync(FIXTURES)
-  .filter((name) => name.endsWith(PROGRESS_SUFFIX))
-  .flatMap((name) => [`${name}/library-stopped`, `${name}/library-killed`])
+const CASES = readdirSync(FIXTURES).flatMap((name) =>
+  name.endsWith(PROGRESS_SUFFIX) ? [`${name}/library-stopped`, `${name}/library-killed`] : [],
+)
 
 describe.each(CASES)('the stores of %s', (name) => {
   const text = readFileSync(join(FIXTURES, name, 'expected.json'), 'utf8')
