@@ -1,14 +1,11 @@
 /**
  * Consumer in a process of its own, which a test kills. It adds 1 to a number in a database for
- * each message, and prints how far it is. It stops for ever at the step that the third argument
+ * each message, and prints how far it is. It stops for ever at the step that the last argument
  * names:
  *
- *   node consumer-peer.js NAME_SERVER memory|redis|postgres|mysql before|in|after|never
+ *   node consumer-peer.js NAME_SERVER TOPIC memory|redis|postgres|mysql before|in|after|never
  */
 import process from 'node:process'
-import { Redis } from 'ioredis'
-import mysql from 'mysql2/promise'
-import pg from 'pg'
 import {
   idempotent,
   type MessageListener,
@@ -19,9 +16,9 @@ import {
   redisStore,
   type TransactionStore,
 } from '../../../../net/client/index.ts'
-import { GROUP, TOPIC } from './killed-consumer.ts'
 
-const [nameServer = '', storeName, stopAt] = process.argv.slice(2)
+const GROUP = 'counters'
+const [nameServer = '', topic = '', storeName, stopAt] = process.argv.slice(2)
 
 /** Prints a step. Never resolves at the one to stop at. */
 async function reach(step: string): Promise<void> {
@@ -29,7 +26,8 @@ async function reach(step: string): Promise<void> {
   if (step === stopAt) await new Promise(() => undefined)
 }
 
-function withRedis(): MessageListener {
+async function withRedis(): Promise<MessageListener> {
+  const { Redis } = await import('ioredis')
   const redis = new Redis(process.env['REDIS_URL']!)
   const store = storeName === 'memory' ? memoryStore() : redisStore(redis, { group: GROUP })
   return idempotent(
@@ -57,18 +55,23 @@ function withSql(
   )
 }
 
-function open(): MessageListener {
+/** Loads only the driver that it needs. */
+async function open(): Promise<MessageListener> {
   const options = { group: GROUP }
-  if (storeName === 'postgres') return withSql(postgresStore(new pg.Pool(), options))
+  if (storeName === 'postgres') {
+    const { Pool } = await import('pg')
+    return withSql(postgresStore(new Pool(), options))
+  }
   if (storeName !== 'mysql') return withRedis()
-  return withSql(mysqlStore(mysql.createPool(process.env['MYSQL_URL']!), options))
+  const { createPool } = await import('mysql2/promise')
+  return withSql(mysqlStore(createPool(process.env['MYSQL_URL']!), options))
 }
 
-const wrapped = open()
+const wrapped = await open()
 await PushConsumer.start({
   nameServers: [nameServer],
   group: GROUP,
-  subscriptions: { [TOPIC]: '*' },
+  subscriptions: { [topic]: '*' },
   consumeFrom: 'first',
   onMessage: async (messages, context) => {
     const result = await wrapped(messages, context)

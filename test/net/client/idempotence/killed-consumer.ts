@@ -3,8 +3,7 @@ import { Producer } from '../../../../net/client/index.ts'
 import { AgenaProcess } from '../../../helpers/agena-process.ts'
 import { RunningStandalone } from '../../../helpers/running-standalone.ts'
 
-export const GROUP = 'counters'
-export const TOPIC = 'Counted'
+const TOPIC = 'Counted'
 
 const PEER = fileURLToPath(new URL('./consumer-peer.js', import.meta.url))
 /** A message that is put off comes again after a second. */
@@ -27,9 +26,9 @@ export async function consumeWithKill({ env, step, store }: KillOptions): Promis
   const nameServer = running.server.nameServerAddress
   await using producer = await Producer.start({ nameServers: [nameServer], group: 'senders' })
   await producer.send({ topic: TOPIC, body: 'one more' })
-  await using killed = new AgenaProcess([nameServer, store, step], { module: PEER, env })
+  await using killed = new AgenaProcess([nameServer, TOPIC, store, step], { module: PEER, env })
   await killed.printed(new RegExp(`^step ${step}$`, 'm'))
   await killed.stop('SIGKILL')
-  await using next = new AgenaProcess([nameServer, store, 'never'], { module: PEER, env })
+  await using next = new AgenaProcess([nameServer, TOPIC, store, 'never'], { module: PEER, env })
   await next.printed(/^result success$/m)
 }
