@@ -2,7 +2,7 @@
 import { execFile } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { existsSync } from 'node:fs'
-import { copyFile, mkdir, readFile, rename, rm } from 'node:fs/promises'
+import { copyFile, mkdir, readFile, realpath, rename, rm } from 'node:fs/promises'
 import { delimiter, join } from 'node:path'
 import { promisify } from 'node:util'
 import { JavaProcess } from '../../../scripts/java/java-process.ts'
@@ -69,7 +69,9 @@ function installNodeClient(): Promise<string> {
     for (const name of ['package.json', 'package-lock.json']) {
       await copyFile(join(GRPC_SOURCES, 'node', name), join(folder, name))
     }
-    const words = ['ci', '--prefix', folder, '--ignore-scripts', '--no-audit', '--no-fund']
+    // npm takes a prefix with a symbolic link for a linked package.
+    const prefix = await realpath(folder)
+    const words = ['ci', '--prefix', prefix, '--ignore-scripts', '--no-audit', '--no-fund']
     await run('npm', words, { cwd: folder, timeout: INSTALL_TIMEOUT_MS })
   })
 }
