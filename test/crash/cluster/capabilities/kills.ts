@@ -70,12 +70,12 @@ export function kills(world: Loaded): Capability {
  */
 async function killUnderLoad(world: Loaded, rounds: number, afterMs: number): Promise<boolean> {
   await world.beforeFault()
-  const state = { isKilled: false, isOver: false, isInterrupted: false }
+  const state = { isOver: false, isInterrupted: false }
   const counts = world.loads.map(() => 0)
   const loads = world.loads.map(async (load, at) => {
     while (!state.isOver) {
       if (await load()) counts[at]! += 1
-      else state.isInterrupted ||= state.isKilled
+      else state.isInterrupted ||= state.isOver
       await sleep(ROUND_PAUSE_MS)
     }
   })
@@ -84,10 +84,9 @@ async function killUnderLoad(world: Loaded, rounds: number, afterMs: number): Pr
       return counts.every((count) => count >= rounds) || `the loads had ${counts.join()} rounds`
     })
     await sleep(afterMs)
-    state.isKilled = true
-    await world.group.restart('SIGKILL', () => {
-      state.isOver = true
-    })
+    // A later round would reach the next start, and overwrite what the kill has lost.
+    state.isOver = true
+    await world.group.restart('SIGKILL')
   }
   await Promise.all([...loads, kill()]).finally(() => {
     state.isOver = true
