@@ -5,7 +5,6 @@ import { makeScratch, type Scratch } from '../lane.ts'
 import { Security } from '../security.ts'
 import { type Language, languages, obstacleOf, startClientProcess } from './client-programs.ts'
 import { Driver } from './driver.ts'
-import { quickStart } from './scenarios/connecting.ts'
 import type { RestartScenario } from './scenarios/restarts.ts'
 import type { Scenario } from './scenarios/scenario.ts'
 import { GrpcServer, type ServerKind } from './servers.ts'
@@ -47,9 +46,7 @@ export class GrpcSuite {
         if (scenario.appliesTo?.(kind, language) === false) continue
         const obstacle = obstacleOf(language)
         const note = obstacle === undefined ? '' : ` [${obstacle}]`
-        // Requests of the proxy, and of clients with default options, fail after 3 s.
-        const retry = kind.hasProxy || scenario === quickStart ? 2 : 0
-        const options = { timeout: TIMEOUT_MS, retry, skip: obstacle !== undefined }
+        const options = { timeout: TIMEOUT_MS, skip: obstacle !== undefined }
         test(`${language} ${kind.title} ${scenario.title}${note}`, options, async () => {
           await expectSuccess(scenario, await this.#openStage(kind, language))
         })
