@@ -49,7 +49,7 @@ function* scheduleOf(seed: number, operations: Operations, effective: readonly S
   yield* Array.from({ length: KILLS_UNDER_LOAD }, kill)
   // Before anything expires, which would excuse a loss.
   const quietKill = `${operations.get('killWhenQuiet')!.preparation}; killWhenQuiet`
-  yield* parseSchedule(`${quietKill}; conclude; verifyStore`, operations)
+  yield* parseSchedule(`${quietKill}; conclude; findRolled; verifyStore`, operations)
   yield* coveringSchedule(seed, operations, effective)
   yield* parseSchedule('expire', operations)
   yield kill()

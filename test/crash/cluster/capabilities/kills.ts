@@ -59,6 +59,7 @@ export function kills(world: Loaded): Capability {
         },
       }),
       raiseOffset: operation({ ...exclusive, weight: 1, choices: {}, run: () => raise(world) }),
+      findRolled: operation({ ...exclusive, weight: 0, choices: {}, run: () => hasRolled(world) }),
       verifyStore: operation({ ...exclusive, weight: 1, choices: {}, run: () => verify(world) }),
     },
   }
@@ -93,6 +94,17 @@ async function killUnderLoad(world: Loaded, rounds: number, afterMs: number): Pr
   })
   world.findings.trace(`the loads had ${counts.join()} rounds`)
   return state.isInterrupted
+}
+
+/** Whether the load has delivered a message that was stored again while it waited. */
+async function hasRolled(world: Loaded): Promise<boolean> {
+  const { master } = await world.group.term()
+  for (let queueOffset = 0; ; ) {
+    const { messages, next } = await world.pull(master, LOAD_TOPIC, { queueOffset })
+    if (messages.some(({ properties }) => properties.has('TIMER_ROLL_TIMES'))) return true
+    if (next <= queueOffset) return false
+    queueOffset = next
+  }
 }
 
 /** Puts an offset beyond its queue, as if the log had lost its end. The start has to reduce it. */
