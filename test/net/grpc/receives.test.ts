@@ -190,6 +190,7 @@ describe('a message above the limit of its client', () => {
   async function filledWithLarge(config: object) {
     const { topic, group } = await filled(['small'], config)
     await client.send(topic, LARGE)
+    await whenBuilt(broker.server.broker.store)
     return { topic, group }
   }
 
@@ -212,7 +213,6 @@ describe('a message above the limit of its client', () => {
       consumeMessageOrderly: true,
       retryMaxTimes: 1,
     })
-    await whenBuilt(broker.server.broker.store)
     const repeated = { attemptId: 'the same' }
     for (let count = 0; count < 3; count += 1) await miss(group, topic, repeated)
     await expect.poll(() => endOf(`%DLQ%${group}`)).toBe(1)

@@ -107,6 +107,8 @@ test('repeated recalls, and those of unknown messages, leave the count true', as
   await send('Later', { TIMER_DELAY_MS: String(AHEAD_MS + 1000) })
   await expect.poll(() => values(SCHEDULED)).toMatchObject({ Later: 1 })
   await clock.skip(AHEAD_MS + 1000)
-  await expect.poll(() => values('rocketmq_messages_in_total')).toMatchObject({ Later: 1 })
+  // A delivery counts as stored when it is appended, but waits until it is written.
+  await expect.poll(() => values(SCHEDULED)).toMatchObject({ Later: 0 })
   expect(await values(SCHEDULED)).toEqual({ Far: 1, Later: 0 })
+  expect(await values('rocketmq_messages_in_total')).toMatchObject({ Later: 1 })
 })

@@ -1,5 +1,6 @@
 package agena.interop;
 
+import java.util.NoSuchElementException;
 import org.apache.rocketmq.broker.BrokerController;
 import org.apache.rocketmq.broker.BrokerStartup;
 import org.apache.rocketmq.client.exception.MQBrokerException;
@@ -31,6 +32,7 @@ public final class PeerHost {
                 BrokerController broker = BrokerStartup.createBrokerController(options);
                 BrokerStartup.start(broker);
                 awaitRegistered(broker);
+                awaitStatistics(broker);
             }
         }
         System.out.println("ready");
@@ -49,6 +51,18 @@ public final class PeerHost {
                 broker.registerBrokerAll(true, false, true);
             }
             Thread.sleep(100);
+        }
+    }
+
+    /** Until its first sample, a second after the start, a broker fails requests for its status. */
+    private static void awaitStatistics(BrokerController broker) throws InterruptedException {
+        for (;;) {
+            try {
+                broker.getMessageStore().getRuntimeInfo();
+                return;
+            } catch (NoSuchElementException notYet) {
+                Thread.sleep(20);
+            }
         }
     }
 
