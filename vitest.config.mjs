@@ -60,7 +60,7 @@ const unit = {
   execArgv: CHEAP_COLLECTIONS,
   setupFiles: 'dist/test/helpers/buffer-equality.js',
   expect: { poll: { ...shared.expect.poll, interval: 10 } },
-  maxWorkers: WAITING_WORKERS,
+  maxWorkers: WAITING_WORKERS + 1,
 }
 
 /** The unit tests that depend most on the version of Node: folders and files in `test/`. */
@@ -113,7 +113,7 @@ export default defineConfig({
       // For a second version of Node.
       { test: { ...unit, name: 'runtime', include: RUNTIME_TESTS.map(patternOf) } },
       {
-        // Tests that start programs of their own, or take more than five seconds alone.
+        // Tests that start programs of their own, run benchmarks, or take several seconds alone.
         test: {
           ...shared,
           name: 'slow',
