@@ -19,10 +19,13 @@ const LOOPBACK_ONLY = { NODE_EXTRA_CA_CERTS: '' }
 
 /**
  * V8 collects all garbage after every second store that opens, because of the size of its
- * WebAssembly memory. Helper threads make that cost more, and so does compiling code again.
+ * WebAssembly memory. Helper threads, small steps and compaction make that cost more, and so does
+ * compiling code again.
  */
 const CHEAP_COLLECTIONS = [
   '--single-threaded-gc',
+  '--no-incremental-marking',
+  '--no-compact',
   '--no-flush-bytecode',
   '--min-semi-space-size=16',
 ]
