@@ -6,6 +6,9 @@
 // Agena's with.
 
 import process from 'node:process'
+import { installMissing } from './install-missing.mjs'
+
+installMissing('interop', ['etcd-server', 'prometheus', 'iproute2'])
 
 const [node, , ...flags] = process.argv
 if (flags.includes('--long')) process.env.AGENA_LONG = '1'
