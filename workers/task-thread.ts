@@ -1,3 +1,4 @@
+import { closeSync, openSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import type { Piscina } from 'piscina'
 import { threadFlags } from './thread-script.ts'
@@ -39,6 +40,8 @@ export class TaskThread<Task, Result> {
   }
 
   #open(): Piscina<Task, Result> {
+    // Without a free descriptor, Node would take the package for missing, and never look again.
+    closeSync(openSync(this.#script, 'r'))
     // Loaded here, because most stores need no such thread for a long time.
     const piscina = createRequire(import.meta.url)('piscina') as typeof import('piscina')
     const pool = new piscina.Piscina<Task, Result>({

@@ -7,7 +7,7 @@ import { MIB } from '../../engine/base/units.ts'
 import { RequestCode } from '../../net/protocol/request-code.ts'
 import { RemotingClient } from '../../net/remoting/remoting-client.ts'
 import { TaskThread } from '../../workers/task-thread.ts'
-import { AgenaProcess } from '../helpers/agena-process.ts'
+import { AgenaProcess, runAgena } from '../helpers/agena-process.ts'
 import { requestOf } from '../helpers/request-of.ts'
 import { sendFields } from '../helpers/running-standalone.ts'
 import { temporaryFolder } from '../helpers/temporary-folder.ts'
@@ -26,6 +26,27 @@ test('a thread that fails to load, throws or exits is replaced', async () => {
   await expect(thread.run(crash)).rejects.toThrow('later')
   expect(await thread.run('2 + 2')).toBe(4)
   await thread.close()
+})
+
+test('a thread that could not start without a free descriptor starts later', async () => {
+  using folder = temporaryFolder()
+  const module = join(folder.path, 'main.mjs')
+  writeFileSync(join(folder.path, 'task.mjs'), 'export default (number) => number + 1')
+  const source = new URL('../../workers/task-thread.js', import.meta.url)
+  const lines = [
+    `import { closeSync, openSync } from 'node:fs'`,
+    `import { TaskThread } from '${source.href}'`,
+    `const thread = new TaskThread(new URL('task.mjs', import.meta.url), 1000)`,
+    'const taken = []',
+    `try { for (;;) taken.push(openSync('/dev/null')) } catch (error) { taken.code = error.code }`,
+    'const failure = await thread.run(1).catch((error) => error.code)',
+    'for (const fd of taken) closeSync(fd)',
+    'console.log(taken.code, failure, await thread.run(1))',
+    'await thread.close()',
+  ]
+  writeFileSync(module, lines.join('\n'))
+  const under = ['bash', '-c', 'ulimit -n 128; exec "$@"', '-']
+  expect(await runAgena([], { module, under })).toMatchObject({ stdout: 'EMFILE EMFILE 2\n' })
 })
 
 test('a broker without address space for the scrub thread keeps running', async () => {
