@@ -100,7 +100,7 @@ const PERMISSIONS = {
   [RequestCode.POLLING_INFO]: both(readTopic, readGroup),
   [RequestCode.HEART_BEAT]: heartbeatNeeds,
   [RequestCode.UNREGISTER_CLIENT]: onGroup('consumerGroup', ['Sub']),
-  [RequestCode.CONSUMER_SEND_MSG_BACK]: sendBackNeeds,
+  [RequestCode.CONSUMER_SEND_MSG_BACK]: sendBackAs('group'),
   [RequestCode.LOCK_BATCH_MQ]: lockNeeds,
   [RequestCode.UNLOCK_BATCH_MQ]: lockNeeds,
   [RequestCode.QUERY_CONSUMER_OFFSET]: both(onConsumedTopic(READ), readGroup),
@@ -313,9 +313,11 @@ function topicNeed(topic: string, actions: readonly Action[]): Need {
 }
 
 /** The message goes to the group's retry topic. */
-function sendBackNeeds({ extFields }: Pick<RemotingCommand, 'extFields'>): readonly Need[] {
-  const group = extFields.get('group') ?? ''
-  return group === '' ? [] : needsToConsume(group, [retryTopicOf(group)])
+function sendBackAs(field: string): Needs {
+  return ({ extFields }) => {
+    const group = extFields.get(field) ?? ''
+    return group === '' ? [] : needsToConsume(group, [retryTopicOf(group)])
+  }
 }
 
 /** Clients leave the field out when they have no group of that kind. */
