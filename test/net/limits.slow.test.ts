@@ -32,7 +32,7 @@ import { RawPeer } from './remoting/raw-peer.ts'
 const { GET_HEALTH, HEART_BEAT, PULL_MESSAGE, QUERY_MESSAGE, REGISTER_BROKER } = RequestCode
 const { SEND_MESSAGE_V2, UPDATE_AND_CREATE_TOPIC, UPDATE_BROKER_CONFIG } = RequestCode
 const TESTED_ELSEWHERE = [
-  // test/net/broker/send/send-flow.test.ts
+  // test/net/broker/send/send-flow.slow.test.ts
   'Sends that wait for a flush',
   // test/net/web/web-server.test.ts
   'HTTP request body',

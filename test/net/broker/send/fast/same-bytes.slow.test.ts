@@ -4,7 +4,7 @@
  * Method: two brokers with a fixed clock get the same random frames, and one has no fast path. The
  * frames lie at the very end of the memory, and each buffer has a fence behind it.
  *
- * `AGENA_FUZZ_MINUTES=60 npm test -- same-bytes` goes on with further seeds.
+ * `AGENA_FUZZ_MINUTES=60 npm run test:slow -- same-bytes` goes on with further seeds.
  */
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { UniqueMessageIds } from '../../../../../engine/format/message-id.ts'
