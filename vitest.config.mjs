@@ -64,7 +64,7 @@ const shared = {
 const unit = {
   ...shared,
   ...SHARED_PROCESSES,
-  exclude: ['interop/**', 'crash/**', SLOW],
+  exclude: ['interop/**', 'crash/**', 'portable/**', SLOW],
   env: LOOPBACK_ONLY,
   execArgv: [...CHEAP_COLLECTIONS, ...LATE_OPTIMIZATION],
   setupFiles: 'dist/test/helpers/buffer-equality.js',
@@ -109,6 +109,25 @@ const READER_TESTS = ['pull', 'pop', 'timer', 'schedule', 'transaction', 'query'
   (capability) => `net/broker/${capability}`,
 )
 
+/** Model, kills and broker, for the lane without koffi. */
+const PORTABLE_TESTS = [
+  'workers/library/model.slow',
+  'docs/killed-library.slow',
+  'crash/cluster/single-broker',
+]
+/** The same lane runs these as on Windows and on macOS, see `test/portable/imitation.ts`. */
+const IMITATED_TESTS = {
+  win32: ['portable/names', 'workers/library/model.slow', 'workers/retention.slow'],
+  darwin: ['portable/names'],
+}
+
+function portableProject(name, paths, execArgv = []) {
+  const env = { ...LOOPBACK_ONLY, NODE_OPTIONS: execArgv.join(' ') }
+  const setupFiles = 'dist/test/portable/check-mode.js'
+  const settings = { env, execArgv, setupFiles, maxWorkers: WAITING_WORKERS }
+  return { test: { ...shared, ...settings, name, include: paths.map(patternOf) } }
+}
+
 /** A renamed test must not drop out of the list unnoticed. */
 function patternOf(path) {
   const source = join(import.meta.dirname, 'test', path)
@@ -151,6 +170,11 @@ export default defineConfig({
           maxWorkers: WAITING_WORKERS,
         },
       },
+      portableProject('portable', PORTABLE_TESTS),
+      ...Object.entries(IMITATED_TESTS).map(([system, paths]) => {
+        const imitation = new URL(`dist/test/portable/imitation.js?${system}`, import.meta.url)
+        return portableProject(`portable-${system}`, paths, [`--import=${imitation.href}`])
+      }),
       {
         // Peers in other processes, with time to start a JVM.
         test: {

@@ -4,7 +4,7 @@ import { closeSync, mkdirSync, openSync } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { packageRoot } from '../scripts/package-root.ts'
-import { guard, type Program, release } from './versus/sides/paused-processes.ts'
+import { guardedPids, type Program } from './versus/sides/paused-processes.ts'
 
 /** The `agena` command. */
 export const commandLinePath = join(packageRoot, 'dist/net/cli/main.js')
@@ -12,12 +12,12 @@ export const commandLinePath = join(packageRoot, 'dist/net/cli/main.js')
 /** Running `agena` command that prints a ready line. */
 export class AgenaProgram implements Program {
   readonly pid: number
-  readonly #child: ChildProcess
+  readonly child: ChildProcess
   readonly #exited: Promise<unknown>
   readonly #readyLine: string
 
   private constructor(child: ChildProcess, pid: number, readyLine: string) {
-    this.#child = child
+    this.child = child
     this.#exited = child.exitCode === null ? once(child, 'exit') : Promise.resolve()
     this.pid = pid
     this.#readyLine = readyLine
@@ -26,7 +26,7 @@ export class AgenaProgram implements Program {
   /**
    * Starts a command and waits until it is ready. Its log goes to the folder `scratch`.
    * @param nodeOptions options of Node itself
-   * @param channel `ipc` if a module in `nodeOptions` answers {@link ask}
+   * @param channel `ipc` if a module in `nodeOptions` takes messages
    */
   static async start(
     words: readonly string[],
@@ -42,11 +42,11 @@ export class AgenaProgram implements Program {
     closeSync(log)
     const { pid, stdout } = child
     if (pid === undefined || stdout === null) throw new Error(`agena ${words[0]} did not start`)
-    guard(pid)
+    guardedPids.add(pid)
     for await (const line of createInterface({ input: stdout })) {
       if (line.startsWith('agena ready ')) return new AgenaProgram(child, pid, line)
     }
-    release(pid)
+    guardedPids.delete(pid)
     throw new Error(`agena ${words[0]} ended before it was ready: see its log in ${scratch}`)
   }
 
@@ -57,25 +57,13 @@ export class AgenaProgram implements Program {
     return value
   }
 
-  /** Sends a message to a module in the program, and resolves with its answer. */
-  async ask(message: string): Promise<unknown> {
-    const answered = once(this.#child, 'message')
-    this.#child.send(message)
-    const [answer] = await answered
-    return answer
-  }
-
-  stop(): Promise<void> {
-    return this.#end('SIGTERM')
-  }
-
   kill(): Promise<void> {
-    return this.#end('SIGKILL')
+    return this.stop('SIGKILL')
   }
 
-  async #end(signal: NodeJS.Signals): Promise<void> {
-    this.#child.kill(signal)
+  async stop(signal: NodeJS.Signals = 'SIGTERM'): Promise<void> {
+    this.child.kill(signal)
     await this.#exited
-    release(this.pid)
+    guardedPids.delete(this.pid)
   }
 }

@@ -5,6 +5,8 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Command, InvalidArgumentError } from 'commander'
+import { repeated } from '../net/cli/arguments.ts'
+import { spreadOf } from '../net/cli/bench/statistics.ts'
 import { ClientError, Producer } from '../net/client/index.ts'
 import { BenchGroup } from './failover/bench-group.ts'
 import { fillGroup, QUEUE_COUNT, type Sizes, timed, topicName } from './failover/fill-group.ts'
@@ -103,9 +105,8 @@ async function measure(options: Options): Promise<void> {
     await time('failback', () => group.handOverTo(master))
   }
   for (const [kind, pauses] of Object.entries(pausesMs)) {
-    pauses.sort((left, right) => left - right)
-    const median = pauses[Math.floor(pauses.length / 2)]
-    console.log(`pause at a ${kind}: median ${median} ms, longest ${pauses.at(-1)} ms`)
+    const { median, max } = spreadOf(pauses)!
+    console.log(`pause at a ${kind}: median ${median} ms, longest ${max} ms`)
   }
 }
 
@@ -116,7 +117,6 @@ function atLeast(least: number): (text: string) => number {
   }
 }
 
-const collect = (setting: string, all: readonly string[]): string[] => [...all, setting]
 const command = new Command('failover')
   .description('Measures the longest time without an acknowledgement after a kill of the master.')
   .option('--log-gib <n>', 'size of the commit log', atLeast(0), 10)
@@ -126,5 +126,5 @@ const command = new Command('failover')
   .option('--trials <n>', 'kills, each with a restart and a failback', atLeast(0), 10)
   .option('--watch <seconds>', 'time to watch before and after an election', atLeast(0), 5)
   .option('--data <folder>', 'keeps the data there; a later run only extends its log')
-  .option('--set <key=value>', 'a setting of the brokers', collect, [])
+  .option('--set <key=value>', 'a setting of the brokers', repeated(String), [])
 await measure(command.parse().opts<Options>())

@@ -3,8 +3,8 @@ import { tagsCodeOf } from '../engine/format/consume-queue-format.ts'
 import type { MessageFilter } from '../engine/read/message-filter.ts'
 import { propertyFilter, tagFilter } from '../net/broker/filter/filter-expression.ts'
 import { EXPRESSION_TYPE_SQL92 } from '../net/protocol/heartbeat.ts'
+import type { BenchSuite } from './measure.ts'
 import { sampleRecords } from './sample-frames.ts'
-import type { BenchSuite } from './suite.ts'
 
 const RECORD_COUNT = 200
 const BODY_BYTES = 128

@@ -1,8 +1,8 @@
 /** Times the search for frames in received bytes, which arrive in pieces as from a socket. */
 import { KIB } from '../engine/base/units.ts'
 import { FrameSplitter, type RawFrame } from '../net/remoting/frame-splitter.ts'
-import { sendFrames } from './sample-frames.ts'
-import type { BenchSuite, BenchTask } from './suite.ts'
+import type { BenchSuite, BenchTask } from './measure.ts'
+import { sampleFrames } from './sample-frames.ts'
 
 const FRAME_COUNT = 1000
 const FRAME_BYTES_MAX = 0x100_0000
@@ -17,7 +17,7 @@ export const frameSplitting: BenchSuite = {
 }
 
 function splitting(name: string, bodyBytes: number, readBytes: number): BenchTask {
-  const received = sendFrames(FRAME_COUNT, bodyBytes)
+  const received = sampleFrames('send', FRAME_COUNT, bodyBytes)
   const pieces: Buffer[] = []
   for (let at = 0; at < received.length; at += readBytes) {
     pieces.push(received.subarray(at, at + readBytes))

@@ -9,8 +9,8 @@ import { SendMessageRequestHeaderV2 } from '../net/protocol/send-message.ts'
 import { decodeFrame, encodeFrame } from '../net/remoting/command-codec.ts'
 import type { RawFrame } from '../net/remoting/frame-splitter.ts'
 import type { RemotingCommand, SerializeType } from '../net/remoting/remoting-command.ts'
-import { pullFrames, sendFrames, splitFrames } from './sample-frames.ts'
-import type { BenchSuite, BenchTask } from './suite.ts'
+import type { BenchSuite, BenchTask } from './measure.ts'
+import { sampleFrames, splitFrames } from './sample-frames.ts'
 
 const FRAME_COUNT = 200
 const BODY_BYTES = 128
@@ -19,8 +19,8 @@ const MEMORY_BYTES = 8 * MIB
 export const headerCodecs: BenchSuite = {
   name: 'request header',
   open: () => {
-    const json = splitFrames(sendFrames(FRAME_COUNT, BODY_BYTES))
-    const pulls = splitFrames(pullFrames(FRAME_COUNT))
+    const json = splitFrames(sampleFrames('send', FRAME_COUNT, BODY_BYTES))
+    const pulls = splitFrames(sampleFrames('pull', FRAME_COUNT))
     const pullView = new PullRequestView()
     const memory = LinearMemory.reserve(MEMORY_BYTES)
     const scanner = memory && new RequestScanner(memory)

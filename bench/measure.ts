@@ -1,5 +1,21 @@
 import { Bench } from 'tinybench'
-import type { BenchSuite, BenchTask } from './suite.ts'
+
+/** Function to time. */
+export interface BenchTask {
+  readonly name: string
+  /** Does the work. It must take much longer than reading the clock. */
+  readonly run: () => void
+  /** Number of frames, records or messages that a call of `run` handles. */
+  readonly unitCount: number
+  /** Number of bytes that a call of `run` handles, for a rate in bytes. */
+  readonly bytes?: number
+}
+
+export interface BenchSuite {
+  readonly name: string
+  /** Builds the input of the tasks. */
+  readonly open: () => readonly BenchTask[]
+}
 
 /** Result of a task. */
 export interface Measurement {
@@ -17,7 +33,6 @@ export interface Measurement {
 
 const NS_PER_MS = 10 ** 6
 const MS_PER_SECOND = 1000
-const PERCENT = 100
 /** Part of the time for a warm-up, in which V8 compiles the code. */
 const WARMUP_SHARE = 0.5
 
@@ -44,7 +59,7 @@ function toMeasurement(suite: string, task: BenchTask, samplesMs: readonly numbe
     suite,
     task: task.name,
     nsPerUnit: (medianMs * NS_PER_MS) / task.unitCount,
-    spreadPercent: (PERCENT * (at(0.75) - at(0.25))) / 2 / medianMs,
+    spreadPercent: (100 * (at(0.75) - at(0.25))) / 2 / medianMs,
     unitsPerSecond: callsPerSecond * task.unitCount,
     bytesPerSecond: task.bytes === undefined ? undefined : callsPerSecond * task.bytes,
     sampleCount: samplesMs.length,

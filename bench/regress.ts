@@ -9,7 +9,7 @@ import { join } from 'node:path'
 import process from 'node:process'
 import { packageRoot } from '../scripts/package-root.ts'
 import { canAttach } from './counts/broker-trace.ts'
-import { reportCosts } from './counts/cost-check.ts'
+import { reportCosts } from './counts/cost-baseline.ts'
 import { countRows } from './counts/count-row.ts'
 import { formatRowList, optionTexts, parseVersusArguments } from './versus/command-line.ts'
 import {
@@ -26,6 +26,7 @@ import { runRows } from './versus/run-rows.ts'
 const BASELINE = join(packageRoot, 'bench/results/baseline.json')
 const TOLERANCE_PERCENT = 25
 const BURSTS = 16
+const OWN_OPTIONS = { keep: { type: 'boolean' }, tolerance: { type: 'string' } }
 const HELP = `npm run bench:regress -- [OPTIONS]
 ${optionTexts.trimEnd()}
   --from FILE         compare results of bench:versus instead of a run
@@ -36,8 +37,10 @@ With --rows or --from, it counts nothing.
 `
 
 async function main(): Promise<void> {
-  const { isKept, tolerancePercent, rest } = takeOwn(process.argv.slice(2))
-  const given = parseVersusArguments(['--quick', ...rest])
+  const given = parseVersusArguments(['--quick', ...process.argv.slice(2)], OWN_OPTIONS)
+  const { keep: isKept = false, tolerance } = given.values as { keep?: boolean; tolerance?: string }
+  const tolerancePercent = Number(tolerance ?? TOLERANCE_PERCENT)
+  if (!(tolerancePercent > 0)) throw new TypeError('--tolerance wants a percentage above 0')
   const { from, isHelp, isList, isNamed, open } = given
   const isWhole = !isNamed && from === undefined
   const rows = isWhole ? regressionRows(given.rows) : given.rows
@@ -59,17 +62,6 @@ async function main(): Promise<void> {
   const changes = findChanges(outcomes, known, tolerancePercent)
   for (const change of changes) process.stdout.write(`${formatChange(change)}\n`)
   if (changes.length === 0) throw new Error('the baseline has none of these rows')
-}
-
-/** Separates the options that `bench:versus` does not have from the others. */
-function takeOwn(words: readonly string[]) {
-  const at = words.indexOf('--tolerance')
-  const tolerancePercent = at === -1 ? TOLERANCE_PERCENT : Number(words[at + 1])
-  if (!(tolerancePercent > 0)) throw new TypeError('--tolerance wants a percentage above 0')
-  const rest = words.filter((word, index) => {
-    return word !== '--keep' && (at === -1 || (index !== at && index !== at + 1))
-  })
-  return { isKept: words.includes('--keep'), tolerancePercent, rest }
 }
 
 await main()

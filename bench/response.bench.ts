@@ -6,7 +6,7 @@ import {
 } from '../net/protocol/pull-response-builder.ts'
 import { encodeFrame } from '../net/remoting/command-codec.ts'
 import { createRequest, createResponse } from '../net/remoting/remoting-command.ts'
-import type { BenchSuite } from './suite.ts'
+import type { BenchSuite } from './measure.ts'
 
 const RESPONSE_COUNT = 200
 const TRANSACTION_ID = Buffer.from('C0A801021F9014DAD5DC0A3B5C7D0001')

@@ -11,6 +11,7 @@ const C8 = [
   '--include=dist/{engine,workers,net}/**',
   // c8 would report every line of a bundle as covered.
   '--exclude=**/*.bundle.js',
+  '--exclude=dist/net/bundle/**',
   '--exclude=dist/net/cli/bundle/**',
   '--merge-async',
   '--reporter=text-summary',

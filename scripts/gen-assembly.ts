@@ -26,6 +26,7 @@ const FLAGS = [
 ]
 /** The written modules. The folder `assembly` beside each has its sources. */
 const MODULES = [
+  'engine/format/record-code.ts',
   'engine/log/series-code.ts',
   'engine/queue/digest-code.ts',
   'engine/simd/core-code.ts',

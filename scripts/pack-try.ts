@@ -22,6 +22,7 @@ import {
 import { installPackage } from './pack-try/install-package.ts'
 import { checkJest } from './pack-try/jest-check.ts'
 import { checkLinks } from './pack-try/link-check.ts'
+import { checkWithoutKoffi } from './pack-try/portable-check.ts'
 
 type Check = readonly [name: string, check: (folder: string) => Promise<void>]
 
@@ -37,6 +38,7 @@ const RUNTIME_CHECKS: readonly Check[] = [
 ]
 const CHECKS: readonly Check[] = [
   ['agena --version', checkCommand],
+  ['an installation without koffi', checkWithoutKoffi],
   ['links between its pages', checkLinks],
   ...RUNTIME_CHECKS,
   ['CommonJS project with TypeScript 5', checkOlderProject],

@@ -10,6 +10,7 @@ import type { Logger } from '../engine/base/logger.ts'
 import { alignDown } from '../engine/base/units.ts'
 import type { FileSystem } from '../engine/file/file-system.ts'
 import type { StoreLayout } from '../engine/file/store-layout.ts'
+import type { CommitLog } from '../engine/log/commit-log.ts'
 import type { StoreConfig } from '../engine/store/store-options.ts'
 import { listHashedSegments, removeStaleHashes } from '../engine/verify/block-hashes.ts'
 import { type DamageReport, describeDamage } from '../engine/verify/damage-report.ts'
@@ -17,7 +18,7 @@ import type { HashStep, ScrubStep } from '../engine/verify/scrub.ts'
 import type { CompareTask, HashTask } from './scrub-task.ts'
 import { TaskThread } from './task-thread.ts'
 import { threadScript } from './thread-script.ts'
-import { createJobWords, giveWay, stopJobs } from './thread-throttle.ts'
+import { createJobWords, giveWay, JobWord, stopJobs } from './thread-throttle.ts'
 
 /** Time for the segment to be flushed. A store that is open only briefly does no such work. */
 const DELAY_MS = 5_000
@@ -53,12 +54,23 @@ export interface BackgroundScrubParts {
   readonly postponedMsMax?: number
 }
 
+/** For a store that has just opened. */
+export function startScrub(
+  store: BackgroundScrubParts['store'] & { readonly log: CommitLog },
+  place: Pick<BackgroundScrubParts, 'files' | 'layout' | 'logger'>,
+): BackgroundScrub {
+  const { segments, writtenOffset: trustedOffset } = store.log
+  const startOffsets = [...segments].map(({ startOffset }) => startOffset)
+  const { segmentBytes } = segments
+  return new BackgroundScrub({ ...place, store, startOffsets, segmentBytes, trustedOffset })
+}
+
 export class BackgroundScrub {
   readonly #parts: BackgroundScrubParts
   readonly #delayMs: number
   readonly #words = createJobWords()
   readonly #wordsView = new Int32Array(this.#words)
-  readonly #damaged: number[] = []
+  #damaged: number[] = []
   readonly #thread = new TaskThread<HashTask | CompareTask, HashStep | ScrubStep>(
     threadScript('scrub-task'),
     IDLE_MS,
@@ -95,12 +107,27 @@ export class BackgroundScrub {
     giveWay(this.#wordsView)
   }
 
-  /** Stops the current scan. */
-  async close(): Promise<void> {
+  /** Stops the current scan, and starts no other. */
+  async pause(): Promise<void> {
     this.#isClosed = true
     clearTimeout(this.#timer)
     stopJobs(this.#words)
     await this.#work
+  }
+
+  /** Continues after {@link pause}, with a log that may be shorter now. */
+  resume(): void {
+    const sealedOffset = this.#sealedOffset()
+    this.#hashedOffset = Math.min(this.#hashedOffset, sealedOffset)
+    this.#damaged = this.#damaged.filter((startOffset) => startOffset < sealedOffset)
+    Atomics.store(this.#wordsView, JobWord.STOP, 0)
+    this.#isClosed = false
+    this.#dueMs = Number.POSITIVE_INFINITY
+    this.checkSoon()
+  }
+
+  async close(): Promise<void> {
+    await this.pause()
     await this.#thread.close()
   }
 

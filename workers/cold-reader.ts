@@ -18,26 +18,21 @@
  * A file is opened for each block. That costs little beside the disk access, and no descriptor is
  * closed during another read or stays open after its file was deleted.
  */
+
 import { closeSync, openSync, readv } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { promisify } from 'node:util'
 import { StoreError } from '../engine/base/errors.ts'
-import { alignDown, KIB, MIB, PAGE_BYTES } from '../engine/base/units.ts'
+import { alignDown, KIB } from '../engine/base/units.ts'
 import type { ColdRange } from '../engine/file/cold-range.ts'
 import { disableReadAhead } from '../engine/file/posix.ts'
 import type { ReadAhead } from '../engine/read/read-ahead.ts'
 import type { ReadFailures } from '../engine/read/read-failures.ts'
+import { blockBytesFor, GAP_BYTES_MAX } from './load-sizes.ts'
 import { LoadThread } from './load-thread.ts'
+import { Turns } from './turns.ts'
 
-/** A block has at least this many times the wanted bytes, up to the largest block size. */
-const BLOCK_SHARE = 8
-const BLOCK_BYTES_MAX = MIB
 const SCRATCH_BYTES = 256 * KIB
-/**
- * Two records with at most this gap between them are read together: that takes about as long as a
- * seek.
- */
-const GAP_BYTES_MAX = 64 * KIB
 /** Blocks to read ahead, unless more reads than this are waiting. */
 const BLOCKS_AHEAD = 6
 /**
@@ -52,9 +47,8 @@ const readVectors = promisify(readv)
 export class ColdReader {
   /** Reads in progress, by range and path. */
   readonly #reads = new Map<string, Promise<void>>()
-  readonly #waiting: (() => void)[] = []
+  readonly #turns = new Turns(READS_MAX)
   readonly #scratches: Buffer[] = []
-  #readCount = 0
   readonly #failures: ReadFailures | undefined
   readonly #sequential: ReadAhead | undefined
   readonly #thread: LoadThread | undefined
@@ -110,7 +104,8 @@ export class ColdReader {
   #readAhead({ path, position, lengthBytes }: ColdRange): void {
     const blockBytes = blockBytesFor(lengthBytes)
     const lastBlock = alignDown(position + lengthBytes - 1, blockBytes)
-    for (let count = 1; count <= BLOCKS_AHEAD && this.#waiting.length <= BLOCKS_AHEAD; count += 1) {
+    for (let count = 1; count <= BLOCKS_AHEAD; count += 1) {
+      if (this.#turns.waitingCount > BLOCKS_AHEAD) return
       const block = { path, position: lastBlock + count * blockBytes, lengthBytes: blockBytes }
       // The next request for this block reads it again and reports the error.
       this.#read(block).catch(() => undefined)
@@ -121,14 +116,14 @@ export class ColdReader {
     const key = `${block.position}+${block.lengthBytes} ${block.path}`
     const known = this.#reads.get(key)
     if (known !== undefined) return known
-    const read = this.#readWhenFree(block).finally(() => this.#reads.delete(key))
+    const read = this.#turns
+      .run(() => this.#readBlock(block))
+      .finally(() => this.#reads.delete(key))
     this.#reads.set(key, read)
     return read
   }
 
-  async #readWhenFree({ path, position, lengthBytes }: ColdRange): Promise<void> {
-    if (this.#readCount < READS_MAX) this.#readCount += 1
-    else await new Promise<void>((resolve) => this.#waiting.push(resolve))
+  async #readBlock({ path, position, lengthBytes }: ColdRange): Promise<void> {
     const scratch = this.#scratches.pop() ?? Buffer.allocUnsafeSlow(SCRATCH_BYTES)
     try {
       await readAndDrop(path, { position, lengthBytes, scratch })
@@ -139,9 +134,6 @@ export class ColdReader {
       throw failure
     } finally {
       this.#scratches.push(scratch)
-      const next = this.#waiting.shift()
-      if (next === undefined) this.#readCount -= 1
-      else next()
     }
   }
 }
@@ -182,11 +174,4 @@ function joinNeighbours(ranges: readonly ColdRange[]): ColdRange[] {
     else joined[joined.length - 1] = { ...last, lengthBytes: end - last.position }
   }
   return joined
-}
-
-/** The size is a power of two, so smaller blocks never cross the border of a larger one. */
-function blockBytesFor(lengthBytes: number): number {
-  let blockBytes = PAGE_BYTES
-  while (blockBytes < lengthBytes * BLOCK_SHARE && blockBytes < BLOCK_BYTES_MAX) blockBytes *= 2
-  return blockBytes
 }

@@ -20,10 +20,13 @@ export interface DeletionGuard {
   onDeleting(cause: DeletionCause): void
 }
 
-const guards = new WeakMap<CommitLog, DeletionGuard>()
+const guards = new WeakMap<CommitLog, DeletionGuard | undefined>()
 
 /** It is not a member of the store, whose type is public. */
-export function guardDeletions({ log }: { readonly log: CommitLog }, guard: DeletionGuard): void {
+export function guardDeletions(
+  { log }: { readonly log: CommitLog },
+  guard: DeletionGuard | undefined,
+): void {
   guards.set(log, guard)
 }
 

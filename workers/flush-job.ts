@@ -4,13 +4,15 @@
  * (CommitLog.GroupCommitService, FlushRealTimeService).
  *
  * It sleeps between requests: spinning speeds up a single sender, but raises its p99 and nearly
- * doubles the CPU time of a few. The event loop never flushes by itself, although that would save a
- * single sender two wake-ups, because it would serve nobody else while the disk is slow.
+ * doubles the CPU time of a few. The event loop never blocks on a flush, although that would save
+ * a single sender two wake-ups, because it would serve nobody else while the disk is slow.
  */
 import { type MessagePort, receiveMessageOnPort } from 'node:worker_threads'
 import { describeError } from '../engine/base/errors.ts'
 import { MIB, PAGE_BYTES } from '../engine/base/units.ts'
+import type { FileSystem } from '../engine/file/file-system.ts'
 import { nodeFileSystem } from '../engine/file/node-file-system.ts'
+import { syncInPool } from '../engine/file/pool-syncs.ts'
 import { startWriteBack } from '../engine/file/posix.ts'
 import { storeLayout } from '../engine/file/store-layout.ts'
 import { LogFlusher } from '../engine/log/log-flusher.ts'
@@ -29,13 +31,18 @@ import { reportFailure } from './worker-failure.ts'
 const EARLY_BYTES = 64 * MIB
 
 export function* flushJob(setup: WorkerSetup, port: MessagePort): JobSteps {
-  const loop = new FlushLoop(setup, port)
+  let loop: FlushLoop | undefined
   try {
+    const files = nodeFileSystem()
+    port.postMessage({ kind: 'ready' } satisfies FromWorker)
+    // Meanwhile the event loop may flush.
+    yield
+    loop = new FlushLoop(files, setup, port)
     yield* loop.run()
   } catch (error) {
     reportFailure(port, 'flush', error)
   } finally {
-    loop.close()
+    loop?.close()
     port.close()
   }
 }
@@ -46,21 +53,26 @@ class FlushLoop {
   readonly #mark: DurableMarkWriter
   readonly #flusher: LogFlusher
   readonly #hasReaders: boolean
+  readonly #isOnEventLoop: boolean
   #config: StoreConfig
   #settingsCount = 0
   #isMarkLate = false
-  #lastFlushMs = performance.now()
+  #lastFlushMs: number
 
-  constructor(setup: WorkerSetup, port: MessagePort) {
+  constructor(files: FileSystem, setup: WorkerSetup, port: MessagePort) {
     const { directory, config, state, segmentBytes, endOffset } = setup
     this.#hasReaders = setup.hasReaders === true
-    const files = nodeFileSystem()
+    this.#isOnEventLoop = setup.isOnEventLoop === true
     const mark = { durableOffset: endOffset, segmentBytes }
+    const { openedMs } = setup
+    this.#lastFlushMs =
+      openedMs === undefined ? performance.now() : openedMs - performance.timeOrigin
     this.#port = port
     this.#config = config
     this.#state = new SharedState(state)
     this.#mark = new DurableMarkWriter(files, storeLayout(directory), mark)
-    this.#flusher = new LogFlusher(files, { segmentBytes, flushedOffset: endOffset }, (start) =>
+    const { flushedOffset } = this.#state
+    this.#flusher = new LogFlusher(files, { segmentBytes, flushedOffset }, (start) =>
       this.#state.segmentFd(start / segmentBytes),
     )
   }
@@ -70,23 +82,23 @@ class FlushLoop {
     const flusher = this.#flusher
     const group = new FlushGroup(state)
     let reportedOffset = flusher.flushedOffset
-    this.#post({ kind: 'ready' })
     for (;;) {
       const tick = state.tick('FLUSH')
       if (state.settingsCount !== this.#settingsCount) this.#takeSettings()
       const timestampMs = state.writtenTimestampMs
       const isStopping = state.stopStage >= StopStage.FLUSH
       const isWanted = state.flushWantedOffset > flusher.flushedOffset
-      const isGroupAwaited = isWanted && !isStopping
+      const isGroupAwaited = isWanted && !isStopping && !this.#isOnEventLoop
       const offset = isGroupAwaited ? group.await(flusher.flushedOffset) : state.writtenOffset
       const isFlushing = isWanted || isStopping || this.#isDue(offset)
       if (isFlushing) {
         group.take(offset - flusher.flushedOffset)
-        flusher.flushStep(offset)
+        if (this.#isOnEventLoop) yield* this.#flushInPool(offset)
+        else flusher.flushStep(offset)
         this.#lastFlushMs = performance.now()
         if (this.#hasReaders) this.#writeMark(offset)
         state.publishFlushed(offset, timestampMs)
-      } else {
+      } else if (!this.#isOnEventLoop) {
         flusher.writeBackStep(offset, startWriteBack)
       }
       // Read the flushed offset first and the requested one second; a sender does it the other way
@@ -106,6 +118,14 @@ class FlushLoop {
 
   close(): void {
     this.#mark.close()
+  }
+
+  *#flushInPool(offset: number): JobSteps {
+    for (const fd of this.#flusher.syncsUntil(offset)) {
+      const errors: unknown[] = []
+      yield syncInPool(fd).catch((error: unknown) => void errors.push(error))
+      if (errors.length > 0) throw errors[0]
+    }
   }
 
   /** A mark that is behind is still correct, so after a failure the next round tries again. */

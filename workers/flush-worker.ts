@@ -4,4 +4,4 @@ import { runSteps } from './job-steps.ts'
 import type { WorkerSetup } from './messages.ts'
 import { serveJobs } from './serve-jobs.ts'
 
-serveJobs<WorkerSetup>((job) => runSteps(flushJob(job.setup, job.port), job))
+serveJobs<WorkerSetup>((job) => runSteps('FLUSH', flushJob(job.setup, job.port), job))

@@ -10,7 +10,6 @@ import { DiskReserve, withReserve } from '../engine/file/disk-reserve.ts'
 import { type DiskSpace, diskUsedPercent } from '../engine/file/disk-space.ts'
 import type { FileSystem } from '../engine/file/file-system.ts'
 import { nodeFileSystem } from '../engine/file/node-file-system.ts'
-import { storeErrorOf } from '../engine/file/posix.ts'
 import { prepareFile } from '../engine/file/preallocator.ts'
 import {
   findSegment,
@@ -18,6 +17,7 @@ import {
   segmentPath,
   storeLayout,
 } from '../engine/file/store-layout.ts'
+import { storeErrorOf } from '../engine/file/system-failure.ts'
 import { BuiltCounts } from '../engine/queue/built-counts.ts'
 import { type BuiltFiles, CheckpointKeeper } from '../engine/store/checkpoint-keeper.ts'
 import { newSegmentFolder } from '../engine/store/new-segment-folder.ts'
@@ -47,8 +47,6 @@ const TASKS: Readonly<Record<Chore['kind'], string>> = {
   stop: 'write the last checkpoint of',
 }
 
-const files = nodeFileSystem()
-
 /** Handles requests until it is told to stop or fails. Then it closes both ports. */
 export function startHousekeeping(setup: HousekeepingSetup, port: MessagePort): void {
   const housekeeping = new Housekeeping(setup, port)
@@ -60,7 +58,8 @@ export function startHousekeeping(setup: HousekeepingSetup, port: MessagePort): 
   port.postMessage({ kind: 'ready' } satisfies Report)
 }
 
-class Housekeeping {
+export class Housekeeping {
+  readonly #files = nodeFileSystem()
   readonly #setup: HousekeepingSetup
   readonly #port: MessagePort
   readonly #layout: StoreLayout
@@ -87,12 +86,13 @@ class Housekeeping {
   #hasEnded = false
 
   constructor(setup: HousekeepingSetup, port: MessagePort) {
+    const files = this.#files
     this.#setup = setup
     this.#port = port
     this.#config = setup.config
     this.#layout = storeLayout(setup.directory, setup.config)
     this.#state = new SharedState(setup.state)
-    this.#patient = outlastFaults(files, this.#state, port)
+    this.#patient = outlastFaults(files, this.#state, port, setup.isOnEventLoop)
     this.#reserve = new DiskReserve(files, this.#layout.work)
     const withIt = withReserve(this.#patient, this.#layout.work, 'progress')
     this.#filesWithReserve = withIt
@@ -103,7 +103,7 @@ class Housekeeping {
   }
 
   receive(message: Chore): void {
-    if (this.#state.stopStage === StopStage.ABORT) this.#end()
+    if (this.#state.stopStage === StopStage.ABORT) this.end()
     if (!this.#hasEnded) this.#guarded(() => this.#handle(message), TASKS[message.kind])
   }
 
@@ -125,6 +125,18 @@ class Housekeeping {
       this.#hasReserveFailed = true
       return undefined
     }
+  }
+
+  /** Moves the checkpoint over files that the caller has synced. */
+  noteSynced(built: BuiltFiles): void {
+    if (!this.#hasEnded) this.#guarded(() => this.#keeper.noteSynced(built), TASKS['sync-queues'])
+  }
+
+  end(): void {
+    this.#hasEnded = true
+    clearTimeout(this.#roomTimer)
+    this.#setup.fromReput.close()
+    this.#port.close()
   }
 
   #handle(message: Chore): void {
@@ -271,7 +283,7 @@ class Housekeeping {
       this.#handle(received.message)
     }
     this.#keeper.save()
-    this.#end()
+    this.end()
   }
 
   /**
@@ -279,6 +291,7 @@ class Housekeeping {
    * written, and other messages are rejected until the disk has room for all of it.
    */
   #prepareSegment(startOffset: number, isUrgent: boolean): void {
+    const files = this.#files
     const { segmentBytes } = this.#setup
     let path = findSegment(this.#patient, this.#layout.logFolders, startOffset)
     try {
@@ -318,15 +331,8 @@ class Housekeeping {
       act()
     } catch (error) {
       reportFailure(this.#port, task, error)
-      this.#end()
+      this.end()
     }
-  }
-
-  #end(): void {
-    this.#hasEnded = true
-    clearTimeout(this.#roomTimer)
-    this.#setup.fromReput.close()
-    this.#port.close()
   }
 
   #post(message: Report): void {

@@ -1,36 +1,64 @@
 /**
  * The loops of flush and reput are generators that yield instead of sleeping. So a loop can have a
- * thread of its own, or share one with the loops of other stores.
+ * thread of its own, share one with the loops of other stores, or run on the event loop.
  */
 import { setImmediate } from 'node:timers/promises'
 import type { JobStart } from './messages.ts'
 import { SharedState, StopStage, type TickWord } from './shared-state.ts'
+import { StartGate } from './start-gate.ts'
 
 /** The arguments of {@link SharedState.sleep}. */
 export type Sleep = readonly [worker: TickWord, tick: number, timeoutMs: number]
 
-/** Yields after each round: a sleep, or undefined when there is more to do. */
-export type JobSteps = Generator<Sleep | undefined, void, undefined>
+/**
+ * Yields once when it is ready, and then after each round: a sleep, or undefined when there is more
+ * to do. On the event loop it also yields work of Node's pool, and is resumed when that has ended.
+ */
+export type JobSteps = Generator<Sleep | Promise<void> | undefined, void, undefined>
 
 /** A loop reports its own failures. Any other error ends the thread, which its stores notice. */
-export function runSteps(steps: JobSteps, { setup, isAlone }: JobStart): void {
-  if (isAlone) runAlone(steps, setup.state)
-  else void runShared(steps, setup.state)
+export function runSteps(loop: TickWord, steps: JobSteps, { setup, isAlone }: JobStart): void {
+  const state = new SharedState(setup.state)
+  if (isAlone) runAlone(steps, state)
+  else void runShared(loop, steps, state, setup.gate)
 }
 
 /** Runs a loop that has this thread to itself. */
-function runAlone(steps: JobSteps, buffer: SharedArrayBuffer): void {
-  const state = new SharedState(buffer)
-  for (const sleep of steps) if (sleep !== undefined) state.sleep(...sleep)
+function runAlone(steps: JobSteps, state: SharedState): void {
+  for (const sleep of steps as Iterable<Sleep | undefined>) {
+    if (sleep !== undefined) state.sleep(...sleep)
+  }
 }
 
 /** Runs a loop in turn with others. The thread cannot be terminated for it, so it ends itself. */
-async function runShared(steps: JobSteps, buffer: SharedArrayBuffer): Promise<void> {
-  const state = new SharedState(buffer)
-  const isAborted = (): boolean => state.stopStage === StopStage.ABORT
-  for (const sleep of steps) {
-    const mayWait = sleep !== undefined && !isAborted()
-    await ((mayWait ? state.sleepAsync(...sleep) : undefined) ?? setImmediate())
-    if (isAborted()) return
+async function runShared(
+  loop: TickWord,
+  steps: JobSteps,
+  state: SharedState,
+  gate: SharedArrayBuffer | undefined,
+): Promise<void> {
+  steps.next()
+  if (gate !== undefined && !(await new StartGate(gate).pass(loop))) steps.return()
+  await runInTurn(steps, state, () => state.stopStage === StopStage.ABORT)
+}
+
+/**
+ * Runs a loop without blocking the thread while it waits.
+ * @param mustEnd asked before and after each wait. Wake the loop when its answer changes
+ */
+export async function runInTurn(
+  steps: JobSteps,
+  state: SharedState,
+  mustEnd: () => boolean,
+): Promise<void> {
+  for (const wait of steps) {
+    if (wait !== undefined && 'then' in wait) {
+      // The loop has to see the result: the kernel reports a lost write only once.
+      await wait
+      continue
+    }
+    const mayWait = wait !== undefined && !mustEnd()
+    await ((mayWait ? state.sleepAsync(...wait) : undefined) ?? setImmediate())
+    if (mustEnd()) return
   }
 }

@@ -12,7 +12,7 @@
 import { describeError, StoreError } from '../engine/base/errors.ts'
 import type { Logger } from '../engine/base/logger.ts'
 import { KIB } from '../engine/base/units.ts'
-import { hostOf } from '../engine/format/host.ts'
+import { NO_HOST } from '../engine/format/host.ts'
 import { createRecordSource, type RecordSource } from '../engine/format/record-encoder.ts'
 import type { StoredMessage } from '../engine/format/stored-message.ts'
 import type { LogSegment } from '../engine/log/log-segment.ts'
@@ -56,7 +56,6 @@ const CHANGES_MAX = 256
 const WHOLE_BYTES_MAX = 1024 * KIB
 const SEGMENT_PARTS = 4
 const TOPIC_BYTES = Buffer.from(POSITIONS_TOPIC)
-const NO_HOST = hostOf('0.0.0.0', 0)
 
 /** @param pages the records of {@link POSITIONS_TOPIC}, newest first */
 export async function foldPositions(
@@ -91,6 +90,10 @@ export class Positions implements StoreListener {
     this.#put = put
     this.#saved = saved
     this.#logger = logger
+  }
+
+  get all(): ReadonlyMap<string, number> {
+    return this.#saved.values
   }
 
   get(name: string): number | undefined {

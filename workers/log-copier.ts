@@ -15,6 +15,7 @@ import { entersConsumeQueue, INNER_BATCH_FLAG } from '../engine/format/sys-flag.
 import { AppendOutcome } from '../engine/log/append-outcome.ts'
 import type { QueueTail } from '../engine/log/queue-tail.ts'
 import { TopicEntries } from '../engine/queue/topic-entries.ts'
+import { topicNamesOf } from '../engine/store/topic-names.ts'
 import type { ThreadedStore } from './threaded-store.ts'
 
 const CHECKED: ReadRecordOptions = { checkCrc: true }
@@ -44,6 +45,7 @@ export class LogCopier {
   readonly #view = createRecordView()
   readonly #topics = new TopicEntries((name): CopiedTopic => {
     const topic = { name, topic: name.toString(), queueCount: 0 }
+    topicNamesOf(this.#store).claim(topic.topic)
     this.newTopics.add(topic)
     return topic
   })
@@ -90,8 +92,8 @@ export class LogCopier {
    * Adds the next bytes of the other log, and appends the records that are complete with them.
    * @returns false when some have to wait, for a segment, for room on the disk or for a queue. Read
    * no more until `onDrained`: what is added before that takes memory.
-   * @throws {StoreError} `STORE_RECORD_CORRUPT` for bytes that do not continue this log, or why the
-   * store is read-only
+   * @throws {StoreError} `STORE_RECORD_CORRUPT` for bytes that do not continue this log,
+   * `STORE_NAME_UNSUPPORTED`, or why the store is read-only
    */
   add(bytes: Buffer): boolean {
     this.#receivedOffset += bytes.length

@@ -27,6 +27,12 @@ export interface WorkerSetup {
   readonly wasAborted: boolean
   /** Other processes read up to the durable mark, so it must cover what is acknowledged. */
   readonly hasReaders?: boolean
+  /** The job must not sleep, and leaves syncs of the log to Node's pool. */
+  readonly isOnEventLoop?: boolean
+  /** See `StartGate`. */
+  readonly gate?: SharedArrayBuffer
+  /** For a thread that starts late: intervals count from here, in ms since 1970. */
+  readonly openedMs?: number
 }
 
 export interface ReputSetup extends WorkerSetup {

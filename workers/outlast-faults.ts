@@ -21,11 +21,13 @@ const ONCE_ONLY: readonly string[] = ['close', 'sync'] satisfies (keyof FileSyst
 /**
  * A file system that repeats calls for some seconds after an error that may pass, and warns of
  * that. A sync is never repeated: when it fails, data is already lost.
+ * @param isOnEventLoop waits only at a stop. Before, a thread can repeat the work
  */
 export function outlastFaults(
   files: FileSystem,
   state: SharedState,
   port: MessagePort,
+  isOnEventLoop = false,
 ): FileSystem {
   const never = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT))
   let [firstMs, lastMs] = [-Infinity, -Infinity]
@@ -33,7 +35,8 @@ export function outlastFaults(
   const whole = { ...files, realPath: (path: string) => realPath(files, path) }
   const calls = Object.keys(whole).filter((call) => !ONCE_ONLY.includes(call))
   return repeatCalls(whole, calls as (keyof FileSystem)[], (error) => {
-    if (!mayPass(error)) return false
+    const isStopping = state.stopStage >= StopStage.REPUT
+    if (!mayPass(error) || (isOnEventLoop && !isStopping)) return false
     const nowMs = performance.now()
     if (nowMs - lastMs > QUIET_MS) {
       firstMs = nowMs
@@ -41,7 +44,7 @@ export function outlastFaults(
       port.postMessage({ kind: 'warning', message } satisfies FromWorker)
     }
     lastMs = nowMs
-    const limitMs = state.stopStage >= StopStage.REPUT ? FAULT_MS_MAX_AT_STOP : FAULT_MS_MAX
+    const limitMs = isStopping ? FAULT_MS_MAX_AT_STOP : FAULT_MS_MAX
     if (nowMs - firstMs > limitMs) return false
     Atomics.wait(never, 0, 0, PAUSE_MS)
     return true

@@ -1,11 +1,13 @@
 /** The steps of a start before the store is changed: options, lock, and the scan of the log. */
+
 import { StoreError } from '../engine/base/errors.ts'
 import { silentLogger } from '../engine/base/logger.ts'
 import { KIB, MIB } from '../engine/base/units.ts'
+import { requestFileAccess, whyPortable } from '../engine/file/file-access.ts'
 import { loadMmapIoRegions } from '../engine/file/mmap-io-region.ts'
 import { nodeFileSystem } from '../engine/file/node-file-system.ts'
-import { storeErrorOf } from '../engine/file/posix.ts'
 import { storeLayout } from '../engine/file/store-layout.ts'
+import { storeErrorOf } from '../engine/file/system-failure.ts'
 import type { ScannedRuns } from '../engine/log/log-run.ts'
 import { listSegmentStarts } from '../engine/log/segment-listing.ts'
 import { loadLibrarySettings } from '../engine/store/library-settings.ts'
@@ -20,6 +22,7 @@ import {
   type StoreOptions,
   withDefaults,
 } from '../engine/store/store-options.ts'
+import { recoverAside } from './recover-aside.ts'
 import { scanAhead } from './scan-log.ts'
 import type { ThreadedStoreOptions } from './threaded-store-options.ts'
 import type { ThreadUse } from './worker-handle.ts'
@@ -58,9 +61,14 @@ export async function prepareStore(
     size,
     ...options
   } = given
-  parseStoreOptions(options)
-  const config = parseStoreOptions(withDefaults(options, sizesFor(directory, given)))
-  const files = nodeFileSystem(config.mapping === 'mmap-io' ? loadMmapIoRegions() : undefined)
+  const fileAccess = requestFileAccess(parseStoreOptions(options).fileAccess)
+  const isNative = fileAccess === 'native'
+  if (!isNative) logger.info(`using portable file access: ${whyPortable()}`)
+  const config = parseStoreOptions(
+    withDefaults({ ...options, fileAccess }, sizesFor(directory, given)),
+  )
+  const usesMmapIo = isNative && config.mapping === 'mmap-io'
+  const files = nodeFileSystem(usesMmapIo ? loadMmapIoRegions() : undefined)
   const place = { files, directory, config, logger, batchTopics, clock }
   const prepared = MessageStore.prepare(place)
   const { input, scan } = prepared.plan
@@ -71,7 +79,8 @@ export async function prepareStore(
   }
   const scannedRuns = await scanAhead(input, scan, { logger, onProgress: onScanProgress })
   const threads = size === 'small' ? 'shared' : 'own'
-  return { ...place, prepared, scannedRuns, threads, isBuildingLimited }
+  const recovered = await recoverAside(place, prepared, scannedRuns)
+  return { ...place, prepared: recovered, scannedRuns, threads, isBuildingLimited }
 }
 
 /** The sizes that an existing store has saved, or those that suit a new one. */

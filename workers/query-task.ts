@@ -9,12 +9,10 @@ export type QueryTask =
   | { readonly kind: 'key'; readonly query: IndexQuery }
   | { readonly kind: 'time'; readonly query: QueueTimeQuery }
 
-const diskFiles = nodeFileSystem()
-
 export type QueryAnswer = number | IndexMatches
 
 export default function run(task: QueryTask): QueryAnswer {
-  return lookUp(diskFiles, task)
+  return lookUp(nodeFileSystem(), task)
 }
 
 export function lookUp(files: FileSystem, task: QueryTask): QueryAnswer {

@@ -2,6 +2,7 @@
  * The reput loop. It builds queues and index from the log, publishes its progress, and
  * passes the written files to the housekeeping thread, which flushes them.
  */
+
 import { type MessagePort, receiveMessageOnPort } from 'node:worker_threads'
 import { unreachable } from '../engine/base/assert.ts'
 import { describeError } from '../engine/base/errors.ts'
@@ -9,13 +10,14 @@ import { queuePagesMax } from '../engine/base/mappings-limit.ts'
 import { openFilesMax } from '../engine/base/open-files-limit.ts'
 import { alignUp, MIB, PAGE_BYTES } from '../engine/base/units.ts'
 import { processBudgets } from '../engine/file/budgets.ts'
+import { canMap } from '../engine/file/disk-abilities.ts'
 import { DiskReserve, isDiskFull } from '../engine/file/disk-reserve.ts'
 import type { FileSystem } from '../engine/file/file-system.ts'
 import { LinearRegions } from '../engine/file/linear-regions.ts'
 import { nodeFileSystem } from '../engine/file/node-file-system.ts'
-import { storeErrorOf } from '../engine/file/posix.ts'
 import { storeLayout } from '../engine/file/store-layout.ts'
 import { createUnsyncedFiles } from '../engine/file/sync-files.ts'
+import { storeErrorOf } from '../engine/file/system-failure.ts'
 import { indexFileBytes } from '../engine/format/index-format.ts'
 import { BuiltCounts } from '../engine/queue/built-counts.ts'
 import { ClockStepWriter } from '../engine/queue/clock-steps.ts'
@@ -79,11 +81,12 @@ function reserveMemory(config: StoreConfig): {
   readonly memory?: LinearMemory | undefined
   readonly regions?: LinearRegions
 } {
-  if (!config.index) return {}
+  const plain = () => ({ memory: LinearMemory.reserve(Reputter.MEMORY_BYTES) })
+  if (!config.index || !canMap(nodeFileSystem())) return plain()
   const fileBytes = indexFileBytes(config.indexSlotCount, config.indexEntryCount)
   const regionsBytes = LinearRegions.memoryBytes(INDEX_FILES_MAPPED, fileBytes)
   const memory = LinearMemory.reserve(Reputter.MEMORY_BYTES + regionsBytes)
-  if (memory === undefined) return {}
+  if (memory === undefined) return plain()
   return { memory, regions: new LinearRegions(memory, INDEX_FILES_MAPPED, fileBytes) }
 }
 
@@ -122,7 +125,7 @@ class ReputLoop {
   #hasStarted = false
 
   constructor(setup: ReputSetup, port: MessagePort) {
-    const { config } = setup
+    const { config, isOnEventLoop = false } = setup
     this.#port = port
     this.#housekeeping = setup.housekeeping
     this.#state = new SharedState(setup.state)
@@ -131,10 +134,11 @@ class ReputLoop {
     this.#publisher = new ReputPublisher(this.#state)
     this.#lastThoroughSyncOffset = setup.redoFromOffset
     const onShortage = (error: unknown) => {
-      return isDiskFull(error) ? this.#useReserve() : this.#waitForDescriptor(error)
+      if (isDiskFull(error)) return this.#useReserve()
+      return !isOnEventLoop && this.#waitForDescriptor(error)
     }
     const patient = (disk: FileSystem) =>
-      retryWhenFull(outlastFaults(disk, this.#state, port), onShortage)
+      retryWhenFull(outlastFaults(disk, this.#state, port, isOnEventLoop), onShortage)
     const files = patient(nodeFileSystem())
     const layout = storeLayout(setup.directory, config)
     const workDirectory = layout.work
@@ -151,7 +155,8 @@ class ReputLoop {
       slotCount: config.indexSlotCount,
       entryCount: config.indexEntryCount,
     }
-    const { memory, regions } = reserveMemory(config)
+    // The event loop builds too little to repay the compilation of WebAssembly.
+    const { memory, regions } = isOnEventLoop ? {} : reserveMemory(config)
     const indexFiles = patient(nodeFileSystem(regions))
     this.#index = config.index ? new IndexStore(indexFiles, indexLocation) : undefined
     this.#index?.cut(setup.cutOffset, setup)
@@ -176,6 +181,7 @@ class ReputLoop {
   *run(): JobSteps {
     this.#post({ kind: 'ready' })
     this.#hasStarted = true
+    yield
     yield* this.#buildDespiteFullDisk()
   }
 

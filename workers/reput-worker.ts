@@ -4,4 +4,4 @@ import type { ReputSetup } from './messages.ts'
 import { reputJob } from './reput-job.ts'
 import { serveJobs } from './serve-jobs.ts'
 
-serveJobs<ReputSetup>((job) => runSteps(reputJob(job.setup, job.port), job))
+serveJobs<ReputSetup>((job) => runSteps('REPUT', reputJob(job.setup, job.port), job))

@@ -5,6 +5,7 @@
  *   check       housekeeping reads the free space, and the age of the oldest segment
  *   decide      at most one segment is deleted at a time
  *   review      the store's guard may keep it, see `deletion-guard.ts`
+ *   streams     drop the segment's events, and save where that leaves them
  *   remove      the segment leaves the log: reads no longer find it, minimum offsets move up
  *   close       once no reader uses its memory, the mapping and the descriptor are closed
  *   delete      housekeeping deletes the file durably
@@ -23,6 +24,7 @@ import { pauseOf } from './building-pause.ts'
 import { explained, guardOf } from './deletion-guard.ts'
 import type { Chore, DiskCheck, FromWorker, ToHousekeeping, ToReput } from './messages.ts'
 import { readerOf } from './store-reader.ts'
+import { streamsInUse } from './store-streams.ts'
 
 /** Time between two checks while the disk is getting full. */
 const TIGHT_CHECK_MS = 1_000
@@ -68,7 +70,7 @@ export interface RetentionParts {
 interface Expiring {
   readonly segment: LogSegment
   readonly sinceMs: number
-  /** Whether it is closed, and its file is being deleted. */
+  /** Whether it is closed, and its file is being deleted; or still in the log, for the streams. */
   isReleased: boolean
 }
 
@@ -155,7 +157,8 @@ export class RetentionLoop {
     this.failTrims(reason)
     this.#isClosed = true
     clearTimeout(this.#timer)
-    this.#expiring?.segment.close()
+    const segment = this.#expiring?.segment
+    if (segment !== this.#parts.store.log.segments.first) segment?.close()
   }
 
   #onChecked(check: DiskCheck): void {
@@ -239,6 +242,7 @@ export class RetentionLoop {
     this.#expiring = undefined
     this.#syncAskedMs = Number.NEGATIVE_INFINITY
     if (this.#isClosed) return
+    streamsInUse(this.#parts.store)?.noteRoom()
     this.#parts.onRoomChange()
     this.trim()
     // Rejected appends and trims depend on this, so check again at once.
@@ -273,11 +277,24 @@ export class RetentionLoop {
 
   #takeOut(reason: DeletionReason): void {
     const { store, logger } = this.#parts
-    const segment = store.log.segments.shift()
+    const segment = store.log.segments.first
     if (segment === undefined) return
-    logger.info(`deleting ${segment.path}: ${REASONS[reason]}`)
-    this.#expiring = { segment, sinceMs: performance.now(), isReleased: false }
-    this.#release(this.#expiring)
+    const remove = (): void => {
+      if (this.#isClosed) return
+      store.log.segments.shift()
+      logger.info(`deleting ${segment.path}: ${REASONS[reason]}`)
+      this.#expiring = { segment, sinceMs: performance.now(), isReleased: false }
+      this.#release(this.#expiring)
+    }
+    const streams = streamsInUse(store)
+    if (streams === undefined) return remove()
+    this.#expiring = { segment, sinceMs: performance.now(), isReleased: true }
+    streams.trim(segment.endOffset).then(remove, (error: StoreError) => {
+      this.#expiring = undefined
+      if (this.#isClosed) return
+      logger.error(`cannot delete ${segment.path}: ${describeError(error)}`)
+      this.failTrims(error)
+    })
   }
 
   /** Closes the segment and has its file deleted, unless readers still use its memory. */

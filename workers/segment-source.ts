@@ -15,6 +15,8 @@ export interface SegmentSource extends ResidentLog {
    * @throws a {@link StoreError} `STORE_IO_FAILED`, or an error of the system
    */
   load(ranges: readonly LogRange[]): Promise<void>
+  /** Drops what it has copied, because the log was cut or the store closes. */
+  forget?(): void
 }
 
 /** Brings ranges of local files into the page cache. */

@@ -14,6 +14,11 @@ interface SharedThread {
 
 const threads = new Map<string, SharedThread>()
 
+/** Whether a small store of this process has started the threads. */
+export function hasSharedThreads(): boolean {
+  return threads.size > 0
+}
+
 /** A store's job in a shared thread. It has the events of a `Worker`. */
 export class SharedJob extends EventEmitter {
   readonly #port: MessagePort
@@ -31,7 +36,7 @@ export class SharedJob extends EventEmitter {
     port1.on('message', (message) => this.emit('message', message))
     port1.once('close', () => {
       thread.jobs.delete(this)
-      if (thread.jobs.size === 0) endThread(name, thread)
+      endIdleThreads()
       this.emit('exit', 0)
     })
   }
@@ -48,6 +53,24 @@ export class SharedJob extends EventEmitter {
   terminate(): Promise<void> {
     return this.#ended
   }
+}
+
+let keeperCount = 0
+
+/** Keeps the threads while a store stops its jobs and starts them again. */
+export async function keepingSharedThreads(restart: () => Promise<void>): Promise<void> {
+  keeperCount += 1
+  try {
+    await restart()
+  } finally {
+    keeperCount -= 1
+    endIdleThreads()
+  }
+}
+
+function endIdleThreads(): void {
+  if (keeperCount > 0) return
+  for (const [name, thread] of threads) if (thread.jobs.size === 0) endThread(name, thread)
 }
 
 function startThread(name: string): SharedThread {

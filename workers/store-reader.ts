@@ -4,13 +4,15 @@
  *    pull   pop   timer, levels, transactions   query   slave feed   library
  *      └─────┴──────────────┬─────────────────────┴─────────┴───────────┘
  *                      StoreReader ── loads what is missing, repeats what has failed
- *                           ├─ queue kinds:     plain, batch (`ResidentReader`)
- *                           └─ segment source:  mapped files, or any other `SegmentSource`
+ *                           ├─ queue kinds:     plain, batch (`ResidentReader`), named stream
+ *                           └─ segment source:  mapped files, cached blocks, or any other
  *
  * Data in memory costs no promise and no copy. Spans are valid until the end of the tick in which
  * they arrive; {@link StoreReader.leases} keep them longer.
  */
+
 import type { Logger } from '../engine/base/logger.ts'
+import { canMap } from '../engine/file/disk-abilities.ts'
 import { createRecordView, RecordVerdict, readRecord } from '../engine/format/record-decoder.ts'
 import type { ReadableQueue } from '../engine/queue/readable-queue.ts'
 import type { AnswerLimits } from '../engine/read/answer-limits.ts'
@@ -19,9 +21,11 @@ import { copyOf, type LogSpan, Missing } from '../engine/read/log-span.ts'
 import { partsOf } from '../engine/read/message-reader.ts'
 import { createQueueRecords, type QueueRecords } from '../engine/read/queue-records.ts'
 import { type GetRequest, ResidentReader } from '../engine/read/resident-reader.ts'
-import type { MessageStore } from '../engine/store/message-store.ts'
+import { filesOf, type MessageStore } from '../engine/store/message-store.ts'
+import { CachedSource } from './cached-source.ts'
 import { Leases } from './leases.ts'
 import { isPassing, PatientReads } from './patient-reads.ts'
+import { SegmentLoader } from './segment-loader.ts'
 import { type LoadFiles, MappedSource, type SegmentSource } from './segment-source.ts'
 import { type ReadStep, WaitingReads } from './waiting-reads.ts'
 
@@ -61,6 +65,12 @@ export interface QueueRequest extends GetRequest {
   readonly skipsHidden?: boolean | undefined
 }
 
+/** A request for events of a named stream. `queueOffset` is an offset in the stream. */
+export interface StreamRequest extends Pick<GetRequest, 'queueOffset' | 'messageCountMax'> {
+  readonly topic: string
+  readonly name: string
+}
+
 const readers = new WeakMap<object, StoreReader>()
 
 /** The reader of a threaded store. It is not a member, because the store's type is public. */
@@ -79,6 +89,8 @@ export class StoreReader {
   corruptCount = 0
   /** Applies to queues. Reads by physical offset return every record, as replicas need them. */
   expiry: QueueExpiry | undefined
+  /** Like {@link queue}, for a named stream. The store sets it when it opens. */
+  stream!: (request: StreamRequest) => NowOrLater<QueueRecords>
   readonly #store: MessageStore
   readonly #loadFiles: LoadFiles
   readonly #waiting: WaitingReads
@@ -92,9 +104,8 @@ export class StoreReader {
     this.#loadFiles = loadFiles
     this.patience = new PatientReads(logger)
     this.#waiting = new WaitingReads((missing) => this.#load(missing), this.patience)
-    const parts = partsOf(store.reader)
-    this.#source = new MappedSource(parts.source, loadFiles)
-    this.#resident = new ResidentReader(parts)
+    this.#source = localSource(store, loadFiles)
+    this.#resident = new ResidentReader({ ...partsOf(store.reader), source: this.#source })
     readers.set(store.log, this)
   }
 
@@ -245,6 +256,7 @@ export class StoreReader {
   /** Ends the reads that wait. */
   close(): void {
     this.patience.close()
+    this.#source.forget?.()
   }
 
   #queue(
@@ -302,6 +314,11 @@ export class StoreReader {
       files.length > 0 ? this.#loadFiles([...files]) : undefined,
     ])
   }
+}
+
+function localSource(store: MessageStore, loadFiles: LoadFiles): SegmentSource {
+  if (canMap(filesOf(store))) return new MappedSource(partsOf(store.reader).source, loadFiles)
+  return new CachedSource(store.log, new SegmentLoader(store.log.segments, store.failures))
 }
 
 function movedTo(queueOffset: number, request: GetRequest): GetRequest {

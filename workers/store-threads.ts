@@ -3,26 +3,45 @@ import { processBudgets } from '../engine/file/budgets.ts'
 import type { StoreConfig } from '../engine/store/store-options.ts'
 import type { ToHousekeeping, ToReput, WorkerSetup } from './messages.ts'
 import { type SharedState, StopStage } from './shared-state.ts'
+import { StartGate } from './start-gate.ts'
 import { WorkerHandle, type WorkerLaunch } from './worker-handle.ts'
 
 /** Descriptors that an open store keeps: locks, marks, its newest files, and 4 for each thread. */
-const FIXED_DESCRIPTORS = { shared: 7, own: 19 } as const
+export const FIXED_DESCRIPTORS = { shared: 7, own: 19 } as const
+
+/** Whatever flushes, builds and keeps house for a store. */
+export type StoreJobs = Pick<StoreThreads, keyof StoreThreads> & {
+  /** For jobs that have no threads yet: these queues were written. */
+  onWritten?(writtenOffset: number, queues: readonly object[]): void
+  /** For the same: a caller waits for queues or index. */
+  need?(): void
+}
 
 /** The threads of a store, which start together and stop in order. */
 export class StoreThreads {
   readonly #state: SharedState
   readonly #isShared: boolean
   #fixedCount: number
-  readonly #flush: WorkerHandle
-  readonly #reput: WorkerHandle
-  readonly #housekeeping: WorkerHandle
+  readonly #launch: WorkerLaunch
+  #setup: Omit<WorkerSetup, 'state'>
+  #isUnreferenced = false
+  #flush!: WorkerHandle
+  #reput!: WorkerHandle
+  #housekeeping!: WorkerHandle
 
   constructor(state: SharedState, setup: Omit<WorkerSetup, 'state'>, launch: WorkerLaunch) {
     this.#state = state
     this.#isShared = launch.threads === 'shared'
     this.#fixedCount = FIXED_DESCRIPTORS[launch.threads]
+    this.#launch = launch
+    this.#setup = setup
+    this.#start()
     processBudgets.addFixed(this.#fixedCount)
-    const base = { ...setup, state: state.buffer }
+  }
+
+  #start(): void {
+    const launch = this.#launch
+    const base = { ...this.#setup, state: this.#state.buffer }
     const { port1: housekeeping, port2: fromReput } = new MessageChannel()
     this.#flush = new WorkerHandle({ name: 'flush-worker', setup: base, transferList: [] }, launch)
     this.#reput = new WorkerHandle(
@@ -45,8 +64,18 @@ export class StoreThreads {
     }
   }
 
+  /** Starts the threads again after {@link stop}, for a log that was cut. @throws as `ready` */
+  async restart(log: Pick<WorkerSetup, 'endOffset' | 'redoFromOffset'>): Promise<void> {
+    const built = { cutOffset: log.redoFromOffset, restartOffsets: new Map(), wasAborted: false }
+    this.#setup = { ...this.#setup, ...log, ...built }
+    this.#start()
+    if (this.#isUnreferenced) this.unref()
+    await this.ready()
+  }
+
   /** Lets the process end while the threads are running. */
   unref(): void {
+    this.#isUnreferenced = true
     for (const thread of [this.#flush, this.#reput, this.#housekeeping]) thread.unref()
   }
 
@@ -72,6 +101,7 @@ export class StoreThreads {
   /** Sends new settings to all threads. */
   configure(config: StoreConfig): void {
     const message = { kind: 'settings', config } as const
+    this.#setup = { ...this.#setup, config }
     this.askHousekeeping(message)
     this.askReput(message)
     this.#flush.post(message)
@@ -98,7 +128,9 @@ export class StoreThreads {
     processBudgets.addFixed(-this.#fixedCount)
     this.#fixedCount = 0
     if (this.#isShared) {
-      this.#state.stop(StopStage.ABORT)
+      const { gate } = this.#setup
+      // While they are held back, the event loop runs loops on the same words.
+      if (gate === undefined || !new StartGate(gate).cancel()) this.#state.stop(StopStage.ABORT)
       this.askHousekeeping({ kind: 'stop' })
     }
     await Promise.all([

@@ -6,7 +6,8 @@ import type { StoreOptions } from '../engine/store/store-options.ts'
 export interface ThreadedStoreOptions extends StoreOptions {
   /**
    * `small` is for programs with many stores, or with little data. A new store gets small files,
-   * and keeps their sizes. All small stores of a process share three threads. @default 'large'
+   * and keeps their sizes. All small stores of a process share three threads, which start when
+   * one needs them. @default 'large'
    */
   readonly size?: 'large' | 'small' | undefined
   /** @default silent */

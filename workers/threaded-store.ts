@@ -22,10 +22,12 @@ import {
   type StoreConfig,
   type StoreOptions,
 } from '../engine/store/store-options.ts'
-import { BackgroundScrub } from './background-scrub.ts'
+import { type BackgroundScrub, startScrub } from './background-scrub.ts'
 import { reportBuild } from './build-report.ts'
 import { unlessPaused } from './building-pause.ts'
 import { ColdReader } from './cold-reader.ts'
+import { startJobs } from './late-threads.ts'
+import { allowCuts } from './live-cut.ts'
 import { LogProgress } from './log-progress.ts'
 import type { Report } from './messages.ts'
 import { prepareStore, type StoreStart } from './prepare-store.ts'
@@ -36,7 +38,8 @@ import { SegmentAllocator } from './segment-allocator.ts'
 import { SharedState } from './shared-state.ts'
 import { type StoreListener, StoreListeners } from './store-listener.ts'
 import { type ReadResult, StoreReader } from './store-reader.ts'
-import { StoreThreads } from './store-threads.ts'
+import { openStreams, streamsInUse } from './store-streams.ts'
+import type { StoreJobs } from './store-threads.ts'
 import { deliverReport } from './thread-reports.ts'
 import type { ThreadedStoreOptions } from './threaded-store-options.ts'
 import { TopicDeletions } from './topic-deletions.ts'
@@ -58,7 +61,7 @@ export class ThreadedStore extends Lifecycle {
   #config: StoreConfig
   readonly #state = new SharedState()
   readonly #store: MessageStore
-  readonly #threads: StoreThreads
+  readonly #threads: StoreJobs
   readonly #listeners = new StoreListeners(this.progress)
   readonly #logger: Logger
   readonly #reads: StoreReader
@@ -93,6 +96,7 @@ export class ThreadedStore extends Lifecycle {
       throw error
     }
     store.markOpen()
+    await openStreams(store, store.#listeners, store.#threads, start.logger)
     const { recovered } = store.#store
     reportBuild(start.logger, store, recovered)
     if (!store.log.hasNextSegment) store.#allocator.request(recovered.segment.endOffset)
@@ -144,28 +148,20 @@ export class ThreadedStore extends Lifecycle {
     const { patience } = this.#reads
     const queryParts = { files, layout, config, segmentBytes, warm, failures, patience }
     this.#queries = new QueryPool(queryParts)
-    this.#scrub = new BackgroundScrub({
-      files,
-      layout,
-      startOffsets: [...this.log.segments].map(({ startOffset }) => startOffset),
-      store: this,
-      segmentBytes,
-      trustedOffset: endOffset,
-      logger,
-    })
+    this.#scrub = startScrub(this, { files, layout, logger })
     const begin = { endOffset, redoFromOffset, cutOffset, restartOffsets, wasAborted }
     const counts = builtCountsOf(this.#store).buffer
-    this.#threads = new StoreThreads(
-      this.#state,
-      { directory, config, segmentBytes, hasReaders, counts, ...begin },
-      {
-        threads: start.threads,
-        onMessage: (message) => this.#onMessage(message),
-        onDeath: (cause) => this.#refuse(cause),
-      },
-    )
+    const setup = { directory, config, segmentBytes, hasReaders, counts, ...begin }
+    this.#threads = startJobs(this.#state, setup, {
+      threads: start.threads,
+      onMessage: (message) => this.#onMessage(message),
+      onDeath: (cause) => this.#refuse(cause),
+    })
     this.#allocator = this.#createAllocator()
     this.retention = this.#createRetention()
+    const workers = { threads: this.#threads, allocator: this.#allocator, scrub: this.#scrub }
+    const [engine, state, listeners] = [this.#store, this.#state, this.#listeners]
+    allowCuts({ engine, state, listeners, logger, ...workers })
   }
 
   /** The settings as they are now. */
@@ -319,6 +315,7 @@ export class ThreadedStore extends Lifecycle {
    * @returns false when it already has, so there is no need to wait.
    */
   wantReput(seenOffset: number): boolean {
+    this.#threads.need?.()
     return this.building.request(seenOffset)
   }
 
@@ -391,6 +388,7 @@ export class ThreadedStore extends Lifecycle {
     this.retention.close(reason)
     this.deletions.fail(reason)
     this.#reads.close()
+    await streamsInUse(this)?.close(isClean)
     await Promise.all([this.#queries.close(), this.#scrub.close(), this.#cold.close()])
     const isBuilt = this.reputOffset >= this.log.writtenOffset
     const isLastKnown = isBuilt && this.lastRecordOffset >= 0
@@ -411,6 +409,7 @@ export class ThreadedStore extends Lifecycle {
     this.#state.publishWritten(writtenOffset, timestampMs)
     this.#listeners.onWritten(writtenOffset, queues)
     this.building.onWritten(writtenOffset)
+    this.#threads.onWritten?.(writtenOffset, queues)
     if (writtenOffset - this.#flushWokenAt >= WRITE_BACK_BYTES) {
       this.#flushWokenAt = writtenOffset
       this.#state.wake('FLUSH')

@@ -4,6 +4,7 @@ import type { QueueTail } from '../engine/log/queue-tail.ts'
 import { DeletedTopics } from '../engine/queue/deleted-topics.ts'
 import type { MessageStore } from '../engine/store/message-store.ts'
 import type { DeletionReport, ToReput } from './messages.ts'
+import { streamsInUse } from './store-streams.ts'
 
 interface Deletion {
   readonly topic: string
@@ -63,6 +64,7 @@ export class TopicDeletions {
     await saved.promise
     await done.promise
     this.#untilOffsets.set(topic, untilOffset)
+    await streamsInUse(store)?.dropDeleted()
   }
 
   /** Deletes one queue, of which everything is built, and resolves when it is gone. */

@@ -1,6 +1,6 @@
 import type { MessagePort } from 'node:worker_threads'
 import { describeError, StoreError } from '../engine/base/errors.ts'
-import { storeErrorOf } from '../engine/file/posix.ts'
+import { storeErrorOf } from '../engine/file/system-failure.ts'
 import type { FromWorker } from './messages.ts'
 
 /** Reports to the event loop why this worker ends. */

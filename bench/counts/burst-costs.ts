@@ -1,4 +1,4 @@
-import type { BurstReadings } from './burst-readings.ts'
+import { sumOf } from '../../net/cli/bench/statistics.ts'
 import type { CallsOfBurst } from './system-call-log.ts'
 
 /** Costs of one burst, from many. */
@@ -15,6 +15,9 @@ export interface BurstCosts {
   /** Bytes of new objects on the heap of the event loop. */
   readonly allocatedBytes: number
 }
+
+/** Those of one burst that are read without strace, which would change them. */
+export type BurstReadings = Pick<BurstCosts, 'sleepCount' | 'faultCount' | 'allocatedBytes'>
 
 /** Locks and wake-ups. */
 export const FUTEX = 'futex'
@@ -62,7 +65,7 @@ export function middleMean(values: readonly number[]): number {
   const sorted = values.toSorted((left, right) => left - right)
   const cut = Math.floor(sorted.length * QUARTER)
   const middle = sorted.slice(cut, sorted.length - cut)
-  const mean = middle.reduce((sum, value) => sum + value, 0) / middle.length
+  const mean = sumOf(middle) / middle.length
   return Number(mean.toFixed(FRACTION_DIGITS))
 }
 
@@ -72,17 +75,8 @@ export function lowerQuartile(values: readonly number[]): number {
   return sorted[Math.floor(sorted.length * QUARTER)] ?? 0
 }
 
-/** Number of system calls of all threads, without those of locks, which depend on timing. */
-export function callsOf({ calls }: BurstCosts): number {
-  return sumOfCalls(calls, (name) => name !== FUTEX)
-}
-
-export function futexCallsOf({ calls }: BurstCosts): number {
-  return sumOfCalls(calls, (name) => name === FUTEX)
-}
-
-function sumOfCalls(calls: BurstCosts['calls'], isChosen: (name: string) => boolean): number {
-  return Object.values(calls)
-    .flatMap((own) => Object.entries(own))
-    .reduce((sum, [name, count]) => sum + (isChosen(name) ? count : 0), 0)
+/** Number of system calls of all threads: those of locks, which depend on timing, or all others. */
+export function callsOf({ calls }: BurstCosts, isOfLocks = false): number {
+  const all = Object.values(calls).flatMap((own) => Object.entries(own))
+  return sumOf(all.map(([name, count]) => ((name === FUTEX) === isOfLocks ? count : 0)))
 }

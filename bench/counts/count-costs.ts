@@ -4,12 +4,12 @@
  * once. It has finished the work for a burst before it is stopped for the next one.
  */
 import { BrokerTrace } from './broker-trace.ts'
-import { type BurstCosts, toBurstCosts } from './burst-costs.ts'
+import { type BurstCosts, type BurstReadings, toBurstCosts } from './burst-costs.ts'
 import type { BurstLoad } from './burst-load.ts'
-import { type BurstReadings, readBursts } from './burst-readings.ts'
-import { type CountRow, quietMsOf } from './count-row.ts'
+import { type CountRow, QUIET_MS } from './count-row.ts'
 import type { CountedBroker } from './counted-broker.ts'
 import { type CallsOfBurst, readSystemCalls } from './system-call-log.ts'
+import { readThreads } from './thread-counters.ts'
 import { withWarmBroker } from './warm-broker.ts'
 
 /**
@@ -46,7 +46,7 @@ async function traceBursts(
   for (const row of rows) {
     for (let count = 0; count < tracedCount; count += 1) {
       await load.runPaused(row, () => undefined)
-      await broker.whenQuiet(quietMsOf(row))
+      await broker.whenQuiet(QUIET_MS[row.request])
     }
   }
   // Marks the end of the last burst.
@@ -56,4 +56,50 @@ async function traceBursts(
   return rows.map((_, at) => {
     return bursts.slice(at * tracedCount + SETTLING_COUNT, (at + 1) * tracedCount)
   })
+}
+
+/** Time after which the event loop sleeps again when it has told the size of its heap. */
+const TOLD_MS = 2
+
+/** Reads the kernel's counters and the size of the heap before and after each burst. */
+async function readBursts(
+  broker: CountedBroker,
+  load: BurstLoad,
+  row: CountRow,
+  burstCount: number,
+): Promise<readonly BurstReadings[]> {
+  const readings: BurstReadings[] = []
+  let heapBefore = await readHeap(broker)
+  for (let count = 0; count < burstCount; count += 1) {
+    await broker.whenQuiet(TOLD_MS)
+    const before = await load.runPaused(row, () => readCounters(broker))
+    await broker.whenQuiet(QUIET_MS[row.request])
+    const after = readCounters(broker)
+    const heap = await readHeap(broker)
+    readings.push({
+      // Threads that slept before the broker was stopped have to sleep again.
+      sleepCount: after.sleepCount - before.sleepCount - (after.threadCount - 1),
+      faultCount: after.faultCount - before.faultCount,
+      // Two readings lie between the sizes.
+      allocatedBytes: heap.bytes - heapBefore.bytes - 2 * heap.readingBytes,
+    })
+    heapBefore = heap
+  }
+  return readings
+}
+
+/** Sums of the threads that the broker had at its start. */
+function readCounters({ pid, threadNames }: CountedBroker) {
+  const threads = readThreads(pid, [...threadNames.keys()])
+  return {
+    threadCount: threads.length,
+    sleepCount: threads.reduce((sum, thread) => sum + thread.sleepCount, 0),
+    faultCount: threads.reduce((sum, thread) => sum + thread.faultCount, 0),
+  }
+}
+
+/** The size of the heap, and how much of it a reading itself allocates. */
+async function readHeap(broker: CountedBroker) {
+  const bytes = await broker.ask<number>('size')
+  return { bytes, readingBytes: (await broker.ask<number>('size')) - bytes }
 }

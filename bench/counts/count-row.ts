@@ -20,8 +20,8 @@ const SHAPES = [
   [16, 64],
 ] as const
 
-/** The thread that builds queues naps for 5 ms after work, and then goes to sleep. */
-const QUIET_MS: Readonly<Record<CountedRequest, number>> = { send: 7, pull: 2, ack: 2 }
+/** A broker that has slept for this long is done with a burst. Reput naps for 5 ms after work. */
+export const QUIET_MS: Readonly<Record<CountedRequest, number>> = { send: 7, pull: 2, ack: 2 }
 
 export const countRows: readonly CountRow[] = REQUESTS.flatMap((request) =>
   SHAPES.map(([connectionCount, inFlight]) => createRow(request, connectionCount, inFlight)),
@@ -38,9 +38,4 @@ export function createRow(
 /** Number of requests in a burst. Each is for one message. */
 export function requestsOf({ connectionCount, inFlight }: CountRow): number {
   return connectionCount * inFlight
-}
-
-/** After a burst, a broker that has slept for this long has done all the work for it. */
-export function quietMsOf({ request }: CountRow): number {
-  return QUIET_MS[request]
 }

@@ -1,3 +1,4 @@
+import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -55,8 +56,10 @@ export class CountedBroker implements AsyncDisposable {
   }
 
   /** Asks about the event loop's heap. Its size includes what the next collection removes. */
-  ask<Answer>(question: HeapQuestion): Promise<Answer> {
-    return this.#program.ask(question) as Promise<Answer>
+  async ask<Answer>(question: HeapQuestion): Promise<Answer> {
+    const answered = once(this.#program.child, 'message')
+    this.#program.child.send(question)
+    return (await answered)[0] as Answer
   }
 
   /** Resolves when the threads have slept for `quietMs` without a break. */

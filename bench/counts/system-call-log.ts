@@ -14,16 +14,10 @@
 /** The system calls for one burst. */
 export interface CallsOfBurst {
   /** Number of calls, by the id of their thread and by their name. */
-  readonly callCounts: ReadonlyMap<number, ReadonlyMap<string, number>>
-  /** Bytes that the kernel copied from and to files and sockets. */
-  readonly copiedBytes: number
-  /** How often a thread woke another one. */
-  readonly wakeCount: number
-}
-
-interface OpenBurst {
   readonly callCounts: Map<number, Map<string, number>>
+  /** Bytes that the kernel copied from and to files and sockets. */
   copiedBytes: number
+  /** How often a thread woke another one. */
   wakeCount: number
 }
 
@@ -38,8 +32,8 @@ const EVENT_WRITE = /^\d+ +write\(\d+<anon_inode:\[eventfd\]>/
 
 /** @returns the calls for each burst, in their order. Calls between bursts are left out. */
 export function readSystemCalls(log: string): readonly CallsOfBurst[] {
-  const bursts: OpenBurst[] = []
-  let burst: OpenBurst | undefined
+  const bursts: CallsOfBurst[] = []
+  let burst: CallsOfBurst | undefined
   /** Threads whose last call was interrupted. */
   const interrupted = new Set<number>()
   /** Beginnings of unfinished calls, by thread. */
@@ -66,14 +60,14 @@ export function readSystemCalls(log: string): readonly CallsOfBurst[] {
   return bursts
 }
 
-function addCall(counts: OpenBurst['callCounts'], threadId: number, name: string): void {
+function addCall(counts: CallsOfBurst['callCounts'], threadId: number, name: string): void {
   const own = counts.get(threadId) ?? new Map<string, number>()
   own.set(name, (own.get(name) ?? 0) + 1)
   counts.set(threadId, own)
 }
 
 /** @param begin the line with the arguments of the call */
-function addResult(burst: OpenBurst, begin: string, name: string, result: number): void {
+function addResult(burst: CallsOfBurst, begin: string, name: string, result: number): void {
   if (!(result > 0)) return
   if (name === 'futex') burst.wakeCount += begin.includes('_WAKE') ? result : 0
   else if (EVENT_WRITE.test(begin)) burst.wakeCount += 1

@@ -15,24 +15,16 @@ export async function withWarmBroker<T>(
   count: (broker: CountedBroker, load: BurstLoad) => Promise<T>,
 ): Promise<T> {
   await using broker = await CountedBroker.start()
-  using load = new BurstLoad(broker, await createTopics(broker))
-  await warmUp(rows, load)
-  return await count(broker, load)
-}
-
-/** @returns the name of the broker */
-async function createTopics({ address }: CountedBroker): Promise<string> {
   await using client = new RemotingClient()
-  const control = new BrokerControl(client, address)
+  const control = new BrokerControl(client, broker.address)
   for (const topic of TOPICS) await control.createTopic(topic, QUEUE_COUNT)
-  return (await control.settings()).get('brokerName') ?? ''
-}
-
-/** The sends come first, since pulls need messages. */
-async function warmUp(rows: readonly CountRow[], load: BurstLoad): Promise<void> {
+  using load = new BurstLoad(broker, (await control.settings()).get('brokerName') ?? '')
+  await client.close()
+  // The sends come first, since pulls need messages.
   for (const request of new Set(['send' as const, ...rows.map((row) => row.request)])) {
     const row = createRow(request, 16, 64)
-    for (let count = 0; count < WARM_UP_REQUESTS; count += requestsOf(row)) await load.run(row)
-    for (let count = 0; count < WARM_UP_TICKS; count += 1) await load.run(createRow(request, 16, 1))
+    for (let sent = 0; sent < WARM_UP_REQUESTS; sent += requestsOf(row)) await load.run(row)
+    for (let tick = 0; tick < WARM_UP_TICKS; tick += 1) await load.run(createRow(request, 16, 1))
   }
+  return await count(broker, load)
 }

@@ -54,13 +54,8 @@ export class BenchGroup extends ReplicaGroup {
       [Symbol.asyncDispose]: () => etcd.close(),
     }
     const names = { brokerName: 'bench', clusterName: 'DefaultCluster' }
-    const options = {
-      control,
-      ...names,
-      folder,
-      wait,
-      settings: ['minInSyncReplicas=2', ...settings],
-    }
+    const all = ['minInSyncReplicas=2', ...settings]
+    const options = { control, ...names, folder, wait, settings: all }
     const group = new BenchGroup(options, nameServer, isNew)
     await Promise.all(NAMES.map((name) => group.startMember(name)))
     return group

@@ -1,48 +1,40 @@
-/** Measures the memory of many writes or of many small stores, and prints it as JSON. */
-import { execFileSync } from 'node:child_process'
-import { readFileSync } from 'node:fs'
+/** Measures the memory of many writes, or of many small stores. */
 import { join } from 'node:path'
-import process from 'node:process'
-import { KIB } from '../../engine/base/units.ts'
-import { openStore } from '../../workers/index.ts'
-import type { FootprintSample } from './rows.ts'
+import { MIB } from '../../engine/base/units.ts'
+import { Stopwatch } from '../stopwatch.ts'
+import { diskBytes, load, memoryMiB, readTask, report } from './peer.ts'
+import type { Figures } from './rows.ts'
 
 const FIFTH_COUNT = 2_000_000
 const STORE_COUNT = 50
-const [load, directory] = process.argv.slice(2) as ['writes' | 'stores', string]
+const { name, contender, directory } = readTask()
+const { openStore } = await load(contender)
 
-let memoryMiB = 0
-function noteMemory(): void {
-  const [, kib] = /RssAnon:\s+(\d+)/.exec(readFileSync('/proc/self/status', 'utf8'))!
-  memoryMiB = Math.max(memoryMiB, Math.ceil(Number(kib) / KIB))
-}
-
-async function writes(): Promise<FootprintSample> {
+async function writes(): Promise<Figures> {
   await using store = await openStore(directory)
   const queue = store.queue<string>('log', { codec: 'text' })
   const texts = Array.from({ length: 100 }, (_, index) => `订单 ${index} `.repeat(1 + (index % 12)))
-  const seconds: number[] = []
-  for (let fifth = 0; fifth < 5; fifth += 1) {
-    const startMs = performance.now()
+  let peakMiB = 0
+  const ms: number[] = []
+  while (ms.length < 5) {
+    const stopwatch = new Stopwatch()
     for (let count = 0; count < FIFTH_COUNT; count += 1) {
       if (queue.write(texts[count % texts.length]!)) continue
-      noteMemory()
+      peakMiB = Math.max(peakMiB, memoryMiB())
       await store.drained()
     }
-    seconds.push((performance.now() - startMs) / 1000)
+    ms.push(stopwatch.wallMs)
   }
-  return { memoryMiB, fifths: [seconds[0]!, seconds.at(-1)!] }
+  return { 'peak memory, MiB': peakMiB, 'first fifth, ms': ms[0]!, 'last fifth, ms': ms[4]! }
 }
 
-async function stores(): Promise<FootprintSample> {
+async function stores(): Promise<Figures> {
   for (let index = 0; index < STORE_COUNT; index += 1) {
     const store = await openStore(join(directory, `${index}`), { size: 'small' })
     await store.append({ topic: 'log', body: 'one', keys: ['key'] })
     await store.query('log', 'key')
-    noteMemory()
   }
-  const diskMiB = Number.parseInt(execFileSync('du', ['-sm', join(directory, '0')]).toString(), 10)
-  return { memoryMiB, diskMiB }
+  return { 'memory, MiB': memoryMiB(), 'disk of each, MiB': diskBytes(join(directory, '0')) / MIB }
 }
 
-process.stdout.write(JSON.stringify(await (load === 'writes' ? writes() : stores())))
+report(await (name.endsWith('writes') ? writes() : stores()))

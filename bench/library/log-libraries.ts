@@ -1,17 +1,15 @@
 /**
- * Alternatives to our log library for Node, with the same durability. Each stores messages by
- * number, with their tags, keys and properties, but builds no queues. The databases index keys if
- * they are asked to.
+ * Our log library and its alternatives for Node, with the same durability. The others store
+ * messages by number, with their tags, keys and properties, but build no queues. The databases
+ * index the keys.
  */
-import { createWriteStream, fdatasync, type WriteStream } from 'node:fs'
-import { createRequire } from 'node:module'
+import { once } from 'node:events'
+import { createWriteStream, fdatasync } from 'node:fs'
 import { join } from 'node:path'
-import { setImmediate } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { I32_BYTES } from '../../engine/base/units.ts'
-import { packageRoot } from '../../scripts/package-root.ts'
-import type { LogMessage } from '../../workers/index.ts'
-import { type Contender, type LibraryRow, PACKAGES_FOLDER } from './rows.ts'
+import type { LogMessage, LogStoreOptions } from '../../workers/index.ts'
+import { load, openLmdb, openSqlite, type Task } from './peer.ts'
 
 /** Open log library. */
 export interface LogLibrary {
@@ -22,19 +20,25 @@ export interface LogLibrary {
   close(): Promise<void>
 }
 
-type Flush = LibraryRow['flush']
-
-const benchRequire = createRequire(join(packageRoot, PACKAGES_FOLDER, 'package.json'))
-
-/** Opens a library with an empty folder. */
-export function openLibrary(
-  name: Exclude<Contender, 'Agena'>,
-  directory: string,
-  flush: Flush,
-  indexesKeys = false,
-): Promise<LogLibrary> {
-  const open = { lmdb: openLmdb, 'better-sqlite3': openSqlite, 'write stream': openWriteStream }
-  return open[name](directory, flush, indexesKeys)
+/** Opens a library with an empty folder. @param options for Agena */
+export async function openLibrary(task: Task, options?: LogStoreOptions): Promise<LogLibrary> {
+  const { contender, directory, flush } = task
+  if (contender === 'lmdb') return lmdbLog(task)
+  if (contender === 'better-sqlite3') return sqliteLog(task)
+  if (contender === 'write stream') return writeStreamLog(task)
+  const store = await (await load(contender)).openStore(directory, { flush, ...options })
+  return {
+    append: (message) => store.append(message),
+    appendBatch: (messages) => store.appendBatch(messages),
+    scan: async () => {
+      let bytes = 0
+      for await (const page of store.scan({ topic: 'log' }).pages()) {
+        for (const { body } of page) bytes += body.length
+      }
+      return bytes
+    },
+    close: () => store.close(),
+  }
 }
 
 /** The size of the text, a text with all fields, and the body; or a body that has no fields. */
@@ -50,33 +54,14 @@ function valueOf({ topic, tags = '', keys, properties, body }: LogMessage): Uint
   return bytes
 }
 
-/** The functions of lmdb that this file uses. */
-interface Lmdb {
-  readonly open: (options: object) => LmdbDatabase
-}
-
-interface LmdbDatabase {
-  openDB(options: object): LmdbDatabase
-  put(key: number | string, value: Uint8Array | number): Promise<boolean>
-  batch(run: () => void): Promise<boolean>
-  getRange(): Iterable<{ value: Buffer }>
-  close(): Promise<void>
-}
-
-/** Without `overlappingSync`, a commit resolves when it is on the disk. */
-async function openLmdb(
-  directory: string,
-  flush: Flush,
-  indexesKeys: boolean,
-): Promise<LogLibrary> {
-  const durability = flush === 'sync' ? { overlappingSync: false } : { noSync: true }
-  const root = (benchRequire('lmdb') as Lmdb).open({ path: directory, ...durability })
+async function lmdbLog(task: Task): Promise<LogLibrary> {
+  const root = await openLmdb(task)
   const log = root.openDB({ name: 'log', keyEncoding: 'uint32', encoding: 'binary' })
   const index = root.openDB({ name: 'keys', dupSort: true, encoding: 'ordered-binary' })
   let next = 0
   const append = (message: LogMessage): Promise<boolean> => {
     next += 1
-    if (indexesKeys) for (const key of message.keys ?? []) void index.put(key, next)
+    for (const key of message.keys ?? []) void index.put(key, next)
     return log.put(next, valueOf(message))
   }
   return {
@@ -94,40 +79,17 @@ async function openLmdb(
   }
 }
 
-/** The functions of better-sqlite3 that this file uses. */
-type Sqlite = new (
-  path: string,
-) => {
-  exec(sql: string): void
-  prepare(sql: string): {
-    run(...values: unknown[]): { lastInsertRowid: number }
-    pluck(): { iterate(): Iterable<Buffer> }
-  }
-  close(): void
-}
+const SQLITE_SCHEMA = `create table log (id integer primary key, value blob);
+  create table keys (key text, id integer, primary key (key, id)) without rowid`
 
-/** In WAL mode. The appends of one tick share a transaction, as they do in the other libraries. */
-async function openSqlite(
-  directory: string,
-  flush: Flush,
-  indexesKeys: boolean,
-): Promise<LogLibrary> {
-  const database = new (benchRequire('better-sqlite3') as Sqlite)(join(directory, 'log.db'))
-  const synchronous = flush === 'sync' ? 'full' : 'off'
-  database.exec(`pragma journal_mode = wal; pragma synchronous = ${synchronous};
-    create table log (id integer primary key, value blob);
-    create table keys (key text, id integer, primary key (key, id)) without rowid`)
+async function sqliteLog(task: Task): Promise<LogLibrary> {
+  const { database, joinTransaction } = await openSqlite(task, SQLITE_SCHEMA)
   const insert = database.prepare('insert into log (value) values (?)')
   const insertKey = database.prepare('insert or ignore into keys values (?, ?)')
-  let committed: Promise<void> | undefined
   const append = (message: LogMessage): Promise<void> => {
-    if (committed === undefined) database.exec('begin')
-    committed ??= setImmediate().then(() => {
-      committed = undefined
-      database.exec('commit')
-    })
+    const committed = joinTransaction()
     const { lastInsertRowid: id } = insert.run(valueOf(message))
-    if (indexesKeys) for (const key of message.keys ?? []) insertKey.run(key, id)
+    for (const key of message.keys ?? []) insertKey.run(key, id)
     return committed
   }
   return {
@@ -144,46 +106,25 @@ async function openSqlite(
 }
 
 /** Writes the messages to a file. With sync flush, all waiting writes share one fdatasync. */
-async function openWriteStream(directory: string, flush: Flush): Promise<LogLibrary> {
+function writeStreamLog({ directory, flush }: Task): LogLibrary {
   const stream = createWriteStream(join(directory, 'log'))
-  const fd = await new Promise<number>((resolve, reject) => {
-    stream.once('error', reject)
-    stream.once('open', resolve)
-  })
-  const synced = flush === 'sync' ? new SharedSync(fd) : undefined
+  const opened = once(stream, 'open')
+  let running: Promise<void> | undefined
+  let following: Promise<void> | undefined
+  const sync = async (): Promise<void> => {
+    const [[fd]] = await Promise.all([opened, running])
+    following = undefined
+    return (running = promisify(fdatasync)(fd))
+  }
   const write = async (bytes: Uint8Array): Promise<void> => {
-    await written(stream, bytes)
-    await synced?.next()
+    await new Promise<void>((resolve, reject) => {
+      stream.write(bytes, (error) => (error instanceof Error ? reject(error) : resolve()))
+    })
+    if (flush === 'sync') await (following ??= sync())
   }
   return {
     append: (message) => write(valueOf(message)),
     appendBatch: (messages) => write(Buffer.concat(messages.map(valueOf))),
     close: () => new Promise((resolve) => stream.end(resolve)),
-  }
-}
-
-function written(stream: WriteStream, bytes: Uint8Array): Promise<void> {
-  return new Promise((resolve, reject) => {
-    stream.write(bytes, (error) => (error instanceof Error ? reject(error) : resolve()))
-  })
-}
-
-/** Runs one fdatasync at a time. Calls while one is running share the next one. */
-class SharedSync {
-  readonly #sync: () => Promise<void>
-  #running: Promise<void> = Promise.resolve()
-  #following: Promise<void> | undefined
-
-  constructor(fd: number) {
-    this.#sync = () => promisify(fdatasync)(fd)
-  }
-
-  next(): Promise<void> {
-    this.#following ??= this.#running.then(() => {
-      this.#following = undefined
-      this.#running = this.#sync()
-      return this.#running
-    })
-    return this.#following
   }
 }

@@ -1,77 +1,90 @@
-/** The rows of `npm run bench:library`, and their table. */
+/** The rows of `npm run bench:library`, and their tables. */
 import { medianOf, ratioOf } from '../../net/cli/bench/statistics.ts'
 import { markdownTable } from '../../scripts/markdown-table.ts'
 import { ratioText } from '../versus/report/table.ts'
 
 /** The last run, from the package's root. */
 export const LIBRARY_RESULTS = 'bench/results/library.json'
-/** The packages to compare with. */
-export const PACKAGES_FOLDER = 'bench/library/packages'
 
-export const CONTENDERS = ['Agena', 'lmdb', 'better-sqlite3', 'write stream'] as const
+export const CONTENDERS = ['Agena', 'portable', 'lmdb', 'better-sqlite3', 'write stream'] as const
 export type Contender = (typeof CONTENDERS)[number]
 
 export interface LibraryRow {
   readonly name: string
+  /** `NAME-peer.ts` measures it. That of streams continues with a store that it has filled. */
+  readonly peer: 'load' | 'start' | 'footprint' | 'stream'
   /** With keys, tags and properties in 32 queues, or only bodies in one queue. */
-  readonly hasKeys: boolean
-  readonly flush: 'async' | 'sync'
-  readonly batch: number
-  /** Measures a scan of what was appended. */
-  readonly scans?: boolean
+  readonly hasKeys?: boolean
+  readonly flush?: 'sync'
+  readonly batch?: number
+  /** Measures reading what was appended. */
+  readonly reads?: boolean
+  /** Measures opening the streams. */
+  readonly opens?: boolean
 }
 
-export const ROWS: readonly LibraryRow[] = [
-  { name: 'append', hasKeys: false, flush: 'async', batch: 1 },
-  { name: 'append, keys', hasKeys: true, flush: 'async', batch: 1 },
-  { name: 'append, sync flush', hasKeys: false, flush: 'sync', batch: 1 },
-  { name: 'append, keys, sync flush', hasKeys: true, flush: 'sync', batch: 1 },
-  { name: 'batches of 64', hasKeys: false, flush: 'async', batch: 64 },
-  { name: 'batches of 64, keys', hasKeys: true, flush: 'async', batch: 64 },
-  { name: 'scan by pages', hasKeys: false, flush: 'async', batch: 64, scans: true },
-]
-
-export interface LibrarySample {
-  readonly ratePerSecond: number
-  readonly cpuUs: number
+/** By id, in the order of a run. */
+export const ROWS: Readonly<Record<string, LibraryRow>> = {
+  append: { name: 'append', peer: 'load' },
+  keys: { name: 'append, keys', peer: 'load', hasKeys: true },
+  sync: { name: 'append, sync flush', peer: 'load', flush: 'sync' },
+  'keys-sync': { name: 'append, keys, sync flush', peer: 'load', hasKeys: true, flush: 'sync' },
+  batch: { name: 'batches of 64', peer: 'load', batch: 64 },
+  'keys-batch': { name: 'batches of 64, keys', peer: 'load', hasKeys: true, batch: 64 },
+  scan: { name: 'scan by pages', peer: 'load', batch: 64, reads: true },
+  start: { name: 'small store', peer: 'start' },
+  writes: { name: 'ten million writes', peer: 'footprint' },
+  stores: { name: 'fifty small stores', peer: 'footprint' },
+  'stream-open': { name: 'streams, closed', peer: 'stream', opens: true },
+  'stream-read': { name: 'streams: read one', peer: 'stream', reads: true },
+  'stream-append': { name: 'streams: conditional append', peer: 'stream' },
+  'stream-sync': { name: 'streams: the same, sync flush', peer: 'stream', flush: 'sync' },
 }
 
-/** The peak of `RssAnon`, and what a load shows besides. */
-export interface FootprintSample {
-  readonly memoryMiB: number
-  /** Seconds for the first and the last fifth of the writes. */
-  readonly fifths?: readonly number[]
-  readonly diskMiB?: number
-}
+/** Values by name. A rate has `ratePerSecond` and `cpuUs`; the other names are for the table. */
+export type Figures = Readonly<Record<string, number>>
+/** The figures of all rounds, by row and contender. */
+export type Samples = Record<string, Partial<Record<Contender, Figures[]>>>
 
 export interface LibraryResults {
   readonly date: string
-  /** The samples of all rounds, by row and contender. */
-  readonly rows: Record<string, Partial<Record<Contender, LibrarySample[]>>>
-  readonly writes: FootprintSample
-  readonly stores: FootprintSample
+  readonly rows: Samples
 }
 
-export function libraryTable({ rows, writes, stores }: LibraryResults): string {
-  const lines = Object.entries(rows).map(([name, samples]) => {
-    const rates = (contender: Contender) => samples[contender]!.map((one) => one.ratePerSecond)
-    const faster = rates('lmdb').map((rate, at) => Math.max(rate, rates('better-sqlite3')[at]!))
-    const cells = CONTENDERS.map((contender) => cellOf(samples[contender]))
-    return [name, ...cells, ratioText(ratioOf(rates('Agena'), faster))]
-  })
-  const table = markdownTable(['load', ...CONTENDERS, 'Agena to the faster database'], lines)
-  const [first = 0, last = 0] = writes.fifths ?? []
-  const times = `${first.toFixed(1)} s for the first fifth and ${last.toFixed(1)} s for the last`
-  const { memoryMiB, diskMiB } = stores
-  return `${table}
-
-- Ten million writes with backpressure: ${writes.memoryMiB} MiB of memory, ${times}.
-- Fifty small stores with a message each: ${memoryMiB} MiB of memory, ${diskMiB} MiB of disk each.`
+export function libraryTable({ rows }: LibraryResults): string {
+  const rates: string[][] = []
+  const others: string[][] = []
+  for (const [name, samples] of Object.entries(rows)) {
+    const values = (contender: Contender, figure: string) =>
+      samples[contender]?.flatMap((figures) => figures[figure] ?? []) ?? []
+    const cells = (format: (median: (figure: string) => number) => string, first: string) =>
+      CONTENDERS.map((one) => {
+        return values(one, first).length === 0 ? '' : format((any) => medianOf(values(one, any)))
+      })
+    const best = (figure: string, choose: typeof Math.max) =>
+      values('lmdb', figure).map((one, at) => choose(one, values('better-sqlite3', figure)[at]!))
+    const figures = new Set(Object.values(samples).flatMap(([first]) => Object.keys(first!)))
+    if (figures.delete('ratePerSecond') && figures.delete('cpuUs')) {
+      const throughput = ratioOf(values('Agena', 'ratePerSecond'), best('ratePerSecond', Math.max))
+      const perCpu = ratioOf(best('cpuUs', Math.min), values('Agena', 'cpuUs'))
+      rates.push([name, ...cells(rateText, 'cpuUs'), ratioText(throughput), ratioText(perCpu)])
+    }
+    for (const figure of figures) {
+      const texts = cells((median) => wholeText(median(figure)), figure)
+      others.push([`${name}: ${figure}`, ...texts.slice(0, -1)])
+    }
+  }
+  const tables = [
+    markdownTable(['load', ...CONTENDERS, 'throughput', 'per CPU second'], rates),
+    markdownTable(['figure', ...CONTENDERS.slice(0, -1)], others),
+  ]
+  return tables.join('\n\n')
 }
 
-function cellOf(samples: readonly LibrarySample[] | undefined): string {
-  if (samples === undefined) return ''
-  const thousands = medianOf(samples.map(({ ratePerSecond }) => ratePerSecond)) / 1000
-  const cpuUs = medianOf(samples.map((sample) => sample.cpuUs))
-  return `${Math.round(thousands).toLocaleString('en')} k/s, ${cpuUs.toFixed(2)} µs`
+function rateText(median: (figure: string) => number): string {
+  return `${wholeText(median('ratePerSecond') / 1000)} k/s, ${median('cpuUs').toFixed(2)} µs`
+}
+
+function wholeText(value: number): string {
+  return Math.round(value).toLocaleString('en')
 }

@@ -40,28 +40,11 @@ const runOptions = {
   name: { type: 'string' },
 } as const
 
-/** Arguments of `npm run bench:versus`. */
-export interface VersusArguments {
-  readonly rows: readonly Row[]
-  readonly isList: boolean
-  readonly isHelp: boolean
-  readonly isMarkdown: boolean
-  /** Whether `--rows` has chosen them. */
-  readonly isNamed: boolean
-  /** Whether the rows are added to the results of the last run. */
-  readonly isContinued: boolean
-  readonly minutes: number
-  /** File with earlier results to show instead of a run. */
-  readonly from: string | undefined
-  /** Name of the results files. */
-  readonly name: string
-  /** Creates the temporary folder and returns the options. */
-  readonly open: () => VersusOptions
-}
+export type VersusArguments = ReturnType<typeof parseVersusArguments>
 
 /** @throws {TypeError} for an unknown option or row, or an invalid number */
-export function parseVersusArguments(words: readonly string[]): VersusArguments {
-  const { values } = parseArgs({ args: [...words], options: runOptions })
+export function parseVersusArguments(words: readonly string[], moreOptions = {}) {
+  const { values } = parseArgs({ args: [...words], options: { ...runOptions, ...moreOptions } })
   const isQuick = values.quick
   const names = values.rows.split(',').filter((name) => name !== '')
   const usualRun = values.thorough ? 'thorough' : 'usual'
@@ -78,16 +61,19 @@ export function parseVersusArguments(words: readonly string[]): VersusArguments 
   const wholeName = names.length === 0 || values.continue ? 'versus' : 'rows'
   const javaHeap = values['java-heap']
   return {
+    values,
     rows: chooseRows(names, run),
     isList: values.list,
     isHelp: values.help,
     isMarkdown: values.markdown,
+    /** Whether `--rows` has chosen them. */
     isNamed: names.length > 0,
     isContinued: values.continue,
     minutes: numberOf('minutes', values.minutes, 24 * 60),
     from: values.from,
     name: values.name ?? (isQuick ? 'quick' : wholeName),
-    open: () => ({
+    /** Creates the temporary folder. */
+    open: (): VersusOptions => ({
       ...numbers,
       javaHeap,
       directory: ownFolder(values.data),

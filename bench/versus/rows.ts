@@ -14,13 +14,15 @@ import {
   type WorkOf,
 } from './row.ts'
 import { featureRows, longPollRow, plainRows, sustainedRow, thoroughRows } from './send-rows.ts'
-import { serverRows } from './server-rows.ts'
 
 const SIZES = [128, KIB]
 const PULLS = { level: 'read', inFlight: '16', batch: 32 } as const
 const COLD = { kind: 'cold', bodyBytes: KIB, messageCount: 250_000 } as const
 const PULLED_COUNT = 400_000
 const BACKLOG_COUNT = 1_000_000
+const ROUTES = { kind: 'routes', connections: 16, inFlight: 4 } as const
+const THOROUGH = { size: '', run: 'thorough' } as const
+const IDLE = { ...THOROUGH, level: 'idle', store: 'idle', warmUpShare: 0 } as const
 
 /** The row whose curves the README shows. */
 export const SWEEP = { id: 'sweep-128', p99LimitMs: 50 } as const
@@ -57,7 +59,11 @@ const allRows: readonly Row[] = [
   dueRow('timed-1m', '1 M at once', '--rate=1000000 --duration=1s --warmup=0s --delay=90s', 0),
   bothRow(),
   ...thoroughRows,
-  ...serverRows,
+  startRow('start-2m', 'start, 2 M messages in the store', 2_000_000),
+  startRow('start-1m-timed', 'start, 1 M messages wait for their time', 1_000_000, '--delay=24h'),
+  createRow('routes', 'route queries', ROUTES, { ...THOROUGH, level: 'read', inFlight: '64' }),
+  idleRow('1,000 consumers of one topic', 1),
+  idleRow('1,000 consumers of 3,000 topics', 3000),
   ...SIZES.flatMap(appendRows),
 ]
 
@@ -161,4 +167,14 @@ function appendRows(bodyBytes: number): readonly Row[] {
       return createRow(id, 'append in process', work, { ...common, level, batch })
     }),
   )
+}
+
+function startRow(id: string, title: string, messageCount: number, ...words: string[]): Row {
+  const fill = { words: ['send', '--size=128', ...words], messageCount }
+  return createRow(id, title, { kind: 'start' }, { level: 'start', run: 'thorough', fill })
+}
+
+function idleRow(title: string, topicCount: number): Row {
+  const work = { kind: 'idle', clientCount: 1000, topicCount } as const
+  return createRow(`idle-${topicCount}`, title, work, IDLE)
 }

@@ -33,7 +33,7 @@ export async function runRounds(
       const what = `${id}, round ${round + 1} of ${rounds}, ${name}`
       try {
         if (isLate) throw late
-        const others = new OtherLoad(guardedPids())
+        const others = new OtherLoad(guardedPids)
         // A measurement that hangs ends with its server, which is replaced after a failure.
         const sample = await Promise.race([measure(name, samples), limit])
         if (sample === undefined) throw late

@@ -18,11 +18,16 @@ export class AgenaError<Code extends string = string> extends Error {
 export type StoreErrorCode =
   /** An option is missing, malformed or out of range. */
   | 'STORE_OPTION_INVALID'
-  /** The operating system is not Linux. */
+  /** The system lacks the native mode that was requested, or cannot lock the store. */
   | 'STORE_PLATFORM_UNSUPPORTED'
+  /**
+   * The file system can have no folder for a topic, such as `orders` beside `Orders` on macOS or
+   * `aux` on Windows. Nothing was appended.
+   */
+  | 'STORE_NAME_UNSUPPORTED'
   /** An argument has a wrong type or value. */
   | 'STORE_ARGUMENT_INVALID'
-  /** A queue does not end where a commit expects it to. Nothing was appended. */
+  /** A queue or stream does not end where a call expects it to. Nothing was appended. */
   | 'STORE_CONFLICT'
   /** The records that a scan would return next were deleted. */
   | 'STORE_OFFSET_GONE'
@@ -30,8 +35,12 @@ export type StoreErrorCode =
   | 'STORE_OFFSET_AHEAD'
   /** A segment is not deleted, because a broker may still need a message in it. */
   | 'STORE_SEGMENT_NEEDED'
+  /** A truncation would remove other records, or split a commit. Nothing was removed. */
+  | 'STORE_TRUNCATION_REJECTED'
   /** The log has reached `logBytesMax`. Trim it. */
   | 'STORE_FULL'
+  /** The store has as many streams, or events of streams, as it can hold. */
+  | 'STORE_STREAM_LIMIT'
   /** Another process holds the store's lock. */
   | 'STORE_LOCKED'
   /** The directory cannot be created, read or written. */
@@ -55,8 +64,8 @@ export type StoreErrorCode =
    */
   | 'STORE_LOG_FOREIGN'
   /**
-   * The store of a reader was restored, repaired or replaced, so its offsets may mean other
-   * records. Open a new reader.
+   * The store was truncated, restored, repaired or replaced, so its offsets may mean other
+   * records. Start a new scan or backup; in another process, open a new reader.
    */
   | 'STORE_GENERATION_CHANGED'
   /** The log is corrupt in a part that had been flushed: acknowledged messages are affected. */

@@ -2,6 +2,7 @@ import { constants } from 'node:fs'
 import { copyFile, mkdir, open, rename } from 'node:fs/promises'
 import { dirname, resolve } from 'node:path'
 import { systemErrorCode } from './errors.ts'
+import { FOLDER_SYNC_FLAGS, isFolderSyncMissing, outlastUse } from './windows-files.ts'
 
 const TEMPORARY_SUFFIX = '.tmp'
 /** The backup of the previous contents (Java: MixAll.string2File). */
@@ -24,7 +25,7 @@ export async function replaceFile(
   await mkdir(resolve(dirname(path)), { recursive: true })
   await writeSynced(temporary, contents, mode)
   await keepBackup(path)
-  await rename(temporary, path)
+  await outlastUse(() => rename(temporary, path))
   // The new name is durable only after its folder is synced.
   await syncFolder(dirname(path))
 }
@@ -47,7 +48,7 @@ async function writeSynced(
 
 async function keepBackup(path: string): Promise<void> {
   try {
-    await copyFile(path, `${path}${BACKUP_SUFFIX}`, constants.COPYFILE_FICLONE)
+    await outlastUse(() => copyFile(path, `${path}${BACKUP_SUFFIX}`, constants.COPYFILE_FICLONE))
   } catch (error) {
     // A new file has no previous contents.
     if (systemErrorCode(error) !== 'ENOENT') throw error
@@ -55,10 +56,14 @@ async function keepBackup(path: string): Promise<void> {
 }
 
 async function syncFolder(path: string): Promise<void> {
-  const folder = await open(path, 'r')
   try {
-    await folder.sync()
-  } finally {
-    await folder.close()
+    const folder = await open(path, FOLDER_SYNC_FLAGS)
+    try {
+      await folder.sync()
+    } finally {
+      await folder.close()
+    }
+  } catch (error) {
+    if (!isFolderSyncMissing(error)) throw error
   }
 }

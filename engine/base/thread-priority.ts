@@ -1,4 +1,5 @@
 import { constants, getPriority, setPriority } from 'node:os'
+import process from 'node:process'
 
 /**
  * A tenth of the CPU time of another thread. At the lowest priority it would be a seventieth, and
@@ -12,5 +13,7 @@ const NICENESS_STEP = 10
  * @throws a system error
  */
 export function lowerOwnPriority(): void {
+  // Other systems would slow down the whole process.
+  if (process.platform !== 'linux') return
   setPriority(Math.min(getPriority() + NICENESS_STEP, constants.priority.PRIORITY_LOW))
 }

@@ -83,6 +83,8 @@ export class DiskReserve {
     const part = Math.floor(segmentBytes / FILES_PER_SEGMENT)
     const fileBytes = Math.min(Math.max(part, FILE_BYTES_MIN), FILE_BYTES_MAX)
     const present = this.#files.list(this.#folder)
+    const makeFolder = () => this.#files.makeDirectory(this.#folder)
+    if (present.length === 0 && !unlessFull(makeFolder)) return false
     return NAMES.every((name) => {
       if (!present.includes(name)) return unlessFull(() => this.#create(name, fileBytes))
       return this.#allocated.has(name) || unlessFull(() => this.#allocate(name, fileBytes))
@@ -90,11 +92,10 @@ export class DiskReserve {
   }
 
   #create(name: string, fileBytes: number): void {
-    const path = join(this.#folder, name)
-    this.#files.makeDirectory(this.#folder)
     try {
       this.#allocate(name, fileBytes)
     } catch (error) {
+      const path = join(this.#folder, name)
       if (this.#files.exists(path)) this.#files.unlink(path)
       throw error
     }

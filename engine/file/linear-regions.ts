@@ -22,14 +22,14 @@ export class LinearRegions implements RegionProvider {
 
   /** Bytes that the slots take of a linear memory. They use no memory of the machine. */
   static memoryBytes(slotCount: number, fileBytes: number): number {
-    return slotCount * alignUp(fileBytes, systemPageBytes) + systemPageBytes
+    return slotCount * alignUp(fileBytes, systemPageBytes()) + systemPageBytes()
   }
 
   constructor(memory: LinearMemory, slotCount: number, fileBytes: number) {
-    this.#slotBytes = alignUp(fileBytes, systemPageBytes)
+    this.#slotBytes = alignUp(fileBytes, systemPageBytes())
     const area = memory.allot(LinearRegions.memoryBytes(slotCount, fileBytes))
     const address = addressOf(area)
-    const inside = alignUp(address, systemPageBytes) - address
+    const inside = alignUp(address, systemPageBytes()) - address
     this.#slots = Array.from({ length: slotCount }, (_, index) => {
       const start = inside + index * this.#slotBytes
       return area.subarray(start, start + this.#slotBytes)

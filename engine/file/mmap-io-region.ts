@@ -33,15 +33,13 @@ interface MmapIo {
   incore(buffer: Buffer): readonly [number, number]
 }
 
-const MAPPING_BYTES_MAX = 2 * GIB - systemPageBytes
-
 /** @throws {StoreError} `STORE_OPTION_INVALID` when the package is not installed. */
 export function loadMmapIoRegions(): RegionProvider {
   const mmapIo = requireMmapIo()
   return {
     name: 'mmap-io',
     map(fd, lengthBytes, position = 0) {
-      if (lengthBytes > MAPPING_BYTES_MAX) {
+      if (lengthBytes > 2 * GIB - systemPageBytes()) {
         throw new StoreError('STORE_OPTION_INVALID', 'mmap-io maps less than 2 GiB of a file')
       }
       const protection = mmapIo.PROT_READ | mmapIo.PROT_WRITE
@@ -76,8 +74,8 @@ class MmapIoRegion extends CountedRegion {
   }
 
   isResident(start: number, lengthBytes: number): boolean {
-    const first = alignDown(start, systemPageBytes)
-    const end = Math.min(alignUp(start + lengthBytes, systemPageBytes), this.lengthBytes)
+    const first = alignDown(start, systemPageBytes())
+    const end = Math.min(alignUp(start + lengthBytes, systemPageBytes()), this.lengthBytes)
     const spanBytes = end - first
     const [missingPages] = this.#mmapIo.incore(this.#bytes.subarray(first, first + spanBytes))
     return missingPages === 0

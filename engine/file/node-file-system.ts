@@ -1,94 +1,52 @@
 import * as fs from 'node:fs'
-import { dirname, resolve } from 'node:path'
-import { systemErrorCode } from '../base/errors.ts'
-import { pathExists } from '../base/path-exists.ts'
 import { processBudgets, withBudgets } from './budgets.ts'
-import type { DiskSpace } from './disk-space.ts'
-import type { FileSystem, OpenIntent } from './file-system.ts'
+import { withExactTopicFolders } from './exact-topic-folders.ts'
+import { fileAccess } from './file-access.ts'
+import type { FileSystem } from './file-system.ts'
 import type { FolderCalls } from './folder-calls.ts'
 import type { RegionProvider } from './mapped-region.ts'
+import { plainCalls } from './plain-calls.ts'
+import { portableFileSystem } from './portable-file-system.ts'
 import {
   discardRange,
   readAttribute,
   readCachedBytes,
-  requireLinux,
   reserveBlocks,
   syncFileSystem,
   tryLockFirstByte,
   tryLockFolder,
+  unlessNameTaken,
   writeAttribute,
   zeroRange,
 } from './posix.ts'
 import { sharedRegions } from './shared-region.ts'
 
-const OPEN_FLAGS: Readonly<Record<OpenIntent, number>> = {
-  read: fs.constants.O_RDONLY,
-  write: fs.constants.O_RDWR,
-  create: fs.constants.O_RDWR | fs.constants.O_CREAT,
-}
-/** Java's permissions, before the process's umask. */
-const FILE_MODE = 0o644
-
 /**
- * The real disk.
- * @param regions maps files. @default `shared`
- * @throws {StoreError} `STORE_PLATFORM_UNSUPPORTED`
+ * The real disk, in the mode of this process.
+ * @param regions maps files in the native mode. @default `shared`
+ * @throws {StoreError} as {@link fileAccess}
  */
 export function nodeFileSystem(regions: RegionProvider = sharedRegions): FileSystem {
-  requireLinux()
-  const files: FileSystem & FolderCalls = {
-    open: (path, intent) => fs.openSync(path, OPEN_FLAGS[intent], FILE_MODE),
-    close: (fd) => fs.closeSync(fd),
-    sizeBytes: (fd) => fs.fstatSync(fd).size,
-    modifiedMs: (path) => fs.statSync(path).mtimeMs,
-    space: diskSpace,
-    read: (fd, target, start, lengthBytes, position) =>
-      fs.readSync(fd, target, start, lengthBytes, position),
+  const files = fileAccess() === 'native' ? nativeFileSystem(regions) : portableFileSystem()
+  return withBudgets(withExactTopicFolders(files), processBudgets)
+}
+
+function nativeFileSystem(regions: RegionProvider): FileSystem & FolderCalls {
+  return {
+    ...plainCalls,
     readCached: (fd, target, start, lengthBytes, position) =>
       readCachedBytes(fd, target, start, lengthBytes, position) ??
       fs.readSync(fd, target, start, lengthBytes, position),
-    write: (fd, source, start, lengthBytes, position) =>
-      fs.writeSync(fd, source, start, lengthBytes, position),
     allocate: (fd, start, lengthBytes, keepSize) =>
       reserveBlocks(fd, start, lengthBytes, { keepSize }),
     zero: zeroRange,
     discard: discardRange,
-    setLength: (fd, lengthBytes) => fs.ftruncateSync(fd, lengthBytes),
-    sync: (fd) => fs.fdatasyncSync(fd),
     syncAll,
-    rename: (from, to) => fs.renameSync(from, to),
-    unlink: (path) => fs.unlinkSync(path),
-    removeDirectory: (path) => fs.rmdirSync(path),
-    makeDirectory,
-    exists: pathExists,
-    isDirectory: (path) => fs.statSync(path, { throwIfNoEntry: false })?.isDirectory() ?? false,
-    list,
-    syncDirectory,
-    lock: tryLockFirstByte,
-    lockFolder: tryLockFolder,
+    lock: (fd) => unlessNameTaken(fd, tryLockFirstByte),
+    lockFolder: (fd) => unlessNameTaken(fd, tryLockFolder),
     readAttribute,
     writeAttribute,
     map: (fd, lengthBytes, position) => regions.map(fd, lengthBytes, position),
-  }
-  return withBudgets(files, processBudgets)
-}
-
-function list(path: string): string[] {
-  try {
-    return fs.readdirSync(path).sort()
-  } catch (error) {
-    // A start lists thousands of folders, so none is looked up twice.
-    if (systemErrorCode(error) === 'ENOENT') return []
-    throw error
-  }
-}
-
-function diskSpace(path: string): DiskSpace {
-  const { bsize, blocks, bfree, bavail } = fs.statfsSync(path)
-  return {
-    totalBytes: blocks * bsize,
-    freeBytes: bfree * bsize,
-    availableBytes: bavail * bsize,
   }
 }
 
@@ -96,29 +54,6 @@ function syncAll(path: string): void {
   const fd = fs.openSync(path, fs.constants.O_RDONLY)
   try {
     syncFileSystem(fd)
-  } finally {
-    fs.closeSync(fd)
-  }
-}
-
-function makeDirectory(given: string): void {
-  // For a relative path in a deleted folder, Node.js would try for ever.
-  const path = resolve(given)
-  try {
-    fs.mkdirSync(path, { recursive: true })
-  } catch (error) {
-    // When a folder cannot be created, Node reports only that it does not exist. Creating one after
-    // the other gives the real reason.
-    if (systemErrorCode(error) !== 'ENOENT') throw error
-    if (!pathExists(dirname(path))) makeDirectory(dirname(path))
-    fs.mkdirSync(path)
-  }
-}
-
-function syncDirectory(path: string): void {
-  const fd = fs.openSync(path, fs.constants.O_RDONLY | fs.constants.O_DIRECTORY)
-  try {
-    fs.fsyncSync(fd)
   } finally {
     fs.closeSync(fd)
   }

@@ -5,14 +5,14 @@
  *   SharedArrayBuffer  |..|====== slot ======|====== slot ======| … |..|
  *                        ^ page-aligned; a file is mapped over each slot in use
  *
- * A buffer that once had a mapping must never be garbage-collected. The memory of a small one may
- * come from malloc's heap, and malloc would reuse it while writes to it still reach the file. So
- * buffers have at least 64 MiB and stay in a pool until the thread ends, and small files share one
- * in slots of equal size. When a thread ends, another one clears the mappings that it left.
+ * A buffer that once had a mapping must never be garbage-collected: its memory could be reused
+ * while writes to it still reach the file. So buffers stay in a pool until the thread ends, and
+ * small files share one in slots of equal size. When a thread ends, another one clears the mappings
+ * that it left.
  *
- * The buffer of a large file starts as reserved address space and gets its length after the file is
- * mapped over it. It never takes memory of its own, so a machine can map segments that are larger
- * than its memory.
+ * A buffer starts as reserved address space and gets its length after the first file is mapped over
+ * it. It never takes memory of its own, so a machine can map segments that are larger than its
+ * memory, and V8 sees no reason for a full garbage collection.
  */
 import { assert } from '../base/assert.ts'
 import { StoreError } from '../base/errors.ts'
@@ -45,8 +45,9 @@ export function handArenasTo(keep: (arena: SharedArrayBuffer) => void): void {
 
 /** Removes all mappings from a buffer whose thread has ended. */
 export function clearArena(arena: SharedArrayBuffer): void {
-  const { address, lengthBytes } = insideOf(arena, systemPageBytes)
-  mapZerosAt(address, lengthBytes, { isWritable: !arena.growable })
+  const { address, lengthBytes } = insideOf(arena, systemPageBytes())
+  // Nothing writes there any more, and V8 takes the pages back from the kernel.
+  mapZerosAt(address, lengthBytes, { isWritable: false })
 }
 
 export class SharedRegions implements RegionProvider {
@@ -54,6 +55,8 @@ export class SharedRegions implements RegionProvider {
   /** Page size of the system: 4 KiB, or 16 or 64 KiB on some ARM machines. */
   readonly #pageBytes: number
   readonly #freeSlotsBySize = new Map<number, Slot[]>()
+  /** The slots that were never used. */
+  readonly #newSlotsBySize = new Map<number, Iterator<Slot, undefined>>()
 
   constructor(pageBytes: number) {
     this.#pageBytes = pageBytes
@@ -65,7 +68,7 @@ export class SharedRegions implements RegionProvider {
     const { buffer } = slot
     try {
       mapFileAt(slot.address, lengthBytes, fd, position)
-      if (buffer.growable) buffer.grow(buffer.maxByteLength)
+      if (buffer.byteLength === 0) buffer.grow(buffer.maxByteLength)
     } catch (error) {
       this.#giveBack(slot)
       throw error
@@ -87,44 +90,44 @@ export class SharedRegions implements RegionProvider {
   #takeSlot(sizeBytes: number): Slot {
     const free = this.#freeSlotsBySize.get(sizeBytes) ?? []
     this.#freeSlotsBySize.set(sizeBytes, free)
-    if (free.length === 0) free.push(...this.#makeSlots(sizeBytes))
-    const slot = free.pop()
-    assert(slot !== undefined, 'an arena has at least one slot')
-    return slot
+    const slot = free.pop() ?? this.#newSlotsBySize.get(sizeBytes)?.next().value
+    if (slot !== undefined) return slot
+    this.#newSlotsBySize.set(sizeBytes, this.#makeSlots(sizeBytes))
+    return this.#takeSlot(sizeBytes)
   }
 
-  #makeSlots(sizeBytes: number): Slot[] {
+  *#makeSlots(sizeBytes: number): Iterator<Slot, undefined> {
     const arenaBytes = Math.max(sizeBytes, ARENA_BYTES_MIN)
-    const isLarge = sizeBytes >= ARENA_BYTES_MIN
-    const buffer = makeBuffer(arenaBytes + this.#pageBytes, isLarge)
+    const buffer = makeBuffer(arenaBytes + this.#pageBytes)
     arenas.push(buffer)
     keepForLonger?.(buffer)
     const inside = insideOf(buffer, this.#pageBytes)
-    const slots: Slot[] = []
-    for (let at = arenaBytes - sizeBytes; at >= 0; at -= sizeBytes) {
-      slots.push({ buffer, start: inside.start + at, address: inside.address + at, sizeBytes })
+    for (let at = 0; at < arenaBytes; at += sizeBytes) {
+      yield { buffer, start: inside.start + at, address: inside.address + at, sizeBytes }
     }
-    return slots
   }
 
   #giveBack(slot: Slot): void {
-    const { address, sizeBytes, buffer } = slot
-    mapZerosAt(address, sizeBytes, { isWritable: !buffer.growable })
+    const { address, sizeBytes } = slot
+    mapZerosAt(address, sizeBytes, { isWritable: sizeBytes < ARENA_BYTES_MIN })
     this.#freeSlotsBySize.get(sizeBytes)?.push(slot)
   }
 }
 
-export const sharedRegions: RegionProvider = new SharedRegions(systemPageBytes)
+let regionsOfThread: SharedRegions | undefined
 
-/**
- * @param isLarge reserves address space only, until the buffer grows
- * @throws {StoreError} `STORE_MAPPING_FAILED`
- */
-function makeBuffer(lengthBytes: number, isLarge: boolean): SharedArrayBuffer {
+export const sharedRegions: RegionProvider = {
+  name: 'shared',
+  map(fd, lengthBytes, position) {
+    regionsOfThread ??= new SharedRegions(systemPageBytes())
+    return regionsOfThread.map(fd, lengthBytes, position)
+  },
+}
+
+/** @throws {StoreError} `STORE_MAPPING_FAILED` */
+function makeBuffer(lengthBytes: number): SharedArrayBuffer {
   try {
-    return isLarge
-      ? new SharedArrayBuffer(0, { maxByteLength: lengthBytes })
-      : new SharedArrayBuffer(lengthBytes)
+    return new SharedArrayBuffer(0, { maxByteLength: lengthBytes })
   } catch (error) {
     const limits = 'a limit of the process, such as ulimit -v, may be too low'
     const message = `there is no address space for ${lengthBytes} bytes of a file: ${limits}`

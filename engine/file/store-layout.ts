@@ -11,7 +11,7 @@
  *
  * Other folders may hold the segments instead, see {@link LogFolderOptions}.
  */
-import { join, normalize } from 'node:path'
+import { join, normalize, parse, sep } from 'node:path'
 import { segmentName } from '../format/segment-name.ts'
 import type { FileSystem } from './file-system.ts'
 
@@ -48,7 +48,9 @@ export interface StoreLayout {
 
 export function storeLayout(root: string, options: LogFolderOptions = {}): StoreLayout {
   const { logDirectories = [], readOnlyLogDirectories = [] } = options
-  const inside = join(root, 'commitlog')
+  // A start asks for a dozen layouts, so the root is normalized once for all parts.
+  const prefix = join(root, '_').slice(0, -1)
+  const inside = `${prefix}commitlog`
   const named = logDirectories.length === 0 ? [inside] : logDirectories.map(folderPath)
   const readOnly = readOnlyLogDirectories.map(folderPath)
   const logFolders = [...new Set([...named, ...readOnly])]
@@ -57,20 +59,21 @@ export function storeLayout(root: string, options: LogFolderOptions = {}): Store
     commitLog: logFolders[0] ?? inside,
     logFolders,
     newLogFolders: logFolders.filter((folder) => !readOnly.includes(folder)).sort(),
-    consumeQueue: join(root, 'consumequeue'),
-    batchConsumeQueue: join(root, 'batchconsumequeue'),
-    index: join(root, 'index'),
-    config: join(root, 'config'),
-    work: join(root, 'agena'),
-    checkpoint: join(root, 'checkpoint'),
-    abort: join(root, 'abort'),
-    lock: join(root, 'lock'),
+    consumeQueue: `${prefix}consumequeue`,
+    batchConsumeQueue: `${prefix}batchconsumequeue`,
+    index: `${prefix}index`,
+    config: `${prefix}config`,
+    work: `${prefix}agena`,
+    checkpoint: `${prefix}checkpoint`,
+    abort: `${prefix}abort`,
+    lock: `${prefix}lock`,
   })
 }
 
 /** Normalizes a path, so that each folder is listed only once. */
 function folderPath(path: string): string {
-  return normalize(path).replace(/(?<=.)\/$/, '')
+  const normal = normalize(path)
+  return normal.endsWith(sep) && normal !== parse(normal).root ? normal.slice(0, -1) : normal
 }
 
 /** Path of the segment that starts at `startOffset` in a folder. */

@@ -1,5 +1,5 @@
 import { StoreError } from '../base/errors.ts'
-import type { FileSystem } from './file-system.ts'
+import type { FileSystem, OpenIntent } from './file-system.ts'
 import { folderCallsOf } from './folder-calls.ts'
 
 /** Java writes this text into the lock file (DefaultMessageStore.start). */
@@ -9,6 +9,14 @@ const LOCK_CONTENT = Buffer.from('lock', 'utf8')
 export interface StoreLock {
   release(): void
 }
+
+/** A disk that locks a file or folder by opening it. Not part of `FileSystem`, which is public. */
+export interface LockingOpen {
+  /** @returns undefined when another process holds the lock */
+  openLocked(path: string, intent: OpenIntent): number | undefined
+}
+
+type LockingFiles = FileSystem | (FileSystem & LockingOpen)
 
 /**
  * Takes the store's lock. Do this before reading anything in the store.
@@ -26,23 +34,39 @@ export function takeStoreLock(files: FileSystem, path: string): StoreLock {
 }
 
 function takeLock(files: FileSystem, path: string, refusal: string): StoreLock & { fd: number } {
-  return holdLock(files, files.open(path, 'create'), (fd) => files.lock(fd), refusal)
+  return holdLock(files, { path, intent: 'create', tryLock: (fd) => files.lock(fd) }, refusal)
 }
 
-function holdLock(
-  files: FileSystem,
-  fd: number,
-  tryLock: (fd: number) => boolean,
+interface WantedLock {
+  readonly path: string
+  readonly intent: OpenIntent
+  /** For a disk without {@link LockingOpen}. */
+  readonly tryLock: (fd: number) => boolean
+}
+
+/** @throws {StoreError} `STORE_LOCKED` with the message `refusal` */
+export function holdLock(
+  files: LockingFiles,
+  wanted: WantedLock,
   refusal: string,
 ): StoreLock & { fd: number } {
+  const fd =
+    'openLocked' in files
+      ? files.openLocked(wanted.path, wanted.intent)
+      : openAndLock(files, wanted)
+  if (fd === undefined) throw new StoreError('STORE_LOCKED', refusal)
+  return { fd, release: () => files.close(fd) }
+}
+
+function openAndLock(files: FileSystem, { path, intent, tryLock }: WantedLock): number | undefined {
+  const fd = files.open(path, intent)
   let isTaken = false
   try {
     isTaken = tryLock(fd)
   } finally {
     if (!isTaken) files.close(fd)
   }
-  if (!isTaken) throw new StoreError('STORE_LOCKED', refusal)
-  return { fd, release: () => files.close(fd) }
+  return isTaken ? fd : undefined
 }
 
 function logInUse(folder: string, locked: string): string {
@@ -69,10 +93,10 @@ export class StoreLocks implements StoreLock {
   /** The same for a folder of the log itself, however its path is spelled. */
   takeOfFolder(folder: string): void {
     const calls = folderCallsOf(this.#files)
-    if (calls === undefined || this.#locks.has(folder)) return
-    const fd = this.#files.open(folder, 'read')
+    if ((calls === undefined && !('openLocked' in this.#files)) || this.#locks.has(folder)) return
+    const tryLock = (fd: number) => calls!.lockFolder(fd)
     const refusal = logInUse(folder, 'the folder')
-    const lock = holdLock(this.#files, fd, () => calls.lockFolder(fd), refusal)
+    const lock = holdLock(this.#files, { path: folder, intent: 'read', tryLock }, refusal)
     this.#locks.set(folder, lock)
   }
 

@@ -1,5 +1,6 @@
-import { dirname } from 'node:path'
+import { dirname, join } from 'node:path'
 import { isError } from '../base/realms.ts'
+import { canSyncAtOnce } from './disk-abilities.ts'
 import type { FileSystem } from './file-system.ts'
 
 /** For this many files or more, syncing the whole file system is faster than syncing each file. */
@@ -30,12 +31,24 @@ export function addFolders(unsynced: UnsyncedFiles, path: string, root: string):
  */
 export function syncFiles(files: FileSystem, unsynced: UnsyncedFiles, root: string): void {
   const { paths, folders } = unsynced
-  if (paths.length + folders.size >= SYNC_ALL_FROM_COUNT) {
+  if (paths.length + folders.size >= SYNC_ALL_FROM_COUNT && canSyncAtOnce(files)) {
     files.syncAll(root)
     return
   }
   for (const path of paths) unlessGone(() => syncFile(files, path))
   for (const folder of folders) unlessGone(() => files.syncDirectory(folder))
+}
+
+/** Makes a folder durable with all that is in it, one file after the other. */
+export function syncTree(files: FileSystem, folder: string): void {
+  for (const name of files.list(folder)) {
+    const path = join(folder, name)
+    const isFolder = files.isDirectory(path)
+    // A lock has no contents that matter, and Windows lets nobody else open it.
+    if (name === 'lost+found' || (name === 'lock' && !isFolder)) continue
+    unlessGone(() => (isFolder ? syncTree(files, path) : syncFile(files, path)))
+  }
+  files.syncDirectory(folder)
 }
 
 function syncFile(files: FileSystem, path: string): void {

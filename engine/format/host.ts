@@ -8,7 +8,7 @@
  * RocketMQ: `MessageExt.socketAddress2ByteBuffer`, `NetworkUtil.string2SocketAddress`.
  */
 
-import { isIPv4, isIPv6 } from 'node:net'
+import process from 'node:process'
 import { assert } from '../base/assert.ts'
 import { I16_BYTES, I32_BYTES } from '../base/units.ts'
 import { readInt32, writeInt16, writeInt32 } from './big-endian.ts'
@@ -17,6 +17,9 @@ import { HOST_V4_BYTES, HOST_V6_BYTES } from './record-format.ts'
 const ADDRESS_V6_BYTES = HOST_V6_BYTES - I32_BYTES
 const GROUP_COUNT_V6 = ADDRESS_V6_BYTES / I16_BYTES
 const PORT_MAX = 0xffff
+
+/** 0.0.0.0:0, the host of a writer without a network address. Nobody may change it. */
+export const NO_HOST: Buffer = Buffer.alloc(HOST_V4_BYTES)
 
 /**
  * The 8 or 20 bytes of `ip:port`. IPv6 addresses may have brackets. An IPv4-mapped IPv6 address
@@ -70,6 +73,8 @@ function withoutBracketsAndZone(address: string): string {
 }
 
 function addressBytes(address: string): Buffer {
+  // Loaded here, since the library has no addresses.
+  const { isIPv4, isIPv6 } = process.getBuiltinModule('node:net')
   if (isIPv4(address)) return Buffer.from(address.split('.').map(Number))
   if (isIPv6(address)) return addressBytesV6(address)
   throw new TypeError(`not an IP address: ${address}`)

@@ -5,10 +5,13 @@
 
 import { assert } from '../base/assert.ts'
 import { dataViewOf } from '../base/data-view.ts'
-import { I16_BYTES, I32_BYTES } from '../base/units.ts'
+import { I8_BYTES, I16_BYTES, I32_BYTES } from '../base/units.ts'
 import { ChecksumBuffer } from '../simd/checksum-buffer.ts'
 import { copyBytes } from '../simd/copy-bytes.ts'
+import type { Call } from '../simd/linear-memory.ts'
 import { writeInt32 } from './big-endian.ts'
+import { NO_HOST } from './host.ts'
+import { CODE } from './record-code.ts'
 import {
   BLANK_MAGIC,
   BLANK_RECORD_BYTES,
@@ -33,6 +36,7 @@ export interface RecordSource extends HeadSource {
 }
 
 const NO_BYTES = Buffer.alloc(0)
+const BODY_WITHOUT_HOST_AT = bodyAt(NO_HOST.length, NO_HOST.length)
 
 /** A source without content; fill it before every {@link RecordEncoder.encode}. */
 export function createRecordSource(): RecordSource {
@@ -81,6 +85,7 @@ export class RecordEncoder {
     physicalOffset: 0,
     storeTimestampMs: 0,
   }
+  #completeRecord: Call | undefined
 
   constructor(target: ChecksumBuffer) {
     this.#checksums = target
@@ -93,6 +98,59 @@ export class RecordEncoder {
    * message against the limits of record-format.ts and made room for {@link recordBytes}.
    */
   encode(
+    at: number,
+    source: RecordSource,
+    queueOffset: number,
+    physicalOffset: number,
+    storeTimestampMs: number,
+  ): number {
+    return this.#checksums.memory !== undefined && isOfLibrary(source)
+      ? this.#encodeInMemory(at, source, queueOffset, physicalOffset, storeTimestampMs)
+      : this.#encodeAny(at, source, queueOffset, physicalOffset, storeTimestampMs)
+  }
+
+  /** JavaScript only copies the parts. WebAssembly code writes the rest in a third of the time. */
+  #encodeInMemory(
+    at: number,
+    source: RecordSource,
+    queueOffset: number,
+    physicalOffset: number,
+    storeTimestampMs: number,
+  ): number {
+    const checksums = this.#checksums
+    const { topicStart, topicEnd, bodyStart, bodyEnd, propertiesStart, propertiesEnd } = source
+    const bodyBytes = bodyEnd - bodyStart
+    const topicAt = at + BODY_WITHOUT_HOST_AT + bodyBytes + I8_BYTES
+    const propertiesAt = topicAt + topicEnd - topicStart + I16_BYTES
+    const propertiesBytes = propertiesEnd - propertiesStart
+    assert(propertiesBytes <= PROPERTIES_MAX_BYTES, 'properties too long for a record')
+    assert(
+      at >= 0 && propertiesAt + propertiesBytes <= this.#target.length,
+      'no room for the record',
+    )
+    checksums.copyFrom(source.body, bodyStart, bodyEnd, at + BODY_WITHOUT_HOST_AT)
+    copyBytes(source.topic, topicStart, topicEnd, this.#target, topicAt)
+    if (propertiesBytes > 0) {
+      checksums.copyFrom(source.properties, propertiesStart, propertiesEnd, propertiesAt)
+    }
+    this.#completeRecord ??= checksums.memory!.load<'completeRecord'>(CODE).completeRecord
+    this.#completeRecord(
+      checksums.base + at,
+      bodyBytes,
+      topicEnd - topicStart,
+      propertiesBytes,
+      source.queueId,
+      source.flag,
+      queueOffset,
+      physicalOffset,
+      source.bornTimestampMs,
+      storeTimestampMs,
+      source.preparedTransactionOffset,
+    )
+    return propertiesAt + propertiesBytes - at
+  }
+
+  #encodeAny(
     at: number,
     source: RecordSource,
     queueOffset: number,
@@ -140,6 +198,13 @@ export class RecordEncoder {
     end += I16_BYTES
     return copyBytes(source.properties, source.propertiesStart, source.propertiesEnd, target, end)
   }
+}
+
+/** Whether a message has only the fields that the log library sets. */
+function isOfLibrary(source: RecordSource): boolean {
+  const hasNoHost = source.bornHost === NO_HOST && source.storeHost === NO_HOST
+  const isPlain = source.sysFlag === 0 && source.reconsumeTimes === 0
+  return hasNoHost && isPlain && !needsVersion2(source.topicEnd - source.topicStart)
 }
 
 let scratch: { buffer: ChecksumBuffer; encoder: RecordEncoder } | undefined

@@ -41,6 +41,10 @@ export interface StoredMessage {
   readonly messageId: string
   /** Size of the whole record in bytes. */
   readonly totalBytes: number
+  /** The name of its stream of the log library, if it is in one. */
+  readonly stream?: string | undefined
+  /** Position in that stream. */
+  readonly streamOffset?: number | undefined
 }
 
 const STRUCTURE_ONLY: ReadRecordOptions = { checkCrc: false }

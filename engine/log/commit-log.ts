@@ -14,12 +14,14 @@
  * address space, new pages of the page cache), not for the disk, so O_DIRECT or a writer thread
  * would not help. Touching a new segment's pages ahead costs three times what it saves.
  */
+
 import { assert } from '../base/assert.ts'
 import { type Clock, systemClock } from '../base/clock.ts'
 import type { StoreError } from '../base/errors.ts'
 import { alignUp, MIB, PAGE_BYTES } from '../base/units.ts'
+import { canReserve } from '../file/disk-abilities.ts'
 import { type FileSystem, writeFully } from '../file/file-system.ts'
-import { storeErrorOf } from '../file/posix.ts'
+import { storeErrorOf } from '../file/system-failure.ts'
 import type { RecordView } from '../format/record-decoder.ts'
 import {
   encodeBlank,
@@ -40,7 +42,8 @@ import type { CommitLogListener, UrgencyListener } from './commit-log-listener.t
 import type { LogSegment } from './log-segment.ts'
 import type { LogSegments } from './log-segments.ts'
 import type { QueueTail } from './queue-tail.ts'
-import { type StagingRoom, stagingBytesFor } from './staging.ts'
+import { noteStaging, type StagingRoom, stagingBytesFor } from './staging.ts'
+import { writeObservers } from './write-observer.ts'
 
 /**
  * Room beside the staging buffer, see {@link CommitLog.memory}. Only the part in use takes memory.
@@ -56,6 +59,9 @@ export interface CommitLogConfig {
   /** @default the system's */
   readonly clock?: Clock | undefined
 }
+
+/** Continues at an earlier offset of a log that was cut. Not a member: the type is public. */
+export let rewindLog: (log: CommitLog, segment: LogSegment, endOffset: number) => void
 
 export class CommitLog {
   readonly segments: LogSegments
@@ -93,6 +99,14 @@ export class CommitLog {
   /** The file may hold parts of failed writes up to this physical offset; 0 for none. */
   #staleEnd = 0
 
+  static {
+    rewindLog = (log, segment, endOffset) => {
+      log.#segment = segment
+      log.#stagedStart = endOffset
+      log.#staleEnd = 0
+    }
+  }
+
   /** @param log `endOffset` is the physical offset of the next record, in the last of `segments` */
   constructor(
     files: FileSystem,
@@ -110,7 +124,7 @@ export class CommitLog {
     const stagingBytes = stagingBytesFor(config.messageBytesMax)
     this.memory = LinearMemory.reserve(stagingBytes + APPENDER_BYTES)
     const staging = new ChecksumBuffer(stagingBytes, this.memory)
-    this.#staging = staging.bytes
+    this.#staging = noteStaging(this, staging.bytes)
     this.#encoder = new RecordEncoder(staging)
   }
 
@@ -146,7 +160,7 @@ export class CommitLog {
     if (stagingBytes <= this.#staging.length) return
     this.commitStaged()
     const staging = new ChecksumBuffer(stagingBytes)
-    this.#staging = staging.bytes
+    this.#staging = noteStaging(this, staging.bytes)
     this.#encoder = new RecordEncoder(staging)
   }
 
@@ -191,7 +205,7 @@ export class CommitLog {
   /** Bytes of the log with reserved disk blocks that are not written yet. */
   get reservedBytes(): number {
     const lastEnd = this.#next?.endOffset ?? this.#segment.endOffset
-    return lastEnd - this.#stagedStart
+    return canReserve(this.#files) ? lastEnd - this.#stagedStart : 0
   }
 
   /** Adds the segment that follows the current one. */
@@ -377,6 +391,7 @@ export class CommitLog {
     }
     this.#staleEnd = 0
     this.#segmentFailure = undefined
+    writeObservers.get(this)?.(this.#stagedStart, this.#staging, this.#stagedBytes)
     return this.#endWrite()
   }
 

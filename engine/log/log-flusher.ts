@@ -37,13 +37,18 @@ export class LogFlusher {
    * error nothing may be acknowledged any more, because the kernel reports a lost write only once.
    */
   flushStep(writtenOffset: number): number {
+    for (const fd of this.syncsUntil(writtenOffset)) this.#files.sync(fd)
+    return this.#flushedOffset
+  }
+
+  /** The same for a caller that syncs each descriptor itself, before it takes the next one. */
+  *syncsUntil(writtenOffset: number): Generator<number, void, undefined> {
     assert(writtenOffset >= this.#flushedOffset, 'the written offset only grows')
     while (this.#flushedOffset < writtenOffset) {
       const segmentStart = this.#flushedOffset - (this.#flushedOffset % this.#segmentBytes)
-      this.#files.sync(this.#descriptorOf(segmentStart))
+      yield this.#descriptorOf(segmentStart)
       this.#flushedOffset = Math.min(writtenOffset, segmentStart + this.#segmentBytes)
     }
-    return this.#flushedOffset
   }
 
   /**

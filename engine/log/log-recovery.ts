@@ -9,6 +9,7 @@
  *              └── scanned ─▶│ damage: refuse       │ torn: cut
  */
 import { DecisionTable } from '../base/decision-table.ts'
+import { MIB } from '../base/units.ts'
 import type { FileSystem } from '../file/file-system.ts'
 import type { SegmentFolders } from '../file/store-layout.ts'
 import { type ScannedRuns, scanRun } from './log-run.ts'
@@ -177,6 +178,11 @@ export interface LogRecoveryInput {
    * @default infinite
    */
   readonly safeOffset?: number
+  /**
+   * A record up to which log, queues and index are on the disk, whatever the times say.
+   * @default unknown
+   */
+  readonly builtRecordOffset?: number | undefined
   /** Number of consume queues with files. */
   readonly queueCount: number
   /** Queues and index must be rebuilt from this record on; infinite when they are complete. */
@@ -339,9 +345,20 @@ function startOfScan(scanner: LogScanner, input: LogRecoveryInput, range: LogRan
     'log-start': () => range.first,
     'end-mark': () => input.endMark?.endOffset ?? range.first,
     'newest-segment': () => newestSegment(scanner, input, range),
-    'checkpoint-segment': () => newestSegment(scanner, input, range, input),
+    'checkpoint-segment': () => startAtCheckpoint(scanner, input, range),
   }
   return { offset: offsets[decision](), isForQueues: queues !== 'present' }
+}
+
+/** Less than this is scanned rather than skipped, because that also verifies it. */
+const SKIPPED_BYTES_MIN = 32 * MIB
+
+/** The newest segment that the checkpoint covers, or its last record if that is much later. */
+function startAtCheckpoint(scanner: LogScanner, input: LogRecoveryInput, range: LogRange): number {
+  const segmentStart = newestSegment(scanner, input, range, input)
+  const { builtRecordOffset: offset = 0 } = input
+  const isWorthwhile = offset - segmentStart >= SKIPPED_BYTES_MIN && offset < range.durableOffset
+  return isWorthwhile && scanner.at(offset, range.limit) === ScanStep.RECORD ? offset : segmentStart
 }
 
 const ANYTHING = { safeTimestampMs: Number.POSITIVE_INFINITY }

@@ -3,7 +3,7 @@ import { StoreError } from '../base/errors.ts'
 import { budgetsOf } from '../file/budgets.ts'
 import type { FileSystem } from '../file/file-system.ts'
 import type { MappedRegion } from '../file/mapped-region.ts'
-import { storeErrorOf } from '../file/posix.ts'
+import { storeErrorOf } from '../file/system-failure.ts'
 import { MappedSegments } from './mapped-segments.ts'
 
 /** Trying to map can itself take a second when address space is short. */

@@ -15,10 +15,13 @@ import { verifySegment } from './log-verify.ts'
 const NO_HOST = Buffer.alloc(HOST_V4_BYTES)
 
 /** End of the commit that the scanner's record is a part of; 0 for none. */
-export function commitEndOf({ buffer, view }: LogScanner): number {
-  // The library has no network address.
-  const isOfLibrary = NO_HOST.compare(buffer, view.storeHostStart, view.storeHostEnd) === 0
-  return isOfLibrary ? view.preparedTransactionOffset : 0
+export function commitEndOf({ buffer, view }: Pick<LogScanner, 'buffer' | 'view'>): number {
+  return isOfLibrary({ buffer, view }) ? view.preparedTransactionOffset : 0
+}
+
+/** The library has no network address. */
+export function isOfLibrary({ buffer, view }: Pick<LogScanner, 'buffer' | 'view'>): boolean {
+  return NO_HOST.compare(buffer, view.storeHostStart, view.storeHostEnd) === 0
 }
 
 /**

@@ -11,6 +11,7 @@
 import { basename, dirname, join } from 'node:path'
 import { assert } from '../base/assert.ts'
 import { StoreError, systemErrorCode } from '../base/errors.ts'
+import { discardEnd } from '../file/discard-end.ts'
 import { type FileSystem, openIfExists } from '../file/file-system.ts'
 import { listStoreFiles } from '../file/folder-entries.ts'
 import { segmentPath } from '../file/store-layout.ts'
@@ -263,7 +264,7 @@ export function cutConsumeQueue(
     const fd = files.open(path, 'write')
     try {
       const keptBytes = kept * unitBytesOf(location)
-      files.discard(fd, keptBytes, location.fileBytes - keptBytes)
+      discardEnd(files, fd, keptBytes, location.fileBytes)
     } finally {
       files.close(fd)
     }

@@ -1,4 +1,4 @@
-import { dirname, join } from 'node:path'
+import { dirname, join, sep } from 'node:path'
 import { StoreError } from '../base/errors.ts'
 import { DescriptorCache } from '../file/descriptor-cache.ts'
 import type { FileSystem } from '../file/file-system.ts'
@@ -86,6 +86,12 @@ export class ConsumeQueueStore {
     const isListed = units.hasUnpublished
     writer.put(queueOffset, physicalOffset, recordBytes, tagsCode, storeTimestampMs, messageCount)
     if (!isListed && units.hasUnpublished) this.#unpublished.push(units)
+  }
+
+  /** Continues a queue with finished units. */
+  putUnits(writer: ConsumeQueueWriter, units: Buffer): void {
+    if (!writer.units.hasUnpublished) this.#unpublished.push(writer.units)
+    writer.putUnits(units)
   }
 
   /** Writes the staged units, and lets readers see all that were put. */
@@ -187,7 +193,9 @@ export class ConsumeQueueStore {
 }
 
 function isFolderName(topic: string): boolean {
-  return topic !== '' && topic !== '.' && topic !== '..' && !/[/\0]/.test(topic)
+  return (
+    topic !== '' && topic !== '.' && topic !== '..' && !/[/\0]/.test(topic) && !topic.includes(sep)
+  )
 }
 
 /**

@@ -47,6 +47,15 @@ export class ConsumeQueueWriter {
     this.#nextQueueOffset = queueOffset + 1
   }
 
+  /** Stages finished units that follow the newest one. */
+  putUnits(units: Buffer): void {
+    for (let at = 0; at < units.length; ) {
+      const count = this.units.stageSome(this.#nextQueueOffset, units, at)
+      this.#nextQueueOffset += count
+      at += count * CONSUME_QUEUE_UNIT_BYTES
+    }
+  }
+
   /**
    * Fills the file with pre-blank units up to `queueOffset`, as ConsumeQueue.fillPreBlank does,
    * because the log no longer contains the messages before it.

@@ -10,7 +10,16 @@ export const DIGEST_TAGS_CODE = 24
 export const DIGEST_DELAY_LEVEL = 28
 /** Number of hashes in the list of keys after those of this record. */
 export const DIGEST_KEYS_END = 32
+/**
+ * Number of the following digests that continue its queue, with its store time and without delay
+ * levels. Only the first digest of such a run has it; the others have 0.
+ */
+export const DIGEST_FOLLOWERS = 36
 export const DIGEST_BYTES = 40
+/** Each digest also gets its unit, see consume-queue-format.ts, in a list behind the digests. */
+export const UNIT_RECORD_BYTES = 8
+export const UNIT_TAGS_CODE = 12
+export const UNIT_BYTES = 20
 /** Most digests of one call. */
 export const DIGEST_COUNT_MAX = 4096
 /** Room in the list of keys: unique keys, keys and tags, as hashes for the index. */

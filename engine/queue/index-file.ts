@@ -1,17 +1,18 @@
 /**
- * Writes one index file through its mapping (IndexFile.putKey).
+ * Writes one index file (IndexFile.putKey).
  *
- * Entries and slots are stored at once, the header only once a step. After a crash, slots may
- * therefore lead to entries that the header does not count yet. Searches skip those and follow the
- * chain to older entries, so none is lost.
+ * Entries and slots are stored before the header, which follows once a step. After a crash, slots
+ * may therefore lead to entries that the header does not count yet. Searches skip those and follow
+ * the chain to older entries, so none is lost.
  */
+
 import { dirname } from 'node:path'
 import { assert } from '../base/assert.ts'
 import { StoreError } from '../base/errors.ts'
 import { alignUp, MIB } from '../base/units.ts'
+import { discardEnd } from '../file/discard-end.ts'
+import { unlessFull } from '../file/disk-reserve.ts'
 import { type FileSystem, readFully } from '../file/file-system.ts'
-import { prepareSync } from '../file/linear-regions.ts'
-import type { MappedRegion } from '../file/mapped-region.ts'
 import type { UnsyncedFiles } from '../file/sync-files.ts'
 import {
   createIndexEntry,
@@ -23,7 +24,6 @@ import {
   indexEntryAt,
   indexEntryTimestampMs,
   indexFileBytes,
-  indexSlotAt,
   indexSlotOf,
   indexTimeDiffSeconds,
   NO_INDEX_ENTRY,
@@ -32,9 +32,9 @@ import {
   readIndexHeader,
   readIndexSlot,
   writeIndexEntry,
-  writeIndexHeader,
   writeIndexSlot,
 } from '../format/index-format.ts'
+import { type IndexContents, type IndexFileSize, openIndexContents } from './index-contents.ts'
 import type { RecordDigests } from './record-digests.ts'
 
 /** Number of bytes to reserve ahead of the newest entry. */
@@ -42,18 +42,15 @@ const RESERVE_BYTES = 4 * MIB
 /** A loss of power keeps or loses each sector as a whole. */
 const SECTOR_BYTES = 512
 
-export interface IndexFileSize {
-  readonly slotCount: number
-  readonly entryCount: number
-}
+export type { IndexFileSize } from './index-contents.ts'
 
 export class IndexFile {
   readonly path: string
   readonly #files: FileSystem
   readonly #size: IndexFileSize
   readonly #fd: number
-  readonly #region: MappedRegion
-  readonly #bytes: Buffer
+  readonly #lengthBytes: number
+  readonly #contents: IndexContents
   readonly #header: IndexHeader = createIndexHeader()
   readonly #entry = createIndexEntry()
   #reservedBytes = 0
@@ -77,8 +74,8 @@ export class IndexFile {
     const header = Buffer.alloc(INDEX_HEADER_BYTES)
     readFully(files, this.#fd, header, { start: 0, lengthBytes: header.length, position: 0 })
     readIndexHeader(header, this.#header)
-    this.#region = files.map(this.#fd, lengthBytes)
-    this.#bytes = this.#region.bytes
+    this.#lengthBytes = lengthBytes
+    this.#contents = openIndexContents(files, this.#fd, size)
   }
 
   get isFull(): boolean {
@@ -109,10 +106,9 @@ export class IndexFile {
    * same hash.
    */
   holds(keyHash: number, physicalOffset: number): boolean {
-    const slotAt = indexSlotAt(indexSlotOf(keyHash, this.#size.slotCount))
-    let entry = this.#newestCounted(readIndexSlot(this.#bytes, slotAt, this.#size.entryCount))
+    let entry = this.#newestCounted(this.#readSlot(indexSlotOf(keyHash, this.#size.slotCount)))
     while (entry !== NO_INDEX_ENTRY) {
-      readIndexEntry(this.#bytes, indexEntryAt(entry, this.#size.slotCount), this.#entry)
+      this.#readEntry(entry)
       if (this.#entry.physicalOffset < physicalOffset) return false
       if (this.#entry.keyHash === keyHash) return true
       entry = olderIndexEntry(entry, this.#entry.olderEntry)
@@ -130,13 +126,14 @@ export class IndexFile {
     assert(!this.isFull, 'an index file has room')
     const header = this.#header
     const number = header.indexCount
-    const entryAt = indexEntryAt(number, this.#size.slotCount)
-    this.#reserve(entryAt)
-    const slotAt = indexSlotAt(indexSlotOf(keyHash, this.#size.slotCount))
-    const older = this.#newestCounted(readIndexSlot(this.#bytes, slotAt, this.#size.entryCount))
+    this.reserveNext()
+    const slot = indexSlotOf(keyHash, this.#size.slotCount)
+    const older = this.#newestCounted(this.#readSlot(slot))
     const timeDiffSeconds = indexTimeDiffSeconds(storeTimestampMs, header.beginTimestampMs)
-    writeIndexEntry(this.#bytes, entryAt, keyHash, physicalOffset, timeDiffSeconds, older)
-    writeIndexSlot(this.#bytes, slotAt, number)
+    const { entries } = this.#contents
+    const entryAt = entries.toChange(number)
+    writeIndexEntry(entries.bytes, entryAt, keyHash, physicalOffset, timeDiffSeconds, older)
+    this.#writeSlot(slot, number)
     if (number === FIRST_INDEX_ENTRY) {
       header.beginPhysicalOffset = physicalOffset
       header.beginTimestampMs = storeTimestampMs
@@ -156,12 +153,13 @@ export class IndexFile {
   putDigests(digests: RecordDigests, from: number, to: number, physicalOffset: number): number {
     const header = this.#header
     const { slotCount, entryCount } = this.#size
-    if (header.indexCount === FIRST_INDEX_ENTRY) return from
+    const { mapping } = this.#contents
+    if (mapping === undefined || header.indexCount === FIRST_INDEX_ENTRY) return from
     const keyCount = digests.keysEnd(to) - digests.keysEnd(from)
     const lastEntry = Math.min(header.indexCount + keyCount, entryCount)
     this.#reserve(indexEntryAt(lastEntry, slotCount))
     const place = { slotCount, entryCount, header }
-    const next = digests.index(this.#bytes, place, from, to, physicalOffset)
+    const next = digests.index(mapping, place, from, to, physicalOffset)
     if (next > from) this.#isHeaderStale = true
     return next
   }
@@ -188,7 +186,8 @@ export class IndexFile {
     assert(count > FIRST_INDEX_ENTRY, 'something is left of the file')
     if (!this.#leadSlotsBack(count)) this.#rebuildSlots(count)
     const entriesEnd = indexEntryAt(count, this.#size.slotCount)
-    this.#files.discard(this.#fd, entriesEnd, this.#bytes.length - entriesEnd)
+    this.#contents.letGo()
+    discardEnd(this.#files, this.#fd, entriesEnd, this.#lengthBytes)
     this.#endHeaderAt(count)
     this.writeHeader()
   }
@@ -196,7 +195,7 @@ export class IndexFile {
   /** Stores the header, so that searches find the new entries. */
   writeHeader(): void {
     if (!this.#isHeaderStale) return
-    writeIndexHeader(this.#bytes, this.#header)
+    this.#contents.publish(this.#header)
     this.#isHeaderStale = false
     this.#hasUnsynced = true
   }
@@ -204,17 +203,21 @@ export class IndexFile {
   /** Adds the file if it was changed since the last call. */
   takeUnsynced(unsynced: UnsyncedFiles): void {
     if (this.#hasUnsynced) {
-      prepareSync(this.#region)
+      this.#contents.prepareSync()
       unsynced.paths.push(this.path)
       unsynced.folders.add(dirname(this.path))
     }
     this.#hasUnsynced = false
   }
 
+  /** Only an unfinished step leaves something to write. The next start repeats that step. */
   close(): void {
-    this.writeHeader()
-    this.#region.close()
-    this.#files.close(this.#fd)
+    try {
+      unlessFull(() => this.writeHeader())
+    } finally {
+      this.#contents.close()
+      this.#files.close(this.#fd)
+    }
   }
 
   /**
@@ -224,8 +227,7 @@ export class IndexFile {
   #leadSlotsBack(count: number): boolean {
     let usedSlotCount = 0
     for (let slot = 0; slot < this.#size.slotCount; slot += 1) {
-      const at = indexSlotAt(slot)
-      const newest = readIndexSlot(this.#bytes, at, this.#size.entryCount)
+      const newest = this.#readSlot(slot)
       let number = newest
       while (number >= count) {
         this.#readEntry(number)
@@ -235,7 +237,7 @@ export class IndexFile {
         if (olderEntry === NO_INDEX_ENTRY && this.#mayBeTorn(number)) return false
         number = olderEntry
       }
-      if (number !== newest) writeIndexSlot(this.#bytes, at, number)
+      if (number !== newest) this.#writeSlot(slot, number)
       if (number !== NO_INDEX_ENTRY) usedSlotCount += 1
     }
     this.#header.usedSlotCount = usedSlotCount
@@ -247,7 +249,13 @@ export class IndexFile {
     const at = indexEntryAt(number, this.#size.slotCount)
     const border = alignUp(at + 1, SECTOR_BYTES)
     if (border >= at + INDEX_ENTRY_BYTES) return false
-    return this.#bytes.subarray(border, border + SECTOR_BYTES).every((byte) => byte === 0)
+    const sector = Buffer.alloc(SECTOR_BYTES)
+    readFully(this.#files, this.#fd, sector, {
+      start: 0,
+      lengthBytes: SECTOR_BYTES,
+      position: border,
+    })
+    return sector.every((byte) => byte === 0)
   }
 
   /**
@@ -256,25 +264,37 @@ export class IndexFile {
    */
   #rebuildSlots(count: number): void {
     const { slotCount } = this.#size
+    const { entries } = this.#contents
     const newest = new Int32Array(slotCount)
     for (let number: number = FIRST_INDEX_ENTRY; number < count; number += 1) {
       this.#readEntry(number)
       const { keyHash, physicalOffset, timeDiffSeconds } = this.#entry
       const slot = indexSlotOf(keyHash, slotCount)
       const older = newest[slot] ?? NO_INDEX_ENTRY
-      const entryAt = indexEntryAt(number, slotCount)
-      writeIndexEntry(this.#bytes, entryAt, keyHash, physicalOffset, timeDiffSeconds, older)
+      const entryAt = entries.toChange(number)
+      writeIndexEntry(entries.bytes, entryAt, keyHash, physicalOffset, timeDiffSeconds, older)
       newest[slot] = number
     }
     this.#header.usedSlotCount = 0
     for (const [slot, number] of newest.entries()) {
-      writeIndexSlot(this.#bytes, indexSlotAt(slot), number)
+      this.#writeSlot(slot, number)
       if (number !== NO_INDEX_ENTRY) this.#header.usedSlotCount += 1
     }
   }
 
   #readEntry(number: number): void {
-    readIndexEntry(this.#bytes, indexEntryAt(number, this.#size.slotCount), this.#entry)
+    const { entries } = this.#contents
+    readIndexEntry(entries.bytes, entries.toRead(number), this.#entry)
+  }
+
+  #readSlot(slot: number): number {
+    const { slots } = this.#contents
+    return readIndexSlot(slots.bytes, slots.toRead(slot), this.#size.entryCount)
+  }
+
+  #writeSlot(slot: number, number: number): void {
+    const { slots } = this.#contents
+    writeIndexSlot(slots.bytes, slots.toChange(slot), number)
   }
 
   /** Adapts the header to the entry that is now the last. */
@@ -294,7 +314,7 @@ export class IndexFile {
   #newestCounted(slotEntry: number): number {
     let entry = slotEntry
     while (entry >= this.#header.indexCount) {
-      readIndexEntry(this.#bytes, indexEntryAt(entry, this.#size.slotCount), this.#entry)
+      this.#readEntry(entry)
       entry = olderIndexEntry(entry, this.#entry.olderEntry)
     }
     return entry
@@ -306,7 +326,7 @@ export class IndexFile {
    */
   #reserve(entryAt: number): void {
     if (entryAt + RESERVE_BYTES / 2 <= this.#reservedBytes) return
-    const untilBytes = Math.min(alignUp(entryAt + RESERVE_BYTES, RESERVE_BYTES), this.#bytes.length)
+    const untilBytes = Math.min(alignUp(entryAt + RESERVE_BYTES, RESERVE_BYTES), this.#lengthBytes)
     if (untilBytes <= this.#reservedBytes) return
     const lengthBytes = untilBytes - this.#reservedBytes
     this.#files.allocate(this.#fd, this.#reservedBytes, lengthBytes, true)

@@ -1,5 +1,6 @@
 import { NumberedItems } from '../base/numbered-items.ts'
 import { I32_BYTES } from '../base/units.ts'
+import { unitPhysicalOffset } from '../format/consume-queue-format.ts'
 import type { IndexHeader } from '../format/index-format.ts'
 import type { LogScanner } from '../log/log-scanner.ts'
 import type { LinearMemory } from '../simd/linear-memory.ts'
@@ -11,6 +12,7 @@ import {
   DIGEST_BYTES,
   DIGEST_COUNT_MAX,
   DIGEST_DELAY_LEVEL,
+  DIGEST_FOLLOWERS,
   DIGEST_KEYS_END,
   DIGEST_QUEUE,
   DIGEST_QUEUE_OFFSET,
@@ -26,6 +28,7 @@ import {
   INDEX_SLOT_COUNT,
   INDEX_USED_SLOT_COUNT,
   KEY_COUNT_MAX,
+  UNIT_BYTES,
 } from './digest-memory.ts'
 
 const TOPICS_BYTES = 0x40_0000
@@ -52,7 +55,7 @@ export interface TopicSeeds {
 export class RecordDigests {
   static readonly MEMORY_BYTES =
     NameTable.memoryBytes(TOPICS_BYTES) +
-    DIGEST_COUNT_MAX * DIGEST_BYTES +
+    DIGEST_COUNT_MAX * (DIGEST_BYTES + UNIT_BYTES) +
     KEY_COUNT_MAX * I32_BYTES +
     2 * INDEX_BYTES
   readonly #memory: LinearMemory
@@ -64,6 +67,7 @@ export class RecordDigests {
   readonly #indexAt: number
   readonly #digestsAt: number
   readonly #keysAt: number
+  readonly #units: Buffer
   readonly #ints: Int32Array
   readonly #floats: Float64Array
   readonly #writers = new NumberedItems<ConsumeQueueWriter>()
@@ -79,7 +83,8 @@ export class RecordDigests {
     this.#indexAt = memory.positionOf(index)
     this.#index = new DataView(index.buffer, index.byteOffset, index.length)
     this.#topics = new NameTable(memory, TOPICS_BYTES)
-    const digests = memory.allot(DIGEST_COUNT_MAX * DIGEST_BYTES)
+    const digests = memory.allot(DIGEST_COUNT_MAX * (DIGEST_BYTES + UNIT_BYTES))
+    this.#units = digests.subarray(DIGEST_COUNT_MAX * DIGEST_BYTES)
     this.#digestsAt = memory.positionOf(digests)
     const { buffer, byteOffset, length } = digests
     this.#ints = new Int32Array(buffer, byteOffset, length / Int32Array.BYTES_PER_ELEMENT)
@@ -186,6 +191,20 @@ export class RecordDigests {
   /** The property DELAY; 0 without it. */
   delayLevel(index: number): number {
     return this.#int(index, DIGEST_DELAY_LEVEL)
+  }
+
+  /** Number of the next digests that are of the same run, see {@link DIGEST_FOLLOWERS}. */
+  followers(index: number): number {
+    return this.#int(index, DIGEST_FOLLOWERS)
+  }
+
+  /** The units of the digests `from` to `to`, whose tags codes are no delivery times. */
+  units(from: number, to: number): Buffer {
+    return this.#units.subarray(from * UNIT_BYTES, to * UNIT_BYTES)
+  }
+
+  physicalOffset(index: number): number {
+    return unitPhysicalOffset(this.#units, index * UNIT_BYTES)
   }
 
   /** Number of keys of the first `count` digests: unique keys, keys and tags. */

@@ -18,7 +18,7 @@ import {
   transactionTypeOf,
 } from '../format/sys-flag.ts'
 import { type LogLocation, LogScanner, ScanStep } from '../log/log-scanner.ts'
-import { LinearMemory } from '../simd/linear-memory.ts'
+import type { LinearMemory } from '../simd/linear-memory.ts'
 import type { ClockStepWriter } from './clock-steps.ts'
 import type { ConsumeQueueStore } from './consume-queue-store.ts'
 import type { DelayLevels } from './delay-levels.ts'
@@ -31,6 +31,8 @@ import { TAGS_CODE_PROPERTIES, unitTagsCode } from './unit-tags-code.ts'
 
 /** Maximum length of a step, so that readers soon see its results. */
 const STEP_BYTES_MAX = MIB
+/** The units of a shorter run are written faster one by one. */
+const RUN_UNITS_MIN = 12
 const SPACE = 0x20
 
 const TAGS = 0
@@ -43,7 +45,7 @@ const PROPERTIES = [
 ] as const
 
 export interface ReputTools {
-  /** Has {@link Reputter.MEMORY_BYTES} for reput. @default a new one */
+  /** Has {@link Reputter.MEMORY_BYTES} for reput. Without it, building is slower. */
   readonly memory?: LinearMemory | undefined
   readonly queues: ConsumeQueueStore
   /** Undefined when the message index is off. */
@@ -78,7 +80,7 @@ export class Reputter {
   constructor(files: FileSystem, log: LogLocation & { reputOffset: number }, tools: ReputTools) {
     this.#files = files
     this.#log = log
-    const memory = tools.memory ?? LinearMemory.reserve(Reputter.MEMORY_BYTES)
+    const { memory } = tools
     this.#digests =
       memory === undefined
         ? undefined
@@ -174,7 +176,6 @@ export class Reputter {
     if (index !== undefined) indexDigests(index, digests, count, startOffset)
     let offset = startOffset
     for (let at = 0; at < count; at += 1) {
-      const recordBytes = digests.recordBytes(at)
       const writer = digests.writer(at)
       const level = digests.delayLevel(at)
       const timestampMs = digests.storeTimestampMs(at)
@@ -183,9 +184,16 @@ export class Reputter {
         level > 0 && writer.topic === delayLevels.topic
           ? delayLevels.deliverTimestampMs(level, timestampMs)
           : digests.tagsCode(at)
-      queues.put(writer, digests.queueOffset(at), offset, recordBytes, tagsCode)
+      const queueOffset = digests.queueOffset(at)
+      queues.put(writer, queueOffset, offset, digests.recordBytes(at), tagsCode)
+      const followers = digests.followers(at)
+      if (followers >= RUN_UNITS_MIN && writer.nextQueueOffset === queueOffset + 1) {
+        queues.putUnits(writer, digests.units(at + 1, at + 1 + followers))
+        at += followers
+        offset = digests.physicalOffset(at)
+      }
       this.#lastUnitOffset = offset
-      offset += recordBytes
+      offset += digests.recordBytes(at)
     }
     if (count > 0) this.#reputTimestampMs = digests.storeTimestampMs(count - 1)
     return offset
@@ -279,8 +287,9 @@ function indexDigests(
   let offset = physicalOffset
   for (let at = 0; at < count; ) {
     const next = index.putDigests(digests, at, count, offset)
-    for (; at < next; at += 1) offset += digests.recordBytes(at)
-    if (at === count) return
+    if (next === count) return
+    at = next
+    offset = digests.physicalOffset(at)
     const storeTimestampMs = digests.storeTimestampMs(at)
     for (let key = digests.keysEnd(at); key < digests.keysEnd(at + 1); key += 1) {
       index.put(digests.keyHash(key), offset, storeTimestampMs)

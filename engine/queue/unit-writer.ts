@@ -1,6 +1,7 @@
 import { StoreError } from '../base/errors.ts'
 import { alignDown } from '../base/units.ts'
 import type { DescriptorCache } from '../file/descriptor-cache.ts'
+import { canMap } from '../file/disk-abilities.ts'
 import { type FileSystem, writeFully } from '../file/file-system.ts'
 import type { MappedRegion } from '../file/mapped-region.ts'
 import { systemPageBytes } from '../file/posix.ts'
@@ -119,6 +120,18 @@ export class UnitWriter implements PageOwner {
     return at
   }
 
+  /**
+   * Stages the units in `source` from `start` on as far as there is room, the first as the unit
+   * `index`. @returns their number, at least 1
+   */
+  stageSome(index: number, source: Buffer, start: number): number {
+    const at = this.#stage(index)
+    const bytes = source.copy(this.#staging, at, start)
+    this.#stagedBytes = at + bytes
+    this.#unitEnd = index + bytes / this.#unitBytes
+    return bytes / this.#unitBytes
+  }
+
   /** Writes the staged units, and lets readers see all that were placed. */
   publish(): void {
     this.writeStaged()
@@ -147,7 +160,7 @@ export class UnitWriter implements PageOwner {
     this.#stagedBytes = 0
     const isSmall = stagedBytes <= SMALL_WRITE_UNITS * this.#unitBytes
     this.#smallWrites = isSmall ? this.#smallWrites + 1 : 0
-    if (this.#smallWrites >= SMALL_WRITES_MIN) {
+    if (this.#smallWrites >= SMALL_WRITES_MIN && canMap(this.#tools.files)) {
       this.#mapPage(this.#stagedFrom * this.#unitBytes + stagedBytes)
     }
   }
@@ -215,10 +228,10 @@ export class UnitWriter implements PageOwner {
   /** Maps the page that contains the end of the queue, which was just written. */
   #mapPage(end: number): void {
     const position = end % this.#location.fileBytes
-    const isPageWritten = position % systemPageBytes > 0
+    const isPageWritten = position % systemPageBytes() > 0
     if (!isPageWritten) return
-    const pageAt = alignDown(position, systemPageBytes)
-    const lengthBytes = Math.min(systemPageBytes, this.#location.fileBytes - pageAt)
+    const pageAt = alignDown(position, systemPageBytes())
+    const lengthBytes = Math.min(systemPageBytes(), this.#location.fileBytes - pageAt)
     const fd = this.#tools.descriptors.get(this.#lastPath)
     if (fd === undefined) return
     const page = this.#tools.pages.map(this, { fd, position: pageAt, lengthBytes })

@@ -21,6 +21,12 @@ const DISK_BYTES_PER_MS = GIB / 1000
 export const CACHED_MS = Math.min(250, (memoryLimit() * MEMORY_SHARE) / DISK_BYTES_PER_MS)
 
 /**
+ * The same for reads that touch each block of a large file only now and then. Asking about all
+ * blocks four times a second would take longer than the reads.
+ */
+export const SCATTERED_CACHED_MS = 16 * CACHED_MS
+
+/**
  * How long it is cached that a part of a block is missing, in ms. Mostly somebody reads that part
  * from the disk at the moment, and until this expires, every record costs a call of its own.
  */
@@ -32,14 +38,23 @@ const MISSING_MS = 4
  */
 type Answers = Float64Array
 
+/** A segment, or another file of a sequence. */
+export type MappedFile = Pick<LogSegment, 'startOffset' | 'sizeBytes' | 'region'>
+
 export class ResidentBlocks {
-  readonly #answers = new WeakMap<LogSegment, Answers>()
+  readonly #answers = new WeakMap<MappedFile, Answers>()
   /** Consecutive calls are mostly for the same segment. */
-  #latest: { readonly segment: LogSegment; readonly answers: Answers } | undefined
+  #latest: { readonly segment: MappedFile; readonly answers: Answers } | undefined
+
+  readonly #cachedMs: number
+
+  constructor(cachedMs = CACHED_MS) {
+    this.#cachedMs = cachedMs
+  }
 
   /** True when reading this part of the log will not wait for the disk. `nowMs` is monotonic. */
   has(
-    segment: LogSegment,
+    segment: MappedFile,
     start: number,
     lengthBytes: number,
     writtenOffset: number,
@@ -54,13 +69,13 @@ export class ResidentBlocks {
   }
 
   /** The end of the block around `start` if all of it is cached as in memory; otherwise `start`. */
-  knownEnd(segment: LogSegment, start: number, nowMs: number): number {
+  knownEnd(segment: MappedFile, start: number, nowMs: number): number {
     const block = Math.floor(start / BLOCK_BYTES)
     const isWhole = this.#answersOf(segment)[block]! > nowMs
     return isWhole ? Math.min((block + 1) * BLOCK_BYTES, segment.sizeBytes) : start
   }
 
-  #hasBlock(segment: LogSegment, block: number, writtenOffset: number, nowMs: number): boolean {
+  #hasBlock(segment: MappedFile, block: number, writtenOffset: number, nowMs: number): boolean {
     const answers = this.#answersOf(segment)
     const until = answers[block] ?? 0
     if (Math.abs(until) > nowMs) return until > 0
@@ -68,11 +83,11 @@ export class ResidentBlocks {
     const writtenBytes = Math.min(segment.sizeBytes, writtenOffset - segment.startOffset)
     const lengthBytes = Math.min(BLOCK_BYTES, writtenBytes - start)
     const isWhole = segment.region.isResident(start, lengthBytes)
-    answers[block] = isWhole ? nowMs + CACHED_MS : -(nowMs + MISSING_MS)
+    answers[block] = isWhole ? nowMs + this.#cachedMs : -(nowMs + MISSING_MS)
     return isWhole
   }
 
-  #answersOf(segment: LogSegment): Answers {
+  #answersOf(segment: MappedFile): Answers {
     if (this.#latest?.segment === segment) return this.#latest.answers
     let answers = this.#answers.get(segment)
     if (answers === undefined) {

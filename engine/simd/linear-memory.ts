@@ -1,5 +1,6 @@
 import { assert } from '../base/assert.ts'
 import { processLimit } from '../base/process-limits.ts'
+import { isError } from '../base/realms.ts'
 import { CODE } from './core-code.ts'
 import { crcTables } from './crc.ts'
 import { CRC_WINDOW, CRC_WINDOW_END } from './crc-memory.ts'
@@ -16,7 +17,6 @@ declare const WebAssembly: {
     module: object,
     imports: object,
   ) => { readonly exports: Readonly<Record<string, Call>> }
-  readonly validate: (code: Uint8Array<ArrayBuffer>) => boolean
 }
 
 const MEMORY_PAGE_BYTES = 0x1_0000
@@ -129,10 +129,15 @@ export class LinearMemory {
 }
 
 function bytesOf(code: string): Uint8Array<ArrayBuffer> {
-  return Uint8Array.from(Buffer.from(code, 'base64'))
+  return new Uint8Array(Buffer.from(code, 'base64'))
 }
 
+/** Undefined when the processor has no vector instructions. */
 function compile(): object | undefined {
-  const code = bytesOf(CODE)
-  return WebAssembly.validate(code) ? new WebAssembly.Module(code) : undefined
+  try {
+    return new WebAssembly.Module(bytesOf(CODE))
+  } catch (error) {
+    if (isError(error) && error.name === 'CompileError') return undefined
+    throw error
+  }
 }

@@ -59,6 +59,11 @@ export class CheckpointKeeper {
   /** The checkpoint must only describe synced data, so it is updated last. */
   syncBuilt(built: BuiltFiles): void {
     syncFiles(this.#files, built.unsynced, this.#layout.root)
+    this.noteSynced(built)
+  }
+
+  /** The same for files that the caller has synced. */
+  noteSynced(built: BuiltFiles): void {
     this.#inventory.noteWritten(built.unsynced.paths)
     if (!built.isThorough || built.untilOffset < this.#recoveredOffset) return
     if (built.indexMark !== undefined) {

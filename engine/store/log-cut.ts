@@ -9,7 +9,7 @@
  *
  * A whole segment stays on its disk. If that is another disk, `agena/` is in the log's folder.
  */
-import { basename, dirname, join, relative } from 'node:path'
+import { basename, dirname, join, relative, sep } from 'node:path'
 import { describeError } from '../base/errors.ts'
 import type { Logger } from '../base/logger.ts'
 import { MIB } from '../base/units.ts'
@@ -34,9 +34,9 @@ export interface LogCut {
   readonly offset: number
   /**
    * `torn` data was never flushed, so a failure to keep it does not prevent the cut. `damaged` data
-   * must be kept before it is cut.
+   * must be kept before it is cut. `discarded` data is not kept.
    */
-  readonly kind: 'torn' | 'damaged'
+  readonly kind: 'torn' | 'damaged' | 'discarded'
   /** Only zeros follow this physical offset. @default unknown */
   readonly usedUntilOffset?: number | undefined
 }
@@ -61,9 +61,10 @@ export function cutSegment(place: Place, cut: LogCut, beforeCut: () => void = ()
   )
   const fd = files.open(path, 'write')
   try {
-    keep(place, cut, { fd, path, position })
+    const isDiscarded = cut.kind === 'discarded'
+    if (!isDiscarded) keep(place, cut, { fd, path, position })
     beforeCut()
-    files.zero(fd, position, cut.segmentBytes - position)
+    files.zero(fd, position, isDiscarded ? restBytesOf(cut, position) : cut.segmentBytes - position)
     files.sync(fd)
   } finally {
     files.close(fd)
@@ -91,7 +92,7 @@ export function setAside({ files, layout, logger }: Place, path: string): string
   const isSegment = layout.logFolders.includes(folder)
   const name = isSegment
     ? `cut-${basename(path)}`
-    : `aside-${relative(layout.root, path).replaceAll('/', '-')}`
+    : `aside-${relative(layout.root, path).replaceAll(sep, '-')}`
   const workDirectory = workFolderFor(files, folder, layout.work)
   files.makeDirectory(workDirectory)
   const target = freePath(files, join(workDirectory, name))
@@ -106,14 +107,19 @@ interface CutPlace {
   readonly position: number
 }
 
+/** The part of a segment after the cut that may have data. */
+function restBytesOf(cut: LogCut, position: number): number {
+  const usedBytes = (cut.usedUntilOffset ?? Number.POSITIVE_INFINITY) - cut.offset
+  return Math.min(usedBytes, cut.segmentBytes - position)
+}
+
 function keep(place: Place, cut: LogCut, source: CutPlace): void {
   const { layout, logger, files } = place
   const isTorn = cut.kind === 'torn'
   const target = isTorn
     ? join(layout.work, `${TORN_PREFIX}${segmentName(cut.offset)}`)
     : cutPath(place, cut.offset)
-  const usedBytes = (cut.usedUntilOffset ?? Number.POSITIVE_INFINITY) - cut.offset
-  const restBytes = Math.min(usedBytes, cut.segmentBytes - source.position)
+  const restBytes = restBytesOf(cut, source.position)
   const lengthBytes = isTorn ? Math.min(restBytes, TORN_BYTES_MAX) : restBytes
   try {
     const keptBytes = copyUsed(place, source, lengthBytes, target)
@@ -168,11 +174,12 @@ function copyUsed(
   return usedBytes
 }
 
-const ZEROS = Buffer.alloc(CHUNK_BYTES)
+let zeros: Buffer | undefined
 
 /** Number of bytes up to the last one that is not zero. */
 function usedBytesOf(bytes: Buffer, lengthBytes: number): number {
-  if (bytes.compare(ZEROS, 0, lengthBytes, 0, lengthBytes) === 0) return 0
+  zeros ??= Buffer.alloc(CHUNK_BYTES)
+  if (bytes.compare(zeros, 0, lengthBytes, 0, lengthBytes) === 0) return 0
   let used = lengthBytes
   while (used > 0 && bytes[used - 1] === 0) used -= 1
   return used

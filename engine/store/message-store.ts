@@ -10,14 +10,14 @@ import type { Logger } from '../base/logger.ts'
 import { openFilesMax } from '../base/open-files-limit.ts'
 import { DISK_BLOCK_BYTES, I32_BYTES } from '../base/units.ts'
 import { DescriptorCache } from '../file/descriptor-cache.ts'
+import { canMap } from '../file/disk-abilities.ts'
 import { unlessFull, withReserve } from '../file/disk-reserve.ts'
 import { makeDurableDirectory } from '../file/durable-directory.ts'
 import { type FileSystem, readFully } from '../file/file-system.ts'
 import { listQueueIds, listTopics } from '../file/folder-entries.ts'
-import { storeErrorOf } from '../file/posix.ts'
 import { findSegment, type StoreLayout, storeLayout } from '../file/store-layout.ts'
 import type { StoreLock, StoreLocks } from '../file/store-lock.ts'
-import { withStoreCode } from '../file/system-failure.ts'
+import { storeErrorOf, withStoreCode } from '../file/system-failure.ts'
 import { workFolderFor } from '../file/work-folder.ts'
 import { CommitLog, type CommitLogListener } from '../log/commit-log.ts'
 import type { ScannedRuns } from '../log/log-run.ts'
@@ -47,6 +47,7 @@ import { saveDurableMark } from './durable-mark.ts'
 import { saveEndMark } from './end-mark.ts'
 import { saveLogFolders } from './log-folders.ts'
 import { claimStore, lockStore } from './log-ownership.ts'
+import { resumeTruncation } from './log-truncation.ts'
 import { checkMappings } from './mapping-check.ts'
 import { assertLogIsThere } from './missing-log.ts'
 import type { StoreConfig } from './store-options.ts'
@@ -56,6 +57,7 @@ import {
   type RecoveryPlan,
   recoverStore,
 } from './store-recovery.ts'
+import { setTopicNames, TopicNames } from './topic-names.ts'
 
 /** The directory to open, with its settings. */
 export interface MessageStorePlace {
@@ -99,11 +101,20 @@ interface StoreStop {
   readonly isBuilt?: boolean
 }
 
+/** Carries the names from `prepare` to `open`, outside of the public types. */
+const namesOfLocked = new WeakMap<StoreLock, TopicNames>()
 const builtCounts = new WeakMap<MessageStore, BuiltCounts>()
 
 /** The table that a store's reput has to write. It is not a member, because the type is public. */
 export function builtCountsOf(store: MessageStore): BuiltCounts {
   return builtCounts.get(store)!
+}
+
+const disks = new WeakMap<MessageStore, FileSystem>()
+
+/** The file system that a store was opened with. */
+export function filesOf(store: MessageStore): FileSystem {
+  return disks.get(store)!
 }
 
 export class MessageStore {
@@ -144,6 +155,10 @@ export class MessageStore {
         makeDurableDirectory(files, path)
       }
       lockStore({ files, layout }, lock)
+      const names = new TopicNames(files, layout)
+      names.adopt(place.batchTopics ?? [])
+      namesOfLocked.set(lock, names)
+      resumeTruncation({ files, layout, logger: place.logger })
       for (const topic of place.batchTopics ?? []) keepBatchesOf(files, layout, topic)
       return { layout, lock, plan: planRecovery({ ...place, layout }) }
     } catch (error) {
@@ -173,6 +188,7 @@ export class MessageStore {
     this.config = config
     this.failures = new ReadFailures(logger)
     builtCounts.set(this, new BuiltCounts())
+    disks.set(this, files)
     this.#files = files
     this.#lock = lock
     this.#descriptors = new DescriptorCache(files, {
@@ -192,14 +208,16 @@ export class MessageStore {
     saveLogFolders(opening, layout)
     this.tails = new QueueTails((topic, queueId) => this.#findQueueEnd(topic, queueId))
     const place = { files: opening, layout, config, logger }
-    this.recovered = recoverStore(place, plan, scannedRuns, this.tails)
+    const names = namesOfLocked.get(lock)!
+    this.recovered = recoverStore({ ...place, names }, plan, scannedRuns, this.tails)
     // The recovery may restore such a topic.
     for (const topic of listTopics(files, layout.batchConsumeQueue))
       this.#batchQueues.set(topic, [])
-    this.#mapNewest()
+    if (canMap(files)) this.#mapNewest()
     unlessFull(() => this.#warnOfSlowPreparation(logger))
     const logConfig = { ...config, clock: parts.clock }
     this.log = new CommitLog(files, this.recovered, logConfig, parts.listener)
+    setTopicNames(this, names)
     if (this.recovered.nextSegment !== undefined) this.log.offerSegment(this.recovered.nextSegment)
     this.reader = new MessageReader(
       this.log,
@@ -230,10 +248,10 @@ export class MessageStore {
 
   /** Physical offset of the last record in the log; -1 when unknown. */
   get lastRecordOffset(): number {
-    const { endOffset, lastRecordOffset } = this.recovered
-    if (this.log.writtenOffset === endOffset) return lastRecordOffset
-    const lastEnd = this.log.lastPhysicalOffset + this.log.lastRecordBytes
-    return lastEnd === this.log.writtenOffset ? this.log.lastPhysicalOffset : -1
+    const { writtenOffset, lastPhysicalOffset, lastRecordBytes } = this.log
+    const isLast = lastRecordBytes > 0 && lastPhysicalOffset + lastRecordBytes === writtenOffset
+    if (isLast) return lastPhysicalOffset
+    return writtenOffset === this.recovered.endOffset ? this.recovered.lastRecordOffset : -1
   }
 
   /** The reader of a queue, even if the queue is empty. */

@@ -35,6 +35,8 @@ const WORK_FILES = [
   'offset-resets.json',
   'topic-deletions.json',
   'timer-progress.json',
+  'stream-ends',
+  'streams',
 ]
 /** Tables with queue offsets. The next start changes them, so they are copied. */
 const OFFSET_TABLES = ['consumerOffset.json', 'delayOffset.json']

@@ -76,6 +76,7 @@ export class NextStart {
         input.rebuildFromOffset,
         examinePositions(this.#place, findings, offset),
       ),
+      builtRecordOffset: (input.builtRecordOffset ?? offset) < offset ? input.builtRecordOffset : 0,
       endMark: isMarkKept ? endMark : undefined,
       safeTimestampMs: safeTimestampMs(checkpoint, config),
       newestUnitOffset: wasAborted ? undefined : newestUnitOffset(files, queuesPlace(this.#place)),

@@ -100,6 +100,16 @@ export function findIncompleteQueues(
   return [...incomplete.values()]
 }
 
+/** The topics that had queues at the last checkpoint, and were not deleted since. */
+export function listInventoryTopics(
+  files: FileSystem,
+  layout: StoreLayout,
+  deleted: DeletedTopics,
+): string[] {
+  const text = readWholeFile(files, join(layout.work, QUEUE_INVENTORY_FILE))?.toString() ?? ''
+  return parse(text).flatMap(([topic, , , first]) => (deleted.has(topic, first) ? [] : [topic]))
+}
+
 /** The length of the files plays no part here. */
 function foldersOf({ consumeQueue, batchConsumeQueue }: StoreLayout): QueuesPlace {
   return { root: consumeQueue, fileBytes: 0, batches: { root: batchConsumeQueue, fileBytes: 0 } }

@@ -9,6 +9,7 @@ import {
   readCheckpoint,
   writeCheckpoint,
 } from '../format/checkpoint-format.ts'
+import { loadIndexMark } from '../queue/index-mark.ts'
 
 /** Like Java, start this much before the recorded times (StoreCheckpoint.getMinTimestamp). */
 const SAFETY_MARGIN_MS = 3000
@@ -79,4 +80,17 @@ export function safeTimestampMs(checkpoint: Checkpoint, options: { index: boolea
  */
 export function safeOffset({ consumeQueueOffset }: Checkpoint): number {
   return consumeQueueOffset > 0 ? consumeQueueOffset : Number.POSITIVE_INFINITY
+}
+
+/**
+ * The last record that is on the disk with its unit and index entries. Undefined unless the mark of
+ * the index confirms it: RocketMQ's checkpoint is less exact, and does not cover the index.
+ */
+export function builtRecordOffset(
+  files: FileSystem,
+  layout: StoreLayout,
+  { consumeQueueOffset }: Checkpoint,
+): number | undefined {
+  const untilOffset = loadIndexMark(files, layout.work)?.untilOffset ?? 0
+  return consumeQueueOffset < untilOffset ? consumeQueueOffset : undefined
 }

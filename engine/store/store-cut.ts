@@ -14,6 +14,8 @@ export interface StoreCut {
   readonly lastTimestampMs: number
   /** The end of the log before the cut. @default the rest of the segment is searched for data */
   readonly usedUntilOffset?: number | undefined
+  /** The rest is not kept. @default false */
+  readonly isDiscarded?: boolean | undefined
 }
 
 /**
@@ -22,22 +24,25 @@ export interface StoreCut {
  */
 export function cutStore(
   place: { readonly files: FileSystem; readonly layout: StoreLayout; readonly logger: Logger },
-  { startOffsets, segmentBytes }: SegmentListing,
-  { offset, lastTimestampMs, usedUntilOffset }: StoreCut,
+  { startOffsets, segmentBytes }: Pick<SegmentListing, 'startOffsets' | 'segmentBytes'>,
+  { offset, lastTimestampMs, usedUntilOffset, isDiscarded = false }: StoreCut,
 ): void {
   const { files, layout } = place
   const segmentStart = offset - (offset % segmentBytes)
   const lowerMark = () => {
     saveDurableMark(files, layout, { durableOffset: offset, segmentBytes })
   }
+  if (isDiscarded) lowerMark()
   // Begin at the end of the log, so that an interrupted cut leaves no gap and can be repeated.
   for (const startOffset of [...startOffsets].reverse()) {
-    if (startOffset > segmentStart) {
-      setAside(place, findSegment(files, layout.logFolders, startOffset))
-    }
+    if (startOffset <= segmentStart) continue
+    const path = findSegment(files, layout.logFolders, startOffset)
+    if (isDiscarded) files.unlink(path)
+    else setAside(place, path)
   }
+  const kind = isDiscarded ? 'discarded' : 'damaged'
   if (!startOffsets.includes(segmentStart)) lowerMark()
-  else cutSegment(place, { segmentBytes, offset, kind: 'damaged', usedUntilOffset }, lowerMark)
+  else cutSegment(place, { segmentBytes, offset, kind, usedUntilOffset }, lowerMark)
   clampCheckpoint(files, layout, { endOffset: offset, timestampMs: lastTimestampMs })
   // The cut segment will be written again, so its hashes are invalid.
   removeStaleHashes(files, layout, startOffsets, segmentStart)

@@ -30,7 +30,13 @@ import { loadEndMark } from './end-mark.ts'
 import { setAside } from './log-cut.ts'
 import { QueueEnds } from './queue-ends.ts'
 import { POSITIONS_TOPIC, positionsScanStart } from './saved-positions.ts'
-import { clampCheckpoint, loadCheckpoint, safeOffset, safeTimestampMs } from './store-checkpoint.ts'
+import {
+  builtRecordOffset,
+  clampCheckpoint,
+  loadCheckpoint,
+  safeOffset,
+  safeTimestampMs,
+} from './store-checkpoint.ts'
 import { parseStoreOptions, type StoreConfig } from './store-options.ts'
 
 export interface StorePlace {
@@ -50,6 +56,7 @@ export interface StoreFindings {
   readonly durableOffset: number | undefined
   readonly safeTimestampMs: number
   readonly safeOffset: number
+  readonly builtRecordOffset: number | undefined
   readonly queues: QueueFindings
   readonly index: IndexFindings
   /** Queues and index must be rebuilt from this record on. */
@@ -95,6 +102,7 @@ export function examineStore(place: StorePlace): StoreFindings {
     durableOffset: mark?.durableOffset ?? lostOffset(listing, newest),
     safeTimestampMs: safeTimestampMs(checkpoint, config),
     safeOffset: safeOffset(checkpoint),
+    builtRecordOffset: wasAborted ? builtRecordOffset(files, layout, checkpoint) : undefined,
     queues,
     index,
     rebuildFromOffset: Math.min(

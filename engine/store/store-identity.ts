@@ -7,8 +7,8 @@
  *
  * Operators' scripts and RocketMQ 4 expect only segments in `commitlog`.
  */
-import { randomUUID } from 'node:crypto'
 import { join } from 'node:path'
+import process from 'node:process'
 import { crc32 } from 'node:zlib'
 import { type FileSystem, readWholeFile } from '../file/file-system.ts'
 import { folderCallsOf } from '../file/folder-calls.ts'
@@ -32,8 +32,13 @@ export interface StoreIdentity {
 
 /** The next generation of a store, or the first one of a store without an identity. */
 export function nextIdentity(identity: StoreIdentity | undefined): StoreIdentity {
-  const { storeId = randomUUID(), generation = 0 } = identity ?? {}
+  const { storeId = newStoreId(), generation = 0 } = identity ?? {}
   return { storeId, generation: Math.max(generation + 1, Date.now()) }
+}
+
+/** Only a new store needs `node:crypto`, which is slow to load. */
+function newStoreId(): string {
+  return process.getBuiltinModule('node:crypto').randomUUID()
 }
 
 /** Whether a folder with the identity `log` is a part of the store. */

@@ -205,6 +205,13 @@ export interface StoreOptions {
    */
   readonly releaseSegmentMs?: number | undefined
   /**
+   * `native` uses mappings and system calls of Linux, `portable` only Node's own `fs`. The files
+   * are the same. `auto` follows `AGENA_FILE_ACCESS`, and otherwise takes `native` where it works.
+   * `portable` also applies to the stores that the process opens later.
+   * @default 'auto'
+   */
+  readonly fileAccess?: 'auto' | 'native' | 'portable' | undefined
+  /**
    * How to map segments. `mmap-io` needs the package of that name.
    * @default 'shared'
    */
@@ -266,6 +273,7 @@ export const STORE_DEFAULTS = Object.freeze({
   cleanResourceIntervalMs: 10_000,
   deleteSegmentIntervalMs: 100,
   releaseSegmentMs: 120_000,
+  fileAccess: 'auto',
   mapping: 'shared',
   onCorruption: 'refuse',
 }) satisfies Readonly<Required<StoreOptions>>
@@ -329,6 +337,7 @@ export const STORE_BOUNDS = {
 const CHOICES = {
   flush: ['async', 'sync'],
   segmentPreparation: ['allocate', 'write'],
+  fileAccess: ['auto', 'native', 'portable'],
   mapping: ['shared', 'mmap-io'],
   whenFull: ['refuse', 'drop-oldest'],
   onCorruption: ['refuse', 'cut'],

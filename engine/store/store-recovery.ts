@@ -48,6 +48,7 @@ import {
   type StoreFindings,
   type StorePlace,
 } from './store-examination.ts'
+import type { TopicNames } from './topic-names.ts'
 
 export interface RecoveredStore {
   readonly segments: LogSegments
@@ -77,7 +78,21 @@ export interface RecoveryPlan {
   readonly findings: StoreFindings
   readonly input: LogRecoveryInput
   readonly scan: LogScanPlan
+  /** The result, if another thread has carried the plan out. */
+  readonly repaired?: RepairedStore
 }
+
+/** A recovered store without open files, so that it can be sent to another thread. */
+export interface RepairedStore {
+  readonly facts: Omit<RecoveredStore, keyof OpenedSegments>
+  /** The queues with records in the scanned part of the log. */
+  readonly queues: readonly ScannedQueue[]
+  readonly startOffsets: readonly number[]
+  readonly hasNextSegment: boolean
+}
+
+type RecoveryPlace = StorePlace & { readonly names: TopicNames }
+type OpenedSegments = Pick<RecoveredStore, 'segments' | 'segment' | 'nextSegment'>
 
 /** @throws {StoreError} `STORE_FILE_INVALID` for segment files that do not form a log */
 export function planRecovery(place: StorePlace): RecoveryPlan {
@@ -124,11 +139,41 @@ function planWith({ files, layout, config }: StorePlace, findings: StoreFindings
  * @throws {StoreError} `STORE_LOG_CORRUPT` when a flushed part of the log is damaged
  */
 export function recoverStore(
-  place: StorePlace,
-  { findings, input, scan }: RecoveryPlan,
+  place: RecoveryPlace,
+  plan: RecoveryPlan,
   known: ScannedRuns,
   tails: QueueTails,
 ): RecoveredStore {
+  const { repaired } = plan
+  place.names.adopt(repaired?.queues.map(({ topic }) => topic) ?? [])
+  const { facts, queues, opened } =
+    repaired === undefined
+      ? repairStore(place, plan, known)
+      : { ...repaired, opened: reopenSegments(place, repaired, plan.input.listing.segmentBytes) }
+  for (const { topic, queueId, nextQueueOffset, recordEnd } of queues) {
+    tails.restore(topic, queueId, nextQueueOffset, recordEnd)
+  }
+  return { ...opened, ...facts }
+}
+
+/** Does the slow part of {@link recoverStore}, which gets the result in its plan. */
+export function repairClosedStore(
+  place: RecoveryPlace,
+  plan: RecoveryPlan,
+  known: ScannedRuns,
+): RepairedStore {
+  const { facts, queues, opened } = repairStore(place, plan, known)
+  const startOffsets = [...opened.segments].map(({ startOffset }) => startOffset)
+  opened.nextSegment?.close()
+  opened.segments.close()
+  return { facts, queues, startOffsets, hasNextSegment: opened.nextSegment !== undefined }
+}
+
+function repairStore(
+  place: RecoveryPlace,
+  { findings, input, scan }: RecoveryPlan,
+  known: ScannedRuns,
+): Pick<RepairedStore, 'facts' | 'queues'> & { readonly opened: OpenedSegments } {
   const { files, layout, logger } = place
   for (const folder of workFolders(layout)) removeUnfinishedFiles(files, folder)
   const { listing, wasAborted, endMark } = findings
@@ -137,6 +182,7 @@ export function recoverStore(
   if (result.decision === 'refuse') {
     throw corruptLogError(files, layout, { ...result, segmentBytes: listing.segmentBytes })
   }
+  place.names.adopt(presentTopics(place, queues))
   if (wasAborted) {
     logger.warn(
       `the last stop was not clean: the log ends at ${result.endOffset}, ` +
@@ -156,9 +202,6 @@ export function recoverStore(
   const count = ends.restore(logStartOffset, present)
   if (count > 0) logger.warn(`restored the ends of ${count} empty queues, whose files were lost`)
   const restartOffsets = restartQueues(files, queuesPlace(place), present)
-  for (const { topic, queueId, nextQueueOffset, recordEnd } of present) {
-    tails.restore(topic, queueId, nextQueueOffset, recordEnd)
-  }
   const opened = openSegments(place, listing, { endOffset: result.endOffset, wasAborted })
   if (wasAborted) syncSegments(files, opened.segments, result.redoFromOffset)
   const { segmentBytes } = listing
@@ -169,7 +212,14 @@ export function recoverStore(
   if (!adoptLog(place)) logger.warn('the disk is full: the log gets its identity at a later start')
   const isAtMark = !wasAborted && result.redoFromOffset === endMark?.endOffset
   const lastBuiltOffset = isAtMark ? endMark.lastRecordOffset : -1
-  return { ...opened, ...result, lastBuiltOffset, cutOffset, restartOffsets, wasAborted }
+  const facts = { ...result, lastBuiltOffset, cutOffset, restartOffsets, wasAborted }
+  return { facts, queues: present, opened }
+}
+
+/** The topics in the scanned part of the log, without those that were deleted. */
+function* presentTopics({ files, layout }: StorePlace, queues: ScannedQueues): Generator<string> {
+  const deleted = new DeletedTopics(files, layout.work)
+  for (const { topic, recordEnd } of queues) if (!deleted.has(topic, recordEnd - 1)) yield topic
 }
 
 /**
@@ -272,7 +322,7 @@ function openSegments(
   place: StorePlace,
   listing: SegmentListing,
   { endOffset, wasAborted }: { readonly endOffset: number; readonly wasAborted: boolean },
-): Pick<RecoveredStore, 'segments' | 'segment' | 'nextSegment'> {
+): OpenedSegments {
   const { files, layout } = place
   const { segmentBytes } = listing
   const segments = new LogSegments(segmentBytes)
@@ -307,6 +357,23 @@ function openSegments(
       setAside(place, found.path)
     }
   }
+  return { segments, segment, nextSegment }
+}
+
+function reopenSegments(
+  { files, layout }: StorePlace,
+  { startOffsets, hasNextSegment }: RepairedStore,
+  segmentBytes: number,
+): OpenedSegments {
+  const segments = new LogSegments(segmentBytes)
+  for (const startOffset of startOffsets) {
+    if (segments.last !== undefined) closeDescriptor(segments.last)
+    segments.push(openSegment(files, layout, startOffset, segmentBytes))
+  }
+  const segment = segments.last!
+  const nextSegment = hasNextSegment
+    ? openSegment(files, layout, segment.endOffset, segmentBytes)
+    : undefined
   return { segments, segment, nextSegment }
 }
 

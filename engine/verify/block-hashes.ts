@@ -3,7 +3,6 @@
  * segment was flushed, and compared later.
  */
 import { join } from 'node:path'
-import createXxhash from 'xxhash-wasm'
 import { isError } from '../base/realms.ts'
 import type { Throttle } from '../base/throttle.ts'
 import { I64_BYTES, KIB } from '../base/units.ts'
@@ -40,6 +39,8 @@ export type BlockHasher = () => BlockHash
 
 /** Compiles the hash function. */
 export async function loadBlockHasher(): Promise<BlockHasher> {
+  // Every store lists the hashes, but only threads compute them.
+  const { default: createXxhash } = await import('xxhash-wasm')
   const xxhash = await createXxhash()
   return () => {
     const hash = xxhash.create64()

@@ -1,6 +1,7 @@
 /** The tables and services that all capabilities of a broker share. */
 
 import type { Logger } from '../../engine/base/logger.ts'
+import { topicNamesOf } from '../../engine/store/topic-names.ts'
 import type { ThreadedStore } from '../../workers/threaded-store.ts'
 import type { HealthCheck } from '../protocol/health.ts'
 import { RequestScanner } from '../protocol/scanner/request-scanner.ts'
@@ -113,9 +114,10 @@ export function openContext(
   const config = settings.live
   const { nameServers = nameServersOf(config, logger) } = surroundings
   const directory = store.layout.config
-  const topics = new TopicConfigs(directory, config, logger)
+  const names = topicNamesOf(store)
+  const topics = new TopicConfigs(directory, config, logger, names)
   const mayCreateGroup = () => config.autoCreateSubscriptionGroup
-  const groups = new SubscriptionGroups(directory, mayCreateGroup, logger)
+  const groups = new SubscriptionGroups(directory, mayCreateGroup, logger, names)
   const offsets = new ConsumerOffsets(directory, logger, store.layout.work)
   const filters = new ConsumerFilters(directory, logger)
   const clients = openClients({ config, groups, filters, logger }, onSubscriptionChange)

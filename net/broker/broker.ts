@@ -4,7 +4,7 @@ import type { Clock } from '../../engine/base/clock.ts'
 import { describeError } from '../../engine/base/errors.ts'
 import { Lifecycle } from '../../engine/base/lifecycle.ts'
 import { type Logger, silentLogger } from '../../engine/base/logger.ts'
-import { requireLinux } from '../../engine/file/posix.ts'
+import { requestFileAccess } from '../../engine/file/file-access.ts'
 import { withStoreCode } from '../../engine/file/system-failure.ts'
 import type { ThreadedStoreOptions } from '../../workers/threaded-store.ts'
 import type { GroupView } from '../controller/replica-rules.ts'
@@ -61,8 +61,8 @@ export class Broker extends Lifecycle {
    *   `REPLICATION_CONTROLLER_UNREACHABLE`
    */
   static async start(config: BrokerConfig, extras: BrokerExtras = {}): Promise<Broker> {
-    // The store checks this too, but only after the broker has joined its group.
-    requireLinux()
+    // The store does this too, but only after the broker has read files and joined its group.
+    requestFileAccess(config.store.fileAccess ?? 'auto')
     const broker = new Broker(config, extras)
     try {
       await broker.#roles.start()

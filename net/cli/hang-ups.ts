@@ -1,4 +1,5 @@
-import { readFileSync } from 'node:fs'
+import { closeSync, openSync, readFileSync } from 'node:fs'
+import process from 'node:process'
 import { systemErrorCode } from '../../engine/base/errors.ts'
 
 /** A shell may send SIGHUP before its terminal has closed, but not long before. */
@@ -25,7 +26,8 @@ export class HangUps {
   /** Handles a signal. @param stop called if the terminal closes */
   receive(stop: () => void): void {
     const isClosed = () => this.#hadTerminal && !hasTerminal()
-    if (isClosed()) return stop()
+    // Windows has this signal only for a closed console.
+    if (process.platform === 'win32' || isClosed()) return stop()
     if (this.#hadTerminal) setTimeout(() => isClosed() && stop(), TERMINAL_CLOSES_MS)
     this.#isReloadWanted = true
     this.#reloadIfWanted()
@@ -41,11 +43,15 @@ export class HangUps {
 /** Whether the process belongs to a terminal, also when it reads and writes elsewhere. */
 function hasTerminal(): boolean {
   try {
+    if (process.platform !== 'linux') {
+      closeSync(openSync('/dev/tty', 'r'))
+      return true
+    }
     const stat = readFileSync('/proc/self/stat', 'latin1')
     const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
     return fields[TERMINAL_FIELD] !== '0'
   } catch (error) {
-    // Without /proc, nobody can tell: then the signal is about the file.
+    // There is none, or nobody can tell: then the signal is about the file.
     if (systemErrorCode(error) === undefined) throw error
     return false
   }

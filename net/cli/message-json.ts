@@ -14,6 +14,8 @@ export const MESSAGE_MEMBERS = [
   'queueId',
   'queueOffset',
   'physicalOffset',
+  'stream',
+  'streamOffset',
   'messageId',
   'offsetMessageId',
   'msgId',

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Closable } from '../../engine/base/lifecycle.ts'
 import { KIB, MIB } from '../../engine/base/units.ts'
+import { IS_WINDOWS } from '../../engine/base/windows-files.ts'
 import type { StoreOptions } from '../../engine/store/store-options.ts'
 
 /** Small files, which are created quickly and large enough for a test. */
@@ -32,12 +33,19 @@ export class TemporaryData implements Closable {
   }
 
   async close(): Promise<void> {
-    await rm(this.path, { recursive: true, force: true })
+    await rm(this.path, { recursive: true, force: true, maxRetries: 5 })
     present.delete(this.path)
     if (present.size === 0) process.off('exit', removeAll)
   }
 }
 
 function removeAll(): void {
-  for (const path of present) rmSync(path, { recursive: true, force: true })
+  for (const path of present) {
+    try {
+      rmSync(path, { recursive: true, force: true })
+    } catch (error) {
+      // Windows does not delete the open files of a store, so the folder stays.
+      if (!IS_WINDOWS) throw error
+    }
+  }
 }

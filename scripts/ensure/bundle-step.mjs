@@ -1,13 +1,37 @@
 // Node resolves, reads and links each module by itself. For the 500 modules of a broker that takes
-// longer than the rest of its start, so threads and programs start from bundles.
+// longer than the rest of its start, so threads, programs and imports start from bundles.
 import { readFile } from 'node:fs/promises'
-import { basename, join, relative } from 'node:path'
+import { basename, isAbsolute, join, relative, sep } from 'node:path'
 
 /** Sources with which threads start. Paths here have no extension. */
 const THREAD_SCRIPT = /^workers\/[a-z]+-(worker|task)$/
 /** Sources with which processes start. They share chunks, which are loaded on first use. */
 const PROGRAMS = ['net/cli/command-line', 'net/cli/shards/shard-main']
 const PROGRAM_FOLDER = 'net/cli/bundle'
+/**
+ * What programs import, by the name of its bundle. All are in one build, so that a class or a
+ * module's state exists once in a process that imports several of them.
+ */
+const EXPORTS = {
+  client: 'net/client/index',
+  admin: 'net/client/admin/index',
+  store: 'workers/index',
+  broker: 'net/standalone/index',
+}
+const EXPORTS_FOLDER = 'net/bundle'
+/**
+ * Modules that the library shares with the clients. With their imports they form one chunk, since
+ * loading a further file takes longer than parsing them.
+ */
+const BASE_MODULES = [
+  'background-lifecycle',
+  'windows-files',
+  'batch-format',
+  'java-hash',
+  'message-const',
+  'record-decoder',
+]
+const BASE_CHUNK = { name: 'base', test: (path) => BASE_MODULES.includes(basename(path, '.js')) }
 
 /** The entry points that {@link bundle} makes from these sources. */
 export function bundlesOf(sources) {
@@ -16,7 +40,7 @@ export function bundlesOf(sources) {
   )
 }
 
-/** Bundles the compiled threads and programs. Packages stay outside. */
+/** Bundles the compiled threads, programs and exports. Packages stay outside. */
 export async function bundle(root, sources) {
   const bundles = plan(sources)
   if (bundles.length === 0) return
@@ -32,11 +56,14 @@ function plan(sources) {
       folder: 'workers',
       entries: [{ source, name: `${basename(source)}.bundle` }],
     }))
-  const entries = PROGRAMS.filter((source) => sources.includes(source)).map((source) => ({
-    source,
-    name: basename(source),
-  }))
-  return entries.length === 0 ? threads : [...threads, { folder: PROGRAM_FOLDER, entries }]
+  const programs = PROGRAMS.map((source) => ({ source, name: basename(source) }))
+  const exported = Object.entries(EXPORTS).map(([name, source]) => ({ source, name }))
+  const present = (entries) => entries.filter(({ source }) => sources.includes(source))
+  return [
+    ...threads,
+    { folder: PROGRAM_FOLDER, entries: present(programs) },
+    { folder: EXPORTS_FOLDER, entries: present(exported) },
+  ].filter(({ entries }) => entries.length > 0)
 }
 
 function optionsOf(dist, { folder, entries }) {
@@ -45,9 +72,10 @@ function optionsOf(dist, { folder, entries }) {
     input: Object.fromEntries(
       entries.map(({ source, name }) => [name, join(dist, `${source}.js`)]),
     ),
-    external: /^[^./]/,
+    // An absolute path of Windows begins with a letter, as the name of a package does.
+    external: (id) => !id.startsWith('.') && !isAbsolute(id),
     platform: 'node',
-    plugins: [compiledModules(dir)],
+    plugins: [compiledModules(dir), ...(folder === EXPORTS_FOLDER ? [plainBuiltins()] : [])],
     checks: { pluginTimings: false },
     output: {
       dir,
@@ -55,9 +83,25 @@ function optionsOf(dist, { folder, entries }) {
       chunkFileNames: '[name].js',
       minifyInternalExports: false,
       comments: false,
+      ...(folder === EXPORTS_FOLDER && { codeSplitting: { groups: [BASE_CHUNK] } }),
       sourcemap: true,
       sourcemapExcludeSources: true,
     },
+  }
+}
+
+/**
+ * Takes Node's modules as they are. An import calls each of their getters, which loads further
+ * modules and opens the standard streams. Jest has to see the import of `node:module`.
+ */
+function plainBuiltins() {
+  const imports = /^import (?:\* as )?(\{.*\}|[\w$]+) from ("node:(?!module")[\w/]+");$/gm
+  const declare = (_, names, module) =>
+    `const ${names.replaceAll(' as ', ': ')} = globalThis.process.getBuiltinModule(${module});`
+  // Every line keeps its place, so the source map stays valid.
+  return {
+    name: 'plain-builtins',
+    renderChunk: (code) => ({ code: code.replace(imports, declare), map: null }),
   }
 }
 
@@ -67,7 +111,7 @@ function compiledModules(bundleFolder) {
     name: 'compiled-modules',
     async load(path) {
       const code = await readFile(path, 'utf8')
-      const ownPath = JSON.stringify(`./${relative(bundleFolder, path)}`)
+      const ownPath = JSON.stringify(`./${relative(bundleFolder, path).replaceAll(sep, '/')}`)
       return {
         code: code.replaceAll('import.meta.url', `new URL(${ownPath}, import.meta.url).href`),
         map: code.includes('//# sourceMappingURL=') ? await readFile(`${path}.map`, 'utf8') : null,

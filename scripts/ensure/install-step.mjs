@@ -91,7 +91,9 @@ function install(root) {
 /** The npm that runs this script, or the one in PATH. */
 function npmCommand() {
   const path = process.env.npm_execpath
-  return path?.endsWith('npm-cli.js') ? [process.execPath, path] : ['npm']
+  if (path?.endsWith('npm-cli.js')) return [process.execPath, path]
+  // On Windows, npm is a batch file, which only the shell runs.
+  return process.platform === 'win32' ? ['cmd.exe', '/d', '/c', 'npm'] : ['npm']
 }
 
 /** The cause in one line: from npm's report, the last failed download, or npm's last line. */

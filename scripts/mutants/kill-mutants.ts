@@ -13,8 +13,8 @@ export const KILL_MUTANTS: readonly Mutant[] = [
   mutant(
     'store-queues-not-rebuilt',
     'engine/store/store-recovery.ts',
-    'return { ...opened, ...result, lastBuiltOffset,',
-    'return { ...opened, ...result, redoFromOffset: result.endOffset, lastBuiltOffset,',
+    'const facts = { ...result, lastBuiltOffset,',
+    'const facts = { ...result, redoFromOffset: result.endOffset, lastBuiltOffset,',
   ),
   mutant(
     'store-index-cut-too-far',

@@ -8,15 +8,18 @@ const TYPES = join(packageRoot, 'node_modules/@types')
 
 /** A program that imports from every entry point of the package. */
 const CONSUMER = `
-import { LitePullConsumer, Producer, PushConsumer } from 'agena'
+import { ClientError, LitePullConsumer, Producer, PushConsumer } from 'agena'
 import { AdminClient } from 'agena/admin'
 import * as broker from 'agena/broker'
-import { openStore } from 'agena/store'
+import { openStore, StoreError } from 'agena/store'
 
 const names: readonly string[] = Object.keys(broker)
 if (names.length === 0) throw new Error('agena/broker exports nothing')
 for (const exported of [AdminClient, LitePullConsumer, Producer, PushConsumer, openStore]) {
   if (typeof exported !== 'function') throw new Error('an export is no function')
+}
+if (StoreError !== broker.StoreError || !(ClientError.prototype instanceof broker.AgenaError)) {
+  throw new Error('the entry points have classes of their own')
 }
 `
 

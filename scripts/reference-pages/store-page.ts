@@ -14,6 +14,9 @@ const SECTIONS: Readonly<Record<string, readonly string[]>> = {
     'CommitOptions',
     'ExpectedEnd',
     'TrimOptions',
+    'TrimRange',
+    'TruncateOptions',
+    'TruncateRange',
     'BackupOptions',
   ],
   Reading: [
@@ -29,8 +32,17 @@ const SECTIONS: Readonly<Record<string, readonly string[]>> = {
     'GetStatus',
   ],
   'Typed queues': ['LogQueue', 'ReadableLogQueue', 'QueueOptions', 'Codec', 'QueueEntry'],
+  Streams: [
+    'LogStream',
+    'ReadableLogStream',
+    'StreamOptions',
+    'StreamEntry',
+    'StreamAppendResult',
+    'StreamName',
+    'StreamRange',
+  ],
   Options: ['LogStoreOptions', 'ThreadedStoreOptions', 'StoreOptions', 'STORE_DEFAULTS', 'Logger'],
-  Errors: ['StoreError', 'StoreErrorCode'],
+  Errors: ['StoreError', 'StoreConflict', 'StoreErrorCode'],
 }
 
 const FOLDERS = ['workers', 'engine/base', 'engine/format', 'engine/read', 'engine/store']

@@ -5,11 +5,12 @@ import { expect, test } from 'vitest'
 import { openLibrary } from '../../bench/library/log-libraries.ts'
 import { temporaryFolder } from '../helpers/temporary-folder.ts'
 
-test.each(['async', 'sync'] as const)(
-  'a write stream with %s flush stores acknowledged messages',
+test.each([{}, { flush: 'sync' }] as const)(
+  'a write stream with %o stores acknowledged messages',
   async (flush) => {
     using folder = temporaryFolder()
-    const library = await openLibrary('write stream', folder.path, flush)
+    const task = { ...flush, name: '', directory: folder.path, streamCount: 0 }
+    const library = await openLibrary({ ...task, contender: 'write stream' })
     const message = (text: string) => ({
       topic: 'T',
       tags: 't',

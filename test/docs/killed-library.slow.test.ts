@@ -1,10 +1,11 @@
-/** The four programs of the log library's guide are killed at random times, and then finish. */
+/** The programs of the log library's guide are killed at random times, and then finish. */
 // oxlint-disable vitest/no-standalone-expect -- the methods run inside the tests
 
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, test, vi } from 'vitest'
+import { systemErrorCode } from '../../engine/base/errors.ts'
 import { packageRoot } from '../../scripts/package-root.ts'
 import { type LogReader, openReader } from '../../workers/index.ts'
 import { AgenaProcess } from '../helpers/agena-process.ts'
@@ -15,6 +16,7 @@ import { linkPackages, writeCompiled } from './snippet-programs.ts'
 import { snippetsIn } from './snippets.ts'
 
 const KILL_COUNT = 2
+const ACCOUNT_COUNT = 1000
 const ENDLESS = '1000000000'
 const WAIT = { timeout: 60_000, interval: 10 }
 const GUIDE = snippetsIn(readFileSync(join(packageRoot, 'docs/store-library.md'), 'utf8'), 'ts')
@@ -23,6 +25,8 @@ vi.setConfig({ testTimeout: 180_000 })
 
 /** The program that opens a store, in a folder of its own. */
 class Program implements AsyncDisposable {
+  /** Only for the program: this process would keep a mode, and it runs other files too. */
+  env: Record<string, string> = {}
   readonly #folder = temporaryFolder('guide')
   readonly #path = join(this.#folder.path, 'program.mjs')
   readonly #store: string
@@ -45,7 +49,7 @@ class Program implements AsyncDisposable {
   }
 
   start(...words: string[]): AgenaProcess {
-    return new AgenaProcess(words, { module: this.#path, cwd: this.#folder.path })
+    return new AgenaProcess(words, { module: this.#path, cwd: this.#folder.path, env: this.env })
   }
 
   async finish(...words: string[]): Promise<string> {
@@ -56,12 +60,16 @@ class Program implements AsyncDisposable {
   }
 
   /** Kills it several times while it appends to a topic. @returns all of its output */
-  async kill(topic: string, ...words: string[]): Promise<string> {
+  async kill(
+    topic: string,
+    word = '',
+    afterKill?: (output: string) => Promise<void>,
+  ): Promise<string> {
     const random = new SeededRandom(Number(process.env['AGENA_SEED'] ?? rotation()))
     let output = ''
     for (let round = 0; round < KILL_COUNT; round += 1) {
       const before = await this.count(topic)
-      await using program = this.start(ENDLESS, ...words)
+      await using program = this.start(ENDLESS, word)
       // A start flushes what the kill has left.
       await vi.waitUntil(async () => (await this.count(topic)) > before, WAIT)
       const started = await this.count(topic)
@@ -70,6 +78,7 @@ class Program implements AsyncDisposable {
       program.child.kill('SIGKILL')
       const { stderr, stdout } = await program.ended
       expect(stderr).toBe('')
+      await afterKill?.(stdout)
       output += stdout
     }
     return output
@@ -79,16 +88,20 @@ class Program implements AsyncDisposable {
     return (await (await this.reader()).range(topic)).maxOffset
   }
 
+  /** A position of a program that truncates; 0 while it does. */
+  async position(name: string): Promise<number> {
+    try {
+      await using reader = await openReader(this.#store)
+      return (await reader.position(name)) ?? 0
+    } catch (error) {
+      if (systemErrorCode(error) !== 'STORE_GENERATION_CHANGED') throw error
+      return 0
+    }
+  }
+
   async reader(): Promise<LogReader> {
     this.#reader ??= await openReader(this.#store)
     return this.#reader
-  }
-
-  async values(topic: string, queueId: number): Promise<{ amount: number }[]> {
-    const values: { amount: number }[] = []
-    const queue = (await this.reader()).queue<{ amount: number }>(topic, { queueId })
-    for await (const { value } of queue.scan()) values.push(value)
-    return values
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -97,20 +110,74 @@ class Program implements AsyncDisposable {
   }
 }
 
-test('the event store loses no half of a transfer, and projects each event once', async () => {
-  await using program = await Program.create('bank')
-  await program.kill('accounts')
-  const lines = (await program.finish('1')).trimEnd().split('\n')
-  const [first, second] = await Promise.all([0, 1].map((id) => program.values('accounts', id)))
-  expect(second).toEqual(first!.map(({ amount }) => ({ amount: -amount })))
-  expect(lines).toEqual(first!.map(({ amount }, offset) => `${offset}: ${amount}`))
-})
+test.each(['native', 'portable'])(
+  'the event store loses no transfer and no half of one, and projects each event once: %s',
+  async (mode) => {
+    await using program = await Program.create('bank')
+    if (mode === 'portable') program.env = { AGENA_FILE_ACCESS: mode }
+    const accounts = `${ACCOUNT_COUNT}`
+    await program.finish(accounts, accounts)
+    await program.kill('accounts', accounts, async (output) => {
+      const acknowledged = Number.parseInt(output.trimEnd().split('\n').at(-1) || '0', 10)
+      await program.finish('0')
+      expect(await program.count('accounts')).toBeGreaterThanOrEqual(2 * acknowledged)
+    })
+    expect(await auditBank(await program.reader())).toBe(ACCOUNT_COUNT)
+  },
+)
+
+/** Compares the topic with its streams and its projection. @returns the number of accounts */
+async function auditBank(reader: LogReader): Promise<number> {
+  const accounts = new Map<string | undefined, number[]>()
+  const statements = reader.queue('statements', { codec: 'text' }).scan()
+  const faults: string[] = []
+  let debit = 0
+  for await (const { value, queueOffset, record } of reader.queue<number>('accounts').scan()) {
+    const amounts = accounts.get(record.stream) ?? []
+    accounts.set(record.stream, amounts)
+    if (amounts.push(value) - 1 !== record.streamOffset) faults.push(`offset of ${queueOffset}`)
+    if (amounts.reduce((sum, one) => sum + one, 100) < 0) faults.push(`overdraft ${queueOffset}`)
+    if (debit === 0 ? value > 0 : value !== -debit) faults.push(`half a transfer ${queueOffset}`)
+    debit += value
+    const line = (await statements.next()).value?.value
+    if (line !== `${record.stream}: ${value}`) faults.push(`statement ${queueOffset}`)
+  }
+  for await (const { stream } of reader.streams('accounts')) {
+    const amounts: number[] = []
+    for await (const { value } of reader.stream<number>('accounts', stream).scan())
+      amounts.push(value)
+    if (amounts.join() !== accounts.get(stream)?.join()) faults.push(`events of ${stream}`)
+  }
+  expect([faults.slice(0, 10), debit, (await statements.next()).done]).toEqual([[], 0, true])
+  return accounts.size
+}
 
 test('the write-ahead log applies each change once', async () => {
   await using program = await Program.create('wal')
   await program.kill('changes')
   const total = (Math.ceil((await program.count('changes')) / 1000) + 2) * 1000
   expect(await program.finish(`${total}`)).toBe(`${total / 50} true\n`)
+})
+
+test('the Raft log keeps its term, and no replaced entry returns', async () => {
+  await using program = await Program.create('raft')
+  const random = new SeededRandom(Number(process.env['AGENA_SEED'] ?? rotation()))
+  for (let round = 0; round < KILL_COUNT; round += 1) {
+    // It spends most of its time in truncations.
+    const before = await program.position('term')
+    await using running = program.start(ENDLESS)
+    await vi.waitUntil(async () => (await program.position('term')) > before + 2, WAIT)
+    await sleep(random.below(100))
+    running.child.kill('SIGKILL')
+    expect((await running.ended).stderr).toBe('')
+  }
+  const lines = (await program.finish('0')).trimEnd().split('\n')
+  const terms = lines.map((line) => Number(line.split(' ')[1]))
+  expect(lines).toEqual(terms.map((term, at) => `${100 + at} ${term}`))
+  // Each term has replaced the second entry of the one before.
+  const replaced = terms.slice(0, -1)
+  expect(replaced).toEqual([...new Set(replaced)].sort((left, right) => left - right))
+  expect(await program.position('term')).toBeGreaterThanOrEqual(terms.at(-1)!)
 })
 
 test('the outbox delivers every message, and stays within its limit', async () => {

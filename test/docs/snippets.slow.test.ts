@@ -109,6 +109,18 @@ describe('TypeScript in the manual', () => {
   }
 })
 
+describe('JavaScript in the manual', () => {
+  test("the library's first example runs as it is, with Node alone", async () => {
+    const [first] = blocksIn('js').filter(({ page }) => page === 'docs/store-library.md')
+    using place = temporaryFolder('first')
+    linkPackages(place.path)
+    writeFileSync(join(place.path, 'first.mjs'), first!.code)
+    const options = { cwd: place.path, env: { ...process.env, NODE_OPTIONS: '' } }
+    const printed = await run(process.execPath, ['first.mjs'], options)
+    expect(printed).toEqual({ stdout: `${first!.shown.join('\n')}\n`, stderr: '' })
+  })
+})
+
 /** Matches a line in which `…` stands for any text. */
 function linePattern(text: string): unknown {
   const parts = text.split('…').map((part) => part.replace(/[$()*+.?[\\\]^{|}]/g, '\\$&'))

@@ -2,6 +2,7 @@ import { join } from 'node:path'
 import type { Clock } from '../../engine/base/clock.ts'
 import { silentLogger } from '../../engine/base/logger.ts'
 import { MIB } from '../../engine/base/units.ts'
+import { canMap } from '../../engine/file/disk-abilities.ts'
 import type { FileSystem } from '../../engine/file/file-system.ts'
 import { prepareFile } from '../../engine/file/preallocator.ts'
 import { segmentPath } from '../../engine/file/store-layout.ts'
@@ -24,7 +25,10 @@ import { IndexStore } from '../../engine/queue/index-store.ts'
 import { queuesPlace } from '../../engine/queue/queues-place.ts'
 import { Reputter } from '../../engine/queue/reput-step.ts'
 import { createGetResult, type GetResult } from '../../engine/read/get-result.ts'
-import type { GetRequest } from '../../engine/read/message-reader.ts'
+import { copyOf, type LogSpan, Missing } from '../../engine/read/log-span.ts'
+import { type GetRequest, partsOf } from '../../engine/read/message-reader.ts'
+import { createQueueRecords } from '../../engine/read/queue-records.ts'
+import { ResidentReader } from '../../engine/read/resident-reader.ts'
 import { LinearMemory } from '../../engine/simd/linear-memory.ts'
 import { type BuiltFiles, CheckpointKeeper } from '../../engine/store/checkpoint-keeper.ts'
 import { DurableMarkWriter } from '../../engine/store/durable-mark.ts'
@@ -142,7 +146,7 @@ export class SteppedStore {
       files,
       { ...logLocation, reputOffset: recovered.redoFromOffset },
       {
-        memory: listener.memory,
+        memory: listener.memory ?? LinearMemory.reserve(Reputter.MEMORY_BYTES),
         queues: this.queues,
         index: this.index,
         delayLevels: new DelayLevels(config.delayLevels),
@@ -319,6 +323,7 @@ export class SteppedStore {
 
   /** Reads all messages of a queue. */
   readAll(topic = 'T', queueId = 0): StoredMessage[] {
+    if (!canMap(this.#files)) return this.#copyAll(topic, queueId)
     const messages: StoredMessage[] = []
     let { minOffset: offset, maxOffset } = this.get(0, { topic, queueId })
     while (offset < maxOffset) {
@@ -356,6 +361,31 @@ export class SteppedStore {
     this.reputter.close()
     this.queues.close()
     this.index.close()
+  }
+
+  /** Like {@link readAll}, without a mapping. */
+  #copyAll(topic: string, queueId: number): StoredMessage[] {
+    const { log, tails } = this.store
+    const find = (physicalOffset: number, lengthBytes: number): LogSpan => {
+      const { fd, startOffset } = log.segments.find(physicalOffset)!
+      const memory = { bytes: Buffer.alloc(lengthBytes), retain: () => {}, release: () => {} }
+      this.#files.read(fd, memory.bytes, 0, lengthBytes, physicalOffset - startOffset)
+      return { physicalOffset, lengthBytes, memory, start: 0 }
+    }
+    const source = { startOffset: log.segments.startOffset, trustedOffset: Infinity, find }
+    const reader = new ResidentReader({ ...partsOf(this.store.reader), source })
+    const queue = this.store.readableQueue(topic, queueId)
+    const tail = tails.tail(topic, queueId)
+    const result = createQueueRecords()
+    const messages: StoredMessage[] = []
+    for (let queueOffset = 0; queueOffset < tail.nextQueueOffset; ) {
+      reader.queue(queue, tail, { queueOffset, messageCountMax: 32 }, result, new Missing())
+      if (result.nextBeginOffset <= queueOffset)
+        throw new Error(`${result.status} at ${queueOffset}`)
+      messages.push(...messagesIn(copyOf(result.spans)))
+      queueOffset = result.nextBeginOffset
+    }
+    return messages
   }
 
   #offerSegment(startOffset: number): void {

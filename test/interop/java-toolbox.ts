@@ -159,6 +159,8 @@ export interface StoreRequest {
   readonly settings: ExpectedStore['settings']
   /** `storePathCommitLog` of the store. @default `commitlog` in the root */
   readonly log?: string
+  /** Sets `enableLmq` and `enableMultiDispatch`. @default false */
+  readonly lightQueues?: boolean
 }
 
 /** Content of a store as Java reads it, with whole bodies. */

@@ -70,6 +70,30 @@ describeWithJava('Agena’s store library and Apache RocketMQ’s store', () => 
     expect(queues.map(({ readable }) => readable)).toEqual([100, 100, 100])
   })
 
+  test('Java rebuilds the same streams as light queues', async () => {
+    const { root, wanted } = await backUpStreams(scratch.path)
+    const { queues } = await toolbox.readStore({ root, settings: smallSegments, lightQueues: true })
+    const light = queues.filter(({ topic, readable }) => topic !== 'Bank' && readable > 0)
+    const found = light.map(({ topic, units }) => [topic, units.map((unit) => unit.slice(0, 2))])
+    expect(Object.fromEntries(found)).toEqual(wanted)
+  })
+
+  test('Java reads a log that was truncated within a commit', async () => {
+    const root = join(scratch.path, 'truncated')
+    {
+      await using store = await openStore(root, smallStoreOptions)
+      const message = { topic: 'Added', body: 'old', keys: ['old'] }
+      await store.commit([message, message, message], { positions: { term: 1 } })
+      await append(store, 600)
+      await store.truncate({ topic: 'Added', from: 2, splitCommit: true })
+      await append(store, ADDED)
+    }
+    const { queues, messages } = await toolbox.readStore({ root, settings: smallSegments })
+    const added = queues.find(({ topic }) => topic === 'Added')
+    expect(added).toMatchObject({ maxOffset: 2 + ADDED, readable: 2 + ADDED })
+    expect(messages).toHaveLength(2 + 1 + ADDED)
+  })
+
   test('both read and write a log that is spread over two folders', async () => {
     const folders = ['b', 'a'].map((disk) => join(scratch.path, 'disks', disk, 'log'))
     const root = join(scratch.path, 'split')
@@ -102,6 +126,32 @@ async function backUpCommits(parent: string): Promise<string> {
   }
   await store.backup(join(parent, 'copy'))
   return join(parent, 'copy')
+}
+
+/** Returns the folder of the backup, and the stream and physical offsets of each light queue. */
+async function backUpStreams(parent: string): Promise<{ root: string; wanted: object }> {
+  const escaped = { 'ann@example.com': 'ann@example.com', 'a/b,c$d%': 'a%2Fb%2Cc%24d%25', '7': '7' }
+  const wanted: Record<string, unknown[]> = {}
+  await using store = await openStore(join(parent, 'streams'), smallStoreOptions)
+  for (let round = 0; round < 200; round += 1) {
+    const names = Object.keys(escaped).slice(round % 3)
+    await store.commit(
+      names.map((stream) => ({
+        topic: 'Bank',
+        queueId: round % 2,
+        stream,
+        body: '钱'.repeat(round),
+      })),
+    )
+  }
+  for (const [stream, name] of Object.entries(escaped)) {
+    const units: unknown[] = (wanted[`%LMQ%$Bank$${name}`] = [])
+    for await (const one of store.scan({ topic: 'Bank', stream }))
+      units.push([one.streamOffset, one.physicalOffset])
+  }
+  const root = join(parent, 'streams-copy')
+  await store.backup(root)
+  return { root, wanted }
 }
 
 /** Appends to a log in these folders with Agena, Java and Agena again. Returns Java's report. */

@@ -12,6 +12,7 @@ import { type BackupWatcher, copyStore } from '../../workers/backup/store-copier
 import { backUpStore } from '../../workers/backup.ts'
 import { type LogStore, openReader, openStore } from '../../workers/index.ts'
 import { runAgena } from '../helpers/agena-process.ts'
+import { isPortableRun } from '../helpers/portable-run.ts'
 import { temporaryFolder } from '../helpers/temporary-folder.ts'
 
 vi.setConfig({ testTimeout: 60_000 })
@@ -58,14 +59,14 @@ async function expectWhole(path: string): Promise<void> {
   expect(await copy.query('T', 'k7')).toHaveLength(1)
 }
 
-test('reads little of queue and index files of the default sizes', async () => {
+test.skipIf(isPortableRun)('reads little of queue and index files of default sizes', async () => {
   const before = readBytes()
   await store.backup(at('cheap'))
   expect(readBytes() - before).toBeLessThan(10 * MIB)
   await expectWhole(at('cheap'))
 })
 
-test.each([
+test.skipIf(isPortableRun).each([
   ['scattered', 'holes', [0, 5 * MIB + 7, 8 * MIB - 1]],
   ['scattered', 'reserved blocks', [100, 6 * MIB]],
   ['appended', 'written zeros', [0, 60_000, 120_000]],

@@ -1,4 +1,5 @@
 /** Data is read from the disk before it is used, for several readers at the same time. */
+
 import { execFileSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -7,6 +8,7 @@ import { KIB, MIB } from '../../engine/base/units.ts'
 import type { MappedRegion } from '../../engine/file/mapped-region.ts'
 import { nodeFileSystem } from '../../engine/file/node-file-system.ts'
 import { ColdReader } from '../../workers/cold-reader.ts'
+import { isPortableRun } from '../helpers/portable-run.ts'
 import { temporaryFolder } from '../helpers/temporary-folder.ts'
 
 const FILE_BYTES = 8 * MIB
@@ -34,7 +36,7 @@ function mapped(path: string): { readonly region: MappedRegion; readonly close: 
 }
 
 describe('a cold reader', () => {
-  it('loads ranges into memory, wherever they are', async () => {
+  it.skipIf(isPortableRun)('loads ranges into memory, wherever they are', async () => {
     using folder = temporaryFolder('cold-reader')
     const path = makeColdFile(folder.path)
     const { region, close } = mapped(path)
@@ -51,7 +53,7 @@ describe('a cold reader', () => {
     close()
   })
 
-  it('also reads small gaps between records', async () => {
+  it.skipIf(isPortableRun)('also reads small gaps between records', async () => {
     using folder = temporaryFolder('cold-reader')
     const path = makeColdFile(folder.path)
     const { region, close } = mapped(path)

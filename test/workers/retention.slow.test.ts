@@ -3,6 +3,7 @@
  * readers release them, and queue offsets continue. Runs on a real disk, with the store's own
  * threads.
  */
+
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
@@ -14,6 +15,7 @@ import type { LogSegment } from '../../engine/log/log-segment.ts'
 import { createGetResult } from '../../engine/read/get-result.ts'
 import { GetStatus } from '../../engine/read/get-status.ts'
 import { type StoreListener, ThreadedStore } from '../../workers/threaded-store.ts'
+import { isPortableRun } from '../helpers/portable-run.ts'
 import { temporaryFolder } from '../helpers/temporary-folder.ts'
 import { until, whenBuilt } from '../helpers/until.ts'
 
@@ -111,7 +113,7 @@ describe('segments that have expired', () => {
     expect(await bodies(again)).toEqual(numbers(min, 103))
   })
 
-  it('give a consumer the offset to continue with', async () => {
+  it.skipIf(isPortableRun)('give a consumer the offset to continue with', async () => {
     using folder = temporaryFolder('retention')
     await using store = await ThreadedStore.open(folder.path, OPTIONS)
     await fill(store, 0, 60)
@@ -166,7 +168,7 @@ describe('segments that have expired', () => {
   })
 })
 
-describe('an expired segment with readers', () => {
+describe.skipIf(isPortableRun)('an expired segment with readers', () => {
   it('keeps its bytes until the last reader releases it, and is then deleted', async () => {
     using folder = temporaryFolder('retention')
     await using store = await ThreadedStore.open(folder.path, OPTIONS)

@@ -7,20 +7,23 @@
  */
 import { type BigIntStats, type Dirent, readdirSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import { systemErrorCode } from '../../engine/base/errors.ts'
+import { StoreError, systemErrorCode } from '../../engine/base/errors.ts'
 import type { FileSystem } from '../../engine/file/file-system.ts'
 import { isLitter } from '../../engine/file/folder-entries.ts'
 import { type StoreLayout, storeLayout } from '../../engine/file/store-layout.ts'
 import { loadDurableMark } from '../../engine/store/durable-mark.ts'
 import { beginGeneration } from '../../engine/store/log-ownership.ts'
+import { isTruncating, unfinishedTruncation } from '../../engine/store/log-truncation.ts'
+import { loadIdentity } from '../../engine/store/store-identity.ts'
 import { type BackupTarget, isSameFolder, statOf } from './backup-target.ts'
 import { FileCopier, type FileKind } from './file-copier.ts'
 import { type CopiedLog, copyLog, type LogWatcher } from './log-copy.ts'
 
-/** Files of the running process, and data that repairs have removed. */
+/** Files of the running process, data that repairs have removed, and the units of streams. */
 const LEFT_OUT = [
   /^(lock|abort|commitlog\/|lost\+found\/)$/,
   /^agena\/(durable|written|end\.json|log-folders\.json|reserve\/|(making|torn|cut|aside)-.*)$/,
+  /^agena\/streams\/$/,
 ]
 /** The steps before the log. The first one, `undefined`, is everything else. */
 const STEPS = [
@@ -28,7 +31,7 @@ const STEPS = [
   /^((batch)?consumequeue(_ext)?|index)\//,
   /^timerwheel$/,
   /^timerlog\//,
-  /^agena\/(deleted|queue-ends|clock-steps)\.json$/,
+  /^agena\/((deleted|queue-ends|clock-steps)\.json|stream-ends)$/,
 ] as const
 const APPENDED = /^((batch)?consumequeue|timerlog)\//
 
@@ -38,7 +41,31 @@ export interface BackupWatcher extends LogWatcher {
   readonly throwIfStopped: () => void
 }
 
+/** @throws {StoreError} `STORE_GENERATION_CHANGED` when the log is cut meanwhile */
 export function copyStore(
+  files: FileSystem,
+  source: StoreLayout,
+  target: BackupTarget,
+  watcher: BackupWatcher,
+): CopiedLog {
+  const generation = loadIdentity(files, source.work)?.generation
+  const assertUncut = (): void => {
+    if (isTruncating(files, source)) throw unfinishedTruncation(source)
+    if (generation === undefined || generation === loadIdentity(files, source.work)?.generation)
+      return
+    const message = `the log of ${source.root} was cut during the backup: try again`
+    throw new StoreError('STORE_GENERATION_CHANGED', message)
+  }
+  assertUncut()
+  try {
+    return copyFiles(files, source, target, watcher)
+  } finally {
+    // A cut also explains any failure.
+    assertUncut()
+  }
+}
+
+function copyFiles(
   files: FileSystem,
   source: StoreLayout,
   target: BackupTarget,

@@ -1,7 +1,9 @@
 /** Checks of arguments. Programs in JavaScript may pass values of any type. */
+import { sep } from 'node:path'
 import { inspect } from 'node:util'
 import { StoreError } from '../../engine/base/errors.ts'
 import { TOPIC_MAX_BYTES_V2 } from '../../engine/format/record-format.ts'
+import { isStreamName, STREAM_NAME_BYTES_MAX } from '../../engine/stream/stream-names.ts'
 
 /** Queue ids are signed 32-bit numbers. */
 export const QUEUE_ID_MAX = 2 ** 31 - 1
@@ -11,6 +13,14 @@ export interface QueueName {
   readonly topic: string
   readonly queueId: number
 }
+
+/** A stream of a store. */
+export interface StreamName {
+  readonly topic: string
+  readonly stream: string
+}
+
+export const STREAM_NAME_RULE = `a text of 1 to ${STREAM_NAME_BYTES_MAX} bytes of valid Unicode`
 
 /** A value as an error message shows it. */
 export function shown(value: unknown): string {
@@ -60,17 +70,32 @@ export function isTopic(topic: unknown, bytesMax: number): topic is string {
 }
 
 export function checkQueue(topic: unknown, queueId: unknown = 0): QueueName {
-  if (!isTopic(topic, TOPIC_MAX_BYTES_V2)) throw invalid('topic', topic, 'the name of a topic')
+  // On Windows, a backslash would lead out of the topic's folder.
+  if (!isTopic(topic, TOPIC_MAX_BYTES_V2) || topic.includes(sep)) {
+    throw invalid('topic', topic, 'the name of a topic')
+  }
   if (isWhole(queueId, 0, QUEUE_ID_MAX)) return { topic, queueId }
   throw invalid('queueId', queueId, `a whole number from 0 to ${QUEUE_ID_MAX}`)
+}
+
+/** Programs read many streams of one topic, and its check takes longer than the rest. */
+let checkedTopic = 'topic'
+
+export function checkStream(topic: unknown, stream: unknown, queueId?: unknown): StreamName {
+  if (topic !== checkedTopic) checkedTopic = checkQueue(topic).topic
+  if (!isStreamName(stream)) throw invalid('stream', stream, STREAM_NAME_RULE)
+  if (queueId !== undefined) throw invalid('queueId', queueId, 'absent beside stream')
+  return { topic: checkedTopic, stream }
 }
 
 /** Rejects unknown options, which a misspelled name would otherwise make ineffective. */
 export function checkOptions<T extends object>(options: T, names: readonly (keyof T)[]): T {
   if (!isRecord(options)) throw invalid('options', options, 'an object')
-  const unknown = Object.keys(options).find((name) => !names.includes(name as keyof T))
-  if (unknown === undefined) return options
-  throw invalid('an option', unknown, `one of ${names.join(', ')}`)
+  for (const name in options) {
+    if (names.includes(name) || !Object.hasOwn(options, name)) continue
+    throw invalid('an option', name, `one of ${names.join(', ')}`)
+  }
+  return options
 }
 
 /** Whether a value is an object with named members, and not a list, a map or the like. */

@@ -1,28 +1,38 @@
 /** Atomic and conditional appends. engine/log/torn-commit.ts has the recovery. */
 import { assert } from '../../engine/base/assert.ts'
-import { StoreError } from '../../engine/base/errors.ts'
 import { recordBytes } from '../../engine/format/record-encoder.ts'
-import type { QueueTail } from '../../engine/log/queue-tail.ts'
 import type { Positions } from '../kept-positions.ts'
 import type { ThreadedStore } from '../threaded-store.ts'
-import { checkOffset, checkOptions, checkQueue, listOf } from './arguments.ts'
+import {
+  checkOffset,
+  checkOptions,
+  checkQueue,
+  checkStream,
+  listOf,
+  type QueueName,
+  type StreamName,
+} from './arguments.ts'
 import type { AppendResult, Entry, LogAppender } from './log-appender.ts'
 import type { LogInput } from './log-message.ts'
+import type { EarlierCounts, Placer } from './placement.ts'
 import { checkPositions } from './positions.ts'
 import { illegal } from './property-writer.ts'
+import { StoreConflict } from './store-conflict.ts'
 
 /** A condition of a commit. */
 export interface ExpectedEnd {
   readonly topic: string
   /** @default 0 */
   readonly queueId?: number | undefined
-  /** The offset that the queue's next message would get before this commit; 0 for a new queue. */
+  /** A stream of the topic, instead of a queue. @default none */
+  readonly stream?: string | undefined
+  /** The offset that its next message would get before this commit; 0 for a new one. */
   readonly nextOffset: number
 }
 
 /** Options of `commit`. */
 export interface CommitOptions {
-  /** Where queues must end. They need not get messages in this commit. @default no conditions */
+  /** Where queues and streams must end. They need not get messages. @default no conditions */
   readonly expect?: Iterable<ExpectedEnd> | undefined
   /** Named positions to store with the messages. `null` removes one. @default none */
   readonly positions?:
@@ -38,9 +48,11 @@ export interface CommitParts {
 }
 
 interface Condition {
-  readonly tail: QueueTail
+  readonly name: QueueName | StreamName
   readonly nextOffset: number
 }
+
+const END_OPTIONS = ['topic', 'queueId', 'stream', 'nextOffset'] as const
 
 /** See `LogStore.commit`. Throws at once when an argument is invalid. */
 export function commit(
@@ -48,14 +60,19 @@ export function commit(
   messages: Iterable<LogInput>,
   options: CommitOptions,
 ): Promise<AppendResult[]> {
-  const { store, appender, positions } = parts
+  const { appender, positions } = parts
   const { expect = [], positions: given } = checkOptions(options, ['expect', 'positions'])
   const entries = listOf('messages', messages).map((message) => appender.entryOf(message))
-  const conditions = listOf('expect', expect).map((expected) => conditionOf(store, expected))
+  const conditions = listOf('expect', expect).map(conditionOf)
   const changes = checkPositions(given)
+  const hasStreams =
+    entries.some(({ placement }) => placement?.stream !== undefined) ||
+    conditions.some(({ name }) => 'stream' in name)
   // Conditions are compared only now, because the commit may have waited.
   return appender.inTurn(() => {
-    for (const condition of conditions) compare(condition)
+    if (hasStreams && !appender.placer.isReady()) return undefined
+    for (const condition of conditions) compare(parts, condition)
+    placeAll(appender.placer, entries)
     const last = changes.length === 0 ? undefined : positions.entryOf(changes)
     let results: AppendResult[] | undefined = []
     if (entries.length > 0)
@@ -72,31 +89,45 @@ function putAll(
   { store: { log }, appender }: CommitParts,
   entries: readonly Entry[],
 ): AppendResult[] | undefined {
-  const bytes = entries.reduce((sum, { source }) => sum + recordBytes(source), 0)
+  let bytes = 0
+  for (const { source, placement } of entries) {
+    bytes += recordBytes(appender.placer.recordOf(source, placement))
+  }
   if (bytes > log.writeBytesMax) {
     const limit = `at most ${log.writeBytesMax} (see messageBytesMax and segmentBytes)`
     throw illegal(`the commit has ${bytes} bytes, but may have ${limit}`)
   }
   if (!appender.makeRoom(bytes)) return undefined
   const endOffset = entries.length > 1 ? log.appendedOffset + bytes : 0
-  return entries.map(({ source, tail }) => {
+  return entries.map(({ source, tail, placement }) => {
     source.preparedTransactionOffset = endOffset
-    const isAppended = appender.put(source, tail)
+    const isAppended = appender.put(source, tail, placement)
     assert(isAppended, 'there is room for the whole commit')
-    return appender.lastResult()
+    return appender.lastResult(placement)
   })
 }
 
-function conditionOf(store: ThreadedStore, expected: ExpectedEnd): Condition {
-  checkOptions(expected, ['topic', 'queueId', 'nextOffset'])
-  const { topic, queueId } = checkQueue(expected.topic, expected.queueId)
-  const nextOffset = checkOffset('nextOffset', expected.nextOffset)
-  return { tail: store.tail(topic, queueId), nextOffset }
+/** Finds the offsets of all messages. @throws {StoreConflict} */
+function placeAll(placer: Placer, entries: readonly Entry[]): void {
+  if (entries.every(({ placement }) => placement === undefined)) return
+  const earlier: EarlierCounts = new Map()
+  for (const { tail, placement } of entries) {
+    if (placement !== undefined) placer.place(placement, tail, earlier)
+    earlier.set(tail, (earlier.get(tail) ?? 0) + 1)
+  }
 }
 
-function compare({ tail, nextOffset }: Condition): void {
-  if (tail.nextQueueOffset === nextOffset) return
-  const queue = `queue ${tail.queueId} of ${tail.topic}`
-  const message = `${queue} continues at offset ${tail.nextQueueOffset}, not at ${nextOffset}`
-  throw new StoreError('STORE_CONFLICT', message)
+function conditionOf(expected: ExpectedEnd): Condition {
+  const { topic, queueId, stream } = checkOptions(expected, END_OPTIONS)
+  const name =
+    stream === undefined ? checkQueue(topic, queueId) : checkStream(topic, stream, queueId)
+  return { name, nextOffset: checkOffset('nextOffset', expected.nextOffset) }
+}
+
+function compare({ store, appender }: CommitParts, { name, nextOffset }: Condition): void {
+  const actualOffset =
+    'stream' in name
+      ? appender.placer.nextOffsetOf(name.topic, name.stream)
+      : store.tail(name.topic, name.queueId).nextQueueOffset
+  if (actualOffset !== nextOffset) throw new StoreConflict(name, nextOffset, actualOffset)
 }

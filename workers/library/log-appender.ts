@@ -12,9 +12,11 @@ import type { CommitLog } from '../../engine/log/commit-log.ts'
 import type { QueueTail } from '../../engine/log/queue-tail.ts'
 import { RecordSeries } from '../../engine/log/record-series.ts'
 import { SERIES_COUNT_MAX } from '../../engine/log/series-memory.ts'
+import { topicNamesOf } from '../../engine/store/topic-names.ts'
 import type { ThreadedStore } from '../threaded-store.ts'
 import type { Backpressure } from './backpressure.ts'
 import { copyOf, type LogInput, type LogMessage, MessageEncoder } from './log-message.ts'
+import { type Placement, Placer, placementOf } from './placement.ts'
 import { illegal } from './property-writer.ts'
 import { SizeLimit } from './size-limit.ts'
 import { WaitingCalls } from './waiting-calls.ts'
@@ -25,19 +27,23 @@ export interface AppendResult {
   readonly queueOffset: number
   /** Position in the log, in bytes. */
   readonly physicalOffset: number
+  /** Position in its stream, counted from 0, if it has one. */
+  readonly streamOffset?: number
 }
 
 /** A message with its queue. */
 export interface Entry {
   readonly source: RecordSource
   readonly tail: QueueTail
+  readonly placement?: Placement | undefined
 }
 
 /** A shorter series takes as long as single messages. */
 const SERIES_COUNT_MIN = 4
 
 export class LogAppender {
-  readonly encoder = new MessageEncoder()
+  readonly encoder: MessageEncoder
+  readonly placer: Placer
   readonly #store: ThreadedStore
   readonly #log: CommitLog
   readonly #hold: ProcessHold
@@ -53,12 +59,14 @@ export class LogAppender {
     this.#store = store
     this.#log = store.log
     this.#hold = hold
+    this.encoder = new MessageEncoder(store.log.memory, (topic) => topicNamesOf(store).claim(topic))
     this.#series = RecordSeries.open(store.log)
     this.#waiting = new WaitingCalls(hold)
     const retry = () => this.#waiting.retry()
     const endWrite = () => {
       this.#isStaging = false
     }
+    this.placer = new Placer(store, retry)
     this.#limit = new SizeLimit(store, retry)
     store.listen({ onWritten: endWrite, onTakenBack: endWrite, onReady: retry, onReadOnly: retry })
   }
@@ -77,8 +85,11 @@ export class LogAppender {
   append(message: LogInput): Promise<AppendResult> {
     const source = this.#encode(message)
     const tail = this.#store.tail(message.topic, source.queueId)
-    if (this.isBlocked || !this.put(source, tail)) return this.#appendLater(source, tail)
-    const result = this.lastResult()
+    const placement = placementOf(message)
+    if (this.isBlocked || !this.put(source, tail, placement)) {
+      return this.#appendLater(source, tail, placement)
+    }
+    const result = this.lastResult(placement)
     return this.#done.then(() => result)
   }
 
@@ -87,12 +98,13 @@ export class LogAppender {
     account.assertNoLoss()
     const source = this.#encode(message)
     const tail = this.#store.tail(message.topic, source.queueId)
-    if (!this.isBlocked && this.put(source, tail)) {
+    const placement = placementOf(message)
+    if (!this.isBlocked && this.put(source, tail, placement)) {
       account.add(recordBytes(source), this.#done)
       return
     }
     const copy = copyOf(source)
-    const attempt = () => account.attempt(() => this.put(copy, tail)) || undefined
+    const attempt = () => account.attempt(() => this.put(copy, tail, placement)) || undefined
     account.add(recordBytes(copy), this.inTurn(attempt))
   }
 
@@ -103,8 +115,9 @@ export class LogAppender {
       if (this.#putSeries(messages, results)) continue
       const message = messages[results.length]!
       const source = this.#encode(message)
-      if (!this.put(source, this.#store.tail(message.topic, source.queueId))) break
-      results.push(this.lastResult())
+      const placement = placementOf(message)
+      if (!this.put(source, this.#store.tail(message.topic, source.queueId), placement)) break
+      results.push(this.lastResult(placement))
     }
     if (results.length < messages.length) return this.#appendRest(messages, results)
     return results.length === 0 ? Promise.resolve(results) : this.#done.then(() => results)
@@ -113,7 +126,8 @@ export class LogAppender {
   /** Checks a message, and copies it for a later {@link put}. @throws as {@link append} */
   entryOf(message: LogInput): Entry {
     const source = copyOf(this.#encode(message))
-    return { source, tail: this.#store.tail(message.topic, source.queueId) }
+    const tail = this.#store.tail(message.topic, source.queueId)
+    return { source, tail, placement: placementOf(message) }
   }
 
   /**
@@ -129,6 +143,22 @@ export class LogAppender {
     }
     this.#waiting.add({ attempt: call, fail: reject })
     return promise
+  }
+
+  /** Like {@link inTurn}, but the turn begins with `prepare`, for which later calls wait too. */
+  inTurnAfter<T>(prepare: () => Promise<void>, attempt: () => T | undefined): Promise<T> {
+    let outcome: PromiseSettledResult<void> | 'pending' | undefined
+    const run = async (): Promise<void> => {
+      outcome = 'pending'
+      ;[outcome] = await Promise.allSettled([prepare()])
+      this.#waiting.retry()
+    }
+    return this.inTurn(() => {
+      if (outcome === undefined) void run()
+      if (typeof outcome !== 'object') return undefined
+      if (outcome.status === 'rejected') throw outcome.reason
+      return attempt()
+    })
   }
 
   /** Resolves when all calls so far have appended their records, or have failed. */
@@ -157,7 +187,8 @@ export class LogAppender {
   }
 
   /** Appends one record. @returns false when it has to wait. @throws as {@link makeRoom} */
-  put(source: RecordSource, tail: QueueTail): boolean {
+  put(source: RecordSource, tail: QueueTail, placement?: Placement): boolean {
+    if (placement !== undefined) return this.#putPlaced(source, tail, placement)
     if (this.#limit.isSet && !this.#limit.admits(recordBytes(source))) return false
     return this.#join(this.#log.append(source, tail))
   }
@@ -168,15 +199,32 @@ export class LogAppender {
   }
 
   /** Call this right after an append. */
-  lastResult(): AppendResult {
-    const { lastQueueOffset, lastPhysicalOffset } = this.#log
-    return { queueOffset: lastQueueOffset, physicalOffset: lastPhysicalOffset }
+  lastResult(placement?: Placement): AppendResult {
+    const { lastQueueOffset: queueOffset, lastPhysicalOffset: physicalOffset } = this.#log
+    if (placement?.stream === undefined) return { queueOffset, physicalOffset }
+    return { queueOffset, physicalOffset, streamOffset: placement.offset }
+  }
+
+  #putPlaced(source: RecordSource, tail: QueueTail, placement: Placement): boolean {
+    const { placer } = this
+    if (placement.stream !== undefined && !placer.isReady()) return false
+    placer.place(placement, tail)
+    const record = placer.recordOf(source, placement)
+    this.#checkSize(record)
+    if (!this.put(record, tail)) return false
+    placer.noteAppended(placement)
+    return true
   }
 
   #encode(message: LogInput): RecordSource {
     // Read the clock once for each write, as the log does for the store time.
     if (!this.#isStaging) this.encoder.bornTimestampMs = this.#log.clock()
     const source = this.encoder.encode(message)
+    this.#checkSize(source)
+    return source
+  }
+
+  #checkSize(source: RecordSource): void {
     const { messageBytesMax, writeBytesMax, segments } = this.#log
     if (source.bodyEnd > messageBytesMax) {
       throw illegal(`the body is longer than ${messageBytesMax} bytes (messageBytesMax)`)
@@ -184,12 +232,17 @@ export class LogAppender {
     if (recordBytes(source) > writeBytesMax) {
       throw illegal(`it does not fit into a segment of ${segments.segmentBytes} bytes`)
     }
-    return source
   }
 
-  #appendLater(source: RecordSource, tail: QueueTail): Promise<AppendResult> {
+  #appendLater(
+    source: RecordSource,
+    tail: QueueTail,
+    placement: Placement | undefined,
+  ): Promise<AppendResult> {
     const copy = copyOf(source)
-    return this.inTurn(() => (this.put(copy, tail) ? this.lastResult() : undefined))
+    return this.inTurn(() =>
+      this.put(copy, tail, placement) ? this.lastResult(placement) : undefined,
+    )
   }
 
   #appendRest(messages: readonly LogInput[], results: AppendResult[]): Promise<AppendResult[]> {
@@ -199,9 +252,9 @@ export class LogAppender {
     const writes = new Set(first === 0 ? [] : [this.#done])
     const appended = this.inTurn(() => {
       for (let index = results.length - first; index < entries.length; index += 1) {
-        const { source, tail } = entries[index]!
-        if (!this.put(source, tail)) return undefined
-        results.push(this.lastResult())
+        const { source, tail, placement } = entries[index]!
+        if (!this.put(source, tail, placement)) return undefined
+        results.push(this.lastResult(placement))
         writes.add(this.#done)
       }
       return results
@@ -263,7 +316,8 @@ export class LogAppender {
 
 function isPlain(message: LogInput | undefined): message is LogMessage {
   if (!(message?.body instanceof Uint8Array)) return false
-  const { keys, tags, flag, properties } = message
+  const { keys, tags, flag, properties, stream, expectedOffset } = message
+  if (stream !== undefined || expectedOffset !== undefined) return false
   return keys === undefined && tags === undefined && flag === undefined && properties === undefined
 }
 

@@ -1,20 +1,21 @@
-import { Writable } from 'node:stream'
-import { callbackify } from 'node:util'
-import { describeError, StoreError } from '../../engine/base/errors.ts'
-import { checkOptions, checkQueue, invalid, isRecord, type QueueName, shown } from './arguments.ts'
+import type { Writable } from 'node:stream'
+import { checkOptions, checkQueue, type QueueName } from './arguments.ts'
 import type { AppendResult } from './log-appender.ts'
-import type { LogBody, LogInput, MessageFields } from './log-message.ts'
+import type { LogInput, MessageFields } from './log-message.ts'
 import type { LogRecord } from './log-record.ts'
-import { misspeltField } from './misspelt-fields.ts'
-import { illegal } from './property-writer.ts'
 import type { Scan } from './scan.ts'
 import { RANGE_OPTIONS, type ScanOptions, type ScanRange } from './scan-options.ts'
-
-/** Converts between values and bodies. */
-export interface Codec<T> {
-  encode(value: T): LogBody
-  decode(body: Buffer): T
-}
+import { TRIM_RANGE_OPTIONS, type TrimOptions, type TrimRange } from './trim.ts'
+import { TRUNCATE_RANGE_OPTIONS, type TruncateOptions, type TruncateRange } from './truncation.ts'
+import {
+  type Codec,
+  checkCodec,
+  checkFields,
+  encode,
+  LazyEntry,
+  NO_FIELDS,
+  writableOf,
+} from './typed-values.ts'
 
 /** Options of a typed queue. */
 export interface QueueOptions<T> {
@@ -59,6 +60,10 @@ export interface LogQueue<T> extends ReadableLogQueue<T> {
   writable(): Writable
   /** The message for a value, to pass it to the store's `commit` or `appendBatch`. */
   message(value: T, fields?: MessageFields): LogInput
+  /** Like the store's `trim`, by the offsets of this queue. */
+  trim(range: TrimRange): Promise<number>
+  /** Like the store's `truncate`, by the offsets of this queue. */
+  truncate(range: TruncateRange): Promise<void>
 }
 
 /** Scans with a conversion of each page. */
@@ -68,16 +73,8 @@ export interface QueueWriter {
   append(message: LogInput): Promise<AppendResult>
   write(message: LogInput): boolean
   drained(): Promise<void>
-}
-
-const NO_FIELDS: MessageFields = {}
-const CODECS: Readonly<Record<string, Codec<unknown>>> = {
-  json: { encode: (value) => JSON.stringify(value), decode: (body) => JSON.parse(body.toString()) },
-  text: {
-    encode: (value) => only(value, typeof value === 'string'),
-    decode: (body) => body.toString(),
-  },
-  bytes: { encode: (value) => only(value, typeof value !== 'string'), decode: (body) => body },
+  trim(options: TrimOptions): Promise<number>
+  truncate(options: TruncateOptions): Promise<void>
 }
 
 /** @throws {StoreError} `STORE_ARGUMENT_INVALID` */
@@ -87,7 +84,7 @@ export function readableQueue<T>(
   scanner: Scanner,
 ): ReadableLogQueue<T> {
   const { codec, name } = checkQueueOptions(topic, options)
-  const convert = (page: LogRecord[]) => page.map((record) => new LazyEntry(record, codec))
+  const convert = (page: LogRecord[]) => page.map((record) => new LazyQueueEntry(record, codec))
   const scan = (range: ScanRange = {}) =>
     scanner({ ...checkOptions(range, RANGE_OPTIONS), ...name }, convert)
   return { ...name, scan }
@@ -104,8 +101,9 @@ export function writableQueue<T>(
   const { queueId } = name
   const message = (value: T, fields = NO_FIELDS): LogInput => {
     if (fields !== NO_FIELDS) checkFields(fields)
-    const { keys, tags, flag, properties } = fields
-    return { topic, queueId, body: encode(codec, value), keys, tags, flag, properties }
+    const { keys, tags, flag, properties, expectedOffset } = fields
+    const body = encode(codec, value)
+    return { topic, queueId, body, keys, tags, flag, properties, expectedOffset }
   }
   const write = (value: T, fields?: MessageFields) => writer.write(message(value, fields))
   return {
@@ -113,33 +111,10 @@ export function writableQueue<T>(
     message,
     write,
     append: async (value, fields) => writer.append(message(value, fields)),
+    trim: async (range) => writer.trim({ ...checkOptions(range, TRIM_RANGE_OPTIONS), ...name }),
+    truncate: async (range) =>
+      writer.truncate({ ...checkOptions(range, TRUNCATE_RANGE_OPTIONS), ...name }),
     writable: () => writableOf(write, () => writer.drained()),
-  }
-}
-
-class LazyEntry<T> implements QueueEntry<T> {
-  readonly queueOffset: number
-  readonly record: LogRecord
-  /** Undefined once the value is decoded. */
-  #codec: Codec<T> | undefined
-  #value!: T
-
-  constructor(record: LogRecord, codec: Codec<T>) {
-    this.queueOffset = record.queueOffset
-    this.record = record
-    this.#codec = codec
-  }
-
-  get value(): T {
-    if (this.#codec === undefined) return this.#value
-    try {
-      this.#value = this.#codec.decode(this.record.body)
-    } catch (cause) {
-      const message = `cannot decode offset ${this.queueOffset} of ${this.record.topic}`
-      throw codecError(message, cause)
-    }
-    this.#codec = undefined
-    return this.#value
   }
 }
 
@@ -147,53 +122,10 @@ function checkQueueOptions<T>(
   topic: string,
   options: QueueOptions<T>,
 ): { name: QueueName; codec: Codec<T> } {
-  const { queueId, codec: given = 'json' } = checkOptions(options, ['queueId', 'codec'])
-  const codec = (typeof given === 'string' ? CODECS[given] : given) as Codec<T> | undefined
-  if (typeof codec?.encode !== 'function' || typeof codec.decode !== 'function') {
-    throw invalid('codec', given, "'json', 'text', 'bytes' or { encode, decode }")
-  }
-  return { name: checkQueue(topic, queueId), codec }
+  const { queueId, codec } = checkOptions(options, ['queueId', 'codec'])
+  return { name: checkQueue(topic, queueId), codec: checkCodec(codec) }
 }
 
-function checkFields(fields: MessageFields): void {
-  if (!isRecord(fields)) throw invalid('fields', fields, 'an object')
-  const misspelt = misspeltField(fields)
-  if (misspelt === undefined) return
-  throw new StoreError('STORE_ARGUMENT_INVALID', `there is no message field ${misspelt}`)
-}
-
-function encode<T>(codec: Codec<T>, value: T): LogBody {
-  try {
-    return codec.encode(value)
-  } catch (cause) {
-    throw codecError(`cannot encode ${shown(value)}`, cause)
-  }
-}
-
-function only(value: unknown, fits: boolean): LogBody {
-  if (!fits) throw illegal('it has the wrong type for this codec')
-  return value as LogBody
-}
-
-function codecError(message: string, cause: unknown): StoreError {
-  return new StoreError('STORE_MESSAGE_ILLEGAL', `${message}: ${describeError(cause)}`, { cause })
-}
-
-function writableOf<T>(write: (value: T) => boolean, drained: () => Promise<void>): Writable {
-  const drain = callbackify(drained)
-  return new Writable({
-    objectMode: true,
-    write(value: T, _encoding, done) {
-      let hasRoom: boolean
-      try {
-        hasRoom = write(value)
-      } catch (error) {
-        done(error as Error)
-        return
-      }
-      if (hasRoom) done()
-      else drain(done)
-    },
-    final: drain,
-  })
+class LazyQueueEntry<T> extends LazyEntry<T> implements QueueEntry<T> {
+  readonly queueOffset = this.record.queueOffset
 }

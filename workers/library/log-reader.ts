@@ -1,10 +1,15 @@
 import { resolve } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { StoreError } from '../../engine/base/errors.ts'
 import { Lifecycle } from '../../engine/base/lifecycle.ts'
+import { requestFileAccess } from '../../engine/file/file-access.ts'
 import { nodeFileSystem } from '../../engine/file/node-file-system.ts'
-import { storeErrorOf } from '../../engine/file/posix.ts'
+import { storeLayout } from '../../engine/file/store-layout.ts'
+import { storeErrorOf } from '../../engine/file/system-failure.ts'
 import { findStore } from '../../engine/store/found-store.ts'
-import { checkPath, checkQueue } from './arguments.ts'
+import { isTruncating, unfinishedTruncation } from '../../engine/store/log-truncation.ts'
+import type { StoreOptions } from '../../engine/store/store-options.ts'
+import { checkOptions, checkPath, checkQueue, type StreamName } from './arguments.ts'
 import {
   type QueueOptions,
   type ReadableLogQueue,
@@ -12,13 +17,17 @@ import {
   type Scanner,
 } from './log-queue.ts'
 import type { LazyRecord, LogRecord } from './log-record.ts'
-import type { LogRange, QueueRange } from './log-source.ts'
+import type { LogRange, QueueRange, StreamRange } from './log-source.ts'
+import { type ReadableLogStream, ReadableStreamHandle, type StreamOptions } from './log-stream.ts'
 import { PendingReads } from './pending-reads.ts'
 import { checkPositionName, loadPositions } from './positions.ts'
 import { ReaderSource } from './reader-source.ts'
 import { PagedScan, type Scan } from './scan.ts'
-import { planScan, type ScanOptions } from './scan-options.ts'
-import { closedError, scanPages } from './scan-pages.ts'
+import { checkRangeTarget, planScan, type ScanOptions, type ScanPlan } from './scan-options.ts'
+import { closedError, type Pages, scanPages } from './scan-pages.ts'
+
+const TRUNCATION_POLL_MS = 10
+const TRUNCATION_POLLS_MAX = 300
 
 /**
  * Reads a store that another process or thread may be writing. It takes no lock, starts no thread
@@ -46,10 +55,28 @@ export class LogReader extends Lifecycle {
   }
 
   /** Like the store's `range`. */
-  async range(topic?: string, queueId?: number): Promise<LogRange> {
-    const isWholeLog = topic === undefined && queueId === undefined
-    const queue = isWholeLog ? undefined : checkQueue(topic, queueId)
-    return this.#reads.run(() => this.#source.readable({ queue, durable: true }))
+  async range(topic?: string | StreamName, queueId?: number): Promise<LogRange> {
+    const target = checkRangeTarget(topic, queueId)
+    return this.#reads.run(() => this.#source.readable({ ...target, durable: true }))
+  }
+
+  /** Like the store's `stream`, for reading. The first read loads the names of all streams. */
+  stream<T = unknown>(
+    topic: string,
+    name: string,
+    options: StreamOptions<T> = {},
+  ): ReadableLogStream<T> {
+    return new ReadableStreamHandle(topic, name, options, this.#scanner)
+  }
+
+  /** Like the store's `streams`. */
+  streams(topic: string): Scan<StreamRange> {
+    if (this.status !== 'open') throw closedError()
+    checkQueue(topic)
+    return new PagedScan(
+      () => this.#source.listStreams(topic),
+      (page: StreamRange[]) => page,
+    )
   }
 
   /** Like the store's `queues`. */
@@ -61,6 +88,7 @@ export class LogReader extends Lifecycle {
   async position(name: string): Promise<number | undefined> {
     checkPositionName(name)
     const { values } = await this.#reads.run(() => loadPositions(this.#source, true))
+    this.#source.assertUnchanged()
     return values.get(name)
   }
 
@@ -72,20 +100,43 @@ export class LogReader extends Lifecycle {
   readonly #scanner: Scanner = <T>(options: ScanOptions, convert: (page: LazyRecord[]) => T[]) => {
     if (this.status !== 'open') throw closedError()
     const plan = planScan(options, true)
-    return new PagedScan((stop) => scanPages(this.#source, plan, stop), convert, plan.signal)
+    return new PagedScan((stop) => this.#pages(plan, stop), convert, plan.signal)
+  }
+
+  /** After a truncation, a page may continue the old records with new ones. */
+  async *#pages(plan: ScanPlan, stop: AbortSignal): Pages {
+    for await (const page of scanPages(this.#source, plan, stop)) {
+      this.#source.assertUnchanged()
+      yield page
+    }
   }
 }
 
 /**
  * Opens a reader of the store in a directory.
  * @throws `STORE_DIRECTORY_UNUSABLE` when there is no store, `STORE_FORM_UNSUPPORTED` when only
- * RocketMQ has written it
+ * RocketMQ has written it, `STORE_GENERATION_CHANGED` until a killed writer has finished its
+ * truncation
  */
-export async function openReader(directory: string): Promise<LogReader> {
+export async function openReader(
+  directory: string,
+  options: Pick<StoreOptions, 'fileAccess'> = {},
+): Promise<LogReader> {
+  requestFileAccess(checkOptions(options, ['fileAccess']).fileAccess ?? 'auto')
   const root = resolve(checkPath('directory', directory))
   try {
+    await outwaitTruncation(root)
     return new LogReader(root)
   } catch (error) {
     throw error instanceof StoreError ? error : storeErrorOf(error, 'read the store in', root)
+  }
+}
+
+/** A program opens a new reader as soon as its last one has noticed a truncation. */
+async function outwaitTruncation(root: string): Promise<void> {
+  const layout = storeLayout(root)
+  for (let count = 0; isTruncating(nodeFileSystem(), layout); count += 1) {
+    if (count === TRUNCATION_POLLS_MAX) throw unfinishedTruncation(layout)
+    await sleep(TRUNCATION_POLL_MS)
   }
 }

@@ -1,4 +1,5 @@
 import { inspect } from 'node:util'
+import { I32_BYTES } from '../../engine/base/units.ts'
 import { readInt32 } from '../../engine/format/big-endian.ts'
 import { messageCountOf } from '../../engine/format/inner-batch.ts'
 import { KEY_SEPARATOR, PropertyName } from '../../engine/format/message-const.ts'
@@ -14,6 +15,7 @@ import {
   type StoredMessage,
   toStoredMessage,
 } from '../../engine/format/stored-message.ts'
+import { streamOfRecord } from '../../engine/stream/stream-names.ts'
 
 /**
  * A message that a scan returns. Most fields are getters that decode on demand, so the spread
@@ -24,12 +26,18 @@ export interface LogRecord extends StoredMessage {
   readonly keys: readonly string[]
   /** Undefined without a tag. */
   readonly tags: string | undefined
+  /** The name of its stream; undefined when it is in none. */
+  readonly stream: string | undefined
+  /** Position in its stream, counted from 0; undefined when it is in none. */
+  readonly streamOffset: number | undefined
 }
 
 const STRUCTURE = { checkCrc: false }
 const NAME_END = String.fromCharCode(NAME_VALUE_SEPARATOR)
 const VALUE_END = String.fromCharCode(PROPERTY_SEPARATOR)
 const scratch = createRecordView()
+
+type NamedStream = NonNullable<ReturnType<typeof streamOfRecord>>
 
 export class LazyRecord implements LogRecord {
   readonly topic: string
@@ -41,6 +49,9 @@ export class LazyRecord implements LogRecord {
   readonly #start: number
   readonly #bodyStart: number
   readonly #bodyEnd: number
+  /** Set when it was read from a stream, and otherwise with the properties. */
+  #stream: string | undefined
+  #streamOffset: number | undefined
   #body: Buffer | undefined
   #properties: Map<string, string> | undefined
   #message: StoredMessage | undefined
@@ -72,8 +83,7 @@ export class LazyRecord implements LogRecord {
   }
 
   get properties(): Map<string, string> {
-    this.#properties ??= propertiesOf(this.#bytes, this.#view())
-    return this.#properties
+    return this.#readProperties()
   }
 
   get keys(): readonly string[] {
@@ -82,6 +92,15 @@ export class LazyRecord implements LogRecord {
 
   get tags(): string | undefined {
     return this.properties.get(PropertyName.TAGS)
+  }
+
+  get stream(): string | undefined {
+    if (this.#stream === undefined) this.#readProperties()
+    return this.#stream
+  }
+
+  get streamOffset(): number | undefined {
+    return this.stream === undefined ? undefined : this.#streamOffset
   }
 
   get bornTimestampMs(): number {
@@ -121,6 +140,13 @@ export class LazyRecord implements LogRecord {
     return this.queueOffset + messageCountOf(this.#bytes, this.#view())
   }
 
+  /** Call this for a record that was read from a stream. */
+  placeIn(stream: string, streamOffset: number): this {
+    this.#stream = stream
+    this.#streamOffset = streamOffset
+    return this
+  }
+
   /** All fields in a plain object. */
   toMessage(): StoredMessage {
     return messageOf(this.#bytes, this.#view())
@@ -133,6 +159,17 @@ export class LazyRecord implements LogRecord {
 
   [inspect.custom](): object {
     return { ...this.toMessage(), keys: this.keys, tags: this.tags }
+  }
+
+  #readProperties(): Map<string, string> {
+    if (this.#properties !== undefined) return this.#properties
+    const view = this.#view()
+    this.#properties = propertiesOf(this.#bytes, view)
+    const port = readInt32(this.#bytes, view.storeHostEnd - I32_BYTES)
+    const named = port === 0 ? takeStream(this.topic, this.#properties) : undefined
+    this.#stream ??= named?.name
+    this.#streamOffset ??= named?.offset
+    return this.#properties
   }
 
   #decoded(): StoredMessage {
@@ -154,7 +191,28 @@ export function keysIn(properties: ReadonlyMap<string, string>): string[] {
 
 /** Decodes a record whose structure is checked. */
 export function messageOf(bytes: Buffer, view: RecordView): StoredMessage {
-  return toStoredMessage(bytes, view, undefined, propertiesOf(bytes, view))
+  return withStream(toStoredMessage(bytes, view, undefined, propertiesOf(bytes, view)))
+}
+
+/** Turns the properties that name a message's stream into its fields. */
+export function withStream(message: StoredMessage): StoredMessage {
+  const { topic, properties, storeHost } = message
+  const named = storeHost.endsWith(':0') ? takeStream(topic, properties) : undefined
+  if (named === undefined) return message
+  return Object.assign(message, { stream: named.name, streamOffset: named.offset })
+}
+
+/**
+ * Removes the properties that name a stream, so that no copy of the message carries its offset.
+ * Only for the library's records, whose store host has no port: that of a broker may be a copy
+ * that a client has sent again.
+ */
+function takeStream(topic: string, properties: Map<string, string>): NamedStream | undefined {
+  const named = streamOfRecord(topic, properties)
+  if (named === undefined) return undefined
+  properties.delete(PropertyName.INNER_MULTI_DISPATCH)
+  properties.delete(PropertyName.INNER_MULTI_QUEUE_OFFSET)
+  return named
 }
 
 /** Unlike RocketMQ, the library keeps a property with an empty value. */

@@ -1,7 +1,7 @@
 import type { Clock } from '../../engine/base/clock.ts'
 import type { ClockSteps } from '../../engine/queue/clock-steps.ts'
 import type { PatientReads } from '../patient-reads.ts'
-import type { QueueName } from './arguments.ts'
+import type { QueueName, StreamName } from './arguments.ts'
 import type { LazyRecord } from './log-record.ts'
 import type { SegmentFiles } from './segment-files.ts'
 
@@ -19,10 +19,19 @@ export interface QueueRange extends LogRange {
   readonly queueId: number
 }
 
-/** What a scan reads: a queue, or without one the whole log, by physical offset. */
+/** A stream with its offsets. */
+export interface StreamRange extends LogRange {
+  readonly topic: string
+  readonly stream: string
+}
+
+/** What a scan reads: a queue or a stream, or without one the whole log, by physical offset. */
 export interface ScanTarget {
   readonly queue: QueueName | undefined
+  readonly stream?: StreamName | undefined
   readonly durable: boolean
+  /** The read has waited for earlier calls already, and later ones may wait for it. */
+  readonly hasHadTurn?: boolean
 }
 
 /** Queue offsets from `from` up to `to`, of which a page has the first ones, or the last ones. */
@@ -30,6 +39,26 @@ export interface QueuePart extends QueueName {
   readonly from: number
   readonly to: number
   readonly reverse: boolean
+}
+
+/** Like {@link QueuePart}, by the offsets of a stream. */
+export interface StreamPart extends StreamName {
+  readonly durable: boolean
+  readonly from: number
+  readonly to: number
+  readonly reverse: boolean
+}
+
+/** A stream, with the id that it has at the moment. */
+export interface FoundStream extends StreamRange {
+  readonly id: number
+}
+
+/** Reads streams without waiting. Each call returns undefined when it would have to, or fails. */
+export interface StreamsAtHand {
+  findNow(stream: StreamName): FoundStream | undefined
+  /** All records of an existing part, if they make one page. */
+  readNow(stream: FoundStream, from: number, to: number, durable: boolean): LazyRecord[] | undefined
 }
 
 /** A store as scans see it: from the process that writes it, or from another. */
@@ -48,6 +77,10 @@ export interface LogSource {
   clockSteps(): Promise<ClockSteps>
   /** Reads at least one record of a readable part, in ascending order. */
   readQueue(part: QueuePart): Promise<LazyRecord[]>
+  /** Like {@link readQueue}. */
+  readStream(part: StreamPart): Promise<LazyRecord[]>
+  /** The streams of a topic that have had a message. */
+  listStreams(topic: string): AsyncGenerator<StreamRange[], void, undefined>
   /** Resolves when there may be a record at `offset`, when the source closes, or at the signal. */
   whenBeyond(target: ScanTarget, offset: number, signal: AbortSignal): Promise<void>
 }

@@ -9,16 +9,17 @@ import type { StoredMessage } from '../../engine/format/stored-message.ts'
 import { backUpStore } from '../backup.ts'
 import { whenBuiltSoon } from '../building-pause.ts'
 import { Positions } from '../kept-positions.ts'
+import { isHalfCut } from '../live-cut.ts'
 import type { ThreadedStore } from '../threaded-store.ts'
 import {
   checkCount,
-  checkOffset,
   checkOptions,
   checkPath,
   checkQueue,
   checkSignal,
   invalid,
   listOf,
+  type StreamName,
 } from './arguments.ts'
 import { Backpressure } from './backpressure.ts'
 import { type CommitOptions, commit } from './commit.ts'
@@ -27,22 +28,20 @@ import { type AppendResult, LogAppender } from './log-appender.ts'
 import type { LogInput } from './log-message.ts'
 import { type LogQueue, type QueueOptions, type Scanner, writableQueue } from './log-queue.ts'
 import type { LazyRecord, LogRecord } from './log-record.ts'
-import type { LogRange, QueueRange } from './log-source.ts'
+import type { LogRange, QueueRange, StreamRange } from './log-source.ts'
+import { type LogStream, StreamHandle, type StreamOptions, type StreamOwner } from './log-stream.ts'
 import { type LogStoreOptions, markAsLibraryStore, openEngine } from './open-engine.ts'
-import { PendingReads } from './pending-reads.ts'
+import { PendingReads, readOrExplain } from './pending-reads.ts'
 import { checkPositionName, loadPositions } from './positions.ts'
 import { type LogRead, readPage } from './read-page.ts'
 import { PagedScan, type Scan } from './scan.ts'
-import { planScan, type ScanOptions } from './scan-options.ts'
-import { closedError, type Pages, scanPages } from './scan-pages.ts'
+import { checkRangeTarget, planScan, type ScanOptions } from './scan-options.ts'
+import { closedError, type Pages, scanAtOnce, scanPages } from './scan-pages.ts'
 import { StoreSource } from './store-source.ts'
+import { type RemovalParts, type TrimOptions, trim } from './trim.ts'
+import { type TruncateOptions, truncate } from './truncation.ts'
+import { Truncations, TruncationWatch } from './truncation-watch.ts'
 import { keepWaitingMessages } from './waiting-messages.ts'
-
-/** Options of `trim`. */
-export interface TrimOptions {
-  /** A physical offset. Records from there on are kept. */
-  readonly before: number
-}
 
 /** Options of `backup`. */
 export interface BackupOptions {
@@ -64,6 +63,8 @@ export class LogStore extends BackgroundLifecycle {
   readonly #source: StoreSource
   readonly #backpressure = new Backpressure()
   readonly #reads = new PendingReads()
+  readonly #trims = new PendingReads()
+  readonly #truncations = new Truncations()
   #positions!: Positions
 
   /** @internal See {@link openStore}. */
@@ -94,6 +95,11 @@ export class LogStore extends BackgroundLifecycle {
     this.markOpen()
   }
 
+  /** The mode in which the store was opened, see the option of this name. */
+  get fileAccess(): 'native' | 'portable' {
+    return this.#store.config.fileAccess === 'native' ? 'native' : 'portable'
+  }
+
   /** End of the last written record, as a physical offset. */
   get writtenOffset(): number {
     return this.#store.log.writtenOffset
@@ -108,8 +114,8 @@ export class LogStore extends BackgroundLifecycle {
    * Appends one message. Resolves when it is written, or in `sync` mode when it is flushed. Calls
    * in one tick of the event loop share one write and one flush. Messages get their offsets in the
    * order of the calls.
-   * @throws `STORE_MESSAGE_ILLEGAL`, `STORE_FULL`, `STORE_SPACE_SHORT`, `STORE_DISK_FULL`, or why
-   * the store is read-only
+   * @throws `STORE_MESSAGE_ILLEGAL`, `STORE_CONFLICT`, `STORE_FULL`, `STORE_SPACE_SHORT`,
+   * `STORE_DISK_FULL`, or why the store is read-only
    */
   append(message: LogInput): Promise<AppendResult> {
     try {
@@ -132,15 +138,14 @@ export class LogStore extends BackgroundLifecycle {
   }
 
   /**
-   * Appends messages to any queues, and stores positions: all of them or nothing, even after a
+   * Appends messages to any queues and streams, and stores positions: all or nothing, even after a
    * crash. The records must fit into one write, which is about `messageBytesMax` and at least
    * 4 MiB, and into one segment.
-   * @throws `STORE_CONFLICT` when a queue does not end where `expect` says; as `append`
+   * @throws `STORE_CONFLICT` when a queue or stream does not end where it should; as `append`
    */
   async commit(messages: Iterable<LogInput>, options: CommitOptions = {}): Promise<AppendResult[]> {
     this.#assertOpen()
-    const parts = { store: this.#store, appender: this.#appender, positions: this.#positions }
-    return commit(parts, messages, options)
+    return commit(this.#parts, messages, options)
   }
 
   /** The value of a position from the last written commit; undefined when it has none. */
@@ -150,20 +155,25 @@ export class LogStore extends BackgroundLifecycle {
   }
 
   /**
-   * Iterates over a queue or the whole log. Unless it follows, it ends where the data ended when
-   * its first record was requested.
-   * @throws `STORE_OFFSET_GONE`, `STORE_OFFSET_AHEAD`, `STORE_RECORD_CORRUPT`, `STORE_IO_FAILED`
+   * Iterates over a queue, a stream or the whole log. Unless it follows, it ends where the data
+   * ended when its first record was requested.
+   * @throws `STORE_OFFSET_GONE`, `STORE_OFFSET_AHEAD`, `STORE_RECORD_CORRUPT`, `STORE_IO_FAILED`;
+   * `STORE_GENERATION_CHANGED` when its range is truncated meanwhile
    */
   scan(options: ScanOptions = {}): Scan<LogRecord> {
     return this.#scanner(options, (page) => page)
   }
 
-  /** The offsets of a queue. Without a topic, the physical offsets of the whole log. */
-  range(topic?: string, queueId?: number): LogRange {
+  /**
+   * The offsets of a queue, or with `{ topic, stream }` of a stream. Without a topic, the physical
+   * offsets of the whole log.
+   * @throws `STORE_NOT_READY` for a stream, while the streams are rebuilt from the log
+   */
+  range(topic?: string | StreamName, queueId?: number): LogRange {
     this.#assertOpen()
-    const isWholeLog = topic === undefined && queueId === undefined
-    const queue = isWholeLog ? undefined : checkQueue(topic, queueId)
-    return readOrExplain(() => this.#source.range(queue))
+    const { queue, stream } = checkRangeTarget(topic, queueId)
+    const source = this.#source
+    return readOrExplain(() => (stream ? source.streams.range(stream) : source.range(queue)))
   }
 
   /** All queues that have had a message, by topic and queue id. */
@@ -172,16 +182,26 @@ export class LogStore extends BackgroundLifecycle {
     return readOrExplain(() => this.#source.queues())
   }
 
+  /** Iterates over the streams of a topic that have had a message, in no particular order. */
+  streams(topic: string): Scan<StreamRange> {
+    this.#assertOpen()
+    checkQueue(topic)
+    return new PagedScan(
+      () => this.#source.listStreams(topic),
+      (page: StreamRange[]) => page,
+    )
+  }
+
+  /** One stream, with values instead of bodies. A handle is cheap, and needs no closing. */
+  stream<T = unknown>(topic: string, name: string, options: StreamOptions<T> = {}): LogStream<T> {
+    return new StreamHandle(topic, name, options, this.#streamOwner)
+  }
+
   /** One queue, with values instead of bodies. */
   queue<T = unknown>(topic: string, options: QueueOptions<T> = {}): LogQueue<T> {
-    const write = (message: LogInput): boolean => {
-      this.#assertOpen()
-      this.#appender.write(message, this.#backpressure)
-      return this.#backpressure.hasRoom
-    }
-    const append = this.append.bind(this)
-    const drained = this.drained.bind(this)
-    return writableQueue(topic, options, this.#scanner, { append, write, drained })
+    const { append, write, drained } = this.#streamOwner
+    const removal = { trim: this.trim.bind(this), truncate: this.truncate.bind(this) }
+    return writableQueue(topic, options, this.#scanner, { append, write, drained, ...removal })
   }
 
   /**
@@ -220,7 +240,9 @@ export class LogStore extends BackgroundLifecycle {
       const options = { ...checkQueue(topic, queueId), from: Math.max(0, fromOffset), follow: true }
       yield* scanPages(source, { ...planScan(options, false), skipsGone: true }, stop)
     }
-    return new PagedScan(open, (page) => page.map((record) => record.toMessage()))
+    const range = { from: fromOffset, to: undefined, reverse: false, signal: undefined }
+    const watch = new TruncationWatch(this.#truncations, { queue: { topic, queueId }, ...range })
+    return new PagedScan(open, (page) => page.map((record) => record.toMessage()), watch)
   }
 
   /**
@@ -239,33 +261,52 @@ export class LogStore extends BackgroundLifecycle {
   }
 
   /**
-   * Deletes the segments that end at or before a physical offset, but never the current one.
-   * Resolves with the physical offset at which the log starts then.
-   * @throws `STORE_SEGMENT_NEEDED` at a segment in which a broker's message may still wait
+   * Deletes old segments, but never the current one. Without a topic: those that end at or before
+   * a physical offset. With a topic it releases the queue's messages before a queue offset, and
+   * deletes the segments before the first message of any queue that is not released. Resolves with
+   * the offset at which the log or the queue starts then.
+   * @throws `STORE_OFFSET_AHEAD` beyond the end of the queue; `STORE_SEGMENT_NEEDED` at a segment
+   * in which a broker's message may still wait
    */
   trim(options: TrimOptions): Promise<number> {
     return this.hold.during(async () => {
       this.#assertOpen()
-      const before = checkOffset('before', checkOptions(options, ['before']).before)
-      // A loss of power must not keep the deletion, and lose the position that allowed it.
-      await this.#flushAppended()
-      await this.#store.retention.deleteBefore(before)
-      return this.#store.log.segments.startOffset
+      return this.#trims.run(() => trim(this.#parts, options))
+    })
+  }
+
+  /**
+   * Removes the end of a queue or of the whole log, atomically and durably. The queue's next
+   * message gets the offset `from`. Positions keep their values. Later calls wait for it.
+   * @throws `STORE_TRUNCATION_REJECTED`, `STORE_OFFSET_AHEAD`, `STORE_OFFSET_GONE`; or why the disk
+   * fails, which destroys the store if files were changed
+   */
+  truncate(options: TruncateOptions): Promise<void> {
+    return this.hold.during(async () => {
+      this.#assertOpen()
+      const earlier = Promise.all([this.#reads.settled(), this.#trims.settled()])
+      const parts = { ...this.#parts, truncations: this.#truncations }
+      await truncate(parts, options, earlier).catch(async (error: Error) => {
+        if (isHalfCut(this.#store)) await this.destroy(error)
+        throw error
+      })
     })
   }
 
   /**
    * Copies the store into a new folder while it is in use. The copy has every append before the
    * call, and only whole commits. Open it like any store.
-   * @throws `STORE_DIRECTORY_UNUSABLE` when the folder is not empty, `STORE_DISK_FULL`
+   * @throws `STORE_DIRECTORY_UNUSABLE` when the folder is not empty, `STORE_DISK_FULL`,
+   * `STORE_GENERATION_CHANGED` after a truncation meanwhile
    */
   backup(target: string, options: BackupOptions = {}): Promise<void> {
     return this.hold.during(async () => {
       this.#assertOpen()
       const path = resolve(checkPath('target', target))
-      const signal = checkSignal(checkOptions(options, ['signal']).signal)
+      const given = checkSignal(checkOptions(options, ['signal']).signal)
       const { layout, log } = this.#store
       await this.#flushAppended()
+      const signal = AbortSignal.any([this.#truncations.signal, ...(given ? [given] : [])])
       const endHold = this.#store.listen({ needsSegment: () => true })
       const writer = { endOffset: () => log.writtenOffset, onSegmentsOpened: endHold }
       await backUpStore(layout, path, { signal, writer }).finally(endHold)
@@ -301,7 +342,27 @@ export class LogStore extends BackgroundLifecycle {
   readonly #scanner: Scanner = <T>(options: ScanOptions, convert: (page: LazyRecord[]) => T[]) => {
     this.#assertOpen()
     const plan = planScan(options, this.#store.config.flush === 'sync')
-    return new PagedScan((stop) => scanPages(this.#source, plan, stop), convert, plan.signal)
+    const source = this.#source
+    const atOnce =
+      plan.stream && (() => (source.isOpen ? scanAtOnce(source.streams, plan) : undefined))
+    const watch = new TruncationWatch(this.#truncations, plan)
+    return new PagedScan((stop) => scanPages(source, plan, stop), convert, watch, atOnce)
+  }
+
+  readonly #streamOwner: StreamOwner = {
+    scanner: this.#scanner,
+    append: (message) => this.append(message),
+    drained: () => this.drained(),
+    write: (message) => {
+      this.#assertOpen()
+      this.#appender.write(message, this.#backpressure)
+      return this.#backpressure.hasRoom
+    },
+  }
+
+  get #parts(): RemovalParts {
+    const [store, appender, source] = [this.#store, this.#appender, this.#source]
+    return { store, appender, source, positions: this.#positions }
   }
 
   async #flushAppended(): Promise<void> {
@@ -327,12 +388,4 @@ export async function openStore(
   const store = await openEngine(directory, options)
   await markAsLibraryStore(store)
   return LogStore.open(store, options)
-}
-
-function readOrExplain<T>(read: () => T): T {
-  try {
-    return read()
-  } catch (error) {
-    throw withStoreCode(error, 'read')
-  }
 }

@@ -4,9 +4,25 @@
  */
 import { closestName } from '../../engine/base/closest-name.ts'
 
-const FIELDS = ['topic', 'queueId', 'body', 'keys', 'tags', 'flag', 'properties']
+const FIELDS = [
+  'topic',
+  'queueId',
+  'body',
+  'keys',
+  'tags',
+  'flag',
+  'properties',
+  'stream',
+  'expectedOffset',
+]
 const SHORT_FORMS = new Map([
   ['queue', 'queueId'],
+  ['streamId', 'stream'],
+  ['streamName', 'stream'],
+  ['expect', 'expectedOffset'],
+  ['expectedVersion', 'expectedOffset'],
+  ['expectedRevision', 'expectedOffset'],
+  ['nextOffset', 'expectedOffset'],
   ['props', 'properties'],
   ['property', 'properties'],
 ])
@@ -35,7 +51,9 @@ function isField(name: string): boolean {
     name === 'keys' ||
     name === 'tags' ||
     name === 'flag' ||
-    name === 'properties'
+    name === 'properties' ||
+    name === 'stream' ||
+    name === 'expectedOffset'
   )
 }
 

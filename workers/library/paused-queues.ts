@@ -57,6 +57,11 @@ export class PausedQueues {
     return (await unbuilt.read(part)) ?? this.#files.read(part)
   }
 
+  /** Call it when the log was cut. */
+  forget(): void {
+    this.#unbuilt = undefined
+  }
+
   /** Undefined once reput has caught up. */
   #current(): UnbuiltQueues | undefined {
     const { reputOffset, log } = this.#store

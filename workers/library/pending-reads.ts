@@ -20,9 +20,23 @@ export class PendingReads {
     }
   }
 
+  /** Resolves when the reads so far have ended. */
+  settled(): Promise<unknown> {
+    return Promise.allSettled(this.#reads)
+  }
+
   /** Resolves when all reads have ended. Their callers get their errors. */
   async finish(): Promise<void> {
     this.#isFinishing = true
-    await Promise.allSettled(this.#reads)
+    await this.settled()
+  }
+}
+
+/** Gives the failure of a synchronous read its code. */
+export function readOrExplain<T>(read: () => T): T {
+  try {
+    return read()
+  } catch (error) {
+    throw withStoreCode(error, 'read')
   }
 }

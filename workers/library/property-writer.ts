@@ -29,11 +29,15 @@ export function illegal(message: string): StoreError {
 
 export class PropertyWriter {
   /** A text may begin at the limit. Its length is checked before it is written. */
-  readonly bytes = Buffer.allocUnsafeSlow(
-    (1 + UTF8_BYTES_PER_CHARACTER_MAX) * (PROPERTIES_MAX_BYTES + KEYS.length),
-  )
+  static readonly BYTES = (1 + UTF8_BYTES_PER_CHARACTER_MAX) * (PROPERTIES_MAX_BYTES + KEYS.length)
+  readonly bytes: Buffer
   /** End of the properties in {@link bytes}. */
   end = 0
+
+  /** @param bytes has {@link BYTES} */
+  constructor(bytes: Buffer) {
+    this.bytes = bytes
+  }
 
   add(name: unknown, value: unknown): void {
     if (name === '') throw illegal('a property has no name')
@@ -86,7 +90,7 @@ export class PropertyWriter {
   }
 }
 
-function tooLong(): StoreError {
+export function tooLong(): StoreError {
   return illegal(`the properties are longer than ${PROPERTIES_MAX_BYTES} bytes`)
 }
 

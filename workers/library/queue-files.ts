@@ -4,8 +4,7 @@ import { StoreError } from '../../engine/base/errors.ts'
 import { KIB } from '../../engine/base/units.ts'
 import type { ColdRange } from '../../engine/file/cold-range.ts'
 import type { FileSystem } from '../../engine/file/file-system.ts'
-import { storeErrorOf } from '../../engine/file/posix.ts'
-import { RECORD_MIN_BYTES } from '../../engine/format/record-format.ts'
+import { storeErrorOf } from '../../engine/file/system-failure.ts'
 import {
   type ConsumeQueueLocation,
   locateQueue,
@@ -18,7 +17,7 @@ import { lookUpInMemory } from '../memory-look-up.ts'
 import type { QueueName } from './arguments.ts'
 import type { LazyRecord } from './log-record.ts'
 import type { QueuePart } from './log-source.ts'
-import { PAGE_BYTES, type Places, SegmentFiles } from './segment-files.ts'
+import { type Places, pagePart, type SegmentFiles } from './segment-files.ts'
 
 const PAGE_COUNT_MAX = 1000
 /** Covers the units of a page. */
@@ -90,25 +89,9 @@ export class QueueFiles {
     }
   }
 
-  /** The first or the last units that make a page: valid ones, in one segment. */
-  #pageOf({ queueOffsets, physicalOffsets, sizes }: Units, reverse: boolean): Units {
-    const { length } = sizes
-    const start = this.#segments.startOf(physicalOffsets.at(reverse ? -1 : 0) ?? 0)
-    const end = start + this.#segments.segmentBytes
-    let count = 0
-    for (let bytes = 0; count < length; count += 1) {
-      const index = reverse ? length - 1 - count : count
-      const offset = physicalOffsets[index]!
-      const size = sizes[index]!
-      if (size < RECORD_MIN_BYTES || offset < start || offset + size > end) break
-      const lower = reverse ? index : index - 1
-      const gap =
-        count === 0 ? 0 : physicalOffsets[lower + 1]! - physicalOffsets[lower]! - sizes[lower]!
-      bytes += size + SegmentFiles.copiedGap(gap)
-      if (count > 0 && bytes > PAGE_BYTES) break
-    }
-    const part = (values: readonly number[]) =>
-      reverse ? values.slice(length - count) : values.slice(0, count)
+  #pageOf(units: Units, reverse: boolean): Units {
+    const part = pagePart(this.#segments, units, reverse)
+    const { queueOffsets, physicalOffsets, sizes } = units
     return {
       queueOffsets: part(queueOffsets),
       physicalOffsets: part(physicalOffsets),

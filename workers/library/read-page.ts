@@ -32,7 +32,11 @@ export async function readPage(
   const outside = outsideOf(range, offset)
   if (outside !== undefined) return { ...range, ...outside, messages: [] }
   const to = Math.min(offset + countMax, range.maxOffset)
-  const plan = { ...planScan({ ...queue, from: offset, to }, false), skipsGone: true }
+  const plan = {
+    ...planScan({ ...queue, from: offset, to }, false),
+    skipsGone: true,
+    hasHadTurn: true,
+  }
   const scan = new PagedScan(
     (stop) => scanPages(source, plan, stop),
     (page) => page,

@@ -10,8 +10,8 @@ import { StoreError, systemErrorCode } from '../../engine/base/errors.ts'
 import { silentLogger } from '../../engine/base/logger.ts'
 import { DescriptorCache } from '../../engine/file/descriptor-cache.ts'
 import type { FileSystem } from '../../engine/file/file-system.ts'
-import { storeErrorOf } from '../../engine/file/posix.ts'
 import { findSegment, type StoreLayout } from '../../engine/file/store-layout.ts'
+import { storeErrorOf } from '../../engine/file/system-failure.ts'
 import { BLANK_RECORD_BYTES } from '../../engine/format/record-format.ts'
 import { scanRun } from '../../engine/log/log-run.ts'
 import { LogScanner } from '../../engine/log/log-scanner.ts'
@@ -30,11 +30,21 @@ import { loadCheckpoint, safeTimestampMs } from '../../engine/store/store-checkp
 import { PatientReads } from '../patient-reads.ts'
 import type { QueueName } from './arguments.ts'
 import { FollowedHistory } from './followed-history.ts'
+import { ForeignStreams } from './foreign-streams.ts'
 import type { LazyRecord } from './log-record.ts'
-import type { LogRange, LogSource, QueuePart, QueueRange, ScanTarget } from './log-source.ts'
+import type {
+  LogRange,
+  LogSource,
+  QueuePart,
+  QueueRange,
+  ScanTarget,
+  StreamPart,
+  StreamRange,
+} from './log-source.ts'
 import { listedQueues, QueueFiles } from './queue-files.ts'
-import { closedError } from './scan-pages.ts'
+import { closedError, type Pages } from './scan-pages.ts'
 import { SegmentFiles } from './segment-files.ts'
+import { listStreams, type NumberedStreams, rangeOfStream } from './stream-listing.ts'
 import { UnbuiltQueues } from './unbuilt-queues.ts'
 import { WakeUps } from './wake-ups.ts'
 
@@ -52,6 +62,7 @@ export class ReaderSource implements LogSource {
   readonly #history: FollowedHistory
   /** By whether the scans are durable, since those end earlier. */
   readonly #unbuilt = new Map<boolean, UnbuiltQueues>()
+  readonly #streams = new Map<boolean, ForeignStreams>()
   readonly #wakeUps = new WakeUps<undefined>()
   readonly #watcher: FSWatcher | undefined
   #startOffset = 0
@@ -85,12 +96,18 @@ export class ReaderSource implements LogSource {
     this.#watcher = watchFolder(layout.work, () => this.#wakeUps.wakeAll())
   }
 
-  async readable({ queue, durable }: ScanTarget): Promise<LogRange> {
+  async readable({ queue, stream, durable }: ScanTarget): Promise<LogRange> {
+    if (stream !== undefined) {
+      const { topic, stream: name } = stream
+      return this.#streamsOf(durable).use((view) => rangeOfStream(view, view.find(topic, name)))
+    }
     if (queue === undefined) return this.#logRange(durable)
     return this.#withUnbuilt(durable, (unbuilt) => this.#rangeOf(queue, unbuilt))
   }
 
-  async nextOffset({ queue, durable }: ScanTarget): Promise<number> {
+  async nextOffset({ queue, stream, durable }: ScanTarget): Promise<number> {
+    if (stream !== undefined)
+      return this.#streamsOf(durable).nextOffset(stream, (from) => this.#scanRest(from).endOffset)
     if (queue === undefined) {
       return this.#coded(() => this.#scanRest(this.#logRange(durable).maxOffset).endOffset)
     }
@@ -129,6 +146,18 @@ export class ReaderSource implements LogSource {
     }
   }
 
+  readStream(part: StreamPart): Promise<LazyRecord[]> {
+    return this.#streamsOf(part.durable).read(part)
+  }
+
+  listStreams(topic: string): Pages<StreamRange> {
+    // A later view may number the streams differently.
+    let first: NumberedStreams | undefined
+    return listStreams(topic, (step) =>
+      this.#streamsOf(true).use((view) => step((first ??= view.index))),
+    )
+  }
+
   async whenBeyond(target: ScanTarget, offset: number, signal: AbortSignal): Promise<void> {
     const endOf = (): number => this.#logRange(target.durable).maxOffset
     const seenEnd = endOf()
@@ -139,11 +168,26 @@ export class ReaderSource implements LogSource {
     clearTimeout(timer)
   }
 
+  /** Call it after a read. @throws {StoreError} `STORE_GENERATION_CHANGED` */
+  assertUnchanged(): void {
+    this.#coded(() => this.#history.durableOffset())
+  }
+
   close(): void {
     this.isOpen = false
     this.#watcher?.close()
     this.patience.close()
+    for (const streams of this.#streams.values()) streams.close()
     this.#wakeUps.wakeAll()
+  }
+
+  #streamsOf(durable: boolean): ForeignStreams {
+    if (!this.isOpen) throw closedError()
+    const streams =
+      this.#streams.get(durable) ??
+      new ForeignStreams(this.#layout, this.segments, () => this.#logRange(durable))
+    this.#streams.set(durable, streams)
+    return streams
   }
 
   #logRange(durable: boolean): LogRange {

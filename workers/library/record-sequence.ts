@@ -1,13 +1,14 @@
-/** A queue and the whole log as the same thing: records in the order of their offsets. */
+/** A queue, a stream and the whole log as the same thing: records in the order of their offsets. */
 import { StoreError } from '../../engine/base/errors.ts'
 import { KIB } from '../../engine/base/units.ts'
 import type { RecordView } from '../../engine/format/record-decoder.ts'
 import { runSearchAsync, searchTime, type TimeQuery } from '../../engine/queue/time-search.ts'
 import { POSITIONS_TOPIC } from '../kept-positions.ts'
-import type { QueueName } from './arguments.ts'
+import type { QueueName, StreamName } from './arguments.ts'
 import type { LazyRecord } from './log-record.ts'
-import type { LogRange, LogSource } from './log-source.ts'
+import type { LogRange, LogSource, ScanTarget } from './log-source.ts'
 import type { SegmentFiles } from './segment-files.ts'
+import { describeName } from './store-conflict.ts'
 
 /** Records in ascending order, and the offset at which reading continues in its direction. */
 export interface Page {
@@ -28,15 +29,25 @@ export interface RecordSequence {
   findTime(query: TimeQuery, range: LogRange): Promise<number>
 }
 
+type ReadStream = StreamName & Pick<ScanTarget, 'durable'>
+
 const PROBE_BYTES = 4 * KIB
 
-export class QueueSequence implements RecordSequence {
+export function sequenceOf(
+  source: LogSource,
+  { queue, stream, durable }: ScanTarget,
+): RecordSequence {
+  if (stream !== undefined) return new StreamSequence(source, { ...stream, durable })
+  return queue === undefined ? new LogSequence(source.segments) : new QueueSequence(source, queue)
+}
+
+class QueueSequence implements RecordSequence {
   readonly name: string
   readonly #source: LogSource
   readonly #queue: QueueName
 
   constructor(source: LogSource, queue: QueueName) {
-    this.name = `queue ${queue.queueId} of ${queue.topic}`
+    this.name = describeName(queue)
     this.#source = source
     this.#queue = queue
   }
@@ -55,16 +66,55 @@ export class QueueSequence implements RecordSequence {
     return { records, nextOffset: records[0]!.queueOffset }
   }
 
-  findTime(query: TimeQuery, { minOffset, maxOffset }: LogRange): Promise<number> {
-    return runSearchAsync(searchTime(minOffset, maxOffset, query), async (offset) => {
-      const { records } = await this.after(offset, { minOffset, maxOffset: offset + 1 })
-      return records[0]!
-    })
+  findTime(query: TimeQuery, range: LogRange): Promise<number> {
+    return searchRecords(this, query, range)
   }
 }
 
+class StreamSequence implements RecordSequence {
+  readonly name: string
+  readonly #source: LogSource
+  readonly #stream: ReadStream
+
+  constructor(source: LogSource, stream: ReadStream) {
+    this.name = describeName(stream)
+    this.#source = source
+    this.#stream = stream
+  }
+
+  offsetOf(record: LazyRecord): number {
+    return record.streamOffset!
+  }
+
+  async after(from: number, { maxOffset: to }: LogRange): Promise<Page> {
+    const records = await this.#source.readStream({ ...this.#stream, from, to, reverse: false })
+    return { records, nextOffset: from + records.length }
+  }
+
+  async before(to: number, { minOffset: from }: LogRange): Promise<Page> {
+    const records = await this.#source.readStream({ ...this.#stream, from, to, reverse: true })
+    return { records, nextOffset: to - records.length }
+  }
+
+  findTime(query: TimeQuery, range: LogRange): Promise<number> {
+    return searchRecords(this, query, range)
+  }
+}
+
+/** For a sequence in which every offset has a record. */
+function searchRecords(
+  sequence: RecordSequence,
+  query: TimeQuery,
+  { minOffset, maxOffset }: LogRange,
+): Promise<number> {
+  return runSearchAsync(searchTime(minOffset, maxOffset, query), async (offset) => {
+    const { records } = await sequence.after(offset, { minOffset, maxOffset: offset + 1 })
+    return records[0]!
+  })
+}
+
 /** Records do not point to the one before, so some calls walk a segment from its start. */
-export class LogSequence implements RecordSequence {
+class LogSequence implements RecordSequence {
   readonly name = 'the log'
   readonly #segments: SegmentFiles
   /** Where the last page ended. A record starts there. */

@@ -1,8 +1,18 @@
 import { isDate } from 'node:util/types'
-import { checkFlag, checkOptions, checkQueue, checkSignal, invalid, isWhole } from './arguments.ts'
+import {
+  checkFlag,
+  checkOptions,
+  checkQueue,
+  checkSignal,
+  checkStream,
+  invalid,
+  isRecord,
+  isWhole,
+  type StreamName,
+} from './arguments.ts'
 import type { ScanTarget } from './log-source.ts'
 
-/** Which part of a queue or of the log a scan reads, and how. */
+/** Which part of a queue, of a stream or of the log a scan reads, and how. */
 export interface ScanRange {
   /**
    * The first record: an offset, the oldest record, the newest one, or the first one stored at or
@@ -34,6 +44,8 @@ export interface ScanOptions extends ScanRange {
   readonly topic?: string | undefined
   /** @default 0 */
   readonly queueId?: number | undefined
+  /** Reads this stream of the topic instead of a queue, by its own offsets. @default none */
+  readonly stream?: string | undefined
 }
 
 /** Checked options, with their defaults. */
@@ -48,10 +60,11 @@ export interface ScanPlan extends ScanTarget {
 }
 
 export const RANGE_OPTIONS = ['from', 'to', 'reverse', 'follow', 'durable', 'signal'] as const
+const SCAN_OPTIONS = ['topic', 'queueId', 'stream', ...RANGE_OPTIONS] as const
 
 /** @throws {StoreError} `STORE_ARGUMENT_INVALID` */
 export function planScan(options: ScanOptions, isDurableByDefault: boolean): ScanPlan {
-  const { topic, queueId, to } = checkOptions(options, ['topic', 'queueId', ...RANGE_OPTIONS])
+  const { topic, queueId, stream, to } = checkOptions(options, SCAN_OPTIONS)
   const reverse = checkFlag('reverse', options.reverse) ?? false
   const follow = checkFlag('follow', options.follow) ?? false
   const { from = reverse ? 'last' : 'first' } = options
@@ -60,8 +73,10 @@ export function planScan(options: ScanOptions, isDurableByDefault: boolean): Sca
     throw invalid('from', from, "a whole number from 0, a Date, 'first' or 'last'")
   }
   if (to !== undefined && !isPoint(to)) throw invalid('to', to, 'a whole number from 0, or a Date')
+  const isQueue = stream === undefined && (topic !== undefined || queueId !== undefined)
   return {
-    queue: topic === undefined && queueId === undefined ? undefined : checkQueue(topic, queueId),
+    queue: isQueue ? checkQueue(topic, queueId) : undefined,
+    stream: stream === undefined ? undefined : checkStream(topic, stream, queueId),
     from,
     to,
     reverse,
@@ -70,6 +85,19 @@ export function planScan(options: ScanOptions, isDurableByDefault: boolean): Sca
     signal: checkSignal(options.signal),
     skipsGone: false,
   }
+}
+
+/** The arguments of `range`. @throws {StoreError} `STORE_ARGUMENT_INVALID` */
+export function checkRangeTarget(
+  name: string | StreamName | undefined,
+  queueId: unknown,
+): Omit<ScanTarget, 'durable'> {
+  if (!isRecord(name)) {
+    const isWholeLog = name === undefined && queueId === undefined
+    return { queue: isWholeLog ? undefined : checkQueue(name, queueId) }
+  }
+  // A typed stream and a record have these members too.
+  return { queue: undefined, stream: checkStream(name.topic, name.stream, queueId) }
 }
 
 function isPoint(value: unknown): boolean {

@@ -1,9 +1,9 @@
-/** Walks through a queue or the log, page by page. */
+/** Walks through a queue, a stream or the log, page by page. */
 import { StoreError } from '../../engine/base/errors.ts'
 import type { TimeEdge } from '../../engine/queue/time-search.ts'
 import type { LazyRecord } from './log-record.ts'
-import type { LogRange, LogSource } from './log-source.ts'
-import { LogSequence, type Page, QueueSequence, type RecordSequence } from './record-sequence.ts'
+import type { LogRange, LogSource, StreamsAtHand } from './log-source.ts'
+import { type Page, type RecordSequence, sequenceOf } from './record-sequence.ts'
 import type { ScanPlan } from './scan-options.ts'
 
 /** Pages may be empty, so that their consumer can yield to the event loop. */
@@ -33,6 +33,27 @@ export async function* scanPages(
   }
 }
 
+/**
+ * All records of a scan, if it reads a short part of a stream that is in memory. Everything else,
+ * and every error, is left to {@link scanPages}.
+ */
+export function scanAtOnce(streams: StreamsAtHand, plan: ScanPlan): LazyRecord[] | undefined {
+  const { stream, from, to, reverse, follow, durable } = plan
+  if (stream === undefined || follow || typeof from === 'object' || typeof to === 'object') {
+    return undefined
+  }
+  const range = streams.findNow(stream)
+  if (range === undefined) return undefined
+  const { minOffset, maxOffset } = range
+  const last = Math.max(minOffset, maxOffset - 1)
+  const first = from === 'first' ? minOffset : from === 'last' ? last : from
+  const low = reverse ? (to ?? minOffset - 1) + 1 : first
+  const high = Math.min(reverse ? first + 1 : (to ?? maxOffset), maxOffset)
+  if (Math.min(low, first) < minOffset || low > maxOffset) return undefined
+  const records = low < high ? streams.readNow(range, low, high, durable) : []
+  return reverse ? records?.reverse() : records
+}
+
 export function closedError(): StoreError {
   return new StoreError('STORE_CLOSED', 'the store is closed')
 }
@@ -47,10 +68,7 @@ class Cursor {
   constructor(source: LogSource, plan: ScanPlan) {
     this.#source = source
     this.#plan = plan
-    this.#sequence =
-      plan.queue === undefined
-        ? new LogSequence(source.segments)
-        : new QueueSequence(source, plan.queue)
+    this.#sequence = sequenceOf(source, plan)
   }
 
   async *forward(stop: AbortSignal): Pages {
@@ -199,8 +217,8 @@ class Cursor {
 
   /** Reads no more of a queue than is wanted. An offset of the log may lie within a record. */
   #upTo(range: LogRange): LogRange {
-    const { queue, to } = this.#plan
-    const isCut = queue !== undefined && typeof to === 'number' && to < range.maxOffset
+    const { queue, stream, to } = this.#plan
+    const isCut = (queue ?? stream) !== undefined && typeof to === 'number' && to < range.maxOffset
     return isCut ? { ...range, maxOffset: to } : range
   }
 

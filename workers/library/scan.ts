@@ -13,29 +13,45 @@ export interface Scan<T> extends AsyncIterableIterator<T> {
   pages(): AsyncIterableIterator<T[]>
 }
 
+/** The part of an `AbortSignal` that a scan uses. */
+export interface ScanSignal extends Pick<AbortSignal, 'aborted' | 'reason' | 'throwIfAborted'> {
+  addEventListener(type: 'abort', listener: () => void): void
+  removeEventListener(type: 'abort', listener: () => void): void
+}
+
 /** A scan from memory would otherwise never let timers, sockets and appends run. */
 const BLOCKING_MS_MAX = 4
 const DONE = Object.freeze({ done: true, value: undefined })
 
 type Step<T> = IteratorResult<T, undefined>
 
-export class PagedScan<T> implements Scan<T> {
-  readonly #stop = new AbortController()
-  readonly #pages: Pages
-  readonly #convert: (page: LazyRecord[]) => T[]
-  readonly #signal: AbortSignal | undefined
+export class PagedScan<T, Item = LazyRecord> implements Scan<T> {
+  readonly #openPages: (stop: AbortSignal) => Pages<Item>
+  readonly #atOnce: (() => Item[] | undefined) | undefined
+  readonly #convert: (page: Item[]) => T[]
+  readonly #signal: ScanSignal | undefined
+  #opened: { readonly pages: Pages<Item>; readonly stop: AbortController } | undefined
+  /** Whether no page follows the present one. */
+  #isLastPage = false
+  #isEnded = false
   #page: T[] = []
   #index = 0
   /** The last call that has not ended. Later ones wait for it. */
   #pending: Promise<unknown> | undefined
-  #yieldedMs = performance.now()
+  #yieldedMs = 0
 
+  /**
+   * @param open is called when the first item is requested, unless `atOnce` has them all. Starting
+   * the pages costs more than reading a few records.
+   */
   constructor(
-    open: (stop: AbortSignal) => Pages,
-    convert: (page: LazyRecord[]) => T[],
-    signal?: AbortSignal,
+    open: (stop: AbortSignal) => Pages<Item>,
+    convert: (page: Item[]) => T[],
+    signal?: ScanSignal,
+    atOnce?: () => Item[] | undefined,
   ) {
-    this.#pages = open(this.#stop.signal)
+    this.#openPages = open
+    this.#atOnce = atOnce
     this.#convert = convert
     this.#signal = signal
   }
@@ -45,23 +61,19 @@ export class PagedScan<T> implements Scan<T> {
   }
 
   next(): Promise<Step<T>> {
-    const isAtHand = this.#index < this.#page.length && this.#pending === undefined
-    if (!isAtHand || this.#signal?.aborted === true) return this.#inTurn(() => this.#takeOne())
+    if (!this.#isAtHand()) return this.#inTurn(() => this.#takeOne())
+    if (this.#index >= this.#page.length) return this.return()
     return Promise.resolve({ done: false, value: this.#takeOne() })
   }
 
   pages(): AsyncIterableIterator<T[]> {
-    const takeRest = (): T[] => {
-      const rest = this.#index === 0 ? this.#page : this.#page.slice(this.#index)
-      this.#page = []
-      return rest
-    }
-    const pages: AsyncIterableIterator<T[]> = {
-      [Symbol.asyncIterator]: () => pages,
-      next: () => this.#inTurn(takeRest),
-      return: () => this.return(),
-    }
-    return pages
+    return new PageIterator(this)
+  }
+
+  nextPage(): Promise<Step<T[]>> {
+    if (!this.#isAtHand()) return this.#inTurn(() => this.#takeRest())
+    if (this.#index >= this.#page.length) return this.return()
+    return Promise.resolve({ done: false, value: this.#takeRest() })
   }
 
   return(): Promise<IteratorReturnResult<undefined>> {
@@ -83,9 +95,36 @@ export class PagedScan<T> implements Scan<T> {
     return this.#page[this.#index - 1]!
   }
 
+  #takeRest(): T[] {
+    const rest = this.#index === 0 ? this.#page : this.#page.slice(this.#index)
+    this.#page = []
+    return rest
+  }
+
+  /** Whether the next item, or the end, is known without waiting. */
+  #isAtHand(): boolean {
+    if (this.#pending !== undefined || this.#signal?.aborted === true) return false
+    if (this.#isLastPage || this.#index < this.#page.length) return true
+    const all = this.#opened === undefined ? this.#atOnce?.() : undefined
+    if (all === undefined) return false
+    this.#page = this.#convert(all)
+    this.#isLastPage = true
+    return true
+  }
+
   #end(): void {
     this.#page = []
-    this.#stop.abort()
+    this.#isLastPage = true
+    this.#isEnded = true
+    // Without a reason it would create an exception, which takes longer than a short scan.
+    this.#opened?.stop.abort(DONE)
+  }
+
+  #open(): Pages<Item> {
+    const stop = new AbortController()
+    this.#opened = { pages: this.#openPages(stop.signal), stop }
+    this.#yieldedMs = performance.now()
+    return this.#opened.pages
   }
 
   #inTurn<Value>(take: () => Value): Promise<Step<Value>> {
@@ -94,7 +133,8 @@ export class PagedScan<T> implements Scan<T> {
         return (await this.#fill()) ? { done: false, value: take() } : DONE
       } catch (error) {
         this.#end()
-        throw error === this.#signal?.reason ? error : withStoreCode(error, 'read')
+        this.#signal?.throwIfAborted()
+        throw withStoreCode(error, 'read')
       } finally {
         if (this.#pending === own) this.#pending = undefined
       }
@@ -106,25 +146,45 @@ export class PagedScan<T> implements Scan<T> {
 
   /** @returns whether there is an item to take */
   async #fill(): Promise<boolean> {
-    const { signal: stop } = this.#stop
-    if (stop.aborted) return false
+    if (this.#isEnded) return false
     const end = (): void => this.#end()
     this.#signal?.throwIfAborted()
     this.#signal?.addEventListener('abort', end)
     try {
-      while (this.#index >= this.#page.length && !stop.aborted) {
+      while (this.#index >= this.#page.length && !this.#isLastPage) {
+        const pages = this.#opened?.pages ?? this.#open()
         if (performance.now() - this.#yieldedMs > BLOCKING_MS_MAX) {
           await setImmediate()
           this.#yieldedMs = performance.now()
         }
-        const { done, value } = await this.#pages.next()
+        const { done, value } = await pages.next()
         if (done === true) this.#end()
-        else if (!stop.aborted) [this.#page, this.#index] = [this.#convert(value), 0]
+        else if (!this.#isEnded) [this.#page, this.#index] = [this.#convert(value), 0]
       }
     } finally {
       this.#signal?.removeEventListener('abort', end)
     }
     this.#signal?.throwIfAborted()
-    return !stop.aborted
+    return this.#index < this.#page.length
+  }
+}
+
+class PageIterator<T, Item> implements AsyncIterableIterator<T[]> {
+  readonly #scan: PagedScan<T, Item>
+
+  constructor(scan: PagedScan<T, Item>) {
+    this.#scan = scan
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this
+  }
+
+  next(): Promise<Step<T[]>> {
+    return this.#scan.nextPage()
+  }
+
+  return(): Promise<IteratorReturnResult<undefined>> {
+    return this.#scan.return()
   }
 }

@@ -7,21 +7,21 @@ import { promisify } from 'node:util'
 import { StoreError } from '../../engine/base/errors.ts'
 import { alignDown, KIB } from '../../engine/base/units.ts'
 import type { FileSystem } from '../../engine/file/file-system.ts'
-import { storeErrorOf } from '../../engine/file/posix.ts'
 import { findSegment } from '../../engine/file/store-layout.ts'
+import { storeErrorOf } from '../../engine/file/system-failure.ts'
 import {
   createRecordView,
   RecordVerdict,
   type RecordView,
   readRecord,
 } from '../../engine/format/record-decoder.ts'
-import { BLANK_MAGIC } from '../../engine/format/record-format.ts'
+import { BLANK_MAGIC, RECORD_MIN_BYTES } from '../../engine/format/record-format.ts'
 import { RepeatedText } from '../../engine/format/repeated-text.ts'
 import type { LogLocation } from '../../engine/log/log-scanner.ts'
 import { LazyRecord } from './log-record.ts'
 
 /** The usual size of a page. It has at least one record. */
-export const PAGE_BYTES = 256 * KIB
+const PAGE_BYTES = 256 * KIB
 /** Copying this many bytes between two records takes as long as a second read. */
 const GAP_BYTES_MAX = 2 * KIB
 /** V8 may move a smaller buffer while the kernel writes to it. */
@@ -125,11 +125,6 @@ export class SegmentFiles {
     return records
   }
 
-  /** The bytes that {@link readPlaces} copies for a record besides its own. */
-  static copiedGap(gapBytes: number): number {
-    return gapBytes <= GAP_BYTES_MAX ? gapBytes : 0
-  }
-
   async #visitRun(
     run: { offset: number; endOffset: number; wantedBytes: number },
     checks: typeof WITH_CRC,
@@ -198,6 +193,33 @@ export class SegmentFiles {
       if (fd !== -1) files.close(fd)
     }
   }
+}
+
+/**
+ * Finds the first or the last places that make a page: valid ones, in one segment.
+ * @returns a function that cuts their values out of a list
+ */
+export function pagePart(
+  segments: SegmentFiles,
+  { physicalOffsets, sizes }: Places,
+  reverse: boolean,
+): (values: readonly number[]) => number[] {
+  const { length } = sizes
+  const start = segments.startOf(physicalOffsets.at(reverse ? -1 : 0) ?? 0)
+  const end = start + segments.segmentBytes
+  let count = 0
+  for (let bytes = 0; count < length; count += 1) {
+    const index = reverse ? length - 1 - count : count
+    const offset = physicalOffsets[index]!
+    const size = sizes[index]!
+    if (size < RECORD_MIN_BYTES || offset < start || offset + size > end) break
+    const lower = reverse ? index : index - 1
+    const gap =
+      count === 0 ? 0 : physicalOffsets[lower + 1]! - physicalOffsets[lower]! - sizes[lower]!
+    bytes += size + (gap <= GAP_BYTES_MAX ? gap : 0)
+    if (count > 0 && bytes > PAGE_BYTES) break
+  }
+  return (values) => (reverse ? values.slice(length - count) : values.slice(0, count))
 }
 
 function topicText(): RepeatedText {

@@ -4,7 +4,7 @@ import type { Clock } from '../../engine/base/clock.ts'
 import { StoreError } from '../../engine/base/errors.ts'
 import type { ProcessHold } from '../../engine/base/process-hold.ts'
 import { nodeFileSystem } from '../../engine/file/node-file-system.ts'
-import { storeErrorOf } from '../../engine/file/posix.ts'
+import { storeErrorOf } from '../../engine/file/system-failure.ts'
 import type { QueueTail } from '../../engine/log/queue-tail.ts'
 import { type ClockSteps, loadClockSteps } from '../../engine/queue/clock-steps.ts'
 import { queuesPlace } from '../../engine/queue/queues-place.ts'
@@ -14,11 +14,21 @@ import type { ThreadedStore } from '../threaded-store.ts'
 import type { QueueName } from './arguments.ts'
 import type { LogAppender } from './log-appender.ts'
 import type { LazyRecord } from './log-record.ts'
-import type { LogRange, LogSource, QueuePart, QueueRange, ScanTarget } from './log-source.ts'
+import type {
+  LogRange,
+  LogSource,
+  QueuePart,
+  QueueRange,
+  ScanTarget,
+  StreamPart,
+  StreamRange,
+} from './log-source.ts'
+import { OwnStreams } from './own-streams.ts'
 import { PausedQueues } from './paused-queues.ts'
 import { listedQueues, QueueFiles } from './queue-files.ts'
-import { closedError } from './scan-pages.ts'
+import { closedError, type Pages } from './scan-pages.ts'
 import { SegmentFiles, type Span } from './segment-files.ts'
+import { listStreams } from './stream-listing.ts'
 import { WakeUps } from './wake-ups.ts'
 
 export class StoreSource implements LogSource {
@@ -31,6 +41,7 @@ export class StoreSource implements LogSource {
   readonly #hold: ProcessHold
   readonly #queues: QueueFiles
   readonly #paused: PausedQueues
+  #streams: OwnStreams | undefined
   /** By queue, so that an append wakes only its own readers. Undefined is the whole log. */
   readonly #wakeUps = new WakeUps<QueueTail | undefined>()
 
@@ -54,8 +65,14 @@ export class StoreSource implements LogSource {
         for (const tail of queues) this.#wakeUps.wake(tail)
         this.#wakeUps.wake(undefined)
       },
-      onReadOnly: () => this.#wakeUps.wakeAll(),
+      onReadOnly: () => this.#wakeAll(),
     })
+  }
+
+  /** Their first use loads them. */
+  get streams(): OwnStreams {
+    this.#streams ??= new OwnStreams(this.#store, this.#appender)
+    return this.#streams
   }
 
   /** Includes what is appended and not written yet. */
@@ -69,20 +86,25 @@ export class StoreSource implements LogSource {
     return { minOffset: this.#paused.minOffsetOf(queue) ?? minOffset, maxOffset }
   }
 
-  queues(): QueueRange[] {
+  queueNames(): QueueName[] {
     // A new queue has no files until it is built.
     const known = this.#store.tails.map(({ topic, queueId }) => ({ topic, queueId }))
     return listedQueues([...this.#queues.names(), ...known])
+  }
+
+  queues(): QueueRange[] {
+    return this.queueNames()
       .map((queue) => ({ ...queue, ...this.range(queue) }))
       .filter(({ maxOffset }) => maxOffset > 0)
   }
 
   /** Includes everything that was appended before the call, and waits until it can be read. */
-  readable({ queue, durable }: ScanTarget): Promise<LogRange> {
+  readable({ queue, stream, durable, hasHadTurn = false }: ScanTarget): Promise<LogRange> {
     return this.#hold.during(async () => {
       if (!this.isOpen) throw closedError()
+      if (stream !== undefined) return this.streams.readable(stream, durable)
       const { log, progress } = this.#store
-      if (this.#appender.isBlocked) await this.#appender.whenAppended()
+      if (this.#appender.isBlocked && !hasHadTurn) await this.#appender.whenAppended()
       const tail = queue && this.#store.tail(queue.topic, queue.queueId)
       const endOf = (): number => tail?.lastRecordEnd ?? log.appendedOffset
       // After a failed write, the queue's end is where it was before.
@@ -97,7 +119,8 @@ export class StoreSource implements LogSource {
     })
   }
 
-  async nextOffset({ queue }: ScanTarget): Promise<number> {
+  async nextOffset({ queue, stream }: ScanTarget): Promise<number> {
+    if (stream !== undefined) return this.streams.use(() => this.streams.range(stream).maxOffset)
     return this.range(queue).maxOffset
   }
 
@@ -116,8 +139,47 @@ export class StoreSource implements LogSource {
     return this.#paused.read(part)
   }
 
+  readStream(part: StreamPart): Promise<LazyRecord[]> {
+    return this.#hold.during(() => this.streams.read(part))
+  }
+
+  listStreams(topic: string): Pages<StreamRange> {
+    return listStreams(topic, (step) => {
+      if (!this.isOpen) throw closedError()
+      return this.#hold.during(() => this.streams.use(step))
+    })
+  }
+
+  /** The written message at an offset, if it exists. It does not wait for earlier calls. */
+  async recordAt(queue: QueueName, offset: number): Promise<LazyRecord | undefined> {
+    const exists = (): boolean => {
+      const { minOffset, maxOffset } = this.range(queue)
+      return offset >= minOffset && offset < maxOffset
+    }
+    await this.#paused.whenReadable(this.#store.tail(queue.topic, queue.queueId).lastRecordEnd)
+    return this.patience.repeat(async () => {
+      if (!exists()) return undefined
+      try {
+        return (await this.readQueue({ ...queue, from: offset, to: offset + 1, reverse: false }))[0]
+      } catch (error) {
+        // Unless retention has deleted it meanwhile.
+        if (exists()) throw error
+        return undefined
+      }
+    })
+  }
+
+  onCut(): void {
+    this.#paused.forget()
+  }
+
   /** @throws {StoreError} why the store is read-only, since no record can follow */
-  async whenBeyond({ queue }: ScanTarget, offset: number, signal: AbortSignal): Promise<void> {
+  async whenBeyond(
+    { queue, stream }: ScanTarget,
+    offset: number,
+    signal: AbortSignal,
+  ): Promise<void> {
+    if (this.isOpen && stream !== undefined) return this.streams.whenBeyond(stream, offset, signal)
     const { log } = this.#store
     const tail = queue && this.#store.tail(queue.topic, queue.queueId)
     if (!this.isOpen || (tail?.nextQueueOffset ?? log.appendedOffset) > offset) return
@@ -127,7 +189,12 @@ export class StoreSource implements LogSource {
 
   close(): void {
     this.isOpen = false
+    this.#wakeAll()
+  }
+
+  #wakeAll(): void {
     this.#wakeUps.wakeAll()
+    this.#streams?.wakeAll()
   }
 }
 

@@ -1,9 +1,6 @@
 /** Puts a gRPC load on Agena's endpoint or on Apache's proxy. */
 import { BrokerControl } from '../../../net/cli/load/broker-control.ts'
 import { waitUntilCaughtUp } from '../../../net/cli/load/catch-up.ts'
-import { CpuAccount } from '../../../net/cli/load/cpu-account.ts'
-import { LatencyLog } from '../../../net/cli/load/latency-log.ts'
-import { type LoadFigures, type LoadMeter, measurePhase } from '../../../net/cli/load/load-meter.ts'
 import { topicsOf } from '../../../net/cli/load/mix/mix-options.ts'
 import { TopicNames } from '../../../net/cli/load/topic-names.ts'
 import { encodeBody } from '../../../net/protocol/json-shape.ts'
@@ -16,14 +13,14 @@ import {
 import { RemotingClient } from '../../../net/remoting/remoting-client.ts'
 import { createRequest } from '../../../net/remoting/remoting-command.ts'
 import { answerAsPeer } from '../loads/child-report.ts'
-import { type Sample, sampleOf } from '../metrics.ts'
+import { type Lane, measureLanes } from '../loads/lanes.ts'
+import type { Sample } from '../metrics.ts'
 import { POPPED } from '../row.ts'
 import { brokerName } from '../sides/side.ts'
 import { QUEUE_COUNT, receiveCalls, sendCalls } from './grpc-calls.ts'
 import { GrpcConnection } from './grpc-connection.ts'
 import {
   type GrpcRequest,
-  type Lane,
   measureJavaClient,
   type Names,
   openNodeClient,
@@ -40,23 +37,7 @@ async function measure(request: GrpcRequest): Promise<Sample> {
   if (request.work.client === 'Java') return await measureJavaClient(request, names)
   const open = request.work.client === 'Node' ? openNodeClient : openGenerator
   const lanes = await open(request, names)
-  const latencies = new LatencyLog()
-  const cpu = new CpuAccount([request.pid])
-  const run = (durationMs: number, countMin = 0): Promise<LoadFigures> =>
-    measurePhase({ latencies, onProgress: () => undefined }, (meter, done) => {
-      const endMs = performance.now() + durationMs
-      const isOver = (): boolean => meter.messageCount >= countMin && performance.now() >= endMs
-      const running = lanes.map((lane) => runLane(lane, meter, isOver))
-      Promise.all(running).then(() => done.resolve(), done.reject)
-    })
-  await run(request.warmupMs, WARM_UP_COUNT_MIN)
-  await waitUntilCaughtUp(targets)
-  cpu.start()
-  const figures = await run(request.durationMs)
-  cpu.stopGenerator()
-  if (figures.messageCount === 0) throw new Error('the warm-up has received all messages')
-  await waitUntilCaughtUp(targets)
-  return sampleOf(figures, cpu)
+  return await measureLanes(lanes, request, WARM_UP_COUNT_MIN, () => waitUntilCaughtUp(targets))
 }
 
 async function openGenerator({ endpoint, work }: GrpcRequest, names: Names): Promise<Lane[]> {
@@ -86,14 +67,6 @@ async function prepare({ broker, work }: GrpcRequest, client: RemotingClient): P
   const { code, remark } = await client.invoke(broker, request, TIMEOUT_MS)
   if (code !== ResponseCode.SUCCESS) throw new Error(`cannot create the group: ${remark}`)
   return { topics: new TopicNames(POPPED.topic, POPPED.count), group }
-}
-
-async function runLane(lane: Lane, meter: LoadMeter, isOver: () => boolean): Promise<void> {
-  while (!isOver()) {
-    const sinceMs = performance.now()
-    const count = await lane()
-    if (count > 0) meter.record(count, 0, sinceMs, performance.now())
-  }
 }
 
 await answerAsPeer(measure)

@@ -6,18 +6,14 @@ import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import { connect as connectTls } from 'node:tls'
 import { type Deferred, deferred } from '../../../engine/base/deferred.ts'
-import { I16_BYTES, I32_BYTES, KIB, MIB } from '../../../engine/base/units.ts'
+import { I32_BYTES, MIB } from '../../../engine/base/units.ts'
 import { LaneOutput } from '../../../net/cli/load/lane-output.ts'
+import { type Frame, FrameReader } from '../../../net/grpc/http2/frame-reader.ts'
+import * as Http2 from '../../../net/grpc/http2/frames.ts'
 import { parseAddress } from '../../../net/remoting/address.ts'
 import { type Field, HeaderEncoder } from './header-encoder.ts'
 
-const PREFACE = 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n'
-const Type = { DATA: 0, HEADERS: 1, RESET: 3, SETTINGS: 4, PING: 6, WINDOW_UPDATE: 8 } as const
-const Flag = { END_STREAM: 1, ACK: 1, END_HEADERS: 4 } as const
-const HEAD = { BYTES: 9, LENGTH_BYTES: 3, TYPE_AT: 3, FLAGS_AT: 4, STREAM_AT: 5 } as const
-const SETTINGS_INITIAL_WINDOW_SIZE = 4
-const FRAME_BYTES_MAX = 16 * KIB
-const FIRST_WINDOW_BYTES = 65_535
+const { FrameType: Type, Flag, HEAD_BYTES, PAYLOAD_BYTES_MAX, PREFACE } = Http2
 const WINDOW_BYTES = 16 * MIB
 
 interface Stream {
@@ -34,19 +30,21 @@ export class Http2Client {
   /** Requests that wait for the end of the tick, or for the connection's window. */
   readonly #unsent: Stream[] = []
   readonly #encoder = new HeaderEncoder()
-  readonly #block = Buffer.alloc(FRAME_BYTES_MAX)
+  readonly #block = Buffer.alloc(PAYLOAD_BYTES_MAX)
   readonly #output = new LaneOutput()
-  #input: Buffer = Buffer.alloc(0)
+  readonly #reader = new FrameReader({ onFrame: (frame) => this.#onFrame(frame) })
   #nextId = 1
-  #sendWindowBytes = FIRST_WINDOW_BYTES
+  #sendWindowBytes = Http2.INITIAL_WINDOW_BYTES
   #receivedBytes = 0
   #isFlushDue = false
 
   private constructor(socket: Socket) {
     this.#socket = socket
     socket.write(PREFACE)
-    const settings = Buffer.alloc(I16_BYTES + I32_BYTES)
-    settings.writeUInt32BE(WINDOW_BYTES, settings.writeUInt16BE(SETTINGS_INITIAL_WINDOW_SIZE))
+    // It is the reader of a server, whose peer begins with this.
+    this.#reader.read(PREFACE, 0, PREFACE.length)
+    const settings = Buffer.alloc(Http2.SETTING_BYTES)
+    settings.writeUInt32BE(WINDOW_BYTES, settings.writeUInt16BE(Http2.Setting.INITIAL_WINDOW_SIZE))
     this.#frame(Type.SETTINGS, 0, 0, settings)
     this.#grant(WINDOW_BYTES)
     socket.on('data', (bytes: Buffer) => this.#receive(bytes))
@@ -66,7 +64,7 @@ export class Http2Client {
 
   /** @returns the body of the response; with `staysOpen`, its first part */
   request(fields: readonly Field[], request: Buffer, staysOpen = false): Promise<Buffer> {
-    if (request.length > FRAME_BYTES_MAX) throw new Error('a request is longer than a frame')
+    if (request.length > PAYLOAD_BYTES_MAX) throw new Error('a request is longer than a frame')
     if (this.#socket.destroyed) throw new Error('the HTTP/2 connection is closed')
     const response = deferred<Buffer>()
     this.#unsent.push({ fields, request, staysOpen, chunks: [], response })
@@ -107,13 +105,9 @@ export class Http2Client {
   }
 
   #frame(type: number, flags: number, id: number, payload: Buffer): void {
-    const at = this.#output.reserve(HEAD.BYTES + payload.length)
-    const { buffer } = this.#output
-    buffer.writeUIntBE(payload.length, at, HEAD.LENGTH_BYTES)
-    buffer[at + HEAD.TYPE_AT] = type
-    buffer[at + HEAD.FLAGS_AT] = flags
-    buffer.writeUInt32BE(id, at + HEAD.STREAM_AT)
-    buffer.set(payload, at + HEAD.BYTES)
+    const at = this.#output.reserve(HEAD_BYTES + payload.length)
+    Http2.writeHead(this.#output.buffer, at, payload.length, type, flags, id)
+    this.#output.buffer.set(payload, at + HEAD_BYTES)
   }
 
   #grant(bytes: number): void {
@@ -123,15 +117,7 @@ export class Http2Client {
   }
 
   #receive(bytes: Buffer): void {
-    const input = this.#input.length === 0 ? bytes : Buffer.concat([this.#input, bytes])
-    let at = 0
-    while (at + HEAD.BYTES <= input.length) {
-      const end = at + HEAD.BYTES + input.readUIntBE(at, HEAD.LENGTH_BYTES)
-      if (end > input.length) break
-      this.#onFrame(input, at, end)
-      at = end
-    }
-    this.#input = input.subarray(at)
+    this.#reader.read(bytes, 0, bytes.length)
     if (this.#receivedBytes > WINDOW_BYTES / 2) {
       this.#grant(this.#receivedBytes)
       this.#receivedBytes = 0
@@ -140,26 +126,25 @@ export class Http2Client {
   }
 
   /** Headers are not read: a call has succeeded if it has a response, and that says so. */
-  #onFrame(input: Buffer, at: number, end: number): void {
-    const type = input[at + HEAD.TYPE_AT]
-    const isFlagged = (input[at + HEAD.FLAGS_AT]! & Flag.END_STREAM) !== 0
-    const id = input.readUInt32BE(at + HEAD.STREAM_AT)
-    const start = at + HEAD.BYTES
+  #onFrame({ type, flags, streamId: id, bytes: input, start, end }: Frame): void {
+    const isFlagged = (flags & Flag.END_STREAM) !== 0
     const stream = this.#streams.get(id)
     if (type === Type.DATA) {
       this.#receivedBytes += end - start
-      if (stream?.staysOpen === true) stream.response.resolve(input.subarray(start, end))
-      else stream?.chunks.push(input.subarray(start, end))
+      const payload = Buffer.from(input.subarray(start, end))
+      if (stream?.staysOpen === true) stream.response.resolve(payload)
+      else stream?.chunks.push(payload)
     } else if (type === Type.WINDOW_UPDATE && id === 0) {
       this.#sendWindowBytes += input.readUInt32BE(start)
     } else if ((type === Type.SETTINGS || type === Type.PING) && !isFlagged) {
       this.#frame(type, Flag.ACK, 0, input.subarray(start, type === Type.PING ? end : start))
     }
-    if (stream === undefined || !(type === Type.RESET || (type === Type.HEADERS && isFlagged)))
+    if (stream === undefined || !(type === Type.RST_STREAM || (type === Type.HEADERS && isFlagged)))
       return
     const { chunks, response } = stream
     this.#streams.delete(id)
-    if (type === Type.RESET || chunks.length === 0) response.reject(new Error('a call has failed'))
+    if (type === Type.RST_STREAM || chunks.length === 0)
+      response.reject(new Error('a call has failed'))
     else response.resolve(chunks.length === 1 ? chunks[0]! : Buffer.concat(chunks))
   }
 

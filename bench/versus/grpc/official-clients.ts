@@ -11,6 +11,7 @@ import { JavaProcess } from '../../../scripts/java/java-process.ts'
 import { compileJava, resolveJars } from '../../../scripts/java/java-toolchain.ts'
 import { packageRoot } from '../../../scripts/package-root.ts'
 import type { LoadTimes } from '../loads/bench-command.ts'
+import type { Lane } from '../loads/lanes.ts'
 import type { Sample } from '../metrics.ts'
 import type { GrpcWork } from '../row.ts'
 
@@ -34,9 +35,6 @@ export interface Names {
   /** Empty for sends. */
   readonly group: string
 }
-
-/** Sends one message, or receives and acknowledges some. @returns their number */
-export type Lane = () => Promise<number>
 
 interface NodeClient {
   startup(): Promise<void>

@@ -1,8 +1,10 @@
 /** Runs our client under load. ClientLoad.java does the same with the Java client. */
+import { deferred } from '../../../engine/base/deferred.ts'
 import { realisticMix } from '../../../net/cli/load/mix/message-mix.ts'
 import { MessageSource } from '../../../net/cli/load/mix/message-source.ts'
 import { topicsOf } from '../../../net/cli/load/mix/mix-options.ts'
 import { type Message, Producer, PushConsumer } from '../../../net/client/index.ts'
+import { Stopwatch } from '../../stopwatch.ts'
 import type { Sample } from '../metrics.ts'
 import type { ClientWork } from '../row.ts'
 import type { LoadTimes } from './bench-command.ts'
@@ -16,26 +18,10 @@ export interface ClientRequest extends LoadTimes {
 /** A consumer also counts its messages, with those of the warm-up. */
 export type ClientSample = Sample & { readonly consumedCount?: number }
 
-const US_PER_MS = 1000
 const TOPICS = topicsOf({ mix: 'realistic' })
 
 type SendWork = Extract<ClientWork, { call: 'send' }>
 type ConsumeWork = Extract<ClientWork, { call: 'consume' }>
-
-/** Measures rate and CPU time of this process from its creation to {@link Measurement.end}. */
-class Measurement {
-  readonly #startMs = performance.now()
-  readonly #cpu = process.cpuUsage()
-
-  end(messageCount: number): Sample {
-    const elapsedMs = performance.now() - this.#startMs
-    const { user, system } = process.cpuUsage(this.#cpu)
-    return {
-      ratePerSecond: (messageCount * US_PER_MS) / elapsedMs,
-      cpuUs: (user + system) / messageCount,
-    }
-  }
-}
 
 /** The messages of the mix. A producer takes properties as objects, each of which is made once. */
 function createMessages(bodyBytes: number): () => Message {
@@ -54,19 +40,16 @@ async function measureSends(work: SendWork, request: ClientRequest): Promise<Sam
   const { durationMs, nameServer, warmupMs } = request
   await using producer = await Producer.start({ nameServers: [nameServer], group: 'client-load' })
   const nextMessage = createMessages(work.bodyBytes)
-  let ackCount = 0
-  const sendUntil = async (endMs: number): Promise<void> => {
-    while (performance.now() < endMs) {
-      const { status } = await producer.send(nextMessage())
-      if (status === 'SEND_OK') ackCount += 1
-    }
-  }
   const run = async (ms: number): Promise<Sample> => {
-    ackCount = 0
-    const measurement = new Measurement()
-    const endMs = performance.now() + ms
-    await Promise.all(Array.from({ length: work.inFlight }, () => sendUntil(endMs)))
-    return measurement.end(ackCount)
+    const [stopwatch, endMs] = [new Stopwatch(), performance.now() + ms]
+    let ackCount = 0
+    const send = async (): Promise<void> => {
+      while (performance.now() < endMs) {
+        if ((await producer.send(nextMessage())).status === 'SEND_OK') ackCount += 1
+      }
+    }
+    await Promise.all(Array.from({ length: work.inFlight }, send))
+    return stopwatch.rateOf(ackCount)
   }
   await run(warmupMs)
   return await run(durationMs)
@@ -75,11 +58,8 @@ async function measureSends(work: SendWork, request: ClientRequest): Promise<Sam
 /** Reads all topics with a new group. The measurement begins with its first message. */
 async function consumeAll(work: ConsumeWork, nameServer: string): Promise<Sample> {
   let count = 0
-  let measurement: Measurement | undefined
-  let finish: (sample: Sample) => void
-  const done = new Promise<Sample>((resolve) => {
-    finish = resolve
-  })
+  let stopwatch: Stopwatch | undefined
+  const done = deferred<Sample>()
   await using _consumer = await PushConsumer.start({
     nameServers: [nameServer],
     group: `client-load-${process.pid}-${performance.now().toFixed(0)}`,
@@ -87,13 +67,13 @@ async function consumeAll(work: ConsumeWork, nameServer: string): Promise<Sample
     consumeFrom: 'first',
     batchSizeMax: work.batchMax,
     onMessage: async (messages) => {
-      measurement ??= new Measurement()
+      stopwatch ??= new Stopwatch()
       count += messages.length
-      if (count >= work.messageCount) finish(measurement.end(count))
+      if (count >= work.messageCount) done.resolve(stopwatch.rateOf(count))
       return 'success'
     },
   })
-  return await done
+  return await done.promise
 }
 
 async function measure(request: ClientRequest): Promise<ClientSample> {

@@ -2,7 +2,8 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { PropertyName } from '../../../engine/format/message-const.ts'
 import { messagesIn } from '../../../engine/format/stored-message.ts'
-import { BrokerProcess } from '../../../net/cli/load/broker-process.ts'
+import { sumOf } from '../../../net/cli/bench/statistics.ts'
+import { CpuAccount } from '../../../net/cli/load/cpu-account.ts'
 import { LatencyLog } from '../../../net/cli/load/latency-log.ts'
 import { TopicNames } from '../../../net/cli/load/topic-names.ts'
 import { decodeHeader, encodeHeaderFields } from '../../../net/protocol/header-table.ts'
@@ -39,23 +40,17 @@ export async function measureInFlight(place: BrokerPlace, messageCount: number):
   for (const topic of ['DueWarmUp', 'Due']) {
     await fillTopics(place, { words: ['send', `--topic=${topic}`], messageCount: DUE.count })
   }
-  const broker = new BrokerProcess(place.brokerPid)
-  const startBytes = broker.rssAnonBytes()
-  let rssAnonBytes = startBytes
-  const sampler = setInterval(() => {
-    rssAnonBytes = Math.max(rssAnonBytes, broker.rssAnonBytes())
-  }, 50)
-  try {
-    const topics = [...new TopicNames(POPPED.topic, POPPED.count)]
-    const counts = await Promise.all(topics.map((topic) => popAll(pop, topic)))
-    const count = counts.reduce((sum, one) => sum + one)
-    if (count < messageCount) throw new Error(`only ${count} messages are in flight`)
-    await timeRedeliveries(pop, 'DueWarmUp')
-    const lateness = await timeRedeliveries(pop, 'Due')
-    return { ...lateness, rssAnonBytes, addedBytes: rssAnonBytes - startBytes }
-  } finally {
-    clearInterval(sampler)
-  }
+  const account = new CpuAccount([place.brokerPid])
+  account.start()
+  const startBytes = account.brokerRssAnonBytes!
+  const topics = [...new TopicNames(POPPED.topic, POPPED.count)]
+  const count = sumOf(await Promise.all(topics.map((topic) => popAll(pop, topic))))
+  if (count < messageCount) throw new Error(`only ${count} messages are in flight`)
+  await timeRedeliveries(pop, 'DueWarmUp')
+  const lateness = await timeRedeliveries(pop, 'Due')
+  account.stopGenerator()
+  const rssAnonBytes = account.brokerRssAnonBytes!
+  return { ...lateness, rssAnonBytes, addedBytes: rssAnonBytes - startBytes }
 }
 
 async function popAll(pop: Pop, topic: string): Promise<number> {

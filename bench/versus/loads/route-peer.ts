@@ -1,18 +1,16 @@
 /** Asks a name server for the route of a topic, again and again. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { assert } from '../../../engine/base/assert.ts'
-import { CpuAccount } from '../../../net/cli/load/cpu-account.ts'
-import { LatencyLog } from '../../../net/cli/load/latency-log.ts'
-import { measurePhase } from '../../../net/cli/load/load-meter.ts'
 import { RequestCode } from '../../../net/protocol/request-code.ts'
 import { ResponseCode } from '../../../net/protocol/response-code.ts'
 import { RemotingClient } from '../../../net/remoting/remoting-client.ts'
 import { createRequest } from '../../../net/remoting/remoting-command.ts'
-import { type Sample, sampleOf } from '../metrics.ts'
+import type { Sample } from '../metrics.ts'
 import type { WorkOf } from '../row.ts'
 import type { Side } from '../sides/side.ts'
 import type { LoadTimes } from './bench-command.ts'
 import { answerAsPeer } from './child-report.ts'
+import { measureLanes } from './lanes.ts'
 
 export type RouteRequest = WorkOf<'routes'> & LoadTimes & Pick<Side, 'nameServer' | 'nameServerPid'>
 
@@ -30,24 +28,11 @@ async function measure(request: RouteRequest): Promise<Sample> {
   }
   // A broker that was paused has to register again. The process has a time limit.
   while ((await ask(clients[0]!)).code !== ResponseCode.SUCCESS) await sleep(POLL_MS)
-  const run = (durationMs: number) =>
-    measurePhase({ latencies: new LatencyLog() }, (meter, done) => {
-      const endMs = performance.now() + durationMs
-      const asking = lanes.map(async (client) => {
-        for (let sinceMs = performance.now(); sinceMs < endMs; sinceMs = meter.lastMs) {
-          const { code, body } = await ask(client)
-          assert(code === ResponseCode.SUCCESS, 'the name server has the route')
-          meter.record(1, body?.length ?? 0, sinceMs, performance.now())
-        }
-      })
-      Promise.all(asking).then(() => done.resolve(), done.reject)
-    })
-  await run(request.warmupMs)
-  const cpu = new CpuAccount([request.nameServerPid])
-  cpu.start()
-  const figures = await run(request.durationMs)
-  cpu.stopGenerator()
-  return sampleOf(figures, cpu)
+  const laneOf = (client: RemotingClient) => async () => {
+    assert((await ask(client)).code === ResponseCode.SUCCESS, 'the name server has the route')
+    return 1
+  }
+  return measureLanes(lanes.map(laneOf), { ...request, pid: request.nameServerPid })
 }
 
 await answerAsPeer(measure)

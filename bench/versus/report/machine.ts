@@ -42,16 +42,13 @@ export function formatMachine(machine: Machine): string {
   const { cores, processor, memoryGib, kernel, node, java, limits } = machine
   const megabytes = (machine.writeBytesPerSecond / 10 ** 6).toFixed(0)
   const sync = `${machine.syncP50Us.toFixed(0)} µs (p99 ${machine.syncP99Us.toFixed(0)} µs)`
+  const trip = `round trip between two Node processes ${limits?.roundTripUs.toFixed(0)} µs`
+  const rested = limits?.restedSyncUs.toFixed(0)
   return [
     `${cores} cores (${processor}), ${memoryGib} GiB, Linux ${kernel}, Node ${node}, Java ${java}`,
     `disk: 4 KiB and fdatasync ${sync}, ${megabytes} MB/s written sequentially`,
-    ...(limits === undefined ? [] : [formatLimits(limits)]),
+    ...(limits === undefined ? [] : [`${trip}, fdatasync after a pause ${rested} µs`]),
   ].join('\n')
-}
-
-function formatLimits({ roundTripUs, restedSyncUs }: Latencies): string {
-  const [trip, sync] = [roundTripUs, restedSyncUs].map((us) => `${us.toFixed(0)} µs`)
-  return `round trip between two Node processes ${trip}, fdatasync after a pause ${sync}`
 }
 
 function javaVersion(): string {

@@ -11,7 +11,7 @@ import {
 } from '../../../scripts/java/java-toolchain.ts'
 import { packageRoot } from '../../../scripts/package-root.ts'
 import type { Sample } from '../metrics.ts'
-import { groupOf, guard } from './paused-processes.ts'
+import { groupOf, guardedPids } from './paused-processes.ts'
 import { NotInstalledError } from './server.ts'
 import { brokerSettings, clusterName, type Side, type SideOptions } from './side.ts'
 
@@ -33,13 +33,9 @@ export function machineOptions(size: string): readonly string[] {
   return [`-Xmx${size}`, ...SHIPPED_OPTIONS]
 }
 
+/** Apache RocketMQ's jars and our Java programs. It rejects with {@link NotInstalledError}. */
 let toolchainPromise: Promise<JavaToolchain> | undefined
-
-/** Apache RocketMQ's jars and our Java programs. @throws {NotInstalledError} */
-function javaToolchain(): Promise<JavaToolchain> {
-  toolchainPromise ??= findToolchain()
-  return toolchainPromise
-}
+const javaToolchain = () => (toolchainPromise ??= findToolchain())
 
 /** Runs one of our Java programs, whose last JSON object is its sample. */
 export async function runJavaLoad(
@@ -156,7 +152,7 @@ async function startNameServer(scratch: string, port: number): Promise<JavaProce
 
 async function startProgram(program: JavaProgram, toolchain?: JavaToolchain): Promise<JavaProcess> {
   const child = new JavaProcess(toolchain ?? (await javaToolchain()), program)
-  guard(child.pid)
+  guardedPids.add(child.pid)
   try {
     await child.waitForLine((line) => READY_LINE.test(line), READY_MS_MAX)
   } catch (error) {

@@ -7,7 +7,7 @@ import { JavaProcess, runJavaOrFail } from '../../../scripts/java/java-process.t
 import { resolveJars } from '../../../scripts/java/java-toolchain.ts'
 import { packageRoot } from '../../../scripts/package-root.ts'
 import { assertJavaTools, DAY_MS, writeProperties } from './java.ts'
-import { groupOf, guard } from './paused-processes.ts'
+import { groupOf, guardedPids } from './paused-processes.ts'
 import { NotInstalledError, type Server, whenListening } from './server.ts'
 
 const POM = join(packageRoot, 'bench/versus/kafka/pom.xml')
@@ -42,7 +42,7 @@ export async function startKafka(scratch: string): Promise<Server> {
   await runJavaOrFail({ classPath }, { ...format, scratch })
   const program = { mainClass: 'kafka.Kafka', arguments: [config], machineOptions: SHIPPED_OPTIONS }
   const child = new JavaProcess({ classPath }, { ...program, scratch })
-  guard(child.pid)
+  guardedPids.add(child.pid)
   await whenListening(port, child.exited)
   const place = { broker: `127.0.0.1:${port}`, brokerPid: child.pid, dataDirectory }
   return { name: 'Kafka', ...place, ...groupOf([child]) }

@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process'
-import { closeSync, ftruncateSync, openSync, readFileSync } from 'node:fs'
+import { readFileSync, truncateSync, writeFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import { GIB, KIB, MIB } from '../../../engine/base/units.ts'
@@ -14,23 +14,16 @@ const FREE_BYTES = 1.5 * GIB
  * cheap, and the kernel reclaims these pages first.
  */
 export function useFreeMemory(directory: string): void {
-  const bytes = freeBytes() - FREE_BYTES
+  const freeKib = /^MemFree:\s*(\d+) kB$/m.exec(readFileSync('/proc/meminfo', 'latin1'))?.[1]
+  const bytes = Number(freeKib) * KIB - FREE_BYTES
   if (bytes <= 0) return
   const path = join(directory, `.holes-${process.hrtime.bigint()}`)
-  const fd = openSync(path, 'w')
-  try {
-    ftruncateSync(fd, bytes - (bytes % MIB))
-  } finally {
-    closeSync(fd)
-  }
+  writeFileSync(path, '')
+  truncateSync(path, bytes - (bytes % MIB))
   // Each core reads a part, since the time goes into faults of the host.
   const coreCount = availableParallelism()
   const partMib = Math.ceil(bytes / MIB / coreCount)
   const input = Array.from({ length: coreCount }, (_, core) => core * partMib).join('\n')
   const read = ['dd', `if=${path}`, 'of=/dev/null', 'bs=1M', 'skip={}', `count=${partMib}`]
   execFileSync('xargs', ['-P', String(coreCount), '-I{}', ...read], { input, stdio: 'pipe' })
-}
-
-function freeBytes(): number {
-  return Number(/^MemFree:\s*(\d+) kB$/m.exec(readFileSync('/proc/meminfo', 'latin1'))?.[1]) * KIB
 }

@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { mkdirSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { freePort } from '../../../scripts/java/free-ports.ts'
-import { groupOf, guard } from './paused-processes.ts'
+import { groupOf, guardedPids } from './paused-processes.ts'
 import { NotInstalledError, type Server, whenListening } from './server.ts'
 
 const COMMAND = 'redis-server'
@@ -50,7 +50,7 @@ async function start(
   const exited = once(child, 'exit')
   await once(child, 'spawn')
   const pid = child.pid!
-  guard(pid)
+  guardedPids.add(pid)
   await whenListening(port, exited)
   const kill = async (): Promise<void> => {
     child.kill('SIGKILL')

@@ -1,11 +1,11 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { HaStatus } from '../../../net/protocol/ha-status.ts'
 import { decodeBody } from '../../../net/protocol/json-shape.ts'
 import { RequestCode } from '../../../net/protocol/request-code.ts'
 import { RemotingClient } from '../../../net/remoting/remoting-client.ts'
 import { createRequest } from '../../../net/remoting/remoting-command.ts'
+import { waitUpTo } from '../../../scripts/replicas/elections.ts'
 import { fillTopics, runLoad } from '../loads/bench-command.ts'
 import type { Sample } from '../metrics.ts'
 import type { VersusOptions } from '../options.ts'
@@ -23,7 +23,6 @@ const WARM_UP = [
   'consume --pull 32',
 ]
 const COPIED_MS_MAX = 90_000
-const POLL_MS = 200
 /** The warm-up of each server as a multiple of RocketMQ's. */
 const WARM_UP_SHARES = { Agena: 0.2, Redis: 0.05, RocketMQ: 1, Kafka: 1.25, 'minimal server': 0.2 }
 
@@ -45,13 +44,11 @@ export async function startSide(
 /** Waits until a master sends its log to a slave that is near its end. */
 async function whenCopied(master: string): Promise<void> {
   await using client = new RemotingClient()
-  for (const endMs = performance.now() + COPIED_MS_MAX; performance.now() < endMs; ) {
+  await waitUpTo(COPIED_MS_MAX)('slave in sync', async () => {
     const question = createRequest(RequestCode.GET_BROKER_HA_STATUS)
     const { body } = await client.invoke(master, question, COPIED_MS_MAX)
-    if (decodeBody(HaStatus, body).inSyncSlaveNums > 0) return
-    await sleep(POLL_MS)
-  }
-  throw new Error(`no slave copies ${master}`)
+    return decodeBody(HaStatus, body).inSyncSlaveNums > 0 || `nobody copies ${master}`
+  })
 }
 
 /** Measures a side that is started for this purpose, with an empty or filled store. */

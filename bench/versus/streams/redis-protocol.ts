@@ -28,13 +28,9 @@ export function redisProtocol(batchCount: number): StreamProtocol {
 /** Redis keeps all entries in memory, which those of earlier measurements would fill. */
 async function removeStreams(address: string): Promise<void> {
   const socket = connect(parseAddress(address))
-  try {
-    socket.write(commandOf(['FLUSHALL', 'SYNC']))
-    const reply = String((await once(socket, 'data'))[0])
-    if (!reply.startsWith('+OK')) throw new Error(`Redis rejects FLUSHALL: ${reply}`)
-  } finally {
-    socket.destroy()
-  }
+  socket.write(commandOf(['FLUSHALL', 'SYNC']))
+  const reply = String((await once(socket, 'data').finally(() => socket.destroy()))[0])
+  if (!reply.startsWith('+OK')) throw new Error(`Redis rejects FLUSHALL: ${reply}`)
 }
 
 export function commandOf(words: readonly (string | Buffer)[]): Buffer {

@@ -21,15 +21,21 @@ import {
   STORE_HOST_V6_FLAG,
   TRANSACTION_PREPARED_TYPE,
 } from '../../format/sys-flag-bits.ts'
-import { read16, read32, read64 } from '../../simd/assembly/bytes.ts'
+import { read16, read32, read64, write32, write64 } from '../../simd/assembly/bytes.ts'
 import { findName, itemOf } from '../../simd/assembly/names.ts'
 import {
   DIGEST_BYTES,
   DIGEST_COUNT_MAX,
+  DIGEST_DELAY_LEVEL,
+  DIGEST_FOLLOWERS,
   DIGEST_QUEUE,
   DIGEST_QUEUE_OFFSET,
   DIGEST_RECORD_BYTES,
   DIGEST_STORE_TIMESTAMP,
+  DIGEST_TAGS_CODE,
+  UNIT_BYTES,
+  UNIT_RECORD_BYTES,
+  UNIT_TAGS_CODE,
 } from '../digest-memory.ts'
 import { indexRecords } from './entries.ts'
 import { digestProperties, startKeys } from './properties.ts'
@@ -62,18 +68,36 @@ export function digestRecords(
   startKeys(keys)
   let count = 0
   let offset = <i64>physicalOffset
+  let first = digests
   while (count < DIGEST_COUNT_MAX && at + RECORD_BYTES_MIN <= end) {
     const recordBytes = read32(at + RECORD_SIZE_AT)
     if (recordBytes < RECORD_BYTES_MIN || <usize>recordBytes > end - at) break
     if (read32(at + MAGIC_AT) !== RECORD_MAGIC_V1) break
     if (read64(at + PHYSICAL_OFFSET_AT) !== offset) break
-    if (!digestRecord(at, at + recordBytes, table, digests + count * DIGEST_BYTES)) break
-    store<i32>(digests + count * DIGEST_BYTES, recordBytes, DIGEST_RECORD_BYTES)
+    const digest = digests + count * DIGEST_BYTES
+    if (!digestRecord(at, at + recordBytes, table, digest)) break
+    store<i32>(digest, recordBytes, DIGEST_RECORD_BYTES)
+    store<i32>(digest, 0, DIGEST_FOLLOWERS)
+    if (count === 0 || !inline.always(follows(digest, digest - DIGEST_BYTES))) first = digest
+    store<i32>(first, <i32>(digest - first) / DIGEST_BYTES, DIGEST_FOLLOWERS)
+    const unit = digests + DIGEST_COUNT_MAX * DIGEST_BYTES + count * UNIT_BYTES
+    write64(unit, offset)
+    write32(unit + UNIT_RECORD_BYTES, recordBytes)
+    write64(unit + UNIT_TAGS_CODE, load<i32>(digest, DIGEST_TAGS_CODE))
     count += 1
     at += recordBytes
     offset += recordBytes
   }
   return count
+}
+
+function follows(digest: usize, last: usize): bool {
+  return (
+    load<i32>(digest, DIGEST_QUEUE) === load<i32>(last, DIGEST_QUEUE) &&
+    load<f64>(digest, DIGEST_QUEUE_OFFSET) === load<f64>(last, DIGEST_QUEUE_OFFSET) + 1 &&
+    load<f64>(digest, DIGEST_STORE_TIMESTAMP) === load<f64>(last, DIGEST_STORE_TIMESTAMP) &&
+    load<i32>(digest, DIGEST_DELAY_LEVEL) === 0
+  )
 }
 
 function digestRecord(record: usize, end: usize, table: usize, digest: usize): bool {

@@ -8,6 +8,7 @@ import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import { assert } from '../../../engine/base/assert.ts'
 import { systemErrorCode } from '../../../engine/base/errors.ts'
+import { outlastUseSync } from '../../../engine/base/windows-files.ts'
 import { beginEpoch, cutEpochs, type EpochStart, newestEpoch } from '../../controller/log-epochs.ts'
 import { ReplicationError } from '../replication/replication-error.ts'
 
@@ -81,7 +82,7 @@ export class EpochFile {
     const temporary = `${this.#path}.${isPrepared ? 'next' : 'tmp'}`
     if (isPrepared) this.#prepared = undefined
     else writeFileSync(temporary, text, { flush: true })
-    renameSync(temporary, this.#path)
+    outlastUseSync(() => renameSync(temporary, this.#path))
     this.#epochs = epochs
   }
 }

@@ -6,7 +6,7 @@ import { storeLayout } from '../../../engine/file/store-layout.ts'
 import { replaceStoreFile } from '../base/replace-store-file.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 
-/** Changes with every start of the machine. */
+/** Changes with every start of the machine. Without it, every crash counts as such a start. */
 const BOOT_ID_PATH = '/proc/sys/kernel/random/boot_id'
 
 /**
@@ -24,7 +24,7 @@ export function mayLackMessages({
 /** Whether the machine has kept running since the last {@link noteBoot}. */
 export function isSameBoot(storeDirectory: string): boolean {
   const path = pathOf(storeDirectory)
-  return pathExists(path) && readFileSync(path, 'utf8') === bootId()
+  return bootId() !== '' && pathExists(path) && readFileSync(path, 'utf8') === bootId()
 }
 
 /** The controller knows what {@link mayLackMessages} has said. */
@@ -33,7 +33,7 @@ export async function noteBoot({ storeDirectory }: Pick<BrokerConfig, 'storeDire
 }
 
 function bootId(): string {
-  return readFileSync(BOOT_ID_PATH, 'utf8').trim()
+  return pathExists(BOOT_ID_PATH) ? readFileSync(BOOT_ID_PATH, 'utf8').trim() : ''
 }
 
 function pathOf(storeDirectory: string): string {

@@ -36,6 +36,7 @@ const STORE_KEYS: StoreKeys = {
   // ## Files of the store
   logDirectories: ['storePathCommitLog', folders],
   readOnlyLogDirectories: ['readOnlyCommitLogStorePaths', folders],
+  fileAccess: ['fileAccess', oneOf('auto', 'native', 'portable')],
   segmentBytes: ['mappedFileSizeCommitLog'],
   consumeQueueFileBytes: ['mappedFileSizeConsumeQueue'],
   batchQueueFileBytes: ['mapperFileSizeBatchConsumeQueue'],

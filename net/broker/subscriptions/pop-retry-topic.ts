@@ -51,7 +51,7 @@ function retryKindFor(parts: PopRetryTopicParts, group: string, topic: string): 
   const name = storedTopicOf(topic, group, RetryKind.V1)
   const isTaken = parts.topics.find(name) !== undefined && !hasOffset(parts, group, name)
   const isV2 = parts.config.enableRetryTopicV2 || isTaken || isSharedRetryName(parts, group, topic)
-  return isV2 ? RetryKind.V2 : RetryKind.V1
+  return isV2 || !parts.topics.isStorable(name) ? RetryKind.V2 : RetryKind.V1
 }
 
 /**

@@ -25,6 +25,12 @@ import {
 import { TableJournal } from '../base/table-journal.ts'
 import { pollVersioned, TableVersion } from '../base/table-version.ts'
 import { PERM_READ } from '../topics/permission.ts'
+import {
+  ANY_NAMES,
+  claimTopics,
+  type StorableNames,
+  topicsOfGroup,
+} from '../topics/storable-names.ts'
 import { flawOfGroupName } from '../topics/topic-validator.ts'
 
 /** Groups that every broker has (SubscriptionGroupManager.init). */
@@ -52,6 +58,7 @@ export class SubscriptionGroups implements ReplicatedTable {
   readonly #file: ConfigFile<SubscriptionGroupTable>
   readonly #mayCreate: () => boolean
   readonly #logger: Logger
+  readonly #names: StorableNames
   readonly #groups = new Map<string, SubscriptionGroupConfig>()
   readonly #version = new TableVersion()
   readonly #forbidden: SubscriptionGroupTable['forbiddenTable']
@@ -60,8 +67,14 @@ export class SubscriptionGroups implements ReplicatedTable {
   /**
    * @param mayCreate whether unknown groups are created when they are first used
    * @throws {ConfigFileError} `BROKER_TABLE_UNREADABLE`
+   * @throws {StoreError} `STORE_NAME_UNSUPPORTED`
    */
-  constructor(configDirectory: string, mayCreate: () => boolean, logger: Logger) {
+  constructor(
+    configDirectory: string,
+    mayCreate: () => boolean,
+    logger: Logger,
+    storable = ANY_NAMES,
+  ) {
     this.#file = new ConfigFile({
       path: join(configDirectory, 'subscriptionGroup.json'),
       shape: SubscriptionGroupTable,
@@ -77,9 +90,11 @@ export class SubscriptionGroups implements ReplicatedTable {
     })
     this.#mayCreate = mayCreate
     this.#logger = logger
+    this.#names = storable
     for (const group of SYSTEM_GROUPS) this.#groups.set(group, defaultSubscriptionGroup(group))
     const saved = this.#file.load()
     for (const [name, config] of saved?.subscriptionGroupTable ?? []) this.#groups.set(name, config)
+    storable.adopt([...this.#groups.keys()].flatMap(topicsOfGroup))
     this.#forbidden = saved?.forbiddenTable ?? new Map()
     this.#version.restore(saved?.dataVersion)
   }
@@ -109,7 +124,7 @@ export class SubscriptionGroups implements ReplicatedTable {
     const known = this.#groups.get(group)
     if (known !== undefined) return known
     if (!this.#mayCreate() && !isSystemGroup(group)) return undefined
-    if (flawOfGroupName(group) !== undefined) return undefined
+    if ((flawOfGroupName(group) ?? this.#flawOfTopics(group)) !== undefined) return undefined
     this.#logger.info(`group ${group} is created with the defaults`)
     const config = defaultSubscriptionGroup(group)
     this.put(config)
@@ -123,7 +138,9 @@ export class SubscriptionGroups implements ReplicatedTable {
   existing(group: string): SubscriptionGroupConfig {
     const config = this.find(group)
     if (config !== undefined) return config
-    const remark = `group ${group} does not exist`
+    const flaw = flawOfGroupName(group) === undefined ? this.#flawOfTopics(group) : undefined
+    const reason = flaw === undefined ? '' : `, and ${flaw} (STORE_NAME_UNSUPPORTED)`
+    const remark = `group ${group} does not exist${reason}`
     throw new BrokerError(ResponseCode.SUBSCRIPTION_GROUP_NOT_EXIST, remark)
   }
 
@@ -155,9 +172,16 @@ export class SubscriptionGroups implements ReplicatedTable {
     this.#announce([group])
   }
 
+  /** Reserves the folders of a group's topics. @throws {BrokerError} INVALID_PARAMETER */
+  claim(group: string): void {
+    claimTopics(this.#names, topicsOfGroup(group))
+  }
+
+  /** @throws as {@link claim} */
   put(config: SubscriptionGroupConfig): void {
     const { groupName } = config
     const isKnown = this.#groups.has(groupName)
+    if (!isKnown) this.claim(groupName)
     this.#groups.set(groupName, config)
     this.#changed(groupName, groupName)
     if (isKnown) this.#announce([groupName])
@@ -192,6 +216,7 @@ export class SubscriptionGroups implements ReplicatedTable {
   adopt(snapshot: Buffer, keys: TableKeys): void {
     const adopted = decodeBody(SubscriptionGroupTable, snapshot)
     const { subscriptionGroupTable: groups, forbiddenTable: forbidden } = adopted
+    for (const group of groups.keys()) this.claim(group)
     const isPlain = (group: string) => {
       return groups.has(group) && !forbidden.has(group) && !this.#forbidden.has(group)
     }
@@ -226,6 +251,11 @@ export class SubscriptionGroups implements ReplicatedTable {
       forbiddenTable: this.#forbidden,
       subscriptionGroupTable: this.#groups,
     }
+  }
+
+  #flawOfTopics(group: string): string | undefined {
+    const flaws = topicsOfGroup(group).map((topic) => this.#names.flawOf(topic))
+    return flaws.find((flaw) => flaw !== undefined)
   }
 
   #announce(groups: readonly string[]): void {

@@ -89,7 +89,9 @@ function changedConfig(
   validateGroupName(config.groupName)
   const current = groups.get(config.groupName)?.attributes
   const changes = attributeChangesOf(config.attributes)
-  return { ...config, attributes: changedAttributes(GROUP_ATTRIBUTES, current, changes, isShard) }
+  const attributes = changedAttributes(GROUP_ATTRIBUTES, current, changes, isShard)
+  groups.claim(config.groupName)
+  return { ...config, attributes }
 }
 
 async function deleteGroup(

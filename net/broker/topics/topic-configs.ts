@@ -22,6 +22,7 @@ import {
   RETRY_PREFIX,
   retryTopicOf,
   SYSTEM_TOPICS,
+  TIMER_TOPIC,
 } from '../../protocol/system-topics.ts'
 import { TopicConfig, type TopicConfigTable } from '../../protocol/topic-config.ts'
 import { BrokerError } from '../base/broker-error.ts'
@@ -39,6 +40,7 @@ import { pollVersioned, TableVersion } from '../base/table-version.ts'
 import type { BrokerField } from '../options/settings-table.ts'
 import { type SystemTopicOptions, systemTopics, topicConfig } from './first-topics.ts'
 import { isInheritedPermission, PERM_INHERIT } from './permission.ts'
+import { ANY_NAMES, claimTopics, type StorableNames } from './storable-names.ts'
 import { Topic } from './topic.ts'
 
 /** DLQ_NUMS_PER_GROUP. */
@@ -75,6 +77,7 @@ export class TopicConfigs implements Capability, ReplicatedTable {
   readonly #file: ConfigFile<SavedTopics>
   readonly #options: SystemTopicOptions
   readonly #logger: Logger
+  readonly #names: StorableNames
   readonly #topics = new Map<string, Topic>()
   readonly #byBytes = new BytesMap<Topic>()
   readonly #version = new TableVersion()
@@ -89,8 +92,14 @@ export class TopicConfigs implements Capability, ReplicatedTable {
   /**
    * Reads the table, and adds missing system topics.
    * @throws {ConfigFileError} `BROKER_TABLE_UNREADABLE`
+   * @throws {StoreError} `STORE_NAME_UNSUPPORTED`
    */
-  constructor(configDirectory: string, options: SystemTopicOptions, logger: Logger) {
+  constructor(
+    configDirectory: string,
+    options: SystemTopicOptions,
+    logger: Logger,
+    storable = ANY_NAMES,
+  ) {
     this.#file = new ConfigFile({
       path: join(configDirectory, 'topics.json'),
       shape: SavedTopics,
@@ -103,12 +112,14 @@ export class TopicConfigs implements Capability, ReplicatedTable {
     })
     this.#options = options
     this.#logger = logger
+    this.#names = storable
     for (const config of systemTopics(options)) {
       this.#systemNames.add(config.topicName)
       this.#set(config)
     }
     const saved = this.#file.load()
     for (const config of saved?.topicConfigTable.values() ?? []) this.#set(config)
+    storable.adopt([...SYSTEM_TOPICS, TIMER_TOPIC, ...this.#topics.keys()])
     this.hadTable = saved !== undefined
     this.#separatesNamespaces = saved === undefined || saved.separatesNamespaces || undefined
     this.#version.restore(saved?.dataVersion)
@@ -166,9 +177,20 @@ export class TopicConfigs implements Capability, ReplicatedTable {
     return isSystemTopic(topic) || this.#systemNames.has(topic)
   }
 
-  /** Adds or replaces a topic. */
+  /** Whether the store's file system can have a folder for a topic. */
+  isStorable(topic: string): boolean {
+    return this.#names.flawOf(topic) === undefined
+  }
+
+  /** Reserves that folder. @throws {BrokerError} INVALID_PARAMETER with the reason */
+  claim(topic: string): void {
+    claimTopics(this.#names, [topic])
+  }
+
+  /** Adds or replaces a topic. @throws as {@link claim} */
   put(config: TopicConfig): Topic {
     const isNew = this.find(config.topicName) === undefined
+    if (isNew) this.claim(config.topicName)
     const topic = this.#set(config)
     this.#noteChange(config.topicName)
     if (isNew) topic.madeByChange = this.journal.count
@@ -262,6 +284,7 @@ export class TopicConfigs implements Capability, ReplicatedTable {
     if (parent === undefined || isOff || !isInheritedPermission(parent.config.perm))
       return undefined
     const count = Math.max(0, Math.min(queueNums, parent.config.writeQueueNums))
+    this.claim(topic)
     this.#logger.info(
       `topic ${topic} with ${count} queues is created from ${defaultTopic} ` +
         `for ${request.remoteAddress}`,

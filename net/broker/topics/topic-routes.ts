@@ -129,6 +129,7 @@ function changedConfig(parts: TopicRouteParts, { config, changes }: AskedTopic):
   const current = topics.find(config.topicName)?.config.attributes
   checkTopicFeatures(changes, current, parts.config)
   const attributes = changedAttributes(TOPIC_ATTRIBUTES, current, changes, parts.isShard)
+  topics.claim(config.topicName)
   return { ...config, attributes }
 }
 

@@ -45,7 +45,7 @@ export function startChild(
   )
   const kill = cleanup.add(async () => {
     // The group includes the shards of a broker.
-    if (isRunning && child.pid !== undefined) killGroup(child.pid)
+    if (isRunning && child.pid !== undefined) signalIfRunning(-child.pid, 'SIGKILL')
     await ended
   })
   return { process: child, ended, ...kill }
@@ -55,9 +55,9 @@ function isFailureLine(line: string): boolean {
   return /^agena: |error/i.test(line)
 }
 
-function killGroup(pid: number): void {
+export function signalIfRunning(pid: number, name: NodeJS.Signals): void {
   try {
-    process.kill(-pid, 'SIGKILL')
+    process.kill(pid, name)
   } catch (error) {
     if (systemErrorCode(error) !== 'ESRCH') throw error
   }

@@ -78,6 +78,10 @@ export async function runBenchmark(options: RunOptions): Promise<void> {
 
 /** Fails now, and not after the measurements. */
 function prepare(options: RunOptions, out: string): void {
+  if (process.platform !== 'linux') {
+    const message = 'bench run measures a host through /proc, which only Linux has: use bench send'
+    throw new LoadError('LOAD_PLATFORM_UNSUPPORTED', message)
+  }
   mkdirSync(dirname(out), { recursive: true })
   accessSync(dirname(out), constants.W_OK)
   // A directory that is created here might not be on the disk that was meant.

@@ -1,9 +1,10 @@
 /** Finds and locks the source of a conversion. Nothing in it is opened for writing. */
 import { join, resolve } from 'node:path'
 import { StoreError } from '../../../engine/base/errors.ts'
-import { type FileSystem, openIfExists, readWholeFile } from '../../../engine/file/file-system.ts'
+import { type FileSystem, readWholeFile } from '../../../engine/file/file-system.ts'
 import { tryLockFirstByte } from '../../../engine/file/posix.ts'
 import { type StoreLayout, storeLayout } from '../../../engine/file/store-layout.ts'
+import { holdLock } from '../../../engine/file/store-lock.ts'
 import type { SegmentListing } from '../../../engine/log/segment-listing.ts'
 import { checkConvertible, listDLedgerFolders } from '../../../engine/store/data-forms.ts'
 import { listStoreSegments } from '../../../engine/store/store-segments.ts'
@@ -41,14 +42,13 @@ export function openDLedgerStore(
   const { commitLog = [join(root, 'commitlog')], dledger = [join(member, 'data')] } = folders
   const all = [...commitLog, ...dledger, ...(folders.readOnly ?? [])]
   const layout = storeLayout(root, { logDirectories: all.map((folder) => resolve(folder)) })
-  const lockFd = openIfExists(files, layout.lock, 'read')
-  const unlock = (): void => {
-    if (lockFd !== undefined) files.close(lockFd)
-  }
+  const tryLock = (fd: number) => tryLockFirstByte(fd, 'shared')
+  const refusal = `stop the broker first: ${layout.lock} is locked`
+  const lock = files.exists(layout.lock)
+    ? holdLock(files, { path: layout.lock, intent: 'read', tryLock }, refusal)
+    : undefined
+  const unlock = (): void => lock?.release()
   try {
-    if (lockFd !== undefined && !tryLockFirstByte(lockFd, 'shared')) {
-      throw new StoreError('STORE_LOCKED', `stop the broker first: ${layout.lock} is locked`)
-    }
     checkConvertible(files, root)
     const checkpoint = readWholeFile(files, join(member, 'checkpoint'))?.toString() ?? ''
     const committedIndex = Number(/^committedIndex=(\d+)/m.exec(checkpoint)?.[1] ?? -1)

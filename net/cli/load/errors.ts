@@ -23,6 +23,8 @@ export type LoadErrorCode =
   | 'LOAD_INTERRUPTED'
   /** The disk has too little free space for the run. */
   | 'LOAD_DISK_SHORT'
+  /** `agena bench run` measures a host through `/proc`, so it needs Linux. */
+  | 'LOAD_PLATFORM_UNSUPPORTED'
   /** The directory to measure does not exist. */
   | 'LOAD_NO_DIRECTORY'
   /** The consumers did not receive exactly the messages that were acknowledged. */

@@ -1,5 +1,6 @@
 import process from 'node:process'
 import { Lifecycle } from '../../../engine/base/lifecycle.ts'
+import { requestFileAccess } from '../../../engine/file/file-access.ts'
 import type { StoreLock } from '../../../engine/file/store-lock.ts'
 import { startExporter } from '../../broker/metrics/metrics-exporter.ts'
 import type { BrokerConfig, BrokerOptions } from '../../broker/options/broker-options.ts'
@@ -54,6 +55,7 @@ export class ShardGroup extends Lifecycle {
    *   stopped
    */
   static async start(options: ShardGroupOptions): Promise<ShardGroup> {
+    requestFileAccess(options.config.store.fileAccess ?? 'auto')
     const group = new ShardGroup(await openParts(options), options)
     try {
       await Promise.all(group.#shards.map((shard) => shard.started()))

@@ -21,6 +21,7 @@ import { findStore } from '../../../engine/store/found-store.ts'
 import { assertLogIsThere } from '../../../engine/store/missing-log.ts'
 import { findIncompleteQueues } from '../../../engine/store/queue-inventory.ts'
 import { listStoreSegments } from '../../../engine/store/store-segments.ts'
+import { withStream } from '../../../workers/library/log-record.ts'
 import { savedLifetimeMs } from '../../broker/topics/saved-lifetime.ts'
 import { printLine } from '../print-message.ts'
 import { shardStoresOf } from '../shards/shard-stores.ts'
@@ -100,7 +101,9 @@ export function* messagesOf(request: ExportRequest): Generator<StoredMessage, vo
         if (unit.recordBytes <= 0 || isPreBlankUnit(unit)) continue
         const { physicalOffset } = unit
         if (scanner.at(physicalOffset, limit) !== ScanStep.RECORD) throw damaged(physicalOffset)
-        for (const message of messagesInside(toStoredMessage(scanner.buffer, scanner.view))) {
+        for (const message of messagesInside(
+          withStream(toStoredMessage(scanner.buffer, scanner.view)),
+        )) {
           const { queueOffset } = message
           if (queueOffset >= range.fromOffset && queueOffset < range.toOffset) yield message
         }

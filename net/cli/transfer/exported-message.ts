@@ -15,6 +15,8 @@ export async function exportedLine(message: StoredMessage, shard?: number): Prom
   return JSON.stringify({
     ...messageMembers({ ...message, offsetMessageId: message.messageId }),
     shard,
+    stream: message.stream,
+    streamOffset: message.streamOffset,
     keys: message.properties.get(PropertyName.KEYS),
     bodyEncoding,
     body: body.toString(bodyEncoding),

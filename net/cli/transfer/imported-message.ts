@@ -2,6 +2,7 @@ import { closestName } from '../../../engine/base/closest-name.ts'
 import { describeError } from '../../../engine/base/errors.ts'
 import { KEY_SEPARATOR, PropertyName } from '../../../engine/format/message-const.ts'
 import { propertiesToString } from '../../../engine/format/properties-codec.ts'
+import { isStreamName, STREAM_NAME_BYTES_MAX } from '../../../engine/stream/stream-names.ts'
 import type { LogMessage } from '../../../workers/index.ts'
 import { checkTopic, isRetryTopic } from '../../client/message/resource-name.ts'
 import { parseLooseJson } from '../../protocol/loose-json.ts'
@@ -48,6 +49,7 @@ export function importedMessage(
     topic: topic ?? topicOf(members),
     queueId: whole(members, 'queueId', 0, QUEUE_ID_MAX),
     shard: members['shard'] === undefined ? undefined : whole(members, 'shard', 0, QUEUE_ID_MAX),
+    stream: streamOf(members),
     body: bodyOf(members),
     keys: keys?.split(KEY_SEPARATOR).filter((key) => key !== ''),
     tags,
@@ -97,6 +99,12 @@ function topicOf(members: Members): string {
   } catch (error) {
     throw invalid(`${describeError(error)}; --topic gives another one`)
   }
+}
+
+function streamOf(members: Members): string | undefined {
+  const stream = optionalText(members, 'stream')
+  if (stream === undefined || isStreamName(stream)) return stream
+  throw invalid(`stream must have 1 to ${STREAM_NAME_BYTES_MAX} bytes`)
 }
 
 function bodyOf(members: Members): Buffer {

@@ -1,7 +1,7 @@
 /** Compares costs with a baseline, and the baseline with the manual. */
 import { describe, expect, test } from 'vitest'
 import { type BurstCosts, lowerQuartile, middleMean } from '../../../bench/counts/burst-costs.ts'
-import { findCostChanges, formatCostChange } from '../../../bench/counts/cost-growth.ts'
+import { findCostChanges, formatCostChange } from '../../../bench/counts/cost-baseline.ts'
 
 const before: BurstCosts = {
   calls: { 'event loop': { read: 16, sendmsg: 16, pwrite64: 1, futex: 2 }, reput: { futex: 5 } },

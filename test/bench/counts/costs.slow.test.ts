@@ -4,9 +4,11 @@
  */
 import { expect, test } from 'vitest'
 import { canAttach } from '../../../bench/counts/broker-trace.ts'
-import { readCostBaseline } from '../../../bench/counts/cost-baseline.ts'
-import { checkCosts } from '../../../bench/counts/cost-check.ts'
-import { formatCostChange } from '../../../bench/counts/cost-growth.ts'
+import {
+  checkCosts,
+  formatCostChange,
+  readCostBaseline,
+} from '../../../bench/counts/cost-baseline.ts'
 import { countRows } from '../../../bench/counts/count-row.ts'
 
 const ROWS = ['send-1', 'send-1024', 'pull-256', 'ack-256']

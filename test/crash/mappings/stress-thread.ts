@@ -18,8 +18,16 @@ function post(message: FromStress): void {
   port?.postMessage(message)
 }
 
+/** A growable buffer goes back to the kernel with its mappings. Malloc would use it again. */
+function takeBuffersFromMalloc(): void {
+  globalThis.SharedArrayBuffer = new Proxy(SharedArrayBuffer, {
+    construct: (Plain, [length, options]) => new Plain(options?.maxByteLength ?? length),
+  })
+}
+
 const isKept = bug !== UNKEPT_BUFFERS
 if (isKept) handArenasTo((buffer) => post({ kind: 'arena', buffer }))
+else takeBuffersFromMalloc()
 const regions = bug === undefined || bug === UNKEPT_BUFFERS ? sharedRegions : plantedBugs[bug]
 const stress = new MappingStress({ seed, thread, directory, regions, next, previous })
 

@@ -3,6 +3,7 @@
  * stays valid while it is retained, and released memory never shows another file. mmap-io takes
  * part if it is installed (`npm run test:mmap-io`).
  */
+
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
@@ -14,6 +15,7 @@ import { loadMmapIoRegions } from '../../../engine/file/mmap-io-region.ts'
 import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
 import { SharedRegions } from '../../../engine/file/shared-region.ts'
 import { LinearMemory } from '../../../engine/simd/linear-memory.ts'
+import { isPortableRun } from '../../helpers/portable-run.ts'
 import { temporaryFolder } from '../../helpers/temporary-folder.ts'
 
 const FILE_BYTES = 64 * 1024
@@ -45,7 +47,7 @@ function textOf(bytes: Buffer, length: number): string {
   return bytes.toString('latin1', 0, length)
 }
 
-describe.each(PROVIDERS)('mappings by %s', (_name, makeFiles) => {
+describe.skipIf(isPortableRun).each(PROVIDERS)('mappings by %s', (_name, makeFiles) => {
   it('show writes from before and after the mapping was created', () => {
     using folder = temporaryFolder('regions')
     const files = makeFiles()
@@ -114,7 +116,7 @@ describe.each(PROVIDERS)('mappings by %s', (_name, makeFiles) => {
   })
 })
 
-describe.each(PROVIDERS.filter(([name]) => name !== 'memory'))(
+describe.skipIf(isPortableRun).each(PROVIDERS.filter(([name]) => name !== 'memory'))(
   'mappings by %s',
   (_name, makeFiles) => {
     it('make the kernel read only the needed pages', () => {
@@ -133,7 +135,7 @@ describe.each(PROVIDERS.filter(([name]) => name !== 'memory'))(
   },
 )
 
-describe('mappings by shared', () => {
+describe.skipIf(isPortableRun)('mappings by shared', () => {
   it('contain zeros after their release', () => {
     using folder = temporaryFolder('regions')
     const files = nodeFileSystem()

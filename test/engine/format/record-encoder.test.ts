@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest'
 import { AssertionFailure } from '../../../engine/base/assert.ts'
 import { KIB } from '../../../engine/base/units.ts'
 import { createBatchMessageView, readBatchMessage } from '../../../engine/format/batch-format.ts'
-import { parseHost } from '../../../engine/format/host.ts'
+import { NO_HOST, parseHost } from '../../../engine/format/host.ts'
 import {
   createRecordSource,
   encodeBlank,
@@ -201,3 +201,36 @@ function recordsOfBatch(batch: GoldenBatch): Buffer {
   }
   return target.subarray(0, end)
 }
+
+it('a record without hosts has the same bytes from WebAssembly (seeded)', () => {
+  const random = new SeededRandom()
+  const target = new ChecksumBuffer(ROOM_BYTES)
+  const encoder = new RecordEncoder(target)
+  const properties = random.bytes(32_767)
+  const large = () => random.pick([0, 1, 2 ** 31, 2 ** 32 + 5, Number.MAX_SAFE_INTEGER])
+  for (let round = 0; round < 300; round += 1) {
+    const source = createRecordSource()
+    source.topic = random.bytes(random.pick([2, 30, 127, 130]))
+    source.topicStart = random.below(2)
+    source.topicEnd = source.topic.length
+    source.body = random.bytes(random.pick([1, 17, 100, 3000]))
+    source.bodyStart = random.below(2)
+    source.bodyEnd = source.body.length
+    source.properties = properties
+    source.propertiesEnd = random.pick([0, 5, 300, 32_767])
+    source.queueId = random.pick([0, 7, 2 ** 31 - 1])
+    source.flag = random.pick([0, -1, 2 ** 31 - 1])
+    source.sysFlag = random.pick([0, 0, 0, 1])
+    source.reconsumeTimes = random.pick([0, 0, 0, 3])
+    source.bornTimestampMs = random.pick([-1, large()])
+    source.preparedTransactionOffset = large()
+    const place = [large(), large(), large()] as const
+    const at = random.below(9)
+    const encodeWith = (host: Buffer) => {
+      target.bytes.fill(FILL)
+      const bytes = encoder.encode(at, { ...source, bornHost: host, storeHost: host }, ...place)
+      return target.bytes.toString('latin1', 0, at + bytes + 32)
+    }
+    expect(encodeWith(NO_HOST), `seed ${random.seed}`).toBe(encodeWith(Buffer.from(NO_HOST)))
+  }
+})

@@ -2,6 +2,7 @@
  * Goal: records that reput digests in one step get the same units and index entries as others.
  * Method: the same log is built twice, once without linear memory and so without digests.
  */
+
 import { afterEach, expect, it, vi } from 'vitest'
 import type { FileSystem } from '../../../engine/file/file-system.ts'
 import { LinearRegions } from '../../../engine/file/linear-regions.ts'
@@ -13,6 +14,7 @@ import { TRANSACTION_COMMIT_TYPE } from '../../../engine/format/sys-flag.ts'
 import { RecordDigests } from '../../../engine/queue/record-digests.ts'
 import { Reputter } from '../../../engine/queue/reput-step.ts'
 import { LinearMemory } from '../../../engine/simd/linear-memory.ts'
+import { isPortableRun } from '../../helpers/portable-run.ts'
 import { SeededRandom } from '../../helpers/seeded-random.ts'
 import { SteppedStore } from '../../helpers/stepped-store.ts'
 import { temporaryFolder } from '../../helpers/temporary-folder.ts'
@@ -43,16 +45,26 @@ function buildAll(
 ) {
   const random = new SeededRandom(seed)
   const store = new SteppedStore(disk, root, OPTIONS, memory && { memory })
+  const pickQueue = () => ({
+    topic: random.pick(['T', 'Orders', 'a-topic-with-a-long-name', 'Grüße', 'SCHEDULE_TOPIC_XXXX']),
+    queueId: random.pick([0, 1, 2, 3, 3, 40]),
+  })
+  let queue = pickQueue()
   for (let count = 0; count < MESSAGE_COUNT; count += 1) {
+    // The second half has long runs of one queue, in which few messages have a delay level.
+    const isInRun = count > MESSAGE_COUNT / 2 && random.below(100) > 0
+    if (!isInRun) queue = pickQueue()
+    const hasProperties = !isInRun || random.below(20) === 0
+    const properties = random.pick([
+      '',
+      'DELAY\u00013',
+      'TAGS\u0001again\u0002KEYS\u0001',
+      'x\u0002\u0002',
+      // Names begin anywhere in the stretches that are searched at once.
+      `${'p'.repeat(random.below(130))}\u0002${random.pick(LATE_PROPERTIES)}`,
+    ])
     store.stage({
-      topic: random.pick([
-        'T',
-        'Orders',
-        'a-topic-with-a-long-name',
-        'Grüße',
-        'SCHEDULE_TOPIC_XXXX',
-      ]),
-      queueId: random.pick([0, 1, 2, 3, 3, 40]),
+      ...queue,
       body: 'b'.repeat(random.below(300)),
       keys: random.pick([
         undefined,
@@ -65,14 +77,7 @@ function buildAll(
       ]),
       uniqueKey: random.pick([undefined, `7F0000010001${count}`]),
       tags: random.pick([undefined, 'TagA', 'TagB', 'täg', 'a tag', '已支付𝄞', '']),
-      properties: random.pick([
-        '',
-        'DELAY\u00013',
-        'TAGS\u0001again\u0002KEYS\u0001',
-        'x\u0002\u0002',
-        // Names begin anywhere in the stretches that are searched at once.
-        `${'p'.repeat(random.below(130))}\u0002${random.pick(LATE_PROPERTIES)}`,
-      ]),
+      properties: hasProperties ? properties : '',
       sysFlag: random.pick([0, TRANSACTION_COMMIT_TYPE]),
       bornHost: random.pick([undefined, parseHost('[2001:db8::7]:1')]),
     })
@@ -109,7 +114,9 @@ it('digested records get the same units and index entries (seeded)', () => {
   try {
     const { seed } = new SeededRandom()
     const read = vi.spyOn(RecordDigests.prototype, 'read')
+    const runs = vi.spyOn(RecordDigests.prototype, 'units')
     const digested = buildAll(seed)
+    expect(runs).toHaveBeenCalled()
     const counts = read.mock.results.map(({ value }) => value)
     expect(counts.reduce((sum, count) => sum + count, 0)).toBeGreaterThan(MESSAGE_COUNT * 0.9)
     vi.spyOn(LinearMemory, 'reserve').mockReturnValue(undefined)
@@ -119,7 +126,7 @@ it('digested records get the same units and index entries (seeded)', () => {
   }
 })
 
-it('an index file in linear memory gets the same entries (seeded)', () => {
+it.skipIf(isPortableRun)('an index file in linear memory gets the same entries (seeded)', () => {
   using folder = temporaryFolder()
   const fileBytes = indexFileBytes(OPTIONS.indexSlotCount, OPTIONS.indexEntryCount)
   const bytes = Reputter.MEMORY_BYTES + LinearRegions.memoryBytes(2, fileBytes)

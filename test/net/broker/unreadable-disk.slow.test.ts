@@ -3,6 +3,7 @@
  * affected. If the disk returns the record later, it is delivered, so nothing is lost.
  * Method: a broker over a store whose reads fail as the test says, with the errors of the system.
  */
+
 import { describe, expect, test } from 'vitest'
 import { StoreError } from '../../../engine/base/errors.ts'
 import { encodeProperties } from '../../../engine/format/properties-codec.ts'
@@ -13,6 +14,7 @@ import { READ_RETRY_MS } from '../../../workers/record-cursor.ts'
 import { readerOf } from '../../../workers/store-reader.ts'
 import { DrivenBroker } from '../../helpers/driven-broker.ts'
 import type { DrivenStore } from '../../helpers/driven-store.ts'
+import { isPortableRun } from '../../helpers/portable-run.ts'
 import { pullFields, sendFields } from '../../helpers/running-standalone.ts'
 import { TestClock } from '../../helpers/test-clock.ts'
 import { until, whenBuilt } from '../../helpers/until.ts'
@@ -44,41 +46,49 @@ async function startDamaged(lines: string[]): Promise<DrivenBroker> {
   return broker
 }
 
-test('a pull of what cannot be read is told why, others are served', async () => {
-  await using broker = await startDamaged([])
-  const one = { maxMsgNums: 1, sysFlag: 2 | 4, suspendTimeoutMillis: 20_000 }
-  const failed = await broker.ask(PULL_MESSAGE, pullFields('T', one))
-  expect(failed.code).toBe(ResponseCode.SYSTEM_ERROR)
-  expect(failed.remark).toMatch(/cannot read .*EIO/)
-  const good = await broker.ask(PULL_MESSAGE, pullFields('T', { ...one, queueOffset: 1 }))
-  expect([...messagesIn(good.body)].map(({ body }) => body.toString())).toEqual(['good'])
-  // It was not lost: when the disk gives it back, so does the broker.
-  broker.store.isCold = () => false
-  const back = await broker.ask(PULL_MESSAGE, pullFields('T', { maxMsgNums: 2 }))
-  expect([...messagesIn(back.body)].map(({ body }) => body.toString())).toEqual(['bad', 'good'])
-})
+test.skipIf(isPortableRun)(
+  'a pull of what cannot be read is told why, others are served',
+  async () => {
+    await using broker = await startDamaged([])
+    const one = { maxMsgNums: 1, sysFlag: 2 | 4, suspendTimeoutMillis: 20_000 }
+    const failed = await broker.ask(PULL_MESSAGE, pullFields('T', one))
+    expect(failed.code).toBe(ResponseCode.SYSTEM_ERROR)
+    expect(failed.remark).toMatch(/cannot read .*EIO/)
+    const good = await broker.ask(PULL_MESSAGE, pullFields('T', { ...one, queueOffset: 1 }))
+    expect([...messagesIn(good.body)].map(({ body }) => body.toString())).toEqual(['good'])
+    // It was not lost: when the disk gives it back, so does the broker.
+    broker.store.isCold = () => false
+    const back = await broker.ask(PULL_MESSAGE, pullFields('T', { maxMsgNums: 2 }))
+    expect([...messagesIn(back.body)].map(({ body }) => body.toString())).toEqual(['bad', 'good'])
+  },
+)
 
-test('a look-up and a message that comes back are told why, others are served', async () => {
-  await using broker = await startDamaged([])
-  const offset = 0
-  const view = await broker.ask(VIEW_MESSAGE_BY_ID, { offset })
-  expect([view.code, view.remark]).toEqual([
-    ResponseCode.SYSTEM_ERROR,
-    expect.stringMatching(/cannot read .*EIO/),
-  ])
-  const fields = { group: 'readers', delayLevel: 0 }
-  await broker.ask(PULL_MESSAGE, pullFields('T', { queueOffset: 1 }))
-  const back = await broker.ask(CONSUMER_SEND_MSG_BACK, { ...fields, offset })
-  expect([back.code, back.remark]).toEqual([
-    ResponseCode.SYSTEM_ERROR,
-    expect.stringMatching(/cannot read .*EIO/),
-  ])
-  const good = await broker.ask(PULL_MESSAGE, pullFields('T', { queueOffset: 1 }))
-  const [message] = [...messagesIn(good.body)]
-  const goodOffset = message!.physicalOffset
-  expect((await broker.ask(VIEW_MESSAGE_BY_ID, { offset: goodOffset })).code).toBe(0)
-  expect((await broker.ask(CONSUMER_SEND_MSG_BACK, { ...fields, offset: goodOffset })).code).toBe(0)
-})
+test.skipIf(isPortableRun)(
+  'a look-up and a message that comes back are told why, others are served',
+  async () => {
+    await using broker = await startDamaged([])
+    const offset = 0
+    const view = await broker.ask(VIEW_MESSAGE_BY_ID, { offset })
+    expect([view.code, view.remark]).toEqual([
+      ResponseCode.SYSTEM_ERROR,
+      expect.stringMatching(/cannot read .*EIO/),
+    ])
+    const fields = { group: 'readers', delayLevel: 0 }
+    await broker.ask(PULL_MESSAGE, pullFields('T', { queueOffset: 1 }))
+    const back = await broker.ask(CONSUMER_SEND_MSG_BACK, { ...fields, offset })
+    expect([back.code, back.remark]).toEqual([
+      ResponseCode.SYSTEM_ERROR,
+      expect.stringMatching(/cannot read .*EIO/),
+    ])
+    const good = await broker.ask(PULL_MESSAGE, pullFields('T', { queueOffset: 1 }))
+    const [message] = [...messagesIn(good.body)]
+    const goodOffset = message!.physicalOffset
+    expect((await broker.ask(VIEW_MESSAGE_BY_ID, { offset: goodOffset })).code).toBe(0)
+    expect((await broker.ask(CONSUMER_SEND_MSG_BACK, { ...fields, offset: goodOffset })).code).toBe(
+      0,
+    )
+  },
+)
 
 describe.each([
   ['a delayed', 'DELAY', '1'],
@@ -114,14 +124,17 @@ describe.each([
     return lines.filter((line) => line.includes('a read failed'))
   }
 
-  test('is delivered when the disk returns it, however often that has failed', async () => {
-    const lines = await deliverDespite((store) => {
-      store.isCold = () => true
-      store.onWarm = ([range]) => Promise.reject(badSector(range!.path))
-      return () => (store.isCold = () => false)
-    })
-    expect(lines).toEqual([expect.stringMatching(/EIO/)])
-  })
+  test.skipIf(isPortableRun)(
+    'is delivered when the disk returns it, however often that has failed',
+    async () => {
+      const lines = await deliverDespite((store) => {
+        store.isCold = () => true
+        store.onWarm = ([range]) => Promise.reject(badSector(range!.path))
+        return () => (store.isCold = () => false)
+      })
+      expect(lines).toEqual([expect.stringMatching(/EIO/)])
+    },
+  )
 
   test('is delivered when the end of its queue can be read again', async () => {
     const lines = await deliverDespite((store) => {

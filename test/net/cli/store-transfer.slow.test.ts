@@ -17,6 +17,7 @@ import { verificationReport } from '../../../net/cli/inspect/verification-report
 import { type ExportRequest, messagesOf } from '../../../net/cli/transfer/export-topic.ts'
 import { exportedLine } from '../../../net/cli/transfer/exported-message.ts'
 import { importMessages } from '../../../net/cli/transfer/import-messages.ts'
+import { openStore } from '../../../workers/index.ts'
 import { verifyStore } from '../../../workers/verify-store.ts'
 import { runAgena } from '../../helpers/agena-process.ts'
 import { callAgena } from '../../helpers/called-agena.ts'
@@ -265,4 +266,30 @@ test('the command prints the messages that the broker then serves', async () => 
   expect(taken.stdout).toBe(`${printed.stdout.trim().split('\n').length} messages appended\n`)
   const again = await callAgena(['store', 'export', data, 'Copy'])
   expect(again.stdout.split('\n').length).toBe(printed.stdout.split('\n').length)
+})
+
+test('the commands work on a store with streams, and an import continues them', async () => {
+  const [root, copy] = [join(scratch, 'streams'), join(scratch, 'copy')]
+  const name = { topic: 'Bank', stream: '账户/7' }
+  {
+    await using store = await openStore(root, { size: 'small' })
+    await store.appendBatch(['one', 'two'].map((body) => ({ ...name, body })))
+  }
+  const lines = await exported(root, 'Bank')
+  expect(JSON.parse(lines[1]!)).toMatchObject({ ...name, streamOffset: 1 })
+  expect(lines.join()).not.toContain('INNER_MULTI')
+  await importMessages(Readable.from([Buffer.from(lines.join('\n'))]), root, undefined, { warn })
+  for (const words of [
+    ['inspect', root],
+    ['verify', root],
+    ['repair', root],
+    ['backup', root, copy],
+  ]) {
+    expect(await callAgena(['store', ...words])).toMatchObject({ exitCode: 0 })
+  }
+  await using store = await openStore(copy, { size: 'small' })
+  const found: string[] = []
+  for await (const { streamOffset, body } of store.scan(name))
+    found.push(`${streamOffset} ${body.toString()}`)
+  expect(found).toEqual(['0 one', '1 two', '2 one', '3 two'])
 })

@@ -259,13 +259,14 @@ test('warns once of a misspelt field, and accepts records and other objects', as
   expect(messages[0]?.properties.get('cut')).toBe('\ufffd')
   await store.appendBatch([...messages, ...(await Readable.from(store.scan()).toArray())])
   expect(warn).not.toHaveBeenCalled()
-  const misspelt = [{ tag: 'a' }, { tag: 'b' }, { queueID: 1 }, { props: {} }]
+  const misspelt = [{ tag: 'a' }, { tag: 'b' }, { queueID: 1 }, { props: {} }, { nextOffset: 9 }]
   await store.commit(misspelt.map((field) => ({ topic: 'T', body: 'x', ...field })))
   expect(warn.mock.calls).toEqual(
     [
       'tag: did you mean tags',
       'queueID: did you mean queueId',
       'props: did you mean properties',
+      'nextOffset: did you mean expectedOffset',
     ].map((hint) => [
       `the store ignores the message field ${hint}?`,
       { code: 'STORE_FIELD_IGNORED' },

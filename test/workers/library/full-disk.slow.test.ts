@@ -110,6 +110,19 @@ describe.each(DISKS)('on $name (skipped where nothing may be mounted)', ({ name,
     })
   }
 
+  test('a queue is truncated, and trimmed by its position', async ({ skip }) => {
+    using disk = mount() ?? skip()
+    const path = join(disk.path, 'store')
+    await using store = await openWithMails(path)
+    await store.commit([], { positions: { sent: 1000 } })
+    await store.query('mail', 'k0')
+    fill(disk)
+    await store.truncate({ topic: 'mail', from: COUNT - 1, dropOthers: true })
+    fill(disk)
+    expect(await store.trim({ topic: 'mail', positions: ['sent'] })).toBeGreaterThan(700)
+    expect((await offsetsOf(store, 'mail')).at(-1)).toBe(COUNT - 2)
+  })
+
   test('a kill leaves the positions in a segment without blocks', async ({ skip }) => {
     using disk = mount() ?? skip()
     const path = join(disk.path, 'store')

@@ -36,6 +36,17 @@ describe('appends that wait for the next segment', () => {
     expect(results.map(({ queueOffset }) => queueOffset)).toEqual(bodies.map((_, index) => index))
   })
 
+  it('keep their texts, of any length and script', async () => {
+    using folder = temporaryFolder('held')
+    await using store = await openStore(folder.path, SMALL)
+    const texts = [16_384, 0, 16_385, 1, 16_383, 40, 7].flatMap((length) =>
+      ['订', 'a', 'é'].map((character) => character.repeat(length)),
+    )
+    await Promise.all(texts.map((body) => store.append({ topic: 'T', body, tags: body.slice(-9) })))
+    const { messages } = await store.read('T', 0, 0, texts.length)
+    expect(messages.map(({ body }) => body.toString())).toEqual(texts)
+  })
+
   it('keep their body even if the caller reuses its buffer', async () => {
     using folder = temporaryFolder('held')
     await using store = await openStore(folder.path, SMALL)

@@ -10,14 +10,17 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { segmentPath } from '../../../engine/file/store-layout.ts'
 import {
+  type AppendResult,
   type LogReader,
   type LogRecord,
   type LogStore,
   openReader,
   openStore,
   type ScanOptions,
+  type StreamName,
 } from '../../../workers/index.ts'
 import { temporaryFolder } from '../../helpers/temporary-folder.ts'
+import { faultsOf } from '../../helpers/verified-store.ts'
 
 const SEGMENT_BYTES = 32_768
 const BLOCK_BYTES = 512
@@ -36,13 +39,20 @@ const QUEUES = [
   { topic: 'orders', queueId: 7 },
   { topic: '订单', queueId: 0 },
 ]
+const STREAMS = ['ann', '账户/7,$%', 'rare']
 const KEYS = ['1871234567890123457', '杭州', 'Aa', 'BB']
 
 const queue = fc.constantFrom(...QUEUES)
+const stream = fc.constantFrom(undefined, undefined, 'ann', 'ann', STREAMS[1], ...STREAMS)
+/** A queue, or a stream of its topic. */
+const target = fc
+  .tuple(queue, stream)
+  .map(([name, one]): Target => (one === undefined ? name : { topic: name.topic, stream: one }))
 const text = fc.string({ unit: fc.constantFrom('a', '"', '长', '😀', ' '), maxLength: 90 })
 const message = fc
   .record({
     queue,
+    stream,
     size: fc.oneof(fc.nat(200), fc.nat(4000)),
     keys: fc.array(fc.constantFrom(...KEYS), { maxLength: 2 }),
     tags: fc.option(text, { nil: undefined }),
@@ -68,12 +78,12 @@ const CALLS = {
   append: messages,
   commit: fc.record({
     messages,
-    queue,
+    queue: target,
     isStale: fc.nat(3).map((n) => n === 0),
     position: fc.nat(),
   }),
   scan: fc.record({
-    queue: fc.option(queue, { nil: undefined }),
+    queue: fc.option(target, { nil: undefined }),
     from: share,
     to: share,
     reverse: fc.boolean(),
@@ -81,6 +91,14 @@ const CALLS = {
   }),
   query: fc.record({ queue, key: fc.constantFrom(...KEYS), countMax: fc.nat(5) }),
   trim: fc.double({ min: 0, max: 1, noNaN: true }),
+  trimQueue: fc.record({ queue, part: fc.option(fc.double({ min: 0, max: 1, noNaN: true })) }),
+  truncate: fc.record({
+    queue,
+    back: fc.oneof(fc.nat(2), fc.nat(30)),
+    isPhysical: fc.boolean(),
+    splitCommit: fc.nat(3).map((n) => n > 0),
+    dropOthers: fc.nat(3).map((n) => n > 0),
+  }),
   restart: fc.constantFrom('close', 'kill', 'backup'),
   losePower: fc.array(fc.nat(), { minLength: 1, maxLength: 3 }),
 }
@@ -88,9 +106,11 @@ const calls = fc.array(
   fc.oneof(
     call('append', CALLS.append, 4),
     call('commit', CALLS.commit, 8),
-    call('scan', CALLS.scan, 5),
+    call('scan', CALLS.scan, 8),
     call('query', CALLS.query),
     call('trim', CALLS.trim),
+    call('trimQueue', CALLS.trimQueue, 3),
+    call('truncate', CALLS.truncate, 2),
     call('restart', CALLS.restart),
     call('losePower', CALLS.losePower, 2),
   ),
@@ -99,16 +119,21 @@ const calls = fc.array(
 
 type Given<Name extends keyof typeof CALLS> =
   (typeof CALLS)[Name] extends fc.Arbitrary<infer Values> ? Values : never
-type Stored = Given<'append'>[number] & { queueOffset: number; physicalOffset: number }
+type QueueName = (typeof QUEUES)[number]
+type Stored = Given<'append'>[number] & AppendResult
+type Target = { topic: string; queueId: number; stream?: never } | StreamName
 
 /** What is stored entirely or not at all. */
 interface Unit {
-  readonly records: readonly Stored[]
+  records: readonly Stored[]
   readonly position?: number
+  /** A trim has released the messages of a queue before this physical offset. */
+  readonly released?: { readonly queue: QueueName; offset: number }
 }
 
 class Run {
   static tornCount = 0
+  static splitCount = 0
   store!: LogStore
   reader!: LogReader
   #folder: string
@@ -149,8 +174,12 @@ class Run {
 
   async scan({ queue: name, from, to, reverse, isReader }: Given<'scan'>): Promise<void> {
     const { store } = this
-    const offsetOf = (record: Stored) => (name ? record.queueOffset : record.physicalOffset)
-    const { minOffset, maxOffset } = store.range(name?.topic, name?.queueId)
+    const offsetOf = (record: Stored) => {
+      if (name === undefined) return record.physicalOffset
+      return name.stream === undefined ? record.queueOffset : record.streamOffset!
+    }
+    const { minOffset, maxOffset } =
+      name?.stream === undefined ? store.range(name?.topic, name?.queueId) : store.range(name)
     const [first, last] = [from, to].map((part) => {
       return part === undefined ? undefined : Math.max(0, Math.floor(part * maxOffset))
     })
@@ -196,6 +225,62 @@ class Run {
     expect(await this.store.trim({ before })).toBe(wanted)
   }
 
+  async trimQueue({ queue: name, part }: Given<'trimQueue'>): Promise<void> {
+    const { store } = this
+    const records = this.#of(name)
+    const before = part === null ? Infinity : Math.floor(part * records.length)
+    const { minOffset, maxOffset } = store.range()
+    const last = records.slice(0, before).at(-1)
+    const found = await store.queue(name.topic, { queueId: name.queueId }).trim({ before })
+    if (store.writtenOffset > maxOffset) {
+      const unit = { records: [], released: { queue: name, offset: last!.physicalOffset + 1 } }
+      this.#starts.set(unit, maxOffset)
+      this.#units.push(unit)
+    }
+    const isReleased = (record: Stored) =>
+      record.physicalOffset < minOffset ||
+      this.#units.some(
+        ({ released }) =>
+          released && isOf(record, released.queue) && record.physicalOffset < released.offset,
+      )
+    const kept = this.#of().find((record) => !isReleased(record))?.physicalOffset
+    const start = store.range().minOffset
+    expect(start).toBeLessThanOrEqual(kept ?? store.writtenOffset)
+    expect(start).toBeGreaterThan((kept ?? maxOffset) - SEGMENT_BYTES)
+    expect(found).toBe(records.filter(({ physicalOffset }) => physicalOffset < start).length)
+  }
+
+  async truncate({ queue: name, back, isPhysical, ...flags }: Given<'truncate'>): Promise<void> {
+    const first = this.#kept()
+      .filter((record) => isOf(record, name))
+      .slice(-1 - back)[0]
+    if (first === undefined) return
+    const offset = first.physicalOffset
+    const isRemoved = ({ physicalOffset }: Stored) => physicalOffset >= offset
+    const place = isPhysical ? { from: offset } : { ...name, from: first.queueOffset }
+    const truncated = this.store.truncate({ ...place, ...flags })
+    const isSplit = this.#units.some(({ records }) => records.indexOf(first) > 0)
+    const hasOthers = this.#of().some((one) => isRemoved(one) && (isPhysical || !isOf(one, name)))
+    if ((isSplit && !flags.splitCommit) || (hasOthers && !flags.dropOthers)) {
+      return expect(truncated).rejects.toMatchObject({ code: 'STORE_TRUNCATION_REJECTED' })
+    }
+    await truncated
+    this.#isTruncated = true
+    Run.splitCount += Number(isSplit)
+    for (const unit of this.#units) {
+      unit.records = unit.records.filter((record) => !isRemoved(record))
+      if (unit.released) unit.released.offset = Math.min(unit.released.offset, offset)
+      // Positions stay, and what is left is durable.
+      this.#starts.set(unit, -1)
+    }
+    await expect(this.reader.range()).rejects.toMatchObject({ code: 'STORE_GENERATION_CHANGED' })
+    await this.reader.close()
+    this.reader = await openReader(this.#folder)
+    this.#seenOffset = -1
+    this.#markedOffset = this.store.writtenOffset
+    await this.compare()
+  }
+
   async restart(how: Given<'restart'>): Promise<void> {
     const next = `${this.#folder}+`
     if (how === 'backup') await this.store.backup(next)
@@ -233,17 +318,29 @@ class Run {
     const position = this.#units.findLast((unit) => unit.position !== undefined)?.position
     expect(store.position('mailer')).toBe(position)
     const start = store.range().minOffset
-    const ranges = QUEUES.map((name) => {
-      const records = this.#of(name)
-      const minOffset = records.filter(({ physicalOffset }) => physicalOffset < start).length
-      return { ...name, minOffset, maxOffset: records.length }
-    }).filter(({ maxOffset }) => maxOffset > 0)
+    const rangesOf = (names: readonly Target[]) =>
+      names
+        .map((name) => {
+          const records = this.#of(name)
+          const minOffset = records.filter(({ physicalOffset }) => physicalOffset < start).length
+          return { ...name, minOffset, maxOffset: records.length }
+        })
+        .filter(({ maxOffset }) => maxOffset > 0)
+    const ranges = rangesOf(QUEUES)
+    const streams = new Set(rangesOf(STREAMS.map((one) => ({ topic: 'orders', stream: one }))))
     expect(store.queues()).toEqual(ranges)
+    expect(new Set(await all(store.streams('orders')))).toEqual(streams)
     if (this.#markedOffset !== store.writtenOffset) return
     expect(await this.reader.queues()).toEqual(ranges)
+    expect(new Set(await all(this.reader.streams('orders')))).toEqual(streams)
     expect(await this.reader.position('mailer')).toBe(position)
   }
 
+  async verify(): Promise<void> {
+    if (this.#isTruncated) expect(await faultsOf(this.#folder)).toEqual([])
+  }
+
+  #isTruncated = false
   /** The durable mark in the file is at least here. */
   #markedOffset = 0
   /** A physical offset within each unit. */
@@ -258,15 +355,18 @@ class Run {
   #add(records: Stored[], position?: number): void {
     const unit = position === undefined ? { records } : { records, position }
     for (const [at, record] of records.entries()) {
-      const earlier = records.slice(0, at).filter((other) => isOf(other, record))
-      expect(record.queueOffset).toBe(this.#of(record).length + earlier.length)
+      const { topic, queueId, stream: named } = record
+      const countOf = (name: Target) =>
+        this.#of(name).length + records.slice(0, at).filter((other) => isOf(other, name)).length
+      expect(record.queueOffset).toBe(countOf({ topic, queueId }))
+      expect(record.streamOffset).toBe(named && countOf({ topic, stream: named }))
     }
     this.#starts.set(unit, records[0]?.physicalOffset ?? this.store.writtenOffset - 1)
     this.#units.push(unit)
   }
 
   /** With the deleted ones. */
-  #of(name?: { topic: string; queueId: number }): Stored[] {
+  #of(name?: Target): Stored[] {
     const records = this.#units.flatMap((unit) => unit.records)
     return records.filter((record) => name === undefined || isOf(record, name))
   }
@@ -284,15 +384,17 @@ class Run {
   }
 }
 
-const isOf = (record: Stored, name: { topic: string; queueId: number }) =>
-  record.topic === name.topic && record.queueId === name.queueId
+const isOf = (record: Stored, name: Target) =>
+  record.topic === name.topic &&
+  (name.stream === undefined ? record.queueId === name.queueId : record.stream === name.stream)
 const offsetsOf = (records: readonly { physicalOffset: number }[]) =>
   records.map(({ physicalOffset }) => physicalOffset)
 
 function plain(record: LogRecord) {
   const { topic, queueId, queueOffset, physicalOffset, body, keys, tags } = record
   const { KEYS: _keys, TAGS: _tags, ...properties } = Object.fromEntries(record.properties)
-  return { topic, queueId, queueOffset, physicalOffset, body, keys, tags, properties }
+  const inStream = { stream: record.stream, streamOffset: record.streamOffset }
+  return { topic, queueId, queueOffset, physicalOffset, body, keys, tags, properties, ...inStream }
 }
 
 async function all<T>(items: AsyncIterable<T>): Promise<T[]> {
@@ -317,6 +419,7 @@ test('a store is a plain array, and a commit is whole or absent', {
     } finally {
       await Promise.all([run.store.close(), run.reader.close()])
     }
+    await run.verify()
   })
   const numRuns = Number(process.env['AGENA_RUNS'] ?? 25)
   await fc.assert(property, {
@@ -325,4 +428,5 @@ test('a store is a plain array, and a commit is whole or absent', {
     endOnFailure: true,
   })
   expect(Run.tornCount).toBeGreaterThan(0)
+  expect(Run.splitCount).toBeGreaterThan(0)
 })

@@ -7,7 +7,7 @@ import { pid } from 'node:process'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { systemErrorCode } from '../../../../engine/base/errors.ts'
 import { GIB, KIB } from '../../../../engine/base/units.ts'
-import { reserveBlocks } from '../../../../engine/file/posix.ts'
+import { nodeFileSystem } from '../../../../engine/file/node-file-system.ts'
 import { probeSync } from '../../load/sync-probe.ts'
 import type { Cleanup } from '../cleanup.ts'
 import { GeneratorProcess } from '../generator/generator-process.ts'
@@ -128,7 +128,7 @@ function tripsMs(socket: Socket, durationMs: number): Promise<number[]> {
 async function restedSyncUs(directory: string, durationMs: number): Promise<number> {
   const fd = openUnlinked(directory)
   try {
-    reserveBlocks(fd, 0, SYNC_COUNT_MAX * KIB, { keepSize: false })
+    nodeFileSystem().allocate(fd, 0, SYNC_COUNT_MAX * KIB, false)
     fdatasyncSync(fd)
     const samplesMs: number[] = []
     const endMs = performance.now() + durationMs

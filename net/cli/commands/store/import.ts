@@ -12,8 +12,8 @@ import { showProgress } from '../../progress.ts'
 const EXAMPLES = `
 Reads the output of "agena store export" or "agena consume --json" from standard input, and appends
 the messages. A missing directory is created; no broker may be running on it. Messages keep their
-queue, keys, tags, properties and flag, but get new offsets and times. A broker serves a topic only
-if it is in its own table: create it with "agena admin updateTopic", with the same number of queues.
+queue, stream, keys, tags, properties and flag, but get new offsets and times. A broker serves a
+topic only if it is in its own table: create it with "agena admin updateTopic", with as many queues.
 With shards, a message goes to the shard that its line names, or else to one by its queue.
 
 Examples:

@@ -12,6 +12,7 @@ import { messagesIn } from '../../../../engine/format/stored-message.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { ResponseCode } from '../../../../net/protocol/response-code.ts'
 import { DrivenBroker } from '../../../helpers/driven-broker.ts'
+import { isPortableRun } from '../../../helpers/portable-run.ts'
 import { requestOf } from '../../../helpers/request-of.ts'
 import { pullFields, sendFields } from '../../../helpers/running-standalone.ts'
 import { TestClock } from '../../../helpers/test-clock.ts'
@@ -93,7 +94,8 @@ test('consumers that stop reading slow nobody, are bounded, and are ended by nam
   await work(broker, OLD, NEW)
   // Of each no more waits than the bound and the answer that passed it.
   for (const { unsentBytes } of broker.connections) expect(unsentBytes).toBeLessThan(2 * HIGH_BYTES)
-  expect(broker.store.log.segments.first?.references ?? 0).toBeGreaterThan(0)
+  const isMappingHeld = (broker.store.log.segments.first?.references ?? 0) > 0
+  expect(isMappingHeld).toBe(!isPortableRun)
 
   const ended = () => lines.filter((line) => line.includes('is ended'))
   await clock.hurry(

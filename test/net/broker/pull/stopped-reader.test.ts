@@ -4,6 +4,7 @@
  * more pulls of the oldest segment than all buffers of a connection hold, from a peer that reads
  * nothing until the segment should be deleted.
  */
+
 import { existsSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { segmentPath } from '../../../../engine/file/store-layout.ts'
@@ -11,6 +12,7 @@ import { decodeMessage } from '../../../../engine/format/stored-message.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { ResponseCode } from '../../../../net/protocol/response-code.ts'
 import { createRequest, type RemotingCommand } from '../../../../net/remoting/remoting-command.ts'
+import { isPortableRun } from '../../../helpers/portable-run.ts'
 import { pullFields, RunningStandalone, sendFields } from '../../../helpers/running-standalone.ts'
 import { SeededRandom } from '../../../helpers/seeded-random.ts'
 import { until, whenBuilt } from '../../../helpers/until.ts'
@@ -76,50 +78,56 @@ function oldestPath(running: RunningStandalone): string {
   return segmentPath(running.server.broker.store.layout.commitLog, 0)
 }
 
-test('a reader that goes on after a segment expired gets all bytes or where to go on', async () => {
-  await using running = await startFilled(60_000)
-  const peer = await stoppedPeer(running)
-  await expire(running)
-  // New readers are told, the old one is waited for.
-  const late = await running.ask(PULL_MESSAGE, pullFields('T', { queueOffset: 0 }))
-  expect(late.code).toBe(ResponseCode.PULL_OFFSET_MOVED)
-  expect(late.remark).toBe('OFFSET_TOO_SMALL')
-  const min = Number(late.extFields.get('minOffset'))
-  expect(min).toBe(IN_OLDEST)
-  expect(late.extFields.get('nextBeginOffset')).toBe(String(min))
-  await new Promise((resolve) => setTimeout(resolve, 300))
-  expect(existsSync(oldestPath(running))).toBe(true)
+test.skipIf(isPortableRun)(
+  'a reader that goes on after a segment expired gets all bytes or where to go on',
+  async () => {
+    await using running = await startFilled(60_000)
+    const peer = await stoppedPeer(running)
+    await expire(running)
+    // New readers are told, the old one is waited for.
+    const late = await running.ask(PULL_MESSAGE, pullFields('T', { queueOffset: 0 }))
+    expect(late.code).toBe(ResponseCode.PULL_OFFSET_MOVED)
+    expect(late.remark).toBe('OFFSET_TOO_SMALL')
+    const min = Number(late.extFields.get('minOffset'))
+    expect(min).toBe(IN_OLDEST)
+    expect(late.extFields.get('nextBeginOffset')).toBe(String(min))
+    await new Promise((resolve) => setTimeout(resolve, 300))
+    expect(existsSync(oldestPath(running))).toBe(true)
 
-  peer.socket.resume()
-  const answers = await peer.receive(PULLS)
-  const found = answers.filter(({ code }) => code === ResponseCode.SUCCESS)
-  const moved = answers.filter(({ code }) => code === ResponseCode.PULL_OFFSET_MOVED)
-  expect(found.length + moved.length).toBe(PULLS)
-  expect(moved.length).toBeGreaterThan(0)
-  for (const { body } of found) {
-    const message = decodeMessage(body, 0, { checkCrc: true })
-    expect(message.queueOffset).toBeLessThan(IN_OLDEST)
-    const sent = BODIES[message.queueOffset] ?? Buffer.alloc(0)
-    expect(message.body.equals(sent)).toBe(true)
-  }
-  await until(() => !existsSync(oldestPath(running)))
-  const { segments } = running.server.broker.store.log
-  await until(() => segments.count === 1)
-  await peer.close()
-})
+    peer.socket.resume()
+    const answers = await peer.receive(PULLS)
+    const found = answers.filter(({ code }) => code === ResponseCode.SUCCESS)
+    const moved = answers.filter(({ code }) => code === ResponseCode.PULL_OFFSET_MOVED)
+    expect(found.length + moved.length).toBe(PULLS)
+    expect(moved.length).toBeGreaterThan(0)
+    for (const { body } of found) {
+      const message = decodeMessage(body, 0, { checkCrc: true })
+      expect(message.queueOffset).toBeLessThan(IN_OLDEST)
+      const sent = BODIES[message.queueOffset] ?? Buffer.alloc(0)
+      expect(message.body.equals(sent)).toBe(true)
+    }
+    await until(() => !existsSync(oldestPath(running)))
+    const { segments } = running.server.broker.store.log
+    await until(() => segments.count === 1)
+    await peer.close()
+  },
+)
 
-test('a reader that never goes on is ended, and then its segment goes', async () => {
-  await using running = await startFilled(100)
-  const peer = await stoppedPeer(running)
-  await expire(running)
-  await until(() => !existsSync(oldestPath(running)))
-  peer.socket.resume()
-  await peer.whenClosed()
-  expect(peer.commands.length).toBeLessThan(PULLS)
-  for (const { body } of peer.commands) {
-    const message = decodeMessage(body, 0, { checkCrc: true })
-    expect(message.body.equals(BODIES[message.queueOffset] ?? Buffer.alloc(0))).toBe(true)
-  }
-  const answer = await running.ask(PULL_MESSAGE, pullFields('T', { queueOffset: MESSAGES - 1 }))
-  expect(answer.code).toBe(ResponseCode.SUCCESS)
-})
+test.skipIf(isPortableRun)(
+  'a reader that never goes on is ended, and then its segment goes',
+  async () => {
+    await using running = await startFilled(100)
+    const peer = await stoppedPeer(running)
+    await expire(running)
+    await until(() => !existsSync(oldestPath(running)))
+    peer.socket.resume()
+    await peer.whenClosed()
+    expect(peer.commands.length).toBeLessThan(PULLS)
+    for (const { body } of peer.commands) {
+      const message = decodeMessage(body, 0, { checkCrc: true })
+      expect(message.body.equals(BODIES[message.queueOffset] ?? Buffer.alloc(0))).toBe(true)
+    }
+    const answer = await running.ask(PULL_MESSAGE, pullFields('T', { queueOffset: MESSAGES - 1 }))
+    expect(answer.code).toBe(ResponseCode.SUCCESS)
+  },
+)

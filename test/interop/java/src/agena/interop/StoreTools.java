@@ -12,7 +12,7 @@ import org.apache.rocketmq.store.queue.ConsumeQueueStore;
 final class StoreTools {
     private volatile DefaultMessageStore held;
 
-    /** Opens a store, reads its content, and closes it. Request: `root`, `settings`, and optionally `log`. */
+    /** Opens a store, reads its content, and closes it. Request: `root`, `settings`, and optionally `log`, `lightQueues`. */
     Object read(JSONObject request) throws Exception {
         MessageStoreConfig config = config(request);
         Map<String, Object> checkpoint = StoreReport.checkpoint(new File(request.getString("root")));
@@ -78,6 +78,8 @@ final class StoreTools {
         config.setMappedFileSizeConsumeQueue(settings.getIntValue("mappedFileSizeConsumeQueue"));
         config.setMaxHashSlotNum(settings.getIntValue("maxHashSlotNum"));
         config.setMaxIndexNum(settings.getIntValue("maxIndexNum"));
+        config.setEnableLmq(request.getBooleanValue("lightQueues"));
+        config.setEnableMultiDispatch(request.getBooleanValue("lightQueues"));
         if (request.containsKey("log")) {
             config.setStorePathCommitLog(request.getString("log"));
         }

@@ -1,0 +1,79 @@
+import * as fs from 'node:fs'
+import { dirname, resolve } from 'node:path'
+import { systemErrorCode } from '../base/errors.ts'
+import { pathExists } from '../base/path-exists.ts'
+import type { DiskSpace } from './disk-space.ts'
+import type { FileSystem, OpenIntent } from './file-system.ts'
+
+export const OPEN_FLAGS: Readonly<Record<OpenIntent, number>> = {
+  read: fs.constants.O_RDONLY,
+  write: fs.constants.O_RDWR,
+  create: fs.constants.O_RDWR | fs.constants.O_CREAT,
+}
+/** Java's permissions, before the process's umask. */
+export const FILE_MODE = 0o644
+
+/** The calls that Node offers, as they work on Linux. Both modes build on them. */
+export const plainCalls = {
+  open: (path, intent) => fs.openSync(path, OPEN_FLAGS[intent], FILE_MODE),
+  close: (fd) => fs.closeSync(fd),
+  sizeBytes: (fd) => fs.fstatSync(fd).size,
+  modifiedMs: (path) => fs.statSync(path).mtimeMs,
+  space: diskSpace,
+  read: (fd, target, start, lengthBytes, position) =>
+    fs.readSync(fd, target, start, lengthBytes, position),
+  write: (fd, source, start, lengthBytes, position) =>
+    fs.writeSync(fd, source, start, lengthBytes, position),
+  setLength: (fd, lengthBytes) => fs.ftruncateSync(fd, lengthBytes),
+  sync: (fd) => fs.fdatasyncSync(fd),
+  rename: (from, to) => fs.renameSync(from, to),
+  unlink: (path) => fs.unlinkSync(path),
+  removeDirectory: (path) => fs.rmdirSync(path),
+  makeDirectory,
+  exists: pathExists,
+  isDirectory: (path) => fs.statSync(path, { throwIfNoEntry: false })?.isDirectory() ?? false,
+  list,
+  syncDirectory,
+} satisfies Partial<FileSystem>
+
+function list(path: string): string[] {
+  try {
+    return fs.readdirSync(path).sort()
+  } catch (error) {
+    // A start lists thousands of folders, so none is looked up twice.
+    if (systemErrorCode(error) === 'ENOENT') return []
+    throw error
+  }
+}
+
+function diskSpace(path: string): DiskSpace {
+  const { bsize, blocks, bfree, bavail } = fs.statfsSync(path)
+  return {
+    totalBytes: blocks * bsize,
+    freeBytes: bfree * bsize,
+    availableBytes: bavail * bsize,
+  }
+}
+
+function makeDirectory(given: string): void {
+  // For a relative path in a deleted folder, Node.js would try for ever.
+  const path = resolve(given)
+  try {
+    fs.mkdirSync(path, { recursive: true })
+  } catch (error) {
+    // When a folder cannot be created, Node reports only that it does not exist. Creating one after
+    // the other gives the real reason.
+    if (systemErrorCode(error) !== 'ENOENT') throw error
+    if (!pathExists(dirname(path))) makeDirectory(dirname(path))
+    fs.mkdirSync(path)
+  }
+}
+
+function syncDirectory(path: string): void {
+  const fd = fs.openSync(path, fs.constants.O_RDONLY | fs.constants.O_DIRECTORY)
+  try {
+    fs.fsyncSync(fd)
+  } finally {
+    fs.closeSync(fd)
+  }
+}

@@ -1,0 +1,277 @@
+/**
+ * The streams of a range of the log: their table and their units. A record enters a stream only
+ * with the stream's next offset, so a stale copy of its properties changes nothing.
+ */
+import { join } from 'node:path'
+import { StoreError, systemErrorCode } from '../base/errors.ts'
+import type { Logger } from '../base/logger.ts'
+import { alignUp, HIGH_WORD } from '../base/units.ts'
+import type { FileSystem } from '../file/file-system.ts'
+import type { RecordView } from '../format/record-decoder.ts'
+import type { LogLocation } from '../log/log-scanner.ts'
+import { ChainWalk, isMilestone, skipLinkOf } from './stream-chain.ts'
+import { ESCAPED_NAME_BYTES_MAX, RecordStreams, unescapedName, writeName } from './stream-names.ts'
+import { STEP_COUNT, type Steps } from './stream-steps.ts'
+import {
+  createStreamState,
+  type StreamState,
+  StreamTable,
+  type StreamTopic,
+} from './stream-table.ts'
+import type { SavedTable } from './table-file.ts'
+import { createUnit, UnitLog, unitsPerFileFor } from './unit-log.ts'
+
+/** The most events of one read. */
+const PAGE_EVENTS_MAX = 1024
+
+/** The store around the streams. */
+export interface StreamPlace {
+  readonly files: FileSystem
+  /** Its folder `agena`. */
+  readonly work: string
+  readonly log: LogLocation
+  readonly logger: Logger
+  readonly identity: () => { readonly storeId: string; readonly generation: number } | undefined
+  /** The physical offset before which the messages of a topic are deleted; 0 for none. */
+  readonly deletedOffsetOf: (topic: string) => number
+}
+
+export function streamsFolder(work: string): string {
+  return join(work, 'streams')
+}
+
+export class StreamIndex {
+  readonly place: StreamPlace
+  readonly unitsPerFile: number
+  table = new StreamTable()
+  units: UnitLog
+  /** The range of the log. */
+  startOffset = 0
+  endOffset = 0
+  /** The oldest unit of an event that is not deleted. */
+  firstUnit = 1
+  /** Before this physical offset, a stream's first record says where the stream begins. */
+  uncertainOffset = 0
+  readonly #name = Buffer.alloc(ESCAPED_NAME_BYTES_MAX)
+  readonly #named = new RecordStreams()
+  readonly #state = createStreamState()
+  readonly #unit = createUnit()
+
+  constructor(place: StreamPlace) {
+    this.place = place
+    this.unitsPerFile = unitsPerFileFor(place.log.segmentBytes)
+    this.units = this.#openUnits(this.firstUnit, 0)
+  }
+
+  /** Ids are the numbers below this one. */
+  get count(): number {
+    return this.table.count
+  }
+
+  /** Whether a topic with streams was deleted, and the table still has them. */
+  get hasDeletedTopic(): boolean {
+    return this.table.topics.some((topic) => this.#isDeleted(topic))
+  }
+
+  /** The id of a stream with a valid name; -1 for none. */
+  find(topic: string, name: string): number {
+    const known = this.table.findTopic(topic)
+    if (known === undefined) return -1
+    return this.table.find(known, this.#name, 0, writeName(name, this.#name))
+  }
+
+  /** Like {@link find}, but adds a missing stream. @throws {StoreError} `STORE_STREAM_LIMIT` */
+  add(topic: string, name: string): number {
+    return this.table.add(this.topicNamed(topic), this.#name, 0, writeName(name, this.#name))
+  }
+
+  topicNamed(name: string): StreamTopic {
+    return this.table.findTopic(name) ?? this.table.addTopic(name, this.place.deletedOffsetOf(name))
+  }
+
+  topicOf(id: number): string {
+    return this.table.topicOf(id).name
+  }
+
+  nameOf(id: number): string {
+    return unescapedName(this.#name.toString('utf8', 0, this.table.copyName(id, this.#name, 0)))
+  }
+
+  /** Offset of a stream's next event; 0 for the id -1. */
+  nextOffset(id: number): number {
+    return id < 0 ? 0 : this.table.next(id)
+  }
+
+  /** Offset of a stream's oldest event, or of its next one when it has none. */
+  minOffset(id: number): number {
+    return id < 0 ? 0 : this.table.first(id)
+  }
+
+  /** Begins to find the first events of a range that exist, or with `reverse` the last ones. */
+  walk(id: number, from: number, to: number, reverse: boolean): ChainWalk {
+    const state = id < 0 ? createStreamState() : this.table.read(id, this.#state)
+    let start = Math.max(from, state.first)
+    let end = Math.max(start, Math.min(to, state.next))
+    if (reverse) start = Math.max(start, end - PAGE_EVENTS_MAX)
+    else end = Math.min(end, start + PAGE_EVENTS_MAX)
+    return new ChainWalk(this.units, id, state, start, end)
+  }
+
+  /** Adds the next record of the log to the streams that it names. */
+  addRecord(bytes: Buffer, view: RecordView): void {
+    const named = this.#named
+    if (!named.open(bytes, view)) return
+    while (named.next(bytes)) {
+      const id = this.#idOfNamed(bytes, view.physicalOffset)
+      if (id >= 0) this.addEvent(id, named.offset, view.physicalOffset, view.totalBytes)
+    }
+  }
+
+  /**
+   * Drops the events before a physical offset.
+   * @returns 1 for each stream that has lost some
+   * @throws as {@link UnitLog.read}
+   */
+  *dropBefore(offset: number): Steps<Uint8Array> {
+    const { table, units } = this
+    const changed = new Uint8Array(table.count)
+    const state = createStreamState()
+    const unit = createUnit()
+    this.startOffset = Math.max(this.startOffset, offset)
+    for (; this.firstUnit < units.end; this.firstUnit += 1) {
+      if (this.firstUnit % STEP_COUNT === 0) yield
+      const id = units.idOf(this.firstUnit)
+      if (id >= table.count) throw units.corrupt(this.firstUnit)
+      table.read(id, state)
+      if (units.read(this.firstUnit, id, state.first, unit).physicalOffset >= offset) break
+      state.first += 1
+      table.write(id, state)
+      changed[id] = 1
+    }
+    units.baseOffset = offset
+    return changed
+  }
+
+  /** Drops the events from a physical offset on. @throws as {@link UnitLog.read} */
+  *dropFrom(offset: number): Steps {
+    const { table, units } = this
+    const state = createStreamState()
+    const unit = createUnit()
+    for (let last = units.end - 1; last >= this.firstUnit; last -= 1) {
+      if (last % STEP_COUNT === 0) yield
+      const id = units.idOf(last)
+      if (id >= table.count) throw units.corrupt(last)
+      table.read(id, state)
+      if (units.read(last, id, state.next - 1, unit).physicalOffset < offset) break
+      state.next -= 1
+      state.head = state.next > state.first ? unit.previous : 0
+      if (isMilestone(state.next)) {
+        state.milestone = state.head && units.read(state.head, id, state.next - 1, unit).skip
+      }
+      table.write(id, state)
+      units.dropLast()
+    }
+    units.files.close()
+    this.endOffset = Math.min(this.endOffset, offset)
+  }
+
+  /** Continues with a saved table. */
+  adopt({ table, mark }: SavedTable): void {
+    this.units.files.close()
+    this.table = table
+    this.units = this.#openUnits(mark.unitEnd, mark.seed)
+    this.units.baseOffset = mark.startOffset
+    this.firstUnit = mark.firstUnit
+    this.startOffset = mark.startOffset
+    this.endOffset = mark.endOffset
+  }
+
+  /**
+   * Empties all streams, for a new pass over the log. Their ids stay. Those of deleted topics begin
+   * at 0 again.
+   * @param at where the others begin: at their oldest event, or after their newest
+   */
+  *rewind(at: 'first' | 'next'): Steps {
+    const { table } = this
+    const deleted = new Set(table.topics.filter((topic) => this.#isDeleted(topic)))
+    const state = createStreamState()
+    for (let id = 0; id < table.count; id += 1) {
+      if (id % (16 * STEP_COUNT) === 0) yield
+      state.first = deleted.has(table.topicOf(id)) ? 0 : table[at](id)
+      state.next = state.first
+      table.write(id, state)
+    }
+    for (const topic of table.topics) {
+      // A cut of the log may also have moved a deletion back.
+      const offset = this.place.deletedOffsetOf(topic.name)
+      if (deleted.has(topic) || offset < topic.deletedOffset) topic.deletedOffset = offset
+    }
+    // The new units get other files, so the saved table cannot be taken for theirs.
+    this.units.files.close()
+    this.firstUnit = alignUp(this.units.end, this.unitsPerFile)
+    this.units = this.#openUnits(this.firstUnit, (Math.random() * HIGH_WORD) | 0)
+  }
+
+  protected addEvent(
+    id: number,
+    offset: number,
+    physicalOffset: number,
+    recordBytes: number,
+  ): void {
+    const state = this.table.read(id, this.#state)
+    const mayBegin = state.head === 0 && (state.next === 0 || physicalOffset < this.uncertainOffset)
+    if (offset !== state.next && !mayBegin) return
+    this.beforeEvent(id, state)
+    if (offset !== state.next) {
+      state.first = offset
+      state.next = offset
+    }
+    const unit = this.#unit
+    unit.id = id
+    unit.physicalOffset = physicalOffset
+    unit.recordBytes = recordBytes
+    unit.previous = state.head
+    unit.skip = this.#skipLinkOf(id, state)
+    state.head = this.units.add(unit, offset)
+    state.next = offset + 1
+    if (isMilestone(offset)) state.milestone = state.head
+    this.table.write(id, state)
+  }
+
+  /** Is told the state of a stream that is about to get an event. */
+  protected beforeEvent(_id: number, _state: StreamState): void {}
+
+  /** -1 for a record of a deleted topic, and for a stream beyond the limits. */
+  #idOfNamed(bytes: Buffer, physicalOffset: number): number {
+    const { topic: name, nameStart, nameEnd } = this.#named
+    try {
+      const topic = this.topicNamed(name)
+      const isDeleted = physicalOffset < topic.deletedOffset
+      return isDeleted ? -1 : this.table.add(topic, bytes, nameStart, nameEnd)
+    } catch (error) {
+      // Another writer knows no limit. Its record stays in its queue.
+      if (error instanceof StoreError && error.code === 'STORE_STREAM_LIMIT') return -1
+      throw error
+    }
+  }
+
+  #skipLinkOf(id: number, state: StreamState): number {
+    try {
+      return skipLinkOf(this.units, id, state)
+    } catch (error) {
+      // The link only saves time. A read that needs the same unit reports the failure.
+      if (systemErrorCode(error) !== undefined) return 0
+      throw error
+    }
+  }
+
+  #isDeleted({ name, deletedOffset }: StreamTopic): boolean {
+    return this.place.deletedOffsetOf(name) > deletedOffset
+  }
+
+  #openUnits(end: number, seed: number): UnitLog {
+    const { files, work } = this.place
+    const { unitsPerFile } = this
+    return new UnitLog({ files, folder: streamsFolder(work), unitsPerFile }, end, seed)
+  }
+}

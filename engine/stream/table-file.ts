@@ -1,0 +1,124 @@
+/**
+ * A snapshot of the table of streams, in blocks with checksums:
+ *
+ *     root/agena/streams/table    header (JSON) | pages of rows | pages of names
+ *
+ * It gets its name only when the log and the units that it refers to are durable.
+ */
+import { dataViewOf } from '../base/data-view.ts'
+import { type FileSystem, openIfExists } from '../file/file-system.ts'
+import { BlockFile } from './checked-blocks.ts'
+import type { Steps } from './stream-steps.ts'
+import {
+  NAME_PAGE_BYTES,
+  PAGE_ROWS,
+  ROW_BYTES,
+  type StreamState,
+  StreamTable,
+} from './stream-table.ts'
+
+const VERSION = 1
+
+/** What a table belongs to. */
+export interface TableMark {
+  readonly storeId: string | undefined
+  readonly generation: number | undefined
+  /** It has the events between these physical offsets. */
+  readonly startOffset: number
+  readonly endOffset: number
+  /** Their units. */
+  readonly firstUnit: number
+  readonly unitEnd: number
+  readonly unitsPerFile: number
+  readonly seed: number
+}
+
+interface Header extends TableMark {
+  readonly version: number
+  readonly count: number
+  readonly nameEnd: number
+  readonly topics: readonly (readonly [name: string, deletedOffset: number])[]
+}
+
+/** The table as it was at one moment. Appends continue while it is written. */
+export class TableSnapshot {
+  readonly #table: StreamTable
+  readonly #header: Header
+  /** The former states of changed streams, for each page that is still to be written. */
+  readonly #former: (Map<number, StreamState> | undefined)[]
+
+  constructor(table: StreamTable, mark: TableMark) {
+    const { count, nameEnd } = table
+    const topics = table.topics.map(({ name, deletedOffset }) => [name, deletedOffset] as const)
+    this.#table = table
+    this.#header = { version: VERSION, ...mark, count, nameEnd, topics }
+    this.#former = Array.from({ length: Math.ceil(count / PAGE_ROWS) }, () => new Map())
+  }
+
+  /** Call it before a stream gets an event. */
+  preserve(id: number, state: StreamState): void {
+    if (id >= this.#header.count || state.head >= this.#header.unitEnd) return
+    this.#former[Math.floor(id / PAGE_ROWS)]?.set(id, { ...state })
+  }
+
+  *writeTo(file: BlockFile): Steps {
+    const table = this.#table
+    const { count, nameEnd } = this.#header
+    file.write(Buffer.from(JSON.stringify(this.#header)))
+    const copy = Buffer.alloc(Math.min(count, PAGE_ROWS) * ROW_BYTES)
+    const view = dataViewOf(copy)
+    // Rows come first: each that changes before it is written takes memory.
+    for (let page = 0; page * PAGE_ROWS < count; page += 1) {
+      table.rowPages[page]!.copy(copy)
+      for (const [id, state] of this.#former[page]!) table.write(id, state, view)
+      this.#former[page] = undefined
+      file.write(copy.subarray(0, (count - page * PAGE_ROWS) * ROW_BYTES))
+      yield
+    }
+    for (let page = 0; page * NAME_PAGE_BYTES < nameEnd; page += 1) {
+      file.write(table.namePages[page]!.subarray(0, nameEnd - page * NAME_PAGE_BYTES))
+      yield
+    }
+  }
+}
+
+export interface SavedTable {
+  readonly table: StreamTable
+  readonly mark: TableMark
+}
+
+/** Undefined when the file is missing, corrupt or of another version. */
+export function* loadTable(files: FileSystem, path: string): Steps<SavedTable | undefined> {
+  const fd = openIfExists(files, path, 'read')
+  if (fd === undefined) return undefined
+  try {
+    return yield* readTable(new BlockFile(files, fd))
+  } finally {
+    files.close(fd)
+  }
+}
+
+function* readTable(file: BlockFile): Steps<SavedTable | undefined> {
+  const header = JSON.parse(file.read()?.toString() ?? '{}') as Header
+  if (header.version !== VERSION) return undefined
+  const { count, nameEnd, topics } = header
+  const table = new StreamTable(count)
+  for (const [name, deletedOffset] of topics) table.addTopic(name, deletedOffset)
+  for (let id = 0; id < count; id += PAGE_ROWS) {
+    const lengthBytes = Math.min(PAGE_ROWS, count - id) * ROW_BYTES
+    if (file.read(table.addRowPage())?.length !== lengthBytes) return undefined
+    yield
+  }
+  for (let at = 0; at < nameEnd; at += NAME_PAGE_BYTES) {
+    const page = Buffer.alloc(NAME_PAGE_BYTES)
+    if (file.read(page)?.length !== Math.min(NAME_PAGE_BYTES, nameEnd - at)) return undefined
+    table.namePages.push(page)
+    yield
+  }
+  table.nameEnd = nameEnd
+  while (table.count < count) {
+    table.adoptRows(Math.min(PAGE_ROWS, count - table.count))
+    yield
+  }
+  return { table, mark: header }
+}

@@ -1,0 +1,108 @@
+import { describe, expect, it } from 'vitest'
+import { MemoryDisk } from '../../../engine/file/memory-file-system.ts'
+import { BlockFile } from '../../../engine/stream/checked-blocks.ts'
+import { ChainWalk, isMilestone, skipLinkOf } from '../../../engine/stream/stream-chain.ts'
+import type { Steps } from '../../../engine/stream/stream-steps.ts'
+import { createStreamState, PAGE_ROWS, StreamTable } from '../../../engine/stream/stream-table.ts'
+import { loadTable, TableSnapshot } from '../../../engine/stream/table-file.ts'
+import { createUnit, UnitLog } from '../../../engine/stream/unit-log.ts'
+import { SteppedStreams } from './stepped-streams.ts'
+
+function finish<Result>(steps: Steps<Result>): Result {
+  for (;;) {
+    const step = steps.next()
+    if (step.done === true) return step.value
+  }
+}
+
+function add(table: StreamTable, name: string): number {
+  const topic = table.findTopic('T') ?? table.addTopic('T', 0)
+  return table.add(topic, Buffer.from(name), 0, name.length)
+}
+
+describe('the table of streams', () => {
+  it('rejects a stream beyond its limit, and still finds the others', () => {
+    const table = new StreamTable(0, 2)
+    expect([add(table, 'a'), add(table, 'b')]).toEqual([0, 1])
+    expect(() => add(table, 'c')).toThrow(expect.objectContaining({ code: 'STORE_STREAM_LIMIT' }))
+    expect([add(table, 'a'), table.count]).toEqual([0, 2])
+  })
+
+  it('is saved as it was when the snapshot began', () => {
+    const table = new StreamTable()
+    const names = Array.from({ length: PAGE_ROWS + 9 }, (_, id) => `${id}`.padEnd(40, '-'))
+    const before = { next: 3, first: 1, head: 5, milestone: 4 }
+    for (const name of names) table.write(add(table, name), before)
+    const range = { startOffset: 0, endOffset: 9, firstUnit: 1, unitEnd: 6, unitsPerFile: 512 }
+    const snapshot = new TableSnapshot(table, { ...range, storeId: '', generation: 1, seed: 0 })
+    const disk = new MemoryDisk()
+    const steps = snapshot.writeTo(new BlockFile(disk, disk.open('/table', 'create')))
+    steps.next()
+    for (const head of [6, 7]) {
+      snapshot.preserve(PAGE_ROWS, table.read(PAGE_ROWS, createStreamState()))
+      table.write(PAGE_ROWS, { ...before, next: head - 2, head })
+    }
+    add(table, 'late')
+    finish(steps)
+    const loaded = finish(loadTable(disk, '/table'))!.table
+    expect(names.every((name, id) => add(loaded, name) === id)).toBe(true)
+    expect(loaded.count).toBe(names.length)
+    expect(loaded.read(PAGE_ROWS, createStreamState())).toEqual(before)
+  })
+})
+
+describe('the units of a stream', () => {
+  it('are found in a logarithmic number of reads, also beyond 2^48 bytes of log', () => {
+    let readCount = 0
+    class CountedUnits extends UnitLog {
+      override read(...call: Parameters<UnitLog['read']>): ReturnType<UnitLog['read']> {
+        readCount += 1
+        return super.read(...call)
+      }
+    }
+    const units = new CountedUnits(
+      { files: new MemoryDisk(), folder: '/', unitsPerFile: 512 },
+      1,
+      7,
+    )
+    const count = 100_000
+    units.baseOffset = 2 ** 48 - count
+    const state = createStreamState()
+    const unit = createUnit()
+    for (; state.next < count; state.next += 1) {
+      unit.physicalOffset = units.baseOffset + 100 * state.next
+      unit.previous = state.head
+      unit.skip = skipLinkOf(units, 0, state)
+      state.head = units.add(unit, state.next)
+      if (isMilestone(state.next)) state.milestone = state.head
+    }
+    expect(readCount).toBeLessThanOrEqual(count / 16)
+    for (let from = 0; from < count; from += 997) {
+      readCount = 0
+      const walk = new ChainWalk(units, 0, state, from, from + 1)
+      while (!walk.step());
+      expect(walk.physicalOffsets).toEqual([units.baseOffset + 100 * from])
+      expect(readCount).toBeLessThan(70)
+    }
+  })
+})
+
+describe('a record of another writer', () => {
+  it.each([
+    ['the next offset', 'T', '%LMQ%$T$a', '1', 2],
+    ['a second key', 'T', '%LMQ%x,%LMQ%$T$a', '9,1', 2],
+    ['an old offset', 'T', '%LMQ%$T$a', '0', 1],
+    ['a later offset', 'T', '%LMQ%$T$a', '2', 1],
+    ['another topic', '%RETRY%g', '%LMQ%$T$a', '1', 1],
+    ['fewer offsets than keys', 'T', '%LMQ%$T$a,%LMQ%$T$b', '1', 1],
+    ['an offset that is no number', 'T', '%LMQ%$T$a', '1x', 1],
+  ])('with %s', (_, topic, keys, offsets, nextOffset) => {
+    const store = new SteppedStreams(new MemoryDisk()).prepare()
+    store.stage('T', 'a')
+    const properties =
+      `INNER_MULTI_DISPATCH\u0001${keys}\u0002` + `INNER_MULTI_QUEUE_OFFSET\u0001${offsets}`
+    store.stepped.append({ topic, properties })
+    expect(store.places('T', 'a')).toHaveLength(nextOffset)
+    store.close()
+  })
+})

@@ -1,0 +1,210 @@
+/**
+ * Trimming. All queues share the segments, so a trim of one queue only releases its messages, and a
+ * segment is deleted when every message in it is released. What is released is kept as a position:
+ *
+ *   rmq_sys_trim/0/orders = 81920    the queue's messages before this physical offset
+ */
+import { StoreError, systemErrorCode } from '../../engine/base/errors.ts'
+import { nodeFileSystem } from '../../engine/file/node-file-system.ts'
+import {
+  createConsumeQueueUnit,
+  isPreBlankUnit,
+  readConsumeQueueUnit,
+} from '../../engine/format/consume-queue-format.ts'
+import { builtCountOf } from '../../engine/queue/built-counts.ts'
+import { findLastRecord, findUnit } from '../../engine/queue/consume-queue-files.ts'
+import { whenBuiltSoon } from '../building-pause.ts'
+import type { PositionChanges, Positions } from '../kept-positions.ts'
+import type { ThreadedStore } from '../threaded-store.ts'
+import {
+  checkCount,
+  checkOptions,
+  checkQueue,
+  invalid,
+  listOf,
+  type QueueName,
+} from './arguments.ts'
+import type { LogAppender } from './log-appender.ts'
+import { readOrExplain } from './pending-reads.ts'
+import { checkPositionName } from './positions.ts'
+import type { StoreSource } from './store-source.ts'
+
+/** How far to trim. With both options, the lower offset counts. */
+export interface TrimRange {
+  /** Records from this offset on are kept. `Infinity` is the end. @default see `positions` */
+  readonly before?: number | undefined
+  /**
+   * Names of positions that hold such offsets: the lowest one counts. A position without a value
+   * keeps everything. @default see `before`
+   */
+  readonly positions?: Iterable<string> | undefined
+}
+
+/** Options of `trim`. */
+export interface TrimOptions extends TrimRange {
+  /** @default the whole log, where offsets are physical offsets */
+  readonly topic?: string | undefined
+  /** @default 0 */
+  readonly queueId?: number | undefined
+}
+
+/** The parts of an open store that remove records. */
+export interface RemovalParts {
+  readonly store: ThreadedStore
+  readonly appender: LogAppender
+  readonly source: StoreSource
+  readonly positions: Positions
+}
+
+export const TRIM_RANGE_OPTIONS = ['before', 'positions'] as const
+const RELEASED = 'rmq_sys_trim/'
+
+/** See `LogStore.trim`. It takes its place among the calls at once. */
+export async function trim(parts: RemovalParts, options: TrimOptions): Promise<number> {
+  const { store, appender, source, positions } = parts
+  const { queue, before, names } = checkTrim(options)
+  const findOffset = (): number => {
+    // Positions count when they are written.
+    store.log.commitStaged()
+    return names.reduce((least, name) => Math.min(least, positions.get(name) ?? 0), before)
+  }
+  if (queue !== undefined) {
+    await trimQueue(parts, queue, findOffset)
+    return readOrExplain(() => source.range(queue).minOffset)
+  }
+  const offset = await appender.inTurn(() => Math.min(findOffset(), store.log.writtenOffset))
+  // A loss of power must not keep the deletion, and lose the position that allowed it.
+  await store.progress.whenFlushed(store.log.writtenOffset)
+  await store.retention.deleteBefore(offset)
+  return store.log.segments.startOffset
+}
+
+/** The changes that keep a trim from releasing records that are written after a truncation. */
+export function releasesCutAt(positions: Positions, offset: number): PositionChanges {
+  return releasesOf(positions)
+    .filter(([, released]) => released > offset)
+    .map(([name]) => [name, offset])
+}
+
+function checkTrim(options: TrimOptions) {
+  const { topic, queueId, before, positions } = checkOptions(options, [
+    'topic',
+    'queueId',
+    ...TRIM_RANGE_OPTIONS,
+  ])
+  const names = positions === undefined ? [] : listOf('positions', positions).map(checkPositionName)
+  if (positions !== undefined && names.length === 0) {
+    throw invalid('positions', positions, 'a list with at least one name')
+  }
+  const isOpenEnded = before === undefined && names.length > 0
+  return {
+    queue: topic === undefined && queueId === undefined ? undefined : checkQueue(topic, queueId),
+    before: isOpenEnded ? Number.POSITIVE_INFINITY : checkCount('before', before),
+    names,
+  }
+}
+
+async function trimQueue(
+  parts: RemovalParts,
+  queue: QueueName,
+  findOffset: () => number,
+): Promise<void> {
+  const { store, appender } = parts
+  let released = 0
+  const findReleased = async (): Promise<void> => {
+    released = await endOfReleased(parts, queue, findOffset())
+  }
+  await appender
+    .inTurnAfter(findReleased, () => release(parts, queue, released))
+    .catch((error: unknown) => {
+      // The deletion may free the space that this needs, and the next trim saves it again.
+      const code = systemErrorCode(error)
+      if (code !== 'STORE_DISK_FULL' && code !== 'STORE_SPACE_SHORT') throw error
+    })
+  await store.progress.whenFlushed(store.log.writtenOffset)
+  const { segments } = store.log
+  if (segments.count === 1) return
+  const sealedOffset = segments.last!.startOffset
+  // A full disk may keep the rest from being built. The segments before it can still be deleted.
+  const [building] = await Promise.allSettled([whenBuiltSoon(store, sealedOffset)])
+  const builtOffset = Math.min(sealedOffset, store.reputOffset)
+  const offset = readOrExplain(() => oldestKept(parts, { queue, released }, builtOffset))
+  await store.retention.deleteBefore(offset)
+  if (building.status === 'rejected' && offset === builtOffset) throw building.reason
+}
+
+/** The physical offset after the last message before a queue offset; 0 for none. */
+async function endOfReleased(
+  { source }: RemovalParts,
+  queue: QueueName,
+  offset: number,
+): Promise<number> {
+  const { maxOffset } = readOrExplain(() => source.range(queue))
+  if (offset > maxOffset && offset !== Number.POSITIVE_INFINITY) {
+    const end = `queue ${queue.queueId} of ${queue.topic} ends at ${maxOffset}`
+    throw new StoreError('STORE_OFFSET_AHEAD', `offset ${offset} is beyond the end: ${end}`)
+  }
+  const last = await source.recordAt(queue, Math.min(offset, maxOffset) - 1)
+  return last === undefined ? 0 : last.physicalOffset + last.totalBytes
+}
+
+/** @returns undefined when the record has to wait */
+function release(
+  { store, appender, positions }: RemovalParts,
+  queue: QueueName,
+  released: number,
+): true | undefined {
+  const name = nameOf(queue)
+  if (released <= (positions.get(name) ?? 0)) return true
+  const { startOffset } = store.log.segments
+  const spent = releasesOf(positions).filter(([, offset]) => offset <= startOffset)
+  const entry = positions.entryOf([...spent.map(([old]) => [old, null] as const), [name, released]])
+  if (!appender.putAnyway(entry.source, entry.tail)) return undefined
+  positions.noteAppended(entry)
+  return true
+}
+
+/** Physical offset of the oldest message that is not released, but at most `builtOffset`. */
+function oldestKept(
+  { store, source, positions }: RemovalParts,
+  own: { readonly queue: QueueName; readonly released: number },
+  builtOffset: number,
+): number {
+  const { startOffset, segmentBytes } = store.log.segments
+  const firstKept = (queue: QueueName): number => {
+    const name = nameOf(queue)
+    const unsaved = name === nameOf(own.queue) ? own.released : 0
+    const offset = Math.max(startOffset, positions.get(name) ?? 0, unsaved)
+    return firstRecordFrom(store, queue, offset)
+  }
+  let oldest = Math.min(builtOffset, firstKept(own.queue))
+  const isFutile = (): boolean => oldest < startOffset + segmentBytes
+  for (const queue of isFutile() ? [] : source.queueNames()) {
+    oldest = Math.min(oldest, firstKept(queue))
+    if (isFutile()) break
+  }
+  return oldest
+}
+
+/** Physical offset of a queue's first built record from an offset on; infinite for none. */
+function firstRecordFrom(store: ThreadedStore, name: QueueName, offset: number): number {
+  const files = nodeFileSystem()
+  const queue = store.readableQueue(name.topic, name.queueId)
+  const { location } = queue
+  const count = builtCountOf(queue) ?? 0
+  const unit = createConsumeQueueUnit()
+  const isBefore = (bytes: Buffer): boolean => {
+    readConsumeQueueUnit(bytes, 0, unit)
+    return unit.recordBytes > 0 && (isPreBlankUnit(unit) || unit.physicalOffset < offset)
+  }
+  const index = count === 0 ? 0 : (findUnit(files, location, isBefore, count) ?? count)
+  return index >= count ? Number.POSITIVE_INFINITY : findLastRecord(files, location, index + 1)
+}
+
+function releasesOf(positions: Positions): [name: string, offset: number][] {
+  return [...positions.all].filter(([name]) => name.startsWith(RELEASED))
+}
+
+function nameOf({ topic, queueId }: QueueName): string {
+  return `${RELEASED}${queueId}/${topic}`
+}

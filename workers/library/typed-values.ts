@@ -1,0 +1,102 @@
+/** What typed queues and streams share: values in place of bodies. */
+import { Writable } from 'node:stream'
+import { callbackify } from 'node:util'
+import { describeError, StoreError } from '../../engine/base/errors.ts'
+import { invalid, isRecord, shown } from './arguments.ts'
+import type { LogBody, MessageFields } from './log-message.ts'
+import type { LogRecord } from './log-record.ts'
+import { misspeltField } from './misspelt-fields.ts'
+import { illegal } from './property-writer.ts'
+
+/** Converts between values and bodies. */
+export interface Codec<T> {
+  encode(value: T): LogBody
+  decode(body: Buffer): T
+}
+
+export const NO_FIELDS: MessageFields = {}
+const CODECS: Readonly<Record<string, Codec<unknown>>> = {
+  json: { encode: (value) => JSON.stringify(value), decode: (body) => JSON.parse(body.toString()) },
+  text: {
+    encode: (value) => only(value, typeof value === 'string'),
+    decode: (body) => body.toString(),
+  },
+  bytes: { encode: (value) => only(value, typeof value !== 'string'), decode: (body) => body },
+}
+
+/** A record whose value is decoded at its first use. */
+export class LazyEntry<T> {
+  readonly record: LogRecord
+  /** Undefined once the value is decoded. */
+  #codec: Codec<T> | undefined
+  #value!: T
+
+  constructor(record: LogRecord, codec: Codec<T>) {
+    this.record = record
+    this.#codec = codec
+  }
+
+  get value(): T {
+    if (this.#codec === undefined) return this.#value
+    try {
+      this.#value = this.#codec.decode(this.record.body)
+    } catch (cause) {
+      const { queueOffset, topic } = this.record
+      throw codecError(`cannot decode offset ${queueOffset} of ${topic}`, cause)
+    }
+    this.#codec = undefined
+    return this.#value
+  }
+}
+
+export function checkCodec<T>(given: string | Codec<T> = 'json'): Codec<T> {
+  const codec = (typeof given === 'string' ? CODECS[given] : given) as Codec<T> | undefined
+  if (typeof codec?.encode === 'function' && typeof codec.decode === 'function') return codec
+  throw invalid('codec', given, "'json', 'text', 'bytes' or { encode, decode }")
+}
+
+export function checkFields(fields: MessageFields): void {
+  if (!isRecord(fields)) throw invalid('fields', fields, 'an object')
+  const misspelt = misspeltField(fields)
+  if (misspelt === undefined) return
+  throw new StoreError('STORE_ARGUMENT_INVALID', `there is no message field ${misspelt}`)
+}
+
+export function encode<T>(codec: Codec<T>, value: T): LogBody {
+  try {
+    return codec.encode(value)
+  } catch (cause) {
+    throw codecError(`cannot encode ${shown(value)}`, cause)
+  }
+}
+
+function only(value: unknown, fits: boolean): LogBody {
+  if (!fits) throw illegal('it has the wrong type for this codec')
+  return value as LogBody
+}
+
+function codecError(message: string, cause: unknown): StoreError {
+  return new StoreError('STORE_MESSAGE_ILLEGAL', `${message}: ${describeError(cause)}`, { cause })
+}
+
+export function writableOf<T>(
+  write: (value: T) => boolean,
+  drained: () => Promise<void>,
+): Writable {
+  const drain = callbackify(drained)
+  return new Writable({
+    objectMode: true,
+    write(value: T, _encoding, done) {
+      let hasRoom: boolean
+      try {
+        hasRoom = write(value)
+      } catch (error) {
+        done(error as Error)
+        return
+      }
+      if (hasRoom) done()
+      else drain(done)
+    },
+    final: drain,
+  })
+}

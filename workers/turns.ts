@@ -1,0 +1,25 @@
+/** Runs tasks in order of arrival, but only some at the same time. */
+export class Turns {
+  readonly #waiting: (() => void)[] = []
+  #freeCount: number
+
+  constructor(countMax: number) {
+    this.#freeCount = countMax
+  }
+
+  get waitingCount(): number {
+    return this.#waiting.length
+  }
+
+  async run(task: () => Promise<void>): Promise<void> {
+    if (this.#freeCount > 0) this.#freeCount -= 1
+    else await new Promise<void>((resolve) => this.#waiting.push(resolve))
+    try {
+      await task()
+    } finally {
+      const next = this.#waiting.shift()
+      if (next === undefined) this.#freeCount += 1
+      else next()
+    }
+  }
+}
