@@ -84,6 +84,14 @@ export type StoreErrorCode =
   | 'STORE_DISK_FULL'
   /** A read, write or sync failed in the operating system. */
   | 'STORE_IO_FAILED'
+  /** The bucket or folder of the tier cannot be reached, or has rejected a request. */
+  | 'STORE_TIER_UNAVAILABLE'
+  /** The tier belongs to another store, or has messages that this log lacks. */
+  | 'STORE_TIER_FOREIGN'
+  /** Another broker uploads to the tier, or has replaced this one. */
+  | 'STORE_TIER_FENCED'
+  /** An object of the tier is missing, or does not match its checksum. */
+  | 'STORE_TIER_CORRUPT'
   /** A worker thread ended unexpectedly. */
   | 'STORE_WORKER_FAILED'
   /** The store is closed or closing. */
