@@ -55,7 +55,8 @@ async function keepBackup(path: string): Promise<void> {
   }
 }
 
-async function syncFolder(path: string): Promise<void> {
+/** Makes the names in a folder durable. */
+export async function syncFolder(path: string): Promise<void> {
   try {
     const folder = await open(path, FOLDER_SYNC_FLAGS)
     try {

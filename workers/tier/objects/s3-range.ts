@@ -1,0 +1,47 @@
+import type { IncomingHttpHeaders } from 'node:http'
+import type { BodySink } from './http-exchange.ts'
+import type { S3Client } from './s3-client.ts'
+
+/** Fills the targets with one ranged GET. */
+export async function readRange(
+  client: S3Client,
+  key: string,
+  position: number,
+  targets: readonly Uint8Array[],
+): Promise<void> {
+  const sizeBytes = targets.reduce((sum, target) => sum + target.length, 0)
+  if (sizeBytes === 0) return
+  const range = `${position}-${position + sizeBytes - 1}`
+  let receivedBytes = 0
+  const receive = ({ 'content-range': given = 'no range' }: IncomingHttpHeaders): BodySink => {
+    if (!given.startsWith(`bytes ${range}/`))
+      throw new Error(`expected bytes ${range}, got ${given}`)
+    // A retry starts again with the first target.
+    receivedBytes = 0
+    const scatter = scatterInto(targets)
+    return (chunk) => {
+      receivedBytes += chunk.length
+      scatter(chunk)
+    }
+  }
+  await client.send({ method: 'GET', key, headers: { range: `bytes=${range}` }, receive }, () => {
+    if (receivedBytes !== sizeBytes) throw new Error(`got ${receivedBytes} of ${sizeBytes} bytes`)
+  })
+}
+
+function scatterInto(targets: readonly Uint8Array[]): BodySink {
+  let index = 0
+  let at = 0
+  return (chunk) => {
+    for (let from = 0; from < chunk.length; ) {
+      const target = targets[index]
+      if (target === undefined) return
+      const copiedBytes = chunk.copy(target, at, from)
+      from += copiedBytes
+      at += copiedBytes
+      if (at < target.length) return
+      index += 1
+      at = 0
+    }
+  }
+}
