@@ -17,7 +17,8 @@ export const OBJECTS: Listing = {
 }
 
 export const UPLOADS: Listing = {
-  query: { uploads: '' },
+  // MinIO takes any other prefix for a whole key.
+  query: { uploads: '', prefix: '' },
   root: 'ListMultipartUploadsResult',
   entry: 'Upload',
   markers: { 'key-marker': 'NextKeyMarker', 'upload-id-marker': 'NextUploadIdMarker' },
