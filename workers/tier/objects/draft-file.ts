@@ -55,6 +55,6 @@ export class DraftFile {
 
   /** Never rejects, which would hide the first error. What remains is like the draft of a crash. */
   async discard(): Promise<void> {
-    await Promise.allSettled([this.#file.close().finally(() => removeFile(this.path))])
+    await Promise.allSettled([this.#file.close(), removeFile(this.path)])
   }
 }

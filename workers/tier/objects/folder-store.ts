@@ -39,7 +39,11 @@ export class FolderStore implements ObjectStore {
   read(key: string, position: number, targets: readonly Uint8Array[]): Promise<void> {
     return this.#run('reading', key, async (path) => {
       const file = await open(path)
-      await fill(file, position, targets).finally(() => file.close())
+      try {
+        await fill(file, position, targets)
+      } finally {
+        await file.close()
+      }
     })
   }
 

@@ -30,13 +30,16 @@ export async function readRange(
 }
 
 function scatterInto(targets: readonly Uint8Array[]): BodySink {
+  const buffers = targets.map((view) => Buffer.from(view.buffer, view.byteOffset, view.length))
   let index = 0
   let at = 0
   return (chunk) => {
     for (let from = 0; from < chunk.length; ) {
-      const target = targets[index]
+      const target = buffers[index]
       if (target === undefined) return
-      const copiedBytes = chunk.copy(target, at, from)
+      const copiedBytes = Math.min(chunk.length - from, target.length - at)
+      // `fill` is a memcpy. Into unaligned shared memory, `copy` and `set` move single bytes.
+      target.fill(from === 0 ? chunk : chunk.subarray(from), at, at + copiedBytes)
       from += copiedBytes
       at += copiedBytes
       if (at < target.length) return
