@@ -53,7 +53,7 @@ beforeEach(async () => {
   await writeFile(join(folder, 'npm'), `#!/usr/bin/env node\n${NPM}`, { mode: 0o755 })
   await cp(join(packageRoot, '.ci'), join(folder, '.ci'), { recursive: true })
   await symlink(process.execPath, join(folder, 'node'))
-  for (const tool of [...TOOLS, 'mvn', 'c++', 'python3', 'helm'])
+  for (const tool of [...TOOLS, 'mvn', 'c++', 'python3', 'helm', 'minio'])
     await symlink(findTool(tool), join(folder, tool))
 })
 
@@ -180,6 +180,7 @@ test.each([
   ['mvn', /^interop: SKIPPED, no mvn on the path/],
   ['c++', /^mmap-io: SKIPPED, no C\+\+ compiler/],
   ['helm', /^helm: SKIPPED, no helm on the path/],
+  ['minio', /^minio: SKIPPED, no minio on the path/],
 ])('names the lane that cannot run without %s', async (tool, line) => {
   await rm(join(folder, tool))
   const { code, lines } = runLanes({})
