@@ -1,0 +1,197 @@
+import { execFile } from 'node:child_process'
+import { randomBytes, randomUUID } from 'node:crypto'
+import process from 'node:process'
+import { promisify } from 'node:util'
+import {
+  afterAll,
+  afterEach,
+  beforeAll,
+  beforeEach,
+  describe,
+  expect,
+  onTestFinished,
+  test,
+} from 'vitest'
+import { MIB } from '../../../../engine/base/units.ts'
+import { FaultyProxy, type ProxyMode } from '../../../../scripts/s3/faulty-proxy.ts'
+import { S3_MISSING, type S3Server, startS3Server } from '../../../../scripts/s3/s3-server.ts'
+import type { ObjectStore, TierAccess } from '../../../../workers/tier/object-store.ts'
+import { openObjects } from '../../../../workers/tier/objects/open-objects.ts'
+import { Issuer } from '../../../helpers/certificates.ts'
+import { until } from '../../../helpers/until.ts'
+import {
+  contentOf,
+  LARGE_BYTES,
+  listed,
+  ODD_NAME,
+  ONE,
+  testContract,
+  UNAVAILABLE,
+} from './contract.ts'
+import { storeProgram } from './store-process.ts'
+
+let server: S3Server
+let proxy: FaultyProxy
+
+function open(changes: Partial<TierAccess> = {}, silenceMs = 60_000): ObjectStore {
+  const access = server.access(`${randomUUID()}/${ODD_NAME}`, proxy.endpoint)
+  const store = openObjects({ ...access, ...changes }, { silenceMs })
+  onTestFinished(() => store.close())
+  return store
+}
+
+function openDirectly(): ObjectStore {
+  return open({ tierEndpoint: server.endpoint })
+}
+
+/** @returns the faults that have not happened yet */
+function inject(pattern: RegExp, ...faults: ProxyMode[]): readonly ProxyMode[] {
+  proxy.mode = (line): ProxyMode => (pattern.test(line) ? (faults.shift() ?? 'pass') : 'pass')
+  return faults
+}
+
+describe.skipIf(S3_MISSING !== '')(`S3${S3_MISSING}`, () => {
+  beforeAll(async () => {
+    server = await startS3Server()
+  })
+  afterAll(() => server.stop())
+  beforeEach(async () => {
+    proxy = await FaultyProxy.start(server.endpoint)
+  })
+  afterEach(() => proxy[Symbol.asyncDispose]())
+
+  testContract(openDirectly)
+
+  test('lists more than one page', async () => {
+    const store = openDirectly()
+    const keys = Array.from({ length: 1001 }, (_, index) => `log/${1000 + index}`)
+    for (let at = 0; at < keys.length; at += 20) {
+      await Promise.all(keys.slice(at, at + 20).map((key) => store.put(key, ONE)))
+    }
+    expect(await listed(store, 'log/')).toEqual(keys.map((key) => `${key} 3`))
+  })
+
+  test.each([
+    ['403 SignatureDoesNotMatch', { tier: 's3://agena/p', tierSecretKey: 'wrong' }],
+    ['403 InvalidAccessKeyId', { tier: 's3://agena/p', tierAccessKey: 'wrong' }],
+    ['404 NoSuchBucket', { tier: 's3://missing/p' }],
+  ])('reports %s, and nothing else of the response', async (reason, changes) => {
+    const store = open(changes)
+    const failure = (method: string): object => ({
+      ...UNAVAILABLE,
+      message: `${method} ${changes.tier}/k failed: HTTP ${reason}`,
+    })
+    await expect(store.get('k')).rejects.toMatchObject(failure('GET'))
+    await expect(store.versionOf('k')).rejects.toMatchObject(failure('GET'))
+    await expect(store.delete('k')).rejects.toMatchObject(failure('DELETE'))
+    await expect(store.replace('k', ONE, undefined)).rejects.toMatchObject(failure('PUT'))
+  })
+
+  test('has the server reject bytes that changed after their checksum', async () => {
+    const bytes = Buffer.from(ONE)
+    const put = open().put('k', bytes)
+    bytes.fill(0)
+    await expect(put).rejects.toThrow('HTTP 400')
+  })
+
+  test('keeps a connection, and replaces a stale one', async () => {
+    const store = open()
+    await store.put('k', ONE)
+    await store.get('k')
+    expect(proxy.counts).toEqual({
+      connections: 1,
+      requests: 2,
+      uploadedBytes: 3,
+      downloadedBytes: 3,
+    })
+    inject(/GET/, 'refuse')
+    expect((await store.get('k'))?.bytes).toEqual(ONE)
+  })
+
+  test('retries parts and reads', async () => {
+    const store = open()
+    const bytes = randomBytes(LARGE_BYTES)
+    const putFaults = inject(/partNumber=1/, 'refuse', '503', 'lose-response')
+    await store.put('k', contentOf(bytes))
+    const readFaults = inject(/GET/, 'cut-body', '503')
+    const targets = [Buffer.alloc(9), Buffer.alloc(LARGE_BYTES - 9)]
+    await store.read('k', 0, targets)
+    expect(Buffer.concat(targets).equals(bytes)).toBe(true)
+    expect([...putFaults, ...readFaults]).toEqual([])
+  })
+
+  test.each([
+    ['503', 'HTTP 503 SlowDown', 4],
+    ['cut-body', 'aborted', 4],
+    ['ignore-range', 'expected bytes 1-2, got no range', 1],
+  ] as const)('gives up a read in mode %s', async (mode, reason, attempts) => {
+    const store = open()
+    await store.put('k', ONE)
+    proxy.mode = mode
+    await expect(store.read('k', 1, [Buffer.alloc(2)])).rejects.toThrow(reason)
+    expect(proxy.counts.requests).toBe(1 + attempts)
+  })
+
+  test.each([
+    [/partNumber=2/, '503', 'HTTP 503 SlowDown'],
+    [/POST.*uploadId/, 'error-body', 'HTTP 200 SlowDown'],
+  ] as const)('aborts an upload when %s fails', async (pattern, mode, reason) => {
+    const store = open()
+    inject(pattern, mode, mode, mode, mode)
+    await expect(store.put('log/0', Buffer.alloc(LARGE_BYTES))).rejects.toThrow(reason)
+    expect(await listed(store, 'log/')).toEqual([])
+    await store.discardUnfinished('log/', (key) => expect.unreachable(key))
+  })
+
+  test('takes no other document for an empty listing', async () => {
+    proxy.mode = 'error-body'
+    await expect(listed(open(), 'log/')).rejects.toMatchObject(UNAVAILABLE)
+  })
+
+  test('reports the lost response of a replace as an error, not as a conflict', async () => {
+    const store = open()
+    inject(/PUT/, 'lose-response')
+    await expect(store.replace('k', ONE, undefined)).rejects.toMatchObject(UNAVAILABLE)
+    expect((await store.get('k'))?.bytes).toEqual(ONE)
+  })
+
+  test('times out on silence, but not on a slow transfer', async () => {
+    const tier = `s3://${server.bucket}/slow`
+    await open({ tier }).put('k', Buffer.alloc(2 * MIB))
+    proxy.bytesPerSecond = MIB
+    expect((await open({ tier }, 1500).get('k'))?.bytes.length).toBe(2 * MIB)
+    proxy.mode = 'hang'
+    await expect(open({ tier }, 50).get('k')).rejects.toThrow('no response for 50 ms')
+  })
+
+  test('close rejects hanging requests', async () => {
+    const store = open()
+    proxy.mode = 'hang'
+    const calls = Promise.allSettled([store.get('k'), store.replace('k', ONE, undefined)])
+    await until(() => proxy.counts.requests === 2)
+    store.close()
+    expect(await calls).toMatchObject([{ reason: UNAVAILABLE }, { reason: UNAVAILABLE }])
+  })
+
+  test('continues after a restart of the server', async () => {
+    const store = openDirectly()
+    await store.put('k', ONE)
+    await server.kill()
+    await expect(store.get('k')).rejects.toThrow('ECONNREFUSED')
+    await server.restart()
+    expect((await store.get('k'))?.bytes).toEqual(ONE)
+  })
+
+  test('uses TLS, and only with a trusted certificate', async () => {
+    await using issuer = await Issuer.make()
+    const files = await issuer.issue('s3', { alternative: 'IP:127.0.0.1' })
+    await using secure = await startS3Server({ tls: { ...files, caPath: issuer.caPath } })
+    await expect(open(secure.access('p')).get('k')).rejects.toThrow('certificate')
+    const code = `await store.put('k', Buffer.alloc(${LARGE_BYTES}))
+      console.log((await store.get('k')).bytes.length)`
+    const words = storeProgram(secure.access('p'), code)
+    const env = { NODE_EXTRA_CA_CERTS: issuer.caPath }
+    const { stdout } = await promisify(execFile)(process.execPath, words, { env })
+    expect(Number(stdout)).toBe(LARGE_BYTES)
+  })
+})

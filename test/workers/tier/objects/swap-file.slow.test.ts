@@ -1,0 +1,40 @@
+import { spawn } from 'node:child_process'
+import { readdirSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import process from 'node:process'
+import { createInterface } from 'node:readline'
+import { expect, test } from 'vitest'
+import { openObjects } from '../../../../workers/tier/objects/open-objects.ts'
+import { temporaryFolder } from '../../../helpers/temporary-folder.ts'
+import { accessTo, ONE } from './contract.ts'
+import { storeProgram } from './store-process.ts'
+
+const COUNT_UP = `for (;;) {
+  const old = await store.get('counter')
+  const next = String(Number(old?.bytes ?? 0) + 1)
+  if (await store.replace('counter', Buffer.from(next), old?.version)) console.log(next)
+}`
+
+async function countUntilKilled(root: string): Promise<number[]> {
+  const words = storeProgram(accessTo(root), COUNT_UP)
+  const child = spawn(process.execPath, words, { stdio: ['ignore', 'pipe', 'inherit'] })
+  const numbers: number[] = []
+  for await (const line of createInterface(child.stdout)) {
+    if (numbers.push(Number(line)) === 30)
+      setTimeout(() => child.kill('SIGKILL'), Math.random() * 10)
+  }
+  expect(child.killed).toBe(true)
+  return numbers
+}
+
+test('competing processes lose no update, and killed ones block nobody', async () => {
+  using folder = temporaryFolder()
+  const writers = Array.from({ length: 6 }, () => countUntilKilled(folder.path))
+  const numbers = (await Promise.all(writers)).flat()
+  expect(new Set(numbers).size).toBe(numbers.length)
+  const last = Number(readFileSync(join(folder.path, 'counter'), 'utf8'))
+  expect(last).toBeGreaterThanOrEqual(Math.max(...numbers))
+  const store = openObjects(accessTo(folder.path))
+  expect(await store.replace('counter', ONE, await store.versionOf('counter'))).toBeDefined()
+  expect(readdirSync(folder.path)).toEqual(['counter'])
+})
