@@ -2,12 +2,16 @@
 import { StoreError } from '../engine/base/errors.ts'
 import type { CommitLog } from '../engine/log/commit-log.ts'
 import type { DeletionReason, RetentionDecision } from '../engine/store/retention.ts'
+import { tierOf } from './tier/store-tier.ts'
 
 /** After `wait`, the question soon comes again; after `keep`, with the next regular check. */
 export type DeletionVerdict = 'delete' | 'wait' | 'keep'
 
-/** `command`: the segment has expired, and an administrator has asked for its deletion. */
-export type DeletionCause = DeletionReason | 'command'
+/**
+ * `command`: the segment has expired, and an administrator has asked for its deletion. `tier`: it
+ * has expired in the tier. A store with a tier loses nothing when it deletes a local segment.
+ */
+export type DeletionCause = DeletionReason | 'command' | 'tier'
 
 export interface DeletionGuard {
   /** Why it keeps a segment that is due for deletion, if it does. */
@@ -36,7 +40,7 @@ export function guardOf({ log }: { readonly log: CommitLog }): DeletionGuard | u
 
 /** Adds to a shortage of space why retention does not end it. */
 export function explained(store: { readonly log: CommitLog }, shortage: StoreError): StoreError {
-  const reason = guardOf(store)?.keptReason
+  const reason = (tierOf(store) ?? guardOf(store))?.keptReason
   if (reason === undefined) return shortage
   return new StoreError(shortage.code, `${shortage.message}; ${reason}`, { cause: shortage.cause })
 }

@@ -19,7 +19,7 @@ const PAUSE_MS_MAX = 500
 /** Whether the files or the system caused an error, and it may pass. */
 export function isPassing(error: unknown): boolean {
   const code = systemErrorCode(error) ?? ''
-  return /^(E[A-Z]+|STORE_(IO_FAILED|MAPPING_FAILED|NOT_READY))$/.test(code)
+  return /^(E[A-Z]+|STORE_(IO_FAILED|MAPPING_FAILED|NOT_READY|TIER_UNAVAILABLE))$/.test(code)
 }
 
 export class PatientReads {

@@ -1,9 +1,11 @@
 /** The steps of a start before the store is changed: options, lock, and the scan of the log. */
 
+import { dirname, resolve } from 'node:path'
 import { StoreError } from '../engine/base/errors.ts'
 import { silentLogger } from '../engine/base/logger.ts'
 import { KIB, MIB } from '../engine/base/units.ts'
 import { requestFileAccess, whyPortable } from '../engine/file/file-access.ts'
+import type { FileSystem } from '../engine/file/file-system.ts'
 import { loadMmapIoRegions } from '../engine/file/mmap-io-region.ts'
 import { nodeFileSystem } from '../engine/file/node-file-system.ts'
 import { storeLayout } from '../engine/file/store-layout.ts'
@@ -22,6 +24,7 @@ import {
   type StoreOptions,
   withDefaults,
 } from '../engine/store/store-options.ts'
+import { assertNeedsNoTier } from '../engine/store/tier-mark.ts'
 import { recoverAside } from './recover-aside.ts'
 import { scanAhead } from './scan-log.ts'
 import type { ThreadedStoreOptions } from './threaded-store-options.ts'
@@ -90,19 +93,31 @@ function sizesFor(directory: string, options: ThreadedStoreOptions): StoreOption
   const files = nodeFileSystem()
   let saved: StoreOptions
   let isNew: boolean
+  let limitBytes = logBytesMax
   try {
+    if (!options.tier) assertNeedsNoTier(files, storeLayout(directory))
     saved = loadLibrarySettings(files, directory)?.sizes ?? {}
     isNew = listSegmentStarts(files, storeLayout(directory, options).logFolders).length === 0
+    if (isNew && options.tier) limitBytes ||= tieredLogBytes(files, directory, options)
   } catch (error) {
     throw error instanceof StoreError ? error : storeErrorOf(error, 'open the store in', directory)
   }
   if (!isNew) return saved
   const sizes = size === 'small' ? SMALL_SIZES : undefined
-  if (logBytesMax === 0) return sizes ?? saved
-  const part = 2 ** Math.floor(Math.log2(logBytesMax / SEGMENTS_PER_LIMIT))
+  if (limitBytes === 0) return sizes ?? saved
+  const part = 2 ** Math.floor(Math.log2(limitBytes / SEGMENTS_PER_LIMIT))
   const { segmentBytes } = sizes ?? STORE_DEFAULTS
   const fitted = Math.max(LIMITED_SEGMENT_BYTES_MIN, Math.min(part, segmentBytes))
   return { ...sizes, segmentBytes: fitted }
+}
+
+/** A tier frees whole segments, so a small disk needs small ones. */
+function tieredLogBytes(files: FileSystem, directory: string, options: StoreOptions): number {
+  const { commitLog } = storeLayout(resolve(directory), options)
+  let folder = resolve(commitLog)
+  while (!files.exists(folder)) folder = dirname(folder)
+  const roomBytes = Math.min(files.space(folder).totalBytes, options.tierLocalBytesMax || Infinity)
+  return Math.max(roomBytes, SEGMENTS_PER_LIMIT * SMALL_SIZES.segmentBytes)
 }
 
 function invalid(message: string): StoreError {

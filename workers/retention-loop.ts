@@ -4,7 +4,7 @@
  *
  *   check       housekeeping reads the free space, and the age of the oldest segment
  *   decide      at most one segment is deleted at a time
- *   review      the store's guard may keep it, see `deletion-guard.ts`
+ *   review      the store's guard may keep it (`deletion-guard.ts`); a tier, until its upload
  *   streams     drop the segment's events, and save where that leaves them
  *   remove      the segment leaves the log: reads no longer find it, minimum offsets move up
  *   close       once no reader uses its memory, the mapping and the descriptor are closed
@@ -21,10 +21,11 @@ import type { LogSegment } from '../engine/log/log-segment.ts'
 import { type DeletionReason, decideRetention } from '../engine/store/retention.ts'
 import type { StoreConfig } from '../engine/store/store-options.ts'
 import { pauseOf } from './building-pause.ts'
-import { explained, guardOf } from './deletion-guard.ts'
+import { type DeletionVerdict, explained, guardOf } from './deletion-guard.ts'
 import type { Chore, DiskCheck, FromWorker, ToHousekeeping, ToReput } from './messages.ts'
 import { readerOf } from './store-reader.ts'
 import { streamsInUse } from './store-streams.ts'
+import { tierOf } from './tier/store-tier.ts'
 
 /** Time between two checks while the disk is getting full. */
 const TIGHT_CHECK_MS = 1_000
@@ -129,9 +130,9 @@ export class RetentionLoop {
     this.#checkIn(0)
   }
 
-  /** Deletes the parts of queues and index that point before the oldest readable record. */
+  /** Deletes the parts of queues and index that point before the local log. */
   trim(): void {
-    const logStartOffset = readerOf(this.#parts.store).startOffset
+    const logStartOffset = readerOf(this.#parts.store).unitsOffset
     if (logStartOffset > 0) this.#parts.askReput({ kind: 'trim', logStartOffset })
   }
 
@@ -170,6 +171,7 @@ export class RetentionLoop {
     const isAskedFor = oldest !== undefined && oldest.endOffset <= this.#askedUntilOffset
     const isTrimmed = this.#trims.some(({ offset }) => this.#isOldestBefore(offset))
     const waitMs = isTrimmed ? TRIM_CHECK_MS : WAITING_CHECK_MS
+    const tier = tierOf(this.#parts.store)
     const decision = decideRetention(config, {
       nowMs: log.clock(),
       space: check.space,
@@ -182,18 +184,21 @@ export class RetentionLoop {
       isTrimmed,
       shortage: this.#shortageOf(check),
       logBytes: log.writtenOffset - log.segments.startOffset,
+      // Streams are read from the local log alone.
+      isTiered: tier !== undefined && streamsInUse(this.#parts.store) === undefined,
     })
     const guard = guardOf(this.#parts.store)
     guard?.onChecked(decision)
     const { deletion } = decision
     const isDue = deletion !== undefined && oldest !== undefined
-    const verdict = isDue ? (guard?.review(oldest.endOffset) ?? 'delete') : undefined
+    const verdict = isDue ? this.#review(oldest) : undefined
     this.#reportShortage(decision.shortage && explained(this.#parts.store, decision.shortage))
     this.#endTrims()
     if (this.#expiring !== undefined) this.#release(this.#expiring)
     else if (isDue) {
       if (verdict === 'delete' && !this.#parts.isNeeded(oldest)) {
-        guard?.onDeleting(isAskedFor && deletion === 'age' ? 'command' : deletion)
+        const cause = isAskedFor && deletion === 'age' ? 'command' : deletion
+        if (tier === undefined) guard?.onDeleting(cause)
         this.#takeOut(deletion)
       } else if (verdict !== 'keep') this.#checkIn(waitMs)
     } else if (isOldestFree && !isBuilt && (decision.isTight || isAskedFor || isTrimmed)) {
@@ -204,6 +209,14 @@ export class RetentionLoop {
     // A trim may have begun after this check was requested.
     if (isTrimmed && this.#expiring === undefined) this.#checkIn(waitMs)
     this.#checkIn(decision.isTight ? TIGHT_CHECK_MS : config.cleanResourceIntervalMs)
+  }
+
+  #review({ endOffset }: LogSegment): DeletionVerdict {
+    const tier = tierOf(this.#parts.store)
+    if (tier === undefined) return guardOf(this.#parts.store)?.review(endOffset) ?? 'delete'
+    if (tier.has(endOffset)) return 'delete'
+    if (tier.problem !== undefined) this.failTrims(tier.problem)
+    return 'keep'
   }
 
   /** While queues cannot be built, each further message would need more space later. */
@@ -282,7 +295,8 @@ export class RetentionLoop {
     const remove = (): void => {
       if (this.#isClosed) return
       store.log.segments.shift()
-      logger.info(`deleting ${segment.path}: ${REASONS[reason]}`)
+      const copy = tierOf(store) === undefined ? '' : ', which the tier has'
+      logger.info(`deleting ${segment.path}${copy}: ${REASONS[reason]}`)
       this.#expiring = { segment, sinceMs: performance.now(), isReleased: false }
       this.#release(this.#expiring)
     }

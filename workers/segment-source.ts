@@ -1,5 +1,9 @@
 /** Where the bytes of the log come from. No reader of the store knows which source it has. */
 import type { ColdRange } from '../engine/file/cold-range.ts'
+import type { QueueKey } from '../engine/queue/built-counts.ts'
+import type { ClockSteps } from '../engine/queue/clock-steps.ts'
+import type { TimeEdge } from '../engine/queue/time-search.ts'
+import type { ResidentHistory } from '../engine/read/history-units.ts'
 import type { LogRange, LogSpan } from '../engine/read/log-span.ts'
 import type { MappedLog } from '../engine/read/mapped-log.ts'
 import type { ResidentLog } from '../engine/read/resident-log.ts'
@@ -9,6 +13,7 @@ import type { ResidentLog } from '../engine/read/resident-log.ts'
  * retained. A source need not repeat, log or count anything: the reader does.
  */
 export interface SegmentSource extends ResidentLog {
+  readonly history?: QueueHistory | undefined
   /**
    * Brings ranges into memory, so that `find` has each of them in one piece. It must settle: a
    * source that can hang needs a time limit.
@@ -17,6 +22,30 @@ export interface SegmentSource extends ResidentLog {
   load(ranges: readonly LogRange[]): Promise<void>
   /** Drops what it has copied, because the log was cut or the store closes. */
   forget?(): void
+}
+
+export interface HistorySearch {
+  /** Range of queue offsets, without the end. */
+  readonly minOffset: number
+  readonly endOffset: number
+  readonly edge: TimeEdge
+  readonly timestampMs: number
+}
+
+/** What the local files no longer tell about the segments before them. */
+export interface QueueHistory extends ResidentHistory {
+  readonly clockSteps: ClockSteps
+  /** Store time of its first record. */
+  readonly oldestMs: number | undefined
+  /** The physical offset before which the messages of a topic are deleted; 0 for none. */
+  deletedOffsetOf(topic: string): number
+  /** At or before a queue's first record from a physical offset on; infinite for none. */
+  firstRecordFrom(queue: QueueKey, physicalOffset: number): number
+  /** Tells each queue's first message from the start of a segment on. */
+  offsetsAt(startOffset: number): Promise<(queue: QueueKey) => number>
+  /** See `searchTime`. @returns for the edge `end`, the start of the unit before it, or -1 */
+  search(queue: QueueKey, wanted: HistorySearch): Promise<number>
+  storeTimeOf(queue: QueueKey, queueOffset: number): Promise<number>
 }
 
 /** Brings ranges of local files into the page cache. */

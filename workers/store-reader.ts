@@ -5,7 +5,7 @@
  *      └─────┴──────────────┬─────────────────────┴─────────┴───────────┘
  *                      StoreReader ── loads what is missing, repeats what has failed
  *                           ├─ queue kinds:     plain, batch (`ResidentReader`), named stream
- *                           └─ segment source:  mapped files, cached blocks, or any other
+ *                           └─ segment source:  mapped files, cached blocks, a tier
  *
  * Data in memory costs no promise and no copy. Spans are valid until the end of the tick in which
  * they arrive; {@link StoreReader.leases} keep them longer.
@@ -15,8 +15,10 @@ import type { Logger } from '../engine/base/logger.ts'
 import { canMap } from '../engine/file/disk-abilities.ts'
 import { createRecordView, RecordVerdict, readRecord } from '../engine/format/record-decoder.ts'
 import type { ReadableQueue } from '../engine/queue/readable-queue.ts'
+import { timestampIn } from '../engine/queue/record-time.ts'
 import type { AnswerLimits } from '../engine/read/answer-limits.ts'
 import { GetStatus } from '../engine/read/get-status.ts'
+import type { HistoryUnits } from '../engine/read/history-units.ts'
 import { copyOf, type LogSpan, Missing } from '../engine/read/log-span.ts'
 import { partsOf } from '../engine/read/message-reader.ts'
 import { createQueueRecords, type QueueRecords } from '../engine/read/queue-records.ts'
@@ -26,7 +28,12 @@ import { CachedSource } from './cached-source.ts'
 import { Leases } from './leases.ts'
 import { isPassing, PatientReads } from './patient-reads.ts'
 import { SegmentLoader } from './segment-loader.ts'
-import { type LoadFiles, MappedSource, type SegmentSource } from './segment-source.ts'
+import {
+  type LoadFiles,
+  MappedSource,
+  type QueueHistory,
+  type SegmentSource,
+} from './segment-source.ts'
 import { type ReadStep, WaitingReads } from './waiting-reads.ts'
 
 /** The result of a read. */
@@ -49,6 +56,8 @@ export interface QueueExpiry {
   readonly version: number
   /** Whether the messages of a topic have a lifetime. */
   concerns(topic: string): boolean
+  /** In milliseconds; 0 for none. */
+  lifetimeOf(topic: string): number
   hasExpired(topic: string, storeTimestampMs: number): boolean
   minOffsetOf(queue: ReadableQueue): number
   /** Whether a read has found a message that {@link advance} would hide. */
@@ -130,7 +139,49 @@ export class StoreReader {
   /** Offset of the oldest message of a queue that can be read. */
   minQueueOffset(topic: string, queueId: number): number {
     const queue = this.#store.readableQueue(topic, queueId)
-    return Math.max(queue.minQueueOffset(this.startOffset), this.expiry?.minOffsetOf(queue) ?? 0)
+    return Math.max(this.#resident.minQueueOffset(queue), this.expiry?.minOffsetOf(queue) ?? 0)
+  }
+
+  get history(): QueueHistory | undefined {
+    return this.#source.history
+  }
+
+  /** Physical offset from which the queue files have the units. {@link history} has the others. */
+  get unitsOffset(): number {
+    return this.#resident.unitsOffset
+  }
+
+  /** Offset of the oldest message in a queue's files, even if it is hidden. */
+  localQueueOffset(queue: ReadableQueue): number {
+    return queue.minQueueOffset(this.unitsOffset)
+  }
+
+  isInHistory(queue: ReadableQueue, queueOffset: number): boolean {
+    return this.#resident.isInHistory(queue, queueOffset)
+  }
+
+  /** The units from a message in {@link history} on, as a part of a step for {@link run}. */
+  historyUnitsIn(
+    missing: Missing,
+    queue: ReadableQueue,
+    queueOffset: number,
+  ): HistoryUnits | undefined {
+    return this.#resident.historyUnits(queue, queueOffset, missing)
+  }
+
+  /** Tells each queue's first message from the start of a segment on. */
+  offsetsAt(startOffset: number): NowOrLater<(queue: ReadableQueue) => number> {
+    const { history } = this
+    if (history !== undefined && startOffset < this.unitsOffset)
+      return history.offsetsAt(startOffset)
+    return (queue) => queue.findByPhysicalOffset(startOffset) ?? 0
+  }
+
+  /** Store time of the oldest record; undefined for an empty log. It never waits for a tier. */
+  async oldestTime(): Promise<number | undefined> {
+    if (this.startOffset < this.unitsOffset) return this.history?.oldestMs
+    const record = await this.copyRecord(this.startOffset)
+    return record && timestampIn(record, 0)
   }
 
   /** Upper limits for every read of a queue. */
@@ -308,10 +359,11 @@ export class StoreReader {
     return this.#waiting.complete(step, missing)
   }
 
-  async #load({ log, files }: Missing): Promise<void> {
+  async #load({ log, files, others }: Missing): Promise<void> {
     await Promise.all([
       log.length > 0 ? this.#source.load([...log]) : undefined,
       files.length > 0 ? this.#loadFiles([...files]) : undefined,
+      ...others.map((load) => load()),
     ])
   }
 }

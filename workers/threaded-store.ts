@@ -42,6 +42,8 @@ import { openStreams, streamsInUse } from './store-streams.ts'
 import type { StoreJobs } from './store-threads.ts'
 import { deliverReport } from './thread-reports.ts'
 import type { ThreadedStoreOptions } from './threaded-store-options.ts'
+import { openTier } from './tier/open-tier.ts'
+import { tierOf } from './tier/store-tier.ts'
 import { TopicDeletions } from './topic-deletions.ts'
 
 export type { StoreListener } from './store-listener.ts'
@@ -96,6 +98,7 @@ export class ThreadedStore extends Lifecycle {
       throw error
     }
     store.markOpen()
+    await openTier(store, store.#listeners, builtCountsOf(store.#store), start.logger)
     await openStreams(store, store.#listeners, store.#threads, start.logger)
     const { recovered } = store.#store
     reportBuild(start.logger, store, recovered)
@@ -120,7 +123,9 @@ export class ThreadedStore extends Lifecycle {
         onTakenBack: (offset, error) => this.#onTakenBack(offset, error),
         onSegmentWanted: (startOffset) => this.#onRolled(startOffset),
         ...urgency,
-        onFirstStaged: () => this.#onFirstStaged(),
+        onFirstStaged: () => {
+          this.#commitImmediate ??= setImmediate(() => this.#commitStaged())
+        },
       },
       reputOffset: () => this.#state.reputOffset,
     })
@@ -388,16 +393,13 @@ export class ThreadedStore extends Lifecycle {
     this.retention.close(reason)
     this.deletions.fail(reason)
     this.#reads.close()
+    await tierOf(this)?.close(isClean)
     await streamsInUse(this)?.close(isClean)
     await Promise.all([this.#queries.close(), this.#scrub.close(), this.#cold.close()])
     const isBuilt = this.reputOffset >= this.log.writtenOffset
     const isLastKnown = isBuilt && this.lastRecordOffset >= 0
     const lastRecordOffset = isLastKnown ? this.lastRecordOffset : this.building.lastBuiltOffset
     this.#store.close({ isClean, lastRecordOffset, isBuilt })
-  }
-
-  #onFirstStaged(): void {
-    this.#commitImmediate ??= setImmediate(() => this.#commitStaged())
   }
 
   #commitStaged(): void {
@@ -469,7 +471,8 @@ export class ThreadedStore extends Lifecycle {
       logger: this.#logger,
       askHousekeeping: (message) => this.#threads.askHousekeeping(message),
       askReput: (message) => this.#threads.askReput(message),
-      isNeeded: (segment) => this.#listeners.needsSegment(segment),
+      isNeeded: (segment) =>
+        this.#listeners[tierOf(this) ? 'needsSegment' : 'needsRecords'](segment),
       onHeld: (segment) => {
         this.#reads.leases.recall(segment)
         this.#listeners.onSegmentHeld(segment)

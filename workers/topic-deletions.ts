@@ -4,6 +4,7 @@ import type { QueueTail } from '../engine/log/queue-tail.ts'
 import { DeletedTopics } from '../engine/queue/deleted-topics.ts'
 import type { MessageStore } from '../engine/store/message-store.ts'
 import type { DeletionReport, ToReput } from './messages.ts'
+import { readerOf } from './store-reader.ts'
 import { streamsInUse } from './store-streams.ts'
 
 interface Deletion {
@@ -43,7 +44,9 @@ export class TopicDeletions {
 
   /** The physical offset before which the messages of a topic are deleted; 0 for none. */
   untilOffsetOf(topic: string): number {
-    return this.#untilOffsets.get(topic) ?? this.#earlier.untilOffsetOf(topic)
+    const own = this.#untilOffsets.get(topic) ?? this.#earlier.untilOffsetOf(topic)
+    // A replica may have begun after the deletion.
+    return Math.max(own, readerOf(this.#parts.store).history?.deletedOffsetOf(topic) ?? 0)
   }
 
   /**

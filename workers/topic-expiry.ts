@@ -9,15 +9,12 @@
  * for one; {@link TopicExpiry.sweep} does the same for queues that nobody
  * reads. Nothing is saved: it all follows from the log and the clock.
  */
-import { nodeFileSystem } from '../engine/file/node-file-system.ts'
 import { builtCountOf } from '../engine/queue/built-counts.ts'
-import { storeTimestampOf } from '../engine/queue/queue-time-search.ts'
 import type { ReadableQueue } from '../engine/queue/readable-queue.ts'
 import { timestampIn } from '../engine/queue/record-time.ts'
 import type { QueueRecords } from '../engine/read/queue-records.ts'
-import { lookUpInMemory } from './memory-look-up.ts'
-import type { BuiltTimeQuery } from './query-pool.ts'
-import { type NowOrLater, type QueueExpiry, readerOf } from './store-reader.ts'
+import { offsetByTime, storeTimeAt } from './queue-times.ts'
+import type { QueueExpiry } from './store-reader.ts'
 import type { ThreadedStore } from './threaded-store.ts'
 
 /** Few messages expire between two searches, so a search tries a short range first. */
@@ -53,7 +50,6 @@ export class TopicExpiry implements QueueExpiry {
   readonly #store: ThreadedStore
   readonly #onExpiring: OnExpiring
   readonly #topics = new Map<string, ExpiringTopic>()
-  readonly #files = nodeFileSystem()
 
   constructor(store: ThreadedStore, onExpiring: OnExpiring) {
     this.#store = store
@@ -70,6 +66,10 @@ export class TopicExpiry implements QueueExpiry {
 
   concerns(topic: string): boolean {
     return this.#topics.has(topic)
+  }
+
+  lifetimeOf(topic: string): number {
+    return this.#topics.get(topic)?.lifetimeMs ?? 0
   }
 
   hasExpired(topic: string, storeTimestampMs: number): boolean {
@@ -124,11 +124,10 @@ export class TopicExpiry implements QueueExpiry {
   async firstFrom(queue: ReadableQueue, fromOffset: number, timestampMs: number): Promise<number> {
     const { topic, queueId } = queue
     const maxOffset = this.#store.maxQueueOffset(topic, queueId)
-    const fixed = { topic, queueId, timestampMs, builtCount: builtCountOf(queue) }
     for (let minOffset = fromOffset, count = FIRST_RANGE_COUNT; ; count *= RANGE_GROWTH) {
       const endOffset = Math.min(maxOffset, minOffset + count)
-      const query: BuiltTimeQuery = { ...fixed, minOffset, endOffset, boundary: 'lower' }
-      minOffset = await this.#store.queries.findByTime(query)
+      const query = { minOffset, endOffset, timestampMs, boundary: 'lower' } as const
+      minOffset = await offsetByTime(this.#store, queue, query)
       if (minOffset < endOffset || endOffset === maxOffset) return minOffset
     }
   }
@@ -141,7 +140,8 @@ export class TopicExpiry implements QueueExpiry {
     const endOffset = store.maxQueueOffset(topic, queueId)
     const builtCount = builtCountOf(queue)
     const minOffset = await this.firstFrom(queue, store.minQueueOffset(topic, queueId), untilMs)
-    const oldestMs = minOffset < endOffset ? await this.#storeTimeAt(queue, minOffset) : undefined
+    const oldestMs =
+      (minOffset < endOffset && (await storeTimeAt(store, queue, minOffset))) || undefined
     if (this.#topics.get(topic) !== known || store.readableQueue(topic, queueId) !== queue) return
     const fromOffset = store.minQueueOffset(topic, queueId)
     if (minOffset > fromOffset) {
@@ -151,19 +151,5 @@ export class TopicExpiry implements QueueExpiry {
     const exhaustedCount = oldestMs === undefined || oldestMs < untilMs ? builtCount : undefined
     const endedUntilMs = store.log.clock() - lifetimeMs
     known.edges.set(queue, { minOffset, oldestMs, untilMs: endedUntilMs, exhaustedCount })
-  }
-
-  /** Reads only the head of the record, which may be large or corrupt. */
-  #storeTimeAt(queue: ReadableQueue, queueOffset: number): NowOrLater<number | undefined> {
-    const { layout, log } = this.#store
-    const { segmentBytes } = log.segments
-    const place = { queue: queue.location, log: { directory: layout.logFolders, segmentBytes } }
-    return readerOf(this.#store).run((missing) => {
-      const end = lookUpInMemory(this.#files, (files) =>
-        storeTimestampOf(files, place, queueOffset),
-      )
-      if (end.kind === 'cold') missing.files.push(end.range)
-      return end.kind === 'found' && end.found > 0 ? end.found : undefined
-    })
   }
 }

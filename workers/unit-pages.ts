@@ -8,6 +8,7 @@ import type { ConsumeQueue } from '../engine/queue/consume-queue.ts'
 import type { ReadableQueue } from '../engine/queue/readable-queue.ts'
 import { BatchUnits } from '../engine/read/batch-units.ts'
 import { BuiltUnits } from '../engine/read/built-units.ts'
+import type { HistoryUnits } from '../engine/read/history-units.ts'
 import type { Missing } from '../engine/read/log-span.ts'
 import { readerOf } from './store-reader.ts'
 import type { ThreadedStore } from './threaded-store.ts'
@@ -16,11 +17,15 @@ const PAGE_UNITS = 256
 
 /** Consecutive units of a plain queue. */
 export class UnitPage {
+  readonly #store: Pick<ThreadedStore, 'log'>
   readonly #units: BuiltUnits
+  /** Stands in for the built units. */
+  #history: HistoryUnits | undefined
   #firstOffset = 0
   #count = 0
 
-  constructor(store: Pick<ThreadedStore, 'reputOffset'>) {
+  constructor(store: Pick<ThreadedStore, 'reputOffset' | 'log'>) {
+    this.#store = store
     this.#units = new BuiltUnits(PAGE_UNITS, () => store.reputOffset)
   }
 
@@ -29,6 +34,13 @@ export class UnitPage {
     this.#firstOffset = queueOffset
     // The read may throw.
     this.#count = 0
+    this.#history = undefined
+    const reader = readerOf(this.#store)
+    if (reader.isInHistory(queue, queueOffset)) {
+      this.#history = reader.historyUnitsIn(missing, queue, queueOffset)
+      this.#count = this.#history?.count ?? 0
+      return
+    }
     const count = this.#units.read(queue, queueOffset, PAGE_UNITS)
     if (count < 0) missing.files.push(this.#units.range(queue, queueOffset, PAGE_UNITS))
     else this.#count = count
@@ -38,7 +50,8 @@ export class UnitPage {
   get(queueOffset: number, unit: ConsumeQueueUnit): boolean {
     const index = queueOffset - this.#firstOffset
     if (index < 0 || index >= this.#count) return false
-    this.#units.get(index, unit)
+    const units = this.#history ?? this.#units
+    units.get(index, unit)
     return true
   }
 }
@@ -86,11 +99,20 @@ function plainPages(store: ThreadedStore, queue: ConsumeQueue): Pages {
 }
 
 function batchPages(store: ThreadedStore, queue: BatchQueue): Pages {
-  const page = new BatchUnits(PAGE_UNITS, () => store.reputOffset)
+  const reader = readerOf(store)
+  const built = new BatchUnits(PAGE_UNITS, () => store.reputOffset)
+  const read = (first: number, missing: Missing) => {
+    if (reader.isInHistory(queue, first)) {
+      const history = reader.historyUnitsIn(missing, queue, first)
+      return { page: history ?? built, count: history?.count ?? 0 }
+    }
+    const count = built.read(queue, first, PAGE_UNITS, queue.oldest(reader.unitsOffset))
+    if (count < 0) missing.files.push(built.coldRange)
+    return { page: built, count }
+  }
   const unit = createConsumeQueueUnit()
   return (first, units, missing) => {
-    const count = page.read(queue, first, PAGE_UNITS, queue.oldest(readerOf(store).startOffset))
-    if (count < 0) missing.files.push(page.coldRange)
+    const { page, count } = read(first, missing)
     let endOffset = first
     for (let index = 0; index < count; index += 1) {
       page.get(index, unit)

@@ -61,13 +61,13 @@ export class DeletedTopics {
 
   /**
    * Adapts the deletions to the log, durably. Lowers those past its end, since new messages will
-   * be written there. Drops those before its start, unless the store has named streams: their
-   * saved offsets outlive the log, and may be older than a deletion.
+   * be written there. Drops those before its start, unless the store has named streams or a
+   * tier: what those keep outlives the local log, and may be older than a deletion.
    */
   fit(log: { startOffset: number; endOffset: number }): void {
     const { endOffset } = log
-    const hasStreams = this.#files.exists(join(this.#workDirectory, 'streams'))
-    const startOffset = hasStreams ? 0 : log.startOffset
+    const has = (name: string) => this.#files.exists(join(this.#workDirectory, name))
+    const startOffset = has('streams') || has('tier.json') ? 0 : log.startOffset
     let isChanged = false
     for (const [topic, untilOffset] of [...this.#untilOffsets]) {
       if (untilOffset > startOffset && untilOffset <= endOffset) continue

@@ -24,9 +24,11 @@ export class Missing {
   readonly log: LogRange[] = []
   /** Ranges of other files, such as units of a queue. */
   readonly files: ColdRange[] = []
+  /** Loads of anything else, such as units in a tier. */
+  readonly others: (() => Promise<void>)[] = []
 
   get isEmpty(): boolean {
-    return this.log.length === 0 && this.files.length === 0
+    return this.log.length === 0 && this.files.length === 0 && this.others.length === 0
   }
 
   /** Adjacent records become one range. */
@@ -43,6 +45,7 @@ export class Missing {
     if (this.isEmpty) return
     this.log.length = 0
     this.files.length = 0
+    this.others.length = 0
   }
 }
 

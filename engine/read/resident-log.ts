@@ -1,3 +1,4 @@
+import type { ResidentHistory } from './history-units.ts'
 import type { LogSpan } from './log-span.ts'
 import type { VerifiedRecords } from './verified-records.ts'
 
@@ -9,6 +10,8 @@ export interface ResidentLog {
   readonly trustedOffset: number
   /** Records whose checksum needs no second look. @default every read verifies them */
   readonly verified?: VerifiedRecords | undefined
+  /** The units of the segments before the local ones. @default the queue files have all units */
+  readonly history?: ResidentHistory | undefined
   /**
    * A written range within one segment, not before {@link startOffset}.
    * @param nowMs monotonic

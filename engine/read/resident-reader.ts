@@ -22,6 +22,7 @@ import type { AnswerBounds, AnswerLimits } from './answer-limits.ts'
 import { BatchUnits } from './batch-units.ts'
 import { BuiltUnits } from './built-units.ts'
 import { GetStatus } from './get-status.ts'
+import { HistoryUnits } from './history-units.ts'
 import type { LogSpan, Missing } from './log-span.ts'
 import type { MessageFilter } from './message-filter.ts'
 import type { QueueRecords, ReadStatus } from './queue-records.ts'
@@ -55,6 +56,8 @@ export interface GetRequest {
 /** Units of the last read. */
 interface Units {
   get(index: number, unit: ConsumeQueueUnit): void
+  /** The messages of a unit. @default one for each, from the requested offset on */
+  at?: HistoryUnits['at']
 }
 
 export interface ResidentReaderParts {
@@ -152,6 +155,37 @@ export class ResidentReader {
     return span
   }
 
+  /** Physical offset from which the queue files have the units. */
+  get unitsOffset(): number {
+    const source = this.#source
+    return source.history === undefined ? source.startOffset : this.#log.segments.startOffset
+  }
+
+  /** Offset of a queue's oldest message. */
+  minQueueOffset(queue: ReadableQueue): number {
+    const { history } = this.#source
+    const localOffset = queue.minQueueOffset(this.unitsOffset)
+    if (history === undefined || localOffset === 0) return localOffset
+    return Math.min(localOffset, history.minOffsetOf(queue))
+  }
+
+  /** Whether a message exists, and only the source has its unit. */
+  isInHistory(queue: ReadableQueue, queueOffset: number): boolean {
+    const { history } = this.#source
+    if (history === undefined || queueOffset >= queue.minQueueOffset(this.unitsOffset)) return false
+    return queueOffset >= history.minOffsetOf(queue)
+  }
+
+  /** The units from such a message on; undefined when they are missing. */
+  historyUnits(
+    queue: ReadableQueue,
+    queueOffset: number,
+    missing: Missing,
+  ): HistoryUnits | undefined {
+    const page = this.#source.history?.pageOf(queue, queueOffset, missing)
+    return page && new HistoryUnits(page, queueOffset)
+  }
+
   /** Whether RocketMQ would assume that the record is in memory. */
   isCountedAsHot(physicalOffset: number): boolean {
     return this.#log.writtenOffset - physicalOffset <= HOT_BYTES
@@ -170,7 +204,7 @@ export class ResidentReader {
     result.maxOffset = tail.nextQueueOffset
     // A queue without messages would look for its files each time.
     const isEmpty = result.maxOffset === 0
-    result.minOffset = isEmpty ? 0 : queue.minQueueOffset(this.#source.startOffset)
+    result.minOffset = isEmpty ? 0 : this.minQueueOffset(queue)
     result.messageCount = 0
     result.totalBytes = 0
     // Setting the length would free the array's memory.
@@ -187,8 +221,13 @@ export class ResidentReader {
   ): Units {
     const wanted =
       filter === undefined ? messageCountMax : Math.max(messageCountMax, SCANNED_UNITS_MAX)
+    if (this.isInHistory(queue, queueOffset)) {
+      const units = this.historyUnits(queue, queueOffset, missing)
+      this.#unitCount = Math.min(wanted, units?.count ?? 0)
+      return units ?? this.#built
+    }
     if (queue instanceof BatchQueue) {
-      const oldest = queue.oldest(this.#source.startOffset)
+      const oldest = queue.oldest(this.unitsOffset)
       this.#unitCount = this.#batches.read(queue, queueOffset, wanted, oldest)
       if (this.#unitCount < 0) missing.files.push(this.#batches.coldRange)
       return this.#batches
@@ -209,7 +248,6 @@ export class ResidentReader {
   ): void {
     const source = this.#source
     const { startOffset } = source
-    const batches = units === this.#batches ? this.#batches : undefined
     const unit = this.#unit
     this.#isUnbuilt = units === this.#unbuilt
     const isPlain = units === this.#built && request.filter === undefined
@@ -221,8 +259,9 @@ export class ResidentReader {
     let nextOffset = request.queueOffset
     for (let index = 0; index < this.#unitCount; index += 1) {
       units.get(index, unit)
-      this.#messageCount = batches === undefined ? 1 : batches.at(index).messageCount
-      this.#queueOffset = batches === undefined ? nextOffset : batches.at(index).firstOffset
+      const messages = units.at?.(index)
+      this.#messageCount = messages?.messageCount ?? 1
+      this.#queueOffset = messages?.firstOffset ?? nextOffset
       if (this.#isFull(request, result)) break
       if (result.messageCount >= AWAITED_COUNT_MAX && !missing.isEmpty) break
       nextOffset = this.#queueOffset + this.#messageCount

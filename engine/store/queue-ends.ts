@@ -126,13 +126,21 @@ export class QueueEnds {
   }
 
   #write(): void {
-    const { workDirectory } = this.#place
-    const rows = [...this.#ends.values()].map((end) => {
-      return [end.topic, end.queueId, end.endOffset, end.lastRecordOffset, end.keepsBatches]
-    })
-    const path = join(workDirectory, QUEUE_ENDS_FILE)
-    replaceSmallFile(this.#files, { path, workDirectory }, Buffer.from(`${JSON.stringify(rows)}\n`))
+    saveQueueEnds(this.#files, this.#place.workDirectory, [...this.#ends.values()])
   }
+}
+
+/** Replaces the file durably. */
+export function saveQueueEnds(
+  files: FileSystem,
+  workDirectory: string,
+  ends: readonly QueueEnd[],
+): void {
+  const rows = ends.map((end) => {
+    return [end.topic, end.queueId, end.endOffset, end.lastRecordOffset, end.keepsBatches]
+  })
+  const path = join(workDirectory, QUEUE_ENDS_FILE)
+  replaceSmallFile(files, { path, workDirectory }, Buffer.from(`${JSON.stringify(rows)}\n`))
 }
 
 /** Undefined for a queue without readable units before `logStartOffset`. */

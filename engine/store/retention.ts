@@ -34,6 +34,7 @@ export type RetentionRules = Pick<
   | 'diskWarningLevelPercent'
   | 'cleanFileForcibly'
   | 'diskFreeBytesMin'
+  | 'tierLocalBytesMax'
 >
 
 export interface RetentionFacts {
@@ -61,6 +62,8 @@ export interface RetentionFacts {
   readonly shortage?: StoreError | undefined
   /** Size of the log. @default 0 */
   readonly logBytes?: number
+  /** A tier keeps deleted segments readable, so they go even if none expires. @default false */
+  readonly isTiered?: boolean
 }
 
 /** Why a segment is deleted. */
@@ -86,7 +89,7 @@ const WARNING_LEVEL_PERCENTS = [35, 90] as const
 const FLOORS_AHEAD = 4
 
 export function decideRetention(rules: RetentionRules, facts: RetentionFacts): RetentionDecision {
-  const { wantedBytes } = facts
+  const { wantedBytes, logBytes = 0, isTiered = false } = facts
   const disk = tightestDisk(rules, facts)
   const { space, usedPercent } = disk
   const isBelowFloor =
@@ -96,7 +99,7 @@ export function decideRetention(rules: RetentionRules, facts: RetentionFacts): R
     rules.expire &&
     rules.cleanFileForcibly &&
     (isBelowFloor || usedPercent > clamp(rules.diskCleanForciblyPercent, CLEAN_FORCIBLY_PERCENTS))
-  const mayGo = rules.expire && facts.isOldestFree
+  const mayGo = (rules.expire || isTiered) && facts.isOldestFree
   const isFilling = usedPercent > clamp(rules.diskMaxUsedPercent, MAX_USED_PERCENTS)
   const isNearFloor = space.availableBytes < FLOORS_AHEAD * rules.diskFreeBytesMin
   const isTight = isFilling || isBelowFloor || isNearFloor || facts.shortage !== undefined
@@ -108,13 +111,15 @@ export function decideRetention(rules: RetentionRules, facts: RetentionFacts): R
     parseHoursOfDay(rules.deleteWhen)?.includes(new Date(facts.nowMs).getHours()) === true
   const isExpired = facts.nowMs >= facts.oldestModifiedMs + rules.fileReservedMs
   let deletion: DeletionReason | undefined
-  const isOverLimit = rules.logBytesMax > 0 && (facts.logBytes ?? 0) > rules.logBytesMax
-  const isDropping = isOverLimit && rules.whenFull === 'drop-oldest'
+  const isOverLimit = rules.logBytesMax > 0 && logBytes > rules.logBytesMax
+  const isOverLocal = isTiered && rules.tierLocalBytesMax > 0 && logBytes > rules.tierLocalBytesMax
+  const isDropping = isOverLocal || (isOverLimit && rules.whenFull === 'drop-oldest')
   if (facts.isOldestFree && facts.isTrimmed === true) deletion = 'trim'
   else if (facts.isOldestFree && isDropping) deletion = 'size'
   else if (mayGo && isDue && isExpired) deletion = 'age'
-  else if (mayGo && isRoomNeeded) deletion = 'space'
-  const full = isOverLimit && !isDropping ? fullError(rules) : undefined
+  // With a tier, nothing is gained by waiting until sends are nearly rejected.
+  else if (mayGo && (isRoomNeeded || (isTiered && isTight))) deletion = 'space'
+  const full = isOverLimit && rules.whenFull === 'refuse' ? fullError(rules) : undefined
   const shortage = shortageOf(rules, facts, disk) ?? facts.shortage ?? full
   return { deletion, isTight: isTight || isDropping, shortage }
 }

@@ -223,6 +223,56 @@ export interface StoreOptions {
    * @default 'refuse'
    */
   readonly onCorruption?: 'refuse' | 'cut' | undefined
+  /**
+   * Keeps history and a backup in a bucket, `s3://BUCKET/PREFIX`, or in a folder. A segment then
+   * leaves the local disk only after its upload, and stays readable. A broker appends its name.
+   * @default ''
+   */
+  readonly tier?: string | undefined
+  /**
+   * URL of an S3-compatible server. If empty: `AWS_ENDPOINT_URL`, or else Amazon S3.
+   * @default '' (RocketMQ `objectStoreEndpoint`)
+   */
+  readonly tierEndpoint?: string | undefined
+  /** Region of the bucket. If empty: `AWS_REGION`, or else `us-east-1`. @default '' */
+  readonly tierRegion?: string | undefined
+  /**
+   * Access key for the bucket. If empty: `AWS_ACCESS_KEY_ID`.
+   * @default '' (RocketMQ `objectStoreAccessKey`)
+   */
+  readonly tierAccessKey?: string | undefined
+  /**
+   * Secret key for the bucket. If empty: `AWS_SECRET_ACCESS_KEY`.
+   * @default '' (RocketMQ `objectStoreSecretKey`)
+   */
+  readonly tierSecretKey?: string | undefined
+  /**
+   * Time to keep a segment in the tier after its last message, in milliseconds, if segments expire.
+   * @default 7_776_000_000, 90 days (RocketMQ `tieredStoreFileReservedTime`)
+   */
+  readonly tierReservedMs?: number | undefined
+  /**
+   * Uploaded segments leave the local disk when the log there is larger than this, in bytes. With
+   * 0, they leave it only by age and disk usage.
+   * @default 0
+   */
+  readonly tierLocalBytesMax?: number | undefined
+  /**
+   * Interval of uploads of the unfinished segment and the tables, in milliseconds. The loss of the
+   * disk loses about this much.
+   * @default 10_000
+   */
+  readonly tierIntervalMs?: number | undefined
+  /** Limit of uploads, in bytes per second; 0 for none. @default 0 */
+  readonly tierUploadBytesPerSecond?: number | undefined
+  /** Memory for data from the tier, in bytes. It is used only by reads. @default 134_217_728 */
+  readonly tierCacheBytes?: number | undefined
+  /**
+   * Lets an older backup, a repaired store or a replaced one continue its tier. Messages in the tier
+   * after the point where the two differ are deleted. Set it for one start only.
+   * @default false
+   */
+  readonly tierTakeOver?: boolean | undefined
 }
 
 /** {@link StoreOptions} with every option present and checked. */
@@ -276,6 +326,17 @@ export const STORE_DEFAULTS = Object.freeze({
   fileAccess: 'auto',
   mapping: 'shared',
   onCorruption: 'refuse',
+  tier: '',
+  tierEndpoint: '',
+  tierRegion: '',
+  tierAccessKey: '',
+  tierSecretKey: '',
+  tierReservedMs: 90 * DAY_MS,
+  tierLocalBytesMax: 0,
+  tierIntervalMs: 10_000,
+  tierUploadBytesPerSecond: 0,
+  tierCacheBytes: 128 * MIB,
+  tierTakeOver: false,
 }) satisfies Readonly<Required<StoreOptions>>
 
 /** Options that can be changed while the store is open, see {@link changeStoreConfig}. */
@@ -303,6 +364,10 @@ export const LIVE_STORE_OPTIONS: ReadonlySet<keyof StoreOptions> = new Set([
   'cleanResourceIntervalMs',
   'deleteSegmentIntervalMs',
   'releaseSegmentMs',
+  'tierReservedMs',
+  'tierLocalBytesMax',
+  'tierIntervalMs',
+  'tierUploadBytesPerSecond',
 ])
 
 /** Smallest and largest value of each number among {@link StoreOptions}. */
@@ -332,6 +397,11 @@ export const STORE_BOUNDS = {
   cleanResourceIntervalMs: [1, 3_600_000],
   deleteSegmentIntervalMs: [0, 3_600_000],
   releaseSegmentMs: [0, 3_600_000],
+  tierReservedMs: [0, 100 * YEAR_DAYS * DAY_MS],
+  tierLocalBytesMax: [0, Number.MAX_SAFE_INTEGER],
+  tierIntervalMs: [10, 3_600_000],
+  tierUploadBytesPerSecond: [0, 64 * GIB],
+  tierCacheBytes: [MIB, 4 * GIB],
 } as const satisfies { readonly [Name in keyof StoreOptions]?: readonly [number, number] }
 
 const CHOICES = {
@@ -343,7 +413,8 @@ const CHOICES = {
   onCorruption: ['refuse', 'cut'],
 } as const
 
-const FLAGS = ['index', 'expire', 'cleanFileForcibly'] as const
+const FLAGS = ['index', 'expire', 'cleanFileForcibly', 'tierTakeOver'] as const
+const TEXTS = ['tier', 'tierEndpoint', 'tierRegion', 'tierAccessKey', 'tierSecretKey'] as const
 
 /**
  * Checks the options and adds the defaults.
@@ -366,6 +437,9 @@ export function parseStoreOptions(options: StoreOptions = {}): StoreConfig {
   }
   for (const name of FLAGS) {
     if (typeof merged[name] !== 'boolean') throw invalid(`${name} must be true or false`)
+  }
+  for (const name of TEXTS) {
+    if (typeof merged[name] !== 'string') throw invalid(`${name} must be a string`)
   }
   if (typeof merged.deleteWhen !== 'string' || parseHoursOfDay(merged.deleteWhen) === undefined) {
     throw invalid(

@@ -199,7 +199,8 @@ function repairStore(
   ends.dropDeleted(logStartOffset)
   const present = dropDeleted(place, findings, result, queues)
   // Queue files are intact now, so the ends of queues can be looked up.
-  const count = ends.restore(logStartOffset, present)
+  // With a tier, each queue has to show at once where its history ends.
+  const count = ends.restore(logStartOffset, place.config.tier === '' ? present : [])
   if (count > 0) logger.warn(`restored the ends of ${count} empty queues, whose files were lost`)
   const restartOffsets = restartQueues(files, queuesPlace(place), present)
   const opened = openSegments(place, listing, { endOffset: result.endOffset, wasAborted })

@@ -7,9 +7,8 @@ import { Lifecycle } from '../../engine/base/lifecycle.ts'
 import { type Logger, silentLogger } from '../../engine/base/logger.ts'
 import { KIB } from '../../engine/base/units.ts'
 import { sendRanges } from '../../engine/file/send-ranges.ts'
-import { storeLayout } from '../../engine/file/store-layout.ts'
 import { hostOf } from '../../engine/format/host.ts'
-import { ThreadedStore, type ThreadedStoreOptions } from '../../workers/threaded-store.ts'
+import type { ThreadedStore, ThreadedStoreOptions } from '../../workers/threaded-store.ts'
 import type { GroupView } from '../controller/replica-rules.ts'
 import { type HealthCheck, STARTING, STOPPING } from '../protocol/health.ts'
 import { signerOf } from '../protocol/request-signature.ts'
@@ -42,8 +41,8 @@ import { registrationCheck } from './registration/registration-check.ts'
 import type { Instance, InstanceLinks } from './role/role-machine.ts'
 import { RequestGate } from './sharing/request-gate.ts'
 import type { ShardLink } from './sharing/shard-link.ts'
-import { adoptLibraryTopics, withRetention } from './topics/library-store.ts'
-import { savedBatchTopics } from './topics/saved-batch-topics.ts'
+import { openBrokerStore } from './tier/open-store.ts'
+import { adoptLibraryTopics } from './topics/library-store.ts'
 import { warnOfMissingTable } from './topics/unknown-topics.ts'
 
 const SWEEP_MS = 1000
@@ -99,19 +98,10 @@ export class BrokerInstance extends Lifecycle implements Instance {
     const logger = extras.logger ?? silentLogger
     logger.configure?.(config)
     await assertListenable(config)
-    const retained = withRetention(config, logger)
     const tls = await loadTls(config.tls, logger)
     const { onScanProgress, clock, member } = extras
     const isBuildingLimited = member !== undefined
-    const storeOptions = {
-      ...retained,
-      logger,
-      onScanProgress,
-      isBuildingLimited,
-      clock,
-    }
-    const batchTopics = savedBatchTopics(storeLayout(config.storeDirectory).config)
-    const opened = ThreadedStore.open(config.storeDirectory, storeOptions, batchTopics)
+    const opened = openBrokerStore(config, { logger, onScanProgress, isBuildingLimited, clock })
     const store = await opened.catch(async (error: unknown) => {
       await tls.close()
       throw error

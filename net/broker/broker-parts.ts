@@ -70,6 +70,7 @@ import type { SendOperation } from './send/send-operation.ts'
 import { statsRoutes } from './stats/stats-routes.ts'
 import { statsRows } from './stats/stats-rows.ts'
 import { subscriptionRoutes } from './subscriptions/subscription-routes.ts'
+import { leadTier } from './tier/tier-leader.ts'
 import { recallMessage, recallRoutes } from './timer/recall.ts'
 import { TimerService } from './timer/timer-service.ts'
 import { timerSyncRoutes } from './timer/timer-sync.ts'
@@ -302,6 +303,7 @@ export class BrokerParts implements Closable {
       new ReceiveRoutes({ ...context, pops }),
       ackRoutes({ ...context, pops }),
       { routes: replyRoutes({ ...context, admission }) },
+      leadTier({ ...context, timer, role, saveTables: () => this.save() }),
     ])
   }
 

@@ -2,7 +2,7 @@
 
 export const HIDDEN = '***'
 
-const SECRET_KEY = /password|secret|credentials|initAuthenticationUser/i
+const SECRET_KEY = /password|secret|credentials|objectStoreAccessKey|initAuthenticationUser/i
 /** Greedy, and without a need for a valid URL: a password can contain any delimiter. */
 const URL_CREDENTIALS = /:(\/\/)?(?! ).*@/s
 

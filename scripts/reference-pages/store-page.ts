@@ -18,6 +18,7 @@ const SECTIONS: Readonly<Record<string, readonly string[]>> = {
     'TruncateOptions',
     'TruncateRange',
     'BackupOptions',
+    'TierStatus',
   ],
   Reading: [
     'ScanOptions',

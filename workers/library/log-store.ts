@@ -11,6 +11,8 @@ import { whenBuiltSoon } from '../building-pause.ts'
 import { Positions } from '../kept-positions.ts'
 import { isHalfCut } from '../live-cut.ts'
 import type { ThreadedStore } from '../threaded-store.ts'
+import { tierOf } from '../tier/store-tier.ts'
+import type { TierStatus } from '../tier/tier-status.ts'
 import {
   checkCount,
   checkOptions,
@@ -108,6 +110,11 @@ export class LogStore extends BackgroundLifecycle {
   /** Physical offset up to which the log is flushed to the disk. */
   get flushedOffset(): number {
     return this.#store.flushedOffset
+  }
+
+  /** The state of the tier; undefined without one. */
+  get tier(): TierStatus | undefined {
+    return tierOf(this.#store)?.status
   }
 
   /**
@@ -320,6 +327,21 @@ export class LogStore extends BackgroundLifecycle {
   flush(): Promise<void> {
     return this.hold.during(async () => {
       await Promise.all([this.#flushAppended(), this.#backpressure.drained()])
+    })
+  }
+
+  /**
+   * Resolves when everything that was appended before the call is in the tier, and so survives the
+   * loss of the disk.
+   * @throws `STORE_OPTION_INVALID` without a tier; `STORE_TIER_UNAVAILABLE`, `STORE_TIER_FENCED`
+   */
+  upload(): Promise<void> {
+    return this.hold.during(async () => {
+      this.#assertOpen()
+      const tier = tierOf(this.#store)
+      if (tier === undefined) throw new StoreError('STORE_OPTION_INVALID', 'the store has no tier')
+      await this.#flushAppended()
+      await tier.upload()
     })
   }
 

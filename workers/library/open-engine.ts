@@ -8,6 +8,8 @@ import { storeErrorOf } from '../../engine/file/system-failure.ts'
 import { DurableMarkWriter } from '../../engine/store/durable-mark.ts'
 import { saveLibrarySettings } from '../../engine/store/library-settings.ts'
 import { ThreadedStore, type ThreadedStoreOptions } from '../threaded-store.ts'
+import { restoreIfEmpty, startTier } from '../tier/open-tier.ts'
+import { tierOf } from '../tier/store-tier.ts'
 import { checkPath, isRecord } from './arguments.ts'
 
 /** Options of `openStore`. */
@@ -34,8 +36,13 @@ export async function openEngine(
   const folders = {
     logDirectories: resolved(logDirectories),
     readOnlyLogDirectories: resolved(readOnlyLogDirectories),
+    tier: isFolder(options.tier) ? resolve(options.tier) : options.tier,
   }
-  const store = await ThreadedStore.open(root, { ...options, ...folders }, [], true)
+  const all = { ...options, ...folders }
+  await restoreIfEmpty(root, all)
+  const store = await ThreadedStore.open(root, all, [], true)
+  await startTier(store, 'owner')
+  tierOf(store)?.lead()
   if (publishWritten) publishWrites(store, options.logger)
   return store
 }
@@ -55,6 +62,10 @@ export async function markAsLibraryStore(store: ThreadedStore): Promise<void> {
 function resolved(folders: readonly string[] | undefined): readonly string[] | undefined {
   if (!Array.isArray(folders)) return folders
   return folders.map((one) => (typeof one === 'string' && one.trim() !== '' ? resolve(one) : one))
+}
+
+function isFolder(tier: unknown): tier is string {
+  return typeof tier === 'string' && tier !== '' && !/^[a-z][\w+.-]+:/i.test(tier)
 }
 
 function publishWrites(store: ThreadedStore, logger: Logger | undefined): void {

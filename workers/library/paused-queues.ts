@@ -5,6 +5,7 @@
 
 import { setImmediate } from 'node:timers/promises'
 import { pauseOf, whenBuiltSoon } from '../building-pause.ts'
+import { readerOf } from '../store-reader.ts'
 import type { ThreadedStore } from '../threaded-store.ts'
 import type { QueueName } from './arguments.ts'
 import type { LazyRecord } from './log-record.ts'
@@ -42,8 +43,7 @@ export class PausedQueues {
   /** The offset of a queue's oldest message, if nothing of the log is built. */
   minOffsetOf(queue: QueueName): number | undefined {
     const unbuilt = this.#current()
-    const isAll =
-      unbuilt !== undefined && unbuilt.startOffset <= this.#store.log.segments.startOffset
+    const isAll = unbuilt !== undefined && unbuilt.startOffset <= readerOf(this.#store).startOffset
     return isAll ? unbuilt.offsetsOf(queue)?.first : undefined
   }
 

@@ -14,6 +14,7 @@ import { listConsumeQueues } from '../../engine/queue/consume-queue-store.ts'
 import { unitsOf } from '../../engine/queue/queue-units.ts'
 import { POSITIONS_TOPIC } from '../kept-positions.ts'
 import { lookUpInMemory } from '../memory-look-up.ts'
+import type { QueueUnit } from '../unit-pages.ts'
 import type { QueueName } from './arguments.ts'
 import type { LazyRecord } from './log-record.ts'
 import type { QueuePart } from './log-source.ts'
@@ -26,6 +27,8 @@ const WARM_BYTES = 32 * KIB
 interface Units extends Places {
   readonly queueOffsets: readonly number[]
 }
+
+type ReadUnits = (from: number, to: number) => Promise<readonly QueueUnit[]>
 
 export class QueueFiles {
   readonly #files: FileSystem
@@ -50,11 +53,12 @@ export class QueueFiles {
 
   /**
    * See `LogSource.readQueue`.
+   * @param elsewhere reads units that the files no longer have
    * @throws {StoreError} `STORE_RECORD_CORRUPT` or `STORE_FILE_INVALID` also for missing units
    */
-  async read(part: QueuePart): Promise<LazyRecord[]> {
+  async read(part: QueuePart, elsewhere?: ReadUnits): Promise<LazyRecord[]> {
     const location = this.locate(part)
-    const units = this.#pageOf(await this.#readUnits(location, part), part.reverse)
+    const units = this.#pageOf(await this.#readUnits(location, part, elsewhere), part.reverse)
     const records =
       units.sizes.length === 0 ? [] : await this.#segments.readPlaces(units, part.reverse)
     const isWanted = ({ topic, queueId, queueOffset }: LazyRecord, index: number): boolean =>
@@ -65,9 +69,21 @@ export class QueueFiles {
     throw new StoreError('STORE_RECORD_CORRUPT', message)
   }
 
-  async #readUnits(location: ConsumeQueueLocation, part: QueuePart): Promise<Units> {
+  async #readUnits(
+    location: ConsumeQueueLocation,
+    part: QueuePart,
+    elsewhere?: ReadUnits,
+  ): Promise<Units> {
     const from = part.reverse ? Math.max(part.from, part.to - PAGE_COUNT_MAX) : part.from
     const to = Math.min(part.to, from + PAGE_COUNT_MAX)
+    if (elsewhere !== undefined) {
+      const units = await elsewhere(from, to)
+      return {
+        queueOffsets: units.map(({ queueOffset }) => queueOffset),
+        physicalOffsets: units.map(({ physicalOffset }) => physicalOffset),
+        sizes: units.map(({ recordBytes }) => recordBytes),
+      }
+    }
     const read = (files: FileSystem): Units => {
       const queueOffsets: number[] = []
       const physicalOffsets: number[] = []

@@ -12,6 +12,7 @@ import { whenBuiltSoon } from '../building-pause.ts'
 import { readerOf } from '../store-reader.ts'
 import type { ThreadedStore } from '../threaded-store.ts'
 import type { QueueName } from './arguments.ts'
+import { readWithHistory } from './history-queues.ts'
 import type { LogAppender } from './log-appender.ts'
 import type { LazyRecord } from './log-record.ts'
 import type {
@@ -129,14 +130,17 @@ export class StoreSource implements LogSource {
     // Reput finds them.
     await this.#hold.during(() => whenBuiltSoon(this.#store, log.writtenOffset))
     try {
-      return loadClockSteps(nodeFileSystem(), layout.work)
+      const earlier = readerOf(this.#store).history?.clockSteps ?? []
+      return [...earlier, ...loadClockSteps(nodeFileSystem(), layout.work)].sort((a, b) => a - b)
     } catch (error) {
       throw storeErrorOf(error, 'read', layout.work)
     }
   }
 
   readQueue(part: QueuePart): Promise<LazyRecord[]> {
-    return this.#paused.read(part)
+    const read = (local: QueuePart) => this.#paused.read(local)
+    if (readerOf(this.#store).history === undefined) return read(part)
+    return readWithHistory(this.#store, part, { files: this.#queues, read })
   }
 
   readStream(part: StreamPart): Promise<LazyRecord[]> {
@@ -204,10 +208,12 @@ async function copy(store: ThreadedStore, spans: readonly Span[], target: Buffer
   await reader.run((missing) => {
     for (const { offset, at, lengthBytes } of spans) {
       const span = reader.spanIn(missing, offset, lengthBytes)
-      if (span !== undefined)
+      if (span !== undefined) {
         span.memory.bytes.copy(target, at, span.start, span.start + lengthBytes)
-      else if (missing.isEmpty)
+        reader.source.noteRead?.([span], lengthBytes, performance.now())
+      } else if (missing.isEmpty) {
         throw new StoreError('STORE_OFFSET_GONE', `offset ${offset} was deleted`)
+      }
     }
   })
 }

@@ -15,7 +15,9 @@ import { builtCountOf } from '../../engine/queue/built-counts.ts'
 import { findLastRecord, findUnit } from '../../engine/queue/consume-queue-files.ts'
 import { whenBuiltSoon } from '../building-pause.ts'
 import type { PositionChanges, Positions } from '../kept-positions.ts'
+import { readerOf } from '../store-reader.ts'
 import type { ThreadedStore } from '../threaded-store.ts'
+import { tierOf } from '../tier/store-tier.ts'
 import {
   checkCount,
   checkOptions,
@@ -75,8 +77,8 @@ export async function trim(parts: RemovalParts, options: TrimOptions): Promise<n
   const offset = await appender.inTurn(() => Math.min(findOffset(), store.log.writtenOffset))
   // A loss of power must not keep the deletion, and lose the position that allowed it.
   await store.progress.whenFlushed(store.log.writtenOffset)
-  await store.retention.deleteBefore(offset)
-  return store.log.segments.startOffset
+  await deleteBefore(store, offset)
+  return readerOf(store).startOffset
 }
 
 /** The changes that keep a trim from releasing records that are written after a truncation. */
@@ -84,6 +86,11 @@ export function releasesCutAt(positions: Positions, offset: number): PositionCha
   return releasesOf(positions)
     .filter(([, released]) => released > offset)
     .map(([name]) => [name, offset])
+}
+
+async function deleteBefore(store: ThreadedStore, offset: number): Promise<void> {
+  await store.retention.deleteBefore(offset)
+  await tierOf(store)?.trim(offset)
 }
 
 function checkTrim(options: TrimOptions) {
@@ -122,14 +129,13 @@ async function trimQueue(
       if (code !== 'STORE_DISK_FULL' && code !== 'STORE_SPACE_SHORT') throw error
     })
   await store.progress.whenFlushed(store.log.writtenOffset)
-  const { segments } = store.log
-  if (segments.count === 1) return
-  const sealedOffset = segments.last!.startOffset
+  const sealedOffset = store.log.segments.last!.startOffset
+  if (sealedOffset === readerOf(store).startOffset) return
   // A full disk may keep the rest from being built. The segments before it can still be deleted.
   const [building] = await Promise.allSettled([whenBuiltSoon(store, sealedOffset)])
   const builtOffset = Math.min(sealedOffset, store.reputOffset)
   const offset = readOrExplain(() => oldestKept(parts, { queue, released }, builtOffset))
-  await store.retention.deleteBefore(offset)
+  await deleteBefore(store, offset)
   if (building.status === 'rejected' && offset === builtOffset) throw building.reason
 }
 
@@ -156,7 +162,7 @@ function release(
 ): true | undefined {
   const name = nameOf(queue)
   if (released <= (positions.get(name) ?? 0)) return true
-  const { startOffset } = store.log.segments
+  const { startOffset } = readerOf(store)
   const spent = releasesOf(positions).filter(([, offset]) => offset <= startOffset)
   const entry = positions.entryOf([...spent.map(([old]) => [old, null] as const), [name, released]])
   if (!appender.putAnyway(entry.source, entry.tail)) return undefined
@@ -170,12 +176,14 @@ function oldestKept(
   own: { readonly queue: QueueName; readonly released: number },
   builtOffset: number,
 ): number {
-  const { startOffset, segmentBytes } = store.log.segments
+  const { segmentBytes } = store.log.segments
+  const { startOffset, unitsOffset, history } = readerOf(store)
   const firstKept = (queue: QueueName): number => {
     const name = nameOf(queue)
     const unsaved = name === nameOf(own.queue) ? own.released : 0
     const offset = Math.max(startOffset, positions.get(name) ?? 0, unsaved)
-    return firstRecordFrom(store, queue, offset)
+    const inHistory = history?.firstRecordFrom(queue, offset) ?? unitsOffset
+    return inHistory < unitsOffset ? inHistory : firstRecordFrom(store, queue, offset)
   }
   let oldest = Math.min(builtOffset, firstKept(own.queue))
   const isFutile = (): boolean => oldest < startOffset + segmentBytes

@@ -63,6 +63,10 @@ export function truncate(
 ): Promise<unknown> {
   const { store, appender, source, positions, truncations } = parts
   const request = checkTruncate(options)
+  if (store.config.tier !== '') {
+    const message = 'a log with a tier cannot be truncated: its end may be uploaded already'
+    throw new StoreError('STORE_TRUNCATION_REJECTED', message)
+  }
   const announced = truncations.announce()
   let carried: PositionsEntry | undefined
   const plan = async (): Promise<TruncationPlan | undefined> => {

@@ -4,7 +4,6 @@
  * DefaultMessageStore.getRuntimeInfo).
  */
 import type { StoreLayout } from '../../../engine/file/store-layout.ts'
-import { decodeMessage } from '../../../engine/format/stored-message.ts'
 import { readerOf } from '../../../workers/store-reader.ts'
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
 import { REMOTING_VERSION } from '../../remoting/remoting-command.ts'
@@ -59,10 +58,10 @@ export async function runtimeTable(
 async function storeRows(store: ThreadedStore): Promise<RuntimeRows> {
   const { log, flushedOffset, reputOffset } = store
   const { writtenOffset } = log
-  const { startOffset } = readerOf(store)
+  // A new slave begins here, and reads older messages in the tier.
+  const { unitsOffset: startOffset } = readerOf(store)
   const isEmpty = writtenOffset === startOffset
-  const first = isEmpty ? undefined : await store.readRecord(startOffset)
-  const earliestMs = first === undefined ? NOTHING_STORED : decodeMessage(first).storeTimestampMs
+  const earliestMs = (await readerOf(store).oldestTime()) ?? NOTHING_STORED
   return [
     ['commitLogMinOffset', isEmpty ? NOTHING_STORED : startOffset],
     ['commitLogMaxOffset', writtenOffset],

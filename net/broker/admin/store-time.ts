@@ -1,7 +1,8 @@
 import { decodeMessage } from '../../../engine/format/stored-message.ts'
 import { GetStatus } from '../../../engine/read/get-status.ts'
-import type { QueueRequest } from '../../../workers/store-reader.ts'
+import { type QueueRequest, readerOf } from '../../../workers/store-reader.ts'
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import { tierOf } from '../../../workers/tier/store-tier.ts'
 
 /** The answer for a missing message (DefaultMessageStore.getMessageStoreTimeStamp). */
 const TIME_UNKNOWN = -1
@@ -13,6 +14,12 @@ export async function storeTimeOf(
   queueId: number,
   queueOffset: number,
 ): Promise<number> {
+  const tier = tierOf(store)
+  const queue = store.readableQueue(topic, queueId)
+  const shownOffset = Math.max(queueOffset, readerOf(store).expiry?.minOffsetOf(queue) ?? 0)
+  if (tier !== undefined && readerOf(store).isInHistory(queue, shownOffset)) {
+    return (await tier.storeTimeOf(queue, shownOffset)) ?? TIME_UNKNOWN
+  }
   const request: QueueRequest = { queueOffset, messageCountMax: 1, skipsHidden: true }
   const found = await store.read(topic, queueId, request)
   if (found.status !== GetStatus.FOUND) return TIME_UNKNOWN

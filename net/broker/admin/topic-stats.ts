@@ -32,7 +32,7 @@ export async function topicStats(
     const offset = await topicOffset(store, topic, queueId)
     if (withHidden) {
       const queue = store.readableQueue(topic, queueId)
-      offset.minOffset = queue.minQueueOffset(readerOf(store).startOffset)
+      offset.minOffset = readerOf(store).localQueueOffset(queue)
     }
     offsetTable.push([{ brokerName, queueId, topic }, offset])
   }

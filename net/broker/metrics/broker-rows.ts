@@ -2,7 +2,6 @@ import { stat } from 'node:fs/promises'
 import { describeError } from '../../../engine/base/errors.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
-import { decodeMessage } from '../../../engine/format/stored-message.ts'
 import { readerOf } from '../../../workers/store-reader.ts'
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
 import { APPENDS, BROKER, DISKS, OWN_READS } from '../../metrics/series.ts'
@@ -133,9 +132,7 @@ export class BrokerRows {
     const { startOffset } = readerOf(store)
     if (startOffset === this.#oldest.offset) return
     this.#oldest = NO_MESSAGE
-    if (startOffset === store.log.writtenOffset) return
-    const record = await store.readRecord(startOffset)
-    if (record === undefined) return
-    this.#oldest = { offset: startOffset, storedMs: decodeMessage(record).storeTimestampMs }
+    const storedMs = await readerOf(store).oldestTime()
+    if (storedMs !== undefined) this.#oldest = { offset: startOffset, storedMs }
   }
 }

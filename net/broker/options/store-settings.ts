@@ -10,7 +10,16 @@ import {
   STORE_DEFAULTS,
   type StoreOptions,
 } from '../../../engine/store/store-options.ts'
-import { choice, flag, hours, type Kind, oneOf, textOf, wholeNumber } from '../../settings/kinds.ts'
+import {
+  choice,
+  flag,
+  hours,
+  type Kind,
+  oneOf,
+  text,
+  textOf,
+  wholeNumber,
+} from '../../settings/kinds.ts'
 import type { Setting } from '../../settings/rows.ts'
 import { folders } from './broker-kinds.ts'
 
@@ -27,6 +36,11 @@ const hoursOfDay = textOf(
   (one) => parseHoursOfDay(one) !== undefined,
 )
 const delayLevels = textOf('delays such as 1s 5m 1h', areDelayLevels)
+const withoutUser: Kind<string> = {
+  ...textOf('a place without keys in its URL', (one) => !/:\/\/.*@/s.test(one)),
+  isSecret: true,
+}
+const hidden: Kind<string> = { ...text, isSecret: true, isPassword: true }
 
 const STORE_KEYS: StoreKeys = {
   // ## Sending
@@ -55,6 +69,19 @@ const STORE_KEYS: StoreKeys = {
   cleanResourceIntervalMs: ['cleanResourceInterval'],
   deleteSegmentIntervalMs: ['deleteCommitLogFilesInterval'],
   releaseSegmentMs: ['destroyMapedFileIntervalForcibly'],
+
+  // ## Tiered storage
+  tier: ['tier', withoutUser],
+  tierEndpoint: ['objectStoreEndpoint', withoutUser],
+  tierRegion: ['objectStoreRegion', text],
+  tierAccessKey: ['objectStoreAccessKey', hidden],
+  tierSecretKey: ['objectStoreSecretKey', hidden],
+  tierReservedMs: ['tieredStoreFileReservedTime', hours],
+  tierLocalBytesMax: ['tierLocalBytesMax'],
+  tierIntervalMs: ['tierIntervalMs'],
+  tierUploadBytesPerSecond: ['tierUploadBytesPerSecond'],
+  tierCacheBytes: ['tierCacheBytes'],
+  tierTakeOver: ['tierTakeOver', flag],
 
   // ## Flushing
   flush: ['flushDiskType', choice({ ASYNC_FLUSH: 'async', SYNC_FLUSH: 'sync' })],

@@ -1,5 +1,4 @@
-import { builtCountOf } from '../../../engine/queue/built-counts.ts'
-import type { BuiltTimeQuery } from '../../../workers/query-pool.ts'
+import { offsetByTime } from '../../../workers/queue-times.ts'
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
 import { whenCaughtUp } from '../base/reput-wait.ts'
 
@@ -16,14 +15,10 @@ export async function offsetAtTime(
 ): Promise<number> {
   const { topic, queueId } = queue
   await whenCaughtUp(store)
-  const query: BuiltTimeQuery = {
-    topic,
-    queueId,
+  return offsetByTime(store, store.readableQueue(topic, queueId), {
     minOffset: store.minQueueOffset(topic, queueId),
     endOffset: store.maxQueueOffset(topic, queueId),
-    builtCount: builtCountOf(store.readableQueue(topic, queueId)),
     timestampMs,
     boundary,
-  }
-  return store.queries.findByTime(query)
+  })
 }

@@ -1,6 +1,7 @@
 /** Finds and counts the messages that groups have not consumed. */
 import { setImmediate as nextTick } from 'node:timers/promises'
-import type { NowOrLater } from '../../../workers/store-reader.ts'
+import type { ReadableQueue } from '../../../engine/queue/readable-queue.ts'
+import { type NowOrLater, readerOf } from '../../../workers/store-reader.ts'
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
 import { TOOLS_GROUP } from '../../protocol/system-topics.ts'
 import type { ClientRegistry } from '../clients/client-registry.ts'
@@ -52,7 +53,12 @@ export class Backlogs {
    * @throws {StoreError} when the disk fails, or the store is closed
    */
   before(physicalOffset: number): NowOrLater<Backlog[]> {
-    const slices = this.#search(physicalOffset)
+    const endOf = readerOf(this.#parts.store).offsetsAt(physicalOffset)
+    return endOf instanceof Promise ? endOf.then((found) => this.#until(found)) : this.#until(endOf)
+  }
+
+  #until(endOf: (queue: ReadableQueue) => number): NowOrLater<Backlog[]> {
+    const slices = this.#search(endOf)
     const resume = (): NowOrLater<Backlog[]> => {
       const step = slices.next()
       if (step.done === true) return step.value
@@ -61,7 +67,7 @@ export class Backlogs {
     return resume()
   }
 
-  *#search(physicalOffset: number): Generator<void, Backlog[]> {
+  *#search(endOf: (queue: ReadableQueue) => number): Generator<void, Backlog[]> {
     const { offsets, store } = this.#parts
     const ends = new Map<object, number>()
     const found: Backlog[] = []
@@ -76,7 +82,7 @@ export class Backlogs {
         const name = { group, topic, queueId }
         if (!this.isRead(name) || offset >= store.maxQueueOffset(topic, queueId)) continue
         const queue = store.readableQueue(topic, queueId)
-        const endOffset = ends.get(queue) ?? queue.findByPhysicalOffset(physicalOffset) ?? 0
+        const endOffset = ends.get(queue) ?? endOf(queue)
         ends.set(queue, endOffset)
         if (offset >= endOffset) continue
         // The store remembers it, so that counting the backlog later reads no file.

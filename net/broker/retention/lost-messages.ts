@@ -32,6 +32,7 @@ const REASONS = {
   space: 'the disk needed free space',
   command: 'an administrator deleted expired segments',
   topic: "they were older than the topic's reserve.time",
+  tier: 'they were older than tieredStoreFileReservedTime',
   unknown: 'they were deleted earlier',
 } as const
 export type LossReason = keyof typeof REASONS

@@ -35,6 +35,7 @@ const REASONS: Readonly<Record<DeletionCause, LossReason>> = {
   size: 'space',
   command: 'command',
   trim: 'command',
+  tier: 'tier',
 }
 
 export interface RetentionParts extends BacklogsParts {

@@ -255,7 +255,7 @@ export class TopicDeletions implements Capability, ReplicatedTable {
   #review(topic: string): void {
     const { store } = this.#parts
     const deletion = this.#deletions.get(topic)
-    const doneOffset = Math.max(store.deletions.untilOffsetOf(topic), readerOf(store).startOffset)
+    const doneOffset = Math.max(store.deletions.untilOffsetOf(topic), readerOf(store).unitsOffset)
     const isPending = deletion && (!deletion.isConfirmed || deletion.offset > doneOffset)
     if (isPending === true) this.#pending.add(topic)
     else this.#pending.delete(topic)

@@ -3,7 +3,8 @@
  * messages are stored again, as abandoned ones. It is not held while the log rejects appends,
  * because its deletion may be what ends that: `ProducerQuestions` then logs and counts the loss.
  */
-import type { StoreListener, ThreadedStore } from '../../../workers/threaded-store.ts'
+import type { QueueListener } from '../../../workers/store-listener.ts'
+import type { ThreadedStore } from '../../../workers/threaded-store.ts'
 import { HalfState, type HalfTable } from './half-table.ts'
 import type { ProducerQuestions } from './producer-questions.ts'
 
@@ -18,7 +19,7 @@ export interface ExpiringHalvesParts {
   readonly isRead: () => boolean
 }
 
-export class ExpiringHalves implements StoreListener {
+export class ExpiringHalves implements QueueListener {
   readonly #parts: ExpiringHalvesParts
   /** Each message is tried once, so a corrupt one cannot hold its segment. */
   #nextOffset = 0
@@ -27,7 +28,7 @@ export class ExpiringHalves implements StoreListener {
     this.#parts = parts
   }
 
-  needsSegment({ endOffset }: { readonly endOffset: number }): boolean {
+  needsRecords({ endOffset }: { readonly endOffset: number }): boolean {
     const { store, table, questions, isRead } = this.#parts
     if (!isRead()) return true
     if (store.log.obstacle !== undefined) return false

@@ -8,6 +8,7 @@ import type { Logger } from '../../../engine/base/logger.ts'
 import { createRecordView, readRecord } from '../../../engine/format/record-decoder.ts'
 import { TRANSACTION_COMMIT_TYPE } from '../../../engine/format/sys-flag.ts'
 import { unlessPaused } from '../../../workers/building-pause.ts'
+import type { QueueListener } from '../../../workers/store-listener.ts'
 import { readerOf } from '../../../workers/store-reader.ts'
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
 import { TRANSACTIONS } from '../../metrics/series.ts'
@@ -149,7 +150,12 @@ export class Transactions implements Capability {
       resume: (physicalOffset) => this.resume(physicalOffset),
     })
     this.#unlisten = store.listen(
-      new ExpiringHalves({ store, table, questions: this.#questions, isRead: () => this.#isRead }),
+      new ExpiringHalves({
+        store,
+        table,
+        questions: this.#questions,
+        isRead: () => this.#isRead,
+      }) as QueueListener,
     )
     this.#warnOfRocksDb()
   }

@@ -1,0 +1,75 @@
+/**
+ * The files of a store that its log cannot rebuild, in one object:
+ *
+ *   gzip( [["config/topics.json",812],…] \n content content … )       name and length of each
+ *
+ * As for replicas, there are two kinds. Decisions may be newer than the uploaded log, and progress
+ * may be older, but neither the other way round.
+ */
+import { join } from 'node:path'
+import { gunzipSync } from 'node:zlib'
+import { BACKUP_SUFFIX } from '../base/replace-file.ts'
+import { type FileSystem, readWholeFile } from '../file/file-system.ts'
+import { corruptObject } from './manifest.ts'
+
+/** The offsets of groups. They must not outlive the deletion of their topic. */
+export const OFFSET_FILES = ['config/consumerOffset.json', 'agena/offset-resets.json'] as const
+export const STREAM_ENDS_FILE = 'agena/stream-ends'
+
+export const PROGRESS_FILES = [
+  ...OFFSET_FILES,
+  STREAM_ENDS_FILE,
+  'config/delayOffset.json',
+  'agena/lost-messages.json',
+  'agena/timer-progress.json',
+  'agena/timers-elsewhere',
+] as const
+
+export const DECISION_FILES = [
+  // Before the tables that it describes.
+  'agena/ledger-mark.json',
+  'brokerIdentity',
+  'epochFileCheckpoint',
+  'config/consumerFilter.json',
+  'config/messageRequestMode.json',
+  'config/subscriptionGroup.json',
+  'config/topics.json',
+  'agena/access.json',
+  'agena/cancelled-delays',
+  'agena/library.json',
+  'agena/rate-limits.json',
+  'agena/topic-deletions.json',
+] as const
+
+const KNOWN_FILES: ReadonlySet<string> = new Set([...PROGRESS_FILES, ...DECISION_FILES])
+
+/** The uncompressed object with those of the files that exist. */
+export function packTables(files: FileSystem, root: string, names: readonly string[]): Buffer {
+  const found = names.flatMap((name) => {
+    const path = join(root, name)
+    const content = readWholeFile(files, path) ?? readWholeFile(files, path + BACKUP_SUFFIX)
+    return content === undefined ? [] : [{ name, content }]
+  })
+  const list = JSON.stringify(found.map(({ name, content }) => [name, content.length]))
+  return Buffer.concat([Buffer.from(`${list}\n`), ...found.map(({ content }) => content)])
+}
+
+/**
+ * The contents by name. No name leads outside of a store.
+ * @throws {StoreError} `STORE_TIER_CORRUPT`
+ */
+export function unpackTables(key: string, compressed: Buffer): Map<string, Buffer> {
+  try {
+    const bytes = gunzipSync(compressed)
+    const tables = new Map<string, Buffer>()
+    let at = bytes.indexOf('\n') + 1
+    for (const [name, length] of JSON.parse(bytes.toString('utf8', 0, at)) as [string, number][]) {
+      if (!KNOWN_FILES.has(name)) throw new Error(`this release knows no table ${name}`)
+      tables.set(name, bytes.subarray(at, at + length))
+      at += length
+    }
+    return tables
+  } catch (error) {
+    throw corruptObject(key, error)
+  }
+}

@@ -1,0 +1,29 @@
+/** Opens a broker's store. With a tier, a master whose disk is empty first restores it. */
+import type { Logger } from '../../../engine/base/logger.ts'
+import { storeLayout } from '../../../engine/file/store-layout.ts'
+import { ThreadedStore, type ThreadedStoreOptions } from '../../../workers/threaded-store.ts'
+import { restoreIfEmpty, startTier } from '../../../workers/tier/open-tier.ts'
+import type { BrokerConfig } from '../options/broker-options.ts'
+import { withRetention } from '../topics/library-store.ts'
+import { savedBatchTopics } from '../topics/saved-batch-topics.ts'
+
+/** Brokers and shards can share a prefix. The replicas of one broker share its name, and its tier. */
+export function tierOfBroker(tier: string, brokerName: string): string {
+  return tier === '' ? '' : `${tier.replace(/\/+$/, '')}/${brokerName}`
+}
+
+/** @throws {StoreError} as {@link ThreadedStore.open}; why a master cannot claim its tier */
+export async function openBrokerStore(
+  config: BrokerConfig,
+  extras: ThreadedStoreOptions & { readonly logger: Logger },
+): Promise<ThreadedStore> {
+  const { storeDirectory: directory } = config
+  const tier = tierOfBroker(config.store.tier ?? '', config.brokerName)
+  const role = config.brokerRole === 'SLAVE' ? 'replica' : 'owner'
+  if (role === 'owner') await restoreIfEmpty(directory, { ...config.store, ...extras, tier })
+  const options = { ...withRetention(config, extras.logger), ...extras, tier }
+  const batchTopics = savedBatchTopics(storeLayout(directory).config)
+  const store = await ThreadedStore.open(directory, options, batchTopics)
+  await startTier(store, role)
+  return store
+}

@@ -1,0 +1,60 @@
+/** The event loop's side of the thread that reads history, and how its reads go. */
+import type { StoreError } from '../../engine/base/errors.ts'
+import type { History } from '../../engine/tier/manifest.ts'
+import type { HistoryIndex } from './history-index.ts'
+import type { TierAccess } from './object-store.ts'
+import { type ResultOf, TierThread, type ValuesOf } from './tier-thread.ts'
+
+/** A failure is reported for this long, unless the log is read again. */
+const FAILURE_MS = 30_000
+
+export class Downloads {
+  /** Of the log, since the store was opened. */
+  totalBytes = 0
+  failedCount = 0
+  history: History
+  readonly #thread: TierThread<HistoryIndex>
+  /** The one that the thread has. */
+  #told: History | undefined
+  #failure: { readonly error: StoreError; readonly atMs: number } | undefined
+
+  constructor(config: TierAccess, history: History) {
+    this.history = history
+    this.#thread = new TierThread(() => ({ kind: 'read', config, history: this.history }))
+  }
+
+  get problem(): StoreError | undefined {
+    const failure = this.#failure
+    return failure && performance.now() < failure.atMs + FAILURE_MS ? failure.error : undefined
+  }
+
+  async readLog(physicalOffset: number, targets: readonly Buffer[]): Promise<void> {
+    await this.call('readLog', physicalOffset, targets)
+    for (const { length } of targets) this.totalBytes += length
+    this.#failure = undefined
+  }
+
+  async call<Name extends keyof HistoryIndex>(
+    name: Name,
+    ...values: ValuesOf<HistoryIndex[Name]>
+  ): Promise<ResultOf<HistoryIndex[Name]>> {
+    const history = this.history
+    const adopted = this.#told === history ? undefined : this.#thread.call('adopt', history)
+    this.#told = history
+    try {
+      const [result] = await Promise.all([this.#thread.call(name, ...values), adopted])
+      return result
+    } catch (error) {
+      // Otherwise its segment may just have expired.
+      if (history.startOffset === this.history.startOffset) {
+        this.failedCount += 1
+        this.#failure = { error: error as StoreError, atMs: performance.now() }
+      }
+      throw error
+    }
+  }
+
+  close(): Promise<void> {
+    return this.#thread.close()
+  }
+}

@@ -1,0 +1,45 @@
+/** The steps of a start. The rest of this folder is loaded only by a store that has one. */
+import type { Logger } from '../../engine/base/logger.ts'
+import type { BuiltCounts } from '../../engine/queue/built-counts.ts'
+import type { StoreListeners } from '../store-listener.ts'
+import type { ThreadedStoreOptions } from '../threaded-store-options.ts'
+import { setTier, type TieredStore, type TierRole, tierOf } from './store-tier.ts'
+
+/** Gives a store its tier, if one is set. Closes the store when that fails. */
+export async function openTier(
+  store: TieredStore,
+  listeners: StoreListeners,
+  counts: BuiltCounts,
+  logger: Logger,
+): Promise<void> {
+  if (store.config.tier === '') return
+  await orClose(store, async () => {
+    const { Tier } = await import('./tier.ts')
+    const tier = new Tier({ store, listeners, counts: counts.buffer, logger })
+    setTier(store, tier)
+    await tier.resume()
+  })
+}
+
+/** See `StoreTier.start`. Closes the store when that fails. */
+export function startTier(store: TieredStore, role: TierRole): Promise<void> {
+  return orClose(store, async () => tierOf(store)?.start(role))
+}
+
+/** Fills a folder without a store from the tier, if one is set and has a store. */
+export async function restoreIfEmpty(
+  directory: string,
+  options: ThreadedStoreOptions,
+): Promise<void> {
+  if (!options.tier) return
+  await (await import('./restore.ts')).restoreAtStart(directory, options)
+}
+
+async function orClose(store: TieredStore, step: () => Promise<void>): Promise<void> {
+  try {
+    await step()
+  } catch (error) {
+    await store.close()
+    throw error
+  }
+}

@@ -1,0 +1,214 @@
+/**
+ * Makes a store from a tier. The result is what a kill would leave of the uploaded log, without
+ * queues and index, so its first start recovers it in the usual way. Only the newest segments come
+ * back to the disk; the others stay readable in the tier.
+ */
+import { mkdir, open, rm, writeFile } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
+import { StoreError } from '../../engine/base/errors.ts'
+import { silentLogger } from '../../engine/base/logger.ts'
+import { alignDown } from '../../engine/base/units.ts'
+import { makeDurableDirectory } from '../../engine/file/durable-directory.ts'
+import { requestFileAccess } from '../../engine/file/file-access.ts'
+import type { FileSystem } from '../../engine/file/file-system.ts'
+import { nodeFileSystem } from '../../engine/file/node-file-system.ts'
+import { prepareFile } from '../../engine/file/preallocator.ts'
+import {
+  findSegment,
+  type StoreLayout,
+  segmentPath,
+  storeLayout,
+} from '../../engine/file/store-layout.ts'
+import { takeStoreLock } from '../../engine/file/store-lock.ts'
+import { withStoreCode } from '../../engine/file/system-failure.ts'
+import { listSegmentStarts } from '../../engine/log/segment-listing.ts'
+import { DeletedTopics } from '../../engine/queue/deleted-topics.ts'
+import { markOpen } from '../../engine/store/abort-marker.ts'
+import { saveDurableMark } from '../../engine/store/durable-mark.ts'
+import { saveQueueEnds } from '../../engine/store/queue-ends.ts'
+import { nextIdentity, saveIdentity } from '../../engine/store/store-identity.ts'
+import { parseStoreOptions, STORE_DEFAULTS } from '../../engine/store/store-options.ts'
+import { manifestCopyPath, restoringPath } from '../../engine/store/tier-mark.ts'
+import { encodeManifest, endOf, type Manifest, sealedEndOf } from '../../engine/tier/manifest.ts'
+import { STREAM_ENDS_FILE } from '../../engine/tier/saved-tables.ts'
+import type { ThreadedStoreOptions } from '../threaded-store-options.ts'
+import { endingAt } from './history-changes.ts'
+import { HistoryIndex } from './history-index.ts'
+import { outwaitLease } from './lease.ts'
+import type { ObjectStore } from './object-store.ts'
+import { openObjects } from './objects/open-objects.ts'
+import { SharedManifest } from './shared-manifest.ts'
+import { chunksOf, loadTables, piecesOf } from './tier-contents.ts'
+
+/** Segments that a restore can do without take at most this share of the free space. */
+const DISK_SHARE_MAX = 0.5
+const PRIVATE_MODE = 0o600
+const REPORT_MS = 5_000
+
+export interface Restore {
+  readonly objects: ObjectStore
+  readonly manifest: Manifest
+  readonly layout: StoreLayout
+  /**
+   * Makes a store of its own, with the log from this offset on, that needs no tier.
+   * @default a store that continues the tier
+   */
+  readonly detachedFrom?: number | undefined
+  readonly onProgress?: ((doneBytes: number, totalBytes: number) => void) | undefined
+}
+
+/**
+ * Restores the tier's store if the folder has none.
+ * @throws {StoreError} `STORE_TIER_FENCED` while its writer runs; as {@link restoreStore}
+ */
+export async function restoreAtStart(
+  directory: string,
+  options: ThreadedStoreOptions,
+): Promise<void> {
+  const { logger = silentLogger } = options
+  const known = Object.entries(options).filter(([name]) => name in STORE_DEFAULTS)
+  const config = parseStoreOptions(Object.fromEntries(known))
+  const layout = storeLayout(directory, config)
+  requestFileAccess(config.fileAccess)
+  const objects = openObjects(config)
+  try {
+    if (!isRestorable(nodeFileSystem(), layout)) return
+    const shared = new SharedManifest(objects)
+    const found = await shared.load()
+    if (found === undefined) return
+    logger.info(`${directory} has no store: restoring it from ${config.tier}`)
+    await outwaitLease(objects, found.writer, config.tier)
+    const manifest = (await shared.load()) ?? found
+    if (manifest.progress?.isReplicated === true) throw replicatedError(config.tier)
+    let reportMs = performance.now() + REPORT_MS
+    const onProgress = (doneBytes: number, totalBytes: number): void => {
+      if (performance.now() < reportMs) return
+      reportMs = performance.now() + REPORT_MS
+      logger.info(`restored ${doneBytes} of ${totalBytes} bytes`)
+    }
+    await restoreStore({ objects, manifest, layout, onProgress })
+    logger.info(`restored the store up to offset ${endOf(manifest)} of the log`)
+  } catch (error) {
+    throw withStoreCode(error, 'restore the store in', directory)
+  } finally {
+    objects.close()
+  }
+}
+
+/**
+ * An interrupted restore leaves a folder in which no store opens, and begins again there.
+ * @returns the start of the local log
+ * @throws {StoreError} `STORE_DIRECTORY_UNUSABLE`, `STORE_LOCKED`, `STORE_TIER_UNAVAILABLE`,
+ * `STORE_TIER_CORRUPT`; an error of the system
+ */
+export async function restoreStore(restore: Restore): Promise<number> {
+  const { objects, manifest, layout, detachedFrom } = restore
+  const files = nodeFileSystem()
+  makeDurableDirectory(files, layout.work)
+  const lock = takeStoreLock(files, layout.lock)
+  try {
+    if (!isRestorable(files, layout)) {
+      throw new StoreError('STORE_DIRECTORY_UNUSABLE', `there is a store in ${layout.root} already`)
+    }
+    await save(files, restoringPath(layout), Buffer.alloc(0))
+    for (const folder of layout.logFolders) makeDurableDirectory(files, folder)
+    for (const start of listSegmentStarts(files, layout.logFolders)) {
+      await rm(findSegment(files, layout.logFolders, start))
+    }
+    const tables = await loadTables(objects, manifest)
+    const startOffset = chooseStart(files, restore, tables.has(STREAM_ENDS_FILE))
+    await restoreLog(files, restore, startOffset)
+    await restoreQueues(files, restore, startOffset)
+    for (const [name, content] of tables) await save(files, join(layout.root, name), content)
+    const isDetached = detachedFrom !== undefined
+    saveIdentity(files, layout.work, nextIdentity(isDetached ? undefined : manifest.writer))
+    if (isDetached) await rm(manifestCopyPath(layout), { force: true })
+    else await save(files, manifestCopyPath(layout), encodeManifest(manifest))
+    markOpen(files, layout)
+    await rm(restoringPath(layout))
+    files.syncDirectory(layout.work)
+    return startOffset
+  } finally {
+    lock.release()
+  }
+}
+
+function isRestorable(files: FileSystem, layout: StoreLayout): boolean {
+  if (files.exists(restoringPath(layout))) return true
+  // A store whose log is on a disk that is not mounted must stay as it is.
+  const traces = [layout.checkpoint, manifestCopyPath(layout), join(layout.config, 'topics.json')]
+  const hasLog = listSegmentStarts(files, layout.logFolders).length > 0
+  return !hasLog && !traces.some((path) => files.exists(path))
+}
+
+/** @param hasStreams streams are read from the local log alone, so none of that may be left out */
+function chooseStart(files: FileSystem, restore: Restore, hasStreams: boolean): number {
+  const { history, progress } = restore.manifest
+  const { segmentBytes } = history
+  const sealedEnd = sealedEndOf(history)
+  const roomBytes = restore.layout.newLogFolders.length * leastRoom(files, restore.layout)
+  const fittingStart = sealedEnd + segmentBytes - alignDown(roomBytes, segmentBytes)
+  const neededOffset = progress?.neededOffset ?? 0
+  const asked = restore.detachedFrom ?? Math.max(neededOffset, fittingStart)
+  const wanted = hasStreams ? Math.min(asked, neededOffset) : asked
+  return Math.max(history.startOffset, Math.min(alignDown(wanted, segmentBytes), sealedEnd))
+}
+
+function leastRoom(files: FileSystem, { newLogFolders }: StoreLayout): number {
+  const rooms = newLogFolders.map((folder) => files.space(folder).availableBytes)
+  return Math.floor(Math.min(...rooms) * DISK_SHARE_MAX)
+}
+
+async function restoreLog(files: FileSystem, restore: Restore, startOffset: number): Promise<void> {
+  const { objects, manifest, layout, onProgress } = restore
+  const { newLogFolders, work: workDirectory } = layout
+  const { segmentBytes } = manifest.history
+  const pieces = piecesOf(manifest)
+  let doneBytes = 0
+  // The tail first: a running writer soon replaces its pieces.
+  for (let start = sealedEndOf(manifest.history); start >= startOffset; start -= segmentBytes) {
+    const path = segmentPath(newLogFolders[(start / segmentBytes) % newLogFolders.length]!, start)
+    const segment = { path, sizeBytes: segmentBytes, workDirectory, durable: true }
+    prepareFile(files, { ...segment, preparation: 'allocate' })
+    await using file = await open(path, 'r+')
+    for (const piece of pieces.filter(
+      (one) => alignDown(one.startOffset, segmentBytes) === start,
+    )) {
+      for await (const chunk of chunksOf(objects, piece)) {
+        await file.writeFile(chunk)
+        doneBytes += chunk.length
+        onProgress?.(doneBytes, endOf(manifest) - startOffset)
+      }
+    }
+    await file.datasync()
+  }
+  saveDurableMark(files, layout, { durableOffset: endOf(manifest), segmentBytes })
+}
+
+/** Saves what the local log will not tell about the queues. */
+async function restoreQueues(files: FileSystem, restore: Restore, offset: number): Promise<void> {
+  const { objects, layout } = restore
+  const { history } = restore.manifest
+  const deletions = history.deletions.map(([topic, untilOffset]) => ({ topic, untilOffset }))
+  new DeletedTopics(files, layout.work).add(deletions)
+  const { queues } = await endingAt(new HistoryIndex(objects, history), offset)
+  saveQueueEnds(files, layout.work, queues)
+  for (const { topic } of history.queues.filter(({ keepsBatches }) => keepsBatches)) {
+    makeDurableDirectory(files, join(layout.batchConsumeQueue, topic))
+  }
+}
+
+/** One of the tables has the passwords of users. */
+async function save(files: FileSystem, path: string, content: Buffer): Promise<void> {
+  await mkdir(dirname(path), { recursive: true })
+  await writeFile(path, content, { mode: PRIVATE_MODE, flush: true })
+  files.syncDirectory(dirname(path))
+}
+
+function replicatedError(tier: string): StoreError {
+  return new StoreError(
+    'STORE_TIER_FENCED',
+    `the broker of ${tier} had replicas, which may have later messages than the tier. Promote ` +
+      'one of them. If all are lost, restore this broker with "agena store tier fetch"',
+  )
+}

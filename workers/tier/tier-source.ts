@@ -1,0 +1,84 @@
+/** The segment source of a store with a tier: the local segments, and history before them. */
+import type { LogRange, LogSpan } from '../../engine/read/log-span.ts'
+import { type History, segmentAt } from '../../engine/tier/manifest.ts'
+import type { SegmentSource } from '../segment-source.ts'
+import type { Downloads } from './downloads.ts'
+import type { TieredStore } from './store-tier.ts'
+import { TierBlocks } from './tier-blocks.ts'
+import { TierQueues } from './tier-queues.ts'
+
+export class TierSource implements SegmentSource {
+  readonly verified: SegmentSource['verified']
+  readonly history: TierQueues
+  readonly #local: SegmentSource
+  readonly #downloads: Downloads
+  readonly #blocks: TierBlocks
+
+  constructor(store: TieredStore, local: SegmentSource, downloads: Downloads) {
+    this.verified = local.verified
+    this.history = new TierQueues(store, downloads)
+    this.#local = local
+    this.#downloads = downloads
+    this.#blocks = new TierBlocks({
+      segmentBytes: store.log.segments.segmentBytes,
+      cacheBytes: store.config.tierCacheBytes,
+      download: async (physicalOffset, targets) => {
+        await downloads.readLog(physicalOffset, targets)
+        const lengthBytes = targets.reduce((sum, { length }) => sum + length, 0)
+        // A record that began in the block before was verified with other bytes, too.
+        const reachBytes = Math.min(physicalOffset, store.config.messageBytesMax)
+        this.verified?.clear(physicalOffset - reachBytes, reachBytes + lengthBytes)
+      },
+    })
+  }
+
+  get startOffset(): number {
+    return Math.min(this.#downloads.history.startOffset, this.#local.startOffset)
+  }
+
+  get trustedOffset(): number {
+    return Math.max(this.#local.trustedOffset, this.#local.startOffset)
+  }
+
+  adopt(history: History): void {
+    const last = this.#downloads.history.segments.at(-1)
+    const isContinued = last === undefined || segmentAt(history, last.startOffset)?.id === last.id
+    if (!isContinued) this.#blocks.clear()
+    this.#downloads.history = history
+    this.history.adopt(isContinued)
+  }
+
+  find(physicalOffset: number, lengthBytes: number, nowMs: number): LogSpan | undefined {
+    if (physicalOffset < this.#local.startOffset)
+      return this.#blocks.find(physicalOffset, lengthBytes)
+    return this.#local.find(physicalOffset, lengthBytes, nowMs)
+  }
+
+  reachOf(span: LogSpan, nowMs: number): number {
+    if (this.#isLocal(span)) return this.#local.reachOf?.(span, nowMs) ?? 0
+    return span.physicalOffset - span.start + span.memory.bytes.length
+  }
+
+  noteRead(spans: readonly LogSpan[], totalBytes: number, nowMs: number): void {
+    const [first] = spans
+    if (first === undefined || this.#isLocal(first))
+      this.#local.noteRead?.(spans, totalBytes, nowMs)
+    else for (const span of spans) this.#blocks.noteRead(span, this.#local.startOffset)
+  }
+
+  async load(ranges: readonly LogRange[]): Promise<void> {
+    const local = ranges.filter((range) => this.#isLocal(range))
+    const remote = ranges.filter((range) => !this.#isLocal(range))
+    if (local.length > 0) await this.#local.load(local)
+    if (remote.length > 0) await this.#blocks.load(remote)
+  }
+
+  forget(): void {
+    this.#blocks.clear()
+    this.#local.forget?.()
+  }
+
+  #isLocal({ physicalOffset }: LogRange): boolean {
+    return physicalOffset >= this.#local.startOffset
+  }
+}

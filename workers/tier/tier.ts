@@ -1,0 +1,331 @@
+/**
+ * Keeps a store's tier up to date, in rounds: at an interval, and whenever a segment is sealed. The
+ * event loop only decides and waits; a thread does each step (`uploader.ts`).
+ *
+ *   claim      make sure that this store is the writer; a slave only reads the manifest
+ *   snapshot   read the progress, note the end of the log, read the decisions
+ *   segments   upload each sealed one before that end, once it is flushed and built
+ *   tail       upload the rest up to that end, and publish the progress
+ *   expire     drop the oldest segments, and delete what the manifest no longer names
+ *
+ * A replica builds only what its group has confirmed, so no election takes an upload back.
+ */
+import { setTimeout as delay } from 'node:timers/promises'
+import { describeError, StoreError } from '../../engine/base/errors.ts'
+import type { Logger } from '../../engine/base/logger.ts'
+import { alignDown, I64_BYTES } from '../../engine/base/units.ts'
+import { within } from '../../engine/base/within.ts'
+import type { QueueKey } from '../../engine/queue/built-counts.ts'
+import type { LocalRange } from '../../engine/tier/log-marks.ts'
+import { emptyHistory, sealedEndOf } from '../../engine/tier/manifest.ts'
+import { pauseOf } from '../building-pause.ts'
+import { guardOf } from '../deletion-guard.ts'
+import { isPassing } from '../patient-reads.ts'
+import type { StoreListeners } from '../store-listener.ts'
+import { readerOf } from '../store-reader.ts'
+import { streamsInUse } from '../store-streams.ts'
+import { Downloads } from './downloads.ts'
+import { Rounds } from './rounds.ts'
+import type { StoreTier, TieredStore, TierLeader, TierRole } from './store-tier.ts'
+import { TierExpiry } from './tier-expiry.ts'
+import type { Snapshot, TierView } from './tier-setup.ts'
+import { TierSource } from './tier-source.ts'
+import type { TierStatus } from './tier-status.ts'
+import { TierThread } from './tier-thread.ts'
+import type { Uploader } from './uploader.ts'
+
+/** How long a start or a stop waits for a tier that may be away. */
+const BRIEF_WAIT_MS = 2_000
+/** How long a stop goes on uploading. Orchestrators kill a process after 30 s. */
+const STOP_WAIT_MS = 20_000
+/** A round waits this long for a flush, for the replicas or for the guard. */
+const STEP_WAIT_MS = 2_000
+const STATISTICS_WAIT_MS = 1_000
+const POLL_MS = 10
+
+export interface TierParts {
+  readonly store: TieredStore
+  readonly listeners: StoreListeners
+  readonly counts: SharedArrayBuffer
+  readonly logger: Logger
+}
+
+const SOLE_LEADER: TierLeader = {
+  epoch: () => 0,
+  save: () => Promise.resolve(),
+  needs: () => ({ isLocalLogNeeded: false, isReplicated: false, spentOffsets: new Map() }),
+}
+
+export class Tier implements StoreTier {
+  readonly #store: TieredStore
+  readonly #logger: Logger
+  readonly #uploader: TierThread<Uploader>
+  readonly #downloads: Downloads
+  readonly #source: TierSource
+  readonly #expiry: TierExpiry
+  readonly #rounds: Rounds
+  #view: Omit<TierView, 'history'> = { safeOffset: 0, endOffset: 0, progress: undefined }
+  #leader: TierLeader | undefined
+  /** Whether the store is the writer without an election, even before it has a leader. */
+  #isOwner = false
+  #isStarted = false
+  /** When the last snapshot was taken that is wholly uploaded, by the system's clock. */
+  #coveredMs = 0
+  #uploadedBytes = 0
+  /** Statistics do without the tier until then, by `performance.now()`. */
+  #slowUntilMs = 0
+
+  constructor({ store, listeners, counts, logger }: TierParts) {
+    const { layout, config, log } = store
+    const { segmentBytes } = log.segments
+    const rate = new BigInt64Array(new SharedArrayBuffer(I64_BYTES))
+    const setRate = () => Atomics.store(rate, 0, BigInt(store.config.tierUploadBytesPerSecond))
+    const reader = readerOf(store)
+    this.#store = store
+    this.#logger = logger
+    const job = { kind: 'upload', layout, config, segmentBytes, counts, rate } as const
+    this.#uploader = new TierThread(() => job)
+    this.#downloads = new Downloads(config, emptyHistory(0, segmentBytes))
+    this.#source = new TierSource(store, reader.source, this.#downloads)
+    reader.source = this.#source
+    const oldestTopics = () => this.#uploader.call('oldestTopics')
+    this.#expiry = new TierExpiry({ store, listeners, oldestTopics })
+    this.#rounds = new Rounds(() => this.#round(), store, logger)
+    setRate()
+    let segmentEnd = alignDown(log.writtenOffset, segmentBytes) + segmentBytes
+    listeners.add({
+      onWritten: (offset) => {
+        if (offset < segmentEnd) return
+        segmentEnd = alignDown(offset, segmentBytes) + segmentBytes
+        this.#rounds.wake()
+      },
+      onConfigured: () => {
+        setRate()
+        this.#rounds.wake()
+      },
+    })
+  }
+
+  get status(): TierStatus {
+    const { config, log } = this.#store
+    const { endOffset, progress } = this.#view
+    const { history, totalBytes, failedCount, problem } = this.#downloads
+    const isWriter = this.#leader?.epoch() !== undefined
+    const coveredMs = Math.max(this.#coveredMs, progress?.takenMs ?? 0)
+    return {
+      location: config.tier,
+      isWriter,
+      startOffset: history.startOffset,
+      endOffset,
+      localOffset: log.segments.startOffset,
+      segmentCount: history.segments.length,
+      lagBytes: Math.max(0, log.writtenOffset - endOffset),
+      lagMs: isWriter ? Math.max(0, Date.now() - coveredMs) : 0,
+      uploadedBytes: this.#uploadedBytes,
+      downloadedBytes: totalBytes,
+      failedUploadCount: this.#rounds.failedCount,
+      failedReadCount: failedCount,
+      problem: this.#rounds.problem ?? problem,
+    }
+  }
+
+  get problem(): StoreError | undefined {
+    return this.#rounds.problem
+  }
+
+  get keptReason(): string | undefined {
+    const { first, count } = this.#store.log.segments
+    if (first === undefined || count < 2 || this.has(first.endOffset)) return undefined
+    const why = this.problem === undefined ? 'uploads are behind' : describeError(this.problem)
+    return `the oldest segment is not in the tier yet: ${why}`
+  }
+
+  has(endOffset: number): boolean {
+    return this.#isStarted && endOffset <= this.#view.safeOffset
+  }
+
+  endangeredOffset(share: number): number {
+    return this.#expiry.endangeredOffset(this.#downloads.history, share)
+  }
+
+  async storeTimeOf(queue: QueueKey, queueOffset: number): Promise<number | undefined> {
+    if (this.problem !== undefined || performance.now() < this.#slowUntilMs) return undefined
+    const read = within(STATISTICS_WAIT_MS, this.#source.history.storeTimeOf(queue, queueOffset))
+    // The status has a failure.
+    const [end] = await Promise.allSettled([read])
+    if (end.status === 'fulfilled' && end.value !== undefined) return end.value
+    this.#slowUntilMs = performance.now() + STEP_WAIT_MS
+    return undefined
+  }
+
+  /** Takes up what the store's folder knows of the tier. */
+  async resume(): Promise<void> {
+    await this.#uploader.call('resume', this.#range)
+    await this.#adopt()
+  }
+
+  async start(role: TierRole): Promise<void> {
+    this.#isOwner = role === 'owner'
+    const isNew = this.#downloads.history.revision === 0
+    const round = this.#rounds.start()
+    // Once the tier responds, a claim may still have to wait for the lease of another writer.
+    const reached = within(BRIEF_WAIT_MS, Promise.allSettled([this.#uploader.call('ping')]))
+    if ((await reached) !== undefined || (this.#isOwner && isNew)) await round
+    const { problem } = this
+    if (this.#isOwner && problem !== undefined && (isNew || !isPassing(problem))) throw problem
+    this.#isStarted = true
+    this.#store.retention.checkSoon()
+  }
+
+  lead(leader = SOLE_LEADER): void {
+    this.#leader = leader
+    this.#coveredMs = Date.now()
+    this.#rounds.wake()
+  }
+
+  async upload(): Promise<void> {
+    const { writtenOffset } = this.#store.log
+    do await this.#rounds.next()
+    while ((this.#view.progress?.endOffset ?? -1) < writtenOffset && this.status.isWriter)
+  }
+
+  async trim(offset: number): Promise<void> {
+    const { segmentBytes, startOffset } = this.#store.log.segments
+    const trimOffset = Math.min(alignDown(offset, segmentBytes), startOffset)
+    this.#expiry.trimOffset = Math.max(this.#expiry.trimOffset, trimOffset)
+    for (let before = -1; this.#downloads.history.startOffset < trimOffset; ) {
+      if (this.#downloads.history.startOffset === before) {
+        throw new StoreError('STORE_SEGMENT_NEEDED', "the tier's oldest segment is still needed")
+      }
+      before = this.#downloads.history.startOffset
+      await this.upload()
+    }
+  }
+
+  async close(isClean: boolean): Promise<void> {
+    const { isWriter } = this.status
+    if (isClean && (isWriter || this.#isOwner)) {
+      const waitMs = this.problem === undefined ? STOP_WAIT_MS : BRIEF_WAIT_MS
+      const last = isWriter ? this.#rounds.next() : Promise.resolve()
+      const released = last.then(() => this.#uploader.call('release'))
+      // The round has logged its failure, and a lease also ends by itself.
+      await within(waitMs, Promise.allSettled([released]))
+      const { lagBytes } = this.status
+      if (isWriter && lagBytes > 0) {
+        this.#logger.warn(`${lagBytes} bytes of the log are not in the tier until the next start`)
+      }
+    }
+    await Promise.all([this.#rounds.stop(), this.#uploader.close(), this.#downloads.close()])
+  }
+
+  get #range(): LocalRange {
+    const { segments, writtenOffset } = this.#store.log
+    return { startOffset: segments.startOffset, endOffset: writtenOffset }
+  }
+
+  async #round(): Promise<void> {
+    const leader = this.#leader
+    const epoch = this.#isOwner ? 0 : leader?.epoch()
+    try {
+      if (epoch === undefined) return await this.#uploader.call('follow', this.#range)
+      await this.#uploader.call('claim', epoch, this.#range)
+      if (leader === undefined) return
+      await this.#adopt()
+      await this.#uploadUntil(await this.#snapshot(leader), () => leader.epoch() === epoch)
+      await this.#expire()
+      await this.#uploader.call('sweep')
+    } finally {
+      await this.#adopt()
+    }
+  }
+
+  async #snapshot(leader: TierLeader): Promise<Snapshot> {
+    const store = this.#store
+    const { segmentBytes, startOffset: localOffset } = store.log.segments
+    const { isLocalLogNeeded, isReplicated, spentOffsets } = leader.needs()
+    const takenMs = Date.now()
+    await leader.save()
+    await this.#uploader.call('takeProgress')
+    const endOffset = store.log.writtenOffset
+    const isNeeded = isLocalLogNeeded || streamsInUse(store) !== undefined
+    const neededOffset = isNeeded ? localOffset : alignDown(endOffset, segmentBytes)
+    const moment = { takenMs, localOffset, endOffset, neededOffset, isReplicated }
+    const snapshot = { ...moment, lastRecordOffset: store.lastRecordOffset, spentOffsets }
+    await leader.save()
+    await this.#uploader.call('takeDecisions', snapshot)
+    return snapshot
+  }
+
+  async #uploadUntil({ endOffset, takenMs }: Snapshot, isLeading: () => boolean): Promise<void> {
+    const { log, building } = this.#store
+    const nextEnd = () => sealedEndOf(this.#downloads.history) + log.segments.segmentBytes
+    while (nextEnd() <= endOffset) {
+      if (!(await this.#isFinal(nextEnd(), true)) || !isLeading()) return
+      await this.#put('putSegment')
+    }
+    // Its segment was sealed meanwhile, and the next round uploads that instead.
+    if (nextEnd() <= log.writtenOffset) return this.#rounds.wake()
+    if (!(await this.#isFinal(endOffset, building.isLimited)) || !isLeading()) return
+    await this.#put('putTail')
+    this.#coveredMs = takenMs
+  }
+
+  async #put(step: 'putSegment' | 'putTail'): Promise<void> {
+    const before = this.#view.endOffset
+    await this.#uploader.call(step)
+    await this.#adopt()
+    this.#uploadedBytes += this.#view.endOffset - before
+    this.#rounds.noteProgress()
+  }
+
+  /** Waits a while until the log is flushed up to an offset. */
+  async #isFinal(offset: number, mustBeBuilt: boolean): Promise<boolean> {
+    const store = this.#store
+    const isBuilt = () => !mustBeBuilt || store.reputOffset >= offset
+    for (let waitedMs = 0; store.flushedOffset < offset || !isBuilt(); waitedMs += POLL_MS) {
+      if (store.status !== 'open') return false
+      if (waitedMs >= STEP_WAIT_MS) {
+        const obstacle = store.log.refusal ?? pauseOf(store)
+        if (obstacle !== undefined) throw obstacle
+        this.#rounds.wake()
+        return false
+      }
+      store.wantFlush(offset)
+      if (!isBuilt()) store.wantReput(store.reputOffset)
+      await delay(POLL_MS)
+    }
+    return true
+  }
+
+  async #expire(): Promise<void> {
+    const store = this.#store
+    // What was moved out of a segment before its local deletion is uploaded up to here.
+    const limit = Math.min(this.#view.progress?.localOffset ?? 0, store.log.segments.startOffset)
+    // Uploads go first, so a round drops only some of many segments.
+    for (const endMs = performance.now() + STEP_WAIT_MS; performance.now() < endMs; ) {
+      const [oldest] = this.#downloads.history.segments
+      if (oldest === undefined || oldest.endOffset > limit) return
+      const verdict = await this.#expiry.review(oldest)
+      if (verdict === 'keep') return
+      if (verdict === 'wait') await delay(POLL_MS)
+      else {
+        await this.#uploader.call('dropBefore', oldest.endOffset)
+        await this.#adopt(() => guardOf(store)?.onDeleting(verdict))
+        const why = verdict === 'trim' ? 'the log is trimmed' : 'it has expired'
+        this.#logger.info(`deleting the segment at ${oldest.startOffset} from the tier: ${why}`)
+        this.#rounds.wake()
+      }
+    }
+  }
+
+  /** @param justBefore is called while readers still have the old history */
+  async #adopt(justBefore?: () => void): Promise<void> {
+    const { history, ...view } = await this.#uploader.call('view')
+    justBefore?.()
+    if (history !== undefined) this.#source.adopt(history)
+    if (view.safeOffset > this.#view.safeOffset && this.#isStarted) {
+      this.#store.retention.checkSoon()
+    }
+    this.#view = view
+  }
+}
