@@ -13,9 +13,11 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { describeError, StoreError } from '../../engine/base/errors.ts'
 import type { Logger } from '../../engine/base/logger.ts'
+import { pathExists } from '../../engine/base/path-exists.ts'
 import { alignDown, I64_BYTES } from '../../engine/base/units.ts'
 import { within } from '../../engine/base/within.ts'
 import type { QueueKey } from '../../engine/queue/built-counts.ts'
+import { manifestCopyPath } from '../../engine/store/tier-mark.ts'
 import type { LocalRange } from '../../engine/tier/log-marks.ts'
 import { emptyHistory, sealedEndOf } from '../../engine/tier/manifest.ts'
 import { pauseOf } from '../building-pause.ts'
@@ -135,7 +137,10 @@ export class Tier implements StoreTier {
 
   get keptReason(): string | undefined {
     const { first, count } = this.#store.log.segments
-    if (first === undefined || count < 2 || this.has(first.endOffset)) return undefined
+    if (first === undefined || count < 2) return undefined
+    if (this.has(first.endOffset)) {
+      return streamsInUse(this.#store) && 'named streams need their segments on the local disk'
+    }
     const why = this.problem === undefined ? 'uploads are behind' : describeError(this.problem)
     return `the oldest segment is not in the tier yet: ${why}`
   }
@@ -166,7 +171,7 @@ export class Tier implements StoreTier {
 
   async start(role: TierRole): Promise<void> {
     this.#isOwner = role === 'owner'
-    const isNew = this.#downloads.history.revision === 0
+    const isNew = !pathExists(manifestCopyPath(this.#store.layout))
     const round = this.#rounds.start()
     // Once the tier responds, a claim may still have to wait for the lease of another writer.
     const reached = within(BRIEF_WAIT_MS, Promise.allSettled([this.#uploader.call('ping')]))

@@ -1,0 +1,79 @@
+/** A broker with a real S3 server behind a proxy that fails. */
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { RequestCode } from '../../../../net/protocol/request-code.ts'
+import { FaultyProxy } from '../../../../scripts/s3/faulty-proxy.ts'
+import { S3_MISSING, type S3Server, startS3Server } from '../../../../scripts/s3/s3-server.ts'
+import { newName, sendFields } from '../../../helpers/running-standalone.ts'
+import { SmallDisk } from '../../../helpers/small-disk.ts'
+import { until } from '../../../helpers/until.ts'
+import { commit, minOffsetOf } from '../retention/losses.ts'
+import { bodies, textsOf, tieredBroker } from './tiered-broker.ts'
+
+describe.skipIf(S3_MISSING !== '')(`while the bucket is away${S3_MISSING}`, () => {
+  let server: S3Server
+  beforeAll(async () => {
+    server = await startS3Server()
+  })
+  afterAll(() => server?.stop())
+
+  test.each([
+    ['its copy of the manifest', false],
+    ['a corrupt copy of the manifest', true],
+  ])('a broker starts with %s, and moves no consumer', async (_, isCorrupt) => {
+    await using proxy = await FaultyProxy.start(server.endpoint)
+    await using tiered = await tieredBroker(server.access(newName(), proxy.endpoint))
+    const { running } = tiered
+    const reader = await running.subscribe()
+    await reader.send(bodies(25))
+    await commit(reader, 3)
+    await tiered.evict()
+    await running.broker.close()
+    if (isCorrupt) writeFileSync(join(running.folder.path, 'agena/tier.json'), '{')
+    proxy.mode = '503'
+    await running.open()
+
+    await reader.send(bodies(25, 'later'))
+    await expect(tiered.pullAll(reader)).rejects.toThrow(/tier|s3:/)
+    expect(await minOffsetOf(reader)).toBe(0)
+    expect(await reader.progress()).toMatchObject({ lag: 47 })
+    await reader.demand(RequestCode.GET_BROKER_RUNTIME_INFO, {})
+    expect(tiered.tier().status.problem?.code).toBe('STORE_TIER_UNAVAILABLE')
+
+    proxy.mode = 'pass'
+    await tiered.evict()
+    expect(textsOf(await reader.take(47))).toEqual([...bodies(25).slice(3), ...bodies(25, 'later')])
+    for (const key of [server.accessKey, server.secretKey])
+      expect(running.log.join()).not.toContain(key)
+  })
+
+  test('the disk fills up, sends name the cause, and nothing is lost', async ({ skip }) => {
+    using disk = SmallDisk.mount(40)
+    if (disk === undefined) return skip('this process may not mount')
+    await using proxy = await FaultyProxy.start(server.endpoint)
+    const sizes = { segmentBytes: 2 ** 21, diskFreeBytesMin: 2 ** 20, tierLocalBytesMax: 0 }
+    await using tiered = await tieredBroker({
+      ...server.access(newName(), proxy.endpoint),
+      ...sizes,
+    })
+    const { running } = tiered
+    await running.broker.close()
+    await running.open(disk.path)
+    const reader = await running.subscribe()
+    let count = 0
+    const send = async () => {
+      const body = Buffer.from(`${count}`.padEnd(400_000))
+      const response = await reader.ask(RequestCode.SEND_MESSAGE_V2, sendFields(reader.topic), body)
+      if (response.code === 0) count += 1
+      return response.remark ?? ''
+    }
+    proxy.mode = 'refuse'
+    await until(async () => /not in the tier yet: .*s3:/.test(await send()))
+    disk.fill()
+    proxy.mode = 'pass'
+    await until(() => send().then(() => count >= 150))
+    const found = textsOf(await tiered.pullAll(reader)).map(Number)
+    expect(found).toEqual(Array.from({ length: count }, (_, index) => index))
+  })
+})

@@ -1,0 +1,121 @@
+/** What a broker has after it has lost its disk, besides its messages. */
+import { readdirSync, statSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+import { encodeProperties } from '../../../../engine/format/properties-codec.ts'
+import { DECISION_FILES, PROGRESS_FILES } from '../../../../engine/tier/saved-tables.ts'
+import { RequestCode } from '../../../../net/protocol/request-code.ts'
+import { TIMER_TOPIC } from '../../../../net/protocol/system-topics.ts'
+import { sendFields } from '../../../helpers/running-standalone.ts'
+import { COMMIT, PRODUCER_GROUP, ROLLBACK } from '../../../helpers/transactions.ts'
+import { until } from '../../../helpers/until.ts'
+import type { Subscription } from '../pop/pop-broker.ts'
+import { commit } from '../retention/losses.ts'
+import { bodies, textsOf, tieredBroker } from './tiered-broker.ts'
+
+const HOUR_MS = 3_600_000
+/** Files that a start rebuilds, or that a restore writes from the manifest. */
+const DERIVED =
+  /\.bak$|^config\/timer(check|metrics)$|^agena\/(reserve|durable|blocks-\d+|(built-with|clock-steps|deleted|end|identity|index|log-folders|needed|queue-ends|queue-files|scrub|tier)\.json)$/
+
+/** @returns a function that ends the transaction */
+async function sendHalf({ ask, topic }: Subscription, body: string) {
+  const properties = { TRAN_MSG: 'true', PGROUP: PRODUCER_GROUP, UNIQ_KEY: body }
+  const i = encodeProperties(new Map(Object.entries(properties))).toString()
+  const sent = await ask(
+    RequestCode.SEND_MESSAGE_V2,
+    sendFields(topic, { f: 4, i }),
+    Buffer.from(body),
+  )
+  const half = {
+    producerGroup: PRODUCER_GROUP,
+    msgId: body,
+    tranStateTableOffset: sent.extFields.get('queueOffset')!,
+    commitLogOffset: Number.parseInt(sent.extFields.get('msgId')!.slice(-16), 16),
+  }
+  return (commitOrRollback: number) =>
+    ask(RequestCode.END_TRANSACTION, { ...half, commitOrRollback })
+}
+
+test('topics, groups, users and offsets, and every other table', async () => {
+  await using tiered = await tieredBroker()
+  const { running } = tiered
+  const reader = await running.subscribe(3, { attributes: '+reserve.time=400d' })
+  await reader.send(bodies(25))
+  await commit(reader, 17)
+  await reader.saveGroup({ retryMaxTimes: 5 })
+  const user = { username: '张三', password: 'a secret', userType: 'Normal' }
+  await reader.demand(RequestCode.AUTH_CREATE_USER, { username: user.username }, user)
+  const observe = async () => {
+    const fields = { topic: reader.topic, group: reader.group, username: user.username, lo: false }
+    const codes = [
+      RequestCode.GET_TOPIC_CONFIG,
+      RequestCode.GET_SUBSCRIPTIONGROUP_CONFIG,
+      RequestCode.AUTH_GET_USER,
+    ]
+    return textsOf(await Promise.all(codes.map((code) => reader.demand(code, fields))))
+  }
+  const before = await observe()
+  await tiered.loseDisk()
+  expect(await observe()).toEqual(before)
+  expect(await reader.committedOffset()).toBe(17)
+  expect(statSync(join(running.folder.path, 'agena/access.json')).mode & 0o077).toBe(0)
+
+  await reader.send(['later'], { TIMER_DELAY_SEC: 100 })
+  await reader.demand(RequestCode.DELETE_TOPIC_IN_BROKER, { topic: reader.topic })
+  await running.broker.close()
+  const saved = new Set<string>([...DECISION_FILES, ...PROGRESS_FILES])
+  const files = ['config', 'agena'].flatMap((folder) =>
+    readdirSync(join(running.folder.path, folder)).map((name) => `${folder}/${name}`),
+  )
+  expect(files.filter((name) => !saved.has(name) && !DERIVED.test(name))).toEqual([])
+})
+
+test.each([
+  ['on the disk', false],
+  ['in history', true],
+])('scheduled and delayed messages that waited %s, each once', async (_, isEvicted) => {
+  await using tiered = await tieredBroker({ tierLocalBytesMax: 0 })
+  const { running } = tiered
+  const [reader, other] = [await running.subscribe(), await running.subscribe()]
+  const delivered = async (count: number) => {
+    await until(() => running.broker.store.maxQueueOffset(reader.topic, 0) >= count)
+    return textsOf(await tiered.pullAll(reader)).sort()
+  }
+  await reader.send(['early timer'], { TIMER_DELAY_SEC: 30, UNIQ_KEY: 'a' })
+  await reader.send(['early level'], { DELAY: 4 })
+  await reader.send(['late timer'], { TIMER_DELAY_SEC: 3000, UNIQ_KEY: 'b' })
+  await reader.send(['late level'], { DELAY: 16 })
+  running.nowMs += 60_000
+  await delivered(2)
+  await other.send(bodies(25))
+  if (isEvicted) await tiered.evict()
+  await tiered.loseDisk()
+  running.nowMs += HOUR_MS
+  const all = ['early level', 'early timer', 'late level', 'late timer']
+  expect(await delivered(4)).toEqual(all)
+
+  await tiered.evict()
+  await tiered.loseDisk()
+  const { store } = running.broker
+  // A new wheel need not read the messages that are done.
+  expect(store.minQueueOffset(TIMER_TOPIC, 0)).toBe(store.maxQueueOffset(TIMER_TOPIC, 0))
+  await reader.send(['new timer'], { TIMER_DELAY_SEC: 30, UNIQ_KEY: 'c' })
+  running.nowMs += 60_000
+  expect(await delivered(5)).toEqual([...all, 'new timer'])
+})
+
+test('open transactions, also after their segment has left the disk', async () => {
+  await using tiered = await tieredBroker()
+  const reader = await tiered.running.subscribe()
+  const [open, committed, rolledBack, slow] = await Promise.all(
+    ['open', 'committed', 'rolled back', 'slow'].map((body) => sendHalf(reader, body)),
+  )
+  await committed!(COMMIT)
+  await rolledBack!(ROLLBACK)
+  await tiered.evict()
+  await slow!(COMMIT)
+  await tiered.loseDisk()
+  for (const end of [committed, rolledBack, slow, open]) await end!(COMMIT)
+  expect(textsOf(await tiered.pullAll(reader))).toEqual(['committed', 'slow', 'open'])
+})

@@ -1,0 +1,80 @@
+/** A broker with small segments, which leave its disk as soon as they are in its tier. */
+import { cpSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { messagesIn } from '../../../../engine/format/stored-message.ts'
+import type { StoreOptions } from '../../../../engine/store/store-options.ts'
+import { RequestCode } from '../../../../net/protocol/request-code.ts'
+import { ResponseCode } from '../../../../net/protocol/response-code.ts'
+import type { ThreadedStore } from '../../../../workers/threaded-store.ts'
+import { tierOf } from '../../../../workers/tier/store-tier.ts'
+import type { Fields } from '../../../helpers/request-of.ts'
+import { pullFields } from '../../../helpers/running-standalone.ts'
+import { temporaryFolder } from '../../../helpers/temporary-folder.ts'
+import { until, whenBuilt } from '../../../helpers/until.ts'
+import { PopBroker, Subscription } from '../pop/pop-broker.ts'
+
+export const SEGMENT_BYTES = 32_768
+export const DAY_MS = 86_400_000
+
+export async function tieredBroker(more: StoreOptions = {}) {
+  const folder = temporaryFolder('tier')
+  const path = join(folder.path, 'tier')
+  const sizes = {
+    segmentBytes: SEGMENT_BYTES,
+    consumeQueueFileBytes: 200,
+    batchQueueFileBytes: 230,
+  }
+  const times = { tierIntervalMs: 100, deleteSegmentIntervalMs: 0, cleanResourceIntervalMs: 50 }
+  const store = { ...sizes, ...times, tier: path, tierLocalBytesMax: 1, ...more }
+  const running = await PopBroker.start({ brokerName: 'broker-a', store })
+  const engine = () => running.broker.store as unknown as ThreadedStore
+  const tier = () => tierOf(engine())!
+  return {
+    running,
+    tier,
+    /** Moves all messages so far into history. */
+    async evict() {
+      const { writtenOffset } = engine().log
+      await new Subscription(running.ask, 'Filler').send(Array(2).fill('x'.repeat(20_000)))
+      await running.broker.configure({ store: { tierLocalBytesMax: 1 } })
+      await until(() => tier().status.localOffset >= writtenOffset)
+    },
+    /** Starts from the tier as it is after an upload, without what a clean stop adds. */
+    async loseDisk() {
+      await running.broker.configure({ store: { tierIntervalMs: 3_600_000 } })
+      await tier().upload()
+      await tier().upload()
+      cpSync(path, `${path}-copy`, { recursive: true, filter: (one) => !one.includes('lease') })
+      await running.broker.close()
+      for (const lost of [path, running.folder.path]) rmSync(lost, { recursive: true })
+      cpSync(`${path}-copy`, path, { recursive: true })
+      rmSync(`${path}-copy`, { recursive: true })
+      await running.open()
+    },
+    /** All messages of queue 0, from its minimum offset on. */
+    async pullAll({ topic }: { topic: string }, fields: Fields = {}) {
+      const messages = []
+      await whenBuilt(engine())
+      const endOffset = engine().maxQueueOffset(topic, 0)
+      for (let queueOffset = engine().minQueueOffset(topic, 0); queueOffset < endOffset; ) {
+        const request = pullFields(topic, { queueOffset, ...fields })
+        const response = await running.ask(RequestCode.PULL_MESSAGE, request)
+        if (response.code === ResponseCode.SYSTEM_ERROR) throw new Error(response.remark)
+        messages.push(...messagesIn(response.body))
+        queueOffset = Number(response.extFields.get('nextBeginOffset'))
+      }
+      return messages
+    },
+    async [Symbol.asyncDispose]() {
+      await running[Symbol.asyncDispose]()
+      folder[Symbol.dispose]()
+    },
+  }
+}
+
+/** About ten of them fill a segment. */
+export const bodies = (count: number, name = '订单'): string[] =>
+  Array.from({ length: count }, (_, index) => `${name} ${index}`.padEnd(3000))
+
+export const textsOf = (messages: readonly { body: Buffer | string }[]): string[] =>
+  messages.map(({ body }) => body.toString())
