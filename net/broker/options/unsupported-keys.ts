@@ -11,7 +11,7 @@ const NO_ROCKSDB = 'Agena keeps nothing in RocksDB'
 const EXPORTED = '"mqadmin rocksDBConfigToJson" exports topics, groups and offsets'
 const CONVERT =
   'convert a DLedger store with "agena store convert", and use enableControllerMode=true instead'
-const NO_PLUG_IN = 'Agena has no plug-ins, nor tiered storage'
+const NO_PLUG_IN = 'Agena has no plug-ins; its own tiered storage has the setting tier'
 
 /**
  * Settings of RocketMQ that choose the format of data on the disk, each with the one value that
