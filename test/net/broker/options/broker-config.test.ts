@@ -193,7 +193,7 @@ test.each([
   ['indexRocksDBEnable=true', 'false: Agena keeps nothing in RocksDB'],
   [
     'messageStorePlugIn=org.apache.rocketmq.tieredstore.TieredMessageStore',
-    'empty: Agena has no plug-ins, nor tiered storage',
+    'empty: Agena has no plug-ins; its own tiered storage has the setting tier',
   ],
 ])('%s is refused, saying where it stands and what it may be', (line, expected) => {
   const [key = '', value = ''] = line.split(/=(.*)/s)
