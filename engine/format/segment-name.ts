@@ -8,9 +8,14 @@ import { assert } from '../base/assert.ts'
 const NAME_DIGITS = 20
 const NAME_PATTERN = /^\d{20}$/
 
+/** Whether a number can be an offset. One that was read from a corrupt file may have any value. */
+export function isOffset(value: number): boolean {
+  return Number.isSafeInteger(value) && value >= 0
+}
+
 /** The name of the segment that starts at this offset, in bytes. */
 export function segmentName(startOffset: number): string {
-  assert(Number.isSafeInteger(startOffset) && startOffset >= 0, 'not an offset')
+  assert(isOffset(startOffset), 'not an offset')
   return String(startOffset).padStart(NAME_DIGITS, '0')
 }
 

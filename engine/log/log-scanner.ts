@@ -17,6 +17,7 @@ import {
   RecordVerdict as Verdict,
 } from '../format/record-decoder.ts'
 import { BLANK_RECORD_BYTES } from '../format/record-format.ts'
+import { isOffset } from '../format/segment-name.ts'
 import type { LinearMemory } from '../simd/linear-memory.ts'
 
 const WINDOW_BYTES = 512 * KIB
@@ -145,7 +146,7 @@ export class LogScanner {
 
   /** Checks the place at `offset`. Reads nothing at or after `limit`. */
   at(offset: number, limit: number): ScanStep {
-    if (offset >= limit) return this.#endOfFile()
+    if (offset >= limit || !isOffset(offset)) return this.#endOfFile()
     const segmentStart = offset - (offset % this.#location.segmentBytes)
     const end = Math.min(limit, segmentStart + this.#location.segmentBytes)
     if (offset + BLANK_RECORD_BYTES > end) return this.#stepOf(Verdict.NEED_MORE, offset)

@@ -27,6 +27,7 @@ import {
   extendedOffset,
   readExtendedUnit,
 } from '../format/extended-unit-format.ts'
+import { isOffset } from '../format/segment-name.ts'
 import { extendedRoot } from './consume-queue-files.ts'
 import { foundQueueFileBytes } from './consume-queue-store.ts'
 
@@ -52,7 +53,9 @@ export class ExtendedUnits {
     descriptors: DescriptorCache,
   ): ExtendedUnits | undefined {
     const fileBytes = foundQueueFileBytes(files, extendedRoot(consumeQueueRoot))
-    return fileBytes === undefined ? undefined : new ExtendedUnits(files, fileBytes, descriptors)
+    // An emptied file does not tell the length, so no address can be followed.
+    if (fileBytes === undefined || fileBytes === 0) return undefined
+    return new ExtendedUnits(files, fileBytes, descriptors)
   }
 
   private constructor(files: FileSystem, fileBytes: number, descriptors: DescriptorCache) {
@@ -63,7 +66,7 @@ export class ExtendedUnits {
 
   /**
    * Replaces addresses in units by the tagsCodes that they lead to. Keeps an address whose extended
-   * unit is gone.
+   * unit is gone, or that is corrupt.
    * @param directory folder of the queue's extended files
    * @returns false when some are not in memory, see {@link coldRange}
    */
@@ -75,6 +78,7 @@ export class ExtendedUnits {
       readConsumeQueueUnit(units, at, unit)
       if (!isExtendedAddress(unit.tagsCode)) continue
       const offset = extendedOffset(unit)
+      if (!isOffset(offset)) continue
       if (!this.#reach(directory, offset, EXTENDED_UNIT_BYTES_MIN)) return false
       const from = offset - this.#startOffset
       const end = this.#endOffset - this.#startOffset
@@ -92,6 +96,7 @@ export class ExtendedUnits {
     readConsumeQueueUnit(unitBytes, 0, this.#unit)
     if (!isExtendedAddress(this.#unit.tagsCode)) return undefined
     const offset = extendedOffset(this.#unit)
+    if (!isOffset(offset)) return undefined
     if (!this.#reach(directory, offset, EXTENDED_UNIT_BYTES_MAX)) return undefined
     return readExtendedUnit(this.#window, 0, this.#endOffset - this.#startOffset)
   }

@@ -4,6 +4,7 @@ import { type FileSystem, openIfExists, readFully } from '../file/file-system.ts
 import { findSegment, type SegmentFolders } from '../file/store-layout.ts'
 import { readInt32, readInt64 } from '../format/big-endian.ts'
 import { BORN_HOST_AT, hostBytes, SYS_FLAG_AT } from '../format/record-format.ts'
+import { isOffset } from '../format/segment-name.ts'
 import { BORN_HOST_V6_FLAG } from '../format/sys-flag.ts'
 import type { LogLocation } from '../log/log-scanner.ts'
 
@@ -33,7 +34,7 @@ export function readRange(
   lengthBytes: number,
 ): Buffer | undefined {
   // A damaged unit may contain any offset.
-  if (!Number.isSafeInteger(at) || at < 0) return undefined
+  if (!isOffset(at)) return undefined
   const position = at % fileBytes
   const path = findSegment(files, directory, at - position)
   const fd = openIfExists(files, path, 'read')

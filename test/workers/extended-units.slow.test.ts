@@ -3,7 +3,7 @@
  * like others, and continue with plain units. Method: a store of a Java broker that recorded which
  * messages match a group's SQL filter.
  */
-import { readdirSync, rmSync } from 'node:fs'
+import { readdirSync, rmSync, truncateSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { silentLogger } from '../../engine/base/logger.ts'
@@ -14,6 +14,7 @@ import {
   isExtendedAddress,
   readConsumeQueueUnit,
   tagsCodeOf,
+  UNIT_TAGS_CODE_AT,
 } from '../../engine/format/consume-queue-format.ts'
 import { createRecordSource } from '../../engine/format/record-encoder.ts'
 import { messagesIn } from '../../engine/format/stored-message.ts'
@@ -22,6 +23,7 @@ import { trimConsumeQueue } from '../../engine/queue/queue-trim.ts'
 import { TagsFilter } from '../../engine/read/message-filter.ts'
 import { ConsumerFilters } from '../../net/broker/filter/consumer-filters.ts'
 import { ThreadedStore } from '../../workers/threaded-store.ts'
+import { overwriteInt64 } from '../helpers/damage.ts'
 import { type UnpackedStore, unpackStoreFixture } from '../helpers/store-fixtures.ts'
 import { until, whenBuilt } from '../helpers/until.ts'
 
@@ -100,6 +102,32 @@ test('without extended units, the client filters messages by their tags', async 
     ({ topic, queueId }) => topic === TOPIC && queueId === 0,
   )
   expect(await pullOdd(store, 0)).toEqual(all.map(({ uniqueKey }) => uniqueKey))
+})
+
+test('emptied extended files count as missing', async () => {
+  await using java = await unpackStoreFixture('extended')
+  const root = join(java.directory, 'consumequeue_ext')
+  for (const entry of readdirSync(root, { recursive: true, withFileTypes: true })) {
+    if (entry.isFile()) truncateSync(join(entry.parentPath, entry.name))
+  }
+  await using store = await open(java)
+  await whenBuilt(store)
+  expect(await pullOdd(store, 0)).toHaveLength(store.tail(TOPIC, 0).nextQueueOffset)
+})
+
+test('a corrupt address hides no message from a filter', async () => {
+  await using java = await unpackStoreFixture('extended')
+  const all = java.expected.messages.filter(
+    ({ topic, queueId }) => topic === TOPIC && queueId === 0,
+  )
+  const corrupt = all.findIndex(({ tags }) => tags === 'odd')
+  const path = join(java.directory, 'consumequeue', TOPIC, '0', '0'.repeat(20))
+  overwriteInt64(path, corrupt * CONSUME_QUEUE_UNIT_BYTES + UNIT_TAGS_CODE_AT, -(2n ** 62n))
+  await using store = await open(java)
+  await whenBuilt(store)
+  const odd = all.filter(({ tags }) => tags === 'odd').map(({ uniqueKey }) => uniqueKey)
+  expect(await pullOdd(store, 0)).toEqual(odd)
+  expect(store.queue(TOPIC, 0).extendedUnit(corrupt)).toBeUndefined()
 })
 
 test('stored filter bits of RocketMQ save reading records', async () => {

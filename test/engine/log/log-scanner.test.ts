@@ -54,6 +54,12 @@ describe('a scan of the log', () => {
 })
 
 describe('damaged data', () => {
+  it.each([-1, -(2 ** 40), 2 ** 62])('may lead to the offset %d, which has no record', (offset) => {
+    const scanner = new WrittenLog(SEGMENT_BYTES).add(40).scanner()
+    expect(scanner.at(offset, Number.POSITIVE_INFINITY)).toBe(ScanStep.END)
+    scanner.close()
+  })
+
   it('is found for every changed byte of a record, except in some header fields', () => {
     const log = new WrittenLog(SEGMENT_BYTES).add(40)
     const record = log.read(0, log.end)
