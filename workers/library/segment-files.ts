@@ -17,6 +17,7 @@ import {
 } from '../../engine/format/record-decoder.ts'
 import { BLANK_MAGIC, RECORD_MIN_BYTES } from '../../engine/format/record-format.ts'
 import { RepeatedText } from '../../engine/format/repeated-text.ts'
+import { isOffset } from '../../engine/format/segment-name.ts'
 import type { LogLocation } from '../../engine/log/log-scanner.ts'
 import { LazyRecord } from './log-record.ts'
 
@@ -212,7 +213,7 @@ export function pagePart(
     const index = reverse ? length - 1 - count : count
     const offset = physicalOffsets[index]!
     const size = sizes[index]!
-    if (size < RECORD_MIN_BYTES || offset < start || offset + size > end) break
+    if (!isOffset(offset) || size < RECORD_MIN_BYTES || offset < start || offset + size > end) break
     const lower = reverse ? index : index - 1
     const gap =
       count === 0 ? 0 : physicalOffsets[lower + 1]! - physicalOffsets[lower]! - sizes[lower]!
