@@ -8,8 +8,10 @@
  * If the wheel is missing or ahead of the timer log, it is rebuilt from it.
  */
 import { join } from 'node:path'
+import { StoreError } from '../base/errors.ts'
 import { type FileSystem, readWholeFile, writeFully } from '../file/file-system.ts'
 import type { StoreLayout } from '../file/store-layout.ts'
+import { isOffset } from '../format/segment-name.ts'
 import {
   createTimerRecord,
   encodeTimerCheck,
@@ -54,12 +56,18 @@ export class TimerFiles {
   readonly #checkFd: number
   #syncedPosition: number
 
-  /** @throws {StoreError} `STORE_FORM_UNSUPPORTED`, or an error of the operating system */
+  /** @throws {StoreError} `STORE_FORM_UNSUPPORTED`, `STORE_FILE_INVALID`, or a system error */
   constructor({ files, layout, logFileBytes }: TimerFilesPlace, commitLog: TimedLog) {
     this.#files = files
     const check = readWholeFile(files, checkPath(layout)) ?? Buffer.alloc(0)
     this.saved = readTimerCheck(check)
-    if (this.saved !== undefined) this.#savedCheck = check
+    if (this.saved !== undefined) {
+      if (!isOffset(this.saved.nextSlotMs)) {
+        const message = `${checkPath(layout)} has an invalid time`
+        throw new StoreError('STORE_FILE_INVALID', message)
+      }
+      this.#savedCheck = check
+    }
     this.log = new TimerLog(files, {
       directory: join(layout.root, 'timerlog'),
       workDirectory: layout.work,

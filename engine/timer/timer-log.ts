@@ -11,11 +11,12 @@
  */
 import { join } from 'node:path'
 import { assert } from '../base/assert.ts'
+import { StoreError } from '../base/errors.ts'
 import { KIB } from '../base/units.ts'
 import type { ColdRange, MissingFiles } from '../file/cold-range.ts'
 import { type FileSystem, openIfExists, readFully, writeFully } from '../file/file-system.ts'
 import { segmentPath } from '../file/store-layout.ts'
-import { parseSegmentName } from '../format/segment-name.ts'
+import { isOffset, parseSegmentName } from '../format/segment-name.ts'
 import {
   createTimerRecord,
   readTimerRecord,
@@ -66,6 +67,8 @@ export class TimerLog {
       if (start === undefined) continue
       const fd = files.open(join(place.directory, name), 'write')
       this.#fds.set(start, fd)
+      // A power loss may keep the name of a new file without its length.
+      if (files.sizeBytes(fd) === 0) files.setLength(fd, fileBytes)
       fileBytes = files.sizeBytes(fd)
     }
     this.fileBytes = fileBytes
@@ -94,17 +97,20 @@ export class TimerLog {
 
   /**
    * Finds the end, and continues there.
-   * @param from the position of any record. Earlier ones are taken for granted
+   * @param from the position of any record. Earlier ones are taken for granted, unless the
+   *   position is corrupt
    * @param onRecord called for each record found. With false the log ends before it
+   * @throws {StoreError} `STORE_FILE_INVALID` for a record that belongs to no slot
    */
   recover(from: number, onRecord: (record: TimerRecord, position: number) => boolean): void {
     const record = this.#record
-    let position = Math.max(from, this.startPosition)
+    let position = this.#isBoundary(from) ? from : this.startPosition
     let isCut = false
     for (;;) {
       position = this.#skipBlank(position)
       if (!this.#isIn(position)) this.#fillWindow(position, position)
       if (!this.#isIn(position) || !this.#readWindow(position, record)) break
+      if (!isOffset(record.slotMs)) throw this.#invalidTime(position)
       isCut = !onRecord(record, position)
       if (isCut) break
       position += TIMER_RECORD_BYTES
@@ -163,7 +169,7 @@ export class TimerLog {
    *   in `missing`
    */
   read(position: number, record: TimerRecord, missing?: MissingFiles): boolean | undefined {
-    if (!this.#fds.has(this.#fileStart(position))) return false
+    if (!this.#isBoundary(position) || this.#positionAfter(position) !== position) return false
     if (!this.#isIn(position)) this.#fillWindow(this.#windowStartFor(position), position, true)
     if (this.#isIn(position)) return this.#readWindow(position, record)
     missing?.files.push(this.#rangeOf(position))
@@ -207,6 +213,20 @@ export class TimerLog {
 
   #fileStart(position: number): number {
     return position - (position % this.fileBytes)
+  }
+
+  /** Whether a record can begin or end there. A corrupt file may lead to any position. */
+  #isBoundary(position: number): boolean {
+    if (!isOffset(position)) return false
+    const fileStart = this.#fileStart(position)
+    return this.#fds.has(fileStart) && (position - fileStart) % TIMER_RECORD_BYTES === 0
+  }
+
+  #invalidTime(position: number): StoreError {
+    const fileStart = this.#fileStart(position)
+    const path = segmentPath(this.#place.directory, fileStart)
+    const message = `${path} has a record with an invalid time at byte ${position - fileStart}`
+    return new StoreError('STORE_FILE_INVALID', message)
   }
 
   /** The part of a file after its last record. */

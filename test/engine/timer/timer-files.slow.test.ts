@@ -114,6 +114,20 @@ describe('every message is found in its slot', () => {
     timer.close()
   })
 
+  test('when the newest file of the timer log has lost its length', () => {
+    using folder = temporaryFolder()
+    const timer = open(folder.path)
+    for (let offset = 0; offset < 10; offset += 1) enter(timer, NOW_MS / 1000, offset)
+    timer.write()
+    timer.close()
+    writeFileSync(join(folder.path, 'timerlog', `${FILE_BYTES}`.padStart(20, '0')), '')
+    const again = open(folder.path)
+    enter(again, NOW_MS / 1000, 10)
+    again.write()
+    expect(messagesOf(again, NOW_MS / 1000)).toHaveLength(11)
+    again.close()
+  })
+
   test('when the wheel is ahead of a timer log that lost its end', () => {
     using folder = temporaryFolder()
     const timer = open(folder.path)
@@ -127,6 +141,61 @@ describe('every message is found in its slot', () => {
     expect(messagesOf(again, NOW_MS / 1000)).toEqual([2, 1, 0])
     expect(again.queueOffset).toBe(3)
     again.close()
+  })
+})
+
+describe('a corrupt number', () => {
+  const SECOND = NOW_MS / 1000
+  const POSITIONS = [2 ** 62, 100 * FILE_BYTES, TIMER_RECORD_BYTES + 1, FILE_BYTES - 1]
+
+  function save(root: string, corrupt: Partial<TimerCheck> = {}): TimerFiles {
+    const timer = open(root)
+    for (const offset of [0, 1, 2]) enter(timer, SECOND, offset)
+    timer.write()
+    timer.writeCheck({ ...checkOf(timer, 3), ...corrupt })
+    return timer
+  }
+
+  function expectInvalid(root: string, name: string): void {
+    const message = expect.stringContaining(join(root, name))
+    expect(() => open(root)).toThrow(
+      expect.objectContaining({ code: 'STORE_FILE_INVALID', message }),
+    )
+  }
+
+  test.each(POSITIONS)('as the saved position, %d, does not move the end', (logPosition) => {
+    using folder = temporaryFolder()
+    save(folder.path, { logPosition }).close()
+    const timer = open(folder.path)
+    enter(timer, SECOND, 3)
+    timer.write()
+    expect(timer.log.writtenPosition).toBe(4 * TIMER_RECORD_BYTES)
+    expect(messagesOf(timer, SECOND)).toEqual([3, 2, 1, 0])
+    timer.close()
+  })
+
+  test('as a link leads to no record, instead of one that is never in memory', () => {
+    using folder = temporaryFolder()
+    const timer = save(folder.path)
+    for (const position of [...POSITIONS, -TIMER_RECORD_BYTES, 10 * TIMER_RECORD_BYTES]) {
+      expect(timer.log.read(position, createTimerRecord()), `${position}`).toBe(false)
+    }
+    timer.close()
+  })
+
+  test('as the saved time is reported with its file', () => {
+    using folder = temporaryFolder()
+    save(folder.path, { nextSlotMs: -NOW_MS }).close()
+    expectInvalid(folder.path, 'config/timercheck')
+  })
+
+  test('as the time of a record is reported with its file', () => {
+    using folder = temporaryFolder()
+    const timer = save(folder.path)
+    timer.log.append({ ...createTimerRecord(), writtenMs: -NOW_MS, slotMs: -NOW_MS })
+    timer.log.write()
+    timer.close()
+    expectInvalid(folder.path, 'timerlog')
   })
 })
 
