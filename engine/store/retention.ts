@@ -198,7 +198,8 @@ function shortageOf(
   if (limit === undefined) return undefined
   const usedBytes = space.totalBytes - space.freeBytes - reservedBytes
   const used = `${byteText(usedBytes)} of ${byteText(space.totalBytes)} in use (${usedPercent}%)`
-  const free = `${byteText(space.availableBytes)} free`
+  const reserved = reservedBytes > 0 ? `${byteText(reservedBytes)} preallocated for the log, ` : ''
+  const free = `${reserved}${byteText(space.availableBytes)} free`
   const age = `the oldest segment is ${ageText(facts.nowMs - facts.oldestModifiedMs)} old`
   const message = `not enough free disk space: ${used}, ${free}, writes stop ${limit}; ${age}`
   return new StoreError('STORE_SPACE_SHORT', message)

@@ -146,6 +146,12 @@ describe('writing', () => {
     expect(shortage({ space: low }, { diskFreeBytesMin: 20 * MIB })).toBeUndefined()
   })
 
+  it('reports the preallocated space, which is neither in use nor free', () => {
+    expect(shortage({ space: disk(95, 40 * MIB), reservedBytes: 8 * MIB })?.message).toContain(
+      '30.0 MiB of 40.0 MiB in use (75%), 8.0 MiB preallocated for the log, 2.0 MiB free',
+    )
+  })
+
   it('ignores the percentages if nothing expires', () => {
     expect(shortage({ space: disk(99) }, { expire: false })).toBeUndefined()
   })
