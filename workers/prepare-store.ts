@@ -1,6 +1,7 @@
 /** The steps of a start before the store is changed: options, lock, and the scan of the log. */
 
 import { dirname, resolve } from 'node:path'
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import { StoreError } from '../engine/base/errors.ts'
 import { silentLogger } from '../engine/base/logger.ts'
 import { KIB, MIB } from '../engine/base/units.ts'
@@ -73,6 +74,9 @@ export async function prepareStore(
   const usesMmapIo = isNative && config.mapping === 'mmap-io'
   const files = nodeFileSystem(usesMmapIo ? loadMmapIoRegions() : undefined)
   const place = { files, directory, config, logger, batchTopics, clock }
+  // Loading koffi, examining the store and opening it each take tens of milliseconds the first
+  // time, so the event loop runs between them.
+  await nextTurn()
   const prepared = MessageStore.prepare(place)
   const { input, scan } = prepared.plan
   const { segmentBytes } = input.listing
@@ -80,6 +84,7 @@ export async function prepareStore(
     prepared.lock.release()
     throw invalid(`logBytesMax must be at least two segments of ${segmentBytes} bytes`)
   }
+  await nextTurn()
   const scannedRuns = await scanAhead(input, scan, { logger, onProgress: onScanProgress })
   const threads = size === 'small' ? 'shared' : 'own'
   const recovered = await recoverAside(place, prepared, scannedRuns)
