@@ -42,6 +42,8 @@ export class LinearMemory {
   readonly #env: { readonly memory: Memory }
   /** Checksum of the bytes from `start` to `end`, see assembly/crc.ts. */
   readonly crc: (start: number, end: number) => number
+  /** The same with all 32 bits, as a signed number. */
+  readonly crc32: (start: number, end: number) => number
   /** Adds an entry to a `NameTable`. */
   readonly addName: (table: number, entry: number) => void
   /**
@@ -83,10 +85,12 @@ export class LinearMemory {
     const words = new Int32Array(memory.buffer, 0, CRC_WINDOW / Int32Array.BYTES_PER_ELEMENT)
     for (const [index, table] of crcTables().entries()) words.set(table, index * table.length)
     this.#env = { memory }
-    const { addName, copy, crc } = new WebAssembly.Instance(module, { env: this.#env }).exports
+    const { addName, copy, crc, crc32 } = new WebAssembly.Instance(module, { env: this.#env })
+      .exports
     this.addName = addName!
     this.copy = copy!
     this.crc = crc!
+    this.crc32 = crc32!
   }
 
   /** Allocates a buffer of zeros, which is never freed. */

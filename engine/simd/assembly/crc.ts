@@ -29,11 +29,15 @@ const START: u32 = 0xffff_ffff
 
 /** The checksum of `[at, end)` as a record stores it. */
 export function crc(at: usize, end: usize): i32 {
+  // Java drops the sign bit.
+  return inline.always(crc32(at, end)) & 0x7fff_ffff
+}
+
+export function crc32(at: usize, end: usize): u32 {
   let sum: u32
   if (end - at >= VECTORS_BYTES_MIN) sum = sumOfVectors(at, end)
   else sum = end - at >= WORDS_BYTES_MIN ? sumOfWords(at, end, START) : sumOfBytes(at, end)
-  // Java drops the sign bit.
-  return ~sum & 0x7fff_ffff
+  return ~sum
 }
 
 function sumOfBytes(at: usize, end: usize): u32 {
