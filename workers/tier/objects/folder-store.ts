@@ -8,6 +8,7 @@ import type { ListedObject, ObjectContent, ObjectStore, StoredObject } from '../
 import { ContentReader, type Part } from './content-reader.ts'
 import { DraftFile, finalNameOf } from './draft-file.ts'
 import { makeFolder, namesIn, removeFile, unlessMissing } from './folder-files.ts'
+import { PartBuffers } from './part-buffers.ts'
 import { swapFile } from './swap-file.ts'
 import { CLOSED, unavailable } from './unavailable.ts'
 
@@ -21,6 +22,7 @@ const WRITE_BYTES = MIB
 export class FolderStore implements ObjectStore {
   readonly #root: string
   readonly #closing = new AbortController()
+  #buffers: PartBuffers | undefined
 
   /** @param root an absolute path */
   constructor(root: string) {
@@ -49,7 +51,8 @@ export class FolderStore implements ObjectStore {
 
   async put(key: string, content: Buffer | ObjectContent): Promise<number> {
     const action = `writing ${join(this.#root, key)}`
-    const reader = new ContentReader(content, action, this.#closing.signal)
+    this.#buffers ??= new PartBuffers()
+    using reader = new ContentReader(content, action, this.#closing.signal, this.#buffers)
     await this.#run('writing', key, (path) => makeFolder(dirname(path), this.#root))
     const draft = await DraftFile.create(join(this.#root, key)).catch((error: unknown) => {
       throw unavailable(action, error)

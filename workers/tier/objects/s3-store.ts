@@ -2,6 +2,7 @@ import { crc32 } from 'node:zlib'
 import type { ListedObject, ObjectContent, ObjectStore, StoredObject } from '../object-store.ts'
 import { ContentReader } from './content-reader.ts'
 import { type HttpResponse, isSuccess } from './http-exchange.ts'
+import { PartBuffers } from './part-buffers.ts'
 import { etagOf, type S3Client } from './s3-client.ts'
 import { entriesOf, OBJECTS, UPLOADS } from './s3-listing.ts'
 import { readRange } from './s3-range.ts'
@@ -11,6 +12,7 @@ import { textOf } from './s3-xml.ts'
 /** Objects under a prefix of a bucket. A version is an ETag. */
 export class S3Store implements ObjectStore {
   readonly #client: S3Client
+  #buffers: PartBuffers | undefined
 
   constructor(client: S3Client) {
     this.#client = client
@@ -37,11 +39,9 @@ export class S3Store implements ObjectStore {
 
   async put(key: string, content: Buffer | ObjectContent): Promise<number> {
     const client = this.#client
-    const reader = new ContentReader(
-      content,
-      client.describe({ method: 'PUT', key }),
-      client.closed,
-    )
+    const action = client.describe({ method: 'PUT', key })
+    this.#buffers ??= new PartBuffers()
+    using reader = new ContentReader(content, action, client.closed, this.#buffers)
     await uploadObject(client, key, reader)
     return reader.crc
   }

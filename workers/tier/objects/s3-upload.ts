@@ -1,12 +1,10 @@
 /** Uploads with checksums, which the server verifies in place of a costly signed SHA-256. */
-import { MIB } from '../../../engine/base/units.ts'
 import type { ContentReader, Part } from './content-reader.ts'
+import { PART_BYTES, PARTS_IN_FLIGHT } from './part-buffers.ts'
 import { documentOf, etagOf, type S3Client, type S3Request } from './s3-client.ts'
 import { textOf } from './s3-xml.ts'
 
-const PART_BYTES_MIN = 8 * MIB
 const PARTS_MAX = 10_000
-const PARTS_IN_FLIGHT = 2
 
 interface Upload {
   readonly key: string
@@ -22,8 +20,8 @@ export async function uploadObject(
   key: string,
   reader: ContentReader,
 ): Promise<void> {
-  if (reader.remainingBytes <= PART_BYTES_MIN) {
-    await client.send(putRequest(key, await reader.next(PART_BYTES_MIN)), etagOf)
+  if (reader.remainingBytes <= PART_BYTES) {
+    await client.send(putRequest(key, await reader.next(PART_BYTES)), etagOf)
     return
   }
   const upload = await createUpload(client, key)
@@ -53,7 +51,7 @@ function createUpload(client: S3Client, key: string): Promise<Upload> {
 
 /** @returns the XML that lists the parts */
 async function sendParts(client: S3Client, upload: Upload, reader: ContentReader): Promise<string> {
-  const partBytes = Math.max(PART_BYTES_MIN, Math.ceil(reader.remainingBytes / PARTS_MAX))
+  const partBytes = Math.max(PART_BYTES, Math.ceil(reader.remainingBytes / PARTS_MAX))
   const sends: { bytes: Buffer; xml: Promise<string>; settled: Promise<unknown> }[] = []
   try {
     while (reader.remainingBytes > 0) {
