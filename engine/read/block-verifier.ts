@@ -17,12 +17,12 @@ import { LOAD_BYTES, type LogBlock } from './read-ahead.ts'
 /** The last record may extend this far beyond its block. Longer ones are left to the reader. */
 const OVERHANG_BYTES_MAX = 5 * MIB
 const STRUCTURE = { checkCrc: false }
+const view = createRecordView()
 
 export class BlockVerifier {
   readonly #files: FileSystem
   readonly #buffer = new ChecksumBuffer(LOAD_BYTES + OVERHANG_BYTES_MAX)
   readonly #starts = new Uint32Array(Math.ceil(LOAD_BYTES / RECORD_MIN_BYTES))
-  readonly #view = createRecordView()
 
   constructor(files: FileSystem) {
     this.#files = files
@@ -44,7 +44,8 @@ export class BlockVerifier {
       const recordBytes = recordBytesAt(bytes, at, block.physicalOffset + at)
       const end = at + recordBytes
       if (end > readBytes && end <= bytes.length) readBytes = this.#read(fd, block, readBytes, end)
-      if (recordBytes > 0 && end <= readBytes && this.#isIntact(at, end)) this.#starts[count++] = at
+      const isWhole = recordBytes > 0 && end <= readBytes
+      if (isWhole && isIntact(this.#buffer, at, end)) this.#starts[count++] = at
       at = Math.max(end, at + 1)
     }
     return this.#starts.slice(0, count)
@@ -56,18 +57,17 @@ export class BlockVerifier {
     const range = { start, lengthBytes, position: position + start }
     return start + readFully(this.#files, fd, this.#buffer.bytes, range)
   }
+}
 
-  #isIntact(start: number, end: number): boolean {
-    const view = this.#view
-    const verdict = readRecord(this.#buffer.bytes, start, end, view, STRUCTURE)
-    if (verdict !== RecordVerdict.WHOLE) return false
-    const { bodyStart, bodyEnd, bodyCrc } = view
-    return bodyStart === bodyEnd || this.#buffer.bodyCrc(bodyStart, bodyEnd) === bodyCrc
-  }
+export function isIntact(buffer: ChecksumBuffer, start: number, end: number): boolean {
+  const verdict = readRecord(buffer.bytes, start, end, view, STRUCTURE)
+  if (verdict !== RecordVerdict.WHOLE) return false
+  const { bodyStart, bodyEnd, bodyCrc } = view
+  return bodyStart === bodyEnd || buffer.bodyCrc(bodyStart, bodyEnd) === bodyCrc
 }
 
 /** Size of the record at `bytes[at]`; 0 unless there is one that names this physical offset. */
-function recordBytesAt(bytes: Buffer, at: number, physicalOffset: number): number {
+export function recordBytesAt(bytes: Buffer, at: number, physicalOffset: number): number {
   const magic = readInt32(bytes, at + MAGIC_AT)
   if (magic !== RECORD_MAGIC_V1 && magic !== RECORD_MAGIC_V2) return 0
   if (readInt64(bytes, at + PHYSICAL_OFFSET_AT) !== physicalOffset) return 0
