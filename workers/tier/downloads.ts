@@ -28,10 +28,12 @@ export class Downloads {
     return failure && performance.now() < failure.atMs + FAILURE_MS ? failure.error : undefined
   }
 
-  async readLog(physicalOffset: number, targets: readonly Buffer[]): Promise<void> {
-    await this.call('readLog', physicalOffset, targets)
+  /** @returns the distances from `physicalOffset` of verified records */
+  async readLog(physicalOffset: number, targets: readonly Buffer[]): Promise<Uint32Array> {
+    const starts = await this.call('readBlocks', physicalOffset, targets)
     for (const { length } of targets) this.totalBytes += length
     this.#failure = undefined
+    return starts
   }
 
   async call<Name extends keyof HistoryIndex>(

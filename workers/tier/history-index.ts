@@ -29,6 +29,7 @@ import {
 } from '../../engine/tier/queue-object.ts'
 import { PAGE_UNITS_MAX } from '../../engine/tier/segment-units.ts'
 import type { HistorySearch } from '../segment-source.ts'
+import { DownloadVerifier } from './download-verifier.ts'
 import type { ObjectStore } from './object-store.ts'
 import { Recent, SharedLoads } from './recent.ts'
 
@@ -53,6 +54,7 @@ export class HistoryIndex {
   readonly #pages = new Recent<string, Buffer>(CACHED_PAGES_MAX)
   /** By queue, the start of the segment that was read last. */
   readonly #hints = new Recent<string, number>(HINTS_MAX)
+  #verifier: DownloadVerifier | undefined
 
   constructor(objects: ObjectStore, history: History) {
     this.#objects = objects
@@ -71,6 +73,13 @@ export class HistoryIndex {
       physicalOffset - segment.startOffset,
       targets,
     )
+  }
+
+  /** {@link readLog} for consumers. @returns see {@link DownloadVerifier.verify} */
+  async readBlocks(physicalOffset: number, blocks: readonly Uint8Array[]): Promise<Uint32Array> {
+    await this.readLog(physicalOffset, blocks)
+    this.#verifier ??= new DownloadVerifier()
+    return this.#verifier.verify(physicalOffset, blocks)
   }
 
   async tableOf(segment: TierSegment): Promise<QueueTable> {

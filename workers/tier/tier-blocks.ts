@@ -12,7 +12,7 @@ import type { LogMemory, LogRange, LogSpan } from '../../engine/read/log-span.ts
 import { Turns } from '../turns.ts'
 import { Recent } from './recent.ts'
 
-const BLOCK_BYTES = 256 * KIB
+export const BLOCK_BYTES = 256 * KIB
 const REQUEST_BYTES_MAX = 8 * MIB
 /** Reads that download at the same time. Each keeps all its blocks until it has got them. */
 const LOADS_MAX = 16

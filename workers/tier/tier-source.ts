@@ -23,11 +23,11 @@ export class TierSource implements SegmentSource {
       segmentBytes: store.log.segments.segmentBytes,
       cacheBytes: store.config.tierCacheBytes,
       download: async (physicalOffset, targets) => {
-        await downloads.readLog(physicalOffset, targets)
+        const starts = await downloads.readLog(physicalOffset, targets)
         const lengthBytes = targets.reduce((sum, { length }) => sum + length, 0)
-        // A record that began in the block before was verified with other bytes, too.
-        const reachBytes = Math.min(physicalOffset, store.config.messageBytesMax)
-        this.verified?.clear(physicalOffset - reachBytes, reachBytes + lengthBytes)
+        const nowMs = Math.floor(performance.now())
+        this.verified?.clear(physicalOffset, lengthBytes)
+        for (const start of starts) this.verified?.add(physicalOffset + start, nowMs)
       },
     })
   }
@@ -49,9 +49,12 @@ export class TierSource implements SegmentSource {
   }
 
   find(physicalOffset: number, lengthBytes: number, nowMs: number): LogSpan | undefined {
-    if (physicalOffset < this.#local.startOffset)
-      return this.#blocks.find(physicalOffset, lengthBytes)
-    return this.#local.find(physicalOffset, lengthBytes, nowMs)
+    if (physicalOffset >= this.#local.startOffset)
+      return this.#local.find(physicalOffset, lengthBytes, nowMs)
+    const span = this.#blocks.find(physicalOffset, lengthBytes)
+    // A copy from several blocks is verified each time: any of them may be a new download.
+    if (span?.memory.bytes.length === lengthBytes) this.verified?.clear(physicalOffset, 1)
+    return span
   }
 
   reachOf(span: LogSpan, nowMs: number): number {
@@ -62,8 +65,12 @@ export class TierSource implements SegmentSource {
   noteRead(spans: readonly LogSpan[], totalBytes: number, nowMs: number): void {
     const [first] = spans
     if (first === undefined || this.#isLocal(first))
-      this.#local.noteRead?.(spans, totalBytes, nowMs)
-    else for (const span of spans) this.#blocks.noteRead(span, this.#local.startOffset)
+      return this.#local.noteRead?.(spans, totalBytes, nowMs)
+    let last: LogSpan | undefined
+    for (const span of spans) {
+      if (span.memory !== last?.memory) this.#blocks.noteRead(span, this.#local.startOffset)
+      last = span
+    }
   }
 
   async load(ranges: readonly LogRange[]): Promise<void> {
