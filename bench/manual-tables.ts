@@ -9,6 +9,7 @@ import { packageRoot } from '../scripts/package-root.ts'
 import { readCostBaseline } from './counts/cost-baseline.ts'
 import { formatCosts } from './counts/costs-table.ts'
 import { LIBRARY_RESULTS, libraryTable } from './library/rows.ts'
+import { TIER_RESULTS, tierTable } from './tier/results.ts'
 import { manualBlocks, withBlocks } from './versus/report/manual-blocks.ts'
 import { readResults } from './versus/report/results-file.ts'
 
@@ -19,6 +20,7 @@ const counted = Object.entries(readCostBaseline().rows).filter(([id]) => COUNTED
 const blocks = {
   ...manualBlocks(readResults(join(packageRoot, 'bench/results/versus.json'))),
   library: libraryTable(JSON.parse(readFileSync(join(packageRoot, LIBRARY_RESULTS), 'utf8'))),
+  tier: tierTable(JSON.parse(readFileSync(join(packageRoot, TIER_RESULTS), 'utf8')).rows),
   counts: formatCosts(Object.fromEntries(counted)),
 }
 const files = PAGES.map((name) => {

@@ -6,7 +6,7 @@ import { createProtection } from './protection.ts'
 import { brokerSettings, type Side, type SideOptions } from './side.ts'
 
 /** Starts a name server and a broker of Agena, each in a process of its own. */
-export async function startAgena(options: SideOptions): Promise<Side> {
+export async function startAgena(options: SideOptions, ownSettings: object = {}): Promise<Side> {
   const { dataDirectory, scratch } = options
   const protection = options.protection && createProtection(options.protection, scratch)
   const nameServerProgram = await AgenaProgram.start(['namesrv', '-p', '0'], scratch)
@@ -14,6 +14,7 @@ export async function startAgena(options: SideOptions): Promise<Side> {
   const grpcServerPort = options.hasGrpc === true ? await freePort() : undefined
   const all = {
     ...brokerSettings(options),
+    ...ownSettings,
     ...protection?.settings,
     ...(grpcServerPort !== undefined && { grpcServerPort }),
   }
