@@ -12,6 +12,7 @@ export type ShardCount = number | 'auto'
 /** Options of both commands that run a broker. */
 export interface BrokerArguments extends EnvironmentArguments, LogArguments, ProbeArguments {
   readonly data?: string
+  readonly tier?: string
   readonly host?: string
   readonly brokerPort?: number
   readonly shards?: ShardCount
@@ -43,6 +44,7 @@ const LOOPBACK = /^(127\.|::1$|localhost$)/
 export function withBrokerOptions(command: Command): Command {
   const withSettings = withEnvironment(command)
     .option('--data <dir>', `directory of the store (default: ${DATA_DIRECTORY_DEFAULT})`)
+    .option('--tier <place>', 'keep history and a backup in s3://BUCKET/PREFIX or in a folder')
     .option('--host <address>', 'address to listen on (default: 127.0.0.1, this machine only)')
     .option('--broker-port <port>', 'port, 0 for a free one (default: 10911)', portArgument)
     .addOption(
@@ -98,6 +100,7 @@ export function brokerSources(
 function namedSettings(options: BrokerArguments): string[] {
   const named = {
     storePathRootDir: options.data,
+    tier: options.tier,
     bindAddress: options.host,
     listenPort: options.brokerPort,
     slaveOf: options.slaveOf,

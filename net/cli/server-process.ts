@@ -37,6 +37,8 @@ export interface ServerProcess {
   /** Opens a client of the server after the ready line, which must not wait for it.
    *  @default nothing */
   readonly openBeside?: () => Promise<Beside | undefined>
+  /** Whether its stop includes an upload. @default false */
+  readonly hasTier?: boolean
 }
 
 export interface CheckedServer {
@@ -59,6 +61,8 @@ const LOOPBACK = '127.0.0.1'
 const DRAIN_MS_MAX = 3500
 /** Longest time to stop: after it, the process ends at once, which a store survives. */
 const STOP_MS_MAX = 4700
+/** Both are longer by the time for which a store uploads to its tier when it closes. */
+const LAST_UPLOAD_MS_MAX = 20_000
 
 /**
  * Starts a server, prints the ready line, and stops the server at a signal.
@@ -100,7 +104,7 @@ export async function runServer(
   probes?.report()
   manager?.stopping()
   tell(`${first}, stopping`)
-  await stopServer(server, beside)
+  await stopServer(started, beside)
 }
 
 /** They end with the process. Without `--health-port`, their code is not loaded. */
@@ -160,14 +164,20 @@ function endedByItself(reason: Error | undefined): never {
 }
 
 /** Lets work in progress finish, but not for long, and ends the process. */
-export async function stopServer(server: Lifecycle, beside?: Closable): Promise<void> {
+export async function stopServer(
+  { server, hasTier }: Pick<ServerProcess, 'server' | 'hasTier'>,
+  beside?: Closable,
+): Promise<void> {
+  const uploadMs = hasTier === true ? LAST_UPLOAD_MS_MAX : 0
+  const drainMs = DRAIN_MS_MAX + uploadMs
+  const stopMs = STOP_MS_MAX + uploadMs
   const drainTimer = setTimeout(() => {
-    void server.destroy(new Error(`work in progress took longer than ${DRAIN_MS_MAX} ms`))
-  }, DRAIN_MS_MAX)
+    void server.destroy(new Error(`work in progress took longer than ${drainMs} ms`))
+  }, drainMs)
   const endTimer = setTimeout(() => {
-    tell(`the stop took longer than ${STOP_MS_MAX} ms, ending it`)
+    tell(`the stop took longer than ${stopMs} ms, ending it`)
     process.exit(EXIT_FAILURE)
-  }, STOP_MS_MAX)
+  }, stopMs)
   try {
     await beside?.close()
     await server.close()

@@ -78,6 +78,12 @@ export function parseBrokerConfig(sources: BrokerConfigSources = {}): ParsedBrok
   if (config.brokerRole !== 'SLAVE' && givenId !== 0) {
     warnings.push(`brokerId=${givenId} has no effect: a master always has the id 0`)
   }
+  if (config.store.tier && given.brokerName === undefined) {
+    warnings.push(
+      `the tier is named after this host: set brokerName=${config.brokerName}, or a broker on ` +
+        'another host or in a new container will not find it',
+    )
+  }
   const { metricsExporterType } = config
   if (metricsExporterType === 'OTLP_GRPC' || metricsExporterType === 'LOG') {
     warnings.push(

@@ -1,4 +1,5 @@
 /** Opens a broker's store. With a tier, a master whose disk is empty first restores it. */
+import { resolve } from 'node:path'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { storeLayout } from '../../../engine/file/store-layout.ts'
 import { ThreadedStore, type ThreadedStoreOptions } from '../../../workers/threaded-store.ts'
@@ -7,9 +8,14 @@ import type { BrokerConfig } from '../options/broker-options.ts'
 import { withRetention } from '../topics/library-store.ts'
 import { savedBatchTopics } from '../topics/saved-batch-topics.ts'
 
+/** A single letter is a drive of Windows. */
+const SCHEME = /^[a-z][\w+.-]+:/i
+
 /** Brokers and shards can share a prefix. The replicas of one broker share its name, and its tier. */
 export function tierOfBroker(tier: string, brokerName: string): string {
-  return tier === '' ? '' : `${tier.replace(/\/+$/, '')}/${brokerName}`
+  if (tier === '') return ''
+  // The program may change its directory before a thread opens the folder.
+  return SCHEME.test(tier) ? `${tier.replace(/\/+$/, '')}/${brokerName}` : resolve(tier, brokerName)
 }
 
 /** @throws {StoreError} as {@link ThreadedStore.open}; why a master cannot claim its tier */

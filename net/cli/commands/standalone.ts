@@ -38,6 +38,7 @@ Examples:
   agena standalone --replicas 2                        a master and two slaves
   agena standalone --cluster 3                         three brokers with automatic failover
   agena standalone -c broker.conf                      the settings of a RocketMQ broker
+  agena standalone --tier s3://BUCKET/PREFIX --set brokerName=broker-a
   agena standalone --set flushDiskType=SYNC_FLUSH --set longPollingEnable=false
   agena standalone --host 0.0.0.0 --set brokerIP1=192.0.2.7  the broker's address for clients
 
@@ -151,6 +152,7 @@ async function start(options: StandaloneArguments): Promise<ServerWithWeb> {
     serveWeb,
     tls: config.tls,
     facts: { namesrv: nameServerAddress, ...facts },
+    hasTier: Boolean(config.store.tier),
     healthChecks: () => server.healthChecks(),
     hints: hintsOf(nameServerAddress),
     reload: brokerReload({ started: config, read, server }),

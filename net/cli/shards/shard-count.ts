@@ -8,6 +8,8 @@ import { parseStoreOptions } from '../../../engine/store/store-options.ts'
 import type { BrokerConfig } from '../../broker/options/broker-options.ts'
 import { SHARD_COUNT_MAX, type ShardCount } from '../broker-arguments.ts'
 import { allowedCpus, cpuQuotaOf, memoryLimitOf } from '../process-limits.ts'
+import { ShardError } from './errors.ts'
+import { ledgerPath } from './ledger-file.ts'
 import { shardsWithData } from './shard-directories.ts'
 
 /** For the process, and the page cache from which its consumers read. */
@@ -24,17 +26,26 @@ export interface ShardResources {
   readonly existingCount: number
 }
 
-/** The given number, or the one that fits this process, which is logged. */
+/**
+ * The given number, or the one that fits this process, which is logged.
+ * @throws {ShardError} `SHARDS_TOO_FEW`
+ */
 export async function shardCountOf(
   given: ShardCount,
-  { store, storeDirectory }: BrokerConfig,
+  config: BrokerConfig,
   logger: Logger,
 ): Promise<number> {
-  if (given !== 'auto') return given
+  const { store, storeDirectory } = config
+  const tieredCount = await restorableCount(config)
+  if (given !== 'auto') {
+    if (given >= tieredCount) return given
+    const message = `the tier has ${tieredCount} shards: restore them with --shards ${tieredCount}`
+    throw new ShardError('SHARDS_TOO_FEW', message)
+  }
   const { cores, memoryBytes } = usableResources()
   const freeBytes = freeBytesAt(resolve(store.logDirectories?.[0] ?? storeDirectory))
   const freeSegments = freeBytes / parseStoreOptions(store).segmentBytes
-  const existingCount = Math.max(-1, ...(await shardsWithData(storeDirectory))) + 1
+  const existingCount = Math.max(tieredCount - 1, ...(await shardsWithData(storeDirectory))) + 1
   const count = fittingCount({ cores, memoryBytes, freeSegments, existingCount })
   const gib = (bytes: number) => `${(bytes / GIB).toFixed(1)} GiB`
   const limits = `cores: ${Number(cores.toFixed(2))}, memory: ${gib(memoryBytes)}`
@@ -43,6 +54,26 @@ export async function shardCountOf(
     logger.info(`--shards auto is ${count} (${facts})`)
   } else logger.warn(`--shards auto is ${count}, more than fit, to serve all messages (${facts})`)
   return count
+}
+
+/** The number of shards in the tier. Only a first start asks, so later ones survive an outage. */
+async function restorableCount({
+  brokerName,
+  store,
+  storeDirectory,
+}: BrokerConfig): Promise<number> {
+  if (!store.tier || existsSync(ledgerPath(storeDirectory))) return 0
+  const { MANIFEST_KEY } = await import('../../../engine/tier/manifest.ts')
+  const { openObjects } = await import('../../../workers/tier/objects/open-objects.ts')
+  const objects = openObjects(parseStoreOptions(store))
+  try {
+    let count = 0
+    while ((await objects.versionOf(`${brokerName}-${count}/${MANIFEST_KEY}`)) !== undefined)
+      count += 1
+    return count
+  } finally {
+    objects.close()
+  }
 }
 
 /** @param root the folder that has `proc` and `sys` */

@@ -145,7 +145,9 @@ async function openParts(options: ShardGroupOptions): Promise<OpenParts> {
   await checkSharded(config.storeDirectory, shardCount)
   const lock = lockShards(config.storeDirectory)
   try {
-    for (const directory of await lostShardDirectories(config.storeDirectory)) {
+    // With a tier, such a shard restores itself, and logs that.
+    const lost = config.store.tier ? [] : await lostShardDirectories(config.storeDirectory)
+    for (const directory of lost) {
       logger.warn(
         `${directory} is missing or empty, so this shard starts without its messages and ` +
           'consumer offsets: to keep them, stop the shards and mount or restore that folder',

@@ -58,7 +58,7 @@ async function run(given: ShardSettings | undefined): Promise<void> {
   await tell({ kind: 'ready', listenAddress, address, port })
   await stopped.promise
   const { stopServer } = await import('../server-process.ts')
-  await stopServer(broker)
+  await stopServer({ server: broker, hasTier: Boolean(given.config.store.tier) })
 }
 
 function reportHealth(): void {
