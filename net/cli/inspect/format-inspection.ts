@@ -113,7 +113,7 @@ function indexRows({ indexFiles }: StoreInspection): string[][] {
   ])
 }
 
-function fittingTable(head: string[], rows: string[][], width: number): string {
+export function fittingTable(head: string[], rows: string[][], width: number): string {
   const whole = draw(head, rows, PLAIN)
   if (isWithin(whole, width)) return whole
   const shortRows = rows.map((row) => row.map(toTheMinute))
@@ -150,11 +150,11 @@ function formatLock(lock: LockHolder): string {
   return lock.pid === undefined ? 'yes' : `yes, by process ${lock.pid}`
 }
 
-function formatTime(timestampMs: number): string {
+export function formatTime(timestampMs: number): string {
   return timestampMs === 0 ? '-' : new Date(timestampMs).toISOString()
 }
 
-function formatBytes(bytes: number): string {
+export function formatBytes(bytes: number): string {
   if (bytes >= GIB) return `${(bytes / GIB).toFixed(2)} GiB`
   if (bytes >= MIB) return `${(bytes / MIB).toFixed(2)} MiB`
   return bytes >= KIB ? `${(bytes / KIB).toFixed(1)} KiB` : `${bytes} B`

@@ -5,8 +5,9 @@ import { addAbortSignal, type Readable } from 'node:stream'
 import { describeError, failureAt } from '../../../engine/base/errors.ts'
 import { MIB } from '../../../engine/base/units.ts'
 import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
-import type { LogFolderOptions } from '../../../engine/file/store-layout.ts'
+import { type LogFolderOptions, storeLayout } from '../../../engine/file/store-layout.ts'
 import { withKnownFolders } from '../../../engine/store/found-store.ts'
+import { manifestCopyPath } from '../../../engine/store/tier-mark.ts'
 import { LogStore } from '../../../workers/library/log-store.ts'
 import { openEngine } from '../../../workers/library/open-engine.ts'
 import { TextEncodingError } from '../../protocol/text-encoding.ts'
@@ -83,6 +84,11 @@ export async function importMessages(
 }
 
 async function openForImport(directory: string, folders: LogFolderOptions): Promise<LogStore> {
+  // Only the broker knows its epoch, its replicas and what a restore needs, so only it may upload.
+  if (nodeFileSystem().exists(manifestCopyPath(storeLayout(directory)))) {
+    const advice = 'start its broker, and send the messages with "agena produce"'
+    throw new TransferError('TRANSFER_STORE_TIERED', `${directory} has a tier: ${advice}`)
+  }
   const known = withKnownFolders(nodeFileSystem(), directory, folders)
   const sizes = { ...existingSizes(directory), messageBytesMax: BODY_BYTES_MAX }
   // The store is for a broker, so it does not get the library's retention rule.

@@ -15,6 +15,7 @@ the messages. A missing directory is created; no broker may be running on it. Me
 queue, stream, keys, tags, properties and flag, but get new offsets and times. A broker serves a
 topic only if it is in its own table: create it with "agena admin updateTopic", with as many queues.
 With shards, a message goes to the shard that its line names, or else to one by its queue.
+A store with a tier is rejected.
 
 Examples:
   agena store import other-data < orders.ndjson

@@ -5,6 +5,7 @@ import { exportCommand } from './export.ts'
 import { importCommand } from './import.ts'
 import { inspectCommand } from './inspect.ts'
 import { repairCommand } from './repair.ts'
+import { tierCommand } from './tier.ts'
 import { verifyCommand } from './verify.ts'
 
 /** `agena store`. */
@@ -18,4 +19,5 @@ export function storeCommand(): Command {
     .addCommand(backupCommand())
     .addCommand(exportCommand())
     .addCommand(importCommand())
+    .addCommand(tierCommand())
 }
