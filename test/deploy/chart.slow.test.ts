@@ -102,6 +102,7 @@ describe.skipIf(HELM_MISSING !== '')(`the chart${HELM_MISSING}`, () => {
     [{ mode: 'elected', broker: { replicas: 2 } }, /replicas/],
     [{ mode: 'elected', broker: { shards: 2 } }, /a replica group has no shards/],
     [{ broker: { settings: { 'tls.server.keyPassword': 'x' } } }, /is a secret/],
+    [{ broker: { settings: { objectStoreSecretKey: 'x' } } }, /is a secret/],
     [{ broker: { settings: { listenPort: 10_000 } } }, /listenPort cannot be set/],
     [{ accessControl: { enabled: true, adminPassword: 'x' } }, /needs existingSecret/],
     [{ accessControl: { existingSecret: 'users' } }, /no effect without accessControl.enabled/],

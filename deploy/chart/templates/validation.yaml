@@ -5,7 +5,7 @@
 {{- end }}
 
 {{- range $key, $_ := merge (dict) .Values.broker.settings .Values.nameServer.settings }}
-{{- if regexMatch "(?i)password|credentials|initAuthenticationUser" $key }}
+{{- if regexMatch "(?i)password|credentials|accessKey|secretKey|initAuthenticationUser" $key }}
 {{- fail (printf "%s is a secret, and settings are visible in the pod's arguments: use env with a secretKeyRef" $key) }}
 {{- else if has $key (list "listenPort" "grpcServerPort" "metricsPromExporterPort") }}
 {{- fail (printf "%s cannot be set: the chart's Services and annotations lead to its default" $key) }}
