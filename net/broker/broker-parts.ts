@@ -71,6 +71,7 @@ import { statsRoutes } from './stats/stats-routes.ts'
 import { statsRows } from './stats/stats-rows.ts'
 import { subscriptionRoutes } from './subscriptions/subscription-routes.ts'
 import { leadTier } from './tier/tier-leader.ts'
+import { reportTier } from './tier/tier-report.ts'
 import { recallMessage, recallRoutes } from './timer/recall.ts'
 import { TimerService } from './timer/timer-service.ts'
 import { timerSyncRoutes } from './timer/timer-sync.ts'
@@ -227,6 +228,7 @@ export class BrokerParts implements Closable {
       { routes: statsRoutes(stats), runtimeRows: () => statsRows(stats) },
       { routes: adminRoutes({ ...context, runtimeRows: () => this.#all.runtimeRows() }) },
       { routes: engineRoutes(context) },
+      reportTier(context.store),
       this.health,
       ...(member === undefined ? [] : [{ routes: member.routes }]),
       new AccessControl({ ...context, isReplicated: () => isShard || this.#role.isReplicated }),

@@ -79,6 +79,17 @@ export interface BrokerRow {
   readonly receivedPerSecond: number
   readonly deliveredPerSecond: number
   readonly replication: Replication
+  readonly tier?: TierState | undefined
+}
+
+/** The tiered storage of one broker. */
+export interface TierState {
+  readonly location: string
+  readonly sizeBytes: number
+  /** What is not uploaded yet; null on a slave. */
+  readonly lag: { readonly bytes: number; readonly ms: number } | null
+  /** The code of its failing health check. */
+  readonly problem: string | null
 }
 
 /** The replication state of one broker. A field is null when the broker does not report it. */

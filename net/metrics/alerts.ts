@@ -49,9 +49,9 @@ export const ALERTS: readonly Alert[] = [
   },
   {
     name: 'BrokerNotReady',
-    // The checks of replication have the next alerts.
+    // The checks of replication and of the tier have their own alerts.
     expression:
-      'agena_health_problem{check!~"master|replicas", code!="REGISTRATION_INCOMPLETE"} ' +
+      'agena_health_problem{check!~"master|replicas|tier", code!="REGISTRATION_INCOMPLETE"} ' +
       'and on (job, instance, node_id) agena_ready == 0',
     duration: '1m',
     severity: 'critical',
@@ -113,6 +113,25 @@ export const ALERTS: readonly Alert[] = [
     severity: 'critical',
     summary: `the disk of {{ $labels.folder }} on ${BROKER} is full, or will be within four hours`,
     action: 'Free disk space, or shorten the retention (fileReservedTime).',
+  },
+  {
+    name: 'TierFails',
+    expression: 'max without (check, code) (agena_health_problem{check="tier", code!="TIER_SLOW"})',
+    duration: '5m',
+    severity: 'critical',
+    summary: `${BROKER} cannot use its tier`,
+    action: 'agena health gives the reason. Segments stay on the disk until they are uploaded.',
+  },
+  {
+    name: 'TierFallsBehind',
+    // Any code, since a tier that fails now and then never stays at one.
+    expression:
+      'agena_tier_lag_seconds > 60 ' +
+      'and on (job, instance, node_id) agena_health_problem{check="tier"}',
+    duration: '15m',
+    severity: 'warning',
+    summary: `the upload lag of ${BROKER} is {{ $value | humanizeDuration }}`,
+    action: 'Check the bandwidth to the tier, and tierUploadBytesPerSecond.',
   },
   {
     name: 'DeliveriesStalled',

@@ -163,6 +163,19 @@ const PANELS: readonly Panel[] = [
       ],
     ],
   },
+  {
+    title: 'Tier upload lag',
+    unit: 's',
+    lines: [[`agena_tier_lag_seconds${MINE}`, MEMBER]],
+  },
+  {
+    title: 'Tier throughput',
+    unit: 'Bps',
+    lines: [
+      [`rate(agena_tier_uploaded_bytes_total${MINE}${RATE})`, `${MEMBER} upload`],
+      [`rate(agena_tier_downloaded_bytes_total${MINE}${RATE})`, `${MEMBER} download`],
+    ],
+  },
 ]
 
 const PANEL_WIDTH = 12

@@ -298,6 +298,22 @@ export const REPLICAS: Table = {
   ],
 }
 
+/** One row, on a broker with a tier. Only the writer has a lag. */
+export const TIER: Table = {
+  labels: [],
+  columns: [
+    gauge('agena_tier_writer', '1 if this broker uploads to the tier, 0 if it only reads.'),
+    gauge('agena_tier_size_bytes', 'Commit log bytes in the tier.'),
+    gauge('agena_tier_segments', 'Sealed segments in the tier.'),
+    gauge('agena_tier_lag_bytes', 'Commit log bytes that are not uploaded yet.'),
+    gauge('agena_tier_lag_seconds', 'Age of the last state that is completely uploaded.'),
+    counter('agena_tier_uploaded_bytes_total', 'Commit log bytes added to the tier.'),
+    counter('agena_tier_downloaded_bytes_total', 'Bytes downloaded for reads of history.'),
+    counter('agena_tier_upload_failures_total', 'Failed uploads, or manifest reads of a slave.'),
+    counter('agena_tier_read_failures_total', 'Failed reads of history.'),
+  ],
+}
+
 /** One row for each shard. The command of the shards adds it to their metrics. */
 export const SHARD: Table = {
   labels: [],
@@ -337,6 +353,7 @@ export const TABLES: readonly Table[] = [
   REPLICATION,
   ELECTIONS,
   REPLICAS,
+  TIER,
 ]
 
 function gauge(metric: string, help: string, type: Column['type'] = 'gauge'): Column {

@@ -42,6 +42,8 @@ const NOT_STAGED = new Set([
   'FrequentElections',
   'DeliveriesStalled',
   'CorruptMessagesSkipped',
+  'TierFails',
+  'TierFallsBehind',
 ])
 
 /** An alert of Prometheus' API. */

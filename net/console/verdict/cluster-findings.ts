@@ -111,14 +111,18 @@ function outage(watch: BrokerWatch, isServed: boolean): Problem {
 
 /** The broker's own verdict, which `agena health` prints too. */
 function healthProblems({ healthFailures = [], isMaster }: BrokerWatch): Problem[] {
-  return healthFailures.map(({ code, isReady, text }) => {
+  return healthFailures.map(({ code, isReady, name, text }) => {
     const blocked = isMaster
       ? sentence('<cannot accept sends> ({code})', { code })
       : sentence('is <not ready> ({code})', { code })
+    const impaired =
+      name === 'tier'
+        ? sentence('has a <tiered storage problem> ({code})', { code })
+        : sentence('is <degraded> ({code})', { code })
     return {
       kind: `health ${code}`,
       isUrgent: isMaster && !isReady,
-      says: isReady ? sentence('is <degraded> ({code})', { code }) : blocked,
+      says: isReady ? impaired : blocked,
       detail: t('The broker {reason}.', { reason: text }),
     }
   })

@@ -3,7 +3,7 @@ import type { ClusterBroker } from '../../client/admin/index.ts'
 import { type HealthCheck, HealthChecks } from '../../protocol/health.ts'
 import { decodeBody } from '../../protocol/json-shape.ts'
 import { MASTER_ID } from '../../protocol/topic-route.ts'
-import type { BrokerRow, Replication } from '../answers.ts'
+import type { BrokerRow, Replication, TierState } from '../answers.ts'
 import { type LatencyBuckets, parseBuckets, percentileMs } from './latency-buckets.ts'
 
 interface Counters {
@@ -155,6 +155,7 @@ export class BrokerWatch {
       receivedPerSecond: this.receivedPerSecond,
       deliveredPerSecond: this.deliveredPerSecond,
       replication,
+      tier: this.#tier,
     }
   }
 
@@ -167,6 +168,18 @@ export class BrokerWatch {
   number(name: string): number | null {
     const value = Number.parseFloat(this.text(name) ?? '')
     return Number.isNaN(value) ? null : value
+  }
+
+  get #tier(): TierState | undefined {
+    const location = this.text('tierLocation')
+    if (location === undefined) return undefined
+    const lag = { bytes: this.number('tierLagBytes') ?? 0, ms: this.number('tierLagMs') ?? 0 }
+    return {
+      location,
+      sizeBytes: (this.number('tierMaxOffset') ?? 0) - (this.number('tierMinOffset') ?? 0),
+      lag: this.text('tierWriter') === 'true' ? lag : null,
+      problem: this.healthFailures?.find(({ name }) => name === 'tier')?.code ?? null,
+    }
   }
 
   /** Agena's brokers also report the version of RocketMQ that they behave like. */

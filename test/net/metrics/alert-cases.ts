@@ -40,6 +40,7 @@ const FIRST = `{${BROKER}, instance="x:5557"}`
 const SECOND = `{${BROKER}, instance="y:5557"}`
 const IN_SYNC = `agena_replication_in_sync_replicas${FIRST}`
 const REPLICAS = `agena_replication_total_replicas${FIRST}`
+const TIER_LAG = `agena_tier_lag_seconds${FIRST}`
 const READY = `agena_ready${FIRST}`
 const ELECTIONS = `agena_replication_elections_total${FIRST}`
 
@@ -249,6 +250,22 @@ export const ALERT_CASES: readonly AlertCase[] = [
     labels: ON_BROKER,
   },
   { name: 'CorruptMessagesSkipped', series: { [CORRUPT]: '0x20' }, at: 15 },
+  {
+    name: 'TierFails',
+    series: problem('tier', 'STORE_TIER_FENCED', '1x20'),
+    at: 10,
+    summary: 'b cannot use its tier',
+    labels: ON_FIRST,
+  },
+  { name: 'TierFails', series: problem('tier', 'TIER_SLOW', '1x20'), at: 10 },
+  {
+    name: 'TierFallsBehind',
+    series: { [TIER_LAG]: '120x20', ...problem('tier', 'TIER_SLOW', '1x20') },
+    at: 18,
+    summary: 'the upload lag of b is 2m 0s',
+    labels: ON_FIRST,
+  },
+  { name: 'TierFallsBehind', series: { [TIER_LAG]: '120x20' }, at: 18 },
 
   // An alert keeps firing for as long as its fault lasts.
   {

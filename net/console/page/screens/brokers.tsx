@@ -14,6 +14,7 @@ import { Failure } from '../parts/failure.tsx'
 import { Filter, useFiltered } from '../parts/filter.tsx'
 import { type Column, Head } from '../parts/head.tsx'
 import { ReplicationTable } from '../parts/replication-table.tsx'
+import { TierTable } from '../parts/tier-table.tsx'
 import { useAction } from '../parts/use-action.ts'
 import { useAnswer } from '../request.ts'
 
@@ -43,6 +44,7 @@ export function BrokersScreen() {
         </tbody>
       </table>
       <ReplicationTable brokers={brokers} />
+      <TierTable brokers={brokers} />
       <Settings brokers={brokers.filter(({ role }) => role === 'master')} />
     </div>
   )

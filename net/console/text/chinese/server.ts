@@ -28,6 +28,7 @@ export const CHINESE_SERVER = {
   '<cannot accept sends> ({code})': '<无法接收消息>（{code}）',
   'is <not ready> ({code})': '<未就绪>（{code}）',
   'is <degraded> ({code})': '<状态异常>（{code}）',
+  'has a <tiered storage problem> ({code})': '<分层存储异常>（{code}）',
   'The broker {reason}.': 'Broker 报告的原因：{reason}。',
   'has <{inSyncCount} of {expected} replicas in sync>':
     '的 {expected} 个副本中<只有 {inSyncCount} 个处于同步状态>',
