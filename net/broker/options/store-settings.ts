@@ -10,16 +10,7 @@ import {
   STORE_DEFAULTS,
   type StoreOptions,
 } from '../../../engine/store/store-options.ts'
-import {
-  choice,
-  flag,
-  hours,
-  type Kind,
-  oneOf,
-  text,
-  textOf,
-  wholeNumber,
-} from '../../settings/kinds.ts'
+import { choice, flag, hours, type Kind, oneOf, textOf, wholeNumber } from '../../settings/kinds.ts'
 import type { Setting } from '../../settings/rows.ts'
 import { folders } from './broker-kinds.ts'
 
@@ -40,7 +31,8 @@ const withoutUser: Kind<string> = {
   ...textOf('a place without keys in its URL', (one) => !/:\/\/.*@/s.test(one)),
   isSecret: true,
 }
-const hidden: Kind<string> = { ...text, isSecret: true, isPassword: true }
+const textOrEmpty = textOf('some text, or empty', () => true)
+const hidden: Kind<string> = { ...textOrEmpty, isSecret: true, isPassword: true }
 
 const STORE_KEYS: StoreKeys = {
   // ## Sending
@@ -73,7 +65,7 @@ const STORE_KEYS: StoreKeys = {
   // ## Tiered storage
   tier: ['tier', withoutUser],
   tierEndpoint: ['objectStoreEndpoint', withoutUser],
-  tierRegion: ['objectStoreRegion', text],
+  tierRegion: ['objectStoreRegion', textOrEmpty],
   tierAccessKey: ['objectStoreAccessKey', hidden],
   tierSecretKey: ['objectStoreSecretKey', hidden],
   tierReservedMs: ['tieredStoreFileReservedTime', hours],

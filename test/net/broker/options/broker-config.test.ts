@@ -411,7 +411,8 @@ test('a free port has no port for replicas before it is known', () => {
 test('the settings in force read back as they were', () => {
   const { config } = parseText('namesrvAddr=192.0.2.1:1;192.0.2.2:2\nflushDiskType=SYNC_FLUSH')
   const settings = settingsOf(config)
-  expect([...settings.keys()]).toEqual([...SETTINGS.byKey.keys()].sort())
+  const hidden = ['objectStoreAccessKey', 'objectStoreSecretKey']
+  expect([...settings.keys(), ...hidden].sort()).toEqual([...SETTINGS.byKey.keys()].sort())
   const overrides = [...settings].map(([key, value]) => `${key}=${value}`)
   const again = parseBrokerConfig({ overrides }).config
   expect({ ...again, store: parseStoreOptions(again.store) }).toEqual({
@@ -423,6 +424,7 @@ test('the settings in force read back as they were', () => {
 test.each([
   ['storePathRootDir="/data/store"', 'a value has no quotes around it'],
   ["brokerName='broker-a'", 'a value has no quotes around it'],
+  ['tier=~/archive', 'write the whole path'],
   ['storePathRootDir=~/store', 'write the whole path'],
   ['readOnlyCommitLogStorePaths=$HOME/old, /old', 'write the whole path'],
   ['storePathCommitLog=/fast-a/log;/fast-b/log', 'several separated by commas'],
