@@ -2,7 +2,7 @@
  * What a store's folder says about its tier:
  *
  *   <root>/agena/tier.json        a copy of the manifest, for a start while the tier is away
- *   <root>/agena/tier-restoring   exists until a restore is complete
+ *   <root>/agena/tier-restoring   the folders of the log, until a restore is complete
  */
 import { join } from 'node:path'
 import { StoreError } from '../base/errors.ts'

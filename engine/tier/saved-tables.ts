@@ -41,7 +41,7 @@ export const DECISION_FILES = [
   'agena/topic-deletions.json',
 ] as const
 
-const KNOWN_FILES: ReadonlySet<string> = new Set([...PROGRESS_FILES, ...DECISION_FILES])
+export const TABLE_FILES: ReadonlySet<string> = new Set([...PROGRESS_FILES, ...DECISION_FILES])
 
 /** The uncompressed object with those of the files that exist. */
 export function packTables(files: FileSystem, root: string, names: readonly string[]): Buffer {
@@ -64,7 +64,7 @@ export function unpackTables(key: string, compressed: Buffer): Map<string, Buffe
     const tables = new Map<string, Buffer>()
     let at = bytes.indexOf('\n') + 1
     for (const [name, length] of JSON.parse(bytes.toString('utf8', 0, at)) as [string, number][]) {
-      if (!KNOWN_FILES.has(name)) throw new Error(`this release knows no table ${name}`)
+      if (!TABLE_FILES.has(name)) throw new Error(`this release knows no table ${name}`)
       tables.set(name, bytes.subarray(at, at + length))
       at += length
     }

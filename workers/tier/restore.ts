@@ -4,13 +4,14 @@
  * back to the disk; the others stay readable in the tier.
  */
 import { mkdir, open, rm, writeFile } from 'node:fs/promises'
-import { dirname, join } from 'node:path'
+import { replaceSmallFile } from '../../engine/file/replace-small-file.ts'
+import { dirname, join, resolve } from 'node:path'
 import { StoreError } from '../../engine/base/errors.ts'
 import { silentLogger } from '../../engine/base/logger.ts'
 import { alignDown } from '../../engine/base/units.ts'
 import { makeDurableDirectory } from '../../engine/file/durable-directory.ts'
 import { requestFileAccess } from '../../engine/file/file-access.ts'
-import type { FileSystem } from '../../engine/file/file-system.ts'
+import { type FileSystem, readWholeFile } from '../../engine/file/file-system.ts'
 import { nodeFileSystem } from '../../engine/file/node-file-system.ts'
 import { prepareFile } from '../../engine/file/preallocator.ts'
 import {
@@ -30,7 +31,7 @@ import { nextIdentity, saveIdentity } from '../../engine/store/store-identity.ts
 import { parseStoreOptions, STORE_DEFAULTS } from '../../engine/store/store-options.ts'
 import { manifestCopyPath, restoringPath } from '../../engine/store/tier-mark.ts'
 import { encodeManifest, endOf, type Manifest, sealedEndOf } from '../../engine/tier/manifest.ts'
-import { STREAM_ENDS_FILE } from '../../engine/tier/saved-tables.ts'
+import { STREAM_ENDS_FILE, TABLE_FILES } from '../../engine/tier/saved-tables.ts'
 import type { ThreadedStoreOptions } from '../threaded-store-options.ts'
 import { endingAt } from './history-changes.ts'
 import { HistoryIndex } from './history-index.ts'
@@ -110,11 +111,13 @@ export async function restoreStore(restore: Restore): Promise<number> {
     if (!isRestorable(files, layout)) {
       throw new StoreError('STORE_DIRECTORY_UNUSABLE', `there is a store in ${layout.root} already`)
     }
-    await save(files, restoringPath(layout), Buffer.alloc(0))
+    const mark = { path: restoringPath(layout), workDirectory: layout.work }
+    replaceSmallFile(files, mark, foldersText(layout))
     for (const folder of layout.logFolders) makeDurableDirectory(files, folder)
     for (const start of listSegmentStarts(files, layout.logFolders)) {
       await rm(findSegment(files, layout.logFolders, start))
     }
+    for (const name of TABLE_FILES) await rm(join(layout.root, name), { force: true })
     const tables = await loadTables(objects, manifest)
     const startOffset = chooseStart(files, restore, tables.has(STREAM_ENDS_FILE))
     await restoreLog(files, restore, startOffset)
@@ -134,11 +137,21 @@ export async function restoreStore(restore: Restore): Promise<number> {
 }
 
 function isRestorable(files: FileSystem, layout: StoreLayout): boolean {
-  if (files.exists(restoringPath(layout))) return true
+  const hasLog = listSegmentStarts(files, layout.logFolders).length > 0
+  const unfinished = readWholeFile(files, restoringPath(layout))
+  if (unfinished !== undefined) {
+    // Segments in other folders than those of the first attempt belong to somebody else.
+    if (!hasLog || unfinished.equals(foldersText(layout))) return true
+    const message = `${layout.root} has an unfinished restore with other folders of the log: empty it`
+    throw new StoreError('STORE_DIRECTORY_UNUSABLE', message)
+  }
   // A store whose log is on a disk that is not mounted must stay as it is.
   const traces = [layout.checkpoint, manifestCopyPath(layout), join(layout.config, 'topics.json')]
-  const hasLog = listSegmentStarts(files, layout.logFolders).length > 0
   return !hasLog && !traces.some((path) => files.exists(path))
+}
+
+function foldersText({ logFolders }: StoreLayout): Buffer {
+  return Buffer.from(logFolders.map((folder) => `${resolve(folder)}\n`).join(''))
 }
 
 /** @param hasStreams streams are read from the local log alone, so none of that may be left out */
