@@ -210,7 +210,6 @@ async function copy(store: ThreadedStore, spans: readonly Span[], target: Buffer
       const span = reader.spanIn(missing, offset, lengthBytes)
       if (span !== undefined) {
         span.memory.bytes.copy(target, at, span.start, span.start + lengthBytes)
-        reader.source.noteRead?.([span], lengthBytes, performance.now())
       } else if (missing.isEmpty) {
         throw new StoreError('STORE_OFFSET_GONE', `offset ${offset} was deleted`)
       }

@@ -52,8 +52,11 @@ export class TierSource implements SegmentSource {
     if (physicalOffset >= this.#local.startOffset)
       return this.#local.find(physicalOffset, lengthBytes, nowMs)
     const span = this.#blocks.find(physicalOffset, lengthBytes)
+    if (span === undefined) return undefined
+    // Here, so that filters that match nothing and slaves that catch up get read-ahead too.
+    this.#blocks.noteRead(span, this.#local.startOffset)
     // A copy from several blocks is verified each time: any of them may be a new download.
-    if (span?.memory.bytes.length === lengthBytes) this.verified?.clear(physicalOffset, 1)
+    if (span.memory.bytes.length === lengthBytes) this.verified?.clear(physicalOffset, 1)
     return span
   }
 
@@ -64,12 +67,8 @@ export class TierSource implements SegmentSource {
 
   noteRead(spans: readonly LogSpan[], totalBytes: number, nowMs: number): void {
     const [first] = spans
-    if (first === undefined || this.#isLocal(first))
-      return this.#local.noteRead?.(spans, totalBytes, nowMs)
-    let last: LogSpan | undefined
-    for (const span of spans) {
-      if (span.memory !== last?.memory) this.#blocks.noteRead(span, this.#local.startOffset)
-      last = span
+    if (first === undefined || this.#isLocal(first)) {
+      this.#local.noteRead?.(spans, totalBytes, nowMs)
     }
   }
 
