@@ -87,7 +87,7 @@ export class StoreListeners implements Required<StoreListener> {
     return this.#listeners.some((listener) => listener.needsSegment?.(segment) === true)
   }
 
-  /** The last copy of a segment should be deleted. Of one in a tier, listeners get only the range. */
+  /** The last copy of a segment is to go. Of one in a tier, listeners get only the range. */
   needsRecords(segment: SegmentRange): boolean {
     return this.#listeners.some(
       (one) => (one.needsRecords?.(segment) ?? one.needsSegment?.(segment as LogSegment)) === true,

@@ -268,8 +268,8 @@ export interface StoreOptions {
   /** Memory for data from the tier, in bytes. It is used only by reads. @default 134_217_728 */
   readonly tierCacheBytes?: number | undefined
   /**
-   * Lets an older backup, a repaired store or a replaced one continue its tier. Messages in the tier
-   * after the point where the two differ are deleted. Set it for one start only.
+   * Lets an older backup, a repaired store or a replaced one continue its tier. Messages in the
+   * tier after the point where the two differ are deleted. Set it for one start only.
    * @default false
    */
   readonly tierTakeOver?: boolean | undefined

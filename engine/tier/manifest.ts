@@ -23,7 +23,7 @@ export const MANIFEST_KEY = 'manifest.json'
 export const MANIFEST_FORMAT = 1
 export const OBJECT_FOLDERS = ['log/', 'queues/', 'tail/', 'tables/', 'lease/'] as const
 
-/** A record's physical offset, and the CRC-32 of its head. Logs that share one agree up to there. */
+/** A record's offset, and the CRC-32 of its head. Logs that share one agree up to there. */
 export type RecordMark = readonly [physicalOffset: number, crc: number]
 
 /** Whole records of one segment. */

@@ -4,7 +4,6 @@
  * back to the disk; the others stay readable in the tier.
  */
 import { mkdir, open, rm, writeFile } from 'node:fs/promises'
-import { replaceSmallFile } from '../../engine/file/replace-small-file.ts'
 import { dirname, join, resolve } from 'node:path'
 import { StoreError } from '../../engine/base/errors.ts'
 import { silentLogger } from '../../engine/base/logger.ts'
@@ -14,6 +13,7 @@ import { requestFileAccess } from '../../engine/file/file-access.ts'
 import { type FileSystem, readWholeFile } from '../../engine/file/file-system.ts'
 import { nodeFileSystem } from '../../engine/file/node-file-system.ts'
 import { prepareFile } from '../../engine/file/preallocator.ts'
+import { replaceSmallFile } from '../../engine/file/replace-small-file.ts'
 import {
   findSegment,
   type StoreLayout,
@@ -142,7 +142,7 @@ function isRestorable(files: FileSystem, layout: StoreLayout): boolean {
   if (unfinished !== undefined) {
     // Segments in other folders than those of the first attempt belong to somebody else.
     if (!hasLog || unfinished.equals(foldersText(layout))) return true
-    const message = `${layout.root} has an unfinished restore with other folders of the log: empty it`
+    const message = `${layout.root} has an unfinished restore with other log folders: empty it`
     throw new StoreError('STORE_DIRECTORY_UNUSABLE', message)
   }
   // A store whose log is on a disk that is not mounted must stay as it is.

@@ -1,6 +1,6 @@
 /**
- * Decides when the oldest segment leaves the tier. Only then are its messages lost, so this is where
- * the store's guard is asked.
+ * Decides when the oldest segment leaves the tier. Only then are its messages lost, so this is
+ * where the store's guard is asked.
  */
 import type { History, TierSegment } from '../../engine/tier/manifest.ts'
 import { type DeletionCause, guardOf } from '../deletion-guard.ts'

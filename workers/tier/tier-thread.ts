@@ -1,4 +1,4 @@
-/** Calls the methods of an object in `tier-worker.ts`. A call starts the thread, also a dead one. */
+/** Calls the methods of an object in `tier-worker.ts`. A call starts the thread if need be. */
 import { Worker } from 'node:worker_threads'
 import { type Deferred, deferred } from '../../engine/base/deferred.ts'
 import { StoreError, type StoreErrorCode } from '../../engine/base/errors.ts'

@@ -11,7 +11,7 @@ import { savedBatchTopics } from '../topics/saved-batch-topics.ts'
 /** A single letter is a drive of Windows. */
 const SCHEME = /^[a-z][\w+.-]+:/i
 
-/** Brokers and shards can share a prefix. The replicas of one broker share its name, and its tier. */
+/** Brokers and shards can share a prefix. The replicas of one broker share its name and tier. */
 export function tierOfBroker(tier: string, brokerName: string): string {
   if (tier === '') return ''
   // The program may change its directory before a thread opens the folder.

@@ -16,7 +16,7 @@ export interface TierLeaderParts {
   readonly saveTables: () => Promise<void>
 }
 
-/** The last upload follows when the store closes, after the capabilities have saved their tables. */
+/** The last upload follows when the store closes, after the tables were saved. */
 export function leadTier({ store, member, timer, role, saveTables }: TierLeaderParts): Capability {
   const tier = tierOf(store)
   if (tier === undefined) return {}

@@ -1,7 +1,7 @@
 /**
  * Goal: wherever a writer dies or loses a response, the tier holds a whole store, the next attempt
  * completes it, and no garbage stays.
- * Method: the same uploads and deletions again and again, with a fault at one request after another.
+ * Method: the same uploads and deletions again and again, with a fault at each request in turn.
  */
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

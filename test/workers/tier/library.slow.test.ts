@@ -174,7 +174,9 @@ describe('a lost disk', () => {
     repair()
     const foreignLog = join(place.path, 'other', 'commitlog')
     await (await openStore(join(place.path, 'other'), SIZES)).close()
-    await expect(place.open({ logDirectories: [foreignLog] })).rejects.toMatchObject(coded('DIRECTORY_UNUSABLE'))
+    await expect(place.open({ logDirectories: [foreignLog] })).rejects.toMatchObject(
+      coded('DIRECTORY_UNUSABLE'),
+    )
     expect(readdirSync(foreignLog)).toEqual(['0'.repeat(20)])
     await using store = await place.open()
     expect(await numbersOf(store.scan(LOG))).toEqual(numbers(0, 100))

@@ -15,8 +15,13 @@ import { bodies, textsOf, tieredBroker } from './tiered-broker.ts'
 
 const HOUR_MS = 3_600_000
 /** Files that a start rebuilds, or that a restore writes from the manifest. */
-const DERIVED =
-  /\.bak$|^config\/timer(check|metrics)$|^agena\/(reserve|durable|blocks-\d+|(built-with|clock-steps|deleted|end|identity|index|log-folders|needed|queue-ends|queue-files|scrub|tier)\.json)$/
+const DERIVED = [
+  /\.bak$/,
+  /^config\/timer(check|metrics)$/,
+  /^agena\/(reserve|durable|blocks-\d+|making-.*)$/,
+  /^agena\/(built-with|clock-steps|deleted|end|identity|index|log-folders)\.json$/,
+  /^agena\/(needed|queue-ends|queue-files|scrub|tier)\.json$/,
+]
 
 /** @returns a function that ends the transaction */
 async function sendHalf({ ask, topic }: Subscription, body: string) {
@@ -68,7 +73,9 @@ test('topics, groups, users and offsets, and every other table', async () => {
   const files = ['config', 'agena'].flatMap((folder) =>
     readdirSync(join(running.folder.path, folder)).map((name) => `${folder}/${name}`),
   )
-  expect(files.filter((name) => !saved.has(name) && !DERIVED.test(name))).toEqual([])
+  expect(
+    files.filter((name) => !saved.has(name) && !DERIVED.some((one) => one.test(name))),
+  ).toEqual([])
 })
 
 test.each([
