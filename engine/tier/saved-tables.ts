@@ -25,11 +25,10 @@ export const PROGRESS_FILES = [
   'agena/timers-elsewhere',
 ] as const
 
+/** Without a member's id and epochs: a restored store joins its group as a new member. */
 export const DECISION_FILES = [
   // Before the tables that it describes.
   'agena/ledger-mark.json',
-  'brokerIdentity',
-  'epochFileCheckpoint',
   'config/consumerFilter.json',
   'config/messageRequestMode.json',
   'config/subscriptionGroup.json',
