@@ -60,7 +60,7 @@ async function storeRows(store: ThreadedStore): Promise<RuntimeRows> {
   const { writtenOffset } = log
   // A new slave begins here, and reads older messages in the tier.
   const { unitsOffset: startOffset } = readerOf(store)
-  const isEmpty = writtenOffset === startOffset
+  const isEmpty = writtenOffset === readerOf(store).startOffset
   const earliestMs = (await readerOf(store).oldestTime()) ?? NOTHING_STORED
   return [
     ['commitLogMinOffset', isEmpty ? NOTHING_STORED : startOffset],
