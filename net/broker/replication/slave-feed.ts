@@ -186,8 +186,10 @@ export class SlaveFeed {
       this.close(`its log ends at ${endOffset}, beyond this one's end at ${log.writtenOffset}`)
       return false
     }
-    if (this.#nextOffset < startOffset) {
-      this.close(`its log ends at ${endOffset}, but this one begins at ${startOffset} by now`)
+    // A slave that was away gets from the tier what has left the disk meanwhile.
+    const readableOffset = this.#reader.startOffset
+    if (this.#nextOffset < readableOffset) {
+      this.close(`its log ends at ${endOffset}, but this one begins at ${readableOffset} by now`)
       return false
     }
     this.#parts.logger.info(`slave ${this.address} replicates from offset ${this.#nextOffset}`)
