@@ -76,11 +76,15 @@ export class Membership {
       this.#history = emptyHistory(range.startOffset, this.#setup.segmentBytes)
       return
     }
-    // A new replica has nothing to compare until it has copied the first piece.
-    const isKin = this.#own === undefined || this.#own.storeId === manifest.storeId
+    const isNew = this.#own === undefined
+    const isKin = isNew ? adjoins(range, manifest) : this.#own?.storeId === manifest.storeId
     const commonEnd = findCommonEnd(this.#local, range, manifest, isKin)
-    if (commonEnd !== undefined) this.#adopt(manifest, commonEnd)
-    else if (range.endOffset > manifest.history.startOffset) throw this.#foreign(manifest, range)
+    if (commonEnd !== undefined) return this.#adopt(manifest, commonEnd)
+    const { history } = manifest
+    const isEmpty = range.endOffset === range.startOffset
+    // A new replica reads the history on trust, until it has copied a record to compare.
+    if (isNew) this.#history = isEmpty ? history : emptyHistory(0, this.#setup.segmentBytes)
+    if (!isEmpty && range.endOffset > history.startOffset) throw this.#foreign(manifest, range)
   }
 
   /**
@@ -157,7 +161,7 @@ export class Membership {
     const isKin =
       this.#own?.storeId === storeId ||
       claimant.storeId === writer.storeId ||
-      (claimant.epoch > writer.epoch && writer.epoch > 0)
+      (claimant.epoch > writer.epoch && writer.epoch > 0 && adjoins(range, manifest))
     const commonEnd = findCommonEnd(this.#local, range, manifest, isKin)
     const { decision } = CLAIMS.decide(claimFacts(manifest, claimant, commonEnd))
     if (decision === 'foreign' || commonEnd === undefined) throw this.#foreign(manifest, range)
@@ -229,6 +233,11 @@ export class Membership {
         'start once with tierTakeOver, which deletes them',
     )
   }
+}
+
+/** Whether a log may continue a tier, although the two have no record in common. */
+function adjoins({ startOffset }: LocalRange, manifest: Manifest): boolean {
+  return endOf(manifest) === startOffset || endOf(manifest) === manifest.history.startOffset
 }
 
 function isSame(one: History, other: History | undefined): boolean {
