@@ -6,7 +6,7 @@
  */
 import { temporaryFolder } from '../../helpers/temporary-folder.ts'
 import { JavaToolbox } from '../../interop/java-toolbox.ts'
-import { electedGroup } from './capabilities.ts'
+import { electedGroup, tieredGroup } from './capabilities.ts'
 import { type Plan, runCluster } from './cluster-run.ts'
 import { coveringSchedule, uncovered } from './coverage.ts'
 import { describeFindings, describeShortest } from './failure-report.ts'
@@ -26,6 +26,7 @@ export interface ClusterRequest extends Schedules {
   /** Steps of the seeds to leave out, by name or `parameter=value`. */
   readonly leftOut: readonly string[]
   readonly shortenMs: number
+  readonly hasTier: boolean
   readonly hasJava: boolean
   /** The process that has started this one in its {@link GroupNetwork}. */
   readonly networkOwnerPid: number | undefined
@@ -50,7 +51,8 @@ function planOf({ text = '', coveringSeed, seeds = [], leftOut }: ClusterRequest
 /** @returns whether the run has passed */
 async function run(request: ClusterRequest): Promise<boolean> {
   const { networkOwnerPid: ownerPid, shortenMs } = request
-  const setup = electedGroup(ownerPid === undefined ? undefined : new GroupNetwork(ownerPid))
+  const network = ownerPid === undefined ? undefined : new GroupNetwork(ownerPid)
+  const setup = request.hasTier ? tieredGroup() : electedGroup(network)
   using scratch = temporaryFolder('cluster-java')
   await using java = request.hasJava ? await JavaToolbox.start(scratch.path) : undefined
   const result = await runCluster(setup, planOf(request), java)

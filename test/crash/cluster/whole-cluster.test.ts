@@ -6,6 +6,7 @@
 import { fileURLToPath } from 'node:url'
 import { beforeAll, describe, expect, test } from 'vitest'
 import { resolveJavaToolchain } from '../../../scripts/java/java-toolchain.ts'
+import { S3_MISSING } from '../../../scripts/s3/s3-server.ts'
 import { AgenaProcess } from '../../helpers/agena-process.ts'
 import { isLong } from '../../helpers/crash-lane.ts'
 import { ETCD_MISSING } from '../../helpers/etcd-server.ts'
@@ -19,6 +20,7 @@ const { AGENA_SEED, AGENA_SEEDS, AGENA_SCHEDULE, AGENA_WITHOUT, AGENA_SHORTEN_MI
   process.env
 
 const PROGRAM = fileURLToPath(new URL('cluster-main.js', import.meta.url))
+const HAS_TIER = process.env['AGENA_WITH_TIER'] === '1'
 const FIRST_SEED = Number(AGENA_SEED ?? Date.now() % 2 ** 30)
 const SEED_COUNT = Number(AGENA_SEEDS ?? (AGENA_SEED === undefined ? (isLong ? 200 : 0) : 1))
 const COVERING_SEED = Number(process.env['AGENA_COVERING_SEED'] ?? (isLong ? FIRST_SEED : 1))
@@ -28,25 +30,42 @@ const SEEDS_PER_CLUSTER = 20
 /** Each wait of a run has its own limit, so this only ends a program that hangs. */
 const TIMEOUT_MS = (SEED_COUNT > 0 ? 100 : 25) * 60_000 + SHORTEN_MS
 
+/** Each step with the tier waits for its effect, so a run that passes has had them all. */
+const TIER_SCHEDULE = `
+  send count=20; consume count=3; send topic=ShopMails count=5; sendTimed delayMs=3600000
+  stop target=slave; evict; deleteTopic topic=ShopMails; evict topic=ShopMails; agree
+  sendDelayed level=2; bucketOutage mode=lose-response killsMaster=true; consume count=3
+  sendInTransaction outcome=commit staysOpen=true; evict; sendTimed delayMs=3000; restoreFromTier
+  consume isNew=true; resetOffsets to=start; evict`
+
 /** @param variables those that repeat this run */
-function testCluster(title: string, variables: string, schedules: Schedules): void {
-  const suffix = JAVA_MISSING === '' ? '' : `, without Java's consumer${JAVA_MISSING}`
-  test(`${title}${suffix}`, { timeout: TIMEOUT_MS }, async ({ onTestFinished }) => {
-    const network = NAMESPACES_MISSING === '' ? new GroupNetwork() : undefined
+function testCluster(
+  title: string,
+  variables: string,
+  schedules: Schedules,
+  hasTier = HAS_TIER,
+): void {
+  const java = JAVA_MISSING === '' ? '' : `, without Java's consumer${JAVA_MISSING}`
+  const suffix = hasTier ? `, with a tier${S3_MISSING}` : java
+  const options = { timeout: TIMEOUT_MS, skip: hasTier && S3_MISSING !== '' }
+  const label = hasTier ? `AGENA_WITH_TIER=1 ${variables}` : variables
+  test(`${title}${suffix}`, options, async ({ onTestFinished }) => {
+    const network = NAMESPACES_MISSING === '' && !hasTier ? new GroupNetwork() : undefined
     onTestFinished(() => network?.[Symbol.dispose]())
     const request: ClusterRequest = {
       ...schedules,
       leftOut: AGENA_WITHOUT?.split(',') ?? [],
       shortenMs: SHORTEN_MS,
-      hasJava: JAVA_MISSING === '',
+      hasTier,
+      hasJava: JAVA_MISSING === '' && !hasTier,
       networkOwnerPid: network && process.pid,
     }
-    const options = { module: PROGRAM, under: network?.under ?? [] }
-    const program = new AgenaProcess([JSON.stringify(request)], options)
+    const command = { module: PROGRAM, under: network?.under ?? [] }
+    const program = new AgenaProcess([JSON.stringify(request)], command)
     onTestFinished(() => program[Symbol.asyncDispose]())
     const { exitCode, stdout, stderr } = await program.ended
-    console.log(`${variables}: ${stdout}`)
-    expect(exitCode, `${variables} fails:\n${stderr}`).toBe(0)
+    console.log(`${label}: ${stdout}`)
+    expect(exitCode, `${label} fails:\n${stderr}`).toBe(0)
   })
 }
 
@@ -64,6 +83,9 @@ describe.skipIf(ETCD_MISSING !== '')(`an elected group acts as one broker${ETCD_
     const variables = `AGENA_COVERING_SEED=${COVERING_SEED} AGENA_ROTATION=${rotation()}`
     const schedules = { coveringSeed: COVERING_SEED, seeds: [rotation()] }
     testCluster('in every operation and fault, and in the seed of the commit', variables, schedules)
+    const steps = { text: TIER_SCHEDULE, ...(isLong && schedules) }
+    const repeating = isLong ? variables : `AGENA_SCHEDULE='${TIER_SCHEDULE}'`
+    testCluster('in evictions, an outage and a restore', repeating, steps, true)
   }
   for (let done = 0; done < SEED_COUNT; done += SEEDS_PER_CLUSTER) {
     const [first, length] = [FIRST_SEED + done, Math.min(SEEDS_PER_CLUSTER, SEED_COUNT - done)]

@@ -87,6 +87,8 @@ export class World<Servers extends Deployment = Deployment> implements AsyncDisp
   beforeFault: () => Promise<void> = async () => undefined
   /** The `load` hooks of all capabilities. */
   loads: readonly (() => Promise<boolean>)[] = []
+  /** Suspends the sends that run beside the steps. */
+  isQuiet = false
   readonly #client = new RemotingClient()
   readonly #servingTerm = coalesced(() => this.#probeMaster())
   #producer: Promise<Producer> | undefined

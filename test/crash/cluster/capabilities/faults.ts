@@ -2,6 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Capability, type Operation, operation, type Values } from '../capability.ts'
 import { Abort, attempt } from '../model/findings.ts'
+import type { Bucket } from '../servers/bucket.ts'
 import { isUpgrade } from '../servers/builds.ts'
 import type { ElectedGroup } from '../servers/elected-group.ts'
 import type { GroupNetwork } from '../servers/group-network.ts'
@@ -10,6 +11,7 @@ import { HEARTBEAT_TIMEOUT_MS } from '../servers/settings.ts'
 import type { World } from '../world.ts'
 import { FailoverRecalls } from './failover-recalls.ts'
 import { partitions } from './partitions.ts'
+import { bucketOutage, loseAllDisks } from './tier.ts'
 
 const TARGETS = ['master', 'master', 'master', 'slave', 'otherSlave'] as const
 const SIGNALS = ['SIGKILL', 'SIGKILL', 'SIGTERM'] as const
@@ -62,6 +64,7 @@ class Faults implements Capability {
       ...(network && { partition: this.#fault(partitions(world, network)) }),
       ...this.#processFaults(),
       ...this.#dataFaults(),
+      ...(world.group.bucket && this.#tierFaults(world.group.bucket)),
     }
   }
 
@@ -152,6 +155,26 @@ class Faults implements Capability {
           { signal: 'SIGKILL', first: 'master', loss: 'restore' },
         ],
         run: ({ signal, first, loss }) => this.#restartAll(signal, first, loss),
+      }),
+    }
+  }
+
+  #tierFaults(bucket: Bucket): Capability['operations'] {
+    return {
+      bucketOutage: this.#fault(bucketOutage(this.#world, bucket)),
+      restoreFromTier: this.#fault({
+        weight: 4,
+        isExclusive: true,
+        choices: {},
+        run: async () => {
+          await this.#group.whenWhole()
+          await loseAllDisks(this.#world, bucket)
+          await this.#start(this.#stopped.slice(0, 1))
+          await this.#start(this.#stopped)
+          await this.#group.whenWhole()
+          // The old backups have ids that the group has forgotten.
+          return this.#backUp()
+        },
       }),
     }
   }

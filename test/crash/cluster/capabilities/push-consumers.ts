@@ -84,7 +84,7 @@ class PushConsumers implements Capability {
 
   resume(): void {
     this.#timer = setInterval(() => {
-      if (this.#sending.size === 0) this.#load(1)
+      if (this.#sending.size === 0 && !this.#world.isQuiet) this.#load(1)
     }, SEND_INTERVAL_MS)
   }
 

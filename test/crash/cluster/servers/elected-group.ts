@@ -8,6 +8,7 @@ import { coalesced } from '../coalesced.ts'
 import type { Deployment, Term } from '../deployment.ts'
 import { attempt, type Findings } from '../model/findings.ts'
 import { Timeline } from '../model/timeline.ts'
+import type { Bucket } from './bucket.ts'
 import { commandOf, MEMBER_NAMES } from './builds.ts'
 import type { GroupNetwork } from './group-network.ts'
 import { Member } from './member.ts'
@@ -16,11 +17,19 @@ import { ADMIN, BROKER_NAME, BROKER_SETTINGS, CLUSTER_NAME } from './settings.ts
 
 const WATCH_INTERVAL_MS = 1_000
 
+interface Surroundings {
+  /** One in which this process runs. @default loopback */
+  readonly network?: GroupNetwork | undefined
+  /** The tier, which the group disposes of. @default none */
+  readonly bucket?: Bucket
+}
+
 /** Three brokers, a name server that elects their master, and etcd. */
 export class ElectedGroup extends Elections<Member> implements Deployment {
   readonly nameServerProcess: ServerProcess
   readonly nameServerAddress: string
   readonly etcd: EtcdServer
+  readonly bucket: Bucket | undefined
   readonly timeline = new Timeline()
   /** All terms that were seen, oldest first. */
   readonly terms: Term[] = []
@@ -28,17 +37,22 @@ export class ElectedGroup extends Elections<Member> implements Deployment {
   readonly #findings: Findings
   readonly #watch: NodeJS.Timeout
 
-  /** Starts etcd only. @param network one in which this process runs. @default loopback */
+  /** Starts etcd only. */
   static async create(
     folder: string,
     findings: Findings,
-    network?: GroupNetwork,
+    { network, bucket }: Surroundings,
   ): Promise<ElectedGroup> {
     // On a loopback address of its own, no other test takes the port of a server that is down.
     const host = network?.ownHost ?? `127.${randomInt(1, 255)}.${randomInt(1, 255)}.1`
     const port = await freePort()
     const address = `${host}:${port}`
-    const settings = { ...BROKER_SETTINGS, namesrvAddr: address, controllerAddr: address }
+    const settings = {
+      ...BROKER_SETTINGS,
+      ...bucket?.settings,
+      namesrvAddr: address,
+      controllerAddr: address,
+    }
     const members: Member[] = []
     for (const name of MEMBER_NAMES) {
       const ports = { port: await freeBrokerPort(), grpcPort: await freePort() }
@@ -48,7 +62,7 @@ export class ElectedGroup extends Elections<Member> implements Deployment {
     const etcd = await EtcdServer.start()
     const words = ['namesrv', '--host', host, '--port', `${port}`, '--controller', etcd.url]
     const nameServer = new ServerProcess('namesrv', words, join(folder, 'namesrv.log'), findings)
-    return new ElectedGroup(members, nameServer, address, etcd, findings)
+    return new ElectedGroup(members, nameServer, address, etcd, bucket, findings)
   }
 
   private constructor(
@@ -56,6 +70,7 @@ export class ElectedGroup extends Elections<Member> implements Deployment {
     nameServer: ServerProcess,
     address: string,
     etcd: EtcdServer,
+    bucket: Bucket | undefined,
     findings: Findings,
   ) {
     super({
@@ -69,6 +84,7 @@ export class ElectedGroup extends Elections<Member> implements Deployment {
     this.nameServerProcess = nameServer
     this.nameServerAddress = address
     this.etcd = etcd
+    this.bucket = bucket
     this.#findings = findings
     this.#watch = setInterval(() => void attempt(() => this.state()), WATCH_INTERVAL_MS)
   }
@@ -109,6 +125,7 @@ export class ElectedGroup extends Elections<Member> implements Deployment {
     const servers = [...this.members, this.nameServerProcess]
     await Promise.all(servers.map((server) => server.stop('SIGKILL')))
     await this.etcd[Symbol.asyncDispose]()
+    await this.bucket?.[Symbol.asyncDispose]()
     await super[Symbol.asyncDispose]()
   }
 

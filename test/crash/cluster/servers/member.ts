@@ -1,12 +1,14 @@
 import { execFile } from 'node:child_process'
-import { existsSync, readdirSync, rmSync, utimesSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, rmSync, utimesSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { systemErrorCode } from '../../../../engine/base/errors.ts'
+import { segmentName } from '../../../../engine/format/segment-name.ts'
 import { brokerWords } from '../../../../scripts/replicas/replica-group.ts'
 import { runAgena } from '../../../helpers/agena-process.ts'
 import { Abort, type Findings } from '../model/findings.ts'
 import { ServerProcess } from './server-process.ts'
+import { SEGMENT_BYTES } from './settings.ts'
 
 const LONG_AGO = new Date('2020-01-01')
 
@@ -90,6 +92,13 @@ export class Member extends ServerProcess {
       }
     }
     return names.length
+  }
+
+  /** Reads the file, so the broker may be frozen. A record begins with its length. */
+  hasRecordAt(offset: number): boolean {
+    const position = offset % SEGMENT_BYTES
+    const path = join(this.#log, segmentName(offset - position))
+    return existsSync(path) && readFileSync(path).readInt32BE(position) !== 0
   }
 
   get #log(): string {
