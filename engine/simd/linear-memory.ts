@@ -27,6 +27,13 @@ const ALIGNMENT_BYTES = 16
 
 let compiled: { readonly module: object | undefined } | undefined
 
+const wholeCrcs = new WeakMap<LinearMemory, LinearMemory['crc']>()
+
+/** Like {@link LinearMemory.crc}, with all 32 bits. It is not a member: the type is public. */
+export function crc32In(memory: LinearMemory, start: number, end: number): number {
+  return wholeCrcs.get(memory)!(start, end) >>> 0
+}
+
 /**
  * Memory that WebAssembly code works on directly. Its users allocate buffers in it, and load their
  * modules into it.
@@ -42,8 +49,6 @@ export class LinearMemory {
   readonly #env: { readonly memory: Memory }
   /** Checksum of the bytes from `start` to `end`, see assembly/crc.ts. */
   readonly crc: (start: number, end: number) => number
-  /** The same with all 32 bits, as a signed number. */
-  readonly crc32: (start: number, end: number) => number
   /** Adds an entry to a `NameTable`. */
   readonly addName: (table: number, entry: number) => void
   /**
@@ -90,7 +95,7 @@ export class LinearMemory {
     this.addName = addName!
     this.copy = copy!
     this.crc = crc!
-    this.crc32 = crc32!
+    wholeCrcs.set(this, crc32!)
   }
 
   /** Allocates a buffer of zeros, which is never freed. */

@@ -39,6 +39,7 @@ export class Membership {
   #own: Manifest | undefined
   #history: History
   #safeOffset = 0
+  #warning: string | undefined
   /** The histories in the store's folder, and in the last view. */
   #saved: History | undefined
   #told: History | undefined
@@ -60,7 +61,9 @@ export class Membership {
     const history = isSame(this.#history, this.#told) ? undefined : this.#history
     this.#told = this.#history
     const endOffset = own === undefined ? this.#history.startOffset : endOf(own)
-    return { history, safeOffset: this.#safeOffset, endOffset, progress: own?.progress }
+    const warning = this.#warning
+    this.#warning = undefined
+    return { history, safeOffset: this.#safeOffset, endOffset, progress: own?.progress, warning }
   }
 
   /** Goes on with the store's copy of the manifest, until the tier responds. */
@@ -169,6 +172,8 @@ export class Membership {
     if (decision === 'behind' && !config.tierTakeOver) throw this.#behind(manifest, commonEnd)
     if (decision !== 'claim') await outwaitLease(this.#objects, writer, config.tier)
     if (commonEnd === endOf(manifest)) return manifest
+    const part = `between the offsets ${commonEnd} and ${endOf(manifest)}`
+    this.#warning = `the tier differs from the local log ${part}: that part is replaced`
     const index = new HistoryIndex(this.#objects, history)
     const kept = await endingAt(index, alignDown(commonEnd, segmentBytes))
     const deletions = kept.deletions.filter(([, untilOffset]) => untilOffset <= commonEnd)
@@ -217,12 +222,12 @@ export class Membership {
 
   #fenced({ writer: { place, epoch } }: Manifest): StoreError {
     this.#held?.lease.stop()
-    const successor = epoch > 0 ? `${place}, in epoch ${epoch}` : place
-    return new StoreError(
-      'STORE_TIER_FENCED',
-      `${this.#setup.config.tier} was taken over by ${successor}. If this store should have it ` +
-        'instead, stop that one, and start this one once with tierTakeOver',
-    )
+    const successor = epoch > 0 ? `${place}, the master of epoch ${epoch}` : place
+    const fact = `${this.#setup.config.tier} was taken over by ${successor}`
+    const advice = 'If this store should have it, stop that one, and start once with tierTakeOver'
+    // After a failover, there is nothing to do.
+    const isFailover = this.#held !== undefined && epoch > this.#held.epoch
+    return new StoreError('STORE_TIER_FENCED', isFailover ? fact : `${fact}. ${advice}`)
   }
 
   #behind(manifest: Manifest, commonEnd: number): StoreError {

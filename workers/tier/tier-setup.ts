@@ -22,6 +22,8 @@ export interface TierView {
   /** The end of the log in the tier, with its tail. */
   readonly endOffset: number
   readonly progress: Manifest['progress']
+  /** For the log, once. */
+  readonly warning?: string | undefined
 }
 
 export interface Snapshot extends Moment {

@@ -326,6 +326,7 @@ export class Tier implements StoreTier {
   /** @param justBefore is called while readers still have the old history */
   async #adopt(justBefore?: () => void): Promise<void> {
     const { history, ...view } = await this.#uploader.call('view')
+    if (view.warning !== undefined) this.#logger.warn(view.warning)
     justBefore?.()
     if (history !== undefined) this.#source.adopt(history)
     if (view.safeOffset > this.#view.safeOffset && this.#isStarted) {

@@ -1,6 +1,7 @@
 import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
+import { silentLogger } from '../../../engine/base/logger.ts'
 import { openStore } from '../../../workers/index.ts'
 import { until } from '../../helpers/until.ts'
 import {
@@ -254,7 +255,10 @@ describe('a tier has one writer', () => {
     }
     await expect(place.open({}, 'backup')).rejects.toMatchObject(coded('TIER_FOREIGN'))
     {
-      await using store = await place.open({ tierTakeOver: true }, 'backup')
+      const warnings: string[] = []
+      const logger = { ...silentLogger, warn: (line: string) => void warnings.push(line) }
+      await using store = await place.open({ tierTakeOver: true, logger }, 'backup')
+      expect(warnings.join()).toContain('the tier differs from the local log')
       await store.appendBatch(numbered('log', 100, 150))
     }
     await using store = await place.open({}, 'restored')

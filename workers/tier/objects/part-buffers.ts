@@ -4,7 +4,7 @@
  */
 import { crc32 } from 'node:zlib'
 import { MIB } from '../../../engine/base/units.ts'
-import { LinearMemory } from '../../../engine/simd/linear-memory.ts'
+import { crc32In, LinearMemory } from '../../../engine/simd/linear-memory.ts'
 
 export const PART_BYTES = 8 * MIB
 export const PARTS_IN_FLIGHT = 2
@@ -29,6 +29,6 @@ export class PartBuffers {
   crcOf(bytes: Buffer): number {
     const memory = this.#memory
     if (memory?.bytes.buffer !== bytes.buffer) return crc32(bytes)
-    return memory.crc32(bytes.byteOffset, bytes.byteOffset + bytes.length) >>> 0
+    return crc32In(memory, bytes.byteOffset, bytes.byteOffset + bytes.length)
   }
 }
