@@ -233,10 +233,9 @@ describe('a tier has one writer', () => {
   test('so are an empty folder and a copy, beside the running original', async () => {
     using place = await filled()
     cpSync(place.root, join(place.path, 'copy'), { recursive: true })
-    await using store = await place.open()
-    for (const name of ['empty', 'copy']) {
-      await expect(place.open({}, name)).rejects.toMatchObject(coded('TIER_FENCED'))
-    }
+    await using store = await place.open({ tierIntervalMs: undefined })
+    const ends = await Promise.allSettled(['empty', 'copy'].map((name) => place.open({}, name)))
+    expect(ends).toMatchObject(Array(2).fill({ reason: coded('TIER_FENCED') }))
     await expect(store.upload()).resolves.toBeUndefined()
   })
 

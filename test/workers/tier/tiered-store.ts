@@ -15,6 +15,7 @@ export const SIZES = {
   indexSlotCount: 8,
   indexEntryCount: 32,
   deleteSegmentIntervalMs: 0,
+  diskMaxUsedPercent: 95,
 } as const
 
 export function tieredPlace() {

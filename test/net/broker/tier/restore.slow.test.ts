@@ -87,6 +87,8 @@ test.each([
   const [reader, other] = [await running.subscribe(), await running.subscribe()]
   const delivered = async (count: number) => {
     await until(() => running.broker.store.maxQueueOffset(reader.topic, 0) >= count)
+    // An overdue message enters the present slot, which holds its segment until the clock moves on.
+    running.nowMs += 10_000
     return textsOf(await tiered.pullAll(reader)).sort()
   }
   await reader.send(['early timer'], { TIMER_DELAY_SEC: 30, UNIQ_KEY: 'a' })

@@ -25,7 +25,14 @@ export async function tieredBroker(more: StoreOptions = {}) {
     batchQueueFileBytes: 230,
   }
   const times = { tierIntervalMs: 100, deleteSegmentIntervalMs: 0, cleanResourceIntervalMs: 50 }
-  const store = { ...sizes, ...times, tier: path, tierLocalBytesMax: 1, ...more }
+  const store = {
+    ...sizes,
+    ...times,
+    tier: path,
+    tierLocalBytesMax: 1,
+    diskMaxUsedPercent: 95,
+    ...more,
+  }
   const running = await PopBroker.start({ brokerName: 'broker-a', store })
   const engine = () => running.broker.store as unknown as ThreadedStore
   const tier = () => tierOf(engine())!
