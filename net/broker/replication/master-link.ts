@@ -223,11 +223,12 @@ export class MasterLink implements StoreListener {
       ])
       clearTimeout(timer)
       await Promise.race([ended, master.authenticate(socket, address)])
-      const untilOffset = await Promise.race([ended, this.#greet(socket)])
+      const { untilOffset, epochs } = await Promise.race([ended, this.#greet(socket)])
       const divergence = await Promise.race([ended, findDivergence(store, master, untilOffset)])
       if (divergence !== undefined) return await Promise.race([ended, this.#accept(divergence)])
       await Promise.race([ended, this.#prepare(socket)])
       if (attempt.signal.aborted) await whenAborted(attempt.signal)
+      if (untilOffset === Number.POSITIVE_INFINITY) this.#adoptEpochs(epochs)
       this.#follow(socket, address)
       copyTables(attempt.signal)
       return await ended
@@ -242,12 +243,12 @@ export class MasterLink implements StoreListener {
 
   /**
    * Introduces this slave, if a controller has elected the master.
-   * @returns the offset from which on the logs differ, or may do so
+   * @returns the offset from which on the logs differ, or may do so; the master's epochs
    * @throws {ReplicationError} `REPLICATION_REFUSED` when another broker leads, as far as is known
    */
-  async #greet(socket: Socket): Promise<number> {
+  async #greet(socket: Socket): Promise<{ untilOffset: number; epochs: readonly EpochStart[] }> {
     const { member, master, store } = this.#parts
-    if (member === undefined) return Number.POSITIVE_INFINITY
+    if (member === undefined) return { untilOffset: Number.POSITIVE_INFINITY, epochs: [] }
     const greeting = await greetMaster(socket, member.id)
     const offset = member.sharedEnd(store.log.writtenOffset, greeting, master.isAgena)
     if (offset === undefined) {
@@ -255,7 +256,18 @@ export class MasterLink implements StoreListener {
       throw new ReplicationError('REPLICATION_REFUSED', message)
     }
     if (greeting.log.end < member.confirmed.offset) throw objection(member, greeting.log.end)
-    return offset
+    return { untilOffset: offset, epochs: greeting.log.epochs }
+  }
+
+  /**
+   * A log that was restored, or written without a controller, has turned out to be the master's.
+   * Without the epochs, it would have none in common with the others once it is elected.
+   */
+  #adoptEpochs(epochs: readonly EpochStart[]): void {
+    const { member, store } = this.#parts
+    const { writtenOffset, segments } = store.log
+    if (member === undefined || writtenOffset === segments.startOffset) return
+    for (const epoch of epochs) if (epoch.start < writtenOffset) enterEpoch(member, epoch)
   }
 
   /**
