@@ -1,5 +1,5 @@
 import type { ResidentHistory } from './history-units.ts'
-import type { LogSpan } from './log-span.ts'
+import type { LogRange, LogSpan } from './log-span.ts'
 import type { VerifiedRecords } from './verified-records.ts'
 
 /** The part of a segment source that never waits: what it has in memory. */
@@ -23,6 +23,8 @@ export interface ResidentLog {
    * {@link find} would succeed in this call of the reader. @default the span's end
    */
   reachOf?(span: LogSpan, nowMs: number): number
+  /** A record is corrupt. A source that has copied it should fetch it again for the next read. */
+  noteCorrupt?(range: LogRange): void
   /** Is told of what a consumer got, and can read ahead of it. */
   noteRead?(spans: readonly LogSpan[], totalBytes: number, nowMs: number): void
 }

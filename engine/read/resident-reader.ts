@@ -410,7 +410,8 @@ export class ResidentReader {
   }
 
   #corrupt({ topic, queueId, location }: ReadableQueue, flaw: string): StoreError {
-    const { physicalOffset } = this.#unit
+    const { physicalOffset, recordBytes: lengthBytes } = this.#unit
+    this.#source.noteCorrupt?.({ physicalOffset, lengthBytes })
     const { path, position } = this.placeOf(physicalOffset)
     const place = `${path} is corrupt at byte ${position}`
     const message =

@@ -1,11 +1,13 @@
 /** The event loop's side of the thread that reads history, and how its reads go. */
 import type { StoreError } from '../../engine/base/errors.ts'
+import { LimitedLogger } from '../../engine/base/limited-logger.ts'
+import type { Logger } from '../../engine/base/logger.ts'
 import type { History } from '../../engine/tier/manifest.ts'
 import type { HistoryIndex } from './history-index.ts'
 import type { TierAccess } from './object-store.ts'
 import { type ResultOf, TierThread, type ValuesOf } from './tier-thread.ts'
 
-/** A failure is reported for this long, unless the log is read again. */
+/** A failure is reported for this long. An outage also ends when the log is read again. */
 const FAILURE_MS = 30_000
 
 export class Downloads {
@@ -13,12 +15,14 @@ export class Downloads {
   totalBytes = 0
   failedCount = 0
   history: History
+  readonly #log: LimitedLogger
   readonly #thread: TierThread<HistoryIndex>
   /** The one that the thread has. */
   #told: History | undefined
   #failure: { readonly error: StoreError; readonly atMs: number } | undefined
 
-  constructor(config: TierAccess, history: History) {
+  constructor(config: TierAccess, history: History, logger: Logger) {
+    this.#log = new LimitedLogger(logger)
     this.history = history
     this.#thread = new TierThread(() => ({ kind: 'read', config, history: this.history }))
   }
@@ -32,7 +36,7 @@ export class Downloads {
   async readLog(physicalOffset: number, targets: readonly Buffer[]): Promise<Uint32Array> {
     const starts = await this.call('readBlocks', physicalOffset, targets)
     for (const { length } of targets) this.totalBytes += length
-    this.#failure = undefined
+    if (this.#failure?.error.code !== 'STORE_TIER_CORRUPT') this.#failure = undefined
     return starts
   }
 
@@ -48,12 +52,16 @@ export class Downloads {
       return result
     } catch (error) {
       // Otherwise its segment may just have expired.
-      if (history.startOffset === this.history.startOffset) {
-        this.failedCount += 1
-        this.#failure = { error: error as StoreError, atMs: performance.now() }
-      }
+      if (history.startOffset === this.history.startOffset) this.noteFailure(error as StoreError)
       throw error
     }
+  }
+
+  noteFailure(error: StoreError): void {
+    this.failedCount += 1
+    this.#failure = { error, atMs: performance.now() }
+    // The store's reader logs the failures that it repeats.
+    if (error.code === 'STORE_TIER_CORRUPT') this.#log.error(error.message, error.message)
   }
 
   close(): Promise<void> {

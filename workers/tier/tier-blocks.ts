@@ -124,6 +124,11 @@ export class TierBlocks {
     }
   }
 
+  /** Has the next read download a range again. */
+  drop(range: LogRange): void {
+    for (const start of this.#startsOf(range)) this.#blocks.delete(start)
+  }
+
   clear(): void {
     this.#blocks.clear()
     this.#cached.clear()

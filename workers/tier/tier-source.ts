@@ -1,6 +1,6 @@
 /** The segment source of a store with a tier: the local segments, and history before them. */
 import type { LogRange, LogSpan } from '../../engine/read/log-span.ts'
-import { type History, segmentAt } from '../../engine/tier/manifest.ts'
+import { corruptObject, type History, pieceKey, segmentAt } from '../../engine/tier/manifest.ts'
 import type { SegmentSource } from '../segment-source.ts'
 import type { Downloads } from './downloads.ts'
 import type { TieredStore } from './store-tier.ts'
@@ -70,6 +70,13 @@ export class TierSource implements SegmentSource {
     if (first === undefined || this.#isLocal(first)) {
       this.#local.noteRead?.(spans, totalBytes, nowMs)
     }
+  }
+
+  noteCorrupt(range: LogRange): void {
+    const segment = segmentAt(this.#downloads.history, range.physicalOffset)
+    if (segment === undefined || this.#isLocal(range)) return
+    this.#blocks.drop(range)
+    this.#downloads.noteFailure(corruptObject(pieceKey('log', segment)))
   }
 
   async load(ranges: readonly LogRange[]): Promise<void> {

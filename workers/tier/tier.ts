@@ -87,7 +87,7 @@ export class Tier implements StoreTier {
     this.#logger = logger
     const job = { kind: 'upload', layout, config, segmentBytes, counts, rate } as const
     this.#uploader = new TierThread(() => job)
-    this.#downloads = new Downloads(config, emptyHistory(0, segmentBytes))
+    this.#downloads = new Downloads(config, emptyHistory(0, segmentBytes), logger)
     this.#source = new TierSource(store, reader.source, this.#downloads)
     reader.source = this.#source
     const oldestTopics = () => this.#uploader.call('oldestTopics')

@@ -78,7 +78,7 @@ export function parseBrokerConfig(sources: BrokerConfigSources = {}): ParsedBrok
   if (config.brokerRole !== 'SLAVE' && givenId !== 0) {
     warnings.push(`brokerId=${givenId} has no effect: a master always has the id 0`)
   }
-  if (config.store.tier && given.brokerName === undefined) {
+  if (config.store.tier && given.brokerName === undefined && config.slaveOf === '') {
     warnings.push(
       `the tier is named after this host: set brokerName=${config.brokerName}, or a broker on ` +
         'another host or in a new container will not find it',

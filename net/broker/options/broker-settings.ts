@@ -45,8 +45,9 @@ export class BrokerSettings {
   }
 
   /** The settings as Java's properties, one per line. */
-  format(): string {
-    return formatJavaProperties(settingsOf(this.live))
+  format(segmentBytes = this.live.store.segmentBytes): string {
+    const store = { ...this.live.store, segmentBytes }
+    return formatJavaProperties(settingsOf({ ...this.live, store }))
   }
 
   /** Sets the port that the system chose. */

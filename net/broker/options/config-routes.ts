@@ -24,6 +24,8 @@ export interface ConfigRouteParts {
   readonly sharing?:
     | { changeSettings(properties: ReadonlyMap<string, string>): Promise<void> }
     | undefined
+  /** Its segments may have another length than the setting says, and slaves need the real one. */
+  readonly store?: { readonly log: { readonly segments: { readonly segmentBytes: number } } }
   readonly logger: Logger
   /** Resolves when the name servers know of all changes so far. */
   readonly registered: () => Promise<void>
@@ -53,11 +55,14 @@ async function updateConfig(
   return createResponse(request, ResponseCode.SUCCESS)
 }
 
-function getConfig({ settings }: ConfigRouteParts, request: RemotingCommand): RemotingCommand {
+function getConfig(
+  { settings, store }: ConfigRouteParts,
+  request: RemotingCommand,
+): RemotingCommand {
   const version = encodeBody(DataVersion, settings.version).toString()
   return createResponse(request, ResponseCode.SUCCESS, {
     extFields: encodeHeaderFields(GetBrokerConfigResponseHeader, { version }),
-    body: Buffer.from(settings.format()),
+    body: Buffer.from(settings.format(store?.log.segments.segmentBytes)),
   })
 }
 

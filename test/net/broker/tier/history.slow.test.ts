@@ -2,6 +2,9 @@
  * Goal: a client cannot tell whether a message is on the disk or in the tier.
  * Method: the same requests before and after segments leave the disk, and after a restore.
  */
+
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { encodeBatch } from '../../../../engine/format/batch-format.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
@@ -109,6 +112,28 @@ test('the history of a deleted topic is not that of the next one', async () => {
   await tiered.loseDisk()
   await expectOnly(bodies(30, 'new'))
   expect(textsOf(await reader.take(30))).toEqual(bodies(30, 'new'))
+})
+
+test('a corrupt record is reported, and read again once its object is repaired', async () => {
+  await using tiered = await tieredBroker()
+  const reader = await tiered.running.subscribe()
+  await reader.send(bodies(5))
+  await tiered.evict()
+  const folder = join(tiered.tier().status.location, 'log')
+  const name = readdirSync(folder).find((one) => one.startsWith('0'.repeat(20)))!
+  const intact = readFileSync(join(folder, name))
+  writeFileSync(join(folder, name), intact.with(5000, 0))
+  await expect(tiered.pullAll(reader)).rejects.toThrow('BAD_CRC')
+  expect(tiered.tier().status.problem?.code).toBe('STORE_TIER_CORRUPT')
+  expect(tiered.running.log).toContain(`log/${name} of the tier is corrupt`)
+  writeFileSync(join(folder, name), intact)
+  expect(textsOf(await tiered.pullAll(reader))).toEqual(bodies(5))
+})
+
+test('a small local log gets small segments, which slaves are told', async () => {
+  await using tiered = await tieredBroker({ segmentBytes: undefined, tierLocalBytesMax: 2e8 })
+  const { body } = await tiered.running.ask(RequestCode.GET_BROKER_CONFIG, {})
+  expect(body.toString()).toContain(`mappedFileSizeCommitLog=${2 ** 24}\n`)
 })
 
 describe('retention in the tier', () => {

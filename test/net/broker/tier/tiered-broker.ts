@@ -4,7 +4,6 @@ import { join } from 'node:path'
 import { messagesIn } from '../../../../engine/format/stored-message.ts'
 import type { StoreOptions } from '../../../../engine/store/store-options.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
-import { ResponseCode } from '../../../../net/protocol/response-code.ts'
 import type { ThreadedStore } from '../../../../workers/threaded-store.ts'
 import { tierOf } from '../../../../workers/tier/store-tier.ts'
 import type { Fields } from '../../../helpers/request-of.ts'
@@ -66,7 +65,7 @@ export async function tieredBroker(more: StoreOptions = {}) {
       for (let queueOffset = engine().minQueueOffset(topic, 0); queueOffset < endOffset; ) {
         const request = pullFields(topic, { queueOffset, ...fields })
         const response = await running.ask(RequestCode.PULL_MESSAGE, request)
-        if (response.code === ResponseCode.SYSTEM_ERROR) throw new Error(response.remark)
+        if (!response.extFields.has('nextBeginOffset')) throw new Error(response.remark)
         messages.push(...messagesIn(response.body))
         queueOffset = Number(response.extFields.get('nextBeginOffset'))
       }
