@@ -25,7 +25,7 @@ import {
   type StoreOptions,
   withDefaults,
 } from '../engine/store/store-options.ts'
-import { assertNeedsNoTier } from '../engine/store/tier-mark.ts'
+import { assertTierFits } from '../engine/store/tier-mark.ts'
 import { recoverAside } from './recover-aside.ts'
 import { scanAhead } from './scan-log.ts'
 import type { ThreadedStoreOptions } from './threaded-store-options.ts'
@@ -100,7 +100,7 @@ function sizesFor(directory: string, options: ThreadedStoreOptions): StoreOption
   let isNew: boolean
   let limitBytes = logBytesMax
   try {
-    if (!options.tier) assertNeedsNoTier(files, storeLayout(directory))
+    assertTierFits(files, storeLayout(directory, options), options.tier)
     saved = loadLibrarySettings(files, directory)?.sizes ?? {}
     isNew = listSegmentStarts(files, storeLayout(directory, options).logFolders).length === 0
     if (isNew && options.tier) limitBytes ||= tieredLogBytes(files, directory, options)

@@ -30,9 +30,10 @@ export function startTier(store: TieredStore, role: TierRole): Promise<void> {
 export async function restoreIfEmpty(
   directory: string,
   options: ThreadedStoreOptions,
+  role: TierRole = 'owner',
 ): Promise<void> {
   if (!options.tier) return
-  await (await import('./restore.ts')).restoreAtStart(directory, options)
+  await (await import('./restore-at-start.ts')).restoreAtStart(directory, options, role)
 }
 
 async function orClose(store: TieredStore, step: () => Promise<void>): Promise<void> {

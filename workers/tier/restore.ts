@@ -5,21 +5,14 @@
  */
 import { mkdir, open, rm, writeFile } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
-import { StoreError } from '../../engine/base/errors.ts'
-import { silentLogger } from '../../engine/base/logger.ts'
+import { describeError, StoreError } from '../../engine/base/errors.ts'
 import { alignDown } from '../../engine/base/units.ts'
 import { makeDurableDirectory } from '../../engine/file/durable-directory.ts'
-import { requestFileAccess } from '../../engine/file/file-access.ts'
 import { type FileSystem, readWholeFile } from '../../engine/file/file-system.ts'
 import { nodeFileSystem } from '../../engine/file/node-file-system.ts'
 import { prepareFile } from '../../engine/file/preallocator.ts'
 import { replaceSmallFile } from '../../engine/file/replace-small-file.ts'
-import {
-  findSegment,
-  type StoreLayout,
-  segmentPath,
-  storeLayout,
-} from '../../engine/file/store-layout.ts'
+import { findSegment, type StoreLayout, segmentPath } from '../../engine/file/store-layout.ts'
 import { takeStoreLock } from '../../engine/file/store-lock.ts'
 import { withStoreCode } from '../../engine/file/system-failure.ts'
 import { listSegmentStarts } from '../../engine/log/segment-listing.ts'
@@ -28,23 +21,25 @@ import { markOpen } from '../../engine/store/abort-marker.ts'
 import { saveDurableMark } from '../../engine/store/durable-mark.ts'
 import { saveQueueEnds } from '../../engine/store/queue-ends.ts'
 import { nextIdentity, saveIdentity } from '../../engine/store/store-identity.ts'
-import { parseStoreOptions, STORE_DEFAULTS } from '../../engine/store/store-options.ts'
 import { manifestCopyPath, restoringPath } from '../../engine/store/tier-mark.ts'
-import { encodeManifest, endOf, type Manifest, sealedEndOf } from '../../engine/tier/manifest.ts'
+import {
+  encodeManifest,
+  endOf,
+  keysOf,
+  type Manifest,
+  sealedEndOf,
+} from '../../engine/tier/manifest.ts'
 import { STREAM_ENDS_FILE, TABLE_FILES } from '../../engine/tier/saved-tables.ts'
-import type { ThreadedStoreOptions } from '../threaded-store-options.ts'
 import { endingAt } from './history-changes.ts'
 import { HistoryIndex } from './history-index.ts'
-import { outwaitLease } from './lease.ts'
 import type { ObjectStore } from './object-store.ts'
-import { openObjects } from './objects/open-objects.ts'
 import { SharedManifest } from './shared-manifest.ts'
 import { chunksOf, loadTables, piecesOf } from './tier-contents.ts'
 
 /** Segments that a restore can do without take at most this share of the free space. */
 const DISK_SHARE_MAX = 0.5
 const PRIVATE_MODE = 0o600
-const REPORT_MS = 5_000
+const ATTEMPT_COUNT_MAX = 5
 
 export interface Restore {
   readonly objects: ObjectStore
@@ -56,44 +51,6 @@ export interface Restore {
    */
   readonly detachedFrom?: number | undefined
   readonly onProgress?: ((doneBytes: number, totalBytes: number) => void) | undefined
-}
-
-/**
- * Restores the tier's store if the folder has none.
- * @throws {StoreError} `STORE_TIER_FENCED` while its writer runs; as {@link restoreStore}
- */
-export async function restoreAtStart(
-  directory: string,
-  options: ThreadedStoreOptions,
-): Promise<void> {
-  const { logger = silentLogger } = options
-  const known = Object.entries(options).filter(([name]) => name in STORE_DEFAULTS)
-  const config = parseStoreOptions(Object.fromEntries(known))
-  const layout = storeLayout(directory, config)
-  requestFileAccess(config.fileAccess)
-  const objects = openObjects(config)
-  try {
-    if (!isRestorable(nodeFileSystem(), layout)) return
-    const shared = new SharedManifest(objects)
-    const found = await shared.load()
-    if (found === undefined) return
-    logger.info(`${directory} has no store: restoring it from ${config.tier}`)
-    await outwaitLease(objects, found.writer, config.tier)
-    const manifest = (await shared.load()) ?? found
-    if (manifest.progress?.isReplicated === true) throw replicatedError(config.tier)
-    let reportMs = performance.now() + REPORT_MS
-    const onProgress = (doneBytes: number, totalBytes: number): void => {
-      if (performance.now() < reportMs) return
-      reportMs = performance.now() + REPORT_MS
-      logger.info(`restored ${doneBytes} of ${totalBytes} bytes`)
-    }
-    await restoreStore({ objects, manifest, layout, onProgress })
-    logger.info(`restored the store up to offset ${endOf(manifest)} of the log`)
-  } catch (error) {
-    throw withStoreCode(error, 'restore the store in', directory)
-  } finally {
-    objects.close()
-  }
 }
 
 /**
@@ -136,7 +93,31 @@ export async function restoreStore(restore: Restore): Promise<number> {
   }
 }
 
-function isRestorable(files: FileSystem, layout: StoreLayout): boolean {
+/** Begins again when it fails at an object that a running writer has deleted. */
+export async function restoreLatest(
+  restore: Restore,
+  attempt = 1,
+): Promise<{ startOffset: number; endOffset: number }> {
+  try {
+    return { startOffset: await restoreStore(restore), endOffset: endOf(restore.manifest) }
+  } catch (error) {
+    const words = describeError(error)
+      .split(/[\s:]+/)
+      .map((word) => word.replaceAll('\\', '/'))
+    const key = [...keysOf(restore.manifest)].find((one) =>
+      words.some((word) => word.endsWith(one)),
+    )
+    if (key === undefined) throw withStoreCode(error, 'fetch the tier into', restore.layout.root)
+    const manifest = await new SharedManifest(restore.objects).load()
+    if (manifest === undefined || keysOf(manifest).has(key)) throw error
+    if (attempt < ATTEMPT_COUNT_MAX) return restoreLatest({ ...restore, manifest }, attempt + 1)
+    const advice = 'stop it, or leave out the expiring segments with --from'
+    const message = `the writer keeps deleting objects before their download: ${advice}`
+    throw new StoreError('STORE_TIER_UNAVAILABLE', message)
+  }
+}
+
+export function isRestorable(files: FileSystem, layout: StoreLayout): boolean {
   const hasLog = listSegmentStarts(files, layout.logFolders).length > 0
   const unfinished = readWholeFile(files, restoringPath(layout))
   if (unfinished !== undefined) {
@@ -216,12 +197,4 @@ async function save(files: FileSystem, path: string, content: Buffer): Promise<v
   await mkdir(dirname(path), { recursive: true })
   await writeFile(path, content, { mode: PRIVATE_MODE, flush: true })
   files.syncDirectory(dirname(path))
-}
-
-function replicatedError(tier: string): StoreError {
-  return new StoreError(
-    'STORE_TIER_FENCED',
-    `the broker of ${tier} had replicas, which may have later messages than the tier. Promote ` +
-      'one of them. If all are lost, restore this broker with "agena store tier fetch"',
-  )
 }

@@ -1,4 +1,4 @@
-/** Opens a broker's store. With a tier, a master whose disk is empty first restores it. */
+/** Opens a broker's store. With a tier, one that may lead first restores an empty disk. */
 import { resolve } from 'node:path'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { storeLayout } from '../../../engine/file/store-layout.ts'
@@ -26,7 +26,9 @@ export async function openBrokerStore(
   const { storeDirectory: directory } = config
   const tier = tierOfBroker(config.store.tier ?? '', config.brokerName)
   const role = config.brokerRole === 'SLAVE' ? 'replica' : 'owner'
-  if (role === 'owner') await restoreIfEmpty(directory, { ...config.store, ...extras, tier })
+  if (role === 'owner' || config.enableControllerMode) {
+    await restoreIfEmpty(directory, { ...config.store, ...extras, tier }, role)
+  }
   const options = { ...withRetention(config, extras.logger), ...extras, tier }
   const batchTopics = savedBatchTopics(storeLayout(directory).config)
   const store = await ThreadedStore.open(directory, options, batchTopics)

@@ -1,16 +1,12 @@
 /** `agena store tier fetch`. */
 import { resolve } from 'node:path'
-import { describeError, StoreError } from '../../../engine/base/errors.ts'
+import { StoreError } from '../../../engine/base/errors.ts'
 import { storeLayout } from '../../../engine/file/store-layout.ts'
-import { withStoreCode } from '../../../engine/file/system-failure.ts'
-import { endOf, keysOf, type Manifest } from '../../../engine/tier/manifest.ts'
-import { type Restore, restoreStore } from '../../../workers/tier/restore.ts'
-import { SharedManifest } from '../../../workers/tier/shared-manifest.ts'
+import { endOf, type Manifest } from '../../../engine/tier/manifest.ts'
+import { restoreLatest } from '../../../workers/tier/restore.ts'
 import { logFoldersOf } from '../log-folder-arguments.ts'
 import { shardCountIn } from '../shards/shard-directories.ts'
 import type { FoundTier, TierArguments, TierOutput } from './found-tier.ts'
-
-const ATTEMPT_COUNT_MAX = 5
 
 export type LogPlace = { readonly offset: number } | { readonly timestampMs: number }
 
@@ -49,28 +45,4 @@ function offsetOf(place: LogPlace, manifest: Manifest): number {
   if ('offset' in place) return place.offset
   const first = manifest.history.segments.find(({ maxMs }) => maxMs >= place.timestampMs)
   return first?.startOffset ?? endOf(manifest)
-}
-
-/** Begins again when it fails at an object that a running writer has deleted. */
-async function restoreLatest(
-  restore: Restore,
-  attempt = 1,
-): Promise<{ startOffset: number; endOffset: number }> {
-  try {
-    return { startOffset: await restoreStore(restore), endOffset: endOf(restore.manifest) }
-  } catch (error) {
-    const words = describeError(error)
-      .split(/[\s:]+/)
-      .map((word) => word.replaceAll('\\', '/'))
-    const key = [...keysOf(restore.manifest)].find((one) =>
-      words.some((word) => word.endsWith(one)),
-    )
-    if (key === undefined) throw withStoreCode(error, 'fetch the tier into', restore.layout.root)
-    const manifest = await new SharedManifest(restore.objects).load()
-    if (manifest === undefined || keysOf(manifest).has(key)) throw error
-    if (attempt < ATTEMPT_COUNT_MAX) return restoreLatest({ ...restore, manifest }, attempt + 1)
-    const advice = 'stop it, or leave out the expiring segments with --from'
-    const message = `the writer keeps deleting objects before their download: ${advice}`
-    throw new StoreError('STORE_TIER_UNAVAILABLE', message)
-  }
 }

@@ -140,6 +140,13 @@ describe('history', () => {
 })
 
 describe('a lost disk', () => {
+  test('cannot take a tier inside the store with it', async () => {
+    using place = tieredPlace()
+    const tier = join(place.root, 'archive')
+    await expect(place.open({ tier })).rejects.toMatchObject(coded('OPTION_INVALID'))
+    expect(existsSync(place.root)).toBe(false)
+  })
+
   test('comes back with messages and positions, again and again', async () => {
     using place = tieredPlace()
     for (const round of numbers(0, 4)) {

@@ -214,6 +214,33 @@ describe('with a controller', () => {
     await two.evict()
     expect(await two.read()).toEqual(['a', 'b', 'c'])
   })
+
+  it('members with empty disks restore themselves while no master runs', async () => {
+    using tier = folderTier('g')
+    await using before = await BrokerGroup.start(tier.settings, TWO)
+    await using group = await BrokerGroup.start(tier.settings, { names: [] })
+    await on(before, 'one').send('a')
+    await on(before, 'one').evict()
+    await on(before, 'one').tier().upload()
+    await loseDisks(before, 'one', 'two')
+    await Promise.all(TWO.names.map((name) => group.startBroker(name)))
+    await group.whenWhole()
+    await group.elect('one')
+    await on(group, 'one').send('b')
+    await on(group, 'one').evict()
+
+    // One that restores beside surviving members follows them.
+    await group.stop('two')
+    await group.stop('one')
+    await group.startBroker('three')
+    expect(on(group, 'three').store().log.writtenOffset).toBe(endOf(tier.manifest()))
+    await Promise.all(TWO.names.map((name) => group.startBroker(name)))
+    await group.whenWhole()
+    await group.elect('three')
+    await on(group, 'three').send('c')
+    await on(group, 'three').evict()
+    expect(await on(group, 'three').read()).toEqual(['a', 'b', 'c'])
+  })
 })
 
 describe('with fixed roles', () => {
