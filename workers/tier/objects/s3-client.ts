@@ -4,6 +4,7 @@ import https from 'node:https'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { AwsV4Signer } from 'aws4fetch'
 import { systemErrorCode } from '../../../engine/base/errors.ts'
+import { BulkSockets } from './bulk-sockets.ts'
 import { type Exchange, exchange, type HttpResponse, isSuccess } from './http-exchange.ts'
 import type { S3Location } from './s3-location.ts'
 import { elementsOf, textOf } from './s3-xml.ts'
@@ -14,6 +15,7 @@ const RETRY_PAUSES_MS = [0, 50, 200]
 /** Servers and NAT gateways drop idle connections, some without notice. */
 const IDLE_MS_MAX = 5000
 const SLOW_REQUEST_FACTOR = 12
+const PARTIAL_CONTENT: HttpResponse = { status: 206, headers: {}, body: Buffer.alloc(0) }
 
 export interface S3Request extends Exchange {
   readonly method: 'GET' | 'HEAD' | 'PUT' | 'POST' | 'DELETE'
@@ -28,6 +30,8 @@ export interface S3Request extends Exchange {
   readonly isConditional?: boolean
   /** The server may work long before it responds. */
   readonly isSlow?: boolean
+  /** A large ranged GET, which tries {@link BulkSockets} first. */
+  readonly isBulk?: boolean
 }
 
 /** Signs, sends and retries requests. Longer outages are left to the caller. */
@@ -36,6 +40,7 @@ export class S3Client {
   readonly #silenceMs: number
   readonly #transport: typeof http | typeof https
   readonly #agent: http.Agent
+  readonly #bulk: BulkSockets
   readonly #signingKeys = new Map<string, ArrayBuffer>()
   readonly #closing = new AbortController()
   readonly closed: AbortSignal = this.#closing.signal
@@ -46,6 +51,7 @@ export class S3Client {
     this.#silenceMs = silenceMs
     this.#transport = location.bucketUrl.startsWith('https:') ? https : http
     this.#agent = new this.#transport.Agent({ keepAlive: true, timeout: IDLE_MS_MAX })
+    this.#bulk = new BulkSockets(silenceMs, IDLE_MS_MAX)
     this.prefix = location.prefix
     setMaxListeners(0, this.closed)
   }
@@ -68,6 +74,7 @@ export class S3Client {
   close(): void {
     this.#closing.abort()
     this.#agent.destroy()
+    this.#bulk.close()
   }
 
   async #sendWithRetries(request: S3Request): Promise<HttpResponse> {
@@ -85,7 +92,7 @@ export class S3Client {
   }
 
   async #sendOnce(request: S3Request): Promise<HttpResponse> {
-    const { method, headers = {}, body } = request
+    const { method, headers = {}, body, receive } = request
     const signed = await new AwsV4Signer({
       ...this.#location.credentials,
       region: this.#location.region,
@@ -96,6 +103,10 @@ export class S3Client {
       headers,
     }).sign()
     this.closed.throwIfAborted()
+    if (request.isBulk === true && receive !== undefined) {
+      if (await this.#bulk.get(signed.url, signed.headers, receive)) return PARTIAL_CONTENT
+      this.closed.throwIfAborted()
+    }
     const outgoing = this.#transport.request(signed.url, {
       method,
       headers: Object.fromEntries(signed.headers),

@@ -1,6 +1,9 @@
 import type { IncomingHttpHeaders } from 'node:http'
+import { KIB } from '../../../engine/base/units.ts'
 import type { BodySink } from './http-exchange.ts'
 import type { S3Client } from './s3-client.ts'
+
+const BULK_BYTES_MIN = 256 * KIB
 
 /** Fills the targets with one ranged GET. */
 export async function readRange(
@@ -24,7 +27,9 @@ export async function readRange(
       scatter(chunk)
     }
   }
-  await client.send({ method: 'GET', key, headers: { range: `bytes=${range}` }, receive }, () => {
+  const headers = { range: `bytes=${range}` }
+  const isBulk = sizeBytes >= BULK_BYTES_MIN
+  await client.send({ method: 'GET', key, headers, receive, isBulk }, () => {
     if (receivedBytes !== sizeBytes) throw new Error(`got ${receivedBytes} of ${sizeBytes} bytes`)
   })
 }

@@ -187,11 +187,15 @@ describe.skipIf(S3_MISSING !== '')(`S3${S3_MISSING}`, () => {
     const files = await issuer.issue('s3', { alternative: 'IP:127.0.0.1' })
     await using secure = await startS3Server({ tls: { ...files, caPath: issuer.caPath } })
     await expect(open(secure.access('p')).get('k')).rejects.toThrow('certificate')
-    const code = `await store.put('k', Buffer.alloc(${LARGE_BYTES}))
-      console.log((await store.get('k')).bytes.length)`
+    const code = `const [sent, got] = ['abc', ''].map((one) => Buffer.alloc(${LARGE_BYTES}, one))
+      await store.put('k', sent)
+      await store.read('k', 0, [got])
+      console.log(got.equals(sent) && (await store.get('k')).bytes.length)`
     const words = storeProgram(secure.access('p'), code)
     const env = { NODE_EXTRA_CA_CERTS: issuer.caPath }
     const { stdout } = await promisify(execFile)(process.execPath, words, { env })
     expect(Number(stdout)).toBe(LARGE_BYTES)
+    const untrusted = open(secure.access('p')).read('k', 0, [Buffer.alloc(MIB)])
+    await expect(untrusted).rejects.toThrow('certificate')
   })
 })
