@@ -16,7 +16,7 @@ import { pullFields, sendFields } from '../helpers/running-standalone.ts'
 import { temporaryFolder } from '../helpers/temporary-folder.ts'
 import { KilledBroker } from './kills/killed-broker.ts'
 
-const { PULL_MESSAGE, SEND_MESSAGE_V2 } = RequestCode
+const { PULL_MESSAGE, SEND_MESSAGE_V2, UPDATE_AND_CREATE_TOPIC } = RequestCode
 const { FLUSH_DISK_TIMEOUT, SUCCESS, SYSTEM_BUSY } = ResponseCode
 const BODY_BYTES = 4 * MIB - 1024
 const FLOOD = 150
@@ -47,6 +47,15 @@ test.skipIf(!canTrace())(
     const words = [...under, '-e', 'trace=fdatasync', '-P', path, '-e', inject]
     const broker = await KilledBroker.start(directory, SETTINGS, { under: words })
     try {
+      // A send that creates its topic waits for the disk too, and could be refused.
+      const topic = { topic: 'T', readQueueNums: 1, writeQueueNums: 1, perm: 6 }
+      const created = await broker.ask(UPDATE_AND_CREATE_TOPIC, {
+        ...topic,
+        topicFilterType: 'SINGLE_TAG',
+        defaultTopic: 'TBW102',
+        order: false,
+      })
+      expect(created.code, created.remark).toBe(SUCCESS)
       await broker.ask(SEND_MESSAGE_V2, sendFields('T'), Buffer.from('first'))
       const memory = new BrokerProcess(broker.pid)
       const before = memory.rssAnonBytes()
