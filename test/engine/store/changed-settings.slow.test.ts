@@ -7,6 +7,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { assert } from '../../../engine/base/assert.ts'
 import type { StoreErrorCode } from '../../../engine/base/errors.ts'
+import { MIB } from '../../../engine/base/units.ts'
 import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
 import {
   LIVE_STORE_OPTIONS,
@@ -25,6 +26,7 @@ const folder = temporaryFolder('settings')
 const ROOT = join(folder.path, 'store')
 const LOG = join(ROOT, 'commitlog')
 const OTHER_LOG = join(folder.path, 'other-log')
+const TIER = join(folder.path, 'tier')
 const BASE = {
   segmentBytes: 4096,
   consumeQueueFileBytes: 200,
@@ -39,6 +41,11 @@ interface Change {
   readonly rejected?: StoreErrorCode
   /** The options for the start after it. @default the old ones */
   readonly next?: StoreOptions
+}
+
+/** A store that has got a tier keeps it at the next start. */
+function withTier(options: StoreOptions): Change {
+  return { options: { tier: TIER, ...options }, next: { tier: TIER } }
 }
 
 const ROWS: { readonly [Name in keyof StoreOptions]: readonly Change[] } = {
@@ -77,6 +84,14 @@ const ROWS: { readonly [Name in keyof StoreOptions]: readonly Change[] } = {
   // `npm run test:mmap-io` has the other value, which needs a package.
   mapping: [{ options: { mapping: 'shared' } }],
   onCorruption: [{ options: { onCorruption: 'cut' } }],
+  tier: [withTier({})],
+  tierCacheBytes: [withTier({ tierCacheBytes: MIB })],
+  tierTakeOver: [withTier({ tierTakeOver: true })],
+  // Only a bucket uses these. Without one, they change nothing.
+  tierEndpoint: [{ options: { tierEndpoint: 'http://127.0.0.1:1' } }],
+  tierRegion: [{ options: { tierRegion: 'eu-west-1' } }],
+  tierAccessKey: [{ options: { tierAccessKey: 'key', tierSecretKey: 'secret' } }],
+  tierSecretKey: [{ options: { tierSecretKey: 'other', tierAccessKey: 'key' } }],
 }
 
 const STOPS = ['clean', 'killed'] as const
@@ -144,7 +159,7 @@ afterAll(() => folder[Symbol.dispose]())
 
 /** Restores that store, and appends to it. */
 async function prepare(how: Stop): Promise<Expected> {
-  for (const path of [ROOT, OTHER_LOG]) rmSync(path, { recursive: true, force: true })
+  for (const path of [ROOT, OTHER_LOG, TIER]) rmSync(path, { recursive: true, force: true })
   cpSync(join(folder.path, 'first'), ROOT, { recursive: true })
   const store = await open()
   const expected = await append(store, first)
