@@ -19,19 +19,34 @@ const EXPORTS = {
   broker: 'net/standalone/index',
 }
 const EXPORTS_FOLDER = 'net/bundle'
+
 /**
- * Modules that the library shares with the clients. With their imports they form one chunk, since
- * loading a further file takes longer than parsing them.
+ * A chunk with the modules that the library and one of `others` both load at once. Loading a
+ * further file takes longer than parsing them, and code that is loaded on first use would
+ * split them.
  */
-const BASE_MODULES = [
-  'background-lifecycle',
-  'windows-files',
-  'batch-format',
-  'java-hash',
-  'message-const',
-  'record-decoder',
-]
-const BASE_CHUNK = { name: 'base', test: (path) => BASE_MODULES.includes(basename(path, '.js')) }
+function sharedChunk(dist, chunkName, others) {
+  let shared
+  const name = (path, graph) => {
+    if (shared === undefined) {
+      const importsOf = (source) => staticImportsOf(join(dist, `${source}.js`), graph)
+      const library = importsOf(EXPORTS.store)
+      shared = new Set(
+        others.flatMap((other) => [...importsOf(other)]).filter((one) => library.has(one)),
+      )
+    }
+    return shared.has(path) ? chunkName : null
+  }
+  return { name }
+}
+
+function staticImportsOf(entry, graph) {
+  const paths = new Set([entry])
+  for (const path of paths) {
+    for (const imported of graph.getModuleInfo(path)?.importedIds ?? []) paths.add(imported)
+  }
+  return paths
+}
 
 /** The entry points that {@link bundle} makes from these sources. */
 export function bundlesOf(sources) {
@@ -83,7 +98,14 @@ function optionsOf(dist, { folder, entries }) {
       chunkFileNames: '[name].js',
       minifyInternalExports: false,
       comments: false,
-      ...(folder === EXPORTS_FOLDER && { codeSplitting: { groups: [BASE_CHUNK] } }),
+      ...(folder === EXPORTS_FOLDER && {
+        codeSplitting: {
+          groups: [
+            sharedChunk(dist, 'base', [EXPORTS.client, EXPORTS.admin]),
+            sharedChunk(dist, 'engine', [EXPORTS.broker]),
+          ],
+        },
+      }),
       sourcemap: true,
       sourcemapExcludeSources: true,
     },
