@@ -40,7 +40,8 @@ const WORDS = [
 const REFUSAL = new RegExp(
   [
     'code 14: service not available now: not enough free disk space',
-    String.raw`: [\d.]+ MiB of 96\.0 MiB in use \(9\d%\), [\d.]+ MiB free`,
+    String.raw`: [\d.]+ MiB of 96\.0 MiB in use \(9\d%\)`,
+    String.raw`(, [\d.]+ \w+ preallocated for the log)?, [\d.]+ MiB free`,
     String.raw`, writes stop above 90% in use \(diskSpaceWarningLevelRatio\)`,
     String.raw`; the oldest segment is \d+ minutes old \(STORE_SPACE_SHORT\)`,
   ].join(''),
