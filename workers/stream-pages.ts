@@ -180,8 +180,16 @@ export class PageRead {
     const { from, sizes, physicalOffsets } = this.#walk
     let count = 0
     for (let totalBytes = 0; count < sizes.length; count += 1) {
-      totalBytes += sizes[this.#isReverse ? sizes.length - 1 - count : count]!
-      if (totalBytes > PAGE_BYTES && count > 0) break
+      const index = this.#isReverse ? sizes.length - 1 - count : count
+      const isLost = sizes[index] === 0
+      totalBytes += sizes[index]!
+      if (count > 0 && (isLost || totalBytes > PAGE_BYTES)) break
+      if (isLost) {
+        throw new StoreError(
+          'STORE_RECORD_CORRUPT',
+          `the log lacks event ${from + index} of the stream`,
+        )
+      }
     }
     const first = this.#isReverse ? sizes.length - count : 0
     const starts = [0]

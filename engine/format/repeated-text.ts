@@ -1,33 +1,29 @@
-const NO_BYTES: Buffer = Buffer.alloc(0)
-
 /** Caches the last decoded text, because consecutive records often repeat it. */
 export class RepeatedText {
   readonly #decode: (buffer: Buffer, start: number, end: number) => string
-  /** Position of the last bytes. */
-  #buffer: Buffer = NO_BYTES
-  #start = 0
-  #end = -1
+  /** A copy of the last bytes, since their buffer may be reused. */
+  readonly #bytes: number[] = []
+  #length = -1
   #text = ''
 
   constructor(decode: (buffer: Buffer, start: number, end: number) => string) {
     this.#decode = decode
   }
 
-  /** The text of `buffer[start, end)`. The buffer must not change while this object is used. */
+  /** The text of `buffer[start, end)`. */
   read(buffer: Buffer, start: number, end: number): string {
     if (!this.#isSame(buffer, start, end)) {
       this.#text = this.#decode(buffer, start, end)
-      this.#buffer = buffer
-      this.#start = start
-      this.#end = end
+      this.#length = end - start
+      for (let at = 0; at < end - start; at++) this.#bytes[at] = buffer[start + at]!
     }
     return this.#text
   }
 
   #isSame(buffer: Buffer, start: number, end: number): boolean {
-    if (end - start !== this.#end - this.#start) return false
+    if (end - start !== this.#length) return false
     for (let at = 0; at < end - start; at++) {
-      if (buffer[start + at] !== this.#buffer[this.#start + at]) return false
+      if (buffer[start + at] !== this.#bytes[at]) return false
     }
     return true
   }

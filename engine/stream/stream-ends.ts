@@ -6,7 +6,7 @@
  *     root/agena/stream-ends
  *     ┌────────────────────────────────────────────────────────────────────────┐ 0
  *     │ physical offset before which the events are deleted            float64 │
- *     │ 1 in the last block for that offset, otherwise 0               uint8   │
+ *     │ 2 in the last block for that offset, otherwise 0               uint8   │
  *     ├────────────────────────────────────────────────────────────────────────┤ 9, each stream:
  *     │ offset after its deleted events                                uint48  │
  *     │ length of the topic; 0 for that of the entry before            uint16  │
@@ -25,6 +25,9 @@ import { STEP_COUNT, type Steps } from './stream-steps.ts'
 import type { StreamTable, StreamTopic } from './stream-table.ts'
 
 const IS_LAST_AT = 8
+const LAST = 2
+/** Instead of {@link LAST}, from a release whose replay could skip the first events of a stream. */
+const SUSPECT_LAST = 1
 const ENTRIES_AT = 9
 const END_BYTES = 6
 const TOPIC_LENGTH_AT = 6
@@ -57,6 +60,8 @@ export class StreamEnds {
   latestOffset = 0
   /** Whether the file is intact, and lacks only what the next {@link save} is told. */
   isCurrent = false
+  /** Whether the loaded ends may lie after events that the log still has. */
+  isSuspect = false
   readonly #place: { readonly files: FileSystem; readonly work: string }
   readonly #path: string
   #sizeBytes = 0
@@ -74,6 +79,7 @@ export class StreamEnds {
     this.completeOffset = 0
     this.latestOffset = 0
     this.isCurrent = false
+    this.isSuspect = false
     const fd = openIfExists(files, this.#path, 'read')
     if (fd === undefined) return true
     try {
@@ -130,7 +136,8 @@ export class StreamEnds {
       if (block === undefined) continue
       entry.startOffset = block.readDoubleLE(0)
       this.latestOffset = entry.startOffset
-      if (isIntact && block[IS_LAST_AT] === 1) {
+      this.isSuspect ||= block[IS_LAST_AT] === SUSPECT_LAST
+      if (isIntact && block[IS_LAST_AT] !== 0) {
         this.completeOffset = entry.startOffset
         this.#baseBytes ||= file.position
       }
@@ -178,6 +185,6 @@ function* writeEnds(
     at = ENTRIES_AT
     latest = undefined
   }
-  block[IS_LAST_AT] = 1
+  block[IS_LAST_AT] = LAST
   file.write(block.subarray(0, at))
 }

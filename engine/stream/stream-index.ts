@@ -1,14 +1,21 @@
 /**
- * The streams of a range of the log: their table and their units. A record enters a stream only
- * with the stream's next offset, so a stale copy of its properties changes nothing.
+ * The streams of a range of the log: their table and their units.
+ *
+ *     offset in a record    of the library: an acknowledged event    of a broker: maybe a copy
+ *     the stream's next     enters                                   enters
+ *     used already          enters at the next offset; reported      ignored
+ *     after a gap           enters, and the gap stays; reported      ignored
  */
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
+import process from 'node:process'
+import { assert } from '../base/assert.ts'
 import { StoreError, systemErrorCode } from '../base/errors.ts'
-import type { Logger } from '../base/logger.ts'
+import { type Logger, silentLogger } from '../base/logger.ts'
 import { alignUp, HIGH_WORD } from '../base/units.ts'
 import type { FileSystem } from '../file/file-system.ts'
 import type { RecordView } from '../format/record-decoder.ts'
 import type { LogLocation } from '../log/log-scanner.ts'
+import { isOfLibrary } from '../log/torn-commit.ts'
 import { ChainWalk, isMilestone, skipLinkOf } from './stream-chain.ts'
 import { ESCAPED_NAME_BYTES_MAX, RecordStreams, unescapedName, writeName } from './stream-names.ts'
 import { STEP_COUNT, type Steps } from './stream-steps.ts'
@@ -23,6 +30,8 @@ import { createUnit, UnitLog, unitsPerFileFor } from './unit-log.ts'
 
 /** The most events of one read. */
 const PAGE_EVENTS_MAX = 1024
+/** An offset that is further ahead is taken for corrupt itself. */
+const GAP_EVENTS_MAX = 1024
 
 /** The store around the streams. */
 export interface StreamPlace {
@@ -52,6 +61,10 @@ export class StreamIndex {
   firstUnit = 1
   /** Before this physical offset, a stream's first record says where the stream begins. */
   uncertainOffset = 0
+  /** The same for the library's records, until the end of a replay. */
+  areStartsSuspect = false
+  /** Ids of the streams whose offsets were reported as inconsistent. */
+  readonly #reported = new Set<number>()
   readonly #name = Buffer.alloc(ESCAPED_NAME_BYTES_MAX)
   readonly #named = new RecordStreams()
   readonly #state = createStreamState()
@@ -123,7 +136,8 @@ export class StreamIndex {
     if (!named.open(bytes, view)) return
     while (named.next(bytes)) {
       const id = this.#idOfNamed(bytes, view.physicalOffset)
-      if (id >= 0) this.addEvent(id, named.offset, view.physicalOffset, view.totalBytes)
+      const offset = id < 0 ? -1 : this.#admit(id, named.offset, bytes, view)
+      if (offset >= 0) this.addEvent(id, offset, view.physicalOffset, view.totalBytes)
     }
   }
 
@@ -176,7 +190,8 @@ export class StreamIndex {
   }
 
   /** Continues with a saved table. */
-  adopt({ table, mark }: SavedTable): void {
+  adopt({ table, mark, isSuspect }: SavedTable): void {
+    this.areStartsSuspect = isSuspect
     this.units.files.close()
     this.table = table
     this.units = this.#openUnits(mark.unitEnd, mark.seed)
@@ -212,6 +227,7 @@ export class StreamIndex {
     this.units = this.#openUnits(this.firstUnit, (Math.random() * HIGH_WORD) | 0)
   }
 
+  /** @param offset the stream's next, or any if the stream is empty */
   protected addEvent(
     id: number,
     offset: number,
@@ -219,8 +235,7 @@ export class StreamIndex {
     recordBytes: number,
   ): void {
     const state = this.table.read(id, this.#state)
-    const mayBegin = state.head === 0 && (state.next === 0 || physicalOffset < this.uncertainOffset)
-    if (offset !== state.next && !mayBegin) return
+    assert(offset === state.next || state.head === 0, 'the offsets of a stream are consecutive')
     this.beforeEvent(id, state)
     if (offset !== state.next) {
       state.first = offset
@@ -240,6 +255,39 @@ export class StreamIndex {
 
   /** Is told the state of a stream that is about to get an event. */
   protected beforeEvent(_id: number, _state: StreamState): void {}
+
+  /** Applies the table at the top. @returns the offset that the record gets; -1 for none */
+  #admit(id: number, offset: number, buffer: Buffer, view: RecordView): number {
+    const { next, head } = this.table.read(id, this.#state)
+    if (offset === next) return offset
+    const { physicalOffset } = view
+    if (head === 0 && (next === 0 || physicalOffset < this.uncertainOffset)) return offset
+    if (!isOfLibrary({ buffer, view })) return -1
+    if (head === 0 && this.areStartsSuspect) return offset
+    const record = `the record at physical offset ${physicalOffset}`
+    if (offset < next || offset - next > GAP_EVENTS_MAX) {
+      const fault = offset < next ? `has used offset ${offset} twice` : `jumps to offset ${offset}`
+      this.#report(id, `${fault}: it keeps all events in their order, and ${record} is now ${next}`)
+      return next
+    }
+    this.#report(
+      id,
+      `lacks the events ${next} to ${offset - 1} before ${record}: reading them fails`,
+    )
+    for (let lost = next; lost < offset; lost += 1) this.addEvent(id, lost, physicalOffset, 0)
+    return offset
+  }
+
+  /** Once for each stream. A program without a logger must learn of it too. */
+  #report(id: number, fault: string): void {
+    if (this.#reported.has(id)) return
+    this.#reported.add(id)
+    const { logger, work } = this.place
+    const message = `in ${dirname(work)}, the stream ${this.nameOf(id)} of ${this.topicOf(id)} ${fault}`
+    const code = 'STORE_STREAM_INCONSISTENT'
+    if (logger === silentLogger) process.emitWarning(message, { code })
+    else logger.error(`${message} (${code})`)
+  }
 
   /** -1 for a record of a deleted topic, and for a stream beyond the limits. */
   #idOfNamed(bytes: Buffer, physicalOffset: number): number {

@@ -53,7 +53,7 @@ export class StreamRecovery {
     }
     const { mark } = saved
     index.adopt(saved)
-    const fits = this.#fits(mark, log)
+    const fits = !saved.isSuspect && this.#fits(mark, log)
     // Another program may have deleted segments. Then only the table has their ends.
     const isNeeded = this.ends.completeOffset < startOffset
     try {
@@ -81,6 +81,7 @@ export class StreamRecovery {
     // Ends that were saved for a deletion that did not happen lie within the log.
     const aheadOffset = Math.max(index.startOffset, ends.latestOffset)
     index.uncertainOffset = isKnown && at === 'first' ? aheadOffset : Number.POSITIVE_INFINITY
+    index.areStartsSuspect ||= ends.isSuspect
     index.startOffset = startOffset
     index.endOffset = startOffset
     index.units.baseOffset = startOffset
@@ -103,6 +104,7 @@ export class StreamRecovery {
       }
     }
     index.uncertainOffset = Math.min(index.uncertainOffset, index.endOffset)
+    if (index.endOffset >= log.writtenOffset) index.areStartsSuspect = false
   }
 
   /** @returns whether the end is reached */

@@ -17,7 +17,9 @@ import {
   StreamTable,
 } from './stream-table.ts'
 
-const VERSION = 1
+const VERSION = 2
+/** The same format, from a release whose replay could skip events. */
+const SUSPECT_VERSION = 1
 
 /** What a table belongs to. */
 export interface TableMark {
@@ -85,6 +87,8 @@ export class TableSnapshot {
 export interface SavedTable {
   readonly table: StreamTable
   readonly mark: TableMark
+  /** Whether it may lack events of the log. */
+  readonly isSuspect: boolean
 }
 
 /** Undefined when the file is missing, corrupt or of another version. */
@@ -100,7 +104,8 @@ export function* loadTable(files: FileSystem, path: string): Steps<SavedTable | 
 
 function* readTable(file: BlockFile): Steps<SavedTable | undefined> {
   const header = JSON.parse(file.read()?.toString() ?? '{}') as Header
-  if (header.version !== VERSION) return undefined
+  const isSuspect = header.version === SUSPECT_VERSION
+  if (header.version !== VERSION && !isSuspect) return undefined
   const { count, nameEnd, topics } = header
   const table = new StreamTable(count)
   for (const [name, deletedOffset] of topics) table.addTopic(name, deletedOffset)
@@ -120,5 +125,5 @@ function* readTable(file: BlockFile): Steps<SavedTable | undefined> {
     table.adoptRows(Math.min(PAGE_ROWS, count - table.count))
     yield
   }
-  return { table, mark: header }
+  return { table, mark: header, isSuspect }
 }

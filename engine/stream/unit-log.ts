@@ -3,7 +3,7 @@
  *
  *     ┌────────────────────────────────────────────────────────────────────────┐ 0
  *     │ id of the stream                                               uint32  │
- *     │ size of the record                                             uint32  │
+ *     │ size of the record; 0 for an event that the log lacks          uint32  │
  *     │ units back to the stream's previous one; 0 for none            uint32  │
  *     │ units back to an earlier one, see stream-chain.ts; 0 for none  uint32  │
  *     │ physical offset of the record, modulo 2^48                     uint48  │

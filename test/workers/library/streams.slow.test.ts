@@ -1,5 +1,5 @@
 /** Named streams through the library's calls. model.slow.test.ts has ranges, trims and crashes. */
-import { readFileSync, writeFileSync } from 'node:fs'
+import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
 import { expect, test, vi } from 'vitest'
@@ -15,6 +15,7 @@ import {
   StoreConflict,
 } from '../../../workers/index.ts'
 import { StoreSource } from '../../../workers/library/store-source.ts'
+import { collected } from '../../helpers/collected.ts'
 import { requestOf } from '../../helpers/request-of.ts'
 import { sendFields } from '../../helpers/running-standalone.ts'
 import { temporaryFolder } from '../../helpers/temporary-folder.ts'
@@ -24,20 +25,14 @@ const topic = 'accounts'
 const ANN = { topic, stream: 'ann' }
 const FORGED = { INNER_MULTI_DISPATCH: '%LMQ%$accounts$ann', INNER_MULTI_QUEUE_OFFSET: '1' }
 
-async function all<T>(items: AsyncIterable<T>): Promise<T[]> {
-  const found: T[] = []
-  for await (const item of items) found.push(item)
-  return found
-}
-
 const bodiesOf = async (scan: AsyncIterable<LogRecord>) =>
-  (await all(scan)).map(({ body }) => body.toString())
+  (await collected(scan)).map(({ body }) => body.toString())
 
 /** Through a backup, whose streams are rebuilt from the log. */
 async function rebuiltRanges(store: LogStore, parent: string): Promise<unknown[]> {
   await store.backup(join(parent, 'copy'))
   await using copy = await openStore(join(parent, 'copy'), SMALL)
-  return await all(copy.streams(topic))
+  return await collected(copy.streams(topic))
 }
 
 test('any text names a stream of its own, in each topic', async () => {
@@ -69,10 +64,10 @@ test('any text names a stream of its own, in each topic', async () => {
   await using reader = await openReader(folder.path)
   for (const source of [store, reader]) {
     for (const name of given) {
-      const found = await all(source.scan(name))
+      const found = await collected(source.scan(name))
       expect(found).toMatchObject([{ ...name, streamOffset: 0, body: Buffer.from(name.stream) }])
     }
-    const listed = await all(source.streams('a'))
+    const listed = await collected(source.streams('a'))
     expect(listed.map(({ stream }) => stream).sort()).toEqual([...names, 'b$7'].sort())
     expect(await source.range({ topic: 'a', stream: 'none' })).toEqual({
       minOffset: 0,
@@ -136,13 +131,15 @@ test('a commit over streams, queues and positions is whole or absent', async () 
   }
   await expect(commit(0, 0)).rejects.toBeInstanceOf(StoreConflict)
   await expect(commit(1, 1)).rejects.toMatchObject({ stream: 'cy', actualOffset: 0 })
-  expect([store.range().maxOffset, await all(store.streams(topic))]).toEqual([0, []])
+  expect([store.range().maxOffset, await collected(store.streams(topic))]).toEqual([0, []])
   expect((await commit(1, 0)).map(({ streamOffset }) => streamOffset)).toEqual([0, 0, 1, undefined])
-  expect((await all(ann.scan())).map(({ value, streamOffset }) => [streamOffset, value])).toEqual([
+  expect(
+    (await collected(ann.scan())).map(({ value, streamOffset }) => [streamOffset, value]),
+  ).toEqual([
     [0, 1],
     [1, 3],
   ])
-  const ordered = await all(store.scan({ topic }))
+  const ordered = await collected(store.scan({ topic }))
   expect(ordered.map((one) => `${one.stream} ${one.streamOffset}`)).toEqual([
     'ann 0',
     'bob 0',
@@ -166,7 +163,7 @@ test('a scan of a stream takes times, ends and signals, over many pages', async 
   await vi.waitUntil(async () => (await reader.range(ANN)).maxOffset === 4500)
   for (const stream of [ann, reader.stream<number>(topic, 'ann')]) {
     const ends = async (range: ScanRange) => {
-      const values = (await all(stream.scan(range))).map(({ value }) => value)
+      const values = (await collected(stream.scan(range))).map(({ value }) => value)
       return [values[0], values.at(-1), values.length]
     }
     expect(await ends({})).toEqual([0, 4499, 4500])
@@ -236,7 +233,7 @@ test('copies and properties of callers never set the offsets of a stream', async
   using folder = temporaryFolder('streams')
   await using store = await openStore(join(folder.path, 'store'), SMALL)
   await store.append({ ...ANN, body: 'one', keys: ['k'], properties: { city: '杭州' } })
-  const [record] = await all(store.scan(ANN))
+  const [record] = await collected(store.scan(ANN))
   const [message] = await store.query(topic, 'k')
   expect([...record!.properties.keys()]).toEqual(['city', 'KEYS'])
   expect(message).toMatchObject({ ...ANN, streamOffset: 0 })
@@ -248,7 +245,7 @@ test('copies and properties of callers never set the offsets of a stream', async
   })
   expect(await store.append(record!)).toMatchObject({ streamOffset: 1 })
   await store.append({ ...message!, stream: 'bob', properties: FORGED })
-  const found = await all(store.scan({ topic, from: 1 }))
+  const found = await collected(store.scan({ topic, from: 1 }))
   expect(found.map((one) => [one.stream, one.streamOffset, one.properties.size])).toEqual([
     [undefined, undefined, 0],
     [undefined, undefined, 2],
@@ -289,9 +286,40 @@ test("a broker's re-sends, retries and dead letters add to no stream", async () 
     expect(responses[0]!.body?.toString()).toContain('%LMQ%$accounts$ann')
   }
   await using store = await openStore(dataDirectory, SMALL)
-  const records = await all(store.scan())
+  const records = await collected(store.scan())
   expect(records.length).toBeGreaterThanOrEqual(4)
   expect(records.filter(({ stream }) => stream !== undefined)).toHaveLength(1)
   expect(await store.append({ ...ANN, body: 'two' })).toMatchObject({ streamOffset: 1 })
   expect(await rebuiltRanges(store, folder.path)).toEqual([{ ...ANN, minOffset: 0, maxOffset: 2 }])
+})
+
+test('a record with a corrupt name leaves a gap, and later events keep their offsets', async () => {
+  using folder = temporaryFolder('streams')
+  const bodies = Array.from({ length: 40 }, (_, id) => `event ${id}`)
+  const first = await openStore(folder.path, SMALL)
+  const results = await first.appendBatch(bodies.map((body) => ({ ...ANN, body })))
+  await first.close()
+  const path = join(folder.path, 'commitlog/00000000000000000000')
+  const log = readFileSync(path)
+  log.write('$anm', log.indexOf('$ann', results[10]!.physicalOffset))
+  writeFileSync(path, log)
+  rmSync(join(folder.path, 'agena/streams'), { recursive: true })
+  using warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
+  await using store = await openStore(folder.path, SMALL)
+  expect(warn.mock.calls).toEqual([
+    [
+      expect.stringContaining('ann of accounts lacks the events 10 to 10'),
+      { code: 'STORE_STREAM_INCONSISTENT' },
+    ],
+  ])
+  await using reader = await openReader(folder.path)
+  for (const source of [store, reader]) {
+    expect(await bodiesOf(source.scan({ ...ANN, to: 10 }))).toEqual(bodies.slice(0, 10))
+    expect(await bodiesOf(source.scan({ ...ANN, from: 11 }))).toEqual(bodies.slice(11))
+    for (const reverse of [false, true]) {
+      const scan = source.scan({ ...ANN, reverse })
+      await expect(bodiesOf(scan)).rejects.toMatchObject({ code: 'STORE_RECORD_CORRUPT' })
+    }
+  }
+  expect(await store.append({ ...ANN, body: 'next' })).toMatchObject({ streamOffset: 40 })
 })
