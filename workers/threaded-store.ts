@@ -79,6 +79,8 @@ export class ThreadedStore extends Lifecycle {
   /**
    * Opens the store in a directory, and creates the directory when it is missing.
    * @param batchTopics topics that store batches as one record, see {@link keepBatches}
+   * @param isOwnerReady no segment is deleted while it is false: the owner's listeners, which know
+   * what is still needed, can only be added to an open store
    * @throws {StoreError} see {@link MessageStore.open}; `STORE_OPTION_INVALID`,
    * `STORE_WORKER_FAILED`
    */
@@ -87,9 +89,11 @@ export class ThreadedStore extends Lifecycle {
     options: ThreadedStoreOptions = {},
     batchTopics: readonly string[] = [],
     hasReaders = false,
+    isOwnerReady = (): boolean => true,
   ): Promise<ThreadedStore> {
     const start = await prepareStore(directory, options, batchTopics)
     const store = new ThreadedStore(start, hasReaders)
+    store.listen({ needsSegment: () => !isOwnerReady() })
     try {
       await store.#threads.ready()
     } catch (error) {

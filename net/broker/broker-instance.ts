@@ -101,18 +101,19 @@ export class BrokerInstance extends Lifecycle implements Instance {
     const tls = await loadTls(config.tls, logger)
     const { onScanProgress, clock, member } = extras
     const isBuildingLimited = member !== undefined
-    const opened = openBrokerStore(config, { logger, onScanProgress, isBuildingLimited, clock })
+    let broker: BrokerInstance | undefined
+    const isReady = (): boolean => broker !== undefined && broker.#parts?.isComplete === true
+    const options = { logger, onScanProgress, isBuildingLimited, clock }
+    const opened = openBrokerStore(config, options, isReady)
     const store = await opened.catch(async (error: unknown) => {
       await tls.close()
       throw error
     })
-    const broker = new BrokerInstance(
+    broker = new BrokerInstance(
       new BrokerSettings(config, extras.configFile),
       { store, tls },
       extras,
     )
-    // Until the capabilities exist, nobody knows which messages are still needed.
-    store.listen({ needsSegment: () => broker.#parts === undefined })
     try {
       await broker.#open()
     } catch (error) {

@@ -94,6 +94,8 @@ export class BrokerParts implements Closable {
   slave: SlaveRole | undefined
   /** Only a master has it. */
   pops: PopService | undefined
+  /** False between two roles and during the stop, when nobody knows which messages are needed. */
+  isComplete = true
   readonly #context: BrokerContext
   readonly #locks = new QueueLocks()
   readonly #advice = new RoleAdvice()
@@ -169,9 +171,11 @@ export class BrokerParts implements Closable {
   async lead(): Promise<void> {
     const { slave } = this
     assert(slave !== undefined, 'only a slave is promoted')
+    this.isComplete = false
     await this.#own.close()
     this.slave = undefined
     this.#openMaster(slave.slave.link.newTopics)
+    this.isComplete = true
   }
 
   /** Name servers know that this broker leads, so consumers find it when they ask. */
@@ -363,6 +367,7 @@ export class BrokerParts implements Closable {
   }
 
   async close(): Promise<void> {
+    this.isComplete = false
     this.#context.durability.close()
     await this.#all.close()
     if (this.master === undefined) return

@@ -72,8 +72,6 @@ export class LogStore extends BackgroundLifecycle {
   /** @internal See {@link openStore}. */
   static async open(store: ThreadedStore, { logger }: LogStoreOptions): Promise<LogStore> {
     const opened = new LogStore(store)
-    // Until the positions are loaded, any segment may have them.
-    const endHold = store.listen({ needsSegment: () => true })
     try {
       keepWaitingMessages(store, logger ?? silentLogger)
       const saved = await loadPositions(opened.#source, false)
@@ -84,7 +82,6 @@ export class LogStore extends BackgroundLifecycle {
       await opened.close()
       throw withStoreCode(error, 'read the positions in', store.layout.root)
     }
-    endHold()
     return opened
   }
 
@@ -407,7 +404,18 @@ export async function openStore(
   directory: string,
   options: LogStoreOptions = {},
 ): Promise<LogStore> {
-  const store = await openEngine(directory, options)
-  await markAsLibraryStore(store)
-  return LogStore.open(store, options)
+  return openStoreOf('library', directory, options)
+}
+
+/** @param owner a broker's store does not get the library's sizes and retention rule */
+export async function openStoreOf(
+  owner: 'library' | 'broker',
+  directory: string,
+  options: LogStoreOptions,
+): Promise<LogStore> {
+  let opened: LogStore | undefined
+  const store = await openEngine(directory, options, () => opened !== undefined)
+  if (owner === 'library') await markAsLibraryStore(store)
+  opened = await LogStore.open(store, options)
+  return opened
 }

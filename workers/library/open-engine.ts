@@ -25,6 +25,7 @@ export interface LogStoreOptions extends ThreadedStoreOptions {
 export async function openEngine(
   directory: string,
   given: LogStoreOptions,
+  isOwnerReady: () => boolean,
 ): Promise<ThreadedStore> {
   if (!isRecord(given)) throw new StoreError('STORE_OPTION_INVALID', 'options must be an object')
   const { publishWritten = false, logDirectories, readOnlyLogDirectories, ...options } = given
@@ -40,7 +41,7 @@ export async function openEngine(
   }
   const all = { ...options, ...folders }
   await restoreIfEmpty(root, all)
-  const store = await ThreadedStore.open(root, all, [], true)
+  const store = await ThreadedStore.open(root, all, [], true, isOwnerReady)
   await startTier(store, 'owner')
   tierOf(store)?.lead()
   if (publishWritten) publishWrites(store, options.logger)

@@ -22,6 +22,7 @@ export function tierOfBroker(tier: string, brokerName: string): string {
 export async function openBrokerStore(
   config: BrokerConfig,
   extras: ThreadedStoreOptions & { readonly logger: Logger },
+  isOwnerReady: () => boolean,
 ): Promise<ThreadedStore> {
   const { storeDirectory: directory } = config
   const tier = tierOfBroker(config.store.tier ?? '', config.brokerName)
@@ -31,7 +32,7 @@ export async function openBrokerStore(
   }
   const options = { ...withRetention(config, extras.logger), ...extras, tier }
   const batchTopics = savedBatchTopics(storeLayout(directory).config)
-  const store = await ThreadedStore.open(directory, options, batchTopics)
+  const store = await ThreadedStore.open(directory, options, batchTopics, false, isOwnerReady)
   await startTier(store, role)
   return store
 }

@@ -8,8 +8,7 @@ import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
 import { type LogFolderOptions, storeLayout } from '../../../engine/file/store-layout.ts'
 import { withKnownFolders } from '../../../engine/store/found-store.ts'
 import { manifestCopyPath } from '../../../engine/store/tier-mark.ts'
-import { LogStore } from '../../../workers/library/log-store.ts'
-import { openEngine } from '../../../workers/library/open-engine.ts'
+import { type LogStore, openStoreOf } from '../../../workers/library/log-store.ts'
 import { TextEncodingError } from '../../protocol/text-encoding.ts'
 import { inputLines } from '../input-lines.ts'
 import { shardStoresOf } from '../shards/shard-stores.ts'
@@ -91,8 +90,7 @@ async function openForImport(directory: string, folders: LogFolderOptions): Prom
   }
   const known = withKnownFolders(nodeFileSystem(), directory, folders)
   const sizes = { ...existingSizes(directory), messageBytesMax: BODY_BYTES_MAX }
-  // The store is for a broker, so it does not get the library's retention rule.
-  return LogStore.open(await openEngine(directory, { ...sizes, ...known }), {})
+  return openStoreOf('broker', directory, { ...sizes, ...known })
 }
 
 /** Appends messages in batches. Those of one queue go to one of the stores, in their order. */

@@ -316,3 +316,22 @@ describe('a truncation', () => {
     }
   })
 })
+
+test.each([
+  ['age', { expire: true, fileReservedMs: 1, deleteWhen: [...Array(24).keys()].join(';') }],
+  ['size', { logBytesMax: 8_192, whenFull: 'drop-oldest' }],
+] as const)('positions survive a segment that is due by its %s at the start', async (_, limit) => {
+  using folder = temporaryFolder('due')
+  const sizes = { size: 'small', segmentBytes: 4_096 } as const
+  {
+    await using store = await openStore(folder.path, sizes)
+    await store.commit([], { positions: { mailer: 700 } })
+    await store.appendBatch(Array.from({ length: 200 }, () => ({ topic: 'mail', body: 'hello' })))
+  }
+  {
+    await using store = await openStore(folder.path, { ...sizes, ...limit })
+    await expect.poll(() => store.range().minOffset).toBeGreaterThan(0)
+  }
+  await using store = await openStore(folder.path, sizes)
+  expect(store.position('mailer')).toBe(700)
+})
