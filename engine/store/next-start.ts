@@ -1,6 +1,6 @@
 /**
- * What the next start will do with a store, for `verify` and `repair`. They run the start's own
- * examination, with the settings that the store had last. Only reads.
+ * What the next start will do with a store, for `verify`, `repair` and `export`. They run the
+ * start's own examination, with the settings that the store had last. Only reads.
  */
 import { StoreError } from '../base/errors.ts'
 import { silentLogger } from '../base/logger.ts'
@@ -21,7 +21,7 @@ import { loadLibrarySettings } from './library-settings.ts'
 import { clampedCheckpoint, loadCheckpoint, safeTimestampMs } from './store-checkpoint.ts'
 import type { StoreCut } from './store-cut.ts'
 import { examinePositions, type StorePlace } from './store-examination.ts'
-import { parseStoreOptions } from './store-options.ts'
+import { parseStoreOptions, type StoreOptions } from './store-options.ts'
 import { planRecovery, type RecoveryPlan } from './store-recovery.ts'
 
 export class NextStart {
@@ -29,8 +29,17 @@ export class NextStart {
   readonly #place: StorePlace
 
   /** @throws {StoreError} as {@link planRecovery} */
-  constructor(files: FileSystem, layout: StoreLayout, onCorruption: CorruptionPolicy) {
-    const config = parseStoreOptions({ ...foundBuildSettings(files, layout), onCorruption })
+  constructor(
+    files: FileSystem,
+    layout: StoreLayout,
+    onCorruption: CorruptionPolicy,
+    changes: StoreOptions = {},
+  ) {
+    const config = parseStoreOptions({
+      ...foundBuildSettings(files, layout),
+      ...changes,
+      onCorruption,
+    })
     this.#place = { files, layout, config, logger: silentLogger }
     this.plan = planRecovery(this.#place)
   }

@@ -116,11 +116,11 @@ export class QueueFiles {
   }
 }
 
-/** Sorts the queues that users see, and removes duplicates. */
-export function listedQueues(names: readonly QueueName[]): QueueName[] {
+/** Sorts the queues of one topic, or all that users see, and removes duplicates. */
+export function listedQueues(names: readonly QueueName[], wanted?: string): QueueName[] {
   const unique = new Map(names.map((name) => [`${name.topic}/${name.queueId}`, name]))
   return [...unique.values()]
-    .filter(({ topic }) => topic !== POSITIONS_TOPIC)
+    .filter(({ topic }) => (wanted === undefined ? topic !== POSITIONS_TOPIC : topic === wanted))
     .sort((left, right) => {
       if (left.topic === right.topic) return left.queueId - right.queueId
       return left.topic < right.topic ? -1 : 1

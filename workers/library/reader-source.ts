@@ -18,6 +18,7 @@ import { LogScanner } from '../../engine/log/log-scanner.ts'
 import { ScannedQueues } from '../../engine/log/scanned-queues.ts'
 import { listSegmentStarts } from '../../engine/log/segment-listing.ts'
 import { type ClockSteps, loadClockSteps } from '../../engine/queue/clock-steps.ts'
+import { DeletedTopics } from '../../engine/queue/deleted-topics.ts'
 import { countQueues } from '../../engine/queue/queue-recovery.ts'
 import { foundQueuesPlace } from '../../engine/queue/queues-place.ts'
 import { openQueue } from '../../engine/queue/readable-queue.ts'
@@ -51,6 +52,14 @@ import { WakeUps } from './wake-ups.ts'
 /** For file systems whose changes `fs.watch` does not report. */
 const POLL_MS = 500
 
+/** A log as a recovery has found it. */
+export interface RecoveredLog {
+  readonly segmentBytes: number
+  readonly endOffset: number
+  /** The queue files are complete before this offset. */
+  readonly builtOffset: number
+}
+
 export class ReaderSource implements LogSource {
   readonly segments: SegmentFiles
   readonly patience = new PatientReads(silentLogger)
@@ -59,6 +68,7 @@ export class ReaderSource implements LogSource {
   readonly #files: FileSystem
   readonly #layout: StoreLayout
   readonly #queues: QueueFiles
+  readonly #recovered: RecoveredLog | undefined
   readonly #history: FollowedHistory
   /** By whether the scans are durable, since those end earlier. */
   readonly #unbuilt = new Map<boolean, UnbuiltQueues>()
@@ -75,10 +85,13 @@ export class ReaderSource implements LogSource {
   /** Walks of the log run one after the other. */
   #walk: Promise<unknown> = Promise.resolve()
 
-  /** @throws {StoreError} `STORE_FORM_UNSUPPORTED` */
-  constructor(files: FileSystem, layout: StoreLayout) {
+  /**
+   * @param recovered reads this log, instead of following the writer's marks
+   * @throws {StoreError} `STORE_FORM_UNSUPPORTED`
+   */
+  constructor(files: FileSystem, layout: StoreLayout, recovered?: RecoveredLog) {
     // The first read may overlap with a write.
-    const mark = loadDurableMark(files, layout) ?? loadDurableMark(files, layout)
+    const mark = recovered ?? loadDurableMark(files, layout) ?? loadDurableMark(files, layout)
     if (mark === undefined) {
       const message = `${layout.root} has no durable mark: Agena has to open the store first`
       throw new StoreError('STORE_FORM_UNSUPPORTED', message)
@@ -90,9 +103,11 @@ export class ReaderSource implements LogSource {
     this.segments = new SegmentFiles(files, { directory: layout.logFolders, segmentBytes })
     this.#files = files
     this.#layout = layout
+    this.#recovered = recovered
     this.#history = new FollowedHistory(files, layout)
     this.#place = { ...found, fileBytes, workDirectory: layout.work }
     this.#queues = new QueueFiles(files, this.#place, this.segments)
+    if (recovered !== undefined) return
     this.#watcher = watchFolder(layout.work, () => this.#wakeUps.wakeAll())
   }
 
@@ -123,10 +138,10 @@ export class ReaderSource implements LogSource {
     return this.#coded(() => loadClockSteps(this.#files, this.#layout.work))
   }
 
-  queues(): Promise<QueueRange[]> {
+  queues(topic?: string): Promise<QueueRange[]> {
     return this.#withUnbuilt(true, (unbuilt) => {
       const ends = new QueueEnds(this.#files, this.#place)
-      return listedQueues([...this.#queues.names(), ...unbuilt.names(), ...ends.queues])
+      return listedQueues([...this.#queues.names(), ...unbuilt.names(), ...ends.queues], topic)
         .map((queue) => ({ ...queue, ...this.#rangeOf(queue, unbuilt, ends) }))
         .filter(({ maxOffset }) => maxOffset > 0)
     })
@@ -233,8 +248,8 @@ export class ReaderSource implements LogSource {
       this.#startOffset = listSegmentStarts(files, layout.logFolders)[0] ?? this.#startOffset
     }
     const minOffset = this.#startOffset
-    const maxOffset = Math.max(minOffset, durableOffset, durable ? 0 : this.#writtenOffset)
-    return { minOffset, maxOffset }
+    const markedOffset = Math.max(durableOffset, durable ? 0 : this.#writtenOffset)
+    return { minOffset, maxOffset: Math.max(minOffset, this.#recovered?.endOffset ?? markedOffset) }
   }
 
   /** Walks the log to its present end, and then calls `use`. */
@@ -267,6 +282,7 @@ export class ReaderSource implements LogSource {
       unbuilt = new UnbuiltQueues(this.segments, builtOffset)
       this.#unbuilt.set(durable, unbuilt)
     }
+    unbuilt.deleted = new DeletedTopics(this.#files, this.#layout.work)
     unbuilt.moveStart(builtOffset)
     while (unbuilt.endOffset < maxOffset) {
       await unbuilt.extend(maxOffset)
@@ -286,6 +302,7 @@ export class ReaderSource implements LogSource {
 
   /** How far the writer has built the queues, by its marks. */
   async #markedOffset({ minOffset, maxOffset }: LogRange): Promise<number> {
+    if (this.#recovered !== undefined) return Math.max(minOffset, this.#recovered.builtOffset)
     if (!this.#files.exists(this.#layout.abort)) {
       return this.#hasAllQueues(maxOffset) ? maxOffset : minOffset
     }

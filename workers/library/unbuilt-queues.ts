@@ -9,6 +9,7 @@ import { KIB } from '../../engine/base/units.ts'
 import { messageCountOf } from '../../engine/format/inner-batch.ts'
 import type { RecordView } from '../../engine/format/record-decoder.ts'
 import { entersConsumeQueue } from '../../engine/format/sys-flag.ts'
+import type { DeletedTopics } from '../../engine/queue/deleted-topics.ts'
 import type { QueueName } from './arguments.ts'
 import type { LazyRecord } from './log-record.ts'
 import type { QueuePart } from './log-source.ts'
@@ -33,6 +34,8 @@ export class UnbuiltQueues {
   /** The part that is walked. */
   startOffset: number
   endOffset: number
+  /** The log still has their records. */
+  deleted: DeletedTopics | undefined
   readonly #segments: SegmentFiles
   readonly #queues = new BytesMap<FoundQueue>()
 
@@ -117,7 +120,9 @@ export class UnbuiltQueues {
 
   #stretchesOf({ topic, queueId }: QueueName): readonly Stretch[] {
     const name = Buffer.from(topic)
-    return this.#queues.get(name, 0, name.length, queueId)?.stretches ?? []
+    const stretches = this.#queues.get(name, 0, name.length, queueId)?.stretches ?? []
+    const isDeleted = this.deleted?.has(topic, stretches.at(-1)?.startOffset ?? 0) === true
+    return isDeleted ? [] : stretches
   }
 
   #add(bytes: Buffer, view: RecordView): void {

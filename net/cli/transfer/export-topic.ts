@@ -1,27 +1,25 @@
-/** Prints the messages of a topic from a store, without a broker. */
+/**
+ * Prints the messages of a topic from a store, without a broker. They are those that the store's
+ * next start would have, also if they are neither flushed nor in a queue file yet.
+ */
 
+import process from 'node:process'
 import { StoreError } from '../../../engine/base/errors.ts'
-import { DescriptorCache } from '../../../engine/file/descriptor-cache.ts'
-import type { FileSystem } from '../../../engine/file/file-system.ts'
 import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
 import type { LogFolderOptions, StoreLayout } from '../../../engine/file/store-layout.ts'
-import { isPreBlankUnit } from '../../../engine/format/consume-queue-format.ts'
 import { messagesInside } from '../../../engine/format/inner-batch.ts'
-import { type StoredMessage, toStoredMessage } from '../../../engine/format/stored-message.ts'
-import { LogScanner, ScanStep } from '../../../engine/log/log-scanner.ts'
-import { findQueueEnd } from '../../../engine/queue/consume-queue-files.ts'
-import { listConsumeQueues } from '../../../engine/queue/consume-queue-store.ts'
-import { findQueueEdge, type SearchedQueue } from '../../../engine/queue/queue-time-search.ts'
-import { unitsOf } from '../../../engine/queue/queue-units.ts'
-import { foundQueuesPlace } from '../../../engine/queue/queues-place.ts'
-import { openQueue, type ReadableQueue } from '../../../engine/queue/readable-queue.ts'
-import type { TimeEdge } from '../../../engine/queue/time-search.ts'
+import type { StoredMessage } from '../../../engine/format/stored-message.ts'
+import { DeletedTopics } from '../../../engine/queue/deleted-topics.ts'
 import { checkDataForms } from '../../../engine/store/data-forms.ts'
 import { findStore } from '../../../engine/store/found-store.ts'
 import { assertLogIsThere } from '../../../engine/store/missing-log.ts'
-import { findIncompleteQueues } from '../../../engine/store/queue-inventory.ts'
-import { listStoreSegments } from '../../../engine/store/store-segments.ts'
-import { withStream } from '../../../workers/library/log-record.ts'
+import { NextStart } from '../../../engine/store/next-start.ts'
+import { manifestCopyPath } from '../../../engine/store/tier-mark.ts'
+import { streamEndsPath } from '../../../engine/stream/stream-ends.ts'
+import type { QueueRange } from '../../../workers/library/log-source.ts'
+import { ReaderSource } from '../../../workers/library/reader-source.ts'
+import { planScan, type ScanRange } from '../../../workers/library/scan-options.ts'
+import { type Pages, scanPages } from '../../../workers/library/scan-pages.ts'
 import { savedLifetimeMs } from '../../broker/topics/saved-lifetime.ts'
 import { printLine } from '../print-message.ts'
 import { shardStoresOf } from '../shards/shard-stores.ts'
@@ -44,7 +42,7 @@ export interface ExportRequest {
   readonly to: ExportPlace | undefined
 }
 
-const OPEN_FILES_MAX = 100
+type Messages = AsyncGenerator<StoredMessage, void, undefined>
 
 /**
  * Prints each message as a line. @throws {TransferError} @throws {StoreError} as a store's reader
@@ -55,7 +53,7 @@ export async function exportTopic(request: ExportRequest): Promise<void> {
   let unknownCount = 0
   for (const { index, ...store } of stores) {
     try {
-      for (const message of messagesOf({ ...request, ...store })) {
+      for await (const message of messagesOf({ ...request, ...store })) {
         await printLine(await exportedLine(message, index))
       }
     } catch (error) {
@@ -68,103 +66,118 @@ export async function exportTopic(request: ExportRequest): Promise<void> {
 }
 
 /**
- * The messages of a topic, queue by queue in order.
+ * The messages of a topic, queue by queue. With streams, which may span queues, in the log's order.
  * @throws {TransferError} `TRANSFER_TOPIC_UNKNOWN`
- * @throws {StoreError} `STORE_DIRECTORY_UNUSABLE`, `STORE_LOG_MISSING`,
- * `STORE_RECORD_CORRUPT` where the log is damaged, `STORE_FILE_INVALID` when queue files are lost
+ * @throws {StoreError} `STORE_DIRECTORY_UNUSABLE`, `STORE_LOG_MISSING`; `STORE_RECORD_CORRUPT` or
+ * `STORE_LOG_CORRUPT` after the messages that can be read; `STORE_OFFSET_GONE` or
+ * `STORE_GENERATION_CHANGED` when a writer deletes them meanwhile
  */
-export function* messagesOf(request: ExportRequest): Generator<StoredMessage, void, undefined> {
+export async function* messagesOf(request: ExportRequest): Messages {
+  const { topic, queueId } = request
   const files = nodeFileSystem()
   const layout = findStore(files, request.directory, request.folders)
   assertLogIsThere({ files, layout })
-  const listing = listStoreSegments(files, layout)
-  const log = { directory: layout.logFolders, segmentBytes: listing.segmentBytes }
-  const logStartOffset = listing.startOffsets[0] ?? 0
-  const limit = (listing.startOffsets.at(-1) ?? 0) + listing.segmentBytes
-  const descriptors = new DescriptorCache(files, { intent: 'read', countMax: OPEN_FILES_MAX })
-  const scanner = new LogScanner(files, log, { checkCrc: true })
-  const queues = [...listConsumeQueues(files, foundQueuesPlace(files, layout))]
-    .filter(({ topic, queueId }) => topic === request.topic && isWanted(queueId, request))
-    .map((place) => openQueue(files, { ...place, descriptors }))
-    .sort((left, right) => left.queueId - right.queueId)
-  assertQueuesAreThere(files, layout, { logStartOffset, builtOffset: limit }, request)
-  if (queues.length === 0) {
-    checkDataForms(files, layout.root)
-    throw unknown(request)
-  }
-  const lifetimeMs = savedLifetimeMs(layout.config, request.topic)
-  const store = { log, workDirectory: layout.work }
+  const deletedOffset = (): number => new DeletedTopics(files, layout.work).untilOffsetOf(topic)
+  const deletedBefore = deletedOffset()
+  const { source, corruption } = openRecovered(layout)
   try {
-    for (const queue of queues) {
-      const range = rangeOf(files, queue, store, { logStartOffset, lifetimeMs }, request)
-      for (const { unit } of unitsOf(files, queue.location, range.fromOffset, range.toOffset)) {
-        if (unit.recordBytes <= 0 || isPreBlankUnit(unit)) continue
-        const { physicalOffset } = unit
-        if (scanner.at(physicalOffset, limit) !== ScanStep.RECORD) throw damaged(physicalOffset)
-        for (const message of messagesInside(
-          withStream(toStoredMessage(scanner.buffer, scanner.view)),
-        )) {
-          const { queueOffset } = message
-          if (queueOffset >= range.fromOffset && queueOffset < range.toOffset) yield message
-        }
-      }
+    const queues = (await source.queues(topic)).filter(
+      (queue) => queueId === undefined || queue.queueId === queueId,
+    )
+    if (queues.length === 0) {
+      checkDataForms(files, layout.root)
+      throw corruption ?? unknown(request)
+    }
+    if (files.exists(manifestCopyPath(layout))) warnOfTier(queues, request)
+    const lifetimeMs = savedLifetimeMs(layout.config, topic)
+    const scans = queues.map((queue) => messagesOfQueue(source, queue, request, lifetimeMs))
+    if (files.exists(streamEndsPath(layout.work))) yield* inLogOrder(scans)
+    else for (const scan of scans) yield* scan
+    if (corruption !== undefined) throw corruption
+    if (deletedOffset() > deletedBefore) {
+      throw new StoreError('STORE_OFFSET_GONE', `${topic} was deleted during the export`)
     }
   } finally {
-    scanner.close()
-    descriptors.close()
+    source.close()
   }
 }
 
-/** An export must not pass for complete when it is not. */
-function assertQueuesAreThere(
-  files: FileSystem,
-  layout: StoreLayout,
-  log: { logStartOffset: number; builtOffset: number },
-  request: ExportRequest,
-): void {
-  const lost = findIncompleteQueues(files, layout, log).find(
-    ({ topic, queueId }) => topic === request.topic && isWanted(queueId, request),
-  )
-  const folder = files.exists(layout.consumeQueue) ? lost?.location.directory : layout.consumeQueue
-  if (folder === undefined) return
-  checkDataForms(files, layout.root)
-  const advice = 'start the broker or open the store once, which rebuilds them from the log'
-  throw new StoreError('STORE_FILE_INVALID', `queue files are missing in ${folder}: ${advice}`)
+/** A log whose corruption prevents a start is read as far as its queue files reach. */
+function openRecovered(layout: StoreLayout): {
+  source: ReaderSource
+  corruption: StoreError | undefined
+} {
+  const files = nodeFileSystem()
+  const start = new NextStart(files, layout, 'refuse', { index: false })
+  const scanned = start.scan()
+  const corruption = scanned.decision === 'refuse' ? start.findError(scanned) : undefined
+  const source = new ReaderSource(files, layout, {
+    segmentBytes: start.plan.input.listing.segmentBytes,
+    endOffset: corruption ? scanned.durableOffset : scanned.endOffset,
+    builtOffset: corruption ? scanned.durableOffset : scanned.redoFromOffset,
+  })
+  return { source, corruption }
 }
 
-interface OffsetRange {
-  readonly fromOffset: number
-  readonly toOffset: number
-}
-
-function isWanted(queueId: number, request: ExportRequest): boolean {
-  return request.queueId === undefined || request.queueId === queueId
-}
-
-function rangeOf(
-  files: FileSystem,
-  queue: ReadableQueue,
-  store: Pick<SearchedQueue, 'log' | 'workDirectory'>,
-  { logStartOffset, lifetimeMs }: { logStartOffset: number; lifetimeMs: number },
-  { from, to }: ExportRequest,
-): OffsetRange {
-  const minOffset = queue.minQueueOffset(logStartOffset)
-  const endOffset = findQueueEnd(files, queue.location)
-  const resolve = (place: ExportPlace, edge: TimeEdge): number => {
+async function* messagesOfQueue(
+  source: ReaderSource,
+  { minOffset, maxOffset, ...queue }: QueueRange,
+  { from, to = { offset: maxOffset } }: ExportRequest,
+  lifetimeMs: number,
+): Messages {
+  // A broker has topics whose names the library would reject.
+  const scan = (range: ScanRange): Pages => scanPages(source, { ...planScan(range, true), queue })
+  const offsetOf = async (place: ExportPlace): Promise<number> => {
     if ('offset' in place) return place.offset
-    const searched = { ...store, queue: queue.location, minOffset, endOffset }
-    return findQueueEdge(files, searched, edge, place.timestampMs)
+    for await (const [first] of scan({ from: new Date(place.timestampMs) })) {
+      if (first !== undefined) return first.queueOffset
+    }
+    return maxOffset
   }
-  const first = lifetimeMs > 0 ? { timestampMs: Date.now() - lifetimeMs } : { offset: minOffset }
-  return {
-    fromOffset: Math.max(resolve(first, 'start'), from === undefined ? 0 : resolve(from, 'start')),
-    toOffset: Math.min(endOffset, to === undefined ? endOffset : resolve(to, 'end')),
+  const unexpired = lifetimeMs > 0 ? await offsetOf({ timestampMs: Date.now() - lifetimeMs }) : 0
+  const start = Math.max(minOffset, unexpired, from === undefined ? 0 : await offsetOf(from))
+  const end = 'offset' in to ? Math.min(to.offset, maxOffset) : maxOffset
+  if (start >= end) return
+  for await (const page of scan({
+    from: start,
+    to: 'offset' in to ? end : new Date(to.timestampMs),
+  })) {
+    source.assertUnchanged()
+    for (const record of page) {
+      for (const message of messagesInside(record.toMessage())) {
+        if (message.queueOffset >= start && message.queueOffset < end) yield message
+      }
+    }
   }
 }
 
-function damaged(physicalOffset: number): StoreError {
-  const message = `no whole record at ${physicalOffset}: "agena store verify" shows what is corrupt`
-  return new StoreError('STORE_RECORD_CORRUPT', message)
+async function* inLogOrder(scans: readonly Messages[]): Messages {
+  /** The next message of each scan, the oldest one last. */
+  const heads: { readonly message: StoredMessage; readonly scan: Messages }[] = []
+  const advance = async (scan: Messages): Promise<void> => {
+    const { done, value: message } = await scan.next()
+    if (done === true) return
+    const later = heads.findLastIndex(
+      (head) => head.message.physicalOffset > message.physicalOffset,
+    )
+    heads.splice(later + 1, 0, { message, scan })
+  }
+  for (const scan of scans) await advance(scan)
+  for (let head = heads.pop(); head !== undefined; head = heads.pop()) {
+    yield head.message
+    await advance(head.scan)
+  }
+}
+
+function warnOfTier(
+  queues: readonly QueueRange[],
+  { directory, topic, from }: ExportRequest,
+): void {
+  const wanted = from !== undefined && 'offset' in from ? from.offset : 0
+  if (queues.every(({ minOffset }) => minOffset <= wanted)) return
+  const fact = `the oldest messages of ${topic} have left ${directory}, and are not exported`
+  const advice = 'for those in its tier, export the result of "agena store tier fetch --detach"'
+  process.stderr.write(`${fact}: ${advice}\n`)
 }
 
 function unknown({ directory, topic, queueId }: ExportRequest): TransferError {

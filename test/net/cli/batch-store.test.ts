@@ -6,6 +6,7 @@ import { BATCH_QUEUE_UNIT_BYTES } from '../../../engine/format/batch-queue-forma
 import { inspectStore } from '../../../net/cli/inspect/inspect-store.ts'
 import { messagesOf } from '../../../net/cli/transfer/export-topic.ts'
 import { verifyStore } from '../../../workers/verify-store.ts'
+import { collected } from '../../helpers/collected.ts'
 import { SteppedStore } from '../../helpers/stepped-store.ts'
 import { type TemporaryFolder, temporaryFolder } from '../../helpers/temporary-folder.ts'
 
@@ -40,15 +41,18 @@ test('is shown with all its messages', () => {
   expect(queues[0]!.lastTimestampMs).toBeGreaterThan(0)
 })
 
-test('is exported message by message, also from the middle of a batch', () => {
+test('is exported message by message, also from the middle of a batch', async () => {
   using folder = writtenStore()
-  const bodies = (from: number, to: number) => {
+  const bodies = async (from: number, to: number) => {
     const range = { from: { offset: from }, to: { offset: to } }
     const request = { directory: folder.path, topic: 'T', queueId: undefined, ...range }
-    return [...messagesOf(request)].map(({ body, queueOffset }) => [queueOffset, body.toString()])
+    return (await collected(messagesOf(request))).map(({ body, queueOffset }) => [
+      queueOffset,
+      body.toString(),
+    ])
   }
-  expect(bodies(0, 90)).toHaveLength(90)
-  expect(bodies(7, 11)).toEqual([
+  expect(await bodies(0, 90)).toHaveLength(90)
+  expect(await bodies(7, 11)).toEqual([
     [7, '3-b'],
     [8, '3-single'],
     [9, '4-a'],

@@ -37,7 +37,7 @@ function warn(sentence: string): void {
 async function exported(directory: string, topic: string, more: Partial<ExportRequest> = {}) {
   const request = { directory, topic, queueId: undefined, from: undefined, to: undefined, ...more }
   const lines: string[] = []
-  for (const message of messagesOf(request)) lines.push(await exportedLine(message))
+  for await (const message of messagesOf(request)) lines.push(await exportedLine(message))
   return lines
 }
 
@@ -51,40 +51,45 @@ function byQueue(left: ExpectedMessage, right: ExpectedMessage): number {
   return left.queueId - right.queueId || left.queueOffset - right.queueOffset
 }
 
-describe.each(['plain', 'batch', 'ipv6', 'v2-long-topic', 'deleted-head'] as const)(
-  '%s',
-  (name) => {
-    test('is exported message by message, and imported again', async () => {
-      await using store = await unpackStoreFixture(name)
-      const topics = new Set(store.expected.messages.map(({ topic }) => topic))
-      for (const topic of topics) {
-        const expected = store.expected.messages.filter((one) => one.topic === topic).sort(byQueue)
-        const lines = await exported(store.directory, topic)
-        expect(lines.map((line) => JSON.parse(line).msgId)).toEqual(
-          expected.map(({ msgId }) => msgId),
-        )
-        expect(lines.map((line) => JSON.parse(line).properties)).toEqual(
-          expected.map(({ properties }) => properties),
-        )
-        const uncompressed = expected.every(({ sysFlag }) => (sysFlag & 1) === 0)
-        if (uncompressed) {
-          expect(lines.map(bodyDigest)).toEqual(expected.map(({ bodySha256 }) => bodySha256))
-        }
-        // The library takes topics of up to 127 bytes.
-        const target = Buffer.byteLength(topic) > 127 ? 'Short' : undefined
-        const directory = join(scratch, String(topic.length))
-        const input = Readable.from(lines.map((line) => `${line}\n`))
-        expect(await importMessages(input, directory, target, { warn })).toBe(expected.length)
-        const again = await exported(directory, target ?? topic)
-        const contentOf = (line: string) => {
-          const { queueId, properties, keys, tags, flag, body, bodyEncoding } = JSON.parse(line)
-          return { queueId, properties, keys, tags, flag, body, bodyEncoding }
-        }
-        expect(again.map(contentOf)).toEqual(lines.map(contentOf))
+describe.each([
+  'plain',
+  'batch',
+  'ipv6',
+  'v2-long-topic',
+  'deleted-head',
+  'killed',
+  'killed-torn',
+] as const)('%s', (name) => {
+  test('is exported message by message, and imported again', async () => {
+    await using store = await unpackStoreFixture(name)
+    const topics = new Set(store.expected.messages.map(({ topic }) => topic))
+    for (const topic of topics) {
+      const expected = store.expected.messages.filter((one) => one.topic === topic).sort(byQueue)
+      const lines = await exported(store.directory, topic)
+      expect(lines.map((line) => JSON.parse(line).msgId)).toEqual(
+        expected.map(({ msgId }) => msgId),
+      )
+      expect(lines.map((line) => JSON.parse(line).properties)).toEqual(
+        expected.map(({ properties }) => properties),
+      )
+      const uncompressed = expected.every(({ sysFlag }) => (sysFlag & 1) === 0)
+      if (uncompressed) {
+        expect(lines.map(bodyDigest)).toEqual(expected.map(({ bodySha256 }) => bodySha256))
       }
-    })
-  },
-)
+      // The library takes topics of up to 127 bytes.
+      const target = Buffer.byteLength(topic) > 127 ? 'Short' : undefined
+      const directory = join(scratch, String(topic.length))
+      const input = Readable.from(lines.map((line) => `${line}\n`))
+      expect(await importMessages(input, directory, target, { warn })).toBe(expected.length)
+      const again = await exported(directory, target ?? topic)
+      const contentOf = (line: string) => {
+        const { queueId, properties, keys, tags, flag, body, bodyEncoding } = JSON.parse(line)
+        return { queueId, properties, keys, tags, flag, body, bodyEncoding }
+      }
+      expect(again.map(contentOf)).toEqual(lines.map(contentOf))
+    }
+  })
+})
 
 test('a queue, a range of offsets and a range of times', async () => {
   await using store = await unpackStoreFixture('plain')

@@ -166,11 +166,12 @@ test('a reader and an export notice lost queues, also trimmed ones', async () =>
   expect(await reader.range('T')).toEqual({ minOffset: 5, maxOffset: 5 })
   expect((await reader.queues()).map(({ topic }) => topic)).toEqual(['T', 'U'])
   const whole = { queueId: undefined, from: undefined, to: undefined }
-  const exported = () => [...messagesOf({ directory: folder.path, topic: 'U', ...whole })]
-  expect(exported().length).toBeGreaterThan(0)
+  const exported = () => offsets(messagesOf({ directory: folder.path, topic: 'U', ...whole }))
+  const complete = await exported()
+  expect(complete.at(-1)).toBe(8)
   for (const lost of ['consumequeue/U', 'consumequeue']) {
     rmSync(join(folder.path, lost), { recursive: true })
-    expect(exported).toThrow(expect.objectContaining({ code: 'STORE_FILE_INVALID' }))
+    expect(await exported()).toEqual(complete)
   }
 })
 

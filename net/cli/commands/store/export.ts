@@ -14,7 +14,9 @@ Prints each message as a line of JSON, queue by queue. A body that is not UTF-8 
 bodyEncoding says. The members are those of "agena consume --json", which prints keys as a list and
 a body in base64 as bodyBase64. A place is a queue offset, or a time such as -1h or
 2026-01-31T12:00Z. The command changes nothing, and can run beside a broker. With shards, it
-prints the queues of one after the other, and each line has the number of its shard.
+prints the queues of one after the other, and each line has the number of its shard. A store with
+streams is printed in the order of its log. After a kill, the export has all that a start would
+recover. It fails if messages are corrupt, or are deleted while it runs.
 
 Examples:
   agena store export agena-data Orders > orders.ndjson

@@ -10,6 +10,7 @@ import { messagesOf } from '../../../../net/cli/transfer/export-topic.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { ResponseCode } from '../../../../net/protocol/response-code.ts'
 import { BrokerPair } from '../../../helpers/broker-pair.ts'
+import { collected } from '../../../helpers/collected.ts'
 import { type Fields, requestOf } from '../../../helpers/request-of.ts'
 import { pullFields, sendFields } from '../../../helpers/running-standalone.ts'
 import { until, whenBuilt } from '../../../helpers/until.ts'
@@ -70,7 +71,7 @@ test('no read finds an expired message, from the moment of its expiry', async ()
   expect(await Promise.all(views)).toEqual([false, false, true])
   const all = { queueId: undefined, from: undefined, to: undefined }
   const exported = messagesOf({ directory: running.folder.path, topic, ...all })
-  expect([...exported].map(({ queueOffset }) => queueOffset)).toEqual([70])
+  expect((await collected(exported)).map(({ queueOffset }) => queueOffset)).toEqual([70])
 })
 
 test('a lifetime changes live, lasts over a restart, and ends with its topic', async () => {

@@ -21,6 +21,7 @@ import { freePort } from '../../../../scripts/java/free-ports.ts'
 import { packageRoot } from '../../../../scripts/package-root.ts'
 import { verifyStore } from '../../../../workers/verify-store.ts'
 import { callAgena } from '../../../helpers/called-agena.ts'
+import { collected } from '../../../helpers/collected.ts'
 import { temporaryFolder } from '../../../helpers/temporary-folder.ts'
 import { unpackFolder } from '../../../helpers/unpack-folder.ts'
 import { until } from '../../../helpers/until.ts'
@@ -62,14 +63,16 @@ function startBroker(directory: string, ...more: readonly string[]): Promise<Bro
   })
 }
 
-function stored(directory: string, topic: string, queueId = 0) {
+async function stored(directory: string, topic: string, queueId = 0) {
   const messages = messagesOf({ directory, topic, queueId, from: undefined, to: undefined })
-  // A body is valid only until the next message.
-  return Array.from(messages, (message) => ({ ...message, body: message.body.toString().trim() }))
+  return (await collected(messages)).map((message) => ({
+    ...message,
+    body: message.body.toString().trim(),
+  }))
 }
 
-function bodies(directory: string, topic: string, queueId = 0): string[] {
-  return stored(directory, topic, queueId).map(({ body }) => body)
+async function bodies(directory: string, topic: string, queueId = 0) {
+  return (await stored(directory, topic, queueId)).map(({ body }) => body)
 }
 
 function numbered(name: string, count: number): string[] {
@@ -116,15 +119,17 @@ test('keeps messages, offsets and pending deliveries, and only reads the source'
     await using broker = await startBroker(target)
     await until(() => broker.store.maxQueueOffset('Later', 0) >= 4)
   }
-  expect(bodies(target, 'Orders')).toEqual([...numbered('old', 10), ...numbered('raft', 40)])
-  expect(bodies(target, 'Orders', 1)).toEqual(numbered('batch', 3))
-  expect(bodies(target, '%DLQ%readers')).toEqual(['raft-0'])
+  expect(await bodies(target, 'Orders')).toEqual([...numbered('old', 10), ...numbered('raft', 40)])
+  expect(await bodies(target, 'Orders', 1)).toEqual(numbered('batch', 3))
+  expect(await bodies(target, '%DLQ%readers')).toEqual(['raft-0'])
   const later = ['level-done', 'level-waits', 'timer-done', 'timer-waits']
-  expect(bodies(target, 'Later').toSorted()).toEqual(later)
-  const half = stored(target, 'RMQ_SYS_TRANS_HALF_TOPIC').find(({ body }) =>
+  expect((await bodies(target, 'Later')).toSorted()).toEqual(later)
+  const half = (await stored(target, 'RMQ_SYS_TRANS_HALF_TOPIC')).find(({ body }) =>
     body.includes('commit'),
   )
-  const committed = stored(target, 'Pay').map((message) => message.preparedTransactionOffset)
+  const committed = (await stored(target, 'Pay')).map(
+    (message) => message.preparedTransactionOffset,
+  )
   expect(committed).toEqual([half?.physicalOffset])
   const offsets = fs.readFileSync(join(target, 'config/consumerOffset.json'), 'utf8')
   expect(offsets).toMatch(/"Orders@readers":\{\s*"?0"?:25/)
