@@ -4,6 +4,7 @@
  * log, and Java must find the messages, too.
  */
 import { describe, expect, it, test } from 'vitest'
+import { FAILED_SEEDS } from '../helpers/failed-seeds.ts'
 import { EventCounts } from './power-loss/event-counts.ts'
 import { plantedBugs } from './power-loss/planted-bugs.ts'
 import { type PowerLossOptions, PowerLossRun } from './power-loss/power-loss-run.ts'
@@ -40,10 +41,13 @@ describe('a store that loses power again and again', () => {
   )
 })
 
-test('an index entry whose link was in a lost sector hides no older message', () => {
-  const run = new PowerLossRun({ seed: 216_200_944, crashes: CRASHES_PER_RUN })
-  expect(() => run.run()).not.toThrow()
-})
+test.each(FAILED_SEEDS['power-loss'])(
+  'a store recovers with seed %i, which once failed',
+  (seed) => {
+    const run = new PowerLossRun({ seed, crashes: CRASHES_PER_RUN })
+    expect(() => run.run()).not.toThrow()
+  },
+)
 
 describe('the checker finds a store that', () => {
   it.each(Object.entries(plantedBugs))('%s', (name, bug) => {

@@ -1,10 +1,9 @@
 /**
- * Length and seeds of the simulations. By default the commit gives the first seed. `npm run
- * test:crash -- --long` runs new seeds for two hours, or for `AGENA_LONG_MINUTES`. `AGENA_SEED`
- * repeats a failed run.
+ * Length and seeds of the simulations. `npm run test:crash -- --long` continues with further seeds
+ * for two hours, or for `AGENA_LONG_MINUTES`. `AGENA_SEED` repeats a failed run.
  */
 import { isLong } from '../helpers/crash-lane.ts'
-import { rotation } from '../helpers/rotation.ts'
+import { firstSeed } from '../helpers/rotation.ts'
 
 const SEED_LIMIT = 2 ** 31
 /** Runs that lack an event grow to at most this multiple of their number. */
@@ -36,8 +35,7 @@ export function runSeeds(
   { count, name, isCovered = () => true }: SeededRuns,
   run: (seed: number) => void,
 ): number {
-  const defaultSeed = isLong ? Date.now() % SEED_LIMIT : rotation()
-  const first = givenSeed === undefined ? defaultSeed : Number(givenSeed)
+  const first = firstSeed()
   const endMs = performance.now() + LONG_MINUTES * MS_PER_MINUTE
   const hasEnough = (runs: number) =>
     runs === count * EXTENSION_MAX || (runs >= count && isCovered())

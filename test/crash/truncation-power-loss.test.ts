@@ -12,7 +12,7 @@ import type { QueueTail } from '../../engine/log/queue-tail.ts'
 import { type TruncationPlan, truncateOpenStore } from '../../engine/store/open-truncation.ts'
 import { readAsJava } from '../helpers/java-reader.ts'
 import { PowerCut } from '../helpers/power-cut.ts'
-import { rotation } from '../helpers/rotation.ts'
+import { firstSeed } from '../helpers/rotation.ts'
 import { SeededRandom } from '../helpers/seeded-random.ts'
 import { SteppedStore } from '../helpers/stepped-store.ts'
 
@@ -27,7 +27,7 @@ const OPTIONS = {
 const COMMITS = 12
 const PER_COMMIT = 3
 const NO_HOST = hostOf('0.0.0.0', 0)
-const SEED = Number(process.env['AGENA_SEED'] ?? rotation())
+const SEED = firstSeed()
 
 const CUTS = [
   { name: 'within the last commit', from: 34, voteBytes: 10 },

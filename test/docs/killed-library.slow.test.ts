@@ -9,7 +9,6 @@ import { systemErrorCode } from '../../engine/base/errors.ts'
 import { packageRoot } from '../../scripts/package-root.ts'
 import { type LogReader, openReader } from '../../workers/index.ts'
 import { AgenaProcess } from '../helpers/agena-process.ts'
-import { rotation } from '../helpers/rotation.ts'
 import { SeededRandom } from '../helpers/seeded-random.ts'
 import { temporaryFolder } from '../helpers/temporary-folder.ts'
 import { linkPackages, writeCompiled } from './snippet-programs.ts'
@@ -65,7 +64,7 @@ class Program implements AsyncDisposable {
     word = '',
     afterKill?: (output: string) => Promise<void>,
   ): Promise<string> {
-    const random = new SeededRandom(Number(process.env['AGENA_SEED'] ?? rotation()))
+    const random = new SeededRandom()
     let output = ''
     for (let round = 0; round < KILL_COUNT; round += 1) {
       const before = await this.count(topic)
@@ -161,7 +160,7 @@ test('the write-ahead log applies each change once', async () => {
 
 test('the Raft log keeps its term, and no replaced entry returns', async () => {
   await using program = await Program.create('raft')
-  const random = new SeededRandom(Number(process.env['AGENA_SEED'] ?? rotation()))
+  const random = new SeededRandom()
   for (let round = 0; round < KILL_COUNT; round += 1) {
     // It spends most of its time in truncations.
     const before = await program.position('term')

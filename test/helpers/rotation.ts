@@ -1,18 +1,19 @@
 /**
- * Choices that change with the commit, so that successive runs of CI try different seeds and
- * variations, while each run can be repeated. `AGENA_ROTATION=N` chooses as another commit did.
+ * The source of all seeds, and of all choices between expensive variations. They are fixed, so the
+ * same code gets the same tests. `npm run test:explore` tries others by setting `AGENA_ROTATION`.
  */
-import { spawnSync } from 'node:child_process'
-import { packageRoot } from '../../scripts/package-root.ts'
 import { isLong } from './crash-lane.ts'
 
-let known: number | undefined
+const DEFAULT_ROTATION = 204_801_986
 
-/** The first 28 bits of the commit's id, or 0 outside of a repository. */
+/** The number from which all seeds and variations follow. */
 export function rotation(): number {
-  known ??= Number(process.env['AGENA_ROTATION'] ?? numberOfCommit())
-  if (!Number.isSafeInteger(known) || known < 0) throw new Error('AGENA_ROTATION is not a count')
-  return known
+  return integerOf('AGENA_ROTATION') ?? DEFAULT_ROTATION
+}
+
+/** The seed of a random test, or the first of its seeds. `AGENA_SEED` repeats a printed one. */
+export function firstSeed(): number {
+  return integerOf('AGENA_SEED') ?? rotation()
 }
 
 /**
@@ -27,7 +28,9 @@ export function rotating<T>(variations: readonly T[], count = 1): T[] {
   )
 }
 
-function numberOfCommit(): number {
-  const git = spawnSync('git', ['rev-parse', 'HEAD'], { cwd: packageRoot, encoding: 'utf8' })
-  return git.status === 0 ? Number.parseInt(git.stdout.slice(0, 7), 16) : 0
+function integerOf(variable: string): number | undefined {
+  const text = process.env[variable]
+  if (text === undefined) return undefined
+  if (!/^\d{1,15}$/.test(text)) throw new Error(`${variable}=${text} is not a non-negative integer`)
+  return Number(text)
 }

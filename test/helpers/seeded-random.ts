@@ -1,3 +1,5 @@
+import { firstSeed } from './rotation.ts'
+
 /**
  * Random number generator (mulberry32) that returns the same numbers for the same seed. Tests put
  * the seed into their failure messages, so that a failed run can be repeated.
@@ -6,8 +8,8 @@ export class SeededRandom {
   readonly seed: number
   #state: number
 
-  /** @param seed @default `AGENA_SEED`, or a new one */
-  constructor(seed: number = Number(process.env['AGENA_SEED'] ?? Date.now() % 2 ** 31)) {
+  /** @param seed @default {@link firstSeed} */
+  constructor(seed: number = firstSeed()) {
     this.seed = seed
     this.#state = seed
   }

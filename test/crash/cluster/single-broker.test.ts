@@ -4,7 +4,7 @@
  */
 import { expect, test } from 'vitest'
 import { isLong } from '../../helpers/crash-lane.ts'
-import { rotation } from '../../helpers/rotation.ts'
+import { firstSeed } from '../../helpers/rotation.ts'
 import { SeededRandom } from '../../helpers/seeded-random.ts'
 import { batches } from './capabilities/batches.ts'
 import { broadcastConsumers } from './capabilities/broadcast-consumers.ts'
@@ -23,7 +23,7 @@ import { SingleBroker } from './servers/single-broker.ts'
 
 const { AGENA_SEED, AGENA_SCHEDULE } = process.env
 
-const FIRST_SEED = Number(AGENA_SEED ?? (isLong ? Date.now() % 2 ** 30 : rotation()))
+const FIRST_SEED = firstSeed()
 const SEED_COUNT = isLong && AGENA_SEED === undefined ? 40 : 1
 const KILLS_UNDER_LOAD = 8
 const timeout = 1_200_000

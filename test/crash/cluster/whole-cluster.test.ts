@@ -10,7 +10,7 @@ import { S3_MISSING } from '../../../scripts/s3/s3-server.ts'
 import { AgenaProcess } from '../../helpers/agena-process.ts'
 import { isLong } from '../../helpers/crash-lane.ts'
 import { ETCD_MISSING } from '../../helpers/etcd-server.ts'
-import { rotation } from '../../helpers/rotation.ts'
+import { firstSeed, rotation } from '../../helpers/rotation.ts'
 import { NAMESPACES_MISSING } from '../trials/trial-network.ts'
 import type { ClusterRequest, Schedules } from './cluster-main.ts'
 import { JAVA_MISSING, JAVA_START_TIMEOUT_MS } from './java-client.ts'
@@ -18,12 +18,13 @@ import { GroupNetwork } from './servers/group-network.ts'
 
 const { AGENA_SEED, AGENA_SEEDS, AGENA_SCHEDULE, AGENA_WITHOUT, AGENA_SHORTEN_MINUTES } =
   process.env
+const { AGENA_COVERING_SEED, AGENA_ROTATION } = process.env
 
 const PROGRAM = fileURLToPath(new URL('cluster-main.js', import.meta.url))
 const HAS_TIER = process.env['AGENA_WITH_TIER'] === '1'
-const FIRST_SEED = Number(AGENA_SEED ?? Date.now() % 2 ** 30)
+const FIRST_SEED = firstSeed()
 const SEED_COUNT = Number(AGENA_SEEDS ?? (AGENA_SEED === undefined ? (isLong ? 200 : 0) : 1))
-const COVERING_SEED = Number(process.env['AGENA_COVERING_SEED'] ?? (isLong ? FIRST_SEED : 1))
+const COVERING_SEED = Number(AGENA_COVERING_SEED ?? AGENA_ROTATION ?? (isLong ? FIRST_SEED : 1))
 const SHORTEN_MS = Number(AGENA_SHORTEN_MINUTES ?? (SEED_COUNT > 0 ? 5 : 0)) * 60_000
 /** Starting a cluster costs more than a seed, and later seeds meet the history of earlier ones. */
 const SEEDS_PER_CLUSTER = 20
@@ -82,7 +83,7 @@ describe.skipIf(ETCD_MISSING !== '')(`an elected group acts as one broker${ETCD_
   if (AGENA_SEED === undefined) {
     const variables = `AGENA_COVERING_SEED=${COVERING_SEED} AGENA_ROTATION=${rotation()}`
     const schedules = { coveringSeed: COVERING_SEED, seeds: [rotation()] }
-    testCluster('in every operation and fault, and in the seed of the commit', variables, schedules)
+    testCluster('in every operation and fault, and in a random schedule', variables, schedules)
     const steps = { text: TIER_SCHEDULE, ...(isLong && schedules) }
     const repeating = isLong ? variables : `AGENA_SCHEDULE='${TIER_SCHEDULE}'`
     testCluster('in evictions, an outage and a restore', repeating, steps, true)

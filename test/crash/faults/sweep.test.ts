@@ -3,7 +3,6 @@ import { spawnSync } from 'node:child_process'
 import { realpathSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { isLong } from '../../helpers/crash-lane.ts'
-import { rotation } from '../../helpers/rotation.ts'
 import { SeededRandom } from '../../helpers/seeded-random.ts'
 import { type TemporaryFolder, temporaryFolder } from '../../helpers/temporary-folder.ts'
 import { seededTestTimeoutMs } from '../seeded-runs.ts'
@@ -92,7 +91,7 @@ describe.skipIf(!canCompile)('failing system calls (skipped without cc)', () => 
   test.skipIf(given !== undefined)(
     'no kind of call loses a message, hangs or stops work for good',
     async () => {
-      const random = new SeededRandom(Number(process.env['AGENA_SEED'] ?? rotation()))
+      const random = new SeededRandom()
       const variant = random.below(VARIANT_COUNT)
       const sitesOf = await Promise.all(LOADS.map((load) => census(load, variant)))
       const plans = kindsOf(sitesOf.flat()).flatMap((call): Plan[] => {

@@ -4,7 +4,7 @@ import { SeededRandom } from '../../helpers/seeded-random.ts'
 
 describe('a map keyed by bytes and a number', () => {
   it('does what a Map of strings does (seeded)', () => {
-    const random = new SeededRandom(Number(process.env['AGENA_SEED'] ?? Date.now() % 2 ** 31))
+    const random = new SeededRandom()
     const why = `seed ${random.seed}`
     const map = new BytesMap<string>()
     const model = new Map<string, string>()

@@ -7,7 +7,7 @@ const FILES = 12
 const OPEN_MAX = 5
 
 it('keeps the most recently used files open (seeded)', () => {
-  const random = new SeededRandom(Number(process.env['AGENA_SEED'] ?? Date.now() % 2 ** 31))
+  const random = new SeededRandom()
   const disk = new MemoryDisk()
   for (let file = 0; file < FILES; file += 1) disk.close(disk.open(`/${file}`, 'create'))
   const open = new Map<number, string>()

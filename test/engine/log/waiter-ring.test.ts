@@ -4,7 +4,7 @@ import { SeededRandom } from '../../helpers/seeded-random.ts'
 
 describe('entries that wait for an offset', () => {
   it('are released in order and once, whatever happens in between (seeded)', () => {
-    const random = new SeededRandom(Number(process.env['AGENA_SEED'] ?? Date.now() % 2 ** 31))
+    const random = new SeededRandom()
     const why = `seed ${random.seed}`
     let made = 0
     const makeSlot = () => {

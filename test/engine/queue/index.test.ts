@@ -44,7 +44,7 @@ function model(puts: readonly Put[], key: number): number[] {
 
 describe('the index', () => {
   it('finds every message of a key, newest first, across files and time (seeded)', () => {
-    const random = new SeededRandom(Number(process.env['AGENA_SEED'] ?? Date.now() % 2 ** 31))
+    const random = new SeededRandom()
     const why = `seed ${random.seed}`
     const disk = new MemoryDisk()
     let index = open(disk)

@@ -136,7 +136,8 @@ it.skipIf(isPortableRun)('an index file in linear memory gets the same entries (
   const isIndex = (lengthBytes: number) => lengthBytes === fileBytes
   const disk: FileSystem = {
     ...plain,
-    map: (fd, lengthBytes) => (isIndex(lengthBytes) ? regions : plain).map(fd, lengthBytes),
+    map: (fd, lengthBytes, position) =>
+      isIndex(lengthBytes) ? regions.map(fd, lengthBytes) : plain.map(fd, lengthBytes, position),
   }
   vi.useFakeTimers({ now: 1_700_000_000_000, toFake: ['Date'] })
   try {

@@ -185,7 +185,7 @@ describe('a queue that keeps batches whole', () => {
   })
 
   it('has all messages of the log after kills and power losses (seeded)', () => {
-    const random = new SeededRandom(Number(process.env['AGENA_SEED'] ?? Date.now() % 2 ** 31))
+    const random = new SeededRandom()
     const why = `seed ${random.seed}`
     const disk = new MemoryDisk()
     const written: { queueId: number; queueOffset: number; end: number }[] = []

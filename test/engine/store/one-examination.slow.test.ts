@@ -26,7 +26,7 @@ import { verifyStore } from '../../../workers/verify-store.ts'
 import { damageSomething } from '../../crash/corruption/damage.ts'
 import { isLong } from '../../helpers/crash-lane.ts'
 import { flipByte } from '../../helpers/damage.ts'
-import { rotation } from '../../helpers/rotation.ts'
+import { firstSeed } from '../../helpers/rotation.ts'
 import { SeededRandom } from '../../helpers/seeded-random.ts'
 import { temporaryFolder } from '../../helpers/temporary-folder.ts'
 
@@ -197,7 +197,7 @@ function copyOf(stop: (typeof STOPS)[number]): string {
   return root
 }
 
-const SEED = Number(process.env['AGENA_SEED'] ?? rotation())
+const SEED = firstSeed()
 const OTHER_NAMES = Object.keys(OTHER_DAMAGES)
 /** Every kind of damage in every run, and every combination in a long one. */
 const CASES = Object.keys(LOG_DAMAGES).flatMap((log, at) => {

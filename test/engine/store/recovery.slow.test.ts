@@ -54,7 +54,7 @@ describe('a store that loses power', () => {
   it.each(['steady', 'set'])(
     'keeps flushed messages with matching queues and index, with a clock that is %s (seeded)',
     (clock) => {
-      const random = new SeededRandom(Number(process.env['AGENA_SEED'] ?? Date.now() % 2 ** 31))
+      const random = new SeededRandom()
       let nowMs = Date.now()
       if (clock === 'set') vi.spyOn(Date, 'now').mockImplementation(() => nowMs)
       const disk = new MemoryDisk()

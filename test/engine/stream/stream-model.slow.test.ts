@@ -9,7 +9,8 @@ import { endLogAt } from '../../../engine/store/replaced-log.ts'
 import type { Steps } from '../../../engine/stream/stream-steps.ts'
 import { CorruptStreamFile } from '../../../engine/stream/unit-files.ts'
 import { isLong } from '../../helpers/crash-lane.ts'
-import { rotation } from '../../helpers/rotation.ts'
+import { FAILED_SEEDS } from '../../helpers/failed-seeds.ts'
+import { firstSeed } from '../../helpers/rotation.ts'
 import { SeededRandom } from '../../helpers/seeded-random.ts'
 import { SteppedStore } from '../../helpers/stepped-store.ts'
 import { failing, ROOT, SIZES, SteppedStreams, WORK } from './stepped-streams.ts'
@@ -281,17 +282,16 @@ function deletableEnd(stepped: SteppedStore): number | undefined {
 }
 
 describe('streams', () => {
-  const first = Number(process.env['AGENA_SEED'] ?? rotation())
+  const first = firstSeed()
   const seeds = Array.from({ length: HISTORY_COUNT }, (_, index) => first + index)
   it.each(seeds)('match their events through faults, trims and power loss (seed %i)', (seed) => {
     expect(new History(seed).run()).toBeGreaterThan(0)
   })
 
-  it.each([
-    ['finish a trim that failed before they save their ends', 1015],
-    ['stay deleted when retention has passed the deletion of their topic', 1099],
-    ['are rebuilt when a save meets a corrupt unit', 5463],
-  ])('%s', (_, seed) => {
-    expect(new History(seed).run()).toBeGreaterThan(0)
-  })
+  it.each(FAILED_SEEDS['stream-model'])(
+    'match their events with seed %i, which once failed',
+    (seed) => {
+      expect(new History(seed).run()).toBeGreaterThan(0)
+    },
+  )
 })

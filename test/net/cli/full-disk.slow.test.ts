@@ -4,13 +4,13 @@
  * Method: real processes on a real file system of a few megabytes.
  */
 
-import { randomBytes } from 'node:crypto'
 import { rmSync, statfsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
 import { AgenaProcess } from '../../helpers/agena-process.ts'
 import { callAgena } from '../../helpers/called-agena.ts'
 import { probe } from '../../helpers/problem-codes.ts'
+import { SeededRandom } from '../../helpers/seeded-random.ts'
 import { segmentNames } from '../../helpers/segment-names.ts'
 import { SmallDisk } from '../../helpers/small-disk.ts'
 
@@ -47,7 +47,7 @@ const REFUSAL = new RegExp(
   ].join(''),
 )
 /** Random bytes, which the client cannot compress. */
-const BODY = randomBytes(150_000).toString('base64')
+const BODY = new SeededRandom().bytes(150_000).toString('base64')
 
 const disk = SmallDisk.mount(DISK_MEGABYTES)
 

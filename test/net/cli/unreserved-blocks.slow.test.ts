@@ -3,12 +3,12 @@
  * Method: a real process on a real ext3 of a few megabytes.
  */
 
-import { randomBytes } from 'node:crypto'
 import { statSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
 import { AgenaProcess } from '../../helpers/agena-process.ts'
 import { callAgena } from '../../helpers/called-agena.ts'
+import { SeededRandom } from '../../helpers/seeded-random.ts'
 import { SmallDisk } from '../../helpers/small-disk.ts'
 
 const SEGMENT_BYTES = 1_048_576
@@ -22,7 +22,7 @@ const SETTINGS = [
 const disk = SmallDisk.mountExt3(64)
 afterAll(() => disk?.[Symbol.dispose]())
 
-const LINE = randomBytes(30_000).toString('base64')
+const LINE = new SeededRandom().bytes(30_000).toString('base64')
 const COUNT = 40
 
 test.skipIf(disk === undefined)('segments are written out, and the log says so once', async () => {

@@ -3,12 +3,13 @@
  * attempts or order.
  * Method: a remoting producer and raw gRPC calls to one broker.
  */
-import { hash, randomBytes } from 'node:crypto'
+import { hash } from 'node:crypto'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { MIB } from '../../../engine/base/units.ts'
 import { COMPRESS_ALGORITHMS, type CompressType } from '../../../net/client/message/compress.ts'
 import { RequestCode } from '../../../net/protocol/request-code.ts'
 import { RunningStandalone, sendFields } from '../../helpers/running-standalone.ts'
+import { SeededRandom } from '../../helpers/seeded-random.ts'
 import { createGroup, createTopic } from './broker-setup.ts'
 import { type Decoded, GrpcClient, responsesOf } from './grpc-client.ts'
 
@@ -74,7 +75,7 @@ test('a body that would exceed 64 MiB gets a wrong checksum, and holds up no oth
 
 test('a large body that is not compressed has its checksum', async () => {
   const topic = await topicWith('zlib', [])
-  const body = randomBytes(MIB / 2)
+  const body = new SeededRandom().bytes(MIB / 2)
   await broker.ask(RequestCode.SEND_MESSAGE_V2, sendFields(topic), body)
   const [message] = await client.receive(await createGroup(broker, {}), topic)
   expect(summaryOf(message)).toEqual([md5Of(body), md5Of(body), 1])

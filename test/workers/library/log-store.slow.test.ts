@@ -19,11 +19,6 @@ const SMALL: ThreadedStoreOptions = {
   indexEntryCount: 4000,
 }
 
-/** Set AGENA_SEED to repeat a failed run. */
-function seedOfRun(): number {
-  return Number(process.env['AGENA_SEED'] ?? Date.now() % 2 ** 31)
-}
-
 async function readAll(store: LogStore, topic: string, queueId = 0): Promise<string[]> {
   const bodies: string[] = []
   let offset = 0
@@ -133,7 +128,7 @@ describe('a store', () => {
 
 describe('iteration', () => {
   it('returns every message, whenever it arrives (seeded)', async () => {
-    const random = new SeededRandom(seedOfRun())
+    const random = new SeededRandom()
     using folder = temporaryFolder('log')
     await using store = await openStore(folder.path, SMALL)
     const total = 400
@@ -204,7 +199,7 @@ describe.each(['async', 'sync'] as const)('kill -9 with %s flush (seeded)', (flu
   vi.setConfig({ testTimeout: KILLS_TIMEOUT_MS })
 
   it('keeps every acknowledged message, and leaves queues without gaps', async () => {
-    const random = new SeededRandom(seedOfRun())
+    const random = new SeededRandom()
     using folder = temporaryFolder('kill')
     const directory = join(folder.path, 'store')
     const script = join(folder.path, 'appender.mjs')

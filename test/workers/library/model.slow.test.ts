@@ -19,6 +19,7 @@ import {
   type ScanOptions,
   type StreamName,
 } from '../../../workers/index.ts'
+import { firstSeed } from '../../helpers/rotation.ts'
 import { temporaryFolder } from '../../helpers/temporary-folder.ts'
 import { faultsOf } from '../../helpers/verified-store.ts'
 
@@ -423,7 +424,7 @@ test('a store is a plain array, and a commit is whole or absent', {
   })
   const numRuns = Number(process.env['AGENA_RUNS'] ?? 25)
   await fc.assert(property, {
-    seed: Number(process.env['AGENA_SEED'] ?? 1),
+    seed: firstSeed(),
     numRuns,
     endOnFailure: true,
   })

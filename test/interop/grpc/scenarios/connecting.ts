@@ -1,5 +1,5 @@
-import { randomBytes } from 'node:crypto'
 import { expect } from 'vitest'
+import { SeededRandom } from '../../../helpers/seeded-random.ts'
 import { waitFor } from '../../wait-for.ts'
 import type { Incoming } from '../requests.ts'
 import { bodiesOf, collectInto, type Scenario, withoutProxy } from './scenario.ts'
@@ -27,7 +27,7 @@ export const mappedPort: Scenario = {
     const mapping = await stage.server.mapPort()
     const connection = { ...stage.connection, endpoints: `127.0.0.1:${mapping.port}` }
     const topic = await stage.topic()
-    const body = randomBytes(100_000).toString('hex')
+    const body = new SeededRandom().bytes(100_000).toString('hex')
     await (await stage.producer([topic], { connection })).send({ topic, body })
     const received = [...(await (await stage.simpleConsumer(topic, { connection })).consume(1))]
     await stage.pushConsumer(topic, collectInto(received), { connection })

@@ -1,7 +1,7 @@
-import { randomBytes } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect } from 'vitest'
 import { deferred } from '../../../../engine/base/deferred.ts'
+import { SeededRandom } from '../../../helpers/seeded-random.ts'
 import { waitFor } from '../../wait-for.ts'
 import { type GrpcProducer, INVISIBLE_MS_MIN } from '../driver.ts'
 import type { ConsumeResult, Incoming } from '../requests.ts'
@@ -213,7 +213,7 @@ export const lostResponse: Scenario = {
   appliesTo: (_, language) => language === 'Java',
   async run(stage) {
     const { topic, group, producer } = await prepareFifo(stage)
-    const bodies = [randomBytes(LOST_BYTES).toString('hex'), 'next']
+    const bodies = [new SeededRandom().bytes(LOST_BYTES).toString('hex'), 'next']
     for (const body of bodies) await producer.send({ topic, body, messageGroup: 'order' })
     const mapping = await stage.server.mapPort()
     mapping.cutAfter(LOST_BYTES)

@@ -1,6 +1,6 @@
 /** Scenarios in which one broker leads the client to another one. */
-import { randomBytes } from 'node:crypto'
 import { expect } from 'vitest'
+import { SeededRandom } from '../../../helpers/seeded-random.ts'
 import { waitFor } from '../../wait-for.ts'
 import type { Stage } from '../stage.ts'
 import { bodiesOf, collectInto, type Scenario } from './scenario.ts'
@@ -21,7 +21,7 @@ export const advertised: Scenario = {
   title: 'reaches the replicas at their advertised addresses',
   async run(stage) {
     const { master, slave } = stage.server.pair
-    const body = randomBytes(100_000).toString('hex')
+    const body = new SeededRandom().bytes(100_000).toString('hex')
     const passedBytes = () => master.mapping.passedBytes + slave.mapping.passedBytes
     const bytesBefore = passedBytes()
     await expectDeliveries(stage, `localhost:${slave.mapping.port}`, body)

@@ -22,6 +22,7 @@ import type { Connection } from '../../../../net/remoting/connection.ts'
 import type { BufferPart } from '../../../../net/remoting/connection-output.ts'
 import type { RemotingCommand } from '../../../../net/remoting/remoting-command.ts'
 import { requestOf } from '../../../helpers/request-of.ts'
+import { firstSeed } from '../../../helpers/rotation.ts'
 import { pullFields } from '../../../helpers/running-standalone.ts'
 import { SeededRandom } from '../../../helpers/seeded-random.ts'
 import { InterleavedLog, InterleavedStore } from './interleaved-store.ts'
@@ -341,7 +342,7 @@ afterEach(() => {
 
 test('no wake-up is lost, whatever comes when (seeded)', async () => {
   const given = process.env['AGENA_SEED']
-  const first = Number(given ?? Date.now() % 2 ** 31)
+  const first = firstSeed()
   const log = new InterleavedLog()
   let failure: string | undefined
   for (let seed = first; seed < first + (given === undefined ? SEEDS : 1); seed += 1) {

@@ -224,7 +224,7 @@ describe('long polling', () => {
   })
 
   it('never misses an arrival, whenever it comes (seeded)', async () => {
-    const random = new SeededRandom(Number(process.env['AGENA_SEED'] ?? Date.now() % 2 ** 31))
+    const random = new SeededRandom()
     await send('first')
     for (let queueOffset = 1; queueOffset <= 300; queueOffset += 1) {
       const pull = waiting({ queueOffset })

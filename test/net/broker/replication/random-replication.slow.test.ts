@@ -16,6 +16,8 @@ import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { ThreadedStore } from '../../../../workers/threaded-store.ts'
 import { BrokerPair } from '../../../helpers/broker-pair.ts'
 import { CuttingProxy } from '../../../helpers/cutting-proxy.ts'
+import { FAILED_SEEDS } from '../../../helpers/failed-seeds.ts'
+import { firstSeed } from '../../../helpers/rotation.ts'
 import { sendFields } from '../../../helpers/running-standalone.ts'
 import { SeededRandom } from '../../../helpers/seeded-random.ts'
 import { segmentNames } from '../../../helpers/segment-names.ts'
@@ -155,32 +157,38 @@ class RandomRun {
   }
 }
 
-it('has acknowledged messages on the slave, and equal logs in the end (seeded)', async () => {
-  const random = new SeededRandom()
-  let port = 0
-  await using proxy = await CuttingProxy.start(() => port)
-  const run = new RandomRun(random, proxy)
-  await using pair = run.pair
-  await run.start()
-  port = Number(pair.masterAddress.split(':')[1]) + 1
-  for (let step = 0; step < STEP_COUNT; step += 1) await run.step()
-  await run.settle()
-  const story = `seed ${random.seed}: ${run.steps.join(', ')}`
-  expect(run.missing, story).toEqual([])
-  await pair.caughtUp().catch((cause: unknown) => {
-    throw new Error(`${story}\n${pair.log.join('\n')}`, { cause })
-  })
-  await pair.slave.close()
-  await pair.master.close()
-  const log = (side: 'master' | 'slave') => {
-    const folder = pair.path(side, 'commitlog')
-    const files = segmentNames(folder).map((name) => [
-      name,
-      readFileSync(join(folder, name), 'latin1'),
-    ])
-    // Either may have made its next segment already.
-    return files.filter(([, text]) => /[^\0]/.test(text!))
-  }
-  expect(log('slave').flat().join() === log('master').flat().join(), story).toBe(true)
-  expect(run.safeCount, story).toBeGreaterThan(0)
-}, 120_000)
+const SEEDS = [firstSeed(), ...FAILED_SEEDS['random-replication']]
+
+it.for(SEEDS)(
+  'has acknowledged messages on the slave, and equal logs (seed %i)',
+  { timeout: 120_000 },
+  async (seed) => {
+    const random = new SeededRandom(seed)
+    let port = 0
+    await using proxy = await CuttingProxy.start(() => port)
+    const run = new RandomRun(random, proxy)
+    await using pair = run.pair
+    await run.start()
+    port = Number(pair.masterAddress.split(':')[1]) + 1
+    for (let step = 0; step < STEP_COUNT; step += 1) await run.step()
+    await run.settle()
+    const story = `seed ${random.seed}: ${run.steps.join(', ')}`
+    expect(run.missing, story).toEqual([])
+    await pair.caughtUp().catch((cause: unknown) => {
+      throw new Error(`${story}\n${pair.log.join('\n')}`, { cause })
+    })
+    await pair.slave.close()
+    await pair.master.close()
+    const log = (side: 'master' | 'slave') => {
+      const folder = pair.path(side, 'commitlog')
+      const files = segmentNames(folder).map((name) => [
+        name,
+        readFileSync(join(folder, name), 'latin1'),
+      ])
+      // Either may have made its next segment already.
+      return files.filter(([, text]) => /[^\0]/.test(text!))
+    }
+    expect(log('slave').flat().join() === log('master').flat().join(), story).toBe(true)
+    expect(run.safeCount, story).toBeGreaterThan(0)
+  },
+)

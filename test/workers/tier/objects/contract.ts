@@ -1,5 +1,4 @@
 /** The tests that every object store must pass. */
-import { randomBytes } from 'node:crypto'
 import { crc32 } from 'node:zlib'
 import { expect, test } from 'vitest'
 import { MIB } from '../../../../engine/base/units.ts'
@@ -8,6 +7,7 @@ import type {
   ObjectStore,
   TierAccess,
 } from '../../../../workers/tier/object-store.ts'
+import { SeededRandom } from '../../../helpers/seeded-random.ts'
 
 export const UNAVAILABLE = { code: 'STORE_TIER_UNAVAILABLE' }
 export const ODD_NAME = "a b+c%20&'(历史)"
@@ -48,8 +48,9 @@ export function testContract(open: () => ObjectStore): void {
 function testContent(open: () => ObjectStore): void {
   test.each([0, 1000, LARGE_BYTES])('stores %i bytes, and returns their CRC', async (sizeBytes) => {
     const store = open()
+    const random = new SeededRandom()
     for (const wrap of [contentOf, (bytes: Buffer): Buffer => bytes]) {
-      const bytes = randomBytes(sizeBytes)
+      const bytes = random.bytes(sizeBytes)
       expect(await store.put('log/0', wrap(bytes))).toBe(crc32(bytes))
       expect((await store.get('log/0'))?.bytes.equals(bytes)).toBe(true)
     }
@@ -57,7 +58,7 @@ function testContent(open: () => ObjectStore): void {
 
   test('reads a range into views of shared memory', async () => {
     const store = open()
-    const bytes = randomBytes(MIB)
+    const bytes = new SeededRandom().bytes(MIB)
     await store.put('log/0', bytes)
     const memories = [5, 0, 300_001, 70_000].map(
       (size) => new Uint8Array(new SharedArrayBuffer(size + 2)),
@@ -109,8 +110,8 @@ function testVersions(open: () => ObjectStore): void {
     const store = open()
     for (let round = 0; round < 5; round += 1) {
       const version = await store.versionOf('manifest')
-      const writes = Array.from({ length: 4 }, () =>
-        store.replace('manifest', randomBytes(9), version),
+      const writes = Array.from({ length: 4 }, (_, writer) =>
+        store.replace('manifest', Buffer.of(round, writer), version),
       )
       const winners = (await Promise.all(writes)).filter((result) => result !== undefined)
       expect(winners).toEqual([await store.versionOf('manifest')])

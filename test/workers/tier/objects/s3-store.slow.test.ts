@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process'
-import { randomBytes, randomUUID } from 'node:crypto'
+import { randomUUID } from 'node:crypto'
 import process from 'node:process'
 import { promisify } from 'node:util'
 import {
@@ -18,6 +18,7 @@ import { S3_MISSING, type S3Server, startS3Server } from '../../../../scripts/s3
 import type { ObjectStore, TierAccess } from '../../../../workers/tier/object-store.ts'
 import { openObjects } from '../../../../workers/tier/objects/open-objects.ts'
 import { Issuer } from '../../../helpers/certificates.ts'
+import { SeededRandom } from '../../../helpers/seeded-random.ts'
 import { until } from '../../../helpers/until.ts'
 import {
   contentOf,
@@ -110,7 +111,7 @@ describe.skipIf(S3_MISSING !== '')(`S3${S3_MISSING}`, () => {
 
   test('retries parts and reads', async () => {
     const store = open()
-    const bytes = randomBytes(LARGE_BYTES)
+    const bytes = new SeededRandom().bytes(LARGE_BYTES)
     const putFaults = inject(/partNumber=1/, 'refuse', '503', 'lose-response')
     await store.put('k', contentOf(bytes))
     const readFaults = inject(/GET/, 'cut-body', '503')

@@ -15,13 +15,12 @@ const COUNT_UP = `for (;;) {
   if (await store.replace('counter', Buffer.from(next), old?.version)) console.log(next)
 }`
 
-async function countUntilKilled(root: string): Promise<number[]> {
+async function countUntilKilled(root: string, delayMs: number): Promise<number[]> {
   const words = storeProgram(accessTo(root), COUNT_UP)
   const child = spawn(process.execPath, words, { stdio: ['ignore', 'pipe', 'inherit'] })
   const numbers: number[] = []
   for await (const line of createInterface(child.stdout)) {
-    if (numbers.push(Number(line)) === 30)
-      setTimeout(() => child.kill('SIGKILL'), Math.random() * 10)
+    if (numbers.push(Number(line)) === 30) setTimeout(() => child.kill('SIGKILL'), delayMs)
   }
   expect(child.killed).toBe(true)
   return numbers
@@ -29,7 +28,7 @@ async function countUntilKilled(root: string): Promise<number[]> {
 
 test('competing processes lose no update, and killed ones block nobody', async () => {
   using folder = temporaryFolder()
-  const writers = Array.from({ length: 6 }, () => countUntilKilled(folder.path))
+  const writers = Array.from({ length: 6 }, (_, at) => countUntilKilled(folder.path, 2 * at))
   const numbers = (await Promise.all(writers)).flat()
   expect(new Set(numbers).size).toBe(numbers.length)
   const last = Number(readFileSync(join(folder.path, 'counter'), 'utf8'))
