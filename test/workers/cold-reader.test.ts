@@ -8,6 +8,7 @@ import { KIB, MIB } from '../../engine/base/units.ts'
 import type { MappedRegion } from '../../engine/file/mapped-region.ts'
 import { nodeFileSystem } from '../../engine/file/node-file-system.ts'
 import { ColdReader } from '../../workers/cold-reader.ts'
+import { isLinux } from '../helpers/host-abilities.ts'
 import { isPortableRun } from '../helpers/portable-run.ts'
 import { temporaryFolder } from '../helpers/temporary-folder.ts'
 
@@ -17,6 +18,7 @@ const FILE_BYTES = 8 * MIB
 function makeColdFile(folder: string): string {
   const path = join(folder, 'cold')
   writeFileSync(path, Buffer.alloc(FILE_BYTES, 'c'))
+  if (!isLinux) return path
   execFileSync('sync', [path])
   execFileSync('dd', [`if=${path}`, 'iflag=nocache', 'count=0'], { stdio: 'ignore' })
   return path

@@ -9,6 +9,7 @@ import { runRounds } from '../../../bench/versus/run-rounds.ts'
 import { groupOf } from '../../../bench/versus/sides/paused-processes.ts'
 import { NotInstalledError } from '../../../bench/versus/sides/server.ts'
 import { warmUpUntilSteady } from '../../../bench/versus/steady-warm-up.ts'
+import { hasProc } from '../../helpers/host-abilities.ts'
 
 describe('the rounds of a row', () => {
   test('alternate between the sides', async () => {
@@ -90,7 +91,7 @@ describe('a warm-up', () => {
   })
 })
 
-test('a paused process stops until it is resumed', async () => {
+test.runIf(hasProc)('a paused process stops until it is resumed', async () => {
   const child = spawn('sleep', ['60'])
   await once(child, 'spawn')
   const side = { pid: child.pid!, stop: async () => undefined, kill: async () => undefined }

@@ -15,6 +15,7 @@ import { loadMmapIoRegions } from '../../../engine/file/mmap-io-region.ts'
 import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
 import { SharedRegions } from '../../../engine/file/shared-region.ts'
 import { LinearMemory } from '../../../engine/simd/linear-memory.ts'
+import { hasProc } from '../../helpers/host-abilities.ts'
 import { isPortableRun } from '../../helpers/portable-run.ts'
 import { temporaryFolder } from '../../helpers/temporary-folder.ts'
 
@@ -119,7 +120,7 @@ describe.skipIf(isPortableRun).each(PROVIDERS)('mappings by %s', (_name, makeFil
 describe.skipIf(isPortableRun).each(PROVIDERS.filter(([name]) => name !== 'memory'))(
   'mappings by %s',
   (_name, makeFiles) => {
-    it('make the kernel read only the needed pages', () => {
+    it.runIf(hasProc)('make the kernel read only the needed pages', () => {
       using folder = temporaryFolder('regions')
       const files = makeFiles()
       files.makeDirectory(folder.path)

@@ -4,6 +4,7 @@ import { expect, it } from 'vitest'
 import { AssertionFailure } from '../../../engine/base/assert.ts'
 import { ChecksumBuffer } from '../../../engine/simd/checksum-buffer.ts'
 import { plainBodyCrc } from '../../../engine/simd/crc.ts'
+import { isLinux } from '../../helpers/host-abilities.ts'
 import { reservedMemory } from '../../helpers/reserved-memory.ts'
 import { SeededRandom } from '../../helpers/seeded-random.ts'
 
@@ -54,7 +55,7 @@ it('copies what Buffer.copy copies, from its own memory and from elsewhere', () 
   }
 })
 
-it('works without WebAssembly in a process with limited address space', () => {
+it.runIf(isLinux)('works without WebAssembly in a process with limited address space', () => {
   const place = new URL('../../../engine/simd/checksum-buffer.js', import.meta.url)
   const program = `
     const { ChecksumBuffer } = await import(${JSON.stringify(place.href)})

@@ -4,7 +4,7 @@
  * Method: random and truncated frames, wrong length words and other protocols against a server.
  */
 
-import { readFileSync } from 'node:fs'
+import { execFileSync } from 'node:child_process'
 import { expect, test } from 'vitest'
 import { openFilesMax } from '../../../engine/base/open-files-limit.ts'
 import { encodeFrame } from '../../../net/remoting/command-codec.ts'
@@ -174,8 +174,7 @@ test('connections without end leave the process files for its own', async () => 
   const { connectionCountMax } = SERVER_DEFAULTS
   expect(connectionCountMax).toBe(openFilesMax('connections'))
   const own = openFilesMax('queue-writers') + openFilesMax('queue-readers')
-  const limit = Number(
-    /^Max open files +(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8'))?.[1],
-  )
+  const text = execFileSync('sh', ['-c', 'ulimit -n'], { encoding: 'utf8' })
+  const limit = Number(text.replace('unlimited', 'Infinity'))
   expect(own + 3 * connectionCountMax).toBeLessThan(limit)
 })

@@ -5,6 +5,7 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { EtcdClient } from '../../../net/controller/etcd-client.ts'
 import { RemotingClient } from '../../../net/remoting/remoting-client.ts'
 import { RemotingServer } from '../../../net/remoting/remoting-server.ts'
+import { hasLoopbackRange } from '../../helpers/host-abilities.ts'
 import { TestClock } from '../../helpers/test-clock.ts'
 
 const PATIENT_MS = 10_000
@@ -60,7 +61,7 @@ test('a name keeps its address while the resolver is silent', async () => {
   expect(asked).toEqual(['kept.invalid', 'kept.invalid'])
 })
 
-test('a new address and a removed name apply at once', async () => {
+test.runIf(hasLoopbackRange)('a new address and a removed name apply at once', async () => {
   const records: Record<string, string | Error> = { 'moved.invalid': '127.0.0.2' }
   slowDns(records)
   const first = await listen('127.0.0.2')
@@ -74,39 +75,45 @@ test('a new address and a removed name apply at once', async () => {
   await expect(connectOnce(`moved.invalid:${second.port}`)).rejects.toMatchObject(failure)
 })
 
-test('a silent connection ends when its name has another address, and not before', async () => {
-  const lost = createServer((socket) => socket.resume())
-  await once(lost.listen(0, '127.0.0.2'), 'listening')
-  onTestFinished(() => void lost.close())
-  const { port } = lost.address() as AddressInfo
-  await using _ = await listen('127.0.0.3', port)
-  const records: Record<string, string | Error> = { 'pod.invalid': '127.0.0.2' }
-  slowDns(records)
-  using clock = new TestClock()
-  await using client = new RemotingClient()
-  const connection = await client.connection(`pod.invalid:${port}`)
-  await clock.skip(20_000)
-  records['pod.invalid'] = new Error('ENOTFOUND')
-  await clock.skip(20_000)
-  expect(connection.callable).toBe(true)
-  records['pod.invalid'] = '127.0.0.3'
-  await clock.hurry(connection.closed, 10_000)
-  expect((await client.connection(`pod.invalid:${port}`)).remoteHost).toBe('127.0.0.3')
-})
+test.runIf(hasLoopbackRange)(
+  'a silent connection ends when its name has another address, and not before',
+  async () => {
+    const lost = createServer((socket) => socket.resume())
+    await once(lost.listen(0, '127.0.0.2'), 'listening')
+    onTestFinished(() => void lost.close())
+    const { port } = lost.address() as AddressInfo
+    await using _ = await listen('127.0.0.3', port)
+    const records: Record<string, string | Error> = { 'pod.invalid': '127.0.0.2' }
+    slowDns(records)
+    using clock = new TestClock()
+    await using client = new RemotingClient()
+    const connection = await client.connection(`pod.invalid:${port}`)
+    await clock.skip(20_000)
+    records['pod.invalid'] = new Error('ENOTFOUND')
+    await clock.skip(20_000)
+    expect(connection.callable).toBe(true)
+    records['pod.invalid'] = '127.0.0.3'
+    await clock.hurry(connection.closed, 10_000)
+    expect((await client.connection(`pod.invalid:${port}`)).remoteHost).toBe('127.0.0.3')
+  },
+)
 
-test('a server that responds keeps its connections when its name has another address', async () => {
-  let probeCount = 0
-  const route = () => void (probeCount += 1)
-  await using server = await RemotingServer.listen({ host: '127.0.0.2', port: 0 }, { route })
-  const records = { 'rotating.invalid': '127.0.0.2' }
-  slowDns(records)
-  using clock = new TestClock()
-  await using client = new RemotingClient()
-  const connection = await client.connection(`rotating.invalid:${server.port}`)
-  records['rotating.invalid'] = '127.0.0.3'
-  await clock.skip(5_000)
-  await expect.poll(() => probeCount > 0 && connection.pendingCount === 0).toBe(true)
-  records['rotating.invalid'] = '127.0.0.2'
-  await clock.skip(4_000)
-  expect(connection.callable).toBe(true)
-})
+test.runIf(hasLoopbackRange)(
+  'a server that responds keeps its connections when its name has another address',
+  async () => {
+    let probeCount = 0
+    const route = () => void (probeCount += 1)
+    await using server = await RemotingServer.listen({ host: '127.0.0.2', port: 0 }, { route })
+    const records = { 'rotating.invalid': '127.0.0.2' }
+    slowDns(records)
+    using clock = new TestClock()
+    await using client = new RemotingClient()
+    const connection = await client.connection(`rotating.invalid:${server.port}`)
+    records['rotating.invalid'] = '127.0.0.3'
+    await clock.skip(5_000)
+    await expect.poll(() => probeCount > 0 && connection.pendingCount === 0).toBe(true)
+    records['rotating.invalid'] = '127.0.0.2'
+    await clock.skip(4_000)
+    expect(connection.callable).toBe(true)
+  },
+)

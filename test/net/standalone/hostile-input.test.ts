@@ -4,6 +4,7 @@ import { connect, type Socket } from 'node:net'
 import { afterAll, describe, expect, it } from 'vitest'
 import { RequestCode } from '../../../net/protocol/request-code.ts'
 import { parseAddress } from '../../../net/remoting/address.ts'
+import { hasMemoryUsage } from '../../helpers/host-abilities.ts'
 import { pullFields, RunningStandalone, sendFields } from '../../helpers/running-standalone.ts'
 import { SeededRandom } from '../../helpers/seeded-random.ts'
 
@@ -32,7 +33,7 @@ async function expectAlive(): Promise<void> {
 
 describe('hostile input', () => {
   it('of random bytes and broken frames harms nobody (seeded)', async () => {
-    const random = new SeededRandom(Number(process.env['AGENA_SEED'] ?? Date.now() % 2 ** 31))
+    const random = new SeededRandom()
     const good = frame('{"code":310,"extFields":{"a":"g","b":"T"},"flag":0,"opaque":1}', 'body')
     const { brokerAddress, nameServerAddress } = running.server
     for (let round = 0; round < 120; round += 1) {
@@ -48,7 +49,7 @@ describe('hostile input', () => {
     await expectAlive()
   })
 
-  it('that announces four gigabytes costs nothing', async () => {
+  it.runIf(hasMemoryUsage)('that announces four gigabytes costs nothing', async () => {
     const before = process.memoryUsage().rss
     for (let count = 0; count < 20; count += 1) {
       const socket = await open(running.server.brokerAddress)
@@ -94,19 +95,22 @@ describe('hostile input', () => {
     await expectAlive()
   })
 
-  it('of a consumer that never reads its answers is bounded and cut, others go on', async () => {
-    for (let count = 0; count < 40; count += 1) {
-      await running.ask(RequestCode.SEND_MESSAGE_V2, sendFields('T'), Buffer.alloc(100_000))
-    }
-    const socket = await open(running.server.brokerAddress)
-    socket.pause()
-    const fields = JSON.stringify(pullFields('T')).replace(/:(-?\d+|true|false)/g, ':"$1"')
-    for (let opaque = 0; opaque < 2000; opaque += 1) {
-      socket.write(frame(`{"code":11,"extFields":${fields},"flag":0,"opaque":${opaque}}`))
-    }
-    for (let count = 0; count < 20; count += 1) await expectAlive()
-    expect(process.memoryUsage().rss).toBeLessThan(1024 * 1024 * 1024)
-    socket.destroy()
-    await expectAlive()
-  })
+  it.runIf(hasMemoryUsage)(
+    'of a consumer that never reads its answers is bounded and cut, others go on',
+    async () => {
+      for (let count = 0; count < 40; count += 1) {
+        await running.ask(RequestCode.SEND_MESSAGE_V2, sendFields('T'), Buffer.alloc(100_000))
+      }
+      const socket = await open(running.server.brokerAddress)
+      socket.pause()
+      const fields = JSON.stringify(pullFields('T')).replace(/:(-?\d+|true|false)/g, ':"$1"')
+      for (let opaque = 0; opaque < 2000; opaque += 1) {
+        socket.write(frame(`{"code":11,"extFields":${fields},"flag":0,"opaque":${opaque}}`))
+      }
+      for (let count = 0; count < 20; count += 1) await expectAlive()
+      expect(process.memoryUsage().rss).toBeLessThan(1024 * 1024 * 1024)
+      socket.destroy()
+      await expectAlive()
+    },
+  )
 })

@@ -9,6 +9,7 @@ import { parseAddress } from '../../../net/remoting/address.ts'
 import { createRequest } from '../../../net/remoting/remoting-command.ts'
 import { RemotingServer } from '../../../net/remoting/remoting-server.ts'
 import { readConfigFile, startStandalone } from '../../../net/standalone/index.ts'
+import { hasLoopbackRange } from '../../helpers/host-abilities.ts'
 import { RunningStandalone, sendFields } from '../../helpers/running-standalone.ts'
 import { temporaryFolder } from '../../helpers/temporary-folder.ts'
 
@@ -24,19 +25,25 @@ async function brokerAddressSeenAt(running: RunningStandalone, host: string): Pr
   return broker?.brokerAddrs.get(0) ?? ''
 }
 
-test('brokerIP1=auto gives each client the address by which it came', async () => {
-  await using running = await RunningStandalone.start({ brokerIP1: 'auto', listenHost: '0.0.0.0' })
-  const { port } = parseAddress(running.server.brokerAddress)
-  const sent = await running.ask(RequestCode.SEND_MESSAGE_V2, sendFields('T'))
-  for (const host of ['127.0.0.1', '127.0.0.2']) {
-    expect(await brokerAddressSeenAt(running, host)).toBe(`${host}:${port}`)
-  }
-  // The stored record is the same for all.
-  const storeHost = sent.extFields.get('msgId')?.slice(0, 8)
-  expect(storeHost).not.toBe('7F000002')
-})
+test.runIf(hasLoopbackRange)(
+  'brokerIP1=auto gives each client the address by which it came',
+  async () => {
+    await using running = await RunningStandalone.start({
+      brokerIP1: 'auto',
+      listenHost: '0.0.0.0',
+    })
+    const { port } = parseAddress(running.server.brokerAddress)
+    const sent = await running.ask(RequestCode.SEND_MESSAGE_V2, sendFields('T'))
+    for (const host of ['127.0.0.1', '127.0.0.2']) {
+      expect(await brokerAddressSeenAt(running, host)).toBe(`${host}:${port}`)
+    }
+    // The stored record is the same for all.
+    const storeHost = sent.extFields.get('msgId')?.slice(0, 8)
+    expect(storeHost).not.toBe('7F000002')
+  },
+)
 
-test('otherwise every client gets the same one', async () => {
+test.runIf(hasLoopbackRange)('otherwise every client gets the same one', async () => {
   await using running = await RunningStandalone.start({
     listenHost: '0.0.0.0',
     brokerIP1: '127.0.0.1',

@@ -1,11 +1,12 @@
 /**
- * Goal: a disk's work is counted: a sync as a flush, and the written bytes.
+ * Goal: the bytes written to a disk are counted. Its flushes depend on its cache and its driver.
  * Method: real writes into the temporary folder; only lower bounds, since others use the disk too.
  */
 import { closeSync, fdatasyncSync, openSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { DiskAccount } from '../../../../net/cli/load/disk-account.ts'
+import { hasProc } from '../../../helpers/host-abilities.ts'
 import { temporaryFolder } from '../../../helpers/temporary-folder.ts'
 
 const SYNC_COUNT = 5
@@ -24,9 +25,8 @@ test('synced writes reach the disk that is counted', (context) => {
   // A temporary folder in memory has no disk.
   if (figures === undefined) context.skip()
   expect(figures?.writtenBytes).toBeGreaterThanOrEqual(SYNC_COUNT * BYTES)
-  expect(figures?.flushCount).toBeGreaterThanOrEqual(0)
 })
 
-test('where there is no disk, nothing is known', () => {
+test.runIf(hasProc)('where there is no disk, nothing is known', () => {
   expect(new DiskAccount('/proc').figures()).toBeUndefined()
 })

@@ -8,6 +8,7 @@ import { encodeBatch } from '../../../../../engine/format/batch-format.ts'
 import { FastSends } from '../../../../../net/broker/send/fast/fast-sends.ts'
 import { RequestCode } from '../../../../../net/protocol/request-code.ts'
 import { ResponseCode } from '../../../../../net/protocol/response-code.ts'
+import { isLinux } from '../../../../helpers/host-abilities.ts'
 import { replaceDescriptor } from '../../../../helpers/replaced-descriptor.ts'
 import { requestOf } from '../../../../helpers/request-of.ts'
 import { RunningStandalone, sendFields } from '../../../../helpers/running-standalone.ts'
@@ -79,46 +80,52 @@ it.each(['async', 'sync'] as const)(
 /** A flush of `/dev/full` would fail, and make the store read-only. */
 const NO_FLUSH = { store: { flushIntervalMs: 3_600_000 } }
 
-it('a burst that the disk has no room for is refused whole, and the next one follows', async () => {
-  await using broker = await RunningStandalone.start(NO_FLUSH)
-  const send = async (first: number) => {
-    const frames = Array.from({ length: 20 }, (_, index) =>
-      javaSendFrame({ opaque: first + index }),
+it.runIf(isLinux)(
+  'a burst that the disk has no room for is refused whole, and the next one follows',
+  async () => {
+    await using broker = await RunningStandalone.start(NO_FLUSH)
+    const send = async (first: number) => {
+      const frames = Array.from({ length: 20 }, (_, index) =>
+        javaSendFrame({ opaque: first + index }),
+      )
+      const answers = await answersTo(broker, [Buffer.concat(frames)], frames.length)
+      return [...answers.values()]
+    }
+    const bursts = vi.spyOn(FastSends.prototype, 'take')
+    await send(100)
+    const { fd, path } = broker.server.broker.store.log.segments.last!
+    replaceDescriptor(fd, '/dev/full', 'r+')
+    bursts.mockClear()
+    for (const { code } of await send(200)) expect(code).toBe(ResponseCode.SERVICE_NOT_AVAILABLE)
+    expect(bursts.mock.results.some(({ value }) => value > 0)).toBe(true)
+    replaceDescriptor(fd, path, 'r+')
+    const offsets = (await send(300)).map(({ extFields }) => Number(extFields?.queueOffset))
+    expect(offsets.sort((left, right) => left - right)).toEqual(
+      Array.from({ length: 20 }, (_, index) => 20 + index),
     )
-    const answers = await answersTo(broker, [Buffer.concat(frames)], frames.length)
-    return [...answers.values()]
-  }
-  const bursts = vi.spyOn(FastSends.prototype, 'take')
-  await send(100)
-  const { fd, path } = broker.server.broker.store.log.segments.last!
-  replaceDescriptor(fd, '/dev/full', 'r+')
-  bursts.mockClear()
-  for (const { code } of await send(200)) expect(code).toBe(ResponseCode.SERVICE_NOT_AVAILABLE)
-  expect(bursts.mock.results.some(({ value }) => value > 0)).toBe(true)
-  replaceDescriptor(fd, path, 'r+')
-  const offsets = (await send(300)).map(({ extFields }) => Number(extFields?.queueOffset))
-  expect(offsets.sort((left, right) => left - right)).toEqual(
-    Array.from({ length: 20 }, (_, index) => 20 + index),
-  )
-})
+  },
+)
 
-it('a scheduled message does not get the time of one whose write has failed', async () => {
-  await using broker = await RunningStandalone.start(NO_FLUSH)
-  const { store } = broker.server.broker
-  const send = async (properties: string) => {
-    const answers = await answersTo(broker, [javaSendFrame({ opaque: 1, properties })], 1)
-    return answers.get(1)?.code
-  }
-  const late = 'UNIQ_KEY\\u0001KEY-1\\u0002TIMER_DELAY_SEC\\u00013600'
-  expect(await send(late)).toBe(ResponseCode.SUCCESS)
-  const { fd, path } = store.log.segments.last!
-  replaceDescriptor(fd, '/dev/full', 'r+')
-  expect(await send(late)).toBe(ResponseCode.SERVICE_NOT_AVAILABLE)
-  replaceDescriptor(fd, path, 'r+')
-  // Without a unique key it takes the slow path.
-  expect(await send('TIMER_DELAY_MS\\u0001200')).toBe(ResponseCode.SUCCESS)
-  await expect.poll(() => store.maxQueueOffset('TopicTest', FIRST_SEND.queueId)).toBe(1)
-})
+it.runIf(isLinux)(
+  'a scheduled message does not get the time of one whose write has failed',
+  async () => {
+    await using broker = await RunningStandalone.start(NO_FLUSH)
+    const { store } = broker.server.broker
+    const send = async (properties: string) => {
+      const answers = await answersTo(broker, [javaSendFrame({ opaque: 1, properties })], 1)
+      return answers.get(1)?.code
+    }
+    const late = 'UNIQ_KEY\\u0001KEY-1\\u0002TIMER_DELAY_SEC\\u00013600'
+    expect(await send(late)).toBe(ResponseCode.SUCCESS)
+    const { fd, path } = store.log.segments.last!
+    replaceDescriptor(fd, '/dev/full', 'r+')
+    expect(await send(late)).toBe(ResponseCode.SERVICE_NOT_AVAILABLE)
+    replaceDescriptor(fd, path, 'r+')
+    // Without a unique key it takes the slow path.
+    expect(await send('TIMER_DELAY_MS\\u0001200')).toBe(ResponseCode.SUCCESS)
+    await expect.poll(() => store.maxQueueOffset('TopicTest', FIRST_SEND.queueId)).toBe(1)
+  },
+)
 
 it('a batch that is not on a slave in time still gets the ids of all its messages', async () => {
   await using broker = await RunningStandalone.start({ brokerRole: 'SYNC_MASTER' })
