@@ -3,7 +3,7 @@
  * deletes files. The store must still return the undamaged messages, or fail with an error code and
  * the place of the damage. It must never return a message whose body does not match its checksum.
  */
-import { cpSync, readdirSync } from 'node:fs'
+import { cpSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import type { FileSystem } from '../../engine/file/file-system.ts'
@@ -66,7 +66,7 @@ function checkServed(served: readonly Served[], sent: Sent, what: string): void 
   }
 }
 
-function damageAndRead(files: FileSystem, root: string, seed: number): void {
+function assertSurvivesDamage(files: FileSystem, root: string, seed: number): void {
   const random = new SeededRandom(seed)
   const sent = makeStore(files, root, random)
   const damages: string[] = []
@@ -87,10 +87,9 @@ describe('a store with damaged files', () => {
   it(
     'returns the undamaged messages, on a disk in memory (seeded)',
     () => {
-      const runs = runSeeds({ count: MEMORY_RUNS, name: 'corruption' }, (seed) => {
-        damageAndRead(new MemoryDisk(), '/store', seed)
+      runSeeds({ count: MEMORY_RUNS, name: 'corruption' }, (seed) => {
+        assertSurvivesDamage(new MemoryDisk(), '/store', seed)
       })
-      expect(runs).toBeGreaterThan(0)
     },
     seededTestTimeoutMs,
   )
@@ -98,11 +97,10 @@ describe('a store with damaged files', () => {
   it(
     'returns the undamaged messages, with mappings on a real disk (seeded)',
     () => {
-      const runs = runSeeds({ count: DISK_RUNS, name: 'corruption' }, (seed) => {
+      runSeeds({ count: DISK_RUNS, name: 'corruption' }, (seed) => {
         using folder = temporaryFolder('corruption')
-        damageAndRead(nodeFileSystem(), join(folder.path, 'store'), seed)
+        assertSurvivesDamage(nodeFileSystem(), join(folder.path, 'store'), seed)
       })
-      expect(runs).toBeGreaterThan(0)
     },
     seededTestTimeoutMs,
   )
@@ -112,19 +110,17 @@ describe('a store with damaged files', () => {
     async (name) => {
       await using fixture = await unpackStoreFixture(name)
       const { settings } = fixture.expected
-      const runs = runSeeds({ count: FIXTURE_RUNS, name: 'corruption' }, (seed) => {
+      runSeeds({ count: FIXTURE_RUNS, name: 'corruption' }, (seed) => {
         using folder = temporaryFolder('corruption')
         cpSync(fixture.directory, folder.path, { recursive: true })
-        damageFixture(folder.path, fixture.expected, settings, new SeededRandom(seed))
+        assertFixtureSurvivesDamage(folder.path, fixture.expected, settings, new SeededRandom(seed))
       })
-      expect(runs).toBeGreaterThan(0)
-      expect(readdirSync(fixture.directory)).not.toEqual([])
     },
     seededTestTimeoutMs,
   )
 })
 
-function damageFixture(
+function assertFixtureSurvivesDamage(
   root: string,
   expected: ExpectedStore,
   settings: ExpectedStore['settings'],

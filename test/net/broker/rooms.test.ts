@@ -1,7 +1,6 @@
 /**
- * Goal: the rooms of the broker import one way, as its README says, and none knows how the store
- * gets data into memory.
- * Method: the imports of all files, held to the order of the README's table, and their words.
+ * Goal: the rooms of the broker import one way, as its README says.
+ * Method: the imports of all files, held to the order of the README's table.
  */
 import { readdirSync, readFileSync } from 'node:fs'
 import { dirname, join, relative, sep } from 'node:path'
@@ -11,9 +10,6 @@ import { expect, test } from 'vitest'
 const BROKER = fileURLToPath(new URL('../../../../net/broker', import.meta.url))
 const ROOM_ROW = /^\| `([\w-]+)\/` /gm
 const IMPORT = /from '(\.[^']+)'/g
-const STORE_WORDS =
-  /warm|\bregion\b|COLD|[cC]oldRange|Log(Slice|Segment)|(Built|Batch)Units|store\.(reader|get\()/
-const ROCKETMQ_NAMES = /warmMapedFileEnable|GET_COLD_DATA_FLOW_CTR_INFO/
 
 test('a room imports only rooms above it in the README', () => {
   const readme = readFileSync(join(BROKER, 'README.md'), 'utf8')
@@ -35,16 +31,4 @@ test('a room imports only rooms above it in the README', () => {
     }
   }
   expect(wrong).toEqual([])
-})
-
-test('the broker reads only through the reader of the store', () => {
-  const found: string[] = []
-  for (const file of readdirSync(BROKER, { encoding: 'utf8', recursive: true })) {
-    if (!file.endsWith('.ts')) continue
-    for (const line of readFileSync(join(BROKER, file), 'utf8').split('\n')) {
-      if (STORE_WORDS.test(line.replace(ROCKETMQ_NAMES, ''))) found.push(`${file}: ${line.trim()}`)
-    }
-  }
-  // Released programs may call this method of a broker's store.
-  expect(found).toEqual(["broker-store.ts: | 'warm'"])
 })

@@ -15,7 +15,7 @@ let names: string[]
 let ids: string[]
 
 beforeAll(async () => {
-  running = await RunningStandalone.start()
+  running = await RunningStandalone.start({ transactionTimeoutMs: 3_600_000 })
   const nameServer = running.server.nameServerAddress
   names = ['-n', nameServer]
   producer = await TransactionProducer.start({
@@ -47,7 +47,7 @@ test('list says since when, which, whose, and who is asked', async () => {
     const [time = '', id, topic, group, questionCount, , client] = row.split(' ')
     expect(Date.parse(time)).toBeLessThanOrEqual(Date.now())
     expect([id, topic, group]).toEqual([ids[index], 'Bills', 'payers'])
-    expect(Number(questionCount)).toBeGreaterThanOrEqual(0)
+    expect(questionCount).toBe('0')
     expect(client).toContain('@')
   }
   const json = await transaction('list', '--json', '--count', '1')

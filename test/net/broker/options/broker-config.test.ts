@@ -320,7 +320,7 @@ test('an account has a name and a password, which no message shows', () => {
 })
 
 test('protection that is not asked for is no matter', () => {
-  expect(parseText('aclEnable=false\nauthenticationEnabled = FALSE').config).toBeDefined()
+  expect(() => parseText('aclEnable=false\nauthenticationEnabled = FALSE')).not.toThrow()
 })
 
 test('clients are never sent to an address where nobody listens', () => {

@@ -74,6 +74,7 @@ describe('with the flush stuck, a flood of large messages', () => {
     await using broker = await startWithTopic()
     broker.store.isFlushStuck = true
     const peers = await Promise.all([1, 2, 3, 4, 5].map(() => RawPeer.connect(broker.server.port)))
+    const floodedAtMs = performance.now()
     const perPeer = 6
     const body = Buffer.alloc(BODY_BYTES, 'm')
     for (const peer of peers) {
@@ -93,7 +94,7 @@ describe('with the flush stuck, a flood of large messages', () => {
         remark ?? '',
       )
       expect(Number(numbers?.[1])).toBeGreaterThan(4 * MIB)
-      expect(Number(numbers?.[2])).toBeGreaterThanOrEqual(0)
+      expect(Number(numbers?.[2])).toBeLessThanOrEqual(performance.now() - floodedAtMs)
     }
     const { log, flushedOffset } = broker.store
     expect(log.appendedOffset - flushedOffset).toBeLessThan(16 * MIB + 2 * BODY_BYTES)

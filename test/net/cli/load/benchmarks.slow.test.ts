@@ -206,8 +206,23 @@ test('a busy broker is counted and asked again', async () => {
 })
 
 test('CPU time and memory of a process are reported', async () => {
+  const usedUs = (since: NodeJS.CpuUsage): number => {
+    const { user, system } = process.cpuUsage(since)
+    return user + system
+  }
+  const workUs = 100_000
+  // The kernel rounds both user and system time to 10 ms.
+  const roundingUs = 20_000
+  broker.behindBytes = () => {
+    const start = process.cpuUsage()
+    while (usedUs(start) < workUs);
+    return 0
+  }
+  const before = process.cpuUsage()
   const report = await runSend({ ...options, pid: [process.pid] })
-  expect(report.brokerCpuUsPerMessage).toBeGreaterThanOrEqual(0)
+  const brokerUs = report.brokerCpuUsPerMessage! * report.messageCount
+  expect(brokerUs).toBeGreaterThanOrEqual(workUs - roundingUs)
+  expect(brokerUs).toBeLessThanOrEqual(usedUs(before) + roundingUs)
   expect(report.brokerRssAnonBytes).toBeGreaterThan(1_000_000)
   expect(report.generatorCpuUsPerMessage).toBeGreaterThan(0)
 })
