@@ -1,6 +1,6 @@
 /**
- * Tests how `.ci/run` sums the results of its lanes. PATH has only the tools that the script may
- * use, and a fake npm that prints and reports what a test tells it to.
+ * Tests how `.ci/run` selects suites and sums their results. PATH has only the tools that the
+ * script may use, and a fake npm that prints and reports what a test tells it to.
  */
 import { spawnSync } from 'node:child_process'
 import { cp, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises'
@@ -9,7 +9,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { packageRoot } from '../../scripts/package-root.ts'
 
-const TOOLS = ['bash', 'cat', 'dirname', 'mktemp', 'nice', 'rm', 'tee', 'timeout']
+const TOOLS = ['bash', 'cat', 'dirname', 'mkdir', 'mktemp', 'nice', 'rm', 'tee', 'timeout']
 
 /** Behaviour of the fake npm for a lane. */
 interface Act {
@@ -20,7 +20,9 @@ interface Act {
 
 /** Reports version 24, and marks the programs that it runs. */
 const NODE_24 = `#!/bin/sh
-[ "$1" = --version ] && echo v24.0.0 || IS_NODE_24=1 exec ${process.execPath} "$@"`
+[ "$1" = --version ] && echo v24.0.0 || PLACE=@24 exec ${process.execPath} "$@"`
+
+const AS_NEWCOMER = '#!/bin/sh\nPLACE=@newcomer "$@"'
 
 /**
  * The fake npm looks up the act of the script and writes its report to `--outputFile.json`. It runs
@@ -33,7 +35,7 @@ const words = process.argv.slice(2)
 const script = words.find((word) => !word.startsWith('-') && word !== 'run')
 const file = words.filter((word) => word.endsWith('.test.js') && !word.startsWith('-'))
 const second = words.some((word) => word.startsWith('--also-node=')) ? ['with a second Node'] : []
-const name = [process.env.IS_NODE_24 ? script + '@24' : script, ...file, ...second].join(' ')
+const name = [script + (process.env.PLACE ?? ''), ...file, ...second].join(' ')
 const act = JSON.parse(process.env.ACTS)[name] ?? { print: '1 passed, 0 failed' }
 if (script === 'install' && !act.exitCode) {
   const bin = words[2] + '/node_modules/' + words.at(-1).split('@')[0] + '/bin'
@@ -52,8 +54,9 @@ beforeEach(async () => {
   folder = await mkdtemp(join(tmpdir(), 'agena-ci-'))
   await writeFile(join(folder, 'npm'), `#!/usr/bin/env node\n${NPM}`, { mode: 0o755 })
   await cp(join(packageRoot, '.ci'), join(folder, '.ci'), { recursive: true })
+  await writeFile(join(folder, '.ci/as-newcomer'), AS_NEWCOMER)
   await symlink(process.execPath, join(folder, 'node'))
-  for (const tool of [...TOOLS, 'mvn', 'c++', 'python3', 'helm', 'minio'])
+  for (const tool of [...TOOLS, 'mvn', 'c++', 'python3', 'helm', 'minio', 'ip'])
     await symlink(findTool(tool), join(folder, tool))
 })
 
@@ -67,11 +70,14 @@ function findTool(name: string): string {
   return stdout.trim() || process.execPath
 }
 
-function runLanes(acts: Readonly<Record<string, Act>>): { code: number | null; lines: string[] } {
+function runLanes(acts: Readonly<Record<string, Act>>, ...words: string[]) {
   const env = { PATH: folder, TMPDIR: folder, ACTS: JSON.stringify(acts) }
-  const { status, stdout } = spawnSync(join(folder, '.ci/run'), { env, encoding: 'utf8' })
+  const { status, stdout, stderr } = spawnSync(join(folder, '.ci/run'), words, {
+    env,
+    encoding: 'utf8',
+  })
   const lines = stdout.trimEnd().split('\n')
-  return { code: status, lines: lines.slice(lines.indexOf('== summary') + 1) }
+  return { code: status, stderr, lines: lines.slice(lines.indexOf('== summary') + 1) }
 }
 
 type Counts = readonly [passed: number, failed: number, skipped: number]
@@ -105,41 +111,59 @@ test('sums the reports of test lanes and the last printed counts of the others',
 })
 
 test('fails when a test has failed, and names it in the summary', () => {
-  const { code, lines } = runLanes({ test: { report: report([10, 2, 0]), exitCode: 1 } })
+  const { code, lines } = runLanes({ test: { report: report([10, 2, 0]), exitCode: 1 } }, 'tests')
   expect(lines.slice(0, 2)).toEqual(['FAILED dist/test/0.test.js: a claim', '    it does not hold'])
   expect(lines.at(-1)).toMatch(/^\d+ passed, 2 failed, 0 skipped$/)
   expect(code).toBe(1)
 })
 
-const FIRST_FILE = 'dist/test/0.test.js'
-
-function listAsFlaky(cause: string): Promise<void> {
-  return writeFile(join(folder, '.ci/flaky.json'), JSON.stringify({ 'test/0.test.ts': cause }))
+function suitesOf({ lines }: { lines: string[] }): string[] {
+  return lines.flatMap((line) => /^\S+(?=: )/.exec(line) ?? []).toSorted()
 }
 
-test('names a listed file that passes alone', async () => {
-  await listAsFlaky('a port is taken')
-  const { code, lines } = runLanes({
-    'test:interop': { report: report([4, 1, 0], [3, 0, 0]), exitCode: 1 },
-    [`test:interop ${FIRST_FILE}`]: { report: report([5, 0, 0]) },
-  })
-  expect(lines).toContainEqual(
-    expect.stringMatching(/^interop: 8 passed, 0 failed.*FLAKY.* test.0.test.ts$/),
-  )
-  expect(code).toBe(0)
+test('runs all suites, or those that are named', () => {
+  const all = 'check crash interop mmap-io newcomer node24 pack portable slow tests'
+  expect(suitesOf(runLanes({}))).toEqual(all.split(' '))
+  expect(suitesOf(runLanes({}, 'slow', 'pack'))).toEqual(['pack', 'slow'])
 })
 
-test.each<[string, string | undefined, () => Act]>([
-  ['is not listed', undefined, () => ({ report: report([5, 0, 0]) })],
-  ['is listed without a cause', '', () => ({ report: report([5, 0, 0]) })],
-  ['fails again', 'a cause', () => ({ report: report([4, 1, 0]), exitCode: 1 })],
-  ['runs nothing alone', 'a cause', () => ({ report: report() })],
-])('fails for a failed file that %s', async (_, cause, again) => {
-  if (cause !== undefined) await listAsFlaky(cause)
-  const first = { report: report([4, 1, 0]), exitCode: 1 }
-  const { code, lines } = runLanes({ 'test:slow': first, [`test:slow ${FIRST_FILE}`]: again() })
-  expect(lines.at(-1)).toContain('passed, 1 failed')
-  expect(code).toBe(1)
+test.each(['test', '--fail', 'check pack', ''])('rejects the suite "%s"', (name) => {
+  const { code, lines, stderr } = runLanes({}, 'slow', name)
+  expect(stderr).toContain(`unknown suite: ${name}`)
+  expect([code, lines]).toEqual([2, ['']])
+})
+
+test('repeats only the failed files and suites, until they pass', () => {
+  expect(runLanes({}, '--failed').code).toBe(2)
+  const acts = {
+    'test:slow': { report: report([3, 0, 0], [4, 2, 0]), exitCode: 1 },
+    'test:slow dist/test/1.test.js': { report: report([6, 0, 0]) },
+    check: { exitCode: 1 },
+  }
+  runLanes(acts, 'tests', 'slow', 'check')
+  expect(runLanes(acts, '--failed').lines.at(-1)).toBe('6 passed, 1 failed, 0 skipped')
+  expect(suitesOf(runLanes({}, '--failed'))).toEqual(['check'])
+  expect(runLanes({}, '--failed')).toMatchObject({
+    code: 0,
+    lines: ['0 passed, 0 failed, 0 skipped'],
+  })
+})
+
+test.each<[string, Act, string[]]>([
+  ['without --failed', {}, ['slow']],
+  ['after a timeout', { exitCode: 124 }, ['--failed']],
+  ['after an error outside of tests', { print: 'Unhandled Errors' }, ['--failed']],
+])('repeats a whole suite %s', (_, act, words) => {
+  runLanes({ 'test:slow': { report: report([4, 1, 0]), exitCode: 1, ...act } }, 'slow')
+  const { lines } = runLanes({ 'test:slow': { report: report([9, 0, 0]) } }, ...words)
+  expect(lines.at(-1)).toBe('9 passed, 0 failed, 0 skipped')
+})
+
+test('runs the unit tests as a newcomer, or says why not', async () => {
+  const acts = { 'test@newcomer': { report: report([7, 0, 2]) } }
+  expect(runLanes(acts, 'newcomer').lines.at(-1)).toBe('7 passed, 0 failed, 2 skipped')
+  await writeFile(join(folder, '.ci/as-newcomer'), 'exit 1')
+  expect(runLanes(acts, 'newcomer').lines[0]).toMatch(/^newcomer: SKIPPED, .*namespaces/)
 })
 
 test('runs the tests of the runtime and the package check on Node 24 too', () => {
@@ -147,7 +171,7 @@ test('runs the tests of the runtime and the package check on Node 24 too', () =>
     'test:runtime@24': { report: report([9, 1, 0]), exitCode: 1 },
     'check:pack with a second Node': { print: 'pack: 7 passed, 0 failed' },
   })
-  expect(lines).toContainEqual(expect.stringMatching(/^tests-node24: 9 passed, 1 failed, /))
+  expect(lines).toContainEqual(expect.stringMatching(/^node24: 9 passed, 1 failed, /))
   expect(lines).toContainEqual(expect.stringMatching(/^pack: 7 passed, 0 failed, /))
   expect(lines.at(-1)).toMatch(/^\d+ passed, 1 failed, 0 skipped$/)
   expect(code).toBe(1)
@@ -163,7 +187,9 @@ test('counts a test file that cannot be loaded as a failure', () => {
   const broken = { name: 'broken.test.js', status: 'failed', assertionResults: [] }
   const whole = { status: 'passed', assertionResults: [{ status: 'passed' }] }
   const acts = { test: { report: { testResults: [broken, whole] }, exitCode: 1 } }
-  expect(runLanes(acts).lines).toContainEqual(expect.stringMatching(/^tests: 1 passed, 1 failed/))
+  expect(runLanes(acts, 'tests').lines).toContainEqual(
+    expect.stringMatching(/^tests: 1 passed, 1 failed/),
+  )
 })
 
 test.each<[string, Act]>([
@@ -171,7 +197,7 @@ test.each<[string, Act]>([
   ['that fails after all its tests passed', { report: report([9, 0, 0]), exitCode: 1 }],
   ['that runs nothing', { report: report([0, 0, 0]) }],
 ])('counts a lane %s as one failure', (_, act) => {
-  const { code, lines } = runLanes({ test: act })
+  const { code, lines } = runLanes({ test: act }, 'tests')
   expect(lines.at(-1)).toMatch(/^\d+ passed, 1 failed, 0 skipped$/)
   expect(code).toBe(1)
 })

@@ -1,0 +1,59 @@
+// Evaluates a suite that has run: node .ci/outcome.mjs STEM EXIT_CODE
+//
+// Reads STEM.json, the report of the test runner, or else the last `N passed, N failed` in
+// STEM.log. Prints `PASSED FAILED SKIPPED FILE...`, with the files to repeat if they account for all
+// failures. Writes the failed tests to STEM.failures, each with the start of its error.
+
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+import process from 'node:process'
+
+const FAILURE_COUNT_MAX = 10
+const ERROR_LINE_COUNT_MAX = 3
+const LINE_LENGTH_MAX = 200
+
+const [stem, exitCode] = process.argv.slice(2)
+const log = readFileSync(`${stem}.log`, 'utf8')
+const { passed, failed, skipped, failures } = existsSync(`${stem}.json`) ? readReport() : readLog()
+
+const isBad = exitCode !== '0' || passed + skipped === 0
+// The report leaves out errors outside of tests, such as the death of a worker.
+const isAccountedFor = exitCode === '1' && !log.includes('Unhandled Error')
+const paths = isAccountedFor ? new Set(failures.map(({ path }) => path)) : []
+writeFileSync(`${stem}.failures`, failures.slice(0, FAILURE_COUNT_MAX).map(describe).join(''))
+process.stdout.write(`${[passed, Math.max(failed, isBad ? 1 : 0), skipped, ...paths].join(' ')}\n`)
+
+function readReport() {
+  const files = JSON.parse(readFileSync(`${stem}.json`, 'utf8')).testResults
+  const tests = files.flatMap((file) => file.assertionResults)
+  const countOf = (status) => tests.filter((test) => test.status === status).length
+  const found = files.filter(({ status }) => status === 'failed').flatMap(failuresOf)
+  return {
+    passed: countOf('passed'),
+    failed: found.length,
+    skipped: tests.length - countOf('passed') - countOf('failed'),
+    failures: found,
+  }
+}
+
+function readLog() {
+  const last = [...log.matchAll(/(\d+) passed, (\d+) failed/g)].at(-1) ?? ['', '0', '0']
+  return { passed: Number(last[1]), failed: Number(last[2]), skipped: 0, failures: [] }
+}
+
+function failuresOf(file) {
+  // The portable suite runs in a copy of the build.
+  const path = file.name.replace(/^.*\/(?=dist\/test\/)/, '')
+  const tests = file.assertionResults.filter(({ status }) => status === 'failed')
+  // A file that cannot be loaded has failed without a failed test.
+  if (tests.length === 0) return [{ path, title: path, error: file.message ?? '' }]
+  return tests.map(({ fullName, failureMessages }) => ({
+    path,
+    title: `${path}: ${fullName}`,
+    error: failureMessages?.[0] ?? '',
+  }))
+}
+
+function describe({ title, error }) {
+  const lines = error.split('\n', ERROR_LINE_COUNT_MAX).map((line) => `    ${line.trim()}`)
+  return [`FAILED ${title}`, ...lines].map((line) => `${line.slice(0, LINE_LENGTH_MAX)}\n`).join('')
+}
