@@ -21,7 +21,7 @@ import {
 } from './pack-try/import-check.ts'
 import { installPackage } from './pack-try/install-package.ts'
 import { checkJest } from './pack-try/jest-check.ts'
-import { checkLinks } from './pack-try/link-check.ts'
+import { checkLinks, checkModules } from './pack-try/link-check.ts'
 import { checkWithoutKoffi } from './pack-try/portable-check.ts'
 
 type Check = readonly [name: string, check: (folder: string) => Promise<void>]
@@ -40,6 +40,7 @@ const CHECKS: readonly Check[] = [
   ['agena --version', checkCommand],
   ['an installation without koffi', checkWithoutKoffi],
   ['links between its pages', checkLinks],
+  ['references between its modules', checkModules],
   ...RUNTIME_CHECKS,
   ['CommonJS project with TypeScript 5', checkOlderProject],
   ['installation from the repository', checkGitInstall],

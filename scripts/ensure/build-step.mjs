@@ -1,41 +1,52 @@
-import { spawnSync } from 'node:child_process'
 import { chmodSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import process from 'node:process'
 import { bundle, bundlesOf } from './bundle-step.mjs'
 import { EnsureError } from './ensure-error.mjs'
-import { installMark } from './install-step.mjs'
+import { programStep } from './progress.mjs'
 import { copyProtocol } from './protocol-step.mjs'
-import { fileMark, readStamp, writeStamp } from './stamp.mjs'
+import { contentMark, fileMark, readStamp, writeStamp } from './stamp.mjs'
+import { copyTypes, typesOf } from './types-step.mjs'
 
-const STAMP = 'built'
 const COMPILER = 'node_modules/typescript/bin/tsc'
 const EXECUTABLE = 0o755
+const DEVELOPMENT_PATH = /^(bench|test|scripts)(\/|$)/
 /** Endings of the files that the build writes for a source. */
 const OUTPUT_SUFFIXES = ['.bundle.js', '.bundle.js.map', '.js', '.js.map', '.d.ts', '.d.ts.map']
+/** Folders that their steps replace as a whole. */
+const REPLACED_PATH = /^dist\/types\/|\/bundle\//
 
 /**
- * Compiles when a source or setting has changed since the last successful build, or when an output
- * is missing. Removes the outputs of deleted sources, since the test runner would run them.
+ * Builds `scope` when a source or setting has changed since its last successful build, or when an
+ * output is missing. Removes the outputs of deleted sources, since the test runner would run them.
  */
-export async function ensureBuilt(root) {
-  const sources = readSources(root)
-  const outputs = listFiles(root, 'dist')
-  const before = readStamp(root, STAMP)
-  const stems = sources.paths.map(stemOf)
-  const isWhole = hasScripts([...stems, ...bundlesOf(stems)], outputs)
-  if (isWhole && before === `${sources.settings}${sources.marks}`) return
+export async function ensureBuilt(root, scope) {
+  const scopes = readScopes(root)
+  const { projects, stems, settings, stamp } = scopes[scope]
+  const { product } = scopes
+  const outputs = new Set(listFiles(root, 'dist'))
+  const hasScripts = (wanted) => wanted.every((stem) => outputs.has(`dist/${stem}.js`))
+  const isPackaged =
+    readStamp(root, 'product') === product.stamp &&
+    hasScripts(bundlesOf(product.stems)) &&
+    typesOf(product.stems).every((path) => outputs.has(path))
+  const before = readStamp(root, scope)
+  if (isPackaged && before === stamp && hasScripts(stems)) return
 
-  removeOrphans(root, sources, outputs)
+  removeOrphans(root, new Set(scopes.all.stems), outputs)
   // An incremental build notices edited and new sources, but not changed settings or missing
   // outputs.
-  const built = sources.paths.filter((path) => before?.includes(`${path} `)).map(stemOf)
-  const isIncremental = before?.startsWith(sources.settings) && hasScripts(built, outputs)
-  compile(root, isIncremental ? ['-b'] : ['-b', '--force'])
+  const built = stems.filter((stem) => before?.includes(`\n${stem}.ts`))
+  const isIncremental = before?.startsWith(settings) && hasScripts(built)
+  await compile(root, scope, isIncremental ? projects : [...projects, '--force'])
   allowCommands(root)
-  copyProtocol(root, stems)
-  await bundle(root, stems)
-  writeStamp(root, STAMP, `${sources.settings}${sources.marks}`)
+  if (!isPackaged) {
+    copyProtocol(root, product.stems)
+    copyTypes(root, product.stems)
+    await bundle(root, product.stems)
+    writeStamp(root, 'product', product.stamp)
+  }
+  writeStamp(root, scope, stamp)
 }
 
 /**
@@ -47,28 +58,28 @@ function allowCommands(root) {
   for (const path of Object.values(bin)) chmodSync(join(root, path), EXECUTABLE)
 }
 
-/** The paths of the sources, and one text that changes with the settings and one with the code. */
-function readSources(root) {
-  const references = JSON.parse(readFileSync(join(root, 'tsconfig.json'), 'utf8')).references
-  const folders = new Set(references.map((reference) => reference.path.split('/')[0]))
-  const files = [...folders].flatMap((folder) => listFiles(root, folder))
-  const paths = files.filter((path) => isSource(path)).sort()
-  const configs = files.filter((path) => path.endsWith('tsconfig.json')).sort()
-  const settings = ['tsconfig.json', 'tsconfig.base.json', ...configs]
-  return {
-    paths,
-    settings: installMark(root) + marksOf(root, settings),
-    marks: marksOf(root, paths),
+/** The projects and sources of each scope, and texts that change with its settings and its code. */
+function readScopes(root) {
+  const { references } = JSON.parse(readFileSync(join(root, 'tsconfig.json'), 'utf8'))
+  const projects = references.map(({ path }) => path)
+  const folders = new Set(projects.map((path) => path.split('/')[0]))
+  const files = [...folders].flatMap((folder) => listFiles(root, folder)).sort()
+  const marksOf = (paths, mark) => paths.map((one) => `${one} ${mark(join(root, one))}\n`).join('')
+  const shared = ['package.json', 'package-lock.json', 'tsconfig.json', 'tsconfig.base.json']
+  const steps = listFiles(root, 'scripts/ensure')
+  const scopeOf = (isInside) => {
+    const sources = files.filter((path) => isInside(path) && isSource(path))
+    const configs = files.filter((path) => isInside(path) && path.endsWith('tsconfig.json'))
+    const settings = marksOf([...shared, ...configs], contentMark)
+    const stamp = settings + marksOf([...steps, ...sources], fileMark)
+    return { projects: projects.filter(isInside), stems: sources.map(stemOf), settings, stamp }
   }
+  return { all: scopeOf(() => true), product: scopeOf((path) => !DEVELOPMENT_PATH.test(path)) }
 }
 
 /** Another compiler reads the folders `assembly`, see gen-burst-code.ts. */
 function isSource(path) {
   return /\.tsx?$/.test(path) && !path.endsWith('.d.ts') && !path.includes('/assembly/')
-}
-
-function marksOf(root, paths) {
-  return paths.map((path) => `${path} ${fileMark(join(root, path))}\n`).join('')
 }
 
 /** All files under `folder`, as paths from the root with slashes. */
@@ -89,16 +100,10 @@ function readEntries(path) {
   }
 }
 
-function hasScripts(stems, outputs) {
-  const present = new Set(outputs)
-  return stems.every((stem) => present.has(`dist/${stem}.js`))
-}
-
-function removeOrphans(root, sources, outputs) {
-  const stems = new Set(sources.paths.map(stemOf))
+function removeOrphans(root, stems, outputs) {
   for (const path of outputs) {
     const suffix = OUTPUT_SUFFIXES.find((candidate) => path.endsWith(candidate))
-    if (suffix === undefined) continue
+    if (suffix === undefined || REPLACED_PATH.test(path)) continue
     const stem = path.slice('dist/'.length, -suffix.length)
     if (!stems.has(stem)) rmSync(join(root, path))
   }
@@ -108,13 +113,10 @@ function stemOf(path) {
   return path.replace(/\.tsx?$/, '')
 }
 
-function compile(root, flags) {
-  process.stderr.write('agena: compiling\n')
-  // Standard output belongs to the module that runs next, so the compiler writes to standard error.
-  const child = spawnSync(process.execPath, [COMPILER, ...flags], {
-    cwd: root,
-    stdio: ['ignore', process.stderr.fd, process.stderr.fd],
-  })
-  if (child.error) throw new EnsureError(`the compiler did not start: ${child.error.message}`)
-  if (child.status !== 0) throw new EnsureError('the build failed, see the errors above')
+async function compile(root, scope, words) {
+  const command = [process.execPath, COMPILER, '-b', ...words]
+  if (scope === 'product') command.push('--noCheck')
+  const { status, stdout, stderr } = await programStep('compiling', command, root)
+  process.stderr.write(stdout + stderr)
+  if (status !== 0) throw new EnsureError('the build failed, see the errors above')
 }

@@ -1,18 +1,32 @@
 // Node resolves, reads and links each module by itself. For the 500 modules of a broker that takes
 // longer than the rest of its start, so threads, programs and imports start from bundles.
-import { readFile } from 'node:fs/promises'
-import { basename, isAbsolute, join, relative, sep } from 'node:path'
+// The package ships no single modules, so every file that is loaded by its URL has to be listed.
+import { readFile, rm } from 'node:fs/promises'
+import { basename, dirname, isAbsolute, join, relative, sep } from 'node:path'
+import { step } from './progress.mjs'
 
-/** Sources with which threads start. Paths here have no extension. */
-const THREAD_SCRIPT = /^workers\/[a-z]+-(worker|task)$/
-/** Sources with which processes start. They share chunks, which are loaded on first use. */
-const PROGRAMS = ['net/cli/command-line', 'net/cli/shards/shard-main']
-const PROGRAM_FOLDER = 'net/cli/bundle'
+/** Sources with which threads start; each becomes one file. Paths here have no extension. */
+const THREAD_SCRIPT = /^(workers|net\/grpc\/delivery)\/[a-z]+-(worker|task)$/
+/** Sources that share chunks, which are loaded on first use, by the folder of their bundles. */
+const GROUPS = {
+  'net/cli/bundle': [
+    'net/cli/command-line',
+    'net/cli/shards/shard-main',
+    'net/cli/bench/generator/generator-main',
+  ],
+  'net/web/bundle': [
+    'net/web/web-worker',
+    'net/console/console-routes',
+    'net/metrics/metrics-routes',
+    'net/metrics/shard-routes',
+    'net/cli/health/probe-routes',
+  ],
+}
 /**
  * What programs import, by the name of its bundle. All are in one build, so that a class or a
  * module's state exists once in a process that imports several of them.
  */
-const EXPORTS = {
+export const EXPORTS = {
   client: 'net/client/index',
   admin: 'net/client/admin/index',
   store: 'workers/index',
@@ -59,29 +73,42 @@ export function bundlesOf(sources) {
 export async function bundle(root, sources) {
   const bundles = plan(sources)
   if (bundles.length === 0) return
-  // Imported here, since most commands find everything built.
-  const { build } = await import('rolldown')
-  await Promise.all(bundles.map((one) => build(optionsOf(join(root, 'dist'), one))))
+  const dist = join(root, 'dist')
+  const scriptOf = (...parts) => `${join(dist, ...parts)}.js`
+  const bundleByModule = new Map(
+    bundles.flatMap(({ folder, entries }) =>
+      entries.map(({ source, name }) => [scriptOf(source), scriptOf(folder, name)]),
+    ),
+  )
+  await step('bundling', async () => {
+    // Imported here, since most commands find everything built.
+    const { build } = await import('rolldown')
+    for (const folder of [...Object.keys(GROUPS), EXPORTS_FOLDER]) {
+      await rm(join(dist, folder), { recursive: true, force: true })
+    }
+    await Promise.all(bundles.map((one) => build(optionsOf(dist, one, bundleByModule))))
+  })
 }
 
 function plan(sources) {
   const threads = sources
     .filter((source) => THREAD_SCRIPT.test(source))
     .map((source) => ({
-      folder: 'workers',
+      folder: dirname(source),
       entries: [{ source, name: `${basename(source)}.bundle` }],
     }))
-  const programs = PROGRAMS.map((source) => ({ source, name: basename(source) }))
-  const exported = Object.entries(EXPORTS).map(([name, source]) => ({ source, name }))
   const present = (entries) => entries.filter(({ source }) => sources.includes(source))
-  return [
-    ...threads,
-    { folder: PROGRAM_FOLDER, entries: present(programs) },
-    { folder: EXPORTS_FOLDER, entries: present(exported) },
-  ].filter(({ entries }) => entries.length > 0)
+  const groups = Object.entries(GROUPS).map(([folder, members]) => ({
+    folder,
+    entries: present(members.map((source) => ({ source, name: basename(source) }))),
+  }))
+  const exported = Object.entries(EXPORTS).map(([name, source]) => ({ source, name }))
+  return [...threads, ...groups, { folder: EXPORTS_FOLDER, entries: present(exported) }].filter(
+    ({ entries }) => entries.length > 0,
+  )
 }
 
-function optionsOf(dist, { folder, entries }) {
+function optionsOf(dist, { folder, entries }, bundleByModule) {
   const dir = join(dist, folder)
   return {
     input: Object.fromEntries(
@@ -90,7 +117,10 @@ function optionsOf(dist, { folder, entries }) {
     // An absolute path of Windows begins with a letter, as the name of a package does.
     external: (id) => !id.startsWith('.') && !isAbsolute(id),
     platform: 'node',
-    plugins: [compiledModules(dir), ...(folder === EXPORTS_FOLDER ? [plainBuiltins()] : [])],
+    plugins: [
+      compiledModules(dir, bundleByModule),
+      ...(folder === EXPORTS_FOLDER ? [plainBuiltins()] : []),
+    ],
     checks: { pluginTimings: false },
     output: {
       dir,
@@ -127,15 +157,26 @@ function plainBuiltins() {
   }
 }
 
-/** Loads modules with their source maps. `import.meta.url` remains the URL of the module. */
-function compiledModules(bundleFolder) {
+/**
+ * Loads modules with their source maps. `import.meta.url` remains the URL of the module, and the
+ * URL of an entry point becomes that of its bundle.
+ */
+function compiledModules(bundleFolder, bundleByModule) {
+  const urls = /new URL\('([^']+\.js)', import\.meta\.url\)|import\.meta\.url/g
+  const urlOf = (path) => {
+    const fromBundle = `./${relative(bundleFolder, path).replaceAll(sep, '/')}`
+    return `new URL(${JSON.stringify(fromBundle)}, import.meta.url)`
+  }
   return {
     name: 'compiled-modules',
     async load(path) {
       const code = await readFile(path, 'utf8')
-      const ownPath = JSON.stringify(`./${relative(bundleFolder, path).replaceAll(sep, '/')}`)
       return {
-        code: code.replaceAll('import.meta.url', `new URL(${ownPath}, import.meta.url).href`),
+        code: code.replace(urls, (_, script) => {
+          if (script === undefined) return `${urlOf(path)}.href`
+          const module = join(dirname(path), script)
+          return urlOf(bundleByModule.get(module) ?? module)
+        }),
         map: code.includes('//# sourceMappingURL=') ? await readFile(`${path}.map`, 'utf8') : null,
       }
     },

@@ -1,90 +1,93 @@
-import { spawnSync } from 'node:child_process'
-import { existsSync, lstatSync } from 'node:fs'
+import {
+  copyFileSync,
+  existsSync,
+  lstatSync,
+  mkdirSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
 import { join } from 'node:path'
 import process from 'node:process'
 import { EnsureError } from './ensure-error.mjs'
-import { fileMark, readIfThere, readStamp, writeStamp } from './stamp.mjs'
+import { programStep } from './progress.mjs'
+import { readIfThere } from './stamp.mjs'
 
-const STAMP = 'installed'
-/** npm's report has at most a few hundred KiB. */
-const OUTPUT_BYTES_MAX = 64 * 1024 * 1024
+/** The development packages that build the product, and that run the README's examples. */
+const PRODUCT_TOOL = /^(typescript|rolldown|rocketmq-client-nodejs|tsx|@types\/.*)$/
 
-/**
- * Installs the packages of package-lock.json that node_modules lacks. When the lock files have
- * changed since the last time, it compares them first: after an `npm install` by hand, npm does not
- * run again.
- */
-export function ensureInstalled(root) {
-  const before = installMark(root)
-  if (readStamp(root, STAMP) === before && hasDirectPackages(root)) return
-  if (!isInstalled(root)) {
-    if (isLinked(root)) {
-      // npm would empty the folder behind the link, which other clones may use.
-      throw new EnsureError(
-        'node_modules is a link, and its packages differ from package-lock.json',
-      )
-    }
-    install(root)
+/** Installs the packages of package-lock.json that `scope` needs, unless node_modules has them. */
+export async function ensureInstalled(root, scope) {
+  if (isInstalled(root, scope)) return
+  const modules = lstatSync(join(root, 'node_modules'), { throwIfNoEntry: false })
+  if (modules?.isSymbolicLink()) {
+    // npm would empty the folder behind the link, which other clones may use.
+    throw new EnsureError('node_modules is a link, and its packages differ from package-lock.json')
   }
-  writeStamp(root, STAMP, installMark(root))
+  if (!existsSync(join(root, 'package-lock.json'))) await install(root, 'install', scope)
+  else if (modules === undefined && scope === 'product') await installForProduct(root)
+  // `npm ci` would first delete the packages, which a running broker may still have to load.
+  else if (isInstalled(root, 'product')) await install(root, 'install --no-save', scope)
+  else await install(root, 'ci', scope)
 }
 
-/** A text that changes with the wanted and with the installed packages. */
-export function installMark(root) {
-  const files = ['package.json', 'package-lock.json', 'node_modules/.package-lock.json']
-  return files.map((file) => `${file} ${fileMark(join(root, file))}\n`).join('')
+/** package.json with only the packages that `scope` needs. */
+function manifestOf(root, scope) {
+  const manifest = readJson(root, 'package.json')
+  if (scope === 'all') return manifest
+  const all = Object.entries(manifest.devDependencies ?? {})
+  const tools = all.filter(([name]) => PRODUCT_TOOL.test(name))
+  return { ...manifest, scripts: {}, devDependencies: Object.fromEntries(tools) }
 }
 
-function isInstalled(root) {
-  const wanted = readIfThere(join(root, 'package-lock.json'))
-  const present = readIfThere(join(root, 'node_modules', '.package-lock.json'))
+/** Whether the packages are installed in the versions of the lock file. More do no harm. */
+function isInstalled(root, scope) {
+  const present = readJson(root, 'node_modules/.package-lock.json')
   if (present === undefined) return false
-  if (wanted !== undefined && !holds(JSON.parse(present), JSON.parse(wanted))) return false
-  return hasDirectPackages(root)
-}
-
-/** Whether all packages of the lock file are installed in its versions. More do no harm. */
-function holds(present, wanted) {
-  for (const [path, entry] of Object.entries(wanted.packages)) {
+  for (const [path, entry] of Object.entries(readJson(root, 'package-lock.json')?.packages ?? {})) {
     if (path === '') continue
     const installed = present.packages[path]
     // Optional packages for other platforms are not installed.
-    if (installed === undefined && !entry.optional && !entry.devOptional) return false
-    if (installed !== undefined && installed.version !== entry.version) return false
+    const mayLack = entry.optional || entry.devOptional || (entry.dev && scope === 'product')
+    if (installed === undefined ? !mayLack : installed.version !== entry.version) return false
   }
-  return true
-}
-
-function isLinked(root) {
-  const stats = lstatSync(join(root, 'node_modules'), { throwIfNoEntry: false })
-  return stats?.isSymbolicLink() === true
-}
-
-/** Whether a folder exists for every package that package.json asks for by name. */
-function hasDirectPackages(root) {
-  const { dependencies, devDependencies } = JSON.parse(readIfThere(join(root, 'package.json')))
+  const { dependencies, devDependencies } = manifestOf(root, scope)
   const names = Object.keys({ ...dependencies, ...devDependencies })
   return names.every((name) => existsSync(join(root, 'node_modules', name)))
 }
 
-function install(root) {
-  const verb = existsSync(join(root, 'package-lock.json')) ? 'ci' : 'install'
-  process.stderr.write(`agena: installing packages (npm ${verb})\n`)
+function readJson(root, path) {
+  const text = readIfThere(join(root, path))
+  return text === undefined ? undefined : JSON.parse(text)
+}
+
+/** npm cannot select development packages, so it gets a shorter manifest in another folder. */
+async function installForProduct(root) {
+  const folder = join(root, '.cache', 'install')
+  mkdirSync(folder, { recursive: true })
+  try {
+    writeFileSync(join(folder, 'package.json'), JSON.stringify(manifestOf(root, 'product')))
+    for (const name of ['package-lock.json', '.npmrc']) {
+      if (existsSync(join(root, name))) copyFileSync(join(root, name), join(folder, name))
+    }
+    await install(folder, 'ci', 'product')
+    renameSync(join(folder, 'node_modules'), join(root, 'node_modules'))
+  } finally {
+    rmSync(folder, { recursive: true, force: true })
+  }
+}
+
+async function install(folder, verb, scope) {
   // The compiler is a development package, so NODE_ENV=production must not leave those out.
   // Without a network, npm's default retries take a minute.
   const retries = ['--fetch-retry-mintimeout=1000', '--fetch-retry-maxtimeout=5000']
   const report = ['--json', '--loglevel=http']
   const quiet = ['--no-audit', '--no-fund', '--ignore-scripts']
   const flags = ['--include=dev', ...quiet, ...report, ...retries]
-  const [command, ...prefix] = npmCommand()
-  const child = spawnSync(command, [...prefix, verb, ...flags], {
-    cwd: root,
-    encoding: 'utf8',
-    maxBuffer: OUTPUT_BYTES_MAX,
-    stdio: ['ignore', 'pipe', 'pipe'],
-  })
+  const command = [...npmCommand(), ...verb.split(' '), ...flags]
+  const child = await programStep(`installing packages (npm ${verb})`, command, folder)
   // Without a network, npm 10 may fail and still exit with 0.
-  if (child.status === 0 && isInstalled(root)) return
+  if (child.status === 0 && isInstalled(folder, scope)) return
   throw new EnsureError(`npm ${verb} failed: ${failureOf(child)}`)
 }
 
@@ -98,7 +101,6 @@ function npmCommand() {
 
 /** The cause in one line: from npm's report, the last failed download, or npm's last line. */
 function failureOf(child) {
-  if (child.error) return child.error.message
   if (child.signal) return `ended by ${child.signal}`
   const lines = child.stderr.trim().split('\n')
   const download = lines.findLast((line) => / failed with /.test(line))

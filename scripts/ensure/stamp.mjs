@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto'
 import { mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 
@@ -19,6 +20,13 @@ export function writeStamp(root, name, text) {
 export function fileMark(path) {
   const stats = statSync(path, { throwIfNoEntry: false })
   return stats === undefined ? 'absent' : `${stats.mtimeMs}:${stats.size}`
+}
+
+/** A word that changes with the contents, for files that npm writes again without a change. */
+export function contentMark(path) {
+  return createHash('sha256')
+    .update(readIfThere(path) ?? '')
+    .digest('base64')
 }
 
 /** The text of a file, or undefined when it does not exist. */

@@ -34,6 +34,41 @@ test('compiles an edited source again', async () => {
   expect(await project.ensure([MAIN])).toMatchObject({ code: 0, stdout: 'edited\n' })
 })
 
+test('does not compile after the same packages were installed again', async () => {
+  await project.ensure()
+  for (const path of ['package-lock.json', 'node_modules/.package-lock.json']) {
+    await project.write(path, await readFile(project.path(path), 'utf8'))
+  }
+  expect(await project.ensure()).toEqual({ code: 0, stdout: '', stderr: '' })
+  expect(await project.ensure(['--product'])).toEqual({ code: 0, stdout: '', stderr: '' })
+})
+
+test('builds the product alone, and leaves tests and type errors to the full build', async () => {
+  const references = [{ path: 'app' }, { path: 'test' }]
+  await project.write('tsconfig.json', JSON.stringify({ files: [], references }))
+  await project.write('test/tsconfig.json', WORKER_SETTINGS.replace('workers', 'test'))
+  await project.write('test/one.ts', 'export const one = 1\n')
+  await project.ensure()
+  await project.write('test/two.ts', 'export const two = 2\n')
+  await project.write('app/main.ts', 'const count: number = "one"\nconsole.log(count)\n')
+  expect(await project.ensure(['--product', MAIN])).toMatchObject({ code: 0, stdout: 'one\n' })
+  expect(existsSync(project.path('dist/test/one.js'))).toBe(true)
+  expect(existsSync(project.path('dist/test/two.js'))).toBe(false)
+  const full = await project.ensure()
+  expect(full).toMatchObject({ code: 1, stderr: expect.stringContaining('app/main.ts') })
+})
+
+test('installs a package for tests only for the full build, beside the others', async () => {
+  const manifest = { type: 'module', devDependencies: { absent: '1.0.0' } }
+  const packages = { 'node_modules/absent': { version: '1.0.0', dev: true } }
+  await project.write('package.json', JSON.stringify(manifest))
+  await project.write('package-lock.json', JSON.stringify({ packages }))
+  await project.write('npm-cli.js', 'console.error(process.argv[2])')
+  const env = { npm_execpath: project.path('npm-cli.js') }
+  expect(await project.ensure(['--product'], { env })).toMatchObject({ code: 0 })
+  expect((await project.ensure([], { env })).stderr).toMatch(/failed: install\n$/)
+})
+
 test('removes only the outputs of a deleted source', async () => {
   await project.write('app/old.test.ts', 'export const isOld = true\n')
   await project.ensure()
