@@ -1,13 +1,20 @@
 /**
  * Creates the next segment of the log in time (AllocateMappedFileService), and closes the
  * descriptors of full ones when they are flushed.
+ *
+ * A segment is requested when the one before it begins. Only a large second segment is deferred,
+ * so that a store with a few messages reserves one. It is requested as soon as the first is
+ * filling, a record needs it, or other programs could take its space.
  */
 import { describeError, StoreError } from '../engine/base/errors.ts'
 import type { Logger } from '../engine/base/logger.ts'
+import { MIB } from '../engine/base/units.ts'
 import { DiskReserve } from '../engine/file/disk-reserve.ts'
+import type { DiskSpace } from '../engine/file/disk-space.ts'
 import { nodeFileSystem } from '../engine/file/node-file-system.ts'
 import { closeDescriptor, type LogSegment } from '../engine/log/log-segment.ts'
 import type { MessageStore } from '../engine/store/message-store.ts'
+import type { StoreConfig } from '../engine/store/store-options.ts'
 import { explained } from './deletion-guard.ts'
 import type { Chore } from './messages.ts'
 import type { SharedState } from './shared-state.ts'
@@ -15,6 +22,12 @@ import type { SharedState } from './shared-state.ts'
 const RETRY_MS = 500
 /** Full segments that may wait for their flush. Each holds a descriptor until then. */
 const UNFLUSHED_COUNT_MAX = 4
+/** Smaller segments save little space, and can fill within a few writes. */
+const DEFERRED_BYTES_MIN = 128 * MIB
+/** Share of the first segment. The second then has nearly as much time as any later one. */
+const FILLING_RATIO = 1 / 16
+/** With free space for fewer segments, the second one is not deferred. */
+const FREE_SEGMENTS_MIN = 3
 
 export interface SegmentAllocatorParts {
   /** The new segments are for this store's log. */
@@ -40,9 +53,39 @@ export class SegmentAllocator {
   readonly #unflushed: LogSegment[] = []
   /** Start offset of the segment that has to wait for their flush; -1 for none. */
   #postponedOffset = -1
+  /** The only segment of the log, while the request for the second is deferred. */
+  #first: LogSegment | undefined
 
   constructor(parts: SegmentAllocatorParts) {
     this.#parts = parts
+  }
+
+  /** Requests or defers the segment after the current one, when the store opens. */
+  start(current: LogSegment, { segmentPreparation }: StoreConfig): void {
+    const { log } = this.#parts.store
+    if (log.hasNextSegment) return
+    // Writing a segment full of zeros can take as long as filling one with messages.
+    const mayWait = current.sizeBytes >= DEFERRED_BYTES_MIN && segmentPreparation !== 'write'
+    if (!mayWait || log.segments.count > 1) return this.request(current.endOffset)
+    this.#first = current
+    this.onWritten(log.writtenOffset)
+  }
+
+  onWritten(writtenOffset: number): void {
+    if (this.#first === undefined) return
+    const { startOffset, sizeBytes } = this.#first
+    if (writtenOffset >= startOffset + sizeBytes * FILLING_RATIO) this.requestDeferred()
+  }
+
+  onDiskChecked({ availableBytes }: DiskSpace, { diskFreeBytesMin }: StoreConfig): void {
+    const { segmentBytes } = this.#parts.store.log.segments
+    if (availableBytes - diskFreeBytesMin < FREE_SEGMENTS_MIN * segmentBytes) this.requestDeferred()
+  }
+
+  requestDeferred(): void {
+    const first = this.#first
+    this.#first = undefined
+    if (first !== undefined) this.request(first.endOffset)
   }
 
   /** Requests the segment that starts at a physical offset. */
@@ -132,6 +175,7 @@ export class SegmentAllocator {
     clearTimeout(this.#timer)
     this.#failedOffset = -1
     this.#postponedOffset = -1
+    this.#first = undefined
   }
 
   #open(startOffset: number): LogSegment | undefined {

@@ -1,6 +1,7 @@
 /** Passes the reports of the threads to the parts of the store that have asked for the work. */
 
 import type { LifecycleStatus } from '../engine/base/lifecycle.ts'
+import type { StoreConfig } from '../engine/store/store-options.ts'
 import { type BuildingStore, notePause } from './building-pause.ts'
 import type { Report } from './messages.ts'
 import type { RetentionLoop } from './retention-loop.ts'
@@ -9,6 +10,7 @@ import type { TopicDeletions } from './topic-deletions.ts'
 
 interface ReportedStore extends BuildingStore {
   readonly status: LifecycleStatus
+  readonly config: StoreConfig
   readonly retention: RetentionLoop
   readonly deletions: TopicDeletions
 }
@@ -30,6 +32,9 @@ export function deliverReport(
       store.retention.checkSoon()
       break
     case 'disk-checked':
+      if (store.status === 'open') allocator.onDiskChecked(report.space, store.config)
+      store.retention.receive(report)
+      break
     case 'segment-deleted':
     case 'segment-not-deleted':
       store.retention.receive(report)

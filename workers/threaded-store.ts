@@ -106,7 +106,7 @@ export class ThreadedStore extends Lifecycle {
     await openStreams(store, store.#listeners, store.#threads, start.logger)
     const { recovered } = store.#store
     reportBuild(start.logger, store, recovered)
-    if (!store.log.hasNextSegment) store.#allocator.request(recovered.segment.endOffset)
+    store.#allocator.start(recovered.segment, store.config)
     store.retention.start()
     return store
   }
@@ -117,6 +117,7 @@ export class ThreadedStore extends Lifecycle {
     this.#config = config
     this.#logger = logger
     const urgency: UrgencyListener = {
+      onSegmentMissing: () => this.#allocator.requestDeferred(),
       onSegmentUrgent: () => this.#allocator.hurry(),
       onRoomUrgent: () => this.#allocator.useReserve(),
     }
@@ -416,6 +417,7 @@ export class ThreadedStore extends Lifecycle {
     this.#listeners.onWritten(writtenOffset, queues)
     this.building.onWritten(writtenOffset)
     this.#threads.onWritten?.(writtenOffset, queues)
+    this.#allocator.onWritten(writtenOffset)
     if (writtenOffset - this.#flushWokenAt >= WRITE_BACK_BYTES) {
       this.#flushWokenAt = writtenOffset
       this.#state.wake('FLUSH')

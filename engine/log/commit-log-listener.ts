@@ -17,6 +17,8 @@ export interface CommitLogListener {
 
 /** Further calls that the listener of a log may have, see `CommitLog.appendDespiteShortage`. */
 export interface UrgencyListener {
+  /** A record needs the next segment, which the log does not have yet. */
+  onSegmentMissing(): void
   /**
    * A record that frees space needs the next segment, which could not be created.
    * @returns whether to wait for another attempt, which ignores the minimum of free space

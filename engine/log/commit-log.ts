@@ -473,6 +473,7 @@ export class CommitLog {
     if (this.#next !== undefined) {
       return this.#roll(this.#next) ? AppendOutcome.APPENDED : this.#failedOutcome()
     }
+    this.#listener.onSegmentMissing?.()
     if (this.#segmentFailure === undefined) return AppendOutcome.NOT_READY
     const isAwaited = this.#isUrgent && this.#listener.onSegmentUrgent?.() === true
     return isAwaited ? AppendOutcome.NOT_READY : AppendOutcome.DISK_FULL

@@ -4,6 +4,7 @@ import type { Logger } from '../../../engine/base/logger.ts'
 import { storeLayout } from '../../../engine/file/store-layout.ts'
 import { ThreadedStore, type ThreadedStoreOptions } from '../../../workers/threaded-store.ts'
 import { restoreIfEmpty, startTier } from '../../../workers/tier/open-tier.ts'
+import { byteCountText } from '../base/java-text.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import { withRetention } from '../topics/library-store.ts'
 import { savedBatchTopics } from '../topics/saved-batch-topics.ts'
@@ -34,5 +35,13 @@ export async function openBrokerStore(
   const batchTopics = savedBatchTopics(storeLayout(directory).config)
   const store = await ThreadedStore.open(directory, options, batchTopics, false, isOwnerReady)
   await startTier(store, role)
+  extras.logger.info(`the data is in ${resolve(directory)}; ${growthText(store)}`)
   return store
+}
+
+function growthText({ config, log }: ThreadedStore): string {
+  const size = byteCountText(log.segments.segmentBytes)
+  return config.fileAccess === 'native'
+    ? `its log reserves ${size} of disk space at a time`
+    : `its log grows in files of ${size}`
 }

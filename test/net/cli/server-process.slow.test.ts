@@ -39,6 +39,7 @@ test('a standalone prints its ready line, and only that, on standard output', as
   )
   expect(facts['data']).toBe(data)
   expect(Number(facts['pid'])).toBe(server.child.pid)
+  await server.printed(new RegExp(`the data is in ${data}; its log .* [\\d.]+ .iB`))
   await server.printed(/Only this machine can connect/)
   await server.printed(new RegExp(`agena produce -n ${facts['namesrv']} -t Greetings`))
 })
