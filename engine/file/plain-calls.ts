@@ -2,8 +2,11 @@ import * as fs from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import { systemErrorCode } from '../base/errors.ts'
 import { pathExists } from '../base/path-exists.ts'
+import { PAGE_BYTES } from '../base/units.ts'
 import type { DiskSpace } from './disk-space.ts'
+import { fileAccess } from './file-access.ts'
 import type { FileSystem, OpenIntent } from './file-system.ts'
+import { fragmentBytes } from './posix.ts'
 
 export const OPEN_FLAGS: Readonly<Record<OpenIntent, number>> = {
   read: fs.constants.O_RDONLY,
@@ -46,13 +49,24 @@ function list(path: string): string[] {
   }
 }
 
-function diskSpace(path: string): DiskSpace {
-  const { bsize, blocks, bfree, bavail } = fs.statfsSync(path)
+/** @param stats of `path`, if the caller has them */
+export function diskSpace(path: string, stats: fs.StatsFs = fs.statfsSync(path)): DiskSpace {
+  const blockBytes = blockBytesOf(path, stats)
   return {
-    totalBytes: blocks * bsize,
-    freeBytes: bfree * bsize,
-    availableBytes: bavail * bsize,
+    totalBytes: stats.blocks * blockBytes,
+    freeBytes: stats.bfree * blockBytes,
+    availableBytes: stats.bavail * blockBytes,
   }
+}
+
+/**
+ * Linux counts blocks in `f_frsize`, which libuv reports only from 1.52 on. `f_bsize` is the
+ * preferred size of a transfer, and much larger in a folder that Docker Desktop shares.
+ */
+function blockBytesOf(path: string, { bsize, frsize }: fs.StatsFs & { frsize?: number }): number {
+  if (frsize !== undefined) return frsize
+  // Local file systems have the same size for both, and need no second call.
+  return bsize > PAGE_BYTES && fileAccess() === 'native' ? fragmentBytes(path) : bsize
 }
 
 function makeDirectory(given: string): void {

@@ -334,3 +334,11 @@ export function findDataRanges(fd: number, sizeBytes: number): { start: number; 
   }
   return ranges
 }
+
+/** The unit of the block counts of a path's file system. */
+export function fragmentBytes(path: string): number {
+  // Room for struct statvfs, which begins with f_bsize and f_frsize on all 64-bit systems.
+  const fields = new BigUint64Array(32)
+  if (libc().statvfs(path, fields) !== 0) throw lastError('statvfs')
+  return Number(fields[1])
+}

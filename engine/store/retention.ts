@@ -12,7 +12,8 @@
  * most room, and that of queues, index and tables. The fuller one decides. Blocks that the log has
  * reserved but not written count as free, as in Java, whose files are sparse. In addition there is
  * an absolute minimum of free space, which matters on disks of a few hundred megabytes: queues,
- * index and tables still grow after the log.
+ * index and tables still grow after the log. On a large disk that other programs have filled,
+ * `diskFreeBytesEnough` suspends the percentages.
  */
 import { StoreError } from '../base/errors.ts'
 import { GIB, KIB, MIB } from '../base/units.ts'
@@ -34,6 +35,7 @@ export type RetentionRules = Pick<
   | 'diskWarningLevelPercent'
   | 'cleanFileForcibly'
   | 'diskFreeBytesMin'
+  | 'diskFreeBytesEnough'
   | 'tierLocalBytesMax'
 >
 
@@ -138,20 +140,26 @@ interface UsedDisk {
 
 /** Prefers a disk below the minimum to one that is only fuller. */
 function tightestDisk(
-  { diskFreeBytesMin }: RetentionRules,
+  rules: RetentionRules,
   { space, queueSpace = space, reservedBytes }: RetentionFacts,
 ): UsedDisk {
   const disks = [space, queueSpace].map((one): UsedDisk => {
     // The log reserves blocks only on its own disk. Two disks of exactly the same size are taken
     // for one.
     const reservedHereBytes = one.totalBytes === space.totalBytes ? reservedBytes : 0
-    const usedPercent = diskUsedPercent(one, reservedHereBytes)
+    const usedPercent = countedPercent(rules, one, reservedHereBytes)
     return { space: one, reservedBytes: reservedHereBytes, usedPercent }
   })
   const [log, queues] = disks as [UsedDisk, UsedDisk]
-  const isShort = ({ space: one }: UsedDisk) => one.availableBytes < diskFreeBytesMin
+  const isShort = ({ space: one }: UsedDisk) => one.availableBytes < rules.diskFreeBytesMin
   if (isShort(log) !== isShort(queues)) return isShort(log) ? log : queues
   return queues.usedPercent > log.usedPercent ? queues : log
+}
+
+/** The percentage in use that the limits apply to: none of a disk with enough free space. */
+function countedPercent(rules: RetentionRules, space: DiskSpace, reservedBytes = 0): number {
+  const enoughBytes = Math.max(rules.diskFreeBytesEnough || Infinity, rules.diskFreeBytesMin)
+  return space.availableBytes >= enoughBytes ? 0 : diskUsedPercent(space, reservedBytes)
 }
 
 /** Whether a log folder has room for a segment. */
@@ -162,7 +170,7 @@ export function folderState(
 ): LogFolderState {
   if (lackOfRoom(rules, space, segmentBytes) !== undefined) return 'short'
   const limit = clamp(rules.diskCleanForciblyPercent, CLEAN_FORCIBLY_PERCENTS)
-  return diskUsedPercent(space) > limit ? 'full' : 'free'
+  return countedPercent(rules, space) > limit ? 'full' : 'free'
 }
 
 /**

@@ -188,6 +188,12 @@ export interface StoreOptions {
    */
   readonly diskFreeBytesMin?: number | undefined
   /**
+   * With at least this many free bytes on the disk, the percentage in use neither deletes segments
+   * nor rejects messages. 0 turns this off. A temporary broker has 1 GiB.
+   * @default 0
+   */
+  readonly diskFreeBytesEnough?: number | undefined
+  /**
    * Interval of retention checks, in milliseconds. While the disk is nearly
    * full, there is one every second.
    * @default 10_000 (RocketMQ `cleanResourceInterval`)
@@ -320,6 +326,7 @@ export const STORE_DEFAULTS = Object.freeze({
   diskWarningLevelPercent: 90,
   cleanFileForcibly: true,
   diskFreeBytesMin: 32 * MIB,
+  diskFreeBytesEnough: 0,
   cleanResourceIntervalMs: 10_000,
   deleteSegmentIntervalMs: 100,
   releaseSegmentMs: 120_000,
@@ -361,6 +368,7 @@ export const LIVE_STORE_OPTIONS: ReadonlySet<keyof StoreOptions> = new Set([
   'diskWarningLevelPercent',
   'cleanFileForcibly',
   'diskFreeBytesMin',
+  'diskFreeBytesEnough',
   'cleanResourceIntervalMs',
   'deleteSegmentIntervalMs',
   'releaseSegmentMs',
@@ -394,6 +402,7 @@ export const STORE_BOUNDS = {
   diskCleanForciblyPercent: [0, 100],
   diskWarningLevelPercent: [0, 100],
   diskFreeBytesMin: [0, 1024 * GIB],
+  diskFreeBytesEnough: [0, Number.MAX_SAFE_INTEGER],
   cleanResourceIntervalMs: [1, 3_600_000],
   deleteSegmentIntervalMs: [0, 3_600_000],
   releaseSegmentMs: [0, 3_600_000],

@@ -13,7 +13,7 @@ import type { NameServer } from '../namesrv/index.ts'
 import type { HealthCheck } from '../protocol/health.ts'
 import { formatAddress } from '../remoting/address.ts'
 import { besideNameServer, startOwnNameServer } from './own-name-server.ts'
-import { TEMPORARY_STORE, TemporaryData } from './temporary-data.ts'
+import { onSharedDisk, TEMPORARY_STORE, TemporaryData } from './temporary-data.ts'
 
 /** Options of {@link startStandalone}. */
 export interface StandaloneOptions {
@@ -170,7 +170,8 @@ async function start(options: StandaloneOptions, data?: Closable): Promise<Stand
     const namesrvAddresses = [nameServer.address, ...config.namesrvAddresses]
     const { configFile, onScanProgress } = options
     const extras = { logger, configFile, onScanProgress }
-    broker = await Broker.start({ ...config, namesrvAddresses }, extras)
+    const store = options.temporary === true ? onSharedDisk(config.store) : config.store
+    broker = await Broker.start({ ...config, namesrvAddresses, store }, extras)
     return new Standalone(nameServer, broker, data)
   } catch (error) {
     await nameServer.close()

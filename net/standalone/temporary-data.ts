@@ -3,7 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Closable } from '../../engine/base/lifecycle.ts'
-import { KIB, MIB } from '../../engine/base/units.ts'
+import { GIB, KIB, MIB } from '../../engine/base/units.ts'
 import { IS_WINDOWS } from '../../engine/base/windows-files.ts'
 import type { StoreOptions } from '../../engine/store/store-options.ts'
 
@@ -14,6 +14,16 @@ export const TEMPORARY_STORE: StoreOptions = Object.freeze({
   indexSlotCount: 10_000,
   indexEntryCount: 40_000,
 })
+
+/** Lets a test run on a disk that other programs have nearly filled, unless it sets a limit. */
+export function onSharedDisk(store: StoreOptions): StoreOptions {
+  const limit =
+    store.diskFreeBytesEnough ??
+    store.diskMaxUsedPercent ??
+    store.diskCleanForciblyPercent ??
+    store.diskWarningLevelPercent
+  return limit === undefined ? { ...store, diskFreeBytesEnough: GIB } : store
+}
 
 /** The folders to remove when the process ends without closing. */
 const present = new Set<string>()

@@ -57,6 +57,7 @@ const STORE_KEYS: StoreKeys = {
   diskCleanForciblyPercent: ['diskSpaceCleanForciblyRatio'],
   diskWarningLevelPercent: ['diskSpaceWarningLevelRatio'],
   diskFreeBytesMin: ['diskFreeBytesMin'],
+  diskFreeBytesEnough: ['diskFreeBytesEnough'],
   cleanFileForcibly: ['cleanFileForciblyEnable', flag],
   cleanResourceIntervalMs: ['cleanResourceInterval'],
   deleteSegmentIntervalMs: ['deleteCommitLogFilesInterval'],

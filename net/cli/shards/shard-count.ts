@@ -1,9 +1,10 @@
 /** The number of shards for `--shards auto`. */
-import { existsSync, statfsSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { availableParallelism, totalmem } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { GIB, MIB } from '../../../engine/base/units.ts'
+import { diskSpace } from '../../../engine/file/plain-calls.ts'
 import { parseStoreOptions } from '../../../engine/store/store-options.ts'
 import type { BrokerConfig } from '../../broker/options/broker-options.ts'
 import { SHARD_COUNT_MAX, type ShardCount } from '../broker-arguments.ts'
@@ -101,6 +102,5 @@ function supportedCount(limits: Pick<ShardResources, 'cores' | 'memoryBytes'>): 
 
 function freeBytesAt(path: string): number {
   if (!existsSync(path)) return freeBytesAt(dirname(path))
-  const { bavail, bsize } = statfsSync(path)
-  return bavail * bsize
+  return diskSpace(path).availableBytes
 }

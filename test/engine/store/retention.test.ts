@@ -146,6 +146,17 @@ describe('writing', () => {
     expect(shortage({ space: low }, { diskFreeBytesMin: 20 * MIB })).toBeUndefined()
   })
 
+  it('ignores the percentages while enough bytes are free', () => {
+    const rules = { ...EXPIRING, diskFreeBytesEnough: GIB }
+    const decide = (percent: number) =>
+      decideRetention(rules, facts({ space: disk(percent), ...young }))
+    expect(decide(91)).toEqual({ deletion: undefined, isTight: false, shortage: undefined })
+    expect(decide(99.5)).toMatchObject({
+      deletion: 'space',
+      shortage: { code: 'STORE_SPACE_SHORT' },
+    })
+  })
+
   it('reports the preallocated space, which is neither in use nor free', () => {
     expect(shortage({ space: disk(95, 40 * MIB), reservedBytes: 8 * MIB })?.message).toContain(
       '30.0 MiB of 40.0 MiB in use (75%), 8.0 MiB preallocated for the log, 2.0 MiB free',

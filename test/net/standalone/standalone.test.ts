@@ -63,6 +63,15 @@ test('two temporary ones run at once, and leave no folder', async () => {
   expect([one, two].filter((path) => existsSync(path!))).toEqual([])
 })
 
+test.each([
+  [[], 2 ** 30],
+  [['diskSpaceWarningLevelRatio=80'], 0],
+])('a temporary one with the settings %j has diskFreeBytesEnough=%i', async (overrides, bytes) => {
+  await using server = await startStandalone({ temporary: true, overrides })
+  await server.configure({ store: { flushIntervalMs: 100 } })
+  expect(server.broker.store.config.diskFreeBytesEnough).toBe(bytes)
+})
+
 test("a program starts a broker on the settings of RocketMQ's file", async () => {
   using folder = temporaryFolder('settings')
   const path = join(folder.path, 'broker.conf')

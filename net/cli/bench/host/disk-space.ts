@@ -1,5 +1,5 @@
-import { statfsSync } from 'node:fs'
-import { KIB } from '../../../../engine/base/units.ts'
+import { GIB, KIB } from '../../../../engine/base/units.ts'
+import { diskSpace } from '../../../../engine/file/plain-calls.ts'
 import { LoadError } from '../../load/errors.ts'
 import { formatValue } from '../page/chart.ts'
 
@@ -13,16 +13,19 @@ export interface DiskSpace {
 
 /** Above this, a broker rejects messages (`diskSpaceWarningLevelRatio`). */
 const REJECTING_RATIO = 0.9
+/** Enough for other programs, however large the local disk is. */
+const LEFT_BYTES_MAX = 4 * GIB
 /** Above this, a broker deletes its oldest messages (`diskSpaceCleanForciblyRatio`). */
 const DELETING_RATIO = 0.85
 /** As in `Total : 1.5 TiB, Free : 700.2 GiB.` */
 const CAPACITY = /Total : ([\d.]+) (?:([KMGTPE])i)?B, Free : ([\d.]+) (?:([KMGTPE])i)?B/
 
 export function localSpace(directory: string): DiskSpace {
-  const { bsize, blocks, bfree, bavail } = statfsSync(directory)
-  const usedBlocks = blocks - bfree
-  const usableBytes = bsize * ((usedBlocks + bavail) * REJECTING_RATIO - usedBlocks)
-  return { place: directory, usableBytes, usedRatioMax: REJECTING_RATIO }
+  const { totalBytes, freeBytes, availableBytes } = diskSpace(directory)
+  const capacityBytes = totalBytes - freeBytes + availableBytes
+  const leftBytes = Math.min(capacityBytes * (1 - REJECTING_RATIO), LEFT_BYTES_MAX)
+  const usedRatioMax = 1 - leftBytes / capacityBytes
+  return { place: directory, usableBytes: availableBytes - leftBytes, usedRatioMax }
 }
 
 /** The space of a broker by its runtime information; undefined if that does not show it. */
@@ -52,7 +55,7 @@ export function assertSpace(space: DiskSpace, neededBytes: number): void {
   })
   const message =
     `the run needs about ${needed}, but ${place} has only ${usable} until its disk is ` +
-    `${100 * usedRatioMax} % full: use another disk, or a shorter --duration`
+    `${Number((100 * usedRatioMax).toFixed(1))} % full: use another disk, or a shorter --duration`
   throw new LoadError('LOAD_DISK_SHORT', message)
 }
 

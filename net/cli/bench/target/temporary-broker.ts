@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { GIB } from '../../../../engine/base/units.ts'
 import { startChild } from '../child-process.ts'
 import type { Cleanup } from '../cleanup.ts'
 
@@ -25,6 +26,8 @@ const ENDING_MS = 200
 const FREE_PORTS = ['--namesrv-port=0', '--broker-port=0', '--console-port=0']
 /** On a full disk, it would delete messages before the consumers have them. */
 const KEEP_MESSAGES = 'cleanFileForciblyEnable=false'
+/** The run watches the free space itself, and ends before this limit. */
+const USE_FREE_SPACE = `diskFreeBytesEnough=${GIB}`
 
 /** @throws {LoadError} `LOAD_PROCESS_ENDED` with the broker's own error */
 export async function startTemporaryBroker(
@@ -36,7 +39,7 @@ export async function startTemporaryBroker(
   const words = [
     ...['standalone', `--data=${data}`, ...FREE_PORTS],
     ...(shards === undefined ? [] : [`--shards=${shards}`]),
-    ...[KEEP_MESSAGES, ...settings].map((setting) => `--set=${setting}`),
+    ...[KEEP_MESSAGES, USE_FREE_SPACE, ...settings].map((setting) => `--set=${setting}`),
   ]
   const module = new URL('./broker-main.js', import.meta.url)
   const child = startChild('the temporary broker', module, words, cleanup)
