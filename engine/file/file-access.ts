@@ -19,6 +19,8 @@ const VARIABLE = 'AGENA_FILE_ACCESS'
 /** Change the number with the states: a program may load two versions of this package. */
 const ENVIRONMENT_KEY = 'agena.file-access.1'
 const State = { UNDECIDED: 0, NATIVE: 1, REQUESTED: 2, OTHER_SYSTEM: 3, NO_KOFFI: 4 } as const
+/** On Deno, the native mode fails with `EBADF` when it locks a store. */
+const IS_DENO = 'deno' in process.versions
 
 const state =
   (getEnvironmentData(ENVIRONMENT_KEY) as Int32Array | undefined) ??
@@ -58,10 +60,12 @@ export function requestFileAccess(given: FileAccess | 'auto'): FileAccess {
 export function whyPortable(): string {
   if (state[0] === State.REQUESTED) return 'the portable mode was requested for this process'
   if (state[0] === State.NO_KOFFI) return `koffi cannot be loaded (${loadFailure})`
+  if (IS_DENO) return 'the runtime is Deno'
   return `the system is ${process.platform} on ${process.arch}, not 64-bit Linux`
 }
 
 function detect(): number {
+  if (IS_DENO) return State.OTHER_SYSTEM
   if (process.platform !== 'linux' || !/64|s390x/.test(process.arch)) return State.OTHER_SYSTEM
   try {
     libc()

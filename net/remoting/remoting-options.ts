@@ -122,7 +122,10 @@ export const SERVER_DEFAULTS: RemotingServerConfig = Object.freeze({
   ...CONNECTION_DEFAULTS,
   host: '127.0.0.1',
   port: 0,
-  connectionCountMax: openFilesMax('connections'),
+  // On demand, because it can start a shell, and clients load this module too.
+  get connectionCountMax() {
+    return openFilesMax('connections')
+  },
   onHttp2: undefined,
   tls: undefined,
 })

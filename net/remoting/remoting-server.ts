@@ -11,7 +11,7 @@ import type { RemotingServerConfig, RemotingServerOptions } from './remoting-opt
 import { parseServerOptions } from './remoting-options.ts'
 import type { RequestRoutes } from './request-routes.ts'
 import type { PauseReason, SocketConnection } from './socket-connection.ts'
-import { readIntoBuffer } from './socket-handle.ts'
+import { assertMovableHandles, readIntoBuffer } from './socket-handle.ts'
 
 /** Connections that may wait in the kernel to be accepted (Java: serverSocketBacklog). */
 const BACKLOG = 1024
@@ -36,6 +36,7 @@ export class RemotingServer extends Lifecycle {
     options: RemotingServerOptions,
     routes: RequestRoutes,
   ): Promise<RemotingServer> {
+    assertMovableHandles()
     const server = new RemotingServer(parseServerOptions(options), routes)
     await server.#prepareEntrance()
     await server.#listen()

@@ -6,6 +6,7 @@
 
 import type { OnReadOpts, SocketConstructorOpts } from 'node:net'
 import { Socket } from 'node:net'
+import { RemotingError } from './errors.ts'
 
 interface Handle {
   readonly writeQueueSize?: number
@@ -69,4 +70,12 @@ export function descriptorOf(socket: Socket): number {
 export function writeQueueBytes(socket: Socket): number {
   const handle = (socket as unknown as SocketWithHandle)._handle
   return (handle?._parent ?? handle)?.writeQueueSize ?? 0
+}
+
+/** @throws {RemotingError} `REMOTING_LISTEN_FAILED` where {@link readIntoBuffer} gets no data */
+export function assertMovableHandles(): void {
+  const { bun } = process.versions
+  if (bun === undefined) return
+  const message = `brokers and name servers do not run on Bun ${bun}: start them with Node.js`
+  throw new RemotingError('REMOTING_LISTEN_FAILED', message)
 }

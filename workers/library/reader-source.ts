@@ -3,7 +3,7 @@
  * checksums alone would also accept a write that is taken back or cut later.
  */
 
-import { type FSWatcher, watch } from 'node:fs'
+import { type FSWatcher, realpathSync, watch } from 'node:fs'
 import { setImmediate } from 'node:timers/promises'
 import { systemClock } from '../../engine/base/clock.ts'
 import { StoreError, systemErrorCode } from '../../engine/base/errors.ts'
@@ -352,7 +352,9 @@ export class ReaderSource implements LogSource {
 /** Undefined when the system has no watch left: polling then finds the changes. */
 function watchFolder(path: string, onChange: () => void): FSWatcher | undefined {
   try {
-    const watcher = watch(path, { persistent: false }, onChange)
+    // On Windows, libuv asserts that an event's long path begins with the watched one. A short
+    // name such as RUNNER~1 would abort the process.
+    const watcher = watch(realpathSync.native(path), { persistent: false }, onChange)
     return watcher.on('error', () => watcher.close())
   } catch (error) {
     const code = systemErrorCode(error)

@@ -12,8 +12,6 @@ import { readIntoBuffer } from '../../remoting/socket-handle.ts'
 import { createTlsServer, flawOfPeer } from '../../remoting/tls/secure-server.ts'
 import type { ConfiguredTls, ServiceSettings } from '../service-settings.ts'
 
-/** As on the other ports, so that clients leave descriptors for the store. */
-const CONNECTION_COUNT_MAX = openFilesMax('connections')
 const RECEIVE_BUFFER_BYTES = 128 * KIB
 
 export interface Receiver {
@@ -44,7 +42,8 @@ export class Entrance {
    * @param onReady gets each socket when HTTP/2 can begin on it
    */
   constructor(parts: EntranceParts, countMax: number, onReady: (socket: Socket) => void) {
-    this.#countMax = Math.min(countMax, CONNECTION_COUNT_MAX)
+    // As on the other ports, so that clients leave descriptors for the store.
+    this.#countMax = Math.min(countMax, openFilesMax('connections'))
     this.#parts = parts
     this.#onReady = onReady
   }
