@@ -15,13 +15,14 @@ const SEND_INTERVAL_MS = 4
 const PAUSE_MS_MAX = 300_000
 
 interface Options extends Sizes {
+  readonly producers: number
   readonly trials: number
   readonly watch: number
   readonly set: readonly string[]
   readonly data?: string
 }
 
-/** Sends one message at a time to each queue of a topic, and keeps the times of the responses. */
+/** Sends one message at a time with each sharding key, and keeps the times of the responses. */
 class Probe implements AsyncDisposable {
   readonly #producer: Producer
   readonly #senders: readonly Promise<void>[]
@@ -29,9 +30,9 @@ class Probe implements AsyncDisposable {
   #lastSentMs = 0
   #isClosed = false
 
-  constructor(producer: Producer) {
+  constructor(producer: Producer, keys: readonly number[]) {
     this.#producer = producer
-    this.#senders = Array.from({ length: QUEUE_COUNT }, (_, key) => this.#send(`${key}`))
+    this.#senders = keys.map((key) => this.#send(`${key}`))
   }
 
   /** Waits for the acknowledgement of a message that is sent from now on. */
@@ -43,10 +44,10 @@ class Probe implements AsyncDisposable {
     }
   }
 
-  /** The longest time without an acknowledgement during `action`. */
-  async longestPauseMs(action: () => Promise<void>): Promise<number> {
+  /** The longest time without an acknowledgement until `action` has ended. */
+  async longestPauseMs(action: Promise<void>): Promise<number> {
     this.#acknowledgedMs = [performance.now()]
-    await action()
+    await action
     const times = this.#acknowledgedMs
     return times.reduce((longest, ms, at) => Math.max(longest, ms - (times[at - 1] ?? ms)), 0)
   }
@@ -80,17 +81,31 @@ async function measure(options: Options): Promise<void> {
   await using _transactions = await fillGroup(group, options)
   if (options.trials === 0) return
   const retrying = { group: 'probes', sendTimeoutMs: 10_000, retryCountMax: 1_000 }
-  await using probe = new Probe(await Producer.start({ ...group.clientOptions, ...retrying }))
+  const probes: Probe[] = []
+  await using _probes = {
+    [Symbol.asyncDispose]: async () => {
+      await Promise.all(probes.map((probe) => probe[Symbol.asyncDispose]()))
+    },
+  }
+  const start = (): Promise<Producer> => Producer.start({ ...group.clientOptions, ...retrying })
+  const producers = await Promise.all(Array.from({ length: options.producers }, start))
+  for (const [index, producer] of producers.entries()) {
+    probes.push(
+      new Probe(producer, producers.length > 1 ? [index] : [...Array(QUEUE_COUNT).keys()]),
+    )
+  }
+  const longestPauseMs = async (action: Promise<void>): Promise<number> =>
+    Math.max(...(await Promise.all(probes.map((probe) => probe.longestPauseMs(action)))))
   const watch = async (): Promise<void> => {
-    await probe.whenAcknowledged()
+    await Promise.all(probes.map((probe) => probe.whenAcknowledged()))
     await sleep(options.watch * 1_000)
-    await probe.whenAcknowledged()
+    await Promise.all(probes.map((probe) => probe.whenAcknowledged()))
   }
   const pausesMs = { kill: [] as number[], failback: [] as number[] }
   const time = async (kind: keyof typeof pausesMs, action: () => Promise<void>): Promise<void> => {
-    const calmMs = await probe.longestPauseMs(watch)
+    const calmMs = await longestPauseMs(watch())
     const { epoch } = await group.term()
-    const pauseMs = Math.round(await probe.longestPauseMs(() => action().then(watch)))
+    const pauseMs = Math.round(await longestPauseMs(action().then(watch)))
     const elections = (await group.term()).epoch - epoch
     console.log(`${kind}: ${pauseMs} ms (${Math.round(calmMs)} ms before), elections: ${elections}`)
     pausesMs[kind].push(pauseMs)
@@ -123,6 +138,7 @@ const command = new Command('failover')
   .option('--scheduled <n>', 'scheduled messages that wait', atLeast(0), 1_000_000)
   .option('--transactions <n>', 'open transactions', atLeast(0), 100_000)
   .option('--topics <n>', `topics of ${QUEUE_COUNT} queues`, atLeast(1), 5_000)
+  .option('--producers <n>', 'clients; the one with the longest pause counts', atLeast(1), 1)
   .option('--trials <n>', 'kills, each with a restart and a failback', atLeast(0), 10)
   .option('--watch <seconds>', 'time to watch before and after an election', atLeast(0), 5)
   .option('--data <folder>', 'keeps the data there; a later run only extends its log')

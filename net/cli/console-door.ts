@@ -10,6 +10,7 @@ import { connect, createServer, type Server, type Socket } from 'node:net'
 import { describeError, systemErrorCode } from '../../engine/base/errors.ts'
 import type { Logger } from '../../engine/base/logger.ts'
 import type { BesideServerOptions } from '../console/console-routes.ts'
+import { acceptPriority } from '../remoting/accept-priority.ts'
 import type { TlsOptions } from '../remoting/tls/tls-options.ts'
 import type { ThreadServerOptions } from '../web/thread-messages.ts'
 import type { WebThread } from '../web/web-thread.ts'
@@ -56,6 +57,7 @@ export class ConsoleDoor implements Beside {
     this.#logger = logger
     this.#serve = serve ?? ((options) => this.#serveAlone(options))
     this.#server = createServer({ allowHalfOpen: true }, (socket) => this.#accept(socket))
+    this.#server.on('connection', acceptPriority.noteAccepted)
     // The server beside it decides when the process ends.
     this.#server.unref()
   }

@@ -2,6 +2,7 @@ import { once } from 'node:events'
 import type { Server, Socket } from 'node:net'
 import { createServer } from 'node:net'
 import { Lifecycle } from '../../engine/base/lifecycle.ts'
+import { ACCEPT_BACKLOG, acceptPriority } from './accept-priority.ts'
 import { formatAddress } from './address.ts'
 import type { Connection } from './connection.ts'
 import { ConnectionGroup } from './connection-group.ts'
@@ -12,9 +13,6 @@ import { parseServerOptions } from './remoting-options.ts'
 import type { RequestRoutes } from './request-routes.ts'
 import type { PauseReason, SocketConnection } from './socket-connection.ts'
 import { assertMovableHandles, readIntoBuffer } from './socket-handle.ts'
-
-/** Connections that may wait in the kernel to be accepted (Java: serverSocketBacklog). */
-const BACKLOG = 1024
 
 /** Numbers of connections that are not read at the moment. */
 export type PausedCounts = Readonly<Record<PauseReason, number>>
@@ -47,7 +45,10 @@ export class RemotingServer extends Lifecycle {
     super()
     this.#config = config
     this.#group = new ConnectionGroup('server', config, routes)
-    this.#server = createServer({ pauseOnConnect: true, noDelay: true })
+    this.#server = createServer(
+      { pauseOnConnect: true, noDelay: true },
+      acceptPriority.noteAccepted,
+    )
     this.#server.on('connection', (accepted) => this.#accept(accepted))
   }
 
@@ -113,7 +114,7 @@ export class RemotingServer extends Lifecycle {
 
   async #listen(): Promise<void> {
     const { host, port } = this.#config
-    this.#server.listen({ host, port, backlog: BACKLOG })
+    this.#server.listen({ host, port, backlog: ACCEPT_BACKLOG })
     try {
       await once(this.#server, 'listening')
     } catch (error) {

@@ -5,6 +5,7 @@ import { AgenaError, describeError } from '../../engine/base/errors.ts'
 import { Lifecycle } from '../../engine/base/lifecycle.ts'
 import { isError } from '../../engine/base/realms.ts'
 import { KIB } from '../../engine/base/units.ts'
+import { acceptPriority, type YieldingConnection } from './accept-priority.ts'
 import { formatAddress, normaliseHost } from './address.ts'
 import { writeFrameHead } from './command-codec.ts'
 import type { ReceivedCommand } from './command-reader.ts'
@@ -36,6 +37,7 @@ const PAUSED_BY_OUTPUT = 1
 const PAUSED_BY_HANDLER = 2
 const PAUSED_BY_ADMISSION = 4
 const PAUSED_BY_CLOSE = 8
+const PAUSED_BY_ACCEPTS = 16
 /**
  * A connection is not read while its peer leaves too many answers unread, while a send of it has to
  * wait, or while too many of its requests are in progress.
@@ -51,7 +53,10 @@ const PEER_CLOSE_MS = 500
  * Everything sent in one tick of the event loop leaves together at the end of the tick; a client
  * sends large output earlier.
  */
-export class SocketConnection extends Lifecycle implements Requester, FrameSink {
+export class SocketConnection
+  extends Lifecycle
+  implements Requester, FrameSink, YieldingConnection
+{
   readonly remoteHost: string
   readonly remotePort: number
   readonly remoteAddress: string
@@ -146,6 +151,14 @@ export class SocketConnection extends Lifecycle implements Requester, FrameSink 
       output.isReading = false
     }
     this.#countBuffered()
+    if (acceptPriority.isActive && this.#host.side === 'server' && this.#paused === 0) {
+      this.#pause(PAUSED_BY_ACCEPTS)
+      acceptPriority.add(this)
+    }
+  }
+
+  endYield(): void {
+    this.#resume(PAUSED_BY_ACCEPTS)
   }
 
   send(command: RemotingCommand): boolean {
@@ -276,7 +289,7 @@ export class SocketConnection extends Lifecycle implements Requester, FrameSink 
       unsentBytes,
       // Most connections have no output, and asking their sockets takes time.
       progressMark: unsentBytes === 0 ? 0 : writtenCount + writeQueueBytes(this.#socket),
-      isReading: this.#paused === 0,
+      isReading: (this.#paused & ~PAUSED_BY_ACCEPTS) === 0,
       frameMark: this.#splitter.isMidFrame ? this.#frameCount : undefined,
     })
     if (verdict === 'stalled') {

@@ -6,6 +6,7 @@ import { GetGrpcPortResponseHeader } from '../../protocol/grpc-port.ts'
 import { encodeHeaderFields } from '../../protocol/header-table.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
+import { ACCEPT_BACKLOG, acceptPriority } from '../../remoting/accept-priority.ts'
 import { formatAddress } from '../../remoting/address.ts'
 import { createResponse, type RemotingCommand } from '../../remoting/remoting-command.ts'
 import type { Capability } from '../base/capability.ts'
@@ -23,7 +24,10 @@ export class GrpcEndpoint implements Capability {
   /** Undefined unless a controller elects the master. */
   readonly replicas: GrpcReplicas | undefined
   readonly #parts: GatewayParts
-  readonly #server = createServer({ pauseOnConnect: true, noDelay: true })
+  readonly #server = createServer(
+    { pauseOnConnect: true, noDelay: true },
+    acceptPriority.noteAccepted,
+  )
   #loading: Promise<Gateway> | undefined
   #gateway: Gateway | undefined
 
@@ -92,7 +96,8 @@ export class GrpcEndpoint implements Capability {
   async #listenOn(port: number): Promise<boolean> {
     const { config, logger } = this.#parts
     try {
-      await once(this.#server.listen({ host: config.listenHost, port }), 'listening')
+      this.#server.listen({ host: config.listenHost, port, backlog: ACCEPT_BACKLOG })
+      await once(this.#server, 'listening')
       return true
     } catch (error) {
       const address = formatAddress(config.listenHost, port)

@@ -10,6 +10,7 @@ import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { KIB } from '../../../engine/base/units.ts'
 import type { StoreListener, ThreadedStore } from '../../../workers/threaded-store.ts'
+import { acceptPriority } from '../../remoting/accept-priority.ts'
 import { formatAddress } from '../../remoting/address.ts'
 import { RemotingError } from '../../remoting/errors.ts'
 import type { Peer } from '../../remoting/peer.ts'
@@ -146,7 +147,7 @@ export class Slaves implements Capability, StoreListener, Replicas, Copies {
    */
   async listen(host: string, port: number): Promise<void> {
     const server = await this.#createServer()
-    server.listen({ host, port })
+    server.on('connection', acceptPriority.noteAccepted).listen({ host, port })
     try {
       await once(server, 'listening')
     } catch (cause) {

@@ -4,6 +4,7 @@ import { deferred } from '../../../engine/base/deferred.ts'
 import { describeError } from '../../../engine/base/errors.ts'
 import type { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import { sendRanges } from '../../../engine/file/send-ranges.ts'
+import { acceptPriority, type YieldingConnection } from '../../remoting/accept-priority.ts'
 import { ConnectionOutput } from '../../remoting/connection-output.ts'
 import type { LoneClient } from '../../remoting/lone-client.ts'
 import type { Peer } from '../../remoting/peer.ts'
@@ -42,7 +43,7 @@ export interface ConnectionHost {
   onCall(call: Call): void
 }
 
-export class GrpcConnection implements CallConnection, RequestHandler {
+export class GrpcConnection implements CallConnection, RequestHandler, YieldingConnection {
   readonly peer: Peer & PeerAddress
   readonly http2: Http2Connection
   readonly account: Account
@@ -111,9 +112,15 @@ export class GrpcConnection implements CallConnection, RequestHandler {
     } finally {
       output.isReading = false
     }
-    if (this.#output.unsentBytes < PAUSE_BYTES || this.#isEnded) return
-    this.#isPaused = true
+    if (this.#isEnded) return
+    if (this.#output.unsentBytes >= PAUSE_BYTES) this.#isPaused = true
+    else if (acceptPriority.isActive) acceptPriority.add(this)
+    else return
     this.#socket.pause()
+  }
+
+  endYield(): void {
+    if (!this.#isPaused) this.#socket.resume()
   }
 
   onRequest(stream: Stream, values: readonly unknown[]): void {
