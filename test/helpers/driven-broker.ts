@@ -14,12 +14,11 @@ import { RemotingServer } from '../../net/remoting/remoting-server.ts'
 import { HotOutcome } from '../../net/remoting/request-routes.ts'
 import { NO_TLS } from '../../net/remoting/tls/load-tls.ts'
 import { DrivenStore } from './driven-store.ts'
-import { type Fields, requestOf } from './request-of.ts'
+import { type Fields, REQUEST_TIMEOUT_MS, requestOf } from './request-of.ts'
 import { SMALL_STORE } from './running-standalone.ts'
 import { type TemporaryFolder, temporaryFolder } from './temporary-folder.ts'
 
 const ADDRESS = '127.0.0.1:10911'
-const TIMEOUT_MS = 10_000
 
 export interface DrivenBrokerExtras {
   readonly logger?: Logger
@@ -82,7 +81,11 @@ export class DrivenBroker implements AsyncDisposable {
 
   /** Sends a request and waits for the response. */
   ask(code: number, fields: Fields, body?: Buffer): Promise<RemotingCommand> {
-    return this.client.invoke(this.server.address, requestOf(code, fields, body), TIMEOUT_MS)
+    return this.client.invoke(
+      this.server.address,
+      requestOf(code, fields, body),
+      REQUEST_TIMEOUT_MS,
+    )
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -4,9 +4,7 @@ import { RequestCode } from '../../net/protocol/request-code.ts'
 import { RemotingClient } from '../../net/remoting/remoting-client.ts'
 import type { RemotingCommand } from '../../net/remoting/remoting-command.ts'
 import type { RequestHandler } from '../../net/remoting/request-routes.ts'
-import { type Fields, requestOf } from './request-of.ts'
-
-const TIMEOUT_MS = 20_000
+import { type Fields, REQUEST_TIMEOUT_MS, requestOf } from './request-of.ts'
 
 /** Content of a heartbeat. */
 export interface MemberBeat {
@@ -55,7 +53,7 @@ export class RawMember implements AsyncDisposable {
   ): Promise<RemotingCommand> {
     const request = requestOf(code, fields, body)
     if (language !== undefined) request.language = language
-    return this.#client.invoke(this.#address, request, TIMEOUT_MS)
+    return this.#client.invoke(this.#address, request, REQUEST_TIMEOUT_MS)
   }
 
   beat({ group, topics = {}, subVersion = 1, producers = [], ...kind }: MemberBeat) {

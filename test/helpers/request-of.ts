@@ -13,3 +13,6 @@ export function requestOf(
   const extFields = new Map(Object.entries(fields).map(([name, value]) => [name, String(value)]))
   return createRequest(code, { extFields, body }, serializeType)
 }
+
+/** For requests that must get a response. It ends a hang, and is no claim about speed. */
+export const REQUEST_TIMEOUT_MS = 60_000

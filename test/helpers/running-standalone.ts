@@ -4,9 +4,8 @@ import { RequestCode } from '../../net/protocol/request-code.ts'
 import { RemotingClient } from '../../net/remoting/remoting-client.ts'
 import type { RemotingCommand } from '../../net/remoting/remoting-command.ts'
 import { type Standalone, startStandalone } from '../../net/standalone/index.ts'
-import { type Fields, requestOf } from './request-of.ts'
+import { type Fields, REQUEST_TIMEOUT_MS, requestOf } from './request-of.ts'
 
-const TIMEOUT_MS = 10_000
 export const SMALL_STORE = {
   segmentBytes: 1024 * 1024,
   consumeQueueFileBytes: 20 * 1000,
@@ -29,7 +28,7 @@ export class RunningStandalone implements AsyncDisposable {
         ? { temporary: true }
         : { namesrvPort: 0, brokerPort: 0 }),
       // A busy disk may need seconds for a new topic.
-      broker: { waitTimeInSendQueueMs: TIMEOUT_MS, ...broker, store },
+      broker: { waitTimeInSendQueueMs: 10_000, ...broker, store },
       ...extras,
     })
     return new RunningStandalone(server)
@@ -52,7 +51,7 @@ export class RunningStandalone implements AsyncDisposable {
     serializeType?: 'JSON' | 'ROCKETMQ',
   ): Promise<RemotingCommand> {
     const request = requestOf(code, fields, body, serializeType)
-    return this.client.invoke(this.server.brokerAddress, request, TIMEOUT_MS)
+    return this.client.invoke(this.server.brokerAddress, request, REQUEST_TIMEOUT_MS)
   }
 
   /**

@@ -6,10 +6,9 @@ import { type Credentials, signRequest } from '../../net/protocol/request-signat
 import { RemotingClient } from '../../net/remoting/remoting-client.ts'
 import type { RemotingCommand } from '../../net/remoting/remoting-command.ts'
 import { createResponse } from '../../net/remoting/remoting-command.ts'
-import { type Fields, requestOf } from './request-of.ts'
+import { type Fields, REQUEST_TIMEOUT_MS, requestOf } from './request-of.ts'
 import { pullFields, RunningStandalone, sendFields } from './running-standalone.ts'
 
-const TIMEOUT_MS = 20_000
 export const ROOT: Credentials = { accessKey: 'root', secretKey: 'root-password' }
 
 /** One connection of a user. */
@@ -33,7 +32,7 @@ export class SignedClient implements AsyncDisposable {
 
   invoke(request: RemotingCommand): Promise<RemotingCommand> {
     if (this.credentials !== undefined) signRequest(request, this.credentials)
-    return this.#client.invoke(this.#address, request, TIMEOUT_MS)
+    return this.#client.invoke(this.#address, request, REQUEST_TIMEOUT_MS)
   }
 
   /** @param body text as it is, or an object as JSON */

@@ -13,6 +13,7 @@ import { KVTable } from '../../../net/protocol/runtime-info.ts'
 import type { RemotingCommand } from '../../../net/remoting/remoting-command.ts'
 import { createRequest, createResponse } from '../../../net/remoting/remoting-command.ts'
 import { RemotingServer } from '../../../net/remoting/remoting-server.ts'
+import { REQUEST_TIMEOUT_MS } from '../../helpers/request-of.ts'
 import { TestClock } from '../../helpers/test-clock.ts'
 import { BROKER, BROKER_FIELDS, LiveNameServer, until } from './live-name-server.ts'
 import { topicConfig, VERSION_1, VERSION_2 } from './registrations.ts'
@@ -42,7 +43,7 @@ test.each([
     extFields: new Map(Object.entries(extFields)),
     body,
   })
-  const answer = await live.client().invoke(live.server.address, request, 5_000)
+  const answer = await live.client().invoke(live.server.address, request, REQUEST_TIMEOUT_MS)
   expect([answer.code, answer.remark]).toEqual([0, undefined])
   const route = await live.route('TopicTest')
   expect(route?.queueDatas).toEqual([
@@ -67,7 +68,9 @@ test('a registration of a broker older than 3.0.11 has its topics alone as the b
     body: Buffer.from(body),
   })
   request.version = 36
-  expect((await live.client().invoke(live.server.address, request, 5_000)).code).toBe(0)
+  expect((await live.client().invoke(live.server.address, request, REQUEST_TIMEOUT_MS)).code).toBe(
+    0,
+  )
   expect((await live.route('old-2'))?.queueDatas[0]?.perm).toBe(4)
 })
 

@@ -15,6 +15,7 @@ import { ResponseCode } from '../../../net/protocol/response-code.ts'
 import { TopicRouteData } from '../../../net/protocol/topic-route.ts'
 import type { RemotingCommand } from '../../../net/remoting/remoting-command.ts'
 import { createRequest, markOneway } from '../../../net/remoting/remoting-command.ts'
+import { REQUEST_TIMEOUT_MS } from '../../helpers/request-of.ts'
 import { fieldsOf, LiveNameServer } from './live-name-server.ts'
 import { topicConfig } from './registrations.ts'
 
@@ -74,7 +75,7 @@ test('a route asked in the binary encoding is answered in it', async () => {
   await live.register()
   const extFields = new Map([['topic', 'topic-1']])
   const request = createRequest(RequestCode.GET_ROUTEINFO_BY_TOPIC, { extFields }, 'ROCKETMQ')
-  const answer = await live.client().invoke(live.server.address, request, 5_000)
+  const answer = await live.client().invoke(live.server.address, request, REQUEST_TIMEOUT_MS)
   expect([answer.code, answer.serializeType]).toEqual([0, 'ROCKETMQ'])
   expect(decodeBody(TopicRouteData, answer.body).queueDatas.length).toBe(1)
 })
@@ -292,9 +293,9 @@ test('a one-way request is done and not answered', async () => {
   const connection = await live.client().connection(live.server.address)
   connection.send(markOneway(createRequest(RequestCode.PUT_KV_CONFIG, { extFields })))
   const get = createRequest(RequestCode.GET_KVLIST_BY_NAMESPACE, { extFields })
-  const answers = [await connection.invoke(get, 5_000)]
+  const answers = [await connection.invoke(get, REQUEST_TIMEOUT_MS)]
   while (answers.at(-1)?.code !== 0 && answers.length < 100) {
-    answers.push(await connection.invoke({ ...get }, 5_000))
+    answers.push(await connection.invoke({ ...get }, REQUEST_TIMEOUT_MS))
   }
   expect(JSON.parse(answers.at(-1)?.body.toString() ?? '')).toEqual({ table: { a: '1' } })
 })

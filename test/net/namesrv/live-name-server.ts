@@ -18,11 +18,11 @@ import { TopicRouteData } from '../../../net/protocol/topic-route.ts'
 import { RemotingClient } from '../../../net/remoting/remoting-client.ts'
 import type { RemotingCommand } from '../../../net/remoting/remoting-command.ts'
 import { createRequest } from '../../../net/remoting/remoting-command.ts'
+import { REQUEST_TIMEOUT_MS } from '../../helpers/request-of.ts'
 import { realNowMs } from '../../helpers/test-clock.ts'
 import { whenPortIsFree } from '../../helpers/until.ts'
 import { topicConfig, VERSION_1 } from './registrations.ts'
 
-const ANSWER_TIMEOUT_MS = 10_000
 const WAIT_MS_MAX = 15_000
 
 /** The parts of a registration beside its header. */
@@ -65,7 +65,7 @@ export class LiveNameServer implements AsyncDisposable {
     peer: RemotingClient = this.#peer,
   ): Promise<RemotingCommand> {
     const request = createRequest(code, { extFields: new Map(Object.entries(extFields)), body })
-    return peer.invoke(this.server.address, request, ANSWER_TIMEOUT_MS)
+    return peer.invoke(this.server.address, request, REQUEST_TIMEOUT_MS)
   }
 
   /** Registers a broker: {@link BROKER} with two topics where nothing else is said. */

@@ -11,7 +11,7 @@ import { RequestCode } from '../../../net/protocol/request-code.ts'
 import { ResponseCode } from '../../../net/protocol/response-code.ts'
 import { TopicRouteData } from '../../../net/protocol/topic-route.ts'
 import type { RemotingCommand } from '../../../net/remoting/remoting-command.ts'
-import { requestOf } from '../../helpers/request-of.ts'
+import { REQUEST_TIMEOUT_MS, requestOf } from '../../helpers/request-of.ts'
 import { RunningStandalone, sendFields } from '../../helpers/running-standalone.ts'
 
 const { DELETE_KV_CONFIG, GET_KV_CONFIG, GET_ROUTEINFO_BY_TOPIC, PUT_KV_CONFIG } = RequestCode
@@ -24,7 +24,11 @@ function askNameServer(
   code: number,
   fields: Record<string, string>,
 ): Promise<RemotingCommand> {
-  return running.client.invoke(running.server.nameServerAddress, requestOf(code, fields), 5_000)
+  return running.client.invoke(
+    running.server.nameServerAddress,
+    requestOf(code, fields),
+    REQUEST_TIMEOUT_MS,
+  )
 }
 
 async function orderOf(running: RunningStandalone): Promise<string | undefined> {
@@ -51,7 +55,7 @@ test('an order config is in the route, and says which queues are sent to', async
   const { brokerName } = running.server.broker.config
   // Off by default, as in RocketMQ.
   const setting = requestOf(RequestCode.UPDATE_NAMESRV_CONFIG, {}, Buffer.from(SETTING))
-  await running.client.invoke(running.server.nameServerAddress, setting, 5_000)
+  await running.client.invoke(running.server.nameServerAddress, setting, REQUEST_TIMEOUT_MS)
   await running.ask(RequestCode.SEND_MESSAGE_V2, sendFields('T'))
   await expect.poll(() => orderOf(running).catch(() => 'no route')).toBeUndefined()
   expect(await queuesSentTo(running)).toEqual([0, 1, 2, 3])

@@ -7,7 +7,7 @@ import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { type Credentials, signRequest } from '../../../../net/protocol/request-signature.ts'
 import { ResponseCode } from '../../../../net/protocol/response-code.ts'
 import { BrokerPair } from '../../../helpers/broker-pair.ts'
-import { type Fields, requestOf } from '../../../helpers/request-of.ts'
+import { type Fields, REQUEST_TIMEOUT_MS, requestOf } from '../../../helpers/request-of.ts'
 import { sendFields } from '../../../helpers/running-standalone.ts'
 import { until } from '../../../helpers/until.ts'
 
@@ -25,7 +25,7 @@ test('users and permissions reach the slave', async () => {
   const ask = (credentials: Credentials, code: number, fields: Fields, body?: Buffer) => {
     const request = requestOf(code, fields, body)
     signRequest(request, credentials)
-    return pair.client.invoke(pair.masterAddress, request, 10_000)
+    return pair.client.invoke(pair.masterAddress, request, REQUEST_TIMEOUT_MS)
   }
   const user = { username: '', password: 'secret', userType: 'Normal', userStatus: 'enable' }
   await ask(ROOT, RequestCode.AUTH_CREATE_USER, { username: 'alice' }, encodeBody(UserInfo, user))
@@ -43,6 +43,6 @@ test('users and permissions reach the slave', async () => {
   await pair.promoteSlave(SETTINGS)
   const send = requestOf(RequestCode.SEND_MESSAGE_V2, sendFields('Orders'), Buffer.from('m'))
   signRequest(send, ALICE)
-  const answer = await pair.client.invoke(`127.0.0.1:${port}`, send, 10_000)
+  const answer = await pair.client.invoke(`127.0.0.1:${port}`, send, REQUEST_TIMEOUT_MS)
   expect(answer.code).toBe(ResponseCode.SUCCESS)
 })

@@ -15,6 +15,7 @@ import {
 } from '../../../../net/remoting/remoting-command.ts'
 import { RemotingServer } from '../../../../net/remoting/remoting-server.ts'
 import { HotOutcome } from '../../../../net/remoting/request-routes.ts'
+import { REQUEST_TIMEOUT_MS } from '../../../helpers/request-of.ts'
 
 const CODE = 10
 const REFUSED = 16
@@ -31,7 +32,7 @@ async function ask(pipeline: RequestPipeline, user: string): Promise<RemotingCom
   const client = new RemotingClient()
   try {
     const request = createRequest(CODE, { extFields: new Map([['user', user]]) })
-    return await client.invoke(server.address, request, 10_000)
+    return await client.invoke(server.address, request, REQUEST_TIMEOUT_MS)
   } finally {
     await client.close()
     await server.close()

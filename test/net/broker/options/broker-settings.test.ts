@@ -16,6 +16,7 @@ import { RemotingClient } from '../../../../net/remoting/remoting-client.ts'
 import { createRequest } from '../../../../net/remoting/remoting-command.ts'
 import { RemotingServer } from '../../../../net/remoting/remoting-server.ts'
 import type { RequestHandler } from '../../../../net/remoting/request-routes.ts'
+import { REQUEST_TIMEOUT_MS } from '../../../helpers/request-of.ts'
 
 const UPDATE_BROKER_CONFIG = 25
 const GET_BROKER_CONFIG = 26
@@ -129,7 +130,7 @@ test('requests read and change the settings', async () => {
   await using client = new RemotingClient()
   const ask = (code: number, body?: string) => {
     const request = createRequest(code, body === undefined ? {} : { body: Buffer.from(body) })
-    return client.invoke(server.address, request, 5_000)
+    return client.invoke(server.address, request, REQUEST_TIMEOUT_MS)
   }
   const shown = await ask(GET_BROKER_CONFIG)
   expect(shown.code).toBe(0)

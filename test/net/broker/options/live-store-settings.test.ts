@@ -9,7 +9,7 @@ import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { ResponseCode } from '../../../../net/protocol/response-code.ts'
 import { RemotingClient } from '../../../../net/remoting/remoting-client.ts'
 import { freeBrokerPort, freePort } from '../../../../scripts/java/free-ports.ts'
-import { requestOf } from '../../../helpers/request-of.ts'
+import { REQUEST_TIMEOUT_MS, requestOf } from '../../../helpers/request-of.ts'
 import { RunningStandalone, SMALL_STORE, sendFields } from '../../../helpers/running-standalone.ts'
 import { temporaryFolder } from '../../../helpers/temporary-folder.ts'
 
@@ -58,7 +58,7 @@ test('a change takes effect while the start still waits for a name server', asyn
   const [registration] = (await once(nameServer, 'connection')) as [Socket]
   await using client = new RemotingClient()
   const request = requestOf(RequestCode.UPDATE_BROKER_CONFIG, {}, Buffer.from('fileReservedTime=1'))
-  const { code } = await client.invoke(`127.0.0.1:${port}`, request, 10_000)
+  const { code } = await client.invoke(`127.0.0.1:${port}`, request, REQUEST_TIMEOUT_MS)
   nameServer.close()
   registration.destroy()
   await using broker = await starting

@@ -6,6 +6,7 @@ import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { RemotingClient } from '../../../../net/remoting/remoting-client.ts'
 import { createRequest } from '../../../../net/remoting/remoting-command.ts'
 import { startOnJavaStore } from '../../../helpers/java-store-broker.ts'
+import { REQUEST_TIMEOUT_MS } from '../../../helpers/request-of.ts'
 import { unpackStoreFixture } from '../../../helpers/store-fixtures.ts'
 
 test('extended units are shown as Java shows them', async () => {
@@ -16,7 +17,7 @@ test('extended units are shown as Java shows them', async () => {
     Object.entries({ topic: 'Order', queueId: '0', index: '0', count: '9' }),
   )
   const request = createRequest(RequestCode.QUERY_CONSUME_QUEUE, { extFields })
-  const answer = await client.invoke(server.brokerAddress, request, 10_000)
+  const answer = await client.invoke(server.brokerAddress, request, REQUEST_TIMEOUT_MS)
   const { queueData } = decodeBody(QueryConsumeQueueResponseBody, answer.body)
   const [first, second] = java.expected.messages.filter(
     ({ topic, queueId }) => topic === 'Order' && queueId === 0,

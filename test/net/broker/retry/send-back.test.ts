@@ -14,6 +14,7 @@ import { ResponseCode } from '../../../../net/protocol/response-code.ts'
 import type { RemotingCommand } from '../../../../net/remoting/remoting-command.ts'
 import { createRequest } from '../../../../net/remoting/remoting-command.ts'
 import { clockOfFile } from '../../../helpers/clock-of-file.ts'
+import { REQUEST_TIMEOUT_MS } from '../../../helpers/request-of.ts'
 import { newName, RunningStandalone, sendFields } from '../../../helpers/running-standalone.ts'
 import { readExpectedStore } from '../../../helpers/store-fixtures.ts'
 
@@ -201,7 +202,11 @@ describe('a message that comes back', () => {
     )
     const request = createRequest(CONSUMER_SEND_MSG_BACK, { extFields })
     request.version = 120
-    const answer = await running.client.invoke(running.server.brokerAddress, request, 5_000)
+    const answer = await running.client.invoke(
+      running.server.brokerAddress,
+      request,
+      REQUEST_TIMEOUT_MS,
+    )
     expect(answer.code).toBe(0)
     expect(await lastOf()).toMatchObject({ topic: SCHEDULE })
   })

@@ -10,7 +10,7 @@ import { MULTI_TAGS_FLAG } from '../../../../engine/format/sys-flag.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { ResponseCode } from '../../../../net/protocol/response-code.ts'
 import { RemotingClient } from '../../../../net/remoting/remoting-client.ts'
-import { type Fields, requestOf } from '../../../helpers/request-of.ts'
+import { type Fields, REQUEST_TIMEOUT_MS, requestOf } from '../../../helpers/request-of.ts'
 import { newName, RunningStandalone, sendFields } from '../../../helpers/running-standalone.ts'
 
 const { SEND_MESSAGE_V2, SEND_MESSAGE, SEND_BATCH_MESSAGE } = RequestCode
@@ -85,7 +85,7 @@ describe('a send', () => {
     const send = async (name: string, index: number) => {
       const request = requestOf(SEND_MESSAGE_V2, sendFields(name), Buffer.from('x'))
       const client = clients[index % clients.length]
-      const answer = await client?.invoke(running.server.brokerAddress, request, 10_000)
+      const answer = await client?.invoke(running.server.brokerAddress, request, REQUEST_TIMEOUT_MS)
       expect(answer?.code).toBe(ResponseCode.SUCCESS)
       const saved = readFileSync(table, 'utf8')
       expect(saved).toContain(`"${name}"`)

@@ -10,7 +10,7 @@ import { RequestCode } from '../../../../../net/protocol/request-code.ts'
 import { ResponseCode } from '../../../../../net/protocol/response-code.ts'
 import { isLinux } from '../../../../helpers/host-abilities.ts'
 import { replaceDescriptor } from '../../../../helpers/replaced-descriptor.ts'
-import { requestOf } from '../../../../helpers/request-of.ts'
+import { REQUEST_TIMEOUT_MS, requestOf } from '../../../../helpers/request-of.ts'
 import { RunningStandalone, sendFields } from '../../../../helpers/running-standalone.ts'
 import { SeededRandom } from '../../../../helpers/seeded-random.ts'
 import { FIRST_SEND, javaSendFrame } from '../../../protocol/java-send-frame.ts'
@@ -135,7 +135,11 @@ it('a batch that is not on a slave in time still gets the ids of all its message
   // The first one creates the topic, on the slow path.
   for (const encoding of ['JSON', 'JSON', 'ROCKETMQ'] as const) {
     const request = requestOf(RequestCode.SEND_BATCH_MESSAGE, sendFields('Orders'), body, encoding)
-    const response = await broker.client.invoke(broker.server.brokerAddress, request, 10_000)
+    const response = await broker.client.invoke(
+      broker.server.brokerAddress,
+      request,
+      REQUEST_TIMEOUT_MS,
+    )
     expect(response).toMatchObject({
       code: ResponseCode.SLAVE_NOT_AVAILABLE,
       serializeType: encoding,
