@@ -47,7 +47,7 @@ const REFUSAL = new RegExp(
   ].join(''),
 )
 /** Random bytes, which the client cannot compress. */
-const BODY = new SeededRandom().bytes(150_000).toString('base64')
+const BODY = new SeededRandom(1).bytes(150_000).toString('base64')
 
 const disk = SmallDisk.mount(DISK_MEGABYTES)
 

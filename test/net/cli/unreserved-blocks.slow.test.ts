@@ -22,7 +22,7 @@ const SETTINGS = [
 const disk = SmallDisk.mountExt3(64)
 afterAll(() => disk?.[Symbol.dispose]())
 
-const LINE = new SeededRandom().bytes(30_000).toString('base64')
+const LINE = new SeededRandom(1).bytes(30_000).toString('base64')
 const COUNT = 40
 
 test.skipIf(disk === undefined)('segments are written out, and the log says so once', async () => {

@@ -75,7 +75,7 @@ test('a body that would exceed 64 MiB gets a wrong checksum, and holds up no oth
 
 test('a large body that is not compressed has its checksum', async () => {
   const topic = await topicWith('zlib', [])
-  const body = new SeededRandom().bytes(MIB / 2)
+  const body = new SeededRandom(1).bytes(MIB / 2)
   await broker.ask(RequestCode.SEND_MESSAGE_V2, sendFields(topic), body)
   const [message] = await client.receive(await createGroup(broker, {}), topic)
   expect(summaryOf(message)).toEqual([md5Of(body), md5Of(body), 1])

@@ -27,7 +27,7 @@ export const mappedPort: Scenario = {
     const mapping = await stage.server.mapPort()
     const connection = { ...stage.connection, endpoints: `127.0.0.1:${mapping.port}` }
     const topic = await stage.topic()
-    const body = new SeededRandom().bytes(100_000).toString('hex')
+    const body = new SeededRandom(1).bytes(100_000).toString('hex')
     await (await stage.producer([topic], { connection })).send({ topic, body })
     const received = [...(await (await stage.simpleConsumer(topic, { connection })).consume(1))]
     await stage.pushConsumer(topic, collectInto(received), { connection })

@@ -213,7 +213,7 @@ export const lostResponse: Scenario = {
   appliesTo: (_, language) => language === 'Java',
   async run(stage) {
     const { topic, group, producer } = await prepareFifo(stage)
-    const bodies = [new SeededRandom().bytes(LOST_BYTES).toString('hex'), 'next']
+    const bodies = [new SeededRandom(1).bytes(LOST_BYTES).toString('hex'), 'next']
     for (const body of bodies) await producer.send({ topic, body, messageGroup: 'order' })
     const mapping = await stage.server.mapPort()
     mapping.cutAfter(LOST_BYTES)

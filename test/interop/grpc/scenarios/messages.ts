@@ -38,7 +38,7 @@ export const largestBody: Scenario = {
     const topic = await stage.topic()
     // Node's limit of 4 MiB for a response includes the envelope.
     const bytes = BODY_BYTES_MAX - (stage.language === 'Node' ? 2_048 : 0)
-    const body = new SeededRandom().bytes(bytes / 2).toString('hex')
+    const body = new SeededRandom(1).bytes(bytes / 2).toString('hex')
     const producer = await stage.producer([topic])
     const tooLarge = { topic, body: 'x'.repeat(BODY_BYTES_MAX + 1) }
     await expect(producer.send(tooLarge)).rejects.toThrow(/41301|exceeds/)

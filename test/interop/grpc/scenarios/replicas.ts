@@ -21,7 +21,7 @@ export const advertised: Scenario = {
   title: 'reaches the replicas at their advertised addresses',
   async run(stage) {
     const { master, slave } = stage.server.pair
-    const body = new SeededRandom().bytes(100_000).toString('hex')
+    const body = new SeededRandom(1).bytes(100_000).toString('hex')
     const passedBytes = () => master.mapping.passedBytes + slave.mapping.passedBytes
     const bytesBefore = passedBytes()
     await expectDeliveries(stage, `localhost:${slave.mapping.port}`, body)

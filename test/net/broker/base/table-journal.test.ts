@@ -6,6 +6,7 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { entriesOf, replaceEntries } from '../../../../net/broker/base/table.ts'
 import { TableJournal } from '../../../../net/broker/base/table-journal.ts'
+import { firstSeed } from '../../../helpers/rotation.ts'
 
 class Replica {
   readonly table = new Map<string, number>()
@@ -65,7 +66,7 @@ test('replicas converge, and equal versions mean equal tables', () => {
       expect(replica.table).toEqual(master.table)
     }
   })
-  fc.assert(property, { seed: 23, numRuns: 1000 })
+  fc.assert(property, { seed: firstSeed(), numRuns: 1000 })
 })
 
 test('a promoted slave sends the other one only what has changed since', () => {

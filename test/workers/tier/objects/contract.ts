@@ -48,7 +48,7 @@ export function testContract(open: () => ObjectStore): void {
 function testContent(open: () => ObjectStore): void {
   test.each([0, 1000, LARGE_BYTES])('stores %i bytes, and returns their CRC', async (sizeBytes) => {
     const store = open()
-    const random = new SeededRandom()
+    const random = new SeededRandom(1)
     for (const wrap of [contentOf, (bytes: Buffer): Buffer => bytes]) {
       const bytes = random.bytes(sizeBytes)
       expect(await store.put('log/0', wrap(bytes))).toBe(crc32(bytes))
@@ -58,7 +58,7 @@ function testContent(open: () => ObjectStore): void {
 
   test('reads a range into views of shared memory', async () => {
     const store = open()
-    const bytes = new SeededRandom().bytes(MIB)
+    const bytes = new SeededRandom(1).bytes(MIB)
     await store.put('log/0', bytes)
     const memories = [5, 0, 300_001, 70_000].map(
       (size) => new Uint8Array(new SharedArrayBuffer(size + 2)),

@@ -111,7 +111,7 @@ describe.skipIf(S3_MISSING !== '')(`S3${S3_MISSING}`, () => {
 
   test('retries parts and reads', async () => {
     const store = open()
-    const bytes = new SeededRandom().bytes(LARGE_BYTES)
+    const bytes = new SeededRandom(1).bytes(LARGE_BYTES)
     const putFaults = inject(/partNumber=1/, 'refuse', '503', 'lose-response')
     await store.put('k', contentOf(bytes))
     const readFaults = inject(/GET/, 'cut-body', '503')
