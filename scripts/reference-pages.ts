@@ -12,6 +12,7 @@ import { adminPage } from './reference-pages/admin-page.ts'
 import { chineseSettings } from './reference-pages/chinese-settings.ts'
 import { clientPage } from './reference-pages/client-page.ts'
 import { commandLinePage } from './reference-pages/command-line-page.ts'
+import { errorsPage } from './reference-pages/errors-page.ts'
 import { migrationPage } from './reference-pages/migration-page.ts'
 import { optionTypeFiles } from './reference-pages/option-types.ts'
 import { requestCodesPage } from './reference-pages/request-codes-page.ts'
@@ -21,6 +22,7 @@ import { storePage } from './reference-pages/store-page.ts'
 const pages = {
   'client-reference.md': clientPage(),
   'store-reference.md': storePage(),
+  'errors.md': errorsPage(),
   'settings.md': settingsPage(),
   'migration.md': migrationPage(),
   'command-line.md': commandLinePage(),

@@ -2,7 +2,10 @@ import { AgenaError } from '../../engine/base/errors.ts'
 
 /** Codes of {@link ConsoleError}. */
 export type ConsoleErrorCode =
-  /** The console would let everybody in the network change the cluster. */
+  /**
+   * The console would let everybody in the network change the cluster. Use `--read-only`, or enable
+   * access control and let each user sign in.
+   */
   'CONSOLE_EXPOSED'
 
 /** The console refuses to start. */

@@ -8,11 +8,21 @@ import { HttpError } from '../web/errors.ts'
 import { inLanguage } from './request-language.ts'
 import { language, type Text, t, type Values } from './text/translate.ts'
 
+type RefusalErrorCode =
+  /** A field of the request is invalid. Correct it as the message says. */
+  | 'CONSOLE_INPUT_INVALID'
+  /** The topic, group or message does not exist, or no longer. Check its name or id. */
+  | 'CONSOLE_NOT_FOUND'
+  /** The console is read-only. Use `agena admin`, or start a console without `--read-only`. */
+  | 'CONSOLE_READ_ONLY'
+  /** A broker denied the request. Sign in as a user who has the permission. */
+  | 'CONSOLE_NOT_ALLOWED'
+
 /** An error in the console's own words. Its message is English, as the log is. */
 class Refusal extends HttpError {
   readonly translate: () => string
 
-  constructor(status: number, code: string, translate: () => string) {
+  constructor(status: number, code: RefusalErrorCode, translate: () => string) {
     super(status, code, inLanguage('en', translate))
     this.translate = translate
   }

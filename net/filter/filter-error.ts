@@ -2,11 +2,14 @@ import { AgenaError } from '../../engine/base/errors.ts'
 
 /** Codes of {@link FilterError}. */
 export type FilterErrorCode =
-  /** An unknown or misplaced character, word or literal. */
+  /**
+   * An SQL92 filter has an unknown or misplaced character, word or literal. Correct it at the
+   * column that the message names.
+   */
   | 'FILTER_SYNTAX'
-  /** An operand that its operator does not accept. */
+  /** An operator of an SQL92 filter does not accept its operand. Use a value of the right type. */
   | 'FILTER_OPERAND'
-  /** Too many levels of nesting. */
+  /** An SQL92 filter has more than 200 levels of nesting. Flatten it, for example with `IN`. */
   | 'FILTER_TOO_DEEP'
 
 /** An invalid SQL92 expression (Java: MQFilterException). */

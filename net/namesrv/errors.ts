@@ -3,15 +3,24 @@ import { ResponseCode } from '../protocol/response-code.ts'
 
 /** Codes of {@link NameServerError}. */
 export type NameServerErrorCode =
-  /** A setting is unknown, malformed, or cannot change while the server runs. */
+  /**
+   * A setting is unknown, malformed, or cannot change while the server runs. Correct it in the
+   * file, and restart the server.
+   */
   | 'NAMESRV_OPTION_INVALID'
-  /** No request may change this setting. */
+  /** No request may change this setting. Change it in the file, and restart the server. */
   | 'NAMESRV_OPTION_PROTECTED'
-  /** The file of the KV configs cannot be read, or is invalid. */
+  /** The file of the KV configs cannot be read, or is invalid. Correct or restore it. */
   | 'NAMESRV_KV_CONFIG_UNREADABLE'
-  /** A change could not be written to its file, and was not made. */
+  /**
+   * A change could not be written to its file, and was not made. Make the file and its folder
+   * writable, and repeat the change.
+   */
   | 'NAMESRV_CHANGE_NOT_SAVED'
-  /** A broker sent no heartbeat for its timeout. */
+  /**
+   * A broker sent no heartbeat for its timeout. Check that broker and the network; it registers
+   * again by itself.
+   */
   | 'NAMESRV_BROKER_EXPIRED'
 
 /** The response codes of requests that fail with these errors. */

@@ -3,11 +3,17 @@ import { ResponseCode } from './response-code.ts'
 
 /** Codes of {@link ProtocolError}. */
 export type ProtocolErrorCode =
-  /** A required field of a command's header or body is missing. */
+  /**
+   * A required field of a command's header or body is missing. Check the version of the peer that
+   * sent it.
+   */
   | 'PROTOCOL_FIELD_MISSING'
-  /** A field of a command's header or body has a value of the wrong kind or range. */
+  /**
+   * A field of a command's header or body has a value of the wrong kind or range. Correct the value
+   * in the sender.
+   */
   | 'PROTOCOL_FIELD_INVALID'
-  /** A body is not in the format of its command. */
+  /** A body is not in the format of its command. Check the version of the peer that sent it. */
   | 'PROTOCOL_BODY_INVALID'
 
 /** A command with invalid header fields or an invalid body. */

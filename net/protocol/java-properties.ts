@@ -20,8 +20,14 @@ export interface JavaProperty {
   readonly line: number
 }
 
+type JavaPropertiesErrorCode =
+  /**
+   * A settings file is not a valid Java properties file. Correct the line that the message names.
+   */
+  'JAVA_PROPERTIES_INVALID'
+
 /** A text that is no properties file: java.util.Properties refuses it too. */
-export class JavaPropertiesError extends AgenaError<'JAVA_PROPERTIES_INVALID'> {
+export class JavaPropertiesError extends AgenaError<JavaPropertiesErrorCode> {
   override readonly name = 'JavaPropertiesError'
   /** Number of the invalid line, from 1. */
   readonly line: number

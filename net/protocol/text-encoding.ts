@@ -12,7 +12,7 @@ import { AgenaError } from '../../engine/base/errors.ts'
 
 /** Codes of {@link TextEncodingError}. */
 export type TextEncodingErrorCode =
-  /** Text is in an unsupported encoding, or invalid in its own. */
+  /** Text is in an unsupported encoding, or invalid in its own. Save the file as UTF-8. */
   'TEXT_ENCODING_INVALID'
 
 /** Text that cannot be decoded without loss. */

@@ -2,7 +2,10 @@ import { AgenaError } from '../../../engine/base/errors.ts'
 
 /** Codes of {@link ConfigFileError}. */
 export type ConfigFileErrorCode =
-  /** Neither a table's file nor its backup can be read. */
+  /**
+   * Neither a table's file nor its backup can be read. Correct or restore the file that the message
+   * names.
+   */
   'BROKER_TABLE_UNREADABLE'
 
 /**

@@ -3,11 +3,17 @@ import { ResponseCode } from '../../protocol/response-code.ts'
 
 /** Codes of {@link BrokerOptionError}. */
 export type BrokerOptionErrorCode =
-  /** A setting is malformed or out of range, or unknown where that is an error. */
+  /**
+   * A setting is malformed or out of range, or unknown where that is an error. Correct the one that
+   * the message names.
+   */
   | 'BROKER_OPTION_INVALID'
-  /** A request may not change the setting. */
+  /** A request may not change the setting. Change it in the file, and restart the broker. */
   | 'BROKER_OPTION_PROTECTED'
-  /** The changed settings cannot be written to the file, so nothing has changed. */
+  /**
+   * The changed settings cannot be written to the file, so nothing has changed. Make the file and
+   * its folder writable, and repeat the change.
+   */
   | 'BROKER_CHANGE_NOT_SAVED'
 
 const RESPONSE_CODES: Readonly<Record<BrokerOptionErrorCode, ResponseCode>> = Object.freeze({

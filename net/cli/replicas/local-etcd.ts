@@ -9,9 +9,9 @@ import type { Logger } from '../../../engine/base/logger.ts'
 
 /** Codes of {@link EtcdError}. */
 export type EtcdErrorCode =
-  /** There is no program `etcd` on this machine. */
+  /** There is no program `etcd` on this machine. Install it, and add it to `PATH`. */
   | 'ETCD_MISSING'
-  /** It ended, or did not answer in time. */
+  /** The local etcd ended, or did not respond in time. Check its data folder and the free space. */
   | 'ETCD_FAILED'
 
 /** The etcd of a cluster for development cannot start. */

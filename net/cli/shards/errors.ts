@@ -2,17 +2,32 @@ import { AgenaError } from '../../../engine/base/errors.ts'
 
 /** Codes of {@link ShardError}. */
 export type ShardErrorCode =
-  /** The directory has the store of a single broker, but the command starts shards. */
+  /**
+   * The directory has the store of a single broker, but the command starts shards. Omit `--shards`,
+   * or use another directory.
+   */
   | 'SHARDS_STORE_UNSHARDED'
-  /** The directory has the stores of shards, but the command starts a single broker. */
+  /**
+   * The directory has the stores of shards, but the command starts a single broker. Pass the same
+   * `--shards` as before.
+   */
   | 'SHARDS_STORE_SHARDED'
-  /** More shards have data than the command starts: the messages of the others would be missing. */
+  /**
+   * More shards have data than the command starts: the messages of the others would be missing.
+   * Raise `--shards`, or use `auto`.
+   */
   | 'SHARDS_TOO_FEW'
-  /** The file of the decisions that all shards share is corrupt, or cannot be read. */
+  /**
+   * The ledger of the shards is corrupt, or cannot be read. Restore `agena/shard-ledger.jsonl`, or
+   * delete it: the start then merges the tables of the shards.
+   */
   | 'SHARDS_LEDGER_UNREADABLE'
-  /** That file is older than the tables of a shard. */
+  /**
+   * The ledger is older than the tables of a shard. Restore the newest `agena/shard-ledger.jsonl`,
+   * or delete it.
+   */
   | 'SHARDS_LEDGER_STALE'
-  /** A shard ended before it was ready, or too often. */
+  /** A shard ended before it was ready, or too often. Fix the error that it logged before. */
   | 'SHARD_FAILED'
 
 /** The failure of a shard, or of all. */

@@ -2,15 +2,18 @@ import { AgenaError } from '../../../engine/base/errors.ts'
 
 /** Codes of {@link TransferError}. */
 export type TransferErrorCode =
-  /** A line is no exported message. */
+  /** A line of the input is not an exported message. Correct the line that the message names. */
   | 'TRANSFER_LINE_INVALID'
-  /** A signal ended the transfer. */
+  /**
+   * A signal ended the transfer. Repeat an export. Before you repeat an import, check which
+   * messages it has stored.
+   */
   | 'TRANSFER_INTERRUPTED'
-  /** The store has no such topic or queue. */
+  /** The store has no such topic or queue. List them with `agena store inspect`. */
   | 'TRANSFER_TOPIC_UNKNOWN'
-  /** An import into a store with a tier. */
+  /** The target of an import has a tier. Send the messages to its broker with `agena produce`. */
   | 'TRANSFER_STORE_TIERED'
-  /** A place has no tier, or those of several brokers. */
+  /** A place has no tier, or those of several brokers. Name one as `PREFIX/BROKER_NAME`. */
   | 'TRANSFER_TIER_UNKNOWN'
 
 /** The failure of an export or import. */
