@@ -13,7 +13,7 @@ import { TIER_RESULTS, tierTable } from './tier/results.ts'
 import { manualBlocks, withBlocks } from './versus/report/manual-blocks.ts'
 import { readResults } from './versus/report/results-file.ts'
 
-const PAGES = ['docs/benchmarks.md', 'README.md', 'bench/README.md']
+const PAGES = ['docs/benchmarks.md', 'README.md', 'README.zh-CN.md', 'bench/README.md']
 const COUNTED_ROWS = ['send-1', 'send-256', 'pull-256']
 
 const counted = Object.entries(readCostBaseline().rows).filter(([id]) => COUNTED_ROWS.includes(id))

@@ -9,14 +9,18 @@ export function markdownTable(
 ): string {
   const columns = head.map((title, at) => [title, ...rows.map((row) => row[at]!)])
   const widths = columns.map((cells, at) => {
-    const lengths = cells.map((cell) => cell.length)
+    const lengths = cells.map(widthOf)
     const short = lengths.filter((length) => length <= paddedCellMax)
     const isRagged = at === columns.length - 1 && short.length < lengths.length
     return isRagged ? lengths[0]! : Math.max(...short)
   })
   const rule = widths.map((width) => '-'.repeat(width))
-  const lines = [head, rule, ...rows].map(
-    (row) => `| ${row.map((cell, at) => cell.padEnd(widths[at]!)).join(' | ')} |`,
-  )
+  const pad = (cell: string, at: number) => cell.padEnd(widths[at]! + cell.length - widthOf(cell))
+  const lines = [head, rule, ...rows].map((row) => `| ${row.map(pad).join(' | ')} |`)
   return lines.join('\n')
+}
+
+/** Chinese characters and their punctuation take two columns. */
+function widthOf(cell: string): number {
+  return cell.replaceAll(/[\u3000-\u9fff\uff01-\uff60]/g, '  ').length
 }

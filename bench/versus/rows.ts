@@ -24,7 +24,7 @@ const ROUTES = { kind: 'routes', connections: 16, inFlight: 4 } as const
 const THOROUGH = { size: '', run: 'thorough' } as const
 const IDLE = { ...THOROUGH, level: 'idle', store: 'idle', warmUpShare: 0 } as const
 
-/** The row whose curves the README shows. */
+/** The row whose curves the manual shows. */
 export const SWEEP = { id: 'sweep-128', p99LimitMs: 50 } as const
 
 /** The rows of the README and of the main targets, which a run with little time measures first. */

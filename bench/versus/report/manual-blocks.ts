@@ -7,7 +7,7 @@ import { advantageOf, figureOf, type RowOutcome, valuesOf } from '../outcome.ts'
 import type { Contender } from '../row.ts'
 import { SWEEP } from '../rows.ts'
 import { formatMachine } from './machine.ts'
-import { methodText, runLine } from './method-text.ts'
+import { chineseRunLine, methodText, runLine } from './method-text.ts'
 import { ownOutcomes, type Results } from './results-file.ts'
 import { ratioText } from './table.ts'
 import { latencyCurves } from './versus-report.ts'
@@ -75,7 +75,7 @@ const CLIENTS: Labels = {
   'client-send-128-256': 'producer',
   'client-consume-128-1': 'push consumer',
 }
-const HEADLINES: Labels = {
+const MAIN_LOADS: Labels = {
   'send-128-256-async': 'send 128 B, 256 in flight',
   'send-1k-256-async': 'send 1 KiB, 256 in flight',
   'batch-128-async': 'send 128 B in batches of 32',
@@ -83,6 +83,12 @@ const HEADLINES: Labels = {
   'grpc-send': 'gRPC send 128 B',
   'grpc-receive': 'gRPC receive and ack',
 }
+/** The rows of the READMEs. */
+const HEADLINES = [
+  { id: 'send-128-256-async', en: 'send, pipelined: 256 in flight', zh: '流水线发送：256 条在途' },
+  { id: 'send-128-1-async', en: 'send, one at a time', zh: '逐条发送' },
+  { id: 'pull-128', en: 'pull, 32 per request', zh: '拉取：每次请求 32 条' },
+] as const
 const DRAIN: Labels = { 'client-consume-128-1': 'draining a backlog with the client of' }
 const LATENCY_TITLE = 'p50, p99, CPU per message'
 const SUSTAINED_ID = 'sustained-1k-40k'
@@ -99,15 +105,15 @@ export function manualBlocks(results: Results): Blocks {
   const singles = { 'send-128-256-async': '128 B', 'send-1k-256-async': '1 KiB' }
   const batches = { 'batch-128-async': '128 B', 'batch-1k-async': '1 KiB' }
   const poll = { [POLL_ID]: '128 B, 10,000/s' }
-  const picture = (root: string): string[] =>
-    latencyCurves(results.outcomes) === undefined ? [] : [`![${PICTURE_TEXT}](${root}${PICTURE})`]
+  const picture =
+    latencyCurves(results.outcomes) === undefined ? [] : [`![${PICTURE_TEXT}](../${PICTURE})`]
   const seconds = results.options.holdMs / 1000
   const swept = { [SWEEP.id]: `128 B end to end, p99 ≤ ${SWEEP.p99LimitMs} ms for ${seconds} s` }
   const long = `1 KiB, 40,000/s for ${2 * seconds} s`
   const latency = ['p50Us', 'p99Us', 'cpuUs'] as const
-  const summary = [headline(figures, swept), notes(figures, long)]
   return {
-    headline: [...summary, ...picture(''), runLine(results)].filter(Boolean).join('\n\n'),
+    headline: `${headline(figures, 'en')}\n\n${runLine(results)}`,
+    'headline in Chinese': `${headline(figures, 'zh')}\n\n${chineseRunLine(results)}`,
     run: `${runLine(results)}\n\n\`\`\`text\n${formatMachine(results.machine)}\n\`\`\``,
     method: methodText(results),
     sends: againstRocketMq(figures, 'async flush', SENDS),
@@ -120,7 +126,7 @@ export function manualBlocks(results: Results): Blocks {
     'long poll': sideBySide(figures, LATENCY_TITLE, poll, ['Agena', 'Redis'], latency),
     deliveries: sideBySide(figures, LATENCY_TITLE, DELIVERIES, SIDES, latency),
     sustained: sustained(figures, long),
-    sweep: [againstRocketMq(figures, 'highest rate', swept), ...picture('../')].join('\n\n'),
+    sweep: [againstRocketMq(figures, 'highest rate', swept), ...picture].join('\n\n'),
     pops: againstRocketMq(figures, '128 B', POPS),
     'in flight': inFlight(figures),
     clients: againstRocketMq(figures, 'client', CLIENTS),
@@ -176,14 +182,6 @@ class Figures {
     return [row.id, [...parts, ...ways].filter(Boolean).join(', ')]
   }
 
-  /** The row with Agena's lowest throughput beside another's. At a fixed rate, both are equal. */
-  worst(other: Contender): readonly [string, string] {
-    return this.lowest((outcome) => {
-      if (outcome.row.inFlight.endsWith('/s')) return undefined
-      return advantageOf(outcome, other, 'ratePerSecond')?.median
-    })
-  }
-
   /** Leaves out the rows and columns without figures, and marks the rows of earlier runs. */
   table(head: readonly string[], lines: readonly Line[]): string {
     const measured = lines.filter(([, , ...cells]) => cells.some((cell) => cell !== ''))
@@ -206,46 +204,39 @@ function linesOf(labels: Labels, cellsOf: (id: string) => readonly string[]): Li
   return Object.entries(labels).map(([id, label]) => [id, label, ...cellsOf(id)])
 }
 
-function headline(figures: Figures, swept: Labels): string {
-  const [worstId, worst] = figures.worst('RocketMQ')
-  const lines = [{ ...HEADLINES, ...swept }, { [worstId]: `Agena's worst row (${worst})` }].flatMap(
-    (labels) => linesOf(labels, (id) => figures.ofBoth(id, ...RATE_AND_CPU)),
+function headline(figures: Figures, language: 'en' | 'zh'): string {
+  const [title, memory, start] = {
+    en: ['128 B: throughput, CPU per message', 'memory during pipelined sends', 'startup time'],
+    zh: ['128 B：吞吐量、每条消息的 CPU 时间', '流水线发送时的内存', '启动时间'],
+  }[language] as [string, string, string]
+  return figures.table(
+    [title, 'Agena', 'Apache RocketMQ'],
+    [
+      ...HEADLINES.map(
+        ({ id, [language]: label }): Line => [id, label, ...figures.ofBoth(id, ...RATE_AND_CPU)],
+      ),
+      memoryLine(figures, 'send-128-256-async', memory),
+      ['start-empty', start, ...figures.ofBoth('start-empty', 'readyMs')],
+    ],
   )
-  const head = ['throughput, CPU per message', 'Agena', 'Apache RocketMQ']
-  return figures.table(head, [...lines, ...footprint(figures)])
 }
 
-function notes(figures: Figures, long: string): string {
-  const of = (name: MetricName): string => figures.of(SUSTAINED_ID, 'Agena', name)
-  const polled = (name: Contender): string => figures.of(POLL_ID, name, 'p50Us', 'p99Us')
-  const others = (['Redis', 'Kafka'] as const).map((name) => {
-    const [id, label] = figures.worst(name)
-    const ratio = ratioText(advantageOf(figures.row(id), name, 'ratePerSecond'))
-    return ratio && `- Agena's worst throughput is ${ratio} that of ${name}: ${label}.`
-  })
-  const lines = [
-    of('worstP99Us') &&
-      `- From send to consumer with ${long}, the p99 is ${of('typicalP99Us')} in the median \
-second and ${of('worstP99Us')} in the worst.`,
-    polled('Redis') &&
-      `- With 128 B at 10,000/s, p50 and p99 are ${polled('Agena')}; Redis has ${polled('Redis')}.`,
-  ]
-  return [...lines, ...others].filter(Boolean).join('\n')
+function peakOf(outcome: RowOutcome | undefined, name: Contender = 'Agena'): number {
+  return figureOf(outcome, name, 'rssAnonBytes')?.max ?? 0
+}
+
+function memoryLine(figures: Figures, id: string, label: string): Line {
+  const peaks = SIDES.map((side) => peakOf(figures.row(id), side))
+  const { format } = metricOf('rssAnonBytes')
+  return [id, label, ...peaks.map((bytes) => (bytes === 0 ? '' : `${format(bytes)} MiB`))]
 }
 
 function footprint(figures: Figures): Line[] {
-  const peakOf = (outcome: RowOutcome | undefined, name: Contender = 'Agena'): number =>
-    figureOf(outcome, name, 'rssAnonBytes')?.max ?? 0
-  const memory = (id: string, label: string): Line => {
-    const peaks = SIDES.map((side) => peakOf(figures.row(id), side))
-    const { format } = metricOf('rssAnonBytes')
-    return [id, label, ...peaks.map((bytes) => (bytes === 0 ? '' : `${format(bytes)} MiB`))]
-  }
   const [highestId, highest] = figures.lowest((outcome) => -peakOf(outcome))
   return [
-    memory('send-128-256-async', 'memory, sends of 128 B'),
-    memory(highestId, `Agena's highest memory (${highest})`),
-    memory('start-empty', 'memory after the start'),
+    memoryLine(figures, 'send-128-256-async', 'memory, sends of 128 B'),
+    memoryLine(figures, highestId, `most memory in this comparison (${highest})`),
+    memoryLine(figures, 'start-empty', 'memory after the start'),
     ['start-empty', 'start with an empty store', ...figures.ofBoth('start-empty', 'readyMs')],
   ]
 }
@@ -294,7 +285,7 @@ function inFlight(figures: Figures): string {
 }
 
 function eventLoop(figures: Figures): string {
-  const lines = linesOf({ ...HEADLINES, 'pop-128': 'pop and ack' }, (id) => {
+  const lines = linesOf({ ...MAIN_LOADS, 'pop-128': 'pop and ack' }, (id) => {
     const own = figures.of(id, 'Agena', 'loopCpuUs')
     return [own && figures.of(id, 'Agena', 'cpuUs'), own]
   })

@@ -15,6 +15,11 @@ against RocketMQ 5.5.0 with a heap of ${options.javaHeap}${versions.join('')}. \
 More than ${machine.cores} cores were not measured.`
 }
 
+export function chineseRunLine({ date, machine, options }: Results): string {
+  return `测于 ${date.split('T')[0]}，使用贴近真实业务的消息组合；${machine.cores} 个核心同时运行压测程序。\
+对比对象为 RocketMQ 5.5.0（堆内存 ${options.javaHeap}）。未测量超过 ${machine.cores} 个核心的情况。`
+}
+
 export function methodText(results: Results): string {
   const { durationMs, javaHeap, javaWarmupMs } = results.options
   const outcomes = ownOutcomes(results)

@@ -70,7 +70,6 @@ test('a row of an earlier run is marked until it is measured again', () => {
   const blocks = manualBlocks(results)
   expect(blocks['pulls']).toMatch(/memory ¹ .*\n¹ Another run: 2027-01-02, on 2 cores \(Any\)/s)
   expect(blocks['sends']).not.toContain('¹')
-  expect(blocks['headline']).toContain('worst row (send, 128 B)')
   expect(begin('rows').outcomes).toEqual([])
   expect(begin('versus', true, SAMPLE_MACHINE)).toBe(before)
   expect(() => begin('versus', true)).toThrow('other conditions: 2 cores (Any)')
@@ -85,7 +84,6 @@ test('the pages show the sweep and its picture when the results have it', () => 
   const sweep = outcomeOf('sweep-128', { Agena: [sampleOf(90_000)], RocketMQ: [sampleOf(15_000)] })
   expect(Object.values(blocksOf([sends])).join()).not.toContain('.svg')
   const blocks = blocksOf([sends, sweep])
-  expect(blocks['headline']).toContain('](bench/results/versus.svg)')
   expect(blocks['sweep']).toMatch(/90 k\/s +\| 15 k\/s +\| 6.0 ×.*\]\(\.\.\/bench\/results/s)
   expect(latencyCurves([sweep])?.series.map(({ label, points }) => [label, points])).toEqual([
     ['Agena p99', [[90_000, 4000]]],
@@ -95,16 +93,18 @@ test('the pages show the sweep and its picture when the results have it', () => 
   ])
 })
 
-test('the README has the worst row and the highest memory, whichever they are', () => {
+test('the manual has the row with the most memory, whichever it is', () => {
   const rowOf = (id: string, ratePerSecond: number, mib: number) =>
     outcomeOf(id, {
       Agena: [{ ratePerSecond, rssAnonBytes: mib * 2 ** 20 }],
       RocketMQ: [{ ratePerSecond: 100 }],
     })
   const rows = [rowOf('cold-1k', 120, 90), rowOf('pop-128', 300, 170), rowOf('e2e-10k', 100, 60)]
-  const { headline } = blocksOf([sends, ...rows])
-  expect(headline).toMatch(/worst row \(pull from disk, 1 KiB.*\| 120\/s +\| 100\/s/)
-  expect(headline).toMatch(/highest memory \(pop, .*\| 170 MiB/)
+  expect(blocksOf([sends, ...rows])['footprint']).toMatch(/most memory .*\(pop, .*\| 170 MiB/)
+})
+
+test.each(['headline', 'headline in Chinese'])('the %s has the measured figures', (name) => {
+  expect(blocksOf([sends])[name]).toMatch(/256 .*\| 250 k\/s, 4.50 µs +\| 28 k\/s, 50.0 µs/)
 })
 
 test('the method is that of the results', () => {
