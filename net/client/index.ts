@@ -54,6 +54,7 @@ export {
   redisStore,
 } from './idempotence/redis-store.ts'
 export type { TransactionStore } from './idempotence/transaction-store.ts'
+export type { ConsumeTrace, SendTrace } from './instance/channels.ts'
 export type { ClientOptions } from './instance/client-options.ts'
 export type { ClientTls } from './instance/client-tls.ts'
 export type {

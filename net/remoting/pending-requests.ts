@@ -24,6 +24,8 @@ const OPAQUE_MAX = 0x7fff_ffff
 const SLOTS_FIRST = 16
 /** Shortest time between two checks of the deadlines, in milliseconds. */
 const CHECK_MS_MIN = 5
+/** Longest time that responses get after a stall of the event loop, in milliseconds. */
+const GRACE_MS_MAX = 100
 
 /**
  * Requests of one connection that wait for their responses, with deadlines.
@@ -110,13 +112,22 @@ export class PendingRequests {
     clearTimeout(this.#timer)
     this.#timerAtMs = deadlineMs
     const delayMs = Math.max(CHECK_MS_MIN, deadlineMs - performance.now())
-    this.#timer = setTimeout(() => this.#expire(), delayMs)
+    this.#timer = setTimeout(() => this.#expireAfterReading(deadlineMs), delayMs)
     // The connection keeps the process alive, so the timer need not.
     this.#timer.unref()
   }
 
-  #expire(): void {
+  /**
+   * Timers run before sockets are read. After a stall of the event loop, which makes the timer late,
+   * a response may be waiting in the socket, or its request may only just have been written.
+   */
+  #expireAfterReading(deadlineMs: number): void {
     const nowMs = performance.now()
+    const graceMs = Math.min(Math.max(0, nowMs - deadlineMs), GRACE_MS_MAX)
+    this.#timer = setTimeout(() => setImmediate(() => this.#expire(nowMs)), graceMs).unref()
+  }
+
+  #expire(nowMs: number): void {
     const late: PendingRequest[] = []
     let earliestMs = Number.POSITIVE_INFINITY
     for (const pending of this.#slots) {

@@ -88,6 +88,8 @@ const SECTIONS: Readonly<Record<string, readonly string[]>> = {
     'CheckForbiddenHook',
     'SendContext',
     'SendHookOutcome',
+    'SendTrace',
+    'ConsumeTrace',
     'SentMessage',
     'MessageKind',
     'ConsumeHook',

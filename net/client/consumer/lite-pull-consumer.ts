@@ -11,6 +11,7 @@ import {
   TIMEOUT_MS_MAX,
 } from '../instance/option-merge.ts'
 import { retryWhileAway } from '../instance/retry-while-away.ts'
+import { findQueues } from '../instance/route-lookup.ts'
 import { ClientError } from '../message/client-error.ts'
 import type { ReceivedMessage } from '../message/message.ts'
 import { type MessageQueue, queueKey } from '../message/message-queue.ts'
@@ -164,13 +165,11 @@ export class LitePullConsumer
   async fetchQueues(topic: string): Promise<readonly MessageQueue[]> {
     this.#assertOpen()
     const inner = wrapNamespace(this.#config.namespace, checkedText('topic', topic))
-    return this.#ask(async () => {
-      const route = await this.#member.instance.routes.refresh(inner)
-      if (route !== undefined && route.readQueues.length > 0) {
-        return route.readQueues.map((queue) => this.#unwrapped(queue))
-      }
-      throw await this.#member.instance.topicNotFound(`topic ${topic} has no queue to consume`)
-    })
+    const { instance } = this.#member
+    const lookUp = async () => (await instance.routes.refresh(inner))?.readQueues
+    const message = `topic ${topic} has no queue to consume`
+    const queues = await this.#ask(() => findQueues(instance, message, lookUp))
+    return queues.map((queue) => this.#unwrapped(queue))
   }
 
   /**

@@ -14,13 +14,12 @@ import { createRequest } from '../../remoting/remoting-command.ts'
 import { masterAddressOf } from '../instance/broker-choice.ts'
 import type { ClientInstance } from '../instance/client-instance.ts'
 import { ClientError } from '../message/client-error.ts'
-import { compressBody } from '../message/compress.ts'
 import type { ReceivedMessage } from '../message/message.ts'
 import type { PulledMessage } from '../message/pulled-messages.ts'
 import { retryTopicOf } from '../message/resource-name.ts'
-import { MessageSender } from '../producer/message-sender.ts'
 import type { OutgoingMessage } from '../producer/outgoing-message.ts'
 import { PRODUCER_DEFAULTS } from '../producer/producer-options.ts'
+import { SendPipeline } from '../producer/send-pipeline.ts'
 
 /** Producer group of messages to retry topics (Java: MixAll.CLIENT_INNER_PRODUCER_GROUP). */
 export const INNER_PRODUCER_GROUP = 'CLIENT_INNER_PRODUCER'
@@ -38,14 +37,14 @@ export interface SendBackOptions {
 export class SendBack {
   readonly #instance: ClientInstance
   readonly #options: SendBackOptions
-  readonly #sender: MessageSender
+  readonly #pipeline: SendPipeline
   readonly #log: LimitedLogger
 
   constructor(instance: ClientInstance, options: SendBackOptions) {
     this.#instance = instance
     this.#options = options
     this.#log = new LimitedLogger(instance.config.logger)
-    this.#sender = new MessageSender(instance, {
+    this.#pipeline = new SendPipeline(instance, {
       ...PRODUCER_DEFAULTS,
       group: INNER_PRODUCER_GROUP,
     })
@@ -72,8 +71,8 @@ export class SendBack {
    * @throws {ClientError} when no broker takes it
    */
   async sendAsNew(pulled: PulledMessage): Promise<void> {
-    const outgoing = await this.#retryMessageOf(pulled)
-    await this.#sender.send(outgoing, SEND_BACK_TIMEOUT_MS)
+    const outgoing = this.#retryMessageOf(pulled)
+    await this.#pipeline.send(outgoing, { timeoutMs: SEND_BACK_TIMEOUT_MS })
   }
 
   async #sendPlace(message: ReceivedMessage, delayLevel: number): Promise<void> {
@@ -93,7 +92,7 @@ export class SendBack {
     await this.#instance.brokers.invokeChecked(address, request, SEND_BACK_TIMEOUT_MS)
   }
 
-  async #retryMessageOf(pulled: PulledMessage): Promise<OutgoingMessage> {
+  #retryMessageOf(pulled: PulledMessage): OutgoingMessage {
     const { compressionFlags, message } = pulled
     const { group, reconsumeTimesMax } = this.#options
     const properties = new Map(message.properties)
@@ -104,12 +103,9 @@ export class SendBack {
     properties.set(PropertyName.RETRY_TOPIC, message.topic)
     const delayLevel = FIRST_DELAY_LEVEL + message.reconsumeTimes
     properties.set(PropertyName.DELAY_TIME_LEVEL, String(delayLevel))
-    const packed =
-      compressionFlags === 0
-        ? await compressBody(message.body, PRODUCER_DEFAULTS)
-        : { body: message.body, sysFlag: compressionFlags }
     return {
-      ...packed,
+      body: message.body,
+      sysFlag: compressionFlags,
       topic: retryTopicOf(group),
       flag: message.flag,
       properties: propertiesToString(properties),

@@ -56,6 +56,11 @@ export class BrokerCalls {
     return open.map(([address]) => address)
   }
 
+  /** @internal Whether a call to `address` writes its request before it returns. */
+  isConnected(address: string): boolean {
+    return this.#registeredConnection(address) !== undefined
+  }
+
   /** Address of the broker at the other end of a connection; undefined for a name server. */
   addressOf(connection: Connection): string | undefined {
     return this.#addresses.get(connection)

@@ -5,11 +5,10 @@
 
 import { describeError } from '../../../engine/base/errors.ts'
 import { ClientError } from '../message/client-error.ts'
-import type { BatchSendResult, SendResult } from '../message/message.ts'
-import { type BatchEntry, batchOf, type OutgoingMessage } from './outgoing-message.ts'
-
-/** Sends the content of one request within `timeoutMs`. */
-export type SendRequest = (part: OutgoingMessage, timeoutMs: number) => Promise<SendResult>
+import type { BatchSendResult } from '../message/message.ts'
+import { type BatchEntry, batchOf } from './outgoing-message.ts'
+import type { SendPlan } from './send.ts'
+import type { SendPipeline } from './send-pipeline.ts'
 
 /** The answer has an id of up to 57 bytes for each message, and a header has at most 1 MiB. */
 const BATCH_MESSAGES_MAX = 16_000
@@ -36,33 +35,30 @@ export function splitBatch(
 /** Sends entries that fit into one request. @throws {ClientError} as `send` */
 export async function sendPart(
   entries: readonly BatchEntry[],
-  timeoutMs: number,
-  send: SendRequest,
+  plan: SendPlan,
+  pipeline: SendPipeline,
 ): Promise<BatchSendResult> {
   const part = batchOf(entries)
-  const { messageId: _, offsetMessageId, ...place } = await send(part, timeoutMs)
+  const { messageId: _, offsetMessageId, ...place } = await pipeline.send(part, plan)
   return { messageIds: part.messageIds, offsetMessageIds: offsetMessageId.split(','), ...place }
 }
 
 /**
- * Sends one part after the other and stops at the first failure.
+ * Sends one part after the other and stops at the first failure. All take their place at once.
  * @throws {ClientError} as `send`; with several parts, it has `batchesStored`
  */
 export async function sendParts(
   parts: readonly (readonly BatchEntry[])[],
-  timeoutMs: number,
-  send: SendRequest,
+  plan: SendPlan,
+  pipeline: SendPipeline,
 ): Promise<readonly BatchSendResult[]> {
-  const deadlineMs = performance.now() + timeoutMs
+  const sends: Promise<BatchSendResult>[] = []
+  for (const part of parts) sends.push(sendPart(part, { ...plan, after: sends.at(-1) }, pipeline))
   const results: BatchSendResult[] = []
-  for (const entries of parts) {
-    const leftMs = Math.max(0, deadlineMs - performance.now())
-    try {
-      results.push(await sendPart(entries, leftMs, send))
-    } catch (error) {
-      if (parts.length === 1 || !(error instanceof ClientError)) throw error
-      throw partFailed(error, parts.length, results)
-    }
+  for (const end of await Promise.allSettled(sends)) {
+    if (end.status === 'fulfilled') results.push(end.value)
+    else if (parts.length === 1 || !(end.reason instanceof ClientError)) throw end.reason
+    else throw partFailed(end.reason, parts.length, results)
   }
   return results
 }

@@ -3,11 +3,10 @@ import { PropertyName } from '../../../engine/format/message-const.ts'
 import { propertiesToString } from '../../../engine/format/properties-codec.ts'
 import { ClientInstance } from '../instance/client-instance.ts'
 import type { ClientOptions } from '../instance/client-options.ts'
-import { compressBody } from '../message/compress.ts'
 import type { ReceivedMessage, SendResult } from '../message/message.ts'
 import { retryTopicOf } from '../message/resource-name.ts'
-import { MessageSender } from './message-sender.ts'
-import { PRODUCER_DEFAULTS, parseProducerOptions } from './producer-options.ts'
+import { parseProducerOptions } from './producer-options.ts'
+import { SendPipeline } from './send-pipeline.ts'
 
 /** The message that became a dead letter. */
 export interface Origin {
@@ -34,13 +33,13 @@ export function originOf({ messageId, properties, topic }: ReceivedMessage): Ori
 
 export class DeadLetterSender implements AsyncDisposable {
   readonly #instance: ClientInstance
-  readonly #sender: MessageSender
+  readonly #pipeline: SendPipeline
 
   /** @throws {ClientError} `CLIENT_OPTION_INVALID` */
   constructor(options: ClientOptions) {
     const config = parseProducerOptions({ ...options, group: GROUP })
     this.#instance = new ClientInstance(config, { producerGroups: [GROUP] })
-    this.#sender = new MessageSender(this.#instance, config)
+    this.#pipeline = new SendPipeline(this.#instance, config)
   }
 
   /**
@@ -50,13 +49,15 @@ export class DeadLetterSender implements AsyncDisposable {
    */
   async send(message: ReceivedMessage, group: string, toOrigin: boolean): Promise<SendResult> {
     const topic = toOrigin ? originOf(message).originTopic : retryTopicOf(group)
-    const again = await outgoing(message, topic)
-    if (toOrigin || !wasPoppedBy(message, group)) return this.#sender.send(again, SEND_TIMEOUT_MS)
+    const again = outgoing(message, topic)
+    if (toOrigin || !wasPoppedBy(message, group))
+      return this.#pipeline.send(again, { timeoutMs: SEND_TIMEOUT_MS })
     // Its broker moves it to the POP retry topic. `%RETRY%group` need not exist for that.
     const { routes } = this.#instance
     const { brokerName } = message.queue
     if (routes.masterAddress(brokerName) === undefined) await routes.refresh(message.queue.topic)
-    return this.#sender.sendTo({ topic, brokerName, queueId: 0 }, again, SEND_TIMEOUT_MS)
+    const choice = { topic, brokerName, queueId: 0 }
+    return this.#pipeline.send(again, { timeoutMs: SEND_TIMEOUT_MS, choice })
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -69,11 +70,12 @@ function wasPoppedBy({ properties }: ReceivedMessage, group: string): boolean {
   return properties.has(DLQ_ORIGIN_TOPIC) && properties.get(ORIGIN_GROUP) === group
 }
 
-async function outgoing(message: ReceivedMessage, topic: string) {
+function outgoing(message: ReceivedMessage, topic: string) {
   const properties = new Map(message.properties)
   for (const name of DELIVERY_PROPERTIES) properties.delete(name)
   return {
-    ...(await compressBody(message.body, PRODUCER_DEFAULTS)),
+    body: message.body,
+    sysFlag: 0,
     topic,
     flag: message.flag,
     properties: propertiesToString(properties),

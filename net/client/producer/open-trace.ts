@@ -4,9 +4,9 @@ import type { ClientConfig } from '../instance/client-options.ts'
 import { TraceDispatcher } from '../trace/trace-dispatcher.ts'
 import { TRACE_BYTES_MAX, type TraceMessage } from '../trace/trace-packing.ts'
 import { messageIdsOf } from './message-ids.ts'
-import { MessageSender } from './message-sender.ts'
 import { prepareMessage } from './outgoing-message.ts'
 import { parseProducerOptions } from './producer-options.ts'
+import { SendPipeline } from './send-pipeline.ts'
 
 /** The client whose traces are sent. */
 export interface TraceOwner {
@@ -47,10 +47,10 @@ export function openTrace(owner: TraceOwner, client: ClientConfig): TraceDispatc
     isBackground: true,
   })
   const ids = messageIdsOf(clientIp)
-  const sender = new MessageSender(instance, config)
+  const pipeline = new SendPipeline(instance, config)
   const send = async ({ body, keys }: TraceMessage): Promise<void> => {
-    const outgoing = await prepareMessage({ topic, body, keys }, undefined, ids, config)
-    await sender.send(outgoing, SEND_TIMEOUT_MS)
+    const outgoing = prepareMessage({ topic, body, keys }, undefined, ids, config)
+    await pipeline.send(outgoing, { timeoutMs: SEND_TIMEOUT_MS })
   }
   return new TraceDispatcher({ topic, instance, send, logger })
 }

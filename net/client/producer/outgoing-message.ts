@@ -11,7 +11,6 @@ import {
   propertiesToString,
 } from '../../../engine/format/properties-codec.ts'
 import { describeGiven, isInt32 } from '../instance/given-values.ts'
-import { compressBody, needsCompression } from '../message/compress.ts'
 import type { Message } from '../message/message.ts'
 import { wrapNamespace } from '../message/namespace.ts'
 import { checkSendTopic, isRetryTopic } from '../message/resource-name.ts'
@@ -54,8 +53,7 @@ export interface OutgoingMessage {
 export type MessageIds = Pick<UniqueMessageIds, 'next'>
 
 /**
- * Checks and encodes `message`. Returns a promise only for a large body, which is compressed off
- * the event loop.
+ * Checks and encodes `message`.
  * @throws {ClientError} `CLIENT_MESSAGE_ILLEGAL`
  */
 export function prepareMessage(
@@ -63,13 +61,13 @@ export function prepareMessage(
   shardingKey: string | undefined,
   ids: MessageIds,
   config: ProducerConfig,
-): OutgoingMessage | Promise<OutgoingMessage> {
+): OutgoingMessage {
   const body = checkedBody(message, config)
   const { namespace } = config
   const messageId = ids.next()
   const properties = propertiesOf(message, { messageId, shardingKey, namespace })
   const system = systemPropertiesOf(message)
-  const outgoing: OutgoingMessage = {
+  return {
     topic: wrapNamespace(namespace, message.topic),
     body,
     sysFlag: 0,
@@ -85,7 +83,6 @@ export function prepareMessage(
         ? () => withNewId(properties, ids)
         : undefined,
   }
-  return needsCompression(body, config) ? packed(outgoing, config) : outgoing
 }
 
 /**
@@ -99,10 +96,6 @@ function withNewId(
   const id = ids.next()
   const properties = propertiesFromString(text).set(PropertyName.UNIQ_CLIENT_MESSAGE_ID_KEYIDX, id)
   return { properties: propertiesToString(properties), messageIds: [id] }
-}
-
-async function packed(message: OutgoingMessage, config: ProducerConfig): Promise<OutgoingMessage> {
-  return { ...message, ...(await compressBody(message.body, config)) }
 }
 
 /** Checked and encoded message of a batch. */

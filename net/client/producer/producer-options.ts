@@ -91,8 +91,8 @@ export interface ProducerOptions extends ClientOptions {
    *  limit. With 0 there is no such limit.
    *  @default 0 (RocketMQ `backPressureForAsyncSendNum`, there off, or 1024) */
   readonly sendsInFlightMax?: number | undefined
-  /** Largest size of all bodies in flight, in bytes. Further sends wait, within their time limit.
-   *  With 0 there is no such limit.
+  /** Largest size of all bodies in flight, in bytes before compression. Further sends wait, within
+   *  their time limit. With 0 there is no such limit.
    *  @default 0 (RocketMQ `backPressureForAsyncSendSize`, there off, or 104857600) */
   readonly sendBytesInFlightMax?: number | undefined
   /** Hooks around each attempt to send. @default none */

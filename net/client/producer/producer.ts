@@ -1,8 +1,10 @@
 import { BackgroundLifecycle } from '../../../engine/base/background-lifecycle.ts'
+import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { UniqueMessageIds } from '../../../engine/format/message-id.ts'
 import type { RequestHandler } from '../../remoting/request-routes.ts'
 import { MessageQuery, type QueryOptions } from '../admin/message-query.ts'
 import { checkedQueue, checkedText, checkedTimeoutMs } from '../instance/arguments.ts'
+import { SEND_CHANNEL, traceSend } from '../instance/channels.ts'
 import { ClientInstance } from '../instance/client-instance.ts'
 import { listOf } from '../instance/option-merge.ts'
 import { PeriodicTask } from '../instance/periodic-task.ts'
@@ -20,14 +22,13 @@ import type {
   SendResult,
 } from '../message/message.ts'
 import type { MessageQueue } from '../message/message-queue.ts'
-import { unwrapMessage, wrapNamespace, wrapQueue } from '../message/namespace.ts'
+import { unwrapMessage, unwrapQueue, wrapNamespace, wrapQueue } from '../message/namespace.ts'
 import { sendTraceHook } from '../trace/trace-hooks.ts'
 import { AutoBatch } from './auto-batch.ts'
-import { sendPart, sendParts, splitBatch } from './batch-split.ts'
+import { sendParts, splitBatch } from './batch-split.ts'
 import { checkSendOptions, toMessage } from './given-message.ts'
 import { messageIdsOf } from './message-ids.ts'
 import { recallMessage } from './message-recall.ts'
-import { MessageSender } from './message-sender.ts'
 import { openTrace } from './open-trace.ts'
 import {
   type MessageIds,
@@ -35,14 +36,16 @@ import {
   prepareBatchEntries,
   prepareMessage,
 } from './outgoing-message.ts'
+import { type Outcome, ProducerCall } from './producer-call.ts'
 import {
   type ProducerConfig,
   type ProducerOptions,
   parseProducerOptions,
 } from './producer-options.ts'
-import { isSelected, QueueSelection } from './queue-selection.ts'
+import { choiceOf, chosenQueue } from './queue-choice.ts'
 import { PendingReplies, type ReplyMessage, type RequestOptions } from './request-reply.ts'
-import { SendGate } from './send-gate.ts'
+import type { SendPlan } from './send.ts'
+import { SendPipeline } from './send-pipeline.ts'
 import { withSystemProperties } from './system-properties.ts'
 import { SentFieldCheck, warnUnknownOptions } from './unknown-fields.ts'
 
@@ -78,19 +81,16 @@ interface ProducerInternals {
 export class Producer extends BackgroundLifecycle {
   readonly #config: ProducerConfig
   readonly #instance: ClientInstance
-  readonly #sender: MessageSender
-  readonly #queues: QueueSelection
+  readonly #pipeline: SendPipeline
   readonly #ids: UniqueMessageIds
   readonly #offsets: QueueOffsets
   readonly #query: MessageQuery
-  /** Undefined when sends in flight are not limited. */
-  readonly #gate: SendGate | undefined
   readonly #autoBatch: AutoBatch | undefined
   readonly #detector: PeriodicTask | undefined
   readonly #replies: PendingReplies
   readonly #sending = new WorkInProgress(this.hold)
   readonly #fields: SentFieldCheck
-  readonly #onEnd = (): void => this.#sending.end()
+  readonly #log: LimitedLogger
 
   /** @param moreHandlers handlers of a subclass for requests of any broker */
   protected constructor(
@@ -110,19 +110,17 @@ export class Producer extends BackgroundLifecycle {
         handlerOf: (code) => moreHandlers?.(code) ?? this.#replies.handlerOf(code),
       }),
     )
-    this.#sender = new MessageSender(this.#instance, this.#openTrace(config))
-    this.#queues = new QueueSelection(this.#instance, this.#sender)
-    const { sendBytesInFlightMax: bytesMax, sendsInFlightMax: countMax } = config
-    if (bytesMax > 0 || countMax > 0) this.#gate = new SendGate({ bytesMax, countMax })
+    this.#pipeline = new SendPipeline(this.#instance, this.#openTrace(config))
+    this.#log = new LimitedLogger(config.logger)
     this.#offsets = new QueueOffsets(this.#instance)
     this.#query = new MessageQuery(this.#instance)
-    if (config.autoBatch) this.#autoBatch = this.#openAutoBatch()
+    if (config.autoBatch) this.#autoBatch = new AutoBatch(this.#pipeline)
     if (config.sendLatencyFaultEnable && config.startDetectorEnable) {
       this.#detector = new PeriodicTask({
         name: 'search for lost brokers',
         intervalMs: DETECTOR_INTERVAL_MS,
         log: this.#instance.log,
-        run: () => this.#sender.detectFaults(),
+        run: () => this.#pipeline.attempts.detectFaults(),
       })
     }
     this.markOpen()
@@ -150,11 +148,14 @@ export class Producer extends BackgroundLifecycle {
    *   `CLIENT_SEND_FORBIDDEN`, `CLIENT_TOPIC_NOT_FOUND`, and as any request
    */
   send(message: SendableMessage, options: SendOptions = NO_OPTIONS): Promise<SendResult> {
-    return this.#track(() => {
-      const given = this.#checked(message, options)
-      if (this.#autoBatch === undefined) return this.#send(given, options)
-      return this.#addToBatch(given, options) ?? this.#send(given, options)
-    })
+    if (SEND_CHANNEL.hasSubscribers) {
+      return this.#track(() =>
+        this.#traced([message], options, ([given]) => {
+          return new Promise((resolve, reject) => this.#send(given!, options, { resolve, reject }))
+        }),
+      )
+    }
+    return this.#call((call) => this.#send(this.#checked(message, options), options, call))
   }
 
   /**
@@ -166,7 +167,9 @@ export class Producer extends BackgroundLifecycle {
     message: SendableMessage,
     options: Omit<SendOptions, 'timeoutMs'> = NO_OPTIONS,
   ): Promise<void> {
-    return this.#track(() => this.#sendOneway(this.#checked(message, options), options))
+    return this.#track(() =>
+      this.#traced([message], options, ([given]) => this.#sendOneway(given!, options)),
+    )
   }
 
   /**
@@ -182,13 +185,11 @@ export class Producer extends BackgroundLifecycle {
     messages: readonly SendableMessage[],
     options: Omit<SendOptions, 'shardingKey'> = NO_OPTIONS,
   ): Promise<readonly BatchSendResult[]> {
-    return this.#track(() => {
-      const given = listOf('messages', messages)
-      return this.#sendBatch(
-        Array.from(given, (message) => this.#checked(message, options)),
-        options,
-      )
-    })
+    return this.#track(() =>
+      this.#traced(listOf('messages', messages), options, (given) =>
+        this.#sendBatch(given, options),
+      ),
+    )
   }
 
   /**
@@ -197,7 +198,9 @@ export class Producer extends BackgroundLifecycle {
    * @throws {ClientError} `CLIENT_REPLY_TIMEOUT`, `CLIENT_BODY_UNREADABLE`, and as {@link send}
    */
   request(message: SendableMessage, options: RequestOptions = NO_OPTIONS): Promise<ReplyMessage> {
-    return this.#track(() => this.#request(this.#checked(message, options), options))
+    return this.#track(() =>
+      this.#traced([message], options, ([given]) => this.#request(given!, options)),
+    )
   }
 
   /**
@@ -217,7 +220,11 @@ export class Producer extends BackgroundLifecycle {
    * @throws {ClientError} `CLIENT_TOPIC_NOT_FOUND`, and as any request
    */
   fetchQueues(topic: string): Promise<readonly MessageQueue[]> {
-    return this.#ask(() => this.#queues.queuesOf(checkedText('topic', topic)))
+    const { namespace } = this.#config
+    return this.#ask(async () => {
+      const inner = wrapNamespace(namespace, checkedText('topic', topic))
+      return (await this.#pipeline.queuesOf(inner)).map((queue) => unwrapQueue(namespace, queue))
+    })
   }
 
   /**
@@ -291,13 +298,17 @@ export class Producer extends BackgroundLifecycle {
       instance: this.#instance,
       track: (work) => this.#track(work),
       sendWith: async (message, options, properties, onId) => {
-        const given = withSystemProperties(this.#checked(message, options), properties)
         const next = (): string => {
           const id = this.#ids.next()
           onId(id)
           return id
         }
-        return this.#send(given, options, { next })
+        return this.#traced([message], options, ([given]) => {
+          const outgoing = this.#prepare(withSystemProperties(given!, properties), options, {
+            next,
+          })
+          return this.#pipeline.send(outgoing, this.#plan(given!, options))
+        })
       },
     }
   }
@@ -315,72 +326,45 @@ export class Producer extends BackgroundLifecycle {
     this.#autoBatch?.flush()
   }
 
-  /** Awaits nothing in the usual case, which saves a promise for each message. */
-  #send(message: Message, options: SendOptions, ids?: MessageIds): Promise<SendResult> {
-    const prepared = this.#prepare(message, options, ids)
-    if (prepared instanceof Promise || isSelected(options)) {
-      return this.#sendPrepared(prepared, message, options)
+  /** @throws {ClientError} `CLIENT_MESSAGE_ILLEGAL`; other failures go to `outcome` */
+  #send(message: Message, options: SendOptions, outcome: Outcome<SendResult>): void {
+    const content = this.#autoBatch?.accepts(message, options)
+      ? prepareBatchEntries([message], this.#ids, this.#config)[0]!
+      : this.#prepare(message, options)
+    try {
+      if ('body' in content)
+        return this.#pipeline.start(content, this.#plan(message, options), outcome)
+      const queue = options.queue && chosenQueue(message, options.queue, this.#config.namespace)
+      this.#autoBatch?.add(content, queue, outcome)
+    } catch (error) {
+      outcome.reject(error as Error)
     }
-    return this.#sendTo(undefined, prepared, this.#timeoutOf(options))
-  }
-
-  async #sendPrepared(
-    prepared: ReturnType<typeof prepareMessage>,
-    message: Message,
-    options: SendOptions,
-  ): Promise<SendResult> {
-    const outgoing = await prepared
-    const timeoutMs = this.#timeoutOf(options)
-    const queue = isSelected(options)
-      ? await this.#queues.select(message, options, timeoutMs)
-      : undefined
-    return this.#sendTo(queue, outgoing, timeoutMs)
-  }
-
-  /** Adds a message to a batch; returns undefined for one that is sent alone. */
-  #addToBatch(message: Message, options: SendOptions): Promise<SendResult> | undefined {
-    const { queue, selector, shardingKey, timeoutMs } = options
-    const isPlain = selector === undefined && shardingKey === undefined && timeoutMs === undefined
-    if (!isPlain || (queue !== undefined && queue.topic !== message.topic)) return undefined
-    return this.#autoBatch?.add(message, queue)
-  }
-
-  #openAutoBatch(): AutoBatch {
-    const config = this.#config
-    return new AutoBatch({
-      delayMs: config.autoBatchDelayMs,
-      batchBytes: config.autoBatchBytes,
-      totalBytes: config.autoBatchTotalBytes,
-      compressFromBytes: config.compressFromBytes,
-      prepare: (message) => prepareBatchEntries([message], this.#ids, config)[0]!,
-      split: (entries) => splitBatch(entries, config.messageBytesMax),
-      send: (entries, queue) =>
-        sendPart(entries, config.sendTimeoutMs, (part, leftMs) =>
-          this.#sendTo(queue, part, leftMs),
-        ),
-    })
   }
 
   async #request(message: Message, options: RequestOptions): Promise<ReplyMessage> {
-    const timeoutMs = this.#timeoutOf(options)
-    return this.#replies.ask(message, this.clientId, timeoutMs, async (request) => {
-      // The reply may come through any broker of the topic, so all of them must know this client.
-      const topic = wrapNamespace(this.#config.namespace, message.topic)
-      if (this.#instance.routes.get(topic) === undefined) {
-        await retryWhileAway(timeoutMs, () => this.#sender.queuesOf(topic))
-        await this.#instance.heartbeat()
-      }
-      return this.#send(request, { ...options, timeoutMs })
+    const plan = this.#plan(message, options)
+    return this.#replies.ask(message, this.clientId, plan.timeoutMs, async (request) => {
+      const outgoing = this.#prepare(request, options)
+      const isKnown = this.#instance.routes.get(outgoing.topic) !== undefined
+      const after = isKnown ? undefined : this.#joinBrokersOf(outgoing.topic, plan.timeoutMs)
+      return Promise.all([after, this.#pipeline.send(outgoing, { ...plan, after })])
     })
   }
 
-  async #sendOneway(message: Message, options: SendOptions): Promise<void> {
-    const { sendTimeoutMs } = this.#config
-    const outgoing = await this.#prepare(message, options)
-    const queue = await this.#queues.select(message, options, sendTimeoutMs)
-    if (queue !== undefined) return this.#sender.sendOnewayTo(queue, outgoing)
-    return retryWhileAway(sendTimeoutMs, async () => {
-      await this.#sender.sendOnewayTo(await this.#sender.nextQueue(outgoing.topic), outgoing)
+  /** A reply may come through any broker of the topic, so all of them must know this client. */
+  async #joinBrokersOf(topic: string, timeoutMs: number): Promise<void> {
+    await retryWhileAway(timeoutMs, () => this.#pipeline.queuesOf(topic))
+    await this.#instance.heartbeat()
+  }
+
+  #sendOneway(message: Message, options: SendOptions): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const timeoutMs = this.#config.sendTimeoutMs
+      const plan = { ...this.#plan(message, options), timeoutMs, isOneway: true }
+      this.#pipeline.start(this.#prepare(message, options), plan, {
+        resolve: () => resolve(),
+        reject,
+      })
     })
   }
 
@@ -388,35 +372,27 @@ export class Producer extends BackgroundLifecycle {
     messages: readonly Message[],
     options: SendOptions,
   ): Promise<readonly BatchSendResult[]> {
-    const { messageBytesMax } = this.#config
-    const timeoutMs = this.#timeoutOf(options)
     const entries = prepareBatchEntries(messages, this.#ids, this.#config)
-    const queue = await this.#queues.select(messages[0]!, options, timeoutMs)
-    return sendParts(splitBatch(entries, messageBytesMax), timeoutMs, (part, leftMs) =>
-      this.#sendTo(queue, part, leftMs),
-    )
+    const parts = splitBatch(entries, this.#config.messageBytesMax)
+    return sendParts(parts, this.#plan(messages[0]!, options), this.#pipeline)
   }
 
-  /** Sends to `queue` alone or, without one, to any queue of the topic. Waits for room first when
-   *  sends in flight are limited. */
-  #sendTo(
-    queue: MessageQueue | undefined,
-    message: OutgoingMessage,
-    timeoutMs: number,
-  ): Promise<SendResult> {
-    if (this.#gate === undefined) return this.#sendNow(queue, message, timeoutMs)
-    const need = { bytes: message.body.length, timeoutMs }
-    return this.#gate.pass(need, (leftMs) => this.#sendNow(queue, message, leftMs))
+  /** Plans a send that enters the pipeline next, behind the collected messages for its queue. */
+  #plan(message: Message, options: SendOptions): SendPlan {
+    const { namespace } = this.#config
+    const choice = choiceOf(message, options, namespace)
+    if (choice) this.#autoBatch?.flushBefore(wrapNamespace(namespace, message.topic), choice)
+    return { timeoutMs: this.#timeoutOf(options), choice }
   }
 
-  #sendNow(
-    queue: MessageQueue | undefined,
-    message: OutgoingMessage,
-    timeoutMs: number,
-  ): Promise<SendResult> {
-    return queue === undefined
-      ? this.#sender.send(message, timeoutMs)
-      : this.#sender.sendTo(queue, message, timeoutMs)
+  /** Checks `given`, and calls `send` within the tracing channel. */
+  #traced<T>(
+    given: readonly SendableMessage[],
+    options: SendOptions,
+    send: (messages: readonly Message[]) => Promise<T>,
+  ): Promise<T> {
+    const messages = Array.from(given, (message) => this.#checked(message, options))
+    return traceSend(this.#config.group, messages, send)
   }
 
   /** Adds the hook for traces after those of the application, if traces are enabled. */
@@ -446,11 +422,7 @@ export class Producer extends BackgroundLifecycle {
     return message
   }
 
-  #prepare(
-    message: Message,
-    options: SendOptions,
-    ids: MessageIds = this.#ids,
-  ): ReturnType<typeof prepareMessage> {
+  #prepare(message: Message, options: SendOptions, ids: MessageIds = this.#ids): OutgoingMessage {
     return prepareMessage(message, options.shardingKey, ids, this.#config)
   }
 
@@ -459,20 +431,27 @@ export class Producer extends BackgroundLifecycle {
     return this.#track(() => retryWhileAway(this.#config.requestTimeoutMs, async () => call()))
   }
 
-  /** Runs `send` so that a close waits for its end, and turns what it throws into a rejection. */
-  #track<T>(send: () => Promise<T>): Promise<T> {
+  #track<T>(work: () => Promise<T>): Promise<T> {
+    return this.#call((call) => {
+      work().then(
+        (result) => call.resolve(result),
+        (error: Error) => call.reject(error),
+      )
+    })
+  }
+
+  /** Begins a {@link ProducerCall}. If `start` throws, the result is an ordinary rejection. */
+  #call<T>(start: (call: Outcome<T>) => void): Promise<T> {
     if (this.status !== 'open') {
       return Promise.reject(new ClientError('CLIENT_CLOSED', 'the producer is closed'))
     }
-    this.#sending.begin()
-    let sending: Promise<T>
+    const call = new ProducerCall<T>(this.#sending, this.#log)
     try {
-      sending = send()
+      start(call)
+      return call.promise
     } catch (error) {
       this.#sending.end()
       return Promise.reject(toClientError(error, 'a producer'))
     }
-    sending.then(this.#onEnd, this.#onEnd)
-    return sending
   }
 }

@@ -2,8 +2,15 @@
 
 import { assert } from '../../../engine/base/assert.ts'
 import { javaHash } from '../../../engine/format/java-hash.ts'
-import type { MessageQueue } from '../message/message-queue.ts'
+import { AsyncScope } from '../instance/async-scope.ts'
+import { ClientError } from '../message/client-error.ts'
+import type { Message, QueueSelector, SendOptions } from '../message/message.ts'
+import { type MessageQueue, queueKey } from '../message/message-queue.ts'
+import { unwrapQueue, wrapNamespace } from '../message/namespace.ts'
 import type { LatencyFaults } from './latency-fault.ts'
+
+/** The queue of an ordered send, or a function that picks it. Topics have their namespace. */
+export type QueueChoice = MessageQueue | ((queues: readonly MessageQueue[]) => MessageQueue)
 
 /** Whether a broker is a preferred one. */
 export type BrokerPreference = (brokerName: string) => boolean
@@ -63,7 +70,61 @@ export function brokerPreferences(
 }
 
 /** The queue for messages with `shardingKey`, which is the one that Java's clients choose. */
-export function queueByHash(queues: readonly MessageQueue[], shardingKey: string): MessageQueue {
+function queueByHash(queues: readonly MessageQueue[], shardingKey: string): MessageQueue {
   assert(queues.length > 0, 'there is a queue to choose')
   return queues[Math.abs(javaHash(shardingKey) % queues.length)]!
+}
+
+/**
+ * The choice that `options` make, if any. A function picks once, for all parts of a batch.
+ * @throws {ClientError} `CLIENT_OPTION_INVALID`
+ */
+export function choiceOf(
+  message: Message,
+  { queue, selector, shardingKey }: SendOptions,
+  namespace: string,
+): QueueChoice | undefined {
+  if (queue === undefined && selector === undefined && shardingKey === undefined) return undefined
+  if ([queue, selector, shardingKey].filter((given) => given !== undefined).length > 1) {
+    throw invalidChoice('only one of queue, selector and shardingKey can be given')
+  }
+  if (queue !== undefined) return chosenQueue(message, queue, namespace)
+  let picked: MessageQueue | undefined
+  const pick = selector && pickerOf(selector, message, namespace)
+  return (queues) => {
+    picked ??= pick?.(queues) ?? queueByHash(queues, shardingKey!)
+    return picked
+  }
+}
+
+/** `queue` with its namespace. @throws {ClientError} `CLIENT_OPTION_INVALID` */
+export function chosenQueue(
+  message: Message,
+  queue: MessageQueue,
+  namespace: string,
+): MessageQueue {
+  const { brokerName, queueId, topic } = queue
+  if (topic !== message.topic) {
+    throw invalidChoice(`a message to ${message.topic} cannot go to a queue of ${topic}`)
+  }
+  // An application may give the id as text or as a BigInt.
+  return { topic: wrapNamespace(namespace, topic), brokerName, queueId: Number(queueId) }
+}
+
+/** Calls a selector in the context of the send, with topics without their namespace. */
+function pickerOf(selector: QueueSelector, message: Message, namespace: string) {
+  const scope = new AsyncScope()
+  return (queues: readonly MessageQueue[]): MessageQueue => {
+    const shown = queues.map((queue) => unwrapQueue(namespace, queue))
+    // A selector in JavaScript may forget to return a queue.
+    const chosen: MessageQueue | undefined = scope.run(() => selector(shown, message))
+    const key = chosen && queueKey(chosen)
+    const known = queues.find((queue) => queueKey(unwrapQueue(namespace, queue)) === key)
+    if (known !== undefined) return known
+    throw invalidChoice('the selector returned a queue that was not in its list')
+  }
+}
+
+function invalidChoice(why: string): ClientError {
+  return new ClientError('CLIENT_OPTION_INVALID', why)
 }

@@ -1,6 +1,9 @@
 /** Sends a message to one queue, once. RocketMQ: `DefaultMQProducerImpl.sendKernelImpl`. */
 
 import { performance } from 'node:perf_hooks'
+import { describeError } from '../../../engine/base/errors.ts'
+import { encodeHeaderFields } from '../../protocol/header-table.ts'
+import { GetMaxOffsetRequestHeader } from '../../protocol/queue-offset.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { CommonSendFields, SendFields } from '../../protocol/send-fields.ts'
@@ -8,11 +11,12 @@ import { readSendResponse } from '../../protocol/send-message.ts'
 import type { ReceivedCommand } from '../../remoting/command-reader.ts'
 import type { RemotingCommand } from '../../remoting/remoting-command.ts'
 import { createRequest } from '../../remoting/remoting-command.ts'
+import { AsyncScope } from '../instance/async-scope.ts'
 import { masterAddressOf, noMaster } from '../instance/broker-choice.ts'
 import type { ClientInstance } from '../instance/client-instance.ts'
 import type { ClientOptions } from '../instance/client-options.ts'
 import { SendHooks } from '../instance/hook-calls.ts'
-import type { SendContext, SentMessage } from '../instance/hooks.ts'
+import type { SendContext, SendHookOutcome, SentMessage } from '../instance/hooks.ts'
 import type { PauseEnd } from '../instance/master-search.ts'
 import { PromptCall } from '../instance/prompt-calls.ts'
 import { refusal, toClientError } from '../instance/remote-failure.ts'
@@ -30,8 +34,11 @@ export type SenderConfig = Omit<ProducerConfig, keyof ClientOptions>
 
 /** Gets the result of an attempt. Neither method throws. */
 export interface AttemptListener {
-  /** The `receipt` of a batch has the ids of all its messages, joined by commas. */
-  stored(receipt: SendResult): void
+  readonly plan: { readonly isOneway?: boolean }
+  /** The context in which hooks run; undefined when there are none. */
+  readonly scope: AsyncScope | undefined
+  /** The `receipt` of a batch has all its ids, joined by commas. A one-way send has none. */
+  stored(receipt: SendResult | undefined): void
   failed(error: Error): void
 }
 
@@ -69,6 +76,10 @@ export class SendAttempts {
     this.#hooks = new SendHooks(sendHooks, forbiddenHooks, instance.config.logger)
   }
 
+  get hasHooks(): boolean {
+    return !this.#hooks.isEmpty
+  }
+
   /** Sends `message` to `queue` once. May call `listener` with the result before it returns. */
   start(
     queue: MessageQueue,
@@ -88,11 +99,6 @@ export class SendAttempts {
     }
   }
 
-  /** Whether a route has, or has had, the broker of a queue. */
-  knowsBroker({ brokerName }: MessageQueue): boolean {
-    return this.#instance.routes.knowsBroker(brokerName)
-  }
-
   /** Calls `onEnd` after `ms`, or as soon as a route changes. */
   pause(ms: number, onEnd: PauseEnd): void {
     this.#instance.masterSearch.pause(ms, onEnd)
@@ -104,22 +110,61 @@ export class SendAttempts {
     return isRefused && this.#instance.masterSearch.isOn(brokerName)
   }
 
-  /** Sends `message` to `queue` and does not wait for a response. @throws {ClientError} */
-  async startOneway(queue: MessageQueue, message: OutgoingMessage): Promise<void> {
-    const startedMs = this.#startMs()
-    let context: SendContext | undefined
+  /** Sends `message` to `queue` and does not wait for a response. Never rejects. */
+  async startOneway(
+    queue: MessageQueue,
+    message: OutgoingMessage,
+    listener: AttemptListener,
+  ): Promise<void> {
+    const attempt = new SendAttempt(this, listener, queue, message, this.#startMs())
     try {
       const known = this.#instance.routes.masterAddress(queue.brokerName)
-      const address = known ?? (await this.#foundAddressOf(queue))
-      context = this.#before(queue, message, address, true)
-      await this.#instance.brokers.invokeOneway(address, this.#requestOf(queue, message))
-      if (context !== undefined) this.#hooks.after(context, { sent: undefined })
-      this.#note(queue, startedMs, undefined)
+      this.#before(attempt, known ?? (await this.#foundAddressOf(queue)))
+      await this.#instance.brokers.invokeOneway(attempt.address, this.#requestOf(queue, message))
     } catch (error) {
-      if (context !== undefined) this.#hooks.after(context, { error })
-      this.#note(queue, startedMs, error)
-      throw error
+      return attempt.reject(error as Error)
     }
+    this.succeeded(attempt, undefined)
+    listener.stored(undefined)
+  }
+
+  /** Fails a send that got no connection. To hooks, that is a failed attempt. */
+  failUnsent(
+    queue: MessageQueue,
+    message: OutgoingMessage,
+    listener: AttemptListener,
+    error: Error,
+  ): void {
+    const attempt = new SendAttempt(this, listener, queue, message, this.#startMs())
+    const address = this.#instance.routes.masterAddress(queue.brokerName)
+    try {
+      if (address !== undefined) this.#before(attempt, address)
+    } catch (forbidden) {
+      return attempt.reject(forbidden as Error)
+    }
+    attempt.reject(error)
+  }
+
+  /** Finds out which of the lost brokers are back (Java: `startDetector`). */
+  async detectFaults(): Promise<void> {
+    await this.faults.detect(async (brokerName) => {
+      const address = this.#instance.routes.masterAddress(brokerName)
+      const [topic] = this.#instance.routes.topics
+      if (address === undefined || topic === undefined) return undefined
+      const extFields = encodeHeaderFields(GetMaxOffsetRequestHeader, {
+        topic,
+        queueId: 0,
+        committed: true,
+      })
+      const request = createRequest(RequestCode.GET_MAX_OFFSET, { extFields })
+      try {
+        await this.#instance.brokers.invokeChecked(address, request, this.#config.detectTimeoutMs)
+        return true
+      } catch (error) {
+        this.#instance.config.logger.info(`${brokerName} is not back: ${describeError(error)}`)
+        return false
+      }
+    })
   }
 
   /** The result as far as it concerns the broker. */
@@ -140,14 +185,14 @@ export class SendAttempts {
   }
 
   /** Calls the hooks after an attempt, and records the result for the broker. */
-  succeeded({ context, queue, startedMs }: SendAttempt, receipt: SendResult): void {
-    if (context !== undefined) this.#hooks.after(context, { sent: sentBy(receipt) })
+  succeeded({ afterHooks, queue, startedMs }: SendAttempt, receipt: SendResult | undefined): void {
+    afterHooks?.({ sent: receipt && sentBy(receipt) })
     this.#note(queue, startedMs, undefined)
   }
 
   /** Does the same as {@link succeeded} after a failure. */
-  failed({ context, queue, startedMs }: SendAttempt, error: Error): void {
-    if (context !== undefined) this.#hooks.after(context, { error })
+  failed({ afterHooks, queue, startedMs }: SendAttempt, error: Error): void {
+    afterHooks?.({ error })
     this.#note(queue, startedMs, error)
   }
 
@@ -208,8 +253,7 @@ export class SendAttempts {
   #exchange(attempt: SendAttempt, address: string, timeoutMs: number): void {
     const { message, queue } = attempt
     try {
-      attempt.address = address
-      attempt.context = this.#before(queue, message, address, false)
+      this.#before(attempt, address)
       const request = this.#requestOf(queue, message)
       this.#instance.brokers.call(address, request, timeoutMs, attempt)
     } catch (error) {
@@ -234,14 +278,11 @@ export class SendAttempts {
     return masterAddressOf(routes, queue.brokerName)
   }
 
-  /** Calls the hooks before an attempt; undefined when there are none. */
-  #before(
-    queue: MessageQueue,
-    message: OutgoingMessage,
-    brokerAddress: string,
-    isOneway: boolean,
-  ): SendContext | undefined {
-    if (this.#hooks.isEmpty) return undefined
+  /** Notes the address of an attempt, and calls the hooks before it. */
+  #before(attempt: SendAttempt, brokerAddress: string): void {
+    const { listener, message, queue } = attempt
+    attempt.address = brokerAddress
+    if (listener.scope === undefined) return
     const { body, isDelayed = false, source = [], topic } = message
     const context: SendContext = {
       group: this.#config.group,
@@ -251,18 +292,21 @@ export class SendAttempts {
       queue,
       brokerAddress,
       clientIp: this.#instance.config.clientIp,
-      isOneway,
+      isOneway: listener.plan.isOneway ?? false,
       bodyBytes: body.length,
     }
-    this.#hooks.before(context)
-    return context
+    listener.scope.run(() => {
+      this.#hooks.before(context)
+      // The hooks afterwards see the context that those before have entered.
+      const scope = new AsyncScope()
+      attempt.afterHooks = (outcome) => scope.run(() => this.#hooks.after(context, outcome))
+    })
   }
 
   #requestOf(queue: MessageQueue, message: OutgoingMessage): RemotingCommand {
     const prepared = new SendFields(this.#commonFields, {
       topic: message.topic,
-      // An application may give it as text or as a BigInt.
-      queueId: Number(queue.queueId),
+      queueId: queue.queueId,
       sysFlag: message.sysFlag,
       bornTimestamp: Date.now(),
       flag: message.flag,
@@ -283,10 +327,10 @@ class SendAttempt extends PromptCall {
   /** Start by `performance.now`; 0 when the latency is not recorded. */
   readonly startedMs: number
   address = ''
-  /** The argument of the hooks; undefined unless they were called. */
-  context: SendContext | undefined
+  /** Undefined unless hooks were called before the attempt. */
+  afterHooks: ((outcome: SendHookOutcome) => void) | undefined
   readonly #owner: SendAttempts
-  readonly #listener: AttemptListener
+  readonly listener: AttemptListener
 
   constructor(
     owner: SendAttempts,
@@ -297,7 +341,7 @@ class SendAttempt extends PromptCall {
   ) {
     super()
     this.#owner = owner
-    this.#listener = listener
+    this.listener = listener
     this.queue = queue
     this.message = message
     this.startedMs = startedMs
@@ -312,13 +356,13 @@ class SendAttempt extends PromptCall {
       return
     }
     this.#owner.succeeded(this, receipt)
-    this.#listener.stored(receipt)
+    this.listener.stored(receipt)
   }
 
   protected override failed(cause: Error): void {
     const error = toClientError(cause, `broker ${this.address}`)
     this.#owner.failed(this, error)
-    this.#listener.failed(error)
+    this.listener.failed(error)
   }
 }
 

@@ -17,6 +17,7 @@ import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import type { Connection } from '../../remoting/connection.ts'
 import { createRequest, type RemotingCommand } from '../../remoting/remoting-command.ts'
+import { AsyncScope } from '../instance/async-scope.ts'
 import { isCalledFrom } from '../instance/called-from.ts'
 import { describeGiven } from '../instance/given-values.ts'
 import { invalidOption } from '../instance/option-merge.ts'
@@ -87,6 +88,8 @@ export class TransactionProducer extends Producer {
   /** Unique ids of messages that are being stored, or whose local transaction runs. */
   readonly #running = new Set<string>()
 
+  /** A check must not have the context of the send that opened its connection. */
+  readonly #scope = new AsyncScope()
   /** Calls a function of the application. */
   readonly #call = async (work: () => unknown): Promise<unknown> => await work()
 
@@ -94,7 +97,7 @@ export class TransactionProducer extends Producer {
     const config = parseProducerOptions(options)
     super(config, (code) =>
       code === RequestCode.CHECK_TRANSACTION_STATE
-        ? (request, connection) => this.#answer(request, connection)
+        ? (request, connection) => this.#scope.run(() => this.#answer(request, connection))
         : undefined,
     )
     this.#options = options

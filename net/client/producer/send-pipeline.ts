@@ -1,0 +1,308 @@
+/**
+ * The path of every send. A send enters it at its call, and no stage lets an ordered send overtake
+ * an earlier one to the same queue. Usually none has to wait, and the call writes the request.
+ *
+ *     stage       waits for                         in a line per
+ *     admit       room within the limits            producer
+ *     prepare     compression, `plan.after`         topic (ordered sends)
+ *     route       the queues of the topic           topic
+ *     connect     the master of the chosen queue    topic and broker (ordered sends)
+ *
+ * A send that fails leaves its line, and those behind it continue.
+ */
+import { assert } from '../../../engine/base/assert.ts'
+import { RemotingError } from '../../remoting/errors.ts'
+import { masterAddressOf } from '../instance/broker-choice.ts'
+import type { ClientInstance } from '../instance/client-instance.ts'
+import { Fifo } from '../instance/fifo.ts'
+import { isServerAway, toClientError } from '../instance/remote-failure.ts'
+import { retryPauseMs } from '../instance/retry-while-away.ts'
+import { findQueues } from '../instance/route-lookup.ts'
+import { ClientError } from '../message/client-error.ts'
+import { compressBody, needsCompression } from '../message/compress.ts'
+import type { SendResult } from '../message/message.ts'
+import type { MessageQueue } from '../message/message-queue.ts'
+import type { OutgoingMessage } from './outgoing-message.ts'
+import type { Outcome } from './producer-call.ts'
+import { RoundRobin } from './queue-choice.ts'
+import { Send, type SendOwner, type SendPlan } from './send.ts'
+import { SendAttempts, type SenderConfig } from './send-attempt.ts'
+
+/** A compressor takes 256 KiB or more, and one of the four threads of Node's pool. */
+const COMPRESSIONS_MAX = 4
+
+type PrepareLine = Fifo<{ readonly send: Send; readonly sinceMs: number }>
+
+/** Sends that wait for the same server, in their order. */
+interface Hold {
+  readonly sends: Set<Send>
+  lastError: Error | undefined
+}
+
+/** The condition that ends a {@link Hold}. */
+interface Condition<T> {
+  readonly reach: () => Promise<T>
+  /** Whether to try again after a failure of `reach`. */
+  readonly isTransient: (error: unknown) => boolean
+  readonly proceed: (send: Send, reached: T) => void
+}
+
+export class SendPipeline implements SendOwner {
+  readonly attempts: SendAttempts
+  readonly config: SenderConfig
+  readonly #instance: ClientInstance
+  readonly #unadmitted = new Fifo<Send>()
+  #isAdmitting = false
+  #inFlightCount = 0
+  #inFlightBytes = 0
+  /** By topic. The first send of each line is not prepared yet. */
+  readonly #preparing = new Map<string, PrepareLine>()
+  readonly #compressorWaiters = new Fifo<() => void>()
+  #compressionCount = 0
+  /** By `topic` for routes, and by `topic/broker` for connections. */
+  readonly #holds = new Map<string, Hold>()
+  /** One for the queues of each route, until the route changes. */
+  readonly #roundRobins = new WeakMap<readonly MessageQueue[], RoundRobin>()
+  /** The sequence number of the latest ordered send by queue id, whatever its topic and broker. */
+  readonly #latest = new Map<number, number>()
+  #sequence = 0
+
+  constructor(instance: ClientInstance, config: SenderConfig) {
+    this.#instance = instance
+    this.config = config
+    this.attempts = new SendAttempts(instance, config)
+  }
+
+  /** Never throws: failures go to `outcome`, perhaps before this returns. */
+  start(message: OutgoingMessage, plan: SendPlan, outcome: Outcome<SendResult | undefined>): void {
+    const send = new Send(this, message, plan, outcome)
+    const isNext = this.#unadmitted.size === 0 || (plan.isOneway && plan.choice === undefined)
+    if (isNext && this.#hasRoom(send)) return this.#admit(send, plan.timeoutMs)
+    this.#unadmitted.push(send)
+    send.timer = setTimeout(() => {
+      const load = `${this.#inFlightCount} sends of ${this.#inFlightBytes} bytes are in flight`
+      send.reject(
+        new ClientError('CLIENT_TIMEOUT', `backpressure for ${plan.timeoutMs} ms: ${load}`),
+      )
+    }, plan.timeoutMs)
+  }
+
+  /** {@link start} with a promise. */
+  send(message: OutgoingMessage, plan: Omit<SendPlan, 'isOneway'>): Promise<SendResult> {
+    return new Promise((resolve: (result: SendResult) => void, reject) => {
+      this.start(message, plan, { resolve, reject })
+    })
+  }
+
+  /**
+   * The queues that messages to `topic` can go to, at least one.
+   * @throws {ClientError} `CLIENT_TOPIC_NOT_FOUND`, and as any request
+   */
+  queuesOf(topic: string): Promise<readonly MessageQueue[]> {
+    const { templateTopic, topicQueueCount } = this.config
+    const template = { topic: templateTopic, queueCountMax: topicQueueCount }
+    const message = `no queue of topic ${topic} can be written to, nor of ${templateTopic}`
+    return findQueues(this.#instance, message, async () => {
+      return (await this.#instance.routes.writeRoute(topic, template))?.writeQueues
+    })
+  }
+
+  isLatest({ queue, sequence }: Send): boolean {
+    return this.#latest.get(queue!.queueId) === sequence
+  }
+
+  repeat(send: Send): void {
+    this.#connect(send, send.queue!)
+  }
+
+  ended(send: Send): void {
+    assert(!send.isEnded, 'a send ends once')
+    send.isEnded = true
+    if (send.isInFlight) {
+      this.#inFlightCount -= 1
+      this.#inFlightBytes -= send.bytes
+    }
+    // An admitted send can fail at once, and come here again.
+    if (this.#isAdmitting) return
+    this.#isAdmitting = true
+    for (let next = this.#unadmitted.first; next !== undefined; next = this.#unadmitted.first) {
+      if (!next.isEnded && !this.#hasRoom(next)) break
+      this.#unadmitted.shift()
+      clearTimeout(next.timer)
+      if (!next.isEnded) this.#admit(next)
+    }
+    this.#isAdmitting = false
+  }
+
+  /** A send that is larger than the limit has room when no other is in flight. */
+  #hasRoom({ bytes, plan }: Send): boolean {
+    const { sendBytesInFlightMax: bytesMax, sendsInFlightMax: countMax } = this.config
+    if (this.#inFlightCount === 0 || plan.isOneway) return true
+    const hasPlace = countMax === 0 || this.#inFlightCount < countMax
+    return hasPlace && (bytesMax === 0 || this.#inFlightBytes + bytes <= bytesMax)
+  }
+
+  #admit(send: Send, leftMs?: number): void {
+    const { message, plan } = send
+    if (!plan.isOneway) {
+      send.isInFlight = true
+      this.#inFlightCount += 1
+      this.#inFlightBytes += send.bytes
+    }
+    send.isPrepared = plan.after === undefined && !this.#isToCompress(message)
+    const known = plan.choice && this.#preparing.get(message.topic)
+    if (send.isPrepared && known === undefined) return this.#route(send, leftMs)
+    const line = known ?? new Fifo()
+    if (plan.choice !== undefined) this.#preparing.set(message.topic, line)
+    line.push({ send, sinceMs: performance.now() })
+    if (!send.isPrepared) void this.#prepare(send, line)
+  }
+
+  #isToCompress({ body, isBatch, sysFlag }: OutgoingMessage): boolean {
+    return needsCompression(body, this.config) && !isBatch && sysFlag === 0
+  }
+
+  /** Prepares `send`, and passes on the prepared ones at the head of its line. Never rejects. */
+  async #prepare(send: Send, line: PrepareLine): Promise<void> {
+    const { message, plan } = send
+    try {
+      await plan.after
+      if (this.#isToCompress(message)) send.message = await this.#compressed(message)
+    } catch (error) {
+      send.reject(error as Error)
+    }
+    send.isPrepared = true
+    while (line.first?.send.isPrepared) {
+      const { send: next, sinceMs } = line.shift()!
+      // The time limit is for servers: a burst must not fail because its compression takes long.
+      if (next.plan.after === undefined) next.deadlineMs += performance.now() - sinceMs
+      if (!next.isEnded) this.#route(next)
+    }
+    if (plan.choice !== undefined && line.size === 0) this.#preparing.delete(message.topic)
+  }
+
+  async #compressed(message: OutgoingMessage): Promise<OutgoingMessage> {
+    this.#compressionCount += 1
+    if (this.#compressionCount > COMPRESSIONS_MAX) {
+      await new Promise<void>((resolve) => this.#compressorWaiters.push(resolve))
+    }
+    try {
+      return { ...message, ...(await compressBody(message.body, this.config)) }
+    } finally {
+      this.#compressionCount -= 1
+      this.#compressorWaiters.shift()?.()
+    }
+  }
+
+  #route(send: Send, leftMs?: number): void {
+    const { topic } = send.message
+    const { choice } = send.plan
+    const known = this.#instance.routes.knownWriteRoute(topic)?.writeQueues
+    if (this.#holds.size === 0 || !this.#holds.has(topic)) {
+      if (known !== undefined) return this.#choose(send, known, leftMs)
+      if (typeof choice === 'object') return this.#connect(send, choice)
+    }
+    this.#hold(topic, send, {
+      reach: () => this.queuesOf(topic),
+      isTransient: isServerAway,
+      proceed: (next, queues) => this.#choose(next, queues),
+    })
+  }
+
+  #choose(send: Send, queues: readonly MessageQueue[], leftMs?: number): void {
+    const { choice } = send.plan
+    if (choice === undefined) return send.tryAny(queues, this.#roundRobinOf(queues), leftMs)
+    let queue: MessageQueue
+    try {
+      queue = typeof choice === 'function' ? choice(queues) : choice
+    } catch (error) {
+      return send.reject(error as Error)
+    }
+    this.#connect(send, queue)
+  }
+
+  #roundRobinOf(queues: readonly MessageQueue[]): RoundRobin {
+    let roundRobin = this.#roundRobins.get(queues)
+    if (roundRobin === undefined) {
+      roundRobin = new RoundRobin()
+      this.#roundRobins.set(queues, roundRobin)
+    }
+    return roundRobin
+  }
+
+  /** Starts an ordered send only over an open connection, which keeps the order from there on. */
+  #connect(send: Send, queue: MessageQueue): void {
+    const { brokers, routes } = this.#instance
+    const { brokerName, queueId, topic } = queue
+    this.#sequence += 1
+    this.#latest.set(queueId, this.#sequence)
+    send.sequence = this.#sequence
+    send.queue = queue
+    const key = `${topic}/${brokerName}`
+    const isHeld = this.#holds.size > 0 && this.#holds.has(key)
+    const address = routes.masterAddress(brokerName)
+    if (!isHeld && address !== undefined && brokers.isConnected(address)) return send.attempt()
+    this.#hold(key, send, {
+      reach: () => this.#reachMaster(queue),
+      // A broker without a route may never have existed.
+      isTransient: (error) =>
+        this.config.retryCountMax > 0 && isServerAway(error) && routes.knowsBroker(brokerName),
+      proceed: (next) => next.attempt(),
+    })
+  }
+
+  async #reachMaster({ brokerName, topic }: MessageQueue): Promise<void> {
+    const { brokers, masterSearch, routes } = this.#instance
+    if (this.#instance.status !== 'open')
+      throw new ClientError('CLIENT_CLOSED', 'the client is closed')
+    routes.noteSend(topic)
+    if (!routes.knowsBroker(brokerName)) await routes.refresh(topic)
+    else if (routes.masterAddress(brokerName) === undefined) masterSearch.seek(brokerName)
+    const address = masterAddressOf(routes, brokerName)
+    await brokers.register(address)
+    if (brokers.isConnected(address) && routes.masterAddress(brokerName) === address) return
+    const lost = new RemotingError('REMOTING_CONNECTION_CLOSED', 'the new connection has ended')
+    throw toClientError(lost, `broker ${address}`)
+  }
+
+  /** Lets `send` wait until its deadline, behind the others with the same `key`. */
+  #hold<T>(key: string, send: Send, condition: Condition<T>): void {
+    const known = this.#holds.get(key)
+    const hold = known ?? { sends: new Set(), lastError: undefined }
+    hold.sends.add(send)
+    const expire = (): void => {
+      hold.sends.delete(send)
+      const message = `no server for ${key} has responded in ${send.plan.timeoutMs} ms`
+      this.#failUnsent(send, hold.lastError ?? new ClientError('CLIENT_TIMEOUT', message))
+    }
+    send.timer = setTimeout(expire, Math.max(0, send.leftMs))
+    if (known === undefined) void this.#awaitCondition(key, hold, condition)
+  }
+
+  /** Never rejects. */
+  async #awaitCondition<T>(key: string, hold: Hold, condition: Condition<T>): Promise<void> {
+    this.#holds.set(key, hold)
+    let release: ((send: Send) => void) | undefined
+    for (let count = 1; release === undefined && hold.sends.size > 0; count += 1) {
+      try {
+        const reached = await condition.reach()
+        release = (send) => condition.proceed(send, reached)
+      } catch (error) {
+        hold.lastError = error as Error
+        if (condition.isTransient(error)) {
+          await new Promise((resolve) => this.attempts.pause(retryPauseMs(count), resolve))
+        } else release = (send) => this.#failUnsent(send, error as Error)
+      }
+    }
+    for (const send of hold.sends) {
+      clearTimeout(send.timer)
+      release?.(send)
+    }
+    this.#holds.delete(key)
+  }
+
+  #failUnsent(send: Send, error: Error): void {
+    if (send.queue === undefined) send.reject(error)
+    else this.attempts.failUnsent(send.queue, send.message, send, error)
+  }
+}

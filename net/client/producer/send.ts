@@ -1,0 +1,216 @@
+import { performance } from 'node:perf_hooks'
+import { describeError } from '../../../engine/base/errors.ts'
+import { RATE_LIMITED, SEND_DELAY_MS_MAX } from '../../protocol/rate-limit.ts'
+import { ResponseCode } from '../../protocol/response-code.ts'
+import { AsyncScope } from '../instance/async-scope.ts'
+import { isServerAway, reachedNoBroker } from '../instance/remote-failure.ts'
+import { retryPauseMs } from '../instance/retry-while-away.ts'
+import { ClientError } from '../message/client-error.ts'
+import type { SendResult } from '../message/message.ts'
+import type { MessageQueue } from '../message/message-queue.ts'
+import type { OutgoingMessage } from './outgoing-message.ts'
+import type { Outcome } from './producer-call.ts'
+import { brokerPreferences, type QueueChoice, type RoundRobin } from './queue-choice.ts'
+import type { AttemptListener, SendAttempts, SenderConfig } from './send-attempt.ts'
+
+/** How a message is to be sent. */
+export interface SendPlan {
+  readonly timeoutMs: number
+  /** Makes the send an ordered one. @default any queue */
+  readonly choice?: QueueChoice | undefined
+  /** Whether the send ends, without a result, when its request is written. @default false */
+  readonly isOneway?: boolean
+  /** The send keeps its place until this resolves, and fails if it rejects. */
+  readonly after?: Promise<unknown> | undefined
+}
+
+/** The pipeline of a send. */
+export interface SendOwner {
+  readonly attempts: SendAttempts
+  readonly config: SenderConfig
+  /** Whether no later send has been passed on to the queue of an ordered one. */
+  isLatest(send: Send): boolean
+  /** Passes an ordered send on to its queue again. */
+  repeat(send: Send): void
+  ended(send: Send): void
+}
+
+const NONE: readonly never[] = Object.freeze([])
+/** Time that an attempt needs under a rate limit: its pause, the broker's delay, a round trip. A
+ *  timeout would leave it open whether the message is stored. */
+const LIMITED_ATTEMPT_MS = SEND_DELAY_MS_MAX + 600
+
+/**
+ * One send, from its call to its result, with the rules for its retries. It makes no promise: a
+ * producer has thousands in flight, and the garbage collector moves every object that they hold.
+ */
+export class Send implements AttemptListener {
+  readonly plan: SendPlan
+  /** Size of the body before compression. */
+  readonly bytes: number
+  readonly scope: AsyncScope | undefined
+  message: OutgoingMessage
+  deadlineMs: number
+  /** Ends the current wait at the deadline. */
+  timer: NodeJS.Timeout | undefined
+  /** Queue of the current attempt. */
+  queue: MessageQueue | undefined
+  /** Rises with each ordered send that is passed on to a queue. */
+  sequence = 0
+  /** Whether it counts towards the limits. */
+  isInFlight = false
+  isPrepared = false
+  isEnded = false
+  readonly #owner: SendOwner
+  readonly #outcome: Outcome<SendResult | undefined>
+  #roundRobin: RoundRobin | undefined
+  #queues: readonly MessageQueue[] = NONE
+  /** Brokers of the failed attempts, in order. */
+  #tried: readonly string[] = NONE
+  /** Number of attempts after which the message may be stored, or that a broker refused. */
+  #failureCount = 0
+  #pauseCount = 0
+  #lastError: ClientError | undefined
+  /** Result of an attempt that stored the message with another status than `SEND_OK`. */
+  #unsafe: SendResult | undefined
+
+  constructor(
+    owner: SendOwner,
+    message: OutgoingMessage,
+    plan: SendPlan,
+    outcome: Outcome<SendResult | undefined>,
+  ) {
+    this.#owner = owner
+    this.#outcome = outcome
+    this.message = message
+    this.plan = plan
+    this.bytes = message.body.length
+    this.scope = owner.attempts.hasHooks ? new AsyncScope() : undefined
+    this.deadlineMs = performance.now() + plan.timeoutMs
+  }
+
+  get leftMs(): number {
+    return this.deadlineMs - performance.now()
+  }
+
+  /** Tries one of `queues` after the other. `leftMs` saves a reading of the clock. */
+  tryAny(queues: readonly MessageQueue[], roundRobin: RoundRobin, leftMs?: number): void {
+    this.#queues = queues
+    this.#roundRobin = roundRobin
+    this.#tryNext(leftMs)
+  }
+
+  /** Makes one attempt, to `queue`. */
+  attempt(timeoutMs = this.leftMs): void {
+    const { attempts } = this.#owner
+    if (this.plan.isOneway) void attempts.startOneway(this.queue!, this.message, this)
+    else attempts.start(this.queue!, this.message, timeoutMs, this)
+  }
+
+  stored(receipt: SendResult | undefined): void {
+    const mayRetry = this.#owner.config.retryWhenNotSafe && this.plan.choice === undefined
+    if (!mayRetry || receipt === undefined || receipt.status === 'SEND_OK') {
+      return this.#resolve(receipt)
+    }
+    this.#unsafe = receipt
+    this.#failureCount += 1
+    this.#tryElsewhere()
+  }
+
+  failed(error: Error): void {
+    if (!(error instanceof ClientError)) return this.reject(error)
+    if (this.plan.choice !== undefined) return this.#failedInOrder(error)
+    if (!this.#isWorthRetrying(error)) return this.#giveUp(error)
+    this.#lastError = error
+    if (isRateLimited(error) && this.#owner.config.retryCountMax > 0) {
+      // Such attempts do not count: only the time limit ends them.
+      if (this.leftMs <= LIMITED_ATTEMPT_MS) this.#failureCount = Number.POSITIVE_INFINITY
+    } else if (!this.#isForLackOfMaster(error)) this.#failureCount += 1
+    this.#tryElsewhere()
+  }
+
+  reject(error: Error): void {
+    this.#outcome.reject(error)
+    this.#owner.ended(this)
+  }
+
+  #resolve(receipt: SendResult | undefined): void {
+    this.#outcome.resolve(receipt)
+    this.#owner.ended(this)
+  }
+
+  /** Repeats a send only if it is certainly not stored, and would not follow a later one. */
+  #failedInOrder(error: ClientError): void {
+    const owner = this.#owner
+    const mayRepeat = owner.config.retryCountMax > 0 && this.leftMs > LIMITED_ATTEMPT_MS
+    if (!mayRepeat || !isRateLimited(error) || !owner.isLatest(this)) return this.reject(error)
+    owner.attempts.pause(retryPauseMs(1), () => {
+      if (owner.isLatest(this)) owner.repeat(this)
+      else this.reject(error)
+    })
+  }
+
+  /** Tries a new broker at once, and one that has failed before after a pause. */
+  #tryElsewhere(): void {
+    this.#tried = [...this.#tried, this.queue!.brokerName]
+    const isSpent = this.#failureCount > this.#owner.config.retryCountMax
+    const isNewLeft = this.#queues.some(({ brokerName }) => !this.#tried.includes(brokerName))
+    // An attempt can fail before it returns: a direct call could overflow the stack.
+    if (isSpent || isNewLeft) return queueMicrotask(() => this.#tryNext())
+    this.#pauseCount += 1
+    const pauseMs = retryPauseMs(this.#pauseCount)
+    if (pauseMs >= this.leftMs) return this.#giveUp()
+    this.#owner.attempts.pause(pauseMs, (hasNewRoute) => {
+      // A new master may need a few short pauses.
+      if (hasNewRoute) this.#pauseCount = 0
+      this.#tryNext()
+    })
+  }
+
+  #tryNext(leftMs = this.leftMs): void {
+    const { attempts, config } = this.#owner
+    const { attemptTimeoutMs, retryCountMax } = config
+    if (this.#failureCount > retryCountMax || leftMs <= 0) return this.#giveUp()
+    const preferences = brokerPreferences(this.#tried, attempts.faults)
+    this.queue = this.#roundRobin!.next(this.#queues, preferences)
+    const { renewId } = this.message
+    if (renewId !== undefined && this.#tried.length > 0) {
+      this.message = { ...this.message, ...renewId() }
+    }
+    const hasAllTime = attemptTimeoutMs === 0 || this.#failureCount >= retryCountMax
+    this.attempt(hasAllTime ? leftMs : Math.min(leftMs, attemptTimeoutMs))
+  }
+
+  #giveUp(error = this.#allFailed()): void {
+    if (this.#unsafe === undefined) this.reject(error)
+    else this.#resolve(this.#unsafe)
+  }
+
+  #allFailed(): ClientError {
+    const [cause, brokersTried] = [this.#lastError, this.#tried]
+    const why = cause ? describeError(cause) : `no time left of ${this.plan.timeoutMs} ms`
+    const message = `send to ${this.message.topic} failed ${brokersTried.length} times: ${why}`
+    const facts = { responseCode: cause?.responseCode, brokersTried, cause }
+    return new ClientError(cause?.code ?? 'CLIENT_TIMEOUT', message, facts)
+  }
+
+  /** Whether an attempt failed because a broker has no master that takes messages. Such attempts do
+   *  not count: only the time limit ends them. */
+  #isForLackOfMaster(error: ClientError): boolean {
+    const { attempts, config } = this.#owner
+    if (this.plan.isOneway) return true
+    if (config.retryCountMax === 0) return false
+    return reachedNoBroker(error) || attempts.wasRefusedWithoutMaster(this.queue!.brokerName, error)
+  }
+
+  /** Whether another broker may store a message after this failure. */
+  #isWorthRetrying(error: ClientError): boolean {
+    if (this.plan.isOneway) return isServerAway(error)
+    if (error.code === 'CLIENT_SEND_FORBIDDEN' || reachedNoBroker(error)) return true
+    return this.#owner.attempts.outcomeOf(error) !== 'answered'
+  }
+}
+
+function isRateLimited({ message, responseCode }: ClientError): boolean {
+  return responseCode === ResponseCode.SYSTEM_BUSY && message.includes(RATE_LIMITED)
+}
