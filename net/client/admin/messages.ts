@@ -275,7 +275,7 @@ async function messagesIn(
   queue: MessageQueue,
   peer: string,
 ): Promise<readonly StoredMessage[]> {
-  const pulled = await decodePulled(body, queue).catch((error: unknown) => {
+  const { messages: pulled } = await decodePulled(body, queue).catch((error: unknown) => {
     throw toClientError(error, peer)
   })
   const messages = pulled.map(({ message }) => message)

@@ -10,9 +10,10 @@ import type { OffsetStore, QueueOffset } from './offset-store.ts'
 import type { CachedMessages } from './process-queue.ts'
 import type { PullClient } from './pull-client.ts'
 import type { PullCounts } from './pull-size.ts'
+import type { QueueBuffer } from './queue-buffer.ts'
 import type { QueueLocks } from './queue-locks.ts'
 import { QueuePauses } from './queue-pauses.ts'
-import { type PullSink, QueuePuller } from './queue-puller.ts'
+import { QueuePuller } from './queue-puller.ts'
 import { wants } from './subscription.ts'
 
 /** Options of {@link AssignedQueues}. */
@@ -27,7 +28,7 @@ export interface AssignedQueuesOptions {
   readonly commitsWithPull: boolean
   readonly stats: ConsumeStats
   /** Makes the buffer for the messages of a queue. */
-  readonly openSink: (queue: MessageQueue, startOffset: number) => PullSink
+  readonly openSink: (queue: MessageQueue, startOffset: number) => QueueBuffer
   /** Finds out where to start in a queue. */
   readonly startOffsetOf: (queue: MessageQueue) => Promise<number>
   /** The current subscription to a topic. */
@@ -38,6 +39,8 @@ export interface AssignedQueuesOptions {
   readonly onUnknownSubscription: () => Promise<void>
   /** Called when a queue can be assigned again that was busy when it was revoked. */
   readonly onFree: () => void
+  /** Tells the application of a queue that it has gained or lost. */
+  readonly announce: (event: 'onAssigned' | 'onRevoked', queue: MessageQueue) => void
 }
 
 /** State of an assigned queue. */
@@ -63,6 +66,8 @@ export class AssignedQueues {
   readonly #transitions = new Map<string, Transition>()
   /** Offsets of revoked queues that could not be stored. */
   readonly #unstored = new Map<string, number>()
+  /** Queues that the application knows as assigned. A seek or a restart is no event. */
+  readonly #announced = new Map<string, MessageQueue>()
   #isStopped = false
 
   constructor(options: AssignedQueuesOptions) {
@@ -85,7 +90,7 @@ export class AssignedQueues {
     }))
   }
 
-  sinkOf(queue: MessageQueue): PullSink | undefined {
+  sinkOf(queue: MessageQueue): QueueBuffer | undefined {
     return this.#pullers.get(queueKey(queue))?.sink
   }
 
@@ -164,6 +169,7 @@ export class AssignedQueues {
   close(): void {
     this.stop()
     for (const puller of this.#pullers.values()) puller.close()
+    for (const queue of this.#announced.values()) this.#announceLoss(queue)
   }
 
   async #revokeAllBut(
@@ -240,6 +246,11 @@ export class AssignedQueues {
     const { pullClient, store } = this.#options
     store.remove(queue)
     pullClient.forget(queue)
+    this.#announceLoss(queue)
+  }
+
+  #announceLoss(queue: MessageQueue): void {
+    if (this.#announced.delete(queueKey(queue))) this.#options.announce('onRevoked', queue)
   }
 
   async #tryAssign(queue: MessageQueue): Promise<boolean> {
@@ -286,18 +297,23 @@ export class AssignedQueues {
           commitOffset,
         })
       },
-      decode: async (body) => {
+      decode: (body, range) => {
         const subscription = subscriptionTo(queue.topic)
         const hasTags = subscription.tagsSet.length > 0
         const matches = (tags: string | undefined): boolean => wants(subscription, tags)
-        const pulled = await decodePulled(body, queue, hasTags ? matches : undefined)
-        if (isWanted === undefined) return pulled
-        return pulled.filter(({ failure, message }) => failure !== undefined || isWanted(message))
+        return decodePulled(body, queue, {
+          ...range,
+          matches: hasTags ? matches : undefined,
+          isWanted,
+        })
       },
       onPulled: (count, ms) => stats.recordPull(queue.topic, count, ms),
-      resumed: () => this.pauses.resumed(queue),
+      resumed: () => this.pauses.resumed(queue.topic, queueKey(queue)),
       onUnknownSubscription,
     })
     this.#pullers.set(queueKey(queue), puller)
+    if (this.#announced.has(queueKey(queue))) return
+    this.#announced.set(queueKey(queue), queue)
+    this.#options.announce('onAssigned', queue)
   }
 }

@@ -11,8 +11,10 @@ import {
   requireInteger,
   requirePositive,
 } from '../instance/option-merge.ts'
+import type { MessageQueue } from '../message/message-queue.ts'
 import { checkGroup } from '../message/resource-name.ts'
 import { defaultOffsetFolder } from './local-offset-store.ts'
+import type { QueueLimits } from './process-queue.ts'
 import type { ConsumeFrom } from './start-offset.ts'
 import type { Filter } from './subscription.ts'
 
@@ -56,13 +58,19 @@ export interface ConsumerOptions extends ClientOptions {
   /** Largest number of messages of one queue that are pulled and not consumed.
    *  @default 1000 (RocketMQ `pullThresholdForQueue`) */
   readonly queueCountMax?: number | undefined
-  /** Largest size of the messages of one queue that are pulled and not consumed, in bytes.
+  /** Memory limit for the messages of one queue that are pulled and not consumed, in bytes.
    *  @default 104857600 (RocketMQ `pullThresholdSizeForQueue`) */
   readonly queueBytesMax?: number | undefined
   /** Hooks around each call of the listener, or around each poll. @default none */
   readonly consumeHooks?: readonly ConsumeHook[] | undefined
   /** Hooks that filter pulled messages. @default none */
   readonly filterHooks?: readonly FilterHook[] | undefined
+  /** Called for each queue that this consumer gains, before its first message, also during `start`.
+   *  Popped topics have no assigned queues. @default none */
+  readonly onAssigned?: ((queue: MessageQueue) => void) | undefined
+  /** Called for each queue that it has lost, after its last commit, also during `close`.
+   *  @default none */
+  readonly onRevoked?: ((queue: MessageQueue) => void) | undefined
 }
 
 export type ConsumerConfig = Filled<ConsumerOptions>
@@ -80,7 +88,13 @@ export const CONSUMER_DEFAULTS = Object.freeze({
   queueBytesMax: 100 * MIB,
   consumeHooks: [],
   filterHooks: [],
+  onAssigned: () => {},
+  onRevoked: () => {},
 }) satisfies Partial<ConsumerConfig>
+
+/** Value of `totalCountMax` and `totalBytesMax` without a limit. */
+export const UNLIMITED = -1
+export const TOTAL_BYTES_DEFAULT = 256 * MIB
 
 const MESSAGE_MODELS: ReadonlySet<unknown> = new Set<MessageModel>(['clustering', 'broadcasting'])
 /** Java: ClientConfig.instanceName, which only clustering consumers change to their process id. */
@@ -114,5 +128,22 @@ export function checkConsumerConfig(config: ConsumerConfig): void {
   const isDate = types.isDate(consumeFrom) && !Number.isNaN(consumeFrom.getTime())
   if (consumeFrom !== 'first' && consumeFrom !== 'last' && !isDate) {
     throw invalidOption('consumeFrom', consumeFrom)
+  }
+}
+
+/** Gives each queue an equal part of the total limits, so that a slow or paused queue does not block
+ *  the others (Java: RebalancePushImpl.messageQueueChanged). */
+export function queueLimitsOf(
+  config: ConsumerConfig & { readonly totalCountMax: number; readonly totalBytesMax: number },
+  queueCount: number,
+): QueueLimits {
+  const within = (own: number, total: number): number =>
+    total === UNLIMITED
+      ? own
+      : Math.min(own, Math.max(1, Math.floor(total / Math.max(1, queueCount))))
+  return {
+    countMax: within(config.queueCountMax, config.totalCountMax),
+    bytesMax: within(config.queueBytesMax, config.totalBytesMax),
+    spanMax: Number.MAX_SAFE_INTEGER,
   }
 }

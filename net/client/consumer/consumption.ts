@@ -1,23 +1,283 @@
-import type { MessageQueue } from '../message/message-queue.ts'
+import { performance } from 'node:perf_hooks'
+import { describeError } from '../../../engine/base/errors.ts'
+import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
+import { settledWithin } from '../instance/settled-within.ts'
+import { WorkInProgress } from '../instance/work-in-progress.ts'
+import { ClientError } from '../message/client-error.ts'
+import { type MessageQueue, queueKey } from '../message/message-queue.ts'
 import type { PulledMessage } from '../message/pulled-messages.ts'
-import type { ProcessQueue } from './process-queue.ts'
+import { hasTime, nextSlice } from '../message/time-slice.ts'
+import { type ConsumeSource, Dispatcher, type Lane, type MessageTarget } from './dispatcher.ts'
+import type { ListenerCall, ListenerCalls } from './listener-calls.ts'
+import { isDone, type ListenerOutcome } from './listener-outcome.ts'
+import {
+  type PushConsumerConfig,
+  reconsumeTimesMaxOf,
+  SUSPEND_MS_MAX,
+  SUSPEND_MS_MIN,
+} from './push-options.ts'
+import type { QueuePauses } from './queue-pauses.ts'
 
-/** An assigned queue as the source of messages for a {@link Consumption}. */
-export interface ConsumeSource {
-  readonly queue: MessageQueue
-  readonly processQueue: ProcessQueue
-  /** Removes consumed messages from `processQueue`, and advances the offset to commit. `nowMs` is
-   *  by `performance.now`, and saves a reading of the clock. */
-  readonly complete: (messages: readonly PulledMessage[], nowMs?: number) => void
+/** Options of a {@link Consumption}. */
+export interface ConsumptionOptions {
+  readonly config: PushConsumerConfig
+  readonly calls: ListenerCalls
+  readonly pauses: QueuePauses
+  /** Whether this consumer holds the lock of an orderly queue. */
+  readonly isHeld: (queue: MessageQueue) => boolean
+  /** Hands a message back to a broker, to be delivered again or to become a dead letter. */
+  readonly sendBack: (pulled: PulledMessage, delayLevel: number) => Promise<void>
 }
 
-/** Passes pulled messages to the listener. RocketMQ: `ConsumeMessageService`. */
-export interface Consumption {
-  /** Adds the messages of one pull, in the order of their offsets. */
-  add(source: ConsumeSource, messages: readonly PulledMessage[]): void
-  /** Starts no more calls for a queue. Resolves when the call in progress has ended and its result
-   *  counts; returns undefined when that result does not count. */
-  finish(source: ConsumeSource): Promise<void> | undefined
+interface Call extends ListenerCall {
+  readonly lane: Lane
+  /** Its place in `#calls`; -1 when it has ended or timed out. */
+  index: number
+}
+
+/** Delay before the listener gets a message again that no broker took back, in milliseconds
+ *  (Java: ConsumeMessageConcurrentlyService.submitConsumeRequestLater). */
+const RETRY_HERE_MS = 5_000
+/** Interval at which late calls, and locks that are in doubt, are checked, in milliseconds. */
+const CHECK_MS = 1_000
+/** Delay level for the messages of a late call (Java: ProcessQueue.cleanExpiredMsg). */
+const LATE_DELAY_LEVEL = 3
+
+/**
+ * Calls the listener with the messages of a {@link Dispatcher}, and acts on its results. RocketMQ:
+ * `ConsumeMessageConcurrentlyService`, `ConsumeMessageOrderlyService`.
+ *
+ *                        concurrently                  orderly
+ *     calls per queue    many                          one
+ *     failure            handed back to the broker     repeated here, before later messages
+ *     timeout            handed back, the slot freed   only the signal
+ *     revoked queue      results do not count          waits for the call, whose result counts
+ */
+export class Consumption implements MessageTarget {
+  readonly #options: ConsumptionOptions
+  readonly #isOrderly: boolean
+  readonly #concurrency: number
+  readonly #batchSizeMax: number
+  readonly #log: LimitedLogger
+  readonly #dispatcher: Dispatcher
+  /** Calls in the listener, in any order. */
+  readonly #calls: Call[] = []
+  /** A call keeps its slot until its failed messages are handed back. */
+  readonly #slots = new WorkInProgress()
+  /** Orderly queues with a call, perhaps of an earlier source, and the callbacks for its end. */
+  readonly #busy = new Map<string, (() => void)[]>()
+  readonly #lateTimer: NodeJS.Timeout
+  #isScheduled = false
+  #isPumping = false
+  #isEnding = false
+  /** Last reading of the clock. The end of one call is also the start of the next. */
+  #nowMs = 0
+
+  constructor(options: ConsumptionOptions) {
+    const { batchSizeMax, consumeConcurrency, consumeMode, consumeTimeoutMs, logger } =
+      options.config
+    this.#options = options
+    this.#isOrderly = consumeMode === 'orderly'
+    this.#concurrency = consumeConcurrency
+    this.#batchSizeMax = batchSizeMax
+    this.#log = new LimitedLogger(logger)
+    // Not at once: the next pull is sent first, so that the broker works while the listener does.
+    this.#dispatcher = new Dispatcher(() => this.#pumpLater(), options.pauses)
+    const checkMs = Math.min(CHECK_MS, consumeTimeoutMs)
+    this.#lateTimer = setInterval(() => this.#endLateCalls(), checkMs).unref()
+  }
+
+  add(source: ConsumeSource, messages: readonly PulledMessage[]): void {
+    this.#dispatcher.add(source, messages)
+  }
+
+  finish(source: ConsumeSource): Promise<void> | undefined {
+    const key = queueKey(source.queue)
+    this.#dispatcher.finish(source)
+    if (!this.#isOrderly) source.processQueue.drop()
+    for (const { context } of this.#calls.filter(({ lane }) => lane.source === source)) {
+      context.abort(new ClientError('CLIENT_QUEUE_NOT_ASSIGNED', `the consumer has lost ${key}`))
+    }
+    const waiters = this.#busy.get(key)
+    return waiters && new Promise((resolve) => waiters.push(resolve))
+  }
+
   /** Starts no more calls. Resolves when all calls have ended, or after `timeoutMs`. */
-  end(timeoutMs: number): Promise<void>
+  async end(timeoutMs: number): Promise<void> {
+    this.#isEnding = true
+    const reason = new ClientError('CLIENT_CLOSED', 'the consumer is closing')
+    for (const { context } of this.#calls) context.abort(reason)
+    await settledWithin([this.#slots.ended()], timeoutMs)
+    clearInterval(this.#lateTimer)
+  }
+
+  /** Whether a call is in progress for an orderly queue. */
+  isBusy(queue: MessageQueue): boolean {
+    return this.#busy.has(queueKey(queue))
+  }
+
+  #pumpLater(): void {
+    if (this.#isScheduled) return
+    this.#isScheduled = true
+    void nextSlice().then(() => {
+      this.#isScheduled = false
+      this.#pump()
+    })
+  }
+
+  /** Starts calls while there are slots, messages and time. One that ends at once comes here again. */
+  #pump(nowMs = performance.now()): void {
+    this.#nowMs = nowMs
+    if (this.#isPumping) return
+    this.#isPumping = true
+    while (!this.#isEnding && this.#slots.count < this.#concurrency) {
+      if (!hasTime(this.#nowMs)) {
+        this.#pumpLater()
+        break
+      }
+      const lane = this.#dispatcher.next(this.#nowMs)
+      if (lane === undefined) break
+      if (!this.#isOrderly || this.#acquire(lane)) this.#start(lane)
+    }
+    this.#isPumping = false
+  }
+
+  /** Reserves an orderly queue for one call, or else blocks its lane. */
+  #acquire(lane: Lane): boolean {
+    const waiters = this.#busy.get(lane.queueKey)
+    if (waiters === undefined && this.#options.isHeld(lane.source.queue)) {
+      this.#busy.set(lane.queueKey, [])
+      return true
+    }
+    if (waiters === undefined) this.#suspend(lane, CHECK_MS)
+    else waiters.push(this.#dispatcher.block(lane))
+    return false
+  }
+
+  #suspend(lane: Lane, ms: number): void {
+    setTimeout(this.#dispatcher.block(lane), ms).unref()
+  }
+
+  #start(lane: Lane): void {
+    const { calls } = this.#options
+    const call: Call = {
+      lane,
+      messages: lane.take(this.#batchSizeMax),
+      context: calls.contextOf(lane.source.queue),
+      isRetried: true,
+      startedMs: this.#nowMs,
+      index: this.#calls.length,
+      end: (outcome, endedMs) => this.#conclude(call, outcome, endedMs),
+    }
+    this.#calls.push(call)
+    this.#slots.begin()
+    calls.start(call)
+    // The listener has used time before its first `await`, and the next call starts at once.
+    if (call.index >= 0 && this.#slots.count < this.#concurrency) this.#nowMs = performance.now()
+  }
+
+  #endLateCalls(): void {
+    const { consumeTimeoutMs } = this.#options.config
+    const nowMs = performance.now()
+    const late = this.#calls.filter(({ startedMs }) => nowMs - startedMs > consumeTimeoutMs)
+    for (const call of late.sort((a, b) => a.startedMs - b.startedMs)) {
+      const message = `${call.messages.length} messages not consumed in ${consumeTimeoutMs} ms`
+      call.context.abort(new ClientError('CLIENT_TIMEOUT', message))
+      if (this.#isOrderly) continue
+      this.#log.warn('late', message)
+      call.context.delayLevel = LATE_DELAY_LEVEL
+      this.#conclude(call, { kind: 'later' }, performance.now())
+    }
+  }
+
+  #conclude(call: Call, outcome: ListenerOutcome, endedMs: number): void {
+    const { context, index, lane, messages } = call
+    if (index < 0) return
+    const last = this.#calls.pop()!
+    if (last !== call) {
+      last.index = index
+      this.#calls[index] = last
+    }
+    call.index = -1
+    const isSuccess = isDone(outcome)
+    const isManual = this.#isOrderly && (!context.autoCommit || lane.uncommitted.length > 0)
+    if (lane.source.processQueue.isDropped || (!isSuccess && context.isInterrupted)) {
+      // The next owner of the queue gets these messages again.
+      this.#release(lane, endedMs)
+    } else if (isSuccess && !isManual) {
+      lane.source.complete(messages, endedMs)
+      this.#release(lane, endedMs)
+    } else {
+      const settling = this.#isOrderly ? this.#settleInOrder(call, outcome) : this.#handBack(call)
+      void settling.finally(() => this.#release(lane, performance.now()))
+    }
+  }
+
+  #release(lane: Lane, nowMs: number): void {
+    if (this.#isOrderly) {
+      for (const wake of this.#busy.get(lane.queueKey)!) wake()
+      this.#busy.delete(lane.queueKey)
+    }
+    this.#slots.end()
+    this.#pump(nowMs)
+  }
+
+  /** Hands messages back to a broker. The listener gets those again that no broker takes. */
+  async #handBack({ context: { delayLevel }, lane: { source }, messages }: Call): Promise<void> {
+    const kept: PulledMessage[] = []
+    for (const pulled of messages) {
+      if (!(await this.#trySendBack(pulled, delayLevel))) kept.push(withOneMoreTry(pulled))
+      else if (!source.processQueue.isDropped) source.complete([pulled])
+    }
+    if (kept.length > 0) setTimeout(() => this.add(source, kept), RETRY_HERE_MS).unref()
+  }
+
+  /** Commits, or puts messages back at the head of their lane for another call after a pause. */
+  async #settleInOrder(
+    { context, lane, messages }: Call,
+    { kind }: ListenerOutcome,
+  ): Promise<void> {
+    const { config } = this.#options
+    const { processQueue, complete } = lane.source
+    // The listener was not called for an unreadable body, and could not set `autoCommit` to false.
+    const autoCommit = context.autoCommit && !(kind === 'unreadable' && lane.uncommitted.length > 0)
+    const isFailure = kind !== 'success' && kind !== 'commit' && kind !== 'rollback'
+    let retried: PulledMessage[] = []
+    for (const pulled of messages) {
+      const isSpent =
+        kind === 'unreadable' || pulled.message.reconsumeTimes >= reconsumeTimesMaxOf(config)
+      if (!isFailure || (isSpent && (await this.#trySendBack(pulled, 0))))
+        lane.uncommitted.push(pulled)
+      else retried.push(kind === 'unreadable' ? pulled : withOneMoreTry(pulled))
+    }
+    if (processQueue.isDropped) return
+    if (autoCommit ? retried.length < messages.length : kind === 'commit') {
+      complete(lane.uncommitted.splice(0))
+    } else if (kind === 'rollback') retried = lane.uncommitted.splice(0)
+    if (retried.length > 0) {
+      lane.waiting.prepend(retried)
+      const wantedMs = context.suspendMs < 0 ? config.suspendMs : context.suspendMs
+      this.#suspend(lane, Math.min(Math.max(wantedMs, SUSPEND_MS_MIN), SUSPEND_MS_MAX))
+    } else if (lane.waiting.size === 0 && lane.uncommitted.length > 0) processQueue.overdraw()
+  }
+
+  async #trySendBack(pulled: PulledMessage, delayLevel: number): Promise<boolean> {
+    try {
+      await this.#options.sendBack(pulled, delayLevel)
+      return true
+    } catch (error) {
+      this.#log.error(
+        'kept',
+        `${pulled.message.messageId} not handed back: ${describeError(error)}`,
+      )
+      return false
+    }
+  }
+}
+
+/** A copy of a message whose `reconsumeTimes` is higher by one. */
+function withOneMoreTry(pulled: PulledMessage): PulledMessage {
+  const { compressionFlags, failure, memoryBytes, message, queueOffset } = pulled
+  const again = { ...message, reconsumeTimes: message.reconsumeTimes + 1 }
+  return { compressionFlags, failure, memoryBytes, message: again, queueOffset }
 }

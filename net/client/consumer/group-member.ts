@@ -17,7 +17,7 @@ import { PeriodicTask } from '../instance/periodic-task.ts'
 import { QueueOffsets } from '../instance/queue-offsets.ts'
 import { retryWhileAway } from '../instance/retry-while-away.ts'
 import type { MessageQueue } from '../message/message-queue.ts'
-import { unwrapMessage } from '../message/namespace.ts'
+import { unwrapMessage, unwrapQueue } from '../message/namespace.ts'
 import { AssignedQueues } from './assigned-queues.ts'
 import { ConsumeStats } from './consume-stats.ts'
 import type { ConsumerConfig } from './consumer-options.ts'
@@ -30,8 +30,8 @@ import { LocalOffsetStore } from './local-offset-store.ts'
 import type { OffsetStore } from './offset-store.ts'
 import { PullClient, type PullOptions } from './pull-client.ts'
 import type { PullCounts } from './pull-size.ts'
+import type { QueueBuffer } from './queue-buffer.ts'
 import { QueueLocks } from './queue-locks.ts'
-import type { PullSink } from './queue-puller.ts'
 import { Rebalancer } from './rebalancer.ts'
 import { RemoteOffsetStore } from './remote-offset-store.ts'
 import { consumeFromWhereOf, startOffsetOf } from './start-offset.ts'
@@ -45,7 +45,7 @@ export interface GroupMemberOptions extends ConsumerRequestsOptions {
   /** Whether pulls carry the offset to commit. */
   readonly commitsWithPull: boolean
   /** Makes the buffer for the messages of a queue. */
-  readonly openSink: (queue: MessageQueue, startOffset: number) => PullSink
+  readonly openSink: (queue: MessageQueue, startOffset: number) => QueueBuffer
   /** Given when queues are consumed in order, by one member at a time. */
   readonly order?: OrderOptions | undefined
   /** Given when topics are popped. The member pulls only the others. */
@@ -136,6 +136,8 @@ export class GroupMember extends Lifecycle implements RequestedConsumer {
         : (message) => filters.wants(unwrapMessage(config.namespace, message), group),
       onUnknownSubscription: () => this.instance.heartbeat(),
       onFree: () => this.rebalance(),
+      announce: (event, queue) =>
+        this.instance.events.emit(event, config[event], unwrapQueue(config.namespace, queue)),
     })
     this.#rebalancer = new Rebalancer({
       instance: this.instance,

@@ -2,7 +2,9 @@ import { performance } from 'node:perf_hooks'
 import { describeError } from '../../../engine/base/errors.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
+import { AsyncScope } from '../instance/async-scope.ts'
 import { isCalledFrom } from '../instance/called-from.ts'
+import { CONSUME_CHANNEL } from '../instance/channels.ts'
 import type { ConsumeHooks } from '../instance/hook-calls.ts'
 import type { ConsumeHookContext } from '../instance/hooks.ts'
 import type { ReceivedMessage } from '../message/message.ts'
@@ -10,9 +12,10 @@ import type { MessageQueue } from '../message/message-queue.ts'
 import { unwrapMessage, unwrapQueue } from '../message/namespace.ts'
 import type { PulledMessage } from '../message/pulled-messages.ts'
 import type { ConsumeStats } from './consume-stats.ts'
+import { ListenerContext } from './listener-context.ts'
 import type { ListenerLog } from './listener-log.ts'
 import { isDone, type ListenerOutcome, returnOf } from './listener-outcome.ts'
-import type { ConsumeContext, MessageListener } from './push-options.ts'
+import type { MessageListener } from './push-options.ts'
 
 /** Options of {@link ListenerCalls}. */
 export interface ListenerCallsOptions {
@@ -31,8 +34,9 @@ export interface ListenerCallsOptions {
 
 /** One call of the listener. */
 export interface ListenerCall {
+  /** All readable, or a single one. */
   readonly messages: readonly PulledMessage[]
-  readonly context: ConsumeContext
+  readonly context: ListenerContext
   /** Whether the messages are delivered again after a failure. */
   readonly isRetried: boolean
   /** By `performance.now`, as is `endedMs`. */
@@ -61,6 +65,8 @@ let instanceCount = 0
 export class ListenerCalls {
   readonly #options: ListenerCallsOptions
   readonly #log: LimitedLogger
+  /** The context of the consumer's start. */
+  readonly #scope = new AsyncScope()
   #count = 0
   readonly #waiters = new Set<Waiter>()
 
@@ -89,15 +95,19 @@ export class ListenerCalls {
   }
 
   /** A new context for one call of the listener. */
-  contextOf(queue: MessageQueue): ConsumeContext {
+  contextOf(queue: MessageQueue): ListenerContext {
     const { namespace } = this.#options
-    return { queue: unwrapQueue(namespace, queue), delayLevel: 0, suspendMs: -1, autoCommit: true }
+    return new ListenerContext(unwrapQueue(namespace, queue))
   }
 
   /** Calls the hooks and the listener. May end `call` before it returns. */
   start(call: ListenerCall): void {
+    this.#scope.run(() => this.#start(call))
+  }
+
+  #start(call: ListenerCall): void {
     const { context, isRetried, messages } = call
-    const error = failureIn(messages)
+    const error = messages[0]!.failure
     if (error !== undefined) {
       this.#log.error('unreadable', `not delivered: ${describeError(error)}`)
       call.end({ kind: 'unreadable', error }, performance.now())
@@ -113,17 +123,10 @@ export class ListenerCalls {
     void this.#run(call, { hookContext, startedMs: performance.now() })
   }
 
-  /** Does the same as {@link start}, and resolves with the outcome. Never rejects. */
-  call(messages: readonly PulledMessage[], context: ConsumeContext): Promise<ListenerOutcome> {
-    return new Promise((end) => {
-      this.start({ messages, context, isRetried: true, startedMs: performance.now(), end })
-    })
-  }
-
   /** Calls the listener alone, with messages that are not delivered again after a failure. */
   callDirectly(
     messages: readonly PulledMessage[],
-    context: ConsumeContext,
+    context: ListenerContext,
   ): Promise<ListenerOutcome> {
     return new Promise((end) => {
       this.start({ messages, context, isRetried: false, startedMs: performance.now(), end })
@@ -136,13 +139,21 @@ export class ListenerCalls {
     let outcome: ListenerOutcome
     this.#count += 1
     try {
-      const result: unknown = this.#options.onMessage(received, call.context)
+      const result: unknown = CONSUME_CHANNEL.hasSubscribers
+        ? this.#traced(received, call.context)
+        : this.#options.onMessage(received, call.context)
       outcome = this.#outcomeOf(isThenable(result) ? await result : result)
     } catch (error) {
       outcome = { kind: 'failed', error }
     }
     this.#count -= 1
     this.#end(call, hooked, outcome)
+  }
+
+  #traced(messages: readonly ReceivedMessage[], context: ListenerContext): Promise<unknown> {
+    const { group, onMessage } = this.#options
+    const trace = { group, queue: context.queue, messages }
+    return CONSUME_CHANNEL.tracePromise(async () => onMessage(messages, context), trace)
   }
 
   #received(messages: readonly PulledMessage[]): readonly ReceivedMessage[] {
@@ -160,7 +171,8 @@ export class ListenerCalls {
     const ms = endedMs - (hooked?.startedMs ?? call.startedMs)
     const isSuccess = isDone(outcome)
     stats.recordCall(messages[0]!.message.queue.topic, messages.length, ms, isSuccess, endedMs)
-    if (!isSuccess && isRetried) listenerLog.note(messages, context, outcome)
+    if (!isSuccess && isRetried && !context.isInterrupted)
+      listenerLog.note(messages, context, outcome)
     if (hooked === undefined) {
       call.end(outcome, endedMs)
       return
@@ -188,17 +200,4 @@ export class ListenerCalls {
 
 function isThenable(value: unknown): value is PromiseLike<unknown> {
   return typeof (value as Partial<PromiseLike<unknown>> | null | undefined)?.then === 'function'
-}
-
-/** Why the first unreadable one of `messages` is so; undefined when all can be read. */
-function failureIn(messages: readonly PulledMessage[]): Error | undefined {
-  for (const { failure } of messages) if (failure !== undefined) return failure
-  return undefined
-}
-
-/** A copy of a message whose `reconsumeTimes` is higher by one. */
-export function withOneMoreTry(pulled: PulledMessage): PulledMessage {
-  const { bodyBytes, compressionFlags, failure, message, queueOffset } = pulled
-  const again = { ...message, reconsumeTimes: message.reconsumeTimes + 1 }
-  return { bodyBytes, compressionFlags, failure, message: again, queueOffset }
 }

@@ -1,5 +1,4 @@
 import { types } from 'node:util'
-import { assert } from '../../../engine/base/assert.ts'
 import { BackgroundLifecycle } from '../../../engine/base/background-lifecycle.ts'
 import { checkedQueue, checkedText } from '../instance/arguments.ts'
 import type { ConsumeHooks } from '../instance/hook-calls.ts'
@@ -16,10 +15,12 @@ import { ClientError } from '../message/client-error.ts'
 import type { ReceivedMessage } from '../message/message.ts'
 import { type MessageQueue, queueKey } from '../message/message-queue.ts'
 import { unwrapMessage, unwrapQueue, wrapNamespace, wrapQueue } from '../message/namespace.ts'
+import { hasTime, nextSlice } from '../message/time-slice.ts'
 import { warnUnknownOptions } from '../producer/unknown-fields.ts'
+import { queueLimitsOf } from './consumer-options.ts'
 import { openConsumeHooks } from './consumer-trace.ts'
+import { Dispatcher, type Lane } from './dispatcher.ts'
 import { GroupMember } from './group-member.ts'
-import { LiteInbox } from './lite-inbox.ts'
 import {
   type LitePullConsumerConfig,
   type LitePullConsumerOptions,
@@ -27,8 +28,8 @@ import {
   type PollOptions,
   parseLitePullConsumerOptions,
 } from './lite-pull-options.ts'
-import { LiteQueue } from './lite-queue.ts'
 import { type PullCounts, pullCountsOf } from './pull-size.ts'
+import { QueueBuffer } from './queue-buffer.ts'
 import type { Filter } from './subscription.ts'
 
 /** Place in a queue: an offset, the first message, the end after the last one, or the first
@@ -66,14 +67,15 @@ export class LitePullConsumer
 {
   readonly #config: LitePullConsumerConfig
   readonly #member: GroupMember
-  readonly #inbox: LiteInbox
+  readonly #dispatcher = new Dispatcher(() => this.#wakePollers())
+  /** Polls that wait for a message. */
+  readonly #pollers = new Set<() => void>()
   readonly #hooks: ConsumeHooks
   #mode: 'none' | 'subscribe' | 'assign' = 'none'
 
   private constructor(config: LitePullConsumerConfig, pullCounts: PullCounts) {
     super()
     this.#config = config
-    this.#inbox = new LiteInbox(config.totalCountMax)
     const { hooks, trace } = openConsumeHooks(config)
     if (trace !== undefined) this.attach(trace)
     this.#hooks = hooks
@@ -90,7 +92,7 @@ export class LitePullConsumer
           suspendMs: SUSPEND_MS,
           timeoutMs: PULL_TIMEOUT_MS,
         },
-        openSink: (_, startOffset) => this.#openQueue(startOffset),
+        openSink: (queue, startOffset) => this.#openQueue(queue, startOffset),
         properties: new Map([
           ['autoCommit', String(config.autoCommit)],
           ['pullBatchSize', String(config.pullCountMax)],
@@ -187,11 +189,13 @@ export class LitePullConsumer
     if (this.#config.autoCommit) this.#updateOffsets()
     const deadlineMs = performance.now() + timeoutMs
     for (;;) {
-      const queue = this.#inbox.next()
-      if (queue !== undefined) return this.#return(queue.take(countMax))
+      if (!hasTime()) await nextSlice()
+      if (this.status !== 'open') return []
+      const lane = this.#dispatcher.rotate()
+      if (lane !== undefined) return this.#take(lane, countMax)
       const leftMs = deadlineMs - performance.now()
-      if (leftMs <= 0 || this.status !== 'open') return []
-      await this.#inbox.wait(Math.min(leftMs, TIMEOUT_MS_MAX))
+      if (leftMs <= 0) return []
+      await this.#nextPull(Math.min(leftMs, TIMEOUT_MS_MAX))
     }
   }
 
@@ -244,21 +248,21 @@ export class LitePullConsumer
 
   /** Stops pulling these queues until {@link resume}. Pulled messages can still be polled. */
   pause(queues: readonly MessageQueue[]): void {
-    this.#member.queues.pauses.pause(this.#wrappedAll(queues))
+    for (const queue of this.#wrappedAll(queues)) this.#member.queues.pauses.pause(queueKey(queue))
   }
 
   /** Continues to pull these queues after {@link pause}. */
   resume(queues: readonly MessageQueue[]): void {
-    this.#member.queues.pauses.resume(this.#wrappedAll(queues))
+    for (const queue of this.#wrappedAll(queues)) this.#member.queues.pauses.resume(queueKey(queue))
   }
 
   protected override async drain(): Promise<void> {
-    this.#inbox.close()
+    this.#wakePollers()
     await this.#member.stopPulling()
   }
 
   protected override async abort(reason: Error): Promise<void> {
-    this.#inbox.close()
+    this.#wakePollers()
     await this.#member.destroy(reason)
   }
 
@@ -298,15 +302,32 @@ export class LitePullConsumer
     return this.hold.during(() => retryWhileAway(this.#config.requestTimeoutMs, call))
   }
 
-  /** Calls the hooks. As in Java, polled messages are consumed ones for them. */
-  #return(taken: readonly ReceivedMessage[]): readonly ReceivedMessage[] {
-    const messages = taken.map((message) => unwrapMessage(this.#config.namespace, message))
-    const [first] = messages
-    if (first === undefined) return messages
-    const context = { group: this.#config.group, queue: first.queue, messages }
-    this.#hooks.before(context)
-    this.#hooks.after(context, { isSuccess: true, returned: 'success' })
+  /** @throws {ClientError} `CLIENT_BODY_UNREADABLE`, until the application seeks past the message */
+  #take(lane: Lane, countMax: number): readonly ReceivedMessage[] {
+    const { failure } = lane.waiting.first!
+    if (failure !== undefined) throw failure
+    const taken = lane.take(countMax)
+    const messages = taken.map(({ message }) => unwrapMessage(this.#config.namespace, message))
+    lane.source.complete(taken)
+    this.#hooks.returned(this.#config.group, messages)
     return messages
+  }
+
+  /** Resolves when messages have arrived, after `timeoutMs`, or at the close. */
+  #nextPull(timeoutMs: number): Promise<void> {
+    return new Promise((resolve) => {
+      const wake = (): void => {
+        clearTimeout(timer)
+        this.#pollers.delete(wake)
+        resolve()
+      }
+      const timer = setTimeout(wake, timeoutMs)
+      this.#pollers.add(wake)
+    })
+  }
+
+  #wakePollers(): void {
+    for (const wake of this.#pollers) wake()
   }
 
   #wrapped(queue: MessageQueue): MessageQueue {
@@ -335,19 +356,15 @@ export class LitePullConsumer
     return this.#member.offsets.atTime(queue, to.getTime())
   }
 
-  #openQueue(startOffset: number): LiteQueue {
-    const { queueBytesMax, queueCountMax, totalCountMax } = this.#config
-    const shareCount = (): number => totalCountMax / Math.max(1, this.#member.queues.count)
-    const limits = { countMax: queueCountMax, bytesMax: queueBytesMax, shareCount }
-    return new LiteQueue(startOffset, this.#inbox, limits)
+  #openQueue(queue: MessageQueue, startOffset: number): QueueBuffer {
+    const limits = () => queueLimitsOf(this.#config, this.#member.queues.count)
+    return new QueueBuffer({ queue, startOffset, limits, target: this.#dispatcher })
   }
 
   /** Marks all polled messages as consumed. */
   #updateOffsets(): void {
     for (const queue of this.#member.queues.list) {
-      const sink = this.#member.queues.sinkOf(queue)
-      assert(sink instanceof LiteQueue, 'this consumer has made the sink')
-      this.#member.store.set(queue, sink.position)
+      this.#member.store.set(queue, this.#member.queues.sinkOf(queue)!.position)
     }
   }
 }

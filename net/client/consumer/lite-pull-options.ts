@@ -10,6 +10,8 @@ import {
   type ConsumerOptions,
   checkConsumerConfig,
   consumerDefaultsFor,
+  TOTAL_BYTES_DEFAULT,
+  UNLIMITED,
 } from './consumer-options.ts'
 
 /** Options of a {@link LitePullConsumer}. */
@@ -21,9 +23,12 @@ export interface LitePullConsumerOptions extends ConsumerOptions {
    *  the consumer lags, up to half of `queueCountMax`. Brokers have a limit of their own.
    *  @default 10 (RocketMQ `pullBatchSize`) */
   readonly pullCountMax?: number | undefined
-  /** Largest number of messages of all queues that are pulled and not polled.
-   *  @default 10000 (RocketMQ `pullThresholdForAll`) */
+  /** Largest number of messages of all queues that are pulled and not polled. Each queue has an
+   *  equal part. @default 10000 (RocketMQ `pullThresholdForAll`) */
   readonly totalCountMax?: number | undefined
+  /** Memory limit for these messages, in bytes. Each queue has an equal part; -1 means no limit.
+   *  @default 268435456 */
+  readonly totalBytesMax?: number | undefined
 }
 
 export type LitePullConsumerConfig = Filled<LitePullConsumerOptions>
@@ -33,6 +38,7 @@ export const LITE_PULL_CONSUMER_DEFAULTS = Object.freeze({
   autoCommit: true,
   pullCountMax: 10,
   totalCountMax: 10_000,
+  totalBytesMax: TOTAL_BYTES_DEFAULT,
 }) satisfies Partial<LitePullConsumerConfig>
 
 /** @throws {ClientError} `CLIENT_OPTION_INVALID` */
@@ -44,6 +50,7 @@ export function parseLitePullConsumerOptions(
   checkConsumerConfig(config)
   requireInteger(config, 'pullCountMax', 1, INT32_MAX)
   requirePositive(config, ['totalCountMax'])
+  if (config.totalBytesMax !== UNLIMITED) requireInteger(config, 'totalBytesMax', 1)
   return config
 }
 

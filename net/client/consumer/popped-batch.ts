@@ -1,7 +1,7 @@
 import type { MessageQueue } from '../message/message-queue.ts'
 import type { PulledMessage } from '../message/pulled-messages.ts'
 import type { PoppedMessage } from '../pop/pop-source.ts'
-import type { ConsumeSource } from './consumption.ts'
+import type { ConsumeSource } from './dispatcher.ts'
 import type { PopFeed } from './pop-feed.ts'
 import { ProcessQueue, type QueueLimits } from './process-queue.ts'
 
@@ -37,7 +37,7 @@ export class PoppedBatch implements ConsumeSource {
     for (const popped of messages) {
       this.#held.set(popped.pulled.queueOffset, popped)
       feed.heldCount += 1
-      feed.heldBytes += popped.pulled.bodyBytes
+      feed.heldBytes += popped.pulled.memoryBytes
     }
   }
 
@@ -67,7 +67,7 @@ export class PoppedBatch implements ConsumeSource {
     for (const { pulled } of taken) {
       this.#held.delete(pulled.queueOffset)
       this.feed.heldCount -= 1
-      this.feed.heldBytes -= pulled.bodyBytes
+      this.feed.heldBytes -= pulled.memoryBytes
     }
     this.feed.wake()
     return taken

@@ -26,7 +26,7 @@ export interface QueueLimits {
 /** Offset and size of a waiting message. */
 export interface WaitingMessage {
   readonly queueOffset: number
-  readonly bodyBytes: number
+  readonly memoryBytes: number
 }
 
 /** Stands in place of the size when a message is consumed. */
@@ -50,6 +50,7 @@ export class ProcessQueue {
   #bytes = 0
   #nextOffset: number
   #isDropped = false
+  #mayOverdraw = false
   /** By `performance.now`, which a listener's call has read anyway. */
   #lastConsumeMs = performance.now()
   #room: Deferred<void> | undefined
@@ -94,14 +95,15 @@ export class ProcessQueue {
   /** Adds the messages of one pull, with rising offsets. The next pull starts at `nextOffset`. */
   put(messages: readonly WaitingMessage[], nextOffset: number): void {
     let last = this.#offsets.at(-1) ?? -1
-    for (const { bodyBytes, queueOffset } of messages) {
+    for (const { memoryBytes, queueOffset } of messages) {
       assert(queueOffset > last, 'offsets of a queue rise')
       last = queueOffset
       this.#offsets.push(queueOffset)
-      this.#sizes.push(bodyBytes)
-      this.#bytes += bodyBytes
+      this.#sizes.push(memoryBytes)
+      this.#bytes += memoryBytes
     }
     this.#count += messages.length
+    if (messages.length > 0) this.#mayOverdraw = false
     this.#nextOffset = Math.max(nextOffset, last + 1)
   }
 
@@ -128,6 +130,12 @@ export class ProcessQueue {
     this.#room = undefined
   }
 
+  /** Allows one pull beyond `bytesMax`, because the listener needs more messages to commit any. */
+  overdraw(): void {
+    this.#mayOverdraw = true
+    if (this.#isBelowLimits()) this.#room?.resolve()
+  }
+
   /** Marks the queue as revoked: the results of its messages do not count any more. */
   drop(): void {
     this.#isDropped = true
@@ -139,7 +147,7 @@ export class ProcessQueue {
     const span = (this.#offsets.at(-1) ?? 0) - (this.#offsets[this.#first] ?? 0)
     // The limit may have fallen below the size of the pull.
     const isRoom = this.#count + Math.min(this.#roomCount, countMax) <= countMax
-    return isRoom && this.#bytes < bytesMax && span < spanMax
+    return isRoom && (this.#bytes < bytesMax || this.#mayOverdraw) && span < spanMax
   }
 
   /** The index of a message that is not done; -1 when there is none with this offset. */

@@ -14,7 +14,7 @@ const GROWN_COUNT_MAX = 1024
 /** Half of a queue's messages are consumed while the other half is pulled. */
 const COUNT_SHARE = 1 / 2
 /** One pull may exceed the limits of size and span, by about this share. */
-const EXCESS_SHARE = 1 / 4
+export const EXCESS_SHARE = 1 / 4
 
 /** Bounds for the number of messages that a pull asks for. */
 export interface PullCounts {
@@ -58,7 +58,8 @@ export class PullSize {
 /** How many messages like these one pull may bring. */
 function fitting(messages: readonly WaitingMessage[], limits: QueueLimits): number {
   const { countMax, bytesMax, spanMax, busyCountMax = 0 } = limits
-  const meanBytes = messages.reduce((sum, { bodyBytes }) => sum + bodyBytes, 0) / messages.length
+  const meanBytes =
+    messages.reduce((sum, { memoryBytes }) => sum + memoryBytes, 0) / messages.length
   const byCount = (countMax - busyCountMax) * COUNT_SHARE
   return Math.floor(Math.min(byCount, Math.min(bytesMax / meanBytes, spanMax) * EXCESS_SHARE))
 }

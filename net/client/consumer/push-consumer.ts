@@ -1,18 +1,18 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { BackgroundLifecycle } from '../../../engine/base/background-lifecycle.ts'
+import { checkedText } from '../instance/arguments.ts'
 import type { MessageQueue } from '../message/message-queue.ts'
 import { unwrapNamespace, unwrapQueue, wrapNamespace } from '../message/namespace.ts'
-import { retryTopicOf } from '../message/resource-name.ts'
+import { checkTopic, retryTopicOf } from '../message/resource-name.ts'
 import { warnUnknownOptions } from '../producer/unknown-fields.ts'
-import { ConcurrentConsumption } from './concurrent-consumption.ts'
 import { consumeDirectly } from './consume-directly.ts'
+import { queueLimitsOf } from './consumer-options.ts'
 import { openConsumeHooks } from './consumer-trace.ts'
-import type { Consumption } from './consumption.ts'
+import { Consumption } from './consumption.ts'
 import { DropFailed } from './drop-failed.ts'
 import { GroupMember, type OrderOptions, type PopOptions } from './group-member.ts'
 import { ListenerCalls } from './listener-calls.ts'
 import { ListenerLog } from './listener-log.ts'
-import { OrderlyConsumption } from './orderly-consumption.ts'
 import { CONSUME_POP } from './pop-options.ts'
 import type { QueueLimits } from './process-queue.ts'
 import { type PullCounts, pullCountsOf } from './pull-size.ts'
@@ -22,10 +22,10 @@ import {
   parsePushConsumerOptions,
   pushPropertiesOf,
   reconsumeTimesMaxOf,
-  UNLIMITED,
 } from './push-options.ts'
 import { PushPopping, withoutManualCommits } from './push-popping.ts'
-import { PushQueue } from './push-queue.ts'
+import { QueueBuffer } from './queue-buffer.ts'
+import { ALL_TOPICS } from './queue-pauses.ts'
 import { INNER_PRODUCER_GROUP, SendBack } from './send-back.ts'
 import type { Filter } from './subscription.ts'
 
@@ -173,15 +173,31 @@ export class PushConsumer extends BackgroundLifecycle {
     return this.#member.unsubscribe(wrapNamespace(this.#config.namespace, topic))
   }
 
-  /** Stops pulling until {@link resume}. Messages that were pulled are still consumed, and the
-   *  consumer keeps its queues. RocketMQ: `DefaultMQPushConsumer.suspend`. */
+  /** Starts no more pulls and calls of the listener until {@link resume}. Calls in progress go on,
+   *  and the consumer keeps its queues. RocketMQ: `DefaultMQPushConsumer.suspend`. */
   pause(): void {
-    this.#member.queues.pauses.pauseAll()
+    this.#member.queues.pauses.pause(ALL_TOPICS)
   }
 
-  /** Continues to pull after {@link pause}. */
+  /** Continues after {@link pause}. Topics with a pause of their own stay paused. */
   resume(): void {
-    this.#member.queues.pauses.resumeAll()
+    this.#member.queues.pauses.resume(ALL_TOPICS)
+  }
+
+  /**
+   * Does the same as {@link pause} for one topic and its retries, until {@link resumeTopic}.
+   * @throws {ClientError} `CLIENT_OPTION_INVALID`
+   */
+  pauseTopic(topic: string): void {
+    this.#member.queues.pauses.pause(this.#checkedTopic(topic))
+  }
+
+  /**
+   * Continues after {@link pauseTopic}.
+   * @throws {ClientError} `CLIENT_OPTION_INVALID`
+   */
+  resumeTopic(topic: string): void {
+    this.#member.queues.pauses.resume(this.#checkedTopic(topic))
   }
 
   /**
@@ -210,8 +226,7 @@ export class PushConsumer extends BackgroundLifecycle {
 
   protected override async abort(reason: Error): Promise<void> {
     this.#popping?.stop()
-    await this.#member.destroy(reason)
-    await this.#consumption.end(0)
+    await Promise.all([this.#consumption.end(0), this.#member.destroy(reason)])
     await this.#popping?.end(0)
   }
 
@@ -219,6 +234,11 @@ export class PushConsumer extends BackgroundLifecycle {
   async #othersEnded(): Promise<void> {
     await this.#calls.atMost(this.#closingCallCount)
     await sleep(OWN_CALL_MS)
+  }
+
+  #checkedTopic(topic: string): string {
+    checkTopic(checkedText('topic', topic), 'CLIENT_OPTION_INVALID')
+    return wrapNamespace(this.#config.namespace, topic)
   }
 
   get #isOrderly(): boolean {
@@ -242,23 +262,17 @@ export class PushConsumer extends BackgroundLifecycle {
   }
 
   #limits(): QueueLimits {
-    const queueCount = Math.max(1, this.#member.queues.count)
+    const queueCount = this.#member.queues.count
     if (this.#shared?.queueCount !== queueCount) {
       this.#shared = { queueCount, limits: this.#limitsOf(queueCount) }
     }
     return this.#shared.limits
   }
 
-  /** Gives each queue an equal part of the total limits, so that a slow queue does not block the
-   *  others (Java: RebalancePushImpl.messageQueueChanged). */
   #limitsOf(queueCount: number): QueueLimits {
-    const { queueBytesMax, queueCountMax, queueSpanMax } = this.#config
-    const { batchSizeMax, consumeConcurrency, totalBytesMax, totalCountMax } = this.#config
-    const shareOf = (total: number): number =>
-      total === UNLIMITED ? Number.MAX_SAFE_INTEGER : Math.max(1, Math.floor(total / queueCount))
+    const { batchSizeMax, consumeConcurrency, queueSpanMax } = this.#config
     return {
-      countMax: Math.min(queueCountMax, shareOf(totalCountMax)),
-      bytesMax: Math.min(queueBytesMax, shareOf(totalBytesMax)),
+      ...queueLimitsOf(this.#config, queueCount),
       // Messages that are consumed in order leave no gaps, so their number limits the span.
       spanMax: this.#isOrderly ? Number.MAX_SAFE_INTEGER : queueSpanMax,
       busyCountMax: (this.#isOrderly ? 1 : consumeConcurrency) * batchSizeMax,
@@ -271,37 +285,25 @@ export class PushConsumer extends BackgroundLifecycle {
     if (!this.#isOrderly || messageModel === 'broadcasting') return undefined
     return {
       lockIntervalMs,
-      isBusy: (queue) =>
-        this.#consumption instanceof OrderlyConsumption && this.#consumption.isBusy(queue),
+      isBusy: (queue) => this.#consumption.isBusy(queue),
     }
   }
 
   #openConsumption(): Consumption {
-    const { batchSizeMax, consumeConcurrency, logger, suspendMs } = this.#config
-    const { locks } = this.#member
+    const { locks, queues } = this.#member
     const failed = this.#openSendBack()
-    const common = {
+    return new Consumption({
+      config: this.#config,
       calls: this.#calls,
-      concurrency: consumeConcurrency,
-      batchSizeMax,
-      logger,
-    }
-    if (!this.#isOrderly) {
-      return new ConcurrentConsumption({
-        ...common,
-        consumeTimeoutMs: this.#config.consumeTimeoutMs,
-        log: this.#member.instance.log,
-        sendBack: (pulled, delayLevel) =>
-          this.#popping?.sendBack(pulled, delayLevel, failed) ?? failed.send(pulled, delayLevel),
-      })
-    }
-    return new OrderlyConsumption({
-      ...common,
-      suspendMs,
-      reconsumeTimesMax: reconsumeTimesMaxOf(this.#config),
+      pauses: queues.pauses,
       isHeld: (queue) =>
         (this.#isPopped(queue.topic) ? this.#popping?.keeps(queue) : locks?.isHeld(queue)) ?? true,
-      sendAsNew: (pulled) => failed.sendAsNew(pulled),
+      sendBack: (pulled, delayLevel) => {
+        if (this.#isOrderly) return failed.sendAsNew(pulled)
+        return (
+          this.#popping?.sendBack(pulled, delayLevel, failed) ?? failed.send(pulled, delayLevel)
+        )
+      },
     })
   }
 
@@ -313,12 +315,12 @@ export class PushConsumer extends BackgroundLifecycle {
     return new SendBack(this.#member.instance, { group, reconsumeTimesMax })
   }
 
-  #openQueue(queue: MessageQueue, startOffset: number): PushQueue {
-    return new PushQueue({
+  #openQueue(queue: MessageQueue, startOffset: number): QueueBuffer {
+    return new QueueBuffer({
       queue,
       startOffset,
       limits: () => this.#limits(),
-      consumption: this.#consumption,
+      target: this.#consumption,
       onProgress: (offset) => this.#member.store.set(queue, offset),
     })
   }

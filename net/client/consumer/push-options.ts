@@ -14,6 +14,8 @@ import {
   type ConsumerOptions,
   checkConsumerConfig,
   consumerDefaultsFor,
+  TOTAL_BYTES_DEFAULT,
+  UNLIMITED,
 } from './consumer-options.ts'
 import { checkPopConfig } from './pop-options.ts'
 
@@ -44,6 +46,10 @@ export interface ConsumeContext {
    *  `'commit'` does, and another consumer that gets the queue gets uncommitted messages again.
    *  @default true (RocketMQ `ConsumeOrderlyContext.autoCommit`) */
   autoCommit: boolean
+  /** Aborted after `consumeTimeoutMs`, when the queue is lost, and when the consumer begins to close.
+   *  The `code` of its reason is `CLIENT_TIMEOUT`, `CLIENT_QUEUE_NOT_ASSIGNED` or `CLIENT_CLOSED`.
+   *  A consumer always provides it, as a getter that `{ ...context }` does not copy. */
+  readonly signal?: AbortSignal
 }
 
 /**
@@ -108,13 +114,14 @@ export interface PushConsumerOptions extends ConsumerOptions {
   /** Largest number of messages of all queues that are pulled and not consumed. Each queue has an
    *  equal part; -1 means no limit. @default -1 (RocketMQ `pullThresholdForTopic`) */
   readonly totalCountMax?: number | undefined
-  /** Largest size of the messages of all queues that are pulled and not consumed, in bytes. Each
+  /** Memory limit for the messages of all queues that are pulled and not consumed, in bytes. Each
    *  queue has an equal part; -1 means no limit.
-   *  @default -1 (RocketMQ `pullThresholdSizeForTopic`, in MiB) */
+   *  @default 268435456 (RocketMQ `pullThresholdSizeForTopic`, there in MiB and off) */
   readonly totalBytesMax?: number | undefined
   /** Time limit for a call of the listener, in milliseconds. After it the messages are delivered
-   *  again, perhaps to another consumer, and the result of the call does not count. Not used with
-   *  `consumeMode: 'orderly'`. @default 900000 (RocketMQ `consumeTimeout`, in minutes) */
+   *  again, perhaps to another consumer, and the result of the call does not count. With
+   *  `consumeMode: 'orderly'` it only aborts `context.signal`.
+   *  @default 900000 (RocketMQ `consumeTimeout`, in minutes) */
   readonly consumeTimeoutMs?: number | undefined
   /** Number of times that a message is delivered again before it becomes a dead letter. -1 means
    *  16, and no limit with `consumeMode: 'orderly'`. @default -1 (RocketMQ `maxReconsumeTimes`) */
@@ -138,7 +145,7 @@ export const PUSH_CONSUMER_DEFAULTS = Object.freeze({
   pullBytesMax: 256 * KIB,
   queueSpanMax: 2_000,
   totalCountMax: -1,
-  totalBytesMax: -1,
+  totalBytesMax: TOTAL_BYTES_DEFAULT,
   consumeTimeoutMs: 900_000,
   reconsumeTimesMax: -1,
   closeTimeoutMs: 10_000,
@@ -154,9 +161,6 @@ export const SUSPEND_MS_MAX = 30_000
 /** Java: DefaultMQPushConsumerImpl.getMaxReconsumeTimes and, in order, Integer.MAX_VALUE. */
 const RECONSUME_TIMES_CONCURRENTLY = 16
 const RECONSUME_TIMES_UNLIMITED = 0x7fff_ffff
-
-/** Value of `totalCountMax` and `totalBytesMax` without a limit. */
-export const UNLIMITED = -1
 
 /** Properties of a push consumer for administrators, by Java's names
  *  (Java: ConsumerRunningInfo, DefaultMQPushConsumer). */

@@ -6,6 +6,7 @@ import { WorkInProgress } from '../instance/work-in-progress.ts'
 import { type MessageQueue, queueKey } from '../message/message-queue.ts'
 import type { PulledMessage } from '../message/pulled-messages.ts'
 import { type PopContext, type PoppedMessage, PopSource } from '../pop/pop-source.ts'
+import { queueLimitsOf } from './consumer-options.ts'
 import type { Consumption } from './consumption.ts'
 import type { GroupMember } from './group-member.ts'
 import { popContextOf } from './pop-context.ts'
@@ -15,7 +16,6 @@ import {
   type MessageListener,
   type PushConsumerConfig,
   reconsumeTimesMaxOf,
-  UNLIMITED,
 } from './push-options.ts'
 import type { SendBack } from './send-back.ts'
 
@@ -124,7 +124,7 @@ export class PushPopping {
       countMax: Math.min(pullCountMax, POP_MESSAGE_COUNT_MAX),
       invisibleMs,
       hasRoom: (feed) => this.#hasRoom(feed),
-      resumed: () => queues.pauses.resumed({ topic, brokerName, queueId: 0 }),
+      resumed: () => queues.pauses.resumed(topic),
       accept: (feed, { messages }, ms) => {
         stats.recordPull(topic, messages.length, ms)
         for (const ofQueue of byQueue(messages)) this.#add(feed, ofQueue)
@@ -135,14 +135,9 @@ export class PushPopping {
   /** Takes little more than the listener can use, because other members may be idle. */
   #hasRoom({ heldBytes, heldCount }: PopFeed): boolean {
     const { batchSizeMax, consumeConcurrency, pullCountMax } = this.#config
-    const { queueBytesMax, queueCountMax, totalBytesMax, totalCountMax } = this.#config
-    const shareOf = (total: number): number =>
-      total === UNLIMITED ? Number.POSITIVE_INFINITY : total / this.#feeds.size
+    const { bytesMax, countMax } = queueLimitsOf(this.#config, this.#feeds.size)
     const usable = consumeConcurrency * batchSizeMax + pullCountMax
-    return (
-      heldCount < Math.min(usable, queueCountMax, shareOf(totalCountMax)) &&
-      heldBytes < Math.min(queueBytesMax, shareOf(totalBytesMax))
-    )
+    return heldCount < Math.min(usable, countMax) && heldBytes < bytesMax
   }
 
   #add(feed: PopFeed, messages: readonly PoppedMessage[]): void {

@@ -1,40 +1,29 @@
-import { type Deferred, deferred } from '../../../engine/base/deferred.ts'
-import { type MessageQueue, queueKey } from '../message/message-queue.ts'
+import { deferred } from '../../../engine/base/deferred.ts'
 
-/** Pauses the pulling of some queues, or of all, also of those that are assigned later. */
+/** The key that pauses everything. No topic has this name. */
+export const ALL_TOPICS = '*'
+
+/** The pauses of a consumer, by topic or `queueKey`. They apply to later assignments too. */
 export class QueuePauses {
-  #all: Deferred<void> | undefined
-  readonly #queues = new Map<string, Deferred<void>>()
+  readonly #keys = new Set<string>()
+  #resumption = deferred<void>()
 
-  pauseAll(): void {
-    this.#all ??= deferred()
+  pause(key: string): void {
+    this.#keys.add(key)
   }
 
-  resumeAll(): void {
-    this.#all?.resolve()
-    this.#all = undefined
+  resume(key: string): void {
+    if (!this.#keys.delete(key)) return
+    this.#resumption.resolve()
+    this.#resumption = deferred()
   }
 
-  pause(queues: readonly MessageQueue[]): void {
-    for (const queue of queues) {
-      const key = queueKey(queue)
-      if (!this.#queues.has(key)) this.#queues.set(key, deferred())
-    }
+  has(key: string): boolean {
+    return this.#keys.size > 0 && (this.#keys.has(key) || this.#keys.has(ALL_TOPICS))
   }
 
-  resume(queues: readonly MessageQueue[]): void {
-    for (const queue of queues) {
-      this.#queues.get(queueKey(queue))?.resolve()
-      this.#queues.delete(queueKey(queue))
-    }
-  }
-
-  /** Resolves when `queue` is not paused. */
-  async resumed(queue: MessageQueue): Promise<void> {
-    for (;;) {
-      const pause = this.#all ?? this.#queues.get(queueKey(queue))
-      if (pause === undefined) return
-      await pause.promise
-    }
+  /** Resolves when none of `keys` is paused. */
+  async resumed(...keys: readonly string[]): Promise<void> {
+    while (keys.some((key) => this.has(key))) await this.#resumption.promise
   }
 }

@@ -4,38 +4,20 @@ import { ResponseCode } from '../../protocol/response-code.ts'
 import type { ClientLog } from '../instance/client-log.ts'
 import { ClientError } from '../message/client-error.ts'
 import { type MessageQueue, queueKey } from '../message/message-queue.ts'
-import type { PulledMessage } from '../message/pulled-messages.ts'
-import type { CachedMessages, QueueLimits } from './process-queue.ts'
+import type { DecodedPull, DecodeRange } from '../message/pulled-messages.ts'
 import type { PullResult } from './pull-client.ts'
-import { type PullCounts, PullSize } from './pull-size.ts'
-
-/** Buffer for the messages of one queue. */
-export interface PullSink {
-  /** Its present limits, which bound the size of a pull. */
-  readonly limits: QueueLimits
-  /** Resolves when there is room for `count` more messages, or when the sink is closed. */
-  room(count: number): Promise<void>
-  /** Adds the messages of one pull. The next pull starts at `nextOffset`. */
-  accept(messages: readonly PulledMessage[], nextOffset: number): void
-  /** Continues at `nextOffset`, because the queue does not have the offset of the last pull. */
-  moved(nextOffset: number): void
-  readonly cached: CachedMessages
-  /** Starts to consume no more messages. Resolves when the ones in progress are consumed; returns
-   *  undefined when their results do not count. */
-  finish(): Promise<void> | undefined
-  /** Drops the messages. Results of those in progress do not count. */
-  close(): void
-}
+import { EXCESS_SHARE, type PullCounts, PullSize } from './pull-size.ts'
+import type { QueueBuffer } from './queue-buffer.ts'
 
 /** Options of a {@link QueuePuller}. */
 export interface QueuePullerOptions {
   readonly queue: MessageQueue
   readonly startOffset: number
-  readonly sink: PullSink
+  readonly sink: QueueBuffer
   readonly log: ClientLog
   readonly counts: PullCounts
   readonly pull: (offset: number, countMax: number) => Promise<PullResult>
-  readonly decode: (body: Buffer) => Promise<readonly PulledMessage[]>
+  readonly decode: (body: Buffer, range: DecodeRange) => Promise<DecodedPull>
   /** Called after a pull that brought `count` messages in `ms` milliseconds. */
   readonly onPulled: (count: number, ms: number) => void
   /** Resolves when the queue is not paused. */
@@ -80,7 +62,7 @@ export class QueuePuller {
     return this.#lastPullAtMs
   }
 
-  get sink(): PullSink {
+  get sink(): QueueBuffer {
     return this.#options.sink
   }
 
@@ -89,7 +71,7 @@ export class QueuePuller {
     this.#stopping.abort()
   }
 
-  /** Pulls no more, and finishes the sink: see {@link PullSink.finish}. */
+  /** Pulls no more, and finishes the sink: see {@link QueueBuffer.finish}. */
   finish(): Promise<void> | undefined {
     this.stop()
     return this.#options.sink.finish()
@@ -106,8 +88,8 @@ export class QueuePuller {
     const { resumed, startOffset, sink } = this.#options
     let offset = startOffset
     while (!this.#stopping.signal.aborted) {
-      await resumed()
       await sink.room(this.#size.roomCount)
+      await resumed()
       if (this.#stopping.signal.aborted) return
       try {
         offset = await this.#step(offset)
@@ -124,19 +106,17 @@ export class QueuePuller {
     const { decode, log, onPulled, pull, queue, sink } = this.#options
     this.#lastPullAtMs = Date.now()
     const startedMs = performance.now()
-    const { status, nextOffset, body } = await pull(offset, this.#size.count)
-    const found = status === 'FOUND' ? await decode(body) : []
-    // A broker may also send messages before the offset, such as the rest of a batch.
-    const messages = found.filter(({ queueOffset }) => queueOffset >= offset)
+    const { status, nextOffset: endOffset, body } = await pull(offset, this.#size.count)
+    const range = { offset, unpackedBytesMax: sink.limits.bytesMax * EXCESS_SHARE }
+    const { messages, nextOffset = endOffset } = await decode(body, range)
     if (this.#stopping.signal.aborted) return nextOffset
-    if (status === 'FOUND') onPulled(found.length, performance.now() - startedMs)
+    if (status === 'FOUND') onPulled(messages.length, performance.now() - startedMs)
     if (status === 'OFFSET_ILLEGAL') {
       const change = `offset ${offset} does not exist, continuing at ${nextOffset}`
       log.warn(status, `${queueKey(queue)}: ${change}`)
-      sink.moved(nextOffset)
-    } else {
-      sink.accept(messages, nextOffset)
     }
+    if (status === 'OFFSET_ILLEGAL' && nextOffset < offset) sink.rewind(nextOffset)
+    else sink.accept(messages, nextOffset)
     this.#size.adapt(messages, sink)
     return nextOffset
   }

@@ -209,11 +209,7 @@ export class SimpleConsumer extends BackgroundLifecycle implements AsyncIterable
         messages.push(message)
       }
     }
-    const [first] = messages
-    if (first === undefined) return messages
-    const context = { group, queue: first.queue, messages }
-    this.#hooks.before(context)
-    this.#hooks.after(context, { isSuccess: true, returned: 'success' })
+    this.#hooks.returned(group, messages)
     return messages
   }
 

@@ -21,6 +21,7 @@ import { clientIdOf } from './client-id.ts'
 import { ClientLog } from './client-log.ts'
 import type { ClientConfig } from './client-options.ts'
 import { connectionTls } from './client-tls.ts'
+import { ClientEvents } from './hook-calls.ts'
 import { MasterSearch } from './master-search.ts'
 import { NameServerClient } from './name-server-client.ts'
 import { PeriodicTask } from './periodic-task.ts'
@@ -70,6 +71,8 @@ export class ClientInstance extends Lifecycle {
   readonly routes: RouteCache
   readonly brokers: BrokerCalls
   readonly masterSearch: MasterSearch
+  /** @internal */
+  readonly events: ClientEvents
   readonly #role: ClientRole
   readonly #remoting: RemotingClient
   readonly #nameServer: NameServerClient
@@ -80,25 +83,14 @@ export class ClientInstance extends Lifecycle {
 
   constructor(config: ClientConfig, role: ClientRole) {
     super()
-    const { credentials, heartbeatIntervalMs, logger, nameServers, namespaceV2, tls } = config
+    const { heartbeatIntervalMs, logger, nameServers, namespaceV2 } = config
     const { requestTimeoutMs, routeIntervalMs } = config
     this.config = config
     this.log = new ClientLog(logger)
     this.clientId = clientIdOf(config.clientIp, config.instanceName)
     this.#role = role
-    this.#remoting = new RemotingClient(
-      {
-        logger,
-        connectTimeoutMs: requestTimeoutMs,
-        isBackground: role.isBackground,
-        sign: signerOf(credentials),
-        tls: connectionTls(tls),
-      },
-      {
-        route: (code) => role.handlerOf?.(code),
-        onClose: (connection, reason) => this.#connectionLost(connection, reason),
-      },
-    )
+    this.events = new ClientEvents(logger)
+    this.#remoting = this.#openRemoting()
     this.#nameServer = new NameServerClient({
       remoting: this.#remoting,
       addresses: nameServers,
@@ -221,6 +213,29 @@ export class ClientInstance extends Lifecycle {
   protected override async abort(reason: Error): Promise<void> {
     await this.#remoting.destroy(reason)
     await this.#stopTasks()
+  }
+
+  #openRemoting(): RemotingClient {
+    const { credentials, logger, onConnected, onDisconnected, requestTimeoutMs, tls } = this.config
+    return new RemotingClient(
+      {
+        logger,
+        connectTimeoutMs: requestTimeoutMs,
+        isBackground: this.#role.isBackground,
+        sign: signerOf(credentials),
+        tls: connectionTls(tls),
+      },
+      {
+        route: (code) => this.#role.handlerOf?.(code),
+        onConnect: ({ remoteAddress }) =>
+          this.events.emit('onConnected', onConnected, remoteAddress),
+        onClose: (connection, reason) => {
+          this.#connectionLost(connection, reason)
+          const error = this.status === 'open' ? reason : undefined
+          this.events.emit('onDisconnected', onDisconnected, connection.remoteAddress, error)
+        },
+      },
+    )
   }
 
   #consumers(): readonly ConsumerData[] {

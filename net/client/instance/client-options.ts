@@ -62,6 +62,11 @@ export interface ClientOptions {
    *  it happened. `silentLogger` discards everything.
    *  @default warnings and errors go to the console */
   readonly logger?: Logger | undefined
+  /** Called with the `ip:port` of each new connection to a broker or name server. @default none */
+  readonly onConnected?: ((address: string) => void) | undefined
+  /** Called when such a connection has ended, with its error if it had one. The client reconnects
+   *  when it needs to. @default none */
+  readonly onDisconnected?: ((address: string, error: Error | undefined) => void) | undefined
 }
 
 export type ClientConfig = Filled<ClientOptions>
@@ -76,6 +81,8 @@ export const CLIENT_DEFAULTS = Object.freeze({
   enableTrace: false,
   customizedTraceTopic: 'RMQ_SYS_TRACE_TOPIC',
   logger: consoleLogger,
+  onConnected: () => {},
+  onDisconnected: () => {},
 }) satisfies Partial<ClientConfig>
 
 /**

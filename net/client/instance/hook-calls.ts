@@ -4,6 +4,7 @@ import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { ClientError } from '../message/client-error.ts'
 import type { ReceivedMessage } from '../message/message.ts'
+import { AsyncScope, isolated } from './async-scope.ts'
 import type {
   CheckForbiddenHook,
   ConsumeHook,
@@ -84,15 +85,40 @@ export class ConsumeHooks extends HookCalls<ConsumeHook> {
   after(context: ConsumeHookContext, outcome: ConsumeOutcome): void {
     for (const hook of this.hooks) this.call(hook.name, () => hook.after?.(context, outcome))
   }
+
+  /** Reports messages that the application has asked for. As in Java, they count as consumed. */
+  returned(group: string, messages: readonly ReceivedMessage[]): void {
+    if (this.isEmpty || messages.length === 0) return
+    const context = { group, queue: messages[0]!.queue, messages }
+    isolated(() => {
+      this.before(context)
+      this.after(context, { isSuccess: true, returned: 'success' })
+    })
+  }
+}
+
+/** Calls the event handlers of a client, in the context of its start. */
+export class ClientEvents extends HookCalls<never> {
+  readonly #scope = new AsyncScope()
+
+  constructor(logger: Logger) {
+    super([], logger)
+  }
+
+  emit<A extends unknown[]>(name: string, handler: (...values: A) => unknown, ...values: A): void {
+    this.#scope.run(() => this.call(name, () => handler(...values)))
+  }
 }
 
 /** The hooks of a consumer between a pull and the listener. */
 export class FilterHooks extends HookCalls<FilterHook> {
+  readonly #scope = new AsyncScope()
+
   wants(message: ReceivedMessage, group: string): boolean {
     return this.hooks.every((hook) => {
       let isWanted: unknown = true
       this.call(hook.name, () => {
-        isWanted = hook.wants(message, group)
+        isWanted = this.#scope.run(() => hook.wants(message, group))
       })
       return isWanted !== false
     })

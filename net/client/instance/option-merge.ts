@@ -11,8 +11,8 @@ export type Filled<T> = { readonly [K in keyof T]-?: Exclude<T[K], undefined> }
 
 /**
  * Merges `options` into `defaults` and freezes the result; `undefined` keeps the default.
- * @throws {ClientError} `CLIENT_OPTION_INVALID` when a default is a list, a record or a boolean and
- *   the value is of another kind
+ * @throws {ClientError} `CLIENT_OPTION_INVALID` when a default is a list, record, function or
+ *   boolean and the value is of another kind
  */
 export function mergeOptions<T extends object>(defaults: object, options: T): Filled<T> {
   requireOptions(options)
@@ -27,6 +27,9 @@ function likeDefault(name: string, value: unknown, defaultValue: unknown): unkno
   if (Array.isArray(defaultValue)) return listOf(name, value)
   if (typeof defaultValue === 'boolean' && typeof value !== 'boolean') {
     throw invalidOption(name, value)
+  }
+  if (typeof defaultValue === 'function' && typeof value !== 'function') {
+    throw invalidOption(name, value, 'a function')
   }
   if (TIMER_OPTION.test(name) && Number.isSafeInteger(value)) {
     return Math.min(value as number, TIMEOUT_MS_MAX)

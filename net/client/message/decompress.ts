@@ -13,6 +13,8 @@ import { decompressZstd } from './zstd.ts'
 
 /** Inflating a smaller body on the event loop costs less than handing it to another thread. */
 const INLINE_BYTES_MAX = 32 * KIB
+/** A result that fits into one chunk keeps all of it in memory, 16 KiB by default. */
+const INLINE_CHUNK_BYTES = 4 * KIB
 /** Largest decompressed body. A few compressed bytes can claim to hold gigabytes. */
 const BODY_BYTES_MAX = 256 * MIB
 
@@ -30,16 +32,13 @@ export async function decompress(
   sysFlag: number,
   bytesMax = BODY_BYTES_MAX,
 ): Promise<Buffer> {
-  const limit = { maxOutputLength: bytesMax }
   const compression = compressionOf(sysFlag)
   try {
     switch (compression) {
       case 'none':
         return body
       case 'zlib':
-        return body.length <= INLINE_BYTES_MAX
-          ? zlib.inflateSync(body, limit)
-          : await inflateAsync(body, limit)
+        return await inflate(body, bytesMax)
       case 'lz4':
         return await decompressLz4(body, bytesMax)
       case 'zstd':
@@ -54,6 +53,11 @@ export async function decompress(
     const message = `${compression} body cannot be read: ${describeError(error)}`
     throw new ClientError('CLIENT_BODY_UNREADABLE', message, { cause: error })
   }
+}
+
+async function inflate(body: Buffer, maxOutputLength: number): Promise<Buffer> {
+  if (body.length > INLINE_BYTES_MAX) return inflateAsync(body, { maxOutputLength })
+  return zlib.inflateSync(body, { maxOutputLength, chunkSize: INLINE_CHUNK_BYTES })
 }
 
 /** Loads the native module on first use. */

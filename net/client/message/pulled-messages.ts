@@ -20,12 +20,13 @@ import { isInnerBatch, splitInnerBatch } from './inner-messages.ts'
 import type { ReceivedMessage } from './message.ts'
 import type { MessageQueue } from './message-queue.ts'
 import { ReceivedRecords } from './received-records.ts'
+import { hasTime, nextSlice } from './time-slice.ts'
 
 /** A message as it was pulled. */
 export interface PulledMessage {
   readonly queueOffset: number
-  /** Size of `message.body`. */
-  readonly bodyBytes: number
+  /** The memory that it keeps in use while it waits. */
+  memoryBytes: number
   /** Decoded on first access, so that waiting messages cost little memory. */
   readonly message: ReceivedMessage
   /** Bits of the sysFlag that name the compression of `message.body`; 0 when it is decompressed. */
@@ -34,6 +35,29 @@ export interface PulledMessage {
   readonly failure?: ClientError | undefined
 }
 
+/** The part of a pull response to decode. */
+export interface DecodeRange {
+  /** A broker may also send messages before this offset, such as the rest of a batch. */
+  readonly offset: number
+  /** Records are left to the next pull from this size of decompressed messages on. */
+  readonly unpackedBytesMax: number
+}
+
+interface DecodeOptions extends DecodeRange {
+  readonly matches: ((tags: string | undefined) => boolean) | undefined
+  readonly isWanted: ((message: ReceivedMessage) => boolean) | undefined
+}
+
+export interface DecodedPull {
+  readonly messages: readonly PulledMessage[]
+  /** Offset of the first record that is left to the next pull, if any. */
+  readonly nextOffset: number | undefined
+}
+
+/** Approximate heap of a waiting message, before and after it is decoded. */
+const WAITING_BYTES = 100
+const DECODED_BYTES = 1_000
+
 const TAGS_NAME = Buffer.from(PropertyName.TAGS)
 const CHECKED = Object.freeze({ checkCrc: true })
 /** Reused for every record. */
@@ -41,32 +65,47 @@ const VIEW = createRecordView()
 const TAGS: ByteRange = { start: 0, end: 0 }
 
 /**
- * Decodes the messages of `body` whose tags `isWanted` accepts; without it, all of them.
+ * Decodes the messages of `body` that pass the filters.
  * @throws {StoreError} `STORE_RECORD_CORRUPT` when a record is not whole
  */
 export async function decodePulled(
   body: Buffer,
   queue: MessageQueue,
-  isWanted?: (tags: string | undefined) => boolean,
-): Promise<PulledMessage[]> {
+  { isWanted, matches, offset = 0, unpackedBytesMax = Infinity }: Partial<DecodeOptions> = {},
+): Promise<DecodedPull> {
+  if (!hasTime()) await nextSlice()
   const records = new ReceivedRecords(body, () => queue)
-  const pulled: PulledMessage[] = []
-  for (let at = 0, next = 0; at < body.length; at = next) {
-    readWhole(body, at)
-    next = at + VIEW.totalBytes
-    if (isInnerBatch(VIEW.sysFlag)) {
-      const batch = await unpack(records, at, VIEW.sysFlag)
-      const messages =
-        batch.failure === undefined ? splitInnerBatch(batch.message).map(readable) : [batch]
-      pulled.push(...messages.filter(({ message }) => isWanted?.(message.tags) ?? true))
-      continue
-    }
-    if (isWanted !== undefined && !isWanted(tagsIn(body))) continue
-    // Most bodies are not compressed, so they cost no promise.
-    if (compressionOf(VIEW.sysFlag) === 'none') pulled.push(recordAt(records, at))
-    else pulled.push(await unpack(records, at, VIEW.sysFlag))
+  const messages: PulledMessage[] = []
+  let keptBytes = 0
+  const keep = (pulled: PulledMessage): void => {
+    if (pulled.queueOffset < offset) return
+    if (pulled.failure === undefined && isWanted?.(pulled.message) === false) return
+    messages.push(pulled)
+    keptBytes += pulled.memoryBytes
   }
-  return pulled
+  const heapBytes = isWanted === undefined ? WAITING_BYTES : DECODED_BYTES
+  let nextOffset: number | undefined
+  for (let at = 0, next = 0; at < body.length && nextOffset === undefined; at = next) {
+    readWhole(body, at)
+    const { queueOffset, sysFlag, totalBytes } = VIEW
+    next = at + totalBytes
+    const isBatch = isInnerBatch(sysFlag)
+    if (!isBatch && matches?.(tagsIn(body)) === false) continue
+    if (!isBatch && compressionOf(sysFlag) === 'none') {
+      keep(new PulledRecord(records, at, queueOffset, totalBytes + heapBytes))
+    } else if (keptBytes >= unpackedBytesMax) nextOffset = queueOffset
+    else {
+      const whole = await unpack(records, at, sysFlag)
+      const isSplit = isBatch && whole.failure === undefined
+      for (const pulled of isSplit ? splitInnerBatch(whole.message).map(readable) : [whole]) {
+        if (matches?.(pulled.message.tags) !== false) keep(pulled)
+      }
+    }
+  }
+  // One message can keep the whole response in memory, with the records that were filtered out.
+  const last = messages.at(-1)
+  if (last !== undefined) last.memoryBytes += Math.max(0, body.length - keptBytes)
+  return { messages, nextOffset }
 }
 
 /**
@@ -99,18 +138,14 @@ export function releaseDecoded(messages: readonly PulledMessage[]): void {
 /** A message that is decoded on first access. */
 class PulledRecord implements PulledMessage {
   readonly queueOffset: number
-  readonly bodyBytes: number
+  memoryBytes: number
   readonly #records: ReceivedRecords
   readonly #at: number
   #message: ReceivedMessage | undefined
 
-  constructor(
-    records: ReceivedRecords,
-    at: number,
-    { queueOffset, bodyBytes }: Pick<PulledMessage, 'queueOffset' | 'bodyBytes'>,
-  ) {
+  constructor(records: ReceivedRecords, at: number, queueOffset: number, memoryBytes: number) {
     this.queueOffset = queueOffset
-    this.bodyBytes = bodyBytes
+    this.memoryBytes = memoryBytes
     this.#records = records
     this.#at = at
   }
@@ -133,12 +168,6 @@ class PulledRecord implements PulledMessage {
   }
 }
 
-/** The record in `VIEW`. */
-function recordAt(records: ReceivedRecords, at: number): PulledRecord {
-  const { bodyEnd, bodyStart, queueOffset } = VIEW
-  return new PulledRecord(records, at, { queueOffset, bodyBytes: bodyEnd - bodyStart })
-}
-
 function readWhole(records: Buffer, at: number): void {
   const verdict = readRecord(records, at, records.length, VIEW, CHECKED)
   if (verdict === RecordVerdict.WHOLE) return
@@ -155,7 +184,7 @@ function tagsIn(records: Buffer): string | undefined {
 /** A message with a decompressed body. */
 function readable(message: ReceivedMessage): PulledMessage {
   const { body, queueOffset } = message
-  return { message, queueOffset, bodyBytes: body.length, compressionFlags: 0 }
+  return { message, queueOffset, memoryBytes: body.length + DECODED_BYTES, compressionFlags: 0 }
 }
 
 async function unpack(
@@ -165,6 +194,8 @@ async function unpack(
 ): Promise<PulledMessage> {
   const stored = records.messageAt(at)
   const { queue, queueOffset } = stored
+  if (compressionOf(sysFlag) === 'none') return readable(stored)
+  if (!hasTime()) await nextSlice()
   try {
     const body = await decompress(stored.body, sysFlag)
     return readable({ ...stored, body })
@@ -173,7 +204,7 @@ async function unpack(
     const place = `${queue.topic} ${queue.brokerName}:${queue.queueId} at ${queueOffset}`
     const failure = new ClientError(error.code, `${place}: ${error.message}`, { cause: error })
     const compressionFlags = sysFlag & (COMPRESSED_FLAG | COMPRESSION_MASK)
-    const bodyBytes = stored.body.length
-    return { message: stored, queueOffset, bodyBytes, compressionFlags, failure }
+    const memoryBytes = stored.body.length + DECODED_BYTES
+    return { message: stored, queueOffset, memoryBytes, compressionFlags, failure }
   }
 }

@@ -33,7 +33,9 @@ export async function compressZstd(body: Buffer, level: number): Promise<Buffer>
 export async function decompressZstd(body: Buffer, bytesMax: number): Promise<Buffer> {
   if (node === undefined) return decompressByWasm(body, bytesMax)
   return new Promise((resolve, reject) => {
-    node.zstdDecompress(body, { maxOutputLength: bytesMax }, settle(resolve, reject))
+    // A result that fits into one chunk keeps all of it in memory.
+    const chunkSize = Math.max(4_096, body.length)
+    node.zstdDecompress(body, { maxOutputLength: bytesMax, chunkSize }, settle(resolve, reject))
   })
 }
 

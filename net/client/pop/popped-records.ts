@@ -36,7 +36,7 @@ export async function decodePopped(
   const header = decodeHeader(PopMessageResponseHeader, response.extFields)
   const queues = decodeOffsetInfo(header)
   const records = (await decodeRecords(response.body, brokerName)).map((stored): PoppedRecord => {
-    const { bodyBytes, compressionFlags, failure, message, queueOffset } = stored
+    const { memoryBytes, compressionFlags, failure, message, queueOffset } = stored
     const { queueId } = message.queue
     const retryKind = retryKindIn(message, topic, header.popTime)
     const queue = queues.find((each) => each.retryKind === retryKind && each.queueId === queueId)
@@ -52,7 +52,7 @@ export async function decodePopped(
       reconsumeTimes: orderCount > 0 ? orderCount : message.reconsumeTimes,
     }
     return {
-      pulled: { bodyBytes, compressionFlags, failure, message: received, queueOffset },
+      pulled: { memoryBytes, compressionFlags, failure, message: received, queueOffset },
       info: {
         startOffset: queue.startOffset,
         popTimeMs: header.popTime,

@@ -50,6 +50,8 @@ const CLIENT_FIELDS = {
   group: true,
   // Options that only consumers have.
   onMessage: true,
+  onAssigned: true,
+  onRevoked: true,
   subscriptions: true,
   messageModel: true,
   offsetFolder: true,

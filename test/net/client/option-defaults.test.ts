@@ -29,7 +29,7 @@ test.each([
   for (const [, documented, name] of compared) {
     const value: unknown = Reflect.get(defaults, name!)
     // Comments describe objects in words.
-    if (typeof value === 'object') continue
+    if (typeof value === 'object' || typeof value === 'function') continue
     expect(`${name} ${documented}`).toBe(`${name} ${value as string | number | boolean}`)
   }
 })

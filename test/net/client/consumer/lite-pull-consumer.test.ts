@@ -242,7 +242,7 @@ test('seek refuses offsets outside of the queue', async () => {
 
 test('pulling stops at the limits and continues when there is room', async () => {
   append(...Array.from({ length: 30 }, (_, index) => `m${index}`))
-  const consumer = await start({ subscriptions, totalCountMax: 10, pullCountMax: 5 })
+  const consumer = await start({ subscriptions, totalCountMax: 20, pullCountMax: 5 })
   await expect.poll(() => offsetsAsked(0)).toEqual([0, 5])
   // And no further.
   await sleep(60)

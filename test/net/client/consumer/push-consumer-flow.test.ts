@@ -10,6 +10,9 @@ import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { createResponse } from '../../../../net/remoting/remoting-command.ts'
 import { PushPlace } from './push-place.ts'
 
+/** The memory of a message of {@link bodiesOf}: its record, and its entries in the heap. */
+const MESSAGE_BYTES = 102 + 100
+
 const place = new PushPlace()
 
 function bodiesOf(count: number): string[] {
@@ -33,7 +36,7 @@ function offsetsAsked(): number[] {
 test.each([
   // Three queues, with that of the retry topic.
   ['count', { totalCountMax: 60 }],
-  ['size', { totalBytesMax: 600 }],
+  ['size', { totalBytesMax: 60 * MESSAGE_BYTES }],
   ['span', { queueSpanMax: 19 }],
 ])('with a bound of %s the queues hold equal parts', async (_, bound) => {
   const hold = deferred<void>()
@@ -70,7 +73,11 @@ function countsAsked(): number[] {
 test.each([
   ['grow to half of the limit, and wait for room', { queueCountMax: 320 }, [32, 64, 128]],
   ['grow in order too', { queueCountMax: 201, consumeMode: 'orderly' }, [32, 64, 100]],
-  ['exceed a size by a quarter at most', { queueBytesMax: 1600 }, [32, 40, 40, 40, 40]],
+  [
+    'exceed a size by a quarter at most',
+    { queueBytesMax: 160 * MESSAGE_BYTES },
+    [32, 40, 40, 40, 40],
+  ],
   ['exceed a span by a quarter at most', { queueSpanMax: 160 }, [32, 40, 40, 40, 40]],
   ['keep all calls busy', { queueCountMax: 100, consumeConcurrency: 100 }, [32, 32, 32, 32]],
   ['keep a size that is set', { queueCountMax: 100, pullCountMax: 32 }, [32, 32, 32, 32]],
@@ -93,18 +100,19 @@ test.each([
   await expect.poll(() => offsets.size, { interval: 5 }).toBe(500)
 })
 
-test('a paused consumer does not pull until it is resumed', async () => {
+test('a paused consumer neither pulls nor calls until it is resumed', async () => {
   place.append('a')
   const bodies = await place.collect()
   await expect.poll(() => bodies).toEqual(['a'])
   const [consumer] = place.consumers
   consumer!.pause()
-  // The pull that waits at the broker may still return a message.
+  // The pull that waits at the broker still returns a message.
   place.append('b')
-  await expect.poll(() => bodies).toEqual(['a', 'b'])
+  await sleep(20)
   place.append('c')
   await sleep(50)
-  expect(bodies).toEqual(['a', 'b'])
+  expect(bodies).toEqual(['a'])
+  expect(offsetsAsked()[0]).toBe(1)
   expect(consumer!.assigned).toHaveLength(3)
   consumer!.resume()
   await expect.poll(() => bodies).toEqual(['a', 'b', 'c'])

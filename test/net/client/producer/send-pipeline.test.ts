@@ -135,7 +135,7 @@ test('a failure is logged only if nobody handles it', async () => {
   const producer = await place.start({
     logger: { ...silentLogger, error: (line) => errors.push(line) },
   })
-  const awaited = async () => await producer.send(named('bad'))
+  const awaited = async () => (await producer.send(named('bad'))).status
   const returned = async () => producer.send(named('bad'), { ...KEY, ...QUEUE })
   await Promise.allSettled([awaited(), returned(), producer.send(named('bad'))])
   await nextTurn()

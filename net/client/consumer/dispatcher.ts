@@ -1,0 +1,158 @@
+import { Fifo } from '../instance/fifo.ts'
+import { type MessageQueue, queueKey } from '../message/message-queue.ts'
+import type { PulledMessage } from '../message/pulled-messages.ts'
+import { isRetryTopic } from '../message/resource-name.ts'
+import type { ProcessQueue } from './process-queue.ts'
+import type { QueuePauses } from './queue-pauses.ts'
+
+/** An assigned queue, or the messages of one pop from a queue. */
+export interface ConsumeSource {
+  readonly queue: MessageQueue
+  readonly processQueue: ProcessQueue
+  /** Removes consumed messages from `processQueue`, and advances the offset to commit. `nowMs` is
+   *  by `performance.now`, and saves a reading of the clock. */
+  readonly complete: (messages: readonly PulledMessage[], nowMs?: number) => void
+}
+
+/** Takes the messages of sources. */
+export interface MessageTarget {
+  /** Adds messages in the order of their offsets. */
+  add(source: ConsumeSource, messages: readonly PulledMessage[]): void
+  /** Delivers no more messages of a source. Resolves when a call in progress, whose result still
+   *  counts, has ended; returns undefined without one. */
+  finish(source: ConsumeSource): Promise<void> | undefined
+}
+
+/** A change of the lane after each message would defeat the CPU's caches. */
+const TURN_MS = 1
+
+/** The waiting messages of one source and topic. Only a retry queue has several topics. */
+export class Lane {
+  readonly source: ConsumeSource
+  readonly topic: string
+  readonly queueKey: string
+  readonly waiting = new Fifo<PulledMessage>()
+  /** Messages that an orderly listener has got but not committed (`autoCommit` is false). */
+  readonly uncommitted: PulledMessage[] = []
+  /** Number of reasons for which the lane has to wait. */
+  blockCount = 0
+  isInRotation = false
+
+  constructor(source: ConsumeSource, topic: string) {
+    this.source = source
+    this.topic = topic
+    this.queueKey = queueKey(source.queue)
+  }
+
+  /** Removes the first message, and up to `countMax` in all. An unreadable one comes alone. */
+  take(countMax: number): readonly PulledMessage[] {
+    const { waiting } = this
+    const taken = [waiting.shift()!]
+    if (taken[0]!.failure !== undefined) return taken
+    while (taken.length < countMax && waiting.size > 0 && waiting.first!.failure === undefined) {
+      taken.push(waiting.shift()!)
+    }
+    return taken
+  }
+}
+
+/**
+ * Holds the prefetched messages of a consumer, and decides which are delivered next, to a listener
+ * or a poll. Topics take turns, and so do the queues of a topic: no backlog delays the others.
+ */
+export class Dispatcher implements MessageTarget {
+  readonly #pauses: QueuePauses | undefined
+  readonly #onReady: () => void
+  readonly #lanes = new Map<ConsumeSource, Map<string, Lane>>()
+  /** Lanes by topic, both in the order of their turns. A lane that is not ready leaves at its turn. */
+  readonly #rotation = new Map<string, Fifo<Lane>>()
+  #current: Lane | undefined
+  #turnEndMs = 0
+
+  /**
+   * @param onReady called when {@link next} may have a lane again
+   * @param pauses given when a paused topic, with its retries, is not to be delivered
+   */
+  constructor(onReady: () => void, pauses?: QueuePauses) {
+    this.#pauses = pauses
+    this.#onReady = onReady
+  }
+
+  add(source: ConsumeSource, messages: readonly PulledMessage[]): void {
+    if (source.processQueue.isDropped) return
+    const lanes = this.#lanes.get(source) ?? new Map<string, Lane>()
+    this.#lanes.set(source, lanes)
+    const isSplit = this.#pauses !== undefined && isRetryTopic(source.queue.topic)
+    let lane: Lane | undefined
+    for (const pulled of messages) {
+      const { topic } = isSplit ? pulled.message : source.queue
+      if (lane?.topic !== topic) {
+        lane = lanes.get(topic) ?? new Lane(source, topic)
+        lanes.set(topic, lane)
+      }
+      lane.waiting.push(pulled)
+    }
+    for (const each of lanes.values()) this.#offer(each)
+  }
+
+  finish(source: ConsumeSource): undefined {
+    for (const lane of this.#lanes.get(source)?.values() ?? []) {
+      lane.blockCount += 1
+      // A pause or a hung listener may keep the lane for long.
+      while (lane.waiting.size > 0) lane.waiting.shift()
+    }
+    this.#lanes.delete(source)
+  }
+
+  /** The lane whose turn is next; undefined when no message can be delivered. */
+  rotate(): Lane | undefined {
+    for (const [topic, lanes] of this.#rotation) {
+      this.#rotation.delete(topic)
+      for (let lane = lanes.shift(); lane !== undefined; lane = lanes.shift()) {
+        lane.isInRotation = this.#isReady(lane)
+        if (!lane.isInRotation) continue
+        lanes.push(lane)
+        this.#rotation.set(topic, lanes)
+        return lane
+      }
+    }
+    return undefined
+  }
+
+  /** Does the same as {@link rotate}, but lets a lane keep its turn for {@link TURN_MS}. */
+  next(nowMs: number): Lane | undefined {
+    const current = this.#current
+    if (current !== undefined && nowMs < this.#turnEndMs && this.#isReady(current)) return current
+    this.#turnEndMs = nowMs + TURN_MS
+    this.#current = this.rotate()
+    return this.#current
+  }
+
+  /** Skips `lane` until the returned function is called. */
+  block(lane: Lane): () => void {
+    lane.blockCount += 1
+    return () => {
+      lane.blockCount -= 1
+      this.#offer(lane)
+    }
+  }
+
+  #offer(lane: Lane): void {
+    if (!this.#isReady(lane)) return
+    if (!lane.isInRotation) {
+      lane.isInRotation = true
+      const lanes = this.#rotation.get(lane.topic) ?? new Fifo()
+      lanes.push(lane)
+      this.#rotation.set(lane.topic, lanes)
+    }
+    this.#onReady()
+  }
+
+  /** Blocks a lane that it finds paused. */
+  #isReady(lane: Lane): boolean {
+    if (lane.blockCount > 0 || lane.waiting.size === 0) return false
+    if (!this.#pauses?.has(lane.topic)) return true
+    void this.#pauses.resumed(lane.topic).then(this.block(lane))
+    return false
+  }
+}

@@ -1,0 +1,35 @@
+/**
+ * The share of each turn of the event loop in which all consumers of the process decode and deliver
+ * messages. Promises alone never yield: a backlog would hold up timers, sockets and signals.
+ */
+import { performance } from 'node:perf_hooks'
+import { setImmediate } from 'node:timers'
+
+const SLICE_MS = 5
+
+/** Undefined until the slice of this turn begins. */
+let endMs: number | undefined
+const waiters: (() => void)[] = []
+
+/** Whether more work may begin in this turn. */
+export function hasTime(nowMs = performance.now()): boolean {
+  if (endMs === undefined) {
+    endMs = nowMs + SLICE_MS
+    setImmediate(() => {
+      endMs = undefined
+    })
+  }
+  return nowMs < endMs
+}
+
+/** Resolves when a slice has time left, for the caller that has waited longest first. */
+export function nextSlice(): Promise<void> {
+  setImmediate(wakeOne)
+  return new Promise((resolve) => waiters.push(resolve))
+}
+
+/** Node runs promises between two immediates, so the next waiter sees what this one has used. */
+function wakeOne(): void {
+  if (hasTime()) waiters.shift()?.()
+  else setImmediate(wakeOne)
+}
