@@ -6,7 +6,6 @@
  */
 import { alignDown, alignUp, KIB, MIB } from '../engine/base/units.ts'
 import type { CommitLog } from '../engine/log/commit-log.ts'
-import { writeObservers } from '../engine/log/write-observer.ts'
 import { BlockCache } from '../engine/read/block-cache.ts'
 import { Block, BlockBudget } from '../engine/read/block-memory.ts'
 import type { LogRange, LogSpan } from '../engine/read/log-span.ts'
@@ -70,7 +69,7 @@ export class CachedSource implements SegmentSource {
     this.#log = log
     this.#loader = loader
     this.#budgets = budgets
-    writeObservers.set(log, (offset, bytes, lengthBytes) => this.#keep(offset, bytes, lengthBytes))
+    log.writeObserver = (offset, bytes, lengthBytes) => this.#keep(offset, bytes, lengthBytes)
   }
 
   get startOffset(): number {

@@ -15,7 +15,6 @@ import { KIB } from '../engine/base/units.ts'
 import { NO_HOST } from '../engine/format/host.ts'
 import { createRecordSource, type RecordSource } from '../engine/format/record-encoder.ts'
 import type { StoredMessage } from '../engine/format/stored-message.ts'
-import type { LogSegment } from '../engine/log/log-segment.ts'
 import type { QueueTail } from '../engine/log/queue-tail.ts'
 import {
   applyChanges,
@@ -23,6 +22,7 @@ import {
   type PositionChanges,
   WHOLE_FLAG,
 } from '../engine/store/saved-positions.ts'
+import type { Holder, SegmentRange } from './holds.ts'
 import type { StoreListener, ThreadedStore } from './threaded-store.ts'
 
 export { POSITIONS_TOPIC, type PositionChanges }
@@ -75,8 +75,8 @@ export async function foldPositions(
   return saved
 }
 
-/** The positions of an open store, which has to get this as a listener. */
-export class Positions implements StoreListener {
+/** The positions of an open store. */
+export class Positions implements StoreListener, Holder {
   readonly #store: ThreadedStore
   readonly #put: PutAnyway
   readonly #logger: Logger
@@ -90,6 +90,8 @@ export class Positions implements StoreListener {
     this.#put = put
     this.#saved = saved
     this.#logger = logger
+    store.listen(this)
+    store.holds.add('positions', this)
   }
 
   get all(): ReadonlyMap<string, number> {
@@ -157,7 +159,7 @@ export class Positions implements StoreListener {
   }
 
   /** Keeps a segment until a later one has all positions, on the disk. */
-  needsSegment({ endOffset }: LogSegment): boolean {
+  holds({ endOffset }: SegmentRange): boolean {
     const { baseOffset } = this.#saved
     if (baseOffset === undefined) return false
     if (baseOffset < endOffset) this.#carryOver()

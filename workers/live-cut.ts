@@ -10,15 +10,15 @@ import type { CommitLog } from '../engine/log/commit-log.ts'
 import type { MessageStore } from '../engine/store/message-store.ts'
 import { type TruncationPlan, truncateOpenStore } from '../engine/store/open-truncation.ts'
 import type { BackgroundScrub } from './background-scrub.ts'
-import { type BuildingStore, whenBuiltSoon } from './building-pause.ts'
-import { type DeletionGuard, guardDeletions, guardOf } from './deletion-guard.ts'
+import type { Holds } from './holds.ts'
+import type { LogProgress } from './log-progress.ts'
 import type { RetentionLoop } from './retention-loop.ts'
 import type { SegmentAllocator } from './segment-allocator.ts'
 import { keepingSharedThreads } from './shared-job.ts'
 import { type SharedState, StopStage } from './shared-state.ts'
 import type { StoreListeners } from './store-listener.ts'
-import { readerOf } from './store-reader.ts'
-import { streamsInUse } from './store-streams.ts'
+import type { StoreReader } from './store-reader.ts'
+import type { StoreStreams } from './store-streams.ts'
 import type { StoreThreads } from './store-threads.ts'
 
 /** The members of a threaded store that a cut changes. */
@@ -32,11 +32,16 @@ export interface CutParts {
   readonly logger: Logger
 }
 
-interface CutStore extends BuildingStore {
+interface CutStore {
+  readonly log: CommitLog
+  readonly progress: LogProgress
+  readonly reads: StoreReader
+  readonly holds: Holds
+  readonly streams: StoreStreams | undefined
   readonly retention: RetentionLoop
 }
 
-/** The caller's part. It appends nothing until {@link cutLive} has ended. */
+/** The caller's part. It appends nothing until the cut has ended. */
 export interface CutSteps {
   /** Gets a log that is flushed, built and at rest. Undefined when there is nothing to remove. */
   plan(): Promise<TruncationPlan | undefined>
@@ -44,92 +49,69 @@ export interface CutSteps {
   onCut(plan: TruncationPlan): void
 }
 
-const KEEP_ALL: DeletionGuard = {
-  keptReason: undefined,
-  onChecked: () => undefined,
-  review: () => 'wait',
-  onDeleting: () => undefined,
-}
-
-/** They are not members of the store, because its type is public. */
-const partsByLog = new WeakMap<CommitLog, CutParts>()
-
-/** Logs whose threads were stopped for a cut, and not started again. */
-const stopped = new WeakSet<CommitLog>()
-
-/** Whether a cut has failed so that the store has to be destroyed. */
-export function isHalfCut({ log }: { readonly log: CommitLog }): boolean {
-  return stopped.has(log)
-}
-
-export function allowCuts(parts: CutParts): void {
-  partsByLog.set(parts.engine.log, parts)
-}
-
-/**
- * Resolves when the cut is durable.
- * @throws {StoreError} what `plan` throws, or why the disk fails. See {@link isHalfCut}; the
- * next start has the old tail or the new one.
- */
-export async function cutLive(store: CutStore, steps: CutSteps): Promise<void> {
-  const { log, progress } = store
-  const guard = guardOf(store)
-  guardDeletions(store, KEEP_ALL)
-  try {
-    log.commitStaged()
-    await Promise.all([
-      // This waits for a deletion in progress.
-      store.retention.deleteBefore(0),
-      progress.whenFlushed(log.writtenOffset),
-      whenBuiltSoon(store, log.writtenOffset),
-    ])
-    await streamsInUse(store)?.whenIdle()
-    const plan = await steps.plan()
-    if (plan !== undefined) await keepingSharedThreads(() => new LiveCut(store, plan).run(steps))
-  } finally {
-    guardDeletions(store, guard)
-  }
-}
-
-class LiveCut {
+export class LiveCuts {
+  /** Whether a cut has failed while the threads were stopped. The store has to be destroyed then. */
+  isHalfCut = false
   readonly #store: CutStore
   readonly #parts: CutParts
-  readonly #plan: TruncationPlan
 
-  constructor(store: CutStore, plan: TruncationPlan) {
+  constructor(store: CutStore, parts: CutParts) {
     this.#store = store
-    this.#parts = partsByLog.get(store.log)!
-    this.#plan = plan
+    this.#parts = parts
   }
 
-  async run(steps: CutSteps): Promise<void> {
+  /**
+   * Resolves when the cut is durable.
+   * @throws {StoreError} what `plan` throws, or why the disk fails. See {@link isHalfCut}; the
+   * next start has the old tail or the new one.
+   */
+  async cut(steps: CutSteps): Promise<void> {
+    const { log, progress, retention, holds } = this.#store
+    const endHold = holds.add('truncation')
+    try {
+      log.commitStaged()
+      await Promise.all([
+        // This waits for a deletion in progress.
+        retention.deleteBefore(0),
+        progress.whenFlushed(log.writtenOffset),
+        progress.whenBuiltSoon(log.writtenOffset),
+      ])
+      await this.#store.streams?.whenIdle()
+      const plan = await steps.plan()
+      if (plan !== undefined) await keepingSharedThreads(() => this.#run(plan, steps))
+    } finally {
+      endHold()
+    }
+  }
+
+  async #run(plan: TruncationPlan, steps: CutSteps): Promise<void> {
     const { threads, scrub, allocator, engine, state } = this.#parts
     const { log, layout } = engine
     this.#throwRefusal()
-    stopped.add(log)
+    this.isHalfCut = true
     await Promise.all([threads.stop(), scrub.pause()])
     this.#throwRefusal()
     allocator.onFlushed()
     allocator.stop()
     try {
-      this.#cut(steps)
+      this.#cut(plan, steps)
     } catch (error) {
       if (log.refusal === undefined) await this.#resume(log.writtenOffset, state.lastBuiltOffset)
       throw withStoreCode(error, 'truncate the log of', layout.root)
     }
-    await this.#resume(this.#plan.offset, this.#plan.lastRecordOffset)
-    await streamsInUse(engine)?.settled()
+    await this.#resume(plan.offset, plan.lastRecordOffset)
+    await this.#store.streams?.settled()
   }
 
-  #cut(steps: CutSteps): void {
+  #cut(plan: TruncationPlan, steps: CutSteps): void {
     const { engine, logger, listeners } = this.#parts
     const onCut = (): void => {
-      readerOf(engine).source.forget?.()
-      void streamsInUse(engine)?.cut(this.#plan.offset)
-      steps.onCut(this.#plan)
+      this.#store.reads.source.forget?.()
+      void this.#store.streams?.cut(plan.offset)
+      steps.onCut(plan)
       listeners.onWritten(engine.log.writtenOffset, [])
     }
-    truncateOpenStore({ store: engine, files: nodeFileSystem(), logger, onCut }, this.#plan)
+    truncateOpenStore({ store: engine, files: nodeFileSystem(), logger, onCut }, plan)
   }
 
   async #resume(redoFromOffset: number, lastBuiltOffset: number): Promise<void> {
@@ -148,7 +130,7 @@ class LiveCut {
     retention.trim()
     scrub.resume()
     await ready
-    stopped.delete(log)
+    this.isHalfCut = false
   }
 
   /** A thread has failed, or the store was destroyed. */

@@ -15,7 +15,6 @@ import { entersConsumeQueue, INNER_BATCH_FLAG } from '../engine/format/sys-flag.
 import { AppendOutcome } from '../engine/log/append-outcome.ts'
 import type { QueueTail } from '../engine/log/queue-tail.ts'
 import { TopicEntries } from '../engine/queue/topic-entries.ts'
-import { topicNamesOf } from '../engine/store/topic-names.ts'
 import type { ThreadedStore } from './threaded-store.ts'
 
 const CHECKED: ReadRecordOptions = { checkCrc: true }
@@ -45,7 +44,7 @@ export class LogCopier {
   readonly #view = createRecordView()
   readonly #topics = new TopicEntries((name): CopiedTopic => {
     const topic = { name, topic: name.toString(), queueCount: 0 }
-    topicNamesOf(this.#store).claim(topic.topic)
+    this.#store.topicNames.claim(topic.topic)
     this.newTopics.add(topic)
     return topic
   })

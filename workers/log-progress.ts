@@ -1,5 +1,6 @@
 import { type Deferred, deferred } from '../engine/base/deferred.ts'
-import type { StoreError } from '../engine/base/errors.ts'
+import { StoreError } from '../engine/base/errors.ts'
+import type { Reason } from './messages.ts'
 import type { StoreListener } from './store-listener.ts'
 
 /** The part of a store that {@link LogProgress} reads and asks. */
@@ -26,6 +27,13 @@ export interface ProgressSource {
  * each message would cost more than its answer.
  */
 export class LogProgress implements StoreListener {
+  /**
+   * @internal Why queues and index are not being built for now. A shortage, such as a full disk,
+   * can last for any time. Background work waits through it; a request or a call fails instead.
+   */
+  pause: StoreError | undefined
+  /** The calls of {@link unlessPaused} that wait. */
+  readonly #rejects = new Set<(error: StoreError) => void>()
   readonly #store: ProgressSource
   readonly #written = new OffsetPromises()
   readonly #flushed = new OffsetPromises()
@@ -65,6 +73,39 @@ export class LogProgress implements StoreListener {
     const built = this.#built.add(offset)
     this.#watchReput()
     return built
+  }
+
+  /** @internal Like {@link whenBuilt}. @throws also {@link pause} */
+  whenBuiltSoon(offset: number): Promise<void> {
+    if (this.#store.reputOffset >= offset) return Promise.resolve()
+    return this.unlessPaused(() => this.whenBuilt(offset))
+  }
+
+  /**
+   * @internal Waits for work that needs the reput thread. Work that has begun continues after a
+   * pause. @throws {StoreError} {@link pause}
+   */
+  unlessPaused(work: () => Promise<void>): Promise<void> {
+    if (this.pause !== undefined) return Promise.reject(this.pause)
+    const { promise, resolve, reject } = deferred<void>()
+    this.#rejects.add(reject)
+    void work()
+      .then(resolve, reject)
+      .finally(() => this.#rejects.delete(reject))
+    return promise
+  }
+
+  /** @internal @param reason undefined when building continues */
+  notePause(reason: Reason | undefined): void {
+    const error = reason && new StoreError(reason.code, reason.message)
+    this.pause = error
+    if (error === undefined) return
+    // First resolve the calls whose offset was built before the pause.
+    this.onReput()
+    const rejects = [...this.#rejects]
+    setImmediate(() => {
+      for (const reject of rejects) reject(error)
+    })
   }
 
   onWritten(writtenOffset: number): void {

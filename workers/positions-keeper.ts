@@ -6,7 +6,6 @@ import { describeError, StoreError } from '../engine/base/errors.ts'
 import type { Logger } from '../engine/base/logger.ts'
 import { messagesIn, type StoredMessage } from '../engine/format/stored-message.ts'
 import { AppendOutcome } from '../engine/log/append-outcome.ts'
-import { whenBuiltSoon } from './building-pause.ts'
 import { foldPositions, POSITIONS_TOPIC, Positions, type PutAnyway } from './kept-positions.ts'
 import type { ThreadedStore } from './threaded-store.ts'
 
@@ -21,7 +20,7 @@ export function keepPositions(store: ThreadedStore, logger: Logger): void {
     isLoading = true
     try {
       const saved = await foldPositions(newestFirst(store))
-      store.listen(new Positions(store, putInto(store), saved, logger))
+      void new Positions(store, putInto(store), saved, logger)
       endHold()
     } catch (error) {
       // The store's errors may pass. Others mean that the records are not the library's.
@@ -37,8 +36,8 @@ export function keepPositions(store: ThreadedStore, logger: Logger): void {
     }
     isLoading = false
   }
-  const endHold = store.listen({
-    needsSegment: () => {
+  const endHold = store.holds.add('positions', {
+    holds: () => {
       if (!hasPositions(store)) return false
       if (!isLoading) void load()
       return true
@@ -83,8 +82,8 @@ export function keepCopiedPositions(store: ThreadedStore, logger: Logger): () =>
     store.wantFlush(store.log.writtenOffset)
     return true
   }
-  return store.listen({
-    needsSegment: ({ endOffset }) => {
+  return store.holds.add('positions', {
+    holds: ({ endOffset }) => {
       if (!hasPositions(store) || !isNeeded(endOffset)) return false
       if (store.log.obstacle === undefined || (isLoading && lastWarning === '')) return true
       warn("the disk needs free space: deleting the log library's positions before the master does")
@@ -101,7 +100,7 @@ function hasPositions(store: ThreadedStore): boolean {
 
 async function* newestFirst(store: ThreadedStore): AsyncGenerator<StoredMessage[]> {
   const { lastRecordEnd, nextQueueOffset } = store.tail(POSITIONS_TOPIC, 0)
-  await whenBuiltSoon(store, lastRecordEnd)
+  await store.progress.whenBuiltSoon(lastRecordEnd)
   const minOffset = store.minQueueOffset(POSITIONS_TOPIC, 0)
   for (let queueOffset = nextQueueOffset - 1; queueOffset >= minOffset; queueOffset -= 1) {
     const { records } = await store.read(POSITIONS_TOPIC, 0, { queueOffset, messageCountMax: 1 })

@@ -5,7 +5,7 @@ import { storeTimestampOf, type TimeBoundary } from '../engine/queue/queue-time-
 import type { ReadableQueue } from '../engine/queue/readable-queue.ts'
 import { lookUpInMemory } from './memory-look-up.ts'
 import type { BuiltTimeQuery } from './query-pool.ts'
-import { type NowOrLater, readerOf } from './store-reader.ts'
+import { type NowOrLater } from './store-reader.ts'
 import type { ThreadedStore } from './threaded-store.ts'
 
 export interface OffsetQuery {
@@ -23,10 +23,10 @@ export async function offsetByTime(
   query: OffsetQuery,
 ): Promise<number> {
   for (;;) {
-    const { unitsOffset } = readerOf(store)
+    const { unitsOffset } = store.reads
     const found = await search(store, queue, query)
     // A local search takes a segment that has left the disk meanwhile for expired.
-    if (readerOf(store).history === undefined || unitsOffset === readerOf(store).unitsOffset) {
+    if (store.reads.history === undefined || unitsOffset === store.reads.unitsOffset) {
       return found
     }
   }
@@ -41,7 +41,7 @@ export function storeTimeAt(
   queue: ReadableQueue,
   queueOffset: number,
 ): NowOrLater<number> {
-  const reader = readerOf(store)
+  const reader = store.reads
   const { history, patience } = reader
   if (history !== undefined && reader.isInHistory(queue, queueOffset)) {
     return patience.repeat(() => history.storeTimeOf(queue, queueOffset))
@@ -64,7 +64,7 @@ async function search(
   query: OffsetQuery,
 ): Promise<number> {
   const { topic, queueId } = queue
-  const reader = readerOf(store)
+  const reader = store.reads
   const { history, patience } = reader
   const inFiles = (minOffset: number): Promise<number> => {
     const builtCount = builtCountOf(queue)

@@ -4,7 +4,7 @@
  *
  *   check       housekeeping reads the free space, and the age of the oldest segment
  *   decide      at most one segment is deleted at a time
- *   review      the store's guard may keep it (`deletion-guard.ts`); a tier, until its upload
+ *   holds       whoever still needs it keeps it (`holds.ts`)
  *   streams     drop the segment's events, and save where that leaves them
  *   remove      the segment leaves the log: reads no longer find it, minimum offsets move up
  *   close       once no reader uses its memory, the mapping and the descriptor are closed
@@ -20,12 +20,10 @@ import type { CommitLog } from '../engine/log/commit-log.ts'
 import type { LogSegment } from '../engine/log/log-segment.ts'
 import { type DeletionReason, decideRetention } from '../engine/store/retention.ts'
 import type { StoreConfig } from '../engine/store/store-options.ts'
-import { pauseOf } from './building-pause.ts'
-import { type DeletionVerdict, explained, guardOf } from './deletion-guard.ts'
+import type { Holds } from './holds.ts'
 import type { Chore, DiskCheck, FromWorker, ToHousekeeping, ToReput } from './messages.ts'
-import { readerOf } from './store-reader.ts'
-import { streamsInUse } from './store-streams.ts'
-import { tierOf } from './tier/store-tier.ts'
+import type { StoreReader } from './store-reader.ts'
+import type { StoreStreams } from './store-streams.ts'
 
 /** Time between two checks while the disk is getting full. */
 const TIGHT_CHECK_MS = 1_000
@@ -55,11 +53,21 @@ export interface RetentionParts {
     readonly reputOffset: number
     /** Requests a flush of the log up to here. */
     wantFlush(offset: number): void
+    /** @internal */
+    readonly holds: Holds
+    /** @internal */
+    readonly reads: StoreReader
+    /** @internal */
+    readonly streams: StoreStreams | undefined
+    /** @internal */
+    readonly tier: { readonly keptReason: string | undefined } | undefined
+    /** @internal */
+    readonly progress: { readonly pause: StoreError | undefined }
   }
   readonly logger: Logger
   readonly askHousekeeping: (message: ToHousekeeping) => void
   readonly askReput: (message: ToReput) => void
-  /** Whether somebody still needs a segment that should be deleted. Then it is asked again. */
+  /** Whether a program's listener needs a segment. Of one in a tier, it gets only the range. */
   readonly isNeeded: (segment: LogSegment) => boolean
   /** Connections still hold parts of a deleted segment after the grace period. */
   readonly onHeld: (segment: LogSegment) => void
@@ -93,6 +101,9 @@ export class RetentionLoop {
 
   constructor(parts: RetentionParts) {
     this.#parts = parts
+    parts.store.holds.add('listeners', {
+      holds: (segment) => parts.isNeeded(segment as LogSegment),
+    })
   }
 
   /** Starts the checks, and trims what an earlier process left. */
@@ -132,8 +143,18 @@ export class RetentionLoop {
 
   /** Deletes the parts of queues and index that point before the local log. */
   trim(): void {
-    const logStartOffset = readerOf(this.#parts.store).unitsOffset
+    const logStartOffset = this.#parts.store.reads.unitsOffset
     if (logStartOffset > 0) this.#parts.askReput({ kind: 'trim', logStartOffset })
+  }
+
+  /** @internal Adds to a shortage of space why retention does not end it. */
+  explain(shortage: StoreError): StoreError {
+    const { holds, tier } = this.#parts.store
+    const reason = holds.localReason ?? tier?.keptReason
+    if (reason === undefined) return shortage
+    return new StoreError(shortage.code, `${shortage.message}; ${reason}`, {
+      cause: shortage.cause,
+    })
   }
 
   /** Handles a report of the housekeeping thread. */
@@ -165,13 +186,12 @@ export class RetentionLoop {
   #onChecked(check: DiskCheck): void {
     this.#isChecking = false
     if (this.#isClosed) return
-    const { config, log } = this.#parts.store
+    const { config, log, holds, tier } = this.#parts.store
     const oldest = log.segments.first
     const { isOldestFree, isBuilt } = this.#stateOf(oldest, check)
     const isAskedFor = oldest !== undefined && oldest.endOffset <= this.#askedUntilOffset
     const isTrimmed = this.#trims.some(({ offset }) => this.#isOldestBefore(offset))
     const waitMs = isTrimmed ? TRIM_CHECK_MS : WAITING_CHECK_MS
-    const tier = tierOf(this.#parts.store)
     const decision = decideRetention(config, {
       nowMs: log.clock(),
       space: check.space,
@@ -185,25 +205,24 @@ export class RetentionLoop {
       shortage: this.#shortageOf(check),
       logBytes: log.writtenOffset - log.segments.startOffset,
       // Streams are read from the local log alone.
-      isTiered: tier !== undefined && streamsInUse(this.#parts.store) === undefined,
+      isTiered: tier !== undefined && this.#parts.store.streams === undefined,
     })
-    const guard = guardOf(this.#parts.store)
-    guard?.onChecked(decision)
+    holds.noteChecked(decision)
     const { deletion } = decision
     const isDue = deletion !== undefined && oldest !== undefined
-    const verdict = isDue ? this.#review(oldest) : undefined
-    this.#reportShortage(decision.shortage && explained(this.#parts.store, decision.shortage))
+    const hold = isDue ? holds.find(oldest, tier ? 'local' : 'only') : undefined
+    this.#reportShortage(decision.shortage && this.explain(decision.shortage))
     this.#endTrims()
     if (this.#expiring !== undefined) this.#release(this.#expiring)
-    else if (isDue) {
-      if (verdict === 'delete' && !this.#parts.isNeeded(oldest)) {
-        const cause = isAskedFor && deletion === 'age' ? 'command' : deletion
-        if (tier === undefined) guard?.onDeleting(cause)
-        this.#takeOut(deletion)
-      } else if (verdict !== 'keep') this.#checkIn(waitMs)
+    else if (hold !== undefined) {
+      if (hold.reason === undefined) this.#checkIn(waitMs)
+    } else if (isDue) {
+      const cause = isAskedFor && deletion === 'age' ? 'command' : deletion
+      if (tier === undefined) holds.noteDeleting(cause)
+      this.#takeOut(deletion)
     } else if (isOldestFree && !isBuilt && (decision.isTight || isAskedFor || isTrimmed)) {
       this.#askForSync(oldest?.endOffset ?? 0)
-      if (pauseOf(this.#parts.store) === undefined) this.#checkIn(waitMs)
+      if (this.#parts.store.progress.pause === undefined) this.#checkIn(waitMs)
     } else this.#askedUntilOffset = 0
     if (this.#isCheckWanted) this.#checkIn(0)
     // A trim may have begun after this check was requested.
@@ -211,17 +230,9 @@ export class RetentionLoop {
     this.#checkIn(decision.isTight ? TIGHT_CHECK_MS : config.cleanResourceIntervalMs)
   }
 
-  #review({ endOffset }: LogSegment): DeletionVerdict {
-    const tier = tierOf(this.#parts.store)
-    if (tier === undefined) return guardOf(this.#parts.store)?.review(endOffset) ?? 'delete'
-    if (tier.has(endOffset)) return 'delete'
-    if (tier.problem !== undefined) this.failTrims(tier.problem)
-    return 'keep'
-  }
-
   /** While queues cannot be built, each further message would need more space later. */
   #shortageOf({ shortage }: DiskCheck): StoreError | undefined {
-    const pause = pauseOf(this.#parts.store)
+    const pause = this.#parts.store.progress.pause
     if (pause?.code === 'STORE_DISK_FULL') return pause
     return shortage && new StoreError(shortage.code, shortage.message)
   }
@@ -243,7 +254,7 @@ export class RetentionLoop {
     const { store, askReput } = this.#parts
     store.wantFlush(untilOffset)
     const isBuilding = store.reputOffset < untilOffset
-    const pause = pauseOf(store)
+    const pause = store.progress.pause
     if (isBuilding && pause !== undefined) this.failTrims(pause)
     if (isBuilding || performance.now() - this.#syncAskedMs < WAITING_CHECK_MS) return
     this.#syncAskedMs = performance.now()
@@ -255,7 +266,7 @@ export class RetentionLoop {
     this.#expiring = undefined
     this.#syncAskedMs = Number.NEGATIVE_INFINITY
     if (this.#isClosed) return
-    streamsInUse(this.#parts.store)?.noteRoom()
+    this.#parts.store.streams?.noteRoom()
     this.#parts.onRoomChange()
     this.trim()
     // Rejected appends and trims depend on this, so check again at once.
@@ -295,12 +306,12 @@ export class RetentionLoop {
     const remove = (): void => {
       if (this.#isClosed) return
       store.log.segments.shift()
-      const copy = tierOf(store) === undefined ? '' : ', which the tier has'
+      const copy = store.tier === undefined ? '' : ', which the tier has'
       logger.info(`deleting ${segment.path}${copy}: ${REASONS[reason]}`)
       this.#expiring = { segment, sinceMs: performance.now(), isReleased: false }
       this.#release(this.#expiring)
     }
-    const streams = streamsInUse(store)
+    const streams = store.streams
     if (streams === undefined) return remove()
     this.#expiring = { segment, sinceMs: performance.now(), isReleased: true }
     streams.trim(segment.endOffset).then(remove, (error: StoreError) => {
@@ -344,7 +355,11 @@ export class RetentionLoop {
     this.#isChecking = true
     const { store, askHousekeeping } = this.#parts
     const { startOffset } = store.log.segments
-    const check: Chore = { kind: 'check-disk', startOffset, isPaused: pauseOf(store) !== undefined }
+    const check: Chore = {
+      kind: 'check-disk',
+      startOffset,
+      isPaused: store.progress.pause !== undefined,
+    }
     askHousekeeping(check)
   }
 

@@ -15,7 +15,6 @@ import { nodeFileSystem } from '../engine/file/node-file-system.ts'
 import { closeDescriptor, type LogSegment } from '../engine/log/log-segment.ts'
 import type { MessageStore } from '../engine/store/message-store.ts'
 import type { StoreConfig } from '../engine/store/store-options.ts'
-import { explained } from './deletion-guard.ts'
 import type { Chore } from './messages.ts'
 import type { SharedState } from './shared-state.ts'
 
@@ -33,6 +32,8 @@ export interface SegmentAllocatorParts {
   /** The new segments are for this store's log. */
   readonly store: Pick<MessageStore, 'log' | 'layout' | 'openSegment'>
   readonly state: SharedState
+  /** Adds why retention frees no space. */
+  readonly explain: (shortage: StoreError) => StoreError
   readonly logger: Logger
   readonly askHousekeeping: (message: Chore) => void
   /** The log has a new segment. */
@@ -155,7 +156,7 @@ export class SegmentAllocator {
     this.#failedCode = code
     this.#failedOffset = startOffset
     this.#urgency = this.#urgency === 'running' ? 'failed' : 'none'
-    this.#parts.store.log.reportSegmentFailure(explained(this.#parts.store, error))
+    this.#parts.store.log.reportSegmentFailure(this.#parts.explain(error))
     this.#parts.onFailure()
     clearTimeout(this.#timer)
     this.#timer = setTimeout(() => this.retry(), RETRY_MS)

@@ -33,14 +33,10 @@ export interface StoreListener {
   onReadOnly?(error: StoreError): void
 }
 
-type SegmentRange = Pick<LogSegment, 'startOffset' | 'endOffset'>
-
 /** With events that are not public. */
 export interface QueueListener extends StoreListener {
   /** Queues are gone, and begin again at offset 0. */
   onQueuesDeleted?(): void
-  /** Like `needsSegment`, for a listener that can just as well read the records in a tier. */
-  needsRecords?(segment: SegmentRange): boolean
 }
 
 /** Passes events on to all listeners. */
@@ -85,13 +81,6 @@ export class StoreListeners implements Required<StoreListener> {
 
   needsSegment(segment: LogSegment): boolean {
     return this.#listeners.some((listener) => listener.needsSegment?.(segment) === true)
-  }
-
-  /** The last copy of a segment is to go. Of one in a tier, listeners get only the range. */
-  needsRecords(segment: SegmentRange): boolean {
-    return this.#listeners.some(
-      (one) => (one.needsRecords?.(segment) ?? one.needsSegment?.(segment as LogSegment)) === true,
-    )
   }
 
   onSegmentHeld(segment: LogSegment): void {

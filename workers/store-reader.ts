@@ -20,10 +20,9 @@ import type { AnswerLimits } from '../engine/read/answer-limits.ts'
 import { GetStatus } from '../engine/read/get-status.ts'
 import type { HistoryUnits } from '../engine/read/history-units.ts'
 import { copyOf, type LogSpan, Missing } from '../engine/read/log-span.ts'
-import { partsOf } from '../engine/read/message-reader.ts'
 import { createQueueRecords, type QueueRecords } from '../engine/read/queue-records.ts'
 import { type GetRequest, ResidentReader } from '../engine/read/resident-reader.ts'
-import { filesOf, type MessageStore } from '../engine/store/message-store.ts'
+import { type MessageStore } from '../engine/store/message-store.ts'
 import { CachedSource } from './cached-source.ts'
 import { Leases } from './leases.ts'
 import { isPassing, PatientReads } from './patient-reads.ts'
@@ -80,13 +79,6 @@ export interface StreamRequest extends Pick<GetRequest, 'queueOffset' | 'message
   readonly name: string
 }
 
-const readers = new WeakMap<object, StoreReader>()
-
-/** The reader of a threaded store. It is not a member, because the store's type is public. */
-export function readerOf(store: { readonly log: MessageStore['log'] }): StoreReader {
-  return readers.get(store.log)!
-}
-
 /**
  * Reads that wait throw a {@link StoreError} as {@link PatientReads} describes. A read that has to
  * be repeated never throws at once, but returns a promise.
@@ -114,8 +106,7 @@ export class StoreReader {
     this.patience = new PatientReads(logger)
     this.#waiting = new WaitingReads((missing) => this.#load(missing), this.patience)
     this.#source = localSource(store, loadFiles)
-    this.#resident = new ResidentReader({ ...partsOf(store.reader), source: this.#source })
-    readers.set(store.log, this)
+    this.#resident = new ResidentReader({ ...store.reader.parts, source: this.#source })
   }
 
   get source(): SegmentSource {
@@ -125,7 +116,7 @@ export class StoreReader {
   /** Replaces the source, usually by one that falls back on it. */
   set source(source: SegmentSource) {
     this.#source = source
-    this.#resident = new ResidentReader({ ...partsOf(this.#store.reader), source })
+    this.#resident = new ResidentReader({ ...this.#store.reader.parts, source })
   }
 
   /**
@@ -369,7 +360,7 @@ export class StoreReader {
 }
 
 function localSource(store: MessageStore, loadFiles: LoadFiles): SegmentSource {
-  if (canMap(filesOf(store))) return new MappedSource(partsOf(store.reader).source, loadFiles)
+  if (canMap(store.files)) return new MappedSource(store.reader.parts.source, loadFiles)
   return new CachedSource(store.log, new SegmentLoader(store.log.segments, store.failures))
 }
 

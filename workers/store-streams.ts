@@ -20,10 +20,9 @@ import type { Steps } from '../engine/stream/stream-steps.ts'
 import { CorruptStreamFile } from '../engine/stream/unit-files.ts'
 import type { ToReput } from './messages.ts'
 import { isPassing } from './patient-reads.ts'
-import type { StoreListener, StoreListeners } from './store-listener.ts'
-import { type NowOrLater, readerOf } from './store-reader.ts'
+import type { StoreListener } from './store-listener.ts'
+import { type NowOrLater, type StoreReader } from './store-reader.ts'
 import { PageRead, PageSource, type StreamPage } from './stream-pages.ts'
-import { readStream } from './stream-records.ts'
 import { runSteps, type StepDriver } from './stream-steps.ts'
 
 export type { StreamPage } from './stream-pages.ts'
@@ -36,6 +35,7 @@ const CHECKPOINT_BYTES = 256 * MIB
 /** The parts of a threaded store that its streams use. */
 interface Store {
   readonly log: CommitLog
+  readonly reads: StoreReader
   readonly layout: { readonly work: string; readonly logFolders: readonly string[] }
   readonly progress: { whenFlushed(offset: number): Promise<void> }
   readonly deletions: { untilOffsetOf(topic: string): number }
@@ -45,43 +45,9 @@ interface Threads {
   askReput(message: ToReput): void
 }
 
-interface Slot {
-  readonly open: () => StoreStreams
-  streams: StoreStreams | undefined
-}
-
-const slots = new WeakMap<CommitLog, Slot>()
-
-/** The streams of a store. They are not a member, because the store's type is public. */
-export function streamsOf({ log }: Pick<Store, 'log'>): StoreStreams {
-  const slot = slots.get(log)!
-  slot.streams ??= slot.open()
-  return slot.streams
-}
-
-/** Undefined while a store has never had streams. */
-export function streamsInUse({ log }: Pick<Store, 'log'>): StoreStreams | undefined {
-  return slots.get(log)?.streams
-}
-
-/** Call it before anybody else listens. A failure is logged, and each use tries again. */
-export async function openStreams(
-  store: Store,
-  listeners: StoreListeners,
-  threads: Threads,
-  logger: Logger,
-): Promise<void> {
-  const open = () => new StoreStreams(store, listeners, threads, logger)
-  const slot: Slot = { open, streams: undefined }
-  slots.set(store.log, slot)
-  readerOf(store).stream = (request) => readStream(streamsOf(store), request)
-  listeners.add({
-    onWritten: (offset) => slot.streams?.noteWritten(offset),
-    onTakenBack: () => slot.streams?.noteTakenBack(),
-  })
-  const files = nodeFileSystem()
-  const paths = [streamEndsPath(store.layout.work), streamsFolder(store.layout.work)]
-  if (paths.some((path) => files.exists(path))) await streamsOf(store).settled()
+/** Whether a store has ever had streams. */
+export function hasStreams(work: string): boolean {
+  return [streamEndsPath(work), streamsFolder(work)].some((path) => nodeFileSystem().exists(path))
 }
 
 export class StoreStreams extends LiveStreams {
@@ -241,7 +207,7 @@ export class StoreStreams extends LiveStreams {
     let read = begun
     let version = this.#version
     let isRebuilt = false
-    return readerOf(this.#store).patience.repeat(async () => {
+    return this.#store.reads.patience.repeat(async () => {
       for (;;) {
         await (this.isReady ? nextTurn() : this.whenReady())
         this.#assertOpen()

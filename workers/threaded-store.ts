@@ -15,8 +15,8 @@ import { WRITE_BACK_BYTES } from '../engine/log/log-flusher.ts'
 import type { QueueTail } from '../engine/log/queue-tail.ts'
 import type { ReadableQueue } from '../engine/queue/readable-queue.ts'
 import type { GetResult } from '../engine/read/get-result.ts'
-import { type GetRequest, type MessageReader, partsOf } from '../engine/read/message-reader.ts'
-import { builtCountsOf, MessageStore } from '../engine/store/message-store.ts'
+import { type GetRequest, type MessageReader } from '../engine/read/message-reader.ts'
+import { MessageStore } from '../engine/store/message-store.ts'
 import {
   changeStoreConfig,
   type StoreConfig,
@@ -24,10 +24,10 @@ import {
 } from '../engine/store/store-options.ts'
 import { type BackgroundScrub, startScrub } from './background-scrub.ts'
 import { reportBuild } from './build-report.ts'
-import { unlessPaused } from './building-pause.ts'
 import { ColdReader } from './cold-reader.ts'
+import { Holds } from './holds.ts'
 import { startJobs } from './late-threads.ts'
-import { allowCuts } from './live-cut.ts'
+import { LiveCuts } from './live-cut.ts'
 import { LogProgress } from './log-progress.ts'
 import type { Report } from './messages.ts'
 import { prepareStore, type StoreStart } from './prepare-store.ts'
@@ -38,12 +38,12 @@ import { SegmentAllocator } from './segment-allocator.ts'
 import { SharedState } from './shared-state.ts'
 import { type StoreListener, StoreListeners } from './store-listener.ts'
 import { type ReadResult, StoreReader } from './store-reader.ts'
-import { openStreams, streamsInUse } from './store-streams.ts'
+import { hasStreams, StoreStreams } from './store-streams.ts'
 import type { StoreJobs } from './store-threads.ts'
-import { deliverReport } from './thread-reports.ts'
+import { readStream } from './stream-records.ts'
 import type { ThreadedStoreOptions } from './threaded-store-options.ts'
 import { openTier } from './tier/open-tier.ts'
-import { tierOf } from './tier/store-tier.ts'
+import type { StoreTier } from './tier/store-tier.ts'
 import { TopicDeletions } from './topic-deletions.ts'
 
 export type { StoreListener } from './store-listener.ts'
@@ -60,13 +60,22 @@ export class ThreadedStore extends Lifecycle {
   /** Can limit what is built, and so what consumers get. */
   readonly building: ReputListener
   readonly deletions: TopicDeletions
+  /** @internal Everybody who may need a segment that is due for deletion. */
+  readonly holds = new Holds()
+  /** @internal The one way to read. */
+  readonly reads: StoreReader
+  /** @internal */
+  readonly cuts: LiveCuts
+  /** @internal Set while the store opens, if it has one. */
+  tier: StoreTier | undefined
+  /** @internal Undefined while the store has never had any, see {@link useStreams}. */
+  streams: StoreStreams | undefined
   #config: StoreConfig
   readonly #state = new SharedState()
   readonly #store: MessageStore
   readonly #threads: StoreJobs
   readonly #listeners = new StoreListeners(this.progress)
   readonly #logger: Logger
-  readonly #reads: StoreReader
   readonly #queries: QueryPool
   readonly #cold: ColdReader
   readonly #scrub: BackgroundScrub
@@ -79,8 +88,8 @@ export class ThreadedStore extends Lifecycle {
   /**
    * Opens the store in a directory, and creates the directory when it is missing.
    * @param batchTopics topics that store batches as one record, see {@link keepBatches}
-   * @param isOwnerReady no segment is deleted while it is false: the owner's listeners, which know
-   * what is still needed, can only be added to an open store
+   * @param isOwnerReady no segment is deleted while it is false: the owner can add its holds only to
+   * an open store
    * @throws {StoreError} see {@link MessageStore.open}; `STORE_OPTION_INVALID`,
    * `STORE_WORKER_FAILED`
    */
@@ -93,7 +102,7 @@ export class ThreadedStore extends Lifecycle {
   ): Promise<ThreadedStore> {
     const start = await prepareStore(directory, options, batchTopics)
     const store = new ThreadedStore(start, hasReaders)
-    store.listen({ needsSegment: () => !isOwnerReady() })
+    store.holds.add('assembly', { holds: () => !isOwnerReady() })
     try {
       await store.#threads.ready()
     } catch (error) {
@@ -102,8 +111,9 @@ export class ThreadedStore extends Lifecycle {
       throw error
     }
     store.markOpen()
-    await openTier(store, store.#listeners, builtCountsOf(store.#store), start.logger)
-    await openStreams(store, store.#listeners, store.#threads, start.logger)
+    await openTier(store, store.#listeners, store.#store.builtCounts, start.logger)
+    // A failure is logged, and each use tries again.
+    if (hasStreams(store.layout.work)) await store.useStreams().settled()
     const { recovered } = store.#store
     reportBuild(start.logger, store, recovered)
     store.#allocator.start(recovered.segment, store.config)
@@ -137,6 +147,8 @@ export class ThreadedStore extends Lifecycle {
     this.deletions = new TopicDeletions({
       store: this.#store,
       askReput: (message) => this.#threads.askReput(message),
+      deletedOffsetOf: (topic) => this.reads.history?.deletedOffsetOf(topic) ?? 0,
+      dropStreams: () => this.streams?.dropDeleted(),
       onDeleted: () => {
         this.#listeners.onQueuesDeleted()
         this.#listeners.onReput(this.#state.reputOffset)
@@ -144,7 +156,7 @@ export class ThreadedStore extends Lifecycle {
     })
     const { recovered, layout, failures } = this.#store
     const isShared = start.threads === 'shared'
-    const { readAhead } = partsOf(this.#store.reader).source
+    const { readAhead } = this.#store.reader.parts.source
     this.#cold = new ColdReader(failures, isShared ? undefined : readAhead)
     const { endOffset, redoFromOffset, cutOffset, restartOffsets, wasAborted } = recovered
     const { segmentBytes } = this.log.segments
@@ -154,13 +166,14 @@ export class ThreadedStore extends Lifecycle {
     this.#state.start(writable, recovered)
     if (start.isBuildingLimited) this.building.limit(0)
     const warm = this.warm.bind(this)
-    this.#reads = new StoreReader(this.#store, warm, logger)
-    const { patience } = this.#reads
+    this.reads = new StoreReader(this.#store, warm, logger)
+    this.reads.stream = (request) => readStream(this.useStreams(), request)
+    const { patience } = this.reads
     const queryParts = { files, layout, config, segmentBytes, warm, failures, patience }
     this.#queries = new QueryPool(queryParts)
     this.#scrub = startScrub(this, { files, layout, logger })
     const begin = { endOffset, redoFromOffset, cutOffset, restartOffsets, wasAborted }
-    const counts = builtCountsOf(this.#store).buffer
+    const counts = this.#store.builtCounts.buffer
     const setup = { directory, config, segmentBytes, hasReaders, counts, ...begin }
     this.#threads = startJobs(this.#state, setup, {
       threads: start.threads,
@@ -171,7 +184,7 @@ export class ThreadedStore extends Lifecycle {
     this.retention = this.#createRetention()
     const workers = { threads: this.#threads, allocator: this.#allocator, scrub: this.#scrub }
     const [engine, state, listeners] = [this.#store, this.#state, this.#listeners]
-    allowCuts({ engine, state, listeners, logger, ...workers })
+    this.cuts = new LiveCuts(this, { engine, state, listeners, logger, ...workers })
   }
 
   /** The settings as they are now. */
@@ -205,6 +218,11 @@ export class ThreadedStore extends Lifecycle {
     return this.#store.reader
   }
 
+  /** @internal */
+  get topicNames(): MessageStore['topicNames'] {
+    return this.#store.topicNames
+  }
+
   get layout(): MessageStore['layout'] {
     return this.#store.layout
   }
@@ -234,6 +252,12 @@ export class ThreadedStore extends Lifecycle {
 
   unref(): void {
     this.#threads.unref()
+  }
+
+  /** @internal The named streams. Their first use loads them. */
+  useStreams(): StoreStreams {
+    this.streams ??= new StoreStreams(this, this.#listeners, this.#threads, this.#logger)
+    return this.streams
   }
 
   /** @returns a function that ends it */
@@ -275,17 +299,17 @@ export class ThreadedStore extends Lifecycle {
    * @throws {StoreError} `STORE_IO_FAILED`
    */
   read(topic: string, queueId: number, request: GetRequest): Promise<ReadResult> {
-    return this.#reads.copyQueue(topic, queueId, request)
+    return this.reads.copyQueue(topic, queueId, request)
   }
 
   /** Copies the record that starts at a physical offset, if one does. @throws as {@link read} */
   readRecord(physicalOffset: number): Promise<Buffer | undefined> {
-    return this.#reads.copyRecord(physicalOffset)
+    return this.reads.copyRecord(physicalOffset)
   }
 
   /** Offset of the oldest message that can be read. */
   minQueueOffset(topic: string, queueId: number): number {
-    return this.#reads.minQueueOffset(topic, queueId)
+    return this.reads.minQueueOffset(topic, queueId)
   }
 
   /** Queue offset of the next message. */
@@ -346,7 +370,7 @@ export class ThreadedStore extends Lifecycle {
   async deleteTopic(topic: string, untilOffset?: number): Promise<void> {
     this.#commitStaged()
     const offset = untilOffset ?? this.log.writtenOffset
-    const deleted = unlessPaused(this, () => this.deletions.delete(topic, offset))
+    const deleted = this.progress.unlessPaused(() => this.deletions.delete(topic, offset))
     this.wantFlush(this.log.writtenOffset)
     await deleted
   }
@@ -397,9 +421,9 @@ export class ThreadedStore extends Lifecycle {
     this.#allocator.stop()
     this.retention.close(reason)
     this.deletions.fail(reason)
-    this.#reads.close()
-    await tierOf(this)?.close(isClean)
-    await streamsInUse(this)?.close(isClean)
+    this.reads.close()
+    await this.tier?.close(isClean)
+    await this.streams?.close(isClean)
     await Promise.all([this.#queries.close(), this.#scrub.close(), this.#cold.close()])
     const isBuilt = this.reputOffset >= this.log.writtenOffset
     const isLastKnown = isBuilt && this.lastRecordOffset >= 0
@@ -414,6 +438,7 @@ export class ThreadedStore extends Lifecycle {
 
   #onWritten(writtenOffset: number, timestampMs: number, queues: readonly QueueTail[]): void {
     this.#state.publishWritten(writtenOffset, timestampMs)
+    this.streams?.noteWritten(writtenOffset)
     this.#listeners.onWritten(writtenOffset, queues)
     this.building.onWritten(writtenOffset)
     this.#threads.onWritten?.(writtenOffset, queues)
@@ -427,6 +452,7 @@ export class ThreadedStore extends Lifecycle {
   #onTakenBack(fromOffset: number, error: StoreError): void {
     const isFinal = this.log.refusal !== undefined
     this.#logger.error(`${isFinal ? `${READ_ONLY}: ` : ''}${describeError(error)}`)
+    this.streams?.noteTakenBack()
     this.#listeners.onTakenBack(fromOffset, error)
     if (this.log.refusal !== undefined) this.#reportReadOnly(error)
   }
@@ -439,11 +465,36 @@ export class ThreadedStore extends Lifecycle {
   }
 
   #onMessage(message: Report): void {
-    if (message.kind === 'flushed') this.#onFlushed()
-    else if (message.kind === 'reput') this.#onReput()
-    else if (message.kind === 'trimmed') this.#store.forgetFiles(message.paths)
-    else if (message.kind === 'warning') this.#logger.warn(message.message)
-    else deliverReport(message, this, this.#allocator)
+    switch (message.kind) {
+      case 'flushed':
+        return this.#onFlushed()
+      case 'reput':
+        return this.#onReput()
+      case 'trimmed':
+        return this.#store.forgetFiles(message.paths)
+      case 'warning':
+        return this.#logger.warn(message.message)
+      case 'prepared':
+        if (this.status === 'open') this.#allocator.onPrepared(message.startOffset)
+        return
+      case 'not-prepared':
+        if (this.status === 'open') this.#allocator.onFailed(message.startOffset, message)
+        return
+      case 'paused':
+        this.progress.notePause(message.reason)
+        return this.retention.checkSoon()
+      case 'disk-checked':
+        if (this.status === 'open') this.#allocator.onDiskChecked(message.space, this.#config)
+        return this.retention.receive(message)
+      case 'segment-deleted':
+      case 'segment-not-deleted':
+        return this.retention.receive(message)
+      case 'deletions-saved':
+      case 'topic-deleted':
+      case 'queue-deleted':
+        return this.deletions.receive(message)
+      default:
+    }
   }
 
   #onFlushed(): void {
@@ -463,6 +514,7 @@ export class ThreadedStore extends Lifecycle {
       state: this.#state,
       logger: this.#logger,
       askHousekeeping: (message) => this.#threads.askHousekeeping(message),
+      explain: (shortage) => this.retention.explain(shortage),
       onTaken: () => this.#listeners.onReady(),
       onFailure: () => {
         this.retention.checkSoon()
@@ -477,10 +529,9 @@ export class ThreadedStore extends Lifecycle {
       logger: this.#logger,
       askHousekeeping: (message) => this.#threads.askHousekeeping(message),
       askReput: (message) => this.#threads.askReput(message),
-      isNeeded: (segment) =>
-        this.#listeners[tierOf(this) ? 'needsSegment' : 'needsRecords'](segment),
+      isNeeded: (segment) => this.#listeners.needsSegment(segment),
       onHeld: (segment) => {
-        this.#reads.leases.recall(segment)
+        this.reads.leases.recall(segment)
         this.#listeners.onSegmentHeld(segment)
       },
       onRoomChange: () => {

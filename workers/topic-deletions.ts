@@ -4,8 +4,6 @@ import type { QueueTail } from '../engine/log/queue-tail.ts'
 import { DeletedTopics } from '../engine/queue/deleted-topics.ts'
 import type { MessageStore } from '../engine/store/message-store.ts'
 import type { DeletionReport, ToReput } from './messages.ts'
-import { readerOf } from './store-reader.ts'
-import { streamsInUse } from './store-streams.ts'
 
 interface Deletion {
   readonly topic: string
@@ -19,6 +17,10 @@ export interface TopicDeletionParts {
   readonly askReput: (message: ToReput) => void
   /** Queues are gone. Consumers may wait at offsets that they no longer have. */
   readonly onDeleted: () => void
+  /** @internal The deletions that a tier knows. */
+  readonly deletedOffsetOf: (topic: string) => number
+  /** @internal Drops the streams of deleted topics. */
+  readonly dropStreams: () => Promise<void> | undefined
 }
 
 /** The event loop's view of the queues that the reput thread is deleting. */
@@ -46,7 +48,7 @@ export class TopicDeletions {
   untilOffsetOf(topic: string): number {
     const own = this.#untilOffsets.get(topic) ?? this.#earlier.untilOffsetOf(topic)
     // A replica may have begun after the deletion.
-    return Math.max(own, readerOf(this.#parts.store).history?.deletedOffsetOf(topic) ?? 0)
+    return Math.max(own, this.#parts.deletedOffsetOf(topic))
   }
 
   /**
@@ -67,7 +69,7 @@ export class TopicDeletions {
     await saved.promise
     await done.promise
     this.#untilOffsets.set(topic, untilOffset)
-    await streamsInUse(store)?.dropDeleted()
+    await this.#parts.dropStreams()
   }
 
   /** Deletes one queue, of which everything is built, and resolves when it is gone. */

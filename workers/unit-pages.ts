@@ -10,21 +10,20 @@ import { BatchUnits } from '../engine/read/batch-units.ts'
 import { BuiltUnits } from '../engine/read/built-units.ts'
 import type { HistoryUnits } from '../engine/read/history-units.ts'
 import type { Missing } from '../engine/read/log-span.ts'
-import { readerOf } from './store-reader.ts'
 import type { ThreadedStore } from './threaded-store.ts'
 
 const PAGE_UNITS = 256
 
 /** Consecutive units of a plain queue. */
 export class UnitPage {
-  readonly #store: Pick<ThreadedStore, 'log'>
+  readonly #store: Pick<ThreadedStore, 'reads'>
   readonly #units: BuiltUnits
   /** Stands in for the built units. */
   #history: HistoryUnits | undefined
   #firstOffset = 0
   #count = 0
 
-  constructor(store: Pick<ThreadedStore, 'reputOffset' | 'log'>) {
+  constructor(store: Pick<ThreadedStore, 'reputOffset' | 'reads'>) {
     this.#store = store
     this.#units = new BuiltUnits(PAGE_UNITS, () => store.reputOffset)
   }
@@ -35,7 +34,7 @@ export class UnitPage {
     // The read may throw.
     this.#count = 0
     this.#history = undefined
-    const reader = readerOf(this.#store)
+    const reader = this.#store.reads
     if (reader.isInHistory(queue, queueOffset)) {
       this.#history = reader.historyUnitsIn(missing, queue, queueOffset)
       this.#count = this.#history?.count ?? 0
@@ -71,7 +70,7 @@ export async function readUnits(
   fromOffset: number,
   endOffset: number,
 ): Promise<QueueUnit[]> {
-  const reader = readerOf(store)
+  const reader = store.reads
   const next = queue instanceof BatchQueue ? batchPages(store, queue) : plainPages(store, queue)
   const found: QueueUnit[] = []
   for (let offset = fromOffset; offset < endOffset; ) {
@@ -99,7 +98,7 @@ function plainPages(store: ThreadedStore, queue: ConsumeQueue): Pages {
 }
 
 function batchPages(store: ThreadedStore, queue: BatchQueue): Pages {
-  const reader = readerOf(store)
+  const reader = store.reads
   const built = new BatchUnits(PAGE_UNITS, () => store.reputOffset)
   const read = (first: number, missing: Missing) => {
     if (reader.isInHistory(queue, first)) {

@@ -42,8 +42,7 @@ import type { CommitLogListener, UrgencyListener } from './commit-log-listener.t
 import type { LogSegment } from './log-segment.ts'
 import type { LogSegments } from './log-segments.ts'
 import type { QueueTail } from './queue-tail.ts'
-import { noteStaging, type StagingRoom, stagingBytesFor } from './staging.ts'
-import { writeObservers } from './write-observer.ts'
+import { type StagingRoom, stagingBytesFor } from './staging.ts'
 
 /**
  * Room beside the staging buffer, see {@link CommitLog.memory}. Only the part in use takes memory.
@@ -60,10 +59,9 @@ export interface CommitLogConfig {
   readonly clock?: Clock | undefined
 }
 
-/** Continues at an earlier offset of a log that was cut. Not a member: the type is public. */
-export let rewindLog: (log: CommitLog, segment: LogSegment, endOffset: number) => void
-
 export class CommitLog {
+  /** @internal Sees the bytes of each write that has succeeded, which are valid during the call. */
+  writeObserver: ((physicalOffset: number, bytes: Buffer, lengthBytes: number) => void) | undefined
   readonly segments: LogSegments
   /** The source of store timestamps. Whatever compares with them uses it too. */
   readonly clock: Clock
@@ -99,14 +97,6 @@ export class CommitLog {
   /** The file may hold parts of failed writes up to this physical offset; 0 for none. */
   #staleEnd = 0
 
-  static {
-    rewindLog = (log, segment, endOffset) => {
-      log.#segment = segment
-      log.#stagedStart = endOffset
-      log.#staleEnd = 0
-    }
-  }
-
   /** @param log `endOffset` is the physical offset of the next record, in the last of `segments` */
   constructor(
     files: FileSystem,
@@ -124,7 +114,7 @@ export class CommitLog {
     const stagingBytes = stagingBytesFor(config.messageBytesMax)
     this.memory = LinearMemory.reserve(stagingBytes + APPENDER_BYTES)
     const staging = new ChecksumBuffer(stagingBytes, this.memory)
-    this.#staging = noteStaging(this, staging.bytes)
+    this.#staging = staging.bytes
     this.#encoder = new RecordEncoder(staging)
   }
 
@@ -160,7 +150,7 @@ export class CommitLog {
     if (stagingBytes <= this.#staging.length) return
     this.commitStaged()
     const staging = new ChecksumBuffer(stagingBytes)
-    this.#staging = noteStaging(this, staging.bytes)
+    this.#staging = staging.bytes
     this.#encoder = new RecordEncoder(staging)
   }
 
@@ -247,6 +237,18 @@ export class CommitLog {
     } finally {
       this.#isUrgent = false
     }
+  }
+
+  /** @internal The records that are written next, or were just written. */
+  get stagingBuffer(): Buffer {
+    return this.#staging
+  }
+
+  /** @internal Continues at an earlier offset, after the files were cut. */
+  rewind(segment: LogSegment, endOffset: number): void {
+    this.#segment = segment
+    this.#stagedStart = endOffset
+    this.#staleEnd = 0
   }
 
   /** Checks a message against the limits (CommitLog.asyncPutMessage, MessageExtEncoder.encode). */
@@ -391,7 +393,7 @@ export class CommitLog {
     }
     this.#staleEnd = 0
     this.#segmentFailure = undefined
-    writeObservers.get(this)?.(this.#stagedStart, this.#staging, this.#stagedBytes)
+    this.writeObserver?.(this.#stagedStart, this.#staging, this.#stagedBytes)
     return this.#endWrite()
   }
 

@@ -19,16 +19,3 @@ export function stagingBytesFor(messageBytesMax: number): number {
   const wantedBytes = messageBytesMax + RECORD_OVERHEAD_BYTES_MAX
   return alignUp(Math.max(wantedBytes, STAGING_BYTES_MIN), PAGE_BYTES)
 }
-
-/** By commit log. They are not members, because the log's type is public. */
-const buffers = new WeakMap<object, Buffer>()
-
-export function noteStaging(log: object, buffer: Buffer): Buffer {
-  buffers.set(log, buffer)
-  return buffer
-}
-
-/** The records that a log writes next, or has just written. */
-export function stagingOf(log: object): Buffer {
-  return buffers.get(log)!
-}

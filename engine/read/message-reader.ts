@@ -22,16 +22,11 @@ interface ReaderParts extends ResidentReaderParts {
   readonly source: MappedLog
 }
 
-const parts = new WeakMap<MessageReader, ReaderParts>()
-
-/** What a reader is made of. They are not members, because the reader's type is public. */
-export function partsOf(reader: MessageReader): ReaderParts {
-  return parts.get(reader)!
-}
-
 export class MessageReader {
   /** Upper limits for every response. */
   limits: AnswerLimits = ANSWER_LIMITS
+  /** @internal For readers with another source. */
+  readonly parts: ReaderParts
   readonly #log: CommitLog
   readonly #mapped: MappedLog
   readonly #resident: ResidentReader
@@ -42,8 +37,8 @@ export class MessageReader {
     this.#log = log
     this.#mapped = new MappedLog(log)
     const limits = (): AnswerLimits => this.limits
-    parts.set(this, { log, source: this.#mapped, reputOffset, delayLevels, limits })
-    this.#resident = new ResidentReader(partsOf(this))
+    this.parts = { log, source: this.#mapped, reputOffset, delayLevels, limits }
+    this.#resident = new ResidentReader(this.parts)
   }
 
   /**

@@ -57,7 +57,7 @@ import {
   type RecoveryPlan,
   recoverStore,
 } from './store-recovery.ts'
-import { setTopicNames, TopicNames } from './topic-names.ts'
+import { TopicNames } from './topic-names.ts'
 
 /** The directory to open, with its settings. */
 export interface MessageStorePlace {
@@ -79,6 +79,8 @@ export interface PreparedStore {
   readonly layout: StoreLayout
   readonly lock: StoreLock
   readonly plan: RecoveryPlan
+  /** @internal */
+  readonly names: TopicNames
 }
 
 export interface MessageStoreParts extends MessageStorePlace {
@@ -101,23 +103,13 @@ interface StoreStop {
   readonly isBuilt?: boolean
 }
 
-/** Carries the names from `prepare` to `open`, outside of the public types. */
-const namesOfLocked = new WeakMap<StoreLock, TopicNames>()
-const builtCounts = new WeakMap<MessageStore, BuiltCounts>()
-
-/** The table that a store's reput has to write. It is not a member, because the type is public. */
-export function builtCountsOf(store: MessageStore): BuiltCounts {
-  return builtCounts.get(store)!
-}
-
-const disks = new WeakMap<MessageStore, FileSystem>()
-
-/** The file system that a store was opened with. */
-export function filesOf(store: MessageStore): FileSystem {
-  return disks.get(store)!
-}
-
 export class MessageStore {
+  /** @internal The table that the store's reput has to write. */
+  readonly builtCounts = new BuiltCounts()
+  /** @internal */
+  readonly files: FileSystem
+  /** @internal */
+  readonly topicNames: TopicNames
   readonly layout: StoreLayout
   readonly config: StoreConfig
   readonly log: CommitLog
@@ -126,7 +118,6 @@ export class MessageStore {
   readonly failures: ReadFailures
   /** Result of the recovery. */
   readonly recovered: RecoveredStore
-  readonly #files: FileSystem
   readonly #lock: StoreLock
   readonly #queues = new Map<string, (ConsumeQueue | undefined)[]>()
   /** Topics that store batches whole, with their queues by id. */
@@ -157,10 +148,9 @@ export class MessageStore {
       lockStore({ files, layout }, lock)
       const names = new TopicNames(files, layout)
       names.adopt(place.batchTopics ?? [])
-      namesOfLocked.set(lock, names)
       resumeTruncation({ files, layout, logger: place.logger })
       for (const topic of place.batchTopics ?? []) keepBatchesOf(files, layout, topic)
-      return { layout, lock, plan: planRecovery({ ...place, layout }) }
+      return { layout, lock, names, plan: planRecovery({ ...place, layout }) }
     } catch (error) {
       lock?.release()
       throw openError(error, directory)
@@ -182,14 +172,12 @@ export class MessageStore {
     }
   }
 
-  private constructor(parts: MessageStoreParts, { layout, lock, plan }: PreparedStore) {
+  private constructor(parts: MessageStoreParts, { layout, lock, plan, names }: PreparedStore) {
     const { files, config, logger, scannedRuns = new Map() } = parts
     this.layout = layout
     this.config = config
     this.failures = new ReadFailures(logger)
-    builtCounts.set(this, new BuiltCounts())
-    disks.set(this, files)
-    this.#files = files
+    this.files = files
     this.#lock = lock
     this.#descriptors = new DescriptorCache(files, {
       intent: 'read',
@@ -208,7 +196,6 @@ export class MessageStore {
     saveLogFolders(opening, layout)
     this.tails = new QueueTails((topic, queueId) => this.#findQueueEnd(topic, queueId))
     const place = { files: opening, layout, config, logger }
-    const names = namesOfLocked.get(lock)!
     this.recovered = recoverStore({ ...place, names }, plan, scannedRuns, this.tails)
     // The recovery may restore such a topic.
     for (const topic of listTopics(files, layout.batchConsumeQueue))
@@ -217,7 +204,7 @@ export class MessageStore {
     unlessFull(() => this.#warnOfSlowPreparation(logger))
     const logConfig = { ...config, clock: parts.clock }
     this.log = new CommitLog(files, this.recovered, logConfig, parts.listener)
-    setTopicNames(this, names)
+    this.topicNames = names
     if (this.recovered.nextSegment !== undefined) this.log.offerSegment(this.recovered.nextSegment)
     this.reader = new MessageReader(
       this.log,
@@ -241,7 +228,7 @@ export class MessageStore {
 
   #warnOfSlowPreparation(logger: Logger): void {
     const { path, fd } = this.recovered.segment
-    if (this.#files.allocate(fd, 0, DISK_BLOCK_BYTES, true)) return
+    if (this.files.allocate(fd, 0, DISK_BLOCK_BYTES, true)) return
     const effect = 'each new segment is filled with zeros, which takes longer'
     logger.warn(`the file system of ${path} cannot reserve blocks (fallocate): ${effect}`)
   }
@@ -265,7 +252,7 @@ export class MessageStore {
     if (queue === undefined) {
       const location = this.#queueLocation(topic, queueId)
       const tools = { descriptors: this.#descriptors, extended: this.#extended }
-      queue = this.#watched(new ConsumeQueue(this.#files, { topic, queueId, location, ...tools }))
+      queue = this.#watched(new ConsumeQueue(this.files, { topic, queueId, location, ...tools }))
       queues[queueId] = queue
     }
     return queue
@@ -290,7 +277,7 @@ export class MessageStore {
     const location = this.#queueLocation(topic, queueId)
     const descriptors = this.#descriptors
     const queue = this.#watched(
-      new BatchQueue(this.#files, { topic, queueId, location, descriptors }),
+      new BatchQueue(this.files, { topic, queueId, location, descriptors }),
     )
     queues[queueId] = queue
     return queue
@@ -306,14 +293,14 @@ export class MessageStore {
    * topic's folder then shows this to all readers and builders of its queues.
    */
   keepBatches(topic: string): void {
-    keepBatchesOf(this.#files, this.layout, topic)
+    keepBatchesOf(this.files, this.layout, topic)
     if (!this.keepsBatches(topic)) this.#batchQueues.set(topic, [])
   }
 
   /** Loads the ends of all queues of a topic from their files. */
   loadTails(topic: string): void {
     for (const root of [this.layout.consumeQueue, this.layout.batchConsumeQueue]) {
-      for (const queueId of listQueueIds(this.#files, root, topic)) this.tails.tail(topic, queueId)
+      for (const queueId of listQueueIds(this.files, root, topic)) this.tails.tail(topic, queueId)
     }
   }
 
@@ -339,10 +326,10 @@ export class MessageStore {
    * @throws {StoreError} `STORE_IO_FAILED`, `STORE_DIRECTORY_UNUSABLE`
    */
   openSegment(startOffset: number): LogSegment {
-    const path = findSegment(this.#files, this.layout.logFolders, startOffset)
+    const path = findSegment(this.files, this.layout.logFolders, startOffset)
     const sizeBytes = this.log.segments.segmentBytes
     try {
-      return new LogSegment(this.#files, { startOffset, sizeBytes, path })
+      return new LogSegment(this.files, { startOffset, sizeBytes, path })
     } catch (error) {
       throw storeErrorOf(error, 'open', path)
     }
@@ -360,7 +347,7 @@ export class MessageStore {
     try {
       if (!isClean) return
       const unusedPath = unused?.path ?? this.#findLateSegment()
-      if (unusedPath !== undefined) this.#files.unlink(unusedPath)
+      if (unusedPath !== undefined) this.files.unlink(unusedPath)
       // Without the marks, the next start recovers as after a kill.
       unlessFull(() => this.#leaveMarks(lastRecordOffset, isBuilt))
     } catch (error) {
@@ -375,21 +362,21 @@ export class MessageStore {
   #findLateSegment(): string | undefined {
     const { last } = this.log.segments
     if (last === undefined) return undefined
-    const path = findSegment(this.#files, this.layout.logFolders, last.endOffset)
-    return this.#files.exists(path) ? path : undefined
+    const path = findSegment(this.files, this.layout.logFolders, last.endOffset)
+    return this.files.exists(path) ? path : undefined
   }
 
   #leaveMarks(lastRecordOffset: number, isBuilt: boolean): void {
     const { writtenOffset, segments } = this.log
     const { segmentBytes } = segments
-    const files = withReserve(this.#files, this.layout.work, 'progress')
+    const files = withReserve(this.files, this.layout.work, 'progress')
     saveDurableMark(files, this.layout, { durableOffset: writtenOffset, segmentBytes })
     const endOffset = this.#endOfRecord(lastRecordOffset)
     if (endOffset !== undefined) {
-      const queueCount = countQueues(this.#files, this.layout)
+      const queueCount = countQueues(this.files, this.layout)
       saveEndMark(files, this.layout, { lastRecordOffset, endOffset, queueCount })
     }
-    if (isBuilt) markClosed(this.#files, this.layout)
+    if (isBuilt) markClosed(this.files, this.layout)
     else if (endOffset !== undefined) markUnbuilt(files, this.layout, writtenOffset)
   }
 
@@ -399,26 +386,26 @@ export class MessageStore {
     if (segment === undefined) return undefined
     const size = Buffer.alloc(I32_BYTES)
     const position = offset - segment.startOffset
-    readFully(this.#files, segment.fd, size, { start: 0, lengthBytes: size.length, position })
+    readFully(this.files, segment.fd, size, { start: 0, lengthBytes: size.length, position })
     return offset + size.readInt32BE(0)
   }
 
   #watched<Queue extends ReadableQueue>(queue: Queue): Queue {
-    const countInFiles = (): number => findUnitEnd(this.#files, queue.location)
-    setBuiltCount(queue, builtCountsOf(this).watch(queue, countInFiles))
+    const countInFiles = (): number => findUnitEnd(this.files, queue.location)
+    setBuiltCount(queue, this.builtCounts.watch(queue, countInFiles))
     return queue
   }
 
   #findQueueEnd(topic: string, queueId: number): number {
     try {
-      return findQueueEnd(this.#files, this.#queueLocation(topic, queueId))
+      return findQueueEnd(this.files, this.#queueLocation(topic, queueId))
     } catch (error) {
       throw withStoreCode(error, 'read', `queue ${queueId} of ${topic}`)
     }
   }
 
   #queueLocation(topic: string, queueId: number): ConsumeQueueLocation {
-    return locateQueue(this.#files, queuesPlace(this), topic, queueId)
+    return locateQueue(this.files, queuesPlace(this), topic, queueId)
   }
 }
 

@@ -7,7 +7,6 @@ import type { FileSystem } from '../file/file-system.ts'
 import { createUnsyncedFiles, syncFiles } from '../file/sync-files.ts'
 import { encodeRecord, type RecordSource, recordBytes } from '../format/record-encoder.ts'
 import { BLANK_RECORD_BYTES } from '../format/record-format.ts'
-import { rewindLog } from '../log/commit-log.ts'
 import { closeDescriptor } from '../log/log-segment.ts'
 import type { QueueTail } from '../log/queue-tail.ts'
 import { cutConsumeQueue, locateQueue } from '../queue/consume-queue-files.ts'
@@ -19,7 +18,7 @@ import {
   type LogTruncation,
   truncateLog,
 } from './log-truncation.ts'
-import { builtCountsOf, type MessageStore } from './message-store.ts'
+import { type MessageStore } from './message-store.ts'
 import { QueueEnds } from './queue-ends.ts'
 
 /** What a walk through the end of the log has found. */
@@ -125,7 +124,7 @@ function reopenLog(store: MessageStore, cutOffset: number, endOffset: number): v
     segment = store.openSegment(segment.endOffset)
     segments.push(segment)
   }
-  rewindLog(store.log, segment, endOffset)
+  store.log.rewind(segment, endOffset)
 }
 
 function cutQueues(store: MessageStore, files: FileSystem, plan: TruncationPlan): void {
@@ -136,7 +135,7 @@ function cutQueues(store: MessageStore, files: FileSystem, plan: TruncationPlan)
     const { topic, queueId } = tail
     store.forgetTopic(topic)
     cutConsumeQueue(files, locateQueue(files, place, topic, queueId), plan.offset, changed)
-    builtCountsOf(store).open(tail, queueOffset)
+    store.builtCounts.open(tail, queueOffset)
     tail.nextQueueOffset = queueOffset
   }
   // Also of the other queues: an earlier cut has left only an upper limit in theirs.

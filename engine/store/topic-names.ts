@@ -121,14 +121,3 @@ export class TopicNames {
     }
   }
 }
-
-/** By the log of a store, so that they are no part of its public type. */
-const namesByLog = new WeakMap<object, TopicNames>()
-
-export function setTopicNames(store: { readonly log: object }, names: TopicNames): void {
-  namesByLog.set(store.log, names)
-}
-
-export function topicNamesOf(store: { readonly log: object }): TopicNames {
-  return namesByLog.get(store.log)!
-}

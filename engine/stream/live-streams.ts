@@ -8,7 +8,6 @@ import type { StoreError } from '../base/errors.ts'
 import { storeErrorOf } from '../file/system-failure.ts'
 import { createRecordView, RecordVerdict, readRecord } from '../format/record-decoder.ts'
 import type { CommitLog } from '../log/commit-log.ts'
-import { stagingOf } from '../log/staging.ts'
 import { StreamIndex, type StreamPlace, streamsFolder } from './stream-index.ts'
 import { writePropertiesTail } from './stream-names.ts'
 import { createStreamState, limit, type StreamState } from './stream-table.ts'
@@ -170,7 +169,7 @@ export class LiveStreams extends StreamIndex {
   /** The staging buffer begins at {@link endOffset}. */
   #seeStaged(untilOffset: number): void {
     if (this.#seenOffset >= untilOffset || !this.isReady) return
-    const staging = stagingOf(this.log)
+    const staging = this.log.stagingBuffer
     const view = this.#view
     const end = Math.min(untilOffset - this.endOffset, staging.length)
     for (let at = this.#seenOffset - this.endOffset; at < end; at += view.totalBytes) {

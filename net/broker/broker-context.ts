@@ -1,7 +1,6 @@
 /** The tables and services that all capabilities of a broker share. */
 
 import type { Logger } from '../../engine/base/logger.ts'
-import { topicNamesOf } from '../../engine/store/topic-names.ts'
 import type { ThreadedStore } from '../../workers/threaded-store.ts'
 import type { HealthCheck } from '../protocol/health.ts'
 import { RequestScanner } from '../protocol/scanner/request-scanner.ts'
@@ -114,7 +113,7 @@ export function openContext(
   const config = settings.live
   const { nameServers = nameServersOf(config, logger) } = surroundings
   const directory = store.layout.config
-  const names = topicNamesOf(store)
+  const names = store.topicNames
   const topics = new TopicConfigs(directory, config, logger, names)
   const mayCreateGroup = () => config.autoCreateSubscriptionGroup
   const groups = new SubscriptionGroups(directory, mayCreateGroup, logger, names)

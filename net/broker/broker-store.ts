@@ -45,4 +45,8 @@ export interface BrokerStore
     | typeof Symbol.asyncDispose
   > {
   readonly retention: Omit<ThreadedStore['retention'], 'deleteBefore' | 'failTrims'>
+  /** @internal */
+  readonly reads: ThreadedStore['reads']
+  /** @internal */
+  readonly tier: ThreadedStore['tier']
 }

@@ -138,7 +138,7 @@ function memberOf(
       if (doc.text === '') return []
       return [{ ...base, signature: annotationOf(file, node.typeAnnotation), isMethod: false }]
     case 'MethodDefinition': {
-      if (node.kind === 'constructor' || /^$|^@internal/.test(doc.text)) return []
+      if (node.kind === 'constructor' || /^$|^@(internal|ignore)/.test(doc.text)) return []
       const { params, returnType } = node.value
       if (node.kind === 'get') {
         return [{ ...base, signature: annotationOf(file, returnType), isMethod: false }]

@@ -13,6 +13,7 @@ import {
   type StoreConfig,
   type StoreOptions,
 } from '../../engine/store/store-options.ts'
+import { Holds } from '../../workers/holds.ts'
 import { LogProgress } from '../../workers/log-progress.ts'
 import { type ReadResult, StoreReader } from '../../workers/store-reader.ts'
 import type { StoreListener, ThreadedStore } from '../../workers/threaded-store.ts'
@@ -40,7 +41,8 @@ export class DrivenStore {
   readonly progress = new LogProgress(this)
   readonly #listeners: StoreListener[] = [this.progress]
   readonly #files: FileSystem
-  readonly #reads: StoreReader
+  readonly reads: StoreReader
+  readonly holds = new Holds()
   #wantedFlushOffset = 0
   #isReputWanted = false
 
@@ -53,7 +55,7 @@ export class DrivenStore {
       onWritten: (offset, _timestampMs, queues) => this.#onWritten(offset, queues),
       onFirstStaged: () => void setImmediate(() => this.log.commitStaged()),
     })
-    this.#reads = new StoreReader(this.stepped.store, (ranges) => this.warm(ranges), logger)
+    this.reads = new StoreReader(this.stepped.store, (ranges) => this.warm(ranges), logger)
   }
 
   get asThreaded(): ThreadedStore {
@@ -118,15 +120,15 @@ export class DrivenStore {
   }
 
   read(topic: string, queueId: number, request: GetRequest): Promise<ReadResult> {
-    return this.#reads.copyQueue(topic, queueId, request)
+    return this.reads.copyQueue(topic, queueId, request)
   }
 
   readRecord(physicalOffset: number): Promise<Buffer | undefined> {
-    return this.#reads.copyRecord(physicalOffset)
+    return this.reads.copyRecord(physicalOffset)
   }
 
   minQueueOffset(topic: string, queueId: number): number {
-    return this.queue(topic, queueId).minQueueOffset(this.#reads.startOffset)
+    return this.queue(topic, queueId).minQueueOffset(this.reads.startOffset)
   }
 
   maxQueueOffset(topic: string, queueId: number): number {
@@ -156,7 +158,7 @@ export class DrivenStore {
   }
 
   close(): void {
-    this.#reads.close()
+    this.reads.close()
     this.stepped.kill()
   }
 

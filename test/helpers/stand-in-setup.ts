@@ -4,7 +4,6 @@
  */
 import { dirname } from 'node:path'
 import { LogSegment } from '../../engine/log/log-segment.ts'
-import { readerOf } from '../../workers/store-reader.ts'
 import { ThreadedStore } from '../../workers/threaded-store.ts'
 import { StandInSource } from './stand-in-source.ts'
 
@@ -18,7 +17,7 @@ if (!(IS_SET_UP in globalThis)) {
   const open = ThreadedStore.open.bind(ThreadedStore)
   ThreadedStore.open = async (...values) => {
     const store = await open(...values)
-    readerOf(store).source = new StandInSource(store.log)
+    store.reads.source = new StandInSource(store.log)
     folders.add(dirname(store.log.segments.last!.path))
     return store
   }

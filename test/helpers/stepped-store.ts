@@ -26,17 +26,13 @@ import { queuesPlace } from '../../engine/queue/queues-place.ts'
 import { Reputter } from '../../engine/queue/reput-step.ts'
 import { createGetResult, type GetResult } from '../../engine/read/get-result.ts'
 import { copyOf, type LogSpan, Missing } from '../../engine/read/log-span.ts'
-import { type GetRequest, partsOf } from '../../engine/read/message-reader.ts'
+import { type GetRequest } from '../../engine/read/message-reader.ts'
 import { createQueueRecords } from '../../engine/read/queue-records.ts'
 import { ResidentReader } from '../../engine/read/resident-reader.ts'
 import { LinearMemory } from '../../engine/simd/linear-memory.ts'
 import { type BuiltFiles, CheckpointKeeper } from '../../engine/store/checkpoint-keeper.ts'
 import { DurableMarkWriter } from '../../engine/store/durable-mark.ts'
-import {
-  builtCountsOf,
-  MessageStore,
-  type MessageStoreParts,
-} from '../../engine/store/message-store.ts'
+import { MessageStore, type MessageStoreParts } from '../../engine/store/message-store.ts'
 import { newSegmentFolder } from '../../engine/store/new-segment-folder.ts'
 import { deleteSegment } from '../../engine/store/segment-deletion.ts'
 import { parseStoreOptions, type StoreOptions } from '../../engine/store/store-options.ts'
@@ -131,7 +127,7 @@ export class SteppedStore {
     this.#builtOffset = recovered.redoFromOffset
     const workDirectory = layout.work
     const queueLocation = { ...queuesPlace({ layout, config }), workDirectory }
-    this.queues = new ConsumeQueueStore(files, queueLocation, LIMITS, builtCountsOf(this.store))
+    this.queues = new ConsumeQueueStore(files, queueLocation, LIMITS, this.store.builtCounts)
     this.index = new IndexStore(files, {
       directory: layout.index,
       workDirectory,
@@ -268,7 +264,7 @@ export class SteppedStore {
     const oldest = log.segments.shift()
     if (oldest === undefined) throw new Error('a log has a segment')
     oldest.close()
-    deleteSegment({ files: this.#files, layout, config, counts: builtCountsOf(this.store) }, oldest)
+    deleteSegment({ files: this.#files, layout, config, counts: this.store.builtCounts }, oldest)
     const { startOffset } = log.segments
     for (const paths of this.queues.trim(startOffset)) this.store.forgetFiles(paths)
     this.index.trim(startOffset)
@@ -373,7 +369,7 @@ export class SteppedStore {
       return { physicalOffset, lengthBytes, memory, start: 0 }
     }
     const source = { startOffset: log.segments.startOffset, trustedOffset: Infinity, find }
-    const reader = new ResidentReader({ ...partsOf(this.store.reader), source })
+    const reader = new ResidentReader({ ...this.store.reader.parts, source })
     const queue = this.store.readableQueue(topic, queueId)
     const tail = tails.tail(topic, queueId)
     const result = createQueueRecords()

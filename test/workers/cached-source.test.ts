@@ -8,7 +8,6 @@ import { silentLogger } from '../../engine/base/logger.ts'
 import { KIB, MIB } from '../../engine/base/units.ts'
 import type { CommitLog } from '../../engine/log/commit-log.ts'
 import type { LogSegments } from '../../engine/log/log-segments.ts'
-import { writeObservers } from '../../engine/log/write-observer.ts'
 import { BlockBudget } from '../../engine/read/block-memory.ts'
 import { copyOf, type LogRange, type LogSpan } from '../../engine/read/log-span.ts'
 import { ReadFailures } from '../../engine/read/read-failures.ts'
@@ -23,6 +22,7 @@ const BUDGET_BYTES = 2 * MIB
 const CONTENTS = Buffer.alloc(4 * SEGMENT_BYTES, new SeededRandom(1).bytes(10_007))
 
 class Log {
+  writeObserver: CommitLog['writeObserver']
   readonly segments = { segmentBytes: SEGMENT_BYTES }
   readonly loads: LogRange[] = []
   readonly budgets = {
@@ -38,11 +38,7 @@ class Log {
   readCount = 0
 
   write(lengthBytes: number): void {
-    writeObservers.get(this)!(
-      this.writtenOffset,
-      CONTENTS.subarray(this.writtenOffset),
-      lengthBytes,
-    )
+    this.writeObserver!(this.writtenOffset, CONTENTS.subarray(this.writtenOffset), lengthBytes)
     this.writtenOffset += lengthBytes
   }
 

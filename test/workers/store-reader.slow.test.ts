@@ -12,7 +12,6 @@ import { messagesIn } from '../../engine/format/stored-message.ts'
 import { RequestCode } from '../../net/protocol/request-code.ts'
 import { ResponseCode } from '../../net/protocol/response-code.ts'
 import { LogStore } from '../../workers/library/log-store.ts'
-import { readerOf } from '../../workers/store-reader.ts'
 import { ThreadedStore } from '../../workers/threaded-store.ts'
 import { popFields } from '../helpers/pop-requests.ts'
 import { pullFields, RunningStandalone, sendFields } from '../helpers/running-standalone.ts'
@@ -25,9 +24,9 @@ const { DELETE_EXPIRED_COMMITLOG, POP_MESSAGE, PULL_MESSAGE, SEND_MESSAGE_V2 } =
 /** Three segments of 1 MiB. */
 const BODIES = Array.from({ length: 12 }, (_, index) => Buffer.alloc(200_000, index))
 
-function standIn({ log }: Pick<ThreadedStore, 'log'>): StandInSource {
+function standIn({ log, reads }: Pick<ThreadedStore, 'log' | 'reads'>): StandInSource {
   const source = new StandInSource(log)
-  readerOf({ log }).source = source
+  reads.source = source
   return source
 }
 
@@ -98,7 +97,7 @@ test('a pull waits through a short failure, and is told of a long one', async ()
 
   source.isDown = true
   const waiting = pull(0)
-  await until(() => readerOf(store).failedCount >= 3)
+  await until(() => store.reads.failedCount >= 3)
   source.isDown = false
   expect(sumsIn((await waiting).body)).toEqual([SUMS[0]])
 

@@ -9,7 +9,6 @@ import { segmentPath } from '../../engine/file/store-layout.ts'
 import { messagesIn } from '../../engine/format/stored-message.ts'
 import { copyOf } from '../../engine/read/log-span.ts'
 import { openStore } from '../../workers/index.ts'
-import { readerOf } from '../../workers/store-reader.ts'
 import { ThreadedStore } from '../../workers/threaded-store.ts'
 import { flipByte } from '../helpers/damage.ts'
 import { SteppedStore } from '../helpers/stepped-store.ts'
@@ -28,7 +27,7 @@ async function fill(directory: string): Promise<void> {
 }
 
 async function read(store: ThreadedStore, name: string, queueOffset: number) {
-  const found = await readerOf(store).stream({ topic, name, queueOffset, messageCountMax: 2 })
+  const found = await store.reads.stream({ topic, name, queueOffset, messageCountMax: 2 })
   const bodies = [...messagesIn(copyOf(found.spans))].map(({ body }) => body.toString())
   return [found.status, found.nextBeginOffset, ...bodies]
 }

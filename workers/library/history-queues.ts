@@ -1,5 +1,4 @@
 /** Reads pages of a queue whose units have left the local files for the tier. */
-import { readerOf } from '../store-reader.ts'
 import type { ThreadedStore } from '../threaded-store.ts'
 import { readUnits } from '../unit-pages.ts'
 import type { LazyRecord } from './log-record.ts'
@@ -12,7 +11,7 @@ export async function readWithHistory(
   part: QueuePart,
   local: { readonly files: QueueFiles; read(part: QueuePart): Promise<LazyRecord[]> },
 ): Promise<LazyRecord[]> {
-  const reader = readerOf(store)
+  const reader = store.reads
   const queue = store.readableQueue(part.topic, part.queueId)
   const localOffset = reader.localQueueOffset(queue)
   if ((part.reverse ? part.to - 1 : part.from) < localOffset) {

@@ -12,7 +12,6 @@ import type { CommitLog } from '../../engine/log/commit-log.ts'
 import type { QueueTail } from '../../engine/log/queue-tail.ts'
 import { RecordSeries } from '../../engine/log/record-series.ts'
 import { SERIES_COUNT_MAX } from '../../engine/log/series-memory.ts'
-import { topicNamesOf } from '../../engine/store/topic-names.ts'
 import type { ThreadedStore } from '../threaded-store.ts'
 import type { Backpressure } from './backpressure.ts'
 import { copyOf, type LogInput, type LogMessage, MessageEncoder } from './log-message.ts'
@@ -59,7 +58,7 @@ export class LogAppender {
     this.#store = store
     this.#log = store.log
     this.#hold = hold
-    this.encoder = new MessageEncoder(store.log.memory, (topic) => topicNamesOf(store).claim(topic))
+    this.encoder = new MessageEncoder(store.log.memory, (topic) => store.topicNames.claim(topic))
     this.#series = RecordSeries.open(store.log)
     this.#waiting = new WaitingCalls(hold)
     const retry = () => this.#waiting.retry()

@@ -7,11 +7,8 @@ import { isError } from '../../engine/base/realms.ts'
 import { withStoreCode } from '../../engine/file/system-failure.ts'
 import type { StoredMessage } from '../../engine/format/stored-message.ts'
 import { backUpStore } from '../backup.ts'
-import { whenBuiltSoon } from '../building-pause.ts'
 import { Positions } from '../kept-positions.ts'
-import { isHalfCut } from '../live-cut.ts'
 import type { ThreadedStore } from '../threaded-store.ts'
-import { tierOf } from '../tier/store-tier.ts'
 import type { TierStatus } from '../tier/tier-status.ts'
 import {
   checkCount,
@@ -69,7 +66,7 @@ export class LogStore extends BackgroundLifecycle {
   readonly #truncations = new Truncations()
   #positions!: Positions
 
-  /** @internal See {@link openStore}. */
+  /** @ignore See {@link openStore}. */
   static async open(store: ThreadedStore, { logger }: LogStoreOptions): Promise<LogStore> {
     const opened = new LogStore(store)
     try {
@@ -77,7 +74,6 @@ export class LogStore extends BackgroundLifecycle {
       const saved = await loadPositions(opened.#source, false)
       const put = opened.#appender.putAnyway.bind(opened.#appender)
       opened.#positions = new Positions(store, put, saved, logger ?? silentLogger)
-      store.listen(opened.#positions)
     } catch (error) {
       await opened.close()
       throw withStoreCode(error, 'read the positions in', store.layout.root)
@@ -111,7 +107,7 @@ export class LogStore extends BackgroundLifecycle {
 
   /** The state of the tier; undefined without one. */
   get tier(): TierStatus | undefined {
-    return tierOf(this.#store)?.status
+    return this.#store.tier?.status
   }
 
   /**
@@ -258,7 +254,7 @@ export class LogStore extends BackgroundLifecycle {
     const find = async (): Promise<StoredMessage[]> => {
       const query = checkQuery(topic, key, range)
       const { maxOffset } = await this.#source.readable({ queue: undefined, durable: false })
-      await whenBuiltSoon(this.#store, maxOffset)
+      await this.#store.progress.whenBuiltSoon(maxOffset)
       return queryByKey(this.#store, query)
     }
     return this.#reads.run(() => this.hold.during(find))
@@ -291,7 +287,7 @@ export class LogStore extends BackgroundLifecycle {
       const earlier = Promise.all([this.#reads.settled(), this.#trims.settled()])
       const parts = { ...this.#parts, truncations: this.#truncations }
       await truncate(parts, options, earlier).catch(async (error: Error) => {
-        if (isHalfCut(this.#store)) await this.destroy(error)
+        if (this.#store.cuts.isHalfCut) await this.destroy(error)
         throw error
       })
     })
@@ -311,7 +307,7 @@ export class LogStore extends BackgroundLifecycle {
       const { layout, log } = this.#store
       await this.#flushAppended()
       const signal = AbortSignal.any([this.#truncations.signal, ...(given ? [given] : [])])
-      const endHold = this.#store.listen({ needsSegment: () => true })
+      const endHold = this.#store.holds.add('backup')
       const writer = { endOffset: () => log.writtenOffset, onSegmentsOpened: endHold }
       await backUpStore(layout, path, { signal, writer }).finally(endHold)
     })
@@ -335,7 +331,7 @@ export class LogStore extends BackgroundLifecycle {
   upload(): Promise<void> {
     return this.hold.during(async () => {
       this.#assertOpen()
-      const tier = tierOf(this.#store)
+      const tier = this.#store.tier
       if (tier === undefined) throw new StoreError('STORE_OPTION_INVALID', 'the store has no tier')
       await this.#flushAppended()
       await tier.upload()

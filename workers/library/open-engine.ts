@@ -9,7 +9,6 @@ import { DurableMarkWriter } from '../../engine/store/durable-mark.ts'
 import { saveLibrarySettings } from '../../engine/store/library-settings.ts'
 import { ThreadedStore, type ThreadedStoreOptions } from '../threaded-store.ts'
 import { restoreIfEmpty, startTier } from '../tier/open-tier.ts'
-import { tierOf } from '../tier/store-tier.ts'
 import { checkPath, isRecord } from './arguments.ts'
 
 /** Options of `openStore`. */
@@ -43,7 +42,7 @@ export async function openEngine(
   await restoreIfEmpty(root, all)
   const store = await ThreadedStore.open(root, all, [], true, isOwnerReady)
   await startTier(store, 'owner')
-  tierOf(store)?.lead()
+  store.tier?.lead()
   if (publishWritten) publishWrites(store, options.logger)
   return store
 }

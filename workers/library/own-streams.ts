@@ -1,7 +1,7 @@
 /** Reads streams in the process that writes the store. */
 import { StoreError } from '../../engine/base/errors.ts'
 import { createRecordView, RecordVerdict, readRecord } from '../../engine/format/record-decoder.ts'
-import { type StoreStreams, type StreamPage, streamsOf } from '../store-streams.ts'
+import { type StoreStreams, type StreamPage } from '../store-streams.ts'
 import type { ThreadedStore } from '../threaded-store.ts'
 import type { StreamName } from './arguments.ts'
 import type { LogAppender } from './log-appender.ts'
@@ -26,7 +26,7 @@ export class OwnStreams implements StreamsAtHand {
   constructor(store: ThreadedStore, appender: LogAppender) {
     this.#store = store
     this.#appender = appender
-    this.#streams = streamsOf(store)
+    this.#streams = store.useStreams()
     this.#streams.onReset = () => this.wakeAll()
   }
 

@@ -4,8 +4,6 @@
  */
 
 import { setImmediate } from 'node:timers/promises'
-import { pauseOf, whenBuiltSoon } from '../building-pause.ts'
-import { readerOf } from '../store-reader.ts'
 import type { ThreadedStore } from '../threaded-store.ts'
 import type { QueueName } from './arguments.ts'
 import type { LazyRecord } from './log-record.ts'
@@ -31,7 +29,7 @@ export class PausedQueues {
   /** Resolves when {@link read} finds the records before a written offset. */
   async whenReadable(offset: number): Promise<void> {
     try {
-      await whenBuiltSoon(this.#store, offset)
+      await this.#store.progress.whenBuiltSoon(offset)
     } catch (error) {
       if (this.#store.log.refusal !== undefined) throw error
       const walk = () => this.#walkTo(offset)
@@ -43,7 +41,7 @@ export class PausedQueues {
   /** The offset of a queue's oldest message, if nothing of the log is built. */
   minOffsetOf(queue: QueueName): number | undefined {
     const unbuilt = this.#current()
-    const isAll = unbuilt !== undefined && unbuilt.startOffset <= readerOf(this.#store).startOffset
+    const isAll = unbuilt !== undefined && unbuilt.startOffset <= this.#store.reads.startOffset
     return isAll ? unbuilt.offsetsOf(queue)?.first : undefined
   }
 
@@ -66,7 +64,7 @@ export class PausedQueues {
   #current(): UnbuiltQueues | undefined {
     const { reputOffset, log } = this.#store
     const isBuilt =
-      pauseOf(this.#store) === undefined && reputOffset >= (this.#unbuilt?.endOffset ?? 0)
+      this.#store.progress.pause === undefined && reputOffset >= (this.#unbuilt?.endOffset ?? 0)
     if (isBuilt) this.#unbuilt = undefined
     this.#unbuilt?.moveStart(Math.max(this.#unbuilt.startOffset, log.segments.startOffset))
     return this.#unbuilt

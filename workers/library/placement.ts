@@ -4,7 +4,7 @@ import { PROPERTIES_MAX_BYTES } from '../../engine/format/record-format.ts'
 import type { QueueTail } from '../../engine/log/queue-tail.ts'
 import { copyBytes } from '../../engine/simd/copy-bytes.ts'
 import { isStreamName, STREAM_PROPERTIES_BYTES_MAX } from '../../engine/stream/stream-names.ts'
-import { type StoreStreams, streamsOf } from '../store-streams.ts'
+import { type StoreStreams } from '../store-streams.ts'
 import type { ThreadedStore } from '../threaded-store.ts'
 import { isWhole, STREAM_NAME_RULE, shown } from './arguments.ts'
 import type { LogInput } from './log-message.ts'
@@ -54,7 +54,7 @@ export class Placer {
 
   /** The first use loads them. */
   get #streams(): StoreStreams {
-    this.#loaded ??= streamsOf(this.#store)
+    this.#loaded ??= this.#store.useStreams()
     return this.#loaded
   }
 

@@ -8,8 +8,6 @@ import { storeErrorOf } from '../../engine/file/system-failure.ts'
 import type { QueueTail } from '../../engine/log/queue-tail.ts'
 import { type ClockSteps, loadClockSteps } from '../../engine/queue/clock-steps.ts'
 import { queuesPlace } from '../../engine/queue/queues-place.ts'
-import { whenBuiltSoon } from '../building-pause.ts'
-import { readerOf } from '../store-reader.ts'
 import type { ThreadedStore } from '../threaded-store.ts'
 import type { QueueName } from './arguments.ts'
 import { readWithHistory } from './history-queues.ts'
@@ -53,7 +51,7 @@ export class StoreSource implements LogSource {
     this.segments = new SegmentFiles(files, location, (spans, target) =>
       spans[0]!.offset < store.log.segments.startOffset ? copy(store, spans, target) : undefined,
     )
-    this.patience = readerOf(store).patience
+    this.patience = store.reads.patience
     this.clock = store.log.clock
     this.#store = store
     this.#appender = appender
@@ -80,7 +78,7 @@ export class StoreSource implements LogSource {
   range(queue: QueueName | undefined): LogRange {
     const { log } = this.#store
     if (queue === undefined) {
-      return { minOffset: readerOf(this.#store).startOffset, maxOffset: log.appendedOffset }
+      return { minOffset: this.#store.reads.startOffset, maxOffset: log.appendedOffset }
     }
     const maxOffset = this.#store.maxQueueOffset(queue.topic, queue.queueId)
     const minOffset = maxOffset === 0 ? 0 : this.#store.minQueueOffset(queue.topic, queue.queueId)
@@ -128,9 +126,9 @@ export class StoreSource implements LogSource {
   async clockSteps(): Promise<ClockSteps> {
     const { log, layout } = this.#store
     // Reput finds them.
-    await this.#hold.during(() => whenBuiltSoon(this.#store, log.writtenOffset))
+    await this.#hold.during(() => this.#store.progress.whenBuiltSoon(log.writtenOffset))
     try {
-      const earlier = readerOf(this.#store).history?.clockSteps ?? []
+      const earlier = this.#store.reads.history?.clockSteps ?? []
       return [...earlier, ...loadClockSteps(nodeFileSystem(), layout.work)].sort((a, b) => a - b)
     } catch (error) {
       throw storeErrorOf(error, 'read', layout.work)
@@ -139,7 +137,7 @@ export class StoreSource implements LogSource {
 
   readQueue(part: QueuePart): Promise<LazyRecord[]> {
     const read = (local: QueuePart) => this.#paused.read(local)
-    if (readerOf(this.#store).history === undefined) return read(part)
+    if (this.#store.reads.history === undefined) return read(part)
     return readWithHistory(this.#store, part, { files: this.#queues, read })
   }
 
@@ -204,7 +202,7 @@ export class StoreSource implements LogSource {
 
 /** Copies from the store's segment source. */
 async function copy(store: ThreadedStore, spans: readonly Span[], target: Buffer): Promise<void> {
-  const reader = readerOf(store)
+  const reader = store.reads
   await reader.run((missing) => {
     for (const { offset, at, lengthBytes } of spans) {
       const span = reader.spanIn(missing, offset, lengthBytes)

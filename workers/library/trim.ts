@@ -13,11 +13,8 @@ import {
 } from '../../engine/format/consume-queue-format.ts'
 import { builtCountOf } from '../../engine/queue/built-counts.ts'
 import { findLastRecord, findUnit } from '../../engine/queue/consume-queue-files.ts'
-import { whenBuiltSoon } from '../building-pause.ts'
 import type { PositionChanges, Positions } from '../kept-positions.ts'
-import { readerOf } from '../store-reader.ts'
 import type { ThreadedStore } from '../threaded-store.ts'
-import { tierOf } from '../tier/store-tier.ts'
 import {
   checkCount,
   checkOptions,
@@ -78,7 +75,7 @@ export async function trim(parts: RemovalParts, options: TrimOptions): Promise<n
   // A loss of power must not keep the deletion, and lose the position that allowed it.
   await store.progress.whenFlushed(store.log.writtenOffset)
   await deleteBefore(store, offset)
-  return readerOf(store).startOffset
+  return store.reads.startOffset
 }
 
 /** The changes that keep a trim from releasing records that are written after a truncation. */
@@ -90,7 +87,7 @@ export function releasesCutAt(positions: Positions, offset: number): PositionCha
 
 async function deleteBefore(store: ThreadedStore, offset: number): Promise<void> {
   await store.retention.deleteBefore(offset)
-  await tierOf(store)?.trim(offset)
+  await store.tier?.trim(offset)
 }
 
 function checkTrim(options: TrimOptions) {
@@ -130,9 +127,9 @@ async function trimQueue(
     })
   await store.progress.whenFlushed(store.log.writtenOffset)
   const sealedOffset = store.log.segments.last!.startOffset
-  if (sealedOffset === readerOf(store).startOffset) return
+  if (sealedOffset === store.reads.startOffset) return
   // A full disk may keep the rest from being built. The segments before it can still be deleted.
-  const [building] = await Promise.allSettled([whenBuiltSoon(store, sealedOffset)])
+  const [building] = await Promise.allSettled([store.progress.whenBuiltSoon(sealedOffset)])
   const builtOffset = Math.min(sealedOffset, store.reputOffset)
   const offset = readOrExplain(() => oldestKept(parts, { queue, released }, builtOffset))
   await deleteBefore(store, offset)
@@ -162,7 +159,7 @@ function release(
 ): true | undefined {
   const name = nameOf(queue)
   if (released <= (positions.get(name) ?? 0)) return true
-  const { startOffset } = readerOf(store)
+  const { startOffset } = store.reads
   const spent = releasesOf(positions).filter(([, offset]) => offset <= startOffset)
   const entry = positions.entryOf([...spent.map(([old]) => [old, null] as const), [name, released]])
   if (!appender.putAnyway(entry.source, entry.tail)) return undefined
@@ -177,7 +174,7 @@ function oldestKept(
   builtOffset: number,
 ): number {
   const { segmentBytes } = store.log.segments
-  const { startOffset, unitsOffset, history } = readerOf(store)
+  const { startOffset, unitsOffset, history } = store.reads
   const firstKept = (queue: QueueName): number => {
     const name = nameOf(queue)
     const unsaved = name === nameOf(own.queue) ? own.released : 0

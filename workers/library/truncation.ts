@@ -10,7 +10,6 @@ import { commitEndOf, isOfLibrary } from '../../engine/log/torn-commit.ts'
 import { DeletedTopics } from '../../engine/queue/deleted-topics.ts'
 import type { TruncationPlan } from '../../engine/store/open-truncation.ts'
 import { POSITIONS_TOPIC, type PositionsEntry } from '../kept-positions.ts'
-import { cutLive } from '../live-cut.ts'
 import {
   checkFlag,
   checkOffset,
@@ -89,7 +88,7 @@ export function truncate(
       // A Raft follower may call it for each request, and nearly always removes nothing.
       const isAtEnd = readOrExplain(() => source.range(request.queue).maxOffset) === request.from
       if (isAtEnd) await store.progress.whenFlushed(store.log.writtenOffset)
-      else await earlier.then(() => cutLive(store, { plan, onCut }))
+      else await earlier.then(() => store.cuts.cut({ plan, onCut }))
     } finally {
       announced.end(undefined)
     }

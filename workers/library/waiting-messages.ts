@@ -6,7 +6,6 @@ import { nodeFileSystem } from '../../engine/file/node-file-system.ts'
 import { withStoreCode } from '../../engine/file/system-failure.ts'
 import { messagesIn } from '../../engine/format/stored-message.ts'
 import { loadNeeded, WAITING_TOPICS } from '../../engine/store/needed-records.ts'
-import { whenBuiltSoon } from '../building-pause.ts'
 import type { ThreadedStore } from '../threaded-store.ts'
 
 interface Waiting {
@@ -42,16 +41,18 @@ export function keepWaitingMessages(store: ThreadedStore, logger: Logger): void 
     }
     isSeeking = false
   }
-  store.listen({
-    needsSegment: ({ endOffset }) => {
+  // Scheduled messages are among them, which have to stay on the local disk.
+  store.holds.add('timers', {
+    holds: ({ endOffset }) => {
       if (found === undefined) {
         if (!isSeeking) void seek()
         return true
       }
       const { oldest } = found
       if (oldest === undefined || oldest.physicalOffset >= endOffset) return false
-      refuse(neededError(oldest))
-      return true
+      const error = neededError(oldest)
+      refuse(error)
+      return error.message
     },
   })
 }
@@ -65,7 +66,7 @@ async function findOldest(store: ThreadedStore): Promise<Waiting | undefined> {
     const known = store.tails.filter((tail) => tail.topic === topic).map(({ queueId }) => queueId)
     for (const queueId of new Set([...built, ...known])) {
       const { lastRecordEnd, nextQueueOffset } = store.tail(topic, queueId)
-      await whenBuiltSoon(store, lastRecordEnd)
+      await store.progress.whenBuiltSoon(lastRecordEnd)
       const queueOffset = Math.max(neededFrom(topic, queueId), store.minQueueOffset(topic, queueId))
       if (queueOffset >= nextQueueOffset) continue
       const { records } = await store.read(topic, queueId, { queueOffset, messageCountMax: 1 })

@@ -3,11 +3,11 @@ import type { Logger } from '../../engine/base/logger.ts'
 import type { BuiltCounts } from '../../engine/queue/built-counts.ts'
 import type { StoreListeners } from '../store-listener.ts'
 import type { ThreadedStoreOptions } from '../threaded-store-options.ts'
-import { setTier, type TieredStore, type TierRole, tierOf } from './store-tier.ts'
+import { type StoreTier, type TieredStore, type TierRole } from './store-tier.ts'
 
 /** Gives a store its tier, if one is set. Closes the store when that fails. */
 export async function openTier(
-  store: TieredStore,
+  store: TieredStore & { tier: StoreTier | undefined },
   listeners: StoreListeners,
   counts: BuiltCounts,
   logger: Logger,
@@ -16,14 +16,14 @@ export async function openTier(
   await orClose(store, async () => {
     const { Tier } = await import('./tier.ts')
     const tier = new Tier({ store, listeners, counts: counts.buffer, logger })
-    setTier(store, tier)
+    store.tier = tier
     await tier.resume()
   })
 }
 
 /** See `StoreTier.start`. Closes the store when that fails. */
 export function startTier(store: TieredStore, role: TierRole): Promise<void> {
-  return orClose(store, async () => tierOf(store)?.start(role))
+  return orClose(store, async () => store.tier?.start(role))
 }
 
 /** Fills a folder without a store from the tier, if one is set and has a store. */

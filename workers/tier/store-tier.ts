@@ -4,6 +4,8 @@ import type { StoreLayout } from '../../engine/file/store-layout.ts'
 import type { CommitLog } from '../../engine/log/commit-log.ts'
 import type { QueueKey } from '../../engine/queue/built-counts.ts'
 import type { StoreConfig } from '../../engine/store/store-options.ts'
+import type { Holds } from '../holds.ts'
+import type { StoreReader } from '../store-reader.ts'
 import type { TierStatus } from './tier-status.ts'
 
 /** The part of `ThreadedStore` that a tier uses. */
@@ -16,7 +18,12 @@ export interface TieredStore {
   readonly flushedOffset: number
   readonly reputOffset: number
   readonly building: { readonly isLimited: boolean }
-  readonly retention: { checkSoon(): void }
+  readonly retention: { checkSoon(): void; failTrims(error: StoreError): void }
+  readonly reads: StoreReader
+  readonly holds: Holds
+  readonly progress: { readonly pause: StoreError | undefined }
+  readonly streams: object | undefined
+  readonly tier: StoreTier | undefined
   readonly deletions: { untilOffsetOf(topic: string): number }
   wantFlush(offset: number): void
   wantReput(seenOffset: number): boolean
@@ -47,8 +54,6 @@ export interface StoreTier {
   readonly problem: StoreError | undefined
   /** Why retention cannot free the local disk, if that is so. */
   readonly keptReason: string | undefined
-  /** Whether the manifest names the local segments before an offset, so that they may go. */
-  has(endOffset: number): boolean
   /** The end of the segments that have at most this share of their time left; 0 for none. */
   endangeredOffset(share: number): number
   /** For statistics, which have to work while the tier does not. @returns undefined then */
@@ -70,15 +75,4 @@ export interface StoreTier {
   trim(offset: number): Promise<void>
   /** @param isClean whether the log is flushed and built, so that the rest can be uploaded */
   close(isClean: boolean): Promise<void>
-}
-
-const tiers = new WeakMap<CommitLog, StoreTier>()
-
-/** It is not a member of the store, whose type is public. */
-export function tierOf({ log }: Pick<TieredStore, 'log'>): StoreTier | undefined {
-  return tiers.get(log)
-}
-
-export function setTier({ log }: TieredStore, tier: StoreTier): void {
-  tiers.set(log, tier)
 }

@@ -1,16 +1,13 @@
 /**
  * Decides when the oldest segment leaves the tier. Only then are its messages lost, so this is
- * where the store's guard is asked.
+ * where all holds count.
  */
 import type { History, TierSegment } from '../../engine/tier/manifest.ts'
-import { type DeletionCause, guardOf } from '../deletion-guard.ts'
-import type { StoreListeners } from '../store-listener.ts'
-import { readerOf } from '../store-reader.ts'
+import type { DeletionCause } from '../holds.ts'
 import type { TieredStore } from './store-tier.ts'
 
 export interface TierExpiryParts {
   readonly store: TieredStore
-  readonly listeners: StoreListeners
   /** The topics with messages in the oldest segment. */
   readonly oldestTopics: () => Promise<readonly string[]>
 }
@@ -38,13 +35,12 @@ export class TierExpiry {
 
   /** @returns why the oldest segment goes now; after `wait`, ask again soon */
   async review(oldest: TierSegment): Promise<DeletionCause | 'wait' | 'keep'> {
-    const { store, listeners } = this.#parts
+    const { store } = this.#parts
     const isTrimmed = oldest.endOffset <= this.trimOffset
     if (!isTrimmed && !(await this.#hasExpired(oldest))) return 'keep'
     if (store.status !== 'open') return 'keep'
-    const verdict = guardOf(store)?.review(oldest.endOffset) ?? 'delete'
-    if (verdict !== 'delete') return verdict
-    if (listeners.needsRecords(oldest)) return 'wait'
+    const hold = store.holds.find(oldest, 'tier')
+    if (hold !== undefined) return hold.reason === undefined ? 'wait' : 'keep'
     return isTrimmed ? 'trim' : 'tier'
   }
 
@@ -52,7 +48,7 @@ export class TierExpiry {
     const { store, oldestTopics } = this.#parts
     const { expire, tierReservedMs } = store.config
     if (!expire) return false
-    const { expiry } = readerOf(store)
+    const { expiry } = store.reads
     const topics = expiry === undefined ? [] : await oldestTopics()
     this.#heldMs = topics.reduce((most, one) => Math.max(most, expiry!.lifetimeOf(one)), 0)
     return store.log.clock() >= maxMs + Math.max(tierReservedMs, this.#heldMs)

@@ -20,12 +20,9 @@ import type { QueueKey } from '../../engine/queue/built-counts.ts'
 import { manifestCopyPath } from '../../engine/store/tier-mark.ts'
 import type { LocalRange } from '../../engine/tier/log-marks.ts'
 import { emptyHistory, sealedEndOf } from '../../engine/tier/manifest.ts'
-import { pauseOf } from '../building-pause.ts'
-import { guardOf } from '../deletion-guard.ts'
+import type { Holder, SegmentRange } from '../holds.ts'
 import { isPassing } from '../patient-reads.ts'
 import type { StoreListeners } from '../store-listener.ts'
-import { readerOf } from '../store-reader.ts'
-import { streamsInUse } from '../store-streams.ts'
 import { Downloads } from './downloads.ts'
 import { Rounds } from './rounds.ts'
 import type { StoreTier, TieredStore, TierLeader, TierRole } from './store-tier.ts'
@@ -58,7 +55,7 @@ const SOLE_LEADER: TierLeader = {
   needs: () => ({ isLocalLogNeeded: false, isReplicated: false, spentOffsets: new Map() }),
 }
 
-export class Tier implements StoreTier {
+export class Tier implements Holder, StoreTier {
   readonly #store: TieredStore
   readonly #logger: Logger
   readonly #uploader: TierThread<Uploader>
@@ -82,7 +79,7 @@ export class Tier implements StoreTier {
     const { segmentBytes } = log.segments
     const rate = new BigInt64Array(new SharedArrayBuffer(I64_BYTES))
     const setRate = () => Atomics.store(rate, 0, BigInt(store.config.tierUploadBytesPerSecond))
-    const reader = readerOf(store)
+    const reader = store.reads
     this.#store = store
     this.#logger = logger
     const job = { kind: 'upload', layout, config, segmentBytes, counts, rate } as const
@@ -91,7 +88,8 @@ export class Tier implements StoreTier {
     this.#source = new TierSource(store, reader.source, this.#downloads)
     reader.source = this.#source
     const oldestTopics = () => this.#uploader.call('oldestTopics')
-    this.#expiry = new TierExpiry({ store, listeners, oldestTopics })
+    this.#expiry = new TierExpiry({ store, oldestTopics })
+    store.holds.add('uploads', this)
     this.#rounds = new Rounds(() => this.#round(), store, logger)
     setRate()
     let segmentEnd = alignDown(log.writtenOffset, segmentBytes) + segmentBytes
@@ -138,14 +136,25 @@ export class Tier implements StoreTier {
   get keptReason(): string | undefined {
     const { first, count } = this.#store.log.segments
     if (first === undefined || count < 2) return undefined
-    if (this.has(first.endOffset)) {
-      return streamsInUse(this.#store) && 'named streams need their segments on the local disk'
+    if (this.#has(first.endOffset)) {
+      return this.#store.streams && 'named streams need their segments on the local disk'
     }
+    return this.#lagReason
+  }
+
+  holds({ endOffset }: SegmentRange): string | false {
+    if (endOffset <= this.#store.log.segments.startOffset || this.#has(endOffset)) return false
+    if (this.problem !== undefined) this.#store.retention.failTrims(this.problem)
+    return this.#lagReason
+  }
+
+  get #lagReason(): string {
     const why = this.problem === undefined ? 'uploads are behind' : describeError(this.problem)
     return `the oldest segment is not in the tier yet: ${why}`
   }
 
-  has(endOffset: number): boolean {
+  /** Whether the manifest names the local segments before an offset, so that they may go. */
+  #has(endOffset: number): boolean {
     return this.#isStarted && endOffset <= this.#view.safeOffset
   }
 
@@ -252,7 +261,7 @@ export class Tier implements StoreTier {
     await leader.save()
     await this.#uploader.call('takeProgress')
     const endOffset = store.log.writtenOffset
-    const isNeeded = isLocalLogNeeded || streamsInUse(store) !== undefined
+    const isNeeded = isLocalLogNeeded || store.streams !== undefined
     const neededOffset = isNeeded ? localOffset : alignDown(endOffset, segmentBytes)
     const moment = { takenMs, localOffset, endOffset, neededOffset, isReplicated }
     const snapshot = { ...moment, lastRecordOffset: store.lastRecordOffset, spentOffsets }
@@ -290,7 +299,7 @@ export class Tier implements StoreTier {
     for (let waitedMs = 0; store.flushedOffset < offset || !isBuilt(); waitedMs += POLL_MS) {
       if (store.status !== 'open') return false
       if (waitedMs >= STEP_WAIT_MS) {
-        const obstacle = store.log.refusal ?? pauseOf(store)
+        const obstacle = store.log.refusal ?? store.progress.pause
         if (obstacle !== undefined) throw obstacle
         this.#rounds.wake()
         return false
@@ -315,7 +324,7 @@ export class Tier implements StoreTier {
       if (verdict === 'wait') await delay(POLL_MS)
       else {
         await this.#uploader.call('dropBefore', oldest.endOffset)
-        await this.#adopt(() => guardOf(store)?.onDeleting(verdict))
+        await this.#adopt(() => store.holds.noteDeleting(verdict))
         const why = verdict === 'trim' ? 'the log is trimmed' : 'it has expired'
         this.#logger.info(`deleting the segment at ${oldest.startOffset} from the tier: ${why}`)
         this.#rounds.wake()

@@ -3,7 +3,6 @@ import type { Logger } from '../../../engine/base/logger.ts'
 import { AppendOutcome } from '../../../engine/log/append-outcome.ts'
 import { createDueMessage, type DueMessage } from '../../../engine/timer/due-heap.ts'
 import { RecordCursor, RecordStep } from '../../../workers/record-cursor.ts'
-import { readerOf } from '../../../workers/store-reader.ts'
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
 import type { Capability } from '../base/capability.ts'
 import { DeliverOutcome, type DeliverySource } from '../base/delivery-scheduler.ts'
@@ -42,7 +41,7 @@ export class TimedDeliveries implements Capability {
 
   constructor(parts: TimedDeliveriesParts) {
     this.#parts = parts
-    this.#records = new RecordCursor(readerOf(parts.store), {
+    this.#records = new RecordCursor(parts.store.reads, {
       onResume: (afterMs) => this.#waitFor(afterMs),
     })
     this.#original = originalMessageOf(parts)

@@ -1,7 +1,6 @@
 /** Whether the broker does its work, and why not: for GET_HEALTH, metrics and `brokerStatus`. */
 import { describeError } from '../../../engine/base/errors.ts'
 import { AGENA_VERSION } from '../../../engine/base/version.ts'
-import { pauseOf } from '../../../workers/building-pause.ts'
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
 import { BUILD, HEALTH, HEALTH_PROBLEMS } from '../../metrics/series.ts'
 import type { SnapshotWriter } from '../../metrics/snapshot-writer.ts'
@@ -118,7 +117,7 @@ function storeFailure({ isBuilding, isFlushing, log }: ThreadedStore): HealthChe
 
 /** Sends are acknowledged meanwhile, so the broker stays ready. */
 function pauseFailure(store: ThreadedStore): HealthCheck | undefined {
-  const pause = pauseOf(store)
+  const pause = store.progress.pause
   if (pause === undefined) return undefined
   return degraded('store', 'QUEUES_PAUSED', `cannot deliver new messages: ${describeError(pause)}`)
 }

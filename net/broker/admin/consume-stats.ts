@@ -1,5 +1,4 @@
 import { setImmediate as nextTick } from 'node:timers/promises'
-import { readerOf } from '../../../workers/store-reader.ts'
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
 import { encodeBody, list, textMap } from '../../protocol/json-shape.ts'
 import {
@@ -139,7 +138,7 @@ async function queueProgress(
 ): Promise<OffsetWrapper> {
   const { store, offsets, retention, stats } = parts
   // As in RocketMQ, messages of deleted segments still count as lag.
-  const hasLifetime = readerOf(store).expiry?.concerns(topic) === true
+  const hasLifetime = store.reads.expiry?.concerns(topic) === true
   const minOffset = hasLifetime ? store.minQueueOffset(topic, queueId) : 0
   const consumerOffset = Math.max(minOffset, offsets.get(group, topic, queueId))
   const storedMs =

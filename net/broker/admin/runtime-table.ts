@@ -4,7 +4,6 @@
  * DefaultMessageStore.getRuntimeInfo).
  */
 import type { StoreLayout } from '../../../engine/file/store-layout.ts'
-import { readerOf } from '../../../workers/store-reader.ts'
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
 import { REMOTING_VERSION } from '../../remoting/remoting-command.ts'
 import { byteCountText, doubleText } from '../base/java-text.ts'
@@ -59,9 +58,9 @@ async function storeRows(store: ThreadedStore): Promise<RuntimeRows> {
   const { log, flushedOffset, reputOffset } = store
   const { writtenOffset } = log
   // A new slave begins here, and reads older messages in the tier.
-  const { unitsOffset: startOffset } = readerOf(store)
-  const isEmpty = writtenOffset === readerOf(store).startOffset
-  const earliestMs = (await readerOf(store).oldestTime()) ?? NOTHING_STORED
+  const { unitsOffset: startOffset } = store.reads
+  const isEmpty = writtenOffset === store.reads.startOffset
+  const earliestMs = (await store.reads.oldestTime()) ?? NOTHING_STORED
   return [
     ['commitLogMinOffset', isEmpty ? NOTHING_STORED : startOffset],
     ['commitLogMaxOffset', writtenOffset],

@@ -1,8 +1,7 @@
 import { decodeMessage } from '../../../engine/format/stored-message.ts'
 import { GetStatus } from '../../../engine/read/get-status.ts'
-import { type QueueRequest, readerOf } from '../../../workers/store-reader.ts'
+import { type QueueRequest } from '../../../workers/store-reader.ts'
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
-import { tierOf } from '../../../workers/tier/store-tier.ts'
 
 /** The answer for a missing message (DefaultMessageStore.getMessageStoreTimeStamp). */
 const TIME_UNKNOWN = -1
@@ -14,10 +13,10 @@ export async function storeTimeOf(
   queueId: number,
   queueOffset: number,
 ): Promise<number> {
-  const tier = tierOf(store)
+  const tier = store.tier
   const queue = store.readableQueue(topic, queueId)
-  const shownOffset = Math.max(queueOffset, readerOf(store).expiry?.minOffsetOf(queue) ?? 0)
-  if (tier !== undefined && readerOf(store).isInHistory(queue, shownOffset)) {
+  const shownOffset = Math.max(queueOffset, store.reads.expiry?.minOffsetOf(queue) ?? 0)
+  if (tier !== undefined && store.reads.isInHistory(queue, shownOffset)) {
     return (await tier.storeTimeOf(queue, shownOffset)) ?? TIME_UNKNOWN
   }
   const request: QueueRequest = { queueOffset, messageCountMax: 1, skipsHidden: true }

@@ -1,4 +1,3 @@
-import { readerOf } from '../../../workers/store-reader.ts'
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
 import type { TopicOffset, TopicStatsTable } from '../../protocol/topic-stats.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
@@ -32,7 +31,7 @@ export async function topicStats(
     const offset = await topicOffset(store, topic, queueId)
     if (withHidden) {
       const queue = store.readableQueue(topic, queueId)
-      offset.minOffset = readerOf(store).localQueueOffset(queue)
+      offset.minOffset = store.reads.localQueueOffset(queue)
     }
     offsetTable.push([{ brokerName, queueId, topic }, offset])
   }

@@ -8,7 +8,6 @@ import type { RecordSource } from '../../../engine/format/record-encoder.ts'
 import { AppendOutcome } from '../../../engine/log/append-outcome.ts'
 import type { QueueTail } from '../../../engine/log/queue-tail.ts'
 import { isFailedRead, READ_RETRY_MS } from '../../../workers/record-cursor.ts'
-import { readerOf } from '../../../workers/store-reader.ts'
 import type { StoreListener, ThreadedStore } from '../../../workers/threaded-store.ts'
 import { appendAgain } from './stored-again.ts'
 
@@ -170,7 +169,7 @@ export class DeliveryScheduler implements StoreListener {
       return source.deliver(this)
     } catch (error) {
       if (!isFailedRead(error)) throw error
-      readerOf(this.#store).patience.report(error)
+      this.#store.reads.patience.report(error)
       if (this.#failed.size === 0)
         setTimeout(() => this.#release(this.#failed), READ_RETRY_MS).unref()
       this.#failed.add(source)

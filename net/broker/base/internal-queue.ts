@@ -20,7 +20,6 @@ import {
 import type { RecordView } from '../../../engine/format/record-decoder.ts'
 import type { Missing } from '../../../engine/read/log-span.ts'
 import { RecordCursor, type RecordPlace, RecordStep } from '../../../workers/record-cursor.ts'
-import { readerOf } from '../../../workers/store-reader.ts'
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
 import { UnitPage } from '../../../workers/unit-pages.ts'
 
@@ -81,7 +80,7 @@ export class InternalQueue {
     this.#place = place
     this.#topicBytes = Buffer.from(place.topic)
     this.#parts = parts
-    this.#records = new RecordCursor(readerOf(parts.store), {
+    this.#records = new RecordCursor(parts.store.reads, {
       onResume: parts.onResume,
       following: () => this.#following(),
     })
@@ -143,7 +142,7 @@ export class InternalQueue {
   refuse(why: string): void {
     const { store, logger } = this.#parts
     const message = `message ${this.#nextOffset} of ${this.#place.name}`
-    const location = readerOf(store).describe(this.unit.physicalOffset)
+    const location = store.reads.describe(this.unit.physicalOffset)
     logger.error(`${message}, at ${location}, is not delivered: ${why}`)
     this.skip()
   }

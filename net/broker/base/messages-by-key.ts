@@ -2,7 +2,6 @@ import { indexKeyHash } from '../../../engine/format/index-format.ts'
 import { PropertyName } from '../../../engine/format/message-const.ts'
 import { parseOffsetMessageId } from '../../../engine/format/message-id.ts'
 import { decodeMessage, type StoredMessage } from '../../../engine/format/stored-message.ts'
-import { readerOf } from '../../../workers/store-reader.ts'
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
 import { isSystemTopic } from '../../protocol/system-topics.ts'
 
@@ -11,13 +10,13 @@ import { isSystemTopic } from '../../protocol/system-topics.ts'
  * deleted. The log and the index keep such records, and a new topic may have the same name.
  */
 export async function readLiveRecord(
-  store: Pick<ThreadedStore, 'readRecord' | 'deletions' | 'log'>,
+  store: Pick<ThreadedStore, 'readRecord' | 'deletions' | 'reads'>,
   physicalOffset: number,
 ): Promise<Buffer | undefined> {
   const record = await store.readRecord(physicalOffset)
   if (record === undefined) return undefined
   const { topic, properties, storeTimestampMs } = decodeMessage(record)
-  if (readerOf(store).expiry?.hasExpired(topic, storeTimestampMs) === true) return undefined
+  if (store.reads.expiry?.hasExpired(topic, storeTimestampMs) === true) return undefined
   const realTopic = isSystemTopic(topic) ? properties.get(PropertyName.REAL_TOPIC) : undefined
   return physicalOffset < store.deletions.untilOffsetOf(realTopic ?? topic) ? undefined : record
 }

@@ -26,7 +26,7 @@ import { consumerStatus } from './consumer-status.ts'
 
 export interface ClientCallParts {
   readonly config: Pick<BrokerConfig, 'brokerName'>
-  readonly store: Pick<ThreadedStore, 'readRecord' | 'deletions' | 'log'>
+  readonly store: Pick<ThreadedStore, 'readRecord' | 'deletions' | 'reads'>
   readonly clients: ClientRegistry
   readonly topics: TopicConfigs
   readonly groups: SubscriptionGroups

@@ -2,7 +2,6 @@ import { stat } from 'node:fs/promises'
 import { describeError } from '../../../engine/base/errors.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
-import { readerOf } from '../../../workers/store-reader.ts'
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
 import { APPENDS, BROKER, DISKS, OWN_READS } from '../../metrics/series.ts'
 import type { SnapshotWriter } from '../../metrics/snapshot-writer.ts'
@@ -93,7 +92,7 @@ export class BrokerRows {
     ]
     if (writer.row(BROKER)) for (const value of values) writer.value(value)
     if (writer.row(APPENDS)) this.#writeAppends(writer)
-    const { failedCount, corruptCount } = readerOf(store)
+    const { failedCount, corruptCount } = store.reads
     if (writer.row(OWN_READS)) for (const value of [failedCount, corruptCount]) writer.value(value)
     for (const [folder, { availableBytes, usedRatio }] of this.#disks) {
       if (!writer.row(DISKS)) continue
@@ -129,10 +128,10 @@ export class BrokerRows {
     this.#disks = disks
     const log = await diskUsage(store.layout.commitLog)
     if (log !== undefined) this.#usedBytes = log.totalBytes - log.freeBytes
-    const { startOffset } = readerOf(store)
+    const { startOffset } = store.reads
     if (startOffset === this.#oldest.offset) return
     this.#oldest = NO_MESSAGE
-    const storedMs = await readerOf(store).oldestTime()
+    const storedMs = await store.reads.oldestTime()
     if (storedMs !== undefined) this.#oldest = { offset: startOffset, storedMs }
   }
 }

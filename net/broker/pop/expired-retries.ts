@@ -1,7 +1,6 @@
 /** A retry is a copy, and expires together with its original. */
 import { PropertyFinder } from '../../../engine/format/properties-codec.ts'
 import { createRecordView, readRecord } from '../../../engine/format/record-decoder.ts'
-import { readerOf } from '../../../workers/store-reader.ts'
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
 import { ORIGIN_TIME_PROPERTY, RetryKind } from '../../protocol/pop/retry-topics.ts'
 import type { QueueName } from './pop-queue.ts'
@@ -18,7 +17,7 @@ export function withoutExpired(
   read: QueueRead,
 ): QueueRead & { readonly expiredOffsets?: readonly number[] } {
   if (retryKind === RetryKind.NONE) return read
-  const { expiry } = readerOf(store)
+  const { expiry } = store.reads
   if (expiry?.concerns(topic) !== true) return read
   const expiredOffsets: number[] = []
   const records = read.records.filter((record) => {

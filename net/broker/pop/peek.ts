@@ -1,5 +1,4 @@
 /** Looks at the messages that a group would pop, and changes nothing. */
-import { readerOf } from '../../../workers/store-reader.ts'
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
 import type { Source } from './pop-admission.ts'
 import type { PopSelection } from './pop-operations.ts'
@@ -25,7 +24,7 @@ export async function peek(
 ): Promise<PeekResult> {
   const parts: Buffer[] = []
   let countLeft = messageCountMax
-  let bytesLeft = readerOf(store).limits.inMemory.bytesMax
+  let bytesLeft = store.reads.limits.inMemory.bytesMax
   let remainingCount = 0
   for (const source of sources) {
     const { storedTopic, queueId, filter } = source

@@ -2,7 +2,6 @@
 import { toError } from '../../../engine/base/realms.ts'
 import { createRecordView, readRecord } from '../../../engine/format/record-decoder.ts'
 import type { MessageFilter } from '../../../engine/read/message-filter.ts'
-import { readerOf } from '../../../workers/store-reader.ts'
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
 import { RetryKind } from '../../protocol/pop/retry-topics.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
@@ -79,7 +78,7 @@ export class PopAttempt implements PopResult {
     this.#request = request
     this.popTimeMs = parts.store.log.clock()
     const { messageCountMax } = request
-    const { bytesMax } = readerOf(parts.store).limits.inMemory
+    const { bytesMax } = parts.store.reads.limits.inMemory
     const bytesAllowed = Math.min(bytesMax, allowance?.bytesMax ?? bytesMax)
     this.#messageCountMax = Math.min(messageCountMax, allowance?.messageCountMax ?? messageCountMax)
     this.#bytesLeft = bytesAllowed

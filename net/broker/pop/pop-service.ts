@@ -1,5 +1,4 @@
 /** POP consumption on a master. `docs/pop.md` describes it for users. */
-import { readerOf } from '../../../workers/store-reader.ts'
 import { ALL_QUEUES } from '../../protocol/pop/pop-headers.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
@@ -192,7 +191,7 @@ export class PopService implements PopOperations, Capability {
 
   everySecond(): void {
     const { queues, store, suspects } = this.#parts
-    const { expiry, startOffset } = readerOf(store)
+    const { expiry, startOffset } = store.reads
     const state = `${startOffset} ${expiry?.version}`
     if (state !== this.#expiredState) queues.dropExpired()
     this.#expiredState = state

@@ -9,7 +9,7 @@ import { RECORD_MIN_BYTES, RECORD_SIZE_AT } from '../../../engine/format/record-
 import { copyOf } from '../../../engine/read/log-span.ts'
 import { createQueueRecords } from '../../../engine/read/queue-records.ts'
 import type { GetRequest } from '../../../engine/read/resident-reader.ts'
-import { readerOf, type StoreReader } from '../../../workers/store-reader.ts'
+import { type StoreReader } from '../../../workers/store-reader.ts'
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
 import { type Reader, readerNameOf } from '../subscriptions/reader-name.ts'
 import type { PopQueue } from './pop-queue.ts'
@@ -38,7 +38,7 @@ export class QueueReader {
 
   constructor(store: ThreadedStore, onReadable: OnReadable) {
     this.#store = store
-    this.#reader = readerOf(store)
+    this.#reader = store.reads
     this.#onReadable = onReadable
   }
 

@@ -9,7 +9,6 @@ import { encodeProperties } from '../../../engine/format/properties-codec.ts'
 import { createRecordView, readRecord } from '../../../engine/format/record-decoder.ts'
 import type { RecordSource } from '../../../engine/format/record-encoder.ts'
 import { type StoredMessage, toStoredMessage } from '../../../engine/format/stored-message.ts'
-import { readerOf } from '../../../workers/store-reader.ts'
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
 import {
   ABANDONED_PROPERTY,
@@ -140,7 +139,7 @@ export class RetryCopier {
     const properties = retryProperties(message, queue, delivery.popTimeMs)
     if (abandonedCount > 0) properties.set(ABANDONED_PROPERTY, String(abandonedCount))
     if (!isRetry) properties.delete(ORIGIN_TIME_PROPERTY)
-    if (readerOf(store).expiry?.concerns(queue.topic) && !properties.has(ORIGIN_TIME_PROPERTY)) {
+    if (store.reads.expiry?.concerns(queue.topic) && !properties.has(ORIGIN_TIME_PROPERTY)) {
       properties.set(ORIGIN_TIME_PROPERTY, String(view.storeTimestampMs))
     }
     setProperties(source, encodeProperties(properties))

@@ -11,7 +11,6 @@ import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { PropertyName } from '../../../engine/format/message-const.ts'
 import { messagesIn, type StoredMessage } from '../../../engine/format/stored-message.ts'
-import { readerOf } from '../../../workers/store-reader.ts'
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
 import { ProtocolError } from '../../protocol/errors.ts'
 import { decodeBody, type ShapeOf } from '../../protocol/json-shape.ts'
@@ -156,7 +155,7 @@ export class ReviveLog {
       return await store.read(topic, queueId, { queueOffset, messageCountMax: READ_COUNT_MAX })
     } catch (error) {
       if (systemErrorCode(error) !== 'STORE_RECORD_CORRUPT') throw error
-      readerOf(store).corruptCount += 1
+      store.reads.corruptCount += 1
       this.#parts.logger.error(
         `record ${queueOffset} of ${topic} queue ${queueId} is skipped, so the messages that it ` +
           `names may not be delivered again: ${describeError(error)}`,

@@ -8,7 +8,7 @@ import {
   type ReadStatus,
 } from '../../../engine/read/queue-records.ts'
 import type { GetRequest } from '../../../engine/read/resident-reader.ts'
-import { readerOf, type StoreReader } from '../../../workers/store-reader.ts'
+import { type StoreReader } from '../../../workers/store-reader.ts'
 import type { StoreListener, ThreadedStore } from '../../../workers/threaded-store.ts'
 import { PULL_SYS_FLAG } from '../../protocol/pull-message.ts'
 import { PullRequestView, scanPullRequest } from '../../protocol/pull-message-scanner.ts'
@@ -83,7 +83,7 @@ export class PullHandler implements PullServer, StoreListener, Capability {
 
   constructor(parts: PullParts) {
     this.#parts = parts
-    this.#reader = readerOf(parts.store)
+    this.#reader = parts.store.reads
     this.#responder = new PullResponder(this.#reader.leases)
     parts.store.listen(this)
   }

@@ -5,7 +5,7 @@ import type { Logger } from '../../../engine/base/logger.ts'
 import { MIB } from '../../../engine/base/units.ts'
 import { sendRanges } from '../../../engine/file/send-ranges.ts'
 import type { LogSpan } from '../../../engine/read/log-span.ts'
-import { readerOf, type StoreReader } from '../../../workers/store-reader.ts'
+import { type StoreReader } from '../../../workers/store-reader.ts'
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
 import { formatAddress, normaliseHost } from '../../remoting/address.ts'
 import { ConnectionOutput } from '../../remoting/connection-output.ts'
@@ -56,7 +56,7 @@ export class SlaveFeed {
   constructor(socket: Socket, parts: SlaveFeedParts) {
     this.#socket = socket
     this.#parts = parts
-    this.#reader = readerOf(parts.store)
+    this.#reader = parts.store.reads
     this.host = normaliseHost(socket.remoteAddress ?? '')
     this.address = formatAddress(this.host, socket.remotePort ?? 0)
     this.#output = new ConnectionOutput(socket, parts.output, {

@@ -1,7 +1,7 @@
 /** Finds and counts the messages that groups have not consumed. */
 import { setImmediate as nextTick } from 'node:timers/promises'
 import type { ReadableQueue } from '../../../engine/queue/readable-queue.ts'
-import { type NowOrLater, readerOf } from '../../../workers/store-reader.ts'
+import { type NowOrLater } from '../../../workers/store-reader.ts'
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
 import { TOOLS_GROUP } from '../../protocol/system-topics.ts'
 import type { ClientRegistry } from '../clients/client-registry.ts'
@@ -53,7 +53,7 @@ export class Backlogs {
    * @throws {StoreError} when the disk fails, or the store is closed
    */
   before(physicalOffset: number): NowOrLater<Backlog[]> {
-    const endOf = readerOf(this.#parts.store).offsetsAt(physicalOffset)
+    const endOf = this.#parts.store.reads.offsetsAt(physicalOffset)
     return endOf instanceof Promise ? endOf.then((found) => this.#until(found)) : this.#until(endOf)
   }
 

@@ -8,7 +8,6 @@ import { describeError } from '../../../engine/base/errors.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
-import { tierOf } from '../../../workers/tier/store-tier.ts'
 import { type ConsumerOffsets, offsetKeyOf, topicAndGroup } from '../offsets/consumer-offsets.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import type { Backlog, Backlogs } from './backlogs.ts'
@@ -84,7 +83,7 @@ export class LossForecast {
 
   /** The end of the segments that are deleted next; 0 when none is near that. */
   async #endangeredOffset(isTight: boolean): Promise<number> {
-    const tier = tierOf(this.#parts.store)
+    const tier = this.#parts.store.tier
     if (tier !== undefined) return tier.endangeredOffset(LAST_SHARE)
     const { config, log } = this.#parts.store
     const { segments } = log

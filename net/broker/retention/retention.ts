@@ -6,13 +6,7 @@
 import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import type { RetentionDecision } from '../../../engine/store/retention.ts'
-import {
-  type DeletionCause,
-  type DeletionGuard,
-  type DeletionVerdict,
-  guardDeletions,
-} from '../../../workers/deletion-guard.ts'
-import { readerOf } from '../../../workers/store-reader.ts'
+import type { DeletionCause, Holder, SegmentRange } from '../../../workers/holds.ts'
 import { LAST_LOSSES, LOSS_RISKS, LOSSES } from '../../metrics/series.ts'
 import type { SnapshotWriter } from '../../metrics/snapshot-writer.ts'
 import type { OffsetWrapper } from '../../protocol/topic-stats.ts'
@@ -45,7 +39,7 @@ export interface RetentionParts extends BacklogsParts {
   readonly logger: Logger
 }
 
-export class Retention implements Capability, DeletionGuard {
+export class Retention implements Capability, Holder {
   readonly tables: readonly Table[]
   readonly #parts: RetentionParts
   readonly #losses: LostMessages
@@ -76,7 +70,7 @@ export class Retention implements Capability, DeletionGuard {
       const deleted = new Set([...names].filter((name) => groups.get(name) === undefined))
       if (deleted.size > 0 && this.#isMaster) this.#losses.removeWhere((_, one) => deleted.has(one))
     })
-    guardDeletions(store, this)
+    store.holds.add('groups', this)
   }
 
   /** Counts what the last master has not saved, or this broker has deleted as its slave. */
@@ -102,18 +96,12 @@ export class Retention implements Capability, DeletionGuard {
     this.#losses.report()
   }
 
-  get keptReason(): string | undefined {
-    return this.#segments.keptReason
-  }
-
-  onChecked({ deletion, isTight }: RetentionDecision): void {
-    if (deletion === undefined) this.#segments.keptReason = undefined
+  onChecked({ isTight }: RetentionDecision): void {
     if (this.#isMaster && !this.#isClosed) void this.#forecast.renew(isTight)
   }
 
-  review(endOffset: number): DeletionVerdict {
-    // The store closes after the tables were saved.
-    return this.#isClosed ? 'wait' : this.#segments.review(endOffset)
+  holds({ endOffset }: SegmentRange): boolean | string {
+    return this.#segments.holds(endOffset)
   }
 
   onDeleting(cause: DeletionCause): void {
@@ -191,7 +179,7 @@ export class Retention implements Capability, DeletionGuard {
     const { logger, store } = this.#parts
     // The messages in flight are restored later in this tick.
     await Promise.resolve()
-    const { startOffset } = readerOf(store)
+    const { startOffset } = store.reads
     if (startOffset === 0) return
     try {
       for (const one of await this.#backlogs.before(startOffset)) this.#count(one, 0, 'unknown')

@@ -5,7 +5,6 @@
 import { describeError } from '../../../engine/base/errors.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
-import type { DeletionVerdict } from '../../../workers/deletion-guard.ts'
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import type { Backlog, Backlogs } from './backlogs.ts'
@@ -32,8 +31,6 @@ interface Search {
 }
 
 export class SegmentGuard {
-  /** See `DeletionGuard.keptReason`. */
-  keptReason: string | undefined
   readonly #parts: SegmentGuardParts
   readonly #log: LimitedLogger
   #search: Search | undefined
@@ -43,11 +40,11 @@ export class SegmentGuard {
     this.#log = new LimitedLogger(parts.logger)
   }
 
-  /** See `DeletionGuard.review`. */
-  review(endOffset: number): DeletionVerdict {
+  /** See `Holder.holds`. */
+  holds(endOffset: number): boolean | string {
     const search = this.#search
     if (search?.endOffset !== endOffset) return this.#start(endOffset)
-    if (search.found === undefined) return 'wait'
+    if (search.found === undefined) return true
     search.usedMs ??= performance.now()
     const isKeeping = this.#parts.config.keepUnconsumedMessages
     const holders = isKeeping ? search.found.filter((one) => this.#parts.backlogs.isOpen(one)) : []
@@ -63,28 +60,26 @@ export class SegmentGuard {
     if (isKeeping && search.failure !== undefined) {
       return this.#keep(`the oldest segment is kept (keepUnconsumedMessages): ${search.failure}`)
     }
-    this.keptReason = undefined
-    return 'delete'
+    return false
   }
 
-  /** The backlogs in the segment that {@link review} has just given up. */
+  /** The backlogs in the segment that {@link holds} has just given up. */
   take(): readonly Backlog[] {
     const found = this.#search?.found ?? []
     this.#search = undefined
     return found
   }
 
-  #keep(reason: string): DeletionVerdict {
+  #keep(reason: string): string {
     this.#log.warn('keep', reason)
-    this.keptReason = reason
-    return 'keep'
+    return reason
   }
 
-  #start(endOffset: number): DeletionVerdict {
+  #start(endOffset: number): boolean | string {
     this.#search = { endOffset }
     void this.#run(this.#search)
     // A filling disk cannot spare the time of another check.
-    return this.#search.found === undefined ? 'wait' : this.review(endOffset)
+    return this.#search.found === undefined || this.holds(endOffset)
   }
 
   async #run(search: Search): Promise<void> {

@@ -2,7 +2,6 @@
 import { describeError } from '../../../engine/base/errors.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
-import { readerOf } from '../../../workers/store-reader.ts'
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
 import { type OnExpiring, TopicExpiry } from '../../../workers/topic-expiry.ts'
 import { lifetimeMsOf } from '../../protocol/reserve-time.ts'
@@ -58,7 +57,7 @@ export class TopicLifetimes {
     if (lifetimeMs > 0) this.#schedules.set(topic, { lifetimeMs, dueMs: 0, expiresMs: 0 })
     else if (!this.#schedules.delete(topic)) return
     this.#expiry.setLifetime(topic, lifetimeMs)
-    readerOf(this.#parts.store).expiry = this.#schedules.size > 0 ? this.#expiry : undefined
+    this.#parts.store.reads.expiry = this.#schedules.size > 0 ? this.#expiry : undefined
     this.sweep()
   }
 

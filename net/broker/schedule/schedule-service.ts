@@ -6,7 +6,6 @@ import type { Logger } from '../../../engine/base/logger.ts'
 import { listQueueIds } from '../../../engine/file/folder-entries.ts'
 import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
 import { DelayLevels } from '../../../engine/queue/delay-levels.ts'
-import { readerOf } from '../../../workers/store-reader.ts'
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
 import { DELAY_LEVELS } from '../../metrics/series.ts'
 import type { SnapshotWriter } from '../../metrics/snapshot-writer.ts'
@@ -123,7 +122,7 @@ export class ScheduleService implements Capability {
   }
 
   everySecond(): void {
-    const { startOffset } = readerOf(this.#store)
+    const { startOffset } = this.#store.reads
     if (startOffset === this.#logStartOffset) return
     this.#logStartOffset = startOffset
     for (const level of this.#levels) level.skipExpired()
@@ -166,7 +165,7 @@ export class ScheduleService implements Capability {
 const FORMER_LEVELS_MAX = 1024
 
 /** The highest level with messages, in queue files or still to be built; 0 for none. */
-function highestUsedLevel(store: ThreadedStore): number {
+export function highestUsedLevel(store: ThreadedStore): number {
   const built = listQueueIds(nodeFileSystem(), store.layout.consumeQueue, SCHEDULE_TOPIC)
   const known = store.tails.filter(({ topic }) => topic === SCHEDULE_TOPIC)
   const queueIds = [...built, ...known.map(({ queueId }) => queueId)]

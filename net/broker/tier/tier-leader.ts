@@ -1,7 +1,6 @@
 /** What a master tells its store's tier: its epoch, its tables, and what a restore needs. */
 import { alignDown } from '../../../engine/base/units.ts'
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
-import { tierOf } from '../../../workers/tier/store-tier.ts'
 import { isMaster } from '../../controller/replica-rules.ts'
 import { TIMER_TOPIC } from '../../protocol/system-topics.ts'
 import type { Capability } from '../base/capability.ts'
@@ -18,7 +17,7 @@ export interface TierLeaderParts {
 
 /** The last upload follows when the store closes, after the tables were saved. */
 export function leadTier({ store, member, timer, role, saveTables }: TierLeaderParts): Capability {
-  const tier = tierOf(store)
+  const tier = store.tier
   if (tier === undefined) return {}
   let isClosed = false
   let isReplicated = false

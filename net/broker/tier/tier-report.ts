@@ -1,7 +1,6 @@
 /** Shows the state of the tier in health checks, `brokerStatus` and metrics, in every role. */
 import { describeError } from '../../../engine/base/errors.ts'
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
-import { tierOf } from '../../../workers/tier/store-tier.ts'
 import type { TierStatus } from '../../../workers/tier/tier-status.ts'
 import { TIER } from '../../metrics/series.ts'
 import type { SnapshotWriter } from '../../metrics/snapshot-writer.ts'
@@ -15,7 +14,7 @@ const SLOW_MS_MIN = 60_000
 const SECOND_MS = 1_000
 
 export function reportTier(store: ThreadedStore): Capability {
-  const tier = tierOf(store)
+  const tier = store.tier
   if (tier === undefined) return {}
   return {
     healthChecks: () => [tierCheck(tier.status, store.config.tierIntervalMs)],

@@ -15,7 +15,6 @@ import { createDueMessage, DueKind } from '../../../engine/timer/due-heap.ts'
 import { LoadStep, type TimerSlots } from '../../../engine/timer/timer-slots.ts'
 import { secondOf } from '../../../engine/timer/timer-wheel.ts'
 import { RecordCursor, type RecordPlace, RecordStep } from '../../../workers/record-cursor.ts'
-import { readerOf } from '../../../workers/store-reader.ts'
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
 import { TIMER_TOPIC } from '../../protocol/system-topics.ts'
 import {
@@ -76,7 +75,7 @@ export class DueMessages implements DeliverySource {
 
   constructor(parts: DueMessagesParts) {
     this.#parts = parts
-    this.#records = new RecordCursor(readerOf(parts.store), {
+    this.#records = new RecordCursor(parts.store.reads, {
       onResume: (afterMs) => (afterMs > 0 ? this.#waitFor(afterMs) : this.wake()),
       following: () => this.#following(),
     })

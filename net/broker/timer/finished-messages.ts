@@ -10,7 +10,6 @@ import { type LogScanner, ScanStep } from '../../../engine/log/log-scanner.ts'
 import { secondOf } from '../../../engine/timer/timer-wheel.ts'
 import { isPassing } from '../../../workers/patient-reads.ts'
 import { READ_RETRY_MS } from '../../../workers/record-cursor.ts'
-import { readerOf } from '../../../workers/store-reader.ts'
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
 import { TIMER_TOPIC } from '../../protocol/system-topics.ts'
 import type { DeliveredElsewhere } from './delivered-elsewhere.ts'
@@ -88,7 +87,7 @@ export class FinishedMessages {
         return await this.#scanFrom(store, scanner, firstDeliveryOffset(store, scanner, saved))
       } catch (error) {
         if (!isPassing(error)) throw error
-        readerOf(store).patience.report(error)
+        store.reads.patience.report(error)
       } finally {
         scanner.close()
       }

@@ -14,7 +14,6 @@ import type { TimerFiles } from '../../../engine/timer/timer-files.ts'
 import type { TimerSlots } from '../../../engine/timer/timer-slots.ts'
 import { secondOf } from '../../../engine/timer/timer-wheel.ts'
 import { RecordCursor, RecordStep } from '../../../workers/record-cursor.ts'
-import { readerOf } from '../../../workers/store-reader.ts'
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
 import { TIMER_TOPIC } from '../../protocol/system-topics.ts'
 import {
@@ -69,7 +68,7 @@ export class MovedMessages implements DeliverySource {
   /** @param offset where an earlier process stopped */
   constructor(offset: number, parts: MovedMessagesParts) {
     this.#parts = parts
-    this.#records = new RecordCursor(readerOf(parts.store), {
+    this.#records = new RecordCursor(parts.store.reads, {
       onResume: (afterMs) => (afterMs > 0 ? this.#wait() : parts.scheduler.schedule(this)),
     })
     this.#offset = offset

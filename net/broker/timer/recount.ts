@@ -8,7 +8,6 @@ import { decodeMessage } from '../../../engine/format/stored-message.ts'
 import type { TimerFiles } from '../../../engine/timer/timer-files.ts'
 import type { TimerSlots } from '../../../engine/timer/timer-slots.ts'
 import { WheelScan } from '../../../engine/timer/wheel-scan.ts'
-import { readerOf } from '../../../workers/store-reader.ts'
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
 import type { TimerMetrics } from './timer-metrics.ts'
 
@@ -33,7 +32,7 @@ export async function recount(parts: RecountParts): Promise<void> {
   const endPosition = files.log.nextPosition
   const corrections = metrics.beginRecount()
   for (let readCount = 1; !isStopped(); readCount += 1) {
-    const read = readerOf(store).run((missing) => {
+    const read = store.reads.run((missing) => {
       // A slot may lead to records that are not written yet.
       slots.write()
       return scan.next(missing)

@@ -12,7 +12,6 @@ import { SECOND_MS, type TimerCheck } from '../../../engine/format/timer-format.
 import type { TimerFiles } from '../../../engine/timer/timer-files.ts'
 import { TimerSlots } from '../../../engine/timer/timer-slots.ts'
 import { secondOf } from '../../../engine/timer/timer-wheel.ts'
-import { readerOf } from '../../../workers/store-reader.ts'
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
 import { TIMER_TOPIC } from '../../protocol/system-topics.ts'
 import type { DeliveryScheduler } from '../base/delivery-scheduler.ts'
@@ -178,7 +177,7 @@ export class RunningTimer {
   }
 
   /** Whether messages wait in a segment. A master then moves them. */
-  needsSegment(endOffset: number): boolean {
+  holds(endOffset: number): boolean {
     if (this.#scanning !== undefined) return true
     // Only a master that tells when it has moved them is waited for.
     if (this.#due === undefined && this.#resumption?.commitLogOffset === undefined) return false
@@ -298,6 +297,6 @@ export class RunningTimer {
     await syncFile(files.writeCheck(check))
     this.#saveCount += 1
     this.#saved = now
-    files.log.trim(readerOf(store).startOffset)
+    files.log.trim(store.reads.startOffset)
   }
 }

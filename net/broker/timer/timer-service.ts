@@ -77,6 +77,9 @@ export class TimerService implements Capability, StoreListener {
     if (hasTimer(store)) this.#running = this.#start()
     this.everySecond(performance.now())
     store.listen(this)
+    store.holds.add('timers', {
+      holds: ({ endOffset }) => this.#running?.holds(endOffset) === true,
+    })
   }
 
   onTablesCopied(): void {
@@ -151,11 +154,6 @@ export class TimerService implements Capability, StoreListener {
     const { nextSecond } = running.slots
     const place = second < nextSecond ? { second: nextSecond } : { second, position }
     return new WheelScan(running.files, place)
-  }
-
-  /** Whether messages wait in a segment. They are then moved. */
-  needsSegment({ endOffset }: { readonly endOffset: number }): boolean {
-    return this.#running?.needsSegment(endOffset) === true
   }
 
   /** The content of `config/timercheck`; undefined before the first save. */

@@ -6,7 +6,6 @@ import { listConsumeQueues } from '../../../engine/queue/consume-queue-store.ts'
 import { queuesPlace } from '../../../engine/queue/queues-place.ts'
 import { loadLibrarySettings } from '../../../engine/store/library-settings.ts'
 import { type StoreOptions, withDefaults } from '../../../engine/store/store-options.ts'
-import { pauseOf, whenBuiltSoon } from '../../../workers/building-pause.ts'
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import { topicConfig } from './first-topics.ts'
@@ -45,8 +44,8 @@ export async function adoptLibraryTopics(
   if (loadLibrarySettings(files, store.layout.root) === undefined) return false
   const { building, log } = store
   if (!building.isLimited) {
-    await whenBuiltSoon(store, log.writtenOffset).catch((error: unknown) => {
-      if (pauseOf(store) === undefined) throw error
+    await store.progress.whenBuiltSoon(log.writtenOffset).catch((error: unknown) => {
+      if (store.progress.pause === undefined) throw error
     })
   }
   // On a full disk, the queues that recovery has found may have no files yet.

@@ -15,8 +15,6 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { assert } from '../../../engine/base/assert.ts'
 import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
-import { pauseOf } from '../../../workers/building-pause.ts'
-import { readerOf } from '../../../workers/store-reader.ts'
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
 import {
   boolean,
@@ -189,7 +187,7 @@ export class TopicDeletions implements Capability, ReplicatedTable {
   everySecond(): void {
     this.#resume()
     if (this.#isSynced) return
-    const { startOffset } = readerOf(this.#parts.store)
+    const { startOffset } = this.#parts.store.reads
     for (const [topic, { offset }] of this.#deletions) {
       if (offset <= startOffset && !this.isPending(topic)) this.#set(topic, undefined)
     }
@@ -198,7 +196,7 @@ export class TopicDeletions implements Capability, ReplicatedTable {
   /** Continues the deletions that this broker may complete now. */
   #resume(): void {
     const { store, logger } = this.#parts
-    if (store.log.refusal !== undefined || pauseOf(store) !== undefined) return
+    if (store.log.refusal !== undefined || store.progress.pause !== undefined) return
     for (const topic of this.#pending) {
       const { offset, isConfirmed } = this.#deletions.get(topic)!
       const isDue = this.#isMaster || (isConfirmed && offset <= store.log.writtenOffset)
@@ -255,7 +253,7 @@ export class TopicDeletions implements Capability, ReplicatedTable {
   #review(topic: string): void {
     const { store } = this.#parts
     const deletion = this.#deletions.get(topic)
-    const doneOffset = Math.max(store.deletions.untilOffsetOf(topic), readerOf(store).unitsOffset)
+    const doneOffset = Math.max(store.deletions.untilOffsetOf(topic), store.reads.unitsOffset)
     const isPending = deletion && (!deletion.isConfirmed || deletion.offset > doneOffset)
     if (isPending === true) this.#pending.add(topic)
     else this.#pending.delete(topic)

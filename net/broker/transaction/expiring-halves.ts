@@ -3,7 +3,7 @@
  * messages are stored again, as abandoned ones. It is not held while the log rejects appends,
  * because its deletion may be what ends that: `ProducerQuestions` then logs and counts the loss.
  */
-import type { QueueListener } from '../../../workers/store-listener.ts'
+import type { Holder, SegmentRange } from '../../../workers/holds.ts'
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
 import { HalfState, type HalfTable } from './half-table.ts'
 import type { ProducerQuestions } from './producer-questions.ts'
@@ -19,7 +19,7 @@ export interface ExpiringHalvesParts {
   readonly isRead: () => boolean
 }
 
-export class ExpiringHalves implements QueueListener {
+export class ExpiringHalves implements Holder {
   readonly #parts: ExpiringHalvesParts
   /** Each message is tried once, so a corrupt one cannot hold its segment. */
   #nextOffset = 0
@@ -28,7 +28,7 @@ export class ExpiringHalves implements QueueListener {
     this.#parts = parts
   }
 
-  needsRecords({ endOffset }: { readonly endOffset: number }): boolean {
+  holds({ endOffset }: SegmentRange): boolean {
     const { store, table, questions, isRead } = this.#parts
     if (!isRead()) return true
     if (store.log.obstacle !== undefined) return false

@@ -1,4 +1,4 @@
-import { readerOf, type StoreReader } from '../../../workers/store-reader.ts'
+import { type StoreReader } from '../../../workers/store-reader.ts'
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
 
 /** Finds the records of half messages, if that needs no wait. */
@@ -9,7 +9,7 @@ export type HalfRecords = Pick<StoreReader, 'spanInMemory'>
  * @returns what became of it, for the log
  */
 export function noteLoss(store: ThreadedStore, physicalOffset: number): string {
-  const reader = readerOf(store)
+  const reader = store.reads
   if (physicalOffset < reader.startOffset) return 'expired'
   reader.corruptCount += 1
   return `became corrupt, at ${reader.describe(physicalOffset)},`

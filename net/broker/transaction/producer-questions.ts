@@ -11,7 +11,6 @@ import type { Logger } from '../../../engine/base/logger.ts'
 import { offsetMessageIdOf } from '../../../engine/format/message-id.ts'
 import { createRecordView, readRecord } from '../../../engine/format/record-decoder.ts'
 import { encodeRecord, recordBytes } from '../../../engine/format/record-encoder.ts'
-import { readerOf } from '../../../workers/store-reader.ts'
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { TRANSACTION_CHECK_TOPIC } from '../../protocol/system-topics.ts'
@@ -146,7 +145,7 @@ export class ProducerQuestions {
   #due(first: number, end: number, pass: Pass): number[] {
     const { config, ends, store, table } = this.#parts
     const { askable, nowMs, oldestMs } = pass
-    const { startOffset } = readerOf(store)
+    const { startOffset } = store.reads
     const due: number[] = []
     for (let offset = first; offset < end; offset += 1) {
       if (table.state(offset) !== HalfState.OPEN) continue

@@ -7,9 +7,6 @@ import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { createRecordView, readRecord } from '../../../engine/format/record-decoder.ts'
 import { TRANSACTION_COMMIT_TYPE } from '../../../engine/format/sys-flag.ts'
-import { unlessPaused } from '../../../workers/building-pause.ts'
-import type { QueueListener } from '../../../workers/store-listener.ts'
-import { readerOf } from '../../../workers/store-reader.ts'
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
 import { TRANSACTIONS } from '../../metrics/series.ts'
 import type { SnapshotWriter } from '../../metrics/snapshot-writer.ts'
@@ -90,7 +87,7 @@ export class Transactions implements Capability {
   readonly #restore: TransactionRestore
   /** Resolves when all earlier decisions are known. */
   readonly #restored: Promise<void>
-  readonly #unlisten: () => void
+  readonly #endHold: () => void
   #isRestored = false
   /** Whether the half messages from before the start are in the table. */
   #isRead = false
@@ -109,7 +106,7 @@ export class Transactions implements Capability {
     const properties = new HalfProperties(groups, parts.config, store.log.clock)
     const original = originalMessageOf(parts)
     const final = new FinalMessage(original)
-    const records = readerOf(store)
+    const records = store.reads
     const ends = new TransactionEnds({
       ...parts,
       table,
@@ -149,13 +146,14 @@ export class Transactions implements Capability {
       whenEnded: (offset) => this.whenEnded(offset),
       resume: (physicalOffset) => this.resume(physicalOffset),
     })
-    this.#unlisten = store.listen(
+    this.#endHold = store.holds.add(
+      'transactions',
       new ExpiringHalves({
         store,
         table,
         questions: this.#questions,
         isRead: () => this.#isRead,
-      }) as QueueListener,
+      }),
     )
     this.#warnOfRocksDb()
   }
@@ -235,7 +233,7 @@ export class Transactions implements Capability {
   /** Writes all decisions, and saves from where the next start has to read. */
   async close(): Promise<void> {
     this.#isClosed = true
-    this.#unlisten()
+    this.#endHold()
     this.#restore.stop()
     this.#ends.flush()
     const { log, progress } = this.#parts.store
@@ -257,7 +255,7 @@ export class Transactions implements Capability {
 
   async #endLater(header: EndTransactionRequestHeader): Promise<void> {
     // A decision that is rejected on a full disk is asked for again by the next check.
-    if (!this.#isRestored) await unlessPaused(this.#parts.store, () => this.#restored)
+    if (!this.#isRestored) await this.#parts.store.progress.unlessPaused(() => this.#restored)
     const record = await this.#parts.store.readRecord(header.commitLogOffset)
     if (record === undefined) throw halfMissing()
     this.#end(record, 0, header)

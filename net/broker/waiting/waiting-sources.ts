@@ -7,7 +7,6 @@ import {
 } from '../../../engine/format/stored-message.ts'
 import { TIMER_RECORD_BYTES } from '../../../engine/format/timer-format.ts'
 import type { WheelPlace, WheelScan } from '../../../engine/timer/wheel-scan.ts'
-import { readerOf } from '../../../workers/store-reader.ts'
 import type { ThreadedStore } from '../../../workers/threaded-store.ts'
 import { SCHEDULE_TOPIC } from '../../protocol/system-topics.ts'
 import type { WaitingMessage } from '../../protocol/waiting-message.ts'
@@ -130,7 +129,7 @@ export class WheelSource implements WaitingSource {
     const scan = this.#scan
     while (!budget.isSpent) {
       this.#place = scan.place
-      const next = readerOf(store).run((missing) => scan.next(missing))
+      const next = store.reads.run((missing) => scan.next(missing))
       if ((next instanceof Promise ? await next : next) !== true) return undefined
       await budget.spend(TIMER_RECORD_BYTES)
       if (scan.record.slotMs > filter.endTimestamp) return undefined

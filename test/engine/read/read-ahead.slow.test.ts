@@ -7,7 +7,6 @@ import { hostOf } from '../../../engine/format/host.ts'
 import { createRecordView, readRecord } from '../../../engine/format/record-decoder.ts'
 import { BlockVerifier } from '../../../engine/read/block-verifier.ts'
 import { GetStatus } from '../../../engine/read/get-status.ts'
-import { partsOf } from '../../../engine/read/message-reader.ts'
 import { LOAD_BYTES, type LogBlock } from '../../../engine/read/read-ahead.ts'
 import { CACHED_MS } from '../../../engine/read/resident-blocks.ts'
 import { messagesOf, SteppedStore } from '../../helpers/stepped-store.ts'
@@ -58,7 +57,7 @@ class Backlog {
     onTestFinished(() => now.mockRestore())
     this.segment.region.isResident = (position, lengthBytes) =>
       pagesOf({ position, lengthBytes }).every((page) => this.pages.has(page))
-    partsOf(this.stepped.store.reader).source.readAhead.loader = {
+    this.stepped.store.reader.parts.source.readAhead.loader = {
       prepare: () => true,
       load: (block) => Promise.resolve().then(() => this.#load(block)),
     }
@@ -83,7 +82,7 @@ class Backlog {
 
   /** Reads queue 0 to its end, and adds the bodies to `bodies`. */
   async consume(bodies: string[] = []): Promise<string[]> {
-    const readAhead = partsOf(this.stepped.store.reader).source.readAhead
+    const readAhead = this.stepped.store.reader.parts.source.readAhead
     for (let offset = 0; ; ) {
       const result = this.stepped.get(offset, { messageCountMax: 16 })
       if (result.status === GetStatus.OFFSET_OVERFLOW_ONE) return bodies

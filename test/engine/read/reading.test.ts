@@ -15,7 +15,6 @@ import { ANSWER_LIMITS } from '../../../engine/read/answer-limits.ts'
 import type { GetResult } from '../../../engine/read/get-result.ts'
 import { GetStatus } from '../../../engine/read/get-status.ts'
 import { TagsFilter } from '../../../engine/read/message-filter.ts'
-import { partsOf } from '../../../engine/read/message-reader.ts'
 import { CACHED_MS } from '../../../engine/read/resident-blocks.ts'
 import type { StoreOptions } from '../../../engine/store/store-options.ts'
 import { messagesOf, SteppedStore } from '../../helpers/stepped-store.ts'
@@ -210,7 +209,7 @@ describe('a read by queue offset', () => {
     const { stepped } = filled(100, 100, { ...OPTIONS, consumeQueueFileBytes: 20 * 100 })
     stepped.store.reader.limits = { ...ANSWER_LIMITS, inMemory: { countMax: 100, bytesMax: 1e6 } }
     clock()
-    const find = vi.spyOn(partsOf(stepped.store.reader).source, 'find')
+    const find = vi.spyOn(stepped.store.reader.parts.source, 'find')
     const result = stepped.get(0, { messageCountMax: 100 })
     const offsets = messagesOf(result).map(({ queueOffset }) => queueOffset)
     expect(offsets).toEqual(Array.from({ length: 100 }, (_, offset) => offset))

@@ -8,7 +8,6 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { RequestCode } from '../../../net/protocol/request-code.ts'
-import { pauseOf } from '../../../workers/building-pause.ts'
 import { pullFields, RunningStandalone, sendFields } from '../../helpers/running-standalone.ts'
 import { SmallDisk } from '../../helpers/small-disk.ts'
 
@@ -93,7 +92,7 @@ describe.each(DISKS)('on $name (skipped where nothing may be mounted)', ({ mount
     const queueIds = Array.from({ length: wide.writeQueueNums }, (_, queueId) => queueId)
     const sent = await Promise.all(queueIds.map((id) => send(first, 'Wide', id, Buffer.from('x'))))
     const takenIds = queueIds.filter((id) => sent[id]!.code === 0)
-    await expect.poll(() => pauseOf(first.server.broker.store), WAIT).toBeDefined()
+    await expect.poll(() => first.server.broker.store.progress.pause, WAIT).toBeDefined()
     const deleted = await first.ask(RequestCode.DELETE_TOPIC_IN_BROKER, { topic: 'Old' })
     expect(deleted.remark).toContain('STORE_DISK_FULL')
     await first[Symbol.asyncDispose]()

@@ -11,7 +11,6 @@ import { messagesIn } from '../../../engine/format/stored-message.ts'
 import { RequestCode } from '../../../net/protocol/request-code.ts'
 import { ResponseCode } from '../../../net/protocol/response-code.ts'
 import { READ_RETRY_MS } from '../../../workers/record-cursor.ts'
-import { readerOf } from '../../../workers/store-reader.ts'
 import { DrivenBroker } from '../../helpers/driven-broker.ts'
 import type { DrivenStore } from '../../helpers/driven-store.ts'
 import { isPortableRun } from '../../helpers/portable-run.ts'
@@ -111,7 +110,7 @@ describe.each([
     await clock.skip(55_000)
     await until(async () => {
       await clock.skip(READ_RETRY_MS)
-      return readerOf(store).failedCount >= 10
+      return store.reads.failedCount >= 10
     })
     recover()
     await clock.hurry(

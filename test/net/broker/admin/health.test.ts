@@ -6,7 +6,6 @@ import { ReportedHealth } from '../../../../net/cli/health/reported-health.ts'
 import { failuresOf, Health } from '../../../../net/protocol/health.ts'
 import { decodeBody } from '../../../../net/protocol/json-shape.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
-import { notePause } from '../../../../workers/building-pause.ts'
 import { problemCodes } from '../../../helpers/problem-codes.ts'
 import { RunningStandalone } from '../../../helpers/running-standalone.ts'
 
@@ -33,7 +32,7 @@ test('a broker with access control tells it without a signature', async () => {
   expect(problemCodes(readOnly)).toEqual(['NO_WRITE_PERMISSION'])
   expect(readOnly[0]?.text).toBe('can write its log')
   const { store } = running.server.broker
-  notePause(store, { code: 'STORE_DISK_FULL', message: 'no room for an index file' })
+  store.progress.notePause({ code: 'STORE_DISK_FULL', message: 'no room for an index file' })
   expect((await health()).checks[0]).toMatchObject({ code: 'QUEUES_PAUSED', isReady: true })
   const { log } = store
   log.reportShortage(new StoreError('STORE_SPACE_SHORT', 'not enough free disk space'))

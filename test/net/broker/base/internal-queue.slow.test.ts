@@ -9,7 +9,6 @@ import { nodeFileSystem } from '../../../../engine/file/node-file-system.ts'
 import type { LogRange } from '../../../../engine/read/log-span.ts'
 import { InternalQueue, QueueStep } from '../../../../net/broker/base/internal-queue.ts'
 import { READ_RETRY_MS } from '../../../../workers/record-cursor.ts'
-import { readerOf } from '../../../../workers/store-reader.ts'
 import { DrivenStore } from '../../../helpers/driven-store.ts'
 import { type TemporaryFolder, temporaryFolder } from '../../../helpers/temporary-folder.ts'
 import { TestClock } from '../../../helpers/test-clock.ts'
@@ -122,7 +121,7 @@ test('a damaged record is skipped, with its place in the log', () => {
   expect(log).toEqual([
     expect.stringMatching(`^message 1 of the test, at byte ${damaged} of .*, is not delivered: `),
   ])
-  expect(readerOf(store).corruptCount).toBe(1)
+  expect(store.reads.corruptCount).toBe(1)
   // Skipping it does not finish the message before it.
   expect(finished).toEqual([])
   queue.onWritten()
@@ -140,7 +139,7 @@ test('expired messages are skipped together', () => {
 
 /** Loads take place as `load` says. What they bring stays in memory only until the next tick. */
 function forgetAfterEachTick(load: (ranges: readonly LogRange[]) => Promise<void>): void {
-  const reader = readerOf(store)
+  const reader = store.reads
   const { startOffset, trustedOffset } = reader.source
   const find = reader.source.find.bind(reader.source)
   let loaded: readonly LogRange[] = []
@@ -205,8 +204,8 @@ test('a record that keeps failing holds up no earlier one, and is not skipped', 
   expect(await resumed()).toBe(0)
   expect(takeAll(queue)).toEqual(['b'])
   expect(log).toEqual([])
-  expect(readerOf(store).failedCount).toBeGreaterThan(5)
-  expect(readerOf(store).corruptCount).toBe(0)
+  expect(store.reads.failedCount).toBeGreaterThan(5)
+  expect(store.reads.corruptCount).toBe(0)
 })
 
 test('a queue file that cannot be opened is tried again, but a mistake is thrown', async () => {
@@ -218,5 +217,5 @@ test('a queue file that cannot be opened is tried again, but a mistake is thrown
   expect(queue.find()).toBe(READING)
   await until(() => onResume.mock.calls.length > 0)
   expect(takeAll(queue)).toEqual(['a'])
-  expect(readerOf(store).failedCount).toBe(1)
+  expect(store.reads.failedCount).toBe(1)
 })

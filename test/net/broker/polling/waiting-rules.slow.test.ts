@@ -8,7 +8,6 @@ import { deferred } from '../../../../engine/base/deferred.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { ResponseCode } from '../../../../net/protocol/response-code.ts'
 import type { RemotingCommand } from '../../../../net/remoting/remoting-command.ts'
-import { readerOf } from '../../../../workers/store-reader.ts'
 import { popFields } from '../../../helpers/pop-requests.ts'
 import { requestOf } from '../../../helpers/request-of.ts'
 import { newName } from '../../../helpers/running-standalone.ts'
@@ -149,7 +148,7 @@ async function configure(line: string, before: string): Promise<AsyncDisposable>
 
 /** No message is in memory, and the disk delivers none until the result is disposed. */
 function stallDisk(): Disposable {
-  const reader = readerOf(secured.running.server.broker.store)
+  const reader = secured.running.server.broker.store.reads
   const { source } = reader
   const { startOffset, trustedOffset, verified } = source
   const { promise, resolve } = deferred<void>()

@@ -142,6 +142,7 @@ export class InterleavedStore {
   /** Now and then what is asked for is not in memory. */
   #interleaveReads(): void {
     const reader = new StoreReader(this.#shared.stepped.store, async () => undefined, silentLogger)
+    Object.assign(this, { reads: reader })
     const queue = reader.queue.bind(reader)
     const readNow: StoreReader['queue'] = (...values) => {
       this.#words.between()

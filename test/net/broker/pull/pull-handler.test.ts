@@ -5,7 +5,6 @@ import { messagesIn } from '../../../../engine/format/stored-message.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { ResponseCode } from '../../../../net/protocol/response-code.ts'
 import { createRequest, type RemotingCommand } from '../../../../net/remoting/remoting-command.ts'
-import { readerOf } from '../../../../workers/store-reader.ts'
 import {
   newName,
   pullFields,
@@ -41,7 +40,7 @@ function built(): Promise<void> {
 
 /** Loans of the log's memory to sockets. */
 function loanCount(): number {
-  return readerOf(running.server.broker.store).leases.count
+  return running.server.broker.store.reads.leases.count
 }
 
 function texts(answer: RemotingCommand): string[] {

@@ -17,7 +17,6 @@ import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { ResponseCode } from '../../../../net/protocol/response-code.ts'
 import { openObjects } from '../../../../workers/tier/objects/open-objects.ts'
 import { restoreStore } from '../../../../workers/tier/restore.ts'
-import { tierOf } from '../../../../workers/tier/store-tier.ts'
 import { BrokerGroup } from '../../../helpers/broker-group.ts'
 import { BrokerPair } from '../../../helpers/broker-pair.ts'
 import type { LocalGroup } from '../../../helpers/replicas/local-group.ts'
@@ -66,7 +65,7 @@ function on(group: LocalGroup, name: string) {
   const store = () => group.brokers.get(name)!.store
   const member = {
     store,
-    tier: () => tierOf(store())!,
+    tier: () => store().tier!,
     async send(body: string, topic = 'T', properties: Record<string, string> = {}) {
       const i = encodeProperties(new Map(Object.entries(properties))).toString()
       const fields = sendFields(topic, { i, f: 'TRAN_MSG' in properties ? 4 : 0 })

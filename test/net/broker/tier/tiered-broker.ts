@@ -5,7 +5,6 @@ import { messagesIn } from '../../../../engine/format/stored-message.ts'
 import type { StoreOptions } from '../../../../engine/store/store-options.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import type { ThreadedStore } from '../../../../workers/threaded-store.ts'
-import { tierOf } from '../../../../workers/tier/store-tier.ts'
 import type { Fields } from '../../../helpers/request-of.ts'
 import { pullFields } from '../../../helpers/running-standalone.ts'
 import { temporaryFolder } from '../../../helpers/temporary-folder.ts'
@@ -34,7 +33,7 @@ export async function tieredBroker(more: StoreOptions = {}) {
   }
   const running = await PopBroker.start({ brokerName: 'broker-a', store })
   const engine = () => running.broker.store as unknown as ThreadedStore
-  const tier = () => tierOf(engine())!
+  const tier = () => engine().tier!
   return {
     running,
     tier,
