@@ -36,7 +36,7 @@ import { rateLimitRoutes } from './limits/rate-limit-routes.ts'
 import { lockRoutes } from './lock/lock-routes.ts'
 import { QueueLocks } from './lock/queue-locks.ts'
 import { Metrics } from './metrics/metrics.ts'
-import { declareNeededMessages } from './needed-messages.ts'
+import { declareNeededMessages, WaitingMessagesHold } from './needed-messages.ts'
 import { ConsumerPositions } from './offsets/consumer-positions.ts'
 import { offsetRoutes } from './offsets/offset-routes.ts'
 import { ReplicatedOffsets } from './offsets/replicated-offsets.ts'
@@ -142,6 +142,7 @@ export class BrokerParts implements Closable {
     })
     this.#polls = new LongPolls(context)
     this.#delays = new DelayTables(context)
+    context.store.holds.add('waiting messages', new WaitingMessagesHold(context, this.#delays))
     this.#timer = new TimerService(context)
     this.#shared = this.#openShared(context)
     this.#all = new Capabilities(this.#shared)

@@ -1,16 +1,84 @@
-/** Tells programs that open the store after a master which of its messages still wait. */
+/** The messages that wait in the broker's own queues: for retention, and for later programs. */
 import { describeError } from '../../engine/base/errors.ts'
 import { nodeFileSystem } from '../../engine/file/node-file-system.ts'
+import type { ReadableQueue } from '../../engine/queue/readable-queue.ts'
 import { declareNeeded, type NeededFrom } from '../../engine/store/needed-records.ts'
+import type { Holder, SegmentRange } from '../../workers/holds.ts'
 import { SCHEDULE_TOPIC, TIMER_TOPIC, TRANSACTION_HALF_TOPIC } from '../protocol/system-topics.ts'
 import { whenAllFlushed } from './base/durability.ts'
 import type { BrokerContext } from './broker-context.ts'
 import type { DelayTables } from './schedule/delay-tables.ts'
 import { queueIdOf } from './schedule/delayed-messages.ts'
+import { highestUsedLevel } from './schedule/schedule-service.ts'
 import type { TimerService } from './timer/timer-service.ts'
 import { TRANSACTION_GROUP } from './transaction/transaction-progress.ts'
 
-/** Call it when the capabilities are closed. */
+const UNTIL = {
+  [SCHEDULE_TOPIC]: 'delayed messages or retries hold the oldest segment until they are due',
+  [TRANSACTION_HALF_TOPIC]: 'open transactions hold the oldest segment until they end',
+} as const
+
+type EndOf = (queue: ReadableQueue) => number
+
+/**
+ * With `keepUnconsumedMessages`, a message that waits for its delay level or its commit is
+ * unconsumed too. It goes by the saved progress, which slaves copy. Scheduled messages need no such
+ * hold, since the timer moves them.
+ */
+export class WaitingMessagesHold implements Holder {
+  readonly #context: Pick<BrokerContext, 'store' | 'offsets' | 'config'>
+  readonly #delays: DelayTables
+  /** The look-up in a tier of where the queues leave a segment. */
+  #lookUp: { readonly endOffset: number; result?: PromiseSettledResult<EndOf> } | undefined
+
+  constructor(context: Pick<BrokerContext, 'store' | 'offsets' | 'config'>, delays: DelayTables) {
+    this.#context = context
+    this.#delays = delays
+  }
+
+  holds({ endOffset }: SegmentRange): boolean | string {
+    const { store, config } = this.#context
+    if (!config.keepUnconsumedMessages) return false
+    try {
+      for (const [topic, queueId, offset] of this.#progress()) {
+        if (offset >= store.maxQueueOffset(topic, queueId)) continue
+        const end = this.#endsAt(endOffset)?.(store.readableQueue(topic, queueId))
+        if (end === undefined) return true
+        if (Math.max(offset, store.minQueueOffset(topic, queueId)) >= end) continue
+        return `${UNTIL[topic]}: add disk space, or set keepUnconsumedMessages=false`
+      }
+      return false
+    } catch (error) {
+      this.#lookUp = undefined
+      return `cannot look for waiting messages (keepUnconsumedMessages): ${describeError(error)}`
+    }
+  }
+
+  *#progress(): Generator<readonly [topic: keyof typeof UNTIL, queueId: number, offset: number]> {
+    const { store, offsets } = this.#context
+    for (let level = highestUsedLevel(store); level > 0; level -= 1) {
+      yield [SCHEDULE_TOPIC, queueIdOf(level), this.#delays.offsets.saved.get(level) ?? 0]
+    }
+    const half = offsets.get(TRANSACTION_GROUP, TRANSACTION_HALF_TOPIC, 0)
+    yield [TRANSACTION_HALF_TOPIC, 0, Math.max(0, half)]
+  }
+
+  /** Undefined while a tier is asked. @throws why that has failed */
+  #endsAt(endOffset: number): EndOf | undefined {
+    if (this.#lookUp?.endOffset !== endOffset) {
+      const found = this.#context.store.reads.offsetsAt(endOffset)
+      if (!(found instanceof Promise)) return found
+      const lookUp = { endOffset }
+      this.#lookUp = lookUp
+      void Promise.allSettled([found]).then(([result]) => Object.assign(lookUp, { result }))
+    }
+    const { result } = this.#lookUp
+    if (result?.status === 'rejected') throw result.reason
+    return result?.value
+  }
+}
+
+/** For programs that open the store after a master. Call it when the capabilities are closed. */
 export async function declareNeededMessages(
   { store, offsets, logger }: Pick<BrokerContext, 'store' | 'offsets' | 'logger'>,
   delays: DelayTables,

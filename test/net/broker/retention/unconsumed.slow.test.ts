@@ -141,6 +141,41 @@ test('a failover neither loses nor doubles a count', async () => {
   expect(await lossOf(reader)).toMatchObject({ lost: 17 })
 })
 
+test('keepUnconsumedMessages keeps a delayed message, and delivers it on a full disk', async () => {
+  const options = { keepUnconsumedMessages: true, flushDelayOffsetIntervalMs: 50 }
+  await using running = await PopBroker.start({
+    ...options,
+    store: { ...STORE, delayLevels: '6h' },
+  })
+  const delayed = await running.subscribe()
+  await delayed.send(['later'], { DELAY: 1 })
+  const other = await filled(running)
+  await set(running.ask, NO_SPACE)
+  const { log } = running.broker.store
+  await expect.poll(() => log.obstacle?.message).toContain('delayed messages or retries hold')
+  running.nowMs += 7 * HOUR_MS
+  await whenMinOffset(other, 20)
+  expect(await delayed.take(1)).toMatchObject([{ body: 'later' }])
+})
+
+test('keepUnconsumedMessages keeps an open transaction until its commit', async () => {
+  await using running = await PopBroker.start({ store: STORE, keepUnconsumedMessages: true })
+  const reader = await running.subscribe()
+  await reader.send(['open'], { TRAN_MSG: 'true', PGROUP: 'shop', UNIQ_KEY: 'A1' })
+  const other = await filled(running)
+  await set(running.ask, NO_SPACE)
+  const { log } = running.broker.store
+  await expect.poll(() => log.obstacle?.message).toContain('open transactions hold')
+  await set(running.ask, 'diskFreeBytesMin=1')
+  await until(() => log.obstacle === undefined)
+  const half = { producerGroup: 'shop', msgId: 'A1', tranStateTableOffset: 0, commitLogOffset: 0 }
+  await reader.demand(RequestCode.END_TRANSACTION, { ...half, commitOrRollback: 8 })
+  await running.broker.store.progress.whenFlushed(log.appendedOffset)
+  running.nowMs += 5 * HOUR_MS
+  await whenMinOffset(other, 20)
+  expect(await reader.take(1)).toMatchObject([{ body: 'open' }])
+})
+
 test('keepUnconsumedMessages rejects sends, names the groups, and has three ways out', async () => {
   await using running = await PopBroker.start({ store: STORE, keepUnconsumedMessages: true })
   const consumes = await filled(running)
