@@ -19,8 +19,8 @@ export type StoreErrorCode =
   /** An option is missing, malformed or out of range. Correct the one that the message names. */
   | 'STORE_OPTION_INVALID'
   /**
-   * The system lacks the native mode that was requested, or cannot lock the store. Set `fileAccess`
-   * to `auto`, and use a local file system.
+   * The system lacks the requested native mode or cannot lock the store, or the runtime is Deno.
+   * Set `fileAccess` to `auto`, and use a local file system and Node.js.
    */
   | 'STORE_PLATFORM_UNSUPPORTED'
   /**

@@ -19,8 +19,6 @@ const VARIABLE = 'AGENA_FILE_ACCESS'
 /** Change the number with the states: a program may load two versions of this package. */
 const ENVIRONMENT_KEY = 'agena.file-access.1'
 const State = { UNDECIDED: 0, NATIVE: 1, REQUESTED: 2, OTHER_SYSTEM: 3, NO_KOFFI: 4 } as const
-/** On Deno, the native mode fails with `EBADF` when it locks a store. */
-const IS_DENO = 'deno' in process.versions
 
 const state =
   (getEnvironmentData(ENVIRONMENT_KEY) as Int32Array | undefined) ??
@@ -38,10 +36,16 @@ export function fileAccess(): FileAccess {
 /**
  * Call this before the first access to a store.
  * @param given `auto` follows `AGENA_FILE_ACCESS`, and otherwise prefers the native mode
- * @throws {StoreError} `STORE_PLATFORM_UNSUPPORTED` when `native` is requested and not available;
- * `STORE_OPTION_INVALID`
+ * @throws {StoreError} `STORE_PLATFORM_UNSUPPORTED` when `native` is requested and not available,
+ * and on Deno; `STORE_OPTION_INVALID`
  */
 export function requestFileAccess(given: FileAccess | 'auto'): FileAccess {
+  const { deno } = process.versions
+  if (deno !== undefined) {
+    // In both modes, the flush thread gets EBADF for the descriptors of the event loop.
+    const message = `brokers and stores do not run on Deno ${deno}: start them with Node.js`
+    throw new StoreError('STORE_PLATFORM_UNSUPPORTED', message)
+  }
   const wanted = given === 'auto' ? process.env[VARIABLE] || 'auto' : given
   if (!['auto', 'native', 'portable'].includes(wanted)) {
     const name = given === 'auto' ? VARIABLE : 'fileAccess'
@@ -60,12 +64,10 @@ export function requestFileAccess(given: FileAccess | 'auto'): FileAccess {
 export function whyPortable(): string {
   if (state[0] === State.REQUESTED) return 'the portable mode was requested for this process'
   if (state[0] === State.NO_KOFFI) return `koffi cannot be loaded (${loadFailure})`
-  if (IS_DENO) return 'the runtime is Deno'
   return `the system is ${process.platform} on ${process.arch}, not 64-bit Linux`
 }
 
 function detect(): number {
-  if (IS_DENO) return State.OTHER_SYSTEM
   if (process.platform !== 'linux' || !/64|s390x/.test(process.arch)) return State.OTHER_SYSTEM
   try {
     libc()

@@ -37,13 +37,8 @@ test.each([
   expect(evaluate(disguise, 'engine/base/open-files-limit', limit)).toBe(count)
 })
 
-test('Deno gets the portable mode', () => {
-  const disguise = "process.versions.deno = '2.9.6'"
-  expect(evaluate(disguise, 'engine/file/file-access', 'it.fileAccess()')).toBe('portable')
-})
-
-test('a server rejects Bun by name', () => {
+test.each(['Bun', 'Deno'])('a broker rejects %s by name', (name) => {
+  const disguise = `process.versions.${name.toLowerCase()} = '2.0.0'`
   const start = 'await it.startStandalone({ temporary: true }).catch((error) => error)'
-  const output = evaluate("process.versions.bun = '1.5.0'", 'net/bundle/broker', start)
-  expect(output).toContain('do not run on Bun 1.5.0')
+  expect(evaluate(disguise, 'net/bundle/broker', start)).toContain(`do not run on ${name} 2.0.0`)
 })
