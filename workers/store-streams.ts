@@ -132,6 +132,7 @@ export class StoreStreams extends LiveStreams {
 
   override noteWritten(writtenOffset: number): void {
     super.noteWritten(writtenOffset)
+    this.#reserveSpace()
     this.#saveIfDue()
     if (writtenOffset - this.#checkpointOffset < CHECKPOINT_BYTES) return
     this.#checkpointOffset = writtenOffset
@@ -148,6 +149,8 @@ export class StoreStreams extends LiveStreams {
 
   /** A segment was deleted, so what the disk was too full for may fit now. */
   noteRoom(): void {
+    this.#keeper.reserve.forget()
+    this.#reserveSpace()
     if (this.#saveAfterMs !== Number.POSITIVE_INFINITY) this.#saveAfterMs = 0
     this.#saveIfDue()
   }
@@ -255,7 +258,18 @@ export class StoreStreams extends LiveStreams {
       this.#listener.onReady()
     }
     this.onReset?.()
+    this.#reserveSpace()
     this.#saveIfDue()
+  }
+
+  #reserveSpace(): void {
+    try {
+      this.#keeper.reserve.fit(this.table)
+    } catch (error) {
+      this.place.logger.warn(
+        `no space is reserved for the ends of streams: ${describeError(error)}`,
+      )
+    }
   }
 
   #saveIfDue(): void {

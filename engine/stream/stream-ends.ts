@@ -41,6 +41,12 @@ export function streamEndsPath(work: string): string {
   return join(work, 'stream-ends')
 }
 
+/** The most bytes that the ends of all streams of a table can take. */
+export function endsBytesMax({ count, nameEnd, topics }: StreamTable): number {
+  const longest = topics.reduce((most, { name }) => Math.max(most, Buffer.byteLength(name)), 0)
+  return nameEnd + count * TOPIC_AT + longest * (topics.length > 1 ? count : 1)
+}
+
 /** An entry of the file. Mutable, and valid during one call. */
 export interface StreamEnd {
   /** The physical offset of its block. */

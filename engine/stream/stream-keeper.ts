@@ -3,8 +3,9 @@
  * of these may run at a time. Appends and reads continue between their steps.
  */
 import { MIB } from '../base/units.ts'
-import { isDiskFull, withReserve } from '../file/disk-reserve.ts'
+import { isDiskFull } from '../file/disk-reserve.ts'
 import { replaceBlockFile } from './checked-blocks.ts'
+import { EndsReserve } from './ends-reserve.ts'
 import type { LiveStreams } from './live-streams.ts'
 import { type LogBounds, StreamRecovery, tablePath } from './stream-recovery.ts'
 import type { Steps } from './stream-steps.ts'
@@ -19,6 +20,7 @@ const LOG_BYTES_PER_TABLE_BYTE = 3
 const LOG_BYTES_MIN = 32 * MIB
 
 export class StreamKeeper {
+  readonly reserve: EndsReserve
   readonly #streams: LiveStreams
   readonly #recovery: StreamRecovery
   readonly #bounds: LogBounds
@@ -35,7 +37,8 @@ export class StreamKeeper {
   constructor(streams: LiveStreams) {
     const { log, place } = streams
     this.#streams = streams
-    this.#recovery = new StreamRecovery(streams, withReserve(place.files, place.work, 'progress'))
+    this.reserve = new EndsReserve(place.files, place.work)
+    this.#recovery = new StreamRecovery(streams, this.reserve.files)
     const startOffset = () => Math.max(log.segments.startOffset, this.#trimmedOffset)
     this.#bounds = {
       get startOffset() {
@@ -140,7 +143,7 @@ export class StreamKeeper {
 
   /**
    * Drops the events before a physical offset, and saves the ends of their streams. Call it before
-   * their segment is deleted. On a full disk the deletion comes first, and then a {@link save}.
+   * their segment is deleted, which has to stay if this fails.
    */
   *trim(offset: number): Steps {
     const { ends } = this.#recovery
@@ -148,7 +151,8 @@ export class StreamKeeper {
     const { isCurrent } = ends
     if (isCurrent && ends.completeOffset >= offset) return
     const changed = yield* this.#dropBefore(offset)
-    yield* this.#saveEndsUnlessFull(isCurrent ? changed : undefined)
+    const { table, startOffset } = this.#streams
+    yield* ends.save(table, startOffset, isCurrent ? changed : undefined)
     this.#trimmedOffset = offset
   }
 
@@ -206,10 +210,11 @@ export class StreamKeeper {
     this.invalidate()
   }
 
-  *#saveEndsUnlessFull(changed?: Uint8Array): Steps {
+  /** After a rebuild, which deletes nothing. Streams have to open on a full disk. */
+  *#saveEndsUnlessFull(): Steps {
     const { table, startOffset } = this.#streams
     try {
-      yield* this.#recovery.ends.save(table, startOffset, changed)
+      yield* this.#recovery.ends.save(table, startOffset)
     } catch (error) {
       if (!isDiskFull(error)) throw error
       this.#areEndsOwed = true

@@ -152,7 +152,6 @@ class History {
     }
     this.#streamFault = undefined
     this.#finishJob()
-    // As the store does after a deletion on a full disk.
     this.#store.run(this.#store.keeper.save())
   }
 

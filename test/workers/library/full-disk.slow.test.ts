@@ -3,11 +3,12 @@
  * takes appends again. No call waits for ever.
  * Method: real file systems of a few megabytes, filled by the store itself or by another program.
  */
-import { rmSync } from 'node:fs'
+import { cpSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import { KIB } from '../../../engine/base/units.ts'
 import { type LogStore, type LogStoreOptions, openStore } from '../../../workers/index.ts'
+import { StoreStreams } from '../../../workers/store-streams.ts'
 import { SmallDisk } from '../../helpers/small-disk.ts'
 import { temporaryFolder } from '../../helpers/temporary-folder.ts'
 
@@ -95,6 +96,25 @@ describe.each(DISKS)('on $name (skipped where nothing may be mounted)', ({ name,
     // These use up the rest of the segment.
     for (let sent = 0; sent < 20; sent += 1) await store.commit([], { positions: { sent } })
     await drain(store, maxOffset)
+  })
+
+  test('the ends of streams are saved before their segment goes', async ({ skip }) => {
+    using disk = mount() ?? skip()
+    using copy = temporaryFolder('killed')
+    const path = join(disk.path, 'store')
+    await using store = await openStore(path, SIZES)
+    const names = upTo(1200).map((id) => ({ topic: 'orders', stream: `${id}`.padEnd(900, '-') }))
+    await store.appendBatch(names.map((name) => ({ ...name, body: 'created' })))
+    await store.read('orders', 0, names.length - 1)
+    // Another program takes all space, also that which each deletion frees.
+    fill(disk)
+    using _ = vi.spyOn(StoreStreams.prototype, 'noteRoom').mockImplementation(() => fill(disk))
+    const startOffset = await store.trim({ before: SEGMENT_BYTES })
+    await store.destroy(new Error('killed'))
+    cpSync(path, copy.path, { recursive: true })
+    await using again = await openStore(copy.path, SIZES)
+    expect(startOffset).toBe(SEGMENT_BYTES)
+    expect(names.filter((name) => again.range(name).maxOffset === 1)).toHaveLength(names.length)
   })
 
   for (const stop of ['close', 'destroy'] as const) {
