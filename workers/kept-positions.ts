@@ -12,12 +12,15 @@
 import { describeError, StoreError } from '../engine/base/errors.ts'
 import type { Logger } from '../engine/base/logger.ts'
 import { KIB } from '../engine/base/units.ts'
+import { nodeFileSystem } from '../engine/file/node-file-system.ts'
+import type { StoreLayout } from '../engine/file/store-layout.ts'
 import { NO_HOST } from '../engine/format/host.ts'
 import { createRecordSource, type RecordSource } from '../engine/format/record-encoder.ts'
 import type { StoredMessage } from '../engine/format/stored-message.ts'
 import type { QueueTail } from '../engine/log/queue-tail.ts'
 import {
   applyChanges,
+  loadDeletedPositions,
   POSITIONS_TOPIC,
   type PositionChanges,
   WHOLE_FLAG,
@@ -57,9 +60,13 @@ const WHOLE_BYTES_MAX = 1024 * KIB
 const SEGMENT_PARTS = 4
 const TOPIC_BYTES = Buffer.from(POSITIONS_TOPIC)
 
-/** @param pages the records of {@link POSITIONS_TOPIC}, newest first */
+/**
+ * @param pages the records of {@link POSITIONS_TOPIC}, newest first
+ * @param layout has the positions at the log's start, in case a cut has left no whole record
+ */
 export async function foldPositions(
   pages: AsyncIterable<readonly Pick<StoredMessage, 'body' | 'flag' | 'physicalOffset'>[]>,
+  layout: StoreLayout,
 ): Promise<SavedPositions> {
   const saved: SavedPositions = { values: new Map(), baseOffset: undefined, changeCount: 0 }
   const newestFirst: PositionChanges[] = []
@@ -71,6 +78,11 @@ export async function foldPositions(
       saved.changeCount += 1
     }
   }
+  const hasWhole = saved.changeCount < newestFirst.length
+  const deleted = hasWhole ? [] : loadDeletedPositions(nodeFileSystem(), layout)
+  applyChanges(saved.values, deleted)
+  // The next commit or deletion puts them back into the log.
+  if (deleted.length > 0) Object.assign(saved, { baseOffset: 0, changeCount: Infinity })
   for (const changes of newestFirst.reverse()) applyChanges(saved.values, changes)
   return saved
 }
@@ -83,6 +95,9 @@ export class Positions implements StoreListener, Holder {
   readonly #saved: SavedPositions
   /** Appended, but not written yet. */
   readonly #staged: { readonly entry: PositionsEntry; readonly offset: number }[] = []
+  /** All names, also the staged ones, and the size of a whole record with the longest values. */
+  readonly #names = new Set<string>()
+  #wholeBytes = 0
   #hasWarned = false
 
   constructor(store: ThreadedStore, put: PutAnyway, saved: SavedPositions, logger: Logger) {
@@ -90,6 +105,7 @@ export class Positions implements StoreListener, Holder {
     this.#put = put
     this.#saved = saved
     this.#logger = logger
+    this.#countNames()
     store.listen(this)
     store.holds.add('positions', this)
   }
@@ -109,17 +125,16 @@ export class Positions implements StoreListener, Holder {
   entryOf(changes: PositionChanges, isWholeWanted = false): PositionsEntry {
     const { values, baseOffset, changeCount } = this.#saved
     const isDue = baseOffset === undefined || changeCount >= CHANGES_MAX + values.size
-    const isGrowing = changes.some(([name]) => !values.has(name))
-    const all = isWholeWanted || isDue || isGrowing ? this.#allWith(changes) : undefined
-    if (all !== undefined && isGrowing) this.#checkSize(all)
-    const isWhole = all !== undefined && (isWholeWanted || (isDue && this.#staged.length === 0))
-    const body = Buffer.from(JSON.stringify(isWhole ? all : changes))
+    this.#checkSize(changes)
+    const isWhole = isWholeWanted || (isDue && this.#staged.length === 0)
+    const body = Buffer.from(JSON.stringify(isWhole ? this.#allWith(changes) : changes))
     const source = sourceOf(body, isWhole ? WHOLE_FLAG : 0, this.#store.log.clock())
     return { source, tail: this.#store.tail(POSITIONS_TOPIC, 0), changes }
   }
 
   noteAppended(entry: PositionsEntry): void {
     this.#staged.push({ entry, offset: this.#store.log.lastPhysicalOffset })
+    this.#noteNames(entry.changes)
   }
 
   #allWith(changes: PositionChanges): PositionChanges {
@@ -129,17 +144,39 @@ export class Positions implements StoreListener, Holder {
     return [...all]
   }
 
+  #countNames(): void {
+    this.#names.clear()
+    this.#wholeBytes = '['.length
+    this.#noteNames([...this.#saved.values])
+  }
+
+  #noteNames(changes: PositionChanges): void {
+    this.#wholeBytes += this.#growthBy(changes)
+    for (const [name, value] of changes) this.#names[value === null ? 'delete' : 'add'](name)
+  }
+
   /** Each value may grow to the longest number later. */
-  #checkSize(all: PositionChanges): void {
+  #growthBy(changes: PositionChanges): number {
+    let bytes = 0
+    for (const [name, value] of changes) {
+      const count = Number(value !== null) - Number(this.#names.has(name))
+      if (count === 0) continue
+      bytes += count * Buffer.byteLength(`${JSON.stringify([name, Number.MAX_SAFE_INTEGER])},`)
+    }
+    return bytes
+  }
+
+  #checkSize(changes: PositionChanges): void {
+    const growthBytes = this.#growthBy(changes)
+    if (growthBytes <= 0) return
     const { messageBytesMax, segments } = this.#store.log
     const bytesMax = Math.min(
       WHOLE_BYTES_MAX,
       messageBytesMax,
       segments.segmentBytes / SEGMENT_PARTS,
     )
-    const longest = all.map(([name]) => [name, Number.MAX_SAFE_INTEGER])
-    if (Buffer.byteLength(JSON.stringify(longest)) <= bytesMax) return
-    const message = `${all.length} positions with their names would exceed ${bytesMax} bytes`
+    if (this.#wholeBytes + growthBytes <= bytesMax) return
+    const message = `the positions with their names would exceed ${bytesMax} bytes`
     throw new StoreError('STORE_MESSAGE_ILLEGAL', message)
   }
 
@@ -155,7 +192,9 @@ export class Positions implements StoreListener, Holder {
   }
 
   onTakenBack(_fromOffset: number, error: StoreError): void {
+    if (this.#staged.length === 0) return
     if (this.#staged.splice(0).some(({ entry }) => entry.changes.length === 0)) this.#keep(error)
+    this.#countNames()
   }
 
   /** Keeps a segment until a later one has all positions, on the disk. */

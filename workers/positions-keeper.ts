@@ -19,7 +19,7 @@ export function keepPositions(store: ThreadedStore, logger: Logger): void {
   const load = async (): Promise<void> => {
     isLoading = true
     try {
-      const saved = await foldPositions(newestFirst(store))
+      const saved = await foldPositions(newestFirst(store), store.layout)
       void new Positions(store, putInto(store), saved, logger)
       endHold()
     } catch (error) {
@@ -63,7 +63,10 @@ export function keepCopiedPositions(store: ThreadedStore, logger: Logger): () =>
   const load = async (queueEnd: number): Promise<void> => {
     isLoading = true
     try {
-      known = { queueEnd, baseOffset: (await foldPositions(newestFirst(store))).baseOffset }
+      known = {
+        queueEnd,
+        baseOffset: (await foldPositions(newestFirst(store), store.layout)).baseOffset,
+      }
     } catch (error) {
       warn(`cannot read the log library's positions: ${describeError(error)}`)
       if (!(error instanceof StoreError)) known = { queueEnd, baseOffset: undefined }

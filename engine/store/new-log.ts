@@ -18,6 +18,7 @@ import { isLogEmpty } from './missing-log.ts'
 import { NEEDED_FILE } from './needed-records.ts'
 import { QUEUE_ENDS_FILE } from './queue-ends.ts'
 import { QUEUE_INVENTORY_FILE } from './queue-inventory.ts'
+import { POSITIONS_FILE } from './saved-positions.ts'
 import { IDENTITY_FILE } from './store-identity.ts'
 
 /** Agena's own files that refer to the log. */
@@ -27,6 +28,7 @@ const WORK_FILES = [
   'deleted.json',
   CLOCK_STEPS_FILE,
   NEEDED_FILE,
+  POSITIONS_FILE,
   QUEUE_ENDS_FILE,
   QUEUE_INVENTORY_FILE,
   'index.json',

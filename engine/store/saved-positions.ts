@@ -1,23 +1,37 @@
 /**
- * Examines the records with the log library's named positions (workers/kept-positions.ts) in a
- * closed store. The library reads them at every start, wherever they lie, so the start's scan has
- * to meet their corruption. Only reads.
+ * The log library's named positions (workers/kept-positions.ts), in the files of a store.
+ *
+ * The library reads their records at every start, wherever they lie, so the start's scan has to
+ * meet their corruption. Retention carries them over to the end of the log, where a repair may cut
+ * them off. So their values at the log's start are saved before that moves:
+ *
+ *   <root>/agena/positions    CRC-32 and a space, then {"startOffset":4096,"values":[["vote",2]]}
  */
+import { join } from 'node:path'
+import { crc32 } from 'node:zlib'
 import { systemErrorCode } from '../base/errors.ts'
-import { type FileSystem, readFully } from '../file/file-system.ts'
-import { findSegment } from '../file/store-layout.ts'
-import { CONSUME_QUEUE_UNIT_BYTES } from '../format/consume-queue-format.ts'
+import { type FileSystem, readFully, readWholeFile } from '../file/file-system.ts'
+import { replaceSmallFile } from '../file/replace-small-file.ts'
+import { findSegment, type StoreLayout } from '../file/store-layout.ts'
+import {
+  CONSUME_QUEUE_UNIT_BYTES,
+  unitPhysicalOffset,
+  unitRecordBytes,
+} from '../format/consume-queue-format.ts'
 import { createRecordView, RecordVerdict, readRecord } from '../format/record-decoder.ts'
 import type { LogLocation, LogScanner } from '../log/log-scanner.ts'
 import { verifySegment } from '../log/log-verify.ts'
+import { listSegmentStarts } from '../log/segment-listing.ts'
 import {
   type ConsumeQueueLocation,
+  findUnit,
   findUnitEnd,
   listConsumeQueueFiles,
 } from '../queue/consume-queue-files.ts'
 import { unitsOf } from '../queue/queue-units.ts'
 
 export const POSITIONS_TOPIC = 'rmq_sys_agena_positions'
+export const POSITIONS_FILE = 'positions'
 /** Flag of a record with all positions. The others have changes. */
 export const WHOLE_FLAG = 1
 
@@ -55,7 +69,7 @@ export function positionsScanStart(
   for (const place of newestFirst(files, queue)) {
     if (place.physicalOffset >= log.endOffset) continue
     if (place.physicalOffset < log.startOffset) break
-    const flag = readFlag(files, log, place)
+    const flag = readPositions(files, log, place)?.flag
     if (flag === WHOLE_FLAG) break
     if (flag === undefined) corruptOffset = place.physicalOffset
   }
@@ -63,11 +77,64 @@ export function positionsScanStart(
   return recordBefore(files, log, corruptOffset)
 }
 
-function* newestFirst(files: FileSystem, queue: ConsumeQueueLocation): Generator<RecordPlace> {
+/**
+ * The positions at the start of the log. None if another program has moved that start, or if the
+ * file is corrupt: it is only the second copy.
+ */
+export function loadDeletedPositions(files: FileSystem, layout: StoreLayout): PositionChanges {
+  const content = readWholeFile(files, join(layout.work, POSITIONS_FILE))?.toString() ?? ''
+  const text = content.slice(content.indexOf(' ') + 1)
+  if (content !== `${crc32(text)} ${text}`) return []
+  const { startOffset, values } = JSON.parse(text) as {
+    startOffset: number
+    values: PositionChanges
+  }
+  return startOffset >= (listSegmentStarts(files, layout.logFolders)[0] ?? 0) ? values : []
+}
+
+/** Call it before the oldest segment is deleted. @throws errors of the system */
+export function saveDeletedPositions(
+  { files, layout }: { readonly files: FileSystem; readonly layout: StoreLayout },
+  queue: ConsumeQueueLocation,
+  segment: LogPart,
+): void {
+  const path = join(layout.work, POSITIONS_FILE)
+  if (!files.exists(queue.directory) && !files.exists(path)) return
+  const values = new Map<string, number>()
+  applyChanges(values, loadDeletedPositions(files, layout))
+  const records: PositionChanges[] = []
+  for (const place of newestFirst(files, queue, segment.endOffset)) {
+    if (place.physicalOffset >= segment.endOffset) continue
+    if (place.physicalOffset < segment.startOffset) break
+    const record = readPositions(files, segment, place)
+    if (record !== undefined) records.push(parseChanges(record.body.toString()))
+    if (record?.flag !== WHOLE_FLAG) continue
+    values.clear()
+    break
+  }
+  for (const changes of records.reverse()) applyChanges(values, changes)
+  const text = `${JSON.stringify({ startOffset: segment.endOffset, values: [...values] })}\n`
+  replaceSmallFile(
+    files,
+    { path, workDirectory: layout.work },
+    Buffer.from(`${crc32(text)} ${text}`),
+  )
+}
+
+/** @param endOffset a physical offset before which the queue is intact. @default all units */
+function* newestFirst(
+  files: FileSystem,
+  queue: ConsumeQueueLocation,
+  endOffset?: number,
+): Generator<RecordPlace> {
   if (!files.exists(queue.directory)) return
   try {
     const first = (listConsumeQueueFiles(files, queue)[0] ?? 0) / CONSUME_QUEUE_UNIT_BYTES
-    for (let end = findUnitEnd(files, queue); end > first; end -= PAGE_UNITS) {
+    const isBefore = (unit: Buffer): boolean =>
+      unitRecordBytes(unit, 0) > 0 && unitPhysicalOffset(unit, 0) < endOffset!
+    const last =
+      endOffset === undefined ? findUnitEnd(files, queue) : findUnit(files, queue, isBefore)
+    for (let end = last ?? 0; end > first; end -= PAGE_UNITS) {
       const units = unitsOf(files, queue, Math.max(first, end - PAGE_UNITS), end)
       yield* Array.from(units, ({ unit }) => ({ ...unit })).reverse()
     }
@@ -78,7 +145,11 @@ function* newestFirst(files: FileSystem, queue: ConsumeQueueLocation): Generator
 }
 
 /** Undefined when there is no intact record with positions. */
-function readFlag(files: FileSystem, log: LogLocation, place: RecordPlace): number | undefined {
+function readPositions(
+  files: FileSystem,
+  log: LogLocation,
+  place: RecordPlace,
+): { readonly flag: number; readonly body: Buffer } | undefined {
   const { physicalOffset, recordBytes: lengthBytes } = place
   const position = physicalOffset % log.segmentBytes
   if (lengthBytes <= 0 || position + lengthBytes > log.segmentBytes) return undefined
@@ -91,7 +162,8 @@ function readFlag(files: FileSystem, log: LogLocation, place: RecordPlace): numb
   }
   const verdict = readRecord(buffer, 0, lengthBytes, view, { checkCrc: true })
   const isIntact = verdict === RecordVerdict.WHOLE && view.physicalOffset === physicalOffset
-  return isIntact && hasPositions({ buffer, view }) ? view.flag : undefined
+  if (!isIntact || !hasPositions({ buffer, view })) return undefined
+  return { flag: view.flag, body: buffer.subarray(view.bodyStart, view.bodyEnd) }
 }
 
 function hasPositions({ buffer, view }: Pick<LogScanner, 'buffer' | 'view'>): boolean {
@@ -114,12 +186,14 @@ function recordBefore(files: FileSystem, log: LogPart, offset: number): number {
 
 /** Compares the positions in the intact records of some segments with those before a cut. */
 export function findPositionLosses(
-  files: FileSystem,
+  { files, layout }: { readonly files: FileSystem; readonly layout: StoreLayout },
   log: LogLocation,
   startOffsets: readonly number[],
   cutOffset: number,
 ): PositionLoss[] {
-  const [before, after] = [new Map<string, number>(), new Map<string, number>()]
+  const before = new Map<string, number>()
+  applyChanges(before, loadDeletedPositions(files, layout))
+  const after = new Map(before)
   const onRecord = (scanner: LogScanner, offset: number): void => {
     if (!hasPositions(scanner)) return
     const { buffer, view } = scanner

@@ -3,9 +3,11 @@ import { unlessFull } from '../file/disk-reserve.ts'
 import type { FileSystem } from '../file/file-system.ts'
 import { findSegment, type StoreLayout } from '../file/store-layout.ts'
 import type { BuiltCounts } from '../queue/built-counts.ts'
+import { locateQueue } from '../queue/consume-queue-files.ts'
 import { queuesPlace } from '../queue/queues-place.ts'
 import { blockHashesPath } from '../verify/block-hashes.ts'
 import { QueueEnds } from './queue-ends.ts'
+import { POSITIONS_TOPIC, saveDeletedPositions } from './saved-positions.ts'
 import type { StoreConfig } from './store-options.ts'
 
 /** An open store, from any of its threads. */
@@ -30,6 +32,12 @@ export function deleteSegment(
   const { files, layout } = store
   const isSaved = saveQueueEnds(store, endOffset)
   const segment = findSegment(files, layout.logFolders, startOffset)
+  const queue = locateQueue(files, queuesPlace(store), POSITIONS_TOPIC, 0)
+  const log = { directory: layout.logFolders, segmentBytes: endOffset - startOffset }
+  // The log has the positions too, so a disk without any reserve left can do without this copy.
+  if (files.exists(segment)) {
+    unlessFull(() => saveDeletedPositions(store, queue, { ...log, startOffset, endOffset }))
+  }
   for (const path of [segment, blockHashesPath(layout, startOffset)]) {
     // An administrator may have deleted it already.
     if (files.exists(path)) files.unlink(path)

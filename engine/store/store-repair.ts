@@ -185,7 +185,7 @@ function describeCut(place: Place, listing: SegmentListing, offset: number): Rep
     keptAs: startOffsets.includes(segmentStart) ? cutPath(place, offset) : undefined,
     segmentsAside: later.map((startOffset) => findSegment(files, layout.logFolders, startOffset)),
     lostRecords,
-    lostPositions: hasPositions ? findPositionLosses(files, location, all, offset) : undefined,
+    lostPositions: hasPositions ? findPositionLosses(place, location, all, offset) : undefined,
     lastTimestampMs,
   }
 }

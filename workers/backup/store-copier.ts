@@ -31,7 +31,7 @@ const STEPS = [
   /^((batch)?consumequeue(_ext)?|index)\//,
   /^timerwheel$/,
   /^timerlog\//,
-  /^agena\/((deleted|queue-ends|clock-steps)\.json|stream-ends)$/,
+  /^agena\/((deleted|queue-ends|clock-steps)\.json|stream-ends|positions)$/,
 ] as const
 const APPENDED = /^((batch)?consumequeue|timerlog)\//
 

@@ -4,7 +4,7 @@ import { StoreError } from '../../engine/base/errors.ts'
 import { Lifecycle } from '../../engine/base/lifecycle.ts'
 import { requestFileAccess } from '../../engine/file/file-access.ts'
 import { nodeFileSystem } from '../../engine/file/node-file-system.ts'
-import { storeLayout } from '../../engine/file/store-layout.ts'
+import { type StoreLayout, storeLayout } from '../../engine/file/store-layout.ts'
 import { storeErrorOf } from '../../engine/file/system-failure.ts'
 import { findStore } from '../../engine/store/found-store.ts'
 import { isTruncating, unfinishedTruncation } from '../../engine/store/log-truncation.ts'
@@ -34,13 +34,15 @@ const TRUNCATION_POLLS_MAX = 300
  * and changes no file. It sees flushed records, unless a scan says otherwise.
  */
 export class LogReader extends Lifecycle {
+  readonly #layout: StoreLayout
   readonly #source: ReaderSource
   readonly #reads = new PendingReads()
 
   constructor(directory: string) {
     super()
     const files = nodeFileSystem()
-    this.#source = new ReaderSource(files, findStore(files, directory))
+    this.#layout = findStore(files, directory)
+    this.#source = new ReaderSource(files, this.#layout)
     this.markOpen()
   }
 
@@ -87,7 +89,7 @@ export class LogReader extends Lifecycle {
   /** Like the store's `position`. */
   async position(name: string): Promise<number | undefined> {
     checkPositionName(name)
-    const { values } = await this.#reads.run(() => loadPositions(this.#source, true))
+    const { values } = await this.#reads.run(() => loadPositions(this.#source, this.#layout, true))
     this.#source.assertUnchanged()
     return values.get(name)
   }

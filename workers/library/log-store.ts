@@ -71,7 +71,7 @@ export class LogStore extends BackgroundLifecycle {
     const opened = new LogStore(store)
     try {
       keepWaitingMessages(store, logger ?? silentLogger)
-      const saved = await loadPositions(opened.#source, false)
+      const saved = await loadPositions(opened.#source, store.layout, false)
       const put = opened.#appender.putAnyway.bind(opened.#appender)
       opened.#positions = new Positions(store, put, saved, logger ?? silentLogger)
     } catch (error) {

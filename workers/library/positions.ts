@@ -1,6 +1,7 @@
 /** The library's calls for named positions. kept-positions.ts stores them. */
 import { isMap } from 'node:util/types'
 import { systemErrorCode } from '../../engine/base/errors.ts'
+import type { StoreLayout } from '../../engine/file/store-layout.ts'
 import {
   foldPositions,
   POSITIONS_TOPIC,
@@ -28,14 +29,18 @@ export function checkPositions(positions: unknown = {}): PositionChanges {
 }
 
 /** @throws {StoreError} as a scan */
-export async function loadPositions(source: LogSource, durable: boolean): Promise<SavedPositions> {
+export async function loadPositions(
+  source: LogSource,
+  layout: StoreLayout,
+  durable: boolean,
+): Promise<SavedPositions> {
   const plan = planScan({ topic: POSITIONS_TOPIC, reverse: true }, durable)
   try {
-    return await foldPositions(scanPages(source, plan))
+    return await foldPositions(scanPages(source, plan), layout)
   } catch (error) {
     if (systemErrorCode(error) !== 'STORE_RECORD_CORRUPT') throw error
     // A page also has older records than those that count.
-    return foldPositions(oneByOne(source, durable))
+    return foldPositions(oneByOne(source, durable), layout)
   }
 }
 

@@ -8,6 +8,8 @@ import { Producer } from '../../../net/client/index.ts'
 import { startStandalone } from '../../../net/standalone/index.ts'
 import { backUpStore } from '../../../workers/backup.ts'
 import { type LogStore, openReader, openStore, StoreError } from '../../../workers/index.ts'
+import { callAgena } from '../../helpers/called-agena.ts'
+import { flipByte } from '../../helpers/damage.ts'
 import { temporaryFolder } from '../../helpers/temporary-folder.ts'
 import { faultsOf } from '../../helpers/verified-store.ts'
 
@@ -334,4 +336,32 @@ test.each([
   }
   await using store = await openStore(folder.path, sizes)
   expect(store.position('mailer')).toBe(700)
+})
+
+test('a repair after a trim leaves the positions as they were at the cut', async () => {
+  using folder = temporaryFolder('repair')
+  const sizes = { size: 'small', segmentBytes: 4_096 } as const
+  const entries = Array.from({ length: 60 }, () => ({ topic: 'log', body: 'entry' }))
+  const first = await openStore(folder.path, sizes)
+  for (const positions of [
+    { term: 6, vote: 2, gone: 1 },
+    { term: 7, gone: null },
+  ]) {
+    await first.commit([], { positions })
+    await first.appendBatch(entries)
+  }
+  const before = first.writtenOffset
+  await first.commit([], { positions: { applied: 100 } })
+  const { physicalOffset } = (await first.appendBatch(entries)).at(-1)!
+  await first.commit([], { positions: { term: 8 } })
+  await first.trim({ before })
+  await first.close()
+  const position = physicalOffset % sizes.segmentBytes
+  const segment = String(physicalOffset - position).padStart(20, '0')
+  flipByte(join(folder.path, 'commitlog', segment), position + 90)
+  const { stdout } = await callAgena(['store', 'repair', folder.path, '--all'])
+  expect(stdout.match(/\b(term|vote)\b/g)).toEqual(['term'])
+  await using store = await openStore(folder.path, sizes)
+  const values = ['term', 'vote', 'gone', 'applied'].map((name) => store.position(name))
+  expect(values).toEqual([7, 2, undefined, 100])
 })
