@@ -10,6 +10,7 @@
  * topic of that name contains the old messages.
  */
 import { join } from 'node:path'
+import { StoreError } from '../base/errors.ts'
 import { type FileSystem, readWholeFile } from '../file/file-system.ts'
 import { replaceSmallFile } from '../file/replace-small-file.ts'
 
@@ -23,13 +24,25 @@ export class DeletedTopics {
   readonly #files: FileSystem
   readonly #workDirectory: string
   readonly #untilOffsets: Map<string, number>
+  /** Whether the file has to be written again. */
+  #isCorrupt: boolean
 
-  /** Loads the file. Starts empty when there is none, or none that can be read. */
+  /**
+   * Loads the file. If it is corrupt, the broker's table of the same deletions replaces it.
+   * @throws {StoreError} `STORE_FILE_INVALID` when that cannot be read either
+   */
   constructor(files: FileSystem, workDirectory: string) {
     this.#files = files
     this.#workDirectory = workDirectory
     const content = readWholeFile(files, pathIn(workDirectory))
-    this.#untilOffsets = parse(content?.toString('utf8') ?? '')
+    const own = content === undefined ? [] : rowsOf(parseJson(content))
+    const rows = own ?? loadBrokerRows(files, workDirectory)
+    if (rows === undefined) {
+      const advice = 'restore it from a backup, or remove it and let deleted topics return'
+      throw new StoreError('STORE_FILE_INVALID', `${pathIn(workDirectory)} is corrupt: ${advice}`)
+    }
+    this.#isCorrupt = own === undefined
+    this.#untilOffsets = new Map(rows)
   }
 
   /** All records at or after this physical offset are valid. */
@@ -68,7 +81,7 @@ export class DeletedTopics {
     const { endOffset } = log
     const has = (name: string) => this.#files.exists(join(this.#workDirectory, name))
     const startOffset = has('streams') || has('tier.json') ? 0 : log.startOffset
-    let isChanged = false
+    let isChanged = this.#isCorrupt
     for (const [topic, untilOffset] of [...this.#untilOffsets]) {
       if (untilOffset > startOffset && untilOffset <= endOffset) continue
       isChanged = true
@@ -82,6 +95,7 @@ export class DeletedTopics {
     const path = pathIn(this.#workDirectory)
     const content = Buffer.from(`${JSON.stringify([...this.#untilOffsets])}\n`)
     replaceSmallFile(this.#files, { path, workDirectory: this.#workDirectory }, content)
+    this.#isCorrupt = false
   }
 }
 
@@ -89,9 +103,28 @@ function pathIn(workDirectory: string): string {
   return join(workDirectory, 'deleted.json')
 }
 
-const ROW = /\[("(?:[^"\\]|\\.)*"),(\d+)\]/g
+type Rows = readonly (readonly [topic: string, untilOffset: number])[]
 
-function parse(text: string): Map<string, number> {
-  const rows = [...text.matchAll(ROW)]
-  return new Map(rows.map(([, name = '""', offset]) => [String(JSON.parse(name)), Number(offset)]))
+function loadBrokerRows(files: FileSystem, workDirectory: string): Rows | undefined {
+  const content = readWholeFile(files, join(workDirectory, 'topic-deletions.json'))
+  const table = content && parseJson(content)
+  if (typeof table !== 'object' || table === null) return undefined
+  const confirmed = Object.entries(table).filter(([, entry]) => entry?.isConfirmed !== false)
+  return rowsOf(confirmed.map(([topic, entry]) => [topic, entry?.offset]))
+}
+
+function rowsOf(value: unknown): Rows | undefined {
+  const isRow = (row: unknown): boolean =>
+    Array.isArray(row) && typeof row[0] === 'string' && Number.isSafeInteger(row[1]) && row[1] >= 0
+  return Array.isArray(value) && value.every(isRow) ? value : undefined
+}
+
+/** Undefined for anything but JSON. The decoder drops the byte order mark of an editor. */
+function parseJson(content: Buffer): unknown {
+  try {
+    return JSON.parse(new TextDecoder().decode(content))
+  } catch (error) {
+    if (error instanceof SyntaxError) return undefined
+    throw error
+  }
 }

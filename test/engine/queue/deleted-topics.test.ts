@@ -54,10 +54,30 @@ test('a deletion before the start or behind the end of the log is forgotten', ()
   expect([read.has('cut', 1999), read.has('cut', 2000)]).toEqual([true, false])
 })
 
-test.each(['', 'no JSON', '[["T",'])('a file with "%s" is ignored', (content) => {
+function diskWith(contents: Record<string, string>) {
   const disk = makeDisk()
-  const fd = disk.open(`${FOLDER}/deleted.json`, 'create')
-  disk.write(fd, Buffer.from(content), 0, content.length, 0)
-  disk.close(fd)
-  expect(new DeletedTopics(disk, FOLDER).behind(0)).toEqual([])
+  for (const [name, content] of Object.entries(contents)) {
+    const fd = disk.open(`${FOLDER}/${name}`, 'create')
+    disk.write(fd, Buffer.from(content), 0, Buffer.byteLength(content), 0)
+    disk.close(fd)
+  }
+  return disk
+}
+
+test('a file that an editor has reformatted keeps its meaning', () => {
+  const disk = diskWith({ 'deleted.json': '\ufeff[\r\n  [ "T",\r\n 200 ]\r\n]' })
+  expect(new DeletedTopics(disk, FOLDER).untilOffsetOf('T')).toBe(200)
 })
+
+test.each(['', 'no JSON', '[["T",', '[["T",null]]'])(
+  'a file with "%s" is rebuilt or rejected',
+  (content) => {
+    const corrupt = { 'deleted.json': content }
+    expect(() => new DeletedTopics(diskWith(corrupt), FOLDER)).toThrow(/deleted.json is corrupt/)
+    const table = { T: { offset: 200, isConfirmed: true }, U: { offset: 9, isConfirmed: false } }
+    const disk = diskWith({ ...corrupt, 'topic-deletions.json': JSON.stringify(table) })
+    new DeletedTopics(disk, FOLDER).fit({ startOffset: 0, endOffset: 1000 })
+    disk.unlink(`${FOLDER}/topic-deletions.json`)
+    expect(new DeletedTopics(disk, FOLDER).behind(0)).toEqual(['T'])
+  },
+)
