@@ -9,7 +9,7 @@ import type { LinearMemory } from '../../engine/simd/linear-memory.ts'
 import { streamOfRecord } from '../../engine/stream/stream-names.ts'
 import { POSITIONS_TOPIC } from '../kept-positions.ts'
 import { isRecord, isTopic, isWhole, QUEUE_ID_MAX, shown } from './arguments.ts'
-import { misspeltField } from './misspelt-fields.ts'
+import { misspeltCondition, misspeltField } from './misspelt-fields.ts'
 import { illegal, PropertyWriter } from './property-writer.ts'
 
 /** The optional parts of a message. */
@@ -31,7 +31,8 @@ export interface MessageFields {
 
 /**
  * A message to append to a {@link LogStore}. Other members are ignored. One that looks misspelt,
- * such as `tag`, causes the process warning `STORE_FIELD_IGNORED`.
+ * such as `tag`, causes the process warning `STORE_FIELD_IGNORED`. A misspelt condition, such as
+ * `expectedRevision`, is rejected with `STORE_MESSAGE_ILLEGAL`.
  */
 export interface LogInput extends MessageFields {
   /** At most 127 bytes of UTF-8, without a slash. `rmq_sys_agena_positions` is reserved. */
@@ -114,7 +115,7 @@ export class MessageEncoder {
       throw illegal(`a message must be an object, not ${shown(message)}`)
     }
     const misspelt = misspeltField(message)
-    if (misspelt !== undefined) this.#report(misspelt)
+    if (misspelt !== undefined) this.#report(message, misspelt)
     const { topic, queueId = 0, flag = 0, body } = message
     if (!isWhole(queueId, 0, QUEUE_ID_MAX)) {
       throw illegal(`queueId is ${shown(queueId)}, but must be a whole number from 0 to 2^31-1`)
@@ -141,8 +142,10 @@ export class MessageEncoder {
     return source
   }
 
-  /** An error would break programs whose own objects have such a field. */
-  #report(misspelt: string): void {
+  /** Programs' own objects may have such fields, so only an ignored condition is an error. */
+  #report(message: LogInput, misspelt: string): void {
+    const condition = misspeltCondition(message)
+    if (condition !== undefined) throw illegal(`${condition} is no condition: use expectedOffset`)
     if (this.#reported.has(misspelt)) return
     this.#reported.add(misspelt)
     const warning = `the store ignores the message field ${misspelt}`

@@ -19,13 +19,13 @@ const SHORT_FORMS = new Map([
   ['queue', 'queueId'],
   ['streamId', 'stream'],
   ['streamName', 'stream'],
-  ['expect', 'expectedOffset'],
-  ['expectedVersion', 'expectedOffset'],
-  ['expectedRevision', 'expectedOffset'],
   ['nextOffset', 'expectedOffset'],
   ['props', 'properties'],
   ['property', 'properties'],
 ])
+/** As other event stores call it. */
+const CONDITION =
+  /^expect$|^expect(ed)?_?(stream|queue|last)?_?(offset|version|revision|sequence)$/i
 /** Bounds the memory and the work for objects with ever new names. */
 const NAMES_MAX = 1_000
 
@@ -38,6 +38,19 @@ export function misspeltField(given: object): string | undefined {
     if (isField(name)) continue
     const meant = meaningOf(name)
     if (meant !== undefined && !(meant in given)) return `${name}: did you mean ${meant}?`
+  }
+  return undefined
+}
+
+/**
+ * The name of a field that can only be meant as `expectedOffset`. Without a stream, a `nextOffset`
+ * may be the program's own.
+ */
+export function misspeltCondition(given: object): string | undefined {
+  if ('expectedOffset' in given) return undefined
+  for (const name in given) {
+    const isCondition = !isField(name) && meaningOf(name) === 'expectedOffset'
+    if (isCondition && (name !== 'nextOffset' || 'stream' in given)) return name
   }
   return undefined
 }
@@ -58,6 +71,7 @@ function isField(name: string): boolean {
 }
 
 function meaningOf(name: string): string | undefined {
+  if (CONDITION.test(name)) return 'expectedOffset'
   if (meanings.size < NAMES_MAX && !meanings.has(name)) {
     meanings.set(name, SHORT_FORMS.get(name) ?? closestName(name, FIELDS))
   }

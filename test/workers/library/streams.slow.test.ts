@@ -323,3 +323,14 @@ test('a record with a corrupt name leaves a gap, and later events keep their off
   }
   expect(await store.append({ ...ANN, body: 'next' })).toMatchObject({ streamOffset: 40 })
 })
+
+test('a misspelt condition is rejected, also after another misspelt field', async () => {
+  using folder = temporaryFolder('streams')
+  await using store = await openStore(folder.path, SMALL)
+  for (const name of ['expectedRevision', 'expected_version', 'expectedOfset', 'nextOffset']) {
+    const message = { ...ANN, body: 'x', tag: 'a', [name]: 7 }
+    await expect(store.append(message)).rejects.toThrow(`${name} is no condition`)
+    await expect(store.commit([message])).rejects.toMatchObject({ code: 'STORE_MESSAGE_ILLEGAL' })
+  }
+  expect(store.writtenOffset).toBe(0)
+})
