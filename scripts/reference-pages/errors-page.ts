@@ -32,6 +32,8 @@ Commands and logs print the code in parentheses. Other pages list
 [RocketMQ's response codes](troubleshooting.md#response-codes) and the codes of
 [health checks](operating.md#health-checks). A logged code \`HTTP2_…\` is the error of RFC 9113 with
 which the broker closed a gRPC connection: check that client, and any proxy before the broker.
+The [log library](store-library.md) explains its warnings \`STORE_FIELD_IGNORED\` and
+\`STORE_STREAM_INCONSISTENT\`.
 
 ${markdownTable(['code', 'cause', 'remedy'], rows)}
 `
