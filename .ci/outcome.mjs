@@ -1,8 +1,8 @@
 // Evaluates a suite that has run: node .ci/outcome.mjs STEM EXIT_CODE
 //
 // Reads STEM.json, the report of the test runner, or else the last `N passed, N failed` in
-// STEM.log. Prints `PASSED FAILED SKIPPED FILE...`, with the files to repeat if they account for all
-// failures. Writes the failed tests to STEM.failures, each with the start of its error.
+// STEM.log. Prints `PASSED FAILED SKIPPED FILE...`, with the files to repeat if they account for
+// all failures. Writes the failed tests to STEM.failures, each with the start of its error.
 
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import process from 'node:process'

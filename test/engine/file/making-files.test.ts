@@ -9,6 +9,7 @@ import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
 import { prepareFile, removeUnfinishedFiles } from '../../../engine/file/preallocator.ts'
 import { takeStoreLock } from '../../../engine/file/store-lock.ts'
 import { packageRoot } from '../../../scripts/package-root.ts'
+import { hasProc } from '../../helpers/host-abilities.ts'
 import { separated } from '../../helpers/separate-disks.ts'
 import { temporaryFolder } from '../../helpers/temporary-folder.ts'
 
@@ -160,7 +161,9 @@ describe('the cache of open files', () => {
   })
 
   it("may use a share of the process's open files", () => {
-    const limit = Number(execFileSync('sh', ['-c', 'ulimit -Hn'], { encoding: 'utf8' }))
+    const limit = hasProc
+      ? Number(execFileSync('sh', ['-c', 'ulimit -Hn'], { encoding: 'utf8' }))
+      : 4096
     const expected = Number.isNaN(limit) ? 65_536 : Math.min(65_536, Math.floor((limit - 64) * 0.4))
     expect(openFilesMax('queue-writers')).toBe(expected)
     expect(openFilesMax('queue-readers')).toBeLessThanOrEqual(expected)
