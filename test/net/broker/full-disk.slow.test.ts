@@ -39,7 +39,10 @@ const send = (running: RunningStandalone, topic: string, queueId = 0, body = BOD
 
 async function startWithMessages(disk: SmallDisk): Promise<RunningStandalone> {
   const running = await start(disk)
-  expect(await send(running, 'Old')).toMatchObject({ code: 0 })
+  // Its deletion has to free more inodes than new tables and their backups take meanwhile.
+  for (const queueId of [0, 1, 2, 3]) {
+    expect(await send(running, 'Old', queueId)).toMatchObject({ code: 0 })
+  }
   for (let count = 0; count < COUNT; count += 1) {
     expect(await send(running, 'T')).toMatchObject({ code: 0 })
   }
