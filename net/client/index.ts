@@ -72,6 +72,7 @@ export type {
 } from './instance/hooks.ts'
 export { ClientError, type ClientErrorCode } from './message/client-error.ts'
 export type { CompressType } from './message/compress.ts'
+export { copyMessage } from './message/copy-message.ts'
 export type {
   BatchSendResult,
   Message,

@@ -118,7 +118,7 @@ export class PendingRequests {
   }
 
   /**
-   * Timers run before sockets are read. After a stall of the event loop, which makes the timer late,
+   * Timers run before sockets are read. After a stall of the event loop the timer is late, and
    * a response may be waiting in the socket, or its request may only just have been written.
    */
   #expireAfterReading(deadlineMs: number): void {

@@ -66,6 +66,7 @@ const SECTIONS: Readonly<Record<string, readonly string[]>> = {
     'Message',
     'SendableMessage',
     'ReceivedMessage',
+    'copyMessage',
     'ReplyMessage',
     'MessageQueue',
     'SendResult',

@@ -23,7 +23,7 @@ export function linkPackages(folder: string): void {
   const modules = join(folder, 'node_modules')
   mkdirSync(modules)
   symlinkSync(packageRoot, join(modules, 'agena'))
-  for (const name of ['@types', 'ioredis', 'mysql2', 'pg']) {
+  for (const name of ['@opentelemetry', '@types', 'ioredis', 'mysql2', 'pg']) {
     symlinkSync(join(packageRoot, 'node_modules', name), join(modules, name))
   }
 }

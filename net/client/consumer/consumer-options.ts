@@ -131,7 +131,7 @@ export function checkConsumerConfig(config: ConsumerConfig): void {
   }
 }
 
-/** Gives each queue an equal part of the total limits, so that a slow or paused queue does not block
+/** Gives each queue an equal part of the total limits, so that a slow queue does not block
  *  the others (Java: RebalancePushImpl.messageQueueChanged). */
 export function queueLimitsOf(
   config: ConsumerConfig & { readonly totalCountMax: number; readonly totalBytesMax: number },

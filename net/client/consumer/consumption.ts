@@ -125,7 +125,7 @@ export class Consumption implements MessageTarget {
     })
   }
 
-  /** Starts calls while there are slots, messages and time. One that ends at once comes here again. */
+  /** Starts calls while there are slots, messages and time. One that ends at once re-enters. */
   #pump(nowMs = performance.now()): void {
     this.#nowMs = nowMs
     if (this.#isPumping) return

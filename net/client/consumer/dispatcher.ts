@@ -24,7 +24,7 @@ export interface MessageTarget {
 }
 
 /** A change of the lane after each message would defeat the CPU's caches. */
-const TURN_MS = 1
+const TURN_MS = 5
 
 /** The waiting messages of one source and topic. Only a retry queue has several topics. */
 export class Lane {
@@ -64,7 +64,7 @@ export class Dispatcher implements MessageTarget {
   readonly #pauses: QueuePauses | undefined
   readonly #onReady: () => void
   readonly #lanes = new Map<ConsumeSource, Map<string, Lane>>()
-  /** Lanes by topic, both in the order of their turns. A lane that is not ready leaves at its turn. */
+  /** Lanes by topic, both in the order of their turns. One that is not ready drops out. */
   readonly #rotation = new Map<string, Fifo<Lane>>()
   #current: Lane | undefined
   #turnEndMs = 0

@@ -302,7 +302,7 @@ export class LitePullConsumer
     return this.hold.during(() => retryWhileAway(this.#config.requestTimeoutMs, call))
   }
 
-  /** @throws {ClientError} `CLIENT_BODY_UNREADABLE`, until the application seeks past the message */
+  /** @throws {ClientError} `CLIENT_BODY_UNREADABLE`, until a seek skips the message */
   #take(lane: Lane, countMax: number): readonly ReceivedMessage[] {
     const { failure } = lane.waiting.first!
     if (failure !== undefined) throw failure

@@ -46,7 +46,7 @@ export interface ConsumeContext {
    *  `'commit'` does, and another consumer that gets the queue gets uncommitted messages again.
    *  @default true (RocketMQ `ConsumeOrderlyContext.autoCommit`) */
   autoCommit: boolean
-  /** Aborted after `consumeTimeoutMs`, when the queue is lost, and when the consumer begins to close.
+  /** Aborted after `consumeTimeoutMs`, when the queue is lost, and when a close begins.
    *  The `code` of its reason is `CLIENT_TIMEOUT`, `CLIENT_QUEUE_NOT_ASSIGNED` or `CLIENT_CLOSED`.
    *  A consumer always provides it, as a getter that `{ ...context }` does not copy. */
   readonly signal?: AbortSignal

@@ -20,13 +20,16 @@ export class Fifo<T> {
     const item = this.#items[this.#head]
     this.#items[this.#head] = undefined
     this.#head += 1
-    if (this.#head >= Math.max(16, this.size)) this.prepend([])
+    if (this.#head >= Math.max(16, this.size)) {
+      this.#items = this.#items.slice(this.#head)
+      this.#head = 0
+    }
     return item
   }
 
   /** Takes linear time. */
-  prepend(items: readonly (T | undefined)[]): void {
-    this.#items = items.concat(this.#items.slice(this.#head))
+  prepend(items: readonly T[]): void {
+    this.#items = [...items, ...this.#items.slice(this.#head)]
     this.#head = 0
   }
 }

@@ -123,8 +123,8 @@ export interface ReceivedMessage {
   readonly messageId: string
   /** Id made of the broker's address and the place in its log (Java: offsetMsgId). */
   readonly offsetMessageId: string
-  /** Payload, decompressed. It may share memory with other messages of the same pull: copy it to
-   *  keep it for long. */
+  /** Payload, decompressed. It may share memory with other messages of the same pull: use
+   *  {@link copyMessage} to keep, clone or transfer it. */
   readonly body: Buffer
   /** Tag that the sender gave to the message. */
   readonly tags: string | undefined

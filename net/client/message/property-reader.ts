@@ -10,6 +10,19 @@ const LOW_BITS = 0x0101_0101
 const HIGH_BITS = 0x8080_8080 | 0
 const NAMES = new PropertyNames()
 
+const TO_JSON = {
+  value(this: Map<string, string>) {
+    return Object.fromEntries(this)
+  },
+  configurable: true,
+  writable: true,
+}
+
+/** Lets `JSON.stringify` show the entries. A subclass would not deep-equal a plain `Map`. */
+export function showInJson(properties: Map<string, string>): Map<string, string> {
+  return Object.defineProperty(properties, 'toJSON', TO_JSON)
+}
+
 /**
  * Decodes the properties of received messages, faster than `decodeProperties`.
  *
@@ -43,11 +56,12 @@ export class PropertyReader {
         : buffer.toString('utf8', valueStart, valueEnd)
       properties.set(known === undefined ? this.#newName(at, nameEnd) : known.text, value)
     }
-    return properties
+    return showInJson(properties)
   }
 
   #newName(start: number, end: number): string {
-    const name = this.#buffer.toString('utf8', start, end)
+    // V8 interns the keys of objects, and a Map compares interned strings by their address.
+    const name = Object.keys({ [this.#buffer.toString('utf8', start, end)]: 0 })[0]!
     NAMES.add(name, this.#view, start, end + 1 - start)
     return name
   }

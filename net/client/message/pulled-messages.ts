@@ -20,7 +20,7 @@ import { isInnerBatch, splitInnerBatch } from './inner-messages.ts'
 import type { ReceivedMessage } from './message.ts'
 import type { MessageQueue } from './message-queue.ts'
 import { ReceivedRecords } from './received-records.ts'
-import { hasTime, nextSlice } from './time-slice.ts'
+import { hasTime, hasTimeToDecode, nextSlice } from './time-slice.ts'
 
 /** A message as it was pulled. */
 export interface PulledMessage {
@@ -73,7 +73,7 @@ export async function decodePulled(
   queue: MessageQueue,
   { isWanted, matches, offset = 0, unpackedBytesMax = Infinity }: Partial<DecodeOptions> = {},
 ): Promise<DecodedPull> {
-  if (!hasTime()) await nextSlice()
+  if (!hasTimeToDecode()) await nextSlice()
   const records = new ReceivedRecords(body, () => queue)
   const messages: PulledMessage[] = []
   let keptBytes = 0
@@ -86,6 +86,7 @@ export async function decodePulled(
   const heapBytes = isWanted === undefined ? WAITING_BYTES : DECODED_BYTES
   let nextOffset: number | undefined
   for (let at = 0, next = 0; at < body.length && nextOffset === undefined; at = next) {
+    if (isWanted !== undefined && !hasTime()) await nextSlice()
     readWhole(body, at)
     const { queueOffset, sysFlag, totalBytes } = VIEW
     next = at + totalBytes

@@ -22,6 +22,13 @@ export function hasTime(nowMs = performance.now()): boolean {
   return nowMs < endMs
 }
 
+/** The same for a response that was just read. It may use a second slice, because its records are
+ *  checked faster while they are in the CPU's cache. */
+export function hasTimeToDecode(): boolean {
+  const nowMs = performance.now()
+  return hasTime(nowMs) || hasTime(nowMs - SLICE_MS)
+}
+
 /** Resolves when a slice has time left, for the caller that has waited longest first. */
 export function nextSlice(): Promise<void> {
   setImmediate(wakeOne)

@@ -23,6 +23,7 @@ import { describeGiven } from '../instance/given-values.ts'
 import { ClientError } from '../message/client-error.ts'
 import { decompress } from '../message/decompress.ts'
 import type { Message, ReceivedMessage, SendOptions } from '../message/message.ts'
+import { showInJson } from '../message/property-reader.ts'
 import { withSystemProperties } from './system-properties.ts'
 
 /** Options of one request. */
@@ -149,7 +150,7 @@ export class PendingReplies {
   /** Also accepts a reply for which no request waits any more: the broker cannot help it. */
   async #receive(push: RemotingCommand): Promise<RemotingCommand> {
     const header = decodeHeader(ReplyMessageRequestHeader, push.extFields)
-    const properties = new Map(propertiesFromString(header.properties ?? ''))
+    const properties = showInJson(propertiesFromString(header.properties ?? ''))
     properties.set(PropertyName.REPLY_MESSAGE_ARRIVE_TIME, String(Date.now()))
     const correlationId = properties.get(PropertyName.CORRELATION_ID) ?? ''
     const waiting = this.#waiting.get(correlationId)
