@@ -112,6 +112,8 @@ describe.each(DISKS)('on $name (skipped where nothing may be mounted)', ({ name,
     const startOffset = await store.trim({ before: SEGMENT_BYTES })
     await store.destroy(new Error('killed'))
     cpSync(path, copy.path, { recursive: true })
+    // The saved table is derived, and may be older than these streams.
+    rmSync(join(copy.path, 'agena/streams'), { recursive: true, force: true })
     await using again = await openStore(copy.path, SIZES)
     expect(startOffset).toBe(SEGMENT_BYTES)
     expect(names.filter((name) => again.range(name).maxOffset === 1)).toHaveLength(names.length)
