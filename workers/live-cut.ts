@@ -50,7 +50,7 @@ export interface CutSteps {
 }
 
 export class LiveCuts {
-  /** Whether a cut has failed while the threads were stopped. The store has to be destroyed then. */
+  /** Whether a cut has failed while the threads were stopped. Destroy the store then. */
   isHalfCut = false
   readonly #store: CutStore
   readonly #parts: CutParts

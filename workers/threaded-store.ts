@@ -88,8 +88,8 @@ export class ThreadedStore extends Lifecycle {
   /**
    * Opens the store in a directory, and creates the directory when it is missing.
    * @param batchTopics topics that store batches as one record, see {@link keepBatches}
-   * @param isOwnerReady no segment is deleted while it is false: the owner can add its holds only to
-   * an open store
+   * @param isOwnerReady no segment is deleted while it is false: the owner can add its holds only
+   * to an open store
    * @throws {StoreError} see {@link MessageStore.open}; `STORE_OPTION_INVALID`,
    * `STORE_WORKER_FAILED`
    */

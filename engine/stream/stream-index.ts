@@ -283,7 +283,8 @@ export class StreamIndex {
     if (this.#reported.has(id)) return
     this.#reported.add(id)
     const { logger, work } = this.place
-    const message = `in ${dirname(work)}, the stream ${this.nameOf(id)} of ${this.topicOf(id)} ${fault}`
+    const stream = `the stream ${this.nameOf(id)} of ${this.topicOf(id)}`
+    const message = `in ${dirname(work)}, ${stream} ${fault}`
     const code = 'STORE_STREAM_INCONSISTENT'
     if (logger === silentLogger) process.emitWarning(message, { code })
     else logger.error(`${message} (${code})`)

@@ -104,7 +104,7 @@ describe.each(DISKS)('on $name (skipped where nothing may be mounted)', ({ name,
     const path = join(disk.path, 'store')
     await using store = await openStore(path, SIZES)
     const names = upTo(1200).map((id) => ({ topic: 'orders', stream: `${id}`.padEnd(900, '-') }))
-    await store.appendBatch(names.map((name) => ({ ...name, body: 'created' })))
+    await store.appendBatch(names.map((one) => ({ ...one, body: 'created' })))
     await store.read('orders', 0, names.length - 1)
     // Another program takes all space, also that which each deletion frees.
     fill(disk)
@@ -116,7 +116,7 @@ describe.each(DISKS)('on $name (skipped where nothing may be mounted)', ({ name,
     rmSync(join(copy.path, 'agena/streams'), { recursive: true, force: true })
     await using again = await openStore(copy.path, SIZES)
     expect(startOffset).toBe(SEGMENT_BYTES)
-    expect(names.filter((name) => again.range(name).maxOffset === 1)).toHaveLength(names.length)
+    expect(names.filter((one) => again.range(one).maxOffset === 1)).toHaveLength(names.length)
   })
 
   for (const stop of ['close', 'destroy'] as const) {

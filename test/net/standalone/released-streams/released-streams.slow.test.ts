@@ -104,7 +104,7 @@ async function unpackLibrary(name: string) {
   }
 }
 
-/** Each stream counts all its events in the order of the log, and has those that are not trimmed. */
+/** Each stream counts all its events in the order of the log, and has the untrimmed ones. */
 async function expectEvents(source: LogStore | LogReader, events: readonly Event[]): Promise<void> {
   const { minOffset } = await source.range()
   const names = new Map(events.map(([topic, stream]) => [topic + stream, { topic, stream }]))
