@@ -15,7 +15,8 @@ import { TRANSACTION_GROUP } from './transaction/transaction-progress.ts'
 
 const UNTIL = {
   [SCHEDULE_TOPIC]: 'delayed messages or retries hold the oldest segment until they are due',
-  [TRANSACTION_HALF_TOPIC]: 'open transactions hold the oldest segment until they end',
+  [TRANSACTION_HALF_TOPIC]:
+    'open transactions hold the oldest segment until their producers end them',
 } as const
 
 type EndOf = (queue: ReadableQueue) => number

@@ -9,7 +9,7 @@ import { AppendOutcome } from '../../../engine/log/append-outcome.ts'
 import type { QueueTail } from '../../../engine/log/queue-tail.ts'
 import { isFailedRead, READ_RETRY_MS } from '../../../workers/record-cursor.ts'
 import type { StoreListener, ThreadedStore } from '../../../workers/threaded-store.ts'
-import { appendAgain } from './stored-again.ts'
+import { appendAgain, appenderFor, despiteShortage } from './stored-again.ts'
 
 /** Limits for one tick of the event loop: well under a millisecond, at about 1.5 µs a message. */
 const TICK_MESSAGES_MAX = 256
@@ -76,9 +76,20 @@ export class DeliveryScheduler implements StoreListener {
     return this.#messagesLeft <= 0 || this.#bytesLeft <= 0
   }
 
-  /** Appends one message for a source, and calls its `onWritten` when it is written. */
-  append(source: DeliverySource, record: RecordSource, tail: QueueTail): AppendOutcome {
-    return this.#noteAppend(source, appendAgain(this.#store, record, tail))
+  /**
+   * Appends one message for a source, and calls its `onWritten` when it is written.
+   * @param waitingOffset see {@link appenderFor}
+   */
+  append(
+    source: DeliverySource,
+    record: RecordSource,
+    tail: QueueTail,
+    waitingOffset = Infinity,
+  ): AppendOutcome {
+    return this.#noteAppend(
+      source,
+      appendAgain(appenderFor(this.#store, waitingOffset), record, tail),
+    )
   }
 
   /** Like {@link append}, for messages that have to leave a segment before it is deleted. */
@@ -87,9 +98,7 @@ export class DeliveryScheduler implements StoreListener {
     record: RecordSource,
     tail: QueueTail,
   ): AppendOutcome {
-    const { log } = this.#store
-    const despiteShortage = { log, append: log.appendDespiteShortage.bind(log) }
-    return this.#noteAppend(source, appendAgain(despiteShortage, record, tail))
+    return this.#noteAppend(source, appendAgain(despiteShortage(this.#store), record, tail))
   }
 
   /** Counts work that appended nothing, such as skipping a message. */

@@ -9,6 +9,7 @@ import { BLANK_RECORD_BYTES, PROPERTIES_MAX_BYTES } from '../../../engine/format
 import { AppendOutcome } from '../../../engine/log/append-outcome.ts'
 import type { CommitLog } from '../../../engine/log/commit-log.ts'
 import type { QueueTail } from '../../../engine/log/queue-tail.ts'
+import type { Holds } from '../../../workers/holds.ts'
 import { setProperties } from './message-source.ts'
 
 /**
@@ -56,12 +57,30 @@ export function shrinkToFit(source: RecordSource, log: CommitLog, names: readonl
   }
 }
 
+interface Appender {
+  readonly log: CommitLog
+  append(source: RecordSource, tail: QueueTail): AppendOutcome
+}
+
+export function despiteShortage({ log }: Appender): Appender {
+  return { log, append: log.appendDespiteShortage.bind(log) }
+}
+
+/**
+ * For the records that end the wait of the message at a physical offset. If that holds the oldest
+ * segment, they pass a shortage of space, or a full disk would stay full.
+ */
+export function appenderFor(
+  store: Appender & { readonly holds: Holds },
+  waitingOffset: number,
+): Appender {
+  const hold = store.holds.local
+  const isHolding = hold?.owner === 'waiting messages' && waitingOffset < hold.endOffset
+  return isHolding ? despiteShortage(store) : store
+}
+
 /** Appends a message that was accepted before, even if `maxMessageSize` was lowered since. */
-export function appendAgain(
-  store: { readonly log: CommitLog; append(source: RecordSource, tail: QueueTail): AppendOutcome },
-  source: RecordSource,
-  tail: QueueTail,
-): AppendOutcome {
+export function appendAgain(store: Appender, source: RecordSource, tail: QueueTail): AppendOutcome {
   const outcome = store.append(source, tail)
   if (outcome !== AppendOutcome.MESSAGE_TOO_LARGE) return outcome
   const { log } = store

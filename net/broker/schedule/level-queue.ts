@@ -170,14 +170,7 @@ export class LevelQueue implements DeliverySource {
     const target = original.take(queue.bytes, queue.view)
     if (target === undefined)
       return this.#refuse('it has no valid REAL_TOPIC and REAL_QID', scheduler)
-    // A message that holds its segment has to leave it, or a full disk would stay full.
-    const hold = store.holds.local
-    const isHolding =
-      hold?.owner === 'waiting messages' && queue.view.physicalOffset < hold.endOffset
-    const outcome = isHolding
-      ? scheduler.appendDespiteShortage(this, original.source, target.tail)
-      : scheduler.append(this, original.source, target.tail)
-    switch (outcome) {
+    switch (scheduler.append(this, original.source, target.tail, queue.view.physicalOffset)) {
       case AppendOutcome.APPENDED:
         queue.advance()
         this.#hasDelivered = true

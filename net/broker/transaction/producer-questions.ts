@@ -3,7 +3,8 @@
  * (TransactionalMessageServiceImpl.check, AbstractTransactionalMessageCheckListener).
  *
  * Only questions that went out count. While a group has no connected producer, its messages wait,
- * until they are as old as `fileReservedTime` and the log is about to expire.
+ * until they are as old as `fileReservedTime` and the log is about to expire. With
+ * `keepUnconsumedMessages` it does not expire under them.
  */
 import { setImmediate as nextTick } from 'node:timers/promises'
 import { describeError } from '../../../engine/base/errors.ts'
@@ -120,7 +121,8 @@ export class ProducerQuestions {
   /** Messages from before this time are about to expire. */
   get #oldestMs(): number {
     const { config, log } = this.#parts.store
-    return config.expire ? log.clock() - config.fileReservedMs : 0
+    const mayExpire = config.expire && !this.#parts.config.keepUnconsumedMessages
+    return mayExpire ? log.clock() - config.fileReservedMs : 0
   }
 
   /** Nobody could be asked while the broker did not run. */

@@ -26,7 +26,7 @@ import {
   TRANSACTION_OP_TOPIC,
 } from '../../protocol/system-topics.ts'
 import { outcomeError } from '../base/store-failure.ts'
-import { appendAgain } from '../base/stored-again.ts'
+import { appendAgain, appenderFor } from '../base/stored-again.ts'
 import { type EndDurability, EndWaiters } from './end-waiters.ts'
 import { type FinalMessage, movedHalf } from './final-message.ts'
 import type { HalfProperties } from './half-properties.ts'
@@ -281,15 +281,16 @@ export class TransactionEnds implements StoreListener {
   #append(bytes: Buffer, end: HalfEnd): AppendOutcome | undefined {
     const { final, store } = this.#parts
     const view = this.#view
+    const appender = appenderFor(store, view.physicalOffset)
     if (end === HalfEnd.COMMIT) {
       const target = final.take(bytes, view)
       if (target === undefined) return undefined
-      const outcome = appendAgain(store, final.source, target.tail)
+      const outcome = appendAgain(appender, final.source, target.tail)
       if (outcome === AppendOutcome.APPENDED) target.stats.count(1, store.log.lastRecordBytes)
       return outcome
     }
     const topic = end === HalfEnd.RENEW ? TRANSACTION_HALF_TOPIC : TRANSACTION_CHECK_TOPIC
-    const outcome = appendAgain(store, movedHalf(bytes, view, topic), store.tail(topic, 0))
+    const outcome = appendAgain(appender, movedHalf(bytes, view, topic), store.tail(topic, 0))
     if (outcome === AppendOutcome.APPENDED && end === HalfEnd.RENEW) this.#openAgain(bytes)
     return outcome
   }
@@ -306,11 +307,13 @@ export class TransactionEnds implements StoreListener {
   /** Appends op messages for all half messages that have ended. */
   #nameEnded(): void {
     const { store } = this.#parts
+    // Any of them may be the one that holds the log, and op messages are small.
+    const appender = appenderFor(store, 0)
     while (this.#unnamed.offsets.length > 0) {
       const { offsets } = this.#unnamed
       const count = this.#opMessage.take(offsets, 0)
       const latest = offsets.slice(0, count).reduce((left, right) => Math.max(left, right))
-      if (store.append(this.#opMessage.source, this.#opTail) !== AppendOutcome.APPENDED) return
+      if (appender.append(this.#opMessage.source, this.#opTail) !== AppendOutcome.APPENDED) return
       this.progress.note(store.log.lastQueueOffset, latest)
       this.#unnamed.moveTo(this.#named, count)
     }

@@ -5,7 +5,8 @@
  */
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
+import { ProducerQuestions } from '../../../../net/broker/transaction/producer-questions.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { BrokerGroup } from '../../../helpers/broker-group.ts'
 import { pullFields } from '../../../helpers/running-standalone.ts'
@@ -158,20 +159,26 @@ test('keepUnconsumedMessages keeps a delayed message, and delivers it on a full 
   expect(await delayed.take(1)).toMatchObject([{ body: 'later' }])
 })
 
-test('keepUnconsumedMessages keeps an open transaction until its commit', async () => {
-  await using running = await PopBroker.start({ store: STORE, keepUnconsumedMessages: true })
+test('keepUnconsumedMessages keeps an open transaction until its commit on a full disk', async () => {
+  const options = {
+    keepUnconsumedMessages: true,
+    transactionTimeoutMs: 1,
+    transactionCheckIntervalMs: 1,
+  }
+  await using running = await PopBroker.start({ ...options, store: STORE })
   const reader = await running.subscribe()
   await reader.send(['open'], { TRAN_MSG: 'true', PGROUP: 'shop', UNIQ_KEY: 'A1' })
   const other = await filled(running)
   await set(running.ask, NO_SPACE)
   const { log } = running.broker.store
   await expect.poll(() => log.obstacle?.message).toContain('open transactions hold')
-  await set(running.ask, 'diskFreeBytesMin=1')
-  await until(() => log.obstacle === undefined)
+  using checks = vi.spyOn(ProducerQuestions.prototype, 'ask')
+  running.nowMs += 5 * HOUR_MS
+  await until(() => checks.mock.calls.length >= 2)
+  expect(running.broker.store.maxQueueOffset('RMQ_SYS_TRANS_HALF_TOPIC', 0)).toBe(1)
   const half = { producerGroup: 'shop', msgId: 'A1', tranStateTableOffset: 0, commitLogOffset: 0 }
   await reader.demand(RequestCode.END_TRANSACTION, { ...half, commitOrRollback: 8 })
   await running.broker.store.progress.whenFlushed(log.appendedOffset)
-  running.nowMs += 5 * HOUR_MS
   await whenMinOffset(other, 20)
   expect(await reader.take(1)).toMatchObject([{ body: 'open' }])
 })

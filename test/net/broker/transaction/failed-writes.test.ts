@@ -24,6 +24,7 @@ import { ResponseCode } from '../../../../net/protocol/response-code.ts'
 import { TRANSACTION_CHECK_TOPIC } from '../../../../net/protocol/system-topics.ts'
 import type { Connection } from '../../../../net/remoting/connection.ts'
 import type { RemotingCommand } from '../../../../net/remoting/remoting-command.ts'
+import { Holds } from '../../../../workers/holds.ts'
 import { StoreReader } from '../../../../workers/store-reader.ts'
 import type { StoreListener, ThreadedStore } from '../../../../workers/threaded-store.ts'
 import { SteppedStore } from '../../../helpers/stepped-store.ts'
@@ -69,6 +70,7 @@ function open() {
     tail,
     append: (source: RecordSource, end: QueueTail) => log.append(source, end),
     listen: (listener: StoreListener) => listeners.push(listener),
+    holds: new Holds(),
   } as unknown as ThreadedStore
   const stats = new TopicSendStats(false)
   const config = { transactionTimeoutMs: 6000, rejectTransactionMessage: false }
