@@ -4,9 +4,10 @@
  */
 
 import process from 'node:process'
-import { StoreError } from '../../../engine/base/errors.ts'
+import { StoreError, systemErrorCode } from '../../../engine/base/errors.ts'
 import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
 import type { LogFolderOptions, StoreLayout } from '../../../engine/file/store-layout.ts'
+import { withStoreCode } from '../../../engine/file/system-failure.ts'
 import { messagesInside } from '../../../engine/format/inner-batch.ts'
 import type { StoredMessage } from '../../../engine/format/stored-message.ts'
 import { DeletedTopics } from '../../../engine/queue/deleted-topics.ts'
@@ -42,6 +43,8 @@ export interface ExportRequest {
   readonly to: ExportPlace | undefined
 }
 
+const ATTEMPTS_MAX = 10
+
 type Messages = AsyncGenerator<StoredMessage, void, undefined>
 
 /**
@@ -76,10 +79,9 @@ export async function* messagesOf(request: ExportRequest): Messages {
   const { topic, queueId } = request
   const files = nodeFileSystem()
   const layout = findStore(files, request.directory, request.folders)
-  assertLogIsThere({ files, layout })
   const deletedOffset = (): number => new DeletedTopics(files, layout.work).untilOffsetOf(topic)
   const deletedBefore = deletedOffset()
-  const { source, corruption } = openRecovered(layout)
+  const { source, corruption } = despiteDeletions(layout, () => openRecovered(layout))
   try {
     const queues = (await source.queues(topic)).filter(
       (queue) => queueId === undefined || queue.queueId === queueId,
@@ -102,12 +104,25 @@ export async function* messagesOf(request: ExportRequest): Messages {
   }
 }
 
+/** A writer's retention may delete a file between its listing and its examination. */
+function despiteDeletions<T>({ root }: StoreLayout, examine: () => T): T {
+  for (let attempt = 1; ; attempt += 1) {
+    try {
+      return examine()
+    } catch (error) {
+      if (systemErrorCode(error) === 'ENOENT' && attempt < ATTEMPTS_MAX) continue
+      throw withStoreCode(error, 'read the store in', root)
+    }
+  }
+}
+
 /** A log whose corruption prevents a start is read as far as its queue files reach. */
 function openRecovered(layout: StoreLayout): {
   source: ReaderSource
   corruption: StoreError | undefined
 } {
   const files = nodeFileSystem()
+  assertLogIsThere({ files, layout })
   const start = new NextStart(files, layout, 'refuse', { index: false })
   const scanned = start.scan()
   const corruption = scanned.decision === 'refuse' ? start.findError(scanned) : undefined
