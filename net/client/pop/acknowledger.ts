@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers'
 import { type Deferred, deferred } from '../../../engine/base/deferred.ts'
 import { toError } from '../../../engine/base/realms.ts'
 import { decodeHeader, encodeHeaderFields, type HeaderInput } from '../../protocol/header-table.ts'
