@@ -45,6 +45,8 @@ export interface TopicTemplate {
 
 interface Entry extends TopicRoute {
   readonly data: TopicRouteData
+  /** The source of the data, while the topic does not exist. */
+  readonly template: TopicTemplate | undefined
   /** The data as text, to find out whether it has changed. */
   readonly text: string
 }
@@ -129,7 +131,7 @@ export class RouteCache {
     if (fresh !== undefined && !fresh.isTemplate) return fresh
     const data = await this.#options.fetch(template.topic)
     if (data === undefined) return fresh
-    return this.#store(topic, routeFromTemplate(data, template.queueCountMax), true)
+    return this.#store(topic, routeFromTemplate(data, template.queueCountMax), template)
   }
 
   /** The address of a broker's master; undefined when no route has it. */
@@ -192,14 +194,19 @@ export class RouteCache {
     const data = await this.#options.fetch(topic)
     if (data !== undefined) this.#gone.delete(topic)
     else if (this.#entries.has(topic)) this.#gone.add(topic)
-    return data === undefined ? this.#entries.get(topic) : this.#store(topic, data, false)
+    if (data !== undefined) return this.#store(topic, data, undefined)
+    // The brokers that would create the topic may have new masters.
+    const template = this.#entries.get(topic)?.template
+    const inherited = template && (await this.#options.fetch(template.topic))
+    if (!template || !inherited || !this.#entries.has(topic)) return this.#entries.get(topic)
+    return this.#store(topic, routeFromTemplate(inherited, template.queueCountMax), template)
   }
 
-  #store(topic: string, data: TopicRouteData, isTemplate: boolean): TopicRoute {
-    const text = textOf(data, isTemplate)
+  #store(topic: string, data: TopicRouteData, template: TopicTemplate | undefined): TopicRoute {
+    const text = textOf(data, template !== undefined)
     const known = this.#entries.get(topic)
     const isChanged = known?.text !== text
-    const entry = isChanged ? entryOf(topic, data, text, isTemplate) : known
+    const entry = isChanged ? entryOf(topic, data, text, template) : known
     // Last in the map, since the newest route counts where two disagree about an address.
     this.#entries.delete(topic)
     this.#entries.set(topic, entry)
@@ -240,10 +247,16 @@ export class RouteCache {
   }
 }
 
-function entryOf(topic: string, data: TopicRouteData, text: string, isTemplate: boolean): Entry {
+function entryOf(
+  topic: string,
+  data: TopicRouteData,
+  text: string,
+  template: TopicTemplate | undefined,
+): Entry {
+  const isTemplate = template !== undefined
   const writeQueues = writeQueuesOf(topic, data)
   const readQueues = isTemplate ? [] : readQueuesOf(topic, data)
-  return { data, text, writeQueues, readQueues, isTemplate }
+  return { data, template, text, writeQueues, readQueues, isTemplate }
 }
 
 function hasBroker({ brokerDatas }: TopicRouteData, name: string): boolean {

@@ -59,6 +59,8 @@ export class SendPipeline implements SendOwner {
   readonly #preparing = new Map<string, PrepareLine>()
   readonly #compressorWaiters = new Fifo<() => void>()
   #compressionCount = 0
+  /** The time with any compression before the present period, and the start of that. */
+  readonly #compressing = { earlierMs: 0, sinceMs: 0 }
   /** By `topic` for routes, and by `topic/broker` for connections. */
   readonly #holds = new Map<string, Hold>()
   /** One for the queues of each route, until the route changes. */
@@ -79,12 +81,8 @@ export class SendPipeline implements SendOwner {
     const isNext = this.#unadmitted.size === 0 || (plan.isOneway && plan.choice === undefined)
     if (isNext && this.#hasRoom(send)) return this.#admit(send, plan.timeoutMs)
     this.#unadmitted.push(send)
-    send.timer = setTimeout(() => {
-      const load = `${this.#inFlightCount} sends of ${this.#inFlightBytes} bytes are in flight`
-      send.reject(
-        new ClientError('CLIENT_TIMEOUT', `backpressure for ${plan.timeoutMs} ms: ${load}`),
-      )
-    }, plan.timeoutMs)
+    send.compressionMs = this.#compressionMs
+    this.#awaitRoom(send)
   }
 
   /** {@link start} with a promise. */
@@ -129,9 +127,36 @@ export class SendPipeline implements SendOwner {
       if (!next.isEnded && !this.#hasRoom(next)) break
       this.#unadmitted.shift()
       clearTimeout(next.timer)
+      this.#discountCompression(next)
       if (!next.isEnded) this.#admit(next)
     }
     this.#isAdmitting = false
+  }
+
+  #awaitRoom(send: Send): void {
+    send.timer = setTimeout(
+      () => {
+        if (this.#discountCompression(send) >= 1) return this.#awaitRoom(send)
+        const load = `${this.#inFlightCount} sends of ${this.#inFlightBytes} bytes are in flight`
+        const message = `backpressure for ${send.plan.timeoutMs} ms: ${load}`
+        send.reject(new ClientError('CLIENT_TIMEOUT', message))
+      },
+      Math.max(0, send.leftMs),
+    )
+  }
+
+  /** Room that compressions take is no server's fault. @returns the added time, in ms */
+  #discountCompression(send: Send): number {
+    const addedMs = this.#compressionMs - send.compressionMs
+    send.compressionMs += addedMs
+    send.deadlineMs += addedMs
+    return addedMs
+  }
+
+  /** A clock that runs while any body is being compressed. */
+  get #compressionMs(): number {
+    const { earlierMs, sinceMs } = this.#compressing
+    return earlierMs + (this.#compressionCount > 0 ? performance.now() - sinceMs : 0)
   }
 
   /** A send that is larger than the limit has room when no other is in flight. */
@@ -182,6 +207,7 @@ export class SendPipeline implements SendOwner {
   }
 
   async #compressed(message: OutgoingMessage): Promise<OutgoingMessage> {
+    if (this.#compressionCount === 0) this.#compressing.sinceMs = performance.now()
     this.#compressionCount += 1
     if (this.#compressionCount > COMPRESSIONS_MAX) {
       await new Promise<void>((resolve) => this.#compressorWaiters.push(resolve))
@@ -189,6 +215,7 @@ export class SendPipeline implements SendOwner {
     try {
       return { ...message, ...(await compressBody(message.body, this.config)) }
     } finally {
+      if (this.#compressionCount === 1) this.#compressing.earlierMs = this.#compressionMs
       this.#compressionCount -= 1
       this.#compressorWaiters.shift()?.()
     }

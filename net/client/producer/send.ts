@@ -51,6 +51,8 @@ export class Send implements AttemptListener {
   readonly scope: AsyncScope | undefined
   message: OutgoingMessage
   deadlineMs: number
+  /** The pipeline's clock of compressions, as far as the deadline accounts for it. */
+  compressionMs = 0
   /** Ends the current wait at the deadline. */
   timer: NodeJS.Timeout | undefined
   /** Queue of the current attempt. */

@@ -159,7 +159,7 @@ test('keepUnconsumedMessages keeps a delayed message, and delivers it on a full 
   expect(await delayed.take(1)).toMatchObject([{ body: 'later' }])
 })
 
-test('keepUnconsumedMessages keeps an open transaction until its commit on a full disk', async () => {
+test('keepUnconsumedMessages keeps an open transaction and commits it on a full disk', async () => {
   const options = {
     keepUnconsumedMessages: true,
     transactionTimeoutMs: 1,

@@ -4,7 +4,7 @@
  */
 import { AsyncLocalStorage, createHook } from 'node:async_hooks'
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises'
-import { beforeEach, expect, test } from 'vitest'
+import { beforeEach, expect, test, vi } from 'vitest'
 import { type Message, silentLogger } from '../../../../net/client/index.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { createResponse } from '../../../../net/remoting/remoting-command.ts'
@@ -163,4 +163,27 @@ test('a response that arrives during a stall of the event loop is no timeout', a
   const stall = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 250)
   beforeResponse = () => void setImmediate(stall)
   expect((await producer.send(named('b'), { timeoutMs: 200 })).status).toBe('SEND_OK')
+})
+
+test('waiting behind a compression does not count against the time limit', async () => {
+  const producer = await place.start({ sendsInFlightMax: 1 })
+  await producer.send(named('a'))
+  const sends = [producer.send(named('b', 5_000)), producer.send(named('c'))]
+  const now = performance.now.bind(performance)
+  // The compression has begun after a microtask, and ends in a later turn.
+  await Promise.resolve()
+  using _ = vi.spyOn(performance, 'now').mockImplementation(() => now() + 21_000)
+  await Promise.all(sends)
+  expect(arrived.join('')).toBe('abc')
+})
+
+test('ordered sends to a topic that does not exist yet follow its master', async () => {
+  place.cluster.setTopic('TBW102', [{ broker, count: 1 }])
+  const producer = await place.start()
+  await producer.fetchQueues('New')
+  await broker.stop()
+  await broker.listen(0)
+  place.cluster.setTopic('TBW102', [{ broker, count: 1 }])
+  await producer.send({ ...named('a'), topic: 'New' }, KEY)
+  expect(arrived).toEqual(['a'])
 })
