@@ -227,7 +227,8 @@ export class ProducerQuestions {
     this.#turn += 1
     if (member === undefined) return
     member.channel.checkTransaction(question)
-    table.countQuestion(offset)
+    // A commit cannot be stored on a full disk, which must not make the broker give it up.
+    if (store.log.obstacle === undefined) table.countQuestion(offset)
   }
 
   /** @returns undefined for a half message without a valid queue to go to */

@@ -222,6 +222,20 @@ describe('without a decision', () => {
   })
 })
 
+test('commits that a full disk rejects do not use up the checks', async () => {
+  using clock = new TestClock()
+  await using running = await RunningStandalone.start({ ...SOON, transactionCheckMax: 2 })
+  await sendHalf(running, 'paid')
+  const { store } = running.server.broker
+  store.configure({ diskFreeBytesMin: 2 ** 50 })
+  await expect.poll(() => store.log.obstacle, WAIT).toBeDefined()
+  await using producer = await joinProducer(running.server.brokerAddress, COMMIT)
+  const checkCount = () => producer.pushed(CHECK_TRANSACTION_STATE).length
+  await clock.hurry(expect.poll(checkCount, WAIT).toBeGreaterThan(2), 6000)
+  store.configure({ diskFreeBytesMin: 1 })
+  await clock.hurry(expect.poll(() => deliveredBodies(running), WAIT).toEqual(['paid']), 3000)
+})
+
 test('when the clock is set back, producers are asked as soon, also after a restart', async () => {
   using clock = new TestClock()
   using folder = temporaryFolder()
