@@ -227,7 +227,7 @@ test('commits that a full disk rejects do not use up the checks', async () => {
   await using running = await RunningStandalone.start({ ...SOON, transactionCheckMax: 2 })
   await sendHalf(running, 'paid')
   const { store } = running.server.broker
-  store.configure({ diskFreeBytesMin: 2 ** 50 })
+  store.configure({ diskFreeBytesMin: 2 ** 40 })
   await expect.poll(() => store.log.obstacle, WAIT).toBeDefined()
   await using producer = await joinProducer(running.server.brokerAddress, COMMIT)
   const checkCount = () => producer.pushed(CHECK_TRANSACTION_STATE).length
