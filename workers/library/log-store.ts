@@ -295,7 +295,8 @@ export class LogStore extends BackgroundLifecycle {
 
   /**
    * Copies the store into a new folder while it is in use. The copy has every append before the
-   * call, and only whole commits. Open it like any store.
+   * call, and only whole commits. With a tier it has only the local segments, and opens without
+   * the tier once its `agena/tier.json` is deleted.
    * @throws `STORE_DIRECTORY_UNUSABLE` when the folder is not empty, `STORE_DISK_FULL`,
    * `STORE_GENERATION_CHANGED` after a truncation meanwhile
    */
