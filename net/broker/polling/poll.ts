@@ -12,7 +12,13 @@ const WAIT_MS_MAX = 60 * 60 * 1000
 /** An estimate of the heap that a filter takes for each character of its expression. */
 export const FILTER_CHARACTER_BYTES = 16
 
-/** A request that can wait in `LongPolls`. It removes itself there before it responds. */
+/**
+ * A request that can wait in `LongPolls`. It removes itself there before it responds.
+ *
+ * Subclasses `declare` their fields and assign them. V8 sizes a class by its first instances, and
+ * reserves no room if those were collected. Many class fields then turn every later instance into a
+ * dictionary, several times the size that {@link heapBytes} assumes. Assignments do not.
+ */
 export abstract class Poll<From extends Peer = Peer> implements Sender {
   readonly connection: From
   readonly signer: Signer | undefined

@@ -26,18 +26,18 @@ export interface Search<Request, Result> {
 
 /** A pop or notification, which looks for messages until it finds some, or its time is over. */
 export class PopPoll<Request extends PopSelection, Result> extends Poll {
-  readonly isPop = true
-  readonly group: string
-  readonly topic: string
-  readonly queueId: number
-  readonly heapBytes: number
-  readonly #polls: LongPolls
-  readonly #search: Search<Request, Result>
-  readonly #request: Request
-  readonly #receiver: Receiver<Result>
-  readonly #endMs: number
+  declare readonly isPop: true
+  declare readonly group: string
+  declare readonly topic: string
+  declare readonly queueId: number
+  declare readonly heapBytes: number
+  declare private readonly polls: LongPolls
+  declare private readonly search: Search<Request, Result>
+  declare private readonly request: Request
+  declare private readonly receiver: Receiver<Result>
+  declare private readonly endMs: number
   /** A request waits only after a look that did not fail. */
-  #latest!: Result
+  declare private latest: Result
 
   constructor(
     polls: LongPolls,
@@ -46,60 +46,61 @@ export class PopPoll<Request extends PopSelection, Result> extends Poll {
     receiver: Receiver<Result>,
   ) {
     super(receiver.connection, search.code)
+    this.isPop = true
     this.group = request.group
     this.topic = request.topic
     this.queueId = Math.max(ALL_QUEUES, request.queueId)
     this.heapBytes = POP_BYTES + (request.filter?.expression.length ?? 0) * FILTER_CHARACTER_BYTES
-    this.#polls = polls
-    this.#search = search
-    this.#request = request
-    this.#receiver = receiver
-    this.#endMs = performance.now() + request.waitMs
+    this.polls = polls
+    this.search = search
+    this.request = request
+    this.receiver = receiver
+    this.endMs = performance.now() + request.waitMs
     this.look()
   }
 
   look(): boolean {
-    const search = this.#search
+    const search = this.search
     if (this.turn?.isWaiting === true) return true
     try {
       const allowance = search.allowanceOf(this)
       const blocker = allowance?.blocker
-      const result = search.look(this.#request, allowance)
-      this.#latest = result
+      const result = search.look(this.request, allowance)
+      this.latest = result
       const isPending = blocker !== undefined || search.isReading(result)
-      if (!search.isFound(result) && (isPending || performance.now() < this.#endMs)) {
-        const member = search.memberOf(this.#request)
-        const hasMoved = member !== this.member && this.#polls.remove(this)
+      if (!search.isFound(result) && (isPending || performance.now() < this.endMs)) {
+        const member = search.memberOf(this.request)
+        const hasMoved = member !== this.member && this.polls.remove(this)
         this.member = member
-        const leftMs = hasMoved ? this.#endMs - performance.now() : this.#request.waitMs
+        const leftMs = hasMoved ? this.endMs - performance.now() : this.request.waitMs
         const waitMs = Math.max(leftMs, isPending ? READ_WAIT_MS : 0)
-        if (this.line === undefined) this.#polls.park(this, deadlineAfter(waitMs))
-        if (this.isCongested()) this.#polls.lines.wake(this.line!)
+        if (this.line === undefined) this.polls.park(this, deadlineAfter(waitMs))
+        if (this.isCongested()) this.polls.lines.wake(this.line!)
         if (blocker !== undefined) this.awaitTurn(blocker)
         return blocker !== undefined || !search.isDrained(result)
       }
-      this.#polls.remove(this)
-      this.#receiver.resolve(result)
+      this.polls.remove(this)
+      this.receiver.resolve(result)
     } catch (error) {
-      this.#polls.remove(this)
+      this.polls.remove(this)
       this.fail(error)
     }
     return true
   }
 
   override isCongested(): boolean {
-    return this.member !== undefined && this.#request.isCongested?.() === true
+    return this.member !== undefined && this.request.isCongested?.() === true
   }
 
   cancel(): void {
-    if (this.#polls.remove(this)) this.expire()
+    if (this.polls.remove(this)) this.expire()
   }
 
   expire(): void {
-    this.#receiver.resolve(this.#latest)
+    this.receiver.resolve(this.latest)
   }
 
   fail(error: unknown): void {
-    this.#receiver.reject(error)
+    this.receiver.reject(error)
   }
 }

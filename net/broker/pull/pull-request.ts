@@ -29,37 +29,37 @@ export interface PullServer {
 
 /** One pull. It is kept while it waits for the disk or for a message. */
 export class Pull extends Poll<Connection> {
-  readonly opaque: number
-  readonly serializeType: number
-  readonly group: string
-  readonly topic: string
-  readonly queueId: number
+  declare readonly opaque: number
+  declare readonly serializeType: number
+  declare readonly group: string
+  declare readonly topic: string
+  declare readonly queueId: number
   /** Queue offset that was asked for. */
-  askedOffset: number
+  declare askedOffset: number
   /** Queue offset from which on messages may match. */
-  offset: number
-  readonly messageCountMax: number
-  readonly bytesMax: number
+  declare offset: number
+  declare readonly messageCountMax: number
+  declare readonly bytesMax: number
   /** The filter in the request; undefined when the subscription of the group counts. */
-  readonly expression: string | undefined
-  readonly expressionType: string
+  declare readonly expression: string | undefined
+  declare readonly expressionType: string
   /** Version of the consumer's subscription. */
-  readonly subVersion: number
-  readonly sysFlag: number
+  declare readonly subVersion: number
+  declare readonly sysFlag: number
   /** The filter; undefined matches every message. */
-  filter: MessageFilter | undefined
+  declare filter: MessageFilter | undefined
   /** Whether the connection was a member of the group when the pull was admitted. */
-  isMember = false
+  declare isMember: boolean
   /** The value of `PullAdmission.version` when the pull was admitted. */
-  admittedVersion = NOT_ADMITTED
+  declare admittedVersion: number
   /** Longest wait for a message, in ms. */
-  readonly suspendMs: number
+  declare readonly suspendMs: number
   /** When the wait for a message ends, by `performance.now()`; 0 before it begins. */
-  endMs = 0
+  declare endMs: number
   /** Whether the result of its next read is the response, whatever it is. */
-  isDue = false
+  declare isDue: boolean
   /** Whether it waits for the disk. */
-  isReading = false
+  declare isReading: boolean
   readonly #server: PullServer
 
   constructor(
@@ -85,6 +85,12 @@ export class Pull extends Poll<Connection> {
     this.subVersion = view.subVersion
     this.sysFlag = sysFlag
     this.suspendMs = (sysFlag & PULL_SYS_FLAG.SUSPEND) === 0 ? 0 : suspendMs
+    this.filter = undefined
+    this.isMember = false
+    this.admittedVersion = NOT_ADMITTED
+    this.endMs = 0
+    this.isDue = false
+    this.isReading = false
     this.#server = server
   }
 
