@@ -80,11 +80,11 @@ const RUNTIME_TESTS = [
   'engine/base/realms',
   'net/broker/send/fast/fast-sends',
   // Threads
-  'workers/threaded-store',
-  'workers/reused-threads',
-  'workers/failures',
-  'workers/query-pool',
-  'workers/load-thread',
+  'workers/store/threaded-store',
+  'workers/threads/reused-threads',
+  'workers/store/failures',
+  'workers/read/query-pool',
+  'workers/read/load-thread',
   'net/web',
   // Compression
   'net/client/message/zstd',
@@ -117,7 +117,7 @@ const PORTABLE_TESTS = [
 ]
 /** The same lane runs these as on Windows and on macOS, see `test/portable/imitation.ts`. */
 const IMITATED_TESTS = {
-  win32: ['portable/names', 'workers/library/model.slow', 'workers/retention.slow'],
+  win32: ['portable/names', 'workers/library/model.slow', 'workers/retention/retention.slow'],
   darwin: ['portable/names'],
 }
 

@@ -1,6 +1,6 @@
 /**
  * `store.reader` as programs know it: reads that return slices of mapped segments, or `COLD`.
- * Agena itself reads through `workers/store-reader.ts`.
+ * Agena itself reads through `workers/read/store-reader.ts`.
  */
 import { I32_BYTES } from '../base/units.ts'
 import { readInt32 } from '../format/big-endian.ts'

@@ -1,7 +1,7 @@
 /**
  * Reads by queue offset and by physical offset (DefaultMessageStore.getMessage), and never waits.
  * What a read needs that is not in memory is noted in `missing`; its result then means nothing, and
- * the same call gets further once that is loaded. `workers/store-reader.ts` does both.
+ * the same call gets further once that is loaded. `workers/read/store-reader.ts` does both.
  */
 import { totalmem } from 'node:os'
 import { StoreError } from '../base/errors.ts'

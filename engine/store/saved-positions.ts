@@ -1,5 +1,5 @@
 /**
- * The log library's named positions (workers/kept-positions.ts), in the files of a store.
+ * The log library's named positions (workers/retention/kept-positions.ts), in the files of a store.
  *
  * The library reads their records at every start, wherever they lie, so the start's scan has to
  * meet their corruption. Retention carries them over to the end of the log, where a repair may cut

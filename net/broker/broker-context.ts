@@ -1,7 +1,7 @@
 /** The tables and services that all capabilities of a broker share. */
 
 import type { Logger } from '../../engine/base/logger.ts'
-import type { ThreadedStore } from '../../workers/threaded-store.ts'
+import type { ThreadedStore } from '../../workers/store/threaded-store.ts'
 import type { HealthCheck } from '../protocol/health.ts'
 import { RequestScanner } from '../protocol/scanner/request-scanner.ts'
 import type { RemotingClient } from '../remoting/remoting-client.ts'

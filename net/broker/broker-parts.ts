@@ -5,8 +5,8 @@
 
 import { assert } from '../../engine/base/assert.ts'
 import type { Closable } from '../../engine/base/lifecycle.ts'
-import type { CopiedTopic } from '../../workers/log-copier.ts'
-import { keepCopiedPositions, keepPositions } from '../../workers/positions-keeper.ts'
+import { keepCopiedPositions, keepPositions } from '../../workers/retention/positions-keeper.ts'
+import type { CopiedTopic } from '../../workers/store/log-copier.ts'
 import type { GroupView } from '../controller/replica-rules.ts'
 import type { Connection } from '../remoting/connection.ts'
 import type { RawFrame } from '../remoting/frame-splitter.ts'

@@ -1,4 +1,4 @@
-import type { ThreadedStore } from '../../workers/threaded-store.ts'
+import type { ThreadedStore } from '../../workers/store/threaded-store.ts'
 
 /** The store of a broker as programs see it. Members that the engine gains stay internal. */
 export interface BrokerStore

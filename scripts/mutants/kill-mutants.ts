@@ -18,7 +18,7 @@ export const KILL_MUTANTS: readonly Mutant[] = [
   ),
   mutant(
     'store-index-cut-too-far',
-    'workers/reput-job.ts',
+    'workers/jobs/reput-job.ts',
     'this.#index?.cut(setup.cutOffset, setup)',
     'this.#index?.cut(setup.wasAborted ? 0 : setup.cutOffset, setup)',
   ),

@@ -18,7 +18,7 @@ import { NAME_SERVER_HANDLERS } from '../../net/namesrv/request-table.ts'
 import { RequestCode } from '../../net/protocol/request-code.ts'
 import { RemotingClient } from '../../net/remoting/remoting-client.ts'
 import { NO_TLS } from '../../net/remoting/tls/load-tls.ts'
-import { ThreadedStore } from '../../workers/threaded-store.ts'
+import { ThreadedStore } from '../../workers/store/threaded-store.ts'
 
 /** What a broker answers only as a member of an elected group, which needs a controller. */
 const CODES_OF_MEMBERS = [

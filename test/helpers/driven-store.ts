@@ -13,10 +13,10 @@ import {
   type StoreConfig,
   type StoreOptions,
 } from '../../engine/store/store-options.ts'
-import { Holds } from '../../workers/holds.ts'
-import { LogProgress } from '../../workers/log-progress.ts'
-import { type ReadResult, StoreReader } from '../../workers/store-reader.ts'
-import type { StoreListener, ThreadedStore } from '../../workers/threaded-store.ts'
+import { type ReadResult, StoreReader } from '../../workers/read/store-reader.ts'
+import { Holds } from '../../workers/retention/holds.ts'
+import type { StoreListener, ThreadedStore } from '../../workers/store/threaded-store.ts'
+import { LogProgress } from '../../workers/threads/log-progress.ts'
 import { SteppedStore } from './stepped-store.ts'
 
 /**

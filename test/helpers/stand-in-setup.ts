@@ -4,7 +4,7 @@
  */
 import { dirname } from 'node:path'
 import { LogSegment } from '../../engine/log/log-segment.ts'
-import { ThreadedStore } from '../../workers/threaded-store.ts'
+import { ThreadedStore } from '../../workers/store/threaded-store.ts'
 import { StandInSource } from './stand-in-source.ts'
 
 /** The runner loads this file again for each test file. */

@@ -8,7 +8,7 @@ import { setTimeout as realTimeout } from 'node:timers'
 import { StoreError } from '../../engine/base/errors.ts'
 import type { CommitLog } from '../../engine/log/commit-log.ts'
 import type { LogMemory, LogRange, LogSpan } from '../../engine/read/log-span.ts'
-import type { SegmentSource } from '../../workers/segment-source.ts'
+import type { SegmentSource } from '../../workers/read/segment-source.ts'
 
 const DELAY_MS = 2
 const FAILURE_PERIOD = 4

@@ -1,4 +1,4 @@
-import { verifyStore } from '../../workers/verify-store.ts'
+import { verifyStore } from '../../workers/recovery/verify-store.ts'
 
 /** What `agena store verify --all` objects to in a store that was closed in order. */
 export async function faultsOf(directory: string): Promise<unknown[]> {

@@ -103,12 +103,12 @@ test('restores a missing output, which can be run as a command', async () => {
 test('puts the script of a thread and its imports into one file', async () => {
   await project.write('tsconfig.json', '{ "files": [], "references": [{ "path": "workers" }] }')
   await project.write('workers/tsconfig.json', WORKER_SETTINGS)
-  await project.write('workers/words.ts', 'export const words = "from one file"\n')
+  await project.write('workers/jobs/words.ts', 'export const words = "from one file"\n')
   const script = 'import { words } from "./words.js"\nconsole.log(words)\n'
-  await project.write('workers/try-worker.ts', script)
+  await project.write('workers/jobs/try-worker.ts', script)
   await project.ensure()
-  await rm(project.path('dist/workers/words.js'))
-  const bundle = 'dist/workers/try-worker.bundle.js'
+  await rm(project.path('dist/workers/jobs/words.js'))
+  const bundle = 'dist/workers/jobs/try-worker.bundle.js'
   expect(await project.ensure(['--no-build', bundle])).toMatchObject({ stdout: 'from one file\n' })
 })
 

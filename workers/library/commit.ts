@@ -1,8 +1,8 @@
 /** Atomic and conditional appends. engine/log/torn-commit.ts has the recovery. */
 import { assert } from '../../engine/base/assert.ts'
 import { recordBytes } from '../../engine/format/record-encoder.ts'
-import type { Positions } from '../kept-positions.ts'
-import type { ThreadedStore } from '../threaded-store.ts'
+import type { Positions } from '../retention/kept-positions.ts'
+import type { ThreadedStore } from '../store/threaded-store.ts'
 import {
   checkOffset,
   checkOptions,

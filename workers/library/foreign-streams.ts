@@ -1,7 +1,7 @@
 /** Reads the streams of a store that another process or thread writes. */
 import { StoreError, systemErrorCode } from '../../engine/base/errors.ts'
 import type { StoreLayout } from '../../engine/file/store-layout.ts'
-import { StreamView } from '../stream-view.ts'
+import { StreamView } from '../streams/stream-view.ts'
 import type { StreamName } from './arguments.ts'
 import type { LazyRecord } from './log-record.ts'
 import type { LogRange, StreamPart } from './log-source.ts'

@@ -1,6 +1,7 @@
 /** Reads pages of a queue whose units have left the local files for the tier. */
-import type { ThreadedStore } from '../threaded-store.ts'
-import { readUnits } from '../unit-pages.ts'
+
+import { readUnits } from '../read/unit-pages.ts'
+import type { ThreadedStore } from '../store/threaded-store.ts'
 import type { LazyRecord } from './log-record.ts'
 import type { QueuePart } from './log-source.ts'
 import type { QueueFiles } from './queue-files.ts'

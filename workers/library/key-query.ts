@@ -3,7 +3,7 @@ import { indexKeyHash } from '../../engine/format/index-format.ts'
 import { PropertyName } from '../../engine/format/message-const.ts'
 import { createRecordView, readRecord } from '../../engine/format/record-decoder.ts'
 import type { StoredMessage } from '../../engine/format/stored-message.ts'
-import type { ThreadedStore } from '../threaded-store.ts'
+import type { ThreadedStore } from '../store/threaded-store.ts'
 import { checkCount, checkOptions, checkQueue, invalid } from './arguments.ts'
 import { keysIn, messageOf } from './log-record.ts'
 

@@ -7,7 +7,7 @@ import { createRecordSource, type RecordSource } from '../../engine/format/recor
 import { TOPIC_MAX_BYTES_V1 } from '../../engine/format/record-format.ts'
 import type { LinearMemory } from '../../engine/simd/linear-memory.ts'
 import { streamOfRecord } from '../../engine/stream/stream-names.ts'
-import { POSITIONS_TOPIC } from '../kept-positions.ts'
+import { POSITIONS_TOPIC } from '../retention/kept-positions.ts'
 import { isRecord, isTopic, isWhole, QUEUE_ID_MAX, shown } from './arguments.ts'
 import { misspeltCondition, misspeltField } from './misspelt-fields.ts'
 import { illegal, PropertyWriter } from './property-writer.ts'

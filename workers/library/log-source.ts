@@ -1,6 +1,6 @@
 import type { Clock } from '../../engine/base/clock.ts'
 import type { ClockSteps } from '../../engine/queue/clock-steps.ts'
-import type { PatientReads } from '../patient-reads.ts'
+import type { PatientReads } from '../read/patient-reads.ts'
 import type { QueueName, StreamName } from './arguments.ts'
 import type { LazyRecord } from './log-record.ts'
 import type { SegmentFiles } from './segment-files.ts'

@@ -6,9 +6,9 @@ import { silentLogger } from '../../engine/base/logger.ts'
 import { isError } from '../../engine/base/realms.ts'
 import { withStoreCode } from '../../engine/file/system-failure.ts'
 import type { StoredMessage } from '../../engine/format/stored-message.ts'
-import { backUpStore } from '../backup.ts'
-import { Positions } from '../kept-positions.ts'
-import type { ThreadedStore } from '../threaded-store.ts'
+import { backUpStore } from '../backup/backup.ts'
+import { Positions } from '../retention/kept-positions.ts'
+import type { ThreadedStore } from '../store/threaded-store.ts'
 import type { TierStatus } from '../tier/tier-status.ts'
 import {
   checkCount,

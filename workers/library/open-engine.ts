@@ -7,7 +7,7 @@ import { nodeFileSystem } from '../../engine/file/node-file-system.ts'
 import { storeErrorOf } from '../../engine/file/system-failure.ts'
 import { DurableMarkWriter } from '../../engine/store/durable-mark.ts'
 import { saveLibrarySettings } from '../../engine/store/library-settings.ts'
-import { ThreadedStore, type ThreadedStoreOptions } from '../threaded-store.ts'
+import { ThreadedStore, type ThreadedStoreOptions } from '../store/threaded-store.ts'
 import { restoreIfEmpty, startTier } from '../tier/open-tier.ts'
 import { checkPath, isRecord } from './arguments.ts'
 

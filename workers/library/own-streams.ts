@@ -1,8 +1,8 @@
 /** Reads streams in the process that writes the store. */
 import { StoreError } from '../../engine/base/errors.ts'
 import { createRecordView, RecordVerdict, readRecord } from '../../engine/format/record-decoder.ts'
-import { type StoreStreams, type StreamPage } from '../store-streams.ts'
-import type { ThreadedStore } from '../threaded-store.ts'
+import type { ThreadedStore } from '../store/threaded-store.ts'
+import { type StoreStreams, type StreamPage } from '../streams/store-streams.ts'
 import type { StreamName } from './arguments.ts'
 import type { LogAppender } from './log-appender.ts'
 import { LazyRecord } from './log-record.ts'

@@ -4,7 +4,7 @@
  */
 
 import { setImmediate } from 'node:timers/promises'
-import type { ThreadedStore } from '../threaded-store.ts'
+import type { ThreadedStore } from '../store/threaded-store.ts'
 import type { QueueName } from './arguments.ts'
 import type { LazyRecord } from './log-record.ts'
 import type { QueuePart } from './log-source.ts'

@@ -7,7 +7,7 @@ import {
   POSITIONS_TOPIC,
   type PositionChanges,
   type SavedPositions,
-} from '../kept-positions.ts'
+} from '../retention/kept-positions.ts'
 import { checkOffset, invalid, isRecord } from './arguments.ts'
 import type { LogSource } from './log-source.ts'
 import { planScan } from './scan-options.ts'

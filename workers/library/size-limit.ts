@@ -1,7 +1,7 @@
 import { alignUp } from '../../engine/base/units.ts'
 import { BLANK_RECORD_BYTES } from '../../engine/format/record-format.ts'
 import { fullError } from '../../engine/store/retention.ts'
-import type { ThreadedStore } from '../threaded-store.ts'
+import type { ThreadedStore } from '../store/threaded-store.ts'
 
 /** Keeps the log within `logBytesMax` at every append. Retention alone would notice it later. */
 export class SizeLimit {

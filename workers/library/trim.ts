@@ -13,8 +13,8 @@ import {
 } from '../../engine/format/consume-queue-format.ts'
 import { builtCountOf } from '../../engine/queue/built-counts.ts'
 import { findLastRecord, findUnit } from '../../engine/queue/consume-queue-files.ts'
-import type { PositionChanges, Positions } from '../kept-positions.ts'
-import type { ThreadedStore } from '../threaded-store.ts'
+import type { PositionChanges, Positions } from '../retention/kept-positions.ts'
+import type { ThreadedStore } from '../store/threaded-store.ts'
 import {
   checkCount,
   checkOptions,

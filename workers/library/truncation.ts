@@ -9,7 +9,7 @@ import type { QueueTail } from '../../engine/log/queue-tail.ts'
 import { commitEndOf, isOfLibrary } from '../../engine/log/torn-commit.ts'
 import { DeletedTopics } from '../../engine/queue/deleted-topics.ts'
 import type { TruncationPlan } from '../../engine/store/open-truncation.ts'
-import { POSITIONS_TOPIC, type PositionsEntry } from '../kept-positions.ts'
+import { POSITIONS_TOPIC, type PositionsEntry } from '../retention/kept-positions.ts'
 import {
   checkFlag,
   checkOffset,

@@ -6,7 +6,7 @@ import { nodeFileSystem } from '../../engine/file/node-file-system.ts'
 import { withStoreCode } from '../../engine/file/system-failure.ts'
 import { messagesIn } from '../../engine/format/stored-message.ts'
 import { loadNeeded, WAITING_TOPICS } from '../../engine/store/needed-records.ts'
-import type { ThreadedStore } from '../threaded-store.ts'
+import type { ThreadedStore } from '../store/threaded-store.ts'
 
 interface Waiting {
   readonly topic: string

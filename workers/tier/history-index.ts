@@ -28,7 +28,7 @@ import {
   type QueueTable,
 } from '../../engine/tier/queue-object.ts'
 import { PAGE_UNITS_MAX } from '../../engine/tier/segment-units.ts'
-import type { HistorySearch } from '../segment-source.ts'
+import type { HistorySearch } from '../read/segment-source.ts'
 import { DownloadVerifier } from './download-verifier.ts'
 import type { ObjectStore } from './object-store.ts'
 import { Recent, SharedLoads } from './recent.ts'

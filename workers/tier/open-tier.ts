@@ -1,8 +1,8 @@
 /** The steps of a start. The rest of this folder is loaded only by a store that has one. */
 import type { Logger } from '../../engine/base/logger.ts'
 import type { BuiltCounts } from '../../engine/queue/built-counts.ts'
-import type { StoreListeners } from '../store-listener.ts'
-import type { ThreadedStoreOptions } from '../threaded-store-options.ts'
+import type { StoreListeners } from '../threads/store-listener.ts'
+import type { ThreadedStoreOptions } from '../threads/threaded-store-options.ts'
 import { type StoreTier, type TieredStore, type TierRole } from './store-tier.ts'
 
 /** Gives a store its tier, if one is set. Closes the store when that fails. */

@@ -4,8 +4,8 @@ import type { StoreLayout } from '../../engine/file/store-layout.ts'
 import type { CommitLog } from '../../engine/log/commit-log.ts'
 import type { QueueKey } from '../../engine/queue/built-counts.ts'
 import type { StoreConfig } from '../../engine/store/store-options.ts'
-import type { Holds } from '../holds.ts'
-import type { StoreReader } from '../store-reader.ts'
+import type { StoreReader } from '../read/store-reader.ts'
+import type { Holds } from '../retention/holds.ts'
 import type { TierStatus } from './tier-status.ts'
 
 /** The part of `ThreadedStore` that a tier uses. */

@@ -9,7 +9,7 @@
  */
 import { alignDown, KIB, MIB } from '../../engine/base/units.ts'
 import type { LogMemory, LogRange, LogSpan } from '../../engine/read/log-span.ts'
-import { Turns } from '../turns.ts'
+import { Turns } from '../threads/turns.ts'
 import { Recent } from './recent.ts'
 
 export const BLOCK_BYTES = 256 * KIB

@@ -3,7 +3,7 @@
  * where all holds count.
  */
 import type { History, TierSegment } from '../../engine/tier/manifest.ts'
-import type { DeletionCause } from '../holds.ts'
+import type { DeletionCause } from '../retention/holds.ts'
 import type { TieredStore } from './store-tier.ts'
 
 export interface TierExpiryParts {

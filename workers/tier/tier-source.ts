@@ -1,7 +1,7 @@
 /** The segment source of a store with a tier: the local segments, and history before them. */
 import type { LogRange, LogSpan } from '../../engine/read/log-span.ts'
 import { corruptObject, type History, pieceKey, segmentAt } from '../../engine/tier/manifest.ts'
-import type { SegmentSource } from '../segment-source.ts'
+import type { SegmentSource } from '../read/segment-source.ts'
 import type { Downloads } from './downloads.ts'
 import type { TieredStore } from './store-tier.ts'
 import { TierBlocks } from './tier-blocks.ts'

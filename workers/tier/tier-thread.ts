@@ -3,7 +3,7 @@ import { Worker } from 'node:worker_threads'
 import { type Deferred, deferred } from '../../engine/base/deferred.ts'
 import { StoreError, type StoreErrorCode } from '../../engine/base/errors.ts'
 import type { History } from '../../engine/tier/manifest.ts'
-import { storeThreadOptions, threadScript } from '../thread-script.ts'
+import { storeThreadOptions, threadScript } from '../threads/thread-script.ts'
 import type { TierAccess } from './object-store.ts'
 import type { TierSetup } from './tier-setup.ts'
 
@@ -65,7 +65,7 @@ export class TierThread<Service> {
   #start(): Worker {
     const job = this.#job()
     const options = { ...storeThreadOptions(`tier-${job.kind}`), workerData: job }
-    const worker = new Worker(threadScript('tier-worker'), options)
+    const worker = new Worker(threadScript('tier/tier-worker'), options)
     const loaded = deferred<void>()
     let cause: unknown
     worker.on('message', ({ id, result, failure }: TierResponse) => {

@@ -1,6 +1,6 @@
 import type { RecordSource } from '../../../engine/format/record-encoder.ts'
 import { AppendOutcome } from '../../../engine/log/append-outcome.ts'
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { DeliveryScheduler, type DeliverySource } from '../base/delivery-scheduler.ts'
 import type { EscapeBridge } from './escape-bridge.ts'
 import { escapedMessage } from './escaped-message.ts'

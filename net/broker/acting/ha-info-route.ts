@@ -1,5 +1,5 @@
 /** EXCHANGE_BROKER_HA_INFO (906): AdminBrokerProcessor.exchangeBrokerHaInfo. */
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { ExchangeHaInfoHeader } from '../../protocol/exchange-ha-info.ts'
 import { decodeHeader, encodeHeaderFields } from '../../protocol/header-table.ts'
 import { RequestCode } from '../../protocol/request-code.ts'

@@ -2,8 +2,8 @@
 import type { Logger } from '../../../engine/base/logger.ts'
 import { AppendOutcome } from '../../../engine/log/append-outcome.ts'
 import { createDueMessage, type DueMessage } from '../../../engine/timer/due-heap.ts'
-import { RecordCursor, RecordStep } from '../../../workers/record-cursor.ts'
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import { RecordCursor, RecordStep } from '../../../workers/read/record-cursor.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import type { Capability } from '../base/capability.ts'
 import { DeliverOutcome, type DeliverySource } from '../base/delivery-scheduler.ts'
 import {

@@ -9,7 +9,7 @@ import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { SECOND_MS, type TimerCheck } from '../../../engine/format/timer-format.ts'
 import { createDueMessage, DueHeap, type DueMessage } from '../../../engine/timer/due-heap.ts'
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { TIMER_TOPIC } from '../../protocol/system-topics.ts'
 import { InternalQueue, QueueStep } from '../base/internal-queue.ts'
 import {

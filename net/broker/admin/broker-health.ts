@@ -1,7 +1,7 @@
 /** Whether the broker does its work, and why not: for GET_HEALTH, metrics and `brokerStatus`. */
 import { describeError } from '../../../engine/base/errors.ts'
 import { AGENA_VERSION } from '../../../engine/base/version.ts'
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { BUILD, HEALTH, HEALTH_PROBLEMS } from '../../metrics/series.ts'
 import type { SnapshotWriter } from '../../metrics/snapshot-writer.ts'
 import {

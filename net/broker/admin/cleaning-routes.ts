@@ -2,7 +2,7 @@
  * Deletions that admin tools ask for (AdminBrokerProcessor). The files are deleted after the
  * answer.
  */
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { createResponse } from '../../remoting/remoting-command.ts'

@@ -4,7 +4,7 @@
  * DefaultMessageStore.getRuntimeInfo).
  */
 import type { StoreLayout } from '../../../engine/file/store-layout.ts'
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { REMOTING_VERSION } from '../../remoting/remoting-command.ts'
 import { byteCountText, doubleText } from '../base/java-text.ts'
 import { type RuntimeRows, requestQueueRows } from '../base/runtime-rows.ts'

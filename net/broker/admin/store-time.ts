@@ -1,7 +1,7 @@
 import { decodeMessage } from '../../../engine/format/stored-message.ts'
 import { GetStatus } from '../../../engine/read/get-status.ts'
-import { type QueueRequest } from '../../../workers/store-reader.ts'
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import { type QueueRequest } from '../../../workers/read/store-reader.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 
 /** The answer for a missing message (DefaultMessageStore.getMessageStoreTimeStamp). */
 const TIME_UNKNOWN = -1

@@ -1,4 +1,4 @@
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import type { TopicOffset, TopicStatsTable } from '../../protocol/topic-stats.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import type { BrokerStats } from '../stats/broker-stats.ts'

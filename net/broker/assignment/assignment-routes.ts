@@ -2,7 +2,7 @@
  * Allocates queues for clients that leave that to the broker, like Java's push consumers without
  * `clientRebalance` (QueryAssignmentProcessor).
  */
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import {
   MessageRequestMode,
   MessageRequestModeTable,

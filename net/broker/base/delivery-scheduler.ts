@@ -7,8 +7,8 @@ import { KIB } from '../../../engine/base/units.ts'
 import type { RecordSource } from '../../../engine/format/record-encoder.ts'
 import { AppendOutcome } from '../../../engine/log/append-outcome.ts'
 import type { QueueTail } from '../../../engine/log/queue-tail.ts'
-import { isFailedRead, READ_RETRY_MS } from '../../../workers/record-cursor.ts'
-import type { StoreListener, ThreadedStore } from '../../../workers/threaded-store.ts'
+import { isFailedRead, READ_RETRY_MS } from '../../../workers/read/record-cursor.ts'
+import type { StoreListener, ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { appendAgain, appenderFor, despiteShortage } from './stored-again.ts'
 
 /** Limits for one tick of the event loop: well under a millisecond, at about 1.5 µs a message. */

@@ -5,7 +5,7 @@
  *
  * Sends wait for {@link Durability.offset} in reused objects. All other writers use the promises.
  */
-import type { StoreListener, ThreadedStore } from '../../../workers/threaded-store.ts'
+import type { StoreListener, ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { BrokerError } from './broker-error.ts'
 import { Conditions } from './conditions.ts'

@@ -19,9 +19,9 @@ import {
 } from '../../../engine/format/consume-queue-format.ts'
 import type { RecordView } from '../../../engine/format/record-decoder.ts'
 import type { Missing } from '../../../engine/read/log-span.ts'
-import { RecordCursor, type RecordPlace, RecordStep } from '../../../workers/record-cursor.ts'
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
-import { UnitPage } from '../../../workers/unit-pages.ts'
+import { RecordCursor, type RecordPlace, RecordStep } from '../../../workers/read/record-cursor.ts'
+import { UnitPage } from '../../../workers/read/unit-pages.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 
 /** The result of a step in a queue. */
 export const QueueStep = {

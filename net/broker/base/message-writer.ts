@@ -5,7 +5,7 @@
 import type { RecordSource } from '../../../engine/format/record-encoder.ts'
 import { AppendOutcome } from '../../../engine/log/append-outcome.ts'
 import type { QueueTail } from '../../../engine/log/queue-tail.ts'
-import type { StoreListener, ThreadedStore } from '../../../workers/threaded-store.ts'
+import type { StoreListener, ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import type { Durability, LateAnswer } from './durability.ts'
 import { outcomeError } from './store-failure.ts'
 import { appendAgain } from './stored-again.ts'

@@ -2,7 +2,7 @@ import { indexKeyHash } from '../../../engine/format/index-format.ts'
 import { PropertyName } from '../../../engine/format/message-const.ts'
 import { parseOffsetMessageId } from '../../../engine/format/message-id.ts'
 import { decodeMessage, type StoredMessage } from '../../../engine/format/stored-message.ts'
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { isSystemTopic } from '../../protocol/system-topics.ts'
 
 /**

@@ -1,4 +1,4 @@
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { settledBefore } from '../../remoting/settled-before.ts'
 
 /**

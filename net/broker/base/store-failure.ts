@@ -1,7 +1,7 @@
 import { describeError, StoreError } from '../../../engine/base/errors.ts'
 import { isError } from '../../../engine/base/realms.ts'
 import { AppendOutcome } from '../../../engine/log/append-outcome.ts'
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { BrokerError } from './broker-error.ts'
 import { GROWTH_BYTES } from './stored-again.ts'

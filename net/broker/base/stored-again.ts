@@ -9,7 +9,7 @@ import { BLANK_RECORD_BYTES, PROPERTIES_MAX_BYTES } from '../../../engine/format
 import { AppendOutcome } from '../../../engine/log/append-outcome.ts'
 import type { CommitLog } from '../../../engine/log/commit-log.ts'
 import type { QueueTail } from '../../../engine/log/queue-tail.ts'
-import type { Holds } from '../../../workers/holds.ts'
+import type { Holds } from '../../../workers/retention/holds.ts'
 import { setProperties } from './message-source.ts'
 
 /**

@@ -1,6 +1,6 @@
 import type { Logger } from '../../../engine/base/logger.ts'
-import type { CopiedTopic } from '../../../workers/log-copier.ts'
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import type { CopiedTopic } from '../../../workers/store/log-copier.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { DEAD_LETTER_PREFIX, RETRY_PREFIX } from '../../protocol/system-topics.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import { topicConfig } from '../topics/first-topics.ts'

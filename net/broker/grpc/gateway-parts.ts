@@ -1,5 +1,5 @@
 import type { Logger } from '../../../engine/base/logger.ts'
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import type { Peer } from '../../remoting/peer.ts'
 import type { RemotingClient } from '../../remoting/remoting-client.ts'
 import type { ServerList } from '../../remoting/server-list.ts'

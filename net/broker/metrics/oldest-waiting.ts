@@ -1,7 +1,7 @@
 import { describeError } from '../../../engine/base/errors.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { storeTimeOf } from '../admin/store-time.ts'
 
 /** Most messages whose time is read in a second, so that requests are not held up. */

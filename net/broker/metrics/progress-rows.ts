@@ -1,5 +1,5 @@
 import type { Logger } from '../../../engine/base/logger.ts'
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { DEAD_LETTERS, PROGRESS, QUEUES } from '../../metrics/series.ts'
 import type { SnapshotWriter } from '../../metrics/snapshot-writer.ts'
 import { deadLetterTopicOf, groupOfRetryTopic } from '../../protocol/system-topics.ts'

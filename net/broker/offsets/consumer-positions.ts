@@ -6,7 +6,7 @@
  * happen. An emptied store has no record of its earlier consumers: it serves every offset that a
  * queue has, and can only recognize those beyond its end.
  */
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { PULL_SYS_FLAG } from '../../protocol/pull-message.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import type { Peer } from '../../remoting/peer.ts'

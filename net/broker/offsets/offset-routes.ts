@@ -1,5 +1,5 @@
 /** QUERY_CONSUMER_OFFSET (14), UPDATE_CONSUMER_OFFSET (15), GET_ALL_CONSUMER_OFFSET (43). */
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import {
   QueryConsumerOffsetRequestHeader,
   QueryConsumerOffsetResponseHeader,

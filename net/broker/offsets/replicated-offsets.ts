@@ -1,4 +1,4 @@
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import type { Capability } from '../base/capability.ts'
 import type { ReplicatedTable, Table } from '../base/table.ts'
 import type { TopicDeletions } from '../topics/topic-deletions.ts'

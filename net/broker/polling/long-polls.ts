@@ -8,7 +8,7 @@
 import { getHeapStatistics } from 'node:v8'
 import { LinkedList, unlink } from '../../../engine/base/linked-list.ts'
 import type { QueueTail } from '../../../engine/log/queue-tail.ts'
-import type { QueueListener } from '../../../workers/store-listener.ts'
+import type { QueueListener } from '../../../workers/threads/store-listener.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import type { Peer } from '../../remoting/peer.ts'
 import { AccessError, type AccessGuard } from '../access/access-guard.ts'

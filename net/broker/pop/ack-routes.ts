@@ -1,5 +1,5 @@
 /** ACK_MESSAGE (200051), CHANGE_MESSAGE_INVISIBLETIME (200053), BATCH_ACK_MESSAGE (200151). */
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { decodeHeader, encodeHeaderFields, type HeaderOf } from '../../protocol/header-table.ts'
 import { decodeBody } from '../../protocol/json-shape.ts'
 import { AckScanner } from '../../protocol/pop/ack-scanner.ts'

@@ -1,7 +1,7 @@
 /** A retry is a copy, and expires together with its original. */
 import { PropertyFinder } from '../../../engine/format/properties-codec.ts'
 import { createRecordView, readRecord } from '../../../engine/format/record-decoder.ts'
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { ORIGIN_TIME_PROPERTY, RetryKind } from '../../protocol/pop/retry-topics.ts'
 import type { QueueName } from './pop-queue.ts'
 import type { QueueRead } from './queue-reader.ts'

@@ -1,5 +1,5 @@
 /** Looks at the messages that a group would pop, and changes nothing. */
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import type { Source } from './pop-admission.ts'
 import type { PopSelection } from './pop-operations.ts'
 import type { PopQueues } from './pop-queues.ts'

@@ -2,7 +2,7 @@
 import { toError } from '../../../engine/base/realms.ts'
 import { createRecordView, readRecord } from '../../../engine/format/record-decoder.ts'
 import type { MessageFilter } from '../../../engine/read/message-filter.ts'
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { RetryKind } from '../../protocol/pop/retry-topics.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { BrokerError } from '../base/broker-error.ts'

@@ -3,7 +3,7 @@
  * save and replicate it, and discard it when an offset is reset or deleted.
  */
 import type { Logger } from '../../../engine/base/logger.ts'
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import {
   poppedTopicOf,
   RetryKind,

@@ -9,8 +9,8 @@ import { RECORD_MIN_BYTES, RECORD_SIZE_AT } from '../../../engine/format/record-
 import { copyOf } from '../../../engine/read/log-span.ts'
 import { createQueueRecords } from '../../../engine/read/queue-records.ts'
 import type { GetRequest } from '../../../engine/read/resident-reader.ts'
-import { type StoreReader } from '../../../workers/store-reader.ts'
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import { type StoreReader } from '../../../workers/read/store-reader.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { type Reader, readerNameOf } from '../subscriptions/reader-name.ts'
 import type { PopQueue } from './pop-queue.ts'
 

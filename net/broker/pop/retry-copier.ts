@@ -9,7 +9,7 @@ import { encodeProperties } from '../../../engine/format/properties-codec.ts'
 import { createRecordView, readRecord } from '../../../engine/format/record-decoder.ts'
 import type { RecordSource } from '../../../engine/format/record-encoder.ts'
 import { type StoredMessage, toStoredMessage } from '../../../engine/format/stored-message.ts'
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import {
   ABANDONED_PROPERTY,
   ORIGIN_TIME_PROPERTY,

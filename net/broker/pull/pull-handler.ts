@@ -8,8 +8,8 @@ import {
   type ReadStatus,
 } from '../../../engine/read/queue-records.ts'
 import type { GetRequest } from '../../../engine/read/resident-reader.ts'
-import { type StoreReader } from '../../../workers/store-reader.ts'
-import type { StoreListener, ThreadedStore } from '../../../workers/threaded-store.ts'
+import { type StoreReader } from '../../../workers/read/store-reader.ts'
+import type { StoreListener, ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { PULL_SYS_FLAG } from '../../protocol/pull-message.ts'
 import { PullRequestView, scanPullRequest } from '../../protocol/pull-message-scanner.ts'
 import { RequestCode } from '../../protocol/request-code.ts'

@@ -4,7 +4,7 @@
  */
 import { GetStatus } from '../../../engine/read/get-status.ts'
 import type { QueueRecords, ReadStatus } from '../../../engine/read/queue-records.ts'
-import type { Leases } from '../../../workers/leases.ts'
+import type { Leases } from '../../../workers/read/leases.ts'
 import {
   buildPullResponseHead,
   PULL_RESPONSE_HEAD_BYTES_MAX,

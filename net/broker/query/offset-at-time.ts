@@ -1,5 +1,5 @@
-import { offsetByTime } from '../../../workers/queue-times.ts'
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import { offsetByTime } from '../../../workers/read/queue-times.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { whenCaughtUp } from '../base/reput-wait.ts'
 
 /**

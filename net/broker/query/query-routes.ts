@@ -5,8 +5,8 @@
 import { setImmediate as nextTick } from 'node:timers/promises'
 import { indexKeyHash, indexTagHash } from '../../../engine/format/index-format.ts'
 import { decodeMessage } from '../../../engine/format/stored-message.ts'
-import type { QueueRequest } from '../../../workers/store-reader.ts'
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import type { QueueRequest } from '../../../workers/read/store-reader.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { decodeHeader, encodeHeaderFields } from '../../protocol/header-table.ts'
 import {
   GetEarliestMsgStoretimeRequestHeader,

@@ -7,7 +7,7 @@ import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
 import { decodeMessage } from '../../../engine/format/stored-message.ts'
 import { LogScanner, ScanStep } from '../../../engine/log/log-scanner.ts'
 import type { EmptyQueue } from '../../../engine/queue/empty-queue.ts'
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import type { LogRange, Master } from './master.ts'
 import { ReplicationError } from './replication-error.ts'
 

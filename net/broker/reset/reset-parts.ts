@@ -1,5 +1,5 @@
 import type { Logger } from '../../../engine/base/logger.ts'
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import type { ResetOffsetBody } from '../../protocol/reset-offset.ts'
 import type { ClientRegistry } from '../clients/client-registry.ts'
 import type { ConsumerOffsets } from '../offsets/consumer-offsets.ts'

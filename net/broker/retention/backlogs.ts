@@ -1,8 +1,8 @@
 /** Finds and counts the messages that groups have not consumed. */
 import { setImmediate as nextTick } from 'node:timers/promises'
 import type { ReadableQueue } from '../../../engine/queue/readable-queue.ts'
-import { type NowOrLater } from '../../../workers/store-reader.ts'
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import { type NowOrLater } from '../../../workers/read/store-reader.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { TOOLS_GROUP } from '../../protocol/system-topics.ts'
 import type { ClientRegistry } from '../clients/client-registry.ts'
 import {

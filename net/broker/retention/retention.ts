@@ -6,7 +6,7 @@
 import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import type { RetentionDecision } from '../../../engine/store/retention.ts'
-import type { DeletionCause, Holder, SegmentRange } from '../../../workers/holds.ts'
+import type { DeletionCause, Holder, SegmentRange } from '../../../workers/retention/holds.ts'
 import { LAST_LOSSES, LOSS_RISKS, LOSSES } from '../../metrics/series.ts'
 import type { SnapshotWriter } from '../../metrics/snapshot-writer.ts'
 import type { OffsetWrapper } from '../../protocol/topic-stats.ts'

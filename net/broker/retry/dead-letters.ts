@@ -6,7 +6,7 @@ import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { PropertyName } from '../../../engine/format/message-const.ts'
 import type { CommitLog } from '../../../engine/log/commit-log.ts'
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { setQueue } from '../base/message-source.ts'
 import { type PutHook, type PutMessage, type PutPlace, redirect } from '../base/put-hooks.ts'
 import {

@@ -1,5 +1,5 @@
 import type { Logger } from '../../../engine/base/logger.ts'
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { createRequest } from '../../remoting/remoting-command.ts'
 import type { Capability } from '../base/capability.ts'

@@ -8,7 +8,7 @@
 import type { Logger } from '../../../engine/base/logger.ts'
 import { isExtendedAddress } from '../../../engine/format/consume-queue-format.ts'
 import { AppendOutcome } from '../../../engine/log/append-outcome.ts'
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { SCHEDULE_TOPIC } from '../../protocol/system-topics.ts'
 import {
   DeliverOutcome,

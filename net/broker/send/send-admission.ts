@@ -4,7 +4,7 @@
  */
 import { TOPIC_MAX_BYTES_V1 } from '../../../engine/format/record-format.ts'
 import { AppendOutcome } from '../../../engine/log/append-outcome.ts'
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import type { SendMessageRequestHeader } from '../../protocol/send-message.ts'
 import {

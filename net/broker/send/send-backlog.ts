@@ -2,7 +2,7 @@
  * Limits how much of the log may wait for a sync flush, and how many sends wait for its answer. The
  * messages themselves are in the files of the log (Java: the capacity of the send queue).
  */
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import type { Durability } from '../base/durability.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import type { SendAcks } from './send-acks.ts'

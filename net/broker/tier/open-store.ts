@@ -2,7 +2,7 @@
 import { resolve } from 'node:path'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { storeLayout } from '../../../engine/file/store-layout.ts'
-import { ThreadedStore, type ThreadedStoreOptions } from '../../../workers/threaded-store.ts'
+import { ThreadedStore, type ThreadedStoreOptions } from '../../../workers/store/threaded-store.ts'
 import { restoreIfEmpty, startTier } from '../../../workers/tier/open-tier.ts'
 import { byteCountText } from '../base/java-text.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'

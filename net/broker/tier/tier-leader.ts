@@ -1,6 +1,6 @@
 /** What a master tells its store's tier: its epoch, its tables, and what a restore needs. */
 import { alignDown } from '../../../engine/base/units.ts'
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { isMaster } from '../../controller/replica-rules.ts'
 import { TIMER_TOPIC } from '../../protocol/system-topics.ts'
 import type { Capability } from '../base/capability.ts'

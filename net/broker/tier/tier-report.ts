@@ -1,6 +1,6 @@
 /** Shows the state of the tier in health checks, `brokerStatus` and metrics, in every role. */
 import { describeError } from '../../../engine/base/errors.ts'
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import type { TierStatus } from '../../../workers/tier/tier-status.ts'
 import { TIER } from '../../metrics/series.ts'
 import type { SnapshotWriter } from '../../metrics/snapshot-writer.ts'

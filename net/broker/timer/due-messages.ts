@@ -14,8 +14,8 @@ import type { Missing } from '../../../engine/read/log-span.ts'
 import { createDueMessage, DueKind } from '../../../engine/timer/due-heap.ts'
 import { LoadStep, type TimerSlots } from '../../../engine/timer/timer-slots.ts'
 import { secondOf } from '../../../engine/timer/timer-wheel.ts'
-import { RecordCursor, type RecordPlace, RecordStep } from '../../../workers/record-cursor.ts'
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import { RecordCursor, type RecordPlace, RecordStep } from '../../../workers/read/record-cursor.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { TIMER_TOPIC } from '../../protocol/system-topics.ts'
 import {
   DeliverOutcome,

@@ -13,8 +13,8 @@ import { AppendOutcome } from '../../../engine/log/append-outcome.ts'
 import type { TimerFiles } from '../../../engine/timer/timer-files.ts'
 import type { TimerSlots } from '../../../engine/timer/timer-slots.ts'
 import { secondOf } from '../../../engine/timer/timer-wheel.ts'
-import { RecordCursor, RecordStep } from '../../../workers/record-cursor.ts'
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import { RecordCursor, RecordStep } from '../../../workers/read/record-cursor.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { TIMER_TOPIC } from '../../protocol/system-topics.ts'
 import {
   DeliverOutcome,

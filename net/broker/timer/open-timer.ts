@@ -6,7 +6,7 @@ import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
 import type { TimerCheck } from '../../../engine/format/timer-format.ts'
 import { LogScanner, ScanStep } from '../../../engine/log/log-scanner.ts'
 import { TimerFiles } from '../../../engine/timer/timer-files.ts'
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { TIMER_TOPIC } from '../../protocol/system-topics.ts'
 
 export type SavedDeliveries = Pick<TimerCheck, 'nextSlotMs' | 'commitLogOffset'>

@@ -10,7 +10,7 @@
 import { PropertyName } from '../../../engine/format/message-const.ts'
 import { SECOND_MS } from '../../../engine/format/timer-format.ts'
 import { secondOf } from '../../../engine/timer/timer-wheel.ts'
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { decodeHeader, encodeHeaderFields } from '../../protocol/header-table.ts'
 import {
   decodeRecallHandle,

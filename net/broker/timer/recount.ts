@@ -8,7 +8,7 @@ import { decodeMessage } from '../../../engine/format/stored-message.ts'
 import type { TimerFiles } from '../../../engine/timer/timer-files.ts'
 import type { TimerSlots } from '../../../engine/timer/timer-slots.ts'
 import { WheelScan } from '../../../engine/timer/wheel-scan.ts'
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import type { TimerMetrics } from './timer-metrics.ts'
 
 /** Entries that are read before other work gets its turn. */

@@ -12,7 +12,7 @@ import { SECOND_MS, type TimerCheck } from '../../../engine/format/timer-format.
 import type { TimerFiles } from '../../../engine/timer/timer-files.ts'
 import { TimerSlots } from '../../../engine/timer/timer-slots.ts'
 import { secondOf } from '../../../engine/timer/timer-wheel.ts'
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { TIMER_TOPIC } from '../../protocol/system-topics.ts'
 import type { DeliveryScheduler } from '../base/delivery-scheduler.ts'
 import type { Durability } from '../base/durability.ts'

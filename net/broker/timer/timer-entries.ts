@@ -6,7 +6,7 @@ import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import type { TimedMessage, TimerSlots } from '../../../engine/timer/timer-slots.ts'
 import { secondOf } from '../../../engine/timer/timer-wheel.ts'
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { TIMER_TOPIC } from '../../protocol/system-topics.ts'
 import {
   DeliverOutcome,

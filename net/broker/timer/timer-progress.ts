@@ -7,7 +7,7 @@
 import { join } from 'node:path'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { readTimerCheck } from '../../../engine/format/timer-format.ts'
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import {
   decodeBody,
   encodeBody,

@@ -1,6 +1,6 @@
 import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import type { Capability } from '../base/capability.ts'
 import { wantsWholeBatches } from './topic-attributes.ts'
 import type { TopicConfigs } from './topic-configs.ts'

@@ -1,5 +1,5 @@
 import { describeError } from '../../../engine/base/errors.ts'
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { decodeBody, encodeBody } from '../../protocol/json-shape.ts'
 import { RETRY_PREFIX } from '../../protocol/system-topics.ts'
 import { TopicConfig } from '../../protocol/topic-config.ts'

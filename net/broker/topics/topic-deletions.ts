@@ -15,7 +15,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { assert } from '../../../engine/base/assert.ts'
 import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import {
   boolean,
   decodeBody,

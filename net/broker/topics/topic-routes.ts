@@ -1,6 +1,6 @@
 /** Requests that create, show and delete topics (AdminBrokerProcessor). */
 import { isDeepStrictEqual } from 'node:util'
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { type AttributeChange, parseAttributeChanges } from '../../protocol/attribute-changes.ts'
 import { decodeHeader } from '../../protocol/header-table.ts'
 import { decodeBody, encodeBody } from '../../protocol/json-shape.ts'

@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { listTopics } from '../../../engine/file/folder-entries.ts'
 import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import type { TopicConfigs } from './topic-configs.ts'
 
 /** Light queues are not topics of their own (MixAll.isLmq). */

@@ -1,4 +1,4 @@
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { SUCCESS_BYTES_MAX, writeSuccess } from '../../protocol/success-response.ts'
 import type { Connection } from '../../remoting/connection.ts'

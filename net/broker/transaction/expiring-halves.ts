@@ -3,8 +3,8 @@
  * messages are stored again, as abandoned ones. It is not held while the log rejects appends,
  * because its deletion may be what ends that: `ProducerQuestions` then logs and counts the loss.
  */
-import type { Holder, SegmentRange } from '../../../workers/holds.ts'
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import type { Holder, SegmentRange } from '../../../workers/retention/holds.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { HalfState, type HalfTable } from './half-table.ts'
 import type { ProducerQuestions } from './producer-questions.ts'
 

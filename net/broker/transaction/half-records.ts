@@ -1,5 +1,5 @@
-import { type StoreReader } from '../../../workers/store-reader.ts'
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import { type StoreReader } from '../../../workers/read/store-reader.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 
 /** Finds the records of half messages, if that needs no wait. */
 export type HalfRecords = Pick<StoreReader, 'spanInMemory'>

@@ -5,7 +5,7 @@ import {
   messagesIn,
   type StoredMessage,
 } from '../../../engine/format/stored-message.ts'
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import type { EndTransactionRequestHeader } from '../../protocol/end-transaction.ts'
 import {
   DecisionOutcome,

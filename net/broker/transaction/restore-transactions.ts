@@ -5,7 +5,7 @@
  */
 import { setTimeout as delay, setImmediate as nextTick } from 'node:timers/promises'
 import type { Logger } from '../../../engine/base/logger.ts'
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { TRANSACTION_HALF_TOPIC, TRANSACTION_OP_TOPIC } from '../../protocol/system-topics.ts'
 import { InternalQueue, QueueStep } from '../base/internal-queue.ts'
 import type { HalfProperties } from './half-properties.ts'

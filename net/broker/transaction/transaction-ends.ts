@@ -17,9 +17,9 @@ import {
 } from '../../../engine/format/record-decoder.ts'
 import { AppendOutcome } from '../../../engine/log/append-outcome.ts'
 import type { QueueTail } from '../../../engine/log/queue-tail.ts'
-import { isPassing } from '../../../workers/patient-reads.ts'
-import { isFailedRead } from '../../../workers/record-cursor.ts'
-import type { StoreListener, ThreadedStore } from '../../../workers/threaded-store.ts'
+import { isPassing } from '../../../workers/read/patient-reads.ts'
+import { isFailedRead } from '../../../workers/read/record-cursor.ts'
+import type { StoreListener, ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import {
   TRANSACTION_CHECK_TOPIC,
   TRANSACTION_HALF_TOPIC,

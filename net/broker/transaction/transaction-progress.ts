@@ -1,4 +1,4 @@
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { TRANSACTION_HALF_TOPIC, TRANSACTION_OP_TOPIC } from '../../protocol/system-topics.ts'
 import type { Durability } from '../base/durability.ts'
 import type { ConsumerOffsets } from '../offsets/consumer-offsets.ts'

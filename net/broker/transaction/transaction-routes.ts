@@ -8,7 +8,7 @@ import {
   TRANSACTION_COMMIT_TYPE,
   TRANSACTION_ROLLBACK_TYPE,
 } from '../../../engine/format/sys-flag.ts'
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { EndTransactionRequestHeader } from '../../protocol/end-transaction.ts'
 import { decodeHeader, encodeHeaderFields } from '../../protocol/header-table.ts'
 import { encodeBody } from '../../protocol/json-shape.ts'

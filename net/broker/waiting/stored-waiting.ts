@@ -4,7 +4,7 @@ import { KEY_SEPARATOR, PropertyName } from '../../../engine/format/message-cons
 import { parseOffsetMessageId } from '../../../engine/format/message-id.ts'
 import { decodeMessage, type StoredMessage } from '../../../engine/format/stored-message.ts'
 import { DelayLevels } from '../../../engine/queue/delay-levels.ts'
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { SCHEDULE_TOPIC, TIMER_TOPIC } from '../../protocol/system-topics.ts'
 import type { WaitingMessage } from '../../protocol/waiting-message.ts'
 import { messageAt, messagesByKey } from '../base/messages-by-key.ts'

@@ -4,7 +4,7 @@
  *
  *     0.1767225600.5200,3.120,5.18    second and position in the wheel; queue offsets of levels
  */
-import type { ThreadedStore } from '../../../workers/threaded-store.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import type {
   ListWaitingMessagesRequestHeader,

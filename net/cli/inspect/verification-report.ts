@@ -6,7 +6,7 @@ import { blockHashesPath } from '../../../engine/verify/block-hashes.ts'
 import { type DamageReport, reportDamage } from '../../../engine/verify/damage-report.ts'
 import type { IndexDamage } from '../../../engine/verify/index-verify.ts'
 import type { QueueDamage } from '../../../engine/verify/queue-verify.ts'
-import type { StoreVerification } from '../../../workers/verify-store.ts'
+import type { StoreVerification } from '../../../workers/recovery/verify-store.ts'
 
 export interface IndexDamageReport extends IndexDamage {
   readonly file: string

@@ -3,10 +3,10 @@ import { failureAt } from '../../../engine/base/errors.ts'
 import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
 import { type StoreLayout, storeLayout } from '../../../engine/file/store-layout.ts'
 import { withStoreCode } from '../../../engine/file/system-failure.ts'
+import { backUpStore, type StoreBackupOptions } from '../../../workers/backup/backup.ts'
 import { BackupTarget } from '../../../workers/backup/backup-target.ts'
 import { FileCopier } from '../../../workers/backup/file-copier.ts'
 import type { CopiedLog } from '../../../workers/backup/log-copy.ts'
-import { backUpStore, type StoreBackupOptions } from '../../../workers/backup.ts'
 
 /**
  * Backs up all shards as `backUpStore` does one: the copy appears whole or not at all. The files

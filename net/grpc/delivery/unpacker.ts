@@ -1,7 +1,7 @@
 import type { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import { SerialTasks } from '../../../engine/base/serial-tasks.ts'
 import { decodeMessage } from '../../../engine/format/stored-message.ts'
-import { TaskThread } from '../../../workers/task-thread.ts'
+import { TaskThread } from '../../../workers/threads/task-thread.ts'
 import type { Delivery } from '../operations.ts'
 import type { Call } from '../transport/call.ts'
 import type { Content } from './content.ts'

@@ -17,7 +17,7 @@ import {
 import { repairStore } from '../../../engine/store/store-repair.ts'
 import { verificationReport } from '../../../net/cli/inspect/verification-report.ts'
 import { type LogStore, openStore } from '../../../workers/index.ts'
-import { verifyStore } from '../../../workers/verify-store.ts'
+import { verifyStore } from '../../../workers/recovery/verify-store.ts'
 import { flipByte } from '../../helpers/damage.ts'
 import { rotating } from '../../helpers/rotation.ts'
 import { temporaryFolder } from '../../helpers/temporary-folder.ts'

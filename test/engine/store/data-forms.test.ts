@@ -5,7 +5,7 @@ import { expect, test } from 'vitest'
 import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
 import { describeForeignData } from '../../../engine/store/data-forms.ts'
 import { packageRoot } from '../../../scripts/package-root.ts'
-import { ThreadedStore } from '../../../workers/threaded-store.ts'
+import { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { temporaryFolder } from '../../helpers/temporary-folder.ts'
 import { unpackFolder } from '../../helpers/unpack-folder.ts'
 

@@ -6,7 +6,7 @@
 import { existsSync, openSync, readFileSync, rmSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { ThreadedStore } from '../../../workers/threaded-store.ts'
+import { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { callAgena } from '../../helpers/called-agena.ts'
 import { unpackStoreFixture } from '../../helpers/store-fixtures.ts'
 

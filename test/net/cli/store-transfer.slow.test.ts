@@ -18,7 +18,7 @@ import { type ExportRequest, messagesOf } from '../../../net/cli/transfer/export
 import { exportedLine } from '../../../net/cli/transfer/exported-message.ts'
 import { importMessages } from '../../../net/cli/transfer/import-messages.ts'
 import { openStore } from '../../../workers/index.ts'
-import { verifyStore } from '../../../workers/verify-store.ts'
+import { verifyStore } from '../../../workers/recovery/verify-store.ts'
 import { runAgena } from '../../helpers/agena-process.ts'
 import { callAgena } from '../../helpers/called-agena.ts'
 import type { ExpectedMessage } from '../../helpers/store-fixtures.ts'

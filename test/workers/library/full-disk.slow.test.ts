@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import { describe, expect, test, vi } from 'vitest'
 import { KIB } from '../../../engine/base/units.ts'
 import { type LogStore, type LogStoreOptions, openStore } from '../../../workers/index.ts'
-import { StoreStreams } from '../../../workers/store-streams.ts'
+import { StoreStreams } from '../../../workers/streams/store-streams.ts'
 import { SmallDisk } from '../../helpers/small-disk.ts'
 import { temporaryFolder } from '../../helpers/temporary-folder.ts'
 

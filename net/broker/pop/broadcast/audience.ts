@@ -1,5 +1,5 @@
 /** The members of a broadcasting group that consume one topic. */
-import type { ThreadedStore } from '../../../../workers/threaded-store.ts'
+import type { ThreadedStore } from '../../../../workers/store/threaded-store.ts'
 import { RetryKind } from '../../../protocol/pop/retry-topics.ts'
 import { type ConsumerOffsets, offsetKeyOf } from '../../offsets/consumer-offsets.ts'
 import { readerNameOf } from '../../subscriptions/reader-name.ts'

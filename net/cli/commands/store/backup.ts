@@ -35,7 +35,7 @@ async function backUp(directory: string, target: string, options: BackupArgument
   const { findStore } = await import('../../../../engine/store/found-store.ts')
   const { assertOwnLog } = await import('../../../../engine/store/log-ownership.ts')
   const { assertLogIsThere } = await import('../../../../engine/store/missing-log.ts')
-  const { backUpStore } = await import('../../../../workers/backup.ts')
+  const { backUpStore } = await import('../../../../workers/backup/backup.ts')
   const { createByteProgress } = await import('../../byte-progress.ts')
   const { TransferError } = await import('../../transfer/transfer-error.ts')
   const { shardStoresOf } = await import('../../shards/shard-stores.ts')

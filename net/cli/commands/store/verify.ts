@@ -81,7 +81,7 @@ async function verifyOne(
   { directory, folders }: Pick<ShardStore, 'directory' | 'folders'>,
   options: VerifyArguments,
 ): Promise<VerificationReport> {
-  const { verifyStore } = await import('../../../../workers/verify-store.ts')
+  const { verifyStore } = await import('../../../../workers/recovery/verify-store.ts')
   const { createByteProgress } = await import('../../byte-progress.ts')
   const { verificationReport } = await import('../../inspect/verification-report.ts')
   const { formatVerification } = await import('../../inspect/format-verification.ts')

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, it, vi } from 'vitest'
 import { createRecordSource } from '../../../../engine/format/record-encoder.ts'
 import { AppendOutcome } from '../../../../engine/log/append-outcome.ts'
 import { findDivergence } from '../../../../net/broker/replication/log-comparison.ts'
-import { ThreadedStore } from '../../../../workers/threaded-store.ts'
+import { ThreadedStore } from '../../../../workers/store/threaded-store.ts'
 import { temporaryFolder } from '../../../helpers/temporary-folder.ts'
 import { until } from '../../../helpers/until.ts'
 

@@ -6,7 +6,7 @@ import { expect, test, vi } from 'vitest'
 import { StoreError } from '../../../../engine/base/errors.ts'
 import { silentLogger } from '../../../../engine/base/logger.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
-import type { RetentionLoop } from '../../../../workers/retention-loop.ts'
+import type { RetentionLoop } from '../../../../workers/retention/retention-loop.ts'
 import { RunningStandalone, sendFields } from '../../../helpers/running-standalone.ts'
 import {
   COMMIT,

@@ -1,0 +1,66 @@
+/** Goal: a failing pool thread rejects its task, and ends neither the pool nor the process. */
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { expect, test } from 'vitest'
+import { MIB } from '../../../engine/base/units.ts'
+import { RequestCode } from '../../../net/protocol/request-code.ts'
+import { RemotingClient } from '../../../net/remoting/remoting-client.ts'
+import { TaskThread } from '../../../workers/threads/task-thread.ts'
+import { AgenaProcess, runAgena } from '../../helpers/agena-process.ts'
+import { requestOf } from '../../helpers/request-of.ts'
+import { sendFields } from '../../helpers/running-standalone.ts'
+import { temporaryFolder } from '../../helpers/temporary-folder.ts'
+
+test('a thread that fails to load, throws or exits is replaced', async () => {
+  using folder = temporaryFolder()
+  const path = join(folder.path, 'task.mjs')
+  const thread = new TaskThread<string, number>(pathToFileURL(path), 10_000)
+  writeFileSync(path, `await Promise.reject(new Error('no memory'))`)
+  await expect(thread.run('1')).rejects.toThrow('no memory')
+  await expect(thread.run('1')).rejects.toThrow('no memory')
+  writeFileSync(path, 'export default (code) => eval(code)')
+  await expect.poll(() => thread.run('1 + 1').catch(String)).toBe(2)
+  await expect(thread.run('process.exit(3)')).rejects.toThrow('3')
+  const crash = `new Promise(() => setTimeout(() => { throw new Error('later') }))`
+  await expect(thread.run(crash)).rejects.toThrow('later')
+  expect(await thread.run('2 + 2')).toBe(4)
+  await thread.close()
+})
+
+test('a thread that could not start without a free descriptor starts later', async () => {
+  using folder = temporaryFolder()
+  const module = join(folder.path, 'main.mjs')
+  writeFileSync(join(folder.path, 'task.mjs'), 'export default (number) => number + 1')
+  const source = new URL('../../../workers/threads/task-thread.js', import.meta.url)
+  const lines = [
+    `import { closeSync, openSync } from 'node:fs'`,
+    `import { TaskThread } from '${source.href}'`,
+    `const thread = new TaskThread(new URL('task.mjs', import.meta.url), 1000)`,
+    'const taken = []',
+    `try { for (;;) taken.push(openSync('/dev/null')) } catch (error) { taken.code = error.code }`,
+    'const failure = await thread.run(1).catch((error) => error.code)',
+    'for (const fd of taken) closeSync(fd)',
+    'console.log(taken.code, failure, await thread.run(1))',
+    'await thread.close()',
+  ]
+  writeFileSync(module, lines.join('\n'))
+  const under = ['bash', '-c', 'ulimit -n 128; exec "$@"', '-']
+  expect(await runAgena([], { module, under })).toMatchObject({ stdout: 'EMFILE EMFILE 2\n' })
+})
+
+test('a broker without address space for the scrub thread keeps running', async () => {
+  using folder = temporaryFolder()
+  const words = ['broker', '--data', folder.path, '--broker-port', '0']
+  const under = ['bash', '-c', 'ulimit -c 0 -v 8388608; exec "$@"', '-']
+  const segments = ['--set', `mappedFileSizeCommitLog=${2 * MIB}`]
+  await using server = new AgenaProcess([...words, ...segments], { under })
+  const { broker = '' } = await server.ready()
+  await using client = new RemotingClient()
+  const request = requestOf(RequestCode.SEND_MESSAGE_V2, sendFields('T'), Buffer.alloc(MIB))
+  const send = async () => (await client.invoke(broker, request, 20_000)).code
+  for (let count = 0; count < 3; count += 1) await expect.poll(send).toBe(0)
+  await server.printed(/scrubbing failed/)
+  await expect.poll(send).toBe(0)
+  expect((await server.stop()).exitCode).toBe(0)
+}, 60_000)

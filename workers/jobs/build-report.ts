@@ -1,0 +1,44 @@
+/** Logs the progress when a start has to rebuild queues and index. */
+import type { LifecycleStatus } from '../../engine/base/lifecycle.ts'
+import type { Logger } from '../../engine/base/logger.ts'
+import { GIB, MIB } from '../../engine/base/units.ts'
+
+/** Smaller parts are rebuilt too quickly for a report. */
+const REPORTED_BYTES_MIN = 256 * MIB
+const EVERY_MS = 2000
+const MS_PER_SECOND = 1000
+
+/** The part of a store that the report needs. */
+export interface BuildingStore {
+  readonly reputOffset: number
+  readonly status: LifecycleStatus
+}
+
+/** Reports until everything between the offsets is built, or the store closes. */
+export function reportBuild(
+  logger: Logger,
+  store: BuildingStore,
+  { redoFromOffset, endOffset }: { readonly redoFromOffset: number; readonly endOffset: number },
+): void {
+  const totalBytes = endOffset - redoFromOffset
+  if (totalBytes < REPORTED_BYTES_MIN) return
+  const startMs = performance.now()
+  const gibibytes = (bytes: number) => (bytes / GIB).toFixed(1)
+  const timer = setInterval(() => {
+    if (store.status !== 'open') {
+      clearInterval(timer)
+      return
+    }
+    const doneBytes = Math.min(store.reputOffset, endOffset) - redoFromOffset
+    const seconds = (performance.now() - startMs) / MS_PER_SECOND
+    const rate = `${(doneBytes / MIB / seconds).toFixed(0)} MiB/s`
+    if (doneBytes < totalBytes) {
+      const done = `${gibibytes(doneBytes)} of ${gibibytes(totalBytes)} GiB`
+      logger.info(`building queues and index from the log: ${done}, ${rate}`)
+      return
+    }
+    clearInterval(timer)
+    const took = `${seconds.toFixed(1)} s, ${rate}`
+    logger.info(`built queues and index from ${gibibytes(totalBytes)} GiB of the log in ${took}`)
+  }, EVERY_MS).unref()
+}

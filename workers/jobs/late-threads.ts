@@ -1,0 +1,244 @@
+/**
+ * Starts the threads of a small store when it needs them. A thread takes longer to start than a
+ * store to open, so until then its jobs run on the event loop (`local-jobs.ts`).
+ *
+ *   local ──need──▶ threads load, held at a gate ──ready──▶ local jobs end ──▶ gate opens
+ *     ▲                         │ fails
+ *     └─────────────────────────┘ building counts as paused until the next attempt
+ */
+import { describeError, StoreError } from '../../engine/base/errors.ts'
+import { KIB, MIB } from '../../engine/base/units.ts'
+import { processBudgets } from '../../engine/file/budgets.ts'
+import type { StoreConfig } from '../../engine/store/store-options.ts'
+import type { Chore, Reason, Report, ToReput, WorkerSetup } from '../threads/messages.ts'
+import { hasSharedThreads } from '../threads/shared-job.ts'
+import type { SharedState } from '../threads/shared-state.ts'
+import { StartGate } from '../threads/start-gate.ts'
+import type { WorkerLaunch } from '../threads/worker-handle.ts'
+import { LocalJobs } from './local-jobs.ts'
+import { FIXED_DESCRIPTORS, type StoreJobs, StoreThreads } from './store-threads.ts'
+
+/** The most that a stop builds on the event loop. */
+const LOCAL_BYTES_MAX = 64 * KIB
+const LOCAL_QUEUES_MAX = 16
+/** The largest next segment that a start creates on the event loop. */
+const LOCAL_SEGMENT_BYTES_MAX = 8 * MIB
+const RETRY_MS = 2000
+
+type Setup = Omit<WorkerSetup, 'state'>
+
+/** Starts the jobs of a store: in threads, unless it may never need any. */
+export function startJobs(state: SharedState, setup: Setup, launch: WorkerLaunch): StoreJobs {
+  const isLight =
+    launch.threads === 'shared' &&
+    !hasSharedThreads() &&
+    !setup.wasAborted &&
+    setup.redoFromOffset === setup.endOffset &&
+    setup.segmentBytes <= LOCAL_SEGMENT_BYTES_MAX &&
+    setup.config.segmentPreparation !== 'write'
+  return isLight ? new LateThreads(state, setup, launch) : new StoreThreads(state, setup, launch)
+}
+
+class LateThreads implements StoreJobs {
+  readonly #state: SharedState
+  readonly #launch: WorkerLaunch
+  readonly #openedMs = performance.timeOrigin + performance.now()
+  #setup: Setup
+  /** Exactly one of these two has the jobs. */
+  #local: LocalJobs | undefined
+  #threads: StoreThreads | undefined
+  /** Requests that the threads get when they start. */
+  #chores: Chore[] = []
+  readonly #forReput: ToReput[] = []
+  readonly #writtenQueues = new Set<object>()
+  #attempt: Promise<void> | undefined
+  /** Set while the last attempt has failed. */
+  #retry: NodeJS.Timeout | undefined
+  #mayPrepare = true
+  #isEnding = false
+  #isUnreferenced = false
+  #isFlushAlive = true
+
+  constructor(state: SharedState, setup: Setup, launch: WorkerLaunch) {
+    this.#state = state
+    this.#setup = setup
+    this.#launch = launch
+  }
+
+  /** If the jobs cannot start here, the threads wait for the end of the fault, or report it. */
+  async ready(): Promise<void> {
+    const local = LocalJobs.start(this.#state, this.#setup, {
+      ...this.#launch,
+      onMessage: (report) => this.#onLocalReport(report),
+      onDeath: (cause) => this.#onLocalDeath(cause),
+    })
+    if (local === undefined) return this.#startAtOnce()
+    this.#local = local
+    processBudgets.addFixed(FIXED_DESCRIPTORS.shared)
+  }
+
+  async restart(log: Pick<WorkerSetup, 'endOffset' | 'redoFromOffset'>): Promise<void> {
+    if (this.#threads !== undefined) return this.#threads.restart(log)
+    void this.#leaveLocal()
+    if (this.#retry !== undefined) this.#launch.onMessage({ kind: 'paused' })
+    this.#setup = {
+      ...this.#setup,
+      ...log,
+      cutOffset: log.redoFromOffset,
+      restartOffsets: new Map(),
+    }
+    return this.#startAtOnce()
+  }
+
+  unref(): void {
+    this.#isUnreferenced = true
+    this.#threads?.unref()
+  }
+
+  get isReputAlive(): boolean {
+    return this.#threads?.isReputAlive ?? true
+  }
+
+  get isFlushAlive(): boolean {
+    return this.#isFlushAlive && (this.#threads?.isFlushAlive ?? true)
+  }
+
+  onWritten(writtenOffset: number, queues: readonly object[]): void {
+    if (this.#threads !== undefined) return
+    this.#mayPrepare = false
+    const written = this.#writtenQueues
+    for (const queue of queues.slice(0, LOCAL_QUEUES_MAX + 1 - written.size)) written.add(queue)
+    const isMuch = writtenOffset - this.#setup.endOffset > LOCAL_BYTES_MAX
+    if (isMuch || written.size > LOCAL_QUEUES_MAX) this.need()
+  }
+
+  need(): void {
+    if (this.#threads !== undefined || this.#isEnding || this.#retry !== undefined) return
+    this.#try()
+  }
+
+  askHousekeeping(chore: Chore): void {
+    if (this.#threads !== undefined) return this.#threads.askHousekeeping(chore)
+    // A check reads only what the kernel has in memory.
+    const isLocal = chore.kind === 'check-disk' || (chore.kind === 'prepare' && this.#mayPrepare)
+    if (chore.kind === 'prepare') this.#mayPrepare = false
+    if (isLocal && this.#local?.keepHouse(chore) === true) return
+    this.#chores.push(chore)
+    this.need()
+  }
+
+  askReput(message: ToReput): void {
+    if (this.#threads !== undefined) return this.#threads.askReput(message)
+    this.#forReput.push(message)
+    // Nobody waits for the deletion of what an earlier process has left.
+    if (message.kind !== 'trim') this.need()
+  }
+
+  configure(config: StoreConfig): void {
+    this.#setup = { ...this.#setup, config }
+    if (this.#threads === undefined) this.need()
+    else this.#threads.configure(config)
+  }
+
+  async stop(): Promise<void> {
+    // The threads do what a stop has to wait for, and what has failed here.
+    if (this.#local?.hasFailed === true) this.need()
+    await this.#endAttempts()
+    if (!this.#isFlushAlive) return
+    await (this.#threads?.stop() ?? this.#local?.stop(this.#forReput))
+  }
+
+  async terminate(): Promise<void> {
+    await this.#endAttempts()
+    await this.#leaveLocal()
+    await this.#threads?.terminate()
+  }
+
+  async #startAtOnce(): Promise<void> {
+    this.#threads = new StoreThreads(this.#state, this.#setup, this.#launch)
+    if (this.#isUnreferenced) this.#threads.unref()
+    await this.#threads.ready()
+  }
+
+  #try(): void {
+    this.#attempt ??= this.#handOver().finally(() => {
+      this.#attempt = undefined
+    })
+  }
+
+  async #handOver(): Promise<void> {
+    const gate = new StartGate()
+    const { config } = this.#setup
+    const deaths: StoreError[] = []
+    const onDeath = (cause: StoreError): void => {
+      if (this.#threads === undefined) deaths.push(cause)
+      else this.#launch.onDeath(cause)
+    }
+    let threads: StoreThreads
+    try {
+      const setup = { ...this.#setup, gate: gate.buffer, openedMs: this.#openedMs }
+      threads = new StoreThreads(this.#state, setup, { ...this.#launch, onDeath })
+      if (this.#isUnreferenced) threads.unref()
+      await threads.ready()
+    } catch (error) {
+      gate.cancel()
+      return this.#onNotStarted(error)
+    }
+    await this.#leaveLocal()
+    this.#threads = threads
+    if (this.#isUnreferenced) threads.unref()
+    if (config !== this.#setup.config) threads.configure(this.#setup.config)
+    for (const chore of this.#chores.splice(0)) threads.askHousekeeping(chore)
+    for (const message of this.#forReput.splice(0)) threads.askReput(message)
+    gate.open('REPUT')
+    // A flush that has failed is never repeated.
+    if (this.#isFlushAlive) gate.open('FLUSH')
+    if (this.#retry !== undefined) this.#launch.onMessage({ kind: 'paused' })
+    for (const cause of deaths) this.#launch.onDeath(cause)
+  }
+
+  /** Appends and flushes go on. Calls that need a thread fail, as during any pause. */
+  #onNotStarted(error: unknown): void {
+    const { onMessage } = this.#launch
+    const message = `the store's threads cannot start yet: ${describeError(error)}`
+    const code = error instanceof StoreError ? error.code : 'STORE_WORKER_FAILED'
+    const reason: Reason = { code, message }
+    if (this.#retry === undefined) onMessage({ kind: 'warning', message })
+    this.#retry = setTimeout(() => this.#try(), RETRY_MS).unref()
+    onMessage({ kind: 'paused', reason })
+    const chores = this.#chores
+    this.#chores = chores.filter(({ kind }) => kind === 'check-disk')
+    for (const chore of chores) {
+      if (chore.kind === 'delete-segment') onMessage({ kind: 'segment-not-deleted', message })
+      else if (chore.kind === 'prepare') {
+        onMessage({ kind: 'not-prepared', startOffset: chore.startOffset, ...reason })
+      }
+    }
+  }
+
+  #onLocalReport(report: Report): void {
+    // Freeing space and filling the reserve is work for threads.
+    if ('shortage' in report && report.shortage !== undefined) this.need()
+    this.#launch.onMessage(report)
+  }
+
+  #onLocalDeath(cause: StoreError): void {
+    this.#isFlushAlive = false
+    this.#launch.onDeath(cause)
+  }
+
+  async #endAttempts(): Promise<void> {
+    this.#isEnding = true
+    clearTimeout(this.#retry)
+    await this.#attempt
+    clearTimeout(this.#retry)
+  }
+
+  async #leaveLocal(): Promise<void> {
+    const local = this.#local
+    if (local === undefined) return
+    this.#local = undefined
+    processBudgets.addFixed(-FIXED_DESCRIPTORS.shared)
+    await local.leave()
+  }
+}

@@ -1,0 +1,370 @@
+/**
+ * The one way to read a store. Every read returns its result now, or a promise of it.
+ *
+ *    pull   pop   timer, levels, transactions   query   slave feed   library
+ *      └─────┴──────────────┬─────────────────────┴─────────┴───────────┘
+ *                      StoreReader ── loads what is missing, repeats what has failed
+ *                           ├─ queue kinds:     plain, batch (`ResidentReader`), named stream
+ *                           └─ segment source:  mapped files, cached blocks, a tier
+ *
+ * Data in memory costs no promise and no copy. Spans are valid until the end of the tick in which
+ * they arrive; {@link StoreReader.leases} keep them longer.
+ */
+
+import type { Logger } from '../../engine/base/logger.ts'
+import { canMap } from '../../engine/file/disk-abilities.ts'
+import { createRecordView, RecordVerdict, readRecord } from '../../engine/format/record-decoder.ts'
+import type { ReadableQueue } from '../../engine/queue/readable-queue.ts'
+import { timestampIn } from '../../engine/queue/record-time.ts'
+import type { AnswerLimits } from '../../engine/read/answer-limits.ts'
+import { GetStatus } from '../../engine/read/get-status.ts'
+import type { HistoryUnits } from '../../engine/read/history-units.ts'
+import { copyOf, type LogSpan, Missing } from '../../engine/read/log-span.ts'
+import { createQueueRecords, type QueueRecords } from '../../engine/read/queue-records.ts'
+import { type GetRequest, ResidentReader } from '../../engine/read/resident-reader.ts'
+import { type MessageStore } from '../../engine/store/message-store.ts'
+import { CachedSource } from './cached-source.ts'
+import { Leases } from './leases.ts'
+import { isPassing, PatientReads } from './patient-reads.ts'
+import { SegmentLoader } from './segment-loader.ts'
+import {
+  type LoadFiles,
+  MappedSource,
+  type QueueHistory,
+  type SegmentSource,
+} from './segment-source.ts'
+import { type ReadStep, WaitingReads } from './waiting-reads.ts'
+
+/** The result of a read. */
+export interface ReadResult {
+  readonly status: GetStatus
+  /** Queue offset to continue with. */
+  readonly nextBeginOffset: number
+  readonly minOffset: number
+  readonly maxOffset: number
+  readonly messageCount: number
+  /** The records as stored in the log, in memory that belongs to the caller. */
+  readonly records: Buffer
+}
+
+export type NowOrLater<Result> = Result | Promise<Result>
+
+/** Hides messages that the log still has, see `topic-expiry.ts`. */
+export interface QueueExpiry {
+  /** Grows whenever messages expire. */
+  readonly version: number
+  /** Whether the messages of a topic have a lifetime. */
+  concerns(topic: string): boolean
+  /** In milliseconds; 0 for none. */
+  lifetimeOf(topic: string): number
+  hasExpired(topic: string, storeTimestampMs: number): boolean
+  minOffsetOf(queue: ReadableQueue): number
+  /** Whether a read has found a message that {@link advance} would hide. */
+  isOutdated(queue: ReadableQueue, records: QueueRecords): boolean
+  advance(queue: ReadableQueue): Promise<void>
+}
+
+/** A request for messages of a queue. */
+export interface QueueRequest extends GetRequest {
+  /**
+   * Begins after the messages that {@link QueueExpiry} hides. Otherwise the offset is too small,
+   * and in a busy queue so is the one that the reader tries next. @default false
+   */
+  readonly skipsHidden?: boolean | undefined
+}
+
+/** A request for events of a named stream. `queueOffset` is an offset in the stream. */
+export interface StreamRequest extends Pick<GetRequest, 'queueOffset' | 'messageCountMax'> {
+  readonly topic: string
+  readonly name: string
+}
+
+/**
+ * Reads that wait throw a {@link StoreError} as {@link PatientReads} describes. A read that has to
+ * be repeated never throws at once, but returns a promise.
+ */
+export class StoreReader {
+  readonly leases = new Leases()
+  readonly patience: PatientReads
+  /** Records that the broker's own deliveries have skipped, since the store was opened. */
+  corruptCount = 0
+  /** Applies to queues. Reads by physical offset return every record, as replicas need them. */
+  expiry: QueueExpiry | undefined
+  /** Like {@link queue}, for a named stream. The store sets it when it opens. */
+  stream!: (request: StreamRequest) => NowOrLater<QueueRecords>
+  readonly #store: MessageStore
+  readonly #loadFiles: LoadFiles
+  readonly #waiting: WaitingReads
+  readonly #view = createRecordView()
+  #source: SegmentSource
+  #resident: ResidentReader
+  #missing = new Missing()
+
+  constructor(store: MessageStore, loadFiles: LoadFiles, logger: Logger) {
+    this.#store = store
+    this.#loadFiles = loadFiles
+    this.patience = new PatientReads(logger)
+    this.#waiting = new WaitingReads((missing) => this.#load(missing), this.patience)
+    this.#source = localSource(store, loadFiles)
+    this.#resident = new ResidentReader({ ...store.reader.parts, source: this.#source })
+  }
+
+  get source(): SegmentSource {
+    return this.#source
+  }
+
+  /** Replaces the source, usually by one that falls back on it. */
+  set source(source: SegmentSource) {
+    this.#source = source
+    this.#resident = new ResidentReader({ ...this.#store.reader.parts, source })
+  }
+
+  /**
+   * Physical offset of the oldest byte that can be read. The oldest one on the local disk is
+   * `log.segments.startOffset`.
+   */
+  get startOffset(): number {
+    return this.#source.startOffset
+  }
+
+  /** Offset of the oldest message of a queue that can be read. */
+  minQueueOffset(topic: string, queueId: number): number {
+    const queue = this.#store.readableQueue(topic, queueId)
+    return Math.max(this.#resident.minQueueOffset(queue), this.expiry?.minOffsetOf(queue) ?? 0)
+  }
+
+  get history(): QueueHistory | undefined {
+    return this.#source.history
+  }
+
+  /** Physical offset from which the queue files have the units. {@link history} has the others. */
+  get unitsOffset(): number {
+    return this.#resident.unitsOffset
+  }
+
+  /** Offset of the oldest message in a queue's files, even if it is hidden. */
+  localQueueOffset(queue: ReadableQueue): number {
+    return queue.minQueueOffset(this.unitsOffset)
+  }
+
+  isInHistory(queue: ReadableQueue, queueOffset: number): boolean {
+    return this.#resident.isInHistory(queue, queueOffset)
+  }
+
+  /** The units from a message in {@link history} on, as a part of a step for {@link run}. */
+  historyUnitsIn(
+    missing: Missing,
+    queue: ReadableQueue,
+    queueOffset: number,
+  ): HistoryUnits | undefined {
+    return this.#resident.historyUnits(queue, queueOffset, missing)
+  }
+
+  /** Tells each queue's first message from the start of a segment on. */
+  offsetsAt(startOffset: number): NowOrLater<(queue: ReadableQueue) => number> {
+    const { history } = this
+    if (history !== undefined && startOffset < this.unitsOffset)
+      return history.offsetsAt(startOffset)
+    return (queue) => queue.findByPhysicalOffset(startOffset) ?? 0
+  }
+
+  /** Store time of the oldest record; undefined for an empty log. It never waits for a tier. */
+  async oldestTime(): Promise<number | undefined> {
+    if (this.startOffset < this.unitsOffset) return this.history?.oldestMs
+    const record = await this.copyRecord(this.startOffset)
+    return record && timestampIn(record, 0)
+  }
+
+  /** Upper limits for every read of a queue. */
+  get limits(): AnswerLimits {
+    return this.#store.reader.limits
+  }
+
+  set limits(limits: AnswerLimits) {
+    this.#store.reader.limits = limits
+  }
+
+  /** Attempts to read that have failed, since the store was opened. */
+  get failedCount(): number {
+    return this.patience.failedCount
+  }
+
+  /**
+   * Messages of a queue, from an offset on.
+   * @param reused is filled and returned if the read does not wait
+   * @throws {StoreError} `STORE_RECORD_CORRUPT` when the first of them is damaged
+   */
+  queue(
+    topic: string,
+    queueId: number,
+    request: GetRequest,
+    reused = createQueueRecords(),
+  ): NowOrLater<QueueRecords> {
+    return (
+      this.queueInMemory(topic, queueId, request, reused) ??
+      this.#queueLater(topic, queueId, request)
+    )
+  }
+
+  /** Like {@link queue}, but undefined when that would wait. */
+  queueInMemory(
+    topic: string,
+    queueId: number,
+    request: GetRequest,
+    reused = createQueueRecords(),
+  ): QueueRecords | undefined {
+    const missing = this.#missing
+    missing.clear()
+    try {
+      this.#queue(topic, queueId, request, reused, missing)
+      return missing.isEmpty && !this.#isOutdated(topic, queueId, reused) ? reused : undefined
+    } catch (error) {
+      // A read that waits meets it again, and reports it.
+      if (isPassing(error)) return undefined
+      throw error
+    }
+  }
+
+  /**
+   * A range of the log, within one segment; undefined outside of the log. Nothing is verified.
+   * @param lengthBytes @default the length in the first word, which is that of a record
+   */
+  span(physicalOffset: number, lengthBytes?: number): NowOrLater<LogSpan | undefined> {
+    return (
+      this.spanInMemory(physicalOffset, lengthBytes) ??
+      this.run((missing) => this.spanIn(missing, physicalOffset, lengthBytes))
+    )
+  }
+
+  /** Like {@link span}, but undefined when that would wait. */
+  spanInMemory(physicalOffset: number, lengthBytes?: number): LogSpan | undefined {
+    try {
+      this.#missing.clear()
+      return this.spanIn(this.#missing, physicalOffset, lengthBytes)
+    } catch (error) {
+      // A read that waits meets it again, and reports it.
+      if (isPassing(error)) return undefined
+      throw error
+    }
+  }
+
+  /** Like {@link span}, as a part of a step for {@link run}. */
+  spanIn(missing: Missing, physicalOffset: number, lengthBytes?: number): LogSpan | undefined {
+    return this.#resident.span(physicalOffset, lengthBytes, missing)
+  }
+
+  /**
+   * Repeats a step until it misses nothing. For reads that have several parts, or read other files
+   * of the store. A step must not call another read of this class but {@link spanIn}.
+   */
+  run<Result>(step: ReadStep<Result>): NowOrLater<Result> {
+    const missing = this.#missing
+    missing.clear()
+    try {
+      const result = step(missing)
+      if (missing.isEmpty) return result
+    } catch (error) {
+      if (!isPassing(error)) throw error
+    }
+    return this.#later(step)
+  }
+
+  /** Like {@link queue}, with the records copied. */
+  async copyQueue(topic: string, queueId: number, request: GetRequest): Promise<ReadResult> {
+    const read = this.queue(topic, queueId, request)
+    const { status, nextBeginOffset, minOffset, maxOffset, messageCount, spans } =
+      read instanceof Promise ? await read : read
+    return { status, nextBeginOffset, minOffset, maxOffset, messageCount, records: copyOf(spans) }
+  }
+
+  /** A verified copy of the record that starts at a physical offset, if one does. */
+  async copyRecord(physicalOffset: number): Promise<Buffer | undefined> {
+    const read = this.span(physicalOffset)
+    const span = read instanceof Promise ? await read : read
+    if (span === undefined) return undefined
+    const { memory, start, lengthBytes } = span
+    const view = this.#view
+    const verdict = readRecord(memory.bytes, start, start + lengthBytes, view, { checkCrc: true })
+    const isRecord = verdict === RecordVerdict.WHOLE && view.physicalOffset === physicalOffset
+    return isRecord ? copyOf([span]) : undefined
+  }
+
+  /** Where a physical offset is, for the operator: `byte 7 of FILE`. */
+  describe(physicalOffset: number): string {
+    const { path, position } = this.#resident.placeOf(physicalOffset)
+    return `byte ${position} of ${path}`
+  }
+
+  /** Ends the reads that wait. */
+  close(): void {
+    this.patience.close()
+    this.#source.forget?.()
+  }
+
+  #queue(
+    topic: string,
+    queueId: number,
+    request: QueueRequest,
+    result: QueueRecords,
+    missing: Missing,
+  ): QueueRecords {
+    const store = this.#store
+    try {
+      const queue = store.readableQueue(topic, queueId)
+      const tail = store.tails.tail(topic, queueId)
+      const hiddenCount = this.expiry?.minOffsetOf(queue) ?? 0
+      const isSkipping = hiddenCount > 0 && request.skipsHidden && request.queueOffset < hiddenCount
+      const asked = isSkipping ? movedTo(hiddenCount, request) : request
+      this.#resident.queue(queue, tail, asked, result, missing, hiddenCount)
+      if (isSkipping && result.status === GetStatus.OFFSET_OVERFLOW_ONE) {
+        result.status = GetStatus.NO_MATCHED_MESSAGE
+      }
+      return result
+    } catch (error) {
+      throw isPassing(error) ? error : store.failures.report(error)
+    }
+  }
+
+  #queueLater(topic: string, queueId: number, request: GetRequest): Promise<QueueRecords> {
+    const result = createQueueRecords()
+    const step = (missing: Missing) => this.#queue(topic, queueId, request, result, missing)
+    const read = this.#later(step)
+    if (this.expiry?.concerns(topic) !== true) return read
+    return read.then(async () => {
+      if (!this.#isOutdated(topic, queueId, result)) return result
+      await this.expiry?.advance(this.#store.readableQueue(topic, queueId))
+      return this.run(step)
+    })
+  }
+
+  #isOutdated(topic: string, queueId: number, records: QueueRecords): boolean {
+    const { expiry } = this
+    if (expiry?.concerns(topic) !== true) return false
+    return expiry.isOutdated(this.#store.readableQueue(topic, queueId), records)
+  }
+
+  /** Hands a read over, with what its first attempt has missed. */
+  #later<Result>(step: ReadStep<Result>): Promise<Result> {
+    const missing = this.#missing
+    this.#missing = new Missing()
+    return this.#waiting.complete(step, missing)
+  }
+
+  async #load({ log, files, others }: Missing): Promise<void> {
+    await Promise.all([
+      log.length > 0 ? this.#source.load([...log]) : undefined,
+      files.length > 0 ? this.#loadFiles([...files]) : undefined,
+      ...others.map((load) => load()),
+    ])
+  }
+}
+
+function localSource(store: MessageStore, loadFiles: LoadFiles): SegmentSource {
+  if (canMap(store.files)) return new MappedSource(store.reader.parts.source, loadFiles)
+  return new CachedSource(store.log, new SegmentLoader(store.log.segments, store.failures))
+}
+
+function movedTo(queueOffset: number, request: GetRequest): GetRequest {
+  const { messageCountMax, bytesMax, filter } = request
+  return { queueOffset, messageCountMax, bytesMax, filter }
+}

@@ -1,0 +1,556 @@
+/**
+ * A store with its threads, as the broker uses it. Appends and reads run on the event loop; flush,
+ * reput and housekeeping each have their own thread.
+ */
+
+import { describeError, StoreError } from '../../engine/base/errors.ts'
+import { Lifecycle } from '../../engine/base/lifecycle.ts'
+import type { Logger } from '../../engine/base/logger.ts'
+import type { ColdRange } from '../../engine/file/cold-range.ts'
+import type { RecordSource } from '../../engine/format/record-encoder.ts'
+import type { AppendOutcome } from '../../engine/log/append-outcome.ts'
+import type { CommitLog } from '../../engine/log/commit-log.ts'
+import type { UrgencyListener } from '../../engine/log/commit-log-listener.ts'
+import { WRITE_BACK_BYTES } from '../../engine/log/log-flusher.ts'
+import type { QueueTail } from '../../engine/log/queue-tail.ts'
+import type { ReadableQueue } from '../../engine/queue/readable-queue.ts'
+import type { GetResult } from '../../engine/read/get-result.ts'
+import { type GetRequest, type MessageReader } from '../../engine/read/message-reader.ts'
+import { MessageStore } from '../../engine/store/message-store.ts'
+import {
+  changeStoreConfig,
+  type StoreConfig,
+  type StoreOptions,
+} from '../../engine/store/store-options.ts'
+import { reportBuild } from '../jobs/build-report.ts'
+import { startJobs } from '../jobs/late-threads.ts'
+import { ReputListener } from '../jobs/reput-signals.ts'
+import { SegmentAllocator } from '../jobs/segment-allocator.ts'
+import type { StoreJobs } from '../jobs/store-threads.ts'
+import { TopicDeletions } from '../jobs/topic-deletions.ts'
+import { ColdReader } from '../read/cold-reader.ts'
+import { QueryPool } from '../read/query-pool.ts'
+import { type ReadResult, StoreReader } from '../read/store-reader.ts'
+import { type BackgroundScrub, startScrub } from '../recovery/background-scrub.ts'
+import { Holds } from '../retention/holds.ts'
+import { RetentionLoop } from '../retention/retention-loop.ts'
+import { hasStreams, StoreStreams } from '../streams/store-streams.ts'
+import { readStream } from '../streams/stream-records.ts'
+import { LogProgress } from '../threads/log-progress.ts'
+import type { Report } from '../threads/messages.ts'
+import { SharedState } from '../threads/shared-state.ts'
+import { type StoreListener, StoreListeners } from '../threads/store-listener.ts'
+import type { ThreadedStoreOptions } from '../threads/threaded-store-options.ts'
+import { openTier } from '../tier/open-tier.ts'
+import type { StoreTier } from '../tier/store-tier.ts'
+import { LiveCuts } from './live-cut.ts'
+import { prepareStore, type StoreStart } from './prepare-store.ts'
+
+export type { ReadResult } from '../read/store-reader.ts'
+export type { StoreListener } from '../threads/store-listener.ts'
+export type { ThreadedStoreOptions } from '../threads/threaded-store-options.ts'
+
+const READ_ONLY = 'the store is read-only from now on'
+
+export class ThreadedStore extends Lifecycle {
+  /** Promises for written, flushed and built offsets. */
+  readonly progress = new LogProgress(this)
+  /** Deletes old segments, if the store expires any, and what queues and index have of them. */
+  readonly retention: RetentionLoop
+  /** Can limit what is built, and so what consumers get. */
+  readonly building: ReputListener
+  readonly deletions: TopicDeletions
+  /** @internal Everybody who may need a segment that is due for deletion. */
+  readonly holds = new Holds()
+  /** @internal The one way to read. */
+  readonly reads: StoreReader
+  /** @internal */
+  readonly cuts: LiveCuts
+  /** @internal Set while the store opens, if it has one. */
+  tier: StoreTier | undefined
+  /** @internal Undefined while the store has never had any, see {@link useStreams}. */
+  streams: StoreStreams | undefined
+  #config: StoreConfig
+  readonly #state = new SharedState()
+  readonly #store: MessageStore
+  readonly #threads: StoreJobs
+  readonly #listeners = new StoreListeners(this.progress)
+  readonly #logger: Logger
+  readonly #queries: QueryPool
+  readonly #cold: ColdReader
+  readonly #scrub: BackgroundScrub
+  #flushWokenAt = 0
+  /** Whether a thread has died, possibly while the store was being closed. */
+  #hasFailed = false
+  readonly #allocator: SegmentAllocator
+  #commitImmediate: NodeJS.Immediate | undefined
+
+  /**
+   * Opens the store in a directory, and creates the directory when it is missing.
+   * @param batchTopics topics that store batches as one record, see {@link keepBatches}
+   * @param isOwnerReady no segment is deleted while it is false: the owner can add its holds only
+   * to an open store
+   * @throws {StoreError} see {@link MessageStore.open}; `STORE_OPTION_INVALID`,
+   * `STORE_WORKER_FAILED`
+   */
+  static async open(
+    directory: string,
+    options: ThreadedStoreOptions = {},
+    batchTopics: readonly string[] = [],
+    hasReaders = false,
+    isOwnerReady = (): boolean => true,
+  ): Promise<ThreadedStore> {
+    const start = await prepareStore(directory, options, batchTopics)
+    const store = new ThreadedStore(start, hasReaders)
+    store.holds.add('assembly', { holds: () => !isOwnerReady() })
+    try {
+      await store.#threads.ready()
+    } catch (error) {
+      await store.#scrub.close()
+      store.#store.close({ isClean: false, lastRecordOffset: -1 })
+      throw error
+    }
+    store.markOpen()
+    await openTier(store, store.#listeners, store.#store.builtCounts, start.logger)
+    // A failure is logged, and each use tries again.
+    if (hasStreams(store.layout.work)) await store.useStreams().settled()
+    const { recovered } = store.#store
+    reportBuild(start.logger, store, recovered)
+    store.#allocator.start(recovered.segment, store.config)
+    store.retention.start()
+    return store
+  }
+
+  private constructor(start: StoreStart, hasReaders: boolean) {
+    super()
+    const { files, directory, config, logger } = start
+    this.#config = config
+    this.#logger = logger
+    const urgency: UrgencyListener = {
+      onSegmentMissing: () => this.#allocator.requestDeferred(),
+      onSegmentUrgent: () => this.#allocator.hurry(),
+      onRoomUrgent: () => this.#allocator.useReserve(),
+    }
+    this.#store = MessageStore.open({
+      ...start,
+      listener: {
+        onWritten: (offset, timestampMs, queues) => this.#onWritten(offset, timestampMs, queues),
+        onTakenBack: (offset, error) => this.#onTakenBack(offset, error),
+        onSegmentWanted: (startOffset) => this.#onRolled(startOffset),
+        ...urgency,
+        onFirstStaged: () => {
+          this.#commitImmediate ??= setImmediate(() => this.#commitStaged())
+        },
+      },
+      reputOffset: () => this.#state.reputOffset,
+    })
+    this.deletions = new TopicDeletions({
+      store: this.#store,
+      askReput: (message) => this.#threads.askReput(message),
+      deletedOffsetOf: (topic) => this.reads.history?.deletedOffsetOf(topic) ?? 0,
+      dropStreams: () => this.streams?.dropDeleted(),
+      onDeleted: () => {
+        this.#listeners.onQueuesDeleted()
+        this.#listeners.onReput(this.#state.reputOffset)
+      },
+    })
+    const { recovered, layout, failures } = this.#store
+    const isShared = start.threads === 'shared'
+    const { readAhead } = this.#store.reader.parts.source
+    this.#cold = new ColdReader(failures, isShared ? undefined : readAhead)
+    const { endOffset, redoFromOffset, cutOffset, restartOffsets, wasAborted } = recovered
+    const { segmentBytes } = this.log.segments
+    this.building = new ReputListener(this.#state, endOffset)
+    this.#flushWokenAt = endOffset
+    const writable = [recovered.segment, recovered.nextSegment].filter((one) => one !== undefined)
+    this.#state.start(writable, recovered)
+    if (start.isBuildingLimited) this.building.limit(0)
+    const warm = this.warm.bind(this)
+    this.reads = new StoreReader(this.#store, warm, logger)
+    this.reads.stream = (request) => readStream(this.useStreams(), request)
+    const { patience } = this.reads
+    const queryParts = { files, layout, config, segmentBytes, warm, failures, patience }
+    this.#queries = new QueryPool(queryParts)
+    this.#scrub = startScrub(this, { files, layout, logger })
+    const begin = { endOffset, redoFromOffset, cutOffset, restartOffsets, wasAborted }
+    const counts = this.#store.builtCounts.buffer
+    const setup = { directory, config, segmentBytes, hasReaders, counts, ...begin }
+    this.#threads = startJobs(this.#state, setup, {
+      threads: start.threads,
+      onMessage: (message) => this.#onMessage(message),
+      onDeath: (cause) => this.#refuse(cause),
+    })
+    this.#allocator = this.#createAllocator()
+    this.retention = this.#createRetention()
+    const workers = { threads: this.#threads, allocator: this.#allocator, scrub: this.#scrub }
+    const [engine, state, listeners] = [this.#store, this.#state, this.#listeners]
+    this.cuts = new LiveCuts(this, { engine, state, listeners, logger, ...workers })
+  }
+
+  /** The settings as they are now. */
+  get config(): StoreConfig {
+    return this.#config
+  }
+
+  /**
+   * Changes all given settings, or none, while the store is open.
+   * @throws {StoreError} `STORE_OPTION_INVALID`, also for an option that only a start can set
+   */
+  configure(changes: StoreOptions): void {
+    this.#config = changeStoreConfig(this.#config, changes)
+    this.log.messageBytesMax = this.#config.messageBytesMax
+    this.#threads.configure(this.#config)
+    this.retention.checkSoon()
+    this.#scrub.checkSoon()
+    this.#listeners.onConfigured()
+  }
+
+  get log(): CommitLog {
+    return this.#store.log
+  }
+
+  /** Physical offset of the last record in the log; -1 when unknown. */
+  get lastRecordOffset(): number {
+    return this.#store.lastRecordOffset
+  }
+
+  get reader(): MessageReader {
+    return this.#store.reader
+  }
+
+  /** @internal */
+  get topicNames(): MessageStore['topicNames'] {
+    return this.#store.topicNames
+  }
+
+  get layout(): MessageStore['layout'] {
+    return this.#store.layout
+  }
+
+  /** Look-ups by key, tag and time. */
+  get queries(): QueryPool {
+    return this.#queries
+  }
+
+  get flushedOffset(): number {
+    return this.#state.flushedOffset
+  }
+
+  get reputOffset(): number {
+    return this.#state.reputOffset
+  }
+
+  /** False once the thread that builds queues and index has failed: they get no further. */
+  get isBuilding(): boolean {
+    return this.#threads.isReputAlive
+  }
+
+  /** False once the flush thread has failed: nothing more is flushed. */
+  get isFlushing(): boolean {
+    return this.#threads.isFlushAlive
+  }
+
+  unref(): void {
+    this.#threads.unref()
+  }
+
+  /** @internal The named streams. Their first use loads them. */
+  useStreams(): StoreStreams {
+    this.streams ??= new StoreStreams(this, this.#listeners, this.#threads, this.#logger)
+    return this.streams
+  }
+
+  /** @returns a function that ends it */
+  listen(listener: StoreListener): () => void {
+    return this.#listeners.add(listener)
+  }
+
+  /** The end of a queue. Get it once and reuse it until the topic is deleted. */
+  tail(topic: string, queueId: number): QueueTail {
+    return this.#store.tails.tail(topic, queueId)
+  }
+
+  /** The queues that were read or written since the start. */
+  get tails(): readonly QueueTail[] {
+    return this.#store.tails.all()
+  }
+
+  queue(topic: string, queueId: number): ReturnType<MessageStore['queue']> {
+    return this.#store.queue(topic, queueId)
+  }
+
+  /** A queue of any kind; the topic decides which. */
+  readableQueue(topic: string, queueId: number): ReadableQueue {
+    return this.#store.readableQueue(topic, queueId)
+  }
+
+  /** Appends a message, to be written at the end of this tick. `log.last…` tells its offsets. */
+  append(source: RecordSource, tail: QueueTail): AppendOutcome {
+    return this.#store.log.append(source, tail)
+  }
+
+  /** Reads messages of a queue, starting at an offset. */
+  get(topic: string, queueId: number, request: GetRequest, result: GetResult): void {
+    this.#store.get(topic, queueId, request, result)
+  }
+
+  /**
+   * Reads like {@link get}, but waits for the disk when necessary, and copies the records.
+   * @throws {StoreError} `STORE_IO_FAILED`
+   */
+  read(topic: string, queueId: number, request: GetRequest): Promise<ReadResult> {
+    return this.reads.copyQueue(topic, queueId, request)
+  }
+
+  /** Copies the record that starts at a physical offset, if one does. @throws as {@link read} */
+  readRecord(physicalOffset: number): Promise<Buffer | undefined> {
+    return this.reads.copyRecord(physicalOffset)
+  }
+
+  /** Offset of the oldest message that can be read. */
+  minQueueOffset(topic: string, queueId: number): number {
+    return this.reads.minQueueOffset(topic, queueId)
+  }
+
+  /** Queue offset of the next message. */
+  maxQueueOffset(topic: string, queueId: number): number {
+    return this.tail(topic, queueId).nextQueueOffset
+  }
+
+  /**
+   * Makes a new topic store each batch as one record. Resolves when that is saved and the queues of
+   * an earlier topic with this name are gone.
+   */
+  async keepBatches(topic: string): Promise<void> {
+    await this.deletions.whenDeleted(topic)
+    this.#store.keepBatches(topic)
+  }
+
+  /** Whether a topic stores each batch as one record. */
+  keepsBatches(topic: string): boolean {
+    return this.#store.keepsBatches(topic)
+  }
+
+  /** Remembers the newest records of a queue for consumers that wait at its end, if possible. */
+  follow(tail: QueueTail): void {
+    // In a topic that stores batches as one record, only the built units tell which messages a
+    // record contains.
+    if (!this.building.isLimited && !this.keepsBatches(tail.topic)) tail.follow()
+  }
+
+  /** Loads ranges from the disk into memory without blocking the event loop. */
+  warm(ranges: readonly ColdRange[]): Promise<void> {
+    this.#scrub.giveWay()
+    return this.#cold.warm(ranges)
+  }
+
+  /**
+   * Requests one {@link StoreListener.onReput} when the reput offset has moved beyond `seenOffset`.
+   * @returns false when it already has, so there is no need to wait.
+   */
+  wantReput(seenOffset: number): boolean {
+    this.#threads.need?.()
+    return this.building.request(seenOffset)
+  }
+
+  /** Requests a {@link StoreListener.onFlushed} when the log is flushed up to `offset`. */
+  wantFlush(offset: number): void {
+    if (this.#state.flushWantedOffset >= offset) return
+    this.#state.wantFlush(offset)
+    this.#state.wake('FLUSH')
+  }
+
+  /**
+   * Deletes the queues of a topic; its records stay in the log until they expire. New messages for
+   * the topic continue the old offsets until this resolves, and start at 0 afterwards.
+   * @param untilOffset see {@link TopicDeletions.delete}. @default the end of the log
+   * @throws {StoreError} why the store is read-only, or `STORE_CLOSED`: a restart may then bring
+   * the queues back.
+   */
+  async deleteTopic(topic: string, untilOffset?: number): Promise<void> {
+    this.#commitStaged()
+    const offset = untilOffset ?? this.log.writtenOffset
+    const deleted = this.progress.unlessPaused(() => this.deletions.delete(topic, offset))
+    this.wantFlush(this.log.writtenOffset)
+    await deleted
+  }
+
+  /** @deprecated Use the admin request `deleteExpiredCommitLog`. */
+  deleteExpired(): void {
+    this.retention.deleteExpired()
+  }
+
+  /** @deprecated Queues and index are trimmed after each deletion of a segment. */
+  trimQueues(): void {
+    this.retention.trim()
+  }
+
+  /** Deletes a queue, because a record that is copied next has the queue offset 0 again. */
+  async restartQueue(tail: QueueTail): Promise<void> {
+    await this.progress.whenBuilt(this.log.appendedOffset)
+    await this.deletions.restart(tail)
+  }
+
+  protected override async drain(): Promise<void> {
+    clearImmediate(this.#commitImmediate)
+    this.#commitStaged()
+    const isHealthy = this.log.refusal === undefined
+    // Refuse appends from here on: they would be too late to be flushed and built.
+    const closed = new StoreError('STORE_CLOSED', 'the store is closed')
+    this.log.refuse(closed)
+    if (isHealthy) {
+      this.progress.onReadOnly(closed)
+      this.building.limitForStop()
+      await this.#threads.stop()
+    }
+    await this.#leave(closed, isHealthy && !this.#hasFailed)
+  }
+
+  /** Written messages stay, others are lost. The next start recovers as after a kill. */
+  protected override async abort(reason: Error): Promise<void> {
+    clearImmediate(this.#commitImmediate)
+    const refusal = new StoreError('STORE_CLOSED', 'the store was destroyed', { cause: reason })
+    this.log.refuse(refusal)
+    this.#reportReadOnly(refusal)
+    await this.#leave(refusal, false)
+  }
+
+  async #leave(reason: StoreError, isClean: boolean): Promise<void> {
+    this.progress.end(reason)
+    await this.#threads.terminate()
+    this.#allocator.stop()
+    this.retention.close(reason)
+    this.deletions.fail(reason)
+    this.reads.close()
+    await this.tier?.close(isClean)
+    await this.streams?.close(isClean)
+    await Promise.all([this.#queries.close(), this.#scrub.close(), this.#cold.close()])
+    const isBuilt = this.reputOffset >= this.log.writtenOffset
+    const isLastKnown = isBuilt && this.lastRecordOffset >= 0
+    const lastRecordOffset = isLastKnown ? this.lastRecordOffset : this.building.lastBuiltOffset
+    this.#store.close({ isClean, lastRecordOffset, isBuilt })
+  }
+
+  #commitStaged(): void {
+    this.#commitImmediate = undefined
+    this.log.commitStaged()
+  }
+
+  #onWritten(writtenOffset: number, timestampMs: number, queues: readonly QueueTail[]): void {
+    this.#state.publishWritten(writtenOffset, timestampMs)
+    this.streams?.noteWritten(writtenOffset)
+    this.#listeners.onWritten(writtenOffset, queues)
+    this.building.onWritten(writtenOffset)
+    this.#threads.onWritten?.(writtenOffset, queues)
+    this.#allocator.onWritten(writtenOffset)
+    if (writtenOffset - this.#flushWokenAt >= WRITE_BACK_BYTES) {
+      this.#flushWokenAt = writtenOffset
+      this.#state.wake('FLUSH')
+    }
+  }
+
+  #onTakenBack(fromOffset: number, error: StoreError): void {
+    const isFinal = this.log.refusal !== undefined
+    this.#logger.error(`${isFinal ? `${READ_ONLY}: ` : ''}${describeError(error)}`)
+    this.streams?.noteTakenBack()
+    this.#listeners.onTakenBack(fromOffset, error)
+    if (this.log.refusal !== undefined) this.#reportReadOnly(error)
+  }
+
+  #onRolled(nextStartOffset: number): void {
+    this.wantFlush(this.log.writtenOffset)
+    this.#allocator.onRolled(nextStartOffset)
+    this.retention.checkSoon()
+    this.#scrub.checkSoon()
+  }
+
+  #onMessage(message: Report): void {
+    switch (message.kind) {
+      case 'flushed':
+        return this.#onFlushed()
+      case 'reput':
+        return this.#onReput()
+      case 'trimmed':
+        return this.#store.forgetFiles(message.paths)
+      case 'warning':
+        return this.#logger.warn(message.message)
+      case 'prepared':
+        if (this.status === 'open') this.#allocator.onPrepared(message.startOffset)
+        return
+      case 'not-prepared':
+        if (this.status === 'open') this.#allocator.onFailed(message.startOffset, message)
+        return
+      case 'paused':
+        this.progress.notePause(message.reason)
+        return this.retention.checkSoon()
+      case 'disk-checked':
+        if (this.status === 'open') this.#allocator.onDiskChecked(message.space, this.#config)
+        return this.retention.receive(message)
+      case 'segment-deleted':
+      case 'segment-not-deleted':
+        return this.retention.receive(message)
+      case 'deletions-saved':
+      case 'topic-deleted':
+      case 'queue-deleted':
+        return this.deletions.receive(message)
+      default:
+    }
+  }
+
+  #onFlushed(): void {
+    if (this.status === 'open') this.#allocator.onFlushed()
+    if (this.deletions.hasUnsaved) this.#state.wake('REPUT')
+    this.#listeners.onFlushed(this.#state.flushedOffset)
+  }
+
+  #onReput(): void {
+    this.building.onReported()
+    this.#listeners.onReput(this.#state.reputOffset)
+  }
+
+  #createAllocator(): SegmentAllocator {
+    return new SegmentAllocator({
+      store: this.#store,
+      state: this.#state,
+      logger: this.#logger,
+      askHousekeeping: (message) => this.#threads.askHousekeeping(message),
+      explain: (shortage) => this.retention.explain(shortage),
+      onTaken: () => this.#listeners.onReady(),
+      onFailure: () => {
+        this.retention.checkSoon()
+        this.#listeners.onReady()
+      },
+    })
+  }
+
+  #createRetention(): RetentionLoop {
+    return new RetentionLoop({
+      store: this,
+      logger: this.#logger,
+      askHousekeeping: (message) => this.#threads.askHousekeeping(message),
+      askReput: (message) => this.#threads.askReput(message),
+      isNeeded: (segment) => this.#listeners.needsSegment(segment),
+      onHeld: (segment) => {
+        this.reads.leases.recall(segment)
+        this.#listeners.onSegmentHeld(segment)
+      },
+      onRoomChange: () => {
+        this.#allocator.retry()
+        this.#listeners.onReady()
+      },
+    })
+  }
+
+  #refuse(cause: StoreError): void {
+    this.#hasFailed = true
+    this.#logger.error(`${READ_ONLY}: ${describeError(cause)}`)
+    this.log.refuse(cause)
+    this.#reportReadOnly(cause)
+  }
+
+  #reportReadOnly(cause: StoreError): void {
+    this.deletions.fail(cause)
+    this.retention.failTrims(cause)
+    this.#listeners.onReadOnly(cause)
+  }
+}

@@ -1,0 +1,67 @@
+/**
+ * Runs threads that share a list of jobs. Each takes the next job until none is left, and then
+ * ends.
+ */
+import { availableParallelism } from 'node:os'
+import { Worker } from 'node:worker_threads'
+import { MIB } from '../../engine/base/units.ts'
+import { threadFlags, threadScript } from './thread-script.ts'
+import { JobWord } from './thread-throttle.ts'
+
+const PROGRESS_MS = 200
+
+/** Data that every thread starts with. */
+export interface JobSetup {
+  /** Each job is taken by the next free thread. */
+  readonly jobs: readonly unknown[]
+  /** Words that the threads share, see {@link JobWord}. */
+  readonly words: SharedArrayBuffer
+}
+
+export interface JobOptions {
+  /** Name of the threads' script, see {@link threadScript}. */
+  readonly script: string
+  readonly totalBytes: number
+  /** Called a few times a second with the number of bytes read so far and in total. */
+  readonly onProgress: ((doneBytes: number, totalBytes: number) => void) | undefined
+}
+
+/** One thread for each core, but at most one for each job. */
+export function jobThreadCount(jobs: readonly unknown[]): number {
+  return Math.max(1, Math.min(availableParallelism(), jobs.length))
+}
+
+/**
+ * Returns the answers of all threads once all have ended.
+ * @throws the error with which a thread ended
+ */
+export async function runJobs<Answer>(
+  setup: JobSetup,
+  { script, totalBytes, onProgress }: JobOptions,
+): Promise<Answer[]> {
+  const words = new Int32Array(setup.words)
+  const timer = setInterval(() => {
+    // Bytes that are read twice count twice, so cap the progress.
+    const doneBytes = Atomics.load(words, JobWord.DONE_MEBIBYTES) * MIB
+    onProgress?.(Math.min(doneBytes, totalBytes), totalBytes)
+  }, PROGRESS_MS)
+  try {
+    const threadCount = jobThreadCount(setup.jobs)
+    const threads = Array.from({ length: threadCount }, () => runThread<Answer>(script, setup))
+    const answers = await Promise.all(threads)
+    onProgress?.(totalBytes, totalBytes)
+    return answers.flat()
+  } finally {
+    clearInterval(timer)
+  }
+}
+
+function runThread<Answer>(script: string, setup: JobSetup): Promise<Answer[]> {
+  return new Promise((resolve, reject) => {
+    const answers: Answer[] = []
+    const worker = new Worker(threadScript(script), { ...threadFlags(), workerData: setup })
+    worker.on('message', (answer: Answer) => answers.push(answer))
+    worker.on('error', reject)
+    worker.on('exit', () => resolve(answers))
+  })
+}
