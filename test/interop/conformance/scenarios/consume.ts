@@ -75,7 +75,10 @@ async function startAt(stage: Stage, from: 'first' | 'last' | number): Promise<u
   const consumer = await stage.consumer({ group: `${stage.group}-${from}`, from })
   await waitFor('queue', async () => (await consumer.assigned(topic)).length === 1)
   await consumer.settled(0)
-  await producer.send({ topic, messages: [{ body: `after ${typeof from}` }] })
+  const body = `after ${typeof from === 'number' ? 'time' : from}`
+  await producer.send({ topic, messages: [{ body }] })
+  // Older messages may come too, so no count tells that this one has arrived.
+  await waitFor(body, async () => bodies(await consumer.received()).includes(body))
   return sortedBodies(await consumer.settled(1))
 }
 
