@@ -17,11 +17,13 @@ import { migrationPage } from './reference-pages/migration-page.ts'
 import { optionTypeFiles } from './reference-pages/option-types.ts'
 import { requestCodesPage } from './reference-pages/request-codes-page.ts'
 import { settingFacts, settingsPage } from './reference-pages/settings-page.ts'
+import { storeFilesPage } from './reference-pages/store-files-page.ts'
 import { storePage } from './reference-pages/store-page.ts'
 
 const pages = {
   'client-reference.md': clientPage(),
   'store-reference.md': storePage(),
+  'store-files.md': storeFilesPage(),
   'errors.md': errorsPage(),
   'settings.md': settingsPage(),
   'migration.md': migrationPage(),

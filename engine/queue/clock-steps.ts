@@ -8,20 +8,17 @@
  * only makes a search slower, so the file need not follow a cut of the log. Reput finds the steps,
  * and finds them again when it rebuilds the queues. Java does not know the file.
  */
-import { join } from 'node:path'
-import { type FileSystem, readWholeFile } from '../file/file-system.ts'
-import { replaceSmallFile } from '../file/replace-small-file.ts'
+import type { FileSystem } from '../file/file-system.ts'
+import { isJsonCorrupt, loadJson, saveJson } from '../file/json-files.ts'
 import type { LogLocation } from '../log/log-scanner.ts'
 import { timestampAt } from './record-time.ts'
-
-export const CLOCK_STEPS_FILE = 'clock-steps.json'
 
 /** Physical offsets of the records that have an earlier time than the one before, ascending. */
 export type ClockSteps = readonly number[]
 
+/** @throws {StoreError} `STORE_FILE_INVALID` */
 export function loadClockSteps(files: FileSystem, workDirectory: string): ClockSteps {
-  const text = readWholeFile(files, join(workDirectory, CLOCK_STEPS_FILE))?.toString() ?? ''
-  return ascending((text.match(/\d+/g) ?? []).map(Number))
+  return ascending(loadJson(files, workDirectory, 'clock-steps.json') ?? [])
 }
 
 /** Gets the times of consecutive records, and saves the steps among them. */
@@ -57,13 +54,13 @@ export class ClockStepWriter {
   /** Saves new steps durably. Call it before readers get their records. */
   save(): void {
     if (this.#unsaved.length === 0) return
-    const workDirectory = this.#workDirectory
-    const saved = loadClockSteps(this.#files, workDirectory)
-    const steps = ascending([...saved, ...this.#unsaved])
-    if (steps.length > saved.length) {
-      const content = JSON.stringify(steps.filter((step) => step > this.#logStartOffset))
-      const path = join(workDirectory, CLOCK_STEPS_FILE)
-      replaceSmallFile(this.#files, { path, workDirectory }, Buffer.from(`${content}\n`))
+    const [files, work] = [this.#files, this.#workDirectory]
+    // A corrupt file stays, so that the next start finds all steps again.
+    if (!isJsonCorrupt(files, work, 'clock-steps.json')) {
+      const saved = loadClockSteps(files, work)
+      const steps = ascending([...saved, ...this.#unsaved])
+      const kept = steps.filter((step) => step > this.#logStartOffset)
+      if (steps.length > saved.length) saveJson(files, work, 'clock-steps.json', kept)
     }
     this.#unsaved = []
   }

@@ -10,9 +10,17 @@
  * topic of that name contains the old messages.
  */
 import { join } from 'node:path'
-import { StoreError } from '../base/errors.ts'
+import {
+  fieldsOf,
+  isCount,
+  isFlag,
+  isObject,
+  listOf,
+  orMissing,
+  parseJson,
+} from '../base/json-checks.ts'
 import { type FileSystem, readWholeFile } from '../file/file-system.ts'
-import { replaceSmallFile } from '../file/replace-small-file.ts'
+import { corruptJson, type JsonOf, loadJson, saveJson } from '../file/json-files.ts'
 
 export interface TopicDeletion {
   readonly topic: string
@@ -25,7 +33,7 @@ export class DeletedTopics {
   readonly #workDirectory: string
   readonly #untilOffsets: Map<string, number>
   /** Whether the file has to be written again. */
-  #isCorrupt: boolean
+  #isCorrupt = false
 
   /**
    * Loads the file. If it is corrupt, the broker's table of the same deletions replaces it.
@@ -34,14 +42,10 @@ export class DeletedTopics {
   constructor(files: FileSystem, workDirectory: string) {
     this.#files = files
     this.#workDirectory = workDirectory
-    const content = readWholeFile(files, pathIn(workDirectory))
-    const own = content === undefined ? [] : rowsOf(parseJson(content))
-    const rows = own ?? loadBrokerRows(files, workDirectory)
-    if (rows === undefined) {
-      const advice = 'restore it from a backup, or remove it and let deleted topics return'
-      throw new StoreError('STORE_FILE_INVALID', `${pathIn(workDirectory)} is corrupt: ${advice}`)
-    }
-    this.#isCorrupt = own === undefined
+    const rows = loadJson(files, workDirectory, 'deleted.json', () => {
+      this.#isCorrupt = true
+      return loadBrokerRows(files, workDirectory)
+    })
     this.#untilOffsets = new Map(rows)
   }
 
@@ -92,39 +96,21 @@ export class DeletedTopics {
   }
 
   #save(): void {
-    const path = pathIn(this.#workDirectory)
-    const content = Buffer.from(`${JSON.stringify([...this.#untilOffsets])}\n`)
-    replaceSmallFile(this.#files, { path, workDirectory: this.#workDirectory }, content)
+    saveJson(this.#files, this.#workDirectory, 'deleted.json', [...this.#untilOffsets])
     this.#isCorrupt = false
   }
 }
 
-function pathIn(workDirectory: string): string {
-  return join(workDirectory, 'deleted.json')
-}
+const areBrokerEntries = listOf(fieldsOf({ offset: isCount, isConfirmed: orMissing(isFlag) }))
 
-type Rows = readonly (readonly [topic: string, untilOffset: number])[]
-
-function loadBrokerRows(files: FileSystem, workDirectory: string): Rows | undefined {
+function loadBrokerRows(files: FileSystem, workDirectory: string): JsonOf<'deleted.json'> {
   const content = readWholeFile(files, join(workDirectory, 'topic-deletions.json'))
-  const table = content && parseJson(content)
-  if (typeof table !== 'object' || table === null) return undefined
-  const confirmed = Object.entries(table).filter(([, entry]) => entry?.isConfirmed !== false)
-  return rowsOf(confirmed.map(([topic, entry]) => [topic, entry?.offset]))
-}
-
-function rowsOf(value: unknown): Rows | undefined {
-  const isRow = (row: unknown): boolean =>
-    Array.isArray(row) && typeof row[0] === 'string' && Number.isSafeInteger(row[1]) && row[1] >= 0
-  return Array.isArray(value) && value.every(isRow) ? value : undefined
-}
-
-/** Undefined for anything but JSON. The decoder drops the byte order mark of an editor. */
-function parseJson(content: Buffer): unknown {
-  try {
-    return JSON.parse(new TextDecoder().decode(content))
-  } catch (error) {
-    if (error instanceof SyntaxError) return undefined
-    throw error
-  }
+  const table = content && parseJson(content, isObject)
+  const entries = table && Object.values(table)
+  if (table === undefined || !areBrokerEntries(entries))
+    throw corruptJson(workDirectory, 'deleted.json')
+  return Object.keys(table).flatMap((topic, at) => {
+    const { offset, isConfirmed = true } = entries[at]!
+    return isConfirmed ? [[topic, offset] as const] : []
+  })
 }

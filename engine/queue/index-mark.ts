@@ -4,9 +4,8 @@
  * of power, intact entries after the mark cannot be told from damaged ones. Java does not update
  * the mark, so it is ignored when it is older than the checkpoint.
  */
-import { join } from 'node:path'
-import { type FileSystem, readWholeFile } from '../file/file-system.ts'
-import { replaceSmallFile } from '../file/replace-small-file.ts'
+import type { FileSystem } from '../file/file-system.ts'
+import { loadJson, saveJson } from '../file/json-files.ts'
 
 export interface IndexMark {
   /** Name of the newest index file; empty when there is none. Older files are complete. */
@@ -18,19 +17,10 @@ export interface IndexMark {
 }
 
 export function saveIndexMark(files: FileSystem, workDirectory: string, mark: IndexMark): void {
-  const content = Buffer.from(`${JSON.stringify(mark)}\n`)
-  replaceSmallFile(files, { path: markPath(workDirectory), workDirectory }, content)
+  saveJson(files, workDirectory, 'index.json', mark)
 }
 
 /** Loads the mark; undefined when there is none or it cannot be read. */
 export function loadIndexMark(files: FileSystem, workDirectory: string): IndexMark | undefined {
-  const text = readWholeFile(files, markPath(workDirectory))?.toString('utf8') ?? ''
-  const match = /"name":"(\d*)","entryCount":(\d+),"untilOffset":(\d+)/.exec(text)
-  if (match === null) return undefined
-  const [, name = '', entryCount, untilOffset] = match
-  return { name, entryCount: Number(entryCount), untilOffset: Number(untilOffset) }
-}
-
-function markPath(workDirectory: string): string {
-  return join(workDirectory, 'index.json')
+  return loadJson(files, workDirectory, 'index.json')
 }

@@ -7,6 +7,7 @@
  * them otherwise, and writes the end of the log into it. That tells the next start of Agena that
  * everything is on the disk, and that the end mark shows where to continue.
  */
+import { fieldsOf, isCount, parseJson } from '../base/json-checks.ts'
 import { type FileSystem, readWholeFile } from '../file/file-system.ts'
 import { replaceSmallFile } from '../file/replace-small-file.ts'
 import type { StoreLayout } from '../file/store-layout.ts'
@@ -38,7 +39,6 @@ export function markUnbuilt(files: FileSystem, layout: StoreLayout, stopOffset: 
 
 /** The offset of {@link markUnbuilt}; undefined after any other stop. */
 export function loadStopOffset(files: FileSystem, layout: StoreLayout): number | undefined {
-  const text = readWholeFile(files, layout.abort)?.toString('utf8') ?? ''
-  const digits = /^\{"stopOffset":(\d+)\}\n$/.exec(text)?.[1]
-  return digits === undefined ? undefined : Number(digits)
+  const content = readWholeFile(files, layout.abort)
+  return content && parseJson(content, fieldsOf({ stopOffset: isCount }))?.stopOffset
 }

@@ -6,6 +6,7 @@
 import { join } from 'node:path'
 import { unlessFull } from '../file/disk-reserve.ts'
 import { type FileSystem, readWholeFile } from '../file/file-system.ts'
+import { loadJson } from '../file/json-files.ts'
 import { replaceSmallFile } from '../file/replace-small-file.ts'
 import type { StoreLayout } from '../file/store-layout.ts'
 import { indexSizeOf } from '../queue/index-size.ts'
@@ -18,20 +19,19 @@ const SIZES = [
   'indexSlotCount',
   'indexEntryCount',
 ] as const
+const FIELDS = ['index', ...SIZES] as const
 
-type BuildSettings = Pick<StoreConfig, (typeof SIZES)[number] | 'index'>
+type BuildSettings = Pick<StoreConfig, (typeof FIELDS)[number]>
 
 /** Undefined when the file is missing or corrupt: the next start writes it again. */
 export function loadBuildSettings(
   files: FileSystem,
   layout: StoreLayout,
 ): BuildSettings | undefined {
-  const text = readWholeFile(files, pathIn(layout))?.toString('utf8') ?? ''
-  const index = /"index":(true|false)/.exec(text)?.[1]
-  const sizeOf = (name: string) => Number(new RegExp(`"${name}":(\\d+)[,}]`).exec(text)?.[1])
-  const sizes = Object.fromEntries(SIZES.map((name) => [name, sizeOf(name)]))
-  if (index === undefined || !SIZES.every((name) => isSize(name, sizes[name]))) return undefined
-  return { ...sizes, index: index === 'true' } as BuildSettings
+  const saved = loadJson(files, layout.work, 'built-with.json')
+  if (saved === undefined || !SIZES.every((name) => isSize(name, saved[name]))) return undefined
+  // Further fields would pass for options.
+  return Object.fromEntries(FIELDS.map((name) => [name, saved[name]])) as BuildSettings
 }
 
 /** Replaces the file durably, unless it has these settings already. */
@@ -41,7 +41,7 @@ export function saveBuildSettings(
   settings: BuildSettings,
 ): void {
   const path = pathIn(layout)
-  const content = Buffer.from(`${JSON.stringify(settings, ['index', ...SIZES])}\n`)
+  const content = Buffer.from(`${JSON.stringify(settings, [...FIELDS])}\n`)
   const known = readWholeFile(files, path)
   if (known?.equals(content) === true) return
   const save = () => replaceSmallFile(files, { path, workDirectory: layout.work }, content)

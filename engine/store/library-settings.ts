@@ -4,8 +4,8 @@
  * not delete what the library would keep. Java does not know the file.
  */
 import { join } from 'node:path'
-import { StoreError } from '../base/errors.ts'
 import { type FileSystem, readWholeFile } from '../file/file-system.ts'
+import { corruptJson, loadJson } from '../file/json-files.ts'
 import { replaceSmallFile } from '../file/replace-small-file.ts'
 import { storeLayout } from '../file/store-layout.ts'
 import { parseStoreOptions, type StoreOptions } from './store-options.ts'
@@ -33,15 +33,15 @@ export function loadLibrarySettings(
   files: FileSystem,
   directory: string,
 ): LibrarySettings | undefined {
-  const path = pathIn(directory)
-  const content = readWholeFile(files, path)
-  if (content === undefined) return undefined
+  const { work } = storeLayout(directory)
+  const saved = loadJson(files, work, 'library.json')
+  if (saved === undefined) return undefined
   try {
-    const settings = settingsOf(JSON.parse(content.toString()))
+    const settings = settingsOf(saved)
     parseStoreOptions({ ...settings.sizes, ...settings.retention })
     return settings
   } catch (cause) {
-    throw new StoreError('STORE_FILE_INVALID', `cannot read ${path}`, { cause })
+    throw corruptJson(work, 'library.json', cause)
   }
 }
 
@@ -52,7 +52,7 @@ export function saveLibrarySettings(
   options: StoreOptions,
 ): void {
   const { config, work: workDirectory } = storeLayout(directory)
-  const path = pathIn(directory)
+  const path = join(workDirectory, 'library.json')
   const known = readWholeFile(files, path)
   if (known === undefined && files.exists(config)) return
   const { sizes, retention } = settingsOf(options)
@@ -64,8 +64,4 @@ function settingsOf(options: StoreOptions): LibrarySettings {
   const pick = (names: readonly (keyof StoreOptions)[]): StoreOptions =>
     Object.fromEntries(names.map((name) => [name, options[name]]))
   return { sizes: pick(SIZES), retention: pick(RETENTION) }
-}
-
-function pathIn(directory: string): string {
-  return join(storeLayout(directory).work, 'library.json')
 }

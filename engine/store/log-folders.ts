@@ -9,9 +9,9 @@
  * Java ignores folders among the segments.
  */
 import { join, resolve } from 'node:path'
-import { type FileSystem, readWholeFile } from '../file/file-system.ts'
+import type { FileSystem } from '../file/file-system.ts'
+import { loadJson, saveJson } from '../file/json-files.ts'
 import { realPath } from '../file/real-path.ts'
-import { replaceSmallFile } from '../file/replace-small-file.ts'
 import type { StoreLayout } from '../file/store-layout.ts'
 import { innerWorkFolder } from '../file/work-folder.ts'
 
@@ -22,10 +22,6 @@ export function outerLogFolders(files: FileSystem, { root, logFolders }: StoreLa
   return outer.map((folder) => resolve(folder))
 }
 
-function recordPath({ work }: Pick<StoreLayout, 'work'>): string {
-  return join(work, 'log-folders.json')
-}
-
 /**
  * The outer folders from the last time the store was open; undefined when they were not recorded.
  */
@@ -33,16 +29,7 @@ export function loadLogFolders(
   files: FileSystem,
   layout: Pick<StoreLayout, 'work'>,
 ): readonly string[] | undefined {
-  const text = readWholeFile(files, recordPath(layout))?.toString('utf8')
-  if (text === undefined) return undefined
-  try {
-    const { folders } = JSON.parse(text)
-    return Array.isArray(folders) ? folders.filter((folder) => typeof folder === 'string') : []
-  } catch (error) {
-    // An incomplete file counts as missing. The next start writes it again.
-    if (error instanceof SyntaxError) return undefined
-    throw error
-  }
+  return loadJson(files, layout.work, 'log-folders.json')?.folders
 }
 
 /** Records the current folders of the log. */
@@ -50,11 +37,7 @@ export function saveLogFolders(files: FileSystem, layout: StoreLayout): void {
   const folders = outerLogFolders(files, layout)
   const known = loadLogFolders(files, layout)
   if (JSON.stringify(known ?? []) === JSON.stringify(folders)) return
-  replaceSmallFile(
-    files,
-    { path: recordPath(layout), workDirectory: layout.work },
-    Buffer.from(`${JSON.stringify({ folders })}\n`),
-  )
+  saveJson(files, layout.work, 'log-folders.json', { folders })
 }
 
 /** Whether a store has used this log folder, even if it contains no segments. */

@@ -9,13 +9,11 @@
  * A broker only moves on, so an old declaration keeps too much, never too little. That does not
  * hold once history has changed, so it counts for one generation. Java does not know the file.
  */
-import { join } from 'node:path'
-import { type FileSystem, readWholeFile } from '../file/file-system.ts'
-import { replaceSmallFile } from '../file/replace-small-file.ts'
+import { isDeepStrictEqual } from 'node:util'
+import type { FileSystem } from '../file/file-system.ts'
+import { loadJson, saveJson } from '../file/json-files.ts'
 import type { StoreLayout } from '../file/store-layout.ts'
 import { loadIdentity } from './store-identity.ts'
-
-export const NEEDED_FILE = 'needed.json'
 
 /** Delay levels, scheduled messages and half messages. Without a declaration, all are needed. */
 export const WAITING_TOPICS = [
@@ -36,11 +34,9 @@ export function declareNeeded(
   { work }: StoreLayout,
   queues: readonly NeededFrom[],
 ): void {
-  const text = JSON.stringify({ generation: loadIdentity(files, work)?.generation, queues })
-  const path = join(work, NEEDED_FILE)
-  const content = Buffer.from(`${text}\n`)
-  if (readWholeFile(files, path)?.equals(content) === true) return
-  replaceSmallFile(files, { path, workDirectory: work }, content)
+  const needed = { generation: loadIdentity(files, work)?.generation, queues }
+  if (isDeepStrictEqual(loadJson(files, work, 'needed.json'), needed)) return
+  saveJson(files, work, 'needed.json', needed)
 }
 
 /** Returns the oldest needed offset of a queue. It is 0 where nothing readable was declared. */
@@ -48,10 +44,9 @@ export function loadNeeded(
   files: FileSystem,
   { work }: StoreLayout,
 ): (topic: string, queueId: number) => number {
-  const text = readWholeFile(files, join(work, NEEDED_FILE))?.toString() ?? ''
-  const generation = Number(/^\{"generation":(\d+),/.exec(text)?.[1])
-  const isCurrent = generation === loadIdentity(files, work)?.generation
-  const rows = isCurrent ? [...text.matchAll(/\["(\w+)",(\d+),(\d+)\]/g)] : []
-  const offsets = new Map(rows.map(([, topic, id, offset]) => [`${id}/${topic}`, Number(offset)]))
+  const { generation, queues = [] } = loadJson(files, work, 'needed.json') ?? {}
+  const isCurrent = generation !== undefined && generation === loadIdentity(files, work)?.generation
+  const rows = isCurrent ? queues : []
+  const offsets = new Map(rows.map(([topic, id, offset]) => [`${id}/${topic}`, offset]))
   return (topic, queueId) => offsets.get(`${queueId}/${topic}`) ?? 0
 }

@@ -1,59 +1,43 @@
 /**
  * Starts a new log in a store whose log is lost. Moves everything that was built from the old log
- * to `agena/old-log`, so that it can be restored if the log is found again.
+ * to `agena/old-log`, so that it can be restored if the log is found again. A store with a tier
+ * is then left without a log, so that its next start restores that from the tier.
  */
-import { basename, join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import { StoreError } from '../base/errors.ts'
-import { BACKUP_SUFFIX } from '../base/replace-file.ts'
 import { type FileSystem, readWholeFile } from '../file/file-system.ts'
 import { replaceSmallFile } from '../file/replace-small-file.ts'
-import { type LogFolderOptions, storeLayout } from '../file/store-layout.ts'
-import { CLOCK_STEPS_FILE } from '../queue/clock-steps.ts'
-import { extendedRoot } from '../queue/consume-queue-files.ts'
-import { blockHashesPath, listHashedSegments } from '../verify/block-hashes.ts'
+import { pathsOf, type StoreFile, storeFiles } from '../file/store-files.ts'
+import {
+  findSegment,
+  type LogFolderOptions,
+  type StoreLayout,
+  storeLayout,
+} from '../file/store-layout.ts'
+import { listSegmentStarts } from '../log/segment-listing.ts'
 import { checkLogForm } from './data-forms.ts'
 import { withKnownFolders } from './found-store.ts'
 import { beginGeneration, claimStore, lockStore } from './log-ownership.ts'
 import { isLogEmpty } from './missing-log.ts'
-import { NEEDED_FILE } from './needed-records.ts'
-import { QUEUE_ENDS_FILE } from './queue-ends.ts'
-import { QUEUE_INVENTORY_FILE } from './queue-inventory.ts'
-import { POSITIONS_FILE } from './saved-positions.ts'
-import { IDENTITY_FILE } from './store-identity.ts'
+import { manifestCopyPath } from './tier-mark.ts'
 
-/** Agena's own files that refer to the log. */
-const WORK_FILES = [
-  'durable',
-  'end.json',
-  'deleted.json',
-  CLOCK_STEPS_FILE,
-  NEEDED_FILE,
-  POSITIONS_FILE,
-  QUEUE_ENDS_FILE,
-  QUEUE_INVENTORY_FILE,
-  'index.json',
-  'scrub.json',
-  'log-folders.json',
-  'offset-resets.json',
-  'topic-deletions.json',
-  'timer-progress.json',
-  'stream-ends',
-  'streams',
-]
-/** Tables with queue offsets. The next start changes them, so they are copied. */
-const OFFSET_TABLES = ['consumerOffset.json', 'delayOffset.json']
+const OLD_LOG = 'old-log'
 
 export interface NewLog {
   /** The folder that now contains everything. */
   readonly folder: string
   readonly moved: readonly string[]
   readonly copied: readonly string[]
+  /** Whether a tier has the log. */
+  readonly hadTier: boolean
 }
 
 export interface NewLogOptions {
   /** Only report what would be done. */
   readonly isDryRun: boolean
   readonly folders?: LogFolderOptions | undefined
+  /** The new log continues the history of the tier. @default false */
+  readonly keepsTier?: boolean
 }
 
 /**
@@ -64,22 +48,20 @@ export interface NewLogOptions {
 export function beginNewLog(
   files: FileSystem,
   directory: string,
-  { isDryRun, folders = {} }: NewLogOptions,
+  { isDryRun, folders = {}, keepsTier = false }: NewLogOptions,
 ): NewLog {
   checkLogForm(files, directory)
   const layout = storeLayout(directory, withKnownFolders(files, directory, folders))
   const { work } = layout
-  const hashes = listHashedSegments(files, layout).map((start) => blockHashesPath(layout, start))
-  const moved = [
-    layout.consumeQueue,
-    extendedRoot(layout.consumeQueue),
-    layout.batchConsumeQueue,
-    layout.index,
-    layout.checkpoint,
-    // A table that is missing would be read from its backup.
-    ...WORK_FILES.flatMap((name) => [join(work, name + BACKUP_SUFFIX), join(work, name)]),
-    ...hashes,
-  ].filter((path) => files.exists(path))
+  const pathsWith = (handling: StoreFile['withNewLog']) =>
+    storeFiles(({ withNewLog }) => withNewLog === handling).flatMap((file) =>
+      pathsOf(files, layout.root, file),
+    )
+  // The checkpoint goes last. While it exists, the store does not start.
+  const moved = pathsWith('moved')
+    .filter((path) => !keepsTier || path !== manifestCopyPath(layout))
+    .reverse()
+  const hadTier = moved.includes(manifestCopyPath(layout))
   if (moved.length === 0) {
     throw new StoreError('STORE_DIRECTORY_UNUSABLE', `there is no store in ${directory}`)
   }
@@ -90,12 +72,9 @@ export function beginNewLog(
       const message = `the log is not missing: there are messages in ${where}`
       throw new StoreError('STORE_FILE_INVALID', message)
     }
-    const copied = [
-      ...OFFSET_TABLES.map((name) => join(layout.config, name)),
-      join(work, IDENTITY_FILE),
-    ].filter((path) => files.exists(path))
-    const folder = freeFolder(files, join(work, 'old-log'))
-    if (isDryRun) return { folder, moved, copied }
+    const copied = pathsWith('copied')
+    const folder = freeFolder(files, join(work, OLD_LOG))
+    if (isDryRun) return { folder, moved, copied, hadTier }
     lockStore({ files, layout }, locks)
     files.makeDirectory(folder)
     for (const path of copied) {
@@ -103,13 +82,20 @@ export function beginNewLog(
       replaceSmallFile(files, { path: join(folder, basename(path)), workDirectory: work }, content)
     }
     beginGeneration({ files, layout })
-    // Move checkpoint and marks last. While they exist, the store refuses to start.
+    for (const start of hadTier ? listSegmentStarts(files, layout.logFolders) : []) {
+      files.unlink(findSegment(files, layout.logFolders, start))
+    }
     for (const path of moved) files.rename(path, join(folder, basename(path)))
-    for (const changed of [folder, layout.root, work]) files.syncDirectory(changed)
-    return { folder, moved, copied }
+    for (const changed of new Set([folder, ...moved.map(dirname)])) files.syncDirectory(changed)
+    return { folder, moved, copied, hadTier }
   } finally {
     locks.release()
   }
+}
+
+/** Whether {@link beginNewLog} has replaced a log of this store. */
+export function hasOldLog(files: FileSystem, { work }: StoreLayout): boolean {
+  return files.exists(join(work, OLD_LOG))
 }
 
 function freeFolder(files: FileSystem, path: string): string {

@@ -12,9 +12,9 @@
  */
 import { join } from 'node:path'
 import { systemErrorCode } from '../base/errors.ts'
-import { type FileSystem, readWholeFile } from '../file/file-system.ts'
+import type { FileSystem } from '../file/file-system.ts'
 import { listQueueIds, listStoreFiles } from '../file/folder-entries.ts'
-import { replaceSmallFile } from '../file/replace-small-file.ts'
+import { loadJson, saveJson } from '../file/json-files.ts'
 import { unitPhysicalOffset, unitRecordBytes } from '../format/consume-queue-format.ts'
 import type { BuiltCounts, QueueKey } from '../queue/built-counts.ts'
 import {
@@ -30,8 +30,6 @@ import {
 import { listConsumeQueues } from '../queue/consume-queue-store.ts'
 import { DeletedTopics } from '../queue/deleted-topics.ts'
 import { createEmptyQueue, type EmptyQueue } from '../queue/empty-queue.ts'
-
-export const QUEUE_ENDS_FILE = 'queue-ends.json'
 
 export interface QueueEndsPlace extends QueuesPlace {
   readonly workDirectory: string
@@ -49,14 +47,16 @@ export class QueueEnds {
   /** For each row of a deleted topic that is still in the file, the offset of the deletion. */
   readonly #deletionOffsets: number[] = []
 
-  /** Loads the rows that can be read, without those of deleted topics. */
+  /** Loads the rows, without those of deleted topics. The queues replace a corrupt file. */
   constructor(files: FileSystem, place: QueueEndsPlace) {
     this.#files = files
     this.#place = place
-    const text = readWholeFile(files, join(place.workDirectory, QUEUE_ENDS_FILE))?.toString()
-    if (text === undefined) return
+    const rows = loadJson(files, place.workDirectory, 'queue-ends.json', () => undefined)
+    if (rows === undefined) return
     const deleted = new DeletedTopics(files, place.workDirectory)
-    for (const end of parse(text)) {
+    for (const [topic, queueId, endOffset, lastRecordOffset, keepsBatches] of rows) {
+      if (endOffset === 0) continue
+      const end = { topic, queueId, endOffset, lastRecordOffset, keepsBatches }
       const untilOffset = deleted.untilOffsetOf(end.topic)
       if (end.lastRecordOffset < untilOffset) this.#deletionOffsets.push(untilOffset)
       else this.#ends.set(keyOf(end), end)
@@ -137,10 +137,9 @@ export function saveQueueEnds(
   ends: readonly QueueEnd[],
 ): void {
   const rows = ends.map((end) => {
-    return [end.topic, end.queueId, end.endOffset, end.lastRecordOffset, end.keepsBatches]
+    return [end.topic, end.queueId, end.endOffset, end.lastRecordOffset, end.keepsBatches] as const
   })
-  const path = join(workDirectory, QUEUE_ENDS_FILE)
-  replaceSmallFile(files, { path, workDirectory }, Buffer.from(`${JSON.stringify(rows)}\n`))
+  saveJson(files, workDirectory, 'queue-ends.json', rows)
 }
 
 /** Undefined for a queue without readable units before `logStartOffset`. */
@@ -171,23 +170,4 @@ function findEnd(
 
 function keyOf({ topic, queueId }: QueueKey): string {
   return `${queueId}/${topic}`
-}
-
-/** A pattern with one group. It matches only valid JSON, and only topics that can be folders. */
-export const JSON_TOPIC =
-  /("(?!\.\.?")(?:[^"\\/\p{Cc}]|[\x7f-\x9f]|\\["\\bfnrt]|\\u(?!0000)00[01][\da-f])+")/u.source
-
-const ROW = new RegExp(
-  String.raw`\[${JSON_TOPIC},(\d{1,10}),([1-9]\d{0,14}),(\d{1,16}),(true|false)\]`,
-  'gu',
-)
-
-function parse(text: string): QueueEnd[] {
-  return [...text.matchAll(ROW)].map(([, name = '""', queueId, end, last, keepsBatches]) => ({
-    topic: String(JSON.parse(name)),
-    queueId: Number(queueId),
-    endOffset: Number(end),
-    lastRecordOffset: Number(last),
-    keepsBatches: keepsBatches === 'true',
-  }))
 }

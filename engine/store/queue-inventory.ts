@@ -12,6 +12,7 @@
 import { dirname, join } from 'node:path'
 import { type FileSystem, openIfExists, readWholeFile } from '../file/file-system.ts'
 import { listStoreFiles } from '../file/folder-entries.ts'
+import { loadJson } from '../file/json-files.ts'
 import { replaceSmallFile } from '../file/replace-small-file.ts'
 import { type StoreLayout, segmentPath } from '../file/store-layout.ts'
 import { unitPhysicalOffset, unitRecordBytes } from '../format/consume-queue-format.ts'
@@ -26,9 +27,8 @@ import {
 import { listConsumeQueues } from '../queue/consume-queue-store.ts'
 import { DeletedTopics } from '../queue/deleted-topics.ts'
 import { readUnit } from '../queue/unit-search.ts'
-import { JSON_TOPIC } from './queue-ends.ts'
 
-export const QUEUE_INVENTORY_FILE = 'queue-files.json'
+const QUEUE_INVENTORY_FILE = 'queue-files.json'
 
 type Row = readonly [topic: string, queueId: number, start: number, first: number, last: number]
 type ListedQueue = QueueKey & { readonly location: ConsumeQueueLocation }
@@ -85,12 +85,12 @@ export function findIncompleteQueues(
   layout: StoreLayout,
   { logStartOffset, builtOffset }: { logStartOffset: number; builtOffset: number },
 ): ListedQueue[] {
-  const text = readWholeFile(files, join(layout.work, QUEUE_INVENTORY_FILE))?.toString()
-  if (text === undefined) return []
+  const rows = loadJson(files, layout.work, QUEUE_INVENTORY_FILE)
+  if (rows === undefined) return []
   const deleted = new DeletedTopics(files, layout.work)
   const folders = foldersOf(layout)
   const incomplete = new Map<string, ListedQueue>()
-  for (const [topic, queueId, start, first, last] of parse(text)) {
+  for (const [topic, queueId, start, first, last] of rows) {
     const isExpired = last !== GROWING && last < logStartOffset
     if (isExpired || first >= builtOffset || deleted.has(topic, first)) continue
     const location = locateQueue(files, folders, topic, queueId)
@@ -106,8 +106,8 @@ export function listInventoryTopics(
   layout: StoreLayout,
   deleted: DeletedTopics,
 ): string[] {
-  const text = readWholeFile(files, join(layout.work, QUEUE_INVENTORY_FILE))?.toString() ?? ''
-  return parse(text).flatMap(([topic, , , first]) => (deleted.has(topic, first) ? [] : [topic]))
+  const rows = loadJson(files, layout.work, QUEUE_INVENTORY_FILE) ?? []
+  return rows.flatMap(([topic, , , first]) => (deleted.has(topic, first) ? [] : [topic]))
 }
 
 /** The length of the files plays no part here. */
@@ -151,20 +151,4 @@ function recordAt(
   } finally {
     files.close(fd)
   }
-}
-
-const ROW = new RegExp(
-  String.raw`\[${JSON_TOPIC},(\d{1,10}),(\d{1,15}),(\d{1,16}),(-1|\d{1,16})\]`,
-  'gu',
-)
-
-/** The rows that can be read. */
-function parse(text: string): Row[] {
-  return [...text.matchAll(ROW)].map(([, name = '""', queueId, start, first, last]) => [
-    String(JSON.parse(name)),
-    Number(queueId),
-    Number(start),
-    Number(first),
-    Number(last),
-  ])
 }

@@ -6,6 +6,7 @@ import type { Logger } from '../base/logger.ts'
 import { type FileSystem, readWholeFile } from '../file/file-system.ts'
 import { listStoreFiles } from '../file/folder-entries.ts'
 import { prepareFile } from '../file/preallocator.ts'
+import { pathsOf, storeFiles } from '../file/store-files.ts'
 import { findSegment, type StoreLayout, segmentPath, storeLayout } from '../file/store-layout.ts'
 import { readTimerCheck } from '../format/timer-format.ts'
 import { createEmptyQueue, type EmptyQueue } from '../queue/empty-queue.ts'
@@ -62,7 +63,7 @@ export function restartLogAt(store: ClosedStore, start: LogStart): void {
     }
   })
   try {
-    beginNewLog(files, directory, { isDryRun: false, folders: options })
+    beginNewLog(files, directory, { isDryRun: false, folders: options, keepsTier: true })
   } catch (error) {
     // An attempt that was interrupted may have moved everything.
     if (!(error instanceof StoreError) || error.code !== 'STORE_DIRECTORY_UNUSABLE') throw error
@@ -102,11 +103,12 @@ function isTimerBefore(files: FileSystem, { config }: StoreLayout, offset: numbe
  * Removes the files of the timer, which contain offsets of the replaced log. They are built again
  * from the new one.
  */
-function removeTimer(files: FileSystem, { root, config }: StoreLayout): void {
-  const log = join(root, 'timerlog')
-  const logFiles = listStoreFiles(files, log).map((name) => join(log, name))
-  // Without the checkpoint, the others count for nothing.
-  for (const path of [join(config, 'timercheck'), join(root, 'timerwheel'), ...logFiles]) {
-    if (files.exists(path)) files.unlink(path)
+function removeTimer(files: FileSystem, { root }: StoreLayout): void {
+  // Its checkpoint is the first. Without that, the others count for nothing.
+  for (const file of storeFiles(({ group }) => group === 'timer')) {
+    for (const path of pathsOf(files, root, file)) {
+      if (!files.isDirectory(path)) files.unlink(path)
+      else for (const name of listStoreFiles(files, path)) files.unlink(join(path, name))
+    }
   }
 }

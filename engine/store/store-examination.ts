@@ -2,9 +2,11 @@
  * Examines all files of a store before changing any, and then repairs those of queues and index
  * that do not match the log.
  */
+import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import type { Logger } from '../base/logger.ts'
 import type { FileSystem } from '../file/file-system.ts'
+import { corruptJson, isJsonCorrupt } from '../file/json-files.ts'
 import type { StoreLayout } from '../file/store-layout.ts'
 import { entersConsumeQueue } from '../format/sys-flag.ts'
 import type { LogEndMark, LogRecoveryResult } from '../log/log-recovery.ts'
@@ -94,6 +96,12 @@ export function examineStore(place: StorePlace): StoreFindings {
       (Number.isFinite(queues.rebuildFromOffset) || isLastRecordBuilt(place, listing, endMark)))
   const isNewestWanted = !isBuilt || mark === undefined
   const newest = isNewestWanted ? newestUnitOffset(files, queuesPlace(place)) : undefined
+  const hasLostQueues =
+    Number.isFinite(queues.rebuildFromOffset) || queues.queueCount < (endMark?.queueCount || 1)
+  // The queues are the only other copy of their ends.
+  if (hasLostQueues && isJsonCorrupt(files, layout.work, 'queue-ends.json')) {
+    throw corruptJson(layout.work, 'queue-ends.json')
+  }
   return {
     listing,
     wasAborted,
@@ -108,6 +116,7 @@ export function examineStore(place: StorePlace): StoreFindings {
     rebuildFromOffset: Math.min(
       queues.rebuildFromOffset,
       unindexedOffset,
+      isJsonCorrupt(files, layout.work, 'clock-steps.json') ? 0 : Number.POSITIVE_INFINITY,
       examinePositions(place, { listing, queues }, mark?.durableOffset),
     ),
     newestUnitOffset: isBuilt ? undefined : newest,
@@ -211,6 +220,9 @@ export function repairFiles(
   if (isRebuilt || repairs.length > 0) {
     clampCheckpoint(files, layout, { endOffset: 0, timestampMs: 0 })
     markOpen(files, layout)
+  }
+  if (isJsonCorrupt(files, layout.work, 'clock-steps.json')) {
+    moveAside(join(layout.work, 'clock-steps.json'))
   }
   applySegmentRepairs(files, listing, moveAside)
   if (queues.repairs.length > 0) saveEndsBeforeResize(place, listing)

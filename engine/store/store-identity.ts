@@ -10,9 +10,11 @@
 import { join } from 'node:path'
 import process from 'node:process'
 import { crc32 } from 'node:zlib'
+import { parseJson } from '../base/json-checks.ts'
 import { type FileSystem, readWholeFile } from '../file/file-system.ts'
 import { folderCallsOf } from '../file/folder-calls.ts'
 import { replaceSmallFile } from '../file/replace-small-file.ts'
+import { STORE_FILES } from '../file/store-files.ts'
 
 export const IDENTITY_FILE = 'identity.json'
 const IDENTITY_ATTRIBUTE = 'user.agena.identity'
@@ -77,10 +79,10 @@ export function saveFolderIdentity(
 }
 
 function decodeIdentity(content: Buffer | undefined): StoreIdentity | undefined {
-  const text = content?.toString('utf8') ?? ''
-  const [, fields, crc] = /^(\{.+),"crc":(\d+)\}\n$/s.exec(text) ?? []
-  if (fields === undefined || crc32(fields) !== Number(crc)) return undefined
-  return JSON.parse(`${fields}}`) as StoreIdentity
+  const saved = content && parseJson(content, STORE_FILES['agena/identity.json'].codec)
+  if (saved === undefined) return undefined
+  const { crc, ...identity } = saved
+  return crc === crc32(fieldsText(identity)) ? identity : undefined
 }
 
 /** Replaces the file durably, unless it has this identity already. */
@@ -91,7 +93,12 @@ export function saveIdentity(files: FileSystem, work: string, identity: StoreIde
   replaceSmallFile(files, { path, workDirectory: work }, content)
 }
 
-function encodeIdentity({ storeId, generation, formerGenerations, root }: StoreIdentity): Buffer {
-  const fields = JSON.stringify({ storeId, generation, formerGenerations, root }).slice(0, -1)
+function encodeIdentity(identity: StoreIdentity): Buffer {
+  const fields = fieldsText(identity)
   return Buffer.from(`${fields},"crc":${crc32(fields)}}\n`)
+}
+
+/** What the checksum covers. */
+function fieldsText({ storeId, generation, formerGenerations, root }: StoreIdentity): string {
+  return JSON.stringify({ storeId, generation, formerGenerations, root }).slice(0, -1)
 }

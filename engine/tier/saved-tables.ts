@@ -10,35 +10,16 @@ import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
 import { BACKUP_SUFFIX } from '../base/replace-file.ts'
 import { type FileSystem, readWholeFile } from '../file/file-system.ts'
+import { type StoreFile, storeFiles } from '../file/store-files.ts'
 import { corruptObject } from './manifest.ts'
 
-/** The offsets of groups. They must not outlive the deletion of their topic. */
-export const OFFSET_FILES = ['config/consumerOffset.json', 'agena/offset-resets.json'] as const
+const tablesOf = (isWanted: (file: StoreFile) => boolean): readonly string[] =>
+  storeFiles((file) => file.isInTier && isWanted(file)).map(({ path }) => path)
+
+export const DECISION_FILES = tablesOf(({ kind }) => kind === 'decision')
+export const PROGRESS_FILES = tablesOf(({ kind }) => kind !== 'decision')
+export const OFFSET_FILES = tablesOf(({ group }) => group === 'offsets')
 export const STREAM_ENDS_FILE = 'agena/stream-ends'
-
-export const PROGRESS_FILES = [
-  ...OFFSET_FILES,
-  STREAM_ENDS_FILE,
-  'config/delayOffset.json',
-  'agena/lost-messages.json',
-  'agena/timer-progress.json',
-  'agena/timers-elsewhere',
-] as const
-
-/** Without a member's id and epochs: a restored store joins its group as a new member. */
-export const DECISION_FILES = [
-  // Before the tables that it describes.
-  'agena/ledger-mark.json',
-  'config/consumerFilter.json',
-  'config/messageRequestMode.json',
-  'config/subscriptionGroup.json',
-  'config/topics.json',
-  'agena/access.json',
-  'agena/cancelled-delays',
-  'agena/library.json',
-  'agena/rate-limits.json',
-  'agena/topic-deletions.json',
-] as const
 
 export const TABLE_FILES: ReadonlySet<string> = new Set([...PROGRESS_FILES, ...DECISION_FILES])
 

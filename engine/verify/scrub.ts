@@ -2,11 +2,10 @@
  * Steps that find damage in old segments before a consumer does: hash segments after they are
  * sealed, and compare them with their hashes again and again. Each step handles one segment.
  */
-import { join } from 'node:path'
 import { systemErrorCode } from '../base/errors.ts'
 import type { Throttle } from '../base/throttle.ts'
-import { type FileSystem, readWholeFile } from '../file/file-system.ts'
-import { replaceSmallFile } from '../file/replace-small-file.ts'
+import type { FileSystem } from '../file/file-system.ts'
+import { loadJson, saveJson } from '../file/json-files.ts'
 import type { StoreLayout } from '../file/store-layout.ts'
 import { type LogDamage, verifySegment } from '../log/log-verify.ts'
 import { listSegmentStarts } from '../log/segment-listing.ts'
@@ -157,20 +156,12 @@ function scrubSegment(
   }
 }
 
-function progressPath({ work }: StoreLayout): string {
-  return join(work, 'scrub.json')
-}
-
 /** Zeros when the file is missing or cannot be read. */
 function loadProgress(files: FileSystem, layout: StoreLayout): ScrubProgress {
-  const text = readWholeFile(files, progressPath(layout))?.toString('utf8') ?? ''
-  const match = /"nextOffset":(\d+),"passStartMs":(\d+)/.exec(text)
-  return { nextOffset: Number(match?.[1] ?? 0), passStartMs: Number(match?.[2] ?? 0) }
+  return loadJson(files, layout.work, 'scrub.json') ?? { nextOffset: 0, passStartMs: 0 }
 }
 
 function saveProgress(files: FileSystem, layout: StoreLayout, progress: ScrubProgress): void {
   const { nextOffset, passStartMs } = progress
-  const content = Buffer.from(`${JSON.stringify({ nextOffset, passStartMs })}\n`)
-  const path = progressPath(layout)
-  replaceSmallFile(files, { path, workDirectory: layout.work }, content)
+  saveJson(files, layout.work, 'scrub.json', { nextOffset, passStartMs })
 }

@@ -118,11 +118,15 @@ export function optional<T>(shape: JsonShape<T>): JsonShape<T | undefined> {
   }
 }
 
-/** A member that reads as `fallback` when it is missing. */
+/** A member that reads as `fallback` when it is missing. In a file, null is an error. */
 export function withDefault<T>(shape: JsonShape<T>, fallback: T): JsonShape<T> {
   return {
-    read: (value, path, misspelt) =>
-      isMissing(value) ? fallback : shape.read(value, path, misspelt),
+    read: (value, path, misspelt) => {
+      if (value === null && misspelt !== undefined) {
+        throw fieldInvalid(path, 'is null: give it a value, or leave it out for the default')
+      }
+      return isMissing(value) ? fallback : shape.read(value, path, misspelt)
+    },
     write: (value) => shape.write(value),
   }
 }

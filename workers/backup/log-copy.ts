@@ -41,59 +41,76 @@ interface LogCopy {
   readonly copier: FileCopier
   /** The files that were copied before need the log from this physical offset on. */
   readonly neededOffset: number
+  /**
+   * Copies the files that depend on the start or the end of the log, in place of earlier copies.
+   * @returns the end, or undefined when it has to be repeated
+   */
+  readonly copyTables: (findEnd: () => number) => number | undefined
 }
 
-/** @throws {StoreError} `STORE_IO_FAILED` when retention has deleted what the copy needs */
+/** @throws {StoreError} `STORE_IO_FAILED` when the writer has deleted what the copy needs */
 export function copyLog(job: LogCopy, watcher: LogWatcher): CopiedLog {
   const { files, source, copy, copier, neededOffset } = job
   copier.makeFolder(copy.commitLog)
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
     const segmentBytes = findSegmentBytes(files, source)
     if (segmentBytes === undefined) continue
-    const endOffset = watcher.endOffset() ?? findLogEnd(files, source, segmentBytes)
-    const starts = listSegmentStarts(files, source.logFolders).filter((one) => one <= endOffset)
-    const startOffset = starts[0] ?? endOffset
-    if (startOffset > neededOffset) break
-    if (copySegments(job, { starts, startOffset, endOffset, segmentBytes }, watcher)) {
-      saveDurableMark(files, copy, { durableOffset: endOffset, segmentBytes })
-      return { startOffset, endOffset }
+    const found = listSegmentStarts(files, source.logFolders)
+    if ((found[0] ?? 0) > neededOffset) break
+    const log = copySegments(job, { found, segmentBytes }, watcher)
+    if (log !== undefined) {
+      saveDurableMark(files, copy, { durableOffset: log.endOffset, segmentBytes })
+      return log
     }
     for (const start of listSegmentStarts(files, copy.commitLog)) {
       files.unlink(segmentPath(copy.commitLog, start))
     }
   }
-  throw new StoreError('STORE_IO_FAILED', 'retention has overtaken the backup: try again')
+  const message = 'the deletion of segments or topics has overtaken the backup: try again'
+  throw new StoreError('STORE_IO_FAILED', message)
 }
 
-/** @returns false when one of them was deleted */
+/** @returns undefined when it has to be repeated */
 function copySegments(
-  { files, source, copy, copier }: LogCopy,
-  log: CopiedLog & { readonly starts: readonly number[]; readonly segmentBytes: number },
+  { files, source, copy, copier, copyTables }: LogCopy,
+  { found, segmentBytes }: { readonly found: readonly number[]; readonly segmentBytes: number },
   watcher: LogWatcher,
-): boolean {
-  const { starts, startOffset, endOffset, segmentBytes } = log
+): CopiedLog | undefined {
   const openCountMax = Math.min(OPEN_COUNT_MAX, 1 + Math.floor(openFilesMax('queue-readers') / 4))
-  const opened: number[] = []
-  let doneBytes = 0
-  const onCopied = (bytes: number): void => {
-    doneBytes += bytes
-    watcher.onProgress(doneBytes, endOffset - startOffset)
+  const opened = new Map<number, number>()
+  const open = (start: number): boolean => {
+    const path = () => findSegment(files, source.logFolders, start)
+    const fd = opened.get(start) ?? openIfExists(files, path(), 'read')
+    if (fd !== undefined) opened.set(start, fd)
+    return fd !== undefined
   }
   try {
-    for (const [at, start] of starts.entries()) {
-      for (const next of starts.slice(at + opened.length, at + openCountMax)) {
-        const fd = openIfExists(files, findSegment(files, source.logFolders, next), 'read')
-        if (fd === undefined) return false
-        opened.push(fd)
-        if (next === starts.at(-1)) watcher.onSegmentsOpened()
-      }
-      const usedBytes = Math.min(segmentBytes, endOffset - start)
-      copier.copyStart(opened[0]!, segmentPath(copy.commitLog, start), usedBytes, onCopied)
-      files.close(opened.shift()!)
+    if (!found.slice(0, openCountMax).every(open)) return undefined
+    const endOffset = copyTables(
+      () => watcher.endOffset() ?? findLogEnd(files, source, segmentBytes),
+    )
+    if (endOffset === undefined) return undefined
+    const startOffset = found[0] ?? 0
+    const hasSegment = (start: number) => start < endOffset || (start === endOffset && open(start))
+    let doneBytes = 0
+    const onCopied = (bytes: number): void => {
+      doneBytes += bytes
+      watcher.onProgress(doneBytes, endOffset - startOffset)
     }
-    return true
+    // A listing could miss a segment that was created and deleted since.
+    const starts: number[] = []
+    for (let start = startOffset; hasSegment(start); start += segmentBytes) starts.push(start)
+    for (const [at, start] of starts.entries()) {
+      if (!starts.slice(at, at + openCountMax).every(open)) return undefined
+      if (at === Math.max(0, starts.length - openCountMax)) watcher.onSegmentsOpened()
+      const [fd, usedBytes] = [opened.get(start)!, Math.min(segmentBytes, endOffset - start)]
+      copier.copyStart(fd, segmentPath(copy.commitLog, start), usedBytes, onCopied)
+      opened.delete(start)
+      files.close(fd)
+    }
+    return { startOffset, endOffset }
   } finally {
-    for (const fd of opened) files.close(fd)
+    for (const fd of opened.values()) files.close(fd)
   }
 }
 

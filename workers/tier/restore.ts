@@ -3,15 +3,17 @@
  * queues and index, so its first start recovers it in the usual way. Only the newest segments come
  * back to the disk; the others stay readable in the tier.
  */
-import { mkdir, open, rm, writeFile } from 'node:fs/promises'
-import { dirname, join, resolve } from 'node:path'
+import { open, rm } from 'node:fs/promises'
+import { join, resolve } from 'node:path'
 import { describeError, StoreError } from '../../engine/base/errors.ts'
+import { replaceFile } from '../../engine/base/replace-file.ts'
 import { alignDown } from '../../engine/base/units.ts'
 import { makeDurableDirectory } from '../../engine/file/durable-directory.ts'
 import { type FileSystem, readWholeFile } from '../../engine/file/file-system.ts'
 import { nodeFileSystem } from '../../engine/file/node-file-system.ts'
 import { prepareFile } from '../../engine/file/preallocator.ts'
 import { replaceSmallFile } from '../../engine/file/replace-small-file.ts'
+import { storeFiles } from '../../engine/file/store-files.ts'
 import { findSegment, type StoreLayout, segmentPath } from '../../engine/file/store-layout.ts'
 import { takeStoreLock } from '../../engine/file/store-lock.ts'
 import { withStoreCode } from '../../engine/file/system-failure.ts'
@@ -19,6 +21,7 @@ import { listSegmentStarts } from '../../engine/log/segment-listing.ts'
 import { DeletedTopics } from '../../engine/queue/deleted-topics.ts'
 import { markOpen } from '../../engine/store/abort-marker.ts'
 import { saveDurableMark } from '../../engine/store/durable-mark.ts'
+import { hasOldLog } from '../../engine/store/new-log.ts'
 import { saveQueueEnds } from '../../engine/store/queue-ends.ts'
 import { nextIdentity, saveIdentity } from '../../engine/store/store-identity.ts'
 import { manifestCopyPath, restoringPath } from '../../engine/store/tier-mark.ts'
@@ -38,6 +41,7 @@ import { chunksOf, loadTables, piecesOf } from './tier-contents.ts'
 
 /** Segments that a restore can do without take at most this share of the free space. */
 const DISK_SHARE_MAX = 0.5
+/** One of the tables has the passwords of users. */
 const PRIVATE_MODE = 0o600
 const ATTEMPT_COUNT_MAX = 5
 
@@ -74,16 +78,21 @@ export async function restoreStore(restore: Restore): Promise<number> {
     for (const start of listSegmentStarts(files, layout.logFolders)) {
       await rm(findSegment(files, layout.logFolders, start))
     }
-    for (const name of TABLE_FILES) await rm(join(layout.root, name), { force: true })
+    const kept = keptDecisions(files, layout)
+    for (const name of TABLE_FILES) {
+      if (!kept.has(name)) await rm(join(layout.root, name), { force: true })
+    }
     const tables = await loadTables(objects, manifest)
     const startOffset = chooseStart(files, restore, tables.has(STREAM_ENDS_FILE))
     await restoreLog(files, restore, startOffset)
     await restoreQueues(files, restore, startOffset)
-    for (const [name, content] of tables) await save(files, join(layout.root, name), content)
+    for (const [name, content] of tables) {
+      if (!kept.has(name)) await replaceFile(join(layout.root, name), content, PRIVATE_MODE)
+    }
     const isDetached = detachedFrom !== undefined
     saveIdentity(files, layout.work, nextIdentity(isDetached ? undefined : manifest.writer))
     if (isDetached) await rm(manifestCopyPath(layout), { force: true })
-    else await save(files, manifestCopyPath(layout), encodeManifest(manifest))
+    else await replaceFile(manifestCopyPath(layout), encodeManifest(manifest), PRIVATE_MODE)
     markOpen(files, layout)
     await rm(restoringPath(layout))
     files.syncDirectory(layout.work)
@@ -127,8 +136,16 @@ export function isRestorable(files: FileSystem, layout: StoreLayout): boolean {
     throw new StoreError('STORE_DIRECTORY_UNUSABLE', message)
   }
   // A store whose log is on a disk that is not mounted must stay as it is.
-  const traces = [layout.checkpoint, manifestCopyPath(layout), join(layout.config, 'topics.json')]
+  const traces = [layout.checkpoint, manifestCopyPath(layout)]
+  if (!hasOldLog(files, layout)) traces.push(join(layout.config, 'topics.json'))
   return !hasLog && !traces.some((path) => files.exists(path))
+}
+
+/** A store that has lost only its log has later decisions than the tier. */
+function keptDecisions(files: FileSystem, layout: StoreLayout): Set<string> {
+  if (!hasOldLog(files, layout)) return new Set()
+  const paths = storeFiles(({ kind }) => kind === 'decision').map(({ path }) => path)
+  return new Set(paths.filter((path) => files.exists(join(layout.root, path))))
 }
 
 function foldersText({ logFolders }: StoreLayout): Buffer {
@@ -190,11 +207,4 @@ async function restoreQueues(files: FileSystem, restore: Restore, offset: number
   for (const { topic } of history.queues.filter(({ keepsBatches }) => keepsBatches)) {
     makeDurableDirectory(files, join(layout.batchConsumeQueue, topic))
   }
-}
-
-/** One of the tables has the passwords of users. */
-async function save(files: FileSystem, path: string, content: Buffer): Promise<void> {
-  await mkdir(dirname(path), { recursive: true })
-  await writeFile(path, content, { mode: PRIVATE_MODE, flush: true })
-  files.syncDirectory(dirname(path))
 }

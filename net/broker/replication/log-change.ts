@@ -3,10 +3,10 @@
  * `agena/log-change.json` exists while that is in progress, so that the next start finishes what a
  * kill has interrupted.
  */
-import { readFile, unlink } from 'node:fs/promises'
+import { unlink } from 'node:fs/promises'
 import { join } from 'node:path'
-import { systemErrorCode } from '../../../engine/base/errors.ts'
 import { replaceFile } from '../../../engine/base/replace-file.ts'
+import { loadJson } from '../../../engine/file/json-files.ts'
 import { storeLayout } from '../../../engine/file/store-layout.ts'
 import { type ClosedStore, endLogAt, restartLogAt } from '../../../engine/store/replaced-log.ts'
 import type { Divergence } from './log-comparison.ts'
@@ -22,22 +22,18 @@ export interface LogChange {
 /** @throws {StoreError} as {@link endLogAt} and {@link restartLogAt} */
 export async function changeLog(store: ClosedStore, change: LogChange): Promise<void> {
   await replaceFile(pathIn(store), JSON.stringify(change))
-  await finish(store, change)
+  await finishLogChange(store)
 }
 
 /** Finishes a change that was interrupted, if there is one. @throws as {@link changeLog} */
 export async function finishLogChange(store: ClosedStore): Promise<void> {
-  const text = await readFile(pathIn(store), 'utf8').catch((error: unknown) => {
-    if (systemErrorCode(error) === 'ENOENT') return undefined
-    throw error
-  })
-  if (text !== undefined) await finish(store, JSON.parse(text) as LogChange)
-}
-
-async function finish(store: ClosedStore, change: LogChange): Promise<void> {
+  const change = loadJson(store.files, storeLayout(store.directory).work, 'log-change.json')
+  if (change === undefined) return
   const { divergence, segmentBytes, usedUntilOffset } = change
-  if (divergence.kind === 'cut') endLogAt(store, { ...divergence, usedUntilOffset })
-  else restartLogAt(store, { ...divergence, segmentBytes })
+  const { offset, lastTimestampMs = 0, emptyQueues } = divergence
+  if (divergence.kind === 'cut')
+    endLogAt(store, { offset, lastTimestampMs, usedUntilOffset })
+  else restartLogAt(store, { offset, emptyQueues, segmentBytes })
   await unlink(pathIn(store))
 }
 

@@ -28,13 +28,16 @@ export function formatRepair(
 
 /** The files that were set aside for a new log, or would be. */
 export function formatNewLog(
-  { folder, moved, copied }: NewLog,
+  { folder, moved, copied, hadTier }: NewLog,
   { isDryRun }: { readonly isDryRun: boolean },
 ): string {
+  const next = hadTier
+    ? 'the next start restores the log from the tier; with an empty tier or none, it begins a new log'
+    : 'the next start begins a new log'
   const lines = [
     ...moved.map((path) => `${path} goes to ${folder}`),
     ...copied.map((path) => `a copy of ${path} goes to ${folder}`),
-    isDryRun ? 'dry run: nothing was changed' : 'the next start begins a new log',
+    isDryRun ? 'dry run: nothing was changed' : next,
   ]
   return `${lines.join('\n')}\n`
 }

@@ -1,6 +1,7 @@
 import { join, relative } from 'node:path'
 import { failureAt } from '../../../engine/base/errors.ts'
 import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
+import { pathsOf, storeFiles } from '../../../engine/file/store-files.ts'
 import { type StoreLayout, storeLayout } from '../../../engine/file/store-layout.ts'
 import { withStoreCode } from '../../../engine/file/system-failure.ts'
 import { backUpStore, type StoreBackupOptions } from '../../../workers/backup/backup.ts'
@@ -38,8 +39,10 @@ export async function backUpShards(
     const copier = new FileCopier(files, target.unfinished, () => options.signal?.throwIfAborted())
     const { work } = storeLayout(target.unfinished)
     copier.makeFolder(work)
-    for (const name of files.list(whole.work).filter((file) => /\.jsonl?$/.test(file))) {
-      copier.copy(join(whole.work, name), join(work, name), 'table')
+    for (const file of storeFiles(({ kind }) => kind === 'decision')) {
+      for (const path of pathsOf(files, dataDirectory, file)) {
+        copier.copy(path, join(target.unfinished, relative(dataDirectory, path)), 'table')
+      }
     }
     copier.sync()
     target.finish()

@@ -19,10 +19,10 @@ Examples:
   agena store repair agena-data
   agena store repair agena-data --new-log --dry-run
 
---new-log is for a store whose log was deleted or is lost with its disk. Consume queues, index and
-checkpoint are moved to the store's folder agena/old-log, with a copy of the consumers' offsets. The
-next start creates an empty log, whose queue offsets begin at 0. Of several shards, it changes only
-those without a log.
+--new-log is for a store whose log was deleted or is lost with its disk. Consume queues, index,
+timer and checkpoint are moved to the store's folder agena/old-log, with a copy of the consumers'
+offsets. The next start creates an empty log, whose queue offsets begin at 0; with a tier, it
+restores the log from there. Of several shards, it changes only those without a log.
 `
 
 interface RepairArguments extends LogFolderArguments {

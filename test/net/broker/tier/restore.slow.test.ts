@@ -1,27 +1,19 @@
 /** What a broker has after it has lost its disk, besides its messages. */
-import { readdirSync, statSync } from 'node:fs'
+import { statSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { encodeProperties } from '../../../../engine/format/properties-codec.ts'
-import { DECISION_FILES, PROGRESS_FILES } from '../../../../engine/tier/saved-tables.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { TIMER_TOPIC } from '../../../../net/protocol/system-topics.ts'
 import { sendFields } from '../../../helpers/running-standalone.ts'
 import { COMMIT, PRODUCER_GROUP, ROLLBACK } from '../../../helpers/transactions.ts'
+import { uncataloguedFiles } from '../../../helpers/uncatalogued-files.ts'
 import { until } from '../../../helpers/until.ts'
 import type { Subscription } from '../pop/pop-broker.ts'
 import { commit } from '../retention/losses.ts'
 import { bodies, textsOf, tieredBroker } from './tiered-broker.ts'
 
 const HOUR_MS = 3_600_000
-/** Files that a start rebuilds, or that a restore writes from the manifest. */
-const DERIVED = [
-  /\.bak$/,
-  /^config\/timer(check|metrics)$/,
-  /^agena\/(reserve|durable|blocks-\d+|making-.*)$/,
-  /^agena\/(built-with|clock-steps|deleted|end|identity|index|log-folders)\.json$/,
-  /^agena\/(needed|queue-ends|queue-files|scrub|tier)\.json$/,
-]
 
 /** @returns a function that ends the transaction */
 async function sendHalf({ ask, topic }: Subscription, body: string) {
@@ -69,13 +61,7 @@ test('topics, groups, users and offsets, and every other table', async () => {
   await reader.send(['later'], { TIMER_DELAY_SEC: 100 })
   await reader.demand(RequestCode.DELETE_TOPIC_IN_BROKER, { topic: reader.topic })
   await running.broker.close()
-  const saved = new Set<string>([...DECISION_FILES, ...PROGRESS_FILES])
-  const files = ['config', 'agena'].flatMap((folder) =>
-    readdirSync(join(running.folder.path, folder)).map((name) => `${folder}/${name}`),
-  )
-  expect(
-    files.filter((name) => !saved.has(name) && !DERIVED.some((one) => one.test(name))),
-  ).toEqual([])
+  expect(uncataloguedFiles(running.folder.path)).toEqual([])
 })
 
 test.each([
