@@ -246,7 +246,7 @@ export const STORE_FILES = {
     kind: 'summary',
     content: 'where the deleted messages of each queue end',
     ifLost: 'rebuilt from intact queues',
-    codec: listOf(rowOf(isTopic, isCount, isCount, isCount, isFlag)),
+    codec: listOf(rowOf(isTopic, isCount, isCount, isInteger, isFlag)),
     remedy: 'restore it from a backup, or remove it and let empty queues start at offset 0',
   },
   'agena/stream-ends': {

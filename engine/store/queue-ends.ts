@@ -55,7 +55,7 @@ export class QueueEnds {
     if (rows === undefined) return
     const deleted = new DeletedTopics(files, place.workDirectory)
     for (const [topic, queueId, endOffset, lastRecordOffset, keepsBatches] of rows) {
-      if (endOffset === 0) continue
+      if (endOffset === 0 || lastRecordOffset < 0) continue
       const end = { topic, queueId, endOffset, lastRecordOffset, keepsBatches }
       const untilOffset = deleted.untilOffsetOf(end.topic)
       if (end.lastRecordOffset < untilOffset) this.#deletionOffsets.push(untilOffset)

@@ -55,6 +55,13 @@ export class KvConfigs {
     return this.#change(namespace, (values) => values.delete(key))
   }
 
+  /** Reads the file again. @throws as {@link open} */
+  reload(): Promise<void> {
+    return this.#changes.run(async () => {
+      if (this.#path !== undefined) this.#table = await readTable(this.#path)
+    })
+  }
+
   /** Resolves when all changes so far are written or have failed. */
   settled(): Promise<void> {
     return this.#changes.settled()

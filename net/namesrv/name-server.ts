@@ -103,6 +103,11 @@ export class NameServer extends Lifecycle {
     return this.#listening.address
   }
 
+  /** @internal For a file in the store of a broker, whose start may have restored it from a tier. */
+  reloadKvConfigs(): Promise<void> {
+    return this.#context.kvConfigs.reload()
+  }
+
   /**
    * Changes settings until the server closes: all of them, or none if one of them is invalid.
    * @throws {NameServerError} `NAMESRV_OPTION_INVALID`, also for one that only a start reads

@@ -172,8 +172,10 @@ async function start(options: StandaloneOptions, data?: Closable): Promise<Stand
     const extras = { logger, configFile, onScanProgress }
     const store = options.temporary === true ? onSharedDisk(config.store) : config.store
     broker = await Broker.start({ ...config, namesrvAddresses, store }, extras)
+    await nameServer.reloadKvConfigs()
     return new Standalone(nameServer, broker, data)
   } catch (error) {
+    await broker?.close()
     await nameServer.close()
     throw error
   }

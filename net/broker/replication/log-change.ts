@@ -31,8 +31,7 @@ export async function finishLogChange(store: ClosedStore): Promise<void> {
   if (change === undefined) return
   const { divergence, segmentBytes, usedUntilOffset } = change
   const { offset, lastTimestampMs = 0, emptyQueues } = divergence
-  if (divergence.kind === 'cut')
-    endLogAt(store, { offset, lastTimestampMs, usedUntilOffset })
+  if (divergence.kind === 'cut') endLogAt(store, { offset, lastTimestampMs, usedUntilOffset })
   else restartLogAt(store, { offset, emptyQueues, segmentBytes })
   await unlink(pathIn(store))
 }

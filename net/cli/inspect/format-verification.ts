@@ -10,6 +10,9 @@ export function formatVerification(report: VerificationReport): string {
     ...queueLines(report),
     ...indexLines(report),
     ...tailLines(report),
+    ...report.corruptFiles.map(({ file, isDamage, consequence }) => {
+      return `${isDamage ? 'CORRUPT' : 'NOTE'}: ${file} cannot be read: ${consequence}`
+    }),
     ...report.notes.map((note) => `NOTE: ${note}`),
     ...(startError ? [`A start fails: ${startError.message} (${startError.code})`] : []),
     summary(report),

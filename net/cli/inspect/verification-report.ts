@@ -7,6 +7,7 @@ import { type DamageReport, reportDamage } from '../../../engine/verify/damage-r
 import type { IndexDamage } from '../../../engine/verify/index-verify.ts'
 import type { QueueDamage } from '../../../engine/verify/queue-verify.ts'
 import type { StoreVerification } from '../../../workers/recovery/verify-store.ts'
+import { type CorruptFile, findCorruptFiles } from './corrupt-files.ts'
 
 export interface IndexDamageReport extends IndexDamage {
   readonly file: string
@@ -33,6 +34,8 @@ export interface VerificationReport {
   readonly isIndexVerified: boolean
   /** The error with which a start fails; undefined when the store starts. */
   readonly startError: { readonly code: string; readonly message: string } | undefined
+  /** Files beside the log that cannot be read. Derived and local ones do not count as damage. */
+  readonly corruptFiles: readonly CorruptFile[]
   /** Further information, as sentences. */
   readonly notes: readonly string[]
 }
@@ -53,9 +56,11 @@ export function verificationReport(
   const torn = segments.find(({ tornTail }) => tornTail && tornTail.offset !== lostEnd?.offset)
   const queueDamageCount = countOf(damagedQueues)
   const indexDamageCount = countOf(indexFiles)
+  const corruptFiles = findCorruptFiles(files, layout.root)
+  const hasLostFile = corruptFiles.some(({ isDamage }) => isDamage)
   return {
     directory,
-    isDamaged: damages.length + queueDamageCount + indexDamageCount > 0,
+    isDamaged: hasLostFile || damages.length + queueDamageCount + indexDamageCount > 0,
     segmentCount: segments.length,
     hashedSegmentCount: segments.filter(({ hashes }) => hashes === 'compared').length,
     recordCount: segments.reduce((sum, { recordCount }) => sum + recordCount, 0),
@@ -70,6 +75,7 @@ export function verificationReport(
     areQueuesVerified: verification.areQueuesVerified,
     isIndexVerified: verification.isIndexVerified,
     startError: startError && { code: startError.code, message: startError.message },
+    corruptFiles,
     notes: notesOf(verification),
   }
 }

@@ -78,6 +78,7 @@ export class ReplicatedStandalone extends Lifecycle {
       for (const brokers of plan) {
         await Promise.all(brokers.map((broker) => started.#startBroker(broker, logger)))
       }
+      await nameServer.reloadKvConfigs()
       started.markOpen()
       return started
     } catch (error) {

@@ -9,6 +9,7 @@ import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { ResponseCode } from '../../../../net/protocol/response-code.ts'
 import { NAMES } from '../../../helpers/broker-group.ts'
 import { pullFields } from '../../../helpers/running-standalone.ts'
+import { uncataloguedFiles } from '../../../helpers/uncatalogued-files.ts'
 import { until } from '../../../helpers/until.ts'
 import { Trio } from './group-requests.ts'
 
@@ -40,6 +41,8 @@ test('a master with a new log copies the messages back', async () => {
   await trio.send('Orders', 'new')
   expect(await trio.read('Orders')).toEqual(['old', 'new'])
   expect(trio.log.join('\n')).toContain('but was confirmed up to')
+  await stopAll(trio)
+  expect(NAMES.flatMap((name) => uncataloguedFiles(trio.path(name)))).toEqual([])
 })
 
 test('a slave with a new log does not lead after all members were killed', async () => {

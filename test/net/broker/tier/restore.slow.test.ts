@@ -1,11 +1,17 @@
 /** What a broker has after it has lost its disk, besides its messages. */
-import { statSync } from 'node:fs'
+import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
+import { nodeFileSystem } from '../../../../engine/file/node-file-system.ts'
 import { encodeProperties } from '../../../../engine/format/properties-codec.ts'
+import { beginNewLog } from '../../../../engine/store/new-log.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { TIMER_TOPIC } from '../../../../net/protocol/system-topics.ts'
-import { sendFields } from '../../../helpers/running-standalone.ts'
+import { RemotingClient } from '../../../../net/remoting/remoting-client.ts'
+import { startStandalone } from '../../../../net/standalone/standalone.ts'
+import { requestOf } from '../../../helpers/request-of.ts'
+import { SMALL_STORE, sendFields } from '../../../helpers/running-standalone.ts'
+import { temporaryFolder } from '../../../helpers/temporary-folder.ts'
 import { COMMIT, PRODUCER_GROUP, ROLLBACK } from '../../../helpers/transactions.ts'
 import { uncataloguedFiles } from '../../../helpers/uncatalogued-files.ts'
 import { until } from '../../../helpers/until.ts'
@@ -61,6 +67,50 @@ test('topics, groups, users and offsets, and every other table', async () => {
   await reader.send(['later'], { TIMER_DELAY_SEC: 100 })
   await reader.demand(RequestCode.DELETE_TOPIC_IN_BROKER, { topic: reader.topic })
   await running.broker.close()
+  expect(uncataloguedFiles(running.folder.path)).toEqual([])
+})
+
+test('the KV configs of its own name server', async () => {
+  using folder = temporaryFolder('tier')
+  await using client = new RemotingClient()
+  const dataDirectory = join(folder.path, 'data')
+  const store = { ...SMALL_STORE, tier: join(folder.path, 'tier') }
+  const broker = { store, haListenEnable: false, grpcServerEnable: false }
+  const ask = async (code: number, more = {}) => {
+    await using running = await startStandalone({
+      dataDirectory,
+      namesrvPort: 0,
+      brokerPort: 0,
+      broker,
+    })
+    const request = requestOf(code, { namespace: 'n', key: 'k', ...more })
+    return await client.invoke(running.nameServerAddress, request, 10_000)
+  }
+  await ask(RequestCode.PUT_KV_CONFIG, { value: 'v' })
+  rmSync(dataDirectory, { recursive: true })
+  expect((await ask(RequestCode.GET_KV_CONFIG)).extFields.get('value')).toBe('v')
+})
+
+test('the log and its timers after a repair, with the later decisions of the store', async () => {
+  await using tiered = await tieredBroker()
+  const { running } = tiered
+  const at = (name: string) => join(running.folder.path, name)
+  const reader = await running.subscribe()
+  await reader.send(bodies(25))
+  await reader.send(['timer'], { TIMER_DELAY_SEC: 30, UNIQ_KEY: 'a' })
+  await running.broker.close()
+  const topics = readFileSync(at('config/topics.json'), 'utf8')
+  writeFileSync(at('config/topics.json'), topics.replace('"topicConfigTable":{', '$&"Late":{},'))
+  rmSync(at('commitlog'), { recursive: true })
+  beginNewLog(nodeFileSystem(), running.folder.path, { isDryRun: false })
+  const timerFiles = ['timerwheel', 'timerlog', 'config/timercheck', 'config/timermetrics']
+  expect(timerFiles.filter((name) => existsSync(at(name)))).toEqual([])
+  await running.open()
+  running.nowMs += 60_000
+  await until(() => running.broker.store.maxQueueOffset(reader.topic, 0) === 26)
+  expect(textsOf(await tiered.pullAll(reader))).toEqual([...bodies(25), 'timer'])
+  await reader.demand(RequestCode.GET_TOPIC_CONFIG, { topic: 'Late', lo: false })
+  await tiered.tier().upload()
   expect(uncataloguedFiles(running.folder.path)).toEqual([])
 })
 

@@ -4,7 +4,7 @@
  * Method: tables in folders of their own, compared with a folder that a broker of Apache RocketMQ
  * 5.5.0 wrote.
  */
-import { mkdirSync, readFileSync, statSync } from 'node:fs'
+import { mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
@@ -293,4 +293,9 @@ test('a topic knows its queues and what may be done with it', () => {
     false,
   ])
   expect([topic.isReadable, topic.isWritable]).toEqual([true, false])
+})
+
+test.each(['readQueueNums', 'writeQueueNums', 'perm'])('a null for %s is an error', (name) => {
+  writeFileSync(join(folder.path, 'topics.json'), `{"topicConfigTable":{"T":{"${name}":null}}}`)
+  expect(open).toThrow(`T.${name}`)
 })
