@@ -103,7 +103,7 @@ export class NameServer extends Lifecycle {
     return this.#listening.address
   }
 
-  /** @internal For a file in the store of a broker, whose start may have restored it from a tier. */
+  /** @internal For a file in a broker's store, whose start may have restored it from a tier. */
   reloadKvConfigs(): Promise<void> {
     return this.#context.kvConfigs.reload()
   }

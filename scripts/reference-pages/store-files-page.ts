@@ -17,17 +17,19 @@ export function storeFilesPage(): string {
   const head = ['file', 'content', 'if missing or corrupt', 'backup', 'tier', 'new log']
   const sections = Object.entries(SECTIONS).map(([kind, [title, text]]) => {
     const rows = storeFiles((file) => file.kind === kind).map(cellsOf)
-    return `## ${title}\n\n${text}\n\n${markdownTable(head, rows)}\n`
+    return `## ${title}\n\n${text}\n\n${markdownTable(head, rows, Number.POSITIVE_INFINITY)}\n`
   })
   return `# Files of a store
 
 <!-- Generated from engine/file/store-files.ts. -->
 
-The log is in \`commitlog/\`, in segments that are named by their first physical offset. Only Agena uses the folder \`agena\`.
+The log is in \`commitlog/\`, in segments that are named by their first physical offset. Only Agena
+uses the folder \`agena\`.
 
-The columns say whether a [backup](operating.md#backup-and-restore) and a [tier](tiered-storage.md) have a file, and whether
-\`agena store repair --new-log\` moves or copies it to \`agena/old-log\`. A backup also copies files that are not listed here.
-The broker keeps the previous content of a table as \`.bak\`. If both are corrupt, its start fails.
+The columns say whether a [backup](operating.md#backup-and-restore) and a [tier](tiered-storage.md)
+have a file, and whether \`agena store repair --new-log\` moves or copies it to \`agena/old-log\`.
+A backup also copies files that are not listed here. The broker keeps the previous content of a
+table as \`.bak\`. If both are corrupt, its start fails.
 
 ${sections.join('\n')}`
 }

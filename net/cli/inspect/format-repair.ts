@@ -32,7 +32,7 @@ export function formatNewLog(
   { isDryRun }: { readonly isDryRun: boolean },
 ): string {
   const next = hadTier
-    ? 'the next start restores the log from the tier; with an empty tier or none, it begins a new log'
+    ? 'the next start restores the log from the tier; without one, it begins a new log'
     : 'the next start begins a new log'
   const lines = [
     ...moved.map((path) => `${path} goes to ${folder}`),

@@ -38,6 +38,7 @@ const CORRUPTIONS: Record<string, (text: string) => string> = {
 const files = nodeFileSystem()
 const folder = temporaryFolder('store-files')
 const original = join(folder.path, 'original')
+const unknownWhileOpen: string[] = []
 {
   await using store = await openStore(original, { ...OPTIONS, publishWritten: true })
   await store.commit([{ topic: 'quiet', stream: 's', body: 'a', keys: ['k'] }], {
@@ -47,7 +48,7 @@ const original = join(folder.path, 'original')
     await store.append({ topic: 'T', body: 'x'.repeat(3000) })
   await store.queue('T').truncate({ from: 6 })
   await store.trim({ before: 4 * OPTIONS.segmentBytes })
-  expect(uncataloguedFiles(original)).toEqual([])
+  unknownWhileOpen.push(...uncataloguedFiles(original))
 }
 afterAll(() => folder[Symbol.dispose]())
 
@@ -61,8 +62,8 @@ function edited(edit: (text: string) => string, names: readonly string[] = NAMES
   return storeLayout(root)
 }
 
-test('a closed store of the library has only files of the catalogue', () => {
-  expect(uncataloguedFiles(original)).toEqual([])
+test('a store of the library has only files of the catalogue', () => {
+  expect([...unknownWhileOpen, ...uncataloguedFiles(original)]).toEqual([])
 })
 
 test('reformatted files with a byte order mark mean the same', async () => {
