@@ -134,7 +134,10 @@ export class BrokerLoad implements Load {
     this.#scheduled.push(name)
   }
 
-  /** Pulls from the start, until it has `end` messages and the broker has no more. */
+  /**
+   * Pulls from the start, until it has `end` messages and the broker has no more. A read-only store
+   * still builds its queues, or a pull says why it cannot.
+   */
   async #pull(topic: string, end = 0): Promise<StoredMessage[]> {
     const messages: StoredMessage[] = []
     for (let queueOffset = 0; ; ) {
@@ -142,7 +145,7 @@ export class BrokerLoad implements Load {
       const next = Number(response.extFields.get('nextBeginOffset') ?? queueOffset)
       messages.push(...messagesIn(response.body, { checkCrc: true }))
       if (next <= queueOffset) {
-        if (next >= end || this.#trial.isReadOnly) return messages
+        if (next >= end) return messages
         ok(response.code !== ResponseCode.TOPIC_NOT_EXIST, `${topic} is lost`)
         await sleep(POLL_MS)
       }
