@@ -12,6 +12,9 @@ export interface ConsumeSource {
   /** Removes consumed messages from `processQueue`, and advances the offset to commit. `nowMs` is
    *  by `performance.now`, and saves a reading of the clock. */
   readonly complete: (messages: readonly PulledMessage[], nowMs?: number) => void
+  /** Given when the messages of a paused topic need not wait in memory. Takes care that those from
+   *  `offset` on are pulled again. */
+  readonly setAside?: ((topic: string, offset: number) => void) | undefined
 }
 
 /** Takes the messages of sources. */
@@ -148,11 +151,18 @@ export class Dispatcher implements MessageTarget {
     this.#onReady()
   }
 
-  /** Blocks a lane that it finds paused. */
+  /** Blocks or empties a lane that it finds paused. */
   #isReady(lane: Lane): boolean {
     if (lane.blockCount > 0 || lane.waiting.size === 0) return false
     if (!this.#pauses?.has(lane.topic)) return true
-    void this.#pauses.resumed(lane.topic).then(this.block(lane))
+    const { source, topic, waiting } = lane
+    if (source.setAside === undefined) void this.#pauses.resumed(topic).then(this.block(lane))
+    else {
+      const messages = Array.from({ length: waiting.size }, () => waiting.shift()!)
+      const first = messages.reduce((min, { queueOffset }) => Math.min(min, queueOffset), Infinity)
+      source.setAside(topic, first)
+      source.complete(messages)
+    }
     return false
   }
 }

@@ -1,24 +1,29 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Deferred, deferred } from '../../../engine/base/deferred.ts'
-import type { PopResult, PopSource } from '../pop/pop-source.ts'
+import { MIB } from '../../../engine/base/units.ts'
+import type { PoppedMessage, PopSource } from '../pop/pop-source.ts'
 
 /** Options of a {@link PopFeed}. */
 export interface PopFeedOptions {
   readonly source: PopSource
   readonly countMax: number
   readonly invisibleMs: number
-  /** Whether the consumer can hold more messages of this feed. */
+  /** Whether the consumer can hold a larger number of messages of this feed. */
   readonly hasRoom: (feed: PopFeed) => boolean
+  /** Limit of {@link PopFeed.heldBytes}, which one message may exceed. */
+  readonly bytesMax: () => number
   /** Resolves when the consumer is not paused. */
   readonly resumed: () => Promise<void>
   /** Takes the messages of a pop that lasted `ms` milliseconds. */
-  readonly accept: (feed: PopFeed, result: PopResult, ms: number) => void
+  readonly accept: (feed: PopFeed, messages: readonly PoppedMessage[], ms: number) => void
 }
 
 /** Longest time that a broker holds a pop, in milliseconds, as with Java's push consumer. */
 const WAIT_MS = 15_000
 /** Pause after a wait without a message, in milliseconds. A broker may end each wait at once. */
 const SPACING_MS = 10
+/** Size that the first pop expects: the default limit of a message. */
+const FIRST_MESSAGE_BYTES = 4 * MIB
 
 /** Pops from one source, one request after the other, until it is stopped. */
 export class PopFeed {
@@ -27,8 +32,10 @@ export class PopFeed {
   heldBytes = 0
   readonly #options: PopFeedOptions
   #isStopped = false
+  /** Size of the largest message in the last pop. A pop can ask only for a number of them. */
+  #messageBytes = FIRST_MESSAGE_BYTES
   #room: Deferred<void> | undefined
-  /** The last pop that the broker does not hold. It probably brings messages. */
+  /** The last release, or pop that the broker does not hold. It probably brings messages. */
   #promptPop: Promise<unknown> | undefined
 
   constructor(options: PopFeedOptions) {
@@ -58,7 +65,7 @@ export class PopFeed {
     for (let waitMs = 0; ; ) {
       await resumed()
       if (this.#isStopped) return
-      if (hasRoom(this)) {
+      if (hasRoom(this) && this.#freeBytes > 0) {
         const step = this.#step(waitMs)
         if (waitMs === 0) this.#promptPop = step
         waitMs = await step
@@ -71,18 +78,37 @@ export class PopFeed {
 
   /** Pops once, and returns the wait of the next pop. Never rejects. */
   async #step(waitMs: number): Promise<number> {
-    const { accept, countMax, invisibleMs, source } = this.#options
+    const { invisibleMs, source } = this.#options
+    const fitting = Math.ceil(this.#freeBytes / this.#messageBytes)
+    const countMax = Math.min(this.#options.countMax, fitting)
     const startedMs = performance.now()
     try {
       const result = await source.pop({ countMax, invisibleMs, waitMs })
       if (this.#isStopped) await source.release(result.messages)
-      else if (result.messages.length > 0) accept(this, result, performance.now() - startedMs)
+      else if (result.messages.length > 0) await this.#take(result.messages, startedMs)
       else if (waitMs > 0 && !result.hasMore) await pause(SPACING_MS)
       return result.hasMore ? 0 : WAIT_MS
     } catch (error) {
       if (!this.#isStopped) await pause(source.noteFailure(error))
       return WAIT_MS
     }
+  }
+
+  /** Releases what does not fit, because the messages are larger than those before. */
+  async #take(messages: readonly PoppedMessage[], startedMs: number): Promise<void> {
+    const { accept, source } = this.#options
+    this.#messageBytes = Math.max(...messages.map(({ pulled }) => pulled.memoryBytes))
+    let [count, freeBytes] = [0, this.#freeBytes]
+    do freeBytes -= messages[count++]!.pulled.memoryBytes
+    while (count < messages.length && freeBytes > 0)
+    accept(this, messages.slice(0, count), performance.now() - startedMs)
+    if (count === messages.length) return
+    this.#promptPop = source.release(messages.slice(count))
+    await this.#promptPop
+  }
+
+  get #freeBytes(): number {
+    return this.#options.bytesMax() - this.heldBytes
   }
 }
 

@@ -29,6 +29,10 @@ export interface WaitingMessage {
   readonly memoryBytes: number
 }
 
+export function memoryOf(messages: readonly WaitingMessage[]): number {
+  return messages.reduce((sum, { memoryBytes }) => sum + memoryBytes, 0)
+}
+
 /** Stands in place of the size when a message is consumed. */
 const DONE = -1
 

@@ -7,7 +7,7 @@
  *
  * A broker with a lower limit of its own, such as RocketMQ's, is never asked for much more.
  */
-import type { QueueLimits, WaitingMessage } from './process-queue.ts'
+import { memoryOf, type QueueLimits, type WaitingMessage } from './process-queue.ts'
 
 /** The largest `pullBatchSize` that Java's consumer accepts. */
 const GROWN_COUNT_MAX = 1024
@@ -58,8 +58,7 @@ export class PullSize {
 /** How many messages like these one pull may bring. */
 function fitting(messages: readonly WaitingMessage[], limits: QueueLimits): number {
   const { countMax, bytesMax, spanMax, busyCountMax = 0 } = limits
-  const meanBytes =
-    messages.reduce((sum, { memoryBytes }) => sum + memoryBytes, 0) / messages.length
+  const meanBytes = memoryOf(messages) / messages.length
   const byCount = (countMax - busyCountMax) * COUNT_SHARE
   return Math.floor(Math.min(byCount, Math.min(bytesMax / meanBytes, spanMax) * EXCESS_SHARE))
 }

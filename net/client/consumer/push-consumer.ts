@@ -3,7 +3,7 @@ import { BackgroundLifecycle } from '../../../engine/base/background-lifecycle.t
 import { checkedText } from '../instance/arguments.ts'
 import type { MessageQueue } from '../message/message-queue.ts'
 import { unwrapNamespace, unwrapQueue, wrapNamespace } from '../message/namespace.ts'
-import { checkTopic, retryTopicOf } from '../message/resource-name.ts'
+import { checkTopic, isRetryTopic, retryTopicOf } from '../message/resource-name.ts'
 import { warnUnknownOptions } from '../producer/unknown-fields.ts'
 import { consumeDirectly } from './consume-directly.ts'
 import { queueLimitsOf } from './consumer-options.ts'
@@ -13,6 +13,7 @@ import { DropFailed } from './drop-failed.ts'
 import { GroupMember, type OrderOptions, type PopOptions } from './group-member.ts'
 import { ListenerCalls } from './listener-calls.ts'
 import { ListenerLog } from './listener-log.ts'
+import { PausedRetries } from './paused-retries.ts'
 import { CONSUME_POP } from './pop-options.ts'
 import type { QueueLimits } from './process-queue.ts'
 import { type PullCounts, pullCountsOf } from './pull-size.ts'
@@ -24,8 +25,9 @@ import {
   reconsumeTimesMaxOf,
 } from './push-options.ts'
 import { PushPopping, withoutManualCommits } from './push-popping.ts'
-import { QueueBuffer } from './queue-buffer.ts'
+import { QueueBuffer, type QueueBufferOptions } from './queue-buffer.ts'
 import { ALL_TOPICS } from './queue-pauses.ts'
+import type { PullInto } from './queue-puller.ts'
 import { INNER_PRODUCER_GROUP, SendBack } from './send-back.ts'
 import type { Filter } from './subscription.ts'
 
@@ -83,7 +85,7 @@ export class PushConsumer extends BackgroundLifecycle {
           suspendMs: SUSPEND_MS,
           timeoutMs: PULL_TIMEOUT_MS,
         },
-        openSink: (queue, startOffset) => this.#openQueue(queue, startOffset),
+        openSink: (queue, startOffset, pullInto) => this.#openQueue(queue, startOffset, pullInto),
         properties: pushPropertiesOf(config),
         consumeDirectly: (record, brokerName) =>
           consumeDirectly(this.#calls, { record, brokerName, isOrderly: this.#isOrderly }),
@@ -112,7 +114,9 @@ export class PushConsumer extends BackgroundLifecycle {
       logger,
     })
     this.#consumption = this.#openConsumption()
-    if (this.#isPopping) this.#popping = new PushPopping(config, this.#member, this.#consumption)
+    if (this.#isPopping) {
+      this.#popping = new PushPopping(config, this.#member, this.#consumption, () => this.#limits())
+    }
     // Keeps the process alive until the consumer is closed.
     this.hold.begin()
     void this.closed.then(() => this.hold.end())
@@ -262,7 +266,7 @@ export class PushConsumer extends BackgroundLifecycle {
   }
 
   #limits(): QueueLimits {
-    const queueCount = this.#member.queues.count
+    const queueCount = this.#member.queues.count + (this.#popping?.feedCount ?? 0)
     if (this.#shared?.queueCount !== queueCount) {
       this.#shared = { queueCount, limits: this.#limitsOf(queueCount) }
     }
@@ -315,13 +319,16 @@ export class PushConsumer extends BackgroundLifecycle {
     return new SendBack(this.#member.instance, { group, reconsumeTimesMax })
   }
 
-  #openQueue(queue: MessageQueue, startOffset: number): QueueBuffer {
-    return new QueueBuffer({
+  #openQueue(queue: MessageQueue, startOffset: number, pullInto: PullInto): QueueBuffer {
+    const options: QueueBufferOptions = {
       queue,
       startOffset,
       limits: () => this.#limits(),
       target: this.#consumption,
       onProgress: (offset) => this.#member.store.set(queue, offset),
-    })
+    }
+    // An orderly listener's failures are repeated here, and do not fill the retry queue.
+    const isShared = isRetryTopic(queue.topic) && !this.#isOrderly
+    return isShared ? new PausedRetries(options, pullInto).buffer : new QueueBuffer(options)
   }
 }

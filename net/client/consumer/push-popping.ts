@@ -6,12 +6,12 @@ import { WorkInProgress } from '../instance/work-in-progress.ts'
 import { type MessageQueue, queueKey } from '../message/message-queue.ts'
 import type { PulledMessage } from '../message/pulled-messages.ts'
 import { type PopContext, type PoppedMessage, PopSource } from '../pop/pop-source.ts'
-import { queueLimitsOf } from './consumer-options.ts'
 import type { Consumption } from './consumption.ts'
 import type { GroupMember } from './group-member.ts'
 import { popContextOf } from './pop-context.ts'
 import { PopFeed } from './pop-feed.ts'
 import { PoppedBatch } from './popped-batch.ts'
+import type { QueueLimits } from './process-queue.ts'
 import {
   type MessageListener,
   type PushConsumerConfig,
@@ -38,6 +38,7 @@ export class PushPopping {
   readonly #config: PushConsumerConfig
   readonly #member: GroupMember
   readonly #consumption: Consumption
+  readonly #limits: () => QueueLimits
   readonly #context: PopContext
   readonly #feeds = new Set<PopFeed>()
   readonly #batches = new Set<PoppedBatch>()
@@ -46,10 +47,17 @@ export class PushPopping {
   readonly #renewalTask: PeriodicTask
   #isStopped = false
 
-  constructor(config: PushConsumerConfig, member: GroupMember, consumption: Consumption) {
+  /** @param limits those of each feed */
+  constructor(
+    config: PushConsumerConfig,
+    member: GroupMember,
+    consumption: Consumption,
+    limits: () => QueueLimits,
+  ) {
     this.#config = config
     this.#member = member
     this.#consumption = consumption
+    this.#limits = limits
     this.#context = popContextOf(member, config, config.invisibleMs)
     this.#renewalTask = new PeriodicTask({
       name: 'renewal of popped messages',
@@ -59,13 +67,18 @@ export class PushPopping {
     })
   }
 
-  /** Pops a topic from exactly these brokers. Messages that were popped are still consumed. */
+  get feedCount(): number {
+    return this.#feeds.size
+  }
+
+  /** Pops a topic from exactly these brokers, and releases the messages of the others. */
   assign(topic: string, brokerNames: ReadonlySet<string>): void {
     const missing = new Set(this.#isStopped ? [] : brokerNames)
     for (const feed of this.#feeds) {
       if (feed.source.topic !== topic || missing.delete(feed.source.brokerName)) continue
       this.#feeds.delete(feed)
       void this.#track(feed.stop())
+      for (const batch of this.#batches) if (batch.feed === feed) void this.#revoke(batch)
     }
     for (const brokerName of missing) this.#feeds.add(this.#openFeed(topic, brokerName))
   }
@@ -124,8 +137,9 @@ export class PushPopping {
       countMax: Math.min(pullCountMax, POP_MESSAGE_COUNT_MAX),
       invisibleMs,
       hasRoom: (feed) => this.#hasRoom(feed),
+      bytesMax: () => this.#limits().bytesMax,
       resumed: () => queues.pauses.resumed(topic),
-      accept: (feed, { messages }, ms) => {
+      accept: (feed, messages, ms) => {
         stats.recordPull(topic, messages.length, ms)
         for (const ofQueue of byQueue(messages)) this.#add(feed, ofQueue)
       },
@@ -133,11 +147,10 @@ export class PushPopping {
   }
 
   /** Takes little more than the listener can use, because other members may be idle. */
-  #hasRoom({ heldBytes, heldCount }: PopFeed): boolean {
+  #hasRoom({ heldCount }: PopFeed): boolean {
     const { batchSizeMax, consumeConcurrency, pullCountMax } = this.#config
-    const { bytesMax, countMax } = queueLimitsOf(this.#config, this.#feeds.size)
     const usable = consumeConcurrency * batchSizeMax + pullCountMax
-    return heldCount < Math.min(usable, countMax) && heldBytes < bytesMax
+    return heldCount < Math.min(usable, this.#limits().countMax)
   }
 
   #add(feed: PopFeed, messages: readonly PoppedMessage[]): void {
@@ -170,6 +183,12 @@ export class PushPopping {
   #batchOf(queue: MessageQueue): PoppedBatch | undefined {
     const key = queueKey(queue)
     return [...this.#batches].find((batch) => queueKey(batch.queue) === key)
+  }
+
+  /** No other member may get the messages of an orderly call in progress. */
+  async #revoke(batch: PoppedBatch): Promise<void> {
+    await this.#consumption.finish(batch)
+    this.#drop(batch)
   }
 
   /** Gives up a batch, and lets other members have its messages. */

@@ -1,4 +1,5 @@
 /** Goal: consumers that pop work with Agena's broker, in combination with other features. */
+import { once } from 'node:events'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { deferred } from '../../../../engine/base/deferred.ts'
 import { AdminClient } from '../../../../net/client/admin/index.ts'
@@ -7,6 +8,7 @@ import {
   Producer,
   PushConsumer,
   type PushConsumerOptions,
+  type ReceivedMessage,
   SimpleConsumer,
   silentLogger,
 } from '../../../../net/client/index.ts'
@@ -124,6 +126,63 @@ test('a stuck member holds few messages, and releases them at its close', async 
   await until(() => bodies.length >= 100)
   expect(bodies.sort()).toEqual(sent.sort())
 })
+
+test.each(['concurrently', 'orderly'] as const)(
+  'an unsubscribe aborts the call, and releases the messages that wait: %s',
+  async (consumeMode) => {
+    const sent = texts('job', 5)
+    const topic = await filledTopic(sent)
+    const signals: AbortSignal[] = []
+    await using leaving = await push(topic, {
+      consumeMode,
+      consumeConcurrency: 1,
+      onMessage: async (_, { signal }) => {
+        signals.push(signal!)
+        await once(signal!, 'abort')
+        return 'success'
+      },
+    })
+    await until(() => signals.length > 0)
+    await leaving.unsubscribe(topic)
+    expect(signals[0]!.reason).toMatchObject({ code: 'CLIENT_QUEUE_NOT_ASSIGNED' })
+    const bodies: string[] = []
+    await using _ = await push(topic, { consumeMode, onMessage: collectInto(bodies) })
+    // The result of an orderly call still counts.
+    const rest = consumeMode === 'orderly' ? sent.slice(1) : sent
+    await until(() => bodies.length >= rest.length)
+    expect(bodies.sort()).toEqual(rest)
+    expect(signals).toHaveLength(1)
+  },
+)
+
+test.each([
+  ['concurrently', 0],
+  ['concurrently', 2],
+  ['orderly', 2],
+] as const)(
+  'popped messages stay within the memory limit: %s, after %i small ones',
+  async (consumeMode, smallCount) => {
+    const large = texts('x'.repeat(100_000), 9)
+    const topic = await filledTopic([...texts('small', smallCount), ...large])
+    const batches: (readonly ReceivedMessage[])[] = []
+    await using _ = await push(topic, {
+      consumeMode,
+      batchSizeMax: 32,
+      totalBytesMax: 250_000,
+      onMessage: async (messages) => {
+        batches.push(messages.filter(({ body }) => body.length > 100_000))
+        return 'success'
+      },
+    })
+    await until(() => batches.flat().length >= large.length)
+    expect(Math.max(...batches.map(({ length }) => length))).toBeLessThanOrEqual(3)
+    const order = batches.flat().map(({ body }) => large.indexOf(body.toString()))
+    expect(consumeMode === 'orderly' ? order : order.sort((a, b) => a - b)).toEqual([
+      ...large.keys(),
+    ])
+    expect(batches.flat().filter(({ reconsumeTimes }) => reconsumeTimes > 0)).toHaveLength(0)
+  },
+)
 
 test('a group that changes from pull to pop keeps its offsets and its retries', async () => {
   const topic = await filledTopic(['consumed', 'failed'])
