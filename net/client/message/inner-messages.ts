@@ -11,7 +11,7 @@ import { PropertyName } from '../../../engine/format/message-const.ts'
 import { INNER_BATCH_FLAG, NEED_UNWRAP_FLAG } from '../../../engine/format/sys-flag.ts'
 import type { ReceivedMessage } from './message.ts'
 import { PropertyReader } from './property-reader.ts'
-import { keysIn } from './received-records.ts'
+import { splitKeys } from './received-records.ts'
 
 const INNER_BATCH_FLAGS = INNER_BATCH_FLAG | NEED_UNWRAP_FLAG
 const VIEW = createBatchMessageView()
@@ -51,7 +51,7 @@ function messageOf(
     messageId: properties.get(PropertyName.UNIQ_CLIENT_MESSAGE_ID_KEYIDX) ?? batch.offsetMessageId,
     body: batch.body.subarray(VIEW.bodyStart, VIEW.bodyEnd),
     tags: properties.get(PropertyName.TAGS),
-    keys: keysIn(properties),
+    keys: splitKeys(properties.get(PropertyName.KEYS)),
     properties,
     flag: VIEW.flag,
   }

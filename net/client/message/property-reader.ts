@@ -1,5 +1,6 @@
 import { dataViewOf } from '../../../engine/base/data-view.ts'
 import { PropertyNames } from './property-names.ts'
+import { TextCache } from './text-cache.ts'
 
 // The separators of properties-codec.ts. Node loads a constant of another module at each use.
 const NAME_VALUE_SEPARATOR = 0x01
@@ -9,13 +10,24 @@ const WORD_BYTES = 4
 const LOW_BITS = 0x0101_0101
 const HIGH_BITS = 0x8080_8080 | 0
 const NAMES = new PropertyNames()
+const TAG_TEXTS = new TextCache()
+/** The names of {@link FieldProperties}, as words. */
+const [TAGS, KEYS, UNIQ, _KEY] = ['TAGS', 'KEYS', 'UNIQ', '_KEY'].map((text) =>
+  Buffer.from(text).readInt32LE(),
+)
 
-const TO_JSON = {
-  value(this: Map<string, string>) {
-    return Object.fromEntries(this)
-  },
-  configurable: true,
-  writable: true,
+/** The properties that are also fields of a message. */
+export interface FieldProperties {
+  readonly tags: string | undefined
+  readonly keys: string | undefined
+  readonly uniqueId: string | undefined
+}
+
+/** A getter is defined faster than a field, which needs a slot. */
+const TO_JSON = { get: () => toJson, configurable: true }
+
+function toJson(this: Map<string, string>): Record<string, string> {
+  return Object.fromEntries(this)
 }
 
 /** Lets `JSON.stringify` show the entries. A subclass would not deep-equal a plain `Map`. */
@@ -59,6 +71,36 @@ export class PropertyReader {
     return showInJson(properties)
   }
 
+  /** Finds three of the properties that {@link read} returns, and skips the others. */
+  readFields(start: number, end: number): FieldProperties {
+    const buffer = this.#buffer
+    const view = this.#view
+    const latin1 = buffer.toString('latin1', start, end)
+    let tags: string | undefined
+    let keys: string | undefined
+    let uniqueId: string | undefined
+    for (let at = start, valueEnd = 0; at + WORD_BYTES < end; at = valueEnd + 1) {
+      const word = view.getInt32(at, true)
+      if (word !== TAGS && word !== KEYS && word !== UNIQ) {
+        valueEnd = separatorFrom(view, at, end)
+        continue
+      }
+      valueEnd = this.#valueEnd(at, end)
+      const nameEnd = at + (word === UNIQ ? 2 * WORD_BYTES : WORD_BYTES)
+      if (nameEnd + 1 >= valueEnd || buffer[nameEnd] !== NAME_VALUE_SEPARATOR) continue
+      if (word === TAGS) {
+        tags = TAG_TEXTS.read(buffer, view, nameEnd + 1, valueEnd)
+        continue
+      }
+      const value = this.#isAscii
+        ? latin1.slice(nameEnd + 1 - start, valueEnd - start)
+        : buffer.toString('utf8', nameEnd + 1, valueEnd)
+      if (word === KEYS) keys = value
+      else if (view.getInt32(at + WORD_BYTES, true) === _KEY) uniqueId = value
+    }
+    return { tags, keys, uniqueId }
+  }
+
   #newName(start: number, end: number): string {
     // V8 interns the keys of objects, and a Map compares interned strings by their address.
     const name = Object.keys({ [this.#buffer.toString('utf8', start, end)]: 0 })[0]!
@@ -96,6 +138,15 @@ export class PropertyReader {
     this.#isAscii = (bits & HIGH_BITS) === 0
     return at
   }
+}
+
+/** The next property separator, or `end` if the last word has it. */
+function separatorFrom(view: DataView, start: number, end: number): number {
+  for (let at = start; at + WORD_BYTES <= end; at += WORD_BYTES) {
+    const marks = marksOf(view.getInt32(at, true), PROPERTY_SEPARATOR)
+    if (marks !== 0) return at + firstMarked(marks)
+  }
+  return end
 }
 
 /** Sets the high bit of the first byte of `word` that equals `byte`, and perhaps of later ones. */

@@ -103,6 +103,8 @@ export async function decodePulled(
       }
     }
   }
+  // A program may transfer the buffer of a single message, and then read its properties.
+  records.isLazy = messages.length > 1
   // One message can keep the whole response in memory, with the records that were filtered out.
   const last = messages.at(-1)
   if (last !== undefined) last.memoryBytes += Math.max(0, body.length - keptBytes)

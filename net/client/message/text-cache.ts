@@ -28,6 +28,8 @@ export class TextCache {
   readonly #decode: Decode
   readonly #rows = new Array<Row | undefined>(ROW_COUNT).fill(undefined)
   #count = 0
+  /** Mostly the next text is the same, and needs no hash. */
+  #last: Row | undefined
 
   constructor(decode: Decode = decodeUtf8) {
     this.#decode = decode
@@ -38,6 +40,8 @@ export class TextCache {
     const bytes = end - start
     if (bytes > TEXT_BYTES_MAX) return this.#decode(buffer, start, end)
     const lastWord = lastWordOf(view, start, end)
+    if (this.#last !== undefined && isOf(this.#last, view, start, bytes, lastWord))
+      return this.#last.text
     let hash = Math.imul(lastWord ^ bytes, HASH_FACTOR)
     for (let at = start; at + I32_BYTES < end; at += I32_BYTES) {
       hash = Math.imul(hash ^ view.getInt32(at, true), HASH_FACTOR)
@@ -45,8 +49,9 @@ export class TextCache {
     for (let index = hash >>> (32 - ROW_BITS); ; index = (index + 1) % ROW_COUNT) {
       const row = this.#rows[index]
       if (row === undefined) return this.#add(index, buffer, view, start, end)
-      const isLike = row.bytes === bytes && row.lastWord === lastWord
-      if (isLike && hasWords(view, start, row.words)) return row.text
+      if (!isOf(row, view, start, bytes, lastWord)) continue
+      this.#last = row
+      return row.text
     }
   }
 
@@ -72,7 +77,9 @@ function lastWordOf(view: DataView, start: number, end: number): number {
   return word
 }
 
-function hasWords(view: DataView, start: number, words: readonly number[]): boolean {
+function isOf(row: Row, view: DataView, start: number, bytes: number, lastWord: number): boolean {
+  if (row.bytes !== bytes || row.lastWord !== lastWord) return false
+  const { words } = row
   for (let index = 0; index < words.length; index += 1) {
     if (view.getInt32(start + index * I32_BYTES, true) !== words[index]) return false
   }

@@ -133,6 +133,7 @@ test('the next consumer gets the retries of a paused topic', async () => {
   await place.consumers[0]!.close()
   const after = await place.collect()
   await until(() => after.includes('T'))
+  expect(before).toEqual(['U'])
 })
 
 test('a hung listener is aborted, and loses its slot', async () => {

@@ -58,6 +58,21 @@ test('agrees with the codec on bytes of any kind', () => {
   }
 })
 
+test('finds the same tags, keys and id as the codec', () => {
+  const random = new SeededRandom(26)
+  const pieces = ['TAGS', 'KEYS', 'UNIQ', '_KEY', 'UNIQ_KEY', 'x', '订']
+  const separators = ['\u0001', '\u0001', '\u0002', '\u0002', '']
+  const draw = (texts: readonly string[]): string => texts[random.below(texts.length)]!
+  for (let round = 0; round < 2000; round++) {
+    const text = Array.from({ length: 8 }, () => draw(pieces) + draw(separators)).join('')
+    const buffer = Buffer.from(text)
+    const end = buffer.length - random.below(8)
+    const all = decodeProperties(buffer, 0, end)
+    const expected = { tags: all.get('TAGS'), keys: all.get('KEYS'), uniqueId: all.get('UNIQ_KEY') }
+    expect(new PropertyReader(buffer).readFields(0, end)).toEqual(expected)
+  }
+})
+
 test('tells apart many names that begin alike, of any length', () => {
   const random = new SeededRandom(25)
   const names = Array.from({ length: 150 }, (_, length) => 'x'.repeat(length + 1)).flatMap(
