@@ -10,6 +10,8 @@ import type { LogScanner } from './log-scanner.ts'
 export interface ScannedQueue {
   readonly topic: string
   readonly queueId: number
+  /** @internal Queue offset of the first message that the scan met. */
+  readonly firstQueueOffset?: number
   /** Queue offset of the next message. */
   nextQueueOffset: number
   /** End of the queue's newest record, as a physical offset. */
@@ -42,6 +44,7 @@ export class ScannedQueues implements Iterable<ScannedQueue> {
     this.#queues.set(buffer, topicStart, topicEnd, queueId, {
       topic: buffer.toString('utf8', topicStart, topicEnd),
       queueId,
+      firstQueueOffset: queueOffset,
       nextQueueOffset,
       recordEnd,
       startOffset: isFirst ? physicalOffset : undefined,

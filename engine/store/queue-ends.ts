@@ -102,7 +102,7 @@ export class QueueEnds {
 
   /**
    * Creates the queues again whose files end before their saved end, in a closed store.
-   * @param scanned the queues with records in the part of the log that is built next
+   * @param scanned the queues to leave alone, because the log tells their offsets
    * @returns their number
    */
   restore(logStartOffset: number, scanned: readonly QueueKey[]): number {

@@ -199,9 +199,12 @@ function repairStore(
   ends.dropDeleted(logStartOffset)
   const present = dropDeleted(place, findings, result, queues)
   // Queue files are intact now, so the ends of queues can be looked up.
-  // With a tier, each queue has to show at once where its history ends.
-  const count = ends.restore(logStartOffset, place.config.tier === '' ? present : [])
-  if (count > 0) logger.warn(`restored the ends of ${count} empty queues, whose files were lost`)
+  // Each queue has to show at once where it starts. Without a tier, its saved end may be too old:
+  // RocketMQ deletes segments without saving it.
+  const isBehind = (queue: ScannedQueue): boolean =>
+    place.config.tier === '' && queue.firstQueueOffset !== ends.endOf(queue, logStartOffset)
+  const count = ends.restore(logStartOffset, present.filter(isBehind))
+  if (count > 0) logger.warn(`restored the offsets of ${count} queues, whose files were lost`)
   const restartOffsets = restartQueues(files, queuesPlace(place), present)
   const opened = openSegments(place, listing, { endOffset: result.endOffset, wasAborted })
   if (wasAborted) syncSegments(files, opened.segments, result.redoFromOffset)
