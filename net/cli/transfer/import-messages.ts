@@ -7,6 +7,7 @@ import { MIB } from '../../../engine/base/units.ts'
 import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
 import { type LogFolderOptions, storeLayout } from '../../../engine/file/store-layout.ts'
 import { withKnownFolders } from '../../../engine/store/found-store.ts'
+import { loadLibrarySettings } from '../../../engine/store/library-settings.ts'
 import { manifestCopyPath } from '../../../engine/store/tier-mark.ts'
 import { type LogStore, openStoreOf } from '../../../workers/library/log-store.ts'
 import { TextEncodingError } from '../../protocol/text-encoding.ts'
@@ -56,6 +57,7 @@ export async function importMessages(
   const appender = new BatchAppender(stores, onAppended)
   if (signal !== undefined) addAbortSignal(signal, input)
   const unknown = new Set<string>()
+  const isForLibrary = loadLibrarySettings(nodeFileSystem(), directory) !== undefined
   try {
     for await (const { number, text } of jsonLines(input)) {
       const onUnknown = (name: string): void => {
@@ -63,7 +65,7 @@ export async function importMessages(
         unknown.add(name)
         warn(`line ${number}: ${name} is left out: what is your own goes into properties`)
       }
-      const message = messageOn(number, () => importedMessage(text, topic, onUnknown))
+      const message = messageOn(number, () => importedMessage(text, topic, onUnknown, isForLibrary))
       if (appender.add(number, message)) await appender.append()
     }
   } catch (error) {

@@ -4,6 +4,7 @@ import { KEY_SEPARATOR, PropertyName } from '../../../engine/format/message-cons
 import { propertiesToString } from '../../../engine/format/properties-codec.ts'
 import { isStreamName, STREAM_NAME_BYTES_MAX } from '../../../engine/stream/stream-names.ts'
 import type { LogMessage } from '../../../workers/index.ts'
+import { checkQueue } from '../../../workers/library/arguments.ts'
 import { checkTopic, isRetryTopic } from '../../client/message/resource-name.ts'
 import { parseLooseJson } from '../../protocol/loose-json.ts'
 import { MESSAGE_MEMBERS } from '../message-json.ts'
@@ -26,12 +27,14 @@ type Members = Readonly<Record<string, unknown>>
 /**
  * The message of a line from `agena store export` or `agena consume --json`.
  * @param onUnknown called with each unknown member
+ * @param isForLibrary the store is the log library's, which has its own rule for topics
  * @throws {TransferError} `TRANSFER_LINE_INVALID`
  */
 export function importedMessage(
   line: string,
   topic: string | undefined,
   onUnknown: (name: string) => void,
+  isForLibrary = false,
 ): ImportedMessage {
   const members = parsed(line)
   for (const name of Object.keys(members)) {
@@ -46,7 +49,7 @@ export function importedMessage(
   properties.delete(PropertyName.KEYS)
   properties.delete(PropertyName.TAGS)
   return {
-    topic: topic ?? topicOf(members),
+    topic: topic ?? topicOf(members, isForLibrary),
     queueId: whole(members, 'queueId', 0, QUEUE_ID_MAX),
     shard: members['shard'] === undefined ? undefined : whole(members, 'shard', 0, QUEUE_ID_MAX),
     stream: streamOf(members),
@@ -90,11 +93,12 @@ function jsonOf(line: string): unknown {
 }
 
 /** Checks the topic as a client does, but accepts those of retries, which only brokers create. */
-function topicOf(members: Members): string {
+function topicOf(members: Members, isForLibrary: boolean): string {
   const topic = text(members, 'topic')
   if (isRetryTopic(topic)) return topic
   try {
-    checkTopic(topic, 'CLIENT_MESSAGE_ILLEGAL')
+    if (isForLibrary) checkQueue(topic)
+    else checkTopic(topic, 'CLIENT_MESSAGE_ILLEGAL')
     return topic
   } catch (error) {
     throw invalid(`${describeError(error)}; --topic gives another one`)
