@@ -118,11 +118,11 @@ export function optional<T>(shape: JsonShape<T>): JsonShape<T | undefined> {
   }
 }
 
-/** A member that reads as `fallback` when it is missing. In a file, null is an error. */
+/** A member that reads as `fallback` when it is missing. In a file, a null number is an error. */
 export function withDefault<T>(shape: JsonShape<T>, fallback: T): JsonShape<T> {
   return {
     read: (value, path, misspelt) => {
-      if (value === null && misspelt !== undefined) {
+      if (value === null && misspelt !== undefined && typeof fallback === 'number') {
         throw fieldInvalid(path, 'is null: give it a value, or leave it out for the default')
       }
       return isMissing(value) ? fallback : shape.read(value, path, misspelt)
