@@ -13,7 +13,7 @@ import { makeDurableDirectory } from '../file/durable-directory.ts'
 import { type FileSystem, readFully, writeFully } from '../file/file-system.ts'
 import type { Steps } from './stream-steps.ts'
 
-const HEAD_BYTES = 8
+export const BLOCK_HEAD_BYTES = 8
 const CRC_AT = 4
 
 export class BlockFile {
@@ -21,7 +21,7 @@ export class BlockFile {
   position: number
   readonly #files: FileSystem
   readonly #fd: number
-  readonly #head = Buffer.alloc(HEAD_BYTES)
+  readonly #head = Buffer.alloc(BLOCK_HEAD_BYTES)
 
   constructor(files: FileSystem, fd: number, position = 0) {
     this.#files = files
@@ -46,7 +46,7 @@ export class BlockFile {
    */
   read(target?: Buffer): Buffer | undefined {
     if (!this.#fill(this.#head, this.position)) return undefined
-    const start = this.position + HEAD_BYTES
+    const start = this.position + BLOCK_HEAD_BYTES
     const lengthBytes = this.#head.readUInt32LE(0)
     const bytesMax = target?.length ?? this.#files.sizeBytes(this.#fd) - start
     if (lengthBytes === 0 || lengthBytes > bytesMax) return undefined

@@ -9,7 +9,7 @@ import { EndsReserve } from './ends-reserve.ts'
 import type { LiveStreams } from './live-streams.ts'
 import { type LogBounds, StreamRecovery, tablePath } from './stream-recovery.ts'
 import type { Steps } from './stream-steps.ts'
-import { type TableMark, TableSnapshot } from './table-file.ts'
+import { renewTable, type TableMark, TableSnapshot } from './table-file.ts'
 import { CorruptStreamFile, UNIT_BYTES } from './unit-files.ts'
 
 /**
@@ -181,11 +181,16 @@ export class StreamKeeper {
   }
 
   *#dropCut(): Steps {
+    const { files, work, identity } = this.#streams.place
+    const saved = this.#saved
     this.#saved = undefined
     try {
       yield* this.#streams.dropFrom(this.#cutOffset)
+      // A table from before the cut still fits, and saving it again would cost all its streams.
+      if (saved === undefined || saved.endOffset > this.#cutOffset) return
+      if (renewTable(files, tablePath(work), identity()?.generation)) this.#saved = saved
     } catch (error) {
-      this.#noteCorrupt(error)
+      if (!isDiskFull(error)) this.#noteCorrupt(error)
     }
   }
 

@@ -1,13 +1,14 @@
 /**
  * A snapshot of the table of streams, in blocks with checksums:
  *
- *     root/agena/streams/table    header (JSON) | pages of rows | pages of names
+ *     root/agena/streams/table    header (JSON) | pages of rows | pages of names | generation
  *
- * It gets its name only when the log and the units that it refers to are durable.
+ * It gets its name only when the log and the units that it refers to are durable. Only the
+ * generation is ever overwritten.
  */
 import { dataViewOf } from '../base/data-view.ts'
 import { type FileSystem, openIfExists } from '../file/file-system.ts'
-import { BlockFile } from './checked-blocks.ts'
+import { BLOCK_HEAD_BYTES, BlockFile } from './checked-blocks.ts'
 import type { Steps } from './stream-steps.ts'
 import {
   NAME_PAGE_BYTES,
@@ -20,6 +21,9 @@ import {
 const VERSION = 2
 /** The same format, from a release whose replay could skip events. */
 const SUSPECT_VERSION = 1
+const GENERATION_BYTES = 8
+/** For a log without an identity. */
+const NO_GENERATION = -1
 
 /** What a table belongs to. */
 export interface TableMark {
@@ -81,7 +85,38 @@ export class TableSnapshot {
       file.write(table.namePages[page]!.subarray(0, nameEnd - page * NAME_PAGE_BYTES))
       yield
     }
+    writeGeneration(file, this.#header.generation)
   }
+}
+
+/**
+ * Makes a saved table count in a later generation, whose log has all that it covers. If this write
+ * is lost or torn, the streams are rebuilt.
+ * @returns false when the file is missing
+ */
+export function renewTable(files: FileSystem, path: string, generation?: number): boolean {
+  const fd = openIfExists(files, path, 'write')
+  if (fd === undefined) return false
+  try {
+    const position = files.sizeBytes(fd) - BLOCK_HEAD_BYTES - GENERATION_BYTES
+    writeGeneration(new BlockFile(files, fd, position), generation)
+    return true
+  } finally {
+    files.close(fd)
+  }
+}
+
+function writeGeneration(file: BlockFile, generation = NO_GENERATION): void {
+  const content = Buffer.alloc(GENERATION_BYTES)
+  content.writeDoubleLE(generation)
+  file.write(content)
+}
+
+/** NaN, which equals no generation, when the block is missing or corrupt. */
+function readGeneration(file: BlockFile): number | undefined {
+  const content = file.read()
+  const generation = content?.length === GENERATION_BYTES ? content.readDoubleLE() : Number.NaN
+  return generation === NO_GENERATION ? undefined : generation
 }
 
 export interface SavedTable {
@@ -125,5 +160,5 @@ function* readTable(file: BlockFile): Steps<SavedTable | undefined> {
     table.adoptRows(Math.min(PAGE_ROWS, count - table.count))
     yield
   }
-  return { table, mark: header, isSuspect }
+  return { table, mark: { ...header, generation: readGeneration(file) }, isSuspect }
 }

@@ -1,5 +1,5 @@
 /** Goal: streams keep their events and their ends in a store with threads, on a real disk. */
-import { cpSync, readdirSync, rmSync } from 'node:fs'
+import { cpSync, linkSync, readdirSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { silentLogger } from '../../../engine/base/logger.ts'
@@ -65,6 +65,31 @@ test('the end of a stream outlives its events and derived files, but not its top
   }
   await using store = await openStore(folder.path, SMALL)
   expect(await store.append({ topic, stream: 'old', body: '' })).toMatchObject({ streamOffset: 0 })
+})
+
+test.each([
+  { cutCount: 1, isKept: true },
+  { cutCount: 3, isKept: false },
+])('the saved table outlives a truncation only after its end: %o', async ({ cutCount, isKept }) => {
+  using folder = temporaryFolder('streams')
+  await fill(folder.path)
+  const table = join(folder.path, 'agena/streams/table')
+  // A file that is saved again loses this second name.
+  linkSync(table, join(folder.path, 'first-table'))
+  const killed = await openStore(folder.path, SMALL)
+  await killed.appendBatch(['kept', 'cut'].map((body) => ({ topic, stream: 'busy', body })))
+  await killed.truncate({ topic, from: 1005 - cutCount, splitCommit: true })
+  await killed.append({ topic, stream: 'old', body: 'later' })
+  await killed.flush()
+  await killed.destroy(new Error('killed'))
+  await using store = await ThreadedStore.open(folder.path, SMALL)
+  await store.streams?.whenIdle()
+  expect(statSync(table).nlink).toBe(isKept ? 2 : 1)
+  expect(await read(store, 'busy', 998)).toEqual(
+    isKept ? ['FOUND', 1000, '998', '999'] : ['FOUND', 999, '998'],
+  )
+  expect(await read(store, 'old', 3)).toEqual(['FOUND', 4, 'later'])
+  if (isKept) expect(await read(store, 'busy', 1000)).toEqual(['FOUND', 1001, 'kept'])
 })
 
 test('after a kill, a thread recovers a large log from its checkpoint on', async () => {
