@@ -31,6 +31,7 @@ import { loadCheckpoint, safeTimestampMs } from '../../engine/store/store-checkp
 import { PatientReads } from '../read/patient-reads.ts'
 import type { QueueName } from './arguments.ts'
 import { FollowedHistory } from './followed-history.ts'
+import { Followers } from './followers.ts'
 import { ForeignStreams } from './foreign-streams.ts'
 import type { LazyRecord } from './log-record.ts'
 import type {
@@ -47,10 +48,6 @@ import { closedError, type Pages } from './scan-pages.ts'
 import { SegmentFiles } from './segment-files.ts'
 import { listStreams, type NumberedStreams, rangeOfStream } from './stream-listing.ts'
 import { UnbuiltQueues } from './unbuilt-queues.ts'
-import { WakeUps } from './wake-ups.ts'
-
-/** For file systems whose changes `fs.watch` does not report. */
-const POLL_MS = 500
 
 /** A log as a recovery has found it. */
 export interface RecoveredLog {
@@ -73,7 +70,7 @@ export class ReaderSource implements LogSource {
   /** By whether the scans are durable, since those end earlier. */
   readonly #unbuilt = new Map<boolean, UnbuiltQueues>()
   readonly #streams = new Map<boolean, ForeignStreams>()
-  readonly #wakeUps = new WakeUps<undefined>()
+  readonly #followers = new Map<boolean, Followers>()
   readonly #watcher: FSWatcher | undefined
   #startOffset = 0
   #writtenOffset = 0
@@ -108,7 +105,9 @@ export class ReaderSource implements LogSource {
     this.#place = { ...found, fileBytes, workDirectory: layout.work }
     this.#queues = new QueueFiles(files, this.#place, this.segments)
     if (recovered !== undefined) return
-    this.#watcher = watchFolder(layout.work, () => this.#wakeUps.wakeAll())
+    this.#watcher = watchFolder(layout.work, () => {
+      for (const followers of this.#followers.values()) followers.noteChange()
+    })
   }
 
   async readable({ queue, stream, durable }: ScanTarget): Promise<LogRange> {
@@ -174,13 +173,13 @@ export class ReaderSource implements LogSource {
   }
 
   async whenBeyond(target: ScanTarget, offset: number, signal: AbortSignal): Promise<void> {
-    const endOf = (): number => this.#logRange(target.durable).maxOffset
-    const seenEnd = endOf()
-    if ((await this.readable(target)).maxOffset > offset || endOf() !== seenEnd) return
-    // The timer also keeps the process alive.
-    const timer = setTimeout(() => this.#wakeUps.wakeAll(), POLL_MS)
-    await this.#wakeUps.wait(undefined, signal)
-    clearTimeout(timer)
+    const { durable } = target
+    const followers =
+      this.#followers.get(durable) ??
+      new Followers(this.segments, () => this.#logRange(durable).maxOffset)
+    this.#followers.set(durable, followers)
+    const hasRecords = async () => (await this.readable(target)).maxOffset > offset
+    await followers.wait(target, hasRecords, signal)
   }
 
   /** Call it after a read. @throws {StoreError} `STORE_GENERATION_CHANGED` */
@@ -193,7 +192,7 @@ export class ReaderSource implements LogSource {
     this.#watcher?.close()
     this.patience.close()
     for (const streams of this.#streams.values()) streams.close()
-    this.#wakeUps.wakeAll()
+    for (const followers of this.#followers.values()) followers.wakeAll()
   }
 
   #streamsOf(durable: boolean): ForeignStreams {

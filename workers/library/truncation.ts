@@ -1,4 +1,4 @@
-/** Decides what a truncation removes, and whether it may. ../live-cut.ts carries it out. */
+/** Decides what a truncation removes, and whether it may. `LiveCuts` carries it out. */
 import { setImmediate } from 'node:timers/promises'
 import { StoreError, systemErrorCode } from '../../engine/base/errors.ts'
 import { nodeFileSystem } from '../../engine/file/node-file-system.ts'

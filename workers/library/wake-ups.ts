@@ -6,6 +6,10 @@ export class WakeUps<Key> {
     return this.#waiting.size === 0
   }
 
+  get keyCount(): number {
+    return this.#waiting.size
+  }
+
   /** Resolves at the next {@link wake} of the key, or at the signal. */
   wait(key: Key, signal: AbortSignal): Promise<void> {
     if (signal.aborted) return Promise.resolve()
