@@ -112,6 +112,7 @@ const READER_TESTS = ['pull', 'pop', 'timer', 'schedule', 'transaction', 'query'
 /** Model, kills and broker, for the lane without koffi. */
 const PORTABLE_TESTS = [
   'workers/library/model.slow',
+  'workers/views/all-views.slow',
   'docs/killed-library.slow',
   'crash/cluster/single-broker',
 ]

@@ -25,9 +25,10 @@ import { parseArgs } from 'node:util'
 import { CLUSTER_MUTANTS } from './mutants/cluster-mutants.ts'
 import { KILL_MUTANTS } from './mutants/kill-mutants.ts'
 import { type Mutant, mutatedFiles } from './mutants/mutant.ts'
+import { STORE_MUTANTS } from './mutants/store-mutants.ts'
 import { packageRoot } from './package-root.ts'
 
-const MUTANTS = [...CLUSTER_MUTANTS, ...KILL_MUTANTS]
+const MUTANTS = [...CLUSTER_MUTANTS, ...KILL_MUTANTS, ...STORE_MUTANTS]
 const SHOWN_LINE_COUNT = 4
 const SHOWN_LINE_LENGTH = 200
 

@@ -4,6 +4,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { CLUSTER_MUTANTS } from '../mutants/cluster-mutants.ts'
 import { KILL_MUTANTS } from '../mutants/kill-mutants.ts'
+import { STORE_MUTANTS } from '../mutants/store-mutants.ts'
 import { packageRoot } from '../package-root.ts'
 
 const ROTATION_LIMIT = 2 ** 30
@@ -29,7 +30,7 @@ export function chooseTrials(parts: readonly string[]): Iterator<string>[] {
     })
 
   const seeded = files.filter((path) => !isLong(path) && isSeeded(path))
-  const mutants = [...CLUSTER_MUTANTS, ...KILL_MUTANTS].map(({ name }) => name)
+  const mutants = [...CLUSTER_MUTANTS, ...KILL_MUTANTS, ...STORE_MUTANTS].map(({ name }) => name)
   const kinds = [
     withNewSeeds(choose('seeds', seeded)),
     choose('mutants', mutants).map((name) => `npm run test:mutants -- ${name}`),

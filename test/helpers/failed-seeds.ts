@@ -4,6 +4,7 @@
  * A seed draws other steps once its generator changes, so a fault also needs a direct test.
  */
 export const FAILED_SEEDS = {
+  'all-views': [] as number[],
   'power-loss': [
     310, // the keys of a message span two index files
     216_200_944, // the link of an index entry is in a lost sector

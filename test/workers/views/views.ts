@@ -1,0 +1,86 @@
+/** The ways to read a store other than through the store itself. */
+import { fork } from 'node:child_process'
+import { once } from 'node:events'
+import { Readable } from 'node:stream'
+import { crc32 } from 'node:zlib'
+import { messagesIn, type StoredMessage } from '../../../engine/format/stored-message.ts'
+import { messagesOf } from '../../../net/cli/transfer/export-topic.ts'
+import { exportedLine } from '../../../net/cli/transfer/exported-message.ts'
+import { importMessages } from '../../../net/cli/transfer/import-messages.ts'
+import { RequestCode } from '../../../net/protocol/request-code.ts'
+import { type LogStoreOptions, openStore } from '../../../workers/index.ts'
+import { collected } from '../../helpers/collected.ts'
+import { pullFields, type RunningStandalone } from '../../helpers/running-standalone.ts'
+import { type Contents, contentsOf, type Message, rowOf } from './contents.ts'
+
+export class ForeignReader implements Disposable {
+  readonly #child = fork(new URL('./reader-peer.js', import.meta.url), {
+    serialization: 'advanced',
+  })
+
+  async contentsOf(root: string): Promise<Contents> {
+    this.#child.send(root)
+    const [{ contents, error, code }] = await once(this.#child, 'message')
+    if (error !== undefined) throw Object.assign(error, { code })
+    return contents
+  }
+
+  [Symbol.dispose](): void {
+    this.#child.kill()
+  }
+}
+
+export async function contentsAt(root: string, options: LogStoreOptions): Promise<Contents> {
+  await using store = await openStore(root, options)
+  return await contentsOf(store)
+}
+
+/** Nothing for a topic that the store does not have. */
+export async function exported(directory: string, topic: string): Promise<StoredMessage[]> {
+  const whole = { queueId: undefined, from: undefined, to: undefined }
+  try {
+    return await collected(messagesOf({ directory, topic, ...whole }))
+  } catch (error) {
+    if ((error as { code?: string }).code === 'TRANSFER_TOPIC_UNKNOWN') return []
+    throw error
+  }
+}
+
+/** The messages of a new store, after an import of these. */
+export async function imported(
+  messages: readonly StoredMessage[],
+  root: string,
+  options: LogStoreOptions,
+): Promise<Message[]> {
+  await (await openStore(root, options)).close()
+  const lines = await Promise.all(messages.map((message) => exportedLine(message)))
+  await importMessages(Readable.from([Buffer.from(lines.join('\n'))]), root, undefined)
+  await using store = await openStore(root, options)
+  return await collected(store.scan())
+}
+
+/** The bodies in each queue and stream. An import gives them new offsets. */
+export function orderOf(messages: readonly Message[]): Record<string, number[]> {
+  const order: Record<string, number[]> = {}
+  for (const { topic, queueId, stream, body } of messages) {
+    for (const name of stream ? [queueId, stream] : [queueId]) {
+      ;(order[`${topic} ${name}`] ??= []).push(crc32(body))
+    }
+  }
+  return order
+}
+
+/** A queue as a consumer gets it. */
+export async function pulled(broker: RunningStandalone, topic: string, queueId: number) {
+  const pull = (queueOffset: number) =>
+    broker.ask(RequestCode.PULL_MESSAGE, pullFields(topic, { queueId, queueOffset }))
+  const { extFields } = await pull(0)
+  const minOffset = Number(extFields.get('minOffset'))
+  const maxOffset = Number(extFields.get('maxOffset'))
+  const rows: string[] = []
+  for (let count = -1; count < rows.length && minOffset + rows.length < maxOffset; ) {
+    count = rows.length
+    rows.push(...[...messagesIn((await pull(minOffset + count)).body)].map(rowOf))
+  }
+  return { minOffset, maxOffset, rows }
+}
