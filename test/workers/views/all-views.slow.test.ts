@@ -2,8 +2,8 @@
  * Goal: all views of a store agree on every message, offset, stream and position: the live store,
  * after a kill, without its derived files, a reader in another process, a backup, export and
  * import, a restore from a tier, and a broker on the same folder.
- * Method: each seed draws features and operations. Further seeds run until every pair of features
- * has met. `AGENA_SEED` and `AGENA_RUNS` choose other and more seeds.
+ * Method: each seed draws features and operations. The most promising further seeds run until every
+ * pair of features has met. `AGENA_SEED` and `AGENA_RUNS` choose other and more seeds.
  */
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
@@ -18,7 +18,7 @@ import { FEATURES, type Feature, StoreRun } from './store-run.ts'
 import { ForeignReader } from './views.ts'
 
 const STEP_COUNT = 12
-const RUN_COUNT = Number(process.env['AGENA_RUNS'] ?? 4)
+const RUN_COUNT = Number(process.env['AGENA_RUNS'] ?? 2)
 const FURTHER_RUNS_MAX = 200
 /** A log with a tier cannot be truncated. */
 const EXCLUDED_PAIR = 'tier + truncation'
@@ -61,12 +61,16 @@ test('all views of a store agree', { timeout: 600_000 + 10_000 * RUN_COUNT }, as
     for (const pair of pairsOf(FEATURES.filter((one) => run.met.has(one)))) unmet.delete(pair)
   }
 
-  let seed = firstSeed()
-  for (const endSeed = seed + RUN_COUNT; seed < endSeed; seed += 1) await runSeed(seed)
+  const endSeed = firstSeed() + RUN_COUNT
+  for (let seed = firstSeed(); seed < endSeed; seed += 1) await runSeed(seed)
   if (RUN_COUNT === 1) return
   for (const failed of FAILED_SEEDS['all-views']) await runSeed(failed)
-  for (const endSeed = seed + FURTHER_RUNS_MAX; unmet.size > 0 && seed < endSeed; seed += 1) {
-    await runSeed(seed)
+  const further = Array.from({ length: FURTHER_RUNS_MAX }, (_, at) => endSeed + at)
+  const promiseOf = (seed: number) =>
+    pairsOf([...drawFeatures(new SeededRandom(seed), possible)]).filter((pair) => unmet.has(pair))
+  while (unmet.size > 0 && further.length > 0) {
+    further.sort((left, right) => promiseOf(left).length - promiseOf(right).length)
+    await runSeed(further.pop()!)
   }
   expect([...unmet]).toEqual([])
 })

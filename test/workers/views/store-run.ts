@@ -110,7 +110,10 @@ export class StoreRun implements AsyncDisposable {
     const chosen = changes.filter(([feature]) => feature === undefined || this.#has(feature))
     await this.#append()
     if (this.#has('positions')) await this.#commit()
-    for (let step = 0; step < stepCount; step += 1) await this.#stage.random.pick(chosen)[1]()
+    // Each change comes at least once.
+    const { random } = this.#stage
+    const left = Array.from({ length: stepCount }, (_, at) => chosen[at] ?? random.pick(chosen))
+    while (left.length > 0) await left.splice(random.below(left.length), 1)[0]![1]()
     await this.#compareAll()
   }
 
@@ -151,7 +154,9 @@ export class StoreRun implements AsyncDisposable {
   }
 
   async #trim(): Promise<void> {
-    const before = this.#stage.random.below(this.#store.writtenOffset)
+    await this.#append()
+    const backBytes = this.#stage.random.below(2 * this.#sizes.segmentBytes)
+    const before = Math.max(0, this.#store.writtenOffset - backBytes)
     await this.#beside('trim', async () => {
       const { minOffset } = this.#store.range()
       this.#release(before)
@@ -190,12 +195,10 @@ export class StoreRun implements AsyncDisposable {
   }
 
   async #truncate(): Promise<void> {
-    const { minOffset } = this.#store.range()
-    const kept = this.#written.records.filter(
-      ({ physicalOffset }) => physicalOffset >= Math.max(minOffset, this.#deletionOffset),
-    )
-    const from = kept.at(-1 - this.#stage.random.below(40))?.physicalOffset
-    if (from === undefined || from < this.#releasedOffset) return
+    const lowest = Math.max(this.#releasedOffset, this.#deletionOffset)
+    const kept = this.#written.records.filter(({ physicalOffset }) => physicalOffset >= lowest)
+    if (kept.length === 0) return await this.#append().then(() => this.#truncate())
+    const from = this.#stage.random.pick(kept.slice(-40)).physicalOffset
     await this.#beside('truncate', async () => {
       await this.#store.truncate({ from, splitCommit: true })
       this.#keep(({ physicalOffset }) => physicalOffset < from)
