@@ -308,6 +308,11 @@ export const STORE_FILES = {
     codec: 'table',
   },
   'agena/rate-limits.json': { ...TABLE, kind: 'decision', content: 'rate limits' },
+  'agena/group-topics.json': {
+    ...TABLE,
+    kind: 'decision',
+    content: 'which group reads which topic',
+  },
   'agena/cancelled-delays': {
     kind: 'decision',
     content: 'cancelled messages that wait at a delay level',

@@ -22,6 +22,7 @@ import type { GroupMember } from './failover/group-member.ts'
 import { ConsumerFilters } from './filter/consumer-filters.ts'
 import { RateLimits } from './limits/rate-limits.ts'
 import { ConsumerOffsets } from './offsets/consumer-offsets.ts'
+import { GroupTopics } from './offsets/group-topics.ts'
 import type { BrokerConfig } from './options/broker-options.ts'
 import type { BrokerSettings } from './options/broker-settings.ts'
 import { nameServersOf } from './registration/name-servers.ts'
@@ -74,6 +75,8 @@ export interface BrokerContext extends BrokerSurroundings {
   readonly topics: TopicConfigs
   readonly groups: SubscriptionGroups
   readonly offsets: ConsumerOffsets
+  /** Which group reads which topic. */
+  readonly groupTopics: GroupTopics
   /** The SQL92 filters of consumer groups. */
   readonly filters: ConsumerFilters
   /** The connected producers and consumers. */
@@ -147,7 +150,16 @@ export function openContext(
   })
   const scanner = store.log.memory && new RequestScanner(store.log.memory)
   const frameGuard = scanner && guard.isOn ? new FrameGuard(scanner, guard) : undefined
-  const tables = { topics, groups, offsets, filters, access, limits, deletions }
+  const groupTopics = new GroupTopics({
+    store,
+    topics,
+    groups,
+    offsets,
+    clients,
+    deletions,
+    logger,
+  })
+  const tables = { topics, groups, offsets, groupTopics, filters, access, limits, deletions }
   const retention = new Retention({ ...tables, config, store, clients, stats, logger })
   const writing = { decisions, durability, newTopics, sharing, writer }
   const checks = { guard, slaveAccess: new SlaveAccess({ config, guard }), scanner, frameGuard }

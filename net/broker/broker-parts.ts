@@ -209,8 +209,9 @@ export class BrokerParts implements Closable {
       { routes: offsetRoutes({ ...context, positions }) },
       // At a promotion, it looks at the deletions as they were adopted.
       new ReplicatedOffsets(context),
+      context.groupTopics,
       context.retention,
-      { routes: topicGroupRoutes(context) },
+      topicGroupRoutes(context),
       resetRoutes({ ...context, pulls: this.#polls }),
       assignmentRoutes(context),
       rateLimitRoutes(context),

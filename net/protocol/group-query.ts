@@ -1,6 +1,6 @@
 /**
  * Requests of admin tools about groups: QUERY_SUBSCRIPTION_BY_CONSUMER (345), GET_ALL_PRODUCER_INFO
- * (328), UPDATE_AND_GET_GROUP_FORBIDDEN (353).
+ * (328), UPDATE_AND_GET_GROUP_FORBIDDEN (353), and Agena's DELETE_SUBSCRIPTION.
  */
 
 import { optional, required } from './header-table.ts'
@@ -54,6 +54,11 @@ export const UpdateGroupForbiddenRequestHeader = {
   topic: required('string'),
   /** Missing: only asks. */
   readable: optional('boolean'),
+} as const
+
+export const DeleteSubscriptionRequestHeader = {
+  group: required('string'),
+  topic: required('string'),
 } as const
 
 /** Java: GroupForbidden. */

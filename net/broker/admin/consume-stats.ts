@@ -8,6 +8,7 @@ import {
 } from '../../protocol/topic-stats.ts'
 import type { ClientRegistry } from '../clients/client-registry.ts'
 import { type ConsumerOffsets, offsetKeyOf, topicAndGroup } from '../offsets/consumer-offsets.ts'
+import type { GroupTopics } from '../offsets/group-topics.ts'
 import type { PopProgress } from '../offsets/pop-table.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import type { Retention } from '../retention/retention.ts'
@@ -25,6 +26,7 @@ export interface ConsumeStatsParts {
   readonly topics: TopicConfigs
   readonly groups: SubscriptionGroups
   readonly offsets: ConsumerOffsets
+  readonly groupTopics: Pick<GroupTopics, 'topicsOf'>
   readonly clients: ClientRegistry
   readonly stats: BrokerStats
   readonly retention: Pick<Retention, 'lossOf'>
@@ -68,7 +70,7 @@ export async function allConsumeStats(
   let sliceEndMs = performance.now() + SLICE_MS
   for (const { groupName } of [...parts.groups.values()]) {
     const ofGroup: ConsumeStats[] = []
-    for (const topic of subscribedTopics(parts, groupName, parts.offsets.topicsOf(groupName))) {
+    for (const topic of subscribedTopics(parts, groupName, parts.groupTopics.topicsOf(groupName))) {
       const found = parts.topics.find(topic)
       if (found === undefined || (orderedOnly && !found.config.order)) continue
       // Java lists only write queues, which hides the lag in queues that are being drained.
@@ -107,8 +109,8 @@ async function topicProgress(
 }
 
 /**
- * Returns a given list of topics unchanged. Without one, topics are left out that a connected group
- * no longer consumes.
+ * Returns a given list of topics unchanged. Without one, topics are left out that the group no
+ * longer consumes.
  */
 function topicsToShow(
   parts: ConsumeStatsParts,
@@ -117,7 +119,9 @@ function topicsToShow(
   const listed = (topicList ?? '').split(TOPIC_SEPARATOR).filter((name) => name.trim() !== '')
   if (listed.length > 0) return [...new Set(listed)]
   const isGiven = topic !== undefined && topic.trim() !== ''
-  const candidates = isGiven ? [topic] : parts.offsets.topicsOf(consumerGroup)
+  // A deleted group may have kept its offsets.
+  const table = parts.groups.get(consumerGroup) === undefined ? parts.offsets : parts.groupTopics
+  const candidates = isGiven ? [topic] : table.topicsOf(consumerGroup)
   return subscribedTopics(parts, consumerGroup, candidates)
 }
 

@@ -134,6 +134,7 @@ const PERMISSIONS = {
   ),
 
   [RequestCode.DELETE_SUBSCRIPTIONGROUP]: onGroup('groupName', ['Delete']),
+  [RequestCode.DELETE_SUBSCRIPTION]: onGroup('group', ['Delete']),
   [RequestCode.GET_SUBSCRIPTIONGROUP_CONFIG]: onGroup('group', ['Get']),
   [RequestCode.UPDATE_AND_GET_GROUP_FORBIDDEN]: both(
     onGroup('group', ['Update']),

@@ -61,10 +61,15 @@ export class ConsumerGroupInfo {
     return this.#clientIds
   }
 
-  /** Whether its members no longer consume a topic. Pull consumers may declare no subscriptions. */
+  /** Whether no member consumes a topic. Pull consumers may declare no subscriptions. */
   hasLeftTopic(topic: string): boolean {
     if (this.#subscriptions.size === 0 || this.#subscriptions.has(topic)) return false
-    return !this.#subscriptions.has(poppedTopicOf(topic, this.name) ?? topic)
+    const popped = poppedTopicOf(topic, this.name) ?? topic
+    if (this.#subscriptions.has(popped)) return false
+    // Those are of the last heartbeat, and members may differ.
+    return !this.#memberSubscriptions.some(
+      (own) => own.length === 0 || own.some((one) => one.topic === topic || one.topic === popped),
+    )
   }
 
   memberOf(connection: Peer): ClientMember | undefined {

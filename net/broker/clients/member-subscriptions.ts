@@ -32,6 +32,11 @@ export class MemberSubscriptions {
     if (members?.delete(connection) === true && members.size === 0) this.#kinds.delete(kind)
   }
 
+  /** Whether the subscriptions of any member match. */
+  some(matches: (subscriptions: readonly SubscriptionData[]) => boolean): boolean {
+    return [...this.#kinds.values()].some(([first]) => first && matches(first[1].subscriptions))
+  }
+
   /** Two members that want different messages; undefined when all want the same. */
   differing(): readonly [Subscriber, Subscriber] | undefined {
     if (this.#kinds.size < 2) return undefined

@@ -5,6 +5,7 @@ import type { SnapshotWriter } from '../../metrics/snapshot-writer.ts'
 import { deadLetterTopicOf, groupOfRetryTopic } from '../../protocol/system-topics.ts'
 import type { ClientRegistry } from '../clients/client-registry.ts'
 import { type ConsumerOffsets, topicAndGroup } from '../offsets/consumer-offsets.ts'
+import type { GroupTopics } from '../offsets/group-topics.ts'
 import type { BrokerStats } from '../stats/broker-stats.ts'
 import { isSystemGroup, type SubscriptionGroups } from '../subscriptions/subscription-groups.ts'
 import type { TopicConfigs } from '../topics/topic-configs.ts'
@@ -15,6 +16,7 @@ export interface ProgressRowsParts {
   readonly topics: TopicConfigs
   readonly groups: SubscriptionGroups
   readonly offsets: ConsumerOffsets
+  readonly groupTopics: Pick<GroupTopics, 'pairs' | 'startOf'>
   readonly clients: ClientRegistry
   readonly stats: BrokerStats
   readonly logger: Logger
@@ -54,19 +56,19 @@ export class ProgressRows {
   }
 
   *write(writer: SnapshotWriter): Generator<void> {
-    const { clients, offsets, topics, groups } = this.#parts
+    const { clients, groupTopics, topics, groups } = this.#parts
     const before = this.#progress
     const present = new Map<string, GroupProgress>()
     const consuming = new Set<string>()
     this.#progress = present
-    for (const [key, committed] of offsets.entries) {
+    for (const key of groupTopics.pairs()) {
       const progress = before.get(key) ?? this.#describe(key)
       const found = topics.find(progress.topic)
       if (found === undefined || groups.get(progress.group) === undefined) continue
       consuming.add(progress.group)
       if (clients.consumerGroup(progress.group)?.hasLeftTopic(progress.topic) === true) continue
       present.set(key, progress)
-      this.#writeGroup(writer, progress, committed, found.queueCount)
+      this.#writeGroup(writer, progress, found.queueCount)
       yield
     }
     void this.#ages.read()
@@ -92,21 +94,18 @@ export class ProgressRows {
     }
   }
 
-  #writeGroup(
-    writer: SnapshotWriter,
-    progress: GroupProgress,
-    committed: ReadonlyMap<number, number>,
-    queueCount: number,
-  ): void {
-    const { offsets, store, stats } = this.#parts
+  #writeGroup(writer: SnapshotWriter, progress: GroupProgress, queueCount: number): void {
+    const { groupTopics, offsets, store, stats } = this.#parts
     const { key, group, topic, queues } = progress
     const pullOffsets = stats.pullsOf(group, topic)?.pullOffsets ?? []
     let lag = 0
     let ready = 0
     let lagSinceMs = Number.POSITIVE_INFINITY
     let readySinceMs = Number.POSITIVE_INFINITY
-    for (const [queueId, committedOffset] of committed) {
-      if (queueId >= queueCount) continue
+    const committed = offsets.committedIn(key)
+    for (let queueId = 0; queueId < queueCount; queueId += 1) {
+      const committedOffset = committed?.get(queueId) ?? groupTopics.startOf(key, queueId)
+      if (committedOffset === undefined) continue
       // Expired messages can no longer be consumed.
       const offset = Math.max(committedOffset, store.minQueueOffset(topic, queueId))
       const endOffset = store.maxQueueOffset(topic, queueId)

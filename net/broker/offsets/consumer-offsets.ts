@@ -40,6 +40,9 @@ export class ConsumerOffsets implements ReplicatedTable {
   readonly members = new PopTable()
   /** Called for each commit that changes an offset. */
   onCommit: ((key: string, queueId: number, offset: number) => void) | undefined
+  /** Called before a consumer or an operator sets an offset, also to the value that it has. */
+  onUse: ((key: string) => void) | undefined
+  onRemoved: ((key: string) => void) | undefined
   readonly #file: ConfigFile<ConsumerOffsetTable>
   readonly #logger: Logger
   readonly #table = new OffsetTable()
@@ -89,6 +92,7 @@ export class ConsumerOffsets implements ReplicatedTable {
     const reset = this.resets.get(group, topic, queueId)
     if (reset !== undefined && (reset.isUpperLimit !== true || needsMove(reset, offset))) return
     const key = topic + SEPARATOR + group
+    this.onUse?.(key)
     const queues = this.#table.open(key)
     const before = queues.get(queueId)
     if (before === offset) return
@@ -127,6 +131,7 @@ export class ConsumerOffsets implements ReplicatedTable {
    * one of them pulls from there, see {@link pendingReset} (assignResetOffset).
    */
   reset(group: string, topic: string, queueId: number, offset: number): void {
+    this.onUse?.(topic + SEPARATOR + group)
     this.resets.set(group, topic, queueId, { offset })
     this.#table.open(topic + SEPARATOR + group).set(queueId, offset)
     this.popped.discard(topic + SEPARATOR + group, queueId)
@@ -171,6 +176,7 @@ export class ConsumerOffsets implements ReplicatedTable {
   clone(sourceGroup: string, targetGroup: string, topic: string): void {
     const queues = this.#offsets.get(topic + SEPARATOR + sourceGroup)
     if (queues === undefined) return
+    this.onUse?.(topic + SEPARATOR + targetGroup)
     for (const queueId of queues.keys()) this.resets.remove(targetGroup, topic, queueId)
     this.#table.set(topic + SEPARATOR + targetGroup, new Map(queues))
     this.#noteDecision(topic + SEPARATOR + targetGroup)
@@ -184,6 +190,11 @@ export class ConsumerOffsets implements ReplicatedTable {
   /** The committed offset of each queue. */
   queuesOf(group: string, topic: string): ReadonlyMap<number, number> {
     return this.#offsets.get(topic + SEPARATOR + group) ?? new Map<number, number>()
+  }
+
+  /** The same by `topic@group`; undefined without any. */
+  committedIn(key: string): ReadonlyMap<number, number> | undefined {
+    return this.#offsets.get(key)
   }
 
   snapshot(keys: TableKeys): Buffer {
@@ -225,17 +236,17 @@ export class ConsumerOffsets implements ReplicatedTable {
 
   /** Topics for which the group has committed offsets. */
   topicsOf(group: string): string[] {
-    return this.#table.keysOfGroup(group).map((key) => topicAndGroup(key)[0])
+    return this.#table.index.ofGroup(group).map((key) => topicAndGroup(key)[0])
   }
 
   /** Groups that have committed offsets for the topic. */
   groupsOf(topic: string): string[] {
-    return this.#table.keysOfTopic(topic).map((key) => topicAndGroup(key)[1])
+    return this.#table.index.ofTopic(topic).map((key) => topicAndGroup(key)[1])
   }
 
   /** Removes the offsets of a topic, and keeps its resets. */
   removeOffsetsOf(topic: string): void {
-    this.#remove(this.#table.keysOfTopic(topic))
+    this.#remove(this.#table.index.ofTopic(topic))
   }
 
   removeTopic(topic: string): void {
@@ -244,7 +255,7 @@ export class ConsumerOffsets implements ReplicatedTable {
   }
 
   removeGroup(group: string): void {
-    this.#remove(this.#table.keysOfGroup(group))
+    this.#remove(this.#table.index.ofGroup(group))
     this.resets.removeReader(group)
   }
 
@@ -323,6 +334,7 @@ export class ConsumerOffsets implements ReplicatedTable {
     for (const key of keys) {
       this.#table.delete(key)
       this.#noteDecision(key)
+      this.onRemoved?.(key)
     }
   }
 

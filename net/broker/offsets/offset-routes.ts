@@ -15,11 +15,13 @@ import { BrokerError } from '../base/broker-error.ts'
 import type { Route } from '../base/routes.ts'
 import type { SubscriptionGroups } from '../subscriptions/subscription-groups.ts'
 import type { TopicConfigs } from '../topics/topic-configs.ts'
-import type { ConsumerOffsets } from './consumer-offsets.ts'
+import { type ConsumerOffsets, offsetKeyOf } from './consumer-offsets.ts'
 import type { ConsumerPositions } from './consumer-positions.ts'
+import type { GroupTopics } from './group-topics.ts'
 
 export interface OffsetRouteParts {
   readonly offsets: ConsumerOffsets
+  readonly groupTopics: Pick<GroupTopics, 'startOf'>
   readonly groups: SubscriptionGroups
   readonly topics: TopicConfigs
   readonly store: ThreadedStore
@@ -42,7 +44,7 @@ function queryOffset(parts: OffsetRouteParts, request: RemotingCommand): Remotin
   const { consumerGroup, topic, queueId } = header
   const mayStart = header.setZeroIfNotFound !== false
   const committed = parts.offsets.get(consumerGroup, topic, queueId)
-  const offset = committed < 0 ? startOf(parts, topic, queueId) : committed
+  const offset = committed < 0 ? startOf(parts, consumerGroup, topic, queueId) : committed
   if (offset !== undefined && (committed >= 0 || mayStart)) return offsetResponse(request, offset)
   const remark = mayStart
     ? 'the group has no offset in this queue, and its client has to choose one'
@@ -51,8 +53,10 @@ function queryOffset(parts: OffsetRouteParts, request: RemotingCommand): Remotin
 }
 
 /**
- * The first offset of a new group, whether it asks for the start or the end of the queue; undefined
+ * The first offset of a group, whether it asks for the start or the end of the queue; undefined
  * when its consumers have to choose.
+ *
+ * A group that reads the topic starts at the oldest message, if all came after it began to read.
  *
  * If a queue still has its first message, a group starts there. RocketMQ does so only when that
  * message is in memory, but on Java 17 it takes every message for being in memory
@@ -64,7 +68,8 @@ function queryOffset(parts: OffsetRouteParts, request: RemotingCommand): Remotin
  * queue that never had a message.
  */
 function startOf(
-  { topics, store }: OffsetRouteParts,
+  { groupTopics, topics, store }: OffsetRouteParts,
+  group: string,
   topic: string,
   queueId: number,
 ): number | undefined {
@@ -73,7 +78,9 @@ function startOf(
   const first = store.minQueueOffset(topic, queueId)
   const isEmpty = first >= store.maxQueueOffset(topic, queueId)
   if (isEmpty && topic.startsWith(RETRY_PREFIX)) return undefined
-  return first <= 0 || isEmpty ? Math.max(first, 0) : undefined
+  const start = groupTopics.startOf(offsetKeyOf(topic, group), queueId)
+  const isNew = start !== undefined && start <= first
+  return first <= 0 || isEmpty || isNew ? Math.max(first, 0) : undefined
 }
 
 function updateOffset(

@@ -14,8 +14,7 @@ export class OffsetTable {
     return queues && JSON.stringify(QueueOffsets.write(queues))
   })
   readonly #entries = new Map<string, Map<number, number>>()
-  readonly #keysByTopic = new Map<string, Set<string>>()
-  readonly #keysByGroup = new Map<string, Set<string>>()
+  readonly index = new KeyIndex()
 
   get entries(): ReadonlyMap<string, Map<number, number>> {
     return this.#entries
@@ -27,11 +26,7 @@ export class OffsetTable {
   }
 
   set(key: string, queues: Map<number, number>): Map<number, number> {
-    if (!this.#entries.has(key)) {
-      const [topic, group] = topicAndGroup(key)
-      this.#keysByTopic.set(topic, (this.#keysByTopic.get(topic) ?? new Set<string>()).add(key))
-      this.#keysByGroup.set(group, (this.#keysByGroup.get(group) ?? new Set<string>()).add(key))
-    }
+    if (!this.#entries.has(key)) this.index.add(key)
     this.#entries.set(key, queues)
     this.encoded.note(key)
     return queues
@@ -39,17 +34,33 @@ export class OffsetTable {
 
   delete(key: string): void {
     if (!this.#entries.delete(key)) return
+    this.index.delete(key)
+    this.encoded.note(key)
+  }
+}
+
+/** Lists keys `topic@group` by either name. */
+export class KeyIndex {
+  readonly #keysByTopic = new Map<string, Set<string>>()
+  readonly #keysByGroup = new Map<string, Set<string>>()
+
+  add(key: string): void {
+    const [topic, group] = topicAndGroup(key)
+    this.#keysByTopic.set(topic, (this.#keysByTopic.get(topic) ?? new Set<string>()).add(key))
+    this.#keysByGroup.set(group, (this.#keysByGroup.get(group) ?? new Set<string>()).add(key))
+  }
+
+  delete(key: string): void {
     const [topic, group] = topicAndGroup(key)
     unlist(this.#keysByTopic, topic, key)
     unlist(this.#keysByGroup, group, key)
-    this.encoded.note(key)
   }
 
-  keysOfTopic(topic: string): string[] {
+  ofTopic(topic: string): string[] {
     return [...(this.#keysByTopic.get(topic) ?? [])]
   }
 
-  keysOfGroup(group: string): string[] {
+  ofGroup(group: string): string[] {
     return [...(this.#keysByGroup.get(group) ?? [])]
   }
 }

@@ -7,6 +7,8 @@ import { RetryKind } from '../../protocol/pop/retry-topics.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { BrokerError } from '../base/broker-error.ts'
 import type { Allowance } from '../limits/allowance.ts'
+import { offsetKeyOf } from '../offsets/consumer-offsets.ts'
+import type { GroupTopics } from '../offsets/group-topics.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import type { Retention } from '../retention/retention.ts'
 import type { BrokerStats } from '../stats/broker-stats.ts'
@@ -43,6 +45,7 @@ export interface PopAttemptParts {
   readonly store: ThreadedStore
   readonly config: Pick<BrokerConfig, 'popDeadLetterEnable' | 'popInFlightMessagesMax'>
   readonly groups: Pick<SubscriptionGroups, 'get'>
+  readonly groupTopics: Pick<GroupTopics, 'noteUse'>
   readonly stats: BrokerStats
   readonly retention: Pick<Retention, 'noteExpiredRetries'>
   readonly queues: PopQueues
@@ -89,6 +92,8 @@ export class PopAttempt implements PopResult {
       // Every queue is opened, so that a new group starts in all of them now.
       const startAt = source.retryKind === RetryKind.NONE ? request.startAt : 'first'
       const queue = parts.queues.open(source, startAt)
+      const isShared = source.member === undefined
+      parts.groupTopics.noteUse(isShared ? queue.key : offsetKeyOf(source.topic, source.group))
       const tail = parts.store.tail(source.storedTopic, source.queueId)
       try {
         if (this.#hasRoom) {

@@ -14,8 +14,10 @@ import {
   type ConsumerOffsets,
   memberIn,
   OFFSET_UNKNOWN,
+  offsetKeyOf,
   topicAndGroup,
 } from '../offsets/consumer-offsets.ts'
+import type { GroupTopics } from '../offsets/group-topics.ts'
 import { type Reader, readerNameOf } from '../subscriptions/reader-name.ts'
 import type { TopicConfigs } from '../topics/topic-configs.ts'
 import { Deliveries } from './deliveries.ts'
@@ -26,6 +28,7 @@ import { decodeProgress, type QueueProgress } from './progress-format.ts'
 export interface PopQueuesParts {
   readonly store: Pick<ThreadedStore, 'minQueueOffset' | 'maxQueueOffset'>
   readonly offsets: ConsumerOffsets
+  readonly groupTopics: Pick<GroupTopics, 'startOf'>
   readonly topics: Pick<TopicConfigs, 'find'>
   readonly logger: Logger
   /** Called when {@link PopQueues.active} is no longer empty. */
@@ -181,16 +184,18 @@ export class PopQueues implements QueueOwner {
   }
 
   /**
-   * Gives a group that is new to a topic its offsets in all queues at once. So a queue in which a
-   * known group has no offset was added later, and has no message that the group may skip.
+   * Gives a group without an offset in a topic its offsets in all queues at once. So a queue in
+   * which it has none later was added, and has no message that the group may skip. If it has begun
+   * on another shard, it skips only the messages from before that.
    */
   #startNewGroup({ group, topic }: QueueName): void {
-    const { offsets, store, topics } = this.#parts
+    const { groupTopics, offsets, store, topics } = this.#parts
     if (offsets.queuesOf(group, topic).size > 0) return
     const queueCount = topics.find(topic)?.config.readQueueNums ?? 0
     for (let queueId = 0; queueId < queueCount; queueId += 1) {
       const first = Math.max(0, store.minQueueOffset(topic, queueId))
-      const last = Math.max(first, store.maxQueueOffset(topic, queueId) - 1)
+      const start = groupTopics.startOf(offsetKeyOf(topic, group), queueId)
+      const last = Math.max(first, (start ?? store.maxQueueOffset(topic, queueId)) - 1)
       offsets.commit(group, topic, queueId, first === 0 ? 0 : last, 'the broker')
     }
   }

@@ -8,6 +8,7 @@ import type { Durability } from '../base/durability.ts'
 import type { ClientRegistry } from '../clients/client-registry.ts'
 import type { RateLimits } from '../limits/rate-limits.ts'
 import type { ConsumerOffsets } from '../offsets/consumer-offsets.ts'
+import type { GroupTopics } from '../offsets/group-topics.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import type { LongPolls } from '../polling/long-polls.ts'
 import type { Poll } from '../polling/poll.ts'
@@ -53,6 +54,7 @@ export interface PopServiceParts extends PopAdmissionParts, Omit<RetryCopierPart
   readonly offsets: ConsumerOffsets
   readonly polls: LongPolls
   readonly retention: PopAttemptParts['retention']
+  readonly groupTopics: GroupTopics
 }
 
 export class PopService implements PopOperations, Capability {
@@ -94,12 +96,12 @@ export class PopService implements PopOperations, Capability {
   }
 
   constructor(parts: PopServiceParts) {
-    const { config, groups, polls, retention, store, stats } = parts
+    const { config, groups, groupTopics, polls, retention, store, stats } = parts
     const queues = new PopQueues({ ...parts, onActive: () => this.#redelivery.start() })
     const reader = new QueueReader(store, (storedTopic, name) => polls.wakePops(storedTopic, name))
     const copier = new RetryCopier({ ...parts, queues })
     const suspects = new Suspects(store.log.clock, (queue) => this.#wake(queue))
-    this.#parts = { config, groups, retention, store, stats, queues, reader, suspects }
+    this.#parts = { config, groups, groupTopics, retention, store, stats, queues, reader, suspects }
     this.#orderWarnings = new OrderWarnings(parts)
     this.#polls = polls
     this.#limits = parts.limits

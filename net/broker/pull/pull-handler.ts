@@ -130,19 +130,16 @@ export class PullHandler implements PullServer, StoreListener, Capability {
     try {
       admission.admit(pull)
       start = positions.correctedStart(pull, view)
+      if (start === undefined && (view.sysFlag & PULL_SYS_FLAG.COMMIT_OFFSET) !== 0) {
+        const { group, topic, queueId } = pull
+        offsets.commit(group, topic, queueId, view.commitOffset, connection.remoteAddress)
+      }
     } catch (error) {
       this.refuse(pull, error)
       return
     }
-    if (start !== undefined) {
-      this.#sendElsewhere(pull, start)
-      return
-    }
-    if ((view.sysFlag & PULL_SYS_FLAG.COMMIT_OFFSET) !== 0) {
-      const { group, topic, queueId } = pull
-      offsets.commit(group, topic, queueId, view.commitOffset, connection.remoteAddress)
-    }
-    this.serve(pull)
+    if (start === undefined) this.serve(pull)
+    else this.#sendElsewhere(pull, start)
   }
 
   /**

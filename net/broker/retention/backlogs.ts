@@ -3,7 +3,6 @@ import { setImmediate as nextTick } from 'node:timers/promises'
 import type { ReadableQueue } from '../../../engine/queue/readable-queue.ts'
 import { type NowOrLater } from '../../../workers/read/store-reader.ts'
 import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
-import { TOOLS_GROUP } from '../../protocol/system-topics.ts'
 import type { ClientRegistry } from '../clients/client-registry.ts'
 import {
   type ConsumerOffsets,
@@ -11,8 +10,8 @@ import {
   offsetKeyOf,
   topicAndGroup,
 } from '../offsets/consumer-offsets.ts'
+import type { GroupTopics } from '../offsets/group-topics.ts'
 import type { BrokerStats } from '../stats/broker-stats.ts'
-import { isSystemGroup, type SubscriptionGroups } from '../subscriptions/subscription-groups.ts'
 import type { TopicConfigs } from '../topics/topic-configs.ts'
 import type { GroupQueue } from './lost-messages.ts'
 
@@ -26,8 +25,8 @@ export interface Backlog extends GroupQueue {
 
 export interface BacklogsParts {
   readonly store: ThreadedStore
-  readonly topics: Pick<TopicConfigs, 'find' | 'isSystem'>
-  readonly groups: Pick<SubscriptionGroups, 'get'>
+  readonly topics: Pick<TopicConfigs, 'find'>
+  readonly groupTopics: GroupTopics
   readonly offsets: ConsumerOffsets
   readonly clients: Pick<ClientRegistry, 'consumerGroup'>
   readonly stats: Pick<BrokerStats, 'pullOffset'>
@@ -42,14 +41,12 @@ export class Backlogs {
 
   /** Whether the queue is one that an application can still read. */
   isRead({ group, topic, queueId }: GroupQueue): boolean {
-    const { groups, topics } = this.#parts
-    if (isSystemGroup(group) || group === TOOLS_GROUP || !groups.get(group)) return false
-    return !topics.isSystem(topic) && queueId < (topics.find(topic)?.config.readQueueNums ?? 0)
+    return queueId < this.#queueCount(group, topic)
   }
 
   /**
-   * The queues in which a group's offset is before a physical offset. Only queues with a lag cost a
-   * look-up in their files. A small table takes no promise.
+   * The queues in which a group needs messages before a physical offset. Only queues with a lag
+   * cost a look-up in their files. A small table takes no promise.
    * @throws {StoreError} when the disk fails, or the store is closed
    */
   before(physicalOffset: number): NowOrLater<Backlog[]> {
@@ -68,26 +65,27 @@ export class Backlogs {
   }
 
   *#search(endOf: (queue: ReadableQueue) => number): Generator<void, Backlog[]> {
-    const { offsets, store } = this.#parts
+    const { groupTopics, store } = this.#parts
     const ends = new Map<object, number>()
     const found: Backlog[] = []
     let sliceEndMs = performance.now() + SLICE_MS
-    for (const [key, committed] of offsets.entries) {
+    for (const key of groupTopics.pairs()) {
       if (performance.now() >= sliceEndMs) {
         yield
         sliceEndMs = performance.now() + SLICE_MS
       }
       const [topic, group] = topicAndGroup(key)
-      for (const [queueId, offset] of committed) {
-        const name = { group, topic, queueId }
-        if (!this.isRead(name) || offset >= store.maxQueueOffset(topic, queueId)) continue
+      const queueCount = this.#queueCount(group, topic)
+      for (let queueId = 0; queueId < queueCount; queueId += 1) {
+        const offset = groupTopics.neededOffset(group, topic, queueId)
+        if (offset === OFFSET_UNKNOWN || offset >= store.maxQueueOffset(topic, queueId)) continue
         const queue = store.readableQueue(topic, queueId)
         const endOffset = ends.get(queue) ?? endOf(queue)
         ends.set(queue, endOffset)
         if (offset >= endOffset) continue
         // The store remembers it, so that counting the backlog later reads no file.
         store.minQueueOffset(topic, queueId)
-        found.push({ ...name, endOffset })
+        found.push({ group, topic, queueId, endOffset })
       }
     }
     return found
@@ -96,9 +94,9 @@ export class Backlogs {
   /** Whether the group has not committed all messages of a backlog that can still be read. */
   isOpen(backlog: Backlog): boolean {
     const { group, topic, queueId, endOffset } = backlog
-    const { offsets, store } = this.#parts
+    const { groupTopics, store } = this.#parts
     if (!this.isRead(backlog)) return false
-    const committed = offsets.get(group, topic, queueId)
+    const committed = groupTopics.neededOffset(group, topic, queueId)
     if (committed === OFFSET_UNKNOWN || committed >= endOffset) return false
     const end = Math.min(endOffset, store.maxQueueOffset(topic, queueId))
     return Math.max(committed, store.minQueueOffset(topic, queueId)) < end
@@ -110,11 +108,11 @@ export class Backlogs {
    */
   count(backlog: Backlog, fromOffset?: number): number {
     const { group, topic, queueId } = backlog
-    const { clients, offsets, stats, store } = this.#parts
-    const committed = offsets.get(group, topic, queueId)
+    const { clients, groupTopics, offsets, stats, store } = this.#parts
+    const committed = groupTopics.neededOffset(group, topic, queueId)
     if (committed === OFFSET_UNKNOWN || committed >= backlog.endOffset) return 0
+    if (!this.isRead(backlog)) return 0
     const connected = clients.consumerGroup(group)
-    if (!this.isRead(backlog) || connected?.hasLeftTopic(topic) === true) return 0
     const start = Math.max(committed, fromOffset ?? store.minQueueOffset(topic, queueId))
     const end = Math.min(backlog.endOffset, store.maxQueueOffset(topic, queueId))
     const popped = offsets.popped.get(offsetKeyOf(topic, group), queueId)
@@ -127,5 +125,10 @@ export class Backlogs {
       .oldest(end - committed)
       .filter(({ queueOffset }) => queueOffset >= start && queueOffset < end)
     return inFlight.length + Math.max(0, end - Math.max(start, popped.nextOffset))
+  }
+
+  #queueCount(group: string, topic: string): number {
+    const { groupTopics, topics } = this.#parts
+    return groupTopics.concerns(group, topic) ? (topics.find(topic)?.config.readQueueNums ?? 0) : 0
   }
 }

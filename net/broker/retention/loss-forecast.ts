@@ -9,6 +9,7 @@ import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { type ConsumerOffsets, offsetKeyOf, topicAndGroup } from '../offsets/consumer-offsets.ts'
+import type { GroupTopics } from '../offsets/group-topics.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import type { Backlog, Backlogs } from './backlogs.ts'
 import type { GroupQueue } from './lost-messages.ts'
@@ -26,6 +27,7 @@ export interface LossForecastParts {
   readonly store: ThreadedStore
   readonly config: Pick<BrokerConfig, 'keepUnconsumedMessages'>
   readonly offsets: ConsumerOffsets
+  readonly groupTopics: Pick<GroupTopics, 'journal'>
   readonly backlogs: Backlogs
   readonly lifetimes: TopicLifetimes
   readonly logger: Logger
@@ -109,8 +111,8 @@ export class LossForecast {
 
   async #backlogsBefore(physicalOffset: number): Promise<readonly Backlog[]> {
     if (physicalOffset === 0) return []
-    const { backlogs, offsets } = this.#parts
-    const inputs = `${physicalOffset} ${offsets.resets.journal.version}`
+    const { backlogs, groupTopics, offsets } = this.#parts
+    const inputs = `${physicalOffset} ${offsets.resets.journal.version} ${groupTopics.journal.version}`
     const atMs = performance.now()
     let search = this.#search
     if (search?.inputs !== inputs || atMs - search.atMs > SEARCH_GAP_MS) {

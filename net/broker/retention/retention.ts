@@ -53,7 +53,7 @@ export class Retention implements Capability, Holder {
 
   /** @throws {ConfigFileError} `BROKER_TABLE_UNREADABLE` */
   constructor(parts: RetentionParts) {
-    const { groups, logger, offsets, store } = parts
+    const { groups, groupTopics, logger, store } = parts
     const backlogs = new Backlogs(parts)
     this.#parts = parts
     this.#backlogs = backlogs
@@ -61,7 +61,7 @@ export class Retention implements Capability, Holder {
     this.tables = [this.#losses]
     this.#segments = new SegmentGuard({ ...parts, backlogs })
     this.#lifetimes = new TopicLifetimes(parts, ({ topic, queueId }, fromOffset, endOffset) => {
-      for (const group of offsets.groupsOf(topic)) {
+      for (const group of groupTopics.groupsOf(topic)) {
         this.#count({ group, topic, queueId, endOffset }, fromOffset, 'topic')
       }
     })

@@ -53,7 +53,8 @@ export class SegmentGuard {
       search.usedMs = Number.NEGATIVE_INFINITY
       return this.#keep(
         `unconsumed messages of ${namesOf(holders)} hold the oldest segment ` +
-          '(keepUnconsumedMessages): consume them, reset the offsets, or delete the group',
+          '(keepUnconsumedMessages): consume them, reset the offsets, ' +
+          'or delete the subscription or the group',
       )
     }
     if (performance.now() - search.usedMs > VALID_MS) return this.#start(endOffset)

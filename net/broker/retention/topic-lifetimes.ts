@@ -5,7 +5,7 @@ import type { Logger } from '../../../engine/base/logger.ts'
 import { type OnExpiring, TopicExpiry } from '../../../workers/retention/topic-expiry.ts'
 import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { lifetimeMsOf } from '../../protocol/reserve-time.ts'
-import type { ConsumerOffsets } from '../offsets/consumer-offsets.ts'
+import type { GroupTopics } from '../offsets/group-topics.ts'
 import type { TopicConfigs } from '../topics/topic-configs.ts'
 import type { Backlog } from './backlogs.ts'
 
@@ -16,7 +16,7 @@ const SWEEP_GAP_MS_MAX = 60_000
 export interface TopicLifetimesParts {
   readonly store: ThreadedStore
   readonly topics: Pick<TopicConfigs, 'find' | 'values'>
-  readonly offsets: Pick<ConsumerOffsets, 'get' | 'groupsOf'>
+  readonly groupTopics: Pick<GroupTopics, 'neededOffset' | 'groupsOf'>
   readonly logger: Logger
 }
 
@@ -74,16 +74,16 @@ export class TopicLifetimes {
    * @param share the part of their lifetime that they have left, at most
    */
   async endangered(share: number): Promise<Backlog[]> {
-    const { offsets, store, topics } = this.#parts
+    const { groupTopics, store, topics } = this.#parts
     const found: Backlog[] = []
     for (const [topic, { lifetimeMs, expiresMs }] of this.#schedules) {
       const nowMs = store.log.clock()
       if (expiresMs > nowMs + share * lifetimeMs) continue
-      const groups = offsets.groupsOf(topic)
+      const groups = groupTopics.groupsOf(topic)
       for (let queueId = 0; queueId < (topics.find(topic)?.queueCount ?? 0); queueId += 1) {
         const maxOffset = store.maxQueueOffset(topic, queueId)
         const lagging = groups
-          .map((group) => ({ group, offset: offsets.get(group, topic, queueId) }))
+          .map((group) => ({ group, offset: groupTopics.neededOffset(group, topic, queueId) }))
           .filter(({ offset }) => offset >= 0 && offset < maxOffset)
         if (lagging.length === 0) continue
         const slowest = lagging.reduce((least, { offset }) => Math.min(least, offset), maxOffset)

@@ -2,6 +2,7 @@
 import type { ThreadedStore } from '../../../../workers/store/threaded-store.ts'
 import { RetryKind } from '../../../protocol/pop/retry-topics.ts'
 import { type ConsumerOffsets, offsetKeyOf } from '../../offsets/consumer-offsets.ts'
+import type { GroupTopics } from '../../offsets/group-topics.ts'
 import { readerNameOf } from '../../subscriptions/reader-name.ts'
 import type { TopicConfigs } from '../../topics/topic-configs.ts'
 import type { TopicDeletions } from '../../topics/topic-deletions.ts'
@@ -18,6 +19,7 @@ const QUEUES_PER_WEIGHT = 4
 export interface AudienceParts {
   readonly store: Pick<ThreadedStore, 'maxQueueOffset'>
   readonly offsets: ConsumerOffsets
+  readonly groupTopics: Pick<GroupTopics, 'noteUse' | 'startOf'>
   readonly topics: Pick<TopicConfigs, 'find'>
   readonly deletions: Pick<TopicDeletions, 'isPending'>
   readonly queues: PopQueues
@@ -91,11 +93,19 @@ export class Audience {
   /** Adds a member that gets the messages from now on. */
   add(member: string): void {
     if (performance.now() >= this.#sharedUntilMs) this.#sharedStarts.clear()
+    const { groupTopics, offsets, store } = this.#parts
+    const key = offsetKeyOf(this.topic, this.group)
+    const committed = offsets.queuesOf(this.group, this.topic)
+    // The group has begun on another shard, so its members have missed what came here since.
+    const isLate = this.size === 0 && committed.size === 0
     this.resume(member)
     for (let queueId = 0; queueId < this.#queueCount; queueId += 1) {
-      const end = this.#parts.store.maxQueueOffset(this.topic, queueId)
+      const end = store.maxQueueOffset(this.topic, queueId)
+      const start = isLate ? (groupTopics.startOf(key, queueId) ?? end) : end
+      if (start < end && !this.#sharedStarts.has(queueId)) this.shareStart(queueId, start)
       this.#move(member, queueId, Math.min(end, this.#sharedStarts.get(queueId) ?? end))
     }
+    groupTopics.noteUse(key)
   }
 
   noteRegistered(member: string): void {

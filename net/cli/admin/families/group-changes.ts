@@ -1,7 +1,10 @@
 import { readFile } from 'node:fs/promises'
 import type { GroupSettings } from '../../../client/admin/index.ts'
 import { parseAttributeChanges } from '../../../protocol/attribute-changes.ts'
+import { DeleteSubscriptionRequestHeader } from '../../../protocol/group-query.ts'
+import { encodeHeaderFields } from '../../../protocol/header-table.ts'
 import { decodeBody, decodeFile, list } from '../../../protocol/json-shape.ts'
+import { RequestCode } from '../../../protocol/request-code.ts'
 import {
   defaultSubscriptionGroup,
   GroupRetryPolicy,
@@ -147,6 +150,24 @@ export const groupChangeCommands = [
         return `delete subscription group [${group}] from broker [${broker}] ${end}`
       })
     },
+  }),
+  subcommand({
+    name: 'deleteSubscription',
+    about: 'Declares that a group no longer reads a topic. Its offsets stay. Only for Agena.',
+    options: {
+      ...TARGET_OPTIONS,
+      group: GROUP_OPTION,
+      topic: required('t', 'topic', 'name of the topic', TOPIC),
+    },
+    oneOf: TARGET_NAMES,
+    ask: async (admin, { group, topic, ...target }, context) => {
+      const extFields = encodeHeaderFields(DeleteSubscriptionRequestHeader, { group, topic })
+      return changeEach(await targetsOf(admin, target, 'masters'), context, async (broker) => {
+        await admin.ask(broker, RequestCode.DELETE_SUBSCRIPTION, { extFields })
+      })
+    },
+    text: (brokers, { group, topic }) =>
+      brokers.map((broker) => `group ${group} no longer reads ${topic} on ${broker}`),
   }),
   subcommand({
     name: 'setConsumeMode',

@@ -104,6 +104,7 @@ beforeEach(async () => {
       topics,
       groups: new SubscriptionGroups(tables.path, () => true, silentLogger),
       offsets,
+      groupTopics: offsets,
       clients,
       stats,
       retention: { lossOf: () => undefined },

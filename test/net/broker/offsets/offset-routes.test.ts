@@ -67,7 +67,10 @@ beforeEach(async () => {
   groups.find(GROUP)
   offsets = new ConsumerOffsets(tables.path, silentLogger)
   const positions = { mayCommit: () => true, noteStart: () => undefined }
-  live = await LiveRoutes.start(offsetRoutes({ offsets, groups, topics, store, positions }))
+  const groupTopics = { startOf: () => undefined }
+  live = await LiveRoutes.start(
+    offsetRoutes({ groupTopics, offsets, groups, topics, store, positions }),
+  )
   peer = live.peer()
 })
 afterEach(async () => {

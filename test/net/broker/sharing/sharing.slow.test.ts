@@ -19,8 +19,12 @@ import { ResponseCode } from '../../../../net/protocol/response-code.ts'
 import { RemotingClient } from '../../../../net/remoting/remoting-client.ts'
 import { createRequest } from '../../../../net/remoting/remoting-command.ts'
 import { freeBrokerPort } from '../../../../scripts/java/free-ports.ts'
+import { requestOf } from '../../../helpers/request-of.ts'
 import { SMALL_STORE } from '../../../helpers/running-standalone.ts'
 import { temporaryFolder } from '../../../helpers/temporary-folder.ts'
+import { until } from '../../../helpers/until.ts'
+import { type Ask, Subscription } from '../pop/pop-broker.ts'
+import { large, lossOf } from '../retention/losses.ts'
 
 const EMPTY: Update = { ledgerId: 'id', version: 0, entries: [], isSaved: true, options: {} }
 
@@ -40,7 +44,7 @@ function startShard(storeDirectory: string, listenPort: number) {
       broadcast: async () => undefined,
     },
   }
-  const defaults = { storeDirectory, listenPort, store: SMALL_STORE }
+  const defaults = { storeDirectory, listenPort, store: { ...SMALL_STORE, fileReservedMs: 0 } }
   const { config } = parseBrokerConfig({ defaults, overrides: ['accessControl=report'] })
   const extras = { logger: undefined, shardLink }
   const started = Broker.start(config, extras)
@@ -87,5 +91,30 @@ test('it proposes its own changes, but neither those of others nor POP retry top
     ['topics', '%RETRY%billing', true],
     ['groups', 'billing', false],
     ['group-offsets', 'billing', false],
+  ])
+})
+
+test('a group that reads a topic on another shard misses nothing here', async () => {
+  using folder = temporaryFolder('sharing')
+  const shard = startShard(folder.path, 0)
+  await using broker = await shard.admit(EMPTY)
+  await using client = new RemotingClient()
+  const ask: Ask = (...request) => client.invoke(broker.address, requestOf(...request), 30_000)
+  const known = new Subscription(ask)
+  const fresh = new Subscription(ask, known.topic)
+  await known.createTopic(1)
+  await known.saveGroup({})
+  const pair = { table: 'group-topics', key: `${known.topic}@${known.group}`, value: 'since' }
+  const entries = [{ ...pair, version: 1, deletedIn: 0, isDisputed: false }]
+  await (await shard.follower).apply({ ...EMPTY, version: 1, entries })
+  await known.send(large(13))
+  await known.demand(RequestCode.DELETE_EXPIRED_COMMITLOG, {})
+  await until(() => broker.store.minQueueOffset(known.topic, 0) === 10)
+  expect(await lossOf(known)).toMatchObject({ lost: 10 })
+  const fromLast = { initMode: 1, pollTime: 20_000 }
+  expect((await known.pop(fromLast))[0]?.stored.queueOffset).toBe(10)
+  expect((await fresh.pop(fromLast))[0]?.stored.queueOffset).toBe(12)
+  expect(shard.proposed.filter(({ table }) => table === pair.table)).toEqual([
+    { ...pair, key: `${fresh.topic}@${fresh.group}` },
   ])
 })

@@ -16,7 +16,13 @@ const JAVA = Object.entries(JSON.parse(readFileSync(path, 'utf8')) as Record<str
 /** Subcommands that fail in Java without an option that Java does not require. */
 const STRICTER = ['getUser', 'getAcl', 'resetMasterFlushOffset', 'dumpCompactionLog']
 /** Subcommands that Java does not have. */
-const OWN = ['importAcl', 'updateRateLimit', 'deleteRateLimit', 'listRateLimit']
+const OWN = [
+  'importAcl',
+  'deleteSubscription',
+  'updateRateLimit',
+  'deleteRateLimit',
+  'listRateLimit',
+]
 
 test('all subcommands are there', () => {
   const names = SUBCOMMANDS.map(({ name }) => name)

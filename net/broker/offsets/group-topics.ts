@@ -1,0 +1,328 @@
+/**
+ * Which group reads which topic, in `agena/group-topics.json`. Retention keeps and counts messages
+ * for these pairs alone, and in a queue without its offset, such a group skips nothing that came
+ * after it began to read.
+ *
+ *   begins   with a commit, a pop, or offsets that an operator sets
+ *   ends     when the group's consumers run without the topic, by DELETE_SUBSCRIPTION, and with
+ *            the group or the topic. Connected consumers stay for the next topic of that name
+ *
+ * Offsets outlive the end, so it is recorded too. Offsets without any entry were written by
+ * RocketMQ or an earlier release: they count as reading, and the next master records that.
+ */
+import { join } from 'node:path'
+import type { Logger } from '../../../engine/base/logger.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import { fieldInvalid } from '../../protocol/errors.ts'
+import {
+  decodeBody,
+  encodeBody,
+  int64,
+  type JsonShape,
+  numberMap,
+  object,
+  text,
+  textMap,
+} from '../../protocol/json-shape.ts'
+import { poppedTopicOf } from '../../protocol/pop/retry-topics.ts'
+import { RETRY_PREFIX, TOOLS_GROUP } from '../../protocol/system-topics.ts'
+import type { Capability } from '../base/capability.ts'
+import { ConfigFile } from '../base/config-file.ts'
+import { EncodedEntries } from '../base/encoded-entries.ts'
+import type { SharedTable } from '../base/shared-table.ts'
+import { entriesOf, type ReplicatedTable, type TableKeys } from '../base/table.ts'
+import { TableJournal } from '../base/table-journal.ts'
+import type { ClientRegistry } from '../clients/client-registry.ts'
+import type { ConsumerGroupInfo } from '../clients/consumer-group-info.ts'
+import { isSystemGroup, type SubscriptionGroups } from '../subscriptions/subscription-groups.ts'
+import type { TopicConfigs } from '../topics/topic-configs.ts'
+import type { TopicDeletions } from '../topics/topic-deletions.ts'
+import { type ConsumerOffsets, OFFSET_UNKNOWN, offsetKeyOf } from './consumer-offsets.ts'
+import { KeyIndex, topicAndGroup } from './offset-table.ts'
+
+/** A service may subscribe to its topics one by one. This is two heartbeats of Java's clients. */
+const LEAVE_MS = 60_000
+const REVIEWED_GROUPS_PER_SECOND = 500
+
+const STATES = ['since', 'whole', 'left'] as const
+
+interface GroupTopic {
+  /** The group reads the topic `since` its {@link starts}, as a `whole`, or has `left` it. */
+  readonly state: (typeof STATES)[number]
+  /** Where this broker's queues ended when the group began. Those that were empty are missing. */
+  readonly starts: Map<number, number>
+}
+
+interface Entry extends GroupTopic {
+  /** These consumers have run without the topic since that time, by `performance.now()`. */
+  absence?: { readonly members: ConsumerGroupInfo; readonly sinceMs: number } | undefined
+}
+
+const StateShape: JsonShape<GroupTopic['state']> = {
+  ...text,
+  read(value, path) {
+    const state = STATES.find((one) => one === value)
+    if (state === undefined) throw fieldInvalid(path, `is none of ${STATES.join(', ')}`)
+    return state
+  },
+}
+const EntryShape = object<GroupTopic>({
+  state: StateShape,
+  starts: numberMap(int64),
+})
+/** By `topic@group`. */
+const GroupTopicTable = textMap(EntryShape)
+
+export interface GroupTopicsParts {
+  readonly store: Pick<ThreadedStore, 'layout' | 'maxQueueOffset' | 'retention'>
+  readonly topics: Pick<TopicConfigs, 'find' | 'isSystem'>
+  readonly groups: Pick<SubscriptionGroups, 'get' | 'onChange'>
+  readonly offsets: ConsumerOffsets
+  readonly clients: Pick<ClientRegistry, 'consumerGroup' | 'consumerGroups'>
+  readonly deletions: Pick<TopicDeletions, 'isPending'>
+  readonly logger: Logger
+}
+
+export class GroupTopics implements Capability, ReplicatedTable, SharedTable {
+  readonly kind = 'decisions'
+  readonly name = 'group-topics'
+  readonly journal = new TableJournal()
+  readonly tables = [this]
+  readonly #parts: GroupTopicsParts
+  readonly #file: ConfigFile<Map<string, GroupTopic>>
+  readonly #entries = new Map<string, Entry>()
+  readonly #index = new KeyIndex()
+  readonly #encoded = new EncodedEntries((key) => {
+    const entry = this.#entries.get(key)
+    return entry && JSON.stringify(EntryShape.write(entry))
+  })
+  #isMaster = false
+  /** The connected groups that this round of {@link everySecond} has not reached. */
+  #unreviewed: Iterator<ConsumerGroupInfo> | undefined
+
+  /** @throws {ConfigFileError} `BROKER_TABLE_UNREADABLE` */
+  constructor(parts: GroupTopicsParts) {
+    const { groups, logger, offsets, store } = parts
+    this.#parts = parts
+    this.#file = new ConfigFile({
+      path: join(store.layout.work, 'group-topics.json'),
+      shape: GroupTopicTable,
+      content: () => Buffer.concat(this.#encoded.pieces() ?? [Buffer.from('{}')]),
+      isOptional: true,
+      logger,
+    })
+    for (const [key, entry] of this.#file.load() ?? []) this.#place(key, entry)
+    offsets.onUse = (key) => this.noteUse(key)
+    offsets.onRemoved = (key) => {
+      if (this.#entries.get(key)?.state === 'left') this.#change(key, undefined)
+    }
+    groups.onChange((names) => {
+      for (const group of names) {
+        if (groups.get(group) !== undefined) continue
+        for (const key of this.#index.ofGroup(group)) this.#end(key)
+      }
+    })
+  }
+
+  /** Whether the two are an application's. Others are never recorded, and hold nothing. */
+  concerns(group: string, topic: string): boolean {
+    const { groups, topics } = this.#parts
+    if (isSystemGroup(group) || group === TOOLS_GROUP) return false
+    return groups.get(group) !== undefined && !topics.isSystem(topic)
+  }
+
+  /** All pairs as `topic@group`, with the offsets that have no entry. */
+  *pairs(): Generator<string> {
+    for (const key of this.keys()) if (!this.#isRetryOfLeft(key)) yield key
+    for (const [key] of this.#parts.offsets.entries) if (!this.#entries.has(key)) yield key
+  }
+
+  groupsOf(topic: string): string[] {
+    const recorded = this.#index.ofTopic(topic).map((key) => topicAndGroup(key)[1])
+    const all = new Set([...this.#parts.offsets.groupsOf(topic), ...recorded])
+    return [...all].filter((group) => !this.#hasLeft(group, topic))
+  }
+
+  topicsOf(group: string): string[] {
+    const recorded = this.#index.ofGroup(group).map((key) => topicAndGroup(key)[0])
+    const all = new Set([...this.#parts.offsets.topicsOf(group), ...recorded])
+    return [...all].filter((topic) => !this.#hasLeft(group, topic))
+  }
+
+  /** The first message that came after the group began; undefined for a group that is new. */
+  startOf(key: string, queueId: number): number | undefined {
+    const entry = this.#entries.get(key)
+    if (entry === undefined || entry.state === 'left') return undefined
+    return entry.starts.get(queueId) ?? 0
+  }
+
+  /** The first message that the group still needs; {@link OFFSET_UNKNOWN} when it needs none. */
+  neededOffset(group: string, topic: string, queueId: number): number {
+    if (this.#hasLeft(group, topic)) return OFFSET_UNKNOWN
+    const committed = this.#parts.offsets.get(group, topic, queueId)
+    if (committed >= 0) return committed
+    return this.startOf(offsetKeyOf(topic, group), queueId) ?? OFFSET_UNKNOWN
+  }
+
+  /** The group reads the topic now. This costs one look-up, unless it is news. */
+  noteUse(key: string): void {
+    const entry = this.#entries.get(key)
+    if (entry !== undefined && entry.state !== 'left') entry.absence = undefined
+    else if (this.#isMaster && this.#mayBegin(key)) this.#begin(key)
+  }
+
+  /** Ends the pair on all shards. The offsets stay. */
+  remove(key: string): void {
+    this.#end(key)
+    this.#parts.store.retention.checkSoon()
+  }
+
+  onPromotion(): void {
+    const { groups, offsets, store } = this.#parts
+    this.#isMaster = true
+    for (const [key, { state, starts }] of this.#entries) {
+      const [topic, group] = topicAndGroup(key)
+      if (state === 'left' || groups.get(group) === undefined) this.#end(key)
+      for (const [queueId, start] of starts) {
+        // The log was cut or replaced.
+        const end = store.maxQueueOffset(topic, queueId)
+        if (start > end && this.startOf(key, queueId) !== undefined) {
+          this.#change(key, { state, starts: starts.set(queueId, end) })
+        }
+      }
+    }
+    for (const [key] of offsets.entries) {
+      if (!this.#entries.has(key) && this.#mayBegin(key)) this.#change(key, entryOf('whole'))
+    }
+  }
+
+  onTopicChange(topic: string, isDeleted: boolean): void {
+    if (!isDeleted) return
+    for (const key of this.#index.ofTopic(topic)) {
+      const members = this.#parts.clients.consumerGroup(topicAndGroup(key)[1])
+      const stays = members?.subscriptions.has(topic) === true && this.read(key) !== undefined
+      if (stays) this.#change(key, entryOf('whole'))
+      else this.#end(key)
+    }
+  }
+
+  everySecond(nowMs: number): void {
+    if (!this.#isMaster) return
+    this.#unreviewed ??= this.#parts.clients.consumerGroups[Symbol.iterator]()
+    for (let count = 0; count < REVIEWED_GROUPS_PER_SECOND; count += 1) {
+      const next = this.#unreviewed.next()
+      if (next.done === true) {
+        this.#unreviewed = undefined
+        return
+      }
+      this.#review(next.value, nowMs)
+    }
+  }
+
+  *keys(): Generator<string> {
+    for (const [key, { state }] of this.#entries) if (state !== 'left') yield key
+  }
+
+  /** Shards share the state alone: each has its own queues. */
+  read(key: string): string | undefined {
+    const state = this.#entries.get(key)?.state
+    return state === 'left' ? undefined : state
+  }
+
+  write(key: string, state: string): void {
+    if (state === 'whole') this.#change(key, entryOf(state))
+    else if (this.read(key) === undefined) this.#begin(key)
+    else this.#change(key, entryOf('since'))
+  }
+
+  /** A group's retries are on the shard where it has failed. */
+  isLocal(key: string): boolean {
+    return key.startsWith(RETRY_PREFIX)
+  }
+
+  snapshot(keys: TableKeys): Buffer {
+    return encodeBody(GroupTopicTable, entriesOf(this.#entries, keys))
+  }
+
+  adopt(snapshot: Buffer, keys: TableKeys): void {
+    const adopted = decodeBody(GroupTopicTable, snapshot)
+    for (const key of new Set([...(keys ?? this.#entries.keys()), ...adopted.keys()])) {
+      this.#change(key, adopted.get(key))
+    }
+  }
+
+  save(): Promise<boolean> {
+    return this.#file.save()
+  }
+
+  #hasLeft(group: string, topic: string): boolean {
+    const key = offsetKeyOf(topic, group)
+    return this.#entries.get(key)?.state === 'left' || this.#isRetryOfLeft(key)
+  }
+
+  /** Messages in flight become retries even after their group has left the topic. */
+  #isRetryOfLeft(key: string): boolean {
+    if (!key.startsWith(RETRY_PREFIX)) return false
+    const [storedTopic, group] = topicAndGroup(key)
+    const topic = poppedTopicOf(storedTopic, group)
+    return topic !== undefined && this.#entries.get(offsetKeyOf(topic, group))?.state === 'left'
+  }
+
+  #review(members: ConsumerGroupInfo, nowMs: number): void {
+    for (const key of this.#index.ofGroup(members.name)) {
+      const entry = this.#entries.get(key)
+      if (entry === undefined || entry.state === 'left') continue
+      const [topic, group] = topicAndGroup(key)
+      if (!members.hasLeftTopic(topic)) entry.absence = undefined
+      else if (entry.absence?.members !== members) entry.absence = { members, sinceMs: nowMs }
+      else if (nowMs - entry.absence.sinceMs >= LEAVE_MS) {
+        const cause = `the consumers of group ${group} no longer subscribe to ${topic}`
+        this.#parts.logger.info(`${cause}: retention now ignores its offsets there`)
+        this.remove(key)
+      }
+    }
+  }
+
+  #mayBegin(key: string): boolean {
+    const [topic, group] = topicAndGroup(key)
+    return this.concerns(group, topic) && this.#parts.topics.find(topic) !== undefined
+  }
+
+  #begin(key: string): void {
+    const { deletions, store, topics } = this.#parts
+    const [topic] = topicAndGroup(key)
+    const queueCount = deletions.isPending(topic) ? 0 : (topics.find(topic)?.queueCount ?? 0)
+    const entry = entryOf('since')
+    for (let queueId = 0; queueId < queueCount; queueId += 1) {
+      const end = store.maxQueueOffset(topic, queueId)
+      if (end > 0) entry.starts.set(queueId, end)
+    }
+    this.#change(key, entry)
+  }
+
+  #end(key: string): void {
+    const state = this.#parts.offsets.committedIn(key) === undefined ? undefined : 'left'
+    if (this.#entries.get(key)?.state !== state) this.#change(key, state && entryOf(state))
+  }
+
+  #change(key: string, entry: GroupTopic | undefined): void {
+    this.#place(key, entry)
+    this.#file.noteChange()
+    this.journal.note(key)
+  }
+
+  #place(key: string, entry: GroupTopic | undefined): void {
+    this.#encoded.note(key)
+    if (entry === undefined) {
+      this.#entries.delete(key)
+      this.#index.delete(key)
+    } else {
+      this.#entries.set(key, { state: entry.state, starts: entry.starts, absence: undefined })
+      this.#index.add(key)
+    }
+  }
+}
+
+function entryOf(state: GroupTopic['state']): GroupTopic {
+  return { state, starts: new Map() }
+}
