@@ -55,6 +55,8 @@ export interface GroupRow {
   readonly isInTrouble: boolean
   /** Whether most of its deliveries fail. Failed messages do not count as lag. */
   readonly isFailing: boolean
+  /** Whether retention has overtaken it. Expired messages do not count as lag either. */
+  readonly isOvertaken: boolean
 }
 
 /** A master or slave. */

@@ -57,7 +57,13 @@ const PopState = object({
 })
 
 /** Only Agena sends it. See `QueueLoss` of the admin client. */
-const QueueLoss = object({ atRiskCount: int64, lostAgoMs: maybe(int64), lostCount: int64 })
+const QueueLoss = object({
+  atRiskCount: int64,
+  isOvertaken: maybe(boolean),
+  keptCount: maybe(int64),
+  lostAgoMs: maybe(int64),
+  lostCount: int64,
+})
 
 /** Java: OffsetWrapper. */
 export const OffsetWrapper = object({

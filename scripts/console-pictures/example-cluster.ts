@@ -26,6 +26,7 @@ function group(name: string, topic: string, figures: Partial<GroupRow> = {}): Gr
     doneInMs: 1000,
     isInTrouble: false,
     isFailing: false,
+    isOvertaken: false,
     ...figures,
   }
 }

@@ -40,11 +40,15 @@ interface Search {
   found: readonly Backlog[]
 }
 
+/** `topic@group` → queue id → number of messages. */
+type Counts = Map<string, Map<number, number>>
+
 export class LossForecast {
   readonly #parts: LossForecastParts
   readonly #log: LimitedLogger
-  /** `topic@group` → queue id → number of messages. */
-  #counts = new Map<string, Map<number, number>>()
+  #counts: Counts = new Map()
+  /** Those that expire with their topic's lifetime, which nothing prevents. */
+  #expiring: Counts = new Map()
   #search: Search | undefined
   /** The end of the segments that are in the last part of this lifetime. */
   #aged = { reservedMs: 0, endOffset: 0 }
@@ -62,9 +66,14 @@ export class LossForecast {
     }
   }
 
-  countOf({ group, topic, queueId }: GroupQueue): number {
-    if (this.#counts.size === 0) return 0
-    return this.#counts.get(offsetKeyOf(topic, group))?.get(queueId) ?? 0
+  countOf(queue: GroupQueue): number {
+    return countIn(this.#counts, queue)
+  }
+
+  /** The part of {@link countOf} that holds the log instead of being deleted. */
+  keptCountOf(queue: GroupQueue): number {
+    if (!this.#parts.config.keepUnconsumedMessages) return 0
+    return this.countOf(queue) - countIn(this.#expiring, queue)
   }
 
   /** Makes a new forecast and logs it, unless the last one is recent. */
@@ -124,24 +133,33 @@ export class LossForecast {
   }
 
   #publish(inLog: readonly Backlog[], inTopics: readonly Backlog[]): void {
-    const { backlogs, config } = this.#parts
+    const { config } = this.#parts
     const before = this.#counts
-    this.#counts = new Map()
-    for (const backlog of [...inLog, ...inTopics]) {
-      const count = backlogs.count(backlog)
-      if (count <= this.countOf(backlog)) continue
-      const key = offsetKeyOf(backlog.topic, backlog.group)
-      const queues = this.#counts.get(key) ?? new Map<number, number>()
-      this.#counts.set(key, queues.set(backlog.queueId, count))
-    }
-    const expiring = new Set(inTopics.map(({ group, topic }) => offsetKeyOf(topic, group)))
+    this.#counts = this.#count([...inLog, ...inTopics])
+    this.#expiring = this.#count(inTopics)
     for (const [topic, group, count] of this.totals()) {
       const key = offsetKeyOf(topic, group)
       if (before.has(key)) continue
-      const isKept = config.keepUnconsumedMessages && !expiring.has(key)
+      const isKept = config.keepUnconsumedMessages && !this.#expiring.has(key)
       const effect = isKept ? 'they will keep retention from freeing space' : 'they will be lost'
       const risk = `${count} unconsumed messages of ${topic} are near the end of their retention`
       this.#log.warn(key, `${risk}: ${effect} unless group ${group} catches up`)
     }
   }
+
+  #count(backlogs: readonly Backlog[]): Counts {
+    const counts: Counts = new Map()
+    for (const backlog of backlogs) {
+      const count = this.#parts.backlogs.count(backlog)
+      if (count <= countIn(counts, backlog)) continue
+      const key = offsetKeyOf(backlog.topic, backlog.group)
+      counts.set(key, (counts.get(key) ?? new Map<number, number>()).set(backlog.queueId, count))
+    }
+    return counts
+  }
+}
+
+function countIn(counts: Counts, { group, topic, queueId }: GroupQueue): number {
+  if (counts.size === 0) return 0
+  return counts.get(offsetKeyOf(topic, group))?.get(queueId) ?? 0
 }

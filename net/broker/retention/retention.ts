@@ -139,8 +139,16 @@ export class Retention implements Capability, Holder {
     const lost = this.#losses.of(queue)
     const atRiskCount = this.#forecast.countOf(queue)
     if (lost === undefined && atRiskCount === 0) return undefined
-    const lostAgoMs = lost && Math.max(0, this.#parts.store.log.clock() - lost.lastMs)
-    return { atRiskCount, lostAgoMs, lostCount: lost?.count ?? 0 }
+    const { groupTopics, store } = this.#parts
+    const { group, topic, queueId } = queue
+    const needed = groupTopics.neededOffset(group, topic, queueId)
+    return {
+      atRiskCount,
+      isOvertaken: lost && needed >= 0 && needed < store.minQueueOffset(topic, queueId),
+      keptCount: this.#forecast.keptCountOf(queue) || undefined,
+      lostAgoMs: lost && Math.max(0, store.log.clock() - lost.lastMs),
+      lostCount: lost?.count ?? 0,
+    }
   }
 
   /** Pauses after each group and topic, since there may be thousands. */

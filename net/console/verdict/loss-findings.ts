@@ -1,5 +1,5 @@
-/** Reports unconsumed messages that retention has taken from a group, or soon will. */
-import type { QueueProgress } from '../../client/admin/index.ts'
+/** Reports unconsumed messages that retention has taken from a group, soon will, or keeps. */
+import type { QueueLoss, QueueProgress } from '../../client/admin/index.ts'
 import type { Finding } from '../answers.ts'
 import { counted, longDuration } from '../text/duration.ts'
 import { listed, sentence, t } from '../text/translate.ts'
@@ -16,28 +16,44 @@ export function lossFindings(group: string, queues: readonly QueueProgress[]): F
   const link = { text: group, to: groupPage(group) }
   const steps = [{ text: t('Queues and consumers'), to: link.to }]
   const findings: Finding[] = []
-  const atRisk = losses.filter(({ atRiskCount }) => atRiskCount > 0)
-  if (atRisk.length > 0) {
-    const count = atRisk.reduce((sum, { atRiskCount }) => sum + atRiskCount, 0)
-    const values = { group: link, messages: counted(count, 'message'), topics: topicsOf(atRisk) }
+  const valuesOf = (countOf: (loss: QueueLoss) => number) => {
+    const some = losses.filter((loss) => countOf(loss) > 0)
+    const count = some.reduce((sum, loss) => sum + countOf(loss), 0)
+    if (count === 0) return undefined
+    return { group: link, messages: counted(count, 'message'), topics: topicsOf(some) }
+  }
+  const atRisk = valuesOf(({ atRiskCount, keptCount = 0 }) => atRiskCount - keptCount)
+  if (atRisk !== undefined) {
     findings.push({
       key: `risk ${group}`,
       isUrgent: true,
-      says: sentence('{group} has not consumed <{messages} near deletion> in {topics}.', values),
+      says: sentence('{group} has not consumed <{messages} near deletion> in {topics}.', atRisk),
       detail: [t('Let the group catch up, extend the retention, or delete the group if unused.')],
       steps,
     })
   }
-  const lost = losses.filter(({ lostCount }) => lostCount > 0)
-  const agoMs = lost.reduce((ms, { lostAgoMs = ms }) => Math.min(ms, lostAgoMs), REPORTED_MS)
-  if (agoMs < REPORTED_MS) {
-    const count = lost.reduce((sum, { lostCount }) => sum + lostCount, 0)
-    const values = { group: link, messages: counted(count, 'message'), topics: topicsOf(lost) }
+  const kept = valuesOf(({ keptCount = 0 }) => keptCount)
+  if (kept !== undefined) {
+    findings.push({
+      key: `kept ${group}`,
+      isUrgent: false,
+      says: sentence('{group} has <{messages} kept until consumed> in {topics}.', kept),
+      detail: [
+        t(
+          'They are safe, but retention cannot free their disk space. Let the group catch up, reset its offsets, or delete its subscription if unused.',
+        ),
+      ],
+      steps,
+    })
+  }
+  const lost = valuesOf(({ lostCount }) => lostCount)
+  const agoMs = losses.reduce((ms, { lostAgoMs = ms }) => Math.min(ms, lostAgoMs), REPORTED_MS)
+  if (lost !== undefined && agoMs < REPORTED_MS) {
     const time = longDuration(agoMs)
     findings.push({
       key: `loss ${group}`,
       isUrgent: agoMs < URGENT_MS,
-      says: sentence('{group} has <lost {messages}> in {topics}.', values),
+      says: sentence('{group} has <lost {messages}> in {topics}.', lost),
       detail: [
         t('Retention took them before they were consumed, most recently {time} ago.', { time }),
       ],

@@ -170,6 +170,7 @@ export class GroupTrack {
       arrivesPerSecond: pace?.arrives ?? null,
       consumesPerSecond: pace?.consumes ?? null,
       doneInMs: doneInMs(waitingCount, pace),
+      isOvertaken: this.queues.some((queue) => queue.isOvertaken),
       ...flags,
     }
   }

@@ -42,6 +42,14 @@ export class QueueTrack {
     return Math.max(0, brokerOffset - Math.max(consumerOffset, this.firstOffset))
   }
 
+  /** Whether expiry, rather than the group, has shortened the lag. */
+  get isOvertaken(): boolean {
+    const { consumerOffset, loss } = this.progress
+    // A consumer that is too slow moves past each loss at once.
+    const isLosing = (loss?.lostAgoMs ?? KEEPS_UP_MS) < KEEPS_UP_MS
+    return isLosing || loss?.isOvertaken === true || consumerOffset < this.firstOffset
+  }
+
   /** How long the group has not moved in this queue, as far as it was watched. */
   unmovedMs(atMs: number): number {
     return atMs - this.#movedAtMs

@@ -76,3 +76,20 @@ it('is never more than that of the first message, also without an offset', () =>
   expect(waitingMs({ delayTime: 5, minTimeStamp: START_MS - HOUR_MS }, START_MS)).toBe(5)
   expect(waitingMs({ delayTime: 0, minTimeStamp: -1 }, START_MS)).toBe(0)
 })
+
+it('a group is overtaken until it has moved past its expired messages', () => {
+  const track = new GroupTrack('g')
+  const isOvertaken = (lostAgoMs: number, isBehind: boolean) => {
+    const offsets = { consumerOffset: 5, pullOffset: 5, brokerOffset: 5, lastTimestampMs: 0 }
+    const loss = { lostCount: 2, atRiskCount: 0, lostAgoMs, isOvertaken: isBehind }
+    const queues = [{ topic: 'Orders', brokerName: 'a', queueId: 0, ...offsets, loss }]
+    track.look('a', { consumeTps: 0, queues }, START_MS)
+    return track.row(START_MS, { isFailing: false, isInTrouble: false }).isOvertaken
+  }
+  expect(isOvertaken(48 * HOUR_MS, true)).toBe(true)
+  expect(isOvertaken(1000, false)).toBe(true)
+  expect(isOvertaken(HOUR_MS, false)).toBe(false)
+  // RocketMQ reports no losses.
+  track.queues[0]!.firstOffset = 6
+  expect(isOvertaken(HOUR_MS, false)).toBe(true)
+})

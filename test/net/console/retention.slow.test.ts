@@ -27,7 +27,10 @@ test('a retention from the console shows as a loss there and in the metrics', as
   expect(await save('1s')).toMatchObject({ status: 200 })
 
   await expect.poll(() => view.headlines, WAIT).toEqual(['billing has lost 2 messages in Orders.'])
-  expect(await view.get<GroupDetail>('/api/groups/billing')).toMatchObject({ lostCount: 2 })
+  expect(await view.get<GroupDetail>('/api/groups/billing')).toMatchObject({
+    lostCount: 2,
+    row: { waitingCount: 0, isOvertaken: true },
+  })
   const topic = () => view.get<TopicDetail>('/api/topics/Orders')
   expect(await topic()).toMatchObject({ reserveTime: '1s', lifetimeMs: 1000, messageCount: 0 })
   const port = await running.server.broker.serveWeb({ host: '127.0.0.1', port: 0, routeSets: [] })
@@ -40,10 +43,10 @@ test('a retention from the console shows as a loss there and in the metrics', as
   expect(await topic()).toMatchObject({ reserveTime: '', lifetimeMs: 0, messageCount: 3 })
 })
 
-test('a risk is urgent, and a loss for an hour', () => {
-  const findingsAfter = (lostAgoMs: number, atRiskCount = 0) => {
+test('a risk is urgent unless the messages are kept, and a loss for an hour', () => {
+  const findingsAfter = (lostAgoMs: number, atRiskCount = 0, keptCount = 0) => {
     const offsets = { brokerOffset: 9, consumerOffset: 1, pullOffset: 1, lastTimestampMs: 0 }
-    const loss = { lostCount: 3, lostAgoMs, atRiskCount }
+    const loss = { lostCount: 3, lostAgoMs, atRiskCount, keptCount }
     const queue = { topic: 'Orders', brokerName: 'a', queueId: 0, ...offsets, loss }
     return lossFindings('billing', [queue]).map(({ isUrgent, says }) => [isUrgent, textOf(says)])
   }
@@ -53,4 +56,9 @@ test('a risk is urgent, and a loss for an hour', () => {
   ])
   expect(findingsAfter(1000)).toEqual([[true, 'billing has lost 3 messages in Orders.']])
   expect(findingsAfter(25 * HOUR_MS)).toEqual([])
+  expect(findingsAfter(25 * HOUR_MS, 5, 3)).toEqual([
+    [true, 'billing has not consumed 2 messages near deletion in Orders.'],
+    [false, 'billing has 3 messages kept until consumed in Orders.'],
+  ])
+  expect(findingsAfter(25 * HOUR_MS, 5, 5)).toHaveLength(1)
 })

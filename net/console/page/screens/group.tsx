@@ -28,11 +28,7 @@ export function GroupScreen({ name }: { readonly name: string }) {
     <>
       <h1>{name}</h1>
       {finding === null ? (
-        <p class="lead">
-          {row.behindMs !== null && row.behindMs < KEEPS_UP_MS
-            ? t('The group is up to date.')
-            : t('The lag is {messages}.', { messages: counted(row.waitingCount, 'message') })}
-        </p>
+        <p class="lead">{lagSentence(row)}</p>
       ) : (
         <>
           <p class="lead">
@@ -144,6 +140,15 @@ function Positions({ group: { isBroadcast, isPop, row } }: { readonly group: Gro
       <MovePosition group={row.name} topic={topic} behindMs={row.behindMs ?? 0} />
     </>
   )
+}
+
+function lagSentence({ behindMs, isOvertaken, waitingCount }: GroupDetail['row']): string {
+  if (behindMs === null || behindMs >= KEEPS_UP_MS) {
+    return t('The lag is {messages}.', { messages: counted(waitingCount, 'message') })
+  }
+  return isOvertaken
+    ? t('Messages expired before the group consumed them.')
+    : t('The group is up to date.')
 }
 
 function describe({ isBroadcast, isOrderly, isPop, row }: GroupDetail): string {

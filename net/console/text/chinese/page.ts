@@ -59,6 +59,7 @@ export const CHINESE_PAGE = {
   'Committed (msg/s)': '提交（条/秒）',
   'Catch-up time': '预计追平',
   failing: '消费失败',
+  'messages expired': '消息已过期',
   'up to date': '无堆积',
   never: '无法追平',
   '{shown} and {more} more': '{shown} 及另外 {more} 个',
@@ -230,6 +231,7 @@ export const CHINESE_PAGE = {
   'In a clone or a project, run {local} instead of {global}.':
     '在源码目录或项目中，请用 {local} 代替 {global}。',
 
+  'Messages expired before the group consumed them.': '消息在该消费者组消费之前已过期。',
   'The group is up to date.': '该消费者组没有堆积。',
   'No consumer is connected': '没有在线的消费者',
   'Its committed offsets will be deleted. Its dead letters stay until they expire.':

@@ -138,6 +138,10 @@ export const CHINESE_SERVER = {
     '{group} 在 {topics} 中有 <{messages}尚未消费且即将被删除>。',
   'Let the group catch up, extend the retention, or delete the group if unused.':
     '请尽快消费堆积的消息、延长保留时长，或删除不再使用的消费者组。',
+  '{group} has <{messages} kept until consumed> in {topics}.':
+    '{group} 在 {topics} 中有 <{messages}将保留至被消费>。',
+  'They are safe, but retention cannot free their disk space. Let the group catch up, reset its offsets, or delete its subscription if unused.':
+    '这些消息不会丢失，但其占用的磁盘空间无法释放。请尽快消费堆积的消息、重置消费位点，或删除不再使用的订阅。',
   '{group} has <lost {messages}> in {topics}.': '{group} 在 {topics} 中<丢失了 {messages}>。',
   'Retention took them before they were consumed, most recently {time} ago.':
     '这些消息在被消费之前已过期或被清理，最近一次发生在 {time}前。',

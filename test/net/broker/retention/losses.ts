@@ -1,7 +1,7 @@
 /** Steps that the tests of retention share. */
 import { decodeBody } from '../../../../net/protocol/json-shape.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
-import { ConsumeStats } from '../../../../net/protocol/topic-stats.ts'
+import { ConsumeStats, type OffsetWrapper } from '../../../../net/protocol/topic-stats.ts'
 import { numbered, type Subscription } from '../pop/pop-broker.ts'
 
 /** Ten of these messages fill a segment. */
@@ -25,6 +25,13 @@ export async function lossOf(reader: Subscription): Promise<{ lost: number; atRi
     sums.atRisk += loss?.atRiskCount ?? 0
   }
   return sums
+}
+
+/** What the broker reports for the first queue. */
+export async function queueLossOf(reader: Subscription): Promise<OffsetWrapper['loss']> {
+  const fields = { consumerGroup: reader.group, topic: reader.topic }
+  const { body } = await reader.demand(RequestCode.GET_CONSUME_STATS, fields)
+  return [...decodeBody(ConsumeStats, body).offsetTable][0]?.[1].loss
 }
 
 export async function minOffsetOf(reader: Subscription): Promise<number> {

@@ -15,7 +15,7 @@ import { type Fields, requestOf } from '../../../helpers/request-of.ts'
 import { pullFields, sendFields } from '../../../helpers/running-standalone.ts'
 import { until, whenBuilt } from '../../../helpers/until.ts'
 import { bodiesOf, numbered, PopBroker, Subscription } from '../pop/pop-broker.ts'
-import { commit, large, lossOf, minOffsetOf } from './losses.ts'
+import { commit, large, lossOf, minOffsetOf, queueLossOf } from './losses.ts'
 
 const MINUTE_MS = 60_000
 const ONE_HOUR = { attributes: '+reserve.time=1' }
@@ -132,13 +132,15 @@ test('messages in flight and retries expire with their originals', async () => {
 })
 
 test('a group is warned in the last quarter, and a delay does not count as age', async () => {
-  await using running = await PopBroker.start({ store: { cleanResourceIntervalMs: 50 } })
+  const store = { cleanResourceIntervalMs: 50 }
+  await using running = await PopBroker.start({ store, keepUnconsumedMessages: true })
   const reader = await running.subscribe(1, { attributes: '+reserve.time=20m' })
   await commit(reader, 0)
   await reader.send(['plain'])
   await reader.send(['delayed'], { DELAY: 16 })
   running.nowMs += 16 * MINUTE_MS
   await expect.poll(() => lossOf(reader), { timeout: 20_000 }).toEqual({ lost: 0, atRisk: 1 })
+  expect((await queueLossOf(reader))?.keptCount).toBeUndefined()
   running.nowMs += 15 * MINUTE_MS
   expect(bodiesOf(await reader.take(1))).toEqual(['delayed'])
 })

@@ -12,7 +12,7 @@ import { BrokerGroup } from '../../../helpers/broker-group.ts'
 import { pullFields } from '../../../helpers/running-standalone.ts'
 import { until } from '../../../helpers/until.ts'
 import { type Ask, PopBroker, Subscription } from '../pop/pop-broker.ts'
-import { commit, large, lossOf, minOffsetOf } from './losses.ts'
+import { commit, large, lossOf, minOffsetOf, queueLossOf } from './losses.ts'
 
 const HOUR_MS = 3_600_000
 const ALL_HOURS = Array.from({ length: 24 }, (_, hour) => hour).join(';')
@@ -54,6 +54,7 @@ test('each group is warned, and then told what it has lost', async () => {
 
   running.nowMs += 3.5 * HOUR_MS
   await expect.poll(() => lossOf(stopped), { timeout: 20_000 }).toEqual({ lost: 0, atRisk: 17 })
+  expect((await queueLossOf(stopped))?.keptCount).toBeUndefined()
   expect(running.log).toContain(
     `17 unconsumed messages of ${topic} are near the end of their retention: ` +
       `they will be lost unless group ${stopped.group} catches up`,
@@ -77,6 +78,9 @@ test('each group is warned, and then told what it has lost', async () => {
   await pull(done!, 5)
   const losses = await Promise.all([own!, stopped, done!].map(lossOf))
   expect(losses.map(({ lost }) => lost)).toEqual([8, 17, 0])
+  expect(await queueLossOf(stopped)).toMatchObject({ isOvertaken: true })
+  await commit(stopped, 20)
+  expect(await queueLossOf(stopped)).toMatchObject({ isOvertaken: false })
 })
 
 test('counts survive a restart, even unsaved, and end with their group or topic', async () => {
@@ -200,6 +204,7 @@ test('keepUnconsumedMessages rejects sends, names the groups, and has three ways
   }
 
   await whenHeldBy(consumes, resets!)
+  await until(async () => (await queueLossOf(consumes))?.keptCount === 17)
   await expect(consumes.send(['more'])).rejects.toThrow(
     /^code 14 .*hold the oldest segment \(keepUnconsumedMessages\): consume them, reset/,
   )
