@@ -441,6 +441,11 @@ export const STORE_FILES = {
     content: '`confirmed-offset` without its lag, valid until the machine restarts',
     ifLost: '`confirmed-offset` counts',
   },
+  'agena/hold.json': {
+    kind: 'local',
+    content: 'why the broker keeps its oldest segment, for `store inspect`',
+    ifLost: WRITTEN,
+  },
   'agena/shards.lock': { kind: 'local', content: 'locked while shards run', ifLost: HARMLESS },
   'agena/reserve/': {
     kind: 'local',

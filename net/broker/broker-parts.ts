@@ -54,6 +54,7 @@ import { queryRoutes } from './query/query-routes.ts'
 import type { MasterAddresses } from './registration/registration-requests.ts'
 import { replyRoutes } from './reply/reply-routes.ts'
 import { resetRoutes } from './reset/reset-routes.ts'
+import { HoldReport } from './retention/hold-report.ts'
 import { DeadLetters } from './retry/dead-letters.ts'
 import { retryRoutes } from './retry/send-back.ts'
 import { MasterRole } from './role/master-role.ts'
@@ -211,6 +212,7 @@ export class BrokerParts implements Closable {
       new ReplicatedOffsets(context),
       context.groupTopics,
       context.retention,
+      new HoldReport(context),
       topicGroupRoutes(context),
       resetRoutes({ ...context, pulls: this.#polls }),
       assignmentRoutes(context),

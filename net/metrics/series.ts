@@ -132,6 +132,12 @@ export const DISKS: Table = {
   ],
 }
 
+/** One row, while a segment is kept that retention would delete. */
+export const LOG_HOLDS: Table = {
+  labels: ['owner'],
+  columns: [gauge('agena_log_held', '1 while this owner keeps the oldest segment from deletion.')],
+}
+
 export const TOPICS: Table = {
   labels: ['topic', 'message_type', 'is_system'],
   columns: [
@@ -330,6 +336,7 @@ export const TABLES: readonly Table[] = [
   REQUEST_QUEUES,
   OWN_READS,
   DISKS,
+  LOG_HOLDS,
   TOPICS,
   SEND_FAILURES,
   PULL_FAILURES,

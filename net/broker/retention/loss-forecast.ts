@@ -121,7 +121,8 @@ export class LossForecast {
   async #backlogsBefore(physicalOffset: number): Promise<readonly Backlog[]> {
     if (physicalOffset === 0) return []
     const { backlogs, groupTopics, offsets } = this.#parts
-    const inputs = `${physicalOffset} ${offsets.resets.journal.version} ${groupTopics.journal.version}`
+    const versions = [offsets.resets, groupTopics].map(({ journal }) => journal.version)
+    const inputs = `${physicalOffset} ${versions.join(' ')}`
     const atMs = performance.now()
     let search = this.#search
     if (search?.inputs !== inputs || atMs - search.atMs > SEARCH_GAP_MS) {

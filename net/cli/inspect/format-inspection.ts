@@ -45,7 +45,8 @@ export function formatInspection(
   return sections.join('\n')
 }
 
-function overview({ directory, state, log, checkpoint }: StoreInspection, width: number): string {
+function overview(inspection: StoreInspection, width: number): string {
+  const { directory, state, log, hold, checkpoint } = inspection
   const { configFiles, isCleanlyStopped, lock } = state
   const rows: [string, string][] = [
     ['store', directory],
@@ -57,6 +58,7 @@ function overview({ directory, state, log, checkpoint }: StoreInspection, width:
     ],
     ['config', configFiles.filter((name) => !name.endsWith('.bak')).join(', ') || 'none'],
   ]
+  if (hold !== undefined) rows.push(['log held', hold.reason])
   if (checkpoint !== undefined) {
     rows.push(
       ['log flushed', formatTime(checkpoint.commitLogTimestampMs)],

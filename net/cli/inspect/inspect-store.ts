@@ -1,8 +1,8 @@
 /** Collects the facts about a store, and changes nothing in it. */
 
-import { existsSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import { StoreError } from '../../../engine/base/errors.ts'
+import { describeError, StoreError } from '../../../engine/base/errors.ts'
 import type { FileSystem } from '../../../engine/file/file-system.ts'
 import { listStoreFiles } from '../../../engine/file/folder-entries.ts'
 import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
@@ -19,6 +19,8 @@ import { findStore } from '../../../engine/store/found-store.ts'
 import { assertOwnLog } from '../../../engine/store/log-ownership.ts'
 import { assertLogIsThere } from '../../../engine/store/missing-log.ts'
 import { loadCheckpoint } from '../../../engine/store/store-checkpoint.ts'
+import { decodeBody } from '../../protocol/json-shape.ts'
+import { LOG_HOLD_FILE, type LogHold, LogHoldFile } from '../../protocol/log-hold.ts'
 import { diskBytesOf } from './disk-bytes.ts'
 import { inspectLog, listSegmentFiles } from './inspect-log.ts'
 import { inspectQueues } from './inspect-queues.ts'
@@ -50,6 +52,7 @@ export function inspectStore(directory: string, folders?: LogFolderOptions): Sto
       configFiles: files.list(layout.config),
     },
     log: inspectLog(files, layout, segmentFiles, endPhysicalOffset),
+    hold: inspectHold(layout, logStartOffset, problems),
     topics: inspectTopics(queues),
     queues,
     indexFiles: inspectIndex(files, layout, problems),
@@ -67,6 +70,23 @@ function missingLog(files: FileSystem, layout: StoreLayout): string[] {
   } catch (error) {
     if (!(error instanceof StoreError)) throw error
     return [error.message]
+  }
+}
+
+function inspectHold(
+  layout: StoreLayout,
+  logStartOffset: number,
+  problems: string[],
+): LogHold | undefined {
+  const path = join(layout.work, LOG_HOLD_FILE)
+  if (!existsSync(path)) return undefined
+  try {
+    const { hold } = decodeBody(LogHoldFile, readFileSync(path))
+    // Another program may have deleted the segment since.
+    return hold !== undefined && hold.endOffset > logStartOffset ? hold : undefined
+  } catch (error) {
+    problems.push(`cannot read ${path}, which a broker writes again: ${describeError(error)}`)
+    return undefined
   }
 }
 

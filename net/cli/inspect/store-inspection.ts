@@ -1,11 +1,14 @@
 /** The results of `agena store inspect`. Times are in ms since 1970, 0 for none. */
 import type { Checkpoint } from '../../../engine/format/checkpoint-format.ts'
+import type { LogHold } from '../../protocol/log-hold.ts'
 import type { LockHolder } from './lock-holder.ts'
 
 export interface StoreInspection {
   readonly directory: string
   readonly state: StoreState
   readonly log: LogInspection
+  /** Why a broker keeps the oldest segment, or kept it when it stopped. */
+  readonly hold?: LogHold | undefined
   /** Ordered by name. */
   readonly topics: readonly TopicInspection[]
   readonly queues: readonly QueueInspection[]

@@ -157,6 +157,13 @@ function ownProblems(watch: BrokerWatch): Problem[] {
       detail: t('By default, brokers reject sends from 90 % on.'),
     })
   }
+  const hold = watch.text('logHold')
+  // On a full disk, the failing health check has the same reason.
+  if (hold !== undefined && healthFailures?.some(({ text }) => text.includes(hold)) !== true) {
+    const says = sentence('<cannot delete> its oldest segment')
+    const detail = t('The reason: {reason}.', { reason: hold })
+    problems.push({ kind: 'hold', isUrgent: false, says, detail })
+  }
   if (rejected.count > 0) {
     const sends = counted(rejected.count, 'send')
     problems.push({

@@ -2,7 +2,7 @@
 import type { QueueLoss, QueueProgress } from '../../client/admin/index.ts'
 import type { Finding } from '../answers.ts'
 import { counted, longDuration } from '../text/duration.ts'
-import { listed, sentence, t } from '../text/translate.ts'
+import { listed, sentence, sentences, t } from '../text/translate.ts'
 import { groupPage } from './connection-causes.ts'
 
 /** A loss is urgent for as long as its alert fires, and reported for a day. */
@@ -39,8 +39,9 @@ export function lossFindings(group: string, queues: readonly QueueProgress[]): F
       isUrgent: false,
       says: sentence('{group} has <{messages} kept until consumed> in {topics}.', kept),
       detail: [
-        t(
-          'They are safe, but retention cannot free their disk space. Let the group catch up, reset its offsets, or delete its subscription if unused.',
+        sentences(
+          t('They are safe, but retention cannot free their disk space.'),
+          t('Let the group catch up, reset its offsets, or delete its subscription if unused.'),
         ),
       ],
       steps,

@@ -4,7 +4,7 @@ import { calmSentence } from '../../../net/console/verdict/calm-sentence.ts'
 import { clusterFindings } from '../../../net/console/verdict/cluster-findings.ts'
 import { BrokerWatch } from '../../../net/console/watch/broker-watch.ts'
 import { KnownBrokers } from '../../../net/console/watch/known-brokers.ts'
-import { unready } from '../../../net/protocol/health.ts'
+import { type HealthCheck, unready } from '../../../net/protocol/health.ts'
 
 const BROKER = { clusterName: 'c', brokerName: 'a', brokerId: 0, address: '192.0.2.1:1' }
 
@@ -72,5 +72,19 @@ test("the verdict is the broker's own, and a guess from the disk only for Rocket
   const failure = unready('permission', 'NO_WRITE_PERMISSION', 'has no write permission')
   expect(urgentOf({ healthProblems: JSON.stringify([failure]) })).toEqual([
     'The broker has no write permission.',
+  ])
+})
+
+test('a held log is reported with its reason, once', () => {
+  const watch = new BrokerWatch(BROKER)
+  const detailsOf = (...failures: HealthCheck[]) => {
+    const rows = { logHold: 'a group lags', healthProblems: JSON.stringify(failures) }
+    watch.look(new Map(Object.entries(rows)), 0)
+    const facts = { watches: [watch], nameServers: [], nameServerFailure: undefined }
+    return clusterFindings(facts).flatMap(({ detail }) => detail)
+  }
+  expect(detailsOf()).toEqual(['The reason: a group lags.'])
+  expect(detailsOf(unready('store', 'STORE_SPACE_SHORT', 'is full; a group lags'))).toEqual([
+    'The broker is full; a group lags.',
   ])
 })

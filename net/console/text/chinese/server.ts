@@ -34,6 +34,8 @@ export const CHINESE_SERVER = {
     '的 {expected} 个副本中<只有 {inSyncCount} 个处于同步状态>',
   'Sends need {replicas}.': '发送消息需要 {replicas}。',
   'has a disk usage of <{percent} %>': '的磁盘使用率已达 <{percent}%>',
+  '<cannot delete> its oldest segment': '<无法删除>最旧的段文件',
+  'The reason: {reason}.': '原因：{reason}。',
   'has rejected <{sends}> since {time}': '自 {time} 起拒绝了 <{sends}>',
   "The producers' errors give the reasons.": '具体原因见生产者收到的错误信息。',
   'does not report its <consumer lag>': '未返回<消费堆积>数据',
@@ -140,8 +142,10 @@ export const CHINESE_SERVER = {
     '请尽快消费堆积的消息、延长保留时长，或删除不再使用的消费者组。',
   '{group} has <{messages} kept until consumed> in {topics}.':
     '{group} 在 {topics} 中有 <{messages}将保留至被消费>。',
-  'They are safe, but retention cannot free their disk space. Let the group catch up, reset its offsets, or delete its subscription if unused.':
-    '这些消息不会丢失，但其占用的磁盘空间无法释放。请尽快消费堆积的消息、重置消费位点，或删除不再使用的订阅。',
+  'They are safe, but retention cannot free their disk space.':
+    '这些消息不会丢失，但其占用的磁盘空间无法释放。',
+  'Let the group catch up, reset its offsets, or delete its subscription if unused.':
+    '请尽快消费堆积的消息、重置消费位点，或删除不再使用的订阅。',
   '{group} has <lost {messages}> in {topics}.': '{group} 在 {topics} 中<丢失了 {messages}>。',
   'Retention took them before they were consumed, most recently {time} ago.':
     '这些消息在被消费之前已过期或被清理，最近一次发生在 {time}前。',

@@ -38,7 +38,7 @@ function subscribe({ ask, group }: Subscription, topic: string): Promise<unknown
   return ask(RequestCode.HEART_BEAT, {}, Buffer.from(body))
 }
 
-test('in an added queue, a known group is told its loss and starts at the oldest message', async () => {
+test('in an added queue, a known group has a loss and starts at the oldest message', async () => {
   await using running = await PopBroker.start({ store })
   const known = await running.subscribe()
   const { topic } = known

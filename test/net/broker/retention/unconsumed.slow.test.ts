@@ -7,6 +7,8 @@ import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test, vi } from 'vitest'
 import { ProducerQuestions } from '../../../../net/broker/transaction/producer-questions.ts'
+import { formatInspection } from '../../../../net/cli/inspect/format-inspection.ts'
+import { inspectStore } from '../../../../net/cli/inspect/inspect-store.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { BrokerGroup } from '../../../helpers/broker-group.ts'
 import { pullFields } from '../../../helpers/running-standalone.ts'
@@ -222,4 +224,28 @@ test('keepUnconsumedMessages rejects sends, names the groups, and has three ways
   await until(() => log.obstacle === undefined)
   await consumes.send(['more'])
   expect(running.log.filter((line) => line.includes('has lost'))).toEqual([])
+})
+
+test('a hold is shown in status, health, metrics and the inspection, until it ends', async () => {
+  await using running = await PopBroker.start({ store: STORE, keepUnconsumedMessages: true })
+  const reader = await filled(running)
+  const { group, topic } = reader
+  const textOf = async (code: number) => (await reader.demand(code, {})).body.toString()
+  const inspected = () => formatInspection(inspectStore(running.folder.path))
+  await commit(reader, 3)
+  running.nowMs += 5 * HOUR_MS
+  const reason = `unconsumed messages of group ${group} in ${topic} hold the oldest segment`
+  await until(() => inspected().includes(reason))
+  expect(await textOf(RequestCode.GET_BROKER_RUNTIME_INFO)).toContain(`"logHold":"${reason}`)
+  expect(await textOf(RequestCode.GET_HEALTH)).toContain('keeps its oldest segment for groups')
+  const port = await running.broker.serveWeb({ host: '127.0.0.1', port: 0, routeSets: [] })
+  await until(async () => {
+    const metrics = await (await fetch(`http://127.0.0.1:${port}/metrics`)).text()
+    return /^agena_log_held\{owner="groups".*\} 1$/m.test(metrics)
+  })
+
+  await reader.demand(RequestCode.DELETE_SUBSCRIPTION, { group, topic })
+  await whenMinOffset(reader, 20)
+  await until(async () => !(await textOf(RequestCode.GET_BROKER_RUNTIME_INFO)).includes('logHold'))
+  expect(inspected()).not.toContain('log held')
 })

@@ -1,0 +1,90 @@
+/**
+ * Shows the hold that keeps the oldest local segment, as the store's registry has decided it: in
+ * health checks, metrics, `brokerStatus`, the console and `agena store inspect`.
+ */
+import { join } from 'node:path'
+import type { Logger } from '../../../engine/base/logger.ts'
+import { pathExists } from '../../../engine/base/path-exists.ts'
+import type { HoldOwner } from '../../../workers/retention/holds.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import { LOG_HOLDS } from '../../metrics/series.ts'
+import type { SnapshotWriter } from '../../metrics/snapshot-writer.ts'
+import { type HealthCheck, passing } from '../../protocol/health.ts'
+import { LOG_HOLD_FILE, type LogHold, LogHoldFile } from '../../protocol/log-hold.ts'
+import type { Capability } from '../base/capability.ts'
+import { ConfigFile } from '../base/config-file.ts'
+import type { RuntimeRows } from '../base/runtime-rows.ts'
+import type { Table } from '../base/table.ts'
+
+/** A hold without a reason should end by itself. It is shown when it has lasted this long. */
+const BRIEF_MS = 10_000
+const MOVED_BY_MASTER = 'the master has to move them, so check its disk and the replication'
+const WAYS_OUT: Partial<Record<HoldOwner, string>> = {
+  timers: MOVED_BY_MASTER,
+  positions: MOVED_BY_MASTER,
+}
+
+export interface HoldReportParts {
+  readonly store: Pick<ThreadedStore, 'holds' | 'layout'>
+  readonly logger: Logger
+}
+
+export class HoldReport implements Capability {
+  readonly tables: readonly Table[]
+  readonly #parts: HoldReportParts
+  readonly #file: ConfigFile<{ hold: LogHold | undefined }>
+  #shown: LogHold | undefined
+  /** The last hold of the registry, and since when its owner holds that segment. */
+  #seen = { key: '', sinceMs: 0 }
+
+  constructor(parts: HoldReportParts) {
+    const path = join(parts.store.layout.work, LOG_HOLD_FILE)
+    this.#parts = parts
+    this.#file = new ConfigFile({
+      path,
+      shape: LogHoldFile,
+      content: () => ({ hold: this.#shown }),
+      isOptional: !pathExists(path),
+      logger: parts.logger,
+    })
+    this.tables = [{ kind: 'local', save: () => this.#file.save() }]
+  }
+
+  everySecond(nowMs: number): void {
+    const before = this.#shown
+    const hold = this.#lastingHold(nowMs)
+    this.#shown = hold
+    if (hold?.reason === before?.reason && hold?.endOffset === before?.endOffset) return
+    this.#file.noteChange()
+    void this.#file.save()
+  }
+
+  /** It fails only with the disk. Everybody may read it, so it names no group or topic. */
+  healthChecks(): readonly HealthCheck[] {
+    if (this.#shown === undefined) return []
+    const fact = `keeps its oldest segment for ${this.#shown.owner}`
+    return [passing('retention', `${fact}: see logHold in agena admin brokerStatus`)]
+  }
+
+  runtimeRows(): RuntimeRows {
+    return this.#shown === undefined ? [] : [['logHold', this.#shown.reason]]
+  }
+
+  writeMetrics(writer: SnapshotWriter): void {
+    if (this.#shown === undefined || !writer.row(LOG_HOLDS)) return
+    writer.label(this.#shown.owner)
+    writer.value(1)
+  }
+
+  #lastingHold(nowMs: number): LogHold | undefined {
+    const { local, localReason } = this.#parts.store.holds
+    const key = local === undefined ? '' : `${local.owner} ${local.endOffset}`
+    if (key !== this.#seen.key) this.#seen = { key, sinceMs: nowMs }
+    if (local === undefined) return undefined
+    const { endOffset, owner, reason } = local
+    if (reason !== undefined) return { endOffset, owner, reason }
+    if (nowMs - this.#seen.sinceMs < BRIEF_MS) return undefined
+    const wayOut = WAYS_OUT[owner] ?? "see the broker's log"
+    return { endOffset, owner, reason: `${localReason}: ${wayOut}` }
+  }
+}
