@@ -267,19 +267,18 @@ export class StreamIndex {
     const record = `the record at physical offset ${physicalOffset}`
     if (offset < next || offset - next > GAP_EVENTS_MAX) {
       const fault = offset < next ? `has used offset ${offset} twice` : `jumps to offset ${offset}`
-      this.#report(id, `${fault}: it keeps all events in their order, and ${record} is now ${next}`)
+      const result = `it keeps all events in their order, and ${record} is now ${next}`
+      this.report(id, `${fault}: ${result}`, offset > next)
       return next
     }
-    this.#report(
-      id,
-      `lacks the events ${next} to ${offset - 1} before ${record}: reading them fails`,
-    )
+    const fault = `lacks the events ${next} to ${offset - 1} before ${record}: reading them fails`
+    this.report(id, fault, true)
     for (let lost = next; lost < offset; lost += 1) this.addEvent(id, lost, physicalOffset, 0)
     return offset
   }
 
   /** Once for each stream. A program without a logger must learn of it too. */
-  #report(id: number, fault: string): void {
+  protected report(id: number, fault: string, _isGap: boolean): void {
     if (this.#reported.has(id)) return
     this.#reported.add(id)
     const { logger, work } = this.place

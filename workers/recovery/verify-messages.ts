@@ -3,6 +3,7 @@ import type { StoreLayout } from '../../engine/file/store-layout.ts'
 import type { SegmentEnding } from '../../engine/log/log-verify.ts'
 import type { QueuesPlace } from '../../engine/queue/consume-queue-files.ts'
 import type { IndexFileSize } from '../../engine/queue/index-file.ts'
+import type { StreamFault } from '../../engine/stream/stream-verify.ts'
 import type { IndexVerification } from '../../engine/verify/index-verify.ts'
 import type { QueueVerification } from '../../engine/verify/queue-verify.ts'
 import type { SegmentCheck } from '../../engine/verify/segment-check.ts'
@@ -12,6 +13,7 @@ import type { JobSetup } from '../threads/job-threads.ts'
 export type VerifyJob =
   | { readonly kind: 'segment'; readonly startOffset: number; readonly ending: SegmentEnding }
   | { readonly kind: 'index'; readonly path: string; readonly size: IndexFileSize }
+  | { readonly kind: 'streams'; readonly endOffset: number }
 
 /** Data that every thread starts with. */
 export interface VerifySetup extends JobSetup {
@@ -36,5 +38,6 @@ export type VerifyAnswer =
       readonly queues: readonly QueueVerification[]
     }
   | { readonly kind: 'index'; readonly verification: IndexVerification }
+  | { readonly kind: 'streams'; readonly faults: readonly StreamFault[] }
   /** The segment or file was deleted meanwhile. */
   | { readonly kind: 'gone' }

@@ -19,11 +19,14 @@ import { listConsumeQueues } from '../../engine/queue/consume-queue-store.ts'
 import { indexSizeOf } from '../../engine/queue/index-size.ts'
 import { foundQueuesPlace } from '../../engine/queue/queues-place.ts'
 import { openQueue } from '../../engine/queue/readable-queue.ts'
+import { loadDurableMark } from '../../engine/store/durable-mark.ts'
 import { findStore } from '../../engine/store/found-store.ts'
 import { assertOwnLog } from '../../engine/store/log-ownership.ts'
 import { assertLogIsThere } from '../../engine/store/missing-log.ts'
 import { lostEnd, NextStart } from '../../engine/store/next-start.ts'
 import type { RecoveryPlan } from '../../engine/store/store-recovery.ts'
+import { streamEndsPath } from '../../engine/stream/stream-ends.ts'
+import type { StreamFault } from '../../engine/stream/stream-verify.ts'
 import type { IndexVerification } from '../../engine/verify/index-verify.ts'
 import { findSurplusUnits, type VerifiedLog } from '../../engine/verify/queue-surplus.ts'
 import { mergeQueues, type QueueVerification } from '../../engine/verify/queue-verify.ts'
@@ -36,8 +39,8 @@ export interface VerifyOptions {
   /** Folders of the log. @default the folders in which the store had its log last */
   readonly folders?: LogFolderOptions | undefined
   /**
-   * Read every record, even in segments whose hashes match, and compare consume queues and index
-   * with the log. @default false
+   * Read every record, even in segments whose hashes match, compare consume queues and index with
+   * the log, and check the offsets of streams. @default false
    */
   readonly all?: boolean
   /** Largest number of bytes to read in a second. @default unlimited */
@@ -57,6 +60,7 @@ export interface StoreVerification {
   /** Queues that do not match the log. */
   readonly damagedQueues: readonly QueueVerification[]
   readonly indexFiles: readonly IndexVerification[]
+  readonly streamFaults: readonly StreamFault[]
   /**
    * False for a store that was killed or is open: its queues are incomplete until they are rebuilt.
    */
@@ -108,6 +112,7 @@ export async function verifyStore(
     startError: start.findError(scanned),
     damagedQueues: queues.filter(({ damageCount }) => damageCount > 0),
     indexFiles: answers.flatMap((answer) => (answer.kind === 'index' ? answer.verification : [])),
+    streamFaults: answers.flatMap((answer) => (answer.kind === 'streams' ? answer.faults : [])),
     areQueuesVerified,
     isIndexVerified: areQueuesVerified && indexSizeOf(files, layout.index) !== 'unknown',
   }
@@ -150,6 +155,10 @@ function createSetup(
     const ending = startOffset < newestStart ? 'sealed' : isOpen ? 'open' : 'newest'
     return { kind: 'segment', startOffset, ending }
   })
+  if (all && files.exists(streamEndsPath(layout.work))) {
+    // The longest job goes first. Beyond the mark, a writer may be at work.
+    jobs.unshift({ kind: 'streams', endOffset: loadDurableMark(files, layout)?.durableOffset ?? 0 })
+  }
   const areQueuesWanted = all && !isOpen
   const size = indexSizeOf(files, layout.index)
   if (areQueuesWanted && typeof size === 'object') {
@@ -176,7 +185,8 @@ async function runThreads(
   { onProgress }: VerifyOptions,
 ): Promise<VerifyAnswer[]> {
   const segmentCount = setup.jobs.filter(({ kind }) => kind === 'segment').length
-  const totalBytes = segmentCount * setup.segmentBytes
+  const passCount = setup.jobs.some(({ kind }) => kind === 'streams') ? 2 : 1
+  const totalBytes = passCount * segmentCount * setup.segmentBytes
   try {
     return await runJobs(setup, { script: 'recovery/verify-worker', totalBytes, onProgress })
   } catch (error) {

@@ -2,9 +2,11 @@
 import { parentPort, workerData } from 'node:worker_threads'
 import { unreachable } from '../../engine/base/assert.ts'
 import { systemErrorCode } from '../../engine/base/errors.ts'
+import { silentLogger } from '../../engine/base/logger.ts'
 import { nodeFileSystem } from '../../engine/file/node-file-system.ts'
 import type { SegmentEnding } from '../../engine/log/log-verify.ts'
 import { DeletedTopics } from '../../engine/queue/deleted-topics.ts'
+import { verifyStreams } from '../../engine/stream/stream-verify.ts'
 import { loadBlockHasher } from '../../engine/verify/block-hashes.ts'
 import { verifyIndexFile } from '../../engine/verify/index-verify.ts'
 import { QueueVerifier } from '../../engine/verify/queue-verify.ts'
@@ -34,6 +36,8 @@ function run(job: VerifyJob): VerifyAnswer {
         return verifySegment(job.startOffset, job.ending)
       case 'index':
         return { kind: 'index', verification: verifyIndex(job) }
+      case 'streams':
+        return { kind: 'streams', faults: findStreamFaults(job.endOffset) }
       default:
         return unreachable(job)
     }
@@ -75,6 +79,18 @@ function verifyIndex({ path, size }: Extract<VerifyJob, { kind: 'index' }>) {
   const { segmentBytes, logStartOffset, logEndOffset } = setup
   const log = { directory: layout.logFolders, segmentBytes }
   return verifyIndexFile(files, { path, size, log, logStartOffset, logEndOffset })
+}
+
+function findStreamFaults(writtenOffset: number) {
+  const place = {
+    files,
+    work: layout.work,
+    log: { directory: layout.logFolders, segmentBytes: setup.segmentBytes },
+    logger: silentLogger,
+    identity: () => undefined,
+    deletedOffsetOf: (topic: string) => deletions.untilOffsetOf(topic),
+  }
+  return verifyStreams(place, { startOffset: setup.logStartOffset, writtenOffset }, throttle)
 }
 
 for (;;) {

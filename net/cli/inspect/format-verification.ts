@@ -9,6 +9,9 @@ export function formatVerification(report: VerificationReport): string {
     ...report.damages.flatMap(damageLines),
     ...queueLines(report),
     ...indexLines(report),
+    ...report.streamFaults.map(({ topic, stream, isGap, found }) => {
+      return `${isGap ? 'CORRUPT' : 'NOTE'}: the stream ${JSON.stringify(stream)} of ${topic} ${found}`
+    }),
     ...tailLines(report),
     ...report.corruptFiles.map(({ file, isDamage, consequence }) => {
       return `${isDamage ? 'CORRUPT' : 'NOTE'}: ${file} cannot be read: ${consequence}`

@@ -2,6 +2,7 @@
 import { statSync } from 'node:fs'
 import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
 import { findSegment } from '../../../engine/file/store-layout.ts'
+import type { StreamFault } from '../../../engine/stream/stream-verify.ts'
 import { blockHashesPath } from '../../../engine/verify/block-hashes.ts'
 import { type DamageReport, reportDamage } from '../../../engine/verify/damage-report.ts'
 import type { IndexDamage } from '../../../engine/verify/index-verify.ts'
@@ -29,6 +30,8 @@ export interface VerificationReport {
   readonly queueDamages: readonly QueueDamage[]
   readonly indexDamageCount: number
   readonly indexDamages: readonly IndexDamageReport[]
+  /** Offsets out of sequence, with `--all`. Only gaps count as damage. */
+  readonly streamFaults: readonly StreamFault[]
   /** False without `--all`, and for a store that is in use or was not stopped cleanly. */
   readonly areQueuesVerified: boolean
   readonly isIndexVerified: boolean
@@ -57,10 +60,12 @@ export function verificationReport(
   const queueDamageCount = countOf(damagedQueues)
   const indexDamageCount = countOf(indexFiles)
   const corruptFiles = findCorruptFiles(files, layout.root)
-  const hasLostFile = corruptFiles.some(({ isDamage }) => isDamage)
+  const { streamFaults } = verification
+  const hasLoss =
+    corruptFiles.some(({ isDamage }) => isDamage) || streamFaults.some(({ isGap }) => isGap)
   return {
     directory,
-    isDamaged: hasLostFile || damages.length + queueDamageCount + indexDamageCount > 0,
+    isDamaged: hasLoss || damages.length + queueDamageCount + indexDamageCount > 0,
     segmentCount: segments.length,
     hashedSegmentCount: segments.filter(({ hashes }) => hashes === 'compared').length,
     recordCount: segments.reduce((sum, { recordCount }) => sum + recordCount, 0),
@@ -72,6 +77,7 @@ export function verificationReport(
     indexDamages: indexFiles.flatMap(({ path, damages: found }) =>
       found.map((damage) => ({ ...damage, file: path })),
     ),
+    streamFaults,
     areQueuesVerified: verification.areQueuesVerified,
     isIndexVerified: verification.isIndexVerified,
     startError: startError && { code: startError.code, message: startError.message },

@@ -2,7 +2,7 @@
  * Goal: verifying compares sealed segments with their hashes, holds queues and index to the log
  * both ways, and may be done beside a broker.
  */
-import { appendFileSync, cpSync, existsSync, readdirSync, rmSync, utimesSync } from 'node:fs'
+import { appendFileSync, cpSync, existsSync, readdirSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
@@ -181,4 +181,36 @@ test('beside a store that is written there is no damage', async () => {
   expect(existsSync(join(killed, 'abort'))).toBe(true)
   expect((await verified(killed, true)).isDamaged).toBe(false)
   rmSync(killed, { recursive: true })
+})
+
+test('a gap in a stream is corruption, unlike a trim or an offset that is used twice', async () => {
+  using folder = temporaryFolder('verify-streams')
+  const segmentBytes = 16_384
+  await using store = await openStore(folder.path, { size: 'small', segmentBytes })
+  const events = Array.from({ length: 90 }, (_, at) => {
+    return { topic: 'T', stream: ['ann', 'bob'][at % 2], body: 'x'.repeat(300) }
+  })
+  const results = await store.appendBatch(events)
+  await store.trim({ before: segmentBytes })
+  await store.flush()
+  expect(store.range({ topic: 'T', stream: 'ann' }).minOffset).toBeGreaterThan(0)
+  expect(await verified(folder.path, true)).toMatchObject({ isDamaged: false, streamFaults: [] })
+  const edit = (at: number, text: string, edited: string) => {
+    const { physicalOffset } = results[at]!
+    const position = physicalOffset % segmentBytes
+    const path = segmentPath(join(folder.path, 'commitlog'), physicalOffset - position)
+    const log = readFileSync(path)
+    log.write(edited, log.indexOf(text, position))
+    writeFileSync(path, log, { flag: 'r+' })
+  }
+  edit(83, 'OFFSET\x0141', 'OFFSET\x0140')
+  expect(await verified(folder.path, true)).toMatchObject({
+    isDamaged: false,
+    streamFaults: [{ stream: 'bob', isGap: false }],
+  })
+  edit(80, '$ann', '$anm')
+  const { exitCode, stdout } = await callAgena(['store', 'verify', folder.path, '--all'])
+  expect(stdout).toContain('CORRUPT: the stream "ann" of T lacks the events 40 to 40 before')
+  expect(stdout).toContain('NOTE: the stream "bob" of T has used offset 40 twice')
+  expect(exitCode).toBe(1)
 })
