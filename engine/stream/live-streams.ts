@@ -4,6 +4,7 @@
  * {@link LiveStreams.noteAppended} are read from the staging buffer, as a replay would read them
  * from the log.
  */
+import { assert } from '../base/assert.ts'
 import type { StoreError } from '../base/errors.ts'
 import { storeErrorOf } from '../file/system-failure.ts'
 import { createRecordView, RecordVerdict, readRecord } from '../format/record-decoder.ts'
@@ -90,6 +91,7 @@ export class LiveStreams extends StreamIndex {
     const { lastPhysicalOffset, lastRecordBytes } = this.log
     if (!this.isReady || lastPhysicalOffset < this.#seenOffset) return
     this.#seeStaged(lastPhysicalOffset)
+    assert(offset === this.table.next(id), "an appended event has its stream's next offset")
     this.addEvent(id, offset, lastPhysicalOffset, lastRecordBytes)
     this.#seenOffset = lastPhysicalOffset + lastRecordBytes
   }
@@ -125,6 +127,7 @@ export class LiveStreams extends StreamIndex {
 
   /** Begins to follow the log, whose written part the streams have. */
   follow(): void {
+    assert(this.endOffset >= this.log.writtenOffset, 'the replay has reached the end of the log')
     this.#seenOffset = this.endOffset
     this.#lastRecordEnd = this.endOffset
     this.isReady = true
@@ -138,6 +141,7 @@ export class LiveStreams extends StreamIndex {
 
   /** Writes full blocks of units. After a failure they stay in memory for the next call. */
   saveUnits(): void {
+    assert(this.#undoEnd === 0, 'units that may be taken back stay in memory')
     try {
       this.units.saveBlocks()
       this.#unitFailure = undefined

@@ -18,6 +18,7 @@
  * replaced. The file and the saved table are two copies: a start restores either from the other.
  */
 import { join } from 'node:path'
+import { assert } from '../base/assert.ts'
 import { KIB } from '../base/units.ts'
 import { type FileSystem, openIfExists } from '../file/file-system.ts'
 import { BlockFile, replaceBlockFile } from './checked-blocks.ts'
@@ -103,6 +104,10 @@ export class StreamEnds {
    * @param changed 1 for each stream whose offset the file lacks. @default unknown
    */
   *save(table: StreamTable, startOffset: number, changed?: Uint8Array): Steps {
+    assert(
+      changed === undefined || (this.#sizeBytes > 0 && startOffset > this.latestOffset),
+      'changed ends follow the saved ones of an earlier start of the log',
+    )
     const isSmall = this.#sizeBytes < Math.max(2 * this.#baseBytes, REPLACED_BYTES_MIN)
     this.isCurrent = false
     if (changed !== undefined && isSmall) yield* this.#append(table, startOffset, changed)

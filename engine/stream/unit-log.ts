@@ -13,6 +13,7 @@
  * Little-endian. The newest units are in memory, and are written in blocks. The files count only up
  * to the unit that the saved table names; a start overwrites the rest.
  */
+import { assert } from '../base/assert.ts'
 import { dataViewOf } from '../base/data-view.ts'
 import { alignDown, HIGH_WORD } from '../base/units.ts'
 import { CorruptStreamFile, UNIT_BYTES, UnitFiles, type UnitPlace } from './unit-files.ts'
@@ -85,6 +86,7 @@ export class UnitLog {
   /** @param offset of the event in its stream. @returns the number of the unit */
   add(unit: Unit, offset: number): number {
     const number = this.end
+    assert(unit.previous < number && unit.skip < number, 'the links of a unit lead back')
     const index = number - this.#blocksStart
     const { view } = this.#blocks[Math.floor(index / BLOCK_UNITS)] ?? this.#addBlock()
     const at = (index % BLOCK_UNITS) * UNIT_BYTES

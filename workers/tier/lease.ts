@@ -4,6 +4,7 @@
  */
 import { setTimeout as delay } from 'node:timers/promises'
 import { StoreError } from '../../engine/base/errors.ts'
+import { fieldsOf, isCount, parseJson } from '../../engine/base/json-checks.ts'
 import { leaseKey, type TierWriter } from '../../engine/tier/manifest.ts'
 import type { ObjectStore } from './object-store.ts'
 
@@ -14,6 +15,8 @@ const MISSED_COUNT = 3
 /** Clocks differ by less, so a lease that is older needs no watching. */
 const CLOCK_ERROR_MS = 300_000
 const POLL_MS = 250
+
+const isLease = fieldsOf({ renewedMs: isCount, leaseMs: isCount })
 
 export class Lease {
   readonly #objects: ObjectStore
@@ -68,7 +71,8 @@ export async function outwaitLease(
   const key = leaseKey(term)
   const lease = await objects.get(key)
   if (lease === undefined) return
-  const [renewedMs = 0, leaseMs = 0] = (lease.bytes.toString().match(/\d+/g) ?? []).map(Number)
+  // The writer of a corrupt lease may be running.
+  const { renewedMs = Infinity, leaseMs = Infinity } = parseJson(lease.bytes, isLease) ?? {}
   if (Date.now() > renewedMs + CLOCK_ERROR_MS) return
   const endMs = performance.now() + Math.min(leaseMs, MISSED_COUNT * RENEWAL_MS_MAX)
   while (performance.now() < endMs) {

@@ -1,4 +1,5 @@
 /** The manifest in the tier, which only a compare-and-swap changes. */
+import { assert } from '../../engine/base/assert.ts'
 import { StoreError } from '../../engine/base/errors.ts'
 import {
   corruptObject,
@@ -8,6 +9,7 @@ import {
   MANIFEST_KEY,
   type Manifest,
   OBJECT_FOLDERS,
+  pieceKey,
   termOf,
 } from '../../engine/tier/manifest.ts'
 import type { ObjectStore } from './object-store.ts'
@@ -52,6 +54,7 @@ export class SharedManifest {
     try {
       const changed = await change()
       if (changed === before) return
+      this.#assertFollows(changed, before)
       const revision = (before?.history.revision ?? 0) + 1
       const isSame = changed.history === before?.history
       await this.#swap(isSame ? changed : { ...changed, history: { ...changed.history, revision } })
@@ -80,6 +83,25 @@ export class SharedManifest {
       await objects.discardUnfinished(folder, isOrphan)
     }
     this.#hasOrphans = false
+  }
+
+  /** Of the manifest in the tier, only its checksum is known, so this covers what is new. */
+  #assertFollows(next: Manifest, before: Manifest | undefined): void {
+    const named = before === undefined ? new Set<string>() : keysOf(before)
+    for (const key of keysOf(next)) {
+      if (named.has(key)) continue
+      assert(termOf(key) === next.writer.term, "a new object has its writer's term")
+      assert(!this.#garbage.has(key), 'an object that awaits its deletion is not named again')
+    }
+    const { history, tail, progress } = next
+    let endOffset = history.startOffset
+    for (const piece of [...history.segments, ...tail]) {
+      const isNew = !named.has(pieceKey(tail.includes(piece) ? 'tail' : 'log', piece))
+      assert(!isNew || piece.startOffset === endOffset, "a new piece continues the tier's log")
+      endOffset = piece.endOffset
+    }
+    const isNew = progress !== undefined && progress !== before?.progress
+    assert(!isNew || progress.endOffset <= endOffset, 'new progress is no newer than the log')
   }
 
   async #swap(manifest: Manifest): Promise<void> {

@@ -11,6 +11,7 @@
  * A replica builds only what its group has confirmed, so no election takes an upload back.
  */
 import { setTimeout as delay } from 'node:timers/promises'
+import { assert } from '../../engine/base/assert.ts'
 import { describeError, StoreError } from '../../engine/base/errors.ts'
 import type { Logger } from '../../engine/base/logger.ts'
 import { pathExists } from '../../engine/base/path-exists.ts'
@@ -338,6 +339,10 @@ export class Tier implements Holder, StoreTier {
     if (view.warning !== undefined) this.#logger.warn(view.warning)
     justBefore?.()
     if (history !== undefined) this.#source.adopt(history)
+    assert(
+      view.safeOffset <= sealedEndOf(this.#downloads.history),
+      'readers find in the tier each segment that may leave the disk',
+    )
     if (view.safeOffset > this.#view.safeOffset && this.#isStarted) {
       this.#store.retention.checkSoon()
     }

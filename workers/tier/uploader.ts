@@ -4,6 +4,7 @@
  */
 import { createHash } from 'node:crypto'
 import { gzipSync } from 'node:zlib'
+import { assert } from '../../engine/base/assert.ts'
 import { StoreError } from '../../engine/base/errors.ts'
 import type { FileSystem } from '../../engine/file/file-system.ts'
 import { DeletedTopics } from '../../engine/queue/deleted-topics.ts'
@@ -155,6 +156,10 @@ export class Uploader {
     await this.#membership.commit(async (before) => {
       const manifest = await put(before, newest)
       const endOffset = endOf(manifest)
+      assert(
+        endOffset <= Math.max(endOf(before), newest.snapshot.endOffset),
+        'the decisions are no older than the log',
+      )
       covered = [newest, this.#waiting].find((one) => one && one.snapshot.endOffset <= endOffset)
       const decisions = await this.#putTables(manifest, 'decisions', newest.decisions)
       const progress = covered ? await this.#putProgress(manifest, covered) : manifest.progress

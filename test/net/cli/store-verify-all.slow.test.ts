@@ -2,7 +2,16 @@
  * Goal: verifying compares sealed segments with their hashes, holds queues and index to the log
  * both ways, and may be done beside a broker.
  */
-import { appendFileSync, cpSync, existsSync, readdirSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs'
+import {
+  appendFileSync,
+  cpSync,
+  existsSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
