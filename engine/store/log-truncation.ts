@@ -70,6 +70,24 @@ export function unfinishedTruncation({ root }: StoreLayout): StoreError {
   return new StoreError('STORE_GENERATION_CHANGED', `${root} is being truncated: ${advice}`)
 }
 
+/**
+ * For work that reads the log beside its writer. Call the result after that work, also if it fails:
+ * a cut explains any failure.
+ * @throws {StoreError} `STORE_GENERATION_CHANGED`, as does the result
+ */
+export function watchForCuts(files: FileSystem, layout: StoreLayout, work: string): () => void {
+  const generation = loadIdentity(files, layout.work)?.generation
+  const assertUncut = (): void => {
+    if (isTruncating(files, layout)) throw unfinishedTruncation(layout)
+    if (generation === undefined || generation === loadIdentity(files, layout.work)?.generation)
+      return
+    const message = `the log of ${layout.root} was cut during the ${work}: try again`
+    throw new StoreError('STORE_GENERATION_CHANGED', message)
+  }
+  assertUncut()
+  return assertUncut
+}
+
 /** Saves the request durably. From then on the truncation counts as done. */
 export function beginTruncation({ files, layout }: Place, truncation: LogTruncation): void {
   const generation = loadIdentity(files, layout.work)?.generation

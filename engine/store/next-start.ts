@@ -2,10 +2,11 @@
  * What the next start will do with a store, for `verify`, `repair` and `export`. They run the
  * start's own examination, with the settings that the store had last. Only reads.
  */
-import { StoreError } from '../base/errors.ts'
+import { StoreError, systemErrorCode } from '../base/errors.ts'
 import { silentLogger } from '../base/logger.ts'
 import type { FileSystem } from '../file/file-system.ts'
 import type { StoreLayout } from '../file/store-layout.ts'
+import { withStoreCode } from '../file/system-failure.ts'
 import { type LogRecoveryResult, planScan, recoverLog } from '../log/log-recovery.ts'
 import type { ScannedRuns } from '../log/log-run.ts'
 import { FOUND_WORDS } from '../log/log-scanner.ts'
@@ -23,6 +24,8 @@ import type { StoreCut } from './store-cut.ts'
 import { examinePositions, type StorePlace } from './store-examination.ts'
 import { parseStoreOptions, type StoreOptions } from './store-options.ts'
 import { planRecovery, type RecoveryPlan } from './store-recovery.ts'
+
+const ATTEMPTS_MAX = 10
 
 export class NextStart {
   readonly plan: RecoveryPlan
@@ -90,6 +93,18 @@ export class NextStart {
       safeTimestampMs: safeTimestampMs(checkpoint, config),
       newestUnitOffset: wasAborted ? undefined : newestUnitOffset(files, queuesPlace(this.#place)),
     }).from
+  }
+}
+
+/** A writer's retention may delete a file between its listing and its examination. */
+export function despiteDeletions<T>({ root }: StoreLayout, examine: (attempt: number) => T): T {
+  for (let attempt = 1; ; attempt += 1) {
+    try {
+      return examine(attempt)
+    } catch (error) {
+      if (systemErrorCode(error) === 'ENOENT' && attempt < ATTEMPTS_MAX) continue
+      throw withStoreCode(error, 'read the store in', root)
+    }
   }
 }
 

@@ -9,7 +9,7 @@
 import { type BigIntStats, type Dirent, readdirSync, rmSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
-import { StoreError, systemErrorCode } from '../../engine/base/errors.ts'
+import { systemErrorCode } from '../../engine/base/errors.ts'
 import { type FileSystem, readWholeFile } from '../../engine/file/file-system.ts'
 import { isLitter } from '../../engine/file/folder-entries.ts'
 import {
@@ -21,8 +21,7 @@ import {
 import { type StoreLayout, storeLayout } from '../../engine/file/store-layout.ts'
 import { loadDurableMark } from '../../engine/store/durable-mark.ts'
 import { beginGeneration } from '../../engine/store/log-ownership.ts'
-import { isTruncating, unfinishedTruncation } from '../../engine/store/log-truncation.ts'
-import { loadIdentity } from '../../engine/store/store-identity.ts'
+import { watchForCuts } from '../../engine/store/log-truncation.ts'
 import { type BackupTarget, isSameFolder, statOf } from './backup-target.ts'
 import { FileCopier } from './file-copier.ts'
 import { type CopiedLog, copyLog, type LogWatcher } from './log-copy.ts'
@@ -43,19 +42,10 @@ export function copyStore(
   target: BackupTarget,
   watcher: BackupWatcher,
 ): CopiedLog {
-  const generation = loadIdentity(files, source.work)?.generation
-  const assertUncut = (): void => {
-    if (isTruncating(files, source)) throw unfinishedTruncation(source)
-    if (generation === undefined || generation === loadIdentity(files, source.work)?.generation)
-      return
-    const message = `the log of ${source.root} was cut during the backup: try again`
-    throw new StoreError('STORE_GENERATION_CHANGED', message)
-  }
-  assertUncut()
+  const assertUncut = watchForCuts(files, source, 'backup')
   try {
     return copyFiles(files, source, target, watcher)
   } finally {
-    // A cut also explains any failure.
     assertUncut()
   }
 }

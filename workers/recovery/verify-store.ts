@@ -4,7 +4,7 @@
  */
 
 import { join } from 'node:path'
-import { StoreError, systemErrorCode } from '../../engine/base/errors.ts'
+import { StoreError } from '../../engine/base/errors.ts'
 import { DescriptorCache } from '../../engine/file/descriptor-cache.ts'
 import type { FileSystem } from '../../engine/file/file-system.ts'
 import { listStoreFiles } from '../../engine/file/folder-entries.ts'
@@ -22,8 +22,9 @@ import { openQueue } from '../../engine/queue/readable-queue.ts'
 import { loadDurableMark } from '../../engine/store/durable-mark.ts'
 import { findStore } from '../../engine/store/found-store.ts'
 import { assertOwnLog } from '../../engine/store/log-ownership.ts'
+import { watchForCuts } from '../../engine/store/log-truncation.ts'
 import { assertLogIsThere } from '../../engine/store/missing-log.ts'
-import { lostEnd, NextStart } from '../../engine/store/next-start.ts'
+import { despiteDeletions, lostEnd, NextStart } from '../../engine/store/next-start.ts'
 import type { RecoveryPlan } from '../../engine/store/store-recovery.ts'
 import { streamEndsPath } from '../../engine/stream/stream-ends.ts'
 import type { StreamFault } from '../../engine/stream/stream-verify.ts'
@@ -76,12 +77,12 @@ interface Place {
 }
 
 const OPEN_FILES_MAX = 100
-const EXAMINATIONS_MAX = 5
 
 /**
  * Verifies the store in `directory`.
  * @throws {StoreError} `STORE_DIRECTORY_UNUSABLE` when there is none, `STORE_LOG_MISSING`,
- * `STORE_FILE_INVALID` for files that RocketMQ never makes, `STORE_IO_FAILED`
+ * `STORE_FILE_INVALID` for files that RocketMQ never makes, `STORE_IO_FAILED`,
+ * `STORE_GENERATION_CHANGED` when its writer truncates it
  */
 export async function verifyStore(
   directory: string,
@@ -91,7 +92,17 @@ export async function verifyStore(
   const layout = findStore(files, directory, options.folders)
   assertOwnLog({ files, layout })
   assertLogIsThere({ files, layout })
-  const start = examineStart(files, layout)
+  const assertUncut = watchForCuts(files, layout, 'verification')
+  return await verifyFiles(files, layout, options).finally(assertUncut)
+}
+
+async function verifyFiles(
+  files: FileSystem,
+  layout: StoreLayout,
+  options: VerifyOptions,
+): Promise<StoreVerification> {
+  const examineStart = () => new NextStart(files, layout, 'refuse')
+  let start = despiteDeletions(layout, examineStart)
   const { listing } = start.plan.input
   const place = { files, layout, listing }
   const setup = createSetup(place, start.plan, options)
@@ -102,7 +113,10 @@ export async function verifyStore(
   const areQueuesVerified = setup.queues !== undefined
   const queues = mergeQueues(segments.map((segment) => segment.queues))
   if (setup.queues !== undefined) addSurplus(place, setup.queues, checks, queues)
-  const scanned = start.scan(intactRuns(start.plan, checks))
+  const scanned = despiteDeletions(layout, (attempt) => {
+    if (attempt > 1) start = examineStart()
+    return start.scan(intactRuns(start.plan, checks))
+  })
   const damages = checks.flatMap((check) => check.damages)
   return {
     layout,
@@ -115,17 +129,6 @@ export async function verifyStore(
     streamFaults: answers.flatMap((answer) => (answer.kind === 'streams' ? answer.faults : [])),
     areQueuesVerified,
     isIndexVerified: areQueuesVerified && indexSizeOf(files, layout.index) !== 'unknown',
-  }
-}
-
-/** A running broker may delete a file between its listing and its examination. */
-function examineStart(files: FileSystem, layout: StoreLayout): NextStart {
-  for (let count = 1; ; count += 1) {
-    try {
-      return new NextStart(files, layout, 'refuse')
-    } catch (error) {
-      if (systemErrorCode(error) !== 'ENOENT' || count === EXAMINATIONS_MAX) throw error
-    }
   }
 }
 

@@ -5,7 +5,9 @@ import { systemErrorCode } from '../../engine/base/errors.ts'
 import { silentLogger } from '../../engine/base/logger.ts'
 import { nodeFileSystem } from '../../engine/file/node-file-system.ts'
 import type { SegmentEnding } from '../../engine/log/log-verify.ts'
+import { listSegmentStarts } from '../../engine/log/segment-listing.ts'
 import { DeletedTopics } from '../../engine/queue/deleted-topics.ts'
+import { despiteDeletions } from '../../engine/store/next-start.ts'
 import { verifyStreams } from '../../engine/stream/stream-verify.ts'
 import { loadBlockHasher } from '../../engine/verify/block-hashes.ts'
 import { verifyIndexFile } from '../../engine/verify/index-verify.ts'
@@ -90,7 +92,10 @@ function findStreamFaults(writtenOffset: number) {
     identity: () => undefined,
     deletedOffsetOf: (topic: string) => deletions.untilOffsetOf(topic),
   }
-  return verifyStreams(place, { startOffset: setup.logStartOffset, writtenOffset }, throttle)
+  return despiteDeletions(layout, () => {
+    const [startOffset = 0] = listSegmentStarts(files, layout.logFolders)
+    return verifyStreams(place, { startOffset, writtenOffset }, throttle)
+  })
 }
 
 for (;;) {

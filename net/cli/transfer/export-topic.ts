@@ -4,17 +4,16 @@
  */
 
 import process from 'node:process'
-import { StoreError, systemErrorCode } from '../../../engine/base/errors.ts'
+import { StoreError } from '../../../engine/base/errors.ts'
 import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
 import type { LogFolderOptions, StoreLayout } from '../../../engine/file/store-layout.ts'
-import { withStoreCode } from '../../../engine/file/system-failure.ts'
 import { messagesInside } from '../../../engine/format/inner-batch.ts'
 import type { StoredMessage } from '../../../engine/format/stored-message.ts'
 import { DeletedTopics } from '../../../engine/queue/deleted-topics.ts'
 import { checkDataForms } from '../../../engine/store/data-forms.ts'
 import { findStore } from '../../../engine/store/found-store.ts'
 import { assertLogIsThere } from '../../../engine/store/missing-log.ts'
-import { NextStart } from '../../../engine/store/next-start.ts'
+import { despiteDeletions, NextStart } from '../../../engine/store/next-start.ts'
 import { manifestCopyPath } from '../../../engine/store/tier-mark.ts'
 import { streamEndsPath } from '../../../engine/stream/stream-ends.ts'
 import type { QueueRange } from '../../../workers/library/log-source.ts'
@@ -42,8 +41,6 @@ export interface ExportRequest {
   /** Place after the last message. @default the end of the queue */
   readonly to: ExportPlace | undefined
 }
-
-const ATTEMPTS_MAX = 10
 
 type Messages = AsyncGenerator<StoredMessage, void, undefined>
 
@@ -101,18 +98,6 @@ export async function* messagesOf(request: ExportRequest): Messages {
     }
   } finally {
     source.close()
-  }
-}
-
-/** A writer's retention may delete a file between its listing and its examination. */
-function despiteDeletions<T>({ root }: StoreLayout, examine: () => T): T {
-  for (let attempt = 1; ; attempt += 1) {
-    try {
-      return examine()
-    } catch (error) {
-      if (systemErrorCode(error) === 'ENOENT' && attempt < ATTEMPTS_MAX) continue
-      throw withStoreCode(error, 'read the store in', root)
-    }
   }
 }
 

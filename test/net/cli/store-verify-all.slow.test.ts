@@ -15,8 +15,9 @@ import {
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
-import { segmentPath } from '../../../engine/file/store-layout.ts'
+import { segmentPath, storeLayout } from '../../../engine/file/store-layout.ts'
 import { indexEntryAt, indexSlotAt } from '../../../engine/format/index-format.ts'
+import { beginGeneration } from '../../../engine/store/log-ownership.ts'
 import { blockHashesPath } from '../../../engine/verify/block-hashes.ts'
 import { formatVerification } from '../../../net/cli/inspect/format-verification.ts'
 import { verificationReport } from '../../../net/cli/inspect/verification-report.ts'
@@ -222,4 +223,23 @@ test('a gap in a stream is corruption, unlike a trim or an offset that is used t
   expect(stdout).toContain('CORRUPT: the stream "ann" of T lacks the events 40 to 40 before')
   expect(stdout).toContain('NOTE: the stream "bob" of T has used offset 40 twice')
   expect(exitCode).toBe(1)
+})
+
+test('a trim meanwhile is no failure, and a truncation is no corruption', async () => {
+  using folder = temporaryFolder('verify-removal')
+  const segmentBytes = 16_384
+  {
+    await using store = await openStore(folder.path, { size: 'small', segmentBytes })
+    await store.appendBatch(
+      Array.from({ length: 9 }, () => ({ topic: 'T', body: 'x'.repeat(9000) })),
+    )
+  }
+  // The start then scans the whole log. The call lists it at once, and its threads read it later.
+  rmSync(join(folder.path, 'consumequeue'), { recursive: true })
+  const trimmed = verified(folder.path, false)
+  rmSync(segmentPath(join(folder.path, 'commitlog'), 0))
+  expect(await trimmed).toMatchObject({ isDamaged: false, startError: undefined })
+  const truncated = verified(folder.path, false)
+  beginGeneration({ files, layout: storeLayout(folder.path) })
+  await expect(truncated).rejects.toMatchObject({ code: 'STORE_GENERATION_CHANGED' })
 })
