@@ -1,4 +1,4 @@
-/** Finds offsets out of sequence in the streams of a log, as a rebuild would. It changes no file. */
+/** Finds offsets out of sequence in the streams of a log, as a rebuild would. It only reads. */
 import { systemErrorCode } from '../base/errors.ts'
 import type { Throttle } from '../base/throttle.ts'
 import { StreamIndex, type StreamPlace } from './stream-index.ts'

@@ -7,6 +7,7 @@ export async function faultsOf(directory: string): Promise<unknown[]> {
     ...found.segments.flatMap(({ damages }) => damages),
     ...found.damagedQueues,
     ...found.indexFiles.filter(({ damageCount }) => damageCount > 0),
+    ...found.streamFaults,
     found.lostEnd,
     found.startError,
     found.areQueuesVerified ? undefined : 'the queues were not verified',

@@ -93,7 +93,11 @@ export async function verifyStore(
   assertOwnLog({ files, layout })
   assertLogIsThere({ files, layout })
   const assertUncut = watchForCuts(files, layout, 'verification')
-  return await verifyFiles(files, layout, options).finally(assertUncut)
+  try {
+    return await verifyFiles(files, layout, options)
+  } finally {
+    assertUncut()
+  }
 }
 
 async function verifyFiles(

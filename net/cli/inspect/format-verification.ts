@@ -10,7 +10,8 @@ export function formatVerification(report: VerificationReport): string {
     ...queueLines(report),
     ...indexLines(report),
     ...report.streamFaults.map(({ topic, stream, isGap, found }) => {
-      return `${isGap ? 'CORRUPT' : 'NOTE'}: the stream ${JSON.stringify(stream)} of ${topic} ${found}`
+      const name = JSON.stringify(stream)
+      return `${isGap ? 'CORRUPT' : 'NOTE'}: the stream ${name} of ${topic} ${found}`
     }),
     ...tailLines(report),
     ...report.corruptFiles.map(({ file, isDamage, consequence }) => {

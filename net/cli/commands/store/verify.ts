@@ -20,7 +20,7 @@ or anything else that prevents a start.
 
 Examples:
   agena store verify agena-data
-  agena store verify agena-data --all            also every record, consume queues, index and streams
+  agena store verify agena-data --all            also every record, queues, index and streams
   agena store verify agena-data --rate 20MiB     slowly, beside a busy broker
 `
 
