@@ -19,11 +19,20 @@ export const STORE_MUTANTS: readonly Mutant[] = [
       to: 'this.#bytes = buffer.subarray(start, end)',
     },
   ),
-  mutant('views-deletion-before-assembly', {
-    path: 'workers/store/threaded-store.ts',
-    from: 'holds: () => !isOwnerReady()',
-    to: 'holds: () => isOwnerReady() && !isOwnerReady()',
-  }),
+  mutant(
+    'views-deletion-before-assembly',
+    {
+      path: 'workers/store/threaded-store.ts',
+      from: 'holds: () => !isOwnerReady()',
+      to: 'holds: () => isOwnerReady() && !isOwnerReady()',
+    },
+    {
+      // The summary of the deleted log would repair the loss.
+      path: 'engine/store/segment-deletion.ts',
+      from: 'if (files.exists(segment)) {',
+      to: 'if (!files.exists(segment) && startOffset < 0) {',
+    },
+  ),
   mutant(
     'views-deletion-before-stream-ends',
     {
@@ -42,10 +51,5 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     path: 'net/cli/transfer/export-topic.ts',
     from: 'corruption ? scanned.durableOffset : scanned.endOffset',
     to: 'scanned.durableOffset',
-  }),
-  mutant('views-queue-start-not-restored', {
-    path: 'engine/store/store-recovery.ts',
-    from: 'queue.firstQueueOffset !== ends.endOf(queue, logStartOffset)',
-    to: 'queue.queueId >= 0',
   }),
 ]

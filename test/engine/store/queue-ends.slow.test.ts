@@ -187,3 +187,16 @@ test('files that retention, a deletion or a recovery has removed cause no rebuil
   }
   stepped.close()
 })
+
+test('a queue whose files are lost shows its start before it is built again', () => {
+  const disk = new MemoryDisk()
+  const first = trimmed(disk)
+  first.append({ topic: TOPIC })
+  first.close()
+  removeQueues(disk)
+  const stepped = new SteppedStore(disk, '/s', OPTIONS)
+  expect(stepped.get(0, { topic: TOPIC })).toMatchObject({ minOffset: 5 })
+  stepped.reput()
+  expect(stepped.readAll(TOPIC).map(({ queueOffset }) => queueOffset)).toEqual([5])
+  stepped.close()
+})

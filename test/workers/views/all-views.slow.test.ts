@@ -17,7 +17,7 @@ import { temporaryFolder } from '../../helpers/temporary-folder.ts'
 import { FEATURES, type Feature, StoreRun } from './store-run.ts'
 import { ForeignReader } from './views.ts'
 
-const STEP_COUNT = 12
+const STEP_COUNT = 11
 const RUN_COUNT = Number(process.env['AGENA_RUNS'] ?? 2)
 const FURTHER_RUNS_MAX = 200
 /** A log with a tier cannot be truncated. */

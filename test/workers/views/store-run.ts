@@ -7,7 +7,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { crc32 } from 'node:zlib'
 import { expect } from 'vitest'
 import { systemErrorCode } from '../../../engine/base/errors.ts'
-import { KIB } from '../../../engine/base/units.ts'
+import { alignDown, KIB } from '../../../engine/base/units.ts'
 import { segmentPath } from '../../../engine/file/store-layout.ts'
 import { RequestCode } from '../../../net/protocol/request-code.ts'
 import { type LogStore, type LogStoreOptions, openStore } from '../../../workers/index.ts'
@@ -30,7 +30,7 @@ import {
 import { contentsAt, exported, type ForeignReader, imported, orderOf, pulled } from './views.ts'
 
 export const FEATURES = [
-  'sync flush',
+  'async flush',
   'streams',
   'many streams',
   'positions',
@@ -94,11 +94,11 @@ export class StoreRun implements AsyncDisposable {
   async run(stepCount: number): Promise<void> {
     await using _ = await this.#openSecond()
     await this.#open()
-    if (this.#has('many streams')) await this.#createStreams()
     const changes: [Feature | undefined, () => Promise<void>][] = [
       [undefined, () => this.#append()],
       [undefined, () => this.#append()],
       [undefined, () => this.#restart()],
+      ['many streams', () => this.#createStreams()],
       ['positions', () => this.#commit()],
       ['trim', () => this.#trim()],
       ['size limit', () => this.#limit()],
@@ -114,6 +114,7 @@ export class StoreRun implements AsyncDisposable {
     const { random } = this.#stage
     const left = Array.from({ length: stepCount }, (_, at) => chosen[at] ?? random.pick(chosen))
     while (left.length > 0) await left.splice(random.below(left.length), 1)[0]![1]()
+    await this.#appendEqual()
     await this.#compareAll()
   }
 
@@ -123,20 +124,32 @@ export class StoreRun implements AsyncDisposable {
     rmSync(this.#root, { recursive: true, force: true })
   }
 
-  /** Records of one size, so that a reused buffer has other topics at the same places. */
   async #append(): Promise<void> {
     const { random } = this.#stage
-    const isUniform = random.below(2) === 0
-    const bodyBytes = this.#sizes.segmentBytes / 32
+    const bodyBytesMax = this.#sizes.segmentBytes / 16
     const messages = Array.from({ length: 1 + random.below(80) }, () =>
-      isUniform ? this.#message(2, bodyBytes) : this.#message(3, random.below(2 * bodyBytes)),
+      this.#message(3, random.below(bodyBytesMax)),
     )
     await this.#beside('append', () => this.#add(messages, (own) => this.#store.appendBatch(own)))
   }
 
+  /** More than the size limit, in records of one size: a reused buffer has them in equal places. */
+  async #appendEqual(): Promise<void> {
+    const { random } = this.#stage
+    this.steps.push('append equal records')
+    const messages = Array.from({ length: 18 }, (_, run) => {
+      const topic = TOPICS[run % 2]!
+      const stream = this.#has('streams') ? `${this.#count}`.padEnd(8, 'x') : undefined
+      return Array.from({ length: 8 + random.below(3) }, () => {
+        return { ...this.#message(2, this.#sizes.segmentBytes / 32), topic, stream }
+      })
+    })
+    await this.#add(messages.flat(), (own) => this.#store.appendBatch(own))
+  }
+
   async #createStreams(): Promise<void> {
-    const messages = Array.from({ length: 350 }, (_, id) => {
-      return { ...this.#message(2, 0), stream: `${id} `.padEnd(1000, 'x') }
+    const messages = Array.from({ length: 350 }, () => {
+      return { ...this.#message(2, 0), stream: `${this.#count} `.padEnd(1000, 'x') }
     })
     await this.#add(messages, (own) => this.#store.appendBatch(own))
     this.met.add('many streams')
@@ -164,12 +177,13 @@ export class StoreRun implements AsyncDisposable {
     })
   }
 
-  /** The process dies as soon as the first segment is gone, or not at all. */
+  /** The process dies as soon as the last full segment is gone, or not at all. */
   async #trimFullDisk(): Promise<void> {
     const { disk, random } = this.#stage
     const store = this.#store
-    const start = store.tier?.localOffset ?? store.range().minOffset
-    if (store.writtenOffset < start + this.#sizes.segmentBytes) return this.#append()
+    const { segmentBytes } = this.#sizes
+    await (this.#has('many streams') ? this.#createStreams() : this.#appendEqual())
+    const start = alignDown(store.writtenOffset, segmentBytes) - segmentBytes
     this.steps.push('full disk')
     await this.#compare('the live store', () => contentsOf(store))
     if (store.tier) await store.upload()
@@ -179,17 +193,23 @@ export class StoreRun implements AsyncDisposable {
     let isPending = random.below(4) > 0
     const ended = Promise.allSettled([trimmed]).then(() => (isPending = false))
     if (!isPending) await ended
-    const oldest = segmentPath(join(this.#root, 'commitlog'), start)
+    const last = segmentPath(join(this.#root, 'commitlog'), start)
     // oxlint-disable-next-line no-unmodified-loop-condition -- the trim's end changes it
-    while (isPending && existsSync(oldest)) await nextTick()
+    while (isPending && existsSync(last)) await nextTick()
     await store.destroy(new Error('killed'))
-    if (!existsSync(oldest)) this.met.add('full disk')
+    if (!existsSync(last)) this.met.add('full disk')
     disk!.empty()
     await this.#reopen()
   }
 
-  /** A start with a limit deletes segments at once. */
+  /** A start with a limit deletes segments at once. The first may be the only one with positions. */
   async #limit(): Promise<void> {
+    if (this.#logBytesMax === 0 && this.#has('positions') && this.#has('trim')) {
+      await this.#appendEqual()
+      this.#release(this.#store.writtenOffset)
+      await this.#store.trim({ before: this.#store.writtenOffset })
+      await this.#appendEqual()
+    }
     this.#logBytesMax = this.#logBytesMax > 0 ? 0 : LIMIT_SEGMENTS * this.#sizes.segmentBytes
     await this.#restart()
   }
@@ -414,7 +434,7 @@ export class StoreRun implements AsyncDisposable {
     const options: LogStoreOptions = {
       ...this.#sizes,
       size: 'small',
-      flush: this.#has('sync flush') ? 'sync' : 'async',
+      flush: this.#has('async flush') ? 'async' : 'sync',
       flushIntervalMs: NEVER_MS,
       flushThoroughIntervalMs: NEVER_MS,
       ...(isTiered && { tier: this.#tier, tierIntervalMs: 20, tierLocalBytesMax: 1 }),
@@ -440,7 +460,7 @@ export class StoreRun implements AsyncDisposable {
     const added = messages.map((message, at) => ({ ...message, ...places[at]! }))
     this.#written = { ...this.#written, records: [...this.#written.records, ...added] }
     this.#noteLimit()
-    if (this.#has('sync flush')) this.met.add('sync flush')
+    if (this.#has('async flush')) this.met.add('async flush')
     if (this.#has('streams')) this.met.add('streams')
   }
 
