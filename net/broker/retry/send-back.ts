@@ -41,7 +41,7 @@ export interface SendBackParts {
   readonly config: BrokerConfig
   readonly store: ThreadedStore
   readonly topics: TopicConfigs
-  readonly newTopics: Pick<NewTopics, 'settled' | 'assertSaved'>
+  readonly newTopics: Pick<NewTopics, 'isSettled' | 'settled' | 'assertSaved'>
   readonly groups: SubscriptionGroups
   readonly stats: BrokerStats
   readonly putHooks: readonly PutHook[]
@@ -95,10 +95,10 @@ async function takeBack(
   }
   // The retry topic may be new. Until it is durable, a kill or a failover would lose it, and
   // nobody would find the message.
-  await parts.newTopics.settled()
-  parts.newTopics.assertSaved(topic)
-  const deadLetters = parts.topics.find(deadLetterTopicOf(header.group))
-  if (deadLetters !== undefined) parts.newTopics.assertSaved(deadLetters)
+  const { newTopics } = parts
+  const targets = [topic, parts.topics.find(deadLetterTopicOf(header.group)) ?? topic]
+  if (!targets.every((target) => newTopics.isSettled(target))) await newTopics.settled()
+  for (const target of targets) newTopics.assertSaved(target)
   return createResponse(request, ResponseCode.SUCCESS)
 }
 
