@@ -4,7 +4,7 @@
  */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { encodeProperties } from '../../../../engine/format/properties-codec.ts'
 import { decodeBody } from '../../../../net/protocol/json-shape.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
@@ -104,11 +104,15 @@ test('a slave gets the progress that RocketMQ would read from the file', async (
     2000,
   )
   const path = join(running.directory, 'config', 'timercheck')
-  const saved = readFileSync(path).subarray(0, CHECK_BYTES)
+  const readSaved = () => readFileSync(path).subarray(0, CHECK_BYTES)
   // A broker that starts on this store is to continue after the newest record of the timer log.
-  expect(saved.readBigInt64BE(24)).toBe(BigInt(Number.MAX_SAFE_INTEGER))
-  saved.writeBigInt64BE(1n, 24)
-  expect(await progress()).toEqual(saved)
+  expect(readSaved().readBigInt64BE(24)).toBe(BigInt(Number.MAX_SAFE_INTEGER))
+  // The timer saves again each second, which may fall between the two reads.
+  await vi.waitFor(async () => {
+    const saved = readSaved()
+    saved.writeBigInt64BE(1n, 24)
+    expect(await progress()).toEqual(saved)
+  }, WAIT)
 })
 
 test('without a wheel there is neither', async () => {
