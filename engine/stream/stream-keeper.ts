@@ -2,6 +2,7 @@
  * The long work on the streams of an open store: loading, saving, trimming and rebuilding. Only one
  * of these may run at a time. Appends and reads continue between their steps.
  */
+import { assert } from '../base/assert.ts'
 import { MIB } from '../base/units.ts'
 import { isDiskFull } from '../file/disk-reserve.ts'
 import { replaceBlockFile } from './checked-blocks.ts'
@@ -153,6 +154,7 @@ export class StreamKeeper {
     const changed = yield* this.#dropBefore(offset)
     const { table, startOffset } = this.#streams
     yield* ends.save(table, startOffset, isCurrent ? changed : undefined)
+    assert(ends.completeOffset >= offset, 'the ends are durable before their segment goes')
     this.#trimmedOffset = offset
   }
 
