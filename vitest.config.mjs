@@ -168,6 +168,7 @@ export default defineConfig({
           exclude: ['interop/**', 'crash/**'],
           ...SHARED_PROCESSES,
           env: LOOPBACK_ONLY,
+          execArgv: CHEAP_COLLECTIONS,
           maxWorkers: WAITING_WORKERS,
         },
       },
