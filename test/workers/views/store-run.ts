@@ -7,7 +7,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { crc32 } from 'node:zlib'
 import { expect } from 'vitest'
 import { systemErrorCode } from '../../../engine/base/errors.ts'
-import { alignDown, KIB } from '../../../engine/base/units.ts'
+import { KIB } from '../../../engine/base/units.ts'
 import { segmentPath } from '../../../engine/file/store-layout.ts'
 import { RequestCode } from '../../../net/protocol/request-code.ts'
 import { type LogStore, type LogStoreOptions, openStore } from '../../../workers/index.ts'
@@ -70,6 +70,7 @@ export class StoreRun implements AsyncDisposable {
   readonly #root: string
   readonly #sizes
   #store!: LogStore
+  #second: LogStore | undefined
   #written: Written = { records: [], positions: {} }
   /** No view may start after this physical offset. */
   #releasedOffset = 0
@@ -92,7 +93,7 @@ export class StoreRun implements AsyncDisposable {
   }
 
   async run(stepCount: number): Promise<void> {
-    await using _ = await this.#openSecond()
+    await this.#openSecond()
     await this.#open()
     const changes: [Feature | undefined, () => Promise<void>][] = [
       [undefined, () => this.#append()],
@@ -120,6 +121,7 @@ export class StoreRun implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#stage.disk?.empty()
+    await this.#second?.close()
     await this.#store?.destroy(new Error('the run has ended'))
     rmSync(this.#root, { recursive: true, force: true })
   }
@@ -148,7 +150,7 @@ export class StoreRun implements AsyncDisposable {
   }
 
   async #createStreams(): Promise<void> {
-    const messages = Array.from({ length: 350 }, () => {
+    const messages = Array.from({ length: 400 }, () => {
       return { ...this.#message(2, 0), stream: `${this.#count} `.padEnd(1000, 'x') }
     })
     await this.#add(messages, (own) => this.#store.appendBatch(own))
@@ -177,41 +179,45 @@ export class StoreRun implements AsyncDisposable {
     })
   }
 
-  /** The process dies as soon as the last full segment is gone, or not at all. */
+  /** The process dies as soon as the first segment is gone, or not at all. */
   async #trimFullDisk(): Promise<void> {
     const { disk, random } = this.#stage
     const store = this.#store
-    const { segmentBytes } = this.#sizes
+    await this.#trimAll()
     await (this.#has('many streams') ? this.#createStreams() : this.#appendEqual())
-    const start = alignDown(store.writtenOffset, segmentBytes) - segmentBytes
     this.steps.push('full disk')
     await this.#compare('the live store', () => contentsOf(store))
     if (store.tier) await store.upload()
+    const oldest = segmentPath(join(this.#root, 'commitlog'), this.#localOffset)
     disk!.fill()
-    this.#release(store.writtenOffset)
-    const trimmed = store.trim({ before: store.writtenOffset })
-    let isPending = random.below(4) > 0
-    const ended = Promise.allSettled([trimmed]).then(() => (isPending = false))
+    let isPending = random.below(8) > 0
+    const ended = Promise.allSettled([this.#trimAll()]).then(() => (isPending = false))
     if (!isPending) await ended
-    const last = segmentPath(join(this.#root, 'commitlog'), start)
     // oxlint-disable-next-line no-unmodified-loop-condition -- the trim's end changes it
-    while (isPending && existsSync(last)) await nextTick()
+    while (isPending && existsSync(oldest)) await nextTick()
     await store.destroy(new Error('killed'))
-    if (!existsSync(last)) this.met.add('full disk')
+    if (!existsSync(oldest)) this.met.add('full disk')
     disk!.empty()
     await this.#reopen()
   }
 
-  /** A start with a limit deletes segments at once. The first may be the only one with positions. */
+  async #trimAll(): Promise<void> {
+    this.#release(this.#store.writtenOffset)
+    await this.#store.trim({ before: this.#store.writtenOffset })
+  }
+
+  /** A start with a limit deletes segments at once, also the only one with positions. */
   async #limit(): Promise<void> {
     if (this.#logBytesMax === 0 && this.#has('positions') && this.#has('trim')) {
       await this.#appendEqual()
-      this.#release(this.#store.writtenOffset)
-      await this.#store.trim({ before: this.#store.writtenOffset })
+      await this.#trimAll()
       await this.#appendEqual()
     }
     this.#logBytesMax = this.#logBytesMax > 0 ? 0 : LIMIT_SEGMENTS * this.#sizes.segmentBytes
+    // Without threads, the first check of the disk comes earliest.
+    await this.#second?.close()
     await this.#restart()
+    await this.#openSecond()
   }
 
   async #truncate(): Promise<void> {
@@ -420,13 +426,13 @@ export class StoreRun implements AsyncDisposable {
   }
 
   /** It keeps the threads of small stores running, which otherwise start late. */
-  async #openSecond(): Promise<LogStore | undefined> {
-    if (!this.#has('second store')) return undefined
+  async #openSecond(): Promise<void> {
+    if (!this.#has('second store')) return
     const store = await openStore(this.#newFolder(), { size: 'small', ...this.#sizes })
     await store.append({ topic: 'other', body: Buffer.alloc(100), keys: ['key'] })
     await store.query('other', 'key')
+    this.#second = store
     this.met.add('second store')
-    return store
   }
 
   async #open(): Promise<void> {
@@ -493,9 +499,11 @@ export class StoreRun implements AsyncDisposable {
 
   /** Copies have only the local log. */
   get #localOffsetMax(): number {
-    if (!this.#has('tier')) return this.#releasedOffset
-    const [oldest] = readdirSync(join(this.#root, 'commitlog')).sort()
-    return Math.max(this.#releasedOffset, Number(oldest))
+    return Math.max(this.#releasedOffset, this.#has('tier') ? this.#localOffset : 0)
+  }
+
+  get #localOffset(): number {
+    return Number(readdirSync(join(this.#root, 'commitlog')).sort()[0])
   }
 
   get #tier(): string {
