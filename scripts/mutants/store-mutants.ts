@@ -38,8 +38,10 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     {
       path: 'engine/stream/stream-keeper.ts',
       from: `const { table, startOffset } = this.#streams
-    yield* ends.save(table, startOffset, isCurrent ? changed : undefined)`,
-      to: 'if (changed !== null) yield* this.#saveEndsUnlessFull()',
+    yield* ends.save(table, startOffset, isCurrent ? changed : undefined)
+    assert(ends.completeOffset >= offset, 'the ends are durable before their segment goes')`,
+      to: `assert(changed !== null, 'never fails')
+    yield* this.#saveEndsUnlessFull()`,
     },
     {
       path: 'engine/stream/ends-reserve.ts',

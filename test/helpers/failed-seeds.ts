@@ -4,7 +4,10 @@
  * A seed draws other steps once its generator changes, so a fault also needs a direct test.
  */
 export const FAILED_SEEDS = {
-  'all-views': [] as number[],
+  'all-views': [
+    13, // a segment goes before the ends of its streams are saved
+    73, // a segment goes before the positions are read
+  ],
   'power-loss': [
     310, // the keys of a message span two index files
     216_200_944, // the link of an index entry is in a lost sector
