@@ -13,7 +13,7 @@ import type { PullCounts } from './pull-size.ts'
 import type { QueueBuffer } from './queue-buffer.ts'
 import type { QueueLocks } from './queue-locks.ts'
 import { QueuePauses } from './queue-pauses.ts'
-import { type PullInto, QueuePuller } from './queue-puller.ts'
+import { QueuePuller } from './queue-puller.ts'
 import { wants } from './subscription.ts'
 
 /** Options of {@link AssignedQueues}. */
@@ -28,7 +28,7 @@ export interface AssignedQueuesOptions {
   readonly commitsWithPull: boolean
   readonly stats: ConsumeStats
   /** Makes the buffer for the messages of a queue. */
-  readonly openSink: (queue: MessageQueue, startOffset: number, pullInto: PullInto) => QueueBuffer
+  readonly openSink: (queue: MessageQueue, startOffset: number) => QueueBuffer
   /** Finds out where to start in a queue. */
   readonly startOffsetOf: (queue: MessageQueue) => Promise<number>
   /** The current subscription to a topic. */
@@ -279,21 +279,15 @@ export class AssignedQueues {
     this.#unstored.delete(key)
   }
 
-  #start(queue: MessageQueue, startOffset: number): void {
-    const pullInto: PullInto = (sink, topic) => this.#pullerOf(queue, sink, topic)
-    const sink = this.#options.openSink(queue, startOffset, pullInto)
-    this.#pullers.set(queueKey(queue), pullInto(sink, queue.topic))
-    if (this.#announced.has(queueKey(queue))) return
-    this.#announced.set(queueKey(queue), queue)
-    this.#options.announce('onAssigned', queue)
-  }
-
-  #pullerOf(queue: MessageQueue, sink: QueueBuffer, topic: string): QueuePuller {
+  #start(assigned: MessageQueue, startOffset: number): void {
+    // The application gets this object with each message.
+    const queue = Object.freeze({ ...assigned })
     const { commitsWithPull, isWanted, locks, log, pullClient, pullCounts } = this.#options
-    const { onUnknownSubscription, stats, store, subscriptionTo } = this.#options
-    return new QueuePuller({
+    const { onUnknownSubscription, openSink, stats, store, subscriptionTo } = this.#options
+    const puller = new QueuePuller({
       queue,
-      sink,
+      startOffset,
+      sink: openSink(queue, startOffset),
       log,
       counts: pullCounts,
       pull: (offset, countMax) => {
@@ -316,8 +310,12 @@ export class AssignedQueues {
         })
       },
       onPulled: (count, ms) => stats.recordPull(queue.topic, count, ms),
-      resumed: () => this.pauses.resumed(topic, queueKey(queue)),
+      resumed: () => this.pauses.resumed(queue.topic, queueKey(queue)),
       onUnknownSubscription,
     })
+    this.#pullers.set(queueKey(queue), puller)
+    if (this.#announced.has(queueKey(queue))) return
+    this.#announced.set(queueKey(queue), queue)
+    this.#options.announce('onAssigned', queue)
   }
 }

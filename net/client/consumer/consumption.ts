@@ -27,6 +27,11 @@ export interface ConsumptionOptions {
   readonly isHeld: (queue: MessageQueue) => boolean
   /** Hands a message back to a broker, to be delivered again or to become a dead letter. */
   readonly sendBack: (pulled: PulledMessage, delayLevel: number) => Promise<void>
+  /**
+   * Sends a retry of a paused topic to the end of its queue, which all topics share. Kept here, it
+   * would hold back the offset, and each restart would repeat the later retries of other topics.
+   */
+  readonly postpone: ((pulled: PulledMessage) => Promise<void>) | undefined
 }
 
 interface Call extends ListenerCall {
@@ -76,13 +81,14 @@ export class Consumption implements MessageTarget {
   constructor(options: ConsumptionOptions) {
     const { batchSizeMax, consumeConcurrency, consumeMode, consumeTimeoutMs, logger } =
       options.config
+    const { pauses, postpone } = options
     this.#options = options
     this.#isOrderly = consumeMode === 'orderly'
     this.#concurrency = consumeConcurrency
     this.#batchSizeMax = batchSizeMax
     this.#log = new LimitedLogger(logger)
     // Not at once: the next pull is sent first, so that the broker works while the listener does.
-    this.#dispatcher = new Dispatcher(() => this.#pumpLater(), options.pauses)
+    this.#dispatcher = new Dispatcher(() => this.#pumpLater(), pauses, postpone !== undefined)
     const checkMs = Math.min(CHECK_MS, consumeTimeoutMs)
     this.#lateTimer = setInterval(() => this.#endLateCalls(), checkMs).unref()
   }
@@ -137,7 +143,8 @@ export class Consumption implements MessageTarget {
       }
       const lane = this.#dispatcher.next(this.#nowMs)
       if (lane === undefined) break
-      if (!this.#isOrderly || this.#acquire(lane)) this.#start(lane)
+      if (this.#options.pauses.has(lane.topic)) void this.#postpone(lane)
+      else if (!this.#isOrderly || this.#acquire(lane)) this.#start(lane)
     }
     this.#isPumping = false
   }
@@ -174,6 +181,20 @@ export class Consumption implements MessageTarget {
     calls.start(call)
     // The listener has used time before its first `await`, and the next call starts at once.
     if (call.index >= 0 && this.#slots.count < this.#concurrency) this.#nowMs = performance.now()
+  }
+
+  async #postpone(lane: Lane): Promise<void> {
+    const { source } = lane
+    const taken = lane.take(1)
+    this.#slots.begin()
+    try {
+      await this.#options.postpone!(taken[0]!)
+      if (!source.processQueue.isDropped) source.complete(taken)
+    } catch (error) {
+      this.#log.warn('paused', `a retry of ${lane.topic} is kept here: ${describeError(error)}`)
+      setTimeout(() => this.add(source, taken), RETRY_HERE_MS).unref()
+    }
+    this.#release(lane, performance.now())
   }
 
   #endLateCalls(): void {

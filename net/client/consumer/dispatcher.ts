@@ -12,9 +12,6 @@ export interface ConsumeSource {
   /** Removes consumed messages from `processQueue`, and advances the offset to commit. `nowMs` is
    *  by `performance.now`, and saves a reading of the clock. */
   readonly complete: (messages: readonly PulledMessage[], nowMs?: number) => void
-  /** Given when the messages of a paused topic need not wait in memory. Takes care that those from
-   *  `offset` on are pulled again. */
-  readonly setAside?: ((topic: string, offset: number) => void) | undefined
 }
 
 /** Takes the messages of sources. */
@@ -66,6 +63,7 @@ export class Lane {
 export class Dispatcher implements MessageTarget {
   readonly #pauses: QueuePauses | undefined
   readonly #onReady: () => void
+  readonly #postponesRetries: boolean
   readonly #lanes = new Map<ConsumeSource, Map<string, Lane>>()
   /** Lanes by topic, both in the order of their turns. One that is not ready drops out. */
   readonly #rotation = new Map<string, Fifo<Lane>>()
@@ -75,8 +73,10 @@ export class Dispatcher implements MessageTarget {
   /**
    * @param onReady called when {@link next} may have a lane again
    * @param pauses given when a paused topic, with its retries, is not to be delivered
+   * @param postponesRetries the caller takes the retries of a paused topic too, to send them back
    */
-  constructor(onReady: () => void, pauses?: QueuePauses) {
+  constructor(onReady: () => void, pauses?: QueuePauses, postponesRetries = false) {
+    this.#postponesRetries = postponesRetries
     this.#pauses = pauses
     this.#onReady = onReady
   }
@@ -151,18 +151,12 @@ export class Dispatcher implements MessageTarget {
     this.#onReady()
   }
 
-  /** Blocks or empties a lane that it finds paused. */
+  /** Blocks a lane that it finds paused. */
   #isReady(lane: Lane): boolean {
     if (lane.blockCount > 0 || lane.waiting.size === 0) return false
-    if (!this.#pauses?.has(lane.topic)) return true
-    const { source, topic, waiting } = lane
-    if (source.setAside === undefined) void this.#pauses.resumed(topic).then(this.block(lane))
-    else {
-      const messages = Array.from({ length: waiting.size }, () => waiting.shift()!)
-      const first = messages.reduce((min, { queueOffset }) => Math.min(min, queueOffset), Infinity)
-      source.setAside(topic, first)
-      source.complete(messages)
-    }
+    const { topic } = this.#postponesRetries ? lane.source.queue : lane
+    if (!this.#pauses?.has(topic)) return true
+    void this.#pauses.resumed(topic).then(this.block(lane))
     return false
   }
 }

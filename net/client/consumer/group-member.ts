@@ -18,7 +18,7 @@ import { QueueOffsets } from '../instance/queue-offsets.ts'
 import { retryWhileAway } from '../instance/retry-while-away.ts'
 import type { MessageQueue } from '../message/message-queue.ts'
 import { unwrapMessage, unwrapQueue } from '../message/namespace.ts'
-import { AssignedQueues, type AssignedQueuesOptions } from './assigned-queues.ts'
+import { AssignedQueues } from './assigned-queues.ts'
 import { ConsumeStats } from './consume-stats.ts'
 import type { ConsumerConfig } from './consumer-options.ts'
 import {
@@ -30,6 +30,7 @@ import { LocalOffsetStore } from './local-offset-store.ts'
 import type { OffsetStore } from './offset-store.ts'
 import { PullClient, type PullOptions } from './pull-client.ts'
 import type { PullCounts } from './pull-size.ts'
+import type { QueueBuffer } from './queue-buffer.ts'
 import { QueueLocks } from './queue-locks.ts'
 import { Rebalancer } from './rebalancer.ts'
 import { RemoteOffsetStore } from './remote-offset-store.ts'
@@ -44,7 +45,7 @@ export interface GroupMemberOptions extends ConsumerRequestsOptions {
   /** Whether pulls carry the offset to commit. */
   readonly commitsWithPull: boolean
   /** Makes the buffer for the messages of a queue. */
-  readonly openSink: AssignedQueuesOptions['openSink']
+  readonly openSink: (queue: MessageQueue, startOffset: number) => QueueBuffer
   /** Given when queues are consumed in order, by one member at a time. */
   readonly order?: OrderOptions | undefined
   /** Given when topics are popped. The member pulls only the others. */

@@ -3,7 +3,7 @@ import { BackgroundLifecycle } from '../../../engine/base/background-lifecycle.t
 import { checkedText } from '../instance/arguments.ts'
 import type { MessageQueue } from '../message/message-queue.ts'
 import { unwrapNamespace, unwrapQueue, wrapNamespace } from '../message/namespace.ts'
-import { checkTopic, isRetryTopic, retryTopicOf } from '../message/resource-name.ts'
+import { checkTopic, retryTopicOf } from '../message/resource-name.ts'
 import { warnUnknownOptions } from '../producer/unknown-fields.ts'
 import { consumeDirectly } from './consume-directly.ts'
 import { queueLimitsOf } from './consumer-options.ts'
@@ -13,7 +13,6 @@ import { DropFailed } from './drop-failed.ts'
 import { GroupMember, type OrderOptions, type PopOptions } from './group-member.ts'
 import { ListenerCalls } from './listener-calls.ts'
 import { ListenerLog } from './listener-log.ts'
-import { PausedRetries } from './paused-retries.ts'
 import { CONSUME_POP } from './pop-options.ts'
 import type { QueueLimits } from './process-queue.ts'
 import { type PullCounts, pullCountsOf } from './pull-size.ts'
@@ -25,9 +24,8 @@ import {
   reconsumeTimesMaxOf,
 } from './push-options.ts'
 import { PushPopping, withoutManualCommits } from './push-popping.ts'
-import { QueueBuffer, type QueueBufferOptions } from './queue-buffer.ts'
+import { QueueBuffer } from './queue-buffer.ts'
 import { ALL_TOPICS } from './queue-pauses.ts'
-import type { PullInto } from './queue-puller.ts'
 import { INNER_PRODUCER_GROUP, SendBack } from './send-back.ts'
 import type { Filter } from './subscription.ts'
 
@@ -85,7 +83,7 @@ export class PushConsumer extends BackgroundLifecycle {
           suspendMs: SUSPEND_MS,
           timeoutMs: PULL_TIMEOUT_MS,
         },
-        openSink: (queue, startOffset, pullInto) => this.#openQueue(queue, startOffset, pullInto),
+        openSink: (queue, startOffset) => this.#openQueue(queue, startOffset),
         properties: pushPropertiesOf(config),
         consumeDirectly: (record, brokerName) =>
           consumeDirectly(this.#calls, { record, brokerName, isOrderly: this.#isOrderly }),
@@ -302,6 +300,10 @@ export class PushConsumer extends BackgroundLifecycle {
       pauses: queues.pauses,
       isHeld: (queue) =>
         (this.#isPopped(queue.topic) ? this.#popping?.keeps(queue) : locks?.isHeld(queue)) ?? true,
+      postpone:
+        failed instanceof SendBack && !this.#isOrderly
+          ? (pulled) => failed.postpone(pulled)
+          : undefined,
       sendBack: (pulled, delayLevel) => {
         if (this.#isOrderly) return failed.sendAsNew(pulled)
         return (
@@ -319,16 +321,13 @@ export class PushConsumer extends BackgroundLifecycle {
     return new SendBack(this.#member.instance, { group, reconsumeTimesMax })
   }
 
-  #openQueue(queue: MessageQueue, startOffset: number, pullInto: PullInto): QueueBuffer {
-    const options: QueueBufferOptions = {
+  #openQueue(queue: MessageQueue, startOffset: number): QueueBuffer {
+    return new QueueBuffer({
       queue,
       startOffset,
       limits: () => this.#limits(),
       target: this.#consumption,
       onProgress: (offset) => this.#member.store.set(queue, offset),
-    }
-    // An orderly listener's failures are repeated here, and do not fill the retry queue.
-    const isShared = isRetryTopic(queue.topic) && !this.#isOrderly
-    return isShared ? new PausedRetries(options, pullInto).buffer : new QueueBuffer(options)
+    })
   }
 }

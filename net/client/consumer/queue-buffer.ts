@@ -1,7 +1,7 @@
 import type { MessageQueue } from '../message/message-queue.ts'
 import { type PulledMessage, releaseDecoded } from '../message/pulled-messages.ts'
 import type { ConsumeSource, MessageTarget } from './dispatcher.ts'
-import { type CachedMessages, memoryOf, ProcessQueue, type QueueLimits } from './process-queue.ts'
+import { type CachedMessages, ProcessQueue, type QueueLimits } from './process-queue.ts'
 
 /** Options of a {@link QueueBuffer}. */
 export interface QueueBufferOptions {
@@ -11,9 +11,6 @@ export interface QueueBufferOptions {
   readonly target: MessageTarget
   /** Called with each new {@link QueueBuffer.position}. */
   readonly onProgress?: (offset: number) => void
-  /** Chooses the messages of a pull that are for this buffer. */
-  readonly select?: (messages: readonly PulledMessage[], nextOffset: number) => PulledMessage[]
-  readonly setAside?: ConsumeSource['setAside']
 }
 
 /** Accounts for the messages of one queue, from their pull until they are consumed or polled. */
@@ -44,13 +41,8 @@ export class QueueBuffer {
   }
 
   /** Adds the messages of one pull. The next pull starts at `nextOffset`. */
-  accept(pulled: readonly PulledMessage[], nextOffset: number): void {
+  accept(messages: readonly PulledMessage[], nextOffset: number): void {
     const { processQueue } = this.#source
-    const messages = this.#options.select?.(pulled, nextOffset) ?? pulled
-    // One message keeps the whole response in memory.
-    if (messages.length > 0 && messages.length < pulled.length) {
-      messages.at(-1)!.memoryBytes += memoryOf(pulled) - memoryOf(messages)
-    }
     processQueue.put(messages, nextOffset)
     this.#options.onProgress?.(processQueue.committable)
     this.#options.target.add(this.#source, messages)
@@ -79,13 +71,13 @@ export class QueueBuffer {
   }
 
   #sourceFrom(startOffset: number): ConsumeSource {
-    const { limits, onProgress, queue, setAside } = this.#options
+    const { limits, onProgress, queue } = this.#options
     const processQueue = new ProcessQueue(startOffset, limits)
     const complete = (messages: readonly PulledMessage[], nowMs?: number): void => {
       processQueue.remove(messages, nowMs)
       releaseDecoded(messages)
       onProgress?.(processQueue.committable)
     }
-    return { queue, processQueue, complete, setAside }
+    return { queue, processQueue, complete }
   }
 }

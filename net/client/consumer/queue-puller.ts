@@ -12,6 +12,7 @@ import type { QueueBuffer } from './queue-buffer.ts'
 /** Options of a {@link QueuePuller}. */
 export interface QueuePullerOptions {
   readonly queue: MessageQueue
+  readonly startOffset: number
   readonly sink: QueueBuffer
   readonly log: ClientLog
   readonly counts: PullCounts
@@ -24,9 +25,6 @@ export interface QueuePullerOptions {
   /** Called when the broker does not know the subscription. */
   readonly onUnknownSubscription: () => Promise<void>
 }
-
-/** Starts a further puller of a queue at the position of `sink`. It pauses with `topic`. */
-export type PullInto = (sink: QueueBuffer, topic: string) => QueuePuller
 
 /** First and longest pause after a failed pull, in milliseconds. */
 const PAUSE_MS_MIN = 50
@@ -87,8 +85,8 @@ export class QueuePuller {
 
   /** Never rejects: a failed pull is repeated after a pause. */
   async #run(): Promise<void> {
-    const { resumed, sink } = this.#options
-    let offset = sink.position
+    const { resumed, startOffset, sink } = this.#options
+    let offset = startOffset
     while (!this.#stopping.signal.aborted) {
       await sink.room(this.#size.roomCount)
       await resumed()

@@ -71,8 +71,21 @@ export class SendBack {
    * @throws {ClientError} when no broker takes it
    */
   async sendAsNew(pulled: PulledMessage): Promise<void> {
-    const outgoing = this.#retryMessageOf(pulled)
-    await this.#pipeline.send(outgoing, { timeoutMs: SEND_BACK_TIMEOUT_MS })
+    const { reconsumeTimes } = pulled.message
+    await this.#sendCopy(pulled, FIRST_DELAY_LEVEL + reconsumeTimes, {
+      reconsumeTimes: reconsumeTimes + 1,
+      maxReconsumeTimes: this.#options.reconsumeTimesMax,
+    })
+  }
+
+  /**
+   * Does the same for a retry that the listener has not got, so it counts no try.
+   * @throws {ClientError} when no broker takes it
+   */
+  async postpone(pulled: PulledMessage): Promise<void> {
+    const { reconsumeTimes } = pulled.message
+    const tries = { reconsumeTimes, maxReconsumeTimes: reconsumeTimes + 1 }
+    await this.#sendCopy(pulled, FIRST_DELAY_LEVEL, tries)
   }
 
   async #sendPlace(message: ReceivedMessage, delayLevel: number): Promise<void> {
@@ -92,27 +105,28 @@ export class SendBack {
     await this.#instance.brokers.invokeChecked(address, request, SEND_BACK_TIMEOUT_MS)
   }
 
-  #retryMessageOf(pulled: PulledMessage): OutgoingMessage {
-    const { compressionFlags, message } = pulled
-    const { group, reconsumeTimesMax } = this.#options
+  async #sendCopy(
+    { compressionFlags, message }: PulledMessage,
+    delayLevel: number,
+    tries: Pick<OutgoingMessage, 'reconsumeTimes' | 'maxReconsumeTimes'>,
+  ): Promise<void> {
     const properties = new Map(message.properties)
     properties.delete(PropertyName.TRANSACTION_PREPARED)
     if (!properties.has(PropertyName.ORIGIN_MESSAGE_ID)) {
       properties.set(PropertyName.ORIGIN_MESSAGE_ID, message.messageId)
     }
     properties.set(PropertyName.RETRY_TOPIC, message.topic)
-    const delayLevel = FIRST_DELAY_LEVEL + message.reconsumeTimes
     properties.set(PropertyName.DELAY_TIME_LEVEL, String(delayLevel))
-    return {
+    const outgoing: OutgoingMessage = {
       body: message.body,
       sysFlag: compressionFlags,
-      topic: retryTopicOf(group),
+      topic: retryTopicOf(this.#options.group),
       flag: message.flag,
       properties: propertiesToString(properties),
       messageIds: [message.messageId],
       isBatch: false,
-      reconsumeTimes: message.reconsumeTimes + 1,
-      maxReconsumeTimes: reconsumeTimesMax,
+      ...tries,
     }
+    await this.#pipeline.send(outgoing, { timeoutMs: SEND_BACK_TIMEOUT_MS })
   }
 }

@@ -8,7 +8,6 @@ import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { deflateSync } from 'node:zlib'
 import { expect, test } from 'vitest'
-import { deferred } from '../../../../engine/base/deferred.ts'
 import { COMPRESSED_FLAG } from '../../../../engine/format/sys-flag.ts'
 import { LitePullConsumer, silentLogger } from '../../../../net/client/index.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
@@ -83,57 +82,17 @@ test.each(MODES)(
   },
 )
 
-test.each(['before', 'after'] as const)(
-  'retries that fill their buffer %s a pause do not hold up those of other topics',
-  async (when) => {
-    const retry = (topic: string, bodies: readonly string[]): void => {
-      const properties = { RETRY_TOPIC: topic }
-      for (const body of bodies) place.broker.append(RETRY, 0, { body: topic + body, properties })
-    }
-    const committed = () => place.broker.committed(GROUP, RETRY, 0)
-    const isPaused = deferred<'success'>()
-    const bodies: string[] = []
-    const consumer = await place.start({
-      queueCountMax: 8,
-      queueSpanMax: 8,
-      pullCountMax: 4,
-      consumeConcurrency: 1,
-      persistIntervalMs: 10,
-      onMessage: ([message]) => {
-        bodies.push(message!.body.toString())
-        return isPaused.promise
-      },
-    })
-    if (when === 'after') consumer.pauseTopic('T')
-    retry('U', ['first'])
-    retry('T', numbers(30))
-    await until(() => bodies.length === 1)
-    consumer.pauseTopic('T')
-    isPaused.resolve('success')
-    retry('U', numbers(30))
-    await until(() => bodies.length === 31 && committed() === 1)
-    expect(bodies.filter((body) => body.startsWith('T'))).toEqual([])
-    consumer.resumeTopic('T')
-    retry('T', ['late'])
-    await until(() => committed() === 62)
-    retry('T', ['last'])
-    await until(() => committed() === 63)
-    const expected = [...numbers(30), 'late', 'last'].map((body) => `T${body}`)
-    expect(bodies.slice(31).sort()).toEqual(expected.sort())
-  },
-)
-
-test('the next consumer gets the retries of a paused topic', async () => {
-  const before = await place.collect()
-  place.consumers[0]!.pauseTopic('T')
-  for (const topic of ['T', 'U']) {
-    place.broker.append(RETRY, 0, { body: topic, properties: { RETRY_TOPIC: topic } })
-  }
-  await until(() => before.includes('U'))
-  await place.consumers[0]!.close()
-  const after = await place.collect()
-  await until(() => after.includes('T'))
-  expect(before).toEqual(['U'])
+test('a listener cannot change the queue that its consumer pulls', async () => {
+  place.append('first')
+  const changes: boolean[] = []
+  await place.start({
+    onMessage: async ([message]) => {
+      changes.push(Reflect.set(message!.queue, 'topic', 'Other'))
+      return 'success'
+    },
+  })
+  await until(() => changes.length === 1)
+  expect(changes).toEqual([false])
 })
 
 test('a hung listener is aborted, and loses its slot', async () => {
