@@ -8,6 +8,7 @@ import { storeErrorOf } from '../../engine/file/system-failure.ts'
 import { DurableMarkWriter } from '../../engine/store/durable-mark.ts'
 import { saveLibrarySettings } from '../../engine/store/library-settings.ts'
 import { ThreadedStore, type ThreadedStoreOptions } from '../store/threaded-store.ts'
+import { orClose } from '../threads/or-close.ts'
 import { restoreIfEmpty, startTier } from '../tier/open-tier.ts'
 import { checkPath, isRecord } from './arguments.ts'
 
@@ -43,7 +44,7 @@ export async function openEngine(
   const store = await ThreadedStore.open(root, all, [], true, isOwnerReady)
   await startTier(store, 'owner')
   store.tier?.lead()
-  if (publishWritten) publishWrites(store, options.logger)
+  if (publishWritten) await orClose(store, () => publishWrites(store, options.logger))
   return store
 }
 

@@ -38,6 +38,7 @@ import { hasStreams, StoreStreams } from '../streams/store-streams.ts'
 import { readStream } from '../streams/stream-records.ts'
 import { LogProgress } from '../threads/log-progress.ts'
 import type { Report } from '../threads/messages.ts'
+import { orClose } from '../threads/or-close.ts'
 import { SharedState } from '../threads/shared-state.ts'
 import { type StoreListener, StoreListeners } from '../threads/store-listener.ts'
 import type { ThreadedStoreOptions } from '../threads/threaded-store-options.ts'
@@ -111,14 +112,18 @@ export class ThreadedStore extends Lifecycle {
       throw error
     }
     store.markOpen()
-    await openTier(store, store.#listeners, store.#store.builtCounts, start.logger)
-    // A failure is logged, and each use tries again.
-    if (hasStreams(store.layout.work)) await store.useStreams().settled()
-    const { recovered } = store.#store
-    reportBuild(start.logger, store, recovered)
-    store.#allocator.start(recovered.segment, store.config)
-    store.retention.start()
+    await orClose(store, () => store.#startParts())
     return store
+  }
+
+  async #startParts(): Promise<void> {
+    const { builtCounts, recovered } = this.#store
+    await openTier(this, this.#listeners, builtCounts, this.#logger)
+    // A failure is logged, and each use tries again.
+    if (hasStreams(this.layout.work)) await this.useStreams().settled()
+    reportBuild(this.#logger, this, recovered)
+    this.#allocator.start(recovered.segment, this.config)
+    this.retention.start()
   }
 
   private constructor(start: StoreStart, hasReaders: boolean) {
