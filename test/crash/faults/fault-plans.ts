@@ -1,6 +1,8 @@
 /** Turns the calls that a load makes into faults. */
-import type { SeededRandom } from '../../helpers/seeded-random.ts'
-import { DURATIONS, type Fault, type Site } from './fault.ts'
+import { crc32 } from 'node:zlib'
+import { firstSeed } from '../../helpers/rotation.ts'
+import { SeededRandom } from '../../helpers/seeded-random.ts'
+import { DURATIONS, type Fault, type LoadName, type Site } from './fault.ts'
 
 /** Linux frees the descriptor even when `close` fails, which a skipped call cannot imitate. */
 const NEVER_FAILED = new Set(['close'])
@@ -19,10 +21,15 @@ export function kindsOf(sites: readonly Site[]): string[] {
     .sort()
 }
 
-/** A fault at one of `sites`. Each is as likely as the others, however rare its calls are. */
-export function chooseFault(sites: readonly Site[], random: SeededRandom): Fault {
-  const sorted = sites.toSorted((left, right) => (left.place < right.place ? -1 : 1))
-  const { call, place, count } = random.pick(sorted)
+/**
+ * Draws for one site alone. Threads make other calls from run to run, which must not change the
+ * faults at the remaining sites.
+ */
+export function randomOf(load: LoadName, { call, place }: Site): SeededRandom {
+  return new SeededRandom(crc32(`${firstSeed()} ${load} ${call} ${place}`))
+}
+
+export function chooseFault({ call, place, count }: Site, random: SeededRandom): Fault {
   const errors = ERRORS.filter(([calls]) => calls.test(call)).map(([, error]) => error)
   const error = random.pick(['EIO', ...errors] as const)
   return { call, place, nth: 1 + random.below(count), error, duration: random.pick(DURATIONS) }

@@ -7,7 +7,7 @@ import { SeededRandom } from '../../helpers/seeded-random.ts'
 import { type TemporaryFolder, temporaryFolder } from '../../helpers/temporary-folder.ts'
 import { seededTestTimeoutMs } from '../seeded-runs.ts'
 import type { LoadName, Site, TrialPlan } from './fault.ts'
-import { chooseFault, kindsOf } from './fault-plans.ts'
+import { chooseFault, kindsOf, randomOf } from './fault-plans.ts'
 import { buildInjector, TrialProcess } from './trial-process.ts'
 
 type Plan = Required<TrialPlan>
@@ -17,6 +17,7 @@ const VARIANT_COUNT = 4
 /** Trials mostly wait, so several run at a time. */
 const PROCESS_COUNT = 3
 const LONG_FAULTS_PER_SITE = 3
+const RANK_COUNT = 2 ** 32
 /** A census that misses one of these is broken. */
 const SURE_KINDS = ['openat', 'pread64', 'pwrite64', 'fdatasync', 'fsync', 'fallocate', 'mmap']
 
@@ -28,6 +29,7 @@ const KNOWN: readonly (readonly [string, Plan])[] = [
   ['a queue whose folder cannot be listed', known('library', 'getdents64', 'consumequeue/new-#/#')],
   ['a durable mark that cannot be opened', known('library', 'openat', 'agena/durable')],
   ['a link check in a deleted topic', known('broker', 'readlink', 'consumequeue/passing-#')],
+  ['a start that cannot look for streams', known('broker', 'statx', 'agena/stream-ends', 2)],
   ['a checkpoint that cannot be created', known('library', 'ftruncate', 'agena/making-checkpoint')],
 ]
 
@@ -91,19 +93,19 @@ describe.skipIf(!canCompile)('failing system calls (skipped without cc)', () => 
   test.skipIf(given !== undefined)(
     'no kind of call loses a message, hangs or stops work for good',
     async () => {
-      const random = new SeededRandom()
-      const variant = random.below(VARIANT_COUNT)
+      const variant = new SeededRandom().below(VARIANT_COUNT)
       const sitesOf = await Promise.all(LOADS.map((load) => census(load, variant)))
       const plans = kindsOf(sitesOf.flat()).flatMap((call): Plan[] => {
-        const callers = LOADS.map((load, at) => {
-          return { load, sites: sitesOf[at]!.filter((site) => site.call === call) }
-        }).filter(({ sites }) => sites.length > 0)
-        const choices = isLong
-          ? callers.flatMap(({ load, sites }) => sites.map((site) => ({ load, sites: [site] })))
-          : [random.pick(callers)]
-        return choices.flatMap(({ load, sites }) =>
+        // Each site is as likely to come first as the others, however rare its calls are.
+        const ranked = LOADS.flatMap((load, at) =>
+          sitesOf[at]!.filter((site) => site.call === call).map((site) => {
+            const random = randomOf(load, site)
+            return { load, site, random, rank: random.below(RANK_COUNT) }
+          }),
+        ).sort((left, right) => left.rank - right.rank)
+        return (isLong ? ranked : ranked.slice(0, 1)).flatMap(({ load, site, random }) =>
           Array.from({ length: isLong ? LONG_FAULTS_PER_SITE : 1 }, () => {
-            return { load, variant, fault: chooseFault(sites, random) }
+            return { load, variant, fault: chooseFault(site, random) }
           }),
         )
       })
