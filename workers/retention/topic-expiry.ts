@@ -22,6 +22,8 @@ const FIRST_RANGE_COUNT = 64
 const RANGE_GROWTH = 16
 /** Reads rely on a search for this long. In a busy queue, each would need another otherwise. */
 const VALID_MS = 100
+/** A search counts from its end, unless it took longer, or the clock has jumped meanwhile. */
+const SEARCH_MS_MAX = 1_000
 
 /** The result of the last search in a queue. */
 interface Edge {
@@ -149,7 +151,7 @@ export class TopicExpiry implements QueueExpiry {
       this.version += 1
     }
     const exhaustedCount = oldestMs === undefined || oldestMs < untilMs ? builtCount : undefined
-    const endedUntilMs = store.log.clock() - lifetimeMs
+    const endedUntilMs = Math.min(store.log.clock() - lifetimeMs, untilMs + SEARCH_MS_MAX)
     known.edges.set(queue, { minOffset, oldestMs, untilMs: endedUntilMs, exhaustedCount })
   }
 }

@@ -3,12 +3,13 @@
  * way, and is counted as lost by the groups that had not consumed it.
  * Method: raw requests to a broker whose clock only the test moves.
  */
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { encodeBatch } from '../../../../engine/format/batch-format.ts'
 import { messagesIn } from '../../../../engine/format/stored-message.ts'
 import { messagesOf } from '../../../../net/cli/transfer/export-topic.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { ResponseCode } from '../../../../net/protocol/response-code.ts'
+import { TopicExpiry } from '../../../../workers/retention/topic-expiry.ts'
 import { BrokerPair } from '../../../helpers/broker-pair.ts'
 import { collected } from '../../../helpers/collected.ts'
 import { type Fields, requestOf } from '../../../helpers/request-of.ts'
@@ -143,6 +144,21 @@ test('a group is warned in the last quarter, and a delay does not count as age',
   expect((await queueLossOf(reader))?.keptCount).toBeUndefined()
   running.nowMs += 15 * MINUTE_MS
   expect(bodiesOf(await reader.take(1))).toEqual(['delayed'])
+})
+
+test('a message that expires during a search is not delivered', async () => {
+  await using running = await PopBroker.start()
+  const reader = await running.subscribe(1, ONE_HOUR)
+  await reader.send(['old'])
+  const { store } = running.broker
+  await whenBuilt(store)
+  using search = vi.spyOn(TopicExpiry.prototype, 'firstFrom')
+  search.mockImplementationOnce(async () => {
+    running.nowMs += 61 * MINUTE_MS
+    return 0
+  })
+  await store.reads.expiry!.advance(store.readableQueue(reader.topic, 0))
+  expect(await pull(reader)).toMatchObject({ bodies: [] })
 })
 
 test('a topic that keeps batches whole expires batch by batch', async () => {
