@@ -125,7 +125,8 @@ const IMITATED_TESTS = {
 function portableProject(name, paths, execArgv = []) {
   const env = { ...LOOPBACK_ONLY, NODE_OPTIONS: execArgv.join(' ') }
   const setupFiles = 'dist/test/portable/check-mode.js'
-  const settings = { env, execArgv, setupFiles, maxWorkers: WAITING_WORKERS }
+  const flags = [...CHEAP_COLLECTIONS, ...execArgv]
+  const settings = { env, execArgv: flags, setupFiles, maxWorkers: WAITING_WORKERS }
   return { test: { ...shared, ...settings, name, include: paths.map(patternOf) } }
 }
 

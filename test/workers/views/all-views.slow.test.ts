@@ -38,7 +38,7 @@ function drawFeatures(random: SeededRandom, possible: readonly Feature[]): Set<F
 
 test('all views of a store agree', { timeout: 600_000 + 10_000 * RUN_COUNT }, async () => {
   // An export says there what only the tier has.
-  using _ = vi.spyOn(process.stderr, 'write').mockReturnValue(true)
+  using _silence = vi.spyOn(process.stderr, 'write').mockReturnValue(true)
   using reader = new ForeignReader()
   using disk = SmallDisk.mount(24)
   const possible = FEATURES.filter((feature) => feature !== 'full disk' || disk !== undefined)

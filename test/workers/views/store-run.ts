@@ -223,7 +223,7 @@ export class StoreRun implements AsyncDisposable {
   async #truncate(): Promise<void> {
     const lowest = Math.max(this.#releasedOffset, this.#deletionOffset)
     const kept = this.#written.records.filter(({ physicalOffset }) => physicalOffset >= lowest)
-    if (kept.length === 0) return await this.#append().then(() => this.#truncate())
+    if (kept.length === 0) return this.#append().then(() => this.#truncate())
     const from = this.#stage.random.pick(kept.slice(-40)).physicalOffset
     await this.#beside('truncate', async () => {
       await this.#store.truncate({ from, splitCommit: true })
