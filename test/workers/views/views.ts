@@ -11,6 +11,7 @@ import { RequestCode } from '../../../net/protocol/request-code.ts'
 import { type LogStoreOptions, openStore } from '../../../workers/index.ts'
 import { collected } from '../../helpers/collected.ts'
 import { pullFields, type RunningStandalone } from '../../helpers/running-standalone.ts'
+import { until } from '../../helpers/until.ts'
 import { type Contents, contentsOf, type Message, rowOf } from './contents.ts'
 
 export class ForeignReader implements Disposable {
@@ -70,17 +71,18 @@ export function orderOf(messages: readonly Message[]): Record<string, number[]> 
   return order
 }
 
-/** A queue as a consumer gets it. */
+/** A queue as a consumer gets it. It starts again when retention overtakes it. */
 export async function pulled(broker: RunningStandalone, topic: string, queueId: number) {
-  const pull = (queueOffset: number) =>
-    broker.ask(RequestCode.PULL_MESSAGE, pullFields(topic, { queueId, queueOffset }))
-  const { extFields } = await pull(0)
-  const minOffset = Number(extFields.get('minOffset'))
-  const maxOffset = Number(extFields.get('maxOffset'))
-  const rows: string[] = []
-  for (let count = -1; count < rows.length && minOffset + rows.length < maxOffset; ) {
-    count = rows.length
-    rows.push(...[...messagesIn((await pull(minOffset + count)).body)].map(rowOf))
-  }
-  return { minOffset, maxOffset, rows }
+  let found = { minOffset: 0, maxOffset: 0, rows: [] as string[] }
+  await until(async () => {
+    const queueOffset = found.minOffset + found.rows.length
+    const fields = pullFields(topic, { queueId, queueOffset })
+    const { body, extFields } = await broker.ask(RequestCode.PULL_MESSAGE, fields)
+    const minOffset = Number(extFields.get('minOffset'))
+    if (minOffset > queueOffset) found = { ...found, minOffset, rows: [] }
+    found.maxOffset = Number(extFields.get('maxOffset'))
+    found.rows.push(...[...messagesIn(body)].map(rowOf))
+    return found.minOffset + found.rows.length >= found.maxOffset
+  })
+  return found
 }
