@@ -2,14 +2,17 @@
 //
 // Reads STEM.json, the report of the test runner, or else the last `N passed, N failed` in
 // STEM.log. Prints `PASSED FAILED SKIPPED FILE...`, with the files to repeat if they account for
-// all failures. Writes the failed tests to STEM.failures, each with the start of its error.
+// all failures. Writes the failed tests to STEM.failures, each with the start of its error. If they
+// do not account for a bad end, it adds the part of the log that does.
 
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { basename } from 'node:path'
 import process from 'node:process'
 
 const FAILURE_COUNT_MAX = 10
 const ERROR_LINE_COUNT_MAX = 3
 const LINE_LENGTH_MAX = 200
+const LOG_LINE_COUNT_MAX = 40
 
 const [stem, exitCode] = process.argv.slice(2)
 const log = readFileSync(`${stem}.log`, 'utf8')
@@ -17,9 +20,11 @@ const { passed, failed, skipped, failures } = existsSync(`${stem}.json`) ? readR
 
 const isBad = exitCode !== '0' || passed + skipped === 0
 // The report leaves out errors outside of tests, such as the death of a worker.
-const isAccountedFor = exitCode === '1' && !log.includes('Unhandled Error')
+const unhandledAt = log.indexOf('Unhandled Errors')
+const isAccountedFor = exitCode === '1' && unhandledAt < 0 && failures.length > 0
 const paths = isAccountedFor ? new Set(failures.map(({ path }) => path)) : []
-writeFileSync(`${stem}.failures`, failures.slice(0, FAILURE_COUNT_MAX).map(describe).join(''))
+const named = failures.slice(0, FAILURE_COUNT_MAX).map(describe).join('')
+writeFileSync(`${stem}.failures`, isBad && !isAccountedFor ? named + describeLog() : named)
 process.stdout.write(`${[passed, Math.max(failed, isBad ? 1 : 0), skipped, ...paths].join(' ')}\n`)
 
 function readReport() {
@@ -55,5 +60,20 @@ function failuresOf(file) {
 
 function describe({ title, error }) {
   const lines = error.split('\n', ERROR_LINE_COUNT_MAX).map((line) => `    ${line.trim()}`)
-  return [`FAILED ${title}`, ...lines].map((line) => `${line.slice(0, LINE_LENGTH_MAX)}\n`).join('')
+  return shortened([`FAILED ${title}`, ...lines])
+}
+
+/** The errors outside of tests, or else the end of the log. */
+function describeLog() {
+  const lines = log.slice(Math.max(0, unhandledAt)).split('\n')
+  const filled = lines.filter((line) => line.trim() !== '').map((line) => `    ${line}`)
+  const start = unhandledAt < 0 ? -LOG_LINE_COUNT_MAX : 0
+  return shortened([
+    `FAILED ${basename(stem)}`,
+    ...filled.slice(start).slice(0, LOG_LINE_COUNT_MAX),
+  ])
+}
+
+function shortened(lines) {
+  return lines.map((line) => `${line.slice(0, LINE_LENGTH_MAX)}\n`).join('')
 }

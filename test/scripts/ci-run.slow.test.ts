@@ -117,6 +117,14 @@ test('fails when a test has failed, and names it in the summary', () => {
   expect(code).toBe(1)
 })
 
+test('shows an error outside of tests in the summary', () => {
+  const print = 'passed\n⎯ Unhandled Errors ⎯\n\nError: read ECONNRESET'
+  const { lines } = runLanes({ test: { report: report([9, 0, 0]), print, exitCode: 1 } }, 'tests')
+  expect(lines.slice(0, 3).join('|')).toMatch(
+    /^FAILED tests\|.*Errors.*\| +Error: read ECONNRESET$/,
+  )
+})
+
 function suitesOf({ lines }: { lines: string[] }): string[] {
   return lines.flatMap((line) => /^\S+(?=: )/.exec(line) ?? []).toSorted()
 }
