@@ -1,5 +1,7 @@
 import { readFile } from 'node:fs/promises'
+import { dirname } from 'node:path'
 import { systemErrorCode } from '../../engine/base/errors.ts'
+import { pathExists } from '../../engine/base/path-exists.ts'
 import { replaceFile } from '../../engine/base/replace-file.ts'
 import { SerialTasks } from '../../engine/base/serial-tasks.ts'
 import { decodeFile, encodeBody, object, text, textMap } from '../protocol/json-shape.ts'
@@ -16,6 +18,7 @@ type KvTable = ReadonlyMap<string, ReadonlyMap<string, string>>
  */
 export class KvConfigs {
   readonly #path: string | undefined
+  #copyPaths: readonly string[] = []
   #table: KvTable
   readonly #changes = new SerialTasks()
 
@@ -55,10 +58,19 @@ export class KvConfigs {
     return this.#change(namespace, (values) => values.delete(key))
   }
 
-  /** Reads the file again. @throws as {@link open} */
-  reload(): Promise<void> {
+  /**
+   * Keeps copies in these files from now on. The first one replaces a lost file.
+   * @throws {NameServerError} as {@link open}; `NAMESRV_CHANGE_NOT_SAVED` if a copy is left behind
+   */
+  copyTo(paths: readonly string[]): Promise<void> {
     return this.#changes.run(async () => {
-      if (this.#path !== undefined) this.#table = await readTable(this.#path)
+      if (this.#path === undefined) return
+      this.#copyPaths = paths.filter((path) => path !== this.#path)
+      const source = [this.#path, ...paths].find(pathExists)
+      if (source === undefined) return
+      this.#table = await readTable(source)
+      if (source !== this.#path) await writeTable(this.#path, this.#table)
+      await this.#writeCopies(this.#table)
     })
   }
 
@@ -81,8 +93,15 @@ export class KvConfigs {
     // Removing from an unknown namespace must not create it.
     if (known === undefined && values.size === 0) return
     const table = new Map(this.#table).set(namespace, values)
+    // Its own file decides, so it comes last.
+    await this.#writeCopies(table)
     if (this.#path !== undefined) await writeTable(this.#path, table)
     this.#table = table
+  }
+
+  /** A folder that is lost has to stay empty, so that it is restored. */
+  async #writeCopies(table: KvTable): Promise<void> {
+    for (const path of this.#copyPaths) if (pathExists(dirname(path))) await writeTable(path, table)
   }
 }
 
@@ -100,7 +119,9 @@ async function readTable(path: string): Promise<KvTable> {
 async function writeTable(path: string, table: KvTable): Promise<void> {
   const configTable = new Map([...table].map(([name, values]) => [name, new Map(values)]))
   try {
-    await replaceFile(path, encodeBody(KvConfigFile, { configTable }))
+    const content = encodeBody(KvConfigFile, { configTable })
+    if (pathExists(path) && content.equals(await readFile(path))) return
+    await replaceFile(path, content)
   } catch (error) {
     const message = `the KV configs cannot be written to ${path}`
     throw new NameServerError('NAMESRV_CHANGE_NOT_SAVED', message, { cause: error })

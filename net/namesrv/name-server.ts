@@ -103,9 +103,9 @@ export class NameServer extends Lifecycle {
     return this.#listening.address
   }
 
-  /** @internal For a file in a broker's store, whose start may have restored it from a tier. */
-  reloadKvConfigs(): Promise<void> {
-    return this.#context.kvConfigs.reload()
+  /** @internal See `KvConfigs.copyTo`. */
+  copyKvConfigs(paths: readonly string[]): Promise<void> {
+    return this.#context.kvConfigs.copyTo(paths)
   }
 
   /**

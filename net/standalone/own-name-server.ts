@@ -1,4 +1,5 @@
 import { join } from 'node:path'
+import { describeError, systemErrorCode } from '../../engine/base/errors.ts'
 import type { Logger } from '../../engine/base/logger.ts'
 import { storeLayout } from '../../engine/file/store-layout.ts'
 import type { BrokerConfig, BrokerOptions } from '../broker/options/broker-config.ts'
@@ -32,8 +33,7 @@ export function startOwnNameServer(options: OwnNameServerOptions): Promise<NameS
     port,
     listeners,
     tls: config.tls,
-    // In the store's folder `agena`, which RocketMQ ignores.
-    kvConfigPath: join(storeLayout(config.storeDirectory).work, 'kvConfig.json'),
+    kvConfigPath: kvConfigPathOf(config),
     logger,
     logFormat,
     logLevel,
@@ -44,6 +44,30 @@ export function startOwnNameServer(options: OwnNameServerOptions): Promise<NameS
       return ownPort === undefined ? address : formatAddress(localHost, ownPort)
     },
   })
+}
+
+/**
+ * Call it when the brokers have started. Each store then has the KV configs, so they come back with
+ * whichever is restored, as from a tier.
+ * @throws {NameServerError} `NAMESRV_KV_CONFIG_UNREADABLE`
+ */
+export async function keepKvConfigsIn(
+  stores: readonly Pick<BrokerConfig, 'storeDirectory'>[],
+  nameServer: NameServer,
+  logger: Logger,
+): Promise<void> {
+  try {
+    await nameServer.copyKvConfigs(stores.map(kvConfigPathOf))
+  } catch (error) {
+    // A full disk must not prevent the start. The next change or start writes the copies.
+    if (systemErrorCode(error) !== 'NAMESRV_CHANGE_NOT_SAVED') throw error
+    logger.warn(describeError(error))
+  }
+}
+
+/** In the store's folder `agena`, which RocketMQ ignores. */
+function kvConfigPathOf({ storeDirectory }: Pick<BrokerConfig, 'storeDirectory'>): string {
+  return join(storeLayout(storeDirectory).work, 'kvConfig.json')
 }
 
 /** New settings for brokers that are also registered with the name server of their command. */

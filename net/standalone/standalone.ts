@@ -12,7 +12,7 @@ import { BrokerOptionError } from '../broker/options/broker-option-error.ts'
 import type { NameServer } from '../namesrv/index.ts'
 import type { HealthCheck } from '../protocol/health.ts'
 import { formatAddress } from '../remoting/address.ts'
-import { besideNameServer, startOwnNameServer } from './own-name-server.ts'
+import { besideNameServer, keepKvConfigsIn, startOwnNameServer } from './own-name-server.ts'
 import { onSharedDisk, TEMPORARY_STORE, TemporaryData } from './temporary-data.ts'
 
 /** Options of {@link startStandalone}. */
@@ -172,7 +172,7 @@ async function start(options: StandaloneOptions, data?: Closable): Promise<Stand
     const extras = { logger, configFile, onScanProgress }
     const store = options.temporary === true ? onSharedDisk(config.store) : config.store
     broker = await Broker.start({ ...config, namesrvAddresses, store }, extras)
-    await nameServer.reloadKvConfigs()
+    await keepKvConfigsIn([config], nameServer, logger)
     return new Standalone(nameServer, broker, data)
   } catch (error) {
     await broker?.close()

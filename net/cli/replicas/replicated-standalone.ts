@@ -5,7 +5,11 @@ import type { Logger } from '../../../engine/base/logger.ts'
 import type { BrokerConfig, BrokerOptions } from '../../broker/options/broker-options.ts'
 import type { NameServer } from '../../namesrv/index.ts'
 import type { HealthCheck } from '../../protocol/health.ts'
-import { besideNameServer, startOwnNameServer } from '../../standalone/own-name-server.ts'
+import {
+  besideNameServer,
+  keepKvConfigsIn,
+  startOwnNameServer,
+} from '../../standalone/own-name-server.ts'
 import { RESTART_TIMES } from '../shards/restart-policy.ts'
 import { Shard } from '../shards/shard.ts'
 import { shardOptions } from '../shards/shard-plan.ts'
@@ -78,7 +82,8 @@ export class ReplicatedStandalone extends Lifecycle {
       for (const brokers of plan) {
         await Promise.all(brokers.map((broker) => started.#startBroker(broker, logger)))
       }
-      await nameServer.reloadKvConfigs()
+      const stores = plan.flat().map(({ config }) => config)
+      await keepKvConfigsIn(stores, nameServer, logger)
       started.markOpen()
       return started
     } catch (error) {

@@ -38,6 +38,8 @@ interface OpenParts {
 export class ShardGroup extends Lifecycle {
   /** The common settings at the start. */
   readonly config: BrokerConfig
+  /** Those of each shard at its start. */
+  readonly configs: readonly BrokerConfig[]
   readonly #shards: readonly Shard[]
   readonly #coordinator: Coordinator
   readonly #metrics: ShardMetrics
@@ -73,6 +75,7 @@ export class ShardGroup extends Lifecycle {
     super()
     const { logger, restartTimes = RESTART_TIMES } = options
     this.config = options.config
+    this.configs = configs
     this.#lock = lock
     this.#coordinator = new Coordinator({ file, settings, shardCount: configs.length, logger })
     this.#metrics = new ShardMetrics(configs, logger)

@@ -2,7 +2,11 @@ import { Lifecycle } from '../../../engine/base/lifecycle.ts'
 import type { BrokerOptions } from '../../broker/options/broker-options.ts'
 import type { NameServer } from '../../namesrv/index.ts'
 import type { HealthCheck } from '../../protocol/health.ts'
-import { besideNameServer, startOwnNameServer } from '../../standalone/own-name-server.ts'
+import {
+  besideNameServer,
+  keepKvConfigsIn,
+  startOwnNameServer,
+} from '../../standalone/own-name-server.ts'
 import { ShardGroup, type ShardGroupOptions } from './shard-group.ts'
 
 /** Options of {@link ShardedStandalone.start}. */
@@ -32,8 +36,10 @@ export class ShardedStandalone extends Lifecycle {
       const adapt = (changed: BrokerOptions) => besideNameServer(changed, nameServer)
       const common = { ...config, namesrvAddresses }
       shards = await ShardGroup.start({ ...options, config: common, adapt })
+      await keepKvConfigsIn(shards.configs, nameServer, logger)
       return new ShardedStandalone(nameServer, shards)
     } catch (error) {
+      await shards?.close()
       await nameServer.close()
       throw error
     }

@@ -9,8 +9,11 @@ import { decodeManifest } from '../../../../engine/tier/manifest.ts'
 import { AdminClient } from '../../../../net/client/admin/index.ts'
 import { BrokerWatch } from '../../../../net/console/watch/broker-watch.ts'
 import { replicationOf } from '../../../../net/console/watch/replication-state.ts'
+import { RequestCode } from '../../../../net/protocol/request-code.ts'
+import { RemotingClient } from '../../../../net/remoting/remoting-client.ts'
 import { freePort } from '../../../../scripts/java/free-ports.ts'
 import { callAgena } from '../../../helpers/called-agena.ts'
+import { requestOf } from '../../../helpers/request-of.ts'
 import { temporaryFolder } from '../../../helpers/temporary-folder.ts'
 import { CLUSTER, ROOT_SETTING, RunningShards } from '../shards/running-shards.ts'
 
@@ -41,6 +44,9 @@ async function expectRestored(shards: RunningShards): Promise<void> {
   )
   for (const index of [0, 1])
     expect(await shards.admin('listUser', ...shards.at(index))).toContain('alice')
+  await using client = new RemotingClient()
+  const request = requestOf(RequestCode.GET_KV_CONFIG, { namespace: 'n', key: 'k' })
+  expect((await client.invoke(shards.namesrv, request, 10_000)).extFields.get('value')).toBe('v')
 }
 
 async function expectVisibleOutage(
@@ -80,6 +86,7 @@ test('shards survive the loss of one folder and of all', { timeout: 120_000 }, a
   await using first = await RunningShards.start(folder.path, 2, ...TIER)
   await first.admin('updateTopic', ...CLUSTER, '-t', 'Orders', '-r', '1', '-w', '1')
   await first.admin('updateSubGroup', ...CLUSTER, '-g', 'billing')
+  await first.admin('updateKvConfig', '-s', 'n', '-k', 'k', '-v', 'v')
   await first.admin('createUser', ...CLUSTER, '-u', 'alice', '-p', 'alice-secret')
   for (const name of ['corner-0', 'corner-1'])
     await first.admin('sendMessage', '-t', 'Orders', '-p', 'one', '-b', name, '-i', '0')
