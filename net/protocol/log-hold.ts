@@ -1,4 +1,4 @@
-import { int64, object, optional, type ShapeOf, text } from './json-shape.ts'
+import { boolean, int64, object, optional, type ShapeOf, text } from './json-shape.ts'
 
 /** In the store's `agena/`. It tells `agena store inspect` what a broker has last found. */
 export const LOG_HOLD_FILE = 'hold.json'
@@ -10,6 +10,7 @@ const LogHold = object({
   reason: text,
   /** Of the segment. */
   endOffset: int64,
+  isInTier: optional(boolean),
 })
 export type LogHold = ShapeOf<typeof LogHold>
 

@@ -5,28 +5,42 @@
  */
 import type { DeletionReason, RetentionDecision } from '../../engine/store/retention.ts'
 
+interface OwnerRow {
+  /** The deletions that it is asked about. */
+  readonly needs: readonly SegmentCopy[]
+  /** For a hold that should have ended by itself. @default the log tells */
+  readonly wayOut?: string
+}
+
+const ANY_COPY = ['spare', 'local', 'tier', 'only'] as const
+const LAST_COPY = ['tier', 'only'] as const
+const MOVED_BY_MASTER = "if that lasts on a slave, check the replication and the master's disk"
+
 /**
- * The owners of holds, and the copy of a segment that each needs: the `local` one, or the `last`
- * one, wherever that is. They are asked in this order, until one holds. Those that move their
- * records out of the segment come last, so that they do it only when the segment would go then.
+ * The owners of holds. They are asked in this order, until one holds. Those that move their records
+ * out of the segment come last, so that they do it only when the segment would go then.
  */
 const OWNERS = {
-  assembly: 'local',
-  truncation: 'local',
-  backup: 'local',
-  uploads: 'local',
-  groups: 'last',
-  'waiting messages': 'last',
-  listeners: 'local',
-  timers: 'local',
-  positions: 'local',
-  transactions: 'last',
-} as const
+  assembly: { needs: ANY_COPY },
+  truncation: { needs: ANY_COPY },
+  backup: { needs: ANY_COPY },
+  uploads: { needs: ANY_COPY },
+  streams: { needs: ['spare'] },
+  groups: { needs: LAST_COPY },
+  'waiting messages': { needs: LAST_COPY },
+  listeners: { needs: ANY_COPY },
+  timers: { needs: ANY_COPY, wayOut: MOVED_BY_MASTER },
+  positions: { needs: ANY_COPY, wayOut: MOVED_BY_MASTER },
+  transactions: { needs: LAST_COPY },
+} satisfies Record<string, OwnerRow>
 
 export type HoldOwner = keyof typeof OWNERS
 
-/** The copy that is due: the `local` one beside that of a tier, the `tier`'s, or the `only` one. */
-export type SegmentCopy = 'local' | 'tier' | 'only'
+/**
+ * The copy that is due: the `only` one, the `tier`'s, or the `local` one beside that. A local copy
+ * is `spare` if it would stay without the tier.
+ */
+export type SegmentCopy = (typeof ANY_COPY)[number]
 
 /** `command`: it has expired, and an administrator has asked. `tier`: it has expired there. */
 export type DeletionCause = DeletionReason | 'command' | 'tier'
@@ -57,15 +71,20 @@ export interface Hold {
 }
 
 const ORDER = Object.keys(OWNERS)
+const rowOf = (owner: HoldOwner): OwnerRow => OWNERS[owner]
+
+/** The reason of a hold, with the way out. */
+export function describeHold({ owner, reason }: Hold): string {
+  const { wayOut = 'if that lasts, see the log' } = rowOf(owner)
+  return reason ?? `the oldest segment waits for ${owner}: ${wayOut}`
+}
 
 export class Holds {
   /** Keeps the oldest local segment, although that is due for deletion. */
   local: Hold | undefined
+  /** The same for the oldest segment of the tier. */
+  inTier: Hold | undefined
   #entries: readonly { readonly owner: HoldOwner; readonly holder: Holder }[] = []
-
-  get localReason(): string | undefined {
-    return this.local && (this.local.reason ?? `the oldest segment waits for ${this.local.owner}`)
-  }
 
   /** Without a holder, every segment is kept. @returns a function that ends the hold */
   add(owner: HoldOwner, holder: Holder = { holds: () => true }): () => void {
@@ -81,9 +100,10 @@ export class Holds {
   /** @returns undefined when the copy may be deleted in this tick */
   find(segment: SegmentRange, copy: SegmentCopy): Hold | undefined {
     const hold = this.#ask(segment, copy)
+    const place = copy === 'tier' ? 'inTier' : 'local'
     // A lasting reason stays known while its owner looks again.
-    const isLooking = hold?.reason === undefined && hold?.owner === this.local?.owner
-    if (copy !== 'tier' && !isLooking) this.local = hold
+    const isLooking = hold?.reason === undefined && hold?.owner === this[place]?.owner
+    if (!isLooking) this[place] = hold
     return hold
   }
 
@@ -98,7 +118,7 @@ export class Holds {
 
   #ask(segment: SegmentRange, copy: SegmentCopy): Hold | undefined {
     for (const { owner, holder } of this.#entries) {
-      if (copy === 'local' && OWNERS[owner] === 'last') continue
+      if (!rowOf(owner).needs.includes(copy)) continue
       const answer = holder.holds(segment)
       if (answer === false) continue
       return { owner, endOffset: segment.endOffset, reason: answer === true ? undefined : answer }

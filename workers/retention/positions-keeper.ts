@@ -6,6 +6,7 @@ import { describeError, StoreError } from '../../engine/base/errors.ts'
 import type { Logger } from '../../engine/base/logger.ts'
 import { messagesIn, type StoredMessage } from '../../engine/format/stored-message.ts'
 import { AppendOutcome } from '../../engine/log/append-outcome.ts'
+import { POSITIONS_FILE } from '../../engine/store/saved-positions.ts'
 import type { ThreadedStore } from '../store/threaded-store.ts'
 import { foldPositions, POSITIONS_TOPIC, Positions, type PutAnyway } from './kept-positions.ts'
 
@@ -48,7 +49,7 @@ export function keepPositions(store: ThreadedStore, logger: Logger): void {
 /**
  * For a store that copies another log: keeps the segment with the positions until their next whole
  * record is copied and flushed. RocketMQ never writes one, so the segment goes when the disk is
- * short of space, rather than stop the copying.
+ * short of space, rather than stop the copying. The log's summary still has the positions then.
  * @returns a function that ends this
  */
 export function keepCopiedPositions(store: ThreadedStore, logger: Logger): () => void {
@@ -89,7 +90,9 @@ export function keepCopiedPositions(store: ThreadedStore, logger: Logger): () =>
     holds: ({ endOffset }) => {
       if (!hasPositions(store) || !isNeeded(endOffset)) return false
       if (store.log.obstacle === undefined || (isLoading && lastWarning === '')) return true
-      warn("the disk needs free space: deleting the log library's positions before the master does")
+      warn(
+        `the disk needs free space: the log library's positions stay only in agena/${POSITIONS_FILE}`,
+      )
       return false
     },
   })

@@ -23,7 +23,7 @@ import type { StoreConfig } from '../../engine/store/store-options.ts'
 import type { StoreReader } from '../read/store-reader.ts'
 import type { StoreStreams } from '../streams/store-streams.ts'
 import type { Chore, DiskCheck, FromWorker, ToHousekeeping, ToReput } from '../threads/messages.ts'
-import type { Holds } from './holds.ts'
+import { describeHold, type Holds } from './holds.ts'
 
 /** Time between two checks while the disk is getting full. */
 const TIGHT_CHECK_MS = 1_000
@@ -38,6 +38,9 @@ const REASONS: Readonly<Record<DeletionReason, string>> = {
   size: 'the log exceeds its size limit',
   trim: 'the log is trimmed',
 }
+
+const STREAMS_ARE_LOCAL =
+  'named streams need their segments on the local disk: trim the log, or let it expire'
 
 export type RetentionMessage = Extract<
   FromWorker,
@@ -60,7 +63,7 @@ export interface RetentionParts {
     /** @internal */
     readonly streams: StoreStreams | undefined
     /** @internal */
-    readonly tier: { readonly keptReason: string | undefined } | undefined
+    readonly tier: object | undefined
     /** @internal */
     readonly progress: { readonly pause: StoreError | undefined }
   }
@@ -103,6 +106,9 @@ export class RetentionLoop {
     this.#parts = parts
     parts.store.holds.add('listeners', {
       holds: (segment) => parts.isNeeded(segment as LogSegment),
+    })
+    parts.store.holds.add('streams', {
+      holds: () => parts.store.streams !== undefined && STREAMS_ARE_LOCAL,
     })
   }
 
@@ -149,10 +155,9 @@ export class RetentionLoop {
 
   /** @internal Adds to a shortage of space why retention does not end it. */
   explain(shortage: StoreError): StoreError {
-    const { holds, tier } = this.#parts.store
-    const reason = holds.localReason ?? tier?.keptReason
-    if (reason === undefined) return shortage
-    return new StoreError(shortage.code, `${shortage.message}; ${reason}`, {
+    const hold = this.#parts.store.holds.local
+    if (hold === undefined) return shortage
+    return new StoreError(shortage.code, `${shortage.message}; ${describeHold(hold)}`, {
       cause: shortage.cause,
     })
   }
@@ -192,7 +197,7 @@ export class RetentionLoop {
     const isAskedFor = oldest !== undefined && oldest.endOffset <= this.#askedUntilOffset
     const isTrimmed = this.#trims.some(({ offset }) => this.#isOldestBefore(offset))
     const waitMs = isTrimmed ? TRIM_CHECK_MS : WAITING_CHECK_MS
-    const decision = decideRetention(config, {
+    const facts = {
       nowMs: log.clock(),
       space: check.space,
       queueSpace: check.queueSpace,
@@ -204,13 +209,14 @@ export class RetentionLoop {
       isTrimmed,
       shortage: this.#shortageOf(check),
       logBytes: log.writtenOffset - log.segments.startOffset,
-      // Streams are read from the local log alone.
-      isTiered: tier !== undefined && this.#parts.store.streams === undefined,
-    })
+    }
+    const untiered = decideRetention(config, facts)
+    const decision = tier ? decideRetention(config, { ...facts, isTiered: true }) : untiered
+    const localCopy = untiered.deletion === undefined ? 'spare' : 'local'
     holds.noteChecked(decision)
     const { deletion } = decision
     const isDue = deletion !== undefined && oldest !== undefined
-    const hold = isDue ? holds.find(oldest, tier ? 'local' : 'only') : undefined
+    const hold = isDue ? holds.find(oldest, tier ? localCopy : 'only') : undefined
     this.#reportShortage(decision.shortage && this.explain(decision.shortage))
     this.#endTrims()
     if (this.#expiring !== undefined) this.#release(this.#expiring)

@@ -52,8 +52,6 @@ export interface StoreTier {
   readonly status: TierStatus
   /** Why uploads fail at present. */
   readonly problem: StoreError | undefined
-  /** Why retention cannot free the local disk, if that is so. */
-  readonly keptReason: string | undefined
   /** The end of the segments that have at most this share of their time left; 0 for none. */
   endangeredOffset(share: number): number
   /** For statistics, which have to work while the tier does not. @returns undefined then */

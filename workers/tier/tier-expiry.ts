@@ -37,8 +37,9 @@ export class TierExpiry {
   async review(oldest: TierSegment): Promise<DeletionCause | 'wait' | 'keep'> {
     const { store } = this.#parts
     const isTrimmed = oldest.endOffset <= this.trimOffset
-    if (!isTrimmed && !(await this.#hasExpired(oldest))) return 'keep'
-    if (store.status !== 'open') return 'keep'
+    const isDue = isTrimmed || (await this.#hasExpired(oldest))
+    if (!isDue) store.holds.inTier = undefined
+    if (!isDue || store.status !== 'open') return 'keep'
     const hold = store.holds.find(oldest, 'tier')
     if (hold !== undefined) return hold.reason === undefined ? 'wait' : 'keep'
     return isTrimmed ? 'trim' : 'tier'

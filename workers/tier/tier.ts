@@ -134,22 +134,9 @@ export class Tier implements Holder, StoreTier {
     return this.#rounds.problem
   }
 
-  get keptReason(): string | undefined {
-    const { first, count } = this.#store.log.segments
-    if (first === undefined || count < 2) return undefined
-    if (this.#has(first.endOffset)) {
-      return this.#store.streams && 'named streams need their segments on the local disk'
-    }
-    return this.#lagReason
-  }
-
   holds({ endOffset }: SegmentRange): string | false {
     if (endOffset <= this.#store.log.segments.startOffset || this.#has(endOffset)) return false
     if (this.problem !== undefined) this.#store.retention.failTrims(this.problem)
-    return this.#lagReason
-  }
-
-  get #lagReason(): string {
     const why = this.problem === undefined ? 'uploads are behind' : describeError(this.problem)
     return `the oldest segment is not in the tier yet: ${why}`
   }
@@ -242,7 +229,10 @@ export class Tier implements Holder, StoreTier {
     const leader = this.#leader
     const epoch = this.#isOwner ? 0 : leader?.epoch()
     try {
-      if (epoch === undefined) return await this.#uploader.call('follow', this.#range)
+      if (epoch === undefined) {
+        this.#store.holds.inTier = undefined
+        return await this.#uploader.call('follow', this.#range)
+      }
       await this.#uploader.call('claim', epoch, this.#range)
       if (leader === undefined) return
       await this.#adopt()

@@ -1,11 +1,12 @@
 /**
- * Shows the hold that keeps the oldest local segment, as the store's registry has decided it: in
- * health checks, metrics, `brokerStatus`, the console and `agena store inspect`.
+ * Shows the hold that keeps the oldest local segment, or else that of the tier, as the store's
+ * registry has decided it: in health checks, metrics, `brokerStatus`, the console and
+ * `agena store inspect`.
  */
 import { join } from 'node:path'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { pathExists } from '../../../engine/base/path-exists.ts'
-import type { HoldOwner } from '../../../workers/retention/holds.ts'
+import { describeHold } from '../../../workers/retention/holds.ts'
 import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { LOG_HOLDS } from '../../metrics/series.ts'
 import type { SnapshotWriter } from '../../metrics/snapshot-writer.ts'
@@ -18,11 +19,6 @@ import type { Table } from '../base/table.ts'
 
 /** A hold without a reason should end by itself. It is shown when it has lasted this long. */
 const BRIEF_MS = 10_000
-const MOVED_BY_MASTER = 'the master has to move them, so check its disk and the replication'
-const WAYS_OUT: Partial<Record<HoldOwner, string>> = {
-  timers: MOVED_BY_MASTER,
-  positions: MOVED_BY_MASTER,
-}
 
 export interface HoldReportParts {
   readonly store: Pick<ThreadedStore, 'holds' | 'layout'>
@@ -77,14 +73,14 @@ export class HoldReport implements Capability {
   }
 
   #lastingHold(nowMs: number): LogHold | undefined {
-    const { local, localReason } = this.#parts.store.holds
-    const key = local === undefined ? '' : `${local.owner} ${local.endOffset}`
+    const { local, inTier } = this.#parts.store.holds
+    const hold = local ?? inTier
+    const key = hold === undefined ? '' : `${hold.owner} ${hold.endOffset}`
     if (key !== this.#seen.key) this.#seen = { key, sinceMs: nowMs }
-    if (local === undefined) return undefined
-    const { endOffset, owner, reason } = local
-    if (reason !== undefined) return { endOffset, owner, reason }
-    if (nowMs - this.#seen.sinceMs < BRIEF_MS) return undefined
-    const wayOut = WAYS_OUT[owner] ?? "see the broker's log"
-    return { endOffset, owner, reason: `${localReason}: ${wayOut}` }
+    if (hold === undefined) return undefined
+    if (hold.reason === undefined && nowMs - this.#seen.sinceMs < BRIEF_MS) return undefined
+    const isInTier = hold === inTier
+    const reason = `${isInTier ? 'in the tier, ' : ''}${describeHold(hold)}`
+    return { endOffset: hold.endOffset, owner: hold.owner, reason, isInTier }
   }
 }

@@ -83,7 +83,7 @@ function inspectHold(
   try {
     const { hold } = decodeBody(LogHoldFile, readFileSync(path))
     // Another program may have deleted the segment since.
-    return hold !== undefined && hold.endOffset > logStartOffset ? hold : undefined
+    return hold?.isInTier === true || (hold?.endOffset ?? 0) > logStartOffset ? hold : undefined
   } catch (error) {
     problems.push(`cannot read ${path}, which a broker writes again: ${describeError(error)}`)
     return undefined

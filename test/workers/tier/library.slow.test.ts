@@ -173,6 +173,18 @@ describe('a lost disk', () => {
     expect(store.tier!.localOffset).toBe(0)
   })
 
+  test('says that its streams keep a segment which the tier has', async () => {
+    using place = tieredPlace()
+    await using store = await place.open()
+    await store.appendBatch(numbered('log', 0, 50).map((one) => ({ ...one, stream: 'a' })))
+    await store.close()
+    await using limited = await place.open({ diskFreeBytesMin: 2 ** 40 })
+    await until(async () => {
+      const [end] = await Promise.allSettled([limited.append(numbered('log', 0, 1)[0]!)])
+      return end.status === 'rejected' && end.reason.message.includes('named streams need')
+    })
+  })
+
   test('is not taken for a store while its restore is unfinished', async () => {
     using place = await filled()
     place.loseDisk()

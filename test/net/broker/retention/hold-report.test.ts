@@ -18,7 +18,7 @@ test('a hold that should be brief is shown once it lasts, with a way out', async
   holds.add('timers')
   expect(rowsAt(50_000, 100)).toEqual([])
   expect(rowsAt(60_000, 100)).toEqual([
-    ['logHold', expect.stringMatching(/waits for timers: the master has to move them/)],
+    ['logHold', expect.stringMatching(/waits for timers: if that lasts on a slave/)],
   ])
   holds.local = undefined
   expect(rowsAt(61_000, 200)).toEqual([])

@@ -7,6 +7,7 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { encodeBatch } from '../../../../engine/format/batch-format.ts'
+import { inspectStore } from '../../../../net/cli/inspect/inspect-store.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { ResponseCode } from '../../../../net/protocol/response-code.ts'
 import { sendFields } from '../../../helpers/running-standalone.ts'
@@ -152,9 +153,11 @@ describe('retention in the tier', () => {
     running.nowMs += 11 * DAY_MS
     await until(() => running.log.some((line) => line.includes('hold the oldest segment')))
     expect(await minOffsetOf(reader)).toBe(10)
+    const hold = () => inspectStore(running.folder.path).hold?.reason ?? ''
+    await until(() => hold().startsWith('in the tier, unconsumed messages'))
 
     await running.broker.configure({ keepUnconsumedMessages: false })
-    await until(async () => (await minOffsetOf(reader)) === 25)
+    await until(async () => (await minOffsetOf(reader)) === 25 && hold() === '')
     expect(await lossOf(reader)).toMatchObject({ lost: 12 })
     expect(running.log.join('\n')).toContain('older than tieredStoreFileReservedTime')
     await tiered.loseDisk()
