@@ -4,7 +4,6 @@ import { describeError, StoreError } from '../../engine/base/errors.ts'
 import type { Logger } from '../../engine/base/logger.ts'
 import { withReserve } from '../../engine/file/disk-reserve.ts'
 import { nodeFileSystem } from '../../engine/file/node-file-system.ts'
-import { storeErrorOf } from '../../engine/file/system-failure.ts'
 import { DurableMarkWriter } from '../../engine/store/durable-mark.ts'
 import { saveLibrarySettings } from '../../engine/store/library-settings.ts'
 import { ThreadedStore, type ThreadedStoreOptions } from '../store/threaded-store.ts'
@@ -49,14 +48,10 @@ export async function openEngine(
 }
 
 /** Tells brokers and later starts the store's sizes and retention. Closes it when that fails. */
-export async function markAsLibraryStore(store: ThreadedStore): Promise<void> {
+export function markAsLibraryStore(store: ThreadedStore): Promise<void> {
   const { root, work } = store.layout
-  try {
-    saveLibrarySettings(withReserve(nodeFileSystem(), work, 'opening'), root, store.config)
-  } catch (error) {
-    await store.close()
-    throw storeErrorOf(error, 'save the settings in', root)
-  }
+  const files = withReserve(nodeFileSystem(), work, 'opening')
+  return orClose(store, () => saveLibrarySettings(files, root, store.config))
 }
 
 /** Leaves invalid values to the check of the options. */
