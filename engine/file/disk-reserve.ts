@@ -28,6 +28,8 @@ const FILES_LEFT = {
   progress: 2,
   /** Recovery, and the marks of a start and a stop. */
   opening: 0,
+  /** The state at the start of the log, right before a deletion makes room for the reserve. */
+  summary: 0,
 } as const
 
 export type ReserveUse = keyof typeof FILES_LEFT

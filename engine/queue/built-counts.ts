@@ -5,8 +5,8 @@
  *
  *   | used bytes | entry | entry | …
  *
- *   entry:  | unit count | key length | key: "QUEUE/TOPIC" | zeros up to a multiple of 8 |
- *             8 bytes      2 bytes
+ *   entry:  | unit count | openings | key length | key: "QUEUE/TOPIC" | zeros up to a multiple of 8 |
+ *             8 bytes      8 bytes    2 bytes
  *
  * Only reput writes, in this order: an entry, then the used bytes; the queue's units, then their
  * count, then the reput offset. It adds the entry before it first changes the queue's files, so a
@@ -18,7 +18,8 @@ import { alignUp, I16_BYTES, I64_BYTES, MIB, PAGE_BYTES } from '../base/units.ts
 
 const USED_BYTES_WORD = 0
 const FIRST_ENTRY_AT = I64_BYTES
-const KEY_LENGTH_AT = I64_BYTES
+const OPENINGS_WORD = 1
+const KEY_LENGTH_AT = 2 * I64_BYTES
 const KEY_AT = KEY_LENGTH_AT + I16_BYTES
 /** Address space, not memory. It is enough for millions of queues. */
 const TABLE_BYTES_MAX = 256 * MIB
@@ -51,6 +52,7 @@ export class BuiltCounts {
     const key = keyOf(queue)
     const slot = this.#find(key) ?? this.#add(key, count)
     this.publish(slot, count)
+    Atomics.add(this.#words, slot + OPENINGS_WORD, 1n)
     return slot
   }
 
@@ -78,7 +80,26 @@ export class BuiltCounts {
     }
   }
 
+  /** Of the queues that were written since the store was opened. */
+  keys(): Iterable<string> {
+    this.#readEntries()
+    return this.#slots.keys()
+  }
+
+  /** Changes with a queue's units, also when a new queue of that name has just as many. */
+  versionOf(key: string): bigint | undefined {
+    const slot = this.#find(key)
+    if (slot === undefined) return undefined
+    const openings = Atomics.load(this.#words, slot + OPENINGS_WORD)
+    return (openings << 64n) + Atomics.load(this.#words, slot)
+  }
+
   #find(key: string): number | undefined {
+    this.#readEntries()
+    return this.#slots.get(key)
+  }
+
+  #readEntries(): void {
     const usedBytes = Number(Atomics.load(this.#words, USED_BYTES_WORD))
     while (this.#knownBytes < usedBytes) {
       const entry = Buffer.from(this.buffer, this.#knownBytes, usedBytes - this.#knownBytes)
@@ -86,7 +107,6 @@ export class BuiltCounts {
       this.#slots.set(entry.toString('utf8', KEY_AT, keyEnd), this.#knownBytes / I64_BYTES)
       this.#knownBytes += alignUp(keyEnd, I64_BYTES)
     }
-    return this.#slots.get(key)
   }
 
   /** An entry outlives its queue, and serves the next one of that name. */
@@ -112,8 +132,13 @@ function createTable(): SharedArrayBuffer {
   return new SharedArrayBuffer(PAGE_BYTES, { maxByteLength })
 }
 
-function keyOf({ topic, queueId }: QueueKey): string {
+export function keyOf({ topic, queueId }: QueueKey): string {
   return `${queueId}/${topic}`
+}
+
+export function queueOf(key: string): QueueKey {
+  const at = key.indexOf('/')
+  return { topic: key.slice(at + 1), queueId: Number(key.slice(0, at)) }
 }
 
 /** Not a member of the queues, because their types are public. */

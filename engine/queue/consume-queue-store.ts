@@ -42,6 +42,7 @@ export class ConsumeQueueStore {
   readonly #location: ConsumeQueueStoreLocation
   readonly #tools: UnitWriterTools
   #writers: QueueWriter[] = []
+  #hasTrimmedAll = false
   readonly #unpublished: UnitWriter[] = []
   readonly #topics = new TopicEntries<TopicWriters>((name) => ({ name, writers: [] }))
 
@@ -56,7 +57,8 @@ export class ConsumeQueueStore {
     const { openFilesMax, mappedPagesMax } = limits
     const descriptors = new DescriptorCache(files, { intent: 'write', countMax: openFilesMax })
     const pages = new MappedPages(files, mappedPagesMax)
-    this.#tools = { files, workDirectory: location.workDirectory, descriptors, pages, counts }
+    const { workDirectory } = location
+    this.#tools = { files, workDirectory, descriptors, pages, counts, longQueues: new Map() }
   }
 
   /** The writer of a queue. `bytes[start, end)` is the topic's name. */
@@ -111,15 +113,21 @@ export class ConsumeQueueStore {
   /**
    * Deletes queue files whose records are before the start of the log, see
    * {@link trimConsumeQueue}. Since there may be thousands of queues, it yields after each, with
-   * the deleted paths.
+   * the deleted paths. Only the first trim looks at those that have a single file.
    */
   *trim(logStartOffset: number): Generator<readonly string[], void, undefined> {
-    const { files, descriptors } = this.#tools
-    for (const { location } of listConsumeQueues(files, this.#location)) {
-      const trimmed = trimConsumeQueue(files, location, logStartOffset)
+    const { files, descriptors, longQueues } = this.#tools
+    const queues = this.#hasTrimmedAll
+      ? Array.from(longQueues.values(), (location) => ({ location }))
+      : listConsumeQueues(files, this.#location)
+    for (const { location } of queues) {
+      const { trimmed, keptCount } = trimConsumeQueue(files, location, logStartOffset)
       if (trimmed.length > 0) descriptors.closeWhere((path) => trimmed.includes(path))
+      if (keptCount > 1) longQueues.set(location.directory, location)
+      else longQueues.delete(location.directory)
       yield trimmed
     }
+    this.#hasTrimmedAll = true
   }
 
   /** Deletes the queues of a topic durably. Later messages of the topic start new queues. */

@@ -26,22 +26,24 @@ import { readUnit } from './unit-search.ts'
  * Deletes the oldest files of a queue whose records are all before `logStartOffset`
  * (ConsumeQueue.deleteExpiredFile). Keeps the last file, which alone knows the offset of the next
  * message.
- * @returns the deleted paths
+ * @returns the deleted paths, and the number of the queue's other files
  */
 export function trimConsumeQueue(
   files: FileSystem,
   location: ConsumeQueueLocation,
   logStartOffset: number,
-): string[] {
+): { readonly trimmed: string[]; readonly keptCount: number } {
   const trimmed: string[] = []
-  for (const start of listConsumeQueueFiles(files, location).slice(0, -1)) {
+  const starts = listConsumeQueueFiles(files, location)
+  for (const start of starts.slice(0, -1)) {
     if (!leadsBefore(files, location, start, logStartOffset)) break
     const path = segmentPath(location.directory, start)
     files.unlink(path)
     trimmed.push(path)
   }
+  const keptCount = starts.length - trimmed.length
   if (trimmed.length > 0) trimmed.push(...trimExtendedUnits(files, location))
-  return trimmed
+  return { trimmed, keptCount }
 }
 
 /**

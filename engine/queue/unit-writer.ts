@@ -30,6 +30,8 @@ export interface UnitWriterTools {
   readonly descriptors: DescriptorCache
   readonly pages: MappedPages
   readonly counts: BuiltCounts
+  /** The queues that may have more than one file, by their folder. */
+  readonly longQueues: Map<string, ConsumeQueueLocation>
 }
 
 /**
@@ -253,6 +255,7 @@ export class UnitWriter implements PageOwner {
 
   /** Queue files are sparse, because thousands of queues would otherwise reserve terabytes. */
   #create(path: string): number {
+    this.#tools.longQueues.set(this.#location.directory, this.#location)
     prepareFile(this.#tools.files, {
       path,
       sizeBytes: this.#location.fileBytes,

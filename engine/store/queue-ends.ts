@@ -11,25 +11,20 @@
  * know the file.
  */
 import { join } from 'node:path'
-import { systemErrorCode } from '../base/errors.ts'
 import type { FileSystem } from '../file/file-system.ts'
 import { listQueueIds, listStoreFiles } from '../file/folder-entries.ts'
 import { loadJson, saveJson } from '../file/json-files.ts'
-import { unitPhysicalOffset, unitRecordBytes } from '../format/consume-queue-format.ts'
-import type { BuiltCounts, QueueKey } from '../queue/built-counts.ts'
+import { keyOf, type QueueKey } from '../queue/built-counts.ts'
 import {
-  type ConsumeQueueLocation,
   findLastRecord,
   findQueueEnd,
-  findUnit,
-  findUnitEnd,
   isBatchQueue,
   locateQueue,
   type QueuesPlace,
 } from '../queue/consume-queue-files.ts'
-import { listConsumeQueues } from '../queue/consume-queue-store.ts'
 import { DeletedTopics } from '../queue/deleted-topics.ts'
 import { createEmptyQueue, type EmptyQueue } from '../queue/empty-queue.ts'
+import type { ChangedQueue, ChangedQueues } from './changed-queues.ts'
 
 export interface QueueEndsPlace extends QueuesPlace {
   readonly workDirectory: string
@@ -45,43 +40,44 @@ export class QueueEnds {
   readonly #place: QueueEndsPlace
   readonly #ends = new Map<string, QueueEnd>()
   /** For each row of a deleted topic that is still in the file, the offset of the deletion. */
-  readonly #deletionOffsets: number[] = []
+  #deletionOffsets: number[] = []
+  #isChanged = false
 
   /** Loads the rows, without those of deleted topics. The queues replace a corrupt file. */
   constructor(files: FileSystem, place: QueueEndsPlace) {
     this.#files = files
     this.#place = place
-    const rows = loadJson(files, place.workDirectory, 'queue-ends.json', () => undefined)
-    if (rows === undefined) return
-    const deleted = new DeletedTopics(files, place.workDirectory)
+    const rows = loadJson(files, place.workDirectory, 'queue-ends.json', () => undefined) ?? []
     for (const [topic, queueId, endOffset, lastRecordOffset, keepsBatches] of rows) {
       if (endOffset === 0 || lastRecordOffset < 0) continue
       const end = { topic, queueId, endOffset, lastRecordOffset, keepsBatches }
-      const untilOffset = deleted.untilOffsetOf(end.topic)
-      if (end.lastRecordOffset < untilOffset) this.#deletionOffsets.push(untilOffset)
-      else this.#ends.set(keyOf(end), end)
+      this.#ends.set(keyOf(end), end)
     }
+    this.#forgetDeleted()
   }
 
-  /**
-   * Saves where the queues end before `logStartOffset`, durably. Writes only if that changes the
-   * file.
-   * @param counts tells which units are complete, since reput may be writing
-   */
-  save(logStartOffset: number, counts: BuiltCounts): void {
-    let isChanged = this.#deletionOffsets.length > 0
-    for (const queue of listConsumeQueues(this.#files, this.#place)) {
-      const end = findEnd(this.#files, queue, logStartOffset, counts)
-      if (end === undefined) continue
+  /** Finds where the queues end before `logStartOffset`. Call {@link save} then. */
+  update(logStartOffset: number, queues: ChangedQueues): void {
+    this.#forgetDeleted()
+    queues.search(logStartOffset, (queue) => {
+      const end = findEnd(this.#files, queue)
+      if (end === undefined) return
       const known = this.#ends.get(keyOf(end))
       const isNewer =
         known === undefined ||
         end.lastRecordOffset > known.lastRecordOffset ||
         end.endOffset > known.endOffset
       if (isNewer) this.#ends.set(keyOf(end), end)
-      isChanged ||= isNewer
-    }
-    if (isChanged) this.#write()
+      this.#isChanged ||= isNewer
+    })
+  }
+
+  /** Replaces the file durably, if that changes it. */
+  save(files = this.#files): void {
+    if (!this.#isChanged && this.#deletionOffsets.length === 0) return
+    saveQueueEnds(files, this.#place.workDirectory, [...this.#ends.values()])
+    this.#isChanged = false
+    this.#deletionOffsets = []
   }
 
   /** The queues that have a saved end. */
@@ -97,7 +93,7 @@ export class QueueEnds {
 
   /** Call it before deletions up to `logStartOffset` are forgotten, or their queues return. */
   dropDeleted(logStartOffset: number): void {
-    if (this.#deletionOffsets.some((offset) => offset <= logStartOffset)) this.#write()
+    if (this.#deletionOffsets.some((offset) => offset <= logStartOffset)) this.save()
   }
 
   /**
@@ -125,8 +121,14 @@ export class QueueEnds {
     return count
   }
 
-  #write(): void {
-    saveQueueEnds(this.#files, this.#place.workDirectory, [...this.#ends.values()])
+  #forgetDeleted(): void {
+    if (this.#ends.size === 0) return
+    const deleted = new DeletedTopics(this.#files, this.#place.workDirectory)
+    for (const [key, { topic, lastRecordOffset }] of this.#ends) {
+      if (!deleted.has(topic, lastRecordOffset)) continue
+      this.#ends.delete(key)
+      this.#deletionOffsets.push(deleted.untilOffsetOf(topic))
+    }
   }
 }
 
@@ -142,32 +144,11 @@ export function saveQueueEnds(
   saveJson(files, workDirectory, 'queue-ends.json', rows)
 }
 
-/** Undefined for a queue without readable units before `logStartOffset`. */
-function findEnd(
-  files: FileSystem,
-  queue: QueueKey & { readonly location: ConsumeQueueLocation },
-  logStartOffset: number,
-  counts: BuiltCounts,
-): QueueEnd | undefined {
-  const { topic, queueId, location } = queue
-  try {
-    const builtEnd = counts.watch(queue, () => findUnitEnd(files, location))()
-    const isDeleted = (unit: Buffer) =>
-      unitRecordBytes(unit, 0) > 0 && unitPhysicalOffset(unit, 0) < logStartOffset
-    const isEmpty = findLastRecord(files, location, builtEnd) < logStartOffset
-    const unitEnd = isEmpty ? builtEnd : (findUnit(files, location, isDeleted, builtEnd) ?? 0)
-    const lastRecordOffset = findLastRecord(files, location, unitEnd)
-    const endOffset = findQueueEnd(files, location, unitEnd)
-    if (lastRecordOffset < 0 || endOffset === 0) return undefined
-    return { topic, queueId, endOffset, lastRecordOffset, keepsBatches: isBatchQueue(location) }
-  } catch (error) {
-    // Reput is deleting the topic, or the files are corrupt. Neither may stop retention.
-    const code = systemErrorCode(error)
-    if (code === 'ENOENT' || code === 'STORE_FILE_INVALID') return undefined
-    throw error
-  }
-}
-
-function keyOf({ topic, queueId }: QueueKey): string {
-  return `${queueId}/${topic}`
+/** Undefined for a queue without readable units of deleted records. */
+function findEnd(files: FileSystem, queue: ChangedQueue): QueueEnd | undefined {
+  const { topic, queueId, location, deletedEnd } = queue
+  const lastRecordOffset = findLastRecord(files, location, deletedEnd)
+  const endOffset = findQueueEnd(files, location, deletedEnd)
+  if (lastRecordOffset < 0 || endOffset === 0) return undefined
+  return { topic, queueId, endOffset, lastRecordOffset, keepsBatches: isBatchQueue(location) }
 }

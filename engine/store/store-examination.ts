@@ -27,6 +27,7 @@ import {
 import { queuesPlace } from '../queue/queues-place.ts'
 import { loadStopOffset, markOpen } from './abort-marker.ts'
 import { foundBuildSettings, loadBuildSettings, saveBuildSettings } from './build-settings.ts'
+import { ChangedQueues } from './changed-queues.ts'
 import { loadDurableMark } from './durable-mark.ts'
 import { loadEndMark } from './end-mark.ts'
 import { setAside } from './log-cut.ts'
@@ -252,5 +253,6 @@ function saveEndsBeforeResize(place: StorePlace, { startOffsets }: SegmentListin
   const former = queuesPlace({ layout, config })
   if (isDeepStrictEqual(former, queuesPlace(place))) return
   const ends = new QueueEnds(files, { ...former, workDirectory: layout.work })
-  ends.save(startOffsets[0] ?? 0, new BuiltCounts())
+  ends.update(startOffsets[0] ?? 0, new ChangedQueues(files, former, new BuiltCounts()))
+  ends.save()
 }

@@ -34,7 +34,7 @@ import { type BuiltFiles, CheckpointKeeper } from '../../engine/store/checkpoint
 import { DurableMarkWriter } from '../../engine/store/durable-mark.ts'
 import { MessageStore, type MessageStoreParts } from '../../engine/store/message-store.ts'
 import { newSegmentFolder } from '../../engine/store/new-segment-folder.ts'
-import { deleteSegment } from '../../engine/store/segment-deletion.ts'
+import { SegmentDeleter } from '../../engine/store/segment-deletion.ts'
 import { parseStoreOptions, type StoreOptions } from '../../engine/store/store-options.ts'
 
 const LIMITS = { openFilesMax: 100, mappedPagesMax: 100 }
@@ -96,6 +96,7 @@ export class SteppedStore {
   readonly #mark: DurableMarkWriter
   /** Queues and index are on the disk up to this physical offset. */
   #builtOffset: number
+  #deleter: SegmentDeleter | undefined
 
   /** @param listener also gets the events of the log */
   constructor(
@@ -264,7 +265,9 @@ export class SteppedStore {
     const oldest = log.segments.shift()
     if (oldest === undefined) throw new Error('a log has a segment')
     oldest.close()
-    deleteSegment({ files: this.#files, layout, config, counts: this.store.builtCounts }, oldest)
+    const counts = this.store.builtCounts
+    this.#deleter ??= new SegmentDeleter({ files: this.#files, layout, config, counts })
+    this.#deleter.delete(oldest)
     const { startOffset } = log.segments
     for (const paths of this.queues.trim(startOffset)) this.store.forgetFiles(paths)
     this.index.trim(startOffset)

@@ -22,11 +22,7 @@ import { BuiltCounts } from '../../engine/queue/built-counts.ts'
 import { type BuiltFiles, CheckpointKeeper } from '../../engine/store/checkpoint-keeper.ts'
 import { newSegmentFolder } from '../../engine/store/new-segment-folder.ts'
 import { folderState, lackOfRoom } from '../../engine/store/retention.ts'
-import {
-  deleteSegment,
-  saveQueueEnds,
-  type TrimmedStore,
-} from '../../engine/store/segment-deletion.ts'
+import { SegmentDeleter } from '../../engine/store/segment-deletion.ts'
 import type { StoreConfig } from '../../engine/store/store-options.ts'
 import type { Chore, HousekeepingSetup, Reason, Report } from '../threads/messages.ts'
 import { SharedState, StopStage } from '../threads/shared-state.ts'
@@ -69,7 +65,7 @@ export class Housekeeping {
   readonly #keeper: CheckpointKeeper
   readonly #reserve: DiskReserve
   readonly #filesWithReserve: FileSystem
-  readonly #trimmed: TrimmedStore
+  readonly #deleter: SegmentDeleter
   /** Files that reput has written and that are not flushed yet. */
   readonly #unsynced: BuiltFiles[] = []
   #config: StoreConfig
@@ -99,7 +95,12 @@ export class Housekeeping {
     this.#keeper = new CheckpointKeeper(withIt, this.#layout, setup.endOffset, this.#state)
     this.#builtOffset = setup.redoFromOffset
     const counts = new BuiltCounts(setup.counts)
-    this.#trimmed = { files, layout: this.#layout, config: setup.config, counts }
+    this.#deleter = new SegmentDeleter({
+      files,
+      layout: this.#layout,
+      config: setup.config,
+      counts,
+    })
   }
 
   receive(message: Chore): void {
@@ -255,7 +256,7 @@ export class Housekeeping {
   /** After a failure, the next check tries again. */
   #saveQueueEnds(logStartOffset: number): void {
     try {
-      this.#areEndsSaved = logStartOffset === 0 || saveQueueEnds(this.#trimmed, logStartOffset)
+      this.#areEndsSaved = logStartOffset === 0 || this.#deleter.saveQueueEnds(logStartOffset)
     } catch (error) {
       const message = `cannot save the ends of empty queues yet: ${describeError(error)}`
       if (!this.#hasEndsWarning) this.#post({ kind: 'warning', message })
@@ -266,7 +267,7 @@ export class Housekeeping {
   #deleteOldest(startOffset: number): void {
     try {
       const endOffset = startOffset + this.#setup.segmentBytes
-      this.#areEndsSaved = deleteSegment(this.#trimmed, { startOffset, endOffset })
+      this.#areEndsSaved = this.#deleter.delete({ startOffset, endOffset })
       this.#post({ kind: 'segment-deleted', startOffset })
     } catch (error) {
       const path = findSegment(this.#patient, this.#layout.logFolders, startOffset)

@@ -1,5 +1,6 @@
 /** A queue whose messages are all deleted keeps its end, whatever happens to its files. */
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
+import { DiskReserve } from '../../../engine/file/disk-reserve.ts'
 import { type FileSystem, readWholeFile } from '../../../engine/file/file-system.ts'
 import { removeFolder } from '../../../engine/file/folder-entries.ts'
 import { MemoryDisk } from '../../../engine/file/memory-file-system.ts'
@@ -14,6 +15,7 @@ const OPTIONS = {
   indexEntryCount: 100,
 }
 const ENDS = '/s/agena/queue-ends.json'
+const FIRST_SEGMENT = `/s/commitlog/${'0'.repeat(20)}`
 const TOPIC = 'a "长"\\\n'
 
 function expireAll(stepped: SteppedStore): void {
@@ -126,11 +128,58 @@ test.each([0, 2])('a deleted topic does not return after %i more segments expire
   stepped.close()
 })
 
-test('a segment is deleted although the disk has no room for the ends before', () => {
+test('on a full disk, the reserve makes room for the ends before the segment goes', () => {
+  const disk = new MemoryDisk()
+  new DiskReserve(disk, '/s/agena').fill(OPTIONS.segmentBytes)
+  const rename = disk.rename.bind(disk)
+  let isSavedInTime = false
+  disk.rename = (from, to) => {
+    if (to === ENDS && disk.list('/s/agena/reserve').length > 1 && disk.exists(FIRST_SEGMENT)) {
+      throw Object.assign(new Error('full'), { code: 'ENOSPC' })
+    }
+    isSavedInTime ||= to === ENDS && disk.exists(FIRST_SEGMENT)
+    rename(from, to)
+  }
+  trimmed(disk).close()
+  expect(isSavedInTime).toBe(true)
+})
+
+test('a deletion reads no file of a queue that has not changed', () => {
+  const disk = new MemoryDisk()
+  const stepped = trimmed(disk)
+  stepped.append({ topic: 'B', batch: ['d'] })
+  while (stepped.store.log.segments.count < 2)
+    stepped.append({ topic: 'filler', body: 'x'.repeat(900) })
+  stepped.reput()
+  stepped.flush()
+  stepped.syncQueues()
+  const spies = [vi.spyOn(disk, 'open'), vi.spyOn(disk, 'list')]
+  stepped.deleteOldest()
+  const paths = spies.flatMap(({ mock }) => mock.calls.map(([path]) => path))
+  expect(paths.filter((path) => path.includes(TOPIC))).toEqual([])
+  expect(paths.join()).toContain('/s/batchconsumequeue/B/0/')
+  expect(readWholeFile(disk, ENDS)?.toString()).toContain('["B",0,4,')
+  stepped.close()
+})
+
+test('the end of a topic is saved again when it is re-created with as many messages', () => {
+  const disk = new MemoryDisk()
+  let stepped = trimmed(disk)
+  stepped.deleteTopic(TOPIC)
+  for (let count = 0; count < 5; count += 1) stepped.append({ topic: TOPIC })
+  expireAll(stepped)
+  stepped.close()
+  removeQueues(disk)
+  stepped = new SteppedStore(disk, '/s', OPTIONS)
+  expect(stepped.get(0, { topic: TOPIC })).toMatchObject({ minOffset: 5, maxOffset: 5 })
+  stepped.close()
+})
+
+test('a segment is deleted although not even a reserve has room for the ends before', () => {
   const disk = new MemoryDisk()
   const rename = disk.rename.bind(disk)
   disk.rename = (from, to) => {
-    const isFull = to === ENDS && disk.exists(`/s/commitlog/${'0'.repeat(20)}`)
+    const isFull = to === ENDS && disk.exists(FIRST_SEGMENT)
     if (isFull) throw Object.assign(new Error('full'), { code: 'ENOSPC' })
     rename(from, to)
   }

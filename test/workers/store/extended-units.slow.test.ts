@@ -161,10 +161,10 @@ test('extended files are deleted with the last unit that refers to them', async 
   const unit = createConsumeQueueUnit()
   readConsumeQueueUnit(page, 0, unit)
   expect(isExtendedAddress(unit.tagsCode)).toBe(false)
-  expect(trimConsumeQueue(files, location, 1)).toEqual([])
+  expect(trimConsumeQueue(files, location, 1).trimmed).toEqual([])
   expect(extendedFiles(java, 2)).toHaveLength(2)
   // Two queue files and two files with extended units.
-  expect(trimConsumeQueue(files, location, unit.physicalOffset)).toHaveLength(4)
+  expect(trimConsumeQueue(files, location, unit.physicalOffset).trimmed).toHaveLength(4)
   expect(extendedFiles(java, 2)).toEqual([])
 })
 
