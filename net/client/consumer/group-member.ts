@@ -246,7 +246,7 @@ export class GroupMember extends Lifecycle implements RequestedConsumer {
   async #unlockAll(): Promise<void> {
     const { order } = this.#options
     if (order === undefined) return
-    await this.locks?.unlock(this.queues.list.filter((queue) => !order.isBusy(queue)))
+    await this.locks?.unlockAll(order.isBusy)
   }
 
   #consumerData(): ConsumerData {

@@ -46,6 +46,8 @@ const RENEW_RETRY_MS = 500
 export class QueueLocks {
   readonly #options: QueueLocksOptions
   readonly #locks = new Map<string, QueueLock>()
+  /** Queues that a broker may have locked for this member, also if its response was lost. */
+  readonly #asked = new Map<string, MessageQueue>()
   /** The last request to each broker. The next one waits for it, so that renewals and unlocks
    *  stay in order. */
   readonly #lastRequests = new Map<string, Promise<unknown>>()
@@ -83,11 +85,19 @@ export class QueueLocks {
 
   /** Unlocks queues. Failures are logged; the locks then expire. */
   async unlock(queues: readonly MessageQueue[]): Promise<void> {
-    for (const queue of queues) this.#locks.delete(queueKey(queue))
+    for (const key of queues.map(queueKey)) {
+      this.#locks.delete(key)
+      this.#asked.delete(key)
+    }
     const ends = [...byBroker(queues)].map(([brokerName, ofBroker]) =>
       this.#inTurn(brokerName, () => this.#tryUnlock(brokerName, ofBroker)),
     )
     await Promise.all(ends)
+  }
+
+  /** Also unlocks the queues that are still being assigned or restarted. */
+  unlockAll(isKept: (queue: MessageQueue) => boolean): Promise<void> {
+    return this.unlock([...this.#asked.values()].filter((queue) => !isKept(queue)))
   }
 
   /** Doubts the locks of a broker whose connection was lost, and renews them at once. */
@@ -116,6 +126,7 @@ export class QueueLocks {
     brokerName: string,
     queues: readonly MessageQueue[],
   ): Promise<readonly MessageQueue[]> {
+    for (const queue of queues) this.#asked.set(queueKey(queue), queue)
     try {
       const { granted, sentMs } = await this.#askFor(brokerName, queues)
       const held = queues.filter((queue) => granted.has(queueKey(queue)))
@@ -171,7 +182,9 @@ export class QueueLocks {
     const sentMs = performance.now()
     const { body } = await this.#request(RequestCode.LOCK_BATCH_MQ, brokerName, queues)
     const { lockOKMQSet } = decodeBody(LockBatchResponseBody, body)
-    return { granted: new Set(lockOKMQSet.map(queueKey)), sentMs }
+    const granted = new Set(lockOKMQSet.map(queueKey))
+    for (const key of queues.map(queueKey)) if (!granted.has(key)) this.#asked.delete(key)
+    return { granted, sentMs }
   }
 
   async #request(

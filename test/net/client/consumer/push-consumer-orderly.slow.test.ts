@@ -356,6 +356,27 @@ test('a queue that is lost while it restarts is not committed from here', async 
   expect(seen).toEqual(['a', 'b', 'c'])
 })
 
+test('a close frees a queue that is locked and not yet started', async () => {
+  const consumer = await startOrderly({ onMessage: async () => 'success' })
+  const [isAsked, mayAnswer] = [deferred<void>(), deferred<void>()]
+  const query = place.peer.handlerOf(RequestCode.QUERY_CONSUMER_OFFSET)!
+  place.peer.on(RequestCode.QUERY_CONSUMER_OFFSET, async (...call) => {
+    isAsked.resolve()
+    await mayAnswer.promise
+    return query(...call)
+  })
+  const port = Number(place.peer.address.split(':')[1])
+  await place.peer.stop()
+  place.broker.locks.clear()
+  await place.peer.listen(port)
+  await isAsked.promise
+  expect(place.broker.locks.size).toBeGreaterThan(0)
+  const closing = consumer.close()
+  mayAnswer.resolve()
+  await closing
+  expect([...place.broker.locks.keys()]).toEqual([])
+})
+
 test('a message whose body cannot be read goes to the retry topic at once', async () => {
   const sent: string[] = []
   place.peer.on(RequestCode.SEND_MESSAGE_V2, (request) => {
