@@ -4,7 +4,7 @@
  */
 
 import process from 'node:process'
-import { StoreError } from '../../../engine/base/errors.ts'
+import { StoreError, systemErrorCode } from '../../../engine/base/errors.ts'
 import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
 import type { LogFolderOptions, StoreLayout } from '../../../engine/file/store-layout.ts'
 import { messagesInside } from '../../../engine/format/inner-batch.ts'
@@ -50,19 +50,26 @@ type Messages = AsyncGenerator<StoredMessage, void, undefined>
 export async function exportTopic(request: ExportRequest): Promise<void> {
   const shards = await shardStoresOf(request.directory, request.folders)
   const stores = shards.length > 0 ? shards : [{ index: undefined }]
-  let unknownCount = 0
-  for (const { index, ...store } of stores) {
-    try {
-      for await (const message of messagesOf({ ...request, ...store })) {
-        await printLine(await exportedLine(message, index))
+  const scans = stores.map(({ index, ...store }) => messagesOf({ ...request, ...store }))
+  try {
+    // All shards are opened now. A later start would not notice what was deleted meanwhile.
+    const firsts = await Promise.allSettled(scans.map((scan) => scan.next()))
+    // A shard has no queues before their first messages.
+    if (firsts.every(isUnknown)) throw unknown(request)
+    for (const [at, first] of firsts.entries()) {
+      if (isUnknown(first)) continue
+      if (first.status === 'rejected') throw first.reason
+      for (let next = first.value; next.done !== true; next = await scans[at]!.next()) {
+        await printLine(await exportedLine(next.value, stores[at]!.index))
       }
-    } catch (error) {
-      // A shard has no queues before their first messages.
-      if (!(error instanceof TransferError) || error.code !== 'TRANSFER_TOPIC_UNKNOWN') throw error
-      unknownCount += 1
     }
+  } finally {
+    await Promise.all(scans.map((scan) => scan.return()))
   }
-  if (unknownCount === stores.length) throw unknown(request)
+}
+
+function isUnknown(result: PromiseSettledResult<unknown>): boolean {
+  return result.status === 'rejected' && systemErrorCode(result.reason) === 'TRANSFER_TOPIC_UNKNOWN'
 }
 
 /**
@@ -78,6 +85,10 @@ export async function* messagesOf(request: ExportRequest): Messages {
   const layout = findStore(files, request.directory, request.folders)
   const deletedOffset = (): number => new DeletedTopics(files, layout.work).untilOffsetOf(topic)
   const deletedBefore = deletedOffset()
+  const assertNotDeleted = (): void => {
+    if (deletedOffset() <= deletedBefore) return
+    throw new StoreError('STORE_OFFSET_GONE', `${topic} was deleted during the export`)
+  }
   const { source, corruption } = despiteDeletions(layout, () => openRecovered(layout))
   try {
     const queues = (await source.queues(topic)).filter(
@@ -89,13 +100,24 @@ export async function* messagesOf(request: ExportRequest): Messages {
     }
     if (files.exists(manifestCopyPath(layout))) warnOfTier(queues, request)
     const lifetimeMs = savedLifetimeMs(layout.config, topic)
-    const scans = queues.map((queue) => messagesOfQueue(source, queue, request, lifetimeMs))
+    const places = [request.from, lifetimeMs > 0 && { timestampMs: Date.now() - lifetimeMs }]
+    const scans: Messages[] = []
+    // Where each queue starts is settled now. Later, a search by time would skip what was deleted.
+    for (const queue of queues) {
+      let { minOffset } = queue
+      for (const place of places) {
+        if (place) minOffset = Math.max(minOffset, await offsetOf(source, queue, place))
+      }
+      scans.push(messagesOfQueue(source, { ...queue, minOffset }, assertNotDeleted, request.to))
+    }
     if (files.exists(streamEndsPath(layout.work))) yield* inLogOrder(scans)
     else for (const scan of scans) yield* scan
     if (corruption !== undefined) throw corruption
-    if (deletedOffset() > deletedBefore) {
-      throw new StoreError('STORE_OFFSET_GONE', `${topic} was deleted during the export`)
-    }
+    assertNotDeleted()
+  } catch (error) {
+    // The files of a deleted topic look like corrupt ones.
+    assertNotDeleted()
+    throw error
   } finally {
     source.close()
   }
@@ -119,30 +141,36 @@ function openRecovered(layout: StoreLayout): {
   return { source, corruption }
 }
 
+/** A broker has topics whose names the library would reject. */
+function scanQueue(source: ReaderSource, { topic, queueId }: QueueRange, range: ScanRange): Pages {
+  return scanPages(source, { ...planScan(range, true), queue: { topic, queueId } })
+}
+
+async function offsetOf(
+  source: ReaderSource,
+  queue: QueueRange,
+  place: ExportPlace,
+): Promise<number> {
+  if ('offset' in place) return place.offset
+  for await (const [first] of scanQueue(source, queue, { from: new Date(place.timestampMs) })) {
+    if (first !== undefined) return first.queueOffset
+  }
+  return queue.maxOffset
+}
+
 async function* messagesOfQueue(
   source: ReaderSource,
-  { minOffset, maxOffset, ...queue }: QueueRange,
-  { from, to = { offset: maxOffset } }: ExportRequest,
-  lifetimeMs: number,
+  queue: QueueRange,
+  assertNotDeleted: () => void,
+  to: ExportPlace = { offset: queue.maxOffset },
 ): Messages {
-  // A broker has topics whose names the library would reject.
-  const scan = (range: ScanRange): Pages => scanPages(source, { ...planScan(range, true), queue })
-  const offsetOf = async (place: ExportPlace): Promise<number> => {
-    if ('offset' in place) return place.offset
-    for await (const [first] of scan({ from: new Date(place.timestampMs) })) {
-      if (first !== undefined) return first.queueOffset
-    }
-    return maxOffset
-  }
-  const unexpired = lifetimeMs > 0 ? await offsetOf({ timestampMs: Date.now() - lifetimeMs }) : 0
-  const start = Math.max(minOffset, unexpired, from === undefined ? 0 : await offsetOf(from))
-  const end = 'offset' in to ? Math.min(to.offset, maxOffset) : maxOffset
+  const start = queue.minOffset
+  const end = 'offset' in to ? Math.min(to.offset, queue.maxOffset) : queue.maxOffset
   if (start >= end) return
-  for await (const page of scan({
-    from: start,
-    to: 'offset' in to ? end : new Date(to.timestampMs),
-  })) {
+  const range = { from: start, to: 'offset' in to ? end : new Date(to.timestampMs) }
+  for await (const page of scanQueue(source, queue, range)) {
     source.assertUnchanged()
+    assertNotDeleted()
     for (const record of page) {
       for (const message of messagesInside(record.toMessage())) {
         if (message.queueOffset >= start && message.queueOffset < end) yield message

@@ -1,8 +1,9 @@
 /** Goal: an export has every message that the store's next start has, or it fails. */
 import { cpSync } from 'node:fs'
 import { join } from 'node:path'
-import { expect, test } from 'vitest'
-import { messagesOf } from '../../../net/cli/transfer/export-topic.ts'
+import { Writable } from 'node:stream'
+import { expect, test, vi } from 'vitest'
+import { exportTopic, messagesOf } from '../../../net/cli/transfer/export-topic.ts'
 import { openReader, openStore } from '../../../workers/index.ts'
 import { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { callAgena } from '../../helpers/called-agena.ts'
@@ -16,8 +17,10 @@ const BODY_AT = 88
 
 const numbered = (count: number) => Array.from({ length: count }, (_, id) => `order ${id}`)
 const orders = (count: number) => numbered(count).map((body) => ({ topic: 'Orders', body }))
-const scan = (directory: string) =>
-  messagesOf({ directory, topic: 'Orders', queueId: undefined, from: undefined, to: undefined })
+const WHOLE = { topic: 'Orders', queueId: undefined, from: undefined, to: undefined }
+const GONE = { code: 'STORE_OFFSET_GONE' }
+const requestOf = (directory: string) => ({ directory, ...WHOLE })
+const scan = (directory: string) => messagesOf(requestOf(directory))
 
 async function exported(directory: string, topic = 'Orders') {
   const { exitCode, stdout, stderr } = await callAgena(['store', 'export', directory, topic])
@@ -76,14 +79,38 @@ test.each([
   await expect(collected(messages)).rejects.toMatchObject({ code })
 })
 
+test('it fails when a later shard is trimmed while the first one is printed', async () => {
+  using folder = temporaryFolder('export')
+  await write(join(folder.path, 'shard-0'), 1)
+  await using later = await openStore(join(folder.path, 'shard-1'), SMALL)
+  await later.appendBatch(orders(600))
+  const slow = new Writable({
+    highWaterMark: 1,
+    write: (_chunk, _encoding, done) => void later.trim({ before: Infinity }).then(() => done()),
+  })
+  using _stdout = vi.spyOn(process, 'stdout', 'get').mockReturnValue(slow as never)
+  await expect(exportTopic(requestOf(folder.path))).rejects.toMatchObject(GONE)
+})
+
+test('it fails when a later queue is trimmed, also if it starts at a time', async () => {
+  using folder = temporaryFolder('export')
+  await using store = await openStore(folder.path, SMALL)
+  await store.append(orders(1)[0]!)
+  await store.appendBatch(orders(600).map((one) => ({ ...one, queueId: 1 })))
+  const messages = messagesOf({ ...requestOf(folder.path), from: { timestampMs: 1 } })
+  await messages.next()
+  await store.trim({ before: Infinity })
+  await expect(collected(messages)).rejects.toMatchObject(GONE)
+})
+
 test('a deleted topic fails a running export, and is gone for later ones and readers', async () => {
   using folder = temporaryFolder('export')
-  await write(folder.path, 10)
+  await write(folder.path, 600)
   await using store = await ThreadedStore.open(folder.path, SMALL)
   const messages = scan(folder.path)
   await messages.next()
   await store.deleteTopic('Orders')
-  await expect(collected(messages)).rejects.toMatchObject({ code: 'STORE_OFFSET_GONE' })
+  await expect(collected(messages)).rejects.toMatchObject(GONE)
   expect((await exported(folder.path)).stderr).toContain('TRANSFER_TOPIC_UNKNOWN')
   await using reader = await openReader(folder.path)
   expect(await reader.queues()).toEqual([])
