@@ -55,6 +55,8 @@ const shared = {
   // Tests and sources run as Node runs them, not rewritten by the test runner. The runner reads
   // their source maps only to report a failure.
   experimental: { viteModuleRunner: false, nodeLoader: false },
+  // The runner fails a suite if a line that it has intercepted is on its way when a file ends.
+  disableConsoleIntercept: true,
   // Nothing is measured by how long something is waited for.
   testTimeout: 90_000,
   hookTimeout: 90_000,
