@@ -46,7 +46,7 @@ export class WaitingMessagesHold implements Holder {
         const end = this.#endsAt(endOffset)?.(store.readableQueue(topic, queueId))
         if (end === undefined) return true
         if (Math.max(offset, store.minQueueOffset(topic, queueId)) >= end) continue
-        return `${UNTIL[topic]}: add disk space, or set keepUnconsumedMessages=false`
+        return `${UNTIL[topic]}: wait for that, or set keepUnconsumedMessages=false`
       }
       return false
     } catch (error) {

@@ -74,7 +74,8 @@ export class HoldReport implements Capability {
 
   #lastingHold(nowMs: number): LogHold | undefined {
     const { local, inTier } = this.#parts.store.holds
-    const hold = local ?? inTier
+    // While the log grows, brief local holds follow each other.
+    const hold = [local, inTier].find((one) => one?.reason !== undefined) ?? local ?? inTier
     const key = hold === undefined ? '' : `${hold.owner} ${hold.endOffset}`
     if (key !== this.#seen.key) this.#seen = { key, sinceMs: nowMs }
     if (hold === undefined) return undefined

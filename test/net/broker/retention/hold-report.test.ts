@@ -22,5 +22,7 @@ test('a hold that should be brief is shown once it lasts, with a way out', async
   ])
   holds.local = undefined
   expect(rowsAt(61_000, 200)).toEqual([])
+  holds.inTier = { owner: 'groups', endOffset: 50, reason: 'a group lags' }
+  expect(rowsAt(62_000, 300)).toEqual([['logHold', 'in the tier, a group lags']])
   await report.tables[0]!.save()
 })
