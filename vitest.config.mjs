@@ -55,8 +55,6 @@ const shared = {
   // Tests and sources run as Node runs them, not rewritten by the test runner. The runner reads
   // their source maps only to report a failure.
   experimental: { viteModuleRunner: false, nodeLoader: false },
-  // The runner fails a suite if a line that it has intercepted is on its way when a file ends.
-  disableConsoleIntercept: true,
   // Nothing is measured by how long something is waited for.
   testTimeout: 90_000,
   hookTimeout: 90_000,
@@ -145,6 +143,8 @@ export default defineConfig({
     // Most tests wait for disks and sockets, so two share even a single core well.
     maxWorkers: Math.max(2, availableParallelism()),
     sequence: { sequencer: LongFilesFirst },
+    // The runner's own race: a line of the console was on its way to it when a file ended.
+    onUnhandledError: (error) => !String(error.message).includes('"onUserConsoleLog" was pending'),
     projects: [
       { test: { ...unit, name: 'unit', include: ['**/*.test.js'] } },
       // For a second version of Node.
