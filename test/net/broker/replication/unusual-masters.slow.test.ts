@@ -108,7 +108,8 @@ it('can be closed while it connects to a master that does not answer', async () 
   silent.listen(Number(pair.masterAddress.split(':')[1]), '127.0.0.1')
   await once(silent, 'listening')
   const sockets: { destroy(): void }[] = []
-  silent.on('connection', (socket) => sockets.push(socket))
+  // The slave may reset its connection.
+  silent.on('connection', (socket) => sockets.push(socket.on('error', () => undefined)))
   const started = pair.startSlave()
   await until(() => sockets.length > 0)
   await started

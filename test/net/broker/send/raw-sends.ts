@@ -33,6 +33,8 @@ export class RawSender implements Disposable {
     const { host, port } = parseAddress(broker.server.brokerAddress)
     this.#socket = connect({ host, port, localAddress, noDelay: true })
     this.#socket.on('data', (data) => this.#read(data))
+    // A broker that closes may reset it. A missing answer fails the test.
+    this.#socket.on('error', () => undefined)
   }
 
   /** Sends the pieces of some frames and returns the headers of their answers by opaque. */

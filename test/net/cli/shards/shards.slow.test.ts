@@ -228,7 +228,7 @@ test('a shard that cannot start any more ends all, with the reason', async () =>
     restartTimes: { ...RESTART_TIMES, delayMs: 10, startsMax: 2 },
   })
   const { pids } = server.shards
-  const taker = createServer()
+  const taker = createServer((socket) => socket.destroy())
   process.kill(pids[0] ?? 0, 'SIGKILL')
   await takePort(taker, port)
   expect(await server.closed).toMatchObject({
@@ -271,7 +271,7 @@ test('a second signal ends all at once', async () => {
 
 test('a taken port is named with its shard, and none is left', async () => {
   const port = await freeBrokerPort()
-  const taker = createServer()
+  const taker = createServer((socket) => socket.destroy())
   await takePort(taker, port + 10)
   const { exitCode, stdout, stderr } = await shards(2, '--broker-port', String(port)).ended
   await new Promise((resolve) => taker.close(resolve))
