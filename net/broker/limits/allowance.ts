@@ -1,6 +1,5 @@
 import { SEND_DELAY_MS_MAX } from '../../protocol/rate-limit.ts'
 import type { Limiter, Turn } from './limiter.ts'
-import type { SharedUsage } from './shared-usage.ts'
 
 /** What the limits of its topic, group and user allow one request at this moment. */
 export class Allowance {
@@ -10,10 +9,9 @@ export class Allowance {
   readonly messageCountMax: number
   readonly bytesMax: number
   readonly #limiters: readonly Limiter[]
-  readonly #shared: SharedUsage
 
   /** @param turn of a request that has waited */
-  constructor(limiters: readonly Limiter[], shared: SharedUsage, turn?: Turn) {
+  constructor(limiters: readonly Limiter[], turn?: Turn) {
     const nowMs = performance.now()
     let messages = Number.MAX_SAFE_INTEGER
     let bytes = Number.MAX_SAFE_INTEGER
@@ -25,15 +23,11 @@ export class Allowance {
     this.messageCountMax = Math.max(1, Math.floor(messages))
     this.bytesMax = Math.max(1, Math.floor(bytes))
     this.#limiters = limiters
-    this.#shared = shared
   }
 
   charge(messageCount: number, byteCount: number): void {
     const nowMs = performance.now()
-    for (const limiter of this.#limiters) {
-      limiter.charge(messageCount, byteCount, nowMs)
-      this.#shared.note(limiter, messageCount, byteCount)
-    }
+    for (const limiter of this.#limiters) limiter.charge(messageCount, byteCount, nowMs)
   }
 
   /** How long the response to a send that was just charged waits, in ms. Counts it as delayed. */

@@ -14,6 +14,7 @@ import {
   type RateLimitStatus,
   SEND_DELAY_MS_MAX,
 } from '../../protocol/rate-limit.ts'
+import type { SharedUsage } from './shared-usage.ts'
 import { TokenBucket } from './token-bucket.ts'
 
 const SECOND_MS = 1000
@@ -42,6 +43,9 @@ export class Turn {
   }
 }
 
+/** Gets the messages and bytes that a limit allows without a debt, at least. */
+type BalanceMirror = (messages: number, bytes: number) => void
+
 export class Limiter {
   limit!: RateLimit
   /** The remark of a rejection. */
@@ -54,13 +58,16 @@ export class Limiter {
   delayedCount = 0
   rejectedCount = 0
   readonly #line = new LinkedList<Turn>()
+  readonly #shared: Pick<SharedUsage, 'note'>
+  #mirror: BalanceMirror | undefined
   #timer: NodeJS.Timeout | undefined
   /** The number of the second of the last charge, its traffic, and that of the second before. */
   #second = 0
   #current = { messages: 0, bytes: 0 }
   #previous = this.#current
 
-  constructor(limit: RateLimit) {
+  constructor(limit: RateLimit, shared: Pick<SharedUsage, 'note'>) {
+    this.#shared = shared
     this.configure(limit)
   }
 
@@ -70,7 +77,14 @@ export class Limiter {
     this.remark = `${RATE_LIMITED} ${limit.resource} may ${limit.direction} ${describeRates(limit)}`
     this.messages = bucketFor(limit.messagesPerSecond, this.messages)
     this.bytes = bucketFor(limit.bytesPerSecond, this.bytes)
+    this.#publish(performance.now())
     this.#schedule()
+  }
+
+  /** The mirror is called now, and whenever the balance falls. */
+  mirrorIn(mirror: BalanceMirror | undefined): void {
+    this.#mirror = mirror
+    this.#publish(performance.now())
   }
 
   balanceMs(nowMs: number): number {
@@ -90,12 +104,14 @@ export class Limiter {
     this.#enterSecond(nowMs)
     this.#current.messages += messageCount
     this.#current.bytes += byteCount
+    this.#shared.note(this, messageCount, byteCount)
   }
 
   /** Takes tokens without counting the traffic. */
   debit(messageCount: number, byteCount: number, nowMs: number): void {
     this.messages.take(messageCount, nowMs)
     this.bytes.take(byteCount, nowMs)
+    this.#publish(nowMs)
   }
 
   enqueue(turn: Turn): void {
@@ -115,6 +131,12 @@ export class Limiter {
     this.messages = new TokenBucket()
     this.bytes = new TokenBucket()
     this.#advance()
+  }
+
+  /** Nothing may overtake those in line. */
+  #publish(nowMs: number): void {
+    if (this.#line.size > 0) this.#mirror?.(0, 0)
+    else this.#mirror?.(this.messages.tokens(nowMs), this.bytes.tokens(nowMs))
   }
 
   #waitMs(nowMs: number): number {

@@ -69,7 +69,7 @@ export class RateLimits {
   toSend(tenant: Tenant): Allowance | undefined {
     const limiters = this.send.of(tenant)
     if (limiters === undefined || tenant.topic.startsWith(RETRY_PREFIX)) return undefined
-    return new Allowance(limiters, this.shared, tenant.turn)
+    return new Allowance(limiters, tenant.turn)
   }
 
   /** @returns undefined without a limit */
@@ -81,7 +81,7 @@ export class RateLimits {
     const limiters = isBrowsing
       ? all.filter((one) => one !== this.consume.Topic.get(tenant.topic))
       : all
-    return limiters.length === 0 ? undefined : new Allowance(limiters, this.shared, tenant.turn)
+    return limiters.length === 0 ? undefined : new Allowance(limiters, tenant.turn)
   }
 
   /** Takes what another shard has used from the buckets. */
@@ -104,7 +104,7 @@ export class RateLimits {
 
   #add(key: string, limit: RateLimit): void {
     const [type, name] = partsOfResource(limit.resource)
-    const limiter = new Limiter(limit)
+    const limiter = new Limiter(limit, this.shared)
     this.#limiters.set(key, limiter)
     this[limit.direction][type].set(name, limiter)
   }

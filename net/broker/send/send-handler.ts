@@ -8,7 +8,6 @@
 import { REQUEST_QUEUES, SEND_PATHS } from '../../metrics/series.ts'
 import type { SnapshotWriter } from '../../metrics/snapshot-writer.ts'
 import type { HealthCheck } from '../../protocol/health.ts'
-import { partsOfResource, type RateLimitName } from '../../protocol/rate-limit.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import type { Connection } from '../../remoting/connection.ts'
 import { createResponse, isOneway, type RemotingCommand } from '../../remoting/remoting-command.ts'
@@ -66,7 +65,9 @@ export class SendHandler implements Capability {
       limits: parts.limits,
       append: (send, allowance) => this.#appendWaiting(send, allowance),
     })
-    parts.limits.table.onChange((names) => this.#onLimitsChange(names))
+    parts.limits.table.onChange((names) => {
+      if (names.some(({ direction }) => direction === 'send')) parts.fast?.renewLimits()
+    })
   }
 
   runtimeRows(): RuntimeRows {
@@ -176,13 +177,5 @@ export class SendHandler implements Capability {
       this.operation.failed(header.topic, error)
       return true
     }
-  }
-
-  #onLimitsChange(names: readonly RateLimitName[]): void {
-    const { fast } = this.#parts
-    const changed = names.filter(({ direction }) => direction === 'send')
-    const resources = changed.map(({ resource }) => partsOfResource(resource))
-    for (const [type, name] of resources) if (type === 'Topic') fast?.forgetTopic(name)
-    if (resources.some(([type]) => type !== 'Topic')) fast?.renewLimitedSenders()
   }
 }

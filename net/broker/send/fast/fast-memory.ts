@@ -35,11 +35,21 @@ export const CALL_WANTED_AT = 128
 export const CALL_WANTED_LENGTH = 132
 export const CALL_WANTED_NUMBER = 136
 
-/** Position of the table of producer groups and users with a rate limit; 0 while there are none. */
-export const LIMITED_SENDERS = 140
-/** The bits of a name's first value in that table. */
+/** Position of the table of names with a rate limit; 0 while there are none. */
+export const LIMITED_NAMES = 140
+/** The items of a name in that table. Each is the position of a meter. */
+export const LIMITED_TOPIC = 0
 export const LIMITED_GROUP = 1
 export const LIMITED_USER = 2
+/** Position of the first meter that the call has used, or 0. */
+export const USED_METERS = 1020
+/** What a limit allows without a debt, as float64, and how much of that the call has used. */
+export const METER_MESSAGES_MAX = 0
+export const METER_BYTES_MAX = 8
+export const METER_USED_MESSAGES = 16
+export const METER_USED_BYTES = 20
+export const METER_NEXT_USED = 24
+export const METER_BYTES = 32
 
 /** No more requests, or one for the slow path. */
 export const STOP_END = 0

@@ -8,7 +8,7 @@
  *     responses  | response | response | response |      ──(written or safe)──▶  connection
  *
  * It stores and responds exactly as `SendAppender` does, and never rejects: whatever is unusual or
- * invalid is left to that, and so is a send with a rate limit. It keeps nothing about the shape of
+ * invalid is left to that, and so is a send beyond its rate limit. It keeps nothing about the shape of
  * earlier requests. A call ends at a topic, queue or permission that the code does not know, which
  * is then looked up for the next one.
  */
@@ -33,10 +33,10 @@ import type { SendAcks } from '../send-acks.ts'
 import type { SendAdmission } from '../send-admission.ts'
 import { CODE } from './fast-code.ts'
 import { fastFramesEnd } from './fast-frames.ts'
+import { FastLimits } from './fast-limits.ts'
 import * as Fast from './fast-memory.ts'
 import { FastQueues } from './fast-queues.ts'
 import { fastTexts, PROPERTY_NAMES } from './fast-texts.ts'
-import { LimitedSenders } from './limited-senders.ts'
 import type { PreparedResponses } from './prepared-responses.ts'
 
 const PROPERTY_NAMES_BYTES = 4 * KIB
@@ -74,7 +74,7 @@ export class FastSends {
   readonly #state: DataView
   readonly #takeRequests: Call
   readonly #queues: FastQueues
-  readonly #limitedSenders: LimitedSenders
+  readonly #limits: FastLimits
   readonly #room: StagingRoom = { start: 0, end: 0, physicalOffset: 0, storeTimestampMs: 0 }
   readonly #put: FastPut
   /** Of the call in progress. */
@@ -95,7 +95,7 @@ export class FastSends {
     this.#stateAt = memory.allotAt(Fast.STATE_BYTES)
     this.#state = new DataView(memory.view.buffer, this.#stateAt, Fast.STATE_BYTES)
     this.#queues = new FastQueues(memory, this.#stateAt)
-    this.#limitedSenders = new LimitedSenders(memory, this.#stateAt)
+    this.#limits = new FastLimits(memory, this.#stateAt)
     this.#put = {
       queueId: 0,
       queueOffset: 0,
@@ -119,7 +119,7 @@ export class FastSends {
     const isGuarded = Number(frameGuard !== undefined)
     place(this.#stateAt, scanner.requestsAt, this.#queues.topics.at, names.at, isGuarded)
     this.#takeRequests = takeRequests
-    this.renewLimitedSenders()
+    this.renewLimits()
   }
 
   /**
@@ -175,11 +175,11 @@ export class FastSends {
     this.#queues.forget(topic)
   }
 
-  /** The rate limits of groups or users have changed. */
-  renewLimitedSenders(): void {
+  /** Rate limits were added or removed. */
+  renewLimits(): void {
     const { frameGuard, limits } = this.#parts
-    const users = frameGuard === undefined ? [] : limits.send.User.keys()
-    this.#limitedSenders.set(limits.send.Group.keys(), users)
+    const { Topic, Group, User } = limits.send
+    this.#limits.set(frameGuard === undefined ? [Topic, Group] : [Topic, Group, User])
   }
 
   #placeTexts(texts: readonly Buffer[]): void {
@@ -212,12 +212,13 @@ export class FastSends {
     state.setInt32(Fast.CALL_HOSTS_BYTES, hostsEnd - Fast.CALL_HOSTS, true)
   }
 
-  /** Tells log, counters, acknowledgements and hooks what the call has stored. */
+  /** Tells limits, log, counters, acknowledgements and hooks what the call has stored. */
   #settle(connection: Connection): void {
     const { acks, log, responses } = this.#parts
     const room = this.#room
     const logShift = room.physicalOffset - room.start
     const recordsEnd = this.#int(Fast.CALL_RECORD_AT)
+    this.#limits.settle()
     log.takeRecords(room, recordsEnd)
     const ack = acks.add(
       connection,
@@ -267,7 +268,6 @@ export class FastSends {
     const target = this.#parts.admission.existing(this.#memory.bytes.toString('utf8', start, end))
     // A message to a retry topic may be a dead letter.
     if (target === undefined || target.retryGroup !== undefined) return false
-    if (this.#parts.limits.send.Topic.has(target.name)) return false
     return queueId < target.queueCount && this.#queues.addQueue(target, queueId)
   }
 

@@ -7,6 +7,7 @@ import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { encodeBatch } from '../../../../engine/format/batch-format.ts'
 import { encodeProperties } from '../../../../engine/format/properties-codec.ts'
 import { messagesIn } from '../../../../engine/format/stored-message.ts'
+import { Limiter } from '../../../../net/broker/limits/limiter.ts'
 import { OnewayQueues } from '../../../../net/broker/send/oneway-queues.ts'
 import { SendOperation } from '../../../../net/broker/send/send-operation.ts'
 import { AdminClient, type RateLimit } from '../../../../net/client/admin/index.ts'
@@ -100,18 +101,46 @@ async function fastPathSends(): Promise<number> {
   return Number(JSON.parse(body.toString()).table.fastPathSends)
 }
 
-test.each(TYPES)('only the sends of a limited %s leave the fast path', async (type) => {
+async function fastCountOf({ send }: Tenant, body: string): Promise<number> {
+  const before = await fastPathSends()
+  expect(await send(body, properties())).toMatchObject({ code: SUCCESS })
+  return (await fastPathSends()) - before
+}
+
+test.each(TYPES)('only the sends beyond the limit of a %s leave the fast path', async (type) => {
   const [tenant, neighbor] = [await newTenant(), await newTenant()]
-  const fastCountOf = async ({ send }: Tenant) => {
-    const before = await fastPathSends()
-    expect(await send('x', properties())).toMatchObject({ code: SUCCESS })
-    return (await fastPathSends()) - before
-  }
-  expect(await fastCountOf(tenant)).toBe(1)
-  const { lift } = await limit(`${type}:${tenant.name}`, 'send', { messagesPerSecond: 1000 })
-  expect([await fastCountOf(tenant), await fastCountOf(neighbor)]).toEqual([0, 1])
+  const large = 'x'.repeat(6000)
+  const { lift } = await limit(`${type}:${tenant.name}`, 'send', { bytesPerSecond: 10_000 })
+  expect(await fastCountOf(tenant, large)).toBe(1)
+  expect([await fastCountOf(tenant, large), await fastCountOf(neighbor, large)]).toEqual([0, 1])
   await lift()
-  expect(await fastCountOf(tenant)).toBe(1)
+  expect(await fastCountOf(tenant, large + large)).toBe(1)
+})
+
+test('both paths charge all limits of a send, and each message once', async () => {
+  const tenant = await newTenant()
+  const { name, client, send } = tenant
+  using charges = vi.spyOn(Limiter.prototype, 'charge')
+  for (const type of TYPES) {
+    await limit(`${type}:${name}`, 'send', { messagesPerSecond: type === 'Group' ? 20 : 1000 })
+  }
+  const batch = encodeBatch(
+    Array.from({ length: 9 }, () => ({ flag: 0, body: Buffer.from('x'), properties: new Map() })),
+  )
+  const fields = sendFields(name, { a: name })
+  const before = await fastPathSends()
+  await Promise.all([
+    send('plain', properties()),
+    ...[1, 2, 3].map(() => client.invoke(requestOf(RequestCode.SEND_BATCH_MESSAGE, fields, batch))),
+  ])
+  // A limiter that has been idle in between is full again.
+  expect((await fastPathSends()) - before).toBeGreaterThanOrEqual(3)
+  await whenBuilt(broker.running.server.broker.store)
+  const { body } = await tenant.pull()
+  const totals = [...new Set(charges.mock.contexts as Limiter[])]
+    .filter(({ limit: { resource } }) => resource.endsWith(name))
+    .map(({ messageCount, byteCount }) => [messageCount, byteCount])
+  expect(totals).toEqual(TYPES.map(() => [28, body.length]))
 })
 
 describe.concurrent('sending', () => {

@@ -37,6 +37,7 @@ import {
   TEXT_STAMP,
 } from '../fast-memory.ts'
 import { endProperty, hook, writeHookProperties } from './hooks.ts'
+import { isLimited, pay } from './limits.ts'
 import { hasAny, scanProperties } from './properties.ts'
 import { commitQueue, firstOffset, note } from './queues.ts'
 import { addMessageId } from './response.ts'
@@ -128,7 +129,9 @@ function finishRecord(
 }
 
 function commit(messageCount: i32, end: usize): bool {
-  commitQueue(messageCount, load<usize>(state, CALL_RECORD_AT), end)
+  const start = load<usize>(state, CALL_RECORD_AT)
+  if (isLimited && !pay(messageCount, <i32>(end - start))) return false
+  commitQueue(messageCount, start, end)
   store<usize>(state, end, CALL_RECORD_AT)
   return true
 }

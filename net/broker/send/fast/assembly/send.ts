@@ -21,7 +21,6 @@ import {
   valueLength,
 } from '../../../../protocol/scanner/assembly/request.ts'
 import {
-  FIELD_ACCESS_KEY,
   FIELD_BATCH,
   FIELD_BORN_TIMESTAMP,
   FIELD_DEFAULT_QUEUE_COUNT,
@@ -43,9 +42,6 @@ import {
   CODE_SEND_BATCH,
   CODE_SEND_LONG_NAMES,
   KEY_BYTES_MAX,
-  LIMITED_GROUP,
-  LIMITED_SENDERS,
-  LIMITED_USER,
   PROPERTY_DELAY_LEVEL,
   PROPERTY_DELAY_MS,
   PROPERTY_DELAY_SECONDS,
@@ -61,6 +57,7 @@ import {
   TEXT_STAMP,
   TOPIC_KEEPS_BATCHES,
 } from '../fast-memory.ts'
+import { findLimits } from './limits.ts'
 import {
   has,
   hasAny,
@@ -98,12 +95,11 @@ let sysFlag: i32 = 0
 let bornTimestampMs: i64 = 0
 let reconsumeTimes: i32 = 0
 
-/** @returns false for an unusual, invalid or rate-limited send, and for an unknown topic */
+/** @returns false for an unusual or invalid send, a used-up limit, or an unknown topic */
 export function readSend(request: usize, topics: usize): bool {
   const code = load<i32>(request, REQUEST_CODE)
   const names = code === CODE_SEND_LONG_NAMES ? LONG_NAMES : 0
-  const limited = load<usize>(state, LIMITED_SENDERS)
-  if (limited !== 0 && isLimited(limited, request, names)) return false
+  if (!findLimits(request, names)) return false
   isBatch =
     code === CODE_SEND_BATCH ||
     isTrue(valueAt(request, names + FIELD_BATCH), valueLength(request, names + FIELD_BATCH))
@@ -133,19 +129,6 @@ export function setFlag(messageFlag: i32): void {
 /** Ends the call until a queue of the send's topic is known. */
 export function wantQueue(id: i32): bool {
   return want(STOP_UNKNOWN_QUEUE, topicAt, topicLength, id)
-}
-
-function isLimited(table: usize, request: usize, names: i32): bool {
-  return (
-    (limitsOf(table, request, names + FIELD_GROUP) & LIMITED_GROUP) !== 0 ||
-    (limitsOf(table, request, FIELD_ACCESS_KEY) & LIMITED_USER) !== 0
-  )
-}
-
-function limitsOf(table: usize, request: usize, known: i32): i32 {
-  if (!hasField(request, known)) return 0
-  const entry = findName(table, valueAt(request, known), valueLength(request, known))
-  return entry === 0 ? 0 : load<i32>(entry, NAME_FIRST_VALUE)
 }
 
 function readNumbers(request: usize, names: i32): bool {
