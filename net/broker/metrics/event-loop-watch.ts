@@ -1,16 +1,27 @@
-import { type IntervalHistogram, monitorEventLoopDelay } from 'node:perf_hooks'
+import { createHistogram, performance, type RecordableHistogram } from 'node:perf_hooks'
+import { clearTimeout, setTimeout } from 'node:timers'
 
-/** Time between two samples. It is part of each of them. */
-const RESOLUTION_MS = 10
+/** Time between two samples. */
+const STEP_MS = 10
+/** An idle loop is woken only after so many steps. The ones before count as punctual. */
+const IDLE_STEP_COUNT = 30
+/** The samples themselves stay well below this share of the time. */
+const BUSY_SHARE = 0.05
 const WINDOW_MS = 60_000
 const MS_PER_SECOND = 1e3
-const NS_PER_SECOND = 1e9
+const US_PER_MS = 1e3
+/** A histogram has no zero. */
+const PUNCTUAL_US = 1
 
 /** How long callbacks of the event loop wait, and how busy it is. */
 export class EventLoopWatch {
   /** The first began a minute before the second. */
-  #windows = [startWindow(), startWindow()] as const
+  #windows: readonly [RecordableHistogram, RecordableHistogram] = [
+    createHistogram(),
+    createHistogram(),
+  ]
   #turnedMs = performance.now()
+  #timer = this.#await(1)
 
   /** Time in which the event loop was busy since the start of the process. */
   get busySeconds(): number {
@@ -20,8 +31,8 @@ export class EventLoopWatch {
   /** The delay that this share of the last one to two minutes' samples had at most. */
   delaySeconds(share: number): number {
     const [longest] = this.#windows
-    const seconds = longest.percentile(100 * share) / NS_PER_SECOND
-    return Math.max(0, seconds - RESOLUTION_MS / MS_PER_SECOND)
+    const delayUs = Math.max(0, longest.percentile(100 * share) - PUNCTUAL_US)
+    return delayUs / US_PER_MS / MS_PER_SECOND
   }
 
   /** Call it once a second. */
@@ -35,12 +46,21 @@ export class EventLoopWatch {
   }
 
   close(): void {
-    for (const window of this.#windows) window.disable()
+    clearTimeout(this.#timer)
   }
-}
 
-function startWindow(): IntervalHistogram {
-  const window = monitorEventLoopDelay({ resolution: RESOLUTION_MS })
-  window.enable()
-  return window
+  #await(stepCount: number): NodeJS.Timeout {
+    const before = performance.eventLoopUtilization()
+    const dueMs = performance.now() + stepCount * STEP_MS
+    const onDue = (): void => {
+      const lateUs = Math.round(Math.max(0, performance.now() - dueMs) * US_PER_MS)
+      for (const window of this.#windows) {
+        for (let step = 1; step < stepCount; step += 1) window.record(PUNCTUAL_US)
+        window.record(PUNCTUAL_US + lateUs)
+      }
+      const isBusy = performance.eventLoopUtilization(before).utilization >= BUSY_SHARE
+      this.#timer = this.#await(isBusy ? 1 : IDLE_STEP_COUNT)
+    }
+    return setTimeout(onDue, stepCount * STEP_MS).unref()
+  }
 }
