@@ -7,6 +7,7 @@ export const FAILED_SEEDS = {
   'all-views': [
     13, // a segment goes before the ends of its streams are saved
     73, // a segment goes before the positions are read
+    10_054, // the library adds a queue to a topic that a broker has
   ],
   'power-loss': [
     310, // the keys of a message span two index files

@@ -32,7 +32,8 @@ export function withRetention(
 }
 
 /**
- * Creates the topics that the library has written, with all their queues.
+ * Creates the topics that the library has written, with all their queues. A topic that exists keeps
+ * its number of queues, which an operator may have chosen.
  * @returns false for a store that is not the library's
  */
 export async function adoptLibraryTopics(
@@ -52,13 +53,18 @@ export async function adoptLibraryTopics(
   const found = store.tails.filter(({ nextQueueOffset }) => nextQueueOffset > 0)
   const counts = new Map<string, number>()
   for (const { topic, queueId } of [...listConsumeQueues(files, queuesPlace(store)), ...found]) {
-    if (topics.isSystem(topic) || topics.find(topic) !== undefined) continue
+    if (topics.isSystem(topic) || queueId < (topics.find(topic)?.config.readQueueNums ?? 0))
+      continue
     counts.set(topic, Math.max(counts.get(topic) ?? 0, queueId + 1))
   }
   for (const [topic, count] of counts) {
     const flaw = count > QUEUE_COUNT_MAX ? `it has ${count} queues` : flawOfTopicName(topic)
-    if (flaw === undefined) topics.put(topicConfig(topic, count))
-    else logger.warn(`a topic of the log library cannot be served: ${flaw}`)
+    if (flaw !== undefined) logger.warn(`a topic of the log library cannot be served: ${flaw}`)
+    else if (topics.find(topic) === undefined) topics.put(topicConfig(topic, count))
+    else {
+      const remedy = `agena admin updateTopic -t ${topic} -r ${count} -w ${count}`
+      logger.warn(`consumers do not get all queues that ${topic} has in the store: run ${remedy}`)
+    }
   }
   return true
 }

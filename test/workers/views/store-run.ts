@@ -7,6 +7,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { crc32 } from 'node:zlib'
 import { expect } from 'vitest'
 import { systemErrorCode } from '../../../engine/base/errors.ts'
+import { silentLogger } from '../../../engine/base/logger.ts'
 import { KIB } from '../../../engine/base/units.ts'
 import { segmentPath } from '../../../engine/file/store-layout.ts'
 import { RequestCode } from '../../../net/protocol/request-code.ts'
@@ -16,6 +17,7 @@ import { RunningStandalone } from '../../helpers/running-standalone.ts'
 import type { SeededRandom } from '../../helpers/seeded-random.ts'
 import type { SmallDisk } from '../../helpers/small-disk.ts'
 import { faultsOf } from '../../helpers/verified-store.ts'
+import { createTopic } from '../../net/grpc/broker-setup.ts'
 import {
   type Contents,
   contentsOf,
@@ -405,10 +407,15 @@ export class StoreRun implements AsyncDisposable {
   /** Compares what a broker on the same folder serves, and then calls `use`. */
   async #withBroker(use?: (broker: RunningStandalone) => Promise<void>): Promise<void> {
     const tier = this.#has('tier') ? { tier: join(this.#stage.folder, 'tier') } : {}
+    const warnings: string[] = []
+    const logger = { ...silentLogger, warn: (line: string) => void warnings.push(line) }
     await using broker = await RunningStandalone.start(
       { brokerName: BROKER_NAME, store: { ...this.#sizes, ...tier } },
-      { dataDirectory: this.#root },
+      { dataDirectory: this.#root, logger },
     )
+    for (const [, topic] of warnings.join().matchAll(/updateTopic -t (\w+) -r 4/g)) {
+      await createTopic(broker, 'NORMAL', { topic: topic!, attributes: '' })
+    }
     const served = this.#written.records.filter(({ topic }) => topic !== TOPICS[2])
     for (const [key, { topic, queueId }] of new Map(served.map((one) => [queueKey(one), one]))) {
       const found = await pulled(broker, topic, queueId)
