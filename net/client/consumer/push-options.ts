@@ -36,8 +36,8 @@ export interface ConsumeContext {
   /** Queue that the messages come from. */
   readonly queue: MessageQueue
   /** Delay after `'later'`: a level of the broker's table of delays. With 0 the broker chooses,
-   *  longer each time; with -1 the messages become dead letters at once. Not used with
-   *  `consumeMode: 'orderly'`. @default 0 */
+   *  longer each time; with -1 the messages become dead letters at once. Popped messages use
+   *  RocketMQ's default table. Not used with `consumeMode: 'orderly'`. @default 0 */
   delayLevel: number
   /** Pause of the queue after `'later'` with `consumeMode: 'orderly'`, 10 to 30000 milliseconds. At
    *  first it is -1, which means the consumer's `suspendMs`. */
