@@ -5,7 +5,7 @@
  *
  *   | used bytes | entry | entry | …
  *
- *   entry:  | unit count | openings | key length | key: "QUEUE/TOPIC" | zeros up to a multiple of 8 |
+ *   entry:  | unit count | openings | key length | key: "QUEUE/TOPIC" | zeros to a multiple of 8
  *             8 bytes      8 bytes    2 bytes
  *
  * Only reput writes, in this order: an entry, then the used bytes; the queue's units, then their

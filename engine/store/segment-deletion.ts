@@ -1,6 +1,6 @@
 /**
  * Moves the start of the log. The state at the new start, its summary, is durable before that: the
- * ends of the queues and the positions are saved here, with the store's reserve if the disk is full.
+ * ends of the queues and the positions are saved here, with the store's reserve on a full disk.
  * The event loop has saved the ends of the streams before (`stream/stream-ends.ts`).
  */
 import { dirname } from 'node:path'

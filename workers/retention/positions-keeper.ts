@@ -91,7 +91,7 @@ export function keepCopiedPositions(store: ThreadedStore, logger: Logger): () =>
       if (!hasPositions(store) || !isNeeded(endOffset)) return false
       if (store.log.obstacle === undefined || (isLoading && lastWarning === '')) return true
       warn(
-        `the disk needs free space: the log library's positions stay only in agena/${POSITIONS_FILE}`,
+        `the disk needs free space: the library's positions stay only in agena/${POSITIONS_FILE}`,
       )
       return false
     },

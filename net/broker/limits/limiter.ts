@@ -14,7 +14,6 @@ import {
   type RateLimitStatus,
   SEND_DELAY_MS_MAX,
 } from '../../protocol/rate-limit.ts'
-import type { SharedUsage } from './shared-usage.ts'
 import { TokenBucket } from './token-bucket.ts'
 
 const SECOND_MS = 1000
@@ -46,6 +45,11 @@ export class Turn {
 /** Gets the messages and bytes that a limit allows without a debt, at least. */
 type BalanceMirror = (messages: number, bytes: number) => void
 
+/** Is told of the traffic of this process. */
+interface Usage {
+  note(limiter: Limiter, messages: number, bytes: number): void
+}
+
 export class Limiter {
   limit!: RateLimit
   /** The remark of a rejection. */
@@ -58,7 +62,7 @@ export class Limiter {
   delayedCount = 0
   rejectedCount = 0
   readonly #line = new LinkedList<Turn>()
-  readonly #shared: Pick<SharedUsage, 'note'>
+  readonly #usage: Usage
   #mirror: BalanceMirror | undefined
   #timer: NodeJS.Timeout | undefined
   /** The number of the second of the last charge, its traffic, and that of the second before. */
@@ -66,8 +70,8 @@ export class Limiter {
   #current = { messages: 0, bytes: 0 }
   #previous = this.#current
 
-  constructor(limit: RateLimit, shared: Pick<SharedUsage, 'note'>) {
-    this.#shared = shared
+  constructor(limit: RateLimit, usage: Usage) {
+    this.#usage = usage
     this.configure(limit)
   }
 
@@ -104,7 +108,7 @@ export class Limiter {
     this.#enterSecond(nowMs)
     this.#current.messages += messageCount
     this.#current.bytes += byteCount
-    this.#shared.note(this, messageCount, byteCount)
+    this.#usage.note(this, messageCount, byteCount)
   }
 
   /** Takes tokens without counting the traffic. */

@@ -2,6 +2,7 @@
 import { cpSync } from 'node:fs'
 import { join } from 'node:path'
 import { Writable } from 'node:stream'
+import { callbackify } from 'node:util'
 import { expect, test, vi } from 'vitest'
 import { exportTopic, messagesOf } from '../../../net/cli/transfer/export-topic.ts'
 import { openReader, openStore } from '../../../workers/index.ts'
@@ -86,7 +87,7 @@ test('it fails when a later shard is trimmed while the first one is printed', as
   await later.appendBatch(orders(600))
   const slow = new Writable({
     highWaterMark: 1,
-    write: (_chunk, _encoding, done) => void later.trim({ before: Infinity }).then(() => done()),
+    write: (_chunk, _encoding, done) => callbackify(() => later.trim({ before: Infinity }))(done),
   })
   using _stdout = vi.spyOn(process, 'stdout', 'get').mockReturnValue(slow as never)
   await expect(exportTopic(requestOf(folder.path))).rejects.toMatchObject(GONE)

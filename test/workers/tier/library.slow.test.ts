@@ -179,10 +179,8 @@ describe('a lost disk', () => {
     await store.appendBatch(numbered('log', 0, 50).map((one) => ({ ...one, stream: 'a' })))
     await store.close()
     await using limited = await place.open({ diskFreeBytesMin: 2 ** 40 })
-    await until(async () => {
-      const [end] = await Promise.allSettled([limited.append(numbered('log', 0, 1)[0]!)])
-      return end.status === 'rejected' && end.reason.message.includes('named streams need')
-    })
+    const append = () => limited.append(numbered('log', 0, 1)[0]!).then(() => '', String)
+    await expect.poll(append).toContain('named streams need')
   })
 
   test('is not taken for a store while its restore is unfinished', async () => {

@@ -8,9 +8,9 @@
  *     responses  | response | response | response |      ──(written or safe)──▶  connection
  *
  * It stores and responds exactly as `SendAppender` does, and never rejects: whatever is unusual or
- * invalid is left to that, and so is a send beyond its rate limit. It keeps nothing about the shape of
- * earlier requests. A call ends at a topic, queue or permission that the code does not know, which
- * is then looked up for the next one.
+ * invalid is left to that, and so is a send beyond its rate limit. It keeps nothing about the shape
+ * of earlier requests. A call ends at a topic, queue or permission that the code does not know,
+ * which is then looked up for the next one.
  */
 import { assert } from '../../../../engine/base/assert.ts'
 import { I32_BYTES, KIB } from '../../../../engine/base/units.ts'
