@@ -3,7 +3,6 @@ import type { FileSystem } from '../file/file-system.ts'
 import { segmentPath } from '../file/store-layout.ts'
 import { BATCH_QUEUE_UNIT_BYTES, type BatchQueueUnit } from '../format/batch-queue-format.ts'
 import { findBatch } from './batch-search.ts'
-import { builtCountOf } from './built-counts.ts'
 import { type ConsumeQueueLocation, readBatch } from './consume-queue-files.ts'
 
 /** Index of a unit in its queue, and the queue offset of its first message. */
@@ -19,6 +18,8 @@ export class BatchQueue {
   readonly topicBytes: Buffer
   readonly queueId: number
   readonly location: ConsumeQueueLocation
+  /** @internal Its complete units; ask before they are read. Undefined outside of an open store. */
+  builtCount: () => number | undefined = () => undefined
   /** Position of the last read. A reader that continues there need not search the whole queue. */
   lastRead: BatchPlace = { unitIndex: 0, queueOffset: Number.POSITIVE_INFINITY }
   readonly #files: FileSystem
@@ -103,7 +104,7 @@ export class BatchQueue {
   }
 
   #findFrom(physicalOffset: number): BatchPlace | undefined {
-    const unitEnd = builtCountOf(this) ?? Number.POSITIVE_INFINITY
+    const unitEnd = this.builtCount() ?? Number.POSITIVE_INFINITY
     if (unitEnd === 0) return undefined
     const isBefore = (unit: BatchQueueUnit) => unit.physicalOffset < physicalOffset
     const unitIndex = findBatch(this.#files, this.location, isBefore, unitEnd)

@@ -140,19 +140,3 @@ export function queueOf(key: string): QueueKey {
   const at = key.indexOf('/')
   return { topic: key.slice(at + 1), queueId: Number(key.slice(0, at)) }
 }
-
-/** Not a member of the queues, because their types are public. */
-const watchers = new WeakMap<QueueKey, () => number>()
-
-/** Gives the reader of a queue in an open store its count, see {@link BuiltCounts.watch}. */
-export function setBuiltCount(reader: QueueKey, count: () => number): void {
-  watchers.set(reader, count)
-}
-
-/**
- * The number of complete units of a queue. Get it before the units are read. Undefined outside of
- * an open store.
- */
-export function builtCountOf(reader: QueueKey): number | undefined {
-  return watchers.get(reader)?.()
-}

@@ -9,7 +9,6 @@ import {
   readConsumeQueueUnit,
 } from '../format/consume-queue-format.ts'
 import type { ExtendedUnit } from '../format/extended-unit-format.ts'
-import { builtCountOf } from './built-counts.ts'
 import {
   type ConsumeQueueLocation,
   extendedDirectory,
@@ -25,6 +24,8 @@ export class ConsumeQueue {
   readonly topicBytes: Buffer
   readonly queueId: number
   readonly location: ConsumeQueueLocation
+  /** @internal Its complete units; ask before they are read. Undefined outside of an open store. */
+  builtCount: () => number | undefined = () => undefined
   readonly #files: FileSystem
   readonly #descriptors: DescriptorCache
   readonly #extended: ExtendedUnits | undefined
@@ -127,7 +128,7 @@ export class ConsumeQueue {
    * a queue without units.
    */
   findByPhysicalOffset(physicalOffset: number): number | undefined {
-    const unitEnd = builtCountOf(this)
+    const unitEnd = this.builtCount()
     if (unitEnd === 0) return undefined
     const unit = createConsumeQueueUnit()
     const isBefore = (bytes: Buffer) => {

@@ -7,7 +7,6 @@ import {
 } from '../format/batch-queue-format.ts'
 import type { ConsumeQueueUnit } from '../format/consume-queue-format.ts'
 import type { BatchPlace, BatchQueue } from '../queue/batch-queue.ts'
-import { builtCountOf } from '../queue/built-counts.ts'
 
 const COLD = -1
 
@@ -40,7 +39,7 @@ export class BatchUnits {
    */
   read(queue: BatchQueue, queueOffset: number, count: number, oldest: BatchPlace): number {
     this.#builtOffset = this.#reputOffset()
-    const unitEnd = builtCountOf(queue) ?? 0
+    const unitEnd = queue.builtCount() ?? 0
     const unitIndex = this.#search(queue, queueOffset, oldest, unitEnd)
     if (unitIndex < 0) return COLD
     const wanted = Math.min(count, this.#countMax, unitEnd - unitIndex)

@@ -9,7 +9,6 @@ import {
   unitPhysicalOffset,
   unitRecordBytes,
 } from '../format/consume-queue-format.ts'
-import { builtCountOf } from '../queue/built-counts.ts'
 import type { ConsumeQueue } from '../queue/consume-queue.ts'
 
 /** Number of units to read at once and cache: a page of memory. */
@@ -124,7 +123,7 @@ export class BuiltUnits {
     this.#firstIndex = 0
     page.firstOffset = queueOffset
     page.builtCount = 0
-    const completeCount = Math.min(count, (builtCountOf(queue) ?? 0) - queueOffset)
+    const completeCount = Math.min(count, (queue.builtCount() ?? 0) - queueOffset)
     if (completeCount <= 0) return 0
     const read = queue.readUnits(queueOffset, page.bytes, completeCount * CONSUME_QUEUE_UNIT_BYTES)
     if (read < 0) return read

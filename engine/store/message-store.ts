@@ -24,7 +24,7 @@ import type { ScannedRuns } from '../log/log-run.ts'
 import { LogSegment } from '../log/log-segment.ts'
 import { QueueTails } from '../log/queue-tail.ts'
 import { BatchQueue } from '../queue/batch-queue.ts'
-import { BuiltCounts, setBuiltCount } from '../queue/built-counts.ts'
+import { BuiltCounts } from '../queue/built-counts.ts'
 import { ConsumeQueue } from '../queue/consume-queue.ts'
 import {
   type ConsumeQueueLocation,
@@ -392,7 +392,7 @@ export class MessageStore {
 
   #watched<Queue extends ReadableQueue>(queue: Queue): Queue {
     const countInFiles = (): number => findUnitEnd(this.files, queue.location)
-    setBuiltCount(queue, this.builtCounts.watch(queue, countInFiles))
+    queue.builtCount = this.builtCounts.watch(queue, countInFiles)
     return queue
   }
 

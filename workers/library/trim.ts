@@ -11,7 +11,6 @@ import {
   isPreBlankUnit,
   readConsumeQueueUnit,
 } from '../../engine/format/consume-queue-format.ts'
-import { builtCountOf } from '../../engine/queue/built-counts.ts'
 import { findLastRecord, findUnit } from '../../engine/queue/consume-queue-files.ts'
 import type { PositionChanges, Positions } from '../retention/kept-positions.ts'
 import type { ThreadedStore } from '../store/threaded-store.ts'
@@ -196,7 +195,7 @@ function firstRecordFrom(store: ThreadedStore, name: QueueName, offset: number):
   const files = nodeFileSystem()
   const queue = store.readableQueue(name.topic, name.queueId)
   const { location } = queue
-  const count = builtCountOf(queue) ?? 0
+  const count = queue.builtCount() ?? 0
   const unit = createConsumeQueueUnit()
   const isBefore = (bytes: Buffer): boolean => {
     readConsumeQueueUnit(bytes, 0, unit)

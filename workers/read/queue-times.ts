@@ -1,6 +1,5 @@
 /** Turns times into queue offsets and back, in the local files and in history alike. */
 import { nodeFileSystem } from '../../engine/file/node-file-system.ts'
-import { builtCountOf } from '../../engine/queue/built-counts.ts'
 import { storeTimestampOf, type TimeBoundary } from '../../engine/queue/queue-time-search.ts'
 import type { ReadableQueue } from '../../engine/queue/readable-queue.ts'
 import type { ThreadedStore } from '../store/threaded-store.ts'
@@ -67,7 +66,7 @@ async function search(
   const reader = store.reads
   const { history, patience } = reader
   const inFiles = (minOffset: number): Promise<number> => {
-    const builtCount = builtCountOf(queue)
+    const builtCount = queue.builtCount()
     const local: BuiltTimeQuery = { ...query, topic, queueId, minOffset, builtCount }
     return store.queries.findByTime(local)
   }

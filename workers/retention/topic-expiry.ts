@@ -9,7 +9,6 @@
  * for one; {@link TopicExpiry.sweep} does the same for queues that nobody
  * reads. Nothing is saved: it all follows from the log and the clock.
  */
-import { builtCountOf } from '../../engine/queue/built-counts.ts'
 import type { ReadableQueue } from '../../engine/queue/readable-queue.ts'
 import { timestampIn } from '../../engine/queue/record-time.ts'
 import type { QueueRecords } from '../../engine/read/queue-records.ts'
@@ -90,7 +89,7 @@ export class TopicExpiry implements QueueExpiry {
     if (timestampIn(first.memory.bytes, first.start) >= untilMs) return false
     const edge = known.edges.get(queue)
     if (edge === undefined || Math.abs(untilMs - edge.untilMs) > VALID_MS) return true
-    return edge.exhaustedCount !== undefined && edge.exhaustedCount !== builtCountOf(queue)
+    return edge.exhaustedCount !== undefined && edge.exhaustedCount !== queue.builtCount()
   }
 
   async advance(queue: ReadableQueue): Promise<void> {
@@ -140,7 +139,7 @@ export class TopicExpiry implements QueueExpiry {
     const { lifetimeMs } = known
     const untilMs = store.log.clock() - lifetimeMs
     const endOffset = store.maxQueueOffset(topic, queueId)
-    const builtCount = builtCountOf(queue)
+    const builtCount = queue.builtCount()
     const minOffset = await this.firstFrom(queue, store.minQueueOffset(topic, queueId), untilMs)
     const oldestMs =
       (minOffset < endOffset && (await storeTimeAt(store, queue, minOffset))) || undefined

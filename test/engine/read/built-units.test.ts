@@ -8,7 +8,6 @@ import {
   createConsumeQueueUnit,
   writeConsumeQueueUnit,
 } from '../../../engine/format/consume-queue-format.ts'
-import { setBuiltCount } from '../../../engine/queue/built-counts.ts'
 import type { ConsumeQueue } from '../../../engine/queue/consume-queue.ts'
 import { BuiltUnits } from '../../../engine/read/built-units.ts'
 
@@ -23,7 +22,10 @@ class FilledQueue {
 
   constructor(writtenCount: number) {
     this.writtenCount = writtenCount
-    setBuiltCount(this, () => this.writtenCount)
+  }
+
+  builtCount(): number {
+    return this.writtenCount
   }
 
   readUnits(queueOffset: number, target: Buffer, lengthBytes: number): number {
