@@ -358,6 +358,7 @@ test('a queue that is lost while it restarts is not committed from here', async 
 
 test('a close frees a queue that is locked and not yet started', async () => {
   const consumer = await startOrderly({ onMessage: async () => 'success' })
+  await expect.poll(() => consumer.assigned).toHaveLength(3)
   const [isAsked, mayAnswer] = [deferred<void>(), deferred<void>()]
   const query = place.peer.handlerOf(RequestCode.QUERY_CONSUMER_OFFSET)!
   place.peer.on(RequestCode.QUERY_CONSUMER_OFFSET, async (...call) => {
