@@ -17,7 +17,6 @@ import type { Holds } from '../retention/holds.ts'
 import type { RetentionLoop } from '../retention/retention-loop.ts'
 import type { StoreStreams } from '../streams/store-streams.ts'
 import type { LogProgress } from '../threads/log-progress.ts'
-import { keepingSharedThreads } from '../threads/shared-job.ts'
 import { type SharedState, StopStage } from '../threads/shared-state.ts'
 import type { StoreListeners } from '../threads/store-listener.ts'
 
@@ -78,7 +77,7 @@ export class LiveCuts {
       ])
       await this.#store.streams?.whenIdle()
       const plan = await steps.plan()
-      if (plan !== undefined) await keepingSharedThreads(() => this.#run(plan, steps))
+      if (plan !== undefined) await this.#run(plan, steps)
     } finally {
       endHold()
     }

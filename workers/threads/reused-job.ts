@@ -1,18 +1,8 @@
-/**
- * The threads of a closed store wait for the next one. Starting them is most of the cost of opening
- * a store, and a member of an elected group reopens its store at each demotion. Also, koffi never
- * frees its stack and heap when a thread ends, which leaks three mappings.
- */
 import { EventEmitter } from 'node:events'
 import { MessageChannel, type MessagePort, type Worker } from 'node:worker_threads'
+import { keepThread, takeThread } from './idle-threads.ts'
 import type { FromThread, FromWorker, JobLaunch, JobStart } from './messages.ts'
 import { startJobThread } from './start-job-thread.ts'
-
-/** A thread without a job ends after this time. */
-const IDLE_MS = 60_000
-
-/** Threads without a job, with the kind of job that they do. */
-const idleThreads = new Map<Worker, { readonly name: string; readonly timer: NodeJS.Timeout }>()
 
 /**
  * A store's job that has a thread to itself, which outlives it unless the job fails. It has the
@@ -27,7 +17,7 @@ export class ReusedJob extends EventEmitter {
   constructor({ name, setup, transferList }: JobLaunch) {
     super()
     const { port1, port2 } = new MessageChannel()
-    const worker = takeThread(name)
+    const worker = takeThread(name, startJobThread)
     this.#port = port1
     this.#worker = worker
     worker.ref()
@@ -80,31 +70,4 @@ function whenIdleOrEnded(worker: Worker, onError: (error: Error) => void): Promi
     }
     worker.on('message', onMessage).on('error', onError).on('exit', end)
   })
-}
-
-function takeThread(name: string): Worker {
-  const [idle] = [...idleThreads].find(([, thread]) => thread.name === name) ?? []
-  if (idle !== undefined) {
-    forgetThread(idle)
-    return idle
-  }
-  const worker = startJobThread(name)
-  for (const event of ['error', 'exit']) worker.on(event, () => forgetThread(worker))
-  return worker
-}
-
-function keepThread(name: string, worker: Worker): void {
-  // A thread that has ended has no id.
-  if (worker.threadId < 0) return
-  const end = (): void => {
-    forgetThread(worker)
-    void worker.terminate()
-  }
-  worker.unref()
-  idleThreads.set(worker, { name, timer: setTimeout(end, IDLE_MS).unref() })
-}
-
-function forgetThread(worker: Worker): void {
-  clearTimeout(idleThreads.get(worker)?.timer)
-  idleThreads.delete(worker)
 }

@@ -4,17 +4,21 @@
  */
 import { EventEmitter } from 'node:events'
 import { MessageChannel, type MessagePort, type Worker } from 'node:worker_threads'
-import type { JobLaunch, JobStart } from './messages.ts'
+import { keepThread, takeThread } from './idle-threads.ts'
+import type { FromWorker, JobLaunch, JobStart } from './messages.ts'
 import { startJobThread } from './start-job-thread.ts'
 
 interface SharedThread {
   readonly worker: Worker
   readonly jobs: Set<SharedJob>
+  /** False once a job has failed in it. */
+  mayBeKept: boolean
+  readonly onError: (error: Error) => void
 }
 
 const threads = new Map<string, SharedThread>()
 
-/** Whether a small store of this process has started the threads. */
+/** Whether a small store of this process uses the threads. */
 export function hasSharedThreads(): boolean {
   return threads.size > 0
 }
@@ -27,16 +31,19 @@ export class SharedJob extends EventEmitter {
   constructor({ name, setup, transferList }: JobLaunch) {
     super()
     const { port1, port2 } = new MessageChannel()
-    const thread = threads.get(name) ?? startThread(name)
+    const thread = threads.get(name) ?? joinThread(name)
     this.#port = port1
     this.#ended = new Promise((resolve) => port1.once('close', resolve))
     thread.jobs.add(this)
     const start: JobStart = { setup, port: port2, isAlone: false }
     thread.worker.postMessage(start, [port2, ...transferList])
-    port1.on('message', (message) => this.emit('message', message))
+    port1.on('message', (message: FromWorker) => {
+      if (message.kind === 'failed') thread.mayBeKept = false
+      this.emit('message', message)
+    })
     port1.once('close', () => {
       thread.jobs.delete(this)
-      endIdleThreads()
+      if (thread.jobs.size === 0) leaveThread(name, thread)
       this.emit('exit', 0)
     })
   }
@@ -55,36 +62,23 @@ export class SharedJob extends EventEmitter {
   }
 }
 
-let keeperCount = 0
-
-/** Keeps the threads while a store stops its jobs and starts them again. */
-export async function keepingSharedThreads(restart: () => Promise<void>): Promise<void> {
-  keeperCount += 1
-  try {
-    await restart()
-  } finally {
-    keeperCount -= 1
-    endIdleThreads()
-  }
-}
-
-function endIdleThreads(): void {
-  if (keeperCount > 0) return
-  for (const [name, thread] of threads) if (thread.jobs.size === 0) endThread(name, thread)
-}
-
-function startThread(name: string): SharedThread {
-  const thread = { worker: startJobThread(name), jobs: new Set<SharedJob>() }
-  thread.worker.on('error', (error) => {
-    endThread(name, thread)
+function joinThread(name: string): SharedThread {
+  const worker = takeThread(name, startJobThread)
+  const onError = (error: Error): void => {
+    thread.mayBeKept = false
+    leaveThread(name, thread)
     for (const job of thread.jobs) job.emit('error', error)
-  })
+  }
+  const thread = { worker, jobs: new Set<SharedJob>(), mayBeKept: true, onError }
+  worker.on('error', onError)
   threads.set(name, thread)
   return thread
 }
 
-function endThread(name: string, thread: SharedThread): void {
+function leaveThread(name: string, thread: SharedThread): void {
   if (threads.get(name) !== thread) return
   threads.delete(name)
-  void thread.worker.terminate()
+  thread.worker.off('error', thread.onError)
+  if (thread.mayBeKept) keepThread(name, thread.worker)
+  else void thread.worker.terminate()
 }

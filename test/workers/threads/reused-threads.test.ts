@@ -5,6 +5,7 @@ import { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { SMALL_STORE } from '../../helpers/running-standalone.ts'
 import { temporaryFolder } from '../../helpers/temporary-folder.ts'
 import { until } from '../../helpers/until.ts'
+import { evicted, numbered, numbersOf, tieredPlace } from '../tier/tiered-store.ts'
 
 /** Opens a store, and finds the threads that get its jobs. */
 async function open(directory: string): Promise<[ThreadedStore, Worker[]]> {
@@ -23,6 +24,23 @@ test('reopening a store starts no thread', async () => {
   for (let count = 0; count < 12; count += 1) await (await open(folder.path))[0].close()
   process.off('worker', onThread)
   expect(onThread).not.toHaveBeenCalled()
+})
+
+test('nor does a small store with a tier', async () => {
+  using place = tieredPlace()
+  const use = async () => {
+    await using store = await place.open()
+    await store.appendBatch(numbered('log', 0, 100))
+    await evicted(store)
+    await numbersOf(store.scan({ topic: 'log', to: 1 }))
+  }
+  await use()
+  const onThread = vi.fn<() => void>()
+  process.on('worker', onThread)
+  for (let count = 0; count < 3; count += 1) await use()
+  process.off('worker', onThread)
+  // A tier's thread that is slow to end its calls is not kept.
+  expect(onThread.mock.calls.length).toBeLessThan(6)
 })
 
 test('open stores have different threads, and a destroyed one ends only its own', async () => {
