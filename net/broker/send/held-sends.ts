@@ -27,6 +27,8 @@ export class HeldSends {
   readonly #parts: HeldSendsParts
   /** The one that has waited longest is first. */
   #senders = new Map<Peer, HeldSender>()
+  /** The peer whose sends {@link retryAll} is trying. */
+  #retried: Peer | undefined
   #timer: NodeJS.Timeout | undefined
 
   constructor(parts: HeldSendsParts) {
@@ -61,8 +63,9 @@ export class HeldSends {
     const state = connectionState(peer)
     const { brokerFastFailureEnable, waitTimeInSendQueueMs } = config
     // The time starts again for a connection that was refused and then sent nothing for a while.
-    const isNew = state.heldSinceMs === 0 || nowMs - state.heldNotedMs > waitTimeInSendQueueMs
-    if (isNew) state.heldSinceMs = nowMs
+    // A late retry is no such silence: an overloaded broker would never refuse anything.
+    const wasSilent = peer !== this.#retried && nowMs - state.heldNotedMs > waitTimeInSendQueueMs
+    if (state.heldSinceMs === 0 || wasSilent) state.heldSinceMs = nowMs
     state.heldNotedMs = nowMs
     const waitedMs = Math.floor(nowMs - state.heldSinceMs)
     if (!brokerFastFailureEnable || waitedMs < waitTimeInSendQueueMs) return
@@ -77,9 +80,13 @@ export class HeldSends {
 
   /** Tries all sends again. Those that still have to wait are held again. */
   retryAll(): void {
-    const held = [...this.#senders.values()]
+    const held = [...this.#senders]
     this.#senders.clear()
-    for (const sender of held) sender.retryHeld()
+    for (const [peer, sender] of held) {
+      this.#retried = peer
+      sender.retryHeld()
+    }
+    this.#retried = undefined
     if (this.#senders.size > 1) this.#sort()
   }
 

@@ -75,6 +75,16 @@ test('one that was refused waits anew after a send was taken, or after a silence
   expect(attempt()).toBe('held')
 })
 
+test('a send is refused also when each retry comes later than the time that is set', () => {
+  const { connection, attempt } = connectionOf('a')
+  attempt()
+  const nowMs = performance.now()
+  using _clock = vi.spyOn(performance, 'now').mockReturnValue(nowMs + 2 * WAIT_MS)
+  held.retryAll()
+  expect(held.count).toBe(0)
+  expect(connectionState(connection).heldSinceMs).toBe(nowMs)
+})
+
 test('who has waited longest is tried first', () => {
   const [first, second] = [connectionOf('a'), connectionOf('b')]
   first.attempt()
