@@ -2,10 +2,12 @@
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { MIB } from '../../engine/base/units.ts'
-import { decodeManifest, MANIFEST_KEY, type Manifest } from '../../engine/tier/manifest.ts'
+import type { Manifest } from '../../engine/tier/manifest.ts'
 import type { BenchReport } from '../../net/cli/load/bench-report.ts'
 import { whileFalling } from '../../net/cli/load/catch-up.ts'
 import type { S3Server } from '../../scripts/s3/s3-server.ts'
+import { openObjects } from '../../workers/tier/objects/open-objects.ts'
+import { SharedManifest } from '../../workers/tier/shared-manifest.ts'
 import { runBench, UNTIMED } from '../versus/loads/bench-command.ts'
 import { flagsOf } from '../versus/row.ts'
 import { startAgena } from '../versus/sides/agena.ts'
@@ -60,7 +62,8 @@ export function objectPath({ bucket }: S3Server, key: string): string {
 }
 
 export async function manifestOf(server: S3Server): Promise<Manifest> {
-  return decodeManifest(Buffer.from(await server.request('GET', objectPath(server, MANIFEST_KEY))))!
+  const objects = openObjects(server.access(`bench/${brokerName}`))
+  return (await new SharedManifest(objects).load().finally(() => objects.close()))!
 }
 
 /** Start of the oldest local segment. */

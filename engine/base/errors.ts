@@ -155,6 +155,11 @@ export type StoreErrorCode =
   /** Another broker uploads to the tier, or has replaced this one. Stop one of the two. */
   | 'STORE_TIER_FENCED'
   /**
+   * The server of the bucket does not honour conditional writes, so two brokers could overwrite
+   * each other's uploads. Use another server or bucket.
+   */
+  | 'STORE_TIER_UNSUPPORTED'
+  /**
    * An object of the tier is missing, or does not match its checksum. Check the mount, run `agena
    * store tier verify`, and replace the object with an intact copy.
    */

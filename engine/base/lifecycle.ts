@@ -54,6 +54,11 @@ export abstract class Lifecycle implements Closable, AsyncDisposable {
     return this.close()
   }
 
+  /** @internal Destroys this by itself. {@link closed} has the reason, not a later error. */
+  protected fail(reason: Error): void {
+    void Promise.allSettled([this.destroy(reason)])
+  }
+
   /** Closes `child` together with this. */
   protected attach<T extends Closable>(child: T): T {
     assert(this.#status === 'opening' || this.#status === 'open', 'attached to a closed owner')
@@ -79,13 +84,21 @@ export abstract class Lifecycle implements Closable, AsyncDisposable {
     try {
       await own()
     } finally {
-      await this.#closeChildren()
-      this.#status = 'closed'
-      this.#resolveClosed(this.#reason)
+      await this.#closeChildren().finally(() => {
+        this.#status = 'closed'
+        this.#resolveClosed(this.#reason)
+      })
     }
   }
 
+  /** One that fails does not keep the others open. */
   async #closeChildren(): Promise<void> {
-    for (const child of this.#children.splice(0).reverse()) await child.close()
+    const child = this.#children.pop()
+    if (child === undefined) return
+    try {
+      await child.close()
+    } finally {
+      await this.#closeChildren()
+    }
   }
 }

@@ -253,10 +253,33 @@ export interface StoreOptions {
    */
   readonly tierSecretKey?: string | undefined
   /**
+   * Source of the credentials: `keys` for the two above, or `aws` for AWS's provider package, which
+   * also knows roles and profiles.
+   * @default 'keys'
+   */
+  readonly tierCredentials?: 'keys' | 'aws' | undefined
+  /**
+   * Where a URL has the bucket's name: in its `path` or its `host`. `auto` follows the endpoint.
+   * @default 'auto'
+   */
+  readonly tierAddressing?: 'auto' | 'path' | 'host' | undefined
+  /**
+   * How long a first start, a restore or a stop repeats requests that fail, in milliseconds.
+   * @default 20_000
+   */
+  readonly tierTimeoutMs?: number | undefined
+  /**
    * Time to keep a segment in the tier after its last message, in milliseconds, if segments expire.
+   * Unless it is set, a longer time that the tier has stored applies.
    * @default 7_776_000_000, 90 days (RocketMQ `tieredStoreFileReservedTime`)
    */
   readonly tierReservedMs?: number | undefined
+  /**
+   * Time for which earlier states of the tier can be fetched, in milliseconds. Objects are deleted
+   * only after it. Unless it is set, a longer time that the tier has stored applies.
+   * @default 86_400_000, one day
+   */
+  readonly tierGraceMs?: number | undefined
   /**
    * Uploaded segments leave the local disk when the log there is larger than this, in bytes. With
    * 0, they leave it only by age and disk usage.
@@ -279,6 +302,12 @@ export interface StoreOptions {
    * @default false
    */
   readonly tierTakeOver?: boolean | undefined
+  /**
+   * For a trial restore: the store is restored and reads its history, but never writes to the tier.
+   * The tier's own store may be running.
+   * @default false
+   */
+  readonly tierReadOnly?: boolean | undefined
 }
 
 /** {@link StoreOptions} with every option present and checked. */
@@ -287,7 +316,11 @@ export type StoreConfig = {
 } & {
   /** Whether the segment length was set explicitly. */
   readonly isSegmentBytesGiven: boolean
+  /** @internal Only a time that was set explicitly shortens the one that a tier has stored. */
+  readonly givenTierTimes: readonly string[]
 }
+
+const TIER_TIMES = ['tierReservedMs', 'tierGraceMs'] as const
 
 const DAY_MS = 86_400_000
 const YEAR_DAYS = 365
@@ -338,12 +371,17 @@ export const STORE_DEFAULTS = Object.freeze({
   tierRegion: '',
   tierAccessKey: '',
   tierSecretKey: '',
+  tierCredentials: 'keys',
+  tierAddressing: 'auto',
+  tierTimeoutMs: 20_000,
   tierReservedMs: 90 * DAY_MS,
+  tierGraceMs: DAY_MS,
   tierLocalBytesMax: 0,
   tierIntervalMs: 10_000,
   tierUploadBytesPerSecond: 0,
   tierCacheBytes: 128 * MIB,
   tierTakeOver: false,
+  tierReadOnly: false,
 }) satisfies Readonly<Required<StoreOptions>>
 
 /** Options that can be changed while the store is open, see {@link changeStoreConfig}. */
@@ -372,7 +410,10 @@ export const LIVE_STORE_OPTIONS: ReadonlySet<keyof StoreOptions> = new Set([
   'cleanResourceIntervalMs',
   'deleteSegmentIntervalMs',
   'releaseSegmentMs',
+  'tierAccessKey',
+  'tierSecretKey',
   'tierReservedMs',
+  'tierGraceMs',
   'tierLocalBytesMax',
   'tierIntervalMs',
   'tierUploadBytesPerSecond',
@@ -407,6 +448,8 @@ export const STORE_BOUNDS = {
   deleteSegmentIntervalMs: [0, 3_600_000],
   releaseSegmentMs: [0, 3_600_000],
   tierReservedMs: [0, 100 * YEAR_DAYS * DAY_MS],
+  tierGraceMs: [0, 100 * YEAR_DAYS * DAY_MS],
+  tierTimeoutMs: [0, 3_600_000],
   tierLocalBytesMax: [0, Number.MAX_SAFE_INTEGER],
   tierIntervalMs: [10, 3_600_000],
   tierUploadBytesPerSecond: [0, 64 * GIB],
@@ -420,9 +463,11 @@ const CHOICES = {
   mapping: ['shared', 'mmap-io'],
   whenFull: ['refuse', 'drop-oldest'],
   onCorruption: ['refuse', 'cut'],
+  tierCredentials: ['keys', 'aws'],
+  tierAddressing: ['auto', 'path', 'host'],
 } as const
 
-const FLAGS = ['index', 'expire', 'cleanFileForcibly', 'tierTakeOver'] as const
+const FLAGS = ['index', 'expire', 'cleanFileForcibly', 'tierTakeOver', 'tierReadOnly'] as const
 const TEXTS = ['tier', 'tierEndpoint', 'tierRegion', 'tierAccessKey', 'tierSecretKey'] as const
 
 /**
@@ -458,10 +503,11 @@ export function parseStoreOptions(options: StoreOptions = {}): StoreConfig {
   checkLogDirectories(merged)
   new DelayLevels(merged.delayLevels)
   return Object.freeze({
-    ...(merged as Omit<StoreConfig, 'isSegmentBytesGiven'>),
+    ...(merged as Omit<StoreConfig, 'isSegmentBytesGiven' | 'givenTierTimes'>),
     consumeQueueFileBytes: alignUp(merged.consumeQueueFileBytes!, CONSUME_QUEUE_UNIT_BYTES),
     batchQueueFileBytes: alignUp(merged.batchQueueFileBytes!, BATCH_QUEUE_UNIT_BYTES),
     isSegmentBytesGiven: options.segmentBytes !== undefined,
+    givenTierTimes: TIER_TIMES.filter((name) => options[name] !== undefined),
   })
 }
 
@@ -476,12 +522,15 @@ export function withDefaults(options: StoreOptions, defaults: StoreOptions): Sto
  * @throws {StoreError} `STORE_OPTION_INVALID`, also for an option that is only read at the start
  */
 export function changeStoreConfig(config: StoreConfig, changes: StoreOptions): StoreConfig {
-  const { isSegmentBytesGiven, ...options } = config
+  const { isSegmentBytesGiven, givenTierTimes: before, ...options } = config
   for (const name of Object.keys(changes) as (keyof StoreOptions)[]) {
     if (!LIVE_STORE_OPTIONS.has(name)) throw invalid(`${name} can only be set at the start`)
   }
   const changed = parseStoreOptions({ ...options, ...changes })
-  return Object.freeze({ ...changed, isSegmentBytesGiven })
+  const givenTierTimes = TIER_TIMES.filter((name) =>
+    name in changes ? changes[name] !== undefined : before.includes(name),
+  )
+  return Object.freeze({ ...changed, isSegmentBytesGiven, givenTierTimes })
 }
 
 function checkLogDirectories(options: LogFolderOptions): void {

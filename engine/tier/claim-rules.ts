@@ -7,11 +7,12 @@ export type Claimant = Omit<TierWriter, 'term' | 'token'>
 export type ClaimFacts = {
   /**
    * - `writer`: the same store in the same place, whose lock shows that its last run has ended.
-   * - `elected`, `deposed`: of a later or earlier epoch. A restore deposes the original too.
+   * - `elected`, `deposed`: of a later or earlier epoch.
    * - `copy`: the writer's store after a move, a restore or a repair.
+   * - `original`: the store from which the writer was restored.
    * - `replica`: another store, promoted by hand.
    */
-  readonly claimant: 'writer' | 'elected' | 'copy' | 'replica' | 'deposed'
+  readonly claimant: 'writer' | 'elected' | 'copy' | 'original' | 'replica' | 'deposed'
   /** How much of the tier the claimant's log has. */
   readonly shared: 'all' | 'sealed' | 'some' | 'none'
 }
@@ -21,7 +22,7 @@ export type ClaimDecision = 'claim' | 'claim-after-lease' | 'fenced' | 'behind' 
 
 export const CLAIMS = new DecisionTable<ClaimFacts, ClaimDecision>(
   {
-    claimant: ['writer', 'elected', 'copy', 'replica', 'deposed'],
+    claimant: ['writer', 'elected', 'copy', 'original', 'replica', 'deposed'],
     shared: ['all', 'sealed', 'some', 'none'],
   },
   [
@@ -30,6 +31,16 @@ export const CLAIMS = new DecisionTable<ClaimFacts, ClaimDecision>(
       name: 'a deposed writer stays out',
       when: { claimant: 'deposed', shared: ['all', 'sealed', 'some'] },
       decision: 'fenced',
+    },
+    {
+      name: 'so does an original whose restored copy has added messages',
+      when: { claimant: 'original', shared: ['sealed', 'some'] },
+      decision: 'fenced',
+    },
+    {
+      name: 'a restore that has added nothing was a trial, once it has stopped',
+      when: { claimant: 'original', shared: 'all' },
+      decision: 'claim-after-lease',
     },
     {
       name: 'sealed segments may be the only copy of their messages',
@@ -73,7 +84,7 @@ function relationOf(claimant: Claimant, writer: TierWriter): ClaimFacts['claiman
   if (writer.epoch > 0 && claimant.epoch > writer.epoch) return 'elected'
   if (claimant.storeId !== writer.storeId)
     return claimant.epoch < writer.epoch ? 'deposed' : 'replica'
-  if (claimant.generation < writer.generation) return 'deposed'
+  if (claimant.generation < writer.generation) return 'original'
   const isSame = claimant.generation === writer.generation && claimant.place === writer.place
   return isSame ? 'writer' : 'copy'
 }

@@ -1,26 +1,31 @@
 /**
- * The manifest names all that a tier has. It is the only object that is ever replaced, so an upload
- * counts from the moment at which the manifest names it.
+ * A manifest names all that a tier has at one time, and the one with the highest number counts. An
+ * upload counts from the moment at which a manifest names it.
  *
- *   manifest.json                       JSON, with a CRC-32 of the text before `,"crc"`
+ *   manifests/00000000000000000042      gzip of JSON, with a CRC-32 of the text before `,"crc"`
  *   log/00000000001073741824.7-12       a sealed segment, byte for byte
  *   queues/00000000001073741824.7-12    its units, see queue-object.ts
  *   tail/00000000002147483648.7-15      a part of the unfinished segment
  *   tables/decisions.7-13               topics, groups and users, see saved-tables.ts
  *   tables/progress.7-14                offsets, and how far the timer has come
- *   lease/7                             renewed while the writer runs
+ *   lease/7                             exists while the writer runs
+ *   manifest.json                       says the format; in format 1, it is the only manifest
  *
  * `7-12` is an id: the writer's term, and a serial number. No key is used twice, so neither a
- * deposed writer nor a late request can change an object that the manifest names.
+ * deposed writer nor a late request can change an object that a manifest names.
  */
 import { crc32 } from 'node:zlib'
 import { StoreError } from '../base/errors.ts'
 import { segmentName } from '../format/segment-name.ts'
 import type { QueueKey } from '../queue/built-counts.ts'
 import type { ClockSteps } from '../queue/clock-steps.ts'
+import type { StoreConfig } from '../store/store-options.ts'
 
-export const MANIFEST_KEY = 'manifest.json'
-export const MANIFEST_FORMAT = 1
+export const FORMAT_KEY = 'manifest.json'
+export const MANIFEST_FOLDER = 'manifests/'
+export const MANIFEST_FORMAT = 2
+/** A release that knows only format 1 rejects it, and can no longer replace its own manifest. */
+export const FORMAT_MARK = withChecksum({ format: MANIFEST_FORMAT })
 export const OBJECT_FOLDERS = ['log/', 'queues/', 'tail/', 'tables/', 'lease/'] as const
 
 /** A record's offset, and the CRC-32 of its head. Logs that share one agree up to there. */
@@ -102,8 +107,19 @@ export interface Moment {
   readonly isReplicated: boolean
 }
 
+/** How long the tier keeps segments, and earlier states. */
+export type TierTimes = Pick<StoreConfig, 'tierReservedMs' | 'tierGraceMs'>
+
 export interface Manifest {
   readonly format: number
+  /** 0 in format 1. */
+  readonly number: number
+  /** The last one that the writer had used. No later manifest adds an object up to it. */
+  readonly serial: number
+  /** Undefined in format 1. */
+  readonly times?: TierTimes | undefined
+  /** In a store's copy: it lacks what the tier's manifest of this number names, but has lost. */
+  readonly isSalvaged?: boolean | undefined
   /** Of the store that began the tier. Its replicas and restored copies inherit the tier. */
   readonly storeId: string
   readonly writer: TierWriter
@@ -115,6 +131,9 @@ export interface Manifest {
   /** Never newer than the log, so that nothing is skipped after a restore. */
   readonly progress?: (SavedTables & Moment) | undefined
 }
+
+/** A manifest that has no place among the others yet. */
+export type ManifestDraft = Omit<Manifest, 'format' | 'number' | 'serial'>
 
 export function emptyHistory(startOffset: number, segmentBytes: number): History {
   const nothing = { segments: [], queues: [], deletions: [], clockSteps: [] }
@@ -144,34 +163,64 @@ export function pieceKey(
   return `${folder}/${segmentName(startOffset)}.${id}`
 }
 
+/** Of the part of the log that an object belongs to; infinite for tables. */
+export function startOffsetOf(key: string): number {
+  return Number(/\/(\d{20})\./.exec(key)?.[1] ?? Number.POSITIVE_INFINITY)
+}
+
 export function tablesKey(kind: 'decisions' | 'progress', { id }: Pick<SavedTables, 'id'>): string {
   return `tables/${kind}.${id}`
+}
+
+export function manifestKey(number: number): string {
+  return MANIFEST_FOLDER + segmentName(number)
+}
+
+/** The times that apply: only an explicit setting shortens what the tier has stored. */
+export function timesOf(config: StoreConfig, stored: TierTimes | undefined): TierTimes {
+  const timeOf = (name: keyof TierTimes): number =>
+    Math.max(config[name], config.givenTierTimes.includes(name) ? 0 : (stored?.[name] ?? 0))
+  return { tierReservedMs: timeOf('tierReservedMs'), tierGraceMs: timeOf('tierGraceMs') }
 }
 
 export function leaseKey(term: number): string {
   return `lease/${term}`
 }
 
-/** The term in which an object was written; infinite for one that is not a tier's. */
-export function termOf(key: string): number {
-  const [, ofLease, ofOther] =
-    /^(?:lease\/(\d+)|\w+\/(?:\d{20}|decisions|progress)\.(\d+)-\d+)$/.exec(key) ?? []
-  return Number(ofLease ?? ofOther ?? Number.POSITIVE_INFINITY)
+/** When an object was written. The term is infinite for one that is not a tier's. */
+export function idOf(key: string): { readonly term: number; readonly serial: number } {
+  const [, ofLease, term = ofLease, serial = 0] =
+    /^(?:lease\/(\d+)|\w+\/(?:\d{20}|decisions|progress)\.(\d+)-(\d+))$/.exec(key) ?? []
+  return { term: Number(term ?? Number.POSITIVE_INFINITY), serial: Number(serial) }
 }
 
-/** Every object that a manifest names. */
-export function keysOf({ writer, history, tail, decisions, progress }: Manifest): Set<string> {
-  return new Set([
-    leaseKey(writer.term),
-    ...history.segments.flatMap((one) => [pieceKey('log', one), pieceKey('queues', one)]),
-    ...tail.map((piece) => pieceKey('tail', piece)),
-    ...(decisions === undefined ? [] : [tablesKey('decisions', decisions)]),
-    ...(progress === undefined ? [] : [tablesKey('progress', progress)]),
-  ])
+/** Whether an object was written before a manifest, or by a writer that this one has deposed. */
+export function precedes(key: string, manifest: Pick<Manifest, 'writer' | 'serial'>): boolean {
+  const { term, serial } = idOf(key)
+  return term === manifest.writer.term ? serial <= manifest.serial : term < manifest.writer.term
+}
+
+/** Every object that a manifest names, with its size in bytes; it has none for tables. */
+export function objectsOf(manifest: ManifestDraft): Map<string, number | undefined> {
+  const { history, tail, decisions, progress } = manifest
+  const objects = new Map<string, number | undefined>()
+  for (const segment of history.segments) {
+    objects.set(pieceKey('log', segment), segment.endOffset - segment.startOffset)
+    objects.set(pieceKey('queues', segment), segment.unitBytes + segment.tableBytes)
+  }
+  for (const piece of tail)
+    objects.set(pieceKey('tail', piece), piece.endOffset - piece.startOffset)
+  if (decisions !== undefined) objects.set(tablesKey('decisions', decisions), undefined)
+  if (progress !== undefined) objects.set(tablesKey('progress', progress), undefined)
+  return objects
 }
 
 export function encodeManifest(manifest: Manifest): Buffer {
-  const fields = JSON.stringify(manifest).slice(0, -1)
+  return withChecksum(manifest)
+}
+
+function withChecksum(value: object): Buffer {
+  const fields = JSON.stringify(value).slice(0, -1)
   return Buffer.from(`${fields},"crc":${crc32(fields)}}\n`)
 }
 
@@ -184,12 +233,23 @@ export function decodeManifest(bytes: Buffer): Manifest | undefined {
   if (bytes.toString('latin1', fields.length) !== `,"crc":${crc32(fields)}}\n`) return undefined
   const manifest = JSON.parse(`${fields.toString()}}`) as Manifest
   if (manifest.format === MANIFEST_FORMAT) return manifest
+  if (manifest.format === 1) return { ...manifest, number: 0, serial: 0 }
   const message = `the tier has format ${manifest.format}, which needs a later release`
   throw new StoreError('STORE_FORM_UNSUPPORTED', message)
 }
 
+/** An object that a manifest names is missing or corrupt. */
+export class LostObject extends StoreError {
+  readonly key: string
+
+  constructor(key: string, fault: 'missing' | 'corrupt', cause?: unknown) {
+    super('STORE_TIER_CORRUPT', `${key} of the tier is ${fault}`, { cause })
+    this.key = key
+  }
+}
+
 export function corruptObject(key: string, cause?: unknown): StoreError {
-  return new StoreError('STORE_TIER_CORRUPT', `${key} of the tier is corrupt`, { cause })
+  return new LostObject(key, 'corrupt', cause)
 }
 
 /** It has just expired, or the manifest at hand is old. Either way, a later read gets further. */

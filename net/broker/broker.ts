@@ -87,7 +87,7 @@ export class Broker extends Lifecycle {
     this.#roles = new RoleMachine(config, {
       logger: extras.logger ?? silentLogger,
       open: (present, links) => this.#openInstance(present, links),
-      onFailure: (error) => void this.destroy(error),
+      onFailure: (error) => this.fail(error),
     })
   }
 

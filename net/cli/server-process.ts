@@ -13,8 +13,10 @@ import { describeError } from '../../engine/base/errors.ts'
 import type { Closable, Lifecycle } from '../../engine/base/lifecycle.ts'
 import { isLogJson, stderrLogger } from '../../engine/base/logger.ts'
 import { AGENA_VERSION } from '../../engine/base/version.ts'
+import { STORE_DEFAULTS, type StoreOptions } from '../../engine/store/store-options.ts'
 import { type HealthCheck, STARTING, STOPPING } from '../protocol/health.ts'
 import { EXIT_FAILURE, EXIT_INTERRUPTED } from './exit-codes.ts'
+import { reportFailure } from './failure.ts'
 import { HangUps } from './hang-ups.ts'
 import type { ProbeArguments } from './health/probe-arguments.ts'
 import type { Probes } from './health/probes.ts'
@@ -37,8 +39,8 @@ export interface ServerProcess {
   /** Opens a client of the server after the ready line, which must not wait for it.
    *  @default nothing */
   readonly openBeside?: () => Promise<Beside | undefined>
-  /** Whether its stop includes an upload. @default false */
-  readonly hasTier?: boolean
+  /** Its stop takes longer with a tier. */
+  readonly store?: StoreOptions
 }
 
 export interface CheckedServer {
@@ -61,8 +63,6 @@ const LOOPBACK = '127.0.0.1'
 const DRAIN_MS_MAX = 3500
 /** Longest time to stop: after it, the process ends at once, which a store survives. */
 const STOP_MS_MAX = 4700
-/** Both are longer by the time for which a store uploads to its tier when it closes. */
-const LAST_UPLOAD_MS_MAX = 20_000
 
 /**
  * Starts a server, prints the ready line, and stops the server at a signal.
@@ -165,14 +165,18 @@ function endedByItself(reason: Error | undefined): never {
 
 /** Lets work in progress finish, but not for long, and ends the process. */
 export async function stopServer(
-  { server, hasTier }: Pick<ServerProcess, 'server' | 'hasTier'>,
+  { server, store = {} }: Pick<ServerProcess, 'server' | 'store'>,
   beside?: Closable,
+  report: (error: unknown) => Promise<void> | void = reportFailure,
 ): Promise<void> {
-  const uploadMs = hasTier === true ? LAST_UPLOAD_MS_MAX : 0
+  const uploadMs = store.tier ? (store.tierTimeoutMs ?? STORE_DEFAULTS.tierTimeoutMs) : 0
   const drainMs = DRAIN_MS_MAX + uploadMs
   const stopMs = STOP_MS_MAX + uploadMs
   const drainTimer = setTimeout(() => {
-    void server.destroy(new Error(`work in progress took longer than ${drainMs} ms`))
+    // It ends as the call of `close` does.
+    void Promise.allSettled([
+      server.destroy(new Error(`work in progress took longer than ${drainMs} ms`)),
+    ])
   }, drainMs)
   const endTimer = setTimeout(() => {
     tell(`the stop took longer than ${stopMs} ms, ending it`)
@@ -181,6 +185,9 @@ export async function stopServer(
   try {
     await beside?.close()
     await server.close()
+  } catch (error) {
+    await report(error)
+    process.exit(EXIT_FAILURE)
   } finally {
     clearTimeout(drainTimer)
     clearTimeout(endTimer)

@@ -38,7 +38,7 @@ export interface Readings<Config> {
 export interface Difference<Options> {
   /** For the server's `configure`. */
   readonly options: Options
-  /** The settings in `options` as Java's properties, `key=value`. */
+  /** The settings in `options` as Java's properties, `key=value`; a password only by its key. */
   readonly changed: readonly string[]
   /** Keys of changed settings that only a start reads. */
   readonly needRestart: readonly string[]
@@ -110,10 +110,11 @@ export class SettingTable {
   ): Values {
     const changes: Values = {}
     for (const [key, text] of properties) {
-      if (protectedKeys.includes(key)) {
+      const setting = this.byKey.get(key)
+      // Requests and their changes are logged.
+      if (protectedKeys.includes(key) || (setting?.isLive && setting.kind.isPassword)) {
         throw this.#errors.protected(`${key} cannot be changed by request`)
       }
-      const setting = this.byKey.get(key)
       if (setting === undefined) throw this.#errors.invalid(this.#errors.unknownKey(key))
       if (!setting.isLive) throw this.startOnly(key)
       changes[setting.option] = this.read(setting, text)
@@ -158,7 +159,7 @@ export class SettingTable {
     const texts = this.write(next)
     return {
       options: Object.fromEntries(changed.map(({ option }) => [option, next[option]])),
-      changed: changed.map(({ key }) => `${key}=${texts.get(key)}`),
+      changed: changed.map(({ key }) => (texts.has(key) ? `${key}=${texts.get(key)}` : key)),
       needRestart: [...needRestart, ...changedTlsSettings(started.tls ?? {}, next.tls ?? {})],
     }
   }

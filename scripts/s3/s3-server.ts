@@ -85,6 +85,9 @@ export class S3Server implements AsyncDisposable {
       tierRegion: REGION,
       tierAccessKey: this.accessKey,
       tierSecretKey: this.secretKey,
+      tierCredentials: 'keys',
+      tierAddressing: 'auto',
+      tierTimeoutMs: 20_000,
     }
   }
 

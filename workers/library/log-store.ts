@@ -343,8 +343,11 @@ export class LogStore extends BackgroundLifecycle {
     await this.#reads.finish()
     this.#source.close()
     if (this.#appender.isBlocked) await this.#appender.whenAppended()
-    await this.#store.close()
-    await this.#backpressure.drained()
+    try {
+      await this.#store.close()
+    } finally {
+      await this.#backpressure.drained()
+    }
   }
 
   protected override async abort(reason: Error): Promise<void> {

@@ -427,13 +427,14 @@ export class ThreadedStore extends Lifecycle {
     this.retention.close(reason)
     this.deletions.fail(reason)
     this.reads.close()
-    await this.tier?.close(isClean)
+    const notUploaded = await this.tier?.close(isClean)
     await this.streams?.close(isClean)
     await Promise.all([this.#queries.close(), this.#scrub.close(), this.#cold.close()])
     const isBuilt = this.reputOffset >= this.log.writtenOffset
     const isLastKnown = isBuilt && this.lastRecordOffset >= 0
     const lastRecordOffset = isLastKnown ? this.lastRecordOffset : this.building.lastBuiltOffset
     this.#store.close({ isClean, lastRecordOffset, isBuilt })
+    if (notUploaded !== undefined) throw notUploaded
   }
 
   #commitStaged(): void {

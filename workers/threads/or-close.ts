@@ -8,7 +8,8 @@ export async function orClose(
   try {
     await step()
   } catch (error) {
-    await store.close()
+    // The step's error is the cause of any other.
+    await Promise.allSettled([store.close()])
     throw withStoreCode(error, 'open the store in', store.layout.root)
   }
 }

@@ -2,9 +2,9 @@
 import type { StoreError } from '../../engine/base/errors.ts'
 import { LimitedLogger } from '../../engine/base/limited-logger.ts'
 import type { Logger } from '../../engine/base/logger.ts'
+import type { StoreConfig } from '../../engine/store/store-options.ts'
 import type { History } from '../../engine/tier/manifest.ts'
 import type { HistoryIndex } from './history-index.ts'
-import type { TierAccess } from './object-store.ts'
 import { type ResultOf, TierThread, type ValuesOf } from './tier-thread.ts'
 
 /** A failure is reported for this long. An outage also ends when the log is read again. */
@@ -21,10 +21,14 @@ export class Downloads {
   #told: History | undefined
   #failure: { readonly error: StoreError; readonly atMs: number } | undefined
 
-  constructor(config: TierAccess, history: History, logger: Logger) {
+  constructor(store: { readonly config: StoreConfig }, history: History, logger: Logger) {
     this.#log = new LimitedLogger(logger)
     this.history = history
-    this.#thread = new TierThread(() => ({ kind: 'read', config, history: this.history }))
+    this.#thread = new TierThread(() => ({
+      kind: 'read',
+      config: store.config,
+      history: this.history,
+    }))
   }
 
   get problem(): StoreError | undefined {

@@ -7,7 +7,7 @@ export async function startingAt(index: HistoryIndex, startOffset: number): Prom
   const { history } = index
   const queues: TierQueue[] = []
   for (const queue of history.queues) {
-    queues.push({ ...queue, minOffset: await index.offsetAt(queue, startOffset) })
+    queues.push({ ...queue, minOffset: await index.readableOffsetAt(queue, startOffset) })
   }
   return {
     ...history,
@@ -64,7 +64,8 @@ export async function withoutSpent(
   let { queues } = history
   for (const [at, queue] of history.queues.entries()) {
     const spentOffset = spentOffsets.get(queue.topic)
-    const minOffset = spentOffset === undefined ? 0 : await index.offsetAt(queue, spentOffset)
+    const minOffset =
+      spentOffset === undefined ? 0 : await index.readableOffsetAt(queue, spentOffset)
     if (minOffset > queue.minOffset) queues = queues.with(at, { ...queue, minOffset })
   }
   return queues === history.queues ? history : { ...history, queues }

@@ -32,11 +32,13 @@ import type { HistorySearch } from '../read/segment-source.ts'
 import { DownloadVerifier } from './download-verifier.ts'
 import type { ObjectStore } from './object-store.ts'
 import { Recent, SharedLoads } from './recent.ts'
+import { readObject } from './tier-contents.ts'
 
 /** Entries of queues and pages in the cached tables. Each takes about 150 bytes. */
 const CACHED_ENTRIES_MAX = 100_000
 const CACHED_PAGES_MAX = 32
 const HINTS_MAX = 10_000
+const LOST_MS = 1_000
 const GONE: TimeStamp = { physicalOffset: 0, storeTimestampMs: 0 }
 
 interface PagePlace {
@@ -54,6 +56,8 @@ export class HistoryIndex {
   readonly #pages = new Recent<string, Buffer>(CACHED_PAGES_MAX)
   /** By queue, the start of the segment that was read last. */
   readonly #hints = new Recent<string, number>(HINTS_MAX)
+  /** By segment id. Otherwise each queue would request a lost table again. */
+  readonly #lost = new Recent<string, { error: Error; untilMs: number }>(HINTS_MAX)
   #verifier: DownloadVerifier | undefined
 
   constructor(objects: ObjectStore, history: History) {
@@ -94,13 +98,26 @@ export class HistoryIndex {
     return this.#tables.get(key) ?? this.#tableLoads.run(key, load)
   }
 
-  /** Undefined for a corrupt one, which must not get in the way of the other segments. */
+  /** Undefined for a lost one, which must not get in the way of the other segments. */
   async intactTableOf(segment: TierSegment): Promise<QueueTable | undefined> {
+    if (performance.now() < (this.#lost.get(segment.id)?.untilMs ?? 0)) return undefined
     try {
       return await this.tableOf(segment)
     } catch (error) {
-      if (systemErrorCode(error) === 'STORE_TIER_CORRUPT') return undefined
-      throw error
+      if (systemErrorCode(error) !== 'STORE_TIER_CORRUPT') throw error
+      this.#lost.set(segment.id, { error: error as Error, untilMs: performance.now() + LOST_MS }, 1)
+      return undefined
+    }
+  }
+
+  /** Like {@link offsetAt}, but it passes over segments whose queue objects are lost. */
+  async readableOffsetAt(queue: TierQueue, startOffset: number): Promise<number> {
+    for (let offset = startOffset; ; offset += this.history.segmentBytes) {
+      try {
+        return await this.offsetAt(queue, offset)
+      } catch (error) {
+        if (systemErrorCode(error) !== 'STORE_TIER_CORRUPT') throw error
+      }
     }
   }
 
@@ -112,7 +129,9 @@ export class HistoryIndex {
     const key = queueKeyOf(queue)
     const table = await this.intactTableOf(this.#segmentAt(startOffset))
     if (table !== undefined) return Math.max(minOffset, table.get(key)?.firstOffset ?? 0)
-    const before = await this.tableOf(this.#segmentAt(startOffset - 1))
+    const segment = this.#segmentAt(startOffset - 1)
+    const before = await this.intactTableOf(segment)
+    if (before === undefined) throw this.#lossOf(segment)
     return Math.max(minOffset, before.get(key)?.endOffset ?? 0)
   }
 
@@ -120,7 +139,7 @@ export class HistoryIndex {
   async offsetsAt(startOffset: number): Promise<Map<string, number>> {
     const offsets = new Map<string, number>()
     for (const queue of this.history.queues) {
-      offsets.set(queueKeyOf(queue), await this.offsetAt(queue, startOffset))
+      offsets.set(queueKeyOf(queue), await this.readableOffsetAt(queue, startOffset))
     }
     return offsets
   }
@@ -187,10 +206,11 @@ export class HistoryIndex {
     const corrupt = new Set<number>()
     while (low <= high) {
       const middle = alignDown(Math.floor((low + high) / 2), segmentBytes)
-      const guesses = [hint, hint + segmentBytes, middle, low, high]
-      const guess = guesses.find((one) => one >= low && one <= high && !corrupt.has(one))
-      const segment = this.#segmentAt(guess ?? low)
-      if (guess === undefined) throw corruptObject(pieceKey('queues', segment))
+      const guesses = [hint, hint + segmentBytes, middle]
+      let guess = guesses.find((one) => one >= low && one <= high && !corrupt.has(one)) ?? low
+      while (corrupt.has(guess)) guess += segmentBytes
+      if (guess > high) throw this.#lossOf(this.#segmentAt(low))
+      const segment = this.#segmentAt(guess)
       const entry = (await this.intactTableOf(segment))?.get(key)
       if (entry === undefined) corrupt.add(guess)
       else if (queueOffset < entry.firstOffset) high = segment.startOffset - segmentBytes
@@ -204,6 +224,10 @@ export class HistoryIndex {
     throw notInTier(`message ${queueOffset} of queue ${queue.queueId} of ${queue.topic}`)
   }
 
+  #lossOf(segment: TierSegment): Error {
+    return this.#lost.get(segment.id)?.error ?? corruptObject(pieceKey('queues', segment))
+  }
+
   #segmentAt(physicalOffset: number): TierSegment {
     const segment = segmentAt(this.history, physicalOffset)
     if (segment === undefined) throw notInTier(`offset ${physicalOffset}`)
@@ -212,7 +236,7 @@ export class HistoryIndex {
 
   async #read(key: string, position: number, lengthBytes: number): Promise<Buffer> {
     const bytes = Buffer.alloc(lengthBytes)
-    await this.#objects.read(key, position, [bytes])
+    await readObject(this.#objects, key, position, [bytes])
     return bytes
   }
 }

@@ -1,48 +1,60 @@
 /**
- * A writer renews a small object, so that others can tell it from one that has died. Safety does
- * not depend on that: a writer that was taken for dead fails to replace the manifest.
+ * A running writer has a small object, so that others can tell it from one that has died. To ask,
+ * they overwrite it with a knock, and the writer puts it back. So an idle writer only reads, and no
+ * clocks are compared.
+ *
+ * Safety does not depend on it: a writer that was taken for dead cannot create its next manifest.
  */
+import { randomUUID } from 'node:crypto'
 import { setTimeout as delay } from 'node:timers/promises'
 import { StoreError } from '../../engine/base/errors.ts'
 import { fieldsOf, isCount, parseJson } from '../../engine/base/json-checks.ts'
 import { leaseKey, type TierWriter } from '../../engine/tier/manifest.ts'
 import type { ObjectStore } from './object-store.ts'
 
-const RENEWAL_MS_MIN = 500
-const RENEWAL_MS_MAX = 4_000
-/** A lease ends after so many missed renewals. */
+const LOOK_MS_MIN = 500
+const LOOK_MS_MAX = 4_000
+/** A lease ends after so many looks that should have found a knock. */
 const MISSED_COUNT = 3
-/** Clocks differ by less, so a lease that is older needs no watching. */
-const CLOCK_ERROR_MS = 300_000
 const POLL_MS = 250
 
-const isLease = fieldsOf({ renewedMs: isCount, leaseMs: isCount })
+const hasLength = fieldsOf({ leaseMs: isCount })
+const isKnock = fieldsOf({ knockedMs: isCount })
 
 export class Lease {
   readonly #objects: ObjectStore
   readonly #key: string
-  readonly #renewalMs: number
+  readonly #lookMs: number
+  readonly #content: Buffer
   readonly #stop = new AbortController()
-  #renewing: Promise<void> | undefined
+  #answering: Promise<void> | undefined
 
   constructor(objects: ObjectStore, term: number, intervalMs: number) {
     this.#objects = objects
     this.#key = leaseKey(term)
-    this.#renewalMs = Math.max(RENEWAL_MS_MIN, Math.min(intervalMs, RENEWAL_MS_MAX))
+    this.#lookMs = Math.max(LOOK_MS_MIN, Math.min(intervalMs, LOOK_MS_MAX))
+    this.#content = jsonLine({ holder: randomUUID(), leaseMs: MISSED_COUNT * this.#lookMs })
   }
 
-  async renew(): Promise<void> {
-    const lease = { renewedMs: Date.now(), leaseMs: MISSED_COUNT * this.#renewalMs }
-    await this.#objects.put(this.#key, Buffer.from(`${JSON.stringify(lease)}\n`))
+  async write(): Promise<void> {
+    await this.#objects.put(this.#key, this.#content)
   }
 
-  /** Renews it from now on. Failures are left to the uploads, which meet them too. */
+  /** When it was written last, by the tier's clock; undefined when it is gone. */
+  async writtenMs(): Promise<number | undefined> {
+    for await (const { key, modifiedMs } of this.#objects.list('lease/')) {
+      if (key === this.#key) return modifiedMs
+    }
+    return undefined
+  }
+
+  /** Answers knocks from now on. Failures are left to the uploads, which meet them too. */
   keep(): void {
     const { signal } = this.#stop
-    this.#renewing ??= (async () => {
+    this.#answering ??= (async () => {
       while (!signal.aborted) {
-        const pause = delay(this.#renewalMs, undefined, { signal, ref: false })
-        await Promise.allSettled([this.renew(), pause])
+        const pause = delay(this.#lookMs, undefined, { signal, ref: false })
+        await Promise.allSettled([this.#answer(), pause])
       }
     })()
   }
@@ -54,8 +66,13 @@ export class Lease {
   /** Lets the next writer begin at once. */
   async release(): Promise<void> {
     this.stop()
-    await this.#renewing
+    await this.#answering
     await this.#objects.delete(this.#key)
+  }
+
+  async #answer(): Promise<void> {
+    const found = await this.#objects.get(this.#key)
+    if (found?.bytes.equals(this.#content) !== true) await this.write()
   }
 }
 
@@ -72,17 +89,21 @@ export async function outwaitLease(
   const lease = await objects.get(key)
   if (lease === undefined) return
   // The writer of a corrupt lease may be running.
-  const { renewedMs = Infinity, leaseMs = Infinity } = parseJson(lease.bytes, isLease) ?? {}
-  if (Date.now() > renewedMs + CLOCK_ERROR_MS) return
-  const endMs = performance.now() + Math.min(leaseMs, MISSED_COUNT * RENEWAL_MS_MAX)
-  while (performance.now() < endMs) {
+  const saidMs = parseJson(lease.bytes, hasLength)?.leaseMs ?? Number.POSITIVE_INFINITY
+  const leaseMs = Math.min(saidMs, MISSED_COUNT * LOOK_MS_MAX)
+  await objects.put(key, jsonLine({ knockedMs: Date.now(), leaseMs }))
+  for (const endMs = performance.now() + leaseMs; performance.now() < endMs; ) {
     await delay(POLL_MS)
-    const version = await objects.versionOf(key)
-    if (version === undefined) return
-    if (version === lease.version) continue
-    const advice = 'stop that one first, or use another prefix or broker name'
+    const found = await objects.get(key)
+    if (found === undefined) return
+    if (parseJson(found.bytes, isKnock) !== undefined) continue
+    const advice = 'for a trial, set tierReadOnly. Otherwise stop it, or use another prefix or name'
     throw new StoreError('STORE_TIER_FENCED', `${tier} is in use by ${place}: ${advice}`)
   }
   // The claim after a restore need not wait again.
   await objects.delete(key)
+}
+
+function jsonLine(value: object): Buffer {
+  return Buffer.from(`${JSON.stringify(value)}\n`)
 }

@@ -85,8 +85,11 @@ export class LogUploads {
    * larger, so a quiet store has a logarithmic number of them.
    * @returns the tail with it
    */
-  async tail(manifest: Manifest, snapshot: Snapshot, id: string): Promise<readonly LogPiece[]> {
-    const { endOffset, lastRecordOffset } = snapshot
+  async tail(
+    manifest: Manifest,
+    { endOffset, lastRecordOffset }: Pick<Snapshot, 'endOffset' | 'lastRecordOffset'>,
+    nextId: () => string,
+  ): Promise<readonly LogPiece[]> {
     let startOffset = endOf(manifest)
     if (endOffset <= startOffset) return manifest.tail
     const newest = { startOffset: Math.max(startOffset, lastRecordOffset), endOffset }
@@ -97,14 +100,14 @@ export class LogUploads {
       if (lengthBytes >= Math.min(FINAL_PIECE_BYTES, 2 * (endOffset - startOffset))) break
       startOffset = kept.pop()!.startOffset
     }
-    return [...kept, await this.#put('tail', { id, startOffset, endOffset }, lastOffset)]
+    return [...kept, await this.#put('tail', { id: nextId(), startOffset, endOffset }, lastOffset)]
   }
 
   async #unitsUntil(history: History, endOffset: number): Promise<SegmentUnits> {
     const units = new SegmentUnits(this.#local, [sealedEndOf(history), endOffset], history.queues)
     for (const queue of listConsumeQueues(this.#local.files, queuesPlace(this.#setup))) {
       units.add(queue, this.#counts)
-      // The lease is renewed on this thread.
+      // Knocks at the lease are answered on this thread.
       await nextTick()
     }
     return units

@@ -35,15 +35,27 @@ export async function restoreAtStart(
   const layout = storeLayout(directory, config)
   requestFileAccess(config.fileAccess)
   const files = nodeFileSystem()
-  const objects = openObjects(config)
+  const objects = openObjects(config, { retryMs: config.tierTimeoutMs })
   try {
     if (!isRestorable(files, layout)) return
-    const isDecided = role === 'replica' && files.exists(restoringPath(layout))
+    // A trial does not care whether the writer runs.
+    const isDecided =
+      config.tierReadOnly || (role === 'replica' && files.exists(restoringPath(layout)))
     const found = isDecided ? new SharedManifest(objects).load() : abandoned(objects, tier, logger)
     const manifest = await (role === 'owner' || isDecided ? found : orFromMaster(found, logger))
+    if (manifest === undefined && config.tierReadOnly) {
+      throw new StoreError(
+        'STORE_LOG_MISSING',
+        `there is no tier in ${tier} to restore for a trial`,
+      )
+    }
     if (manifest === undefined) return
-    if (role === 'owner' && manifest.progress?.isReplicated === true) throw replicatedError(tier)
+    if (role === 'owner' && !isDecided && manifest.progress?.isReplicated === true)
+      throw replicatedError(tier)
     logger.info(`${directory} has no store: restoring it from ${tier}`)
+    if (!config.tierReadOnly && role === 'owner') {
+      logger.info(`this store takes the tier over from ${manifest.writer.place}`)
+    }
     const onProgress = progressLog(logger)
     const { endOffset } = await restoreLatest({ objects, manifest, layout, onProgress })
     logger.info(`restored the store up to offset ${endOffset} of the log`)

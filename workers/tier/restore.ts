@@ -5,7 +5,7 @@
  */
 import { open, rm } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
-import { describeError, StoreError } from '../../engine/base/errors.ts'
+import { StoreError } from '../../engine/base/errors.ts'
 import { replaceFile } from '../../engine/base/replace-file.ts'
 import { alignDown } from '../../engine/base/units.ts'
 import { makeDurableDirectory } from '../../engine/file/durable-directory.ts'
@@ -16,11 +16,11 @@ import { replaceSmallFile } from '../../engine/file/replace-small-file.ts'
 import { storeFiles } from '../../engine/file/store-files.ts'
 import { findSegment, type StoreLayout, segmentPath } from '../../engine/file/store-layout.ts'
 import { takeStoreLock } from '../../engine/file/store-lock.ts'
-import { withStoreCode } from '../../engine/file/system-failure.ts'
 import { listSegmentStarts } from '../../engine/log/segment-listing.ts'
 import { DeletedTopics } from '../../engine/queue/deleted-topics.ts'
 import { markOpen } from '../../engine/store/abort-marker.ts'
 import { saveDurableMark } from '../../engine/store/durable-mark.ts'
+import { markLostEnd } from '../../engine/store/lost-end-mark.ts'
 import { hasOldLog } from '../../engine/store/new-log.ts'
 import { saveQueueEnds } from '../../engine/store/queue-ends.ts'
 import { nextIdentity, saveIdentity } from '../../engine/store/store-identity.ts'
@@ -28,8 +28,9 @@ import { manifestCopyPath, restoringPath } from '../../engine/store/tier-mark.ts
 import {
   encodeManifest,
   endOf,
-  keysOf,
+  LostObject,
   type Manifest,
+  objectsOf,
   sealedEndOf,
 } from '../../engine/tier/manifest.ts'
 import { STREAM_ENDS_FILE, TABLE_FILES } from '../../engine/tier/saved-tables.ts'
@@ -37,7 +38,7 @@ import { endingAt } from './history-changes.ts'
 import { HistoryIndex } from './history-index.ts'
 import type { ObjectStore } from './object-store.ts'
 import { SharedManifest } from './shared-manifest.ts'
-import { chunksOf, loadTables, piecesOf } from './tier-contents.ts'
+import { chunksOf, loadTables, piecesOf, type TableIds } from './tier-contents.ts'
 
 /** Segments that a restore can do without take at most this share of the free space. */
 const DISK_SHARE_MAX = 0.5
@@ -54,16 +55,25 @@ export interface Restore {
    * @default a store that continues the tier
    */
   readonly detachedFrom?: number | undefined
+  /** The local log begins no earlier. */
+  readonly floorOffset?: number | undefined
+  /** @default those of the manifest */
+  readonly tables?: TableIds | undefined
   readonly onProgress?: ((doneBytes: number, totalBytes: number) => void) | undefined
+}
+
+/** The local log. */
+export interface RestoredRange {
+  readonly startOffset: number
+  readonly endOffset: number
 }
 
 /**
  * An interrupted restore leaves a folder in which no store opens, and begins again there.
- * @returns the start of the local log
  * @throws {StoreError} `STORE_DIRECTORY_UNUSABLE`, `STORE_LOCKED`, `STORE_TIER_UNAVAILABLE`,
  * `STORE_TIER_CORRUPT`; an error of the system
  */
-export async function restoreStore(restore: Restore): Promise<number> {
+export async function restoreStore(restore: Restore): Promise<RestoredRange> {
   const { objects, manifest, layout, detachedFrom } = restore
   const files = nodeFileSystem()
   makeDurableDirectory(files, layout.work)
@@ -82,7 +92,7 @@ export async function restoreStore(restore: Restore): Promise<number> {
     for (const name of TABLE_FILES) {
       if (!kept.has(name)) await rm(join(layout.root, name), { force: true })
     }
-    const tables = await loadTables(objects, manifest)
+    const tables = await loadTables(objects, restore.tables ?? manifest)
     const startOffset = chooseStart(files, restore, tables.has(STREAM_ENDS_FILE))
     await restoreLog(files, restore, startOffset)
     await restoreQueues(files, restore, startOffset)
@@ -93,34 +103,29 @@ export async function restoreStore(restore: Restore): Promise<number> {
     saveIdentity(files, layout.work, nextIdentity(isDetached ? undefined : manifest.writer))
     if (isDetached) await rm(manifestCopyPath(layout), { force: true })
     else await replaceFile(manifestCopyPath(layout), encodeManifest(manifest), PRIVATE_MODE)
+    markLostEnd(files, layout)
     markOpen(files, layout)
     await rm(restoringPath(layout))
     files.syncDirectory(layout.work)
-    return startOffset
+    return { startOffset, endOffset: endOf(manifest) }
   } finally {
     lock.release()
   }
 }
 
-/** Begins again when it fails at an object that a running writer has deleted. */
-export async function restoreLatest(
-  restore: Restore,
-  attempt = 1,
-): Promise<{ startOffset: number; endOffset: number }> {
+/** Begins again when it fails at an object that a running writer has replaced or deleted. */
+export async function restoreLatest(restore: Restore, attempt = 1): Promise<RestoredRange> {
   try {
-    return { startOffset: await restoreStore(restore), endOffset: endOf(restore.manifest) }
+    return await restoreStore(restore)
   } catch (error) {
-    const words = describeError(error)
-      .split(/[\s:]+/)
-      .map((word) => word.replaceAll('\\', '/'))
-    const key = [...keysOf(restore.manifest)].find((one) =>
-      words.some((word) => word.endsWith(one)),
-    )
-    if (key === undefined) throw withStoreCode(error, 'fetch the tier into', restore.layout.root)
+    if (!(error instanceof LostObject)) throw error
     const manifest = await new SharedManifest(restore.objects).load()
-    if (manifest === undefined || keysOf(manifest).has(key)) throw error
+    if (manifest === undefined || objectsOf(manifest).has(error.key)) {
+      const advice = 'put it back, or restore the rest with "agena store tier fetch --salvage"'
+      throw new StoreError(error.code, `${error.message}: ${advice}`)
+    }
     if (attempt < ATTEMPT_COUNT_MAX) return restoreLatest({ ...restore, manifest }, attempt + 1)
-    const advice = 'stop it, or leave out the expiring segments with --from'
+    const advice = 'stop it, or give it a longer tierGraceMs'
     const message = `the writer keeps deleting objects before their download: ${advice}`
     throw new StoreError('STORE_TIER_UNAVAILABLE', message)
   }
@@ -161,7 +166,10 @@ function chooseStart(files: FileSystem, restore: Restore, hasStreams: boolean): 
   const fittingStart = sealedEnd + segmentBytes - alignDown(roomBytes, segmentBytes)
   const neededOffset = progress?.neededOffset ?? 0
   const asked = restore.detachedFrom ?? Math.max(neededOffset, fittingStart)
-  const wanted = hasStreams ? Math.min(asked, neededOffset) : asked
+  const wanted = Math.max(
+    hasStreams ? Math.min(asked, neededOffset) : asked,
+    restore.floorOffset ?? 0,
+  )
   return Math.max(history.startOffset, Math.min(alignDown(wanted, segmentBytes), sealedEnd))
 }
 

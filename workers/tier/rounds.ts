@@ -1,4 +1,5 @@
 /** Runs the rounds of a tier one after the other, repeats those that fail, and reports them. */
+import { setTimeout as delay } from 'node:timers/promises'
 import { type Deferred, deferred } from '../../engine/base/deferred.ts'
 import { describeError, StoreError } from '../../engine/base/errors.ts'
 import { LimitedLogger } from '../../engine/base/limited-logger.ts'
@@ -6,7 +7,8 @@ import type { Logger } from '../../engine/base/logger.ts'
 import type { StoreConfig } from '../../engine/store/store-options.ts'
 
 const FIRST_RETRY_MS = 100
-const RETRY_MS_MAX = 5_000
+const RETRY_MS_MAX = 10_000
+const INSISTING_MS_MAX = 2_000
 
 export class Rounds {
   /** Why the last round has failed. */
@@ -55,6 +57,23 @@ export class Rounds {
     const { promise } = this.#next
     this.#begin()
     return promise
+  }
+
+  /**
+   * Asks for rounds until one succeeds.
+   * @param mayGoOn is asked after each failure
+   * @throws {StoreError} the last failure, after that says no or the time is over
+   */
+  async insist(endMs: number, mayGoOn: (failure: StoreError) => boolean): Promise<void> {
+    for (let pauseMs = FIRST_RETRY_MS; ; pauseMs = Math.min(2 * pauseMs, INSISTING_MS_MAX)) {
+      try {
+        return await this.next()
+      } catch (error) {
+        const isOver = !this.isStarted || performance.now() + pauseMs > endMs
+        if (isOver || !mayGoOn(error as StoreError)) throw error
+      }
+      await delay(pauseMs)
+    }
   }
 
   /** The tier works again, although the round that catches up may still take long. */

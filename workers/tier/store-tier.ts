@@ -71,6 +71,9 @@ export interface StoreTier {
   upload(): Promise<void>
   /** Deletes the segments before an offset that have left the local disk. @throws as `upload` */
   trim(offset: number): Promise<void>
-  /** @param isClean whether the log is flushed and built, so that the rest can be uploaded */
-  close(isClean: boolean): Promise<void>
+  /**
+   * @param isClean whether the log is flushed and built, so that the rest can be uploaded
+   * @returns why that has failed
+   */
+  close(isClean: boolean): Promise<StoreError | undefined>
 }

@@ -1,11 +1,14 @@
 /** Downloads whole objects of a tier, and compares them with its manifest. */
 import { crc32 } from 'node:zlib'
+import { systemErrorCode } from '../../engine/base/errors.ts'
 import { MIB } from '../../engine/base/units.ts'
 import {
   corruptObject,
   type LogPiece,
+  LostObject,
   type Manifest,
   pieceKey,
+  type SavedTables,
   tablesKey,
 } from '../../engine/tier/manifest.ts'
 import { unpackTables } from '../../engine/tier/saved-tables.ts'
@@ -16,6 +19,24 @@ const CHUNKS_IN_FLIGHT = 4
 
 export interface NamedPiece extends LogPiece {
   readonly key: string
+}
+
+export type TableIds = {
+  readonly [Kind in 'progress' | 'decisions']?: Pick<SavedTables, 'id'> | undefined
+}
+
+/** {@link ObjectStore.read}, whose error has the key of a missing object. */
+export async function readObject(
+  objects: ObjectStore,
+  key: string,
+  position: number,
+  targets: readonly Uint8Array[],
+): Promise<void> {
+  try {
+    await objects.read(key, position, targets)
+  } catch (error) {
+    throw systemErrorCode(error) === 'STORE_TIER_CORRUPT' ? new LostObject(key, 'missing') : error
+  }
 }
 
 /** The segments and the tail, in the order of the log. */
@@ -40,7 +61,7 @@ export async function* chunksOf(objects: ObjectStore, piece: NamedPiece): AsyncG
     const chunk = spare?.subarray(0, lengthBytes) ?? Buffer.allocUnsafe(lengthBytes)
     requests.push({
       chunk,
-      ended: Promise.allSettled([objects.read(piece.key, position, [chunk])]),
+      ended: Promise.allSettled([readObject(objects, piece.key, position, [chunk])]),
     })
     position += lengthBytes
   }
@@ -59,15 +80,15 @@ export async function* chunksOf(objects: ObjectStore, piece: NamedPiece): AsyncG
 /** The saved files by name. Of one that is in both objects, the newer copy counts. */
 export async function loadTables(
   objects: ObjectStore,
-  manifest: Manifest,
+  ids: TableIds,
 ): Promise<Map<string, Buffer>> {
   const tables = new Map<string, Buffer>()
   for (const kind of ['progress', 'decisions'] as const) {
-    const saved = manifest[kind]
+    const saved = ids[kind]
     if (saved === undefined) continue
     const key = tablesKey(kind, saved)
     const found = await objects.get(key)
-    if (found === undefined) throw corruptObject(key, new Error('it is missing'))
+    if (found === undefined) throw new LostObject(key, 'missing')
     for (const [name, content] of unpackTables(key, found.bytes)) tables.set(name, content)
   }
   return tables

@@ -2,12 +2,14 @@
  * Decides when the oldest segment leaves the tier. Only then are its messages lost, so this is
  * where all holds count.
  */
-import type { History, TierSegment } from '../../engine/tier/manifest.ts'
+import { type History, type TierSegment, timesOf } from '../../engine/tier/manifest.ts'
 import type { DeletionCause } from '../retention/holds.ts'
 import type { TieredStore } from './store-tier.ts'
+import type { TierView } from './tier-setup.ts'
 
 export interface TierExpiryParts {
   readonly store: TieredStore
+  readonly view: () => Pick<TierView, 'times' | 'clockLeadMs'>
   /** The topics with messages in the oldest segment. */
   readonly oldestTopics: () => Promise<readonly string[]>
 }
@@ -27,7 +29,7 @@ export class TierExpiry {
   endangeredOffset({ segments }: History, share: number): number {
     const { config, log } = this.#parts.store
     if (!config.expire) return 0
-    const untilMs = log.clock() - (1 - share) * Math.max(config.tierReservedMs, this.#heldMs)
+    const untilMs = this.#nowMs - (1 - share) * this.#reservedMs
     const { startOffset } = log.segments
     const at = segments.findIndex((one) => one.maxMs > untilMs || one.endOffset > startOffset)
     return segments[(at < 0 ? segments.length : at) - 1]?.endOffset ?? 0
@@ -47,11 +49,20 @@ export class TierExpiry {
 
   async #hasExpired({ maxMs }: TierSegment): Promise<boolean> {
     const { store, oldestTopics } = this.#parts
-    const { expire, tierReservedMs } = store.config
-    if (!expire) return false
+    if (!store.config.expire) return false
     const { expiry } = store.reads
     const topics = expiry === undefined ? [] : await oldestTopics()
     this.#heldMs = topics.reduce((most, one) => Math.max(most, expiry!.lifetimeOf(one)), 0)
-    return store.log.clock() >= maxMs + Math.max(tierReservedMs, this.#heldMs)
+    return this.#nowMs >= maxMs + this.#reservedMs
+  }
+
+  /** A host whose clock is ahead must not empty the tier. */
+  get #nowMs(): number {
+    return this.#parts.store.log.clock() - this.#parts.view().clockLeadMs
+  }
+
+  get #reservedMs(): number {
+    const { store, view } = this.#parts
+    return Math.max(timesOf(store.config, view().times).tierReservedMs, this.#heldMs)
   }
 }

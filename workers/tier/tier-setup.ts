@@ -5,7 +5,8 @@ import type { History, Manifest, Moment } from '../../engine/tier/manifest.ts'
 
 export interface TierSetup {
   readonly layout: StoreLayout
-  readonly config: StoreConfig
+  /** It follows the store's changes. */
+  config: StoreConfig
   readonly segmentBytes: number
   /** See `BuiltCounts`. */
   readonly counts: SharedArrayBuffer
@@ -22,8 +23,13 @@ export interface TierView {
   /** The end of the log in the tier, with its tail. */
   readonly endOffset: number
   readonly progress: Manifest['progress']
+  readonly times: Manifest['times']
+  /** How far this host's clock is ahead of the tier's, if that is a lot. */
+  readonly clockLeadMs: number
+  /** The keys of objects that the tier has lost. */
+  readonly missingKeys: readonly string[]
   /** For the log, once. */
-  readonly warning?: string | undefined
+  readonly warnings: readonly string[]
 }
 
 export interface Snapshot extends Moment {

@@ -2,22 +2,31 @@
 import { Worker } from 'node:worker_threads'
 import { type Deferred, deferred } from '../../engine/base/deferred.ts'
 import { StoreError, type StoreErrorCode } from '../../engine/base/errors.ts'
+import { within } from '../../engine/base/within.ts'
+import type { StoreConfig } from '../../engine/store/store-options.ts'
 import type { History } from '../../engine/tier/manifest.ts'
+import { keepThread, takeThread } from '../threads/idle-threads.ts'
 import { storeThreadOptions, threadScript } from '../threads/thread-script.ts'
-import type { TierAccess } from './object-store.ts'
 import type { TierSetup } from './tier-setup.ts'
+
+/** Calls that have lost their objects end at once, unless they wait for something else. */
+const SETTLE_MS = 100
 
 export type TierJob =
   | ({ readonly kind: 'upload' } & TierSetup)
-  | { readonly kind: 'read'; readonly config: TierAccess; readonly history: History }
+  | { readonly kind: 'read'; readonly config: StoreConfig; readonly history: History }
 
 export interface TierCall {
   readonly id: number
+  /** For the thread to begin with, unless it has one. */
+  readonly job?: TierJob | undefined
+  /** The store's settings, if they have changed since the last call. */
+  readonly config?: StoreConfig | undefined
+  /** A method of the service, or `close`. */
   readonly name: string
   readonly values: readonly unknown[]
 }
 
-/** The id 0 says that the thread has loaded. */
 export interface TierResponse {
   readonly id: number
   readonly result?: unknown
@@ -27,12 +36,22 @@ export interface TierResponse {
 export type ValuesOf<Method> = Method extends (...values: infer Values) => unknown ? Values : never
 export type ResultOf<Method> = Method extends (...values: never) => infer One ? Awaited<One> : never
 
+interface Running {
+  readonly worker: Worker
+  readonly name: string
+  /** Ends this store's use of the thread. */
+  readonly detach: () => void
+  /** Whether the service is known to exist there. */
+  isOpen: boolean
+  config: StoreConfig
+}
+
 export class TierThread<Service> {
   readonly #job: () => TierJob
   readonly #calls = new Map<number, Deferred<unknown>>()
   #lastId = 0
-  #running: { readonly worker: Worker; readonly loaded: Promise<void> } | undefined
-  #isClosed = false
+  #running: Running | undefined
+  #closing: Promise<void> | undefined
 
   constructor(job: () => TierJob) {
     this.#job = job
@@ -43,52 +62,81 @@ export class TierThread<Service> {
     name: Name,
     ...values: ValuesOf<Service[Name]>
   ): Promise<ResultOf<Service[Name]>> {
-    if (this.#isClosed) throw closed()
-    const worker = this.#running?.worker ?? this.#start()
-    const call = deferred<unknown>()
-    this.#lastId += 1
-    worker.postMessage({ id: this.#lastId, name, values } satisfies TierCall)
-    worker.ref()
-    this.#calls.set(this.#lastId, call)
-    return call.promise as Promise<ResultOf<Service[Name]>>
+    if (this.#closing !== undefined) throw closed()
+    const running = this.#running ?? this.#start()
+    const current = this.#job()
+    const job = running.isOpen ? undefined : current
+    const { config } = current
+    const isChanged = running.config !== config
+    running.config = config
+    const call = { job, config: isChanged ? config : undefined, name, values }
+    return this.#post(running, call) as Promise<ResultOf<Service[Name]>>
   }
 
   /** Rejects the calls in progress. */
-  async close(): Promise<void> {
-    const running = this.#running
-    this.#isClosed = true
-    // Terminating a thread that loads a native module would abort the process.
-    await running?.loaded
-    await running?.worker.terminate()
+  close(): Promise<void> {
+    this.#closing ??= this.#close()
+    return this.#closing
   }
 
-  #start(): Worker {
-    const job = this.#job()
-    const options = { ...storeThreadOptions(`tier-${job.kind}`), workerData: job }
-    const worker = new Worker(threadScript('tier/tier-worker'), options)
-    const loaded = deferred<void>()
-    let cause: unknown
-    worker.on('message', ({ id, result, failure }: TierResponse) => {
-      const call = this.#calls.get(id)
-      this.#calls.delete(id)
-      if (this.#calls.size === 0 && !this.#isClosed) worker.unref()
-      if (call === undefined) loaded.resolve()
-      else if (failure === undefined) call.resolve(result)
-      else call.reject(new StoreError(failure.code, failure.message))
-    })
-    worker.on('error', (error) => {
-      cause = error
-    })
-    worker.on('exit', () => {
-      const died = new StoreError('STORE_IO_FAILED', 'a thread of the tier has ended', { cause })
-      this.#running = undefined
-      loaded.resolve()
-      for (const call of this.#calls.values()) call.reject(this.#isClosed ? closed() : died)
-      this.#calls.clear()
-    })
-    this.#running = { worker, loaded: loaded.promise }
-    return worker
+  async #close(): Promise<void> {
+    const running = this.#running
+    if (running === undefined) return
+    // Terminating a thread that still loads a native module would abort the process.
+    await Promise.allSettled([this.#post(running, { name: 'close', values: [] })])
+    const calls = [...this.#calls.values()].map(({ promise }) => promise)
+    if ((await within(SETTLE_MS, Promise.allSettled(calls))) === undefined) {
+      await running.worker.terminate()
+    } else {
+      running.detach()
+      keepThread(running.name, running.worker)
+    }
   }
+
+  #post({ worker }: Running, call: Omit<TierCall, 'id'>): Promise<unknown> {
+    const result = deferred<unknown>()
+    this.#lastId += 1
+    worker.postMessage({ ...call, id: this.#lastId } satisfies TierCall)
+    worker.ref()
+    this.#calls.set(this.#lastId, result)
+    return result.promise
+  }
+
+  #start(): Running {
+    const { kind, config } = this.#job()
+    const name = `tier-${kind}`
+    const worker = takeThread(name, startThread)
+    let cause: unknown
+    const onError = (error: Error): void => {
+      cause = error
+    }
+    const onMessage = ({ id, result, failure }: TierResponse): void => {
+      const call = this.#calls.get(id)!
+      this.#calls.delete(id)
+      if (this.#calls.size === 0) worker.unref()
+      running.isOpen ||= failure === undefined
+      if (failure === undefined) call.resolve(result)
+      else call.reject(this.#closing ? closed() : new StoreError(failure.code, failure.message))
+    }
+    const onExit = (): void => {
+      const died = new StoreError('STORE_IO_FAILED', 'a thread of the tier has ended', { cause })
+      running.detach()
+      for (const call of this.#calls.values()) call.reject(this.#closing ? closed() : died)
+      this.#calls.clear()
+    }
+    const detach = (): void => {
+      worker.off('message', onMessage).off('error', onError).off('exit', onExit)
+      this.#running = undefined
+    }
+    const running: Running = { worker, name, detach, isOpen: false, config }
+    worker.on('message', onMessage).on('error', onError).on('exit', onExit)
+    this.#running = running
+    return running
+  }
+}
+
+function startThread(name: string): Worker {
+  return new Worker(threadScript('tier/tier-worker'), storeThreadOptions(name))
 }
 
 function closed(): StoreError {

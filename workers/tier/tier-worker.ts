@@ -1,25 +1,39 @@
 /** Entry of the two threads of a tier: one uploads, and one reads history. */
-import { parentPort, workerData } from 'node:worker_threads'
+import { parentPort } from 'node:worker_threads'
 import { describeError, StoreError } from '../../engine/base/errors.ts'
 import { nodeFileSystem } from '../../engine/file/node-file-system.ts'
 import { HistoryIndex } from './history-index.ts'
+import type { ObjectStore } from './object-store.ts'
 import { openObjects } from './objects/open-objects.ts'
 import type { TierCall, TierJob, TierResponse } from './tier-thread.ts'
 import { Uploader } from './uploader.ts'
 
-const job: TierJob = workerData
-const files = job.kind === 'upload' ? nodeFileSystem() : undefined
-let service: Uploader | HistoryIndex | undefined
+/** After this time, the round fails and says so. The next one goes on where it has failed. */
+const UPLOAD_RETRY_MS = 2_000
 
-function openService(): Uploader | HistoryIndex {
-  const objects = openObjects(job.config)
-  if (job.kind === 'read') return new HistoryIndex(objects, job.history)
-  return new Uploader(objects, files!, job)
+let open: { readonly objects: ObjectStore; readonly service: Uploader | HistoryIndex } | undefined
+
+function openService(job: TierJob): NonNullable<typeof open> {
+  const objects = openObjects(job.config, job.kind === 'upload' ? { retryMs: UPLOAD_RETRY_MS } : {})
+  if (job.kind === 'read') return { objects, service: new HistoryIndex(objects, job.history) }
+  return { objects, service: new Uploader(objects, nodeFileSystem(), job) }
 }
 
-async function respond({ id, name, values }: TierCall): Promise<TierResponse> {
+function close(): void {
+  open?.objects.close()
+  if (open?.service instanceof Uploader) open.service.stop()
+  open = undefined
+}
+
+async function respond({ id, job, config, name, values }: TierCall): Promise<TierResponse> {
   try {
-    service ??= openService()
+    if (name === 'close') return { id, result: close() }
+    open ??= openService(job!)
+    const { objects, service } = open
+    if (config !== undefined) {
+      if (service instanceof Uploader) service.configure(config)
+      objects.renew(config)
+    }
     return { id, result: await Reflect.apply(Reflect.get(service, name), service, values) }
   } catch (error) {
     const code = error instanceof StoreError ? error.code : 'STORE_IO_FAILED'
@@ -30,4 +44,3 @@ async function respond({ id, name, values }: TierCall): Promise<TierResponse> {
 parentPort?.on('message', (call: TierCall) => {
   void respond(call).then((response) => parentPort?.postMessage(response))
 })
-parentPort?.postMessage({ id: 0 } satisfies TierResponse)

@@ -3,10 +3,12 @@
  * event loop only decides and waits; a thread does each step (`uploader.ts`).
  *
  *   claim      make sure that this store is the writer; a slave only reads the manifest
+ *   upkeep     now and then: look for missing objects, and delete what no recent state needs
  *   snapshot   read the progress, note the end of the log, read the decisions
+ *   repair     upload again what is missing
  *   segments   upload each sealed one before that end, once it is flushed and built
  *   tail       upload the rest up to that end, and publish the progress
- *   expire     drop the oldest segments, and delete what the manifest no longer names
+ *   expire     drop the oldest segments
  *
  * A replica builds only what its group has confirmed, so no election takes an upload back.
  */
@@ -20,7 +22,7 @@ import { within } from '../../engine/base/within.ts'
 import type { QueueKey } from '../../engine/queue/built-counts.ts'
 import { manifestCopyPath } from '../../engine/store/tier-mark.ts'
 import type { LocalRange } from '../../engine/tier/log-marks.ts'
-import { emptyHistory, sealedEndOf } from '../../engine/tier/manifest.ts'
+import { emptyHistory, sealedEndOf, startOffsetOf, timesOf } from '../../engine/tier/manifest.ts'
 import { isPassing } from '../read/patient-reads.ts'
 import type { Holder, SegmentRange } from '../retention/holds.ts'
 import type { StoreListeners } from '../threads/store-listener.ts'
@@ -32,12 +34,16 @@ import type { Snapshot, TierView } from './tier-setup.ts'
 import { TierSource } from './tier-source.ts'
 import type { TierStatus } from './tier-status.ts'
 import { TierThread } from './tier-thread.ts'
+import { Upkeep } from './upkeep.ts'
 import type { Uploader } from './uploader.ts'
 
-/** How long a start or a stop waits for a tier that may be away. */
+/** How long a start or a stop waits for a tier that may be away, if it can do without. */
 const BRIEF_WAIT_MS = 2_000
-/** How long a stop goes on uploading. Orchestrators kill a process after 30 s. */
-const STOP_WAIT_MS = 20_000
+/** Intervals from one look for missing objects to the next. */
+const AUDIT_INTERVAL_COUNT = 30
+const SWEEP_MS_MAX = 3_600_000
+/** No repetition changes these. */
+const FINAL_CODES = /^STORE_(TIER_(FENCED|FOREIGN|UNSUPPORTED)|FORM_UNSUPPORTED)$/
 /** A round waits this long for a flush, for the replicas or for the guard. */
 const STEP_WAIT_MS = 2_000
 const STATISTICS_WAIT_MS = 1_000
@@ -56,6 +62,15 @@ const SOLE_LEADER: TierLeader = {
   needs: () => ({ isLocalLogNeeded: false, isReplicated: false, spentOffsets: new Map() }),
 }
 
+const NO_VIEW = {
+  safeOffset: 0,
+  endOffset: 0,
+  progress: undefined,
+  times: undefined,
+  clockLeadMs: 0,
+  missingKeys: [],
+}
+
 export class Tier implements Holder, StoreTier {
   readonly #store: TieredStore
   readonly #logger: Logger
@@ -64,7 +79,12 @@ export class Tier implements Holder, StoreTier {
   readonly #source: TierSource
   readonly #expiry: TierExpiry
   readonly #rounds: Rounds
-  #view: Omit<TierView, 'history'> = { safeOffset: 0, endOffset: 0, progress: undefined }
+  readonly #audits: Upkeep
+  readonly #sweeps: Upkeep
+  #view: Omit<TierView, 'history' | 'warnings'> = NO_VIEW
+  /** What the tier has lost, and this store cannot upload again. */
+  #loss: StoreError | undefined
+  #isStopping = false
   #leader: TierLeader | undefined
   /** Whether the store is the writer without an election, even before it has a leader. */
   #isOwner = false
@@ -76,22 +96,26 @@ export class Tier implements Holder, StoreTier {
   #slowUntilMs = 0
 
   constructor({ store, listeners, counts, logger }: TierParts) {
-    const { layout, config, log } = store
+    const { layout, log } = store
     const { segmentBytes } = log.segments
     const rate = new BigInt64Array(new SharedArrayBuffer(I64_BYTES))
     const setRate = () => Atomics.store(rate, 0, BigInt(store.config.tierUploadBytesPerSecond))
     const reader = store.reads
     this.#store = store
     this.#logger = logger
-    const job = { kind: 'upload', layout, config, segmentBytes, counts, rate } as const
-    this.#uploader = new TierThread(() => job)
-    this.#downloads = new Downloads(config, emptyHistory(0, segmentBytes), logger)
+    const job = { kind: 'upload', layout, segmentBytes, counts, rate } as const
+    this.#uploader = new TierThread(() => ({ ...job, config: store.config }))
+    this.#downloads = new Downloads(store, emptyHistory(0, segmentBytes), logger)
     this.#source = new TierSource(store, reader.source, this.#downloads)
     reader.source = this.#source
     const oldestTopics = () => this.#uploader.call('oldestTopics')
-    this.#expiry = new TierExpiry({ store, oldestTopics })
+    this.#expiry = new TierExpiry({ store, oldestTopics, view: () => this.#view })
     store.holds.add('uploads', this)
     this.#rounds = new Rounds(() => this.#round(), store, logger)
+    const upkeep = (what: string, step: 'audit' | 'sweep') =>
+      new Upkeep(what, () => this.#uploader.call(step), logger)
+    this.#audits = upkeep('look for missing objects in the tier', 'audit')
+    this.#sweeps = upkeep('delete old objects from the tier', 'sweep')
     setRate()
     let segmentEnd = alignDown(log.writtenOffset, segmentBytes) + segmentBytes
     listeners.add({
@@ -111,7 +135,7 @@ export class Tier implements Holder, StoreTier {
     const { config, log } = this.#store
     const { endOffset, progress } = this.#view
     const { history, totalBytes, failedCount, problem } = this.#downloads
-    const isWriter = this.#leader?.epoch() !== undefined
+    const isWriter = !config.tierReadOnly && this.#leader?.epoch() !== undefined
     const coveredMs = Math.max(this.#coveredMs, progress?.takenMs ?? 0)
     return {
       location: config.tier,
@@ -126,7 +150,7 @@ export class Tier implements Holder, StoreTier {
       downloadedBytes: totalBytes,
       failedUploadCount: this.#rounds.failedCount,
       failedReadCount: failedCount,
-      problem: this.#rounds.problem ?? problem,
+      problem: this.#rounds.problem ?? (isWriter ? this.#writerProblem : undefined) ?? problem,
     }
   }
 
@@ -136,14 +160,26 @@ export class Tier implements Holder, StoreTier {
 
   holds({ endOffset }: SegmentRange): string | false {
     if (endOffset <= this.#store.log.segments.startOffset || this.#has(endOffset)) return false
-    if (this.problem !== undefined) this.#store.retention.failTrims(this.problem)
-    const why = this.problem === undefined ? 'uploads are behind' : describeError(this.problem)
+    const problem = this.#store.config.tierReadOnly ? readOnly() : this.problem
+    if (problem !== undefined) this.#store.retention.failTrims(problem)
+    const why = problem === undefined ? 'uploads are behind' : describeError(problem)
     return `the oldest segment is not in the tier yet: ${why}`
   }
 
   /** Whether the manifest names the local segments before an offset, so that they may go. */
   #has(endOffset: number): boolean {
-    return this.#isStarted && endOffset <= this.#view.safeOffset
+    const isMissing = this.#repairable.some((key) => startOffsetOf(key) < endOffset)
+    return this.#isStarted && endOffset <= this.#view.safeOffset && !isMissing
+  }
+
+  get #writerProblem(): StoreError | undefined {
+    return this.#loss ?? this.#audits.problem ?? this.#sweeps.problem
+  }
+
+  /** The keys of the missing objects whose content this store has. */
+  get #repairable(): string[] {
+    const { startOffset } = this.#store.log.segments
+    return this.#view.missingKeys.filter((key) => startOffsetOf(key) >= startOffset)
   }
 
   endangeredOffset(share: number): number {
@@ -167,14 +203,20 @@ export class Tier implements Holder, StoreTier {
   }
 
   async start(role: TierRole): Promise<void> {
-    this.#isOwner = role === 'owner'
+    const { tierReadOnly, tierTimeoutMs } = this.#store.config
+    const endMs = performance.now() + tierTimeoutMs
+    this.#isOwner = role === 'owner' && !tierReadOnly
     const isNew = !pathExists(manifestCopyPath(this.#store.layout))
     const round = this.#rounds.start()
     // Once the tier responds, a claim may still have to wait for the lease of another writer.
     const reached = within(BRIEF_WAIT_MS, Promise.allSettled([this.#uploader.call('ping')]))
     if ((await reached) !== undefined || (this.#isOwner && isNew)) await round
     const { problem } = this
-    if (this.#isOwner && problem !== undefined && (isNew || !isPassing(problem))) throw problem
+    if (this.#isOwner && problem !== undefined) {
+      if (!isPassing(problem)) throw problem
+      if (isNew) await this.#rounds.insist(endMs, isPassing)
+    }
+    if (tierReadOnly) this.#logger.warn('the tier is read-only: nothing is uploaded')
     this.#isStarted = true
     this.#store.retention.checkSoon()
   }
@@ -186,6 +228,7 @@ export class Tier implements Holder, StoreTier {
   }
 
   async upload(): Promise<void> {
+    if (this.#store.config.tierReadOnly) throw readOnly()
     const { writtenOffset } = this.#store.log
     do await this.#rounds.next()
     while ((this.#view.progress?.endOffset ?? -1) < writtenOffset && this.status.isWriter)
@@ -204,20 +247,47 @@ export class Tier implements Holder, StoreTier {
     }
   }
 
-  async close(isClean: boolean): Promise<void> {
+  async close(isClean: boolean): Promise<StoreError | undefined> {
     const { isWriter } = this.status
+    // The store closes in any case.
+    const uploaded = isClean && isWriter ? this.#uploadRest() : undefined
+    const failure = await uploaded?.catch((error: StoreError) => error)
+    // A lease also ends by itself.
     if (isClean && (isWriter || this.#isOwner)) {
-      const waitMs = this.problem === undefined ? STOP_WAIT_MS : BRIEF_WAIT_MS
-      const last = isWriter ? this.#rounds.next() : Promise.resolve()
-      const released = last.then(() => this.#uploader.call('release'))
-      // The round has logged its failure, and a lease also ends by itself.
-      await within(waitMs, Promise.allSettled([released]))
-      const { lagBytes } = this.status
-      if (isWriter && lagBytes > 0) {
-        this.#logger.warn(`${lagBytes} bytes of the log are not in the tier until the next start`)
-      }
+      await within(BRIEF_WAIT_MS, Promise.allSettled([this.#uploader.call('release')]))
     }
     await Promise.all([this.#rounds.stop(), this.#uploader.close(), this.#downloads.close()])
+    return failure
+  }
+
+  /** @returns why the tier lacks something afterwards */
+  async #uploadRest(): Promise<StoreError | undefined> {
+    const { tierTimeoutMs } = this.#store.config
+    const endMs = performance.now() + tierTimeoutMs
+    this.#isStopping = true
+    this.#audits.makeDue()
+    const rounds = this.#rounds.insist(endMs, ({ code }) => !FINAL_CODES.test(code))
+    const ended = Promise.allSettled([rounds])
+    const isUploaded = async (): Promise<boolean> => {
+      await this.#leader?.save()
+      const hasAll = await this.#uploader.call('isUploaded', this.#store.log.writtenOffset)
+      return hasAll && this.#repairable.length === 0 && this.problem?.code !== 'STORE_TIER_CORRUPT'
+    }
+    // It waits long for a tier that is away only if it has something to upload.
+    const briefMs = Math.min(this.problem === undefined ? BRIEF_WAIT_MS : 0, tierTimeoutMs)
+    if ((await within(briefMs, ended)) === undefined && (await isUploaded())) return undefined
+    const [end] = (await within(endMs - performance.now(), ended)) ?? []
+    if (await isUploaded()) return undefined
+    const { lagBytes, problem } = this.status
+    const what = lagBytes > 0 ? `${lagBytes} bytes of the log` : 'some of the store'
+    const isUnconfirmed = end?.status === 'fulfilled' && this.#store.building.isLimited
+    const late = `the upload was not complete after ${tierTimeoutMs} ms (tierTimeoutMs)`
+    const why = problem ?? (isUnconfirmed ? 'the replicas have not confirmed them' : late)
+    const fact = `the tier lacks ${what}, so keep the disk and start again`
+    return new StoreError(
+      problem?.code ?? 'STORE_TIER_UNAVAILABLE',
+      `${fact}: ${describeError(why)}`,
+    )
   }
 
   get #range(): LocalRange {
@@ -229,19 +299,37 @@ export class Tier implements Holder, StoreTier {
     const leader = this.#leader
     const epoch = this.#isOwner ? 0 : leader?.epoch()
     try {
+      if (this.#store.config.tierReadOnly) return await this.#uploader.call('watch', this.#range)
       if (epoch === undefined) {
         this.#store.holds.inTier = undefined
         return await this.#uploader.call('follow', this.#range)
       }
       await this.#uploader.call('claim', epoch, this.#range)
+      await this.#keepUp()
       if (leader === undefined) return
-      await this.#adopt()
-      await this.#uploadUntil(await this.#snapshot(leader), () => leader.epoch() === epoch)
-      await this.#expire()
-      await this.#uploader.call('sweep')
+      const snapshot = await this.#snapshot(leader)
+      await this.#repair()
+      await this.#uploadUntil(snapshot, () => leader.epoch() === epoch)
+      if (!this.#isStopping) await this.#expire()
     } finally {
       await this.#adopt()
     }
+  }
+
+  async #keepUp(): Promise<void> {
+    const { config } = this.#store
+    const { tierGraceMs } = timesOf(config, this.#view.times)
+    await this.#audits.runIfDue(AUDIT_INTERVAL_COUNT * config.tierIntervalMs)
+    if (!this.#isStopping) await this.#sweeps.runIfDue(Math.min(tierGraceMs / 2, SWEEP_MS_MAX))
+    await this.#adopt()
+  }
+
+  async #repair(): Promise<void> {
+    if (this.#repairable.length === 0) return
+    if (!(await this.#isFinal(sealedEndOf(this.#downloads.history), true))) return
+    await this.#uploader.call('repair', this.#store.log.segments.startOffset)
+    await this.#adopt()
+    this.#store.retention.checkSoon()
   }
 
   async #snapshot(leader: TierLeader): Promise<Snapshot> {
@@ -325,8 +413,8 @@ export class Tier implements Holder, StoreTier {
 
   /** @param justBefore is called while readers still have the old history */
   async #adopt(justBefore?: () => void): Promise<void> {
-    const { history, ...view } = await this.#uploader.call('view')
-    if (view.warning !== undefined) this.#logger.warn(view.warning)
+    const { history, warnings, ...view } = await this.#uploader.call('view')
+    for (const warning of warnings) this.#logger.warn(warning)
     justBefore?.()
     if (history !== undefined) this.#source.adopt(history)
     assert(
@@ -337,5 +425,24 @@ export class Tier implements Holder, StoreTier {
       this.#store.retention.checkSoon()
     }
     this.#view = view
+    this.#noteLoss()
   }
+
+  #noteLoss(): void {
+    const { startOffset } = this.#store.log.segments
+    const [first, ...more] = this.#view.missingKeys.filter(
+      (key) => startOffsetOf(key) < startOffset,
+    )
+    const what = more.length > 0 ? `${first} and ${more.length} more objects` : first
+    const message = `the tier has lost ${what}, and that part of the log is no longer local`
+    if (first === undefined) this.#loss = undefined
+    else if (this.#loss?.message !== message) {
+      this.#loss = new StoreError('STORE_TIER_CORRUPT', message)
+      this.#logger.error(`${message} (STORE_TIER_CORRUPT)`)
+    }
+  }
+}
+
+function readOnly(): StoreError {
+  return new StoreError('STORE_TIER_FENCED', 'the tier is read-only for this store (tierReadOnly)')
 }

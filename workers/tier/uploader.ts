@@ -1,6 +1,6 @@
 /**
  * The steps by which a store changes its tier, one at a time. Each uploads its objects first, and
- * replaces the manifest last. So a kill at any point leaves at most objects that nothing names.
+ * adds a manifest last. So a kill at any point leaves at most objects that nothing names.
  */
 import { createHash } from 'node:crypto'
 import { gzipSync } from 'node:zlib'
@@ -8,15 +8,22 @@ import { assert } from '../../engine/base/assert.ts'
 import { StoreError } from '../../engine/base/errors.ts'
 import type { FileSystem } from '../../engine/file/file-system.ts'
 import { DeletedTopics } from '../../engine/queue/deleted-topics.ts'
+import type { StoreConfig } from '../../engine/store/store-options.ts'
 import type { LocalRange } from '../../engine/tier/log-marks.ts'
 import {
   emptyHistory,
   endOf,
+  FORMAT_KEY,
+  FORMAT_MARK,
   type History,
-  MANIFEST_KEY,
   type Manifest,
+  manifestKey,
+  objectsOf,
+  pieceKey,
   queueKeyOf,
   type SavedTables,
+  sealedEndOf,
+  type TierSegment,
   tablesKey,
 } from '../../engine/tier/manifest.ts'
 import {
@@ -25,11 +32,13 @@ import {
   PROGRESS_FILES,
   packTables,
 } from '../../engine/tier/saved-tables.ts'
-import { startingAt, withDeletions, withoutSpent } from './history-changes.ts'
+import { endingAt, startingAt, withDeletions, withoutSpent } from './history-changes.ts'
 import { HistoryIndex } from './history-index.ts'
 import { LogUploads } from './log-uploads.ts'
 import { Membership } from './membership.ts'
+import { findMissing } from './missing-objects.ts'
 import type { ObjectStore } from './object-store.ts'
+import { sweep } from './sweep.ts'
 import type { Snapshot, TierSetup, TierView } from './tier-setup.ts'
 
 interface Taken {
@@ -45,7 +54,9 @@ export class Uploader {
   readonly #membership: Membership
   readonly #log: LogUploads
   readonly #index: HistoryIndex
-  #serial = 0
+  /** The keys of objects that the last audit has missed. */
+  #missing: ReadonlySet<string> = new Set()
+  #horizon: number | undefined
   #progress: Buffer | undefined
   #newest: Taken | undefined
   /** An older snapshot whose progress still waits for its part of the log. */
@@ -63,7 +74,15 @@ export class Uploader {
   }
 
   view(): TierView {
-    return this.#membership.view()
+    const view = this.#membership.view()
+    const own = this.#membership.own
+    const named = this.#missing.size > 0 && own !== undefined ? objectsOf(own) : undefined
+    const missingKeys = [...this.#missing].filter((key) => named?.has(key)).sort()
+    return { ...view, missingKeys }
+  }
+
+  configure(config: StoreConfig): void {
+    this.#setup.config = config
   }
 
   resume(range: LocalRange): void {
@@ -71,11 +90,18 @@ export class Uploader {
   }
 
   async ping(): Promise<void> {
-    await this.#objects.versionOf(MANIFEST_KEY)
+    await this.#objects.versionOf(FORMAT_KEY)
   }
 
   follow(range: LocalRange): Promise<void> {
     return this.#membership.follow(range)
+  }
+
+  /** For a trial, whose log soon differs from the tier's. It keeps its first history. */
+  async watch(range: LocalRange): Promise<void> {
+    const own = this.#membership.own
+    const isKnown = own !== undefined && sealedEndOf(own.history) >= range.startOffset
+    await (isKnown ? this.ping() : this.follow(range))
   }
 
   claim(epoch: number, range: LocalRange): Promise<void> {
@@ -86,8 +112,68 @@ export class Uploader {
     return this.#membership.release()
   }
 
-  sweep(): Promise<void> {
-    return this.#membership.shared.sweep()
+  /** Leaves nothing running. */
+  stop(): void {
+    this.#membership.stop()
+  }
+
+  /** Call it between two steps. It may go on beside later ones, like {@link audit}. */
+  async sweep(): Promise<void> {
+    const { value, serial } = this.#membership.shared
+    if (value?.times === undefined) throw restarted()
+    const sinceMs = (await this.#membership.readClock()) - value.times.tierGraceMs
+    const job = { objects: this.#objects, manifest: value, serial, sinceMs }
+    this.#horizon = await sweep({ ...job, lastHorizon: this.#horizon })
+  }
+
+  /** Notes what the tier has lost. {@link repair} and the next tables replace it. */
+  async audit(): Promise<void> {
+    const objects = this.#objects
+    const manifest = this.#membership.shared.value
+    if (manifest === undefined) throw restarted()
+    const mark = await objects.get(FORMAT_KEY)
+    const missing = await findMissing(objects, manifest)
+    // The manifest may be outdated, or its folder unmounted.
+    if ((await objects.versionOf(manifestKey(manifest.number))) === undefined) return
+    this.#missing = missing
+    if (mark?.bytes.equals(FORMAT_MARK) !== true) await objects.put(FORMAT_KEY, FORMAT_MARK)
+  }
+
+  /** Uploads the missing parts of the log again that are flushed and built, from an offset on. */
+  async repair(localOffset: number): Promise<void> {
+    const isMissing = (...keys: string[]) => keys.some((key) => this.#missing.has(key))
+    const note = (from: number, to: number): void => {
+      const part = `its log between the offsets ${from} and ${to}`
+      this.#membership.warnings.push(`the tier had lost ${part}, which is uploaded again now`)
+    }
+    for (const one of this.#membership.shared.value?.history.segments ?? []) {
+      if (one.startOffset < localOffset) continue
+      if (!isMissing(pieceKey('log', one), pieceKey('queues', one))) continue
+      await this.#membership.commit((manifest) => this.#withNewCopy(manifest, one))
+      note(one.startOffset, one.endOffset)
+    }
+    const { tail = [] } = this.#membership.shared.value ?? {}
+    const at = tail.findIndex((piece) => isMissing(pieceKey('tail', piece)))
+    if (at < 0) return
+    const { endOffset, last } = tail.at(-1)!
+    await this.#membership.commit(async (manifest) => {
+      const intact = { ...manifest, tail: tail.slice(0, at) }
+      const end = { endOffset, lastRecordOffset: last[0] }
+      return { ...manifest, tail: await this.#log.tail(intact, end, () => this.#nextId()) }
+    })
+    note(tail[at]!.startOffset, endOffset)
+  }
+
+  /** Whether the last known manifest has the log up to an offset, and the tables as they are. */
+  isUploaded(endOffset: number): boolean {
+    const { progress, decisions } = this.#membership.own ?? {}
+    const has = (saved: SavedTables | undefined, names: readonly string[]): boolean =>
+      saved?.digest === digestOf(packTables(this.#files, this.#setup.layout.root, names))
+    return (
+      progress?.endOffset === endOffset &&
+      has(progress, PROGRESS_FILES) &&
+      (has(decisions, DECISION_FILES) || has(decisions, [...DECISION_FILES, ...OFFSET_FILES]))
+    )
   }
 
   /** The first half of a snapshot. Call it before the end of the log is noted. */
@@ -99,7 +185,7 @@ export class Uploader {
   takeDecisions(snapshot: Snapshot): void {
     const progress = this.#progress
     if (progress === undefined) throw restarted()
-    const savedOffset = this.#membership.shared.value?.progress?.endOffset
+    const savedOffset = this.#membership.own?.progress?.endOffset
     // Old offsets would skip the first messages of the next topic of that name.
     const isOutdated =
       savedOffset === undefined || this.#deletions().some(([, offset]) => offset >= savedOffset)
@@ -110,18 +196,23 @@ export class Uploader {
   }
 
   putSegment(): Promise<void> {
-    return this.#publish(async (manifest) => {
-      const before = withDeletions(manifest.history, this.#deletions(endOf(manifest)))
-      const history = await this.#log.segment(before, this.#nextId(manifest))
-      return { ...manifest, history, tail: [] }
-    })
+    return this.#publish(
+      ({ history }) => sealedEndOf(history) + history.segmentBytes,
+      async (manifest) => {
+        const before = withDeletions(manifest.history, this.#deletions(endOf(manifest)))
+        return { ...manifest, history: await this.#log.segment(before, this.#nextId()), tail: [] }
+      },
+    )
   }
 
   putTail(): Promise<void> {
-    return this.#publish(async (manifest, { snapshot }) => {
-      const tail = await this.#log.tail(manifest, snapshot, this.#nextId(manifest))
-      return tail === manifest.tail ? manifest : { ...manifest, tail }
-    })
+    return this.#publish(
+      (manifest, snapshot) => Math.max(endOf(manifest), snapshot.endOffset),
+      async (manifest, snapshot) => {
+        const tail = await this.#log.tail(manifest, snapshot, () => this.#nextId())
+        return tail === manifest.tail ? manifest : { ...manifest, tail }
+      },
+    )
   }
 
   /** The topics with messages in the oldest segment, without deleted ones. */
@@ -138,7 +229,7 @@ export class Uploader {
       .map(({ topic }) => topic)
   }
 
-  /** The segments leave the manifest now, and the tier with the next {@link sweep}. */
+  /** The segments leave the manifest now, and the tier after the grace period. */
   dropBefore(startOffset: number): Promise<void> {
     return this.#membership.commit(async (manifest) => {
       return {
@@ -149,20 +240,24 @@ export class Uploader {
   }
 
   /** Commits more of the log, together with the tables that fit it. */
-  async #publish(put: (manifest: Manifest, newest: Taken) => Promise<Manifest>): Promise<void> {
+  async #publish(
+    endAfter: (manifest: Manifest, snapshot: Snapshot) => number,
+    put: (manifest: Manifest, snapshot: Snapshot) => Promise<Manifest>,
+  ): Promise<void> {
     const newest = this.#newest
     if (newest === undefined) throw restarted()
     let covered: Taken | undefined
     await this.#membership.commit(async (before) => {
-      const manifest = await put(before, newest)
-      const endOffset = endOf(manifest)
+      const endOffset = endAfter(before, newest.snapshot)
       assert(
         endOffset <= Math.max(endOf(before), newest.snapshot.endOffset),
         'the decisions are no older than the log',
       )
       covered = [newest, this.#waiting].find((one) => one && one.snapshot.endOffset <= endOffset)
-      const decisions = await this.#putTables(manifest, 'decisions', newest.decisions)
-      const progress = covered ? await this.#putProgress(manifest, covered) : manifest.progress
+      // The log comes last, so that no failure of a small object wastes its upload.
+      const decisions = await this.#putTables(before, 'decisions', newest.decisions)
+      const progress = covered ? await this.#putProgress(before, covered) : before.progress
+      const manifest = await put(before, newest.snapshot)
       const index = this.#indexOf(withDeletions(manifest.history, this.#deletions(endOffset)))
       const history = await withoutSpent(index, covered?.snapshot.spentOffsets ?? new Map())
       const isSame =
@@ -170,6 +265,14 @@ export class Uploader {
       return isSame ? manifest : { ...manifest, history, decisions, progress }
     })
     if (covered !== undefined) this.#waiting = covered === newest ? undefined : newest
+  }
+
+  async #withNewCopy(manifest: Manifest, lost: TierSegment): Promise<Manifest> {
+    const { history } = manifest
+    const before = await endingAt(this.#indexOf(history), lost.startOffset)
+    const copy = (await this.#log.segment(before, this.#nextId())).segments.at(-1)!
+    const segments = history.segments.map((one) => (one.id === lost.id ? copy : one))
+    return { ...manifest, history: { ...history, segments } }
   }
 
   async #putProgress(manifest: Manifest, taken: Taken): Promise<Manifest['progress']> {
@@ -188,10 +291,10 @@ export class Uploader {
     kind: 'decisions' | 'progress',
     content: Buffer,
   ): Promise<SavedTables> {
-    const digest = createHash('sha256').update(content).digest('base64url')
+    const digest = digestOf(content)
     const known = manifest[kind]
-    if (known?.digest === digest) return known
-    const saved = { id: this.#nextId(manifest), digest }
+    if (known?.digest === digest && !this.#missing.has(tablesKey(kind, known))) return known
+    const saved = { id: this.#nextId(), digest }
     await this.#objects.put(tablesKey(kind, saved), gzipSync(content, { level: 1 }))
     return saved
   }
@@ -207,10 +310,13 @@ export class Uploader {
     return this.#index
   }
 
-  #nextId({ writer }: Manifest): string {
-    this.#serial += 1
-    return `${writer.term}-${this.#serial}`
+  #nextId(): string {
+    return this.#membership.shared.nextId()
   }
+}
+
+function digestOf(content: Buffer): string {
+  return createHash('sha256').update(content).digest('base64url')
 }
 
 function restarted(): StoreError {

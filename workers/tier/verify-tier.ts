@@ -3,10 +3,10 @@ import { crc32 } from 'node:zlib'
 import { StoreError } from '../../engine/base/errors.ts'
 import {
   corruptObject,
-  keysOf,
-  MANIFEST_KEY,
+  LostObject,
   type Manifest,
   OBJECT_FOLDERS,
+  objectsOf,
   pieceKey,
   type TierSegment,
   tablesKey,
@@ -92,7 +92,7 @@ class Verifier {
     let goneCount = 0
     for (const check of checks) {
       const fault = await this.#faultOf(check, sizes.get(check.key))
-      if (fault === 'missing' && !keysOf(await this.#manifest()).has(check.key)) goneCount += 1
+      if (fault === 'missing' && !objectsOf(await this.#manifest()).has(check.key)) goneCount += 1
       else this.#checked.set(check.key, fault)
     }
     return goneCount
@@ -111,8 +111,8 @@ class Verifier {
       })
       return undefined
     } catch (error) {
-      if (error instanceof StoreError && error.code === 'STORE_TIER_CORRUPT') return 'corrupt'
       if ((await this.#objects.versionOf(check.key)) === undefined) return 'missing'
+      if (error instanceof LostObject) return 'corrupt'
       throw error
     }
   }
@@ -120,7 +120,7 @@ class Verifier {
   /** If it has vanished with everything else, a volume is no longer mounted. */
   async #manifest(): Promise<Manifest> {
     const manifest = await this.#shared.load()
-    if (manifest === undefined) throw vanished(MANIFEST_KEY)
+    if (manifest === undefined) throw vanished('the manifest')
     return manifest
   }
 }

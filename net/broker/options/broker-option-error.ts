@@ -8,7 +8,7 @@ export type BrokerOptionErrorCode =
    * the message names.
    */
   | 'BROKER_OPTION_INVALID'
-  /** A request may not change the setting. Change it in the file, and restart the broker. */
+  /** A request may not change the setting. Change it in the file, and reload or restart. */
   | 'BROKER_OPTION_PROTECTED'
   /**
    * The changed settings cannot be written to the file, so nothing has changed. Make the file and

@@ -69,12 +69,17 @@ const STORE_KEYS: StoreKeys = {
   tierRegion: ['objectStoreRegion', textOrEmpty],
   tierAccessKey: ['objectStoreAccessKey', hidden],
   tierSecretKey: ['objectStoreSecretKey', hidden],
+  tierCredentials: ['tierCredentials', oneOf('keys', 'aws')],
+  tierAddressing: ['tierAddressing', oneOf('auto', 'path', 'host')],
+  tierTimeoutMs: ['tierTimeoutMs'],
   tierReservedMs: ['tieredStoreFileReservedTime', hours],
+  tierGraceMs: ['tierGraceMs'],
   tierLocalBytesMax: ['tierLocalBytesMax'],
   tierIntervalMs: ['tierIntervalMs'],
   tierUploadBytesPerSecond: ['tierUploadBytesPerSecond'],
   tierCacheBytes: ['tierCacheBytes'],
   tierTakeOver: ['tierTakeOver', flag],
+  tierReadOnly: ['tierReadOnly', flag],
 
   // ## Flushing
   flush: ['flushDiskType', choice({ ASYNC_FLUSH: 'async', SYNC_FLUSH: 'sync' })],

@@ -113,16 +113,22 @@ export class RoleMachine<T extends Instance> {
     this.#isClosing = true
     await this.#member?.handOver(this.#instance?.successors ?? [])
     await this.#settle()
-    await this.#instance?.close()
-    await this.#member?.close()
+    try {
+      await this.#instance?.close()
+    } finally {
+      await this.#member?.close()
+    }
   }
 
   /** Closes the broker without a handover. */
   async destroy(reason: Error): Promise<void> {
     this.#isClosing = true
     await this.#settle()
-    await this.#instance?.close()
-    await this.#member?.destroy(reason)
+    try {
+      await this.#instance?.close()
+    } finally {
+      await this.#member?.destroy(reason)
+    }
   }
 
   /** Waits for all changes: a broker that is just opening may find another difference. */

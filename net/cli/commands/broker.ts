@@ -68,7 +68,7 @@ async function start(
   const read = async () => (await readSettings(options)).config
   return {
     ...started,
-    hasTier: Boolean(config.store.tier),
+    store: config.store,
     healthChecks: () => started.server.healthChecks(),
     reload: brokerReload({ started: config, read, server: started.server }),
     hints: [

@@ -152,7 +152,7 @@ async function start(options: StandaloneArguments): Promise<ServerWithWeb> {
     serveWeb,
     tls: config.tls,
     facts: { namesrv: nameServerAddress, ...facts },
-    hasTier: Boolean(config.store.tier),
+    store: config.store,
     healthChecks: () => server.healthChecks(),
     hints: hintsOf(nameServerAddress),
     reload: brokerReload({ started: config, read, server }),

@@ -144,7 +144,7 @@ export class ReplicatedStandalone extends Lifecycle {
       {
         logger,
         restartTimes: RESTART_TIMES,
-        onGivenUp: (reason) => void this.destroy(reason),
+        onGivenUp: (reason) => this.fail(reason),
       },
     )
     this.#brokers.push(broker)

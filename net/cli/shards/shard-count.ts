@@ -64,12 +64,13 @@ async function restorableCount({
   storeDirectory,
 }: BrokerConfig): Promise<number> {
   if (!store.tier || existsSync(ledgerPath(storeDirectory))) return 0
-  const { MANIFEST_KEY } = await import('../../../engine/tier/manifest.ts')
+  const { FORMAT_KEY } = await import('../../../engine/tier/manifest.ts')
   const { openObjects } = await import('../../../workers/tier/objects/open-objects.ts')
-  const objects = openObjects(parseStoreOptions(store))
+  const access = parseStoreOptions(store)
+  const objects = openObjects(access, { retryMs: access.tierTimeoutMs })
   try {
     let count = 0
-    while ((await objects.versionOf(`${brokerName}-${count}/${MANIFEST_KEY}`)) !== undefined)
+    while ((await objects.versionOf(`${brokerName}-${count}/${FORMAT_KEY}`)) !== undefined)
       count += 1
     return count
   } finally {

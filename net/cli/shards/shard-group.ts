@@ -7,6 +7,7 @@ import type { BrokerConfig, BrokerOptions } from '../../broker/options/broker-op
 import type { HealthCheck } from '../../protocol/health.ts'
 import type { ThreadServerOptions } from '../../web/thread-messages.ts'
 import type { ShardCount } from '../broker-arguments.ts'
+import { reportFailure } from '../failure.ts'
 import { CommonSettings, type CommonSettingsParts } from './common-settings.ts'
 import { Coordinator } from './coordinator.ts'
 import { LedgerFile } from './ledger-file.ts'
@@ -93,7 +94,7 @@ export class ShardGroup extends Lifecycle {
             calls.offer(this.#coordinator.connect({ index, title, ended, follower: calls.remote }))
             this.#metrics.follow(index, forked)
           },
-          onGivenUp: (reason) => void this.destroy(reason),
+          onGivenUp: (reason) => this.fail(reason),
         },
       )
     })
@@ -134,10 +135,14 @@ export class ShardGroup extends Lifecycle {
   /** Stops all brokers at the same time. */
   protected override async drain(): Promise<void> {
     this.#coordinator.stopJoining()
-    await Promise.all([this.#metrics.close(), ...this.#shards.map((shard) => shard.stop())])
+    const stops = Promise.all(this.#shards.map((shard) => shard.stop()))
+    const [ends] = await Promise.all([stops, this.#metrics.close()])
     await this.#coordinator.close()
     this.#lock.release()
     process.off('exit', this.#killAll)
+    const [first, ...more] = ends.filter((failure) => failure !== undefined)
+    for (const failure of more) reportFailure(failure)
+    if (first !== undefined) throw first
   }
 }
 

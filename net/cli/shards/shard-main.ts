@@ -58,7 +58,7 @@ async function run(given: ShardSettings | undefined): Promise<void> {
   await tell({ kind: 'ready', listenAddress, address, port })
   await stopped.promise
   const { stopServer } = await import('../server-process.ts')
-  await stopServer({ server: broker, hasTier: Boolean(given.config.store.tier) })
+  await stopServer({ server: broker, store: given.config.store }, undefined, tellFailure)
 }
 
 function reportHealth(): void {
@@ -90,10 +90,14 @@ async function open({ config, name, link, shardPlaces }: ShardSettings): Promise
   try {
     return await Broker.start(config, extras)
   } catch (error) {
-    const code = error instanceof AgenaError ? error.code : undefined
-    await tell({ kind: 'failed', code, text: describeError(error) })
+    await tellFailure(error)
     return process.exit(EXIT_FAILURE)
   }
+}
+
+function tellFailure(error: unknown): Promise<void> {
+  const code = error instanceof AgenaError ? error.code : undefined
+  return tell({ kind: 'failed', code, text: describeError(error) })
 }
 
 /** Resolves when the command has received the message, or is gone. */

@@ -39,6 +39,6 @@ export type FromShard =
   | ({ readonly kind: 'ready' } & ShardAddress)
   /** Comes at an interval, for as long as its event loop runs. */
   | { readonly kind: 'health'; readonly checks: readonly HealthCheck[] }
-  /** The shard cannot start, and ends. */
+  /** The shard cannot start, or not stop in order, and ends. */
   | { readonly kind: 'failed'; readonly code: string | undefined; readonly text: string }
   | CallMessage

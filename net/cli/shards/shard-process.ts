@@ -38,6 +38,7 @@ export class ShardProcess {
   #readyMs: number | undefined
   /** The reason that the shard itself has given for its end. */
   #failure: string | undefined
+  #stopFailure: AgenaError | undefined
 
   constructor(settings: ShardSettings) {
     const { config, name } = settings
@@ -81,10 +82,14 @@ export class ShardProcess {
     return checks.map((check) => ({ ...check, text: `${this.title} ${check.text}` }))
   }
 
-  /** Stops the broker in order, and waits for the end of the process. */
-  async stop(): Promise<void> {
+  /**
+   * Stops the broker in order, and waits for the end of the process.
+   * @returns why the broker's stop has failed
+   */
+  async stop(): Promise<AgenaError | undefined> {
     this.#tell({ kind: 'stop' })
     await this.ended
+    return this.#stopFailure
   }
 
   /** Ends the process at once. */
@@ -103,8 +108,10 @@ export class ShardProcess {
         return
       case 'failed': {
         const { text, code = 'SHARD_FAILED' } = message
-        this.#failure = `could not start: ${text} (${code})`
-        this.#ready.reject(new AgenaError(code, `${this.title}: ${text}`))
+        const error = new AgenaError(code, `${this.title}: ${text}`)
+        if (this.#readyMs !== undefined) this.#stopFailure = error
+        this.#failure = `could not ${this.#stopFailure ? 'stop' : 'start'}: ${text} (${code})`
+        this.#ready.reject(error)
         return
       }
       default:

@@ -69,11 +69,11 @@ export class Shard {
     return this.#process.healthChecks()
   }
 
-  /** Stops the broker, and waits for the end of its process. */
-  async stop(): Promise<void> {
+  /** Stops the broker, and waits for the end of its process. @returns why its stop has failed */
+  stop(): Promise<Error | undefined> {
     this.#isStopping = true
     this.#endPause()
-    await this.#process.stop()
+    return this.#process.stop()
   }
 
   /** Ends the process at once. */

@@ -51,7 +51,7 @@ export class ShardedStandalone extends Lifecycle {
     this.shards = this.attach(shards)
     this.markOpen()
     void shards.closed.then((reason) => {
-      if (reason !== undefined) void this.destroy(reason)
+      if (reason !== undefined) this.fail(reason)
     })
   }
 

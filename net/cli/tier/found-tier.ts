@@ -1,17 +1,21 @@
 /** Finds the tier that a command names, and runs the command on it. */
 import process from 'node:process'
 import { parseStoreOptions } from '../../../engine/store/store-options.ts'
-import { MANIFEST_KEY, type Manifest } from '../../../engine/tier/manifest.ts'
+import { FORMAT_KEY, type Manifest } from '../../../engine/tier/manifest.ts'
 import type { ObjectStore, TierAccess } from '../../../workers/tier/object-store.ts'
 import { childNames } from '../../../workers/tier/objects/child-names.ts'
 import { openObjects } from '../../../workers/tier/objects/open-objects.ts'
-import { SharedManifest } from '../../../workers/tier/shared-manifest.ts'
+import { listStates, loadState, SharedManifest } from '../../../workers/tier/shared-manifest.ts'
 import { parseBrokerConfig } from '../../broker/options/broker-config.ts'
 import { configFileOf } from '../broker-arguments.ts'
 import { type ByteProgress, createByteProgress } from '../byte-progress.ts'
 import { TransferError } from '../transfer/transfer-error.ts'
 
+/** The number of a manifest, or a time. */
+export type StatePlace = { readonly number: number } | { readonly timestampMs: number }
+
 export interface TierArguments {
+  readonly at?: StatePlace
   readonly config?: string
   readonly json?: boolean
   readonly quiet?: boolean
@@ -40,9 +44,10 @@ export async function runOnTier(
   action: TierAction,
 ): Promise<void> {
   const access = await accessOf(place, options)
-  const objects = openObjects(access)
+  const objects = openObjects(access, { retryMs: access.tierTimeoutMs })
   try {
-    const manifest = await new SharedManifest(objects).load()
+    const { at } = options
+    const manifest = await (at ? stateAt(objects, at) : new SharedManifest(objects).load())
     if (manifest === undefined)
       return await runOnTier(await onlyTierBelow(access, objects), options, action)
     const { json, text } = await action({
@@ -55,6 +60,20 @@ export async function runOnTier(
   } finally {
     objects.close()
   }
+}
+
+/** @returns undefined where there is no tier */
+async function stateAt(objects: ObjectStore, at: StatePlace): Promise<Manifest | undefined> {
+  const states = await listStates(objects)
+  if (states.length === 0 && (await objects.versionOf(FORMAT_KEY)) === undefined) return undefined
+  const number =
+    'number' in at ? at.number : states.findLast((one) => one.modifiedMs <= at.timestampMs)?.number
+  const manifest = await loadState(objects, number ?? 0)
+  if (manifest !== undefined) return manifest
+  const oldest = states[0]
+  const since = oldest && `${oldest.number}, of ${new Date(oldest.modifiedMs).toISOString()}`
+  const advice = since ? `the oldest that it keeps is ${since}` : 'its format keeps only the newest'
+  throw new TransferError('TRANSFER_TIER_UNKNOWN', `the tier has no such state: ${advice}`)
 }
 
 async function accessOf(place: string, options: TierArguments): Promise<TierAccess> {
@@ -70,7 +89,7 @@ async function accessOf(place: string, options: TierArguments): Promise<TierAcce
 async function onlyTierBelow(access: TierAccess, objects: ObjectStore): Promise<string> {
   const places: string[] = []
   for (const name of await childNames(access)) {
-    const version = await objects.versionOf(`${name}/${MANIFEST_KEY}`)
+    const version = await objects.versionOf(`${name}/${FORMAT_KEY}`)
     if (version !== undefined) places.push(`${access.tier.replace(/\/+$/, '')}/${name}`)
   }
   if (places.length === 1) return places[0]!

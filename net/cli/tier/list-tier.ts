@@ -1,11 +1,21 @@
-/** `agena store tier list`. It reads only the manifest. */
-import { endOf, type LogPiece, pieceKey, tablesKey } from '../../../engine/tier/manifest.ts'
+/** `agena store tier list`. It reads only one manifest. */
+import {
+  endOf,
+  type LogPiece,
+  pieceKey,
+  type TierTimes,
+  tablesKey,
+} from '../../../engine/tier/manifest.ts'
+import { listStates, type TierState } from '../../../workers/tier/shared-manifest.ts'
 import { fittingTable, formatBytes, formatTime } from '../inspect/format-inspection.ts'
 import { labelledLines, outputWidth } from '../output-width.ts'
 import type { FoundTier, TierArguments, TierOutput } from './found-tier.ts'
 
+const MS_PER_HOUR = 3_600_000
+
 export interface ListArguments extends TierArguments {
   readonly queues?: boolean
+  readonly states?: boolean
 }
 
 interface Range {
@@ -17,6 +27,10 @@ type ListedPiece = Range & { readonly key: string }
 
 interface TierListing extends Range {
   readonly location: string
+  /** The number of the manifest; 0 in format 1, which has no times. */
+  readonly state: number
+  readonly times: TierTimes | undefined
+  readonly states: readonly TierState[] | undefined
   readonly writer: { readonly place: string; readonly term: number; readonly epoch: number }
   /** The time of the state that a restore gets; 0 before the first complete upload. */
   readonly savedMs: number
@@ -28,7 +42,10 @@ interface TierListing extends Range {
     | undefined
 }
 
-export function listTier({ location, manifest }: FoundTier, options: ListArguments): TierOutput {
+export async function listTier(
+  { location, manifest, objects }: FoundTier,
+  options: ListArguments,
+): Promise<TierOutput> {
   const { history, progress, tail, writer } = manifest
   const queues = history.queues
     .map(({ topic, queueId, minOffset, endOffset }) => ({
@@ -40,6 +57,9 @@ export function listTier({ location, manifest }: FoundTier, options: ListArgumen
     .sort((left, right) => left.topic.localeCompare(right.topic) || left.queueId - right.queueId)
   const listing: TierListing = {
     location,
+    state: manifest.number,
+    times: manifest.times,
+    states: options.states === true ? await listStates(objects) : undefined,
     writer: { place: writer.place, term: writer.term, epoch: writer.epoch },
     startOffset: history.startOffset,
     endOffset: endOf(manifest),
@@ -67,7 +87,7 @@ function listed(folder: 'log' | 'tail', piece: LogPiece): ListedPiece {
 }
 
 function formatListing(listing: TierListing, width: number): string {
-  const { endOffset, queues, segments, startOffset, tail, writer } = listing
+  const { endOffset, queues, segments, startOffset, states, tail, times, writer } = listing
   const table = (title: string, head: string[], rows: string[][]): string =>
     rows.length === 0 ? `${title}: none\n` : `${title}\n${fittingTable(head, rows, width)}\n`
   const tailBytes = endOffset - (tail[0]?.startOffset ?? endOffset)
@@ -77,8 +97,13 @@ function formatListing(listing: TierListing, width: number): string {
     ['log', `${sizeOf(listing)}, ${startOffset} to ${endOffset}`],
     ['tail', `${formatBytes(tailBytes)} (objects: ${tail.length})`],
     ['tables', listing.tables.join(', ') || 'none'],
-    ['state of', formatTime(listing.savedMs)],
+    ['state of', `${formatTime(listing.savedMs)}, number ${listing.state}`],
   ]
+  if (times !== undefined) {
+    const [reserved, grace] = [times.tierReservedMs, times.tierGraceMs].map(hoursOf)
+    overview.push(['keeps', `segments for ${reserved}, earlier states for ${grace}`])
+  }
+  const stateRows = states?.map((one) => [String(one.number), formatTime(one.modifiedMs)])
   const segmentRows = segments.map((one) => [
     one.key,
     sizeOf(one),
@@ -92,7 +117,12 @@ function formatListing(listing: TierListing, width: number): string {
     labelledLines(overview, width),
     table('sealed segments', ['object', 'size', 'oldest', 'newest'], segmentRows),
     ...(queueRows ? [table('their queues', ['topic', 'queue', 'min', 'max'], queueRows)] : []),
+    ...(stateRows ? [table('states', ['number', 'written'], stateRows)] : []),
   ].join('\n')
+}
+
+function hoursOf(ms: number): string {
+  return `${Number((ms / MS_PER_HOUR).toFixed(3))} h`
 }
 
 function sizeOf({ startOffset, endOffset }: Range): string {

@@ -13,7 +13,10 @@ export type TransferErrorCode =
   | 'TRANSFER_TOPIC_UNKNOWN'
   /** The target of an import has a tier. Send the messages to its broker with `agena produce`. */
   | 'TRANSFER_STORE_TIERED'
-  /** A place has no tier, or those of several brokers. Name one as `PREFIX/BROKER_NAME`. */
+  /**
+   * A place has no tier or those of several brokers, or its tier lacks a state or a range. Name one
+   * as `PREFIX/BROKER_NAME`, and see what `agena store tier list --states` shows.
+   */
   | 'TRANSFER_TIER_UNKNOWN'
 
 /** The failure of an export or import. */

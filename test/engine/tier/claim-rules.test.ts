@@ -14,6 +14,8 @@ function decide(claimant: Partial<Claimant>, commonEnd: number | undefined, epoc
   const marks = { crc: 0, first: [SEALED_END, 0], last: [SEALED_END, 0] } as const
   const manifest: Manifest = {
     format: MANIFEST_FORMAT,
+    number: 1,
+    serial: 1,
     storeId: 'a',
     writer: { ...WRITER, epoch, term: 1, token: 't' },
     history: emptyHistory(SEALED_END, 1_000),
@@ -31,8 +33,16 @@ describe('claims', () => {
 
   it('a deposed writer stays out', () => {
     expect(decide({ storeId: 'b', epoch: 2 }, END)).toBe('fenced')
-    expect(decide({ generation: 4 }, END)).toBe('fenced')
     expect(decide(PROMOTED, END)).toBe('fenced')
+  })
+
+  it('so does an original whose restored copy has added messages', () => {
+    for (const end of [SEALED_END - 1, END - 1])
+      expect(decide({ generation: 4 }, end)).toBe('fenced')
+  })
+
+  it('a restore that has added nothing was a trial, once it has stopped', () => {
+    expect(decide({ generation: 4 }, END)).toBe('claim-after-lease')
   })
 
   it('sealed segments may be the only copy of their messages', () => {

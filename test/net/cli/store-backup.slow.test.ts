@@ -6,6 +6,7 @@ import { startStandalone } from '../../../net/standalone/index.ts'
 import { AgenaProcess } from '../../helpers/agena-process.ts'
 import { SMALL_STORE } from '../../helpers/running-standalone.ts'
 import { temporaryFolder } from '../../helpers/temporary-folder.ts'
+import { bodies, tieredBroker } from '../broker/tier/tiered-broker.ts'
 
 const HOUR_MS = 3_600_000
 const WAIT = { timeout: 30_000 }
@@ -81,4 +82,14 @@ test('the copy has messages, offsets, schedules and open transactions', {
     expect((await program.ended).stdout).toContain(scheduled.messageId)
   }
   expect(await agena('verify', '--all', copy)).toMatchObject({ exitCode: 0 })
+})
+
+test('the backup of a store with a tier says what it depends on', async () => {
+  using folder = temporaryFolder('backup')
+  await using tiered = await tieredBroker()
+  const { broker } = tiered.running
+  await (await tiered.running.subscribe()).send(bodies(15))
+  await tiered.evict()
+  const { stdout } = await agena('backup', broker.store.layout.root, join(folder.path, 'copy'))
+  expect(stdout).toMatch(/from offset ([1-9]\d*) .*\n.*before offset \1 .*\n.*tierReadOnly=true/)
 })

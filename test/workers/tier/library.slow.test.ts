@@ -107,7 +107,7 @@ describe('history', () => {
     expect(await store.trim({ ...LOG, before: 70 })).toBe(32)
     expect(await numbersOf(store.scan({ topic: 'idle' }))).toEqual([0])
     expect(await store.trim({ before: 5 * SEGMENT_BYTES })).toBe(5 * SEGMENT_BYTES)
-    expect(place.objects('log')).toHaveLength(1)
+    await until(() => place.objects('log').length === 1)
     await expect(store.truncate({ ...LOG, from: 99 })).rejects.toMatchObject(
       coded('TRUNCATION_REJECTED'),
     )
@@ -131,7 +131,7 @@ describe('history', () => {
     for (const number of numbers(0, 63)) {
       await store.append({ ...LOG, body: String(number) })
       await store.upload()
-      expect(place.objects('tail').length).toBeLessThanOrEqual(6)
+      expect(place.manifest().tail.length).toBeLessThanOrEqual(6)
     }
     const before = place.manifest()
     await store.upload()
@@ -227,7 +227,7 @@ describe('a tier that is away', () => {
     await expect(place.open()).rejects.toMatchObject(coded('TIER_CORRUPT'))
     expect(existsSync(place.tier)).toBe(false)
     mount()
-    rmSync(join(place.tier, 'manifest.json'))
+    rmSync(join(place.tier, 'manifests'), { recursive: true })
     await expect(place.open({}, 'new')).rejects.toMatchObject(coded('TIER_CORRUPT'))
     expect(place.objects('log')).toHaveLength(6)
   })
@@ -256,9 +256,14 @@ describe('a tier has one writer', () => {
     await expect(store.upload()).resolves.toBeUndefined()
   })
 
-  test('so is the old disk after a restore', async () => {
+  test('so is the old disk after a restore, once that has new messages', async () => {
     using place = await filled()
-    await (await place.open({}, 'restored')).close()
+    await (await place.open({}, 'trial')).close()
+    await (await place.open()).close()
+    {
+      await using restored = await place.open({}, 'restored')
+      await restored.appendBatch(numbered('log', 100, 101))
+    }
     await expect(place.open()).rejects.toMatchObject(coded('TIER_FENCED'))
   })
 
@@ -280,6 +285,6 @@ describe('a tier has one writer', () => {
     await using store = await place.open({}, 'restored')
     expect(await numbersOf(store.scan(LOG))).toEqual(numbers(0, 150))
     expect(await numbersOf(store.scan({ topic: 'late' }))).toEqual([])
-    expect(place.objects('log')).toHaveLength(9)
+    await until(() => place.objects('log').length === 9)
   })
 })

@@ -1,6 +1,7 @@
 /** A store of the library with small segments, whose tier is a folder beside it. */
 import { readdirSync, readFileSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { gunzipSync } from 'node:zlib'
 import { decodeManifest } from '../../../engine/tier/manifest.ts'
 import { type LogStore, type LogStoreOptions, openStore } from '../../../workers/index.ts'
 import { temporaryFolder } from '../../helpers/temporary-folder.ts'
@@ -18,10 +19,15 @@ export const SIZES = {
   diskMaxUsedPercent: 95,
 } as const
 
+export function newestManifest(tier: string) {
+  const names = readdirSync(join(tier, 'manifests')).filter((name) => /^\d+$/.test(name))
+  return decodeManifest(gunzipSync(readFileSync(join(tier, 'manifests', names.sort().at(-1)!))))!
+}
+
 export function tieredPlace() {
   const folder = temporaryFolder('tier')
   const [root, tier] = [join(folder.path, 'store'), join(folder.path, 'tier')]
-  const options = { ...SIZES, tier, tierLocalBytesMax: 1, tierIntervalMs: 100 }
+  const options = { ...SIZES, tier, tierLocalBytesMax: 1, tierIntervalMs: 100, tierGraceMs: 0 }
   return {
     ...folder,
     root,
@@ -30,7 +36,7 @@ export function tieredPlace() {
     open: (more: LogStoreOptions = {}, name = 'store') =>
       openStore(join(folder.path, name), { ...options, ...more }),
     loseDisk: () => rmSync(root, { recursive: true }),
-    manifest: () => decodeManifest(readFileSync(join(tier, 'manifest.json')))!,
+    manifest: () => newestManifest(tier),
     objects: (name: string) => readdirSync(join(tier, name)).filter((one) => !one.startsWith('.')),
     /** @returns a function that brings it back */
     unmount: () => {

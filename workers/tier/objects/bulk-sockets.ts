@@ -5,11 +5,12 @@
  * They understand only a 206 with a Content-Length. Anything else is declined, and the caller
  * repeats the request on the usual path, which knows errors, retries and other encodings.
  */
-import net from 'node:net'
-import tls from 'node:tls'
+import type { Socket } from 'node:net'
+import process from 'node:process'
 import { toError } from '../../../engine/base/realms.ts'
 import { KIB } from '../../../engine/base/units.ts'
-import type { BodySink, Exchange } from './http-exchange.ts'
+import { type BodySink, type Exchange, Silence } from './http-exchange.ts'
+import type { Fields } from './s3-signature.ts'
 
 const READ_BYTES = 256 * KIB
 const HEAD_BYTES_MAX = 16 * KIB
@@ -18,7 +19,7 @@ const HEAD_END = '\r\n\r\n'
 type Receive = NonNullable<Exchange['receive']>
 
 interface Line {
-  readonly socket: net.Socket
+  readonly socket: Socket
   /** Undefined while the socket is idle. */
   onBytes?: ((bytes: Buffer) => void) | undefined
 }
@@ -40,14 +41,14 @@ export class BulkSockets {
    * @returns false when the request is declined, or its connection was lost
    * @throws after a silence, and what `receive` throws
    */
-  get(url: URL, headers: Headers, receive: Receive): Promise<boolean> {
+  get(url: URL, headers: Fields, receive: Receive): Promise<boolean> {
     const isIdle = ({ socket, onBytes }: Line) => onBytes === undefined && socket.writable
     const line = [...this.#lines].find(isIdle) ?? this.#connect(url)
     const { socket } = line
     const take = responseReader(receive)
     return new Promise((resolve, reject) => {
       const onClose = () => resolve(false)
-      const onSilence = () => reject(new Error(`no response for ${this.#silenceMs} ms`))
+      const onSilence = () => reject(new Silence(this.#silenceMs))
       line.onBytes = (bytes) => {
         try {
           const state = take(bytes)
@@ -62,8 +63,8 @@ export class BulkSockets {
         }
       }
       socket.on('close', onClose).on('timeout', onSilence).setTimeout(this.#silenceMs).ref()
-      const fields = [['host', url.host], ...headers].map(([name, value]) => `${name}: ${value}`)
-      socket.write([`GET ${url.pathname} HTTP/1.1`, ...fields].join('\r\n') + HEAD_END)
+      const fields = Object.entries(headers).map(([name, value]) => `${name}: ${value}`)
+      socket.write([`GET ${url.pathname}${url.search} HTTP/1.1`, ...fields].join('\r\n') + HEAD_END)
     })
   }
 
@@ -72,6 +73,7 @@ export class BulkSockets {
   }
 
   #connect({ protocol, hostname, port }: URL): Line {
+    const net = process.getBuiltinModule('node:net')
     const isSecure = protocol === 'https:'
     const host = hostname.replace(/^\[|\]$/g, '')
     const callback = (count: number): boolean => {
@@ -82,8 +84,8 @@ export class BulkSockets {
     const onread = { buffer: this.#buffer, callback }
     const options = { host, port: Number(port || (isSecure ? 443 : 80)), onread }
     const name = net.isIP(host) === 0 ? { servername: host } : {}
-    const socket: net.Socket = isSecure
-      ? tls.connect({ ...options, ...name })
+    const socket: Socket = isSecure
+      ? process.getBuiltinModule('node:tls').connect({ ...options, ...name })
       : net.connect(options)
     const line: Line = { socket }
     // The usual path meets a lasting error too, and reports it.

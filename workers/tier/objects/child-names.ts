@@ -1,13 +1,9 @@
 import { readdir } from 'node:fs/promises'
-import process from 'node:process'
 import type { TierAccess } from '../object-store.ts'
 import { unlessMissing } from './folder-files.ts'
 import { documentOf, S3Client } from './s3-client.ts'
 import { OBJECTS } from './s3-listing.ts'
-import { s3LocationOf } from './s3-location.ts'
 import { elementsOf, textOf } from './s3-xml.ts'
-
-const SILENCE_MS = 10_000
 
 /** The folders directly below a place, among them those of its brokers. S3 gives the first 1000. */
 export async function childNames(access: TierAccess): Promise<readonly string[]> {
@@ -15,7 +11,7 @@ export async function childNames(access: TierAccess): Promise<readonly string[]>
     const entries = await unlessMissing(readdir(access.tier, { withFileTypes: true }))
     return (entries ?? []).filter((entry) => !entry.isFile()).map(({ name }) => name)
   }
-  const client = new S3Client(s3LocationOf(access, process.env), SILENCE_MS)
+  const client = new S3Client(access)
   try {
     const prefixes = await client.send(
       { method: 'GET', key: '', isListing: true, query: OBJECTS.query },

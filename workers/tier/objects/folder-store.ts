@@ -10,14 +10,14 @@ import { DraftFile, finalNameOf } from './draft-file.ts'
 import { makeFolder, namesIn, removeFile, unlessMissing } from './folder-files.ts'
 import { PartBuffers } from './part-buffers.ts'
 import { swapFile } from './swap-file.ts'
-import { CLOSED, unavailable } from './unavailable.ts'
+import { CLOSED, missing, tooShort, unavailable } from './unavailable.ts'
 
 const WRITE_BYTES = MIB
 
 /**
  * Objects as plain files. A missing root may be an unmounted volume, so only the conditional
- * creation of an object creates it. A system call cannot be interrupted: calls last as long as the
- * file system blocks, also after `close`.
+ * creation of an object directly in it creates it. A system call cannot be interrupted: calls last
+ * as long as the file system blocks, also after `close`.
  */
 export class FolderStore implements ObjectStore {
   readonly #root: string
@@ -38,15 +38,20 @@ export class FolderStore implements ObjectStore {
     return (await this.get(key))?.version
   }
 
-  read(key: string, position: number, targets: readonly Uint8Array[]): Promise<void> {
-    return this.#run('reading', key, async (path) => {
-      const file = await open(path)
+  async read(key: string, position: number, targets: readonly Uint8Array[]): Promise<void> {
+    const fault = await this.#run('reading', key, async (path) => {
+      const file = await unlessMissing(open(path))
+      if (file === undefined) {
+        if ((await namesIn(this.#root)).length > 0) return missing(key)
+        throw new Error(`${this.#root} is missing or empty: is it mounted?`)
+      }
       try {
-        await fill(file, position, targets)
+        return (await fill(file, position, targets)) ? undefined : tooShort(key)
       } finally {
         await file.close()
       }
     })
+    if (fault !== undefined) throw fault
   }
 
   async put(key: string, content: Buffer | ObjectContent): Promise<number> {
@@ -72,10 +77,24 @@ export class FolderStore implements ObjectStore {
     }
   }
 
-  replace(key: string, bytes: Buffer, version: string | undefined): Promise<string | undefined> {
+  create(key: string, bytes: Buffer): Promise<boolean> {
+    return this.#run('creating', key, async (path) => {
+      await makeFolder(dirname(path), key.includes('/') ? this.#root : undefined)
+      const isCreated = await swapFile(path, bytes, async () => {
+        this.#closing.signal.throwIfAborted()
+        return (await unlessMissing(stat(path))) === undefined
+      })
+      if (isCreated) return true
+      // An earlier call may have failed between its rename and this.
+      await syncFolder(dirname(path))
+      return (await unlessMissing(readFile(path)))?.equals(bytes) === true
+    })
+  }
+
+  replace(key: string, bytes: Buffer, version: string): Promise<string | undefined> {
     return this.#run('replacing', key, async (path) => {
       // A lost volume is an outage, and must not look like another writer.
-      await (version === undefined ? makeFolder(dirname(path)) : stat(this.#root))
+      await stat(this.#root)
       const isSwapped = await swapFile(path, bytes, async () => {
         this.#closing.signal.throwIfAborted()
         return (await load(path))?.version === version
@@ -89,7 +108,7 @@ export class FolderStore implements ObjectStore {
       if (finalNameOf(name) !== undefined) continue
       const key = folder + name
       const stats = await this.#run('listing', key, (path) => unlessMissing(stat(path)))
-      if (stats?.isFile() === true) yield { key, sizeBytes: stats.size }
+      if (stats?.isFile() === true) yield { key, sizeBytes: stats.size, modifiedMs: stats.mtimeMs }
     }
   }
 
@@ -107,6 +126,10 @@ export class FolderStore implements ObjectStore {
       const finalName = finalNameOf(name)
       if (finalName !== undefined && matches(folder + finalName)) await this.delete(folder + name)
     }
+  }
+
+  renew(): void {
+    // A folder has no keys.
   }
 
   close(): void {
@@ -136,18 +159,20 @@ function hashOf(bytes: Buffer): string {
   return createHash('sha256').update(bytes).digest('hex')
 }
 
+/** @returns false when the file ends too early */
 async function fill(
   file: FileHandle,
   start: number,
   targets: readonly Uint8Array[],
-): Promise<void> {
+): Promise<boolean> {
   let position = start
   for (const target of targets) {
     for (let at = 0; at < target.length; ) {
       const { bytesRead } = await file.read(target, at, target.length - at, position)
-      if (bytesRead === 0) throw new Error(`the file ends before byte ${position}`)
+      if (bytesRead === 0) return false
       at += bytesRead
       position += bytesRead
     }
   }
+  return true
 }

@@ -21,6 +21,15 @@ export interface HttpResponse {
   readonly body: Buffer
 }
 
+export class Silence extends Error {
+  readonly durationMs: number
+
+  constructor(durationMs: number) {
+    super(`no response for ${durationMs} ms`)
+    this.durationMs = durationMs
+  }
+}
+
 export function isSuccess(status: number): boolean {
   return status >= 200 && status < 300
 }
@@ -32,7 +41,7 @@ export function exchange(
   silenceMs: number,
 ): Promise<HttpResponse> {
   return new Promise((resolve, reject) => {
-    const timer = setTimeout(() => fail(new Error(`no response for ${silenceMs} ms`)), silenceMs)
+    const timer = setTimeout(() => fail(new Silence(silenceMs)), silenceMs)
     let hasFailed = false
 
     function fail(error: unknown): void {

@@ -1,68 +1,92 @@
 import { setMaxListeners } from 'node:events'
-import http from 'node:http'
-import https from 'node:https'
+import process from 'node:process'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { AwsV4Signer } from 'aws4fetch'
-import { systemErrorCode } from '../../../engine/base/errors.ts'
-import { BulkSockets } from './bulk-sockets.ts'
-import { type Exchange, exchange, type HttpResponse, isSuccess } from './http-exchange.ts'
-import type { S3Location } from './s3-location.ts'
-import { elementsOf, textOf } from './s3-xml.ts'
+import { StoreError, systemErrorCode } from '../../../engine/base/errors.ts'
+import type { TierAccess } from '../object-store.ts'
+import { type HttpResponse, isSuccess, Silence } from './http-exchange.ts'
+import { type HttpRequest, HttpTransport } from './http-transport.ts'
+import {
+  areSame,
+  type CredentialSource,
+  type Credentials,
+  credentialSourceOf,
+} from './s3-credentials.ts'
+import { corrected, redirectOf, regionIn, type S3Location, s3LocationOf } from './s3-location.ts'
+import { encode, encodePath, type Fields, type Signable, sign } from './s3-signature.ts'
+import { elementsOf, errorCodeOf } from './s3-xml.ts'
 import { CLOSED, unavailable } from './unavailable.ts'
 
-/** The first retry is immediate, for a kept connection that the server has just closed. */
-const RETRY_PAUSES_MS = [0, 50, 200]
-/** Servers and NAT gateways drop idle connections, some without notice. */
-const IDLE_MS_MAX = 5000
-const SLOW_REQUEST_FACTOR = 12
-const PARTIAL_CONTENT: HttpResponse = { status: 206, headers: {}, body: Buffer.alloc(0) }
+const PAUSE_MS_MIN = 50
+const PAUSE_MS_MAX = 2000
+/** R2 and Cloud Storage take one write of a key per second, and reject further ones with 429. */
+const THROTTLED_RETRY_MS = 3000
+/** Enough for the addressing, the region, the clock, the credentials and a redirect. */
+const CORRECTIONS_MAX = 5
+const TRANSIENT_ERRORS =
+  /^(ECONN(RESET|REFUSED|ABORTED)|EPIPE|ETIMEDOUT|E(HOST|NET)(UNREACH|DOWN)|EAI_AGAIN|ENOTFOUND)$/
+const TRANSIENT_CODES = /^(SlowDown|RequestTimeout|ConditionalRequestConflict|OperationAborted)$/
+const CREDENTIAL_CODES =
+  /^((Expired|Invalid)Token(Id)?|TokenRefreshRequired|InvalidAccessKeyId|SignatureDoesNotMatch)$/
 
-export interface S3Request extends Exchange {
-  readonly method: 'GET' | 'HEAD' | 'PUT' | 'POST' | 'DELETE'
+export interface S3Request extends HttpRequest, Omit<Signable, 'method'> {
   readonly key: string
-  readonly query?: Readonly<Record<string, string>>
-  readonly headers?: Readonly<Record<string, string>>
+  readonly query?: Fields
   /** HTTP statuses and error codes that are results, not failures. */
   readonly accepts?: readonly (number | string)[]
   /** Goes to the bucket, with the key as the prefix. */
   readonly isListing?: boolean
-  /** Never retried: the retry of a write that has succeeded would report a conflict. */
-  readonly isConditional?: boolean
-  /** The server may work long before it responds. */
-  readonly isSlow?: boolean
-  /** A large ranged GET, which tries {@link BulkSockets} first. */
-  readonly isBulk?: boolean
+  /** Belongs to a multipart upload, which is lost if the request is given up. */
+  readonly isCostly?: boolean
 }
 
-/** Signs, sends and retries requests. Longer outages are left to the caller. */
+export interface ObjectsOptions {
+  /**
+   * Time without progress after which a request to S3 fails.
+   * @default 10000
+   */
+  readonly silenceMs?: number
+  /**
+   * Time from its first transient failure for which a request to S3 is repeated.
+   * @default 250
+   */
+  readonly retryMs?: number
+}
+
+/** Signs, sends and retries requests. Outages beyond `retryMs` are left to the caller. */
 export class S3Client {
-  readonly #location: S3Location
+  #location: S3Location
+  #credentials: CredentialSource
   readonly #silenceMs: number
-  readonly #transport: typeof http | typeof https
-  readonly #agent: http.Agent
-  readonly #bulk: BulkSockets
-  readonly #signingKeys = new Map<string, ArrayBuffer>()
+  readonly #retryMs: number
+  readonly #costlyRetryMs: number
+  readonly #transport: HttpTransport
   readonly #closing = new AbortController()
   readonly closed: AbortSignal = this.#closing.signal
   readonly prefix: string
+  readonly hostname: string
 
-  constructor(location: S3Location, silenceMs: number) {
-    this.#location = location
+  /** @throws {StoreError} `STORE_OPTION_INVALID` */
+  constructor(access: TierAccess, { silenceMs = 10_000, retryMs = 250 }: ObjectsOptions = {}) {
+    this.#location = s3LocationOf(access, process.env)
+    this.#credentials = credentialSourceOf(access, process.env)
     this.#silenceMs = silenceMs
-    this.#transport = location.bucketUrl.startsWith('https:') ? https : http
-    this.#agent = new this.#transport.Agent({ keepAlive: true, timeout: IDLE_MS_MAX })
-    this.#bulk = new BulkSockets(silenceMs, IDLE_MS_MAX)
-    this.prefix = location.prefix
+    this.#retryMs = retryMs
+    this.#costlyRetryMs = Math.max(retryMs, access.tierTimeoutMs)
+    const url = new URL(this.#location.bucketUrl)
+    this.#transport = new HttpTransport(url, silenceMs, this.closed)
+    this.prefix = this.#location.prefix
+    this.hostname = url.hostname
     setMaxListeners(0, this.closed)
   }
 
-  /** @param parse makes the result, and throws for a malformed response */
+  /** @param parse makes the result, and throws for a malformed response. A `StoreError` is kept. */
   async send<T>(request: S3Request, parse: (response: HttpResponse) => T): Promise<T> {
     try {
       const response = await this.#sendWithRetries(request)
       checkResponse(request, response)
       return parse(response)
     } catch (error) {
+      if (error instanceof StoreError) throw error
       throw unavailable(this.describe(request), this.closed.aborted ? CLOSED : error)
     }
   }
@@ -71,71 +95,95 @@ export class S3Client {
     return `${method} s3://${this.#location.bucket}/${this.prefix}${key}`
   }
 
+  renew(access: TierAccess): void {
+    this.#credentials = credentialSourceOf(access, process.env)
+  }
+
   close(): void {
     this.#closing.abort()
-    this.#agent.destroy()
-    this.#bulk.close()
   }
 
+  /** The time counts from the first failure, so that a long transfer has its retries too. */
   async #sendWithRetries(request: S3Request): Promise<HttpResponse> {
-    for (const pauseMs of request.isConditional === true ? [] : RETRY_PAUSES_MS) {
-      try {
-        const response = await this.#sendOnce(request)
-        const isTransient = response.status >= 500 || response.status === 429
-        if (!isTransient && !isLateError(request, response)) return response
-      } catch (error) {
-        if (!/^(ECONNRESET|EPIPE)$/.test(systemErrorCode(error) ?? '')) throw error
-      }
-      await sleep(pauseMs, undefined, { signal: this.closed })
+    let retryMs = request.isCostly === true ? this.#costlyRetryMs : this.#retryMs
+    let failedMs: number | undefined
+    const restMs = (silentMs = 0): number => {
+      failedMs ??= performance.now() - silentMs
+      return Math.max(failedMs + retryMs - performance.now(), 0)
     }
-    return this.#sendOnce(request)
+    // The first retry is immediate, for a kept connection that the server has just closed.
+    for (let pauseMs = 0; ; pauseMs = Math.min(2 * pauseMs || PAUSE_MS_MIN, PAUSE_MS_MAX)) {
+      try {
+        const response = await this.#sendWithCorrections(request)
+        const isThrottled = response.status === 429 && request.method === 'PUT'
+        if (isThrottled) retryMs = Math.max(retryMs, THROTTLED_RETRY_MS)
+        if (!isTransient(request, response) || restMs() === 0) return response
+      } catch (error) {
+        const silentMs = error instanceof Silence ? error.durationMs : 0
+        const mayPass = silentMs > 0 || TRANSIENT_ERRORS.test(systemErrorCode(error) ?? '')
+        if (!mayPass || restMs(silentMs) === 0) throw error
+      }
+      const waitMs = Math.min(pauseMs * (1 - Math.random() / 2), Math.ceil(restMs()) + 1)
+      await sleep(waitMs, undefined, { signal: this.closed })
+    }
   }
 
-  async #sendOnce(request: S3Request): Promise<HttpResponse> {
-    const { method, headers = {}, body, receive } = request
-    const signed = await new AwsV4Signer({
-      ...this.#location.credentials,
-      region: this.#location.region,
-      service: 's3',
-      cache: this.#signingKeys,
-      method,
-      url: urlOf(this.#location, request),
-      headers,
-    }).sign()
-    this.closed.throwIfAborted()
-    if (request.isBulk === true && receive !== undefined) {
-      if (await this.#bulk.get(signed.url, signed.headers, receive)) return PARTIAL_CONTENT
-      this.closed.throwIfAborted()
+  /** Repeats a rejected request only with a change that the rejection asks for. */
+  async #sendWithCorrections(request: S3Request): Promise<HttpResponse> {
+    let redirect: URL | undefined
+    for (let count = 0; ; count += 1) {
+      const credentials = await this.#currentCredentials()
+      const location = this.#location
+      const url = redirect ?? urlOf(location, request)
+      const headers = sign(request, url, credentials, location.region, Date.now() + location.skewMs)
+      const response = await this.#transport.send(url, headers, request)
+      if (isSuccess(response.status) || count === CORRECTIONS_MAX) return response
+      const better = corrected(location, response)
+      const target = better === undefined ? redirectOf(url, response) : undefined
+      if (better !== undefined) this.#location = better
+      else if (target !== undefined) redirect = target
+      else if (!(await this.#hasRenewed(credentials, response))) return response
     }
-    const outgoing = this.#transport.request(signed.url, {
-      method,
-      headers: Object.fromEntries(signed.headers),
-      // A request with one attempt does not risk a stale connection.
-      agent: request.isConditional === true ? false : this.#agent,
-      signal: this.closed,
+  }
+
+  async #hasRenewed(used: Credentials, response: HttpResponse): Promise<boolean> {
+    if (!CREDENTIAL_CODES.test(errorCodeOf(response))) return false
+    this.#credentials.reload?.()
+    return !areSame(used, await this.#currentCredentials())
+  }
+
+  /** A provider may wait for a server or a program without a limit of its own. */
+  #currentCredentials(): Credentials | Promise<Credentials> {
+    const source = this.#credentials
+    const found = source.get()
+    if (!('then' in found)) return found
+    const settled = new AbortController()
+    const abort = (): void => settled.abort()
+    this.closed.addEventListener('abort', abort, { signal: settled.signal })
+    if (this.closed.aborted) abort()
+    const silence = sleep(this.#silenceMs, undefined, { signal: settled.signal }).then(() => {
+      source.reload?.()
+      throw new Error('no credentials', { cause: new Silence(this.#silenceMs) })
     })
-    if (body !== undefined) outgoing.setHeader('content-length', body.length)
-    const factor = request.isSlow === true ? SLOW_REQUEST_FACTOR : 1
-    return exchange(outgoing, request, factor * this.#silenceMs)
+    return Promise.race([found, silence]).finally(abort)
   }
 }
 
 function urlOf(
   { bucketUrl, prefix }: S3Location,
   { key, query, isListing = false }: S3Request,
-): string {
-  const path = isListing ? '' : (prefix + key).split('/').map(encode).join('/')
+): URL {
+  const path = isListing ? '' : encodePath(prefix + key)
   const parameters = Object.entries({ ...(isListing ? { prefix: prefix + key } : {}), ...query })
   const search = parameters.map(([name, value]) => `${name}=${encode(value)}`).join('&')
-  return search === '' ? bucketUrl + path : `${bucketUrl}${path}?${search}`
+  return new URL(search === '' ? bucketUrl + path : `${bucketUrl}${path}?${search}`)
 }
 
-/** Encodes as the signature does, since some servers verify it against the URL as it came. */
-function encode(text: string): string {
-  return encodeURIComponent(text).replaceAll(
-    /[!'()*]/g,
-    (mark) => `%${Buffer.from(mark).toString('hex').toUpperCase()}`,
-  )
+function isTransient(request: S3Request, response: HttpResponse): boolean {
+  const { status } = response
+  if (isSuccess(status)) return isLateError(request, response)
+  if (status >= 500) return status !== 501
+  return status === 408 || status === 429 || TRANSIENT_CODES.test(errorCodeOf(response))
 }
 
 /** S3 sends the status before it completes a multipart upload, which can still fail. */
@@ -144,15 +192,18 @@ function isLateError({ method }: S3Request, { status, body }: HttpResponse): boo
 }
 
 function checkResponse(request: S3Request, response: HttpResponse): void {
-  const { status, headers, body } = response
-  if (isSuccess(status) && !isLateError(request, response)) return
-  // The rest of the body may quote the access key, the token and the signature.
-  const code = textOf(body.toString(), 'Code')
+  if (isSuccess(response.status) && !isLateError(request, response)) return
   const { accepts = [] } = request
-  if (accepts.includes(status) || accepts.includes(code)) return
-  const region = headers['x-amz-bucket-region'] ?? textOf(body.toString(), 'Region')
-  const hint = status <= 400 && region !== '' ? ` (the bucket is in ${String(region)})` : ''
-  throw new Error(`HTTP ${status} ${code}`.trim() + hint)
+  const isAccepted = accepts.includes(response.status) || accepts.includes(errorCodeOf(response))
+  if (isAccepted && !isTransient(request, response)) return
+  const region = regionIn(response)
+  const hint = region === undefined ? '' : ` (the bucket is in ${region})`
+  throw new Error(statusOf(response) + hint)
+}
+
+/** The rest of the body may quote the access key, the token and the signature. */
+export function statusOf(response: HttpResponse): string {
+  return `HTTP ${response.status} ${errorCodeOf(response)}`.trim()
 }
 
 export function etagOf({ headers }: HttpResponse): string {

@@ -1,8 +1,11 @@
+import { isSuccess } from './http-exchange.ts'
 import { documentOf, type S3Client } from './s3-client.ts'
 import { elementsOf, textOf } from './s3-xml.ts'
 
 interface Listing {
   readonly query: Readonly<Record<string, string>>
+  /** Rejections that stand for an empty listing. */
+  readonly accepts: readonly (number | string)[]
   readonly root: string
   readonly entry: string
   /** The parameters for the next page, and the elements that have their values. */
@@ -11,6 +14,7 @@ interface Listing {
 
 export const OBJECTS: Listing = {
   query: { 'list-type': '2', delimiter: '/' },
+  accepts: [],
   root: 'ListBucketResult',
   entry: 'Contents',
   markers: { 'continuation-token': 'NextContinuationToken' },
@@ -19,6 +23,8 @@ export const OBJECTS: Listing = {
 export const UPLOADS: Listing = {
   // MinIO takes any other prefix for a whole key.
   query: { uploads: '', prefix: '' },
+  // OSS does not count this request among those of S3 that it supports.
+  accepts: [501, 'NotImplemented'],
   root: 'ListMultipartUploadsResult',
   entry: 'Upload',
   markers: { 'key-marker': 'NextKeyMarker', 'upload-id-marker': 'NextUploadIdMarker' },
@@ -33,8 +39,9 @@ export async function* entriesOf(
   const prefix = client.prefix + folder
   for (let query: Listing['query'] | undefined = listing.query; query !== undefined; ) {
     const page: Page = await client.send(
-      { method: 'GET', key: folder, isListing: true, query },
-      (response) => pageOf(listing, documentOf(response, listing.root)),
+      { method: 'GET', key: folder, isListing: true, query, accepts: listing.accepts },
+      (response) =>
+        pageOf(listing, isSuccess(response.status) ? documentOf(response, listing.root) : ''),
     )
     for (const xml of page.entries) {
       const path = textOf(xml, 'Key')

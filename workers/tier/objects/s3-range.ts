@@ -1,7 +1,8 @@
 import type { IncomingHttpHeaders } from 'node:http'
 import { KIB } from '../../../engine/base/units.ts'
-import type { BodySink } from './http-exchange.ts'
+import { type BodySink, isSuccess } from './http-exchange.ts'
 import type { S3Client } from './s3-client.ts'
+import { missing, tooShort } from './unavailable.ts'
 
 const BULK_BYTES_MIN = 256 * KIB
 
@@ -16,9 +17,16 @@ export async function readRange(
   if (sizeBytes === 0) return
   const range = `${position}-${position + sizeBytes - 1}`
   let receivedBytes = 0
-  const receive = ({ 'content-range': given = 'no range' }: IncomingHttpHeaders): BodySink => {
-    if (!given.startsWith(`bytes ${range}/`))
+  const receive = (headers: IncomingHttpHeaders): BodySink => {
+    const { 'content-range': given = 'no range' } = headers
+    // For a range beyond its end, OSS sends the whole object.
+    const totalBytes = Number(
+      given === 'no range' ? headers['content-length'] : given.split('/')[1],
+    )
+    if (totalBytes < position + sizeBytes) throw tooShort(key)
+    if (!given.startsWith(`bytes ${range}/`)) {
       throw new Error(`expected bytes ${range}, got ${given}`)
+    }
     // A retry starts again with the first target.
     receivedBytes = 0
     const scatter = scatterInto(targets)
@@ -29,7 +37,9 @@ export async function readRange(
   }
   const headers = { range: `bytes=${range}` }
   const isBulk = sizeBytes >= BULK_BYTES_MIN
-  await client.send({ method: 'GET', key, headers, receive, isBulk }, () => {
+  const accepts = ['NoSuchKey', 416]
+  await client.send({ method: 'GET', key, headers, receive, isBulk, accepts }, ({ status }) => {
+    if (!isSuccess(status)) throw status === 416 ? tooShort(key) : missing(key)
     if (receivedBytes !== sizeBytes) throw new Error(`got ${receivedBytes} of ${sizeBytes} bytes`)
   })
 }

@@ -1,17 +1,34 @@
 import { crc32 } from 'node:zlib'
-import type { ListedObject, ObjectContent, ObjectStore, StoredObject } from '../object-store.ts'
+import { systemErrorCode } from '../../../engine/base/errors.ts'
+import type {
+  ListedObject,
+  ObjectContent,
+  ObjectStore,
+  StoredObject,
+  TierAccess,
+} from '../object-store.ts'
 import { ContentReader } from './content-reader.ts'
 import { type HttpResponse, isSuccess } from './http-exchange.ts'
 import { PartBuffers } from './part-buffers.ts'
 import { etagOf, type S3Client } from './s3-client.ts'
+import {
+  createRequest,
+  type Dialect,
+  PROBE_KEY,
+  probeDialect,
+  putRequest,
+  UNKNOWN_HEADER,
+} from './s3-dialects.ts'
 import { entriesOf, OBJECTS, UPLOADS } from './s3-listing.ts'
 import { readRange } from './s3-range.ts'
-import { abortUpload, putRequest, uploadObject } from './s3-upload.ts'
+import { abortUpload, uploadObject } from './s3-upload.ts'
 import { textOf } from './s3-xml.ts'
+import { unavailable } from './unavailable.ts'
 
 /** Objects under a prefix of a bucket. A version is an ETag. */
 export class S3Store implements ObjectStore {
   readonly #client: S3Client
+  #dialect: Promise<Dialect> | undefined
   #buffers: PartBuffers | undefined
 
   constructor(client: S3Client) {
@@ -40,29 +57,45 @@ export class S3Store implements ObjectStore {
   async put(key: string, content: Buffer | ObjectContent): Promise<number> {
     const client = this.#client
     const action = client.describe({ method: 'PUT', key })
+    const dialect = await this.#probe()
     this.#buffers ??= new PartBuffers()
     using reader = new ContentReader(content, action, client.closed, this.#buffers)
-    await uploadObject(client, key, reader)
+    await uploadObject(client, dialect, key, reader)
     return reader.crc
   }
 
-  async replace(
-    key: string,
-    bytes: Buffer,
-    version: string | undefined,
-  ): Promise<string | undefined> {
-    // MinIO ignores If-Match when the object is gone.
-    if (version !== undefined && (await this.versionOf(key)) === undefined) return undefined
-    const request = putRequest(key, { bytes, crc: crc32(bytes) })
-    const condition = version === undefined ? { 'if-none-match': '*' } : { 'if-match': version }
-    const headers = { ...request.headers, ...condition }
-    const accepts = [412, 'ConditionalRequestConflict', 'NoSuchKey']
-    return this.#client.send({ ...request, headers, accepts, isConditional: true }, versionIn)
+  async create(key: string, bytes: Buffer): Promise<boolean> {
+    const request = createRequest(await this.#probe(), key, bytes)
+    if (await this.#client.send(request, ({ status }) => isSuccess(status))) return true
+    // The conflict may be with an attempt whose response was lost.
+    const found = await this.get(key)
+    if (found !== undefined) return found.bytes.equals(bytes)
+    throw unavailable(this.#client.describe(request), 'it conflicts with an object that is gone')
+  }
+
+  async replace(key: string, bytes: Buffer, version: string): Promise<string | undefined> {
+    const dialect = await this.#probe()
+    const part = { bytes, crc: crc32(bytes) }
+    // Ceph matches only an ETag without quotes, and OSS has no If-Match.
+    const conditions = [{ 'if-match': version }, { 'if-match': version.replaceAll('"', '') }, {}]
+    for (const condition of conditions) {
+      // MinIO ignores If-Match when the object is gone, and other servers always do.
+      if ((await this.versionOf(key)) !== version) break
+      const accepts = 'if-match' in condition ? [412, 'NoSuchKey', ...UNKNOWN_HEADER] : []
+      const request = { ...putRequest(dialect, key, part, condition), accepts }
+      const written = await this.#client.send(request, versionIn)
+      if (written !== undefined) return written
+    }
+    // The other version may be that of an attempt whose response was lost.
+    const found = await this.get(key)
+    return found?.bytes.equals(bytes) === true ? found.version : undefined
   }
 
   async *list(folder: string): AsyncIterable<ListedObject> {
     for await (const { key, xml } of entriesOf(this.#client, OBJECTS, folder)) {
-      yield { key, sizeBytes: Number(textOf(xml, 'Size')) }
+      if (key === PROBE_KEY) continue
+      const modifiedMs = Date.parse(textOf(xml, 'LastModified'))
+      yield { key, sizeBytes: Number(textOf(xml, 'Size')), modifiedMs }
     }
   }
 
@@ -76,8 +109,21 @@ export class S3Store implements ObjectStore {
     }
   }
 
+  renew(access: TierAccess): void {
+    this.#client.renew(access)
+  }
+
   close(): void {
     this.#client.close()
+  }
+
+  /** Precedes the first write. An outage says nothing about the server, so it is not kept. */
+  #probe(): Promise<Dialect> {
+    this.#dialect ??= probeDialect(this.#client).catch((error: unknown) => {
+      if (systemErrorCode(error) !== 'STORE_TIER_UNSUPPORTED') this.#dialect = undefined
+      throw error
+    })
+    return this.#dialect
   }
 }
 

@@ -1,32 +1,34 @@
 /** Uploads with checksums, which the server verifies in place of a costly signed SHA-256. */
 import type { ContentReader, Part } from './content-reader.ts'
+import { isSuccess } from './http-exchange.ts'
 import { PART_BYTES, PARTS_IN_FLIGHT } from './part-buffers.ts'
-import { documentOf, etagOf, type S3Client, type S3Request } from './s3-client.ts'
+import { documentOf, etagOf, type S3Client } from './s3-client.ts'
+import { crcText, type Dialect, putRequest } from './s3-dialects.ts'
 import { textOf } from './s3-xml.ts'
+import { unavailable } from './unavailable.ts'
 
 const PARTS_MAX = 10_000
 
 interface Upload {
+  readonly dialect: Dialect
   readonly key: string
   readonly uploadId: string
 }
 
-export function putRequest(key: string, { bytes, crc }: Part): S3Request {
-  return { method: 'PUT', key, body: bytes, headers: { 'x-amz-checksum-crc32': checksumText(crc) } }
-}
-
 export async function uploadObject(
   client: S3Client,
+  dialect: Dialect,
   key: string,
   reader: ContentReader,
 ): Promise<void> {
   if (reader.remainingBytes <= PART_BYTES) {
-    await client.send(putRequest(key, await reader.next(PART_BYTES)), etagOf)
+    await client.send(putRequest(dialect, key, await reader.next(PART_BYTES)), etagOf)
     return
   }
-  const upload = await createUpload(client, key)
+  const sizeBytes = reader.remainingBytes
+  const upload = await createUpload(client, dialect, key)
   try {
-    await completeUpload(client, upload, await sendParts(client, upload, reader))
+    await completeUpload(client, upload, await sendParts(client, upload, reader), sizeBytes)
   } catch (error) {
     // The first error is the one to report. If this fails too, `discardUnfinished` makes up for it.
     await Promise.allSettled([abortUpload(client, upload)])
@@ -34,16 +36,20 @@ export async function uploadObject(
   }
 }
 
-export function abortUpload(client: S3Client, { key, uploadId }: Upload): Promise<void> {
+export function abortUpload(
+  client: S3Client,
+  { key, uploadId }: Omit<Upload, 'dialect'>,
+): Promise<void> {
   return client.send(
     { method: 'DELETE', key, query: { uploadId }, accepts: ['NoSuchUpload'] },
     () => undefined,
   )
 }
 
-function createUpload(client: S3Client, key: string): Promise<Upload> {
-  const headers = { 'x-amz-checksum-algorithm': 'CRC32' }
+function createUpload(client: S3Client, dialect: Dialect, key: string): Promise<Upload> {
+  const headers = dialect.checksum === 'crc32' ? { 'x-amz-checksum-algorithm': 'CRC32' } : {}
   return client.send({ method: 'POST', key, query: { uploads: '' }, headers }, (response) => ({
+    dialect,
     key,
     uploadId: textOf(documentOf(response, 'InitiateMultipartUploadResult'), 'UploadId'),
   }))
@@ -51,6 +57,7 @@ function createUpload(client: S3Client, key: string): Promise<Upload> {
 
 /** @returns the XML that lists the parts */
 async function sendParts(client: S3Client, upload: Upload, reader: ContentReader): Promise<string> {
+  // R2 needs parts of one size.
   const partBytes = Math.max(PART_BYTES, Math.ceil(reader.remainingBytes / PARTS_MAX))
   const sends: { bytes: Buffer; xml: Promise<string>; settled: Promise<unknown> }[] = []
   try {
@@ -70,13 +77,17 @@ async function sendParts(client: S3Client, upload: Upload, reader: ContentReader
 
 async function sendPart(
   client: S3Client,
-  { key, uploadId }: Upload,
+  { dialect, key, uploadId }: Upload,
   partNumber: number,
   part: Part,
 ): Promise<string> {
   const query = { partNumber: String(partNumber), uploadId }
-  const etag = await client.send({ ...putRequest(key, part), query }, etagOf)
-  const checksum = `<ChecksumCRC32>${checksumText(part.crc)}</ChecksumCRC32>`
+  const etag = await client.send(
+    { ...putRequest(dialect, key, part), query, isCostly: true },
+    etagOf,
+  )
+  const checksum =
+    dialect.checksum === 'crc32' ? `<ChecksumCRC32>${crcText(part.crc)}</ChecksumCRC32>` : ''
   return `<Part><PartNumber>${partNumber}</PartNumber><ETag>${etag}</ETag>${checksum}</Part>`
 }
 
@@ -84,17 +95,21 @@ async function completeUpload(
   client: S3Client,
   { key, uploadId }: Upload,
   parts: string,
+  sizeBytes: number,
 ): Promise<void> {
   const body = Buffer.from(`<CompleteMultipartUpload>${parts}</CompleteMultipartUpload>`)
   const headers = { 'content-type': 'application/xml' }
-  await client.send(
-    { method: 'POST', key, query: { uploadId }, headers, body, isSlow: true },
-    (response) => documentOf(response, 'CompleteMultipartUploadResult'),
+  const request = { method: 'POST', key, isCostly: true } as const
+  const isConfirmed = await client.send(
+    { ...request, query: { uploadId }, headers, body, isSlow: true, accepts: ['NoSuchUpload'] },
+    (response) =>
+      isSuccess(response.status) &&
+      documentOf(response, 'CompleteMultipartUploadResult') !== undefined,
   )
-}
-
-function checksumText(crc: number): string {
-  const bytes = Buffer.alloc(Uint32Array.BYTES_PER_ELEMENT)
-  bytes.writeUInt32BE(crc)
-  return bytes.toString('base64')
+  if (isConfirmed) return
+  // An attempt whose response was lost may have completed the upload.
+  const foundBytes = await client.send({ ...request, method: 'HEAD', accepts: [404] }, (found) =>
+    isSuccess(found.status) ? Number(found.headers['content-length']) : undefined,
+  )
+  if (foundBytes !== sizeBytes) throw unavailable(client.describe(request), 'HTTP 404 NoSuchUpload')
 }

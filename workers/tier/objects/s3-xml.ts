@@ -14,6 +14,11 @@ export function elementsOf(xml: string, name: string): string[] {
   return Array.from(xml.matchAll(element), ([, inner = '']) => inner)
 }
 
+/** The code of an error document; empty if there is none. */
+export function errorCodeOf({ body }: { readonly body: Buffer }): string {
+  return textOf(body.toString(), 'Code')
+}
+
 /** The text of the first element with this name; empty if there is none. */
 export function textOf(xml: string, name: string): string {
   const [text = ''] = elementsOf(xml, name)

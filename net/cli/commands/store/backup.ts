@@ -12,6 +12,7 @@ const EXAMPLES = `
 The store may be in use by a broker or program. The copy has every message acknowledged before
 the command, and the tables: topics, groups, users and offsets. Consumer offsets can be 5 s older
 (flushConsumerOffsetInterval). To restore it, start a broker on the copy, or on a copy of that.
+With a tier, the copy has only the local segments. Start a trial with --set tierReadOnly=true.
 
 Examples:
   agena store backup agena-data backups/monday
@@ -30,11 +31,21 @@ export function backupCommand(): Command {
   return withLogFolderOptions(command).addHelpText('after', EXAMPLES).action(backUp)
 }
 
+function tierNote(startOffset: number): string {
+  return (
+    `  It depends on its tier: messages before offset ${startOffset} are only there, for as long ` +
+    'as the tier keeps them.\n' +
+    '  For a trial start, set tierReadOnly=true, which never writes to the tier.\n'
+  )
+}
+
 async function backUp(directory: string, target: string, options: BackupArguments): Promise<void> {
   const { nodeFileSystem } = await import('../../../../engine/file/node-file-system.ts')
   const { findStore } = await import('../../../../engine/store/found-store.ts')
   const { assertOwnLog } = await import('../../../../engine/store/log-ownership.ts')
   const { assertLogIsThere } = await import('../../../../engine/store/missing-log.ts')
+  const { storeLayout } = await import('../../../../engine/file/store-layout.ts')
+  const { manifestCopyPath } = await import('../../../../engine/store/tier-mark.ts')
   const { backUpStore } = await import('../../../../workers/backup/backup.ts')
   const { createByteProgress } = await import('../../byte-progress.ts')
   const { TransferError } = await import('../../transfer/transfer-error.ts')
@@ -64,5 +75,7 @@ async function backUp(directory: string, target: string, options: BackupArgument
   for (const [index, { startOffset, endOffset }] of logs.entries()) {
     const place = shards.length > 0 ? join(target, shards[index]!.name) : target
     process.stdout.write(`${place} has the log from offset ${startOffset} to ${endOffset}\n`)
+    if (files.exists(manifestCopyPath(storeLayout(place))))
+      process.stdout.write(tierNote(startOffset))
   }
 }

@@ -1,6 +1,6 @@
 import { Command, InvalidArgumentError, Option } from 'commander'
 import type { FetchArguments, LogPlace } from '../../tier/fetch-tier.ts'
-import type { TierAction, TierArguments } from '../../tier/found-tier.ts'
+import type { StatePlace, TierAction, TierArguments } from '../../tier/found-tier.ts'
 import type { ListArguments } from '../../tier/list-tier.ts'
 import { TIME_EXAMPLES, timeOf } from '../../time-argument.ts'
 
@@ -16,6 +16,7 @@ Examples:
 const LIST_EXAMPLES = `
 Examples:
   agena store tier list s3://BUCKET/PREFIX/broker-a --queues
+  agena store tier list s3://BUCKET/PREFIX/broker-a --states    the earlier states that it keeps
   agena store tier list s3://BUCKET/PREFIX -c broker.conf    its only broker, or the names of all
 `
 
@@ -35,12 +36,16 @@ Examples:
   agena store tier fetch s3://BUCKET/PREFIX/broker-a agena-data
   agena store tier fetch s3://BUCKET/PREFIX/broker-a copy --detach
   agena store tier fetch s3://BUCKET/PREFIX/broker-a copy --from 2026-01-31
+  agena store tier fetch s3://BUCKET/PREFIX/broker-a copy --at -2h
+  agena store tier fetch s3://BUCKET/PREFIX/broker-a agena-data --salvage
 `
 
 /** `agena store tier`. */
 export function tierCommand(): Command {
   const list = subcommand('list', 'show the contents of a tier', LIST_EXAMPLES)
     .option('--queues', 'also the queues in the sealed segments')
+    .option('--states', 'also the states of the grace period')
+    .addOption(stateOption('show'))
     .action(async (place: string, options: ListArguments) => {
       const { listTier } = await import('../../tier/list-tier.ts')
       await run(place, options, (tier) => listTier(tier, options))
@@ -58,6 +63,13 @@ export function tierCommand(): Command {
         .argParser(startArgument)
         .implies({ detach: true }),
     )
+    .addOption(
+      new Option('--to <end>', 'detach up to the segment with this time or offset, without it')
+        .argParser(startArgument)
+        .implies({ detach: true }),
+    )
+    .addOption(stateOption('detach').implies({ detach: true }))
+    .option('--salvage', 'do without missing and corrupt objects, and name what is lost')
     .option('--log <dirs>', 'folders for the log, separated by commas (default: DIR/commitlog)')
     .option('--quiet', 'show no progress')
     .action(async (place: string, directory: string, options: FetchArguments) => {
@@ -85,11 +97,19 @@ async function run(place: string, options: TierArguments, action: TierAction): P
   await (await import('../../tier/found-tier.ts')).runOnTier(place, options, action)
 }
 
+function stateOption(verb: string): Option {
+  return new Option('--at <state>', `${verb} the earlier state of this time or number`).argParser(
+    (text): StatePlace =>
+      /^\d+$/.test(text) ? { number: Number(text) } : timeArgument(text, 'number'),
+  )
+}
+
 function startArgument(text: string): LogPlace {
-  if (/^\d+$/.test(text)) return { offset: Number(text) }
+  return /^\d+$/.test(text) ? { offset: Number(text) } : timeArgument(text, 'physical offset')
+}
+
+function timeArgument(text: string, other: string): { timestampMs: number } {
   const timestampMs = timeOf(text)
   if (timestampMs !== undefined) return { timestampMs }
-  throw new InvalidArgumentError(
-    `It must be a physical offset, or a time such as ${TIME_EXAMPLES}.`,
-  )
+  throw new InvalidArgumentError(`It must be a ${other}, or a time such as ${TIME_EXAMPLES}.`)
 }

@@ -417,7 +417,11 @@ test('the settings in force read back as they were', () => {
   const again = parseBrokerConfig({ overrides }).config
   expect({ ...again, store: parseStoreOptions(again.store) }).toEqual({
     ...config,
-    store: { ...parseStoreOptions(config.store), isSegmentBytesGiven: true },
+    store: {
+      ...parseStoreOptions(config.store),
+      isSegmentBytesGiven: true,
+      givenTierTimes: ['tierReservedMs', 'tierGraceMs'],
+    },
   })
 })
 

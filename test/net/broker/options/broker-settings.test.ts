@@ -69,6 +69,12 @@ test.each([
   ['deleteFileBatchMax', '1', 'BROKER_OPTION_INVALID', 'Agena does not support it yet'],
   ['nobody', '1', 'BROKER_OPTION_INVALID', 'there is no such setting'],
   ['configBlackList', 'a', 'BROKER_OPTION_PROTECTED', 'configBlackList cannot be changed'],
+  [
+    'objectStoreSecretKey',
+    'a',
+    'BROKER_OPTION_PROTECTED',
+    'objectStoreSecretKey cannot be changed',
+  ],
   ['rocketmqHome', '/a', 'BROKER_OPTION_PROTECTED', 'rocketmqHome cannot be changed'],
 ])('with one bad setting, %s=%s, none changes', async (key, value, code, message) => {
   const settings = plainSettings()

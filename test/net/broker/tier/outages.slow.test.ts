@@ -1,5 +1,5 @@
 /** A broker with a real S3 server behind a proxy that fails. */
-import { writeFileSync } from 'node:fs'
+import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
@@ -46,6 +46,92 @@ describe.skipIf(S3_MISSING !== '')(`while the bucket is away${S3_MISSING}`, () =
     expect(textsOf(await reader.take(47))).toEqual([...bodies(25).slice(3), ...bodies(25, 'later')])
     for (const key of [server.accessKey, server.secretKey])
       expect(running.log.join()).not.toContain(key)
+  })
+
+  test('a first start, a stop and a restore outlast it', async () => {
+    await using proxy = await FaultyProxy.start(server.endpoint)
+    const failNext = (count: number, pattern: RegExp): void => {
+      let failedCount = 0
+      proxy.mode = (line) => (pattern.test(line) && (failedCount += 1) <= count ? '503' : 'pass')
+    }
+    failNext(12, /^PUT .*manifests/)
+    const access = server.access(newName(), proxy.endpoint)
+    await using tiered = await tieredBroker({
+      ...access,
+      tierIntervalMs: 600_000,
+      tierTimeoutMs: 80_000,
+    })
+    const { running } = tiered
+    const reader = await running.subscribe()
+    await reader.send(bodies(3))
+    failNext(12, /^PUT .*tail/)
+    await running.broker.close()
+    rmSync(running.folder.path, { recursive: true })
+    failNext(6, /^GET .*tail/)
+    await running.open()
+    expect(textsOf(await tiered.pullAll(reader))).toEqual(bodies(3))
+  })
+
+  test('a stop that has nothing to upload does not need it', async () => {
+    await using proxy = await FaultyProxy.start(server.endpoint)
+    const access = server.access(newName(), proxy.endpoint)
+    await using tiered = await tieredBroker({ ...access, tierTimeoutMs: 3_600_000 })
+    await (await tiered.running.subscribe()).send(bodies(3))
+    await tiered.tier().upload()
+    proxy.mode = 'refuse'
+    await expect(tiered.running.broker.close()).resolves.toBeUndefined()
+  })
+
+  test('a segment is uploaded once, however often its manifest fails', async () => {
+    await using proxy = await FaultyProxy.start(server.endpoint)
+    await using tiered = await tieredBroker(server.access(newName(), proxy.endpoint))
+    const reader = await tiered.running.subscribe()
+    const uploads: string[] = []
+    proxy.mode = (line) => {
+      if (/^PUT .*\/log\/0{20}/.test(line)) uploads.push(line)
+      const isFailing = uploads.length > 0 && tiered.tier().status.failedUploadCount < 2
+      return isFailing && /^PUT .*manifests/.test(line) ? '503' : 'pass'
+    }
+    await reader.send(bodies(12))
+    await tiered.evict()
+    expect([uploads.length, tiered.tier().status.failedUploadCount]).toEqual([1, 2])
+  })
+
+  test('an idle broker writes nothing, and failing listings fail no upload', async () => {
+    await using proxy = await FaultyProxy.start(server.endpoint)
+    const access = server.access(newName(), proxy.endpoint)
+    await using tiered = await tieredBroker({ ...access, tierIntervalMs: 10 })
+    const reader = await tiered.running.subscribe()
+    await reader.send(bodies(12))
+    await tiered.evict()
+    for (const _ of [1, 2]) await tiered.tier().upload()
+    const lines: string[] = []
+    proxy.mode = (line) => {
+      lines.push(line)
+      return 'pass'
+    }
+    await until(() => lines.filter((line) => /^GET .*lease\/\d/.test(line)).length > 2)
+    expect(lines.filter((line) => !/^(GET|HEAD) /.test(line))).toEqual([])
+
+    proxy.mode = (line) => (line.includes('list-type') ? 'error-body' : 'pass')
+    await until(() => tiered.tier().status.problem !== undefined)
+    await reader.send(bodies(12))
+    await tiered.evict()
+    expect(tiered.tier().status.failedUploadCount).toBe(0)
+  })
+
+  test('new keys are used without a restart', async () => {
+    await using tiered = await tieredBroker(server.access(newName()))
+    const { broker } = tiered.running
+    const reader = await tiered.running.subscribe()
+    await reader.send(bodies(12))
+    await tiered.evict()
+    await broker.configure({ store: { tierSecretKey: 'revoked' } })
+    await expect(tiered.tier().upload()).rejects.toThrow('403')
+    await expect(tiered.pullAll(reader)).rejects.toThrow(/tier|s3:/)
+    await broker.configure({ store: { tierSecretKey: server.secretKey } })
+    await tiered.tier().upload()
+    expect(textsOf(await tiered.pullAll(reader))).toEqual(bodies(12))
   })
 
   test('the disk fills up, sends name the cause, and nothing is lost', async ({ skip }) => {

@@ -1,18 +1,14 @@
 /** Replicas that share a tier. They keep only their last segment, so most reads are of history. */
-import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { gzipSync } from 'node:zlib'
 import { describe, expect, it } from 'vitest'
 import { KIB } from '../../../../engine/base/units.ts'
 import { storeLayout } from '../../../../engine/file/store-layout.ts'
 import { encodeProperties } from '../../../../engine/format/properties-codec.ts'
 import { messagesIn } from '../../../../engine/format/stored-message.ts'
 import { parseStoreOptions } from '../../../../engine/store/store-options.ts'
-import {
-  decodeManifest,
-  encodeManifest,
-  endOf,
-  MANIFEST_KEY,
-} from '../../../../engine/tier/manifest.ts'
+import { encodeManifest, endOf, manifestKey } from '../../../../engine/tier/manifest.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { ResponseCode } from '../../../../net/protocol/response-code.ts'
 import { openObjects } from '../../../../workers/tier/objects/open-objects.ts'
@@ -24,6 +20,7 @@ import { pullFields, sendFields } from '../../../helpers/running-standalone.ts'
 import { temporaryFolder } from '../../../helpers/temporary-folder.ts'
 import { COMMIT, PRODUCER_GROUP } from '../../../helpers/transactions.ts'
 import { until, whenBuilt } from '../../../helpers/until.ts'
+import { newestManifest } from '../../../workers/tier/tiered-store.ts'
 
 const { SEND_MESSAGE_V2, PULL_MESSAGE, END_TRANSACTION, DELETE_TOPIC_IN_BROKER } = RequestCode
 const SEGMENT_BYTES = 64 * KIB
@@ -34,7 +31,7 @@ const TWO = { names: ['one', 'two'] }
 function folderTier(brokerName: 'g' | 'pair') {
   const folder = temporaryFolder('tier')
   const tier = join(folder.path, brokerName)
-  const manifest = () => decodeManifest(readFileSync(join(tier, MANIFEST_KEY)))!
+  const manifest = () => newestManifest(tier)
   return {
     ...folder,
     manifest,
@@ -51,7 +48,10 @@ function folderTier(brokerName: 'g' | 'pair') {
     mount: () => renameSync(`${tier}-away`, tier),
     /** As when a disk is lost just after the upload of a segment. */
     dropTail: () =>
-      writeFileSync(join(tier, MANIFEST_KEY), encodeManifest({ ...manifest(), tail: [] })),
+      writeFileSync(
+        join(tier, manifestKey(manifest().number)),
+        gzipSync(encodeManifest({ ...manifest(), tail: [] })),
+      ),
     async fetchInto(directory: string) {
       const objects = openObjects(parseStoreOptions({ tier }))
       await restoreStore({ objects, manifest: manifest(), layout: storeLayout(directory) })
@@ -177,7 +177,7 @@ describe('with a controller', () => {
     expect(one.store().log.segments.count).toBe(2)
     await group.kill('one')
     await group.startBroker('one')
-    await group.stop('one')
+    await expect(group.stop('one')).rejects.toThrow('replicas have not confirmed')
     expect(endOf(tier.manifest())).toBe(confirmedOffset)
 
     await group.startBroker('two')

@@ -164,3 +164,20 @@ test('open transactions, also after their segment has left the disk', async () =
   for (const end of [committed, rolledBack, slow, open]) await end!(COMMIT)
   expect(textsOf(await tiered.pullAll(reader))).toEqual(['committed', 'slow', 'open'])
 })
+
+test('a topic that a writing trial deletes keeps its history in the original', async () => {
+  await using tiered = await tieredBroker()
+  using trial = temporaryFolder('trial')
+  const { running } = tiered
+  const reader = await running.subscribe()
+  await reader.send(bodies(25))
+  await tiered.evict()
+  await running.broker.close()
+  await running.open(trial.path)
+  await running.ask(RequestCode.DELETE_TOPIC_IN_BROKER, { topic: reader.topic })
+  await running.broker.close()
+  await running.open()
+  expect(textsOf(await tiered.pullAll(reader))).toEqual(bodies(25))
+  await tiered.loseDisk()
+  expect(textsOf(await tiered.pullAll(reader))).toEqual(bodies(25))
+})

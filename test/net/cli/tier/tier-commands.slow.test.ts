@@ -2,14 +2,15 @@
  * Goal: `agena store tier` tells corruption from an outage and from a running writer.
  * Method: the tier of a small store, whose objects are changed before or during a command.
  */
-import { cpSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test, vi } from 'vitest'
-import { endOf, keysOf, pieceKey, tablesKey } from '../../../../engine/tier/manifest.ts'
+import { endOf, objectsOf, pieceKey, tablesKey } from '../../../../engine/tier/manifest.ts'
 import { fetchTier } from '../../../../net/cli/tier/fetch-tier.ts'
 import { FolderStore } from '../../../../workers/tier/objects/folder-store.ts'
 import { verifyTier } from '../../../../workers/tier/verify-tier.ts'
 import { callAgena } from '../../../helpers/called-agena.ts'
+import { until } from '../../../helpers/until.ts'
 import {
   numbered,
   numbers,
@@ -86,7 +87,7 @@ test('verify takes neither a running writer nor an outage for corruption', async
   }
   const written = await verifyAcross(() => fill(place, 70, 120))
   expect(written).toMatchObject({ faults: [], skippedCount: 0, failure: undefined })
-  expect(written.checkedCount).toBeGreaterThanOrEqual(keysOf(place.manifest()).size - 1)
+  expect(written.checkedCount).toBeGreaterThanOrEqual(objectsOf(place.manifest()).size)
   expect(await verifyAcross(place.unmount)).toMatchObject({
     faults: [],
     failure: { code: 'STORE_TIER_UNAVAILABLE' },
@@ -106,6 +107,13 @@ test('fetch makes a detached store, or one that continues the tier', async () =>
     startOffset: 4 * SEGMENT_BYTES,
     isDetached: true,
   })
+  for (const [target, words, said] of [
+    [join(place.path, 'none'), ['--to', '0'], 'no whole segment'],
+    [join(place.path, 'none'), ['--from', '60000', '--to', '30000'], 'no whole segment'],
+    [join(place.tier, 'log'), [], 'inside the tier'],
+  ] as const) {
+    expect((await tier('fetch', place.tier, target, ...words)).stderr).toContain(said)
+  }
   await fetch('all', '--detach')
   await using detached = await place.open({ tier: '' }, 'all')
   expect(await numbersOf(detached.scan())).toEqual(numbers(0, 120))
@@ -119,4 +127,73 @@ test('fetch makes a detached store, or one that continues the tier', async () =>
   )
   await using continued = await place.open()
   expect(await numbersOf(continued.scan())).toEqual(numbers(0, 120))
+})
+
+test('fetch gets an earlier state, with what was deleted since', async () => {
+  using place = tieredPlace()
+  const options = { tierGraceMs: 3_600_000 }
+  {
+    await using store = await place.open(options)
+    await store.appendBatch(numbered('T', 0, 70))
+  }
+  const { number } = place.manifest()
+  const betweenMs = Date.now()
+  await until(() => Date.now() > betweenMs + 20)
+  {
+    await using store = await place.open(options)
+    await store.appendBatch(numbered('T', 70, 120))
+    await store.trim({ before: 6 * SEGMENT_BYTES })
+  }
+  const { states, startOffset } = await json('list', place.tier, '--states')
+  expect([states.length, startOffset]).toEqual([place.manifest().number, 6 * SEGMENT_BYTES])
+  for (const [name, at] of [
+    ['number', `${number}`],
+    ['time', new Date(betweenMs + 1).toISOString()],
+  ]) {
+    await json('fetch', place.tier, join(place.path, name!), '--at', at!)
+    await using earlier = await place.open({ tier: '' }, name)
+    expect(await numbersOf(earlier.scan())).toEqual(numbers(0, 70))
+  }
+  expect((await tier('list', place.tier, '--at', '-1h')).stderr).toMatch(
+    /oldest .* is 1, .*UNKNOWN/,
+  )
+})
+
+test('a salvage names what is lost, and its store continues the tier', async () => {
+  using place = tieredPlace()
+  {
+    await using store = await place.open({ tierGraceMs: 3_600_000 })
+    await store.appendBatch(numbered('T', 0, 70))
+    await store.upload()
+    mkdirSync(join(place.root, 'config'), { recursive: true })
+    writeFileSync(join(place.root, 'config/topics.json'), '{}')
+    await store.appendBatch(numbered('T', 70, 71))
+  }
+  place.loseDisk()
+  const { history, tail, decisions } = place.manifest()
+  const keys = [pieceKey('log', history.segments[1]!), tablesKey('decisions', decisions!)]
+  for (const key of keys) rmSync(join(place.tier, key))
+  keys.push(pieceKey('tail', tail[1]!))
+  writeFileSync(join(place.tier, keys[2]!), Buffer.alloc(tail[1]!.endOffset - tail[1]!.startOffset))
+  await expect(place.open()).rejects.toThrow(/is missing: .*--salvage/)
+
+  const { losses } = await json('fetch', place.tier, place.root, '--salvage')
+  expect(losses).toEqual([
+    { key: keys[0], effect: expect.stringMatching(/offsets 16384 to 32768, .* are lost/) },
+    { key: keys[1], effect: expect.stringContaining('topics, groups and users are as of') },
+    { key: keys[2], effect: `the log ends at offset ${tail[0]!.endOffset}` },
+  ])
+  {
+    await using store = await place.open()
+    await store.appendBatch(numbered('T', 70, 90))
+    expect(await numbersOf(store.scan({ topic: 'T', to: 16 }))).toEqual(numbers(0, 16))
+  }
+  await using again = await place.open({}, 'again')
+  expect(await numbersOf(again.scan({ topic: 'T', from: 32 }))).toEqual(numbers(32, 90))
+
+  const later = await tier('fetch', place.tier, join(place.path, 'later'), '--detach', '--salvage')
+  expect(later.stdout).toMatch(/--to 16384 fetches those before.*from offset 32768 /s)
+  await json('fetch', place.tier, join(place.path, 'before'), '--to', '16384')
+  await using before = await place.open({ tier: '' }, 'before')
+  expect(await numbersOf(before.scan())).toEqual(numbers(0, 16))
 })

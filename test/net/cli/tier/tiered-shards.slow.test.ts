@@ -5,7 +5,6 @@
 import { readdirSync, readFileSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { decodeManifest } from '../../../../engine/tier/manifest.ts'
 import { AdminClient } from '../../../../net/client/admin/index.ts'
 import { BrokerWatch } from '../../../../net/console/watch/broker-watch.ts'
 import { replicationOf } from '../../../../net/console/watch/replication-state.ts'
@@ -15,6 +14,7 @@ import { freePort } from '../../../../scripts/java/free-ports.ts'
 import { callAgena } from '../../../helpers/called-agena.ts'
 import { requestOf } from '../../../helpers/request-of.ts'
 import { temporaryFolder } from '../../../helpers/temporary-folder.ts'
+import { newestManifest } from '../../../workers/tier/tiered-store.ts'
 import { CLUSTER, ROOT_SETTING, RunningShards } from '../shards/running-shards.ts'
 
 const KEY = 'key-of-the-bucket'
@@ -30,7 +30,7 @@ const PATIENT = { timeout: 20_000 }
 
 async function uploaded(folder: string): Promise<void> {
   for (const name of ['corner-0', 'corner-1']) {
-    const read = () => decodeManifest(readFileSync(join(folder, 'archive', name, 'manifest.json')))
+    const read = () => newestManifest(join(folder, 'archive', name))
     await expect.poll(() => read()?.progress?.endOffset, PATIENT).toBeGreaterThan(0)
   }
 }
@@ -128,4 +128,15 @@ test('a stop waits for an upload that outlasts its usual limit', { timeout: 60_0
     join(folder.path, 'archive'),
   ])
   expect(JSON.parse(stdout).endOffset).toBeGreaterThan(2500)
+})
+
+test('a stop that cannot upload everything fails', { timeout: 60_000 }, async () => {
+  using folder = temporaryFolder('tiered-stop')
+  const brief = set('tierIntervalMs=600000', 'tierTimeoutMs=300')
+  await using shards = await RunningShards.start(folder.path, 1, '--tier', 'archive', ...brief)
+  await shards.admin('sendMessage', '-t', 'Orders', '-p', 'the last one')
+  renameSync(join(folder.path, 'archive'), join(folder.path, 'away'))
+  const { exitCode, stderr } = await shards.server.stop()
+  expect(stderr).toMatch(/shard \S+: the tier lacks \d+ bytes of the log.*\(STORE_TIER_/)
+  expect(exitCode).toBe(1)
 })

@@ -21,7 +21,7 @@ async function served(respond: (socket: Socket) => unknown, silenceMs = 60_000) 
   })
   const get = async () => {
     let text = ''
-    const isWhole = await sockets.get(url, new Headers(), (headers) => {
+    const isWhole = await sockets.get(url, { host: url.host }, (headers) => {
       text = `${headers['content-range']}: `
       return (chunk) => {
         text += chunk.toString()

@@ -2,6 +2,7 @@
 import { crc32 } from 'node:zlib'
 import { expect, test } from 'vitest'
 import { MIB } from '../../../../engine/base/units.ts'
+import { parseStoreOptions } from '../../../../engine/store/store-options.ts'
 import type {
   ObjectContent,
   ObjectStore,
@@ -17,7 +18,7 @@ export const TWO = Buffer.from('two')
 export const LARGE_BYTES = 17 * MIB + 3
 
 export function accessTo(tier: string): TierAccess {
-  return { tier, tierEndpoint: '', tierRegion: '', tierAccessKey: '', tierSecretKey: '' }
+  return { ...parseStoreOptions({}), tier }
 }
 
 /** @param beforeEnd runs before the last bytes are read */
@@ -45,7 +46,7 @@ export function testContract(open: () => ObjectStore): void {
   testInterruptions(open)
 }
 
-function testContent(open: () => ObjectStore): void {
+export function testContent(open: () => ObjectStore): void {
   test.each([0, 1000, LARGE_BYTES])('stores %i bytes, and returns their CRC', async (sizeBytes) => {
     const store = open()
     const random = new SeededRandom(1)
@@ -70,13 +71,27 @@ function testContent(open: () => ObjectStore): void {
   })
 
   test.each([
-    ['one', 2],
-    ['one', 3],
-    ['missing', 0],
-  ])('rejects a read beyond the end: %s at %i', async (key, position) => {
+    ['one', 2, 2, 'the end of one'],
+    ['one', 3, 2, 'the end of one'],
+    ['one', 0, MIB, 'the end of one'],
+    ['log/0', 0, 2, 'log/0'],
+  ])('takes a read beyond the end for corruption: %s at %i', async (key, position, size, what) => {
     const store = open()
     await store.put('one', ONE)
-    await expect(store.read(key, position, [Buffer.alloc(2)])).rejects.toMatchObject(UNAVAILABLE)
+    await expect(store.read(key, position, [Buffer.alloc(size)])).rejects.toMatchObject({
+      code: 'STORE_TIER_CORRUPT',
+      message: `${what} of the tier is missing`,
+    })
+  })
+
+  test('lists when an object was written', async () => {
+    const store = open()
+    const startMs = Date.now()
+    await store.put('log/0', ONE)
+    const times: number[] = []
+    for await (const { modifiedMs } of store.list('log/')) times.push(modifiedMs)
+    expect(times[0]).toBeGreaterThan(startMs - 2000)
+    expect(times[0]).toBeLessThan(Date.now() + 2000)
   })
 
   test('lists and deletes the objects directly in a folder', async () => {
@@ -90,13 +105,21 @@ function testContent(open: () => ObjectStore): void {
   })
 }
 
-function testVersions(open: () => ObjectStore): void {
+export function testVersions(open: () => ObjectStore): void {
+  test('creates an object once, and confirms a repeated call', async () => {
+    const store = open()
+    expect(await store.create('manifests/1', ONE)).toBe(true)
+    expect(await store.create('manifests/1', TWO)).toBe(false)
+    expect(await store.create('manifests/1', ONE)).toBe(true)
+    expect((await store.get('manifests/1'))?.bytes).toEqual(ONE)
+  })
+
   test('replaces only the expected version', async () => {
     const store = open()
-    const first = await store.replace('manifest', ONE, undefined)
-    expect(await store.replace('manifest', TWO, undefined)).toBeUndefined()
+    await store.create('manifest', ONE)
+    const first = (await store.versionOf('manifest'))!
     expect(await store.get('manifest')).toEqual({ bytes: ONE, version: first })
-    const second = await store.replace('manifest', TWO, first)
+    const second = (await store.replace('manifest', TWO, first))!
     expect(await store.replace('manifest', ONE, first)).toBeUndefined()
     expect(await store.get('manifest')).toEqual({ bytes: TWO, version: second })
     expect(await store.versionOf('manifest')).toBe(second)
@@ -109,12 +132,12 @@ function testVersions(open: () => ObjectStore): void {
   test('lets exactly one of concurrent writers win', async () => {
     const store = open()
     for (let round = 0; round < 5; round += 1) {
-      const version = await store.versionOf('manifest')
-      const writes = Array.from({ length: 4 }, (_, writer) =>
-        store.replace('manifest', Buffer.of(round, writer), version),
+      const key = `manifests/${round}`
+      const writes = [0, 1, 2, 3].map((writer) => store.create(key, Buffer.of(writer)))
+      const winners = (await Promise.all(writes)).flatMap((hasWon, writer) =>
+        hasWon ? writer : [],
       )
-      const winners = (await Promise.all(writes)).filter((result) => result !== undefined)
-      expect(winners).toEqual([await store.versionOf('manifest')])
+      expect(Buffer.from(winners)).toEqual((await store.get(key))?.bytes)
     }
   })
 }

@@ -1,6 +1,10 @@
 import { execFile } from 'node:child_process'
 import { randomUUID } from 'node:crypto'
+import { once } from 'node:events'
+import { createServer } from 'node:http'
+import { type AddressInfo, connect } from 'node:net'
 import process from 'node:process'
+import { pipeline } from 'node:stream'
 import { promisify } from 'node:util'
 import {
   afterAll,
@@ -51,6 +55,24 @@ function inject(pattern: RegExp, ...faults: ProxyMode[]): readonly ProxyMode[] {
   return faults
 }
 
+/** A proxy that connects to one port on loopback, whatever it is asked for. */
+async function startTunnel(port: number): Promise<{ host: string; targets: Set<string> }> {
+  const targets = new Set<string>()
+  const tunnel = createServer().on('connect', ({ url = '', headers }, client) => {
+    client.on('error', () => client.destroy())
+    if (headers['proxy-authorization'] !== `Basic ${btoa('me:p@ss')}`) {
+      client.end('HTTP/1.1 407 Proxy Authentication Required\r\n\r\n')
+      return
+    }
+    targets.add(url)
+    client.write('HTTP/1.1 200 OK\r\n\r\n')
+    pipeline(client, connect(port, '127.0.0.1'), client, () => client.destroy())
+  })
+  await once(tunnel.listen(0, '127.0.0.1'), 'listening')
+  onTestFinished(() => void tunnel.close())
+  return { host: `127.0.0.1:${(tunnel.address() as AddressInfo).port}`, targets }
+}
+
 describe.skipIf(S3_MISSING !== '')(`S3${S3_MISSING}`, () => {
   beforeAll(async () => {
     server = await startS3Server()
@@ -78,33 +100,35 @@ describe.skipIf(S3_MISSING !== '')(`S3${S3_MISSING}`, () => {
     ['404 NoSuchBucket', { tier: 's3://missing/p' }],
   ])('reports %s, and nothing else of the response', async (reason, changes) => {
     const store = open(changes)
-    const failure = (method: string): object => ({
+    const failure = (method: string, key = 'k'): object => ({
       ...UNAVAILABLE,
-      message: `${method} ${changes.tier}/k failed: HTTP ${reason}`,
+      message: `${method} ${changes.tier}/${key} failed: HTTP ${reason}`,
     })
     await expect(store.get('k')).rejects.toMatchObject(failure('GET'))
     await expect(store.versionOf('k')).rejects.toMatchObject(failure('GET'))
     await expect(store.delete('k')).rejects.toMatchObject(failure('DELETE'))
-    await expect(store.replace('k', ONE, undefined)).rejects.toMatchObject(failure('PUT'))
+    await expect(store.create('k', ONE)).rejects.toMatchObject(failure('PUT', 'probe'))
+    const read = store.read('k', 0, [Buffer.alloc(1)])
+    await expect(read).rejects.toMatchObject(failure('GET'))
   })
 
   test('has the server reject bytes that changed after their checksum', async () => {
     const bytes = Buffer.from(ONE)
-    const put = open().put('k', bytes)
-    bytes.fill(0)
-    await expect(put).rejects.toThrow('HTTP 400')
+    proxy.mode = (line): ProxyMode => {
+      if (!line.endsWith('/k') || !bytes.equals(ONE)) return 'pass'
+      bytes.fill(0)
+      return '503'
+    }
+    await expect(open().put('k', bytes)).rejects.toThrow('HTTP 400')
   })
 
   test('keeps a connection, and replaces a stale one', async () => {
     const store = open()
     await store.put('k', ONE)
+    const { connections, requests } = proxy.counts
+    await store.put('k', ONE)
     await store.get('k')
-    expect(proxy.counts).toEqual({
-      connections: 1,
-      requests: 2,
-      uploadedBytes: 3,
-      downloadedBytes: 3,
-    })
+    expect(proxy.counts).toMatchObject({ connections, requests: requests + 2 })
     inject(/GET/, 'refuse')
     expect((await store.get('k'))?.bytes).toEqual(ONE)
   })
@@ -122,23 +146,24 @@ describe.skipIf(S3_MISSING !== '')(`S3${S3_MISSING}`, () => {
   })
 
   test.each([
-    ['503', 'HTTP 503 SlowDown', 4],
-    ['cut-body', 'aborted', 4],
-    ['ignore-range', 'expected bytes 1-2, got no range', 1],
-  ] as const)('gives up a read in mode %s', async (mode, reason, attempts) => {
+    ['503', 'HTTP 503 SlowDown', true],
+    ['cut-body', 'aborted', true],
+    ['ignore-range', 'expected bytes 1-2, got no range', false],
+  ] as const)('gives up a read in mode %s', async (mode, reason, isRepeated) => {
     const store = open()
     await store.put('k', ONE)
     proxy.mode = mode
+    proxy.counts.requests = 0
     await expect(store.read('k', 1, [Buffer.alloc(2)])).rejects.toThrow(reason)
-    expect(proxy.counts.requests).toBe(1 + attempts)
+    expect(proxy.counts.requests > 1).toBe(isRepeated)
   })
 
   test.each([
     [/partNumber=2/, '503', 'HTTP 503 SlowDown'],
     [/POST.*uploadId/, 'error-body', 'HTTP 200 SlowDown'],
   ] as const)('aborts an upload when %s fails', async (pattern, mode, reason) => {
-    const store = open()
-    inject(pattern, mode, mode, mode, mode)
+    const store = open({ tierTimeoutMs: 0 })
+    proxy.mode = (line): ProxyMode => (pattern.test(line) ? mode : 'pass')
     await expect(store.put('log/0', Buffer.alloc(LARGE_BYTES))).rejects.toThrow(reason)
     expect(await listed(store, 'log/')).toEqual([])
     await store.discardUnfinished('log/', (key) => expect.unreachable(key))
@@ -149,11 +174,11 @@ describe.skipIf(S3_MISSING !== '')(`S3${S3_MISSING}`, () => {
     await expect(listed(open(), 'log/')).rejects.toMatchObject(UNAVAILABLE)
   })
 
-  test('reports the lost response of a replace as an error, not as a conflict', async () => {
+  test('takes the lost response of a create for no conflict', async () => {
     const store = open()
-    inject(/PUT/, 'lose-response')
-    await expect(store.replace('k', ONE, undefined)).rejects.toMatchObject(UNAVAILABLE)
-    expect((await store.get('k'))?.bytes).toEqual(ONE)
+    const faults = inject(/PUT.*\/k$/, 'lose-response')
+    expect(await store.create('k', ONE)).toBe(true)
+    expect(faults).toEqual([])
   })
 
   test('times out on silence, but not on a slow transfer', async () => {
@@ -168,7 +193,7 @@ describe.skipIf(S3_MISSING !== '')(`S3${S3_MISSING}`, () => {
   test('close rejects hanging requests', async () => {
     const store = open()
     proxy.mode = 'hang'
-    const calls = Promise.allSettled([store.get('k'), store.replace('k', ONE, undefined)])
+    const calls = Promise.allSettled([store.get('k'), store.create('k', ONE)])
     await until(() => proxy.counts.requests === 2)
     store.close()
     expect(await calls).toMatchObject([{ reason: UNAVAILABLE }, { reason: UNAVAILABLE }])
@@ -183,19 +208,29 @@ describe.skipIf(S3_MISSING !== '')(`S3${S3_MISSING}`, () => {
     expect((await store.get('k'))?.bytes).toEqual(ONE)
   })
 
-  test('uses TLS, and only with a trusted certificate', async () => {
+  test('uses TLS, also through a proxy, and only with a trusted certificate', async () => {
     await using issuer = await Issuer.make()
-    const files = await issuer.issue('s3', { alternative: 'IP:127.0.0.1' })
+    const files = await issuer.issue('s3', { alternative: 'IP:127.0.0.1,DNS:s3.test' })
     await using secure = await startS3Server({ tls: { ...files, caPath: issuer.caPath } })
     await expect(open(secure.access('p')).get('k')).rejects.toThrow('certificate')
     const code = `const [sent, got] = ['abc', ''].map((one) => Buffer.alloc(${LARGE_BYTES}, one))
       await store.put('k', sent)
       await store.read('k', 0, [got])
       console.log(got.equals(sent) && (await store.get('k')).bytes.length)`
-    const words = storeProgram(secure.access('p'), code)
-    const env = { NODE_EXTRA_CA_CERTS: issuer.caPath }
-    const { stdout } = await promisify(execFile)(process.execPath, words, { env })
-    expect(Number(stdout)).toBe(LARGE_BYTES)
+    const tunnel = await startTunnel(Number(new URL(secure.endpoint).port))
+    const run = async (endpoint: string, user = 'me:p%40ss'): Promise<number> => {
+      const words = storeProgram(secure.access('p', endpoint), code)
+      const env = { NODE_EXTRA_CA_CERTS: issuer.caPath, HTTPS_PROXY: `${user}@${tunnel.host}` }
+      return Number((await promisify(execFile)(process.execPath, words, { env })).stdout)
+    }
+    expect(await run(secure.endpoint)).toBe(LARGE_BYTES)
+    expect(tunnel.targets).toEqual(new Set())
+    expect(await run('https://s3.test')).toBe(LARGE_BYTES)
+    expect(tunnel.targets).toEqual(new Set(['s3.test:443']))
+    await expect(run('https://other.test')).rejects.toThrow("does not match certificate's")
+    await expect(run('https://s3.test', 'me:wrong')).rejects.toThrow(
+      'proxy has responded with HTTP 407',
+    )
     const untrusted = open(secure.access('p')).read('k', 0, [Buffer.alloc(MIB)])
     await expect(untrusted).rejects.toThrow('certificate')
   })

@@ -11,8 +11,8 @@ import { storeProgram } from './store-process.ts'
 
 const COUNT_UP = `for (;;) {
   const old = await store.get('counter')
-  const next = String(Number(old?.bytes ?? 0) + 1)
-  if (await store.replace('counter', Buffer.from(next), old?.version)) console.log(next)
+  const next = String(Number(old.bytes) + 1)
+  if (await store.replace('counter', Buffer.from(next), old.version)) console.log(next)
 }`
 
 async function countUntilKilled(root: string, delayMs: number): Promise<number[]> {
@@ -28,12 +28,14 @@ async function countUntilKilled(root: string, delayMs: number): Promise<number[]
 
 test('competing processes lose no update, and killed ones block nobody', async () => {
   using folder = temporaryFolder()
+  const store = openObjects(accessTo(folder.path))
+  await store.create('counter', Buffer.from('0'))
   const writers = Array.from({ length: 6 }, (_, at) => countUntilKilled(folder.path, 2 * at))
   const numbers = (await Promise.all(writers)).flat()
   expect(new Set(numbers).size).toBe(numbers.length)
   const last = Number(readFileSync(join(folder.path, 'counter'), 'utf8'))
   expect(last).toBeGreaterThanOrEqual(Math.max(...numbers))
-  const store = openObjects(accessTo(folder.path))
-  expect(await store.replace('counter', ONE, await store.versionOf('counter'))).toBeDefined()
+  const { version } = (await store.get('counter'))!
+  expect(await store.replace('counter', ONE, version)).toBeDefined()
   expect(readdirSync(folder.path)).toEqual(['counter'])
 })
