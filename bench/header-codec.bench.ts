@@ -1,9 +1,9 @@
 /** Times reading request headers with the generic decoder and with the scanners of hot requests. */
 import { MIB } from '../engine/base/units.ts'
 import { LinearMemory } from '../engine/simd/linear-memory.ts'
+import { PullScanner } from '../net/broker/pull/pull-fields.ts'
 import { decodeHeader } from '../net/protocol/header-table.ts'
 import { PullMessageRequestHeader } from '../net/protocol/pull-message.ts'
-import { PullRequestView, scanPullRequest } from '../net/protocol/pull-message-scanner.ts'
 import { RequestScanner } from '../net/protocol/scanner/request-scanner.ts'
 import { SendMessageRequestHeaderV2 } from '../net/protocol/send-message.ts'
 import { decodeFrame, encodeFrame } from '../net/remoting/command-codec.ts'
@@ -21,13 +21,15 @@ export const headerCodecs: BenchSuite = {
   open: () => {
     const json = splitFrames(sampleFrames('send', FRAME_COUNT, BODY_BYTES))
     const pulls = splitFrames(sampleFrames('pull', FRAME_COUNT))
-    const pullView = new PullRequestView()
     const memory = LinearMemory.reserve(MEMORY_BYTES)
     const scanner = memory && new RequestScanner(memory)
+    const pullScanner = scanner && new PullScanner(scanner)
     return [
       ...sendTasks('JSON', json.map(decodeFrame), scanner),
       ...sendTasks('ROCKETMQ', json.map(decodeFrame), scanner),
-      overFrames('pull, JSON, scanned', pulls, (frame) => scanPullRequest(frame, pullView)),
+      ...(pullScanner === undefined
+        ? []
+        : [overFrames('pull, JSON, scanned', pulls, (one) => pullScanner.scan(one) !== undefined)]),
       overFrames('pull, JSON, generic', pulls, (frame) => {
         return decodeHeader(PullMessageRequestHeader, decodeFrame(frame).extFields) !== undefined
       }),

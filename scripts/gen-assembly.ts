@@ -31,6 +31,7 @@ const MODULES = [
   'engine/queue/digest-code.ts',
   'engine/simd/core-code.ts',
   'net/broker/access/frames/guard-code.ts',
+  'net/broker/pull/pull-code.ts',
   'net/broker/send/fast/fast-code.ts',
   'net/grpc/codec/codec-code.ts',
   'net/protocol/scanner/scanner-code.ts',

@@ -194,6 +194,12 @@ export const STORE_FILES = {
     content: 'pending offset resets',
     group: 'offsets',
   },
+  'agena/reused-offsets.json': {
+    ...TABLE,
+    kind: 'progress',
+    content: 'where the queues ended after a loss, and how far consumers have read since',
+    group: 'offsets',
+  },
   'config/delayOffset.json': {
     ...TABLE,
     kind: 'progress',
@@ -430,6 +436,11 @@ export const STORE_FILES = {
     ifLost: WRITTEN,
     codec: fieldsOf({ folders: listOf(isText) }),
     withNewLog: 'moved',
+  },
+  'agena/lost-end': {
+    kind: 'local',
+    content: 'the log may have lost its end, and no master has noted that yet',
+    ifLost: 'running consumers may skip new messages',
   },
   'agena/boot-id': {
     kind: 'local',

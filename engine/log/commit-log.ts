@@ -47,7 +47,7 @@ import { type StagingRoom, stagingBytesFor } from './staging.ts'
 /**
  * Room beside the staging buffer, see {@link CommitLog.memory}. Only the part in use takes memory.
  */
-const APPENDER_BYTES = 24 * MIB
+const APPENDER_BYTES = 28 * MIB
 
 export type { CommitLogListener } from './commit-log-listener.ts'
 export type { StagingRoom } from './staging.ts'

@@ -2,7 +2,12 @@
 import { MIB } from '../base/units.ts'
 import { type FileSystem, readFully } from '../file/file-system.ts'
 import { readInt32, readInt64 } from '../format/big-endian.ts'
-import { createRecordView, RecordVerdict, readRecord } from '../format/record-decoder.ts'
+import {
+  createRecordView,
+  RecordVerdict,
+  type RecordView,
+  readRecord,
+} from '../format/record-decoder.ts'
 import {
   MAGIC_AT,
   PHYSICAL_OFFSET_AT,
@@ -61,8 +66,12 @@ export class BlockVerifier {
 
 export function isIntact(buffer: ChecksumBuffer, start: number, end: number): boolean {
   const verdict = readRecord(buffer.bytes, start, end, view, STRUCTURE)
-  if (verdict !== RecordVerdict.WHOLE) return false
-  const { bodyStart, bodyEnd, bodyCrc } = view
+  return verdict === RecordVerdict.WHOLE && matchesChecksum(buffer, view)
+}
+
+/** For a whole record in `buffer`. As in Java, the checksum of an empty body is not checked. */
+export function matchesChecksum(buffer: ChecksumBuffer, record: RecordView): boolean {
+  const { bodyStart, bodyEnd, bodyCrc } = record
   return bodyStart === bodyEnd || buffer.bodyCrc(bodyStart, bodyEnd) === bodyCrc
 }
 

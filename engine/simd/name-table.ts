@@ -23,6 +23,8 @@ export interface TableName {
   readonly values: readonly [number, number]
 }
 
+type EntrySize = Pick<TableName, 'nameBytes' | 'itemCount'>
+
 /**
  * Names that WebAssembly code finds by their bytes, each with two values and the numbers of some
  * items. The code contains `assembly/names.ts`.
@@ -63,6 +65,17 @@ export class NameTable {
     this.#find({ name, nameBytes: Buffer.from(name), itemCount: 0, values })
   }
 
+  /**
+   * Adds a new name, whose first value counts the names before it. When the table is full, it
+   * forgets them first. @returns that value
+   */
+  number(nameBytes: Buffer): number {
+    const name = { name: nameBytes.toString('latin1'), nameBytes, itemCount: 0 }
+    if (!this.#hasRoom(name)) this.clear()
+    this.#append({ ...name, values: [this.#addedCount, 0] })
+    return this.#addedCount - 1
+  }
+
   /** Sets the number of one item. When the table is full, it forgets all other names first. */
   set(name: TableName, item: number, number: number): void {
     const known = this.#known.get(name.name)
@@ -97,7 +110,7 @@ export class NameTable {
     return this.#append(name)
   }
 
-  #hasRoom(name: TableName): boolean {
+  #hasRoom(name: EntrySize): boolean {
     const isWide = this.#end + entryBytes(name) <= this.#entries.length
     return isWide && this.#addedCount < NAME_SLOTS / 2
   }
@@ -120,7 +133,18 @@ export class NameTable {
   }
 }
 
-function entryBytes({ nameBytes, itemCount }: TableName): number {
+/** The parts of a name that consists of several texts, each after its length. */
+export function textsIn(name: Buffer): string[] {
+  const texts: string[] = []
+  for (let at = 0; at < name.length; ) {
+    const end = at + WORD_BYTES + name.readInt32LE(at)
+    texts.push(name.toString('utf8', at + WORD_BYTES, end))
+    at = end
+  }
+  return texts
+}
+
+function entryBytes({ nameBytes, itemCount }: EntrySize): number {
   const bytes = NAME_ITEMS + itemCount * WORD_BYTES + nameBytes.length
   return Math.ceil(bytes / ALIGNMENT) * ALIGNMENT
 }

@@ -19,6 +19,7 @@ import { StoreLocks } from '../file/store-lock.ts'
 import { innerWorkFolder, workFolderFor } from '../file/work-folder.ts'
 import { listSegmentStarts } from '../log/segment-listing.ts'
 import { loadLogFolders, outerLogFolders } from './log-folders.ts'
+import { markLostEnd } from './lost-end-mark.ts'
 import {
   IDENTITY_FILE,
   isOfStore,
@@ -105,6 +106,7 @@ export function adoptLog(place: Place): boolean {
 
 /** Call it on a locked store, before records are removed from the end of its log. */
 export function beginGeneration(place: Place): void {
+  markLostEnd(place.files, place.layout)
   const former = identityOf(place)
   const formerGenerations = former && [former.generation, ...(former.formerGenerations ?? [])]
   spreadIdentity(place, { ...nextIdentity(former), formerGenerations })

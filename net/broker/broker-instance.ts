@@ -28,6 +28,7 @@ import type { ShardPlace } from './admin/broker-health.ts'
 import { type Periodic, startPeriodic } from './base/periodic.ts'
 import { BrokerParts } from './broker-parts.ts'
 import type { MemberLog } from './failover/group-member.ts'
+import { mayHaveLostPower, noteStart } from './failover/lost-tail.ts'
 import { BrokerWeb } from './metrics/broker-web.ts'
 import { loadExporter, startExporter } from './metrics/metrics-exporter.ts'
 import type { BrokerConfigFile } from './options/broker-config.ts'
@@ -104,6 +105,7 @@ export class BrokerInstance extends Lifecycle implements Instance {
     let broker: BrokerInstance | undefined
     const isReady = (): boolean => broker !== undefined && broker.#parts?.isComplete === true
     const options = { logger, onScanProgress, isBuildingLimited, clock }
+    const hasLostPower = mayHaveLostPower(config.storeDirectory)
     const opened = openBrokerStore(config, options, isReady)
     const store = await opened.catch(async (error: unknown) => {
       await tls.close()
@@ -115,6 +117,7 @@ export class BrokerInstance extends Lifecycle implements Instance {
       extras,
     )
     try {
+      await noteStart({ store, logger, member }, hasLostPower)
       await broker.#open()
     } catch (error) {
       await broker.close()

@@ -30,6 +30,7 @@ import { clientCallRoutes } from './client-calls/client-call-routes.ts'
 import { clientRoutes } from './clients/client-routes.ts'
 import { groupQueryRoutes } from './clients/group-query-routes.ts'
 import { revokedClients } from './clients/revoked-clients.ts'
+import { laggingReplica } from './failover/lost-tail.ts'
 import { makeNewTopics } from './failover/new-topics.ts'
 import { GrpcEndpoint } from './grpc/grpc-endpoint.ts'
 import { rateLimitRoutes } from './limits/rate-limit-routes.ts'
@@ -210,6 +211,7 @@ export class BrokerParts implements Closable {
       { routes: offsetRoutes({ ...context, positions }) },
       // At a promotion, it looks at the deletions as they were adopted.
       new ReplicatedOffsets(context),
+      context.reused,
       context.groupTopics,
       context.retention,
       new HoldReport(context),
@@ -261,6 +263,7 @@ export class BrokerParts implements Closable {
       { routes: [slaveInfoRoute((addresses) => slave.noteMaster(addresses))] },
       new ReplicationRows({ ...context, slave }),
       new SlaveCommits({ ...context, master: slave.master }),
+      laggingReplica(context),
       adoptedBatchTopics(context),
       this.#decidedHalves,
       { close: keepCopiedPositions(context.store, context.logger) },

@@ -66,8 +66,8 @@ export function decodeHeader<T extends HeaderTable>(
   extFields: ReadonlyMap<string, string>,
 ): HeaderOf<T> {
   const header: Record<string, unknown> = {}
-  for (const name of Object.keys(table)) {
-    const field = table[name]!
+  for (const field of rowsOf(table)) {
+    const { name } = field
     const text = extFields.get(name)
     const missing = text === undefined || (text === '' && field.type !== 'string')
     if (missing && field.required) throw fieldMissing(name)
@@ -83,12 +83,27 @@ export function encodeHeaderFields<T extends HeaderTable>(
 ): Map<string, string> {
   const values = header as Readonly<Record<string, FieldValues[FieldType] | undefined>>
   const extFields = new Map<string, string>()
-  for (const name of Object.keys(table)) {
-    const fallback = table[name]!.fallback as FieldValues[FieldType] | undefined
-    const value = values[name] ?? fallback
+  for (const { name, fallback } of rowsOf(table)) {
+    const value = values[name] ?? (fallback as FieldValues[FieldType] | undefined)
     if (value !== undefined) extFields.set(name, String(value))
   }
   return extFields
+}
+
+interface NamedField extends HeaderField {
+  readonly name: string
+}
+
+/** Each table has another shape, which makes a look-up by name slow. Its rows all have one. */
+const ROWS = new WeakMap<HeaderTable, readonly NamedField[]>()
+
+function rowsOf(table: HeaderTable): readonly NamedField[] {
+  let rows = ROWS.get(table)
+  if (rows === undefined) {
+    rows = Object.entries(table).map(([name, field]) => ({ name, ...field }))
+    ROWS.set(table, rows)
+  }
+  return rows
 }
 
 function parseField(name: string, type: FieldType, text: string): string | number | boolean {

@@ -121,9 +121,23 @@ function integerOf(
 
 /** The header of code 310 or 320, with long names. */
 export function fromShortNames(header: SendMessageRequestHeaderV2): SendMessageRequestHeader {
-  const long: Record<string, unknown> = {}
-  for (const [short, name] of Object.entries(SHORT_NAMES)) long[name] = header[short as ShortName]
-  return long as SendMessageRequestHeader
+  // A loop over the names would look up each of them twice for every send.
+  return {
+    producerGroup: header.a,
+    topic: header.b,
+    defaultTopic: header.c,
+    defaultTopicQueueNums: header.d,
+    queueId: header.e,
+    sysFlag: header.f,
+    bornTimestamp: header.g,
+    flag: header.h,
+    properties: header.i,
+    reconsumeTimes: header.j,
+    unitMode: header.k,
+    batch: header.m,
+    maxReconsumeTimes: header.l,
+    bname: header.n,
+  }
 }
 
 /** The header of code 310 or 320, with short names. */

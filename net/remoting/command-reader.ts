@@ -7,6 +7,7 @@ import { HeaderReader } from './header-reader.ts'
 import {
   EMPTY_BODY,
   FLAG_RESPONSE,
+  keepBody,
   REMOTING_LANGUAGE,
   type RemotingCommand,
 } from './remoting-command.ts'
@@ -80,12 +81,17 @@ export class CommandReader implements ReceivedCommand {
   }
 
   command(): RemotingCommand {
-    const { bodyEnd, buffer, headerEnd, isDetached, serializeType } = this.#frame!
-    const command = this.#parsed ?? this.#commandOfHeader(serializeType)
-    if (bodyEnd === headerEnd) return command
-    const body = buffer.subarray(headerEnd, bodyEnd)
+    const command = this.lentCommand()
     // The frame of a request may be held, and offered again.
-    command.body = isDetached === true && this.isResponse ? body : Buffer.from(body)
+    const isOwn = this.#frame!.isDetached === true && this.isResponse
+    return isOwn ? command : keepBody(command)
+  }
+
+  /** The whole command, with a body that is valid only while the frame is. */
+  lentCommand(): RemotingCommand {
+    const { bodyEnd, buffer, headerEnd, serializeType } = this.#frame!
+    const command = this.#parsed ?? this.#commandOfHeader(serializeType)
+    if (bodyEnd > headerEnd) command.body = buffer.subarray(headerEnd, bodyEnd)
     return command
   }
 

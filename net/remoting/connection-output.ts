@@ -1,8 +1,8 @@
 import type { Socket } from 'node:net'
 import { assert } from '../../engine/base/assert.ts'
 import { KIB } from '../../engine/base/units.ts'
-import type { OutputRanges, RangeSender } from './output-ranges.ts'
-import type { Flushable, SharedOutput } from './shared-output.ts'
+import type { RangeSender } from './output-ranges.ts'
+import type { Flushable, Piece, SharedOutput } from './shared-output.ts'
 import { OUTPUT_CHUNK_BYTES } from './shared-output.ts'
 import { descriptorOf } from './socket-handle.ts'
 
@@ -14,12 +14,12 @@ export interface Reservation {
 
 const EMPTY: Buffer = Buffer.alloc(0)
 
-/** The output of one write, whose memory is in use until the write has finished. */
-interface OutputBatch {
-  bytes: number
-  chunks: Buffer[]
+/** Output that Node's socket writes. Its memory is in use until that write has finished. */
+interface QueuedWrite {
+  readonly bytes: number
+  readonly chunks: Buffer[]
   /** Called when the write has finished. */
-  listeners: (() => void)[]
+  readonly listeners: (() => void)[]
 }
 
 /** Smaller slices are copied into the chunk: cheaper than an I/O vector of their own. */
@@ -43,36 +43,44 @@ interface OutputSettings {
 }
 
 /**
- * The output of one connection. Everything built in one tick of the event loop is one batch (more
- * when it reaches `earlyBytes`): pieces of pooled chunks, with uncopied slices between them.
+ * The output of one connection. Everything from one tick of the event loop is one write (more when
+ * it reaches `earlyBytes`): frames in the {@link SharedOutput}, with uncopied slices between them.
  *
- *   chunk:  | written before | open piece | reserved | free |
- *                            ^ pieceStart ^ chunkAt
- *
- * When no earlier batch is unfinished, the socket is offered the bytes where they lie, and usually
- * takes them all. Node's socket writes the rest; the batch holds its chunks and slices until then.
+ * When no earlier write is unfinished, the socket is offered the bytes where they lie, and usually
+ * takes them all. Node's socket writes the rest, of which the shared and the small pieces are
+ * copied: a peer that does not read holds no memory of the others.
  */
-export class ConnectionOutput implements Flushable {
+export class ConnectionOutput implements Flushable, Reservation {
+  /** The last reservation. */
+  buffer = EMPTY
+  at = 0
+  #reservedBytes = 0
+  /** Whether it uses the shared output, and its pieces there. */
+  #isOpen = false
+  #first: Piece | undefined
+  #last: Piece | undefined
+  #unflushedBytes = 0
+  #unsentBytes = 0
+  #writtenCount = 0
+  #released = false
   readonly #socket: Socket
+  /** Valid while the socket is writable. */
+  readonly #descriptor: number
   readonly #shared: SharedOutput
   readonly #onProgress: () => void
   readonly #earlyBytes: number
   readonly #sendRanges: RangeSender
-  readonly #reservation: Reservation
-  readonly #written: (error?: Error | null) => void
-  #chunk: Buffer | undefined
-  #pieceStart = 0
-  #chunkAt = 0
-  #reservedBytes = 0
-  /** The pieces of `#filling` so far. */
-  #pieces: OutputRanges | undefined
-  #filling: OutputBatch = { bytes: 0, chunks: [], listeners: [] }
-  readonly #inFlight: OutputBatch[] = []
-  #spare: OutputBatch | undefined
-  #dirty = false
-  #released = false
-  #unsentBytes = 0
-  #writtenCount = 0
+  readonly #queued: QueuedWrite[] = []
+  readonly #onWritten = (error?: Error | null): void => {
+    // After an error the operating system may still hold the slices; release() frees them when the
+    // handle is closed.
+    if (error !== undefined && error !== null) return
+    const write = this.#queued.shift()
+    assert(write !== undefined || this.#released, 'a write finished that was not begun')
+    if (write === undefined) return
+    this.#releaseWrite(write)
+    this.#noteWritten(write.bytes)
+  }
 
   constructor(
     socket: Socket,
@@ -81,15 +89,10 @@ export class ConnectionOutput implements Flushable {
   ) {
     this.#sendRanges = sendRanges
     this.#socket = socket
+    this.#descriptor = descriptorOf(socket)
     this.#shared = shared
     this.#onProgress = onProgress
     this.#earlyBytes = earlyBytes
-    this.#reservation = { buffer: Buffer.alloc(0), at: 0 }
-    this.#written = (error) => {
-      // After an error the operating system may still hold the slices; release() frees them when
-      // the handle is closed.
-      if (error === undefined || error === null) this.#finishBatch()
-    }
   }
 
   /** Committed bytes whose write has not finished. */
@@ -104,28 +107,28 @@ export class ConnectionOutput implements Flushable {
 
   /**
    * Room for `bytes` after the committed output. Every call returns the same object, which is
-   * valid until the next call; {@link commit} says how much of the room was used.
+   * valid until the next call in this tick; {@link commit} says how much of the room was used.
    */
   reserve(bytes: number): Reservation {
-    if (this.#chunk === undefined || this.#chunkAt + bytes > this.#chunk.length) {
-      this.#closePiece()
-      this.#chunk = this.#shared.takeChunk(bytes)
-      this.#filling.chunks.push(this.#chunk)
-      this.#pieceStart = 0
-      this.#chunkAt = 0
-    }
+    this.#open()
+    const isShared = bytes <= OUTPUT_CHUNK_BYTES
+    this.at = isShared ? this.#shared.reserve(bytes) : 0
+    this.buffer = isShared ? this.#shared.chunk : Buffer.allocUnsafeSlow(bytes)
     this.#reservedBytes = bytes
-    this.#reservation.buffer = this.#chunk
-    this.#reservation.at = this.#chunkAt
-    return this.#reservation
+    return this
   }
 
   /** Sends the first `bytes` of the last reservation. */
   commit(bytes: number): void {
     assert(bytes <= this.#reservedBytes, 'more was built than reserved')
+    const { buffer, at } = this
+    const isShared = this.#reservedBytes <= OUTPUT_CHUNK_BYTES
+    this.#shared.shorten(buffer, at + this.#reservedBytes, at + bytes)
     this.#reservedBytes = 0
-    if (this.#released) return
-    this.#chunkAt += bytes
+    if (this.#released || bytes === 0) return
+    const last = this.#last
+    if (last?.buffer === buffer && last.start + last.lengthBytes === at) last.lengthBytes += bytes
+    else this.#addPiece(buffer, at, bytes, isShared)
     this.#grow(bytes)
   }
 
@@ -138,7 +141,7 @@ export class ConnectionOutput implements Flushable {
       this.commit(slice.length)
       return
     }
-    this.#closePiece()
+    this.#open()
     this.#addPiece(slice, 0, slice.length, false)
     this.#grow(slice.length)
   }
@@ -154,32 +157,50 @@ export class ConnectionOutput implements Flushable {
     end: number,
     onSent: () => void,
   ): void {
-    if (this.#released) {
+    if (this.#released || first === end) {
       onSent()
       return
     }
-    this.#closePiece()
-    this.#pieces ??= this.#shared.takeRanges()
+    this.#open()
     let bytes = 0
     for (let index = first; index < end; index += 1) {
       const { start, lengthBytes } = parts[index]!
-      this.#pieces.add(buffer, start, lengthBytes, lengthBytes <= COPIED_PART_BYTES_MAX)
+      this.#addPiece(buffer, start, lengthBytes, lengthBytes <= COPIED_PART_BYTES_MAX)
       bytes += lengthBytes
     }
-    this.#filling.listeners.push(onSent)
+    this.#last!.onSent = onSent
     this.#grow(bytes)
   }
 
   /** Writes the output committed since the last flush. */
   flush(): void {
-    this.#dirty = false
-    this.#closePiece()
-    const pieces = this.#pieces
-    if (pieces === undefined || this.#released) return
-    this.#pieces = undefined
-    // Otherwise nothing is written any more, and release() frees the batch when the socket closes.
-    if (this.#socket.writable) this.#write(pieces)
-    this.#shared.giveRanges(pieces)
+    if (!this.#isOpen) return
+    const first = this.#first
+    const bytes = this.#unflushedBytes
+    const isNext = bytes === this.#unsentBytes
+    this.#isOpen = false
+    this.#first = undefined
+    this.#last = undefined
+    this.#unflushedBytes = 0
+    this.#reservedBytes = 0
+    this.buffer = EMPTY
+    if (first === undefined) {
+      this.#shared.close()
+      return
+    }
+    const isWritable = this.#socket.writable && !this.#released
+    const taken = isWritable && isNext ? this.#offer(first) : 0
+    if (taken === bytes) {
+      this.#clear(first, callListener)
+      this.#noteWritten(bytes)
+      return
+    }
+    // If nothing is written any more, release() frees it when the socket closes.
+    const write: QueuedWrite = { bytes, chunks: [], listeners: [] }
+    const slices = isWritable ? this.#slicesBehind(taken, first, write) : []
+    this.#clear(first, (listener) => write.listeners.push(listener))
+    this.#queued.push(write)
+    if (isWritable) this.#write(slices)
   }
 
   /**
@@ -188,39 +209,57 @@ export class ConnectionOutput implements Flushable {
   release(): void {
     if (this.#released) return
     this.#released = true
-    for (const batch of this.#inFlight.splice(0)) this.#releaseBatch(batch)
-    this.#releaseBatch(this.#filling)
-    this.#pieces = undefined
-    this.#chunk = undefined
+    this.flush()
+    for (const write of this.#queued.splice(0)) this.#releaseWrite(write)
     this.#unsentBytes = 0
   }
 
-  #write(pieces: OutputRanges): void {
-    const socket = this.#socket
-    const batch = this.#filling
-    const isFirst = this.#inFlight.length === 0
-    this.#inFlight.push(batch)
-    this.#filling = this.#spare ?? { bytes: 0, chunks: [], listeners: [] }
-    this.#spare = undefined
-    this.#chunk = undefined
-    this.#pieceStart = 0
-    this.#chunkAt = 0
-    const taken = isFirst ? this.#sendRanges(descriptorOf(socket), pieces) : 0
-    if (taken === batch.bytes) {
-      this.#finishBatch()
-      return
-    }
-    const slices = this.#slicesBehind(taken, pieces, batch)
-    const last = slices.pop()
-    assert(last !== undefined, 'some of the batch is left to write')
-    if (slices.length > 0) socket.cork()
-    for (const slice of slices) socket.write(slice)
-    socket.write(last, this.#written)
-    if (slices.length > 0) socket.uncork()
+  #open(): void {
+    if (this.#isOpen) return
+    this.#isOpen = true
+    this.#shared.open(this)
   }
 
-  /** The rest of `pieces` after the first `taken` bytes. Adjacent small parts become one copy. */
-  #slicesBehind(taken: number, pieces: OutputRanges, batch: OutputBatch): Buffer[] {
+  #addPiece(buffer: Buffer, start: number, lengthBytes: number, isCopied: boolean): void {
+    const piece = this.#shared.takePiece()
+    piece.buffer = buffer
+    piece.start = start
+    piece.lengthBytes = lengthBytes
+    piece.isCopied = isCopied
+    if (this.#last === undefined) this.#first = piece
+    else this.#last.next = piece
+    this.#last = piece
+  }
+
+  #grow(bytes: number): void {
+    this.#unflushedBytes += bytes
+    this.#unsentBytes += bytes
+    if (this.#unflushedBytes >= this.#earlyBytes) this.flush()
+  }
+
+  /** @returns the number of bytes that the socket has taken */
+  #offer(first: Piece): number {
+    const { ranges } = this.#shared
+    for (let piece: Piece | undefined = first; piece !== undefined; piece = piece.next) {
+      ranges.add(piece.buffer, piece.start, piece.lengthBytes, piece.isCopied)
+    }
+    try {
+      return this.#sendRanges(this.#descriptor, ranges)
+    } finally {
+      ranges.clear()
+    }
+  }
+
+  /** Gives the pieces back, and their listeners to `take`. */
+  #clear(first: Piece, take: (listener: () => void) => void): void {
+    for (let piece: Piece | undefined = first; piece !== undefined; piece = piece.clear()) {
+      if (piece.onSent !== undefined) take(piece.onSent)
+    }
+    this.#shared.close()
+  }
+
+  /** The rest of the pieces after `taken` bytes. Adjacent copies become one slice. */
+  #slicesBehind(taken: number, first: Piece, { chunks }: QueuedWrite): Buffer[] {
     const slices: Buffer[] = []
     const copy = { chunk: EMPTY, start: 0, at: 0 }
     const closeCopy = (): void => {
@@ -228,25 +267,24 @@ export class ConnectionOutput implements Flushable {
       copy.start = copy.at
     }
     let before = taken
-    for (let index = 0; index < pieces.count; index += 1) {
-      const length = pieces.lengths[index]!
-      const skipped = Math.min(before, length)
+    for (let piece: Piece | undefined = first; piece !== undefined; piece = piece.next) {
+      const { buffer, lengthBytes } = piece
+      const skipped = Math.min(before, lengthBytes)
       before -= skipped
-      if (skipped === length) continue
-      const buffer = pieces.buffers[index]!
-      const start = pieces.starts[index]! + skipped
-      const end = start + length - skipped
-      if (!pieces.mayCopy(index)) {
+      if (skipped === lengthBytes) continue
+      const start = piece.start + skipped
+      const end = piece.start + lengthBytes
+      if (!piece.isCopied) {
         closeCopy()
         slices.push(end - start === buffer.length ? buffer : buffer.subarray(start, end))
         continue
       }
       if (copy.at + end - start > copy.chunk.length) {
         closeCopy()
-        copy.chunk = this.#shared.takeChunk(OUTPUT_CHUNK_BYTES)
+        copy.chunk = this.#shared.takeChunk()
         copy.start = 0
         copy.at = 0
-        batch.chunks.push(copy.chunk)
+        chunks.push(copy.chunk)
       }
       copy.at += buffer.copy(copy.chunk, copy.at, start, end)
     }
@@ -254,51 +292,31 @@ export class ConnectionOutput implements Flushable {
     return slices
   }
 
-  #addPiece(buffer: Buffer, start: number, lengthBytes: number, mayCopy: boolean): void {
-    this.#pieces ??= this.#shared.takeRanges()
-    this.#pieces.add(buffer, start, lengthBytes, mayCopy)
+  #write(slices: Buffer[]): void {
+    const socket = this.#socket
+    const last = slices.pop()
+    assert(last !== undefined, 'some of the output is left to write')
+    if (slices.length > 0) socket.cork()
+    for (const slice of slices) socket.write(slice)
+    socket.write(last, this.#onWritten)
+    if (slices.length > 0) socket.uncork()
   }
 
-  #grow(bytes: number): void {
-    this.#filling.bytes += bytes
-    this.#unsentBytes += bytes
-    if (this.#filling.bytes >= this.#earlyBytes) {
-      this.flush()
-      return
-    }
-    if (this.#dirty) return
-    this.#dirty = true
-    this.#shared.add(this)
-  }
-
-  #closePiece(): void {
-    if (this.#chunk === undefined || this.#chunkAt === this.#pieceStart) return
-    this.#addPiece(this.#chunk, this.#pieceStart, this.#chunkAt - this.#pieceStart, false)
-    this.#pieceStart = this.#chunkAt
-  }
-
-  #finishBatch(): void {
-    const batch = this.#inFlight.shift()
-    if (batch === undefined) {
-      assert(this.#released, 'a write finished that was not begun')
-      return
-    }
-    this.#unsentBytes -= batch.bytes
+  #noteWritten(bytes: number): void {
+    this.#unsentBytes -= bytes
     assert(this.#unsentBytes >= 0, 'more bytes were sent than committed')
     this.#writtenCount += 1
-    this.#releaseBatch(batch)
-    this.#spare = batch
     this.#onProgress()
   }
 
-  #releaseBatch(batch: OutputBatch): void {
-    batch.bytes = 0
-    // Setting the length to 0 would free the memory of the arrays, which the next batch needs.
-    for (let next = batch.chunks.pop(); next !== undefined; next = batch.chunks.pop()) {
-      this.#shared.giveChunk(next)
-    }
-    for (let next = batch.listeners.pop(); next !== undefined; next = batch.listeners.pop()) next()
+  #releaseWrite({ chunks, listeners }: QueuedWrite): void {
+    for (const chunk of chunks) this.#shared.giveChunk(chunk)
+    for (const listener of listeners) listener()
   }
+}
+
+function callListener(listener: () => void): void {
+  listener()
 }
 
 assert(COPIED_SLICE_BYTES_MAX <= OUTPUT_CHUNK_BYTES, 'a copied slice fits in a chunk')

@@ -6,9 +6,6 @@
  *
  * A text is made only for a field that somebody asks for.
  */
-import { isUtf8 } from 'node:buffer'
-import { equalBytes } from '../../engine/base/equal-bytes.ts'
-import { asciiBytes } from './ascii-bytes.ts'
 import { readDecimal, readDecimalInt32 } from './decimal.ts'
 
 const NON_ASCII = 0x80
@@ -27,8 +24,13 @@ const VALUE_END = 3
 const VALUE_FORM = 4
 const FIELDS_FIRST = 16
 
-const TRUE = asciiBytes('true')
-const FALSE = asciiBytes('false')
+/**
+ * Recent names of fields, by a hash of their bytes. Requests repeat the same few, and a new string
+ * has to be hashed by the runtime before it enters a map.
+ */
+const NAMES: string[] = Array.from({ length: 1024 }, () => '')
+const NAME_LENGTH_MAX = 64
+const HASH_FACTOR = 31
 
 /** The text at `start..end` of `buffer`, which stands between quotes where it has escapes. */
 export function textAt(buffer: Buffer, start: number, end: number, form: number): string {
@@ -40,15 +42,12 @@ export function textAt(buffer: Buffer, start: number, end: number, form: number)
 export class HeaderFields {
   buffer: Buffer = Buffer.alloc(0)
   count = 0
-  /** The forms of all values together. */
-  #forms = 0
   #words = new Int32Array(FIELDS_FIRST * WORDS_PER_FIELD)
 
   /** Drops all fields. The next ones lie in `buffer`. */
   reset(buffer: Buffer): void {
     this.buffer = buffer
     this.count = 0
-    this.#forms = 0
   }
 
   add(nameStart: number, nameEnd: number, start: number, end: number, form: number): void {
@@ -64,7 +63,6 @@ export class HeaderFields {
     words[at + VALUE_START] = start
     words[at + VALUE_END] = end
     words[at + VALUE_FORM] = form
-    this.#forms |= form
     this.count += 1
   }
 
@@ -88,20 +86,10 @@ export class HeaderFields {
     return this.#words[index * WORDS_PER_FIELD + VALUE_FORM]!
   }
 
-  isEscaped(index: number): boolean {
-    return (this.#form(index) & ESCAPED) !== 0
-  }
-
   /** Whether the bytes of a value are ASCII and stand for themselves. */
   isPlain(index: number): boolean {
     const form = this.#form(index)
-    return form === 0 || (form === UNCHECKED && this.#isAscii(index))
-  }
-
-  /** Whether a value is in UTF-8, perhaps with escapes. */
-  isUtf8(index: number): boolean {
-    if ((this.#form(index) & ~ESCAPED) === 0 || this.isPlain(index)) return true
-    return isUtf8(this.buffer.subarray(this.start(index), this.end(index)))
+    return form === 0 || (form === UNCHECKED && this.#isAscii(this.start(index), this.end(index)))
   }
 
   text(index: number): string {
@@ -123,14 +111,6 @@ export class HeaderFields {
     return readDecimal(this.buffer, this.start(index), this.end(index))
   }
 
-  /** 1, 0, or NaN when a value is neither `true` nor `false`. */
-  boolean(index: number): number {
-    const start = this.start(index)
-    const end = this.end(index)
-    if (equalBytes(this.buffer, start, end, TRUE)) return 1
-    return equalBytes(this.buffer, start, end, FALSE) ? 0 : Number.NaN
-  }
-
   /** Index of the field `name`, which is ASCII, or -1. Of several the last one counts. */
   find(name: string): number {
     for (let index = this.count - 1; index >= 0; index -= 1) {
@@ -144,26 +124,28 @@ export class HeaderFields {
     const map = new Map<string, string>()
     const { buffer, count } = this
     if (count === 0) return map
-    const words = this.#words
-    const first = words[0]!
+    const first = this.nameStart(0)
     // A slice of a string costs less than a string from a slice of the bytes.
-    const isAscii = (this.#forms & ~ESCAPED) === 0
-    const all = isAscii ? buffer.toString('latin1', first, this.end(count - 1)) : ''
-    for (let at = 0; at < count * WORDS_PER_FIELD; at += WORDS_PER_FIELD) {
-      const nameEnd = words[at + NAME_END]!
-      const start = words[at + VALUE_START]!
-      const end = words[at + VALUE_END]!
-      const form = words[at + VALUE_FORM]!
-      const name = isAscii
-        ? all.slice(words[at]! - first, nameEnd - first)
-        : buffer.toString('utf8', words[at], nameEnd)
-      const isSlice = isAscii && form === 0
-      map.set(
-        name,
-        isSlice ? all.slice(start - first, end - first) : textAt(buffer, start, end, form),
-      )
+    const all = buffer.toString('latin1', first, this.end(count - 1))
+    for (let index = 0; index < count; index += 1) {
+      const start = this.start(index) - first
+      const end = this.end(index) - first
+      map.set(this.#name(index), this.isPlain(index) ? all.slice(start, end) : this.text(index))
     }
     return map
+  }
+
+  #name(index: number): string {
+    const { buffer } = this
+    const start = this.nameStart(index)
+    const end = this.nameEnd(index)
+    let hash = 0
+    for (let at = start; at < end; at += 1) hash = (Math.imul(hash, HASH_FACTOR) + buffer[at]!) | 0
+    const slot = hash & (NAMES.length - 1)
+    if (this.#equals(start, end, NAMES[slot]!)) return NAMES[slot]!
+    const name = buffer.toString('utf8', start, end)
+    if (name.length <= NAME_LENGTH_MAX && this.#isAscii(start, end)) NAMES[slot] = name
+    return name
   }
 
   #equals(start: number, end: number, text: string): boolean {
@@ -174,10 +156,9 @@ export class HeaderFields {
     return true
   }
 
-  #isAscii(index: number): boolean {
-    const end = this.end(index)
+  #isAscii(start: number, end: number): boolean {
     let allCodes = 0
-    for (let at = this.start(index); at < end; at += 1) allCodes |= this.buffer[at]!
+    for (let at = start; at < end; at += 1) allCodes |= this.buffer[at]!
     return allCodes < NON_ASCII
   }
 }

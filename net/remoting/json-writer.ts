@@ -8,7 +8,7 @@ const NON_ASCII = 0x80
 
 /** Most bytes for one UTF-16 unit: in UTF-8, and as an escape such as `\u0001`. */
 const UTF8_BYTES_MAX = 3
-const ESCAPE_BYTES_MAX = 6
+export const ESCAPE_BYTES_MAX = 6
 /** A buffer that has grown beyond this size is not reused. */
 const BUFFER_BYTES = 64 * KIB
 
@@ -65,20 +65,9 @@ export class JsonWriter {
 
   /** Writes `text` in quotes, exactly as `JSON.stringify` does. */
   text(text: string): void {
-    const { length } = text
-    const buffer = this.#reserve(length + 2)
-    const start = this.#at + 1
-    for (let index = 0; index < length; index += 1) {
-      const code = text.charCodeAt(index)
-      if (code >= NON_ASCII || IS_PLAIN[code] === 0) {
-        this.#anyText(text)
-        return
-      }
-      buffer[start + index] = code
-    }
-    buffer[start - 1] = QUOTE
-    buffer[start + length] = QUOTE
-    this.#at = start + length + 1
+    const end = writePlainText(this.#reserve(text.length + 2), this.#at, text)
+    if (end < 0) this.#anyText(text)
+    else this.#at = end
   }
 
   /** Encodes `text` after the space for the result, and copies it from there with escapes. */
@@ -116,4 +105,18 @@ export class JsonWriter {
     }
     return this.#buffer
   }
+}
+
+/** Writes `text` in quotes; the position after it, or -1 unless it is ASCII without escapes. */
+export function writePlainText(buffer: Buffer, at: number, text: string): number {
+  const { length } = text
+  const start = at + 1
+  for (let index = 0; index < length; index += 1) {
+    const code = text.charCodeAt(index)
+    if (code >= NON_ASCII || IS_PLAIN[code] === 0) return -1
+    buffer[start + index] = code
+  }
+  buffer[at] = QUOTE
+  buffer[start + length] = QUOTE
+  return start + length + 1
 }

@@ -33,8 +33,9 @@ export class OutputRanges {
       this.lengths = []
       this.#mayCopy = []
     }
-    // Truncating the array would free its memory too.
-    this.buffers.fill(NOTHING, 0, this.count)
+    // Truncating the array would free its memory too, and `fill` is slow for a few items.
+    const end = Math.min(this.count, this.buffers.length)
+    for (let index = 0; index < end; index += 1) this.buffers[index] = NOTHING
     this.count = 0
   }
 }

@@ -13,6 +13,7 @@ import type { RemotingClientConfig, RemotingClientOptions } from './remoting-opt
 import { parseClientOptions } from './remoting-options.ts'
 import type { RequestRoutes } from './request-routes.ts'
 import type { SocketConnection } from './socket-connection.ts'
+import { receiveThrough } from './socket-handle.ts'
 
 /** The connection to one address, from the first attempt on. */
 interface Link {
@@ -151,10 +152,10 @@ export class RemotingClient extends Lifecycle {
   }
 
   async #connectSecurely(address: string, options: ConnectionOptions): Promise<Connection> {
-    const { connectSecurely, receiveDecrypted } = await import('./tls/secure-socket.ts')
+    const { connectSecurely } = await import('./tls/secure-socket.ts')
     const socket = connectSecurely(parseAddress(address), options)
     const connection = await this.#add(socket, address, 'secureConnect')
-    receiveDecrypted(socket, connection, this.#group.receiveBuffer)
+    receiveThrough(socket, connection, this.#group.receiveBuffer)
     return connection
   }
 

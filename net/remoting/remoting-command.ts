@@ -88,6 +88,12 @@ export function markOneway(command: RemotingCommand): RemotingCommand {
   return command
 }
 
+/** Replaces a body that lies in a receive buffer with a copy. */
+export function keepBody(command: RemotingCommand): RemotingCommand {
+  if (command.body.length > 0) command.body = Buffer.from(command.body)
+  return command
+}
+
 function createCommand(
   code: number,
   opaque: number,

@@ -6,7 +6,7 @@ import type { Connection } from './connection.ts'
 import { CODE_MAX } from './header-binary.ts'
 import type { AdmissionWaiter, InflightBytes } from './inflight-bytes.ts'
 import type { RemotingCommand } from './remoting-command.ts'
-import { createResponse, isOneway } from './remoting-command.ts'
+import { createResponse, isOneway, keepBody } from './remoting-command.ts'
 import { HELD, type RequestRoutes } from './request-routes.ts'
 
 /** Response codes of the remoting layer itself (Java: RemotingSysResponseCode). */
@@ -41,6 +41,7 @@ export class RequestDispatcher {
 
   /**
    * Handles one request. Its `frameBytes` count as in progress while the handler is waiting.
+   * @param request its body may be overwritten when this returns
    * @returns false when the handler holds it
    */
   dispatch(requester: Requester, request: RemotingCommand, frameBytes: number): boolean {
@@ -53,7 +54,7 @@ export class RequestDispatcher {
     }
     let result: ReturnType<typeof handler>
     try {
-      result = handler(request, requester)
+      result = handler(handler.borrowsBody === true ? request : keepBody(request), requester)
     } catch (error) {
       this.#answerError(requester, request, error)
       return true

@@ -18,10 +18,15 @@ export type RequestHandler = (
 export const HELD: unique symbol = Symbol('held')
 
 /** A {@link RequestHandler} that applies backpressure when it has no room. */
-export type HoldingHandler = (
-  request: RemotingCommand,
-  connection: Connection,
-) => ReturnType<RequestHandler> | typeof HELD
+export interface HoldingHandler {
+  (request: RemotingCommand, connection: Connection): ReturnType<RequestHandler> | typeof HELD
+  /**
+   * @internal The body is not copied for it, and is valid only during the call. A held request
+   * would be copied again for each retry.
+   * @default false
+   */
+  readonly borrowsBody?: boolean | undefined
+}
 
 /** The result of a {@link HotHandler}. */
 export const HotOutcome = Object.freeze({

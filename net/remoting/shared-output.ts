@@ -1,3 +1,4 @@
+import { assert } from '../../engine/base/assert.ts'
 import { KIB } from '../../engine/base/units.ts'
 import { OutputRanges } from './output-ranges.ts'
 
@@ -5,23 +6,64 @@ import { OutputRanges } from './output-ranges.ts'
 export const OUTPUT_CHUNK_BYTES = 16 * KIB
 /** Most unused chunks in the pool: 16 MiB. */
 const POOLED_CHUNKS_MAX = 1024
-/** Rarely more connections than this send in one tick. */
-const POOLED_RANGES_MAX = 256
+/** A longer table is freed after use. */
+const REUSED_PIECES_MAX = 0x1_0000
+const EMPTY: Buffer = Buffer.alloc(0)
 
 /** The output of one connection. */
 export interface Flushable {
   flush(): void
 }
 
+/** A range of memory in the output of a connection. The objects are reused. */
+export class Piece {
+  buffer = EMPTY
+  start = 0
+  lengthBytes = 0
+  /** Whether it is copied when the socket does not take it at once. */
+  isCopied = false
+  /** Called when the socket no longer needs this piece and those before it. */
+  onSent: (() => void) | undefined
+  /** The next one of the same connection. */
+  next: Piece | undefined
+
+  /** Drops its references, which would keep a segment mapped. @returns the next piece */
+  clear(): Piece | undefined {
+    const { next } = this
+    this.buffer = EMPTY
+    this.onSent = undefined
+    this.next = undefined
+    return next
+  }
+}
+
 /**
- * The output of all connections of one server or client: flushes it at the end of each tick of the
- * event loop, and pools the buffers that it is built in.
+ * The output of all connections of one server or client during one tick of the event loop.
+ *
+ * They build their frames one after the other in the same chunks, and list them in one table. With
+ * memory of its own, each of hundreds of connections would find it gone from the processor's cache.
+ * All of it is reused as soon as no connection has unflushed output.
  */
 export class SharedOutput {
+  /**
+   * True while received bytes are handled. Output of that time is flushed after all readable
+   * connections were read: a peer with several connections then wakes up once for all responses,
+   * not once for each connection.
+   */
+  isReading = false
+  /** The chunk of the last {@link reserve}. */
+  chunk = EMPTY
+  /** For one write at a time. */
+  readonly ranges = new OutputRanges()
+  #chunkAt = 0
+  readonly #fullChunks: Buffer[] = []
+  readonly #pool: Buffer[] = []
+  #pieces: Piece[] = []
+  #pieceCount = 0
+  /** Number of outputs between {@link open} and {@link close}. */
+  #openCount = 0
   #dirty: Flushable[] = []
   #flushing: Flushable[] = []
-  readonly #pool: Buffer[] = []
-  readonly #rangesPool: OutputRanges[] = []
   /** In the order of their first output: waiting consumers come before the sender. */
   readonly #flushAll = (): void => {
     const flushing = this.#dirty
@@ -32,40 +74,55 @@ export class SharedOutput {
     while (flushing.length > 0) flushing.pop()
   }
 
-  /**
-   * True while received bytes are handled. Output of that time is flushed after all readable
-   * connections were read: a peer with several connections then wakes up once for all responses,
-   * not once for each connection.
-   */
-  isReading = false
-
-  /** Flushes `output` at the end of the tick, see {@link isReading}. */
-  add(output: Flushable): void {
+  /** Lets `output` use the shared memory, and flushes it at the end of the tick. */
+  open(output: Flushable): void {
+    this.#openCount += 1
     if (this.#dirty.push(output) > 1) return
     if (this.isReading) setImmediate(this.#flushAll)
     else process.nextTick(this.#flushAll)
   }
 
-  /** A buffer of at least `bytes`, for the caller alone. */
-  takeChunk(bytes: number): Buffer {
-    if (bytes > OUTPUT_CHUNK_BYTES) return Buffer.allocUnsafeSlow(bytes)
+  /** An output no longer needs its pieces and reservations. */
+  close(): void {
+    assert(this.#openCount > 0, 'an output closes once')
+    this.#openCount -= 1
+    if (this.#openCount > 0) return
+    this.#chunkAt = 0
+    while (this.#fullChunks.length > 0) this.giveChunk(this.#fullChunks.pop()!)
+    this.#pieceCount = 0
+    if (this.#pieces.length > REUSED_PIECES_MAX) this.#pieces = []
+  }
+
+  /** @returns the position in {@link chunk} of room for `bytes`, which fit into a chunk */
+  reserve(bytes: number): number {
+    if (this.#chunkAt + bytes > this.chunk.length) {
+      if (this.chunk !== EMPTY) this.#fullChunks.push(this.chunk)
+      this.chunk = this.takeChunk()
+      this.#chunkAt = 0
+    }
+    this.#chunkAt += bytes
+    return this.#chunkAt - bytes
+  }
+
+  /** Takes back the unused end of a reservation, unless another one follows it. */
+  shorten(chunk: Buffer, reservedEnd: number, usedEnd: number): void {
+    if (chunk === this.chunk && reservedEnd === this.#chunkAt) this.#chunkAt = usedEnd
+  }
+
+  /** A piece without a listener and a successor. */
+  takePiece(): Piece {
+    if (this.#pieceCount === this.#pieces.length) this.#pieces.push(new Piece())
+    this.#pieceCount += 1
+    return this.#pieces[this.#pieceCount - 1]!
+  }
+
+  /** A chunk for the caller alone. */
+  takeChunk(): Buffer {
     return this.#pool.pop() ?? Buffer.allocUnsafeSlow(OUTPUT_CHUNK_BYTES)
   }
 
   /** Takes a chunk back when no write uses it any more. */
   giveChunk(chunk: Buffer): void {
-    const reusable = chunk.length === OUTPUT_CHUNK_BYTES && this.#pool.length < POOLED_CHUNKS_MAX
-    if (reusable) this.#pool.push(chunk)
-  }
-
-  /** An empty list of ranges. A connection has one only while it has output. */
-  takeRanges(): OutputRanges {
-    return this.#rangesPool.pop() ?? new OutputRanges()
-  }
-
-  /** Takes a list of ranges back. */
-  giveRanges(ranges: OutputRanges): void {
-    ranges.clear()
-    if (this.#rangesPool.length < POOLED_RANGES_MAX) this.#rangesPool.push(ranges)
+    if (this.#pool.length < POOLED_CHUNKS_MAX) this.#pool.push(chunk)
   }
 }

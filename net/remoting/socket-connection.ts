@@ -265,7 +265,7 @@ export class SocketConnection
       return false
     }
     const frameBytes = frame.bodyEnd - frame.frameStart
-    if (this.#host.dispatcher.dispatch(this, received.command(), frameBytes)) return true
+    if (this.#host.dispatcher.dispatch(this, received.lentCommand(), frameBytes)) return true
     this.#pause(PAUSED_BY_HANDLER)
     return false
   }

@@ -41,15 +41,34 @@ export function readIntoBuffer(accepted: Socket, onread: OnReadOpts): Socket | u
 }
 
 /**
- * Gives an encrypted socket the option `onread`, which a TLS server does not pass on. Does nothing
- * in a version of Node.js that keeps the option elsewhere: the socket then emits its data as usual.
+ * Gives what an open socket reads from now on to `receiver`, through a reused `buffer`. A paused
+ * socket still decrypts what it has read. That waits in its stream, so that the peer's end comes
+ * after it.
+ */
+export function receiveThrough(
+  socket: Socket,
+  receiver: { receive(buffer: Buffer, length: number): void },
+  buffer: Buffer,
+): void {
+  setOnRead(socket, buffer, (length) => {
+    const mustWait = socket.isPaused() || socket.readableLength > 0
+    if (mustWait) return socket.push(Buffer.from(buffer.subarray(0, length)))
+    receiver.receive(buffer, length)
+    return true
+  })
+  socket.on('data', (chunk: Buffer) => {
+    for (let at = 0; at < chunk.length; at += buffer.length) {
+      receiver.receive(buffer, chunk.copy(buffer, 0, at))
+    }
+  })
+}
+
+/**
+ * Gives an open socket the option `onread`, which a TLS server does not pass on. Does nothing in a
+ * version of Node.js that keeps the option elsewhere: the socket then emits its data as usual.
  * @param onRead false stops the reading
  */
-export function decryptIntoBuffer(
-  socket: Socket,
-  buffer: Buffer,
-  onRead: (length: number) => boolean,
-): void {
+function setOnRead(socket: Socket, buffer: Buffer, onRead: (length: number) => boolean): void {
   const symbols = Object.getOwnPropertySymbols(socket)
   const bufferKey = symbols.find(({ description }) => description === 'kBuffer')
   const callbackKey = symbols.find(({ description }) => description === 'kBufferCb')

@@ -2,9 +2,12 @@
  * Java's consumers go on with the number that they hold, whatever their broker has behind it by
  * then. On Apache RocketMQ's own broker they miss what comes; here the broker sends them back.
  */
-import { rm } from 'node:fs/promises'
+import { rename, rm } from 'node:fs/promises'
 import { expect, test } from 'vitest'
+import { storeLayout } from '../../engine/file/store-layout.ts'
+import { Producer } from '../../net/client/index.ts'
 import { freeBrokerPort, freePort } from '../../scripts/java/free-ports.ts'
+import { backUpStore } from '../../workers/backup/backup.ts'
 import { startAgena } from './agena-peers.ts'
 import { describeAgenaAlone } from './lane.ts'
 import { CONSUME_TIMEOUT_MS, contents, numbered, Suite } from './suite.ts'
@@ -55,6 +58,35 @@ describeAgenaAlone('a Java consumer that runs on', () => {
       const messages = numbered('new', count)
       await suite.produce(topic, messages, 'batch')
       await expectFrom(consumer, [...numbered('old', 3), ...messages])
+      await suite.toolbox.stopConsumer(consumer)
+    },
+    TIMEOUT_MS,
+  )
+
+  test(
+    'gets all messages that reuse the offsets of lost ones after a restore',
+    async () => {
+      const consumer = await startReader('Restored')
+      const { dataDirectory } = suite.cluster
+      await backUpStore(storeLayout(dataDirectory), `${dataDirectory}-backup`)
+      const before = [...numbered('old', 3), ...numbered('lost', 4)]
+      await suite.produce('Restored', before.slice(3), 'batch')
+      await expectFrom(consumer, before)
+      await suite.cluster.stop()
+      await rm(dataDirectory, { recursive: true })
+      await rename(`${dataDirectory}-backup`, dataDirectory)
+      // On other ports, the queue outgrows the consumer's offset before its next pull.
+      const messages = numbered('new', 6).map(({ body }) => ({ body }))
+      suite.cluster = await startAgena({ scratch: suite.scratch, dataDirectory })
+      await using producer = await Producer.start({
+        nameServers: [suite.cluster.nameServer],
+        group: 'P-restored',
+      })
+      for (const { body } of messages) await producer.send({ topic: 'Restored', body })
+      await producer.close()
+      await suite.cluster.stop()
+      await suite.reopen()
+      await expectFrom(consumer, [...before, ...messages])
       await suite.toolbox.stopConsumer(consumer)
     },
     TIMEOUT_MS,

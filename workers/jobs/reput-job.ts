@@ -48,6 +48,12 @@ import { retryWhenFull, shortageOf } from './retry-when-full.ts'
  * units of a queue that are built together are also written together.
  */
 const NAP_MS = 5
+/**
+ * Under a steady flow, the naps get longer after so many in which no reader waited for a unit. At
+ * 1,000 msg/s, short ones take a seventh of a broker's CPU time.
+ */
+const SHORT_NAP_COUNT = 200
+const LONG_NAP_MS = 25
 /** With more than this left to build, the thread does not nap. */
 const NAP_BYTES_MAX = MIB
 /** Longest sleep while nothing is written: every request wakes the thread, but flushes are due. */
@@ -129,6 +135,8 @@ class ReputLoop {
   /** Once it has proved too small, it is left to other work until a segment is deleted. */
   #mayUseReserve = true
   #hasStarted = false
+  /** Naps since the thread was idle, or a reader waited for it. */
+  #napCount = 0
 
   constructor(setup: ReputSetup, port: MessagePort) {
     const { config, isOnEventLoop = false } = setup
@@ -245,7 +253,8 @@ class ReputLoop {
       if (isStopping) break
       const isBusy = hasWorked || this.#trimming !== undefined
       state.setReputIdle(!isBusy)
-      if (isBusy) yield ['REPUT', tick, NAP_MS]
+      this.#napCount = hasWorked && this.#trimming === undefined ? this.#napCount + 1 : 0
+      if (isBusy) yield ['REPUT', tick, this.#napCount > SHORT_NAP_COUNT ? LONG_NAP_MS : NAP_MS]
       else if (state.buildableOffset <= buildableOffset) yield ['REPUT', tick, SLEEP_IDLE_MS]
       state.setReputIdle(false)
       hasWorked = false
@@ -268,7 +277,10 @@ class ReputLoop {
     const { lastUnitOffset } = this.#reputter
     if (lastUnitOffset > 0) this.#state.publishLastBuilt(lastUnitOffset)
     this.#publisher.publish(builtOffset)
-    if (this.#publisher.takeRequest()) this.#post({ kind: 'reput' })
+    if (this.#publisher.takeRequest()) {
+      this.#napCount = 0
+      this.#post({ kind: 'reput' })
+    }
     return builtOffset > reputOffset
   }
 

@@ -3,6 +3,7 @@
  * records that match their checksum are appended, so this log stays readable whatever comes.
  */
 import { StoreError } from '../../engine/base/errors.ts'
+import { MIB } from '../../engine/base/units.ts'
 import { messageCountOf } from '../../engine/format/inner-batch.ts'
 import {
   createRecordView,
@@ -15,10 +16,12 @@ import { entersConsumeQueue, INNER_BATCH_FLAG } from '../../engine/format/sys-fl
 import { AppendOutcome } from '../../engine/log/append-outcome.ts'
 import type { QueueTail } from '../../engine/log/queue-tail.ts'
 import { TopicEntries } from '../../engine/queue/topic-entries.ts'
+import { matchesChecksum } from '../../engine/read/block-verifier.ts'
+import { ChecksumBuffer } from '../../engine/simd/checksum-buffer.ts'
 import type { ThreadedStore } from './threaded-store.ts'
 
-const CHECKED: ReadRecordOptions = { checkCrc: true }
-const NOTHING = Buffer.alloc(0)
+const UNCHECKED: ReadRecordOptions = { checkCrc: false }
+const REST_BYTES_FIRST = 2 * MIB
 const OTHER_SIZE = 'its segments have another size (mappedFileSizeCommitLog)'
 
 export interface LogCopierEvents {
@@ -48,8 +51,9 @@ export class LogCopier {
     this.newTopics.add(topic)
     return topic
   })
-  /** Received bytes that are not appended yet. */
-  #rest: Buffer = NOTHING
+  /** Begins with the received bytes that are not appended yet. It grows as needed. */
+  #rest = new ChecksumBuffer(REST_BYTES_FIRST)
+  #restBytes = 0
   #receivedOffset = 0
   #isWaiting = false
   /** A queue is being prepared for the next record. */
@@ -71,7 +75,7 @@ export class LogCopier {
    * @returns the physical offset of the next byte to {@link add}
    */
   restart(): number {
-    this.#rest = NOTHING
+    this.#restBytes = 0
     this.#isWaiting = false
     this.#receivedOffset = this.#store.log.appendedOffset
     return this.#receivedOffset
@@ -84,11 +88,12 @@ export class LogCopier {
 
   /** Bytes that were added and are not appended yet. */
   get waitingBytes(): number {
-    return this.#rest.length
+    return this.#restBytes
   }
 
   /**
    * Adds the next bytes of the other log, and appends the records that are complete with them.
+   * The bytes may be overwritten when this returns.
    * @returns false when some have to wait, for a segment, for room on the disk or for a queue. Read
    * no more until `onDrained`: what is added before that takes memory.
    * @throws {StoreError} `STORE_RECORD_CORRUPT` for bytes that do not continue this log,
@@ -96,7 +101,14 @@ export class LogCopier {
    */
   add(bytes: Buffer): boolean {
     this.#receivedOffset += bytes.length
-    this.#rest = this.#rest.length === 0 ? bytes : Buffer.concat([this.#rest, bytes])
+    const restBytes = this.#restBytes + bytes.length
+    const { bytes: rest } = this.#rest
+    if (restBytes > rest.length) {
+      this.#rest = new ChecksumBuffer(Math.max(restBytes, 2 * rest.length))
+      rest.copy(this.#rest.bytes, 0, 0, this.#restBytes)
+    }
+    this.#rest.bytes.set(bytes, this.#restBytes)
+    this.#restBytes = restBytes
     this.#isWaiting ||= !this.#appendRest()
     return !this.#isWaiting
   }
@@ -116,20 +128,21 @@ export class LogCopier {
   /** @returns false when a complete record has to wait */
   #appendRest(): boolean {
     if (this.#isPreparing) return false
-    const bytes = this.#rest
+    const { bytes } = this.#rest
+    const end = this.#restBytes
     let at = 0
     let isAppended = true
     while (isAppended) {
       // The rest of a segment after its blank is not needed.
-      const offset = this.#receivedOffset - (bytes.length - at)
-      at = Math.min(bytes.length, at + this.#store.log.appendedOffset - offset)
-      const verdict = readRecord(bytes, at, bytes.length, this.#view, CHECKED)
+      const offset = this.#receivedOffset - (end - at)
+      at = Math.min(end, at + this.#store.log.appendedOffset - offset)
+      const verdict = readRecord(bytes, at, end, this.#view, UNCHECKED)
       const isBlank = this.#view.magic === BLANK_MAGIC
       if (verdict === RecordVerdict.NEED_MORE && !isBlank) break
       isAppended = isBlank ? this.#endSegment() : this.#appendRecord(bytes, verdict)
     }
-    // A copy, because the received buffer may be large, or be used again.
-    this.#rest = at === bytes.length ? NOTHING : Buffer.from(bytes.subarray(at))
+    bytes.copyWithin(0, at, end)
+    this.#restBytes = end - at
     return isAppended
   }
 
@@ -139,6 +152,7 @@ export class LogCopier {
     const offset = log.appendedOffset
     const roomBytes = log.segments.segmentBytes - (offset % log.segments.segmentBytes)
     if (verdict !== RecordVerdict.WHOLE) throw corrupt(offset, verdict)
+    if (!matchesChecksum(this.#rest, view)) throw corrupt(offset, RecordVerdict.BAD_CRC)
     if (view.physicalOffset !== offset) throw corrupt(offset, `a record of ${view.physicalOffset}`)
     if (view.totalBytes + BLANK_RECORD_BYTES > roomBytes) throw corrupt(offset, OTHER_SIZE)
 

@@ -75,11 +75,12 @@ export class RequestPipeline {
 }
 
 function checked(handler: HoldingHandler, checks: readonly RequestCheck[]): HoldingHandler {
-  return (request, connection) => {
+  const handle: HoldingHandler = (request, connection) => {
     checkRequestBody(request)
     for (const check of checks) check(request, connection)
     return handler(request, connection)
   }
+  return Object.assign(handle, { borrowsBody: handler.borrowsBody })
 }
 
 /** One table of all rows; no code is answered twice. */

@@ -1,8 +1,16 @@
-/** Finds out whether a loss of power may have taken the end of a broker's log. */
+/** Finds out whether a broker's log may lack its end: after a loss of power, or on a replica. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { describeError } from '../../../engine/base/errors.ts'
+import type { Logger } from '../../../engine/base/logger.ts'
 import { pathExists } from '../../../engine/base/path-exists.ts'
+import { withReserve } from '../../../engine/file/disk-reserve.ts'
+import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
 import { storeLayout } from '../../../engine/file/store-layout.ts'
+import { markLostEnd, unmarkLostEnd } from '../../../engine/store/lost-end-mark.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { GroupView } from '../../controller/replica-rules.ts'
+import type { Capability } from '../base/capability.ts'
 import { replaceStoreFile } from '../base/replace-store-file.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 
@@ -17,8 +25,74 @@ export function mayLackMessages({
   storeDirectory,
   store,
 }: Pick<BrokerConfig, 'storeDirectory' | 'store'>): boolean {
-  if (store.flush === 'sync' || !pathExists(storeLayout(storeDirectory).abort)) return false
-  return !isSameBoot(storeDirectory)
+  return store.flush !== 'sync' && mayHaveLostPower(storeDirectory)
+}
+
+/** Ask before the store opens. Consumers get unflushed messages, also with a synchronous flush. */
+export function mayHaveLostPower(storeDirectory: string): boolean {
+  return pathExists(storeLayout(storeDirectory).abort) && !isSameBoot(storeDirectory)
+}
+
+/** A member that has caught up hears within this time that it is in the set. */
+const JOINING_MS = 5_000
+
+interface MarkParts {
+  readonly store: Pick<ThreadedStore, 'layout' | 'log'>
+  readonly logger: Logger
+  readonly member?: { readonly view: GroupView } | undefined
+}
+
+/** Marks a store that has lost power. A member notes the boot when its controller knows of it. */
+export async function noteStart(parts: MarkParts, hasLostPower: boolean): Promise<void> {
+  const storeDirectory = parts.store.layout.root
+  if (hasLostPower) setMark(parts, true)
+  if (parts.member !== undefined || isSameBoot(storeDirectory)) return
+  try {
+    await noteBoot({ storeDirectory })
+  } catch (error) {
+    parts.logger.warn(`the next crash will count as a power loss: ${describeError(error)}`)
+  }
+}
+
+/**
+ * Keeps a slave's store marked while its master's consumers may be ahead of it. That is always,
+ * except for a member that has followed a master, and is in the in-sync set or about to join it.
+ */
+export function laggingReplica(parts: MarkParts): Capability {
+  const { member, store } = parts
+  const isInSync = () => member?.view.set.includes(member.view.self) === true
+  let isMarked = false
+  // It may be elected before it has heard that it is in the set.
+  let joiningUntilMs = 0
+  const mark = () => {
+    if (isMarked || isInSync() || store.log.writtenOffset === 0) return
+    isMarked = true
+    setMark(parts, true)
+  }
+  mark()
+  return {
+    everySecond: () => {
+      if (performance.now() > joiningUntilMs) mark()
+    },
+    close: mark,
+    onTablesCopied: ({ logOffset }) => {
+      if (member === undefined || store.log.writtenOffset < logOffset) return
+      joiningUntilMs = performance.now() + JOINING_MS
+      isMarked = false
+      setMark(parts, false)
+    },
+  }
+}
+
+/** A broker on a full or failing disk still serves its consumers. */
+function setMark({ store: { layout }, logger }: MarkParts, isLost: boolean): void {
+  const files = withReserve(nodeFileSystem(), layout.work, 'progress')
+  try {
+    if (isLost) markLostEnd(files, layout)
+    else unmarkLostEnd(files, layout)
+  } catch (error) {
+    logger.error(`cannot note whether the log has lost its end: ${describeError(error)}`)
+  }
 }
 
 /** Whether the machine has kept running since the last {@link noteBoot}. */

@@ -8,7 +8,9 @@ const FILTER_CHARACTERS_KEPT_MAX = 1_000_000
 
 /** Compiles and caches the filters of requests that bring their own expression. */
 export class ExpressionFilters {
-  readonly #filters = new Map<string, MessageFilter | undefined>()
+  /** By type, and then by expression: a joined key would be hashed for each request. */
+  readonly #filters = new Map<string, Map<string, MessageFilter | undefined>>()
+  #count = 0
   #characters = 0
 
   /**
@@ -17,15 +19,19 @@ export class ExpressionFilters {
    */
   get(type: string, expression: string, enablePropertyFilter: boolean): MessageFilter | undefined {
     checkEnabled(type, enablePropertyFilter)
-    const key = `${type}\n${expression}`
-    if (this.#filters.has(key)) return this.#filters.get(key)
+    const known = this.#filters.get(type)
+    if (known?.has(expression) === true) return known.get(expression)
     const filter = isTagType(type) ? tagFilter(expression) : propertyFilter(type, expression)
-    this.#characters += key.length
-    if (this.#characters > FILTER_CHARACTERS_KEPT_MAX || this.#filters.size >= FILTERS_KEPT_MAX) {
+    const characters = type.length + expression.length
+    const isFull = this.#characters + characters > FILTER_CHARACTERS_KEPT_MAX
+    if (isFull || this.#count >= FILTERS_KEPT_MAX) {
       this.#filters.clear()
-      this.#characters = key.length
+      this.#count = 0
+      this.#characters = 0
     }
-    this.#filters.set(key, filter)
+    this.#count += 1
+    this.#characters += characters
+    this.#filters.set(type, (this.#filters.get(type) ?? new Map()).set(expression, filter))
     return filter
   }
 }

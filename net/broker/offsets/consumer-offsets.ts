@@ -18,7 +18,7 @@ import {
 } from '../base/table.ts'
 import { TableJournal } from '../base/table-journal.ts'
 import { TableVersion } from '../base/table-version.ts'
-import { needsMove, OffsetResets } from './offset-resets.ts'
+import { OffsetResets } from './offset-resets.ts'
 import { OffsetTable, SEPARATOR, topicAndGroup } from './offset-table.ts'
 import { type PopProgress, PopTable } from './pop-table.ts'
 
@@ -77,7 +77,7 @@ export class ConsumerOffsets implements ReplicatedTable {
   /** The next offset for the group, or {@link OFFSET_UNKNOWN}. */
   get(group: string, topic: string, queueId: number): number {
     const reset = this.resets.get(group, topic, queueId)
-    if (reset !== undefined && reset.isUpperLimit !== true) return reset.offset
+    if (reset !== undefined) return reset.offset
     return this.#offsets.get(topic + SEPARATOR + group)?.get(queueId) ?? OFFSET_UNKNOWN
   }
 
@@ -89,9 +89,18 @@ export class ConsumerOffsets implements ReplicatedTable {
     offset: number,
     clientAddress: string,
   ): void {
-    const reset = this.resets.get(group, topic, queueId)
-    if (reset !== undefined && (reset.isUpperLimit !== true || needsMove(reset, offset))) return
-    const key = topic + SEPARATOR + group
+    const offsetKey = offsetKeyOf(topic, group)
+    this.commitBy({ group, topic, offsetKey }, queueId, offset, clientAddress)
+  }
+
+  /** {@link commit} for a caller that keeps the key. */
+  commitBy(
+    { group, topic, offsetKey: key }: Readonly<Record<'group' | 'topic' | 'offsetKey', string>>,
+    queueId: number,
+    offset: number,
+    clientAddress: string,
+  ): void {
+    if (this.isReset(group, topic, queueId)) return
     this.onUse?.(key)
     const queues = this.#table.open(key)
     const before = queues.get(queueId)
@@ -167,7 +176,7 @@ export class ConsumerOffsets implements ReplicatedTable {
   pendingReset(reader: string, topic: string, queueId: number, offset: number): number | undefined {
     const reset = this.resets.get(reader, topic, queueId)
     if (reset === undefined) return undefined
-    if (needsMove(reset, offset)) return reset.offset
+    if (offset !== reset.offset) return reset.offset
     this.resets.remove(reader, topic, queueId)
     return undefined
   }
@@ -260,12 +269,12 @@ export class ConsumerOffsets implements ReplicatedTable {
   }
 
   /**
-   * Moves offsets beyond the end of their queue back to the end: those messages were lost in a
-   * crash. Consumers that still pull from beyond the end are sent back too, to read the messages
-   * that take the place of the lost ones. Only a master may do that: a slave's queues may still
-   * grow to those offsets.
+   * Moves offsets beyond the end of their queue back to the end: those messages were lost. Only a
+   * master may do that: a slave's queues may still grow to those offsets.
+   * @returns whether there were any
    */
-  clamp(endOf: (topic: string, queueId: number) => number): void {
+  clamp(endOf: (topic: string, queueId: number) => number): boolean {
+    let isMoved = false
     for (const [key, queues] of this.#offsets) {
       const topic = key.slice(0, key.indexOf(SEPARATOR))
       for (const [queueId, offset] of queues) {
@@ -273,12 +282,17 @@ export class ConsumerOffsets implements ReplicatedTable {
         if (offset <= end) continue
         this.#logger.warn(`${key} queue ${queueId} goes back from ${offset} to the end at ${end}`)
         const group = key.slice(topic.length + SEPARATOR.length)
-        this.resets.set(group, topic, queueId, { offset: end, isUpperLimit: true })
+        if (this.isReset(group, topic, queueId)) {
+          const target = Math.min(this.get(group, topic, queueId), end)
+          this.resets.set(group, topic, queueId, { offset: target })
+        }
+        isMoved = true
         queues.set(queueId, end)
         this.popped.discard(key, queueId)
         this.#noteChange(key)
       }
     }
+    return isMoved
   }
 
   /**

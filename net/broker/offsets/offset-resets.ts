@@ -23,7 +23,7 @@ import { TableJournal } from '../base/table-journal.ts'
 export interface OffsetReset {
   /** Where consumers go on. */
   readonly offset: number
-  /** Set when a crash took the messages from `offset` on: only consumers beyond it have to move. */
+  /** Earlier releases set it after a crash. Such an entry is no reset, and is dropped. */
   readonly isUpperLimit?: boolean | undefined
 }
 
@@ -32,14 +32,14 @@ const ResetTable = textMap(
   textMap(numberMap(object<OffsetReset>({ offset: int64, isUpperLimit: optional(boolean) }))),
 )
 
-type QueueResets = Map<number, OffsetReset>
+type TopicResets = Map<string, Map<string, Map<number, OffsetReset>>>
 
 /** Largest number of topics. Some are deleted topics whose consumers never come back. */
 const TOPIC_COUNT_MAX = 10_000
 
 export class OffsetResets {
-  readonly #file: ConfigFile<Map<string, Map<string, QueueResets>>> | undefined
-  readonly #topics: Map<string, Map<string, QueueResets>>
+  readonly #file: ConfigFile<TopicResets> | undefined
+  readonly #topics: TopicResets
   /** By topic. */
   readonly journal = new TableJournal()
 
@@ -53,7 +53,7 @@ export class OffsetResets {
       path === undefined
         ? undefined
         : new ConfigFile({ path, shape: ResetTable, content, isOptional: true, logger })
-    this.#topics = this.#file?.load() ?? new Map()
+    this.#topics = withoutLimits(this.#file?.load() ?? new Map())
   }
 
   /** Whether there are resets for a topic. For most pulls this is the only check. */
@@ -110,7 +110,7 @@ export class OffsetResets {
   }
 
   adopt(snapshot: Buffer, keys: TableKeys): void {
-    const adopted = decodeBody(ResetTable, snapshot)
+    const adopted = withoutLimits(decodeBody(ResetTable, snapshot))
     if (adopted.size + this.#topics.size > 0) this.#file?.noteChange()
     replaceEntries(this.#topics, adopted, keys)
   }
@@ -126,7 +126,13 @@ export class OffsetResets {
   }
 }
 
-/** Whether a consumer that pulls from an offset has to move to that of its reset. */
-export function needsMove(reset: OffsetReset, offset: number): boolean {
-  return reset.isUpperLimit === true ? offset > reset.offset : offset !== reset.offset
+function withoutLimits(topics: TopicResets): TopicResets {
+  for (const [topic, readers] of topics) {
+    for (const [reader, queues] of readers) {
+      for (const [queueId, reset] of queues) if (reset.isUpperLimit) queues.delete(queueId)
+      if (queues.size === 0) readers.delete(reader)
+    }
+    if (readers.size === 0) topics.delete(topic)
+  }
+  return topics
 }

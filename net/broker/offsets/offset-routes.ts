@@ -17,7 +17,9 @@ import type { SubscriptionGroups } from '../subscriptions/subscription-groups.ts
 import type { TopicConfigs } from '../topics/topic-configs.ts'
 import { type ConsumerOffsets, offsetKeyOf } from './consumer-offsets.ts'
 import type { ConsumerPositions } from './consumer-positions.ts'
+import { hasFirstMessage } from './first-message.ts'
 import type { GroupTopics } from './group-topics.ts'
+import type { ReusedOffsets } from './reused-offsets.ts'
 
 export interface OffsetRouteParts {
   readonly offsets: ConsumerOffsets
@@ -26,6 +28,7 @@ export interface OffsetRouteParts {
   readonly topics: TopicConfigs
   readonly store: ThreadedStore
   readonly positions: Pick<ConsumerPositions, 'mayCommit'>
+  readonly reused: Pick<ReusedOffsets, 'limitCommit'>
 }
 
 export function offsetRoutes(parts: OffsetRouteParts): readonly Route[] {
@@ -58,8 +61,8 @@ function queryOffset(parts: OffsetRouteParts, request: RemotingCommand): Remotin
  *
  * A group that reads the topic starts at the oldest message, if all came after it began to read.
  *
- * If a queue still has its first message, a group starts there. RocketMQ does so only when that
- * message is in memory, but on Java 17 it takes every message for being in memory
+ * If a queue still has its first message on the disk, a group starts there. RocketMQ does so only
+ * when that message is in memory, but on Java 17 it takes every message for being in memory
  * (`DefaultMappedFile.isLoaded`).
  *
  * For an empty queue the answer is its end. If the consumer had to ask for the end next, as with
@@ -80,11 +83,11 @@ function startOf(
   if (isEmpty && topic.startsWith(RETRY_PREFIX)) return undefined
   const start = groupTopics.startOf(offsetKeyOf(topic, group), queueId)
   const isNew = start !== undefined && start <= first
-  return first <= 0 || isEmpty || isNew ? Math.max(first, 0) : undefined
+  return isEmpty || isNew || hasFirstMessage(store, topic, queueId) ? Math.max(first, 0) : undefined
 }
 
 function updateOffset(
-  { offsets, groups, topics, positions }: OffsetRouteParts,
+  { offsets, groups, topics, positions, reused }: OffsetRouteParts,
   request: RemotingCommand,
   connection: Connection,
 ): RemotingCommand {
@@ -94,7 +97,8 @@ function updateOffset(
     const remark = `group ${consumerGroup} does not exist`
     throw new BrokerError(ResponseCode.SUBSCRIPTION_GROUP_NOT_EXIST, remark)
   }
-  if (topics.find(topic) === undefined) {
+  const found = topics.find(topic)
+  if (found === undefined) {
     throw new BrokerError(ResponseCode.TOPIC_NOT_EXIST, `topic ${topic} does not exist`)
   }
   if (offsets.isReset(consumerGroup, topic, queueId)) {
@@ -102,12 +106,16 @@ function updateOffset(
     return createResponse(request, ResponseCode.SUCCESS, { remark })
   }
   const position = { connection, group: consumerGroup, topic, queueId, offset: commitOffset }
-  if (!positions.mayCommit(position)) {
+  // The store makes every queue that it is asked for.
+  const offset = found.hasQueue(queueId) ? reused.limitCommit(position, commitOffset) : commitOffset
+  if (!positions.mayCommit({ ...position, offset })) {
     const remark = `Offset ${commitOffset} is of messages that this queue does not have`
     return createResponse(request, ResponseCode.SUCCESS, { remark })
   }
-  offsets.commit(consumerGroup, topic, queueId, commitOffset, connection.remoteAddress)
-  return createResponse(request, ResponseCode.SUCCESS)
+  offsets.commit(consumerGroup, topic, queueId, offset, connection.remoteAddress)
+  if (offset === commitOffset) return createResponse(request, ResponseCode.SUCCESS)
+  const remark = `offset ${commitOffset} may belong to messages that were lost: ${offset} counts`
+  return createResponse(request, ResponseCode.SUCCESS, { remark })
 }
 
 function allOffsets(offsets: ConsumerOffsets, request: RemotingCommand): RemotingCommand {

@@ -40,10 +40,9 @@ export class ReplicatedOffsets implements Capability {
   }
 
   onPromotion(): void {
-    const { offsets, deletions, store } = this.#parts
+    const { offsets, deletions } = this.#parts
     // Their removal is progress, which may not have arrived with the deletion.
     for (const topic of deletions.unfinished) offsets.removeOffsetsOf(topic)
-    offsets.clamp((topic, queueId) => store.maxQueueOffset(topic, queueId))
   }
 }
 

@@ -22,6 +22,12 @@ export class Lines {
   readonly #topics = new Map<string, Map<string, GroupLines>>()
   readonly #fanOut = new FanOut()
   #writeCount = 0
+  #isWaking = false
+
+  /** The number of the write whose readers are being woken; undefined at any other time. */
+  get wakingWrite(): number | undefined {
+    return this.#isWaking ? this.#writeCount : undefined
+  }
 
   /** The line of a request. It is made if there is none. */
   of(poll: Poll): Line {
@@ -57,6 +63,7 @@ export class Lines {
   /** Wakes each line that reads one of the written queues, once. */
   wakeReaders(tails: readonly QueueTail[]): void {
     this.#writeCount += 1
+    this.#isWaking = true
     for (const { topic: storedTopic, queueId } of tails) {
       const groups = this.#topics.get(storedTopic)
       if (groups === undefined) continue
@@ -67,6 +74,7 @@ export class Lines {
         } else for (const line of byQueue.values()) this.#wakeOnce(line)
       }
     }
+    this.#isWaking = false
   }
 
   wake(line: Line): void {

@@ -17,6 +17,7 @@ import {
   offsetKeyOf,
   topicAndGroup,
 } from '../offsets/consumer-offsets.ts'
+import { type FirstMessageStore, hasFirstMessage } from '../offsets/first-message.ts'
 import type { GroupTopics } from '../offsets/group-topics.ts'
 import { type Reader, readerNameOf } from '../subscriptions/reader-name.ts'
 import type { TopicConfigs } from '../topics/topic-configs.ts'
@@ -26,7 +27,7 @@ import { PopQueue, type QueueName, type QueueOwner } from './pop-queue.ts'
 import { decodeProgress, type QueueProgress } from './progress-format.ts'
 
 export interface PopQueuesParts {
-  readonly store: Pick<ThreadedStore, 'minQueueOffset' | 'maxQueueOffset'>
+  readonly store: FirstMessageStore & Pick<ThreadedStore, 'maxQueueOffset'>
   readonly offsets: ConsumerOffsets
   readonly groupTopics: Pick<GroupTopics, 'startOf'>
   readonly topics: Pick<TopicConfigs, 'find'>
@@ -196,7 +197,8 @@ export class PopQueues implements QueueOwner {
       const first = Math.max(0, store.minQueueOffset(topic, queueId))
       const start = groupTopics.startOf(offsetKeyOf(topic, group), queueId)
       const last = Math.max(first, (start ?? store.maxQueueOffset(topic, queueId)) - 1)
-      offsets.commit(group, topic, queueId, first === 0 ? 0 : last, 'the broker')
+      const offset = hasFirstMessage(store, topic, queueId) ? 0 : last
+      offsets.commit(group, topic, queueId, offset, 'the broker')
     }
   }
 

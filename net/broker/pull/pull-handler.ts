@@ -8,12 +8,12 @@ import {
   type ReadStatus,
 } from '../../../engine/read/queue-records.ts'
 import type { GetRequest } from '../../../engine/read/resident-reader.ts'
-import { type StoreReader } from '../../../workers/read/store-reader.ts'
+import type { NowOrLater, StoreReader } from '../../../workers/read/store-reader.ts'
 import type { StoreListener, ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { PULL_SYS_FLAG } from '../../protocol/pull-message.ts'
-import { PullRequestView, scanPullRequest } from '../../protocol/pull-message-scanner.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
+import type { RequestScanner } from '../../protocol/scanner/request-scanner.ts'
 import type { Connection } from '../../remoting/connection.ts'
 import { SERIALIZE_TYPE_JSON } from '../../remoting/frame-format.ts'
 import type { RawFrame } from '../../remoting/frame-splitter.ts'
@@ -28,6 +28,7 @@ import type { Limiter } from '../limits/limiter.ts'
 import type { RateLimits } from '../limits/rate-limits.ts'
 import type { ConsumerOffsets } from '../offsets/consumer-offsets.ts'
 import type { ConsumerPositions } from '../offsets/consumer-positions.ts'
+import type { ReusedOffsets } from '../offsets/reused-offsets.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import type { LongPolls } from '../polling/long-polls.ts'
 import { deadlineAfter } from '../polling/poll.ts'
@@ -35,8 +36,9 @@ import type { Retention } from '../retention/retention.ts'
 import type { BrokerStats } from '../stats/broker-stats.ts'
 import { answerLimitsOf } from './answer-limits.ts'
 import type { PullAdmission } from './pull-admission.ts'
+import { type PullFields, PullScanner, pullFieldsOf } from './pull-fields.ts'
 import { PullForbidden } from './pull-forbidden.ts'
-import { Pull, type PullServer, viewOfPullCommand } from './pull-request.ts'
+import { Pull, type PullServer } from './pull-request.ts'
 import { PullResponder, pullResponseCode } from './pull-responder.ts'
 import type { ReaderAdvice } from './reader-advice.ts'
 
@@ -57,11 +59,14 @@ export interface PullParts {
   readonly admission: PullAdmission
   readonly offsets: ConsumerOffsets
   readonly positions: Pick<ConsumerPositions, 'resetOf' | 'correctedStart'>
+  readonly reused: Pick<ReusedOffsets, 'isWatching' | 'placeOf' | 'noteDelivered' | 'limitCommit'>
   readonly stats: BrokerStats
   readonly retention: Pick<Retention, 'noteMissed'>
   readonly advice: ReaderAdvice
   readonly polls: LongPolls
   readonly limits: Pick<RateLimits, 'toConsume'>
+  /** Undefined where WebAssembly cannot run. */
+  readonly scanner: RequestScanner | undefined
 }
 
 export class PullHandler implements PullServer, StoreListener, Capability {
@@ -74,15 +79,19 @@ export class PullHandler implements PullServer, StoreListener, Capability {
     (frame, connection) => this.hot(frame, connection),
   ])
   readonly #parts: PullParts
-  readonly #view = new PullRequestView()
+  readonly #scanner: PullScanner | undefined
   readonly #reader: StoreReader
   readonly #records = createQueueRecords()
+  /** The pull for which `#records` were found, if a write woke it, and the number of that write. */
+  #foundFor: Pull | undefined
+  #foundInWrite = 0
   readonly #responder: PullResponder
   /** Waiting pulls whose next message is written, but not built. */
   #unbuilt = new Set<Pull>()
 
   constructor(parts: PullParts) {
     this.#parts = parts
+    this.#scanner = parts.scanner && new PullScanner(parts.scanner)
     this.#reader = parts.store.reads
     this.#responder = new PullResponder(this.#reader.leases)
     parts.store.listen(this)
@@ -90,15 +99,15 @@ export class PullHandler implements PullServer, StoreListener, Capability {
 
   /** Reads a frame in place. Unusual frames are decoded, and come to {@link handle}. */
   hot(frame: RawFrame, connection: Connection): HotOutcome {
-    const view = this.#view
-    if (!scanPullRequest(frame, view)) return HotOutcome.DECLINED
-    this.#accept(view, connection)
+    const fields = this.#scanner?.scan(frame)
+    if (fields === undefined) return HotOutcome.DECLINED
+    this.#accept(fields, connection)
     return HotOutcome.HANDLED
   }
 
   /** Handles a decoded request. The answer is sent like that of the others. */
   handle(request: RemotingCommand, connection: Connection): undefined {
-    this.#accept(viewOfPullCommand(request), connection)
+    this.#accept(pullFieldsOf(request), connection)
     return undefined
   }
 
@@ -123,16 +132,16 @@ export class PullHandler implements PullServer, StoreListener, Capability {
     this.#reader.limits = answerLimitsOf(this.#parts.config)
   }
 
-  #accept(view: PullRequestView, connection: Connection): void {
-    const { config, admission, offsets, positions } = this.#parts
-    const pull = new Pull(view, connection, config, this)
+  #accept(fields: PullFields, connection: Connection): void {
+    const { config, admission, offsets, positions, reused } = this.#parts
+    const pull = new Pull(fields, connection, config, this)
     let start: number | undefined
     try {
       admission.admit(pull)
-      start = positions.correctedStart(pull, view)
-      if (start === undefined && (view.sysFlag & PULL_SYS_FLAG.COMMIT_OFFSET) !== 0) {
-        const { group, topic, queueId } = pull
-        offsets.commit(group, topic, queueId, view.commitOffset, connection.remoteAddress)
+      start = positions.correctedStart(pull, fields)
+      if (start === undefined && (fields.sysFlag & PULL_SYS_FLAG.COMMIT_OFFSET) !== 0) {
+        const offset = reused.limitCommit(pull, fields.commitOffset)
+        offsets.commitBy(fields.names, pull.queueId, offset, connection.remoteAddress)
       }
     } catch (error) {
       this.refuse(pull, error)
@@ -152,13 +161,21 @@ export class PullHandler implements PullServer, StoreListener, Capability {
     const { admission } = this.#parts
     try {
       if (pull.admittedVersion !== admission.version) admission.admit(pull)
-      const place = this.#parts.positions.resetOf(pull)
+      const place = this.#parts.positions.resetOf(pull) ?? this.#placeAfterLoss(pull)
       if (place !== undefined) this.#sendElsewhere(pull, place)
       else if (found !== undefined) this.#answer(pull, found)
       else if (!pull.isReading) this.#serveOrPark(pull)
     } catch (error) {
       this.refuse(pull, error)
     }
+  }
+
+  #placeAfterLoss(pull: Pull): number | undefined {
+    const { advice, reused, store } = this.#parts
+    if (!reused.isWatching) return undefined
+    // It gets nothing here yet, and another replica may have its messages.
+    const isAhead = advice.isBehind && pull.offset > store.maxQueueOffset(pull.topic, pull.queueId)
+    return isAhead ? undefined : reused.placeOf(pull)
   }
 
   /** Tells the consumer to continue at another offset. */
@@ -187,9 +204,8 @@ export class PullHandler implements PullServer, StoreListener, Capability {
     if (allowance?.blocker !== undefined && this.#throttle(pull, allowance.blocker)) return
     for (;;) {
       const { reputOffset } = store
-      const { topic, queueId, offset } = pull
-      const request = allowance === undefined ? pull : requestWithin(pull, allowance)
-      const result = this.#reader.queue(topic, queueId, request, this.#records)
+      const { offset } = pull
+      const result = this.#read(pull, allowance)
       if (result instanceof Promise) {
         void this.#serveAfter(pull, result)
         polls.park(pull, deadlineAfter(READ_WAIT_MS))
@@ -211,6 +227,22 @@ export class PullHandler implements PullServer, StoreListener, Capability {
       }
       if (this.#park(pull, waitMs, reputOffset)) return
     }
+  }
+
+  /** The groups that wait for the same new messages get the result of one read. */
+  #read(pull: Pull, allowance: Allowance | undefined): NowOrLater<QueueRecords> {
+    const write = allowance === undefined ? this.#parts.polls.lines.wakingWrite : undefined
+    if (write === this.#foundInWrite && this.#foundFor?.readsLike(pull) === true) {
+      return this.#records
+    }
+    this.#foundFor = undefined
+    const request = allowance === undefined ? pull : requestWithin(pull, allowance)
+    const result = this.#reader.queue(pull.topic, pull.queueId, request, this.#records)
+    if (write !== undefined && result === this.#records && result.status === GetStatus.FOUND) {
+      this.#foundFor = pull
+      this.#foundInWrite = write
+    }
+    return result
   }
 
   /**
@@ -276,9 +308,11 @@ export class PullHandler implements PullServer, StoreListener, Capability {
     const brokerId = advice.brokerFor(group, result.isFarBehind)
     this.forget(pull)
     this.#responder.answer(pull, result, { code, brokerId })
-    this.#parts.stats.pulledTo(group, topic, queueId, result.nextBeginOffset)
+    const stats = this.#parts.stats.pullStats(group, topic)
+    stats.pullOffsets[queueId] = result.nextBeginOffset
+    this.#parts.reused.noteDelivered(pull, result.nextBeginOffset)
     if (code === ResponseCode.SUCCESS) {
-      this.#parts.stats.pulled(group, topic, result.messageCount, result.totalBytes)
+      stats.count(result.messageCount, result.totalBytes)
       this.#parts.limits.toConsume(pull)?.charge(result.messageCount, result.totalBytes)
     } else {
       this.#parts.stats.missed()

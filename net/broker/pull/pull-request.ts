@@ -1,24 +1,17 @@
 import type { MessageFilter } from '../../../engine/read/message-filter.ts'
-import { decodeHeader } from '../../protocol/header-table.ts'
-import { EXPRESSION_TYPE_TAG } from '../../protocol/heartbeat.ts'
-import { NameTable } from '../../protocol/name-table.ts'
-import { PULL_SYS_FLAG, PullMessageRequestHeader } from '../../protocol/pull-message.ts'
-import { MAX_MSG_BYTES_UNSET, PullRequestView } from '../../protocol/pull-message-scanner.ts'
+import { PULL_SYS_FLAG } from '../../protocol/pull-message.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import type { Connection } from '../../remoting/connection.ts'
-import { SERIALIZE_TYPE_JSON, SERIALIZE_TYPE_ROCKETMQ } from '../../remoting/frame-format.ts'
-import { unescapeJson } from '../../remoting/json-escape.ts'
-import type { RemotingCommand } from '../../remoting/remoting-command.ts'
 import { BrokerError } from '../base/broker-error.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import { FILTER_CHARACTER_BYTES, Poll } from '../polling/poll.ts'
+import type { PullFields } from './pull-fields.ts'
+import { MAX_MSG_BYTES_UNSET } from './pull-memory.ts'
 
 /** The {@link Pull.admittedVersion} of a pull that was not admitted yet. */
 const NOT_ADMITTED = -1
 /** An estimate of the heap that a waiting pull takes, without its filter. */
 const PULL_BYTES = 512
-/** Recognises the usual filter type without making a string. */
-const TAG_TYPE = new NameTable([EXPRESSION_TYPE_TAG])
 
 /** What a waiting pull calls, see {@link Poll}. */
 export interface PullServer {
@@ -63,26 +56,26 @@ export class Pull extends Poll<Connection> {
   readonly #server: PullServer
 
   constructor(
-    view: PullRequestView,
+    fields: PullFields,
     connection: Connection,
     config: Pick<BrokerConfig, 'longPollingEnable' | 'shortPollingTimeMs'>,
     server: PullServer,
   ) {
-    super(connection, view.code)
-    const { buffer, sysFlag } = view
-    const suspendMs = config.longPollingEnable ? view.suspendTimeoutMs : config.shortPollingTimeMs
-    this.opaque = view.opaque
-    this.serializeType = view.serializeType
-    this.group = buffer.toString('utf8', view.consumerGroupStart, view.consumerGroupEnd)
-    this.topic = buffer.toString('utf8', view.topicStart, view.topicEnd)
-    this.queueId = view.queueId
-    this.askedOffset = view.queueOffset
-    this.offset = view.queueOffset
-    this.messageCountMax = Math.max(1, view.maxMsgNums)
-    this.bytesMax = view.maxMsgBytes <= 0 ? MAX_MSG_BYTES_UNSET : view.maxMsgBytes
-    this.expression = (sysFlag & PULL_SYS_FLAG.SUBSCRIPTION) === 0 ? undefined : expressionOf(view)
-    this.expressionType = expressionTypeOf(view)
-    this.subVersion = view.subVersion
+    super(connection, fields.code)
+    const { names, sysFlag } = fields
+    const suspendMs = config.longPollingEnable ? fields.suspendTimeoutMs : config.shortPollingTimeMs
+    this.opaque = fields.opaque
+    this.serializeType = fields.serializeType
+    this.group = names.group
+    this.topic = names.topic
+    this.queueId = fields.queueId
+    this.askedOffset = fields.queueOffset
+    this.offset = fields.queueOffset
+    this.messageCountMax = Math.max(1, fields.maxMsgNums)
+    this.bytesMax = fields.maxMsgBytes <= 0 ? MAX_MSG_BYTES_UNSET : fields.maxMsgBytes
+    this.expression = (sysFlag & PULL_SYS_FLAG.SUBSCRIPTION) === 0 ? undefined : names.expression
+    this.expressionType = names.expressionType
+    this.subVersion = fields.subVersion
     this.sysFlag = sysFlag
     this.suspendMs = (sysFlag & PULL_SYS_FLAG.SUSPEND) === 0 ? 0 : suspendMs
     this.filter = undefined
@@ -99,16 +92,29 @@ export class Pull extends Poll<Connection> {
     this.offset = offset
   }
 
+  /** Whether a read gives the other pull the same messages. */
+  readsLike(other: Pull): boolean {
+    return (
+      this.offset === other.offset &&
+      this.queueId === other.queueId &&
+      this.topic === other.topic &&
+      this.filter === other.filter &&
+      this.messageCountMax === other.messageCountMax &&
+      this.bytesMax === other.bytesMax &&
+      this.skipsHidden === other.skipsHidden
+    )
+  }
+
   get isPop(): boolean {
     return false
   }
 
-  /** With this, a pull is its own `GetRequest`. */
   /** Tools ask for the one message at an offset, and do not wait. */
   get skipsHidden(): boolean {
     return this.suspendMs > 0 || this.messageCountMax > 1
   }
 
+  /** With this, a pull is its own `GetRequest`. */
   get queueOffset(): number {
     return this.offset
   }
@@ -136,55 +142,4 @@ export class Pull extends Poll<Connection> {
   cancel(): void {
     this.#server.forget(this)
   }
-}
-
-function expressionOf(view: PullRequestView): string {
-  const { buffer, subscriptionStart, subscriptionEnd } = view
-  if (!view.subscriptionEscaped) return buffer.toString('utf8', subscriptionStart, subscriptionEnd)
-  const text = Buffer.alloc(subscriptionEnd - subscriptionStart)
-  return text.toString('utf8', 0, unescapeJson(buffer, subscriptionStart, subscriptionEnd, text, 0))
-}
-
-function expressionTypeOf(view: PullRequestView): string {
-  const { buffer, expressionTypeStart, expressionTypeEnd } = view
-  const isTag = TAG_TYPE.indexOf(buffer, expressionTypeStart, expressionTypeEnd) === 0
-  if (isTag) return EXPRESSION_TYPE_TAG
-  return buffer.toString('latin1', expressionTypeStart, expressionTypeEnd)
-}
-
-/**
- * The view of a decoded pull request, as the scanner makes it of the bytes of others.
- * @throws {ProtocolError} for a header field that is missing or malformed.
- */
-export function viewOfPullCommand(request: RemotingCommand): PullRequestView {
-  const header = decodeHeader(PullMessageRequestHeader, request.extFields)
-  const texts = [
-    header.consumerGroup,
-    header.topic,
-    header.subscription ?? '',
-    header.expressionType ?? '',
-  ].map((text) => Buffer.from(text, 'utf8'))
-  const [group, topic, subscription, expressionType] = texts as [Buffer, Buffer, Buffer, Buffer]
-  const view = new PullRequestView()
-  view.buffer = Buffer.concat(texts)
-  view.serializeType =
-    request.serializeType === 'JSON' ? SERIALIZE_TYPE_JSON : SERIALIZE_TYPE_ROCKETMQ
-  view.code = request.code
-  view.opaque = request.opaque
-  view.consumerGroupEnd = group.length
-  view.topicStart = group.length
-  view.topicEnd = view.topicStart + topic.length
-  view.subscriptionStart = view.topicEnd
-  view.subscriptionEnd = view.subscriptionStart + subscription.length
-  view.expressionTypeStart = view.subscriptionEnd
-  view.expressionTypeEnd = view.expressionTypeStart + expressionType.length
-  view.queueId = header.queueId
-  view.queueOffset = header.queueOffset
-  view.maxMsgNums = header.maxMsgNums
-  view.sysFlag = header.sysFlag
-  view.commitOffset = header.commitOffset
-  view.suspendTimeoutMs = header.suspendTimeoutMillis
-  view.subVersion = header.subVersion
-  view.maxMsgBytes = header.maxMsgBytes ?? MAX_MSG_BYTES_UNSET
-  return view
 }

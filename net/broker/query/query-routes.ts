@@ -36,6 +36,7 @@ import { BrokerError } from '../base/broker-error.ts'
 import { readLiveRecord } from '../base/messages-by-key.ts'
 import { whenCaughtUp } from '../base/reput-wait.ts'
 import type { Route } from '../base/routes.ts'
+import type { ReusedOffsets } from '../offsets/reused-offsets.ts'
 import { offsetAtTime } from './offset-at-time.ts'
 import { type QueueUnitParts, queryQueueUnits } from './queue-unit-query.ts'
 
@@ -48,6 +49,7 @@ const NOT_FOUND = -1
 
 export interface QueryRouteParts extends QueueUnitParts {
   readonly guard: Pick<AccessGuard, 'readable'>
+  readonly reused: Pick<ReusedOffsets, 'noteTold'>
 }
 
 export function queryRoutes(parts: QueryRouteParts): readonly Route[] {
@@ -63,8 +65,11 @@ export function queryRoutes(parts: QueryRouteParts): readonly Route[] {
       RequestCode.VIEW_MESSAGE_BY_ID,
       inTurn((request, connection) => viewMessage(parts, request, connection)),
     ],
-    [RequestCode.SEARCH_OFFSET_BY_TIMESTAMP, (request) => searchOffset(parts, request)],
-    [RequestCode.GET_MAX_OFFSET, (request) => maxOffset(parts, request)],
+    [
+      RequestCode.SEARCH_OFFSET_BY_TIMESTAMP,
+      (request, connection) => searchOffset(parts, request, connection),
+    ],
+    [RequestCode.GET_MAX_OFFSET, (request, connection) => maxOffset(parts, request, connection)],
     [RequestCode.GET_MIN_OFFSET, (request) => minOffset(parts, request)],
     [RequestCode.GET_EARLIEST_MSG_STORETIME, (request) => earliestTime(parts, request)],
     [RequestCode.QUERY_CONSUME_QUEUE, (request) => queryQueueUnits(parts, request)],
@@ -160,19 +165,27 @@ function hasQueue({ topics }: QueryRouteParts, topic: string, queueId: number): 
 async function searchOffset(
   parts: QueryRouteParts,
   request: RemotingCommand,
+  connection: Connection,
 ): Promise<RemotingCommand> {
   const header = decodeHeader(SearchOffsetRequestHeader, request.extFields)
   const { topic, queueId, timestamp } = header
   if (!hasQueue(parts, topic, queueId)) return offsetResponse(request, 0)
   const boundary = header.boundaryType?.toLowerCase() === 'upper' ? 'upper' : 'lower'
   const offset = await offsetAtTime(parts.store, { topic, queueId }, timestamp, boundary)
+  parts.reused.noteTold(connection, topic, queueId, offset)
   return offsetResponse(request, offset)
 }
 
-function maxOffset(parts: QueryRouteParts, request: RemotingCommand): RemotingCommand {
+function maxOffset(
+  parts: QueryRouteParts,
+  request: RemotingCommand,
+  connection: Connection,
+): RemotingCommand {
   const { topic, queueId } = decodeHeader(GetMaxOffsetRequestHeader, request.extFields)
   if (!hasQueue(parts, topic, queueId)) return offsetResponse(request, 0)
-  return offsetResponse(request, parts.store.maxQueueOffset(topic, queueId))
+  const offset = parts.store.maxQueueOffset(topic, queueId)
+  parts.reused.noteTold(connection, topic, queueId, offset)
+  return offsetResponse(request, offset)
 }
 
 function minOffset(parts: QueryRouteParts, request: RemotingCommand): RemotingCommand {

@@ -15,6 +15,7 @@ import type { StoreListener, ThreadedStore } from '../../../workers/store/thread
 import type { EpochStart } from '../../controller/log-epochs.ts'
 import { parseAddress } from '../../remoting/address.ts'
 import { lookup } from '../../remoting/host-lookup.ts'
+import { receiveThrough } from '../../remoting/socket-handle.ts'
 import type { OpenTls } from '../../remoting/tls/server-tls.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import type { ElectedGroup } from './elected-group.ts'
@@ -56,6 +57,8 @@ export class MasterLink implements StoreListener {
   readonly rate = new TransferRate()
   readonly #parts: MasterLinkParts
   readonly #copier: LogCopier
+  /** With a new buffer for each read, a slave spends 40 % of its time on garbage collection. */
+  readonly #receiveBuffer = Buffer.allocUnsafeSlow(MIB)
   #socket: Socket | undefined
   /** Aborts when the present attempt is over. */
   #attempt = new AbortController()
@@ -339,15 +342,16 @@ export class MasterLink implements StoreListener {
     const offset = this.#copier.restart()
     this.#parts.logger.info(`replicating from ${address} at offset ${offset}`)
     this.#report(offset, true)
-    socket.on('data', (bytes: Buffer) => {
+    const receive = (buffer: Buffer, length: number): void => {
       if (socket.destroyed) return
       this.#lastHeardMs = performance.now()
       try {
-        frames.read(bytes)
+        frames.read(buffer.subarray(0, length))
       } catch (error) {
         socket.destroy(asError(error))
       }
-    })
+    }
+    receiveThrough(socket, { receive }, this.#receiveBuffer)
     socket.resume()
   }
 

@@ -108,7 +108,9 @@ export class SlaveFeed {
   /** Sends what is written and not sent yet, as far as the slave takes it. */
   push(): void {
     if (!this.hasReported || this.#isReading || this.#socket.destroyed) return
-    const { log } = this.#parts.store
+    const { log, status } = this.#parts.store
+    // A destroyed store closes before its broker.
+    if (status !== 'open') return
     while (this.#nextOffset < log.writtenOffset && this.#output.unsentBytes < UNSENT_BYTES_MAX) {
       const { segmentBytes } = log.segments
       const lengthBytes = Math.min(

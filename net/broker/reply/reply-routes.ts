@@ -61,7 +61,7 @@ async function sendReply(
     config.storeReplyMessageEnable && mayStore && passesLimits(parts, header, request, from)
       ? await store(parts, header, request.body, { target, queueId }, sender)
       : undefined
-  const extFields = sendResponseFields(
+  const prepared = sendResponseFields(
     {
       msgId:
         stored === undefined
@@ -71,9 +71,10 @@ async function sendReply(
       queueOffset: stored?.queueOffset ?? 0,
     },
     config,
+    request.serializeType,
   )
   const code = failure === undefined ? ResponseCode.SUCCESS : ResponseCode.SYSTEM_ERROR
-  return createResponse(request, code, { extFields, remark: failure })
+  return createResponse(request, code, { prepared, remark: failure })
 }
 
 /** A rate limit never keeps a reply from the client that waits for it, only from the log. */

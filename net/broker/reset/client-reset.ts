@@ -42,7 +42,10 @@ export async function resetInClients(
   checkVersions(members, RESET_VERSION_MIN)
   const header = { topic, group, timestamp, isForce: false }
   const body = isForC ? bodyForC(targets) : encodeBody(ResetOffsetBody, { offsetTable: targets })
-  for (const { channel, clientId } of members) {
+  for (const { channel, clientId, connection } of members) {
+    for (const [{ queueId }, offset] of targets) {
+      parts.reused.noteTold(connection, topic, queueId, offset)
+    }
     const extFields = encodeHeaderFields(ResetOffsetRequestHeader, header)
     const push = createRequest(RequestCode.RESET_CONSUMER_CLIENT_OFFSET, { extFields, body })
     try {

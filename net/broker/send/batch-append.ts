@@ -30,6 +30,7 @@ const TOO_MANY_MESSAGES = `a batch of this topic has at most ${BATCH_MESSAGE_COU
 const NOT_A_BATCH = 'the body of the batch is no sequence of messages'
 
 const view = createBatchMessageView()
+const properties = new SendProperties()
 
 /**
  * Appends the messages of one batch to the same segment, one after the other
@@ -98,7 +99,7 @@ function faultIn(source: RecordSource, start: number, end: number): string | und
   for (let at = start; at < end; at += view.totalBytes) {
     take(source, at, end)
     const { body, propertiesStart, propertiesEnd } = source
-    const properties = new SendProperties(body.toString('latin1', propertiesStart, propertiesEnd))
+    properties.read(body, propertiesStart, propertiesEnd)
     if (properties.holdsNul) return NUL_IN_PROPERTIES
     const feature = properties.featureOfSingles
     if (feature !== undefined) return unsupportedRemark(feature)

@@ -7,7 +7,7 @@ import { LinkedList } from '../../../engine/base/linked-list.ts'
 import { KIB, MIB } from '../../../engine/base/units.ts'
 import type { SendMessageRequestHeader } from '../../protocol/send-message.ts'
 import type { Connection } from '../../remoting/connection.ts'
-import type { RemotingCommand } from '../../remoting/remoting-command.ts'
+import { keepBody, type RemotingCommand } from '../../remoting/remoting-command.ts'
 import type { Allowance } from '../limits/allowance.ts'
 import { Turn } from '../limits/limiter.ts'
 import type { RateLimits, Tenant } from '../limits/rate-limits.ts'
@@ -55,7 +55,10 @@ export class OnewayQueues {
     return this.#queues.size > 0 && this.#queues.has(keyOf(tenant))
   }
 
-  /** @returns false when there is no room: the connection is called when there may be some */
+  /**
+   * Keeps a send, with a copy of its body.
+   * @returns false when there is no room: the connection is called when there may be some
+   */
   add(tenant: Tenant, send: OnewaySend): boolean {
     const queue = this.#queues.get(keyOf(tenant))
     if (this.#bytes >= TOTAL_BYTES_MAX || (queue?.bytes ?? 0) >= QUEUE_BYTES_MAX) {
@@ -64,6 +67,7 @@ export class OnewayQueues {
       return false
     }
     const own = queue ?? this.#open(tenant)
+    keepBody(send.request)
     own.sends.add(send)
     this.#count(own, bytesOf(send))
     const blocker = this.#parts.limits.toSend(tenant)?.blocker

@@ -9,9 +9,9 @@ import { TRANSACTION_NOT_TYPE, withTransactionType } from '../../../engine/forma
 import { ResponseCode } from '../../protocol/response-code.ts'
 import type { SendMessageRequestHeader } from '../../protocol/send-message.ts'
 import type { Connection } from '../../remoting/connection.ts'
+import { UTF8_BYTES_MAX } from '../../remoting/header-binary.ts'
 import { createResponse, isOneway, type RemotingCommand } from '../../remoting/remoting-command.ts'
 import type { LateAnswer } from '../base/durability.ts'
-import { setProperties } from '../base/message-source.ts'
 import type { Allowance } from '../limits/allowance.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import { unwrapRolled } from './rolled-send.ts'
@@ -37,10 +37,13 @@ export interface SendAppenderParts {
 
 export class SendAppender {
   readonly #parts: SendAppenderParts
+  readonly #stamp: Buffer
   readonly #send = new Send()
+  readonly #properties = new SendProperties()
 
   constructor(parts: SendAppenderParts) {
     this.#parts = parts
+    this.#stamp = Buffer.from(parts.operation.stamp)
   }
 
   /** See {@link SendOperation.append}. */
@@ -73,14 +76,15 @@ export class SendAppender {
   /** Checks the properties, and sets them and what they say. @returns the unique key */
   #setProperties(header: SendMessageRequestHeader, target: SendTarget): string | undefined {
     const send = this.#send
-    const properties = new SendProperties(header.properties ?? '')
+    const properties = this.#properties.readText(header.properties ?? '')
     checkFeatures(header, properties)
     // Java makes a key for single messages only. A batch has the key of its sender, or none.
-    const lacksKey = properties.uniqueKey === undefined && !header.batch
+    const sentKey = properties.uniqueKey
+    const lacksKey = sentKey === undefined && !header.batch
     const made = lacksKey ? this.#parts.uniqueIds.next() : undefined
     const key = made && propertyToString(PropertyName.UNIQ_CLIENT_MESSAGE_ID_KEYIDX, made)
-    const uniqueKey = made ?? properties.uniqueKey
-    setProperties(send.source, properties.stored(this.#parts.operation.stamp + (key ?? '')))
+    const uniqueKey = made ?? sentKey
+    properties.store(send.source, this.#stamp, key)
     // As in Java, the property alone decides. With the flag, no queue would get the message.
     send.source.sysFlag = withTransactionType(header.sysFlag, TRANSACTION_NOT_TYPE)
     send.form = 'single'
@@ -101,13 +105,13 @@ export class SendAppender {
 
   #responseTo(request: RemotingCommand, uniqueKey: string | undefined): RemotingCommand {
     const { config, storeHost } = this.#parts
-    const { form, physicalOffset, physicalOffsets = [physicalOffset] } = this.#send
+    const { form, physicalOffset, physicalOffsets } = this.#send
     const { queueId, queueOffset, recallHandle } = this.#send
-    const key = Buffer.byteLength(uniqueKey ?? '') <= UNIQUE_KEY_BYTES_MAX ? uniqueKey : undefined
-    const ids = physicalOffsets.map((at) => offsetMessageIdOf(storeHost, 0, storeHost.length, at))
-    const extFields = sendResponseFields(
+    const key = uniqueKey !== undefined && fitsResponse(uniqueKey) ? uniqueKey : undefined
+    const idOf = (at: number): string => offsetMessageIdOf(storeHost, 0, storeHost.length, at)
+    const prepared = sendResponseFields(
       {
-        msgId: ids.join(','),
+        msgId: physicalOffsets?.map(idOf).join(',') ?? idOf(physicalOffset),
         queueId,
         queueOffset,
         transactionId: key,
@@ -116,9 +120,15 @@ export class SendAppender {
         recallHandle,
       },
       config,
+      request.serializeType,
     )
-    return createResponse(request, ResponseCode.SUCCESS, { extFields })
+    return createResponse(request, ResponseCode.SUCCESS, { prepared })
   }
+}
+
+function fitsResponse(uniqueKey: string): boolean {
+  const isShort = uniqueKey.length * UTF8_BYTES_MAX <= UNIQUE_KEY_BYTES_MAX
+  return isShort || Buffer.byteLength(uniqueKey) <= UNIQUE_KEY_BYTES_MAX
 }
 
 /** Sends the response to a decoded request, which its connection has deferred. */

@@ -51,7 +51,7 @@ export interface SendParts {
 export class SendHandler implements Capability {
   readonly routes: readonly Route<HoldingHandler>[] = SEND_CODES.map((code) => [
     code,
-    (request, connection) => this.#handle(request, connection),
+    Object.assign(this.#handle.bind(this), { borrowsBody: true }),
   ])
   /** For the sends of other protocols. */
   readonly operation: SendOperation

@@ -5,42 +5,35 @@ import { NameTable } from '../../../engine/simd/name-table.ts'
 import { OVERRUN_BYTES } from '../../../engine/simd/overrun.ts'
 import { ACCESS_KEY, SIGNATURE, UNSIGNED_BEFORE } from '../request-signature.ts'
 import { SHORT_NAMES } from '../send-message.ts'
-import {
-  FIELD_ACCESS_KEY,
-  FIELD_BYTES,
-  FIELD_CONSUMER_GROUP,
-  FIELD_COUNT_MAX,
-  FIELD_DECISION,
-  FIELD_HALF_PHYSICAL_OFFSET,
-  FIELD_HALF_QUEUE_OFFSET,
-  FIELD_MESSAGE_ID,
-  FIELD_SIGNATURE,
-  FIELD_UNSIGNED_BEFORE,
-  LONG_NAMES,
-  NUMBERS_BYTES,
-  REQUEST_BYTES,
-  REQUEST_COUNT,
-  REQUEST_FIELDS,
-  REQUEST_TEXTS,
-  SCANNED_BYTES_MAX,
-} from './scanned-request.ts'
+import * as Scanned from './scanned-request.ts'
 import { CODE } from './scanner-code.ts'
 
 /** The long names that the scanner knows, with their `FIELD_…`. */
 const KNOWN_NAMES: ReadonlyMap<string, number> = new Map([
-  ...Object.values(SHORT_NAMES).map((name, index) => [name, LONG_NAMES + index] as const),
-  [ACCESS_KEY, FIELD_ACCESS_KEY],
-  [SIGNATURE, FIELD_SIGNATURE],
-  [UNSIGNED_BEFORE, FIELD_UNSIGNED_BEFORE],
-  ['consumerGroup', FIELD_CONSUMER_GROUP],
-  ['tranStateTableOffset', FIELD_HALF_QUEUE_OFFSET],
-  ['commitLogOffset', FIELD_HALF_PHYSICAL_OFFSET],
-  ['commitOrRollback', FIELD_DECISION],
-  ['msgId', FIELD_MESSAGE_ID],
+  ...Object.values(SHORT_NAMES).map((name, index) => [name, Scanned.LONG_NAMES + index] as const),
+  [ACCESS_KEY, Scanned.FIELD_ACCESS_KEY],
+  [SIGNATURE, Scanned.FIELD_SIGNATURE],
+  [UNSIGNED_BEFORE, Scanned.FIELD_UNSIGNED_BEFORE],
+  ['consumerGroup', Scanned.FIELD_CONSUMER_GROUP],
+  ['tranStateTableOffset', Scanned.FIELD_HALF_QUEUE_OFFSET],
+  ['commitLogOffset', Scanned.FIELD_HALF_PHYSICAL_OFFSET],
+  ['commitOrRollback', Scanned.FIELD_DECISION],
+  ['msgId', Scanned.FIELD_MESSAGE_ID],
+  ['queueOffset', Scanned.FIELD_QUEUE_OFFSET],
+  ['maxMsgNums', Scanned.FIELD_MAX_MESSAGES],
+  ['maxMsgBytes', Scanned.FIELD_MAX_BYTES],
+  ['commitOffset', Scanned.FIELD_COMMIT_OFFSET],
+  ['suspendTimeoutMillis', Scanned.FIELD_SUSPEND_TIMEOUT],
+  ['subVersion', Scanned.FIELD_SUB_VERSION],
+  ['subscription', Scanned.FIELD_EXPRESSION],
+  ['expressionType', Scanned.FIELD_EXPRESSION_TYPE],
+  ['requestSource', Scanned.FIELD_REQUEST_SOURCE],
+  ['proxyFrowardClientId', Scanned.FIELD_PROXIED_CLIENT],
+  ['liteTopic', Scanned.FIELD_LITE_TOPIC],
 ])
 const NAMES_BYTES = 4 * KIB
 /** Room for a frame with the default `maxMessageSize`. Only the part in use takes memory. */
-const FRAME_BYTES_MAX = 4 * MIB + SCANNED_BYTES_MAX
+const FRAME_BYTES_MAX = 4 * MIB + Scanned.SCANNED_BYTES_MAX
 
 /**
  * Reads request headers in WebAssembly, for other modules in the same memory. It accepts a subset
@@ -59,9 +52,9 @@ export class RequestScanner {
     const names = new NameTable(memory, NAMES_BYTES)
     for (const [name, field] of KNOWN_NAMES) names.add(name, [field, 0])
     const { place, scanRequest } = memory.load<'place' | 'scanRequest'>(CODE)
-    place(names.at, memory.allotAt(SCANNED_BYTES_MAX + OVERRUN_BYTES))
+    place(names.at, memory.allotAt(Scanned.SCANNED_BYTES_MAX + OVERRUN_BYTES))
     this.scanRequest = scanRequest
-    this.requestsAt = memory.allotAt(REQUEST_COUNT * REQUEST_BYTES)
+    this.requestsAt = memory.allotAt(Scanned.REQUEST_COUNT * Scanned.REQUEST_BYTES)
     this.#frames = memory.allot(FRAME_BYTES_MAX)
   }
 
@@ -79,6 +72,13 @@ export class RequestScanner {
   }
 }
 
-assert(Object.keys(SHORT_NAMES).length === LONG_NAMES, 'the long names follow the short ones')
-assert(Math.max(...KNOWN_NAMES.values()) < NUMBERS_BYTES, 'each known name has its byte')
-assert(REQUEST_FIELDS + (FIELD_COUNT_MAX + 1) * FIELD_BYTES <= REQUEST_TEXTS, 'all fields fit')
+assert(
+  Object.keys(SHORT_NAMES).length === Scanned.LONG_NAMES,
+  'the long names follow the short ones',
+)
+assert(Math.max(...KNOWN_NAMES.values()) < Scanned.NUMBERS_BYTES, 'each known name has its byte')
+assert(
+  Scanned.REQUEST_FIELDS + (Scanned.FIELD_COUNT_MAX + 1) * Scanned.FIELD_BYTES <=
+    Scanned.REQUEST_TEXTS,
+  'all fields fit',
+)

@@ -62,3 +62,15 @@ export const FIELD_HALF_QUEUE_OFFSET = 32
 export const FIELD_HALF_PHYSICAL_OFFSET = 33
 export const FIELD_DECISION = 34
 export const FIELD_MESSAGE_ID = 35
+/** Of pulls, which also have the long names of topic, queue id and `sysFlag`. */
+export const FIELD_QUEUE_OFFSET = 36
+export const FIELD_MAX_MESSAGES = 37
+export const FIELD_MAX_BYTES = 38
+export const FIELD_COMMIT_OFFSET = 39
+export const FIELD_SUSPEND_TIMEOUT = 40
+export const FIELD_SUB_VERSION = 41
+export const FIELD_EXPRESSION = 42
+export const FIELD_EXPRESSION_TYPE = 43
+export const FIELD_REQUEST_SOURCE = 44
+export const FIELD_PROXIED_CLIENT = 45
+export const FIELD_LITE_TOPIC = 46

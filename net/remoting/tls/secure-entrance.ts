@@ -4,8 +4,8 @@ import { describeError } from '../../../engine/base/errors.ts'
 import { formatAddress, normaliseHost } from '../address.ts'
 import type { ConnectionGroup } from '../connection-group.ts'
 import { TLS_HANDSHAKE_BYTE } from '../frame-format.ts'
+import { receiveThrough } from '../socket-handle.ts'
 import { createSecureServer, flawOfPeer } from './secure-server.ts'
-import { receiveDecrypted } from './secure-socket.ts'
 import type { ServerTls } from './server-tls.ts'
 
 /** The part of an `Entrance` that needs a certificate. It makes the encrypted connections. */
@@ -63,7 +63,7 @@ export class SecureEntrance {
       return
     }
     this.#waiting.delete(peerOf(socket))
-    receiveDecrypted(socket, this.#group.add(socket), this.#group.receiveBuffer)
+    receiveThrough(socket, this.#group.add(socket), this.#group.receiveBuffer)
   }
 
   #refuse(socket: Socket, why: string): void {

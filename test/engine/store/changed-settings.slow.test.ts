@@ -87,11 +87,13 @@ const ROWS: { readonly [Name in keyof StoreOptions]: readonly Change[] } = {
   tier: [withTier({})],
   tierCacheBytes: [withTier({ tierCacheBytes: MIB })],
   tierTakeOver: [withTier({ tierTakeOver: true })],
+  tierTimeoutMs: [withTier({ tierTimeoutMs: 60_000 })],
+  tierReadOnly: [{ options: { tierReadOnly: true } }],
   // Only a bucket uses these. Without one, they change nothing.
   tierEndpoint: [{ options: { tierEndpoint: 'http://127.0.0.1:1' } }],
   tierRegion: [{ options: { tierRegion: 'eu-west-1' } }],
-  tierAccessKey: [{ options: { tierAccessKey: 'key', tierSecretKey: 'secret' } }],
-  tierSecretKey: [{ options: { tierSecretKey: 'other', tierAccessKey: 'key' } }],
+  tierCredentials: [{ options: { tierCredentials: 'aws' } }],
+  tierAddressing: [{ options: { tierAddressing: 'host' } }],
 }
 
 const STOPS = ['clean', 'killed'] as const

@@ -59,13 +59,14 @@ async function expire(running: RunningStandalone): Promise<void> {
 }
 
 describe.each(DISKS)('on $name (skipped where nothing may be mounted)', ({ mount, fill }) => {
-  for (const stop of ['stop', 'kill']) {
+  for (const stop of ['stop', 'kill', 'power loss']) {
     test(`a broker frees a disk that was filled after a ${stop}`, async ({ skip }) => {
       using disk = mount() ?? skip()
       await using first = await startWithMessages(disk)
       const { layout } = first.server.broker.store
       await first[Symbol.asyncDispose]()
-      if (stop === 'kill') writeFileSync(layout.abort, '')
+      if (stop !== 'stop') writeFileSync(layout.abort, '')
+      if (stop === 'power loss') writeFileSync(join(layout.work, 'boot-id'), 'another start')
       fill(disk)
       await using running = await start(disk)
       const pull = () => running.ask(RequestCode.PULL_MESSAGE, pullFields('T'))
@@ -79,6 +80,10 @@ describe.each(DISKS)('on $name (skipped where nothing may be mounted)', ({ mount
       expect(await running.ask(RequestCode.CLEAN_UNUSED_TOPIC, {})).toMatchObject({ code: 0 })
       await expire(running)
       await expect.poll(async () => (await send(running, 'T')).code, WAIT).toBe(0)
+      if (stop !== 'power loss') return
+      const stale = pullFields('T', { queueOffset: COUNT + 1, consumerGroup: 'stale' })
+      const { extFields } = await running.ask(RequestCode.PULL_MESSAGE, stale)
+      expect(extFields.get('nextBeginOffset')).toBe(String(COUNT))
     })
   }
 

@@ -7,6 +7,7 @@
  */
 import { deepStrictEqual, ok } from 'node:assert'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { createRecordSource } from '../../../engine/format/record-encoder.ts'
 import { SendProperties } from '../../../net/broker/send/send-properties.ts'
 import { writeSendResponse } from '../../../net/grpc/calls/send-message.ts'
 import { scanSend } from '../../../net/grpc/codec/send-scanner.ts'
@@ -95,10 +96,15 @@ function referenceOf(bytes: Buffer, header: string): SendRequest {
   return sendRequestOf(messages, bodiesAtOnce(messages)!, BODY_BYTES_MAX)
 }
 
+const SENT = new SendProperties()
+
 function checkFeatures({ deliveryMs, id, priority, properties: bytes, type }: NewMessage): void {
-  const read = new SendProperties(bytes.toString())
+  const read = SENT.readText(bytes.toString())
+  const source = createRecordSource()
+  read.store(source, Buffer.alloc(0))
+  const stored = source.properties.subarray(source.propertiesStart, source.propertiesEnd)
   deepStrictEqual(
-    [read.uniqueKey, read.priority, read.isTimed, read.isTransactional, read.stored('')],
+    [read.uniqueKey, read.priority, read.isTimed, read.isTransactional, stored],
     [id, priority, deliveryMs !== undefined, type === 'TRANSACTION', bytes],
   )
   ok(read.delayLevel === 0 && read.waitsForFlush && !read.countsMessages && !read.holdsNul)

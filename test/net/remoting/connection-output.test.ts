@@ -56,6 +56,7 @@ const nextTurn = (): Promise<void> => new Promise((resolve) => setImmediate(reso
 function open(
   earlyBytes = Number.POSITIVE_INFINITY,
   sendRanges: RangeSender = sendNoRanges,
+  shared = new SharedOutput(),
 ): {
   sink: SlowSink
   shared: SharedOutput
@@ -63,7 +64,6 @@ function open(
   progress: number[]
 } {
   const sink = new SlowSink()
-  const shared = new SharedOutput()
   const progress: number[] = []
   const output = new ConnectionOutput(sink as unknown as Socket, shared, {
     sendRanges,
@@ -109,7 +109,7 @@ test('answers given while connections are read leave when all have been read', a
 test('connections are flushed in the order of their first output', async () => {
   const shared = new SharedOutput()
   const flushed: string[] = []
-  for (const name of ['consumer', 'sender']) shared.add({ flush: () => flushed.push(name) })
+  for (const name of ['consumer', 'sender']) shared.open({ flush: () => flushed.push(name) })
   await nextTurn()
   expect(flushed).toEqual(['consumer', 'sender'])
 })
@@ -166,7 +166,7 @@ test('a chunk is not built in again before its write has finished', async () => 
   build(output, 'other')
   await nextTurn()
   expect(sink.text).toBe('first')
-  expect(shared.takeChunk(1)).not.toBe(sink.writes[0]?.[0]?.buffer)
+  expect(shared.takeChunk().buffer).not.toBe(sink.writes[0]?.[0]?.buffer)
   await sink.finish()
   expect(sink.text).toBe('firstother')
 })
@@ -177,7 +177,7 @@ test('a chunk comes back for reuse when its write has finished', async () => {
   await nextTurn()
   const used = sink.writes[0]![0]!.buffer
   await sink.finish()
-  expect(shared.takeChunk(1).buffer).toBe(used)
+  expect(shared.takeChunk().buffer).toBe(used)
 })
 
 test('more than a chunk in one tick is still one write', async () => {
@@ -266,8 +266,8 @@ test('a write that the socket takes at once has finished when the tick ends', as
   expect(progress).toEqual([0])
   expect(output.writtenCount).toBe(1)
   expect(sink.writes).toHaveLength(0)
-  // Its chunk is free again, and so is the list of its ranges.
-  expect(shared.takeRanges().count).toBe(0)
+  // The shared memory is free again.
+  expect([shared.reserve(1), shared.ranges.count]).toEqual([0, 0])
 })
 
 test('small parts that were not taken are copied together, large ones are not', async () => {
@@ -280,9 +280,9 @@ test('small parts that were not taken are copied together, large ones are not', 
   })
   await nextTurn()
   expect(sink.writes).toHaveLength(1)
-  expect(sink.writes[0]!.map(({ length }) => length)).toEqual([4, 20, 20_000, 15])
-  expect(sink.writes[0]![2]!.buffer).toBe(log.buffer)
-  expect(sink.writes[0]![1]!.buffer).not.toBe(log.buffer)
+  expect(sink.writes[0]!.map(({ length }) => length)).toEqual([24, 20_000, 15])
+  expect(sink.writes[0]![1]!.buffer).toBe(log.buffer)
+  expect(sink.writes[0]![0]!.buffer).not.toBe(log.buffer)
   const text = parts.map(({ start, lengthBytes: n }) => log.toString('latin1', start, start + n))
   expect(sink.text).toBe(`head${text.join('')}`)
   expect(isSent).toBe(false)
@@ -383,3 +383,53 @@ test.each([4, 5, 6])(
     expect(returnedCount).toBe(lentCount)
   },
 )
+
+test('a reservation survives the output of another connection', async () => {
+  const shared = new SharedOutput()
+  const [first, second] = [open(undefined, undefined, shared), open(1, undefined, shared)]
+  const { buffer, at } = first.output.reserve(100)
+  buffer.write('mine', at)
+  for (const text of ['other', 'again']) build(second.output, text)
+  first.output.commit(4)
+  build(second.output, 'later')
+  await nextTurn()
+  for (let count = 0; count < 2; count += 1) await second.sink.finish()
+  expect([first.sink.text, second.sink.text]).toEqual(['mine', 'otheragainlater'])
+})
+
+test.each([7, 8, 9])('connections get only their own bytes, in order (seed %i)', async (seed) => {
+  const random = new SeededRandom(seed)
+  const shared = new SharedOutput()
+  const connect = () => {
+    const texts = { expected: '', arrived: '', seen: 0 }
+    const collect = (text = '') => {
+      texts.arrived += opened.sink.text.slice(texts.seen) + text
+      texts.seen = opened.sink.text.length
+    }
+    const room = () => random.pick([0, random.below(5000), Number.POSITIVE_INFINITY])
+    const opened = open(random.pick([undefined, 3000]), takeSome(room, collect), shared)
+    return { ...opened, texts, collect }
+  }
+  const peers = Array.from({ length: 5 }, connect)
+  for (let round = 0; round < 600; round += 1) {
+    const index = random.below(peers.length)
+    const { output, sink, texts } = peers[index]!
+    const text = `<${round}>`.repeat(1 + random.below(random.pick([5, 400, 4000])))
+    texts.expected += text
+    if (random.below(4) === 0) output.append(Buffer.from(text))
+    else build(output, text, random.below(300))
+    if (random.below(40) === 0) {
+      sink.destroy()
+      output.release()
+      peers[index] = connect()
+    }
+    if (random.below(8) === 0) await random.pick(peers).sink.finish()
+  }
+  for (const { output, sink, texts, collect } of peers) {
+    while (output.unsentBytes > 0) await sink.finish()
+    collect()
+    expect(texts.arrived === texts.expected, `seed ${seed}`).toBe(true)
+  }
+  // No output has remained open.
+  expect(shared.reserve(1)).toBe(0)
+})

@@ -79,6 +79,11 @@ test.each(READ)('reads %s', (text) => {
   expect(read(text)).toEqual(known(parsed(text)))
 })
 
+test('tells names with the same hash apart', () => {
+  const extFields = { Aa: '1', BB: '2' }
+  expect(read(JSON.stringify({ extFields }))).toMatchObject({ extFields })
+})
+
 test.each(DECLINED)('declines %s', (text) => {
   expect(read(text)).toBeUndefined()
 })

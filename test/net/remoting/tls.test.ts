@@ -13,9 +13,9 @@ import { RemotingClient } from '../../../net/remoting/remoting-client.ts'
 import { createRequest, createResponse } from '../../../net/remoting/remoting-command.ts'
 import { RemotingServer } from '../../../net/remoting/remoting-server.ts'
 import type { RequestRoutes } from '../../../net/remoting/request-routes.ts'
-import { writeQueueBytes } from '../../../net/remoting/socket-handle.ts'
+import { receiveThrough, writeQueueBytes } from '../../../net/remoting/socket-handle.ts'
 import { loadTls } from '../../../net/remoting/tls/load-tls.ts'
-import { connectSecurely, receiveDecrypted } from '../../../net/remoting/tls/secure-socket.ts'
+import { connectSecurely } from '../../../net/remoting/tls/secure-socket.ts'
 import type { TlsOptions } from '../../../net/remoting/tls/tls-options.ts'
 import { Issuer } from '../../helpers/certificates.ts'
 import { SeededRandom } from '../../helpers/seeded-random.ts'
@@ -203,7 +203,7 @@ describe('what an encrypted socket decrypts', () => {
       socket.pause()
       setImmediate(() => socket.resume())
     }
-    receiveDecrypted(socket, { receive }, Buffer.alloc(10_000))
+    receiveThrough(socket, { receive }, Buffer.alloc(10_000))
     let chunkCount = 0
     socket.on('data', () => (chunkCount += 1))
     const sent = new SeededRandom(7).bytes(300_000)

@@ -3,6 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { StoreError } from '../../../engine/base/errors.ts'
+import { MIB } from '../../../engine/base/units.ts'
 import { createRecordSource } from '../../../engine/format/record-encoder.ts'
 import { segmentName } from '../../../engine/format/segment-name.ts'
 import { INNER_BATCH_FLAG, TRANSACTION_PREPARED_TYPE } from '../../../engine/format/sys-flag.ts'
@@ -48,7 +49,7 @@ async function append(store: ThreadedStore, message: Message): Promise<void> {
 
 /** The log of `master` from `offset` on, as far as it is written, within one segment. */
 function readLog(master: ThreadedStore, offset: number): Buffer {
-  const { segmentBytes } = OPTIONS
+  const { segmentBytes } = master.log.segments
   const start = offset - (offset % segmentBytes)
   const segment = readFileSync(join(master.layout.logFolders[0]!, segmentName(start)))
   return segment.subarray(offset - start, Math.min(segmentBytes, master.log.writtenOffset - start))
@@ -73,6 +74,8 @@ class Copy {
       for (let at = 0; at < bytes.length; ) {
         const end = at + 1 + random.below(pieceBytesMax)
         this.#canAdd = this.copier.add(bytes.subarray(at, end))
+        // As the next read of a socket does.
+        bytes.subarray(at, end).fill(0)
         await until(() => this.#canAdd || this.failures.length > 0)
         at = end
       }
@@ -156,6 +159,18 @@ it('makes a topic that stores batches whole when the first one comes', async () 
   await whenBuilt(slave)
   expect(slave.maxQueueOffset('B', 0)).toBe(3)
   expect(readdirSync(slave.layout.batchConsumeQueue)).toEqual(['B'])
+})
+
+it('copies a record that is larger than its buffer at first', async () => {
+  const random = new SeededRandom()
+  using folders = temporaryFolder('copy')
+  const options = { ...OPTIONS, segmentBytes: 4 * MIB }
+  await using master = await ThreadedStore.open(join(folders.path, 'master'), options)
+  await using slave = await ThreadedStore.open(join(folders.path, 'slave'), options)
+  await append(master, { topic: 'T', body: Buffer.alloc(3 * MIB, 'large') })
+  master.log.commitStaged()
+  await new Copy(slave).follow(master, random, MIB)
+  expect(slave.log.appendedOffset).toBe(master.log.writtenOffset)
 })
 
 it('refuses what does not continue the log, and continues with the right bytes', async () => {

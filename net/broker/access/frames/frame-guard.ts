@@ -9,7 +9,7 @@ import { createHmac, hash } from 'node:crypto'
 import { I32_BYTES, MIB } from '../../../../engine/base/units.ts'
 import { copyBytes } from '../../../../engine/simd/copy-bytes.ts'
 import type { Call, LinearMemory } from '../../../../engine/simd/linear-memory.ts'
-import { NameTable } from '../../../../engine/simd/name-table.ts'
+import { NameTable, textsIn } from '../../../../engine/simd/name-table.ts'
 import { RequestCode } from '../../../protocol/request-code.ts'
 import { ACCESS_KEY } from '../../../protocol/request-signature.ts'
 import type { RequestScanner } from '../../../protocol/scanner/request-scanner.ts'
@@ -171,12 +171,6 @@ export class FrameGuard {
 
 /** The fields in a subject. A missing one is empty, which means the same for permissions. */
 function fieldsOf(subject: Buffer): Map<string, string> {
-  const parts: string[] = []
-  for (let at = I32_BYTES; at < subject.length; ) {
-    const end = at + I32_BYTES + subject.readInt32LE(at)
-    parts.push(subject.toString('utf8', at + I32_BYTES, end))
-    at = end
-  }
-  const [_address, ...values] = parts
+  const [_address, ...values] = textsIn(subject.subarray(I32_BYTES))
   return new Map(SUBJECT_FIELDS.map((name, index) => [name, values[index]!]))
 }

@@ -130,8 +130,6 @@ export class Audience {
       const reset = resets.get(group, topic, queueId)
       if (reset === undefined) continue
       resets.remove(group, topic, queueId)
-      // Each member's queue was cut to the end of the log when it was restored.
-      if (reset.isUpperLimit === true) continue
       const offset = Math.min(reset.offset, this.#parts.store.maxQueueOffset(topic, queueId))
       this.shareStart(queueId, offset)
       for (const member of this.#seenMs.keys()) this.#move(member, queueId, offset)

@@ -71,9 +71,9 @@ export function fastTexts(constants: FastConstants, storeHost: Buffer): readonly
 function responseParts(constants: FastConstants, serializeType: SerializeType): readonly Buffer[] {
   const mark = String(MARK)
   const values = { msgId: mark, queueId: MARK, queueOffset: MARK, transactionId: mark }
-  const extFields = sendResponseFields({ ...values, recallHandle: mark }, constants)
+  const prepared = sendResponseFields({ ...values, recallHandle: mark }, constants, serializeType)
   const request = { opaque: MARK, serializeType }
-  let rest = encodeFrame(createResponse(request, ResponseCode.SUCCESS, { extFields }))
+  let rest = encodeFrame(createResponse(request, ResponseCode.SUCCESS, { prepared }))
   const parts: Buffer[] = []
   const cut = (at: number): void => {
     parts.push(rest.subarray(0, at))

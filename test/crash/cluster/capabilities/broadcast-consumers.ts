@@ -12,12 +12,15 @@ import { pullFields } from '../../../helpers/running-standalone.ts'
 import { temporaryFolder } from '../../../helpers/temporary-folder.ts'
 import { type Capability, operation } from '../capability.ts'
 import { Rejection } from '../model/findings.ts'
+import { timesOfLostEnds } from '../model/lost-ends.ts'
 import { idOf, type TopicModel } from '../model/topic-model.ts'
 import type { Member } from '../servers/member.ts'
 import { APPLICATION } from '../servers/settings.ts'
 import type { World } from '../world.ts'
 import { TOPIC } from './push-consumers.ts'
 
+/** Members are back from a loss within this time. */
+const RETURN_MS = 30_000
 const GROUP = 'shop-caches'
 const REQUEST_TIMEOUT_MS = 20_000
 /** Consumers take the time for the version of their subscription. */
@@ -114,10 +117,18 @@ class BroadcastConsumer {
     const { findings } = this.#world
     const end = this.#ends.get(queueId) ?? 0
     const got = `the ${this.#name} one got ${id} at ${queueId}:${offset}`
-    if (offset < end) findings.add('broadcaster-replays', `${got}, after offset ${end - 1}`)
+    if (offset < end && !this.#isAfterFurtherLoss()) {
+      findings.add('broadcaster-replays', `${got}, after offset ${end - 1}`)
+    }
     const skipped = this.#topic.firstRetained(queueId, end, offset)
     if (skipped !== undefined) findings.add('broadcaster-skips', `${got} before ${skipped}`)
     this.#ends.set(queueId, offset + 1)
+  }
+
+  /** A second loss may take the broker's record that a member is back from the first. */
+  #isAfterFurtherLoss(): boolean {
+    const [, ...further] = timesOfLostEnds(this.#world.group.members)
+    return Date.now() < (further.at(-1) ?? 0) + RETURN_MS
   }
 
   /** Java's clients pull on a new connection before they have sent a heartbeat on it. */
@@ -138,6 +149,8 @@ async function nextOffsetOf({ address }: Member, queueOffset: number): Promise<n
   await using client = new RemotingClient()
   const { extFields, remark } = await client.invoke(address, request, REQUEST_TIMEOUT_MS)
   const next = extFields.get('nextBeginOffset')
+  // After a loss, the broker has to know the member first. It sends nobody back until then.
+  if (remark?.startsWith('no heartbeat of group') === true) return queueOffset
   if (next === undefined) throw new Rejection(`the pull is rejected: ${remark}`)
   return Number(next)
 }

@@ -8,6 +8,7 @@ import { requestOf } from '../../../helpers/request-of.ts'
 import { type Capability, operation } from '../capability.ts'
 import { ABSENT } from '../model/decision-table.ts'
 import { attempt } from '../model/findings.ts'
+import { timesOfLostEnds } from '../model/lost-ends.ts'
 import { ReaderModel } from '../model/reader-model.ts'
 import type { TopicModel } from '../model/topic-model.ts'
 import type { Member } from '../servers/member.ts'
@@ -162,11 +163,12 @@ class Groups implements Capability {
     const result = await attempt(() =>
       world.ask(master, RequestCode.UPDATE_CONSUMER_OFFSET, commit),
     )
-    model.commit(found.next, fromMs, !(result instanceof Error))
+    const isTaken = !(result instanceof Error) && result.remark?.includes('were lost') !== true
+    model.commit(found.next, fromMs, isTaken)
     return found.messages.length
   }
 
-  /** Only a reset or retention may move a consumer, and a reset must. */
+  /** Only a reset, retention or a loss may move a consumer, and a reset must. */
   #checkMove(reader: Reader, master: Member, from: number, to: number): boolean {
     const { topic, queueId, model } = reader
     const { untoldReset } = model
@@ -177,6 +179,9 @@ class Groups implements Capability {
       return false
     }
     if (to === from || model.mayBeSentTo(to)) return true
+    // After a loss, a new connection gets the duplicates that a new consumer would get.
+    const isRepeat = to < from && to >= Math.min(...model.possible)
+    if (isRepeat && timesOfLostEnds(this.#world.group.members).length > 0) return true
     if (to > from && topic.firstRetained(queueId, from, to) === undefined) return true
     this.#world.findings.add(to > from ? 'consumer-skips' : 'consumer-rewound', pull)
     return false

@@ -3,7 +3,7 @@
  * Method: tables in folders of their own, compared with a folder that a broker of Apache RocketMQ
  * 5.5.0 wrote.
  */
-import { existsSync, readFileSync, rmSync } from 'node:fs'
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { silentLogger } from '../../../../engine/base/logger.ts'
@@ -197,26 +197,22 @@ test('after a crash that lost messages, groups stand at the end of their queues'
   const recovered = open()
   recovered.clamp((topic, queueId) => (topic === 'orders' && queueId === 0 ? 6 : 4))
   expect([0, 1].map((queueId) => recovered.get('shop', 'orders', queueId))).toEqual([6, 4])
-  // A consumer that runs on still holds 9, and is to read what comes at 6, 7 and 8.
-  recovered.commit('shop', 'orders', 0, 9, CLIENT)
-  expect([0, 1].map((queueId) => recovered.pendingReset('shop', 'orders', queueId, 9))).toEqual([
-    6,
-    undefined,
-  ])
   expect(log).toEqual(['orders@shop queue 0 goes back from 9 to the end at 6'])
   await recovered.save()
   expect(savedTable()).toEqual({ 'orders@shop': { 0: 6, 1: 4 } })
 })
 
-test('after such a crash a consumer that stands before the end stays where it is', async () => {
-  const reopen = () => new ConsumerOffsets(folder.path, silentLogger, folder.path)
-  const offsets = reopen()
-  offsets.commit('shop', 'orders', 0, 9, CLIENT)
-  offsets.clamp(() => 6)
-  await offsets.save()
-  const again = reopen()
-  again.commit('shop', 'orders', 0, 4, CLIENT)
-  expect(again.get('shop', 'orders', 0)).toBe(4)
-  expect(again.pendingReset('shop', 'orders', 0, 4)).toBeUndefined()
-  expect(again.isReset('shop', 'orders', 0)).toBe(false)
+test('a pending reset beyond the lost end leads to the end', () => {
+  const offsets = open()
+  offsets.reset('shop', 'orders', 0, 9)
+  expect([offsets.clamp(() => 9), offsets.clamp(() => 6)]).toEqual([false, true])
+  expect(offsets.pendingReset('shop', 'orders', 0, 9)).toBe(6)
+})
+
+test('the upper limit that an earlier release has saved is no reset', () => {
+  const queues = { 0: { offset: 6, isUpperLimit: true }, 1: { offset: 2 } }
+  const text = JSON.stringify({ orders: { shop: queues } })
+  writeFileSync(join(folder.path, 'offset-resets.json'), text)
+  const offsets = new ConsumerOffsets(folder.path, silentLogger, folder.path)
+  expect([0, 1].map((id) => offsets.pendingReset('shop', 'orders', id, 4))).toEqual([undefined, 2])
 })

@@ -67,9 +67,10 @@ beforeEach(async () => {
   groups.find(GROUP)
   offsets = new ConsumerOffsets(tables.path, silentLogger)
   const positions = { mayCommit: () => true, noteStart: () => undefined }
+  const reused = { limitCommit: (_: unknown, offset: number) => offset }
   const groupTopics = { startOf: () => undefined }
   live = await LiveRoutes.start(
-    offsetRoutes({ groupTopics, offsets, groups, topics, store, positions }),
+    offsetRoutes({ groupTopics, offsets, groups, topics, store, positions, reused }),
   )
   peer = live.peer()
 })

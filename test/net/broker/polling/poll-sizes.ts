@@ -4,9 +4,9 @@
  */
 import { PopPoll } from '../../../../net/broker/pop/pop-poll.ts'
 import { Pull } from '../../../../net/broker/pull/pull-request.ts'
-import { PullRequestView } from '../../../../net/protocol/pull-message-scanner.ts'
 
-const view = new PullRequestView()
+const names = { group: 'G', topic: 'T', expressionType: '', expression: '' }
+const fields = { names, sysFlag: 0, queueOffset: 2 ** 40, subVersion: 2 ** 40 } as never
 const unused = {} as never
 const nothing = () => undefined
 const search = { code: 0, allowanceOf: nothing, look: nothing, isReading: nothing }
@@ -19,7 +19,7 @@ const popArguments = [
 
 function create() {
   if (process.argv[2] === 'pop') return new PopPoll(...popArguments)
-  return new Pull(view, unused, unused, unused)
+  return new Pull(fields, unused, unused, unused)
 }
 
 function createAndDrop() {

@@ -11,7 +11,6 @@ import { Pull, type PullServer } from '../../../../net/broker/pull/pull-request.
 import { PERM_READ } from '../../../../net/broker/topics/permission.ts'
 import type { TopicConfigs } from '../../../../net/broker/topics/topic-configs.ts'
 import type { SubscriptionData } from '../../../../net/protocol/heartbeat.ts'
-import { PullRequestView } from '../../../../net/protocol/pull-message-scanner.ts'
 import { ResponseCode } from '../../../../net/protocol/response-code.ts'
 import type { Connection } from '../../../../net/remoting/connection.ts'
 
@@ -48,9 +47,9 @@ function pulled(subVersion: number, filterVersion: number): unknown {
       get: () => ({ data: { clientVersion: filterVersion }, filter }),
     } as unknown as ConsumerFilters,
   })
-  const view = new PullRequestView()
-  view.subVersion = subVersion
-  const pull = new Pull(view, {} as Connection, {} as BrokerConfig, {} as PullServer)
+  const names = { group: '', topic: '', expressionType: '' }
+  const fields = { names, queueId: 0, sysFlag: 0, subVersion } as never
+  const pull = new Pull(fields, {} as Connection, {} as BrokerConfig, {} as PullServer)
   try {
     admission.admit(pull)
   } catch (error) {

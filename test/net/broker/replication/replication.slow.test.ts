@@ -1,7 +1,7 @@
 /** A master and a slave: the copy, what each answers, and logs that differ. */
 import { readdirSync, readFileSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, vi } from 'vitest'
 import { HaStatus } from '../../../../net/protocol/ha-status.ts'
 import { decodeBody } from '../../../../net/protocol/json-shape.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
@@ -188,4 +188,24 @@ describe('logs that differ', () => {
     expect(pair.log.join('\n')).toContain("has nothing in common with the master's")
     await expectEqualStores(pair)
   })
+})
+
+it('a master whose store is destroyed sends no more of its log', async () => {
+  await using pair = new BrokerPair()
+  await pair.startMaster(['brokerRole=ASYNC_MASTER'])
+  await pair.startSlave()
+  await send(pair, ['copied'])
+  await pair.caughtUp()
+  const gathered: (() => void)[] = []
+  {
+    const original = setTimeout
+    using _timers = vi.spyOn(globalThis, 'setTimeout').mockImplementation((work, waitMs) => {
+      if (!String(work).includes('#push()')) return original(work, waitMs)
+      return original(() => gathered.push(work), waitMs)
+    })
+    await send(pair, ['gathered'])
+  }
+  await until(() => gathered.length > 0)
+  await pair.master.store.destroy(new Error('killed'))
+  expect(gathered[0]).not.toThrow()
 })

@@ -40,6 +40,8 @@ test('no read finds an expired message, from the moment of its expiry', async ()
   await commit(reader, 2)
   running.nowMs += 60 * MINUTE_MS
   await reader.send(['new'], { KEYS: 'key' })
+  // Otherwise a pull that skips the expired messages may be told to pull again.
+  await whenBuilt(running.broker.store)
   const [first] = (await pull(reader)).messages
   expect(first?.body.toString()).toBe('old 0')
 

@@ -1,5 +1,7 @@
 /** One-way requests are handled, and never answered. */
 import { expect, test } from 'vitest'
+import type { Allowance } from '../../../../net/broker/limits/allowance.ts'
+import { OnewayQueues, type OnewaySend } from '../../../../net/broker/send/oneway-queues.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { createRequest, markOneway } from '../../../../net/remoting/remoting-command.ts'
 import { RunningStandalone, sendFields } from '../../../helpers/running-standalone.ts'
@@ -39,4 +41,20 @@ test.each(['JSON', 'ROCKETMQ'] as const)('one-way sends in %s', async (serialize
   expect(others).toEqual([])
   expect(peer.commands).toHaveLength(1)
   await peer.close()
+})
+
+test('a send that waits for a limit keeps its body when the next read overwrites it', () => {
+  const usedUp = { blocker: { delayedCount: 0, enqueue: () => undefined } } as unknown as Allowance
+  const stored: string[] = []
+  const queues = new OnewayQueues({
+    limits: { toSend: () => usedUp },
+    append: ({ request }) => stored.push(request.body.toString()) > 0,
+  })
+  const received = Buffer.from('waits')
+  const send = { request: createRequest(SEND_MESSAGE_V2, { body: received }), header: {} }
+  queues.add({ topic: 'T', group: 'g', signer: undefined }, send as OnewaySend)
+  received.fill(0)
+  expect(stored).toEqual([])
+  queues.close()
+  expect(stored).toEqual(['waits'])
 })

@@ -7,6 +7,7 @@ import { setImmediate } from 'node:timers/promises'
 import { describe, expect, test, vi } from 'vitest'
 import { MIB } from '../../../../engine/base/units.ts'
 import type { BrokerOptions } from '../../../../net/broker/options/broker-config.ts'
+import { SendAppender } from '../../../../net/broker/send/send-appender.ts'
 import { Health } from '../../../../net/protocol/health.ts'
 import { HeartbeatData } from '../../../../net/protocol/heartbeat.ts'
 import { decodeBody, encodeBody } from '../../../../net/protocol/json-shape.ts'
@@ -198,6 +199,21 @@ describe('sends that wait', () => {
     broker.store.flush()
     await until(() => peer.commands.length === 2)
     expect(codesOf(peer)).toEqual([SUCCESS, SUCCESS])
+    await peer.close()
+  })
+
+  test('are tried again without a copy of their body', async () => {
+    const options = { brokerFastFailureEnable: false, sendThreadPoolQueueCapacity: 1 }
+    await using broker = await startWithTopic(options)
+    broker.store.isFlushStuck = true
+    using append = vi.spyOn(SendAppender.prototype, 'append')
+    const peer = await RawPeer.connect(broker.server.port)
+    peer.send(sendOf(1, Buffer.from('a')), sendOf(2, Buffer.alloc(MIB)))
+    const tried = () => append.mock.calls.filter(([{ opaque }]) => opaque === 2)
+    await until(() => tried().length >= 2)
+    expect(new Set(tried().map(([{ body }]) => body.buffer)).size).toBe(1)
+    broker.store.flush()
+    await until(() => peer.commands.length === 2)
     await peer.close()
   })
 
