@@ -1,5 +1,5 @@
 /**
- * Writes the figures of bench/results into docs/benchmarks.md and the READMEs. With `--check` it
+ * Writes the figures of bench/results into docs/benchmarks*.md and the READMEs. With `--check` it
  * only compares, and ends with exit code 1 when a page is out of date.
  */
 import { readFileSync } from 'node:fs'
@@ -13,7 +13,10 @@ import { TIER_RESULTS, tierTable } from './tier/results.ts'
 import { manualBlocks, withBlocks } from './versus/report/manual-blocks.ts'
 import { readResults } from './versus/report/results-file.ts'
 
-const PAGES = ['docs/benchmarks.md', 'README.md', 'README.zh-CN.md', 'bench/README.md']
+const PAGES = [
+  ...['docs/benchmarks.md', 'docs/benchmarks-library.md', 'docs/benchmarks-tier.md'],
+  ...['README.md', 'README.zh-CN.md', 'bench/README.md'],
+]
 const COUNTED_ROWS = ['send-1', 'send-256', 'pull-256']
 
 const counted = Object.entries(readCostBaseline().rows).filter(([id]) => COUNTED_ROWS.includes(id))

@@ -32,6 +32,8 @@ const metrics = {
   ratePerSecond: { heading: 'messages/s', better: 'more', format: formatRate },
   cpuUs: { heading: 'CPU µs', ...CPU },
   loopCpuUs: { heading: 'event loop µs', ...CPU },
+  /** `cpuUs` divided by the number of consumer groups. */
+  deliveryCpuUs: { heading: 'CPU µs/delivery', ...CPU },
   /** In the rows of clients, where `cpuUs` is that of the client. */
   brokerCpuUs: { heading: 'broker µs', ...CPU },
   p50Us: { heading: 'p50', ...TIME },
@@ -39,9 +41,13 @@ const metrics = {
   p999Us: { heading: 'p99.9', ...TIME },
   typicalP99Us: { heading: 'p99, median second', ...TIME },
   worstP99Us: { heading: 'p99, worst second', ...TIME },
+  /** From the first connect until every producer has an acknowledgement. */
+  lastFirstUs: { heading: 'last first ack', ...TIME },
   hostSyncUs: { heading: 'host fdatasync', format: formatTime },
   flushesPerAck: { heading: 'disk flushes/ack', better: 'less', least: 0.005, ...FRACTION },
   corePercent: { heading: '% of a core', better: 'less', ...FRACTION },
+  /** Voluntary context switches of all threads. */
+  wakeUpsPerSecond: { heading: 'wake-ups/s', better: 'less', format: formatRate },
   rssAnonBytes: { heading: 'RssAnon MiB', better: 'less', format: formatMib },
   addedBytes: { heading: 'of it added', format: formatMib },
   readyMs: { heading: 'ready', better: 'less', format: (ms) => formatTime(ms * THOUSAND) },

@@ -1,4 +1,5 @@
 import { KIB } from '../../engine/base/units.ts'
+import type { MixName } from '../../net/cli/load/mix/mix-names.ts'
 import type { ServerName } from './sides/server.ts'
 import type { SideShape } from './sides/side.ts'
 
@@ -15,13 +16,14 @@ export const levels = {
   timed: 'messages with a delivery time: p50 and p99 are how late they are delivered',
   read: 'reads',
   start: 'starts',
-  idle: 'connected consumers that wait for messages',
+  idle: 'without messages',
 } as const
 
 export type Level = keyof typeof levels
 
-/** Sends of the realistic mix. */
 export interface SendShape {
+  /** @default realistic */
+  readonly mix?: MixName
   readonly bodyBytes: number
   /** Messages per request. */
   readonly batch: number
@@ -30,6 +32,8 @@ export interface SendShape {
   readonly inFlight: number
   /** Messages per second to one topic, timed until a reader has them. @default a closed loop */
   readonly rate?: number
+  /** Consumer groups that read each message meanwhile. @default 1 with a `rate`, or else none */
+  readonly groups?: number
 }
 
 /** 128 B, 256 in flight. */
@@ -56,6 +60,8 @@ export type Work =
   | { readonly kind: 'append'; readonly bodyBytes: number; readonly inFlight: number }
   /** Start of a broker, with the store that the row's fill has left. */
   | { readonly kind: 'start' }
+  /** Producers that connect at the same time, and keep one send in flight each. */
+  | { readonly kind: 'storm'; readonly connections: number }
   | { readonly kind: 'routes'; readonly connections: number; readonly inFlight: number }
   | { readonly kind: 'idle'; readonly clientCount: number; readonly topicCount: number }
   | GrpcWork
@@ -107,7 +113,9 @@ export interface RowDescription {
 }
 
 /** Row of the comparison. */
-export interface Row extends RowDescription, Pick<SideShape, 'protection' | 'copies'> {
+export interface Row
+  extends RowDescription,
+    Pick<SideShape, 'protection' | 'copies' | 'hasMetrics'> {
   readonly work: Work
   readonly contenders: readonly Contender[]
   /** The shortest run that has this row. */
@@ -134,10 +142,13 @@ export function flagsOf(values: Readonly<Record<string, string | number>>): read
 }
 
 export function sendWords(shape: SendShape): readonly string[] {
-  const { bodyBytes: size, batch, connections, inFlight, rate } = shape
-  const common = flagsOf({ size, connections, 'in-flight': inFlight })
-  if (rate === undefined) return ['send', ...common, ...(batch > 1 ? flagsOf({ batch }) : [])]
-  return ['e2e', ...common, `--rate=${rate}`, '--topic=Followed']
+  const { bodyBytes: size, batch, connections, inFlight, rate, groups, mix } = shape
+  const common = flagsOf({ size, connections, 'in-flight': inFlight, ...(mix && { mix }) })
+  const readers = groups === undefined ? [] : flagsOf({ groups })
+  if (rate !== undefined)
+    return ['e2e', ...common, ...readers, `--rate=${rate}`, '--topic=Followed']
+  if (groups !== undefined) return ['e2e', ...common, ...readers, '--rate=0']
+  return ['send', ...common, ...(batch > 1 ? flagsOf({ batch }) : [])]
 }
 
 /** A size in bytes for ids, as `1k`. */

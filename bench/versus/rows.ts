@@ -13,7 +13,17 @@ import {
   USUAL_SEND,
   type WorkOf,
 } from './row.ts'
-import { featureRows, longPollRow, plainRows, sustainedRow, thoroughRows } from './send-rows.ts'
+import {
+  featureRows,
+  fleetRows,
+  groupRows,
+  largeBatchRows,
+  longPollRow,
+  plainRows,
+  producersRow,
+  sustainedRow,
+  thoroughRows,
+} from './send-rows.ts'
 
 const SIZES = [128, KIB]
 const PULLS = { level: 'read', inFlight: '16', batch: 32 } as const
@@ -21,33 +31,44 @@ const COLD = { kind: 'cold', bodyBytes: KIB, messageCount: 250_000 } as const
 const PULLED_COUNT = 400_000
 const BACKLOG_COUNT = 1_000_000
 const ROUTES = { kind: 'routes', connections: 16, inFlight: 4 } as const
+const STORM = { kind: 'storm', connections: 1000 } as const
 const THOROUGH = { size: '', run: 'thorough' } as const
 const IDLE = { ...THOROUGH, level: 'idle', store: 'idle', warmUpShare: 0 } as const
+const UNUSED = {
+  id: 'idle-metrics',
+  run: 'usual',
+  contenders: ['Agena'],
+  hasMetrics: true,
+} as const
 
 /** The row whose curves the manual shows. */
 export const SWEEP = { id: 'sweep-128', p99LimitMs: 50 } as const
 
-/** The rows of the README and of the main targets, which a run with little time measures first. */
+/** The rows of the README, which a run measures first. */
 const FIRST_IDS = new Set([
-  ...['start-empty', 'sustained-1k-40k', 'long-poll-10k', SWEEP.id, 'signed', 'tls'],
-  ...['grpc-send', 'grpc-send-tls', 'grpc-receive', 'grpc-receive-tls'],
-  ...['send-128-256-async', 'send-1k-256-async', 'batch-128-async', 'batch-1k-async'],
-  ...['pull-128', 'cold-1k', 'client-consume-128-1', 'client-send-128-256'],
+  ...['start-empty', 'send-128-256-async', 'send-128-1-async'],
+  ...['producers-256', 'pull-128'],
 ])
 
 const allRows: readonly Row[] = [
   createRow('start-empty', 'start', { kind: 'start' }, { level: 'start', size: '', run: 'quick' }),
-  sustainedRow,
-  ...grpcRows(false),
   ...plainRows('async'),
+  ...largeBatchRows,
+  producersRow,
+  createRow('storm-1000', '1,000 producers connect at once', STORM, { inFlight: '1000' }),
   ...SIZES.map((bytes) => pullRow(bytes, 32)),
   longPollRow,
+  ...groupRows,
   sweepRow(),
   pullRow(128, 1024),
   ...[1000, 10_000, 50_000].map(pushRow),
   ...featureRows,
   // The last row of its brokers, since RocketMQ merges the acks a minute later.
   popRow,
+  ...fleetRows,
+  { ...idleRow('no clients, metrics on', 0, 0), ...UNUSED },
+  sustainedRow,
+  ...grpcRows(false),
   ...[1, 32].map(consumerRow),
   ...SIZES.flatMap((bytes) => [256, KIB].map((inFlight) => producerRow(bytes, inFlight))),
   createRow('cold-1k', 'pull from disk', COLD, { ...PULLS, size: sizeText(KIB) }),
@@ -174,7 +195,7 @@ function startRow(id: string, title: string, messageCount: number, ...words: str
   return createRow(id, title, { kind: 'start' }, { level: 'start', run: 'thorough', fill })
 }
 
-function idleRow(title: string, topicCount: number): Row {
-  const work = { kind: 'idle', clientCount: 1000, topicCount } as const
+function idleRow(title: string, topicCount: number, clientCount = 1000): Row {
+  const work = { kind: 'idle', clientCount, topicCount } as const
   return createRow(`idle-${topicCount}`, title, work, IDLE)
 }

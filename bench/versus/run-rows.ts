@@ -1,5 +1,6 @@
 /** Runs the rows of the comparison. A shared server runs from its first row to its last. */
 import { assert } from '../../engine/base/assert.ts'
+import { openFilesMax } from '../../engine/base/open-files-limit.ts'
 import { BrokerProcess } from '../../net/cli/load/broker-process.ts'
 import { measureAppend } from './loads/append-load.ts'
 import { fillTopics, type LoadTimes, runBoth, runLoad } from './loads/bench-command.ts'
@@ -10,6 +11,7 @@ import type { IdleRequest } from './loads/idle-peer.ts'
 import { measureInFlight } from './loads/in-flight-load.ts'
 import type { PushRequest } from './loads/push-peer.ts'
 import type { RouteRequest } from './loads/route-peer.ts'
+import type { StormRequest } from './loads/storm-peer.ts'
 import { measureSweep } from './loads/sweep-load.ts'
 import type { Sample } from './metrics.ts'
 import type { VersusOptions } from './options.ts'
@@ -17,7 +19,7 @@ import type { RowOutcome } from './outcome.ts'
 import { type Contender, type Row, sendWords, USUAL_SEND, type Work, type WorkOf } from './row.ts'
 import { runRounds } from './run-rounds.ts'
 import { useFreeMemory } from './sides/page-supply.ts'
-import { isJava } from './sides/server.ts'
+import { isJava, NotInstalledError } from './sides/server.ts'
 import {
   keyOf,
   measureGrpc,
@@ -61,12 +63,11 @@ export async function* runRows(
 
 /** The server of a contender. Controls with another load run on the broker that they control. */
 export function planOf(
-  { level, protection, copies, store, work }: Row,
+  { level, protection, copies, hasMetrics, store, work }: Row,
   contender: Contender,
 ): ServerPlan {
-  if (contender === 'Redis' || contender === 'Kafka' || contender === 'minimal server') {
-    return { name: contender }
-  }
+  if (contender === 'Redis' || contender === 'Kafka') return { name: contender }
+  if (contender === 'minimal server') return { name: contender, isLogging: work.kind === 'send' }
   const plain = { name: 'Agena', flush: level === 'sync' ? 'sync' : 'async', store } as const
   if (contender === 'Agena, plain send' || work.kind === 'client') return plain
   return {
@@ -76,6 +77,7 @@ export function planOf(
     ...(work.kind === 'grpc' && { hasGrpc: true }),
     ...(protection && { protection }),
     ...(copies && { copies }),
+    ...(hasMetrics === true && { hasMetrics }),
   }
 }
 
@@ -143,11 +145,16 @@ async function measureShared(
     options.warmupMs,
     isPaced ? PACED_WARM_UP_SHARE * options.javaWarmupMs : 0,
   )
-  const isLong = row.level === 'sustained' || row.level === 'idle'
+  const isLong = row.level === 'sustained' || (work.kind === 'idle' && work.clientCount > 0)
   const durationMs = isLong ? 2 * options.holdMs : options.durationMs
   const isCold = earlier.length === 0 && row.warmUpShare > 0
-  const warmed = isCold ? await warmUpRow(row, contender, side, options) : {}
-  const run = (): Promise<Sample> => runWork(work, contender, side, { durationMs, warmupMs })
+  const firstMs = isCold
+    ? Math.ceil(row.warmUpShare * warmUpMsOf(side.name, options.javaWarmupMs))
+    : 0
+  const run = (ms = warmupMs) => runWork(work, contender, side, { durationMs, warmupMs: ms })
+  // Without a steady state to wait for, the load's own warm-up saves a process and its tail.
+  if (!isJava(side.name) && work.kind === 'send') return run(Math.max(warmupMs, firstMs))
+  const warmed = isCold ? await warmUpRow(work, contender, side, firstMs, options) : {}
   if (!isJava(side.name)) return run()
   const read = () => [threadsMsOf(side.brokerPid, 'collectors'), threadsMsOf(side.brokerPid, 'all')]
   const [before, sample, after] = [read(), await run(), read()]
@@ -156,21 +163,26 @@ async function measureShared(
 }
 
 async function warmUpRow(
-  { work, warmUpShare }: Row,
+  work: Work,
   contender: Contender,
   side: Side,
-  { javaWarmupMs, durationMs }: VersusOptions,
+  firstMs: number,
+  { durationMs }: VersusOptions,
 ): Promise<Sample> {
   // The load generator warms a server up faster than Apache's clients do.
   const load = work.kind === 'grpc' ? { ...work, client: undefined } : work
   const run = (ms: number) => runWork(load, contender, side, { durationMs: ms, warmupMs: 0 })
-  const firstMs = Math.ceil(warmUpShare * warmUpMsOf(side.name, javaWarmupMs))
   if (!isJava(side.name)) return run(firstMs).then(() => ({}))
   const times = { firstMs, windowMs: Math.max(durationMs, Math.ceil(firstMs / 5)) }
   return warmUpUntilSteady(run, () => threadsMsOf(side.brokerPid, 'compilers'), times)
 }
 
-function runWork(work: Work, contender: Contender, side: Side, times: LoadTimes): Promise<Sample> {
+async function runWork(
+  work: Work,
+  contender: Contender,
+  side: Side,
+  times: LoadTimes,
+): Promise<Sample> {
   const { broker, brokerPid, dataDirectory, grpcEndpoint, nameServer, nameServerPid } = side
   const place = { broker, brokerPid, dataDirectory }
   if (work.kind === 'bench') {
@@ -180,8 +192,13 @@ function runWork(work: Work, contender: Contender, side: Side, times: LoadTimes)
   if (work.kind === 'routes') {
     return runPeer<RouteRequest>('loads/route', { ...work, ...times, nameServer, nameServerPid })
   }
-  if (work.kind === 'idle')
-    return runPeer<IdleRequest>('loads/idle', { ...work, ...times, ...place })
+  if (work.kind === 'idle') {
+    const { metricsUrl } = side
+    return runPeer<IdleRequest>('loads/idle', { ...work, ...times, ...place, metricsUrl })
+  }
+  if (work.kind === 'storm') {
+    return runPeer<StormRequest>('loads/storm', { ...work, ...times, ...place })
+  }
   if (work.kind === 'push') {
     return runPeer<PushRequest>('loads/push', { ...times, rate: work.rate, place, nameServer })
   }
@@ -190,6 +207,13 @@ function runWork(work: Work, contender: Contender, side: Side, times: LoadTimes)
     return measureGrpc(side, work, times)
   }
   assert(work.kind === 'send', 'the other kinds have their own loads')
-  if (contender === 'Redis' || contender === 'Kafka') return measureStreams(side, work.shape, times)
-  return runLoad(side, loadOf(work, contender), times)
+  const { shape } = work
+  const connectionsMax = openFilesMax('connections')
+  if (shape.connections >= connectionsMax) {
+    throw new NotInstalledError(`with this ulimit -n, a broker takes ${connectionsMax} connections`)
+  }
+  const sample = await (contender === 'Redis' || contender === 'Kafka'
+    ? measureStreams(side, shape, times)
+    : runLoad(side, loadOf(work, contender), times))
+  return { ...sample, deliveryCpuUs: shape.groups && sample.cpuUs! / shape.groups }
 }

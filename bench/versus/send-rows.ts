@@ -23,12 +23,16 @@ const SPREADS = [
 ] as const
 /** An open loop must not wait for responses. */
 const PACED = { batch: 1, connections: 4, inFlight: 512 }
+/** As applications that await each send. */
+const AWAITING = { bodyBytes: KIB, batch: 1, inFlight: 1 }
 /** Enough to reach every queue, whose first message creates its folder and file. */
 const FILL_PER_TOPIC = 12
 const OF_SINGLES: readonly Contender[] = ['Agena', 'Agena, fixed mix', 'RocketMQ', 'Redis']
 const OF_BATCHES: readonly Contender[] = [...BROKERS, 'Kafka', 'Agena, index off']
 const AGAINST_PLAIN: readonly Contender[] = ['Agena', 'Agena, plain send']
 const AGAINST_BOTH: readonly Contender[] = [...BROKERS, 'Agena, plain send']
+/** A broker of their own, since another would still hash the segments of the rows before. */
+const FOLLOWED = { contenders: ['Agena', 'Redis'], store: 'followed' } as const
 
 /** Rows that differ from their neighbours, by id. */
 const SPECIAL: Readonly<Record<string, Partial<Row>>> = {
@@ -61,16 +65,59 @@ export const longPollRow = sendRow(
   'send to a long-polling reader',
   { ...PACED, bodyBytes: 128, rate: 10_000 },
   [],
-  { contenders: ['Agena', 'Redis'] },
+  FOLLOWED,
 )
 
-/** RocketMQ does not reach this rate on two cores. */
+/** Batches as Kafka's own producer builds them: 16 KiB hold about a hundred bare records. */
+export const largeBatchRows = (['realistic', 'minimal'] as const).map((mix) => {
+  const shape = { bodyBytes: 128, batch: 100, connections: 4, inFlight: 4, mix }
+  const contenders = ['Agena', 'Agena, index off', 'Kafka'] as const
+  return sendRow(`batch-100-${mix}`, `send, ${mix} mix`, shape, [], { contenders })
+})
+
+export const producersRow = sendRow(
+  'producers-256',
+  'send from 256 producers',
+  { ...AWAITING, connections: 256 },
+  [],
+  { contenders: [...BROKERS, 'minimal server'] },
+)
+
+export const groupRows: readonly Row[] = [groupRow(1, 1000), groupRow(20, 500)]
+
+/** These have brokers of their own. */
+export const fleetRows: readonly Row[] = [
+  // With a limit of 20,000 open files, a broker takes only 2,000 connections.
+  ...[1900, 5000].map((connections) => {
+    const title = `send from ${connections.toLocaleString('en-US')} producers`
+    const own = { contenders: ['Agena'], store: 'connections' } as const
+    return sendRow(`producers-${connections}`, title, { ...AWAITING, connections }, [], own)
+  }),
+  sendRow(
+    'copied-sync-1k',
+    'send with synchronous replication',
+    { ...USUAL_SEND, bodyBytes: KIB },
+    [],
+    {
+      copies: 'sync',
+    },
+  ),
+  sendRow(
+    'production',
+    '200 producers, 3 groups, synchronous replication, ACL, TLS',
+    { ...AWAITING, connections: 200, groups: 3 },
+    [],
+    { copies: 'sync', protection: 'acl and tls', warmUpShare: 1 },
+  ),
+]
+
+/** RocketMQ does not reach this rate on two cores. Each of its 60 seconds is a sample. */
 export const sustainedRow = sendRow(
   'sustained-1k-40k',
   'send to a long-polling reader',
   { ...PACED, bodyBytes: KIB, rate: 40_000 },
   [],
-  { level: 'sustained', contenders: ['Agena'], store: 'sustained' },
+  { level: 'sustained', contenders: ['Agena'], store: 'sustained', roundsMax: 1 },
 )
 
 export const featureRows: readonly Row[] = [
@@ -83,6 +130,15 @@ export const featureRows: readonly Row[] = [
     protection: 'acl',
   }),
   featureRow('tls', 'send over TLS', [], { contenders: AGAINST_PLAIN, protection: 'tls' }),
+  featureRow('limited', 'send below a rate limit', [], {
+    contenders: AGAINST_PLAIN,
+    protection: 'rate limit',
+  }),
+  // The fast path takes only sends that name their queue.
+  featureRow('slow-path', 'send on the slow path', ['--any-queue'], {
+    contenders: AGAINST_PLAIN,
+    warmUpShare: 1,
+  }),
   topicsRow(100, {}),
   // RocketMQ takes minutes to create the files of so many queues.
   topicsRow(10_000, { contenders: AGAINST_PLAIN, store: 'topics' }),
@@ -122,6 +178,12 @@ function sendRow(
 /** The usual send with a feature, beside a plain one. */
 function featureRow(id: string, title: string, words: readonly string[], own: Partial<Row>): Row {
   return sendRow(id, title, USUAL_SEND, words, { contenders: AGAINST_BOTH, ...own })
+}
+
+function groupRow(groups: number, rate: number): Row {
+  const title = `send to long-polling groups: ${groups}`
+  const shape = { ...PACED, bodyBytes: KIB, rate, groups }
+  return sendRow(`groups-${groups}`, title, shape, [], FOLLOWED)
 }
 
 function topicsRow(count: number, own: Partial<Row>): Row {

@@ -1,6 +1,7 @@
 /** Measures a broker whose consumers only send heartbeats, and pulls that wait in vain. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { assert } from '../../../engine/base/assert.ts'
+import { sumOf } from '../../../net/cli/bench/statistics.ts'
 import { BrokerControl } from '../../../net/cli/load/broker-control.ts'
 import { BrokerProcess } from '../../../net/cli/load/broker-process.ts'
 import { PULL_SYS_FLAG } from '../../../net/protocol/pull-message.ts'
@@ -8,13 +9,15 @@ import { RequestCode } from '../../../net/protocol/request-code.ts'
 import { ResponseCode } from '../../../net/protocol/response-code.ts'
 import { RemotingClient } from '../../../net/remoting/remoting-client.ts'
 import { createRequest } from '../../../net/remoting/remoting-command.ts'
+import { readThreads } from '../../counts/thread-counters.ts'
 import type { Sample } from '../metrics.ts'
 import type { WorkOf } from '../row.ts'
 import type { BrokerPlace } from '../sides/server.ts'
+import type { Side } from '../sides/side.ts'
 import type { LoadTimes } from './bench-command.ts'
 import { answerAsPeer } from './child-report.ts'
 
-export type IdleRequest = WorkOf<'idle'> & LoadTimes & BrokerPlace
+export type IdleRequest = WorkOf<'idle'> & LoadTimes & BrokerPlace & Pick<Side, 'metricsUrl'>
 
 const QUEUE_COUNT = 10
 /** Of the Java client, which sends a heartbeat for every two pulls. */
@@ -22,7 +25,7 @@ const SUSPEND_MS = 15_000
 const TIMEOUT_MS = 30_000
 
 async function measure(request: IdleRequest): Promise<Sample> {
-  const { broker, brokerPid, clientCount, topicCount, durationMs } = request
+  const { broker, brokerPid, clientCount, topicCount, durationMs, metricsUrl } = request
   const control = new BrokerControl(new RemotingClient(), broker)
   const topics = Array.from({ length: topicCount }, (_, index) => `Idle${topicCount}-${index}`)
   for (const topic of topics) {
@@ -35,12 +38,15 @@ async function measure(request: IdleRequest): Promise<Sample> {
     // A failure ends the process. The clients of a real cluster have not started together.
     void sleep((SUSPEND_MS * index) / clientCount).then(consume)
   }
-  await sleep(2 * SUSPEND_MS)
+  if (metricsUrl !== undefined) assert((await fetch(metricsUrl)).ok, 'the broker has metrics')
+  await sleep(clientCount === 0 ? durationMs : 2 * SUSPEND_MS)
+  const sleepCount = (): number => sumOf(readThreads(brokerPid).map((one) => one.sleepCount))
   const used = new BrokerProcess(brokerPid)
-  const startUs = used.usedUs()
+  const [startUs, startCount] = [used.usedUs(), sleepCount()]
   await sleep(durationMs)
   const corePercent = (used.usedUs() - startUs) / (10 * durationMs)
-  return { corePercent, rssAnonBytes: used.rssAnonBytes() }
+  const wakeUpsPerSecond = ((sleepCount() - startCount) * 1000) / durationMs
+  return { corePercent, wakeUpsPerSecond, rssAnonBytes: used.rssAnonBytes() }
 }
 
 async function wait(broker: string, id: number, topic: string, queueId: number): Promise<void> {

@@ -24,6 +24,7 @@ const UNITS: Partial<Record<MetricName, string>> = {
   ratePerSecond: '/s',
   cpuUs: ' µs',
   loopCpuUs: ' µs',
+  deliveryCpuUs: ' µs',
   brokerCpuUs: ' µs',
   rssAnonBytes: ' MiB',
   addedBytes: ' MiB',
@@ -41,6 +42,14 @@ const SENDS: Labels = {
   'topics-100': '128 B, 100 topics',
 }
 const SYNCED_SENDS: Labels = { 'send-1k-256-sync': '1 KiB', 'send-1k-1-sync': '1 KiB, 1 in flight' }
+const FLEETS: Labels = {
+  'producers-256': '256 producers, one send in flight each',
+  'copied-sync-1k': 'synchronous replica, pipelined',
+  production: 'production',
+}
+const GROUPS: Labels = { 'groups-1': '1 group, 1,000/s', 'groups-20': '20 groups, 500/s' }
+const STORMS: Labels = { 'storm-1000': '1,000 producers' }
+const IDLE: Labels = { 'idle-metrics': 'no clients, metrics on' }
 const READS: Labels = {
   'pull-128': '128 B from memory',
   'pull-1k': '1 KiB from memory',
@@ -65,6 +74,8 @@ const DELIVERIES: Labels = {
 const FEATURES: Labels = {
   signed: 'authentication and ACL',
   tls: 'TLS',
+  limited: 'a rate limit that is not reached',
+  'slow-path': 'the slow path',
   'grpc-send': 'gRPC',
   'timed-send': 'scheduled message',
   transactions: 'transaction',
@@ -78,6 +89,7 @@ const CLIENTS: Labels = {
 const MAIN_LOADS: Labels = {
   'send-128-256-async': 'send 128 B, 256 in flight',
   'send-1k-256-async': 'send 1 KiB, 256 in flight',
+  'producers-256': 'send 1 KiB, 256 producers',
   'batch-128-async': 'send 128 B in batches of 32',
   'pull-128': 'pull 128 B, 32 per request',
   'grpc-send': 'gRPC send 128 B',
@@ -85,9 +97,18 @@ const MAIN_LOADS: Labels = {
 }
 /** The rows of the READMEs. */
 const HEADLINES = [
-  { id: 'send-128-256-async', en: 'send, pipelined: 256 in flight', zh: '流水线发送：256 条在途' },
-  { id: 'send-128-1-async', en: 'send, one at a time', zh: '逐条发送' },
-  { id: 'pull-128', en: 'pull, 32 per request', zh: '拉取：每次请求 32 条' },
+  {
+    id: 'send-128-256-async',
+    en: 'send 128 B, pipelined: 256 in flight',
+    zh: '流水线发送 128 B：256 条在途',
+  },
+  {
+    id: 'producers-256',
+    en: 'send 1 KiB, 256 producers: one at a time each',
+    zh: '256 个生产者各自逐条发送 1 KiB',
+  },
+  { id: 'send-128-1-async', en: 'send 128 B, one at a time', zh: '逐条发送 128 B' },
+  { id: 'pull-128', en: 'pull 128 B, 32 per request', zh: '拉取 128 B：每次请求 32 条' },
 ] as const
 const DRAIN: Labels = { 'client-consume-128-1': 'draining a backlog with the client of' }
 const LATENCY_TITLE = 'p50, p99, CPU per message'
@@ -96,6 +117,7 @@ const POLL_ID = 'long-poll-10k'
 const FOOTNOTE_MARKS = '¹²³⁴⁵⁶⁷⁸⁹'
 const RATE_AND_CPU = ['ratePerSecond', 'cpuUs'] as const
 const SIDES = ['Agena', 'RocketMQ'] as const
+const MINIMAL = ['Agena', 'minimal server'] as const
 /** Written by `npm run bench:versus`. */
 const PICTURE = 'bench/results/versus.svg'
 const PICTURE_TEXT = 'End-to-end latency against throughput, for Agena and RocketMQ'
@@ -103,7 +125,12 @@ const PICTURE_TEXT = 'End-to-end latency against throughput, for Agena and Rocke
 export function manualBlocks(results: Results): Blocks {
   const figures = new Figures(results)
   const singles = { 'send-128-256-async': '128 B', 'send-1k-256-async': '1 KiB' }
-  const batches = { 'batch-128-async': '128 B', 'batch-1k-async': '1 KiB' }
+  const batches = {
+    'batch-128-async': '32 of 128 B',
+    'batch-1k-async': '32 of 1 KiB',
+    'batch-100-realistic': '100 of 128 B',
+    'batch-100-minimal': '100 of 128 B, no keys or properties',
+  }
   const poll = { [POLL_ID]: '128 B, 10,000/s' }
   const picture =
     latencyCurves(results.outcomes) === undefined ? [] : [`![${PICTURE_TEXT}](../${PICTURE})`]
@@ -118,11 +145,16 @@ export function manualBlocks(results: Results): Blocks {
     method: methodText(results),
     sends: againstRocketMq(figures, 'async flush', SENDS),
     'synced sends': againstRocketMq(figures, 'sync flush', SYNCED_SENDS),
+    fleets: againstRocketMq(figures, '1 KiB', FLEETS),
+    'minimal sends': sideBySide(figures, 'sends', { 'producers-256': '256 producers' }, MINIMAL),
+    storms: sideBySide(figures, 'last first acknowledgement', STORMS, SIDES, ['lastFirstUs']),
+    groups: sideBySide(figures, 'CPU per delivery', GROUPS, ['Agena', 'Redis'], ['deliveryCpuUs']),
+    idle: sideBySide(figures, 'wake-ups per second', IDLE, ['Agena'], ['wakeUpsPerSecond']),
     redis: sideBySide(figures, 'single sends', singles, ['Agena', 'Agena, fixed mix', 'Redis']),
     kafka: sideBySide(figures, 'batches', batches, ['Agena', 'Agena, index off', 'Kafka']),
     features: features(figures),
     pulls: againstRocketMq(figures, 'pulls', READS),
-    minimal: sideBySide(figures, 'pulls', { 'pull-128': '128 B' }, ['Agena', 'minimal server']),
+    minimal: sideBySide(figures, 'pulls', { 'pull-128': '128 B' }, MINIMAL),
     'long poll': sideBySide(figures, LATENCY_TITLE, poll, ['Agena', 'Redis'], latency),
     deliveries: sideBySide(figures, LATENCY_TITLE, DELIVERIES, SIDES, latency),
     sustained: sustained(figures, long),
@@ -206,8 +238,8 @@ function linesOf(labels: Labels, cellsOf: (id: string) => readonly string[]): Li
 
 function headline(figures: Figures, language: 'en' | 'zh'): string {
   const [title, memory, start] = {
-    en: ['128 B: throughput, CPU per message', 'memory during pipelined sends', 'startup time'],
-    zh: ['128 B：吞吐量、每条消息的 CPU 时间', '流水线发送时的内存', '启动时间'],
+    en: ['throughput, CPU per message', 'memory during pipelined sends', 'startup time'],
+    zh: ['吞吐量、每条消息的 CPU 时间', '流水线发送时的内存', '启动时间'],
   }[language] as [string, string, string]
   return figures.table(
     [title, 'Agena', 'Apache RocketMQ'],
@@ -235,6 +267,8 @@ function footprint(figures: Figures): Line[] {
   const [highestId, highest] = figures.lowest((outcome) => -peakOf(outcome))
   return [
     memoryLine(figures, 'send-128-256-async', 'memory, sends of 128 B'),
+    memoryLine(figures, 'producers-1900', 'memory, 1,900 producers'),
+    memoryLine(figures, 'producers-5000', 'memory, 5,000 producers'),
     memoryLine(figures, highestId, `most memory in this comparison (${highest})`),
     memoryLine(figures, 'start-empty', 'memory after the start'),
     ['start-empty', 'start with an empty store', ...figures.ofBoth('start-empty', 'readyMs')],

@@ -2,32 +2,37 @@ import { join } from 'node:path'
 import { freeBrokerPort, freePort } from '../../../scripts/java/free-ports.ts'
 import { AgenaProgram } from '../../agena-program.ts'
 import { groupOf } from './paused-processes.ts'
-import { createProtection } from './protection.ts'
 import { brokerSettings, type Side, type SideOptions } from './side.ts'
 
 /** Starts a name server and a broker of Agena, each in a process of its own. */
 export async function startAgena(options: SideOptions, ownSettings: object = {}): Promise<Side> {
-  const { dataDirectory, scratch } = options
-  const protection = options.protection && createProtection(options.protection, scratch)
+  const { dataDirectory, scratch, protection } = options
   const nameServerProgram = await AgenaProgram.start(['namesrv', '-p', '0'], scratch)
   const nameServer = nameServerProgram.fact('namesrv')
   const grpcServerPort = options.hasGrpc === true ? await freePort() : undefined
+  const metricsPort = options.hasMetrics === true ? await freePort() : undefined
   const all = {
     ...brokerSettings(options),
     ...ownSettings,
     ...protection?.settings,
     ...(grpcServerPort !== undefined && { grpcServerPort }),
+    ...(metricsPort !== undefined && {
+      metricsExporterType: 'PROM',
+      metricsPromExporterPort: metricsPort,
+    }),
   }
-  const settings = Object.entries(all).flatMap(([key, value]) => ['--set', `${key}=${value}`])
   // Slaves need a fixed port beside the one for clients.
   const port = options.copies === undefined ? 0 : await freeBrokerPort()
   const place = ['-n', nameServer, '--data', dataDirectory, '--broker-port', String(port)]
   const startMs = performance.now()
-  const broker = await AgenaProgram.start(['broker', ...place, ...settings], scratch)
+  const broker = await AgenaProgram.start(['broker', ...place, ...setWords(all)], scratch)
   const readyMs = performance.now() - startMs
   const slave = ['broker', '--slave-of', broker.fact('broker'), '--data', join(scratch, 'slave')]
   const slaves = options.copies && [
-    await AgenaProgram.start([...slave, '--broker-port', '0'], scratch),
+    await AgenaProgram.start(
+      [...slave, '--broker-port', '0', ...setWords(protection?.settings)],
+      scratch,
+    ),
   ]
   return {
     name: 'Agena',
@@ -37,8 +42,12 @@ export async function startAgena(options: SideOptions, ownSettings: object = {})
     brokerPid: broker.pid,
     grpcEndpoint: grpcServerPort === undefined ? undefined : `127.0.0.1:${grpcServerPort}`,
     dataDirectory,
-    environment: protection?.admit(broker.fact('broker')),
+    metricsUrl: metricsPort === undefined ? undefined : `http://127.0.0.1:${metricsPort}/metrics`,
     readyMs,
     ...groupOf([...(slaves ?? []), broker, nameServerProgram]),
   }
+}
+
+function setWords(settings: object = {}): string[] {
+  return Object.entries(settings).flatMap(([key, value]) => ['--set', `${key}=${value}`])
 }

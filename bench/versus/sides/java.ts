@@ -73,13 +73,18 @@ export async function startJava(options: SideOptions, heap: string): Promise<Sid
   const writeConfig = (name: string, root: string, own: object): Promise<string> =>
     writeProperties(join(options.scratch, `${name}.conf`), {
       ...brokerSettings(options),
+      ...options.protection?.javaSettings,
       namesrvAddr: nameServer,
       storePathRootDir: root,
       storePathCommitLog: join(root, 'commitlog'),
       ...own,
     })
   const config = await writeConfig('broker', options.dataDirectory, { listenPort: brokerPort })
-  const place = { scratch: join(options.scratch, 'broker'), machineOptions: machineOptions(heap) }
+  const place = {
+    scratch: join(options.scratch, 'broker'),
+    machineOptions: machineOptions(heap),
+    properties: options.protection?.javaProperties ?? {},
+  }
   const startMs = performance.now()
   const broker = await (grpcPort === undefined
     ? startProgram({ ...place, mainClass: BROKER_CLASS, arguments: ['-c', config] })

@@ -11,7 +11,7 @@ import { type GrpcWork, type SendShape, USUAL_SEND } from '../row.ts'
 import type { StreamRequest } from '../streams/stream-peer.ts'
 import { startKafka } from './kafka.ts'
 import { useFreeMemory } from './page-supply.ts'
-import { isJava, type Server, type ServerName } from './server.ts'
+import { isJava, type Server } from './server.ts'
 import type { Side, SideName, SideShape } from './side.ts'
 import { startMinimal, startRedis } from './single-process.ts'
 import { startSide, warmUp, warmUpMsOf } from './start-side.ts'
@@ -19,7 +19,8 @@ import { startSide, warmUp, warmUpMsOf } from './start-side.ts'
 /** A server with its settings. Equal plans share one process. */
 export type ServerPlan =
   | ({ readonly name: SideName; readonly store: string | undefined } & SideShape)
-  | { readonly name: Exclude<ServerName, SideName> }
+  | { readonly name: 'Redis' | 'Kafka' }
+  | { readonly name: 'minimal server'; readonly isLogging: boolean }
 
 /** A server with a larger store is replaced between two rows. In Java, that costs a warm-up. */
 const STORED_BYTES_MAX = { java: 16 * GIB, other: 3 * GIB }
@@ -67,6 +68,8 @@ export class ServerSet {
     execFileSync('sync')
     server.resume()
     try {
+      // A master and its slave drop their connection after a long pause.
+      await (server as Side).whenCopied?.()
       return await run(server as Side)
     } finally {
       server.pause()
@@ -87,7 +90,8 @@ export class ServerSet {
 
   async #start(plan: ServerPlan, directory: string): Promise<Server> {
     const options = this.#options
-    if (plan.name === 'minimal server') return pausedAfter(await startMinimal(directory))
+    if (plan.name === 'minimal server')
+      return pausedAfter(await startMinimal(directory, plan.isLogging))
     if (!('flush' in plan)) {
       options.log(`${plan.name} starts and warms up`)
       const server = await (plan.name === 'Redis' ? startRedis : startKafka)(directory)

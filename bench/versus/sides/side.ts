@@ -1,4 +1,4 @@
-import type { ProtectionName } from './protection.ts'
+import type { Protection, ProtectionName } from './protection.ts'
 import type { Server } from './server.ts'
 
 /** Running name server and broker of Agena or RocketMQ. */
@@ -9,13 +9,18 @@ export interface Side extends Server {
   readonly nameServerPid: number
   /** `host:port`, with `hasGrpc`. */
   readonly grpcEndpoint: string | undefined
+  /** With `hasMetrics`. */
+  readonly metricsUrl?: string | undefined
+  /** Waits until its slave is in sync, if it has one. */
+  readonly whenCopied?: () => Promise<void>
   /** Time from the start of the broker's process until it is ready. */
   readonly readyMs: number
 }
 
 export type SideName = 'Agena' | 'RocketMQ'
 
-export interface SideOptions extends SideShape {
+export interface SideOptions extends Omit<SideShape, 'protection'> {
+  readonly protection?: Protection | undefined
   /** Folder of the broker's store. */
   readonly dataDirectory: string
   /** Folder for logs and settings. */
@@ -33,7 +38,9 @@ export interface SideShape {
   readonly hasGrpc?: boolean
   /** A slave copies the broker; with `sync`, sends wait for it. @default none */
   readonly copies?: 'async' | 'sync'
-  /** Only for Agena. @default none */
+  /** Only for Agena. @default false */
+  readonly hasMetrics?: boolean
+  /** @default none */
   readonly protection?: ProtectionName
 }
 

@@ -2,6 +2,7 @@
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdirSync } from 'node:fs'
+import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { freePort } from '../../../scripts/java/free-ports.ts'
 import { groupOf, guardedPids } from './paused-processes.ts'
@@ -32,9 +33,13 @@ export async function startRedis(scratch: string): Promise<Server> {
   return start('Redis', scratch, COMMAND, [...words, '--port'])
 }
 
-export function startMinimal(scratch: string): Promise<Server> {
+/** @param isLogging whether it writes sends to a file, instead of keeping them for pulls */
+export function startMinimal(scratch: string, isLogging: boolean): Promise<Server> {
   const script = fileURLToPath(new URL('./minimal-server.js', import.meta.url))
-  return start('minimal server', scratch, process.execPath, [script])
+  return start('minimal server', scratch, process.execPath, [
+    script,
+    isLogging ? join(scratch, 'log') : '',
+  ])
 }
 
 /** The port follows `words`. */

@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { HaStatus } from '../../../net/protocol/ha-status.ts'
 import { decodeBody } from '../../../net/protocol/json-shape.ts'
 import { RequestCode } from '../../../net/protocol/request-code.ts'
+import { signerOf } from '../../../net/protocol/request-signature.ts'
 import { RemotingClient } from '../../../net/remoting/remoting-client.ts'
 import { createRequest } from '../../../net/remoting/remoting-command.ts'
 import { waitUpTo } from '../../../scripts/replicas/elections.ts'
@@ -12,6 +13,7 @@ import type { VersusOptions } from '../options.ts'
 import type { Fill } from '../row.ts'
 import { startAgena } from './agena.ts'
 import { startJava } from './java.ts'
+import { createProtection, type Protection } from './protection.ts'
 import type { ServerName } from './server.ts'
 import type { Side, SideName, SideShape } from './side.ts'
 
@@ -35,15 +37,17 @@ export async function startSide(
 ): Promise<Side> {
   log(`${name} starts with ${JSON.stringify(shape)}`)
   const scratch = join(directory, name)
-  const options = { ...shape, dataDirectory: join(scratch, 'store'), scratch }
+  const protection = shape.protection && createProtection(shape.protection, scratch)
+  const options = { ...shape, protection, dataDirectory: join(scratch, 'store'), scratch }
   const side = await (name === 'RocketMQ' ? startJava(options, javaHeap) : startAgena(options))
-  if (shape.copies !== undefined) await whenCopied(side.broker)
-  return side
+  const copied = shape.copies && { whenCopied: () => whenCopied(side.broker, protection?.admin) }
+  await copied?.whenCopied()
+  return { ...side, ...copied, environment: protection?.admit(side.broker) }
 }
 
 /** Waits until a master sends its log to a slave that is near its end. */
-async function whenCopied(master: string): Promise<void> {
-  await using client = new RemotingClient()
+async function whenCopied(master: string, admin: Protection['admin']): Promise<void> {
+  await using client = new RemotingClient({ sign: admin && signerOf(admin) })
   await waitUpTo(COPIED_MS_MAX)('slave in sync', async () => {
     const question = createRequest(RequestCode.GET_BROKER_HA_STATUS)
     const { body } = await client.invoke(master, question, COPIED_MS_MAX)

@@ -1,4 +1,4 @@
-/** Follows streams of Redis by long polling, as `agena bench e2e` follows queues. */
+/** Follows a stream of Redis by long polling, as `agena bench e2e` follows queues. */
 import { I64_BYTES } from '../../../engine/base/units.ts'
 import { type LaneOwner, openLaneSocket } from '../../../net/cli/load/lane-socket.ts'
 import { commandOf } from './redis-protocol.ts'
@@ -19,33 +19,34 @@ export function stampAt(request: Buffer): number {
   return request.length - LINE_END_BYTES - I64_BYTES
 }
 
-/** Reads empty streams from their start, and calls `onEntry` with the stamp of each entry. */
-export async function followStreams(
+/** Reads an empty stream from its start, and calls `onEntry` with the stamp of each entry. */
+export async function followStream(
   address: string,
-  names: readonly string[],
+  name: string,
   onEntry: (stampMs: number, nowMs: number) => void,
   onFailure: LaneOwner['onFailure'],
 ): Promise<void> {
-  const lastIds = new Map(names.map((name) => [name, '0']))
-  const read = (): boolean => socket.write(commandOf([...READ, ...names, ...lastIds.values()]))
-  let rest = Buffer.alloc(0)
+  // Prebuilt like the pulls of `agena bench`: the time to build a command would count as latency.
+  const start = commandOf([...READ, name, ''])
+    .toString()
+    .replace(/0\s+$/, '')
+  const read = (id: string): boolean => socket.write(`${start}${id.length}\r\n${id}\r\n`, 'latin1')
+  let rest: Buffer | undefined
   const onBytes = (received: Buffer, length: number): void => {
     const nowMs = performance.now()
-    rest = Buffer.concat([rest, received.subarray(0, length)])
-    const streams = parseReply(rest, { at: 0 }) as Streams | undefined
-    if (streams === undefined) return
-    for (const [name, entries] of streams) {
-      lastIds.set(name.toString(), entries.at(-1)![0].toString())
-      for (const [, fields] of entries) {
-        const body = fields.at(-1)!
-        onEntry(body.readDoubleBE(body.length - I64_BYTES), nowMs)
-      }
+    const own = received.subarray(0, length)
+    const bytes = rest === undefined ? own : Buffer.concat([rest, own])
+    const entries = (parseReply(bytes, { at: 0 }) as Streams | undefined)?.[0]![1]
+    rest = entries === undefined ? Buffer.from(bytes) : undefined
+    if (entries === undefined) return
+    read(entries.at(-1)![0].toString('latin1'))
+    for (const [, fields] of entries) {
+      const body = fields.at(-1)!
+      onEntry(body.readDoubleBE(body.length - I64_BYTES), nowMs)
     }
-    rest = rest.subarray(rest.length)
-    read()
   }
   const socket = await openLaneSocket(address, { onBytes, onFailure })
-  read()
+  read('0')
 }
 
 /** Undefined while the reply is incomplete. @throws {Error} for an error of Redis */

@@ -23,7 +23,7 @@ import type { SendShape } from '../row.ts'
 import type { ServerName } from '../sides/server.ts'
 import { kafkaProtocol } from './kafka-protocol.ts'
 import { redisProtocol } from './redis-protocol.ts'
-import { followStreams, stampAt } from './redis-reader.ts'
+import { followStream, stampAt } from './redis-reader.ts'
 import { QUEUE_COUNT, type ResponseReader } from './stream-protocol.ts'
 
 export interface StreamRequest extends SendShape, LoadTimes {
@@ -51,7 +51,7 @@ class StreamLoad {
   readonly #lanes: Lane[] = []
   readonly #fail = (error: Error): void => this.#phase?.done.reject(error)
   #sentCount = 0
-  /** Requests that are not acknowledged or, at a fixed rate, that the reader does not have. */
+  /** Requests that are not acknowledged or, at a fixed rate, deliveries that are missing. */
   #openCount = 0
   #phase: Phase | undefined
 
@@ -69,8 +69,9 @@ class StreamLoad {
     this.#lanes.push(lane)
   }
 
-  follow(streams: readonly string[]): Promise<void> {
-    return followStreams(this.#request.address, streams, this.#record.bind(this), this.#fail)
+  /** Adds a reader. */
+  follow(stream: string): Promise<void> {
+    return followStream(this.#request.address, stream, this.#record.bind(this), this.#fail)
   }
 
   run(durationMs: number, latencies: LatencyLog): Promise<LoadFigures> {
@@ -112,7 +113,7 @@ class StreamLoad {
     const at = output.reserve(frame.length)
     output.buffer.set(frame, at)
     sinceMs.push(dueMs)
-    this.#openCount += 1
+    this.#openCount += this.#request.groups ?? 1
   }
 
   #record(sinceMs: number, nowMs: number): void {
@@ -129,19 +130,24 @@ class StreamLoad {
 }
 
 async function measure(request: StreamRequest): Promise<Sample> {
-  const { server, address, bodyBytes, batch, rate } = request
+  const { server, address, bodyBytes, batch, rate, groups = 1, mix = 'realistic' } = request
   const protocol = server === 'Kafka' ? kafkaProtocol : redisProtocol(batch)
-  const topics = topicsOf({ mix: 'realistic', topic: rate === undefined ? undefined : 'Followed' })
-  const requests = routeRequests(realisticMix(bodyBytes, batch), topics, QUEUE_COUNT)
+  const topics = topicsOf({ mix, topic: rate === undefined ? undefined : 'Followed' })
+  // A read of several streams costs Redis more, and its groups need no partitions.
+  const queueCount = rate === undefined ? QUEUE_COUNT : 1
+  const requests = routeRequests(
+    { ...realisticMix(bodyBytes, batch), name: mix },
+    topics,
+    queueCount,
+  )
   await protocol.prepare(address, requests)
   const frames = requests.map((one) => protocol.encode(one))
   const load = new StreamLoad(request, frames)
   const latencies = new LatencyLog()
   const cpu = new CpuAccount([request.pid])
   for (let lane = 0; lane < request.connections; lane++) await load.connect(protocol.createReader())
-  if (rate !== undefined) {
-    await load.follow([...new Set(requests.map(({ topic, queueId }) => `${topic}:${queueId}`))])
-  }
+  const readerCount = rate === undefined ? 0 : groups
+  for (let reader = 0; reader < readerCount; reader++) await load.follow(`${topics.name}:0`)
   if (request.warmupMs > 0) {
     await load.run(request.warmupMs, latencies)
     await sleep(TAIL_MS)
@@ -150,7 +156,7 @@ async function measure(request: StreamRequest): Promise<Sample> {
   const figures = await load.run(request.durationMs, latencies)
   cpu.stopGenerator()
   await sleep(TAIL_MS)
-  return sampleOf(figures, cpu)
+  return sampleOf({ ...figures, messageCount: figures.messageCount / groups }, cpu)
 }
 
 await answerAsPeer(measure)

@@ -39,6 +39,7 @@ Examples:
   agena bench send --pid 4711 --pid 4712           two shards, with the sum of their CPU time
   agena bench consume --pull 32                    the messages of "bench send", again and again
   agena bench e2e --rate 10000                     latency until a waiting consumer has the message
+  agena bench e2e --rate 0 --connections 200 --in-flight 1 --groups 3    many producers and groups
   agena bench timed --rate 20000                   how late messages with a delivery time come
   agena bench timed --rate 1000000 --duration 1s --warmup 0s --delay 60s    a million at once
   agena bench append --size 1KiB --flush sync      the log library, without a broker
@@ -82,6 +83,7 @@ function sendCommand(): Command {
         .argParser(durationArgument)
         .conflicts(['batch', 'transactional']),
     )
+    .option('--any-queue', 'let the broker choose the queue of each request')
     .option('--stamp', 'write the time when it was due into each body; acks are read late then')
     .action(async (options: SendBenchOptions) => {
       const { runSend } = await import('../bench/presets/sends.ts')
@@ -111,7 +113,13 @@ function endToEndCommand(): Command {
   return withGroupOptions(
     withSendOptions(benchmark('e2e', 'measure the latency from a send to a consumer', 16)),
   )
-    .option('--rate <n>', 'messages per second, on a schedule', integerArgument(1), 1000)
+    .option(
+      '--rate <n>',
+      'messages per second; 0 for as fast as possible',
+      integerArgument(0),
+      1000,
+    )
+    .option('--groups <n>', 'number of consumer groups, GROUP, GROUP-1 …', integerArgument(1, 1000))
     .action(async (options: Omit<EndToEndBenchOptions, 'batch'>) => {
       const { runEndToEnd } = await import('../bench/presets/sends.ts')
       await report(options, await runEndToEnd({ ...options, batch: 1 }))

@@ -59,6 +59,8 @@ export interface SendBenchOptions extends BenchOptions, MessageOptions {
   readonly stamp?: boolean
   /** Whether each message is sent in a transaction, and committed. */
   readonly transactional?: boolean
+  /** Whether the broker chooses the queue of each message. */
+  readonly anyQueue?: boolean
   /** Time until each message is to be delivered, in milliseconds. */
   readonly delay?: number
 }
@@ -76,8 +78,11 @@ export interface ConsumeBenchOptions extends BenchOptions {
 }
 
 export interface EndToEndBenchOptions extends SendBenchOptions {
+  /** Messages per second; 0 for as fast as acks come back. */
   readonly rate: number
   readonly group: string
+  /** Consumer groups, each of which gets every message. @default 1 */
+  readonly groups?: number
   readonly pull: number
 }
 

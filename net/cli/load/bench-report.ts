@@ -30,6 +30,8 @@ export interface BenchReport extends Omit<LoadFigures, 'bytes'> {
   readonly isTransactional?: true | undefined
   /** Whether messages were popped and acknowledged singly. The latency includes both. */
   readonly isPop?: true | undefined
+  /** Consumer groups that got every message. CPU times are per sent message all the same. */
+  readonly groupCount?: number
   /** 0 for the log library. */
   readonly connectionCount: number
   /** Maximum number of requests in flight on all connections. */
@@ -139,7 +141,7 @@ function formatStored(stored: NonNullable<BenchReport['stored']>): string {
 }
 
 function formatConditions(report: BenchReport): string {
-  const { messageBytes, batchCount, connectionCount, inFlightCount } = report
+  const { messageBytes, batchCount, connectionCount, inFlightCount, groupCount = 1 } = report
   const kind = report.isTransactional === true ? 'transactional messages' : 'messages'
   const size = messageBytes > 0 ? `${messageBytes} B ${kind}, ` : ''
   const rate = report.scheduledRatePerSecond
@@ -147,7 +149,9 @@ function formatConditions(report: BenchReport): string {
   const connections = connectionCount === 1 ? ' connection' : ' connections'
   const spread = connectionCount === 0 ? '' : ` on ${connectionCount}${connections}`
   const acks = report.isPop === true ? ' by POP with single acks' : ''
-  return `${size}batch ${batchCount}${acks}, ${inFlightCount} in flight${spread}${schedule}`
+  const groups = groupCount === 1 ? '' : `, ${groupCount} consumer groups`
+  const load = `${inFlightCount} in flight${spread}${schedule}${groups}`
+  return `${size}batch ${batchCount}${acks}, ${load}`
 }
 
 function formatDisk(report: BenchReport, { flushCount, writtenBytes }: DiskFigures): string {

@@ -34,6 +34,8 @@ export interface SendShape {
   readonly topicDigitCount: number
   /** Whether each message waits for the commit of its transaction. */
   readonly isTransactional?: boolean | undefined
+  /** Whether the broker chooses the queue. */
+  readonly isAnyQueue?: boolean | undefined
   /** Time until each message is to be delivered. */
   readonly delayMs?: number | undefined
   /** Gives the delivery time of each message instead, in ms since 1970. */
@@ -48,6 +50,7 @@ export interface SendShape {
 export const Stamp = { TOPIC: 0, BORN: 1, UNIQUE_KEY: 2, SERIAL: 3, DUE: 4, BODY: 5 } as const
 
 export const TIMESTAMP_DIGITS = 13
+const ANY_QUEUE = -1
 /** No name or value of a load has such runs of characters. */
 const BORN_MARK = '~'.repeat(TIMESTAMP_DIGITS)
 const UNIQUE_KEY_MARK = '!'.repeat(UNIQUE_KEY_CHANGING_BYTES)
@@ -70,7 +73,7 @@ export function createSendTemplate(request: RoutedRequest, shape: SendShape): Fr
     topic: topic.slice(0, topic.length - topicMark.length) + topicMark,
     defaultTopic: 'TBW102',
     defaultTopicQueueNums: 4,
-    queueId,
+    queueId: shape.isAnyQueue === true ? ANY_QUEUE : queueId,
     sysFlag: shape.isTransactional === true ? TRANSACTION_PREPARED_TYPE : 0,
     bornTimestamp: 0,
     flag: 0,

@@ -52,7 +52,15 @@ test('the usual run fills all tables, and has a row for each target', () => {
     return outcomeOf(id, Object.fromEntries(contenders.map((name) => [name, [sample]])))
   })
   expect(Object.values(blocksOf(usual)).join()).not.toContain('Not measured')
-  expect(formatTargets(usual).match(/met|MISSED/g)).toHaveLength(43)
+  expect(formatTargets(usual).match(/\b(met|MISSED)\b/g)).toHaveLength(50)
+})
+
+test('a table leaves out a row until it has figures', () => {
+  const fleet = outcomeOf('producers-256', { Agena: [{ ratePerSecond: 50_000, cpuUs: 20 }] })
+  expect(blocksOf([sends])['headline']).not.toContain('producers')
+  const blocks = blocksOf([sends, fleet])
+  expect(blocks['headline']).toMatch(/pipelined.*\n.*256 producers.*\| 50 k\/s, 20.0 µs/)
+  expect(blocks['fleets']).not.toContain('production')
 })
 
 test('a row of an earlier run is marked until it is measured again', () => {

@@ -56,10 +56,10 @@ test('the short comparison needs one pair of brokers', () => {
   expect(rows.map(({ id }) => id)).toEqual([
     'start-empty',
     'send-128-256-async',
+    'send-128-1-async',
+    'pull-128',
     'send-1k-256-async',
     'batch-128-async',
-    'pull-128',
-    'send-128-1-async',
     'e2e-10k',
   ])
   expect(new Set(rows.flatMap(({ contenders }) => contenders))).toEqual(

@@ -2,7 +2,7 @@
 
 import { assert, describe, expect, test } from 'vitest'
 import { parseVersusArguments } from '../../../bench/versus/command-line.ts'
-import type { Row } from '../../../bench/versus/row.ts'
+import { BROKERS, type Row } from '../../../bench/versus/row.ts'
 import { chooseRows, rows } from '../../../bench/versus/rows.ts'
 import { loadOf, planOf } from '../../../bench/versus/run-rows.ts'
 import { benchCommand } from '../../../net/cli/commands/bench.ts'
@@ -19,22 +19,31 @@ describe('the rows', () => {
   })
 
   test('compare Agena with another contender', () => {
-    for (const { contenders } of rows.filter(
-      ({ id }) => !['pop-1m', 'grpc-receive-node', 'sustained-1k-40k'].includes(id),
-    )) {
+    const alone = /^(pop-1m|grpc-receive-node|sustained-1k-40k|producers-\d{4}|idle-metrics)$/
+    for (const { contenders } of rows.filter(({ id }) => !alone.test(id))) {
       expect(contenders[0]).toBe('Agena')
       expect(contenders.length).toBeGreaterThan(1)
     }
   })
 
   test('have controls without the feature that they measure', () => {
-    const [signed, { work }] = chooseRows(['signed', 'transactions'], 'usual') as [Row, Row]
+    const [{ work }, signed] = chooseRows(['signed', 'transactions'], 'usual') as [Row, Row]
     expect(planOf(signed, 'Agena')).toEqual({ name: 'Agena', flush: 'async', protection: 'acl' })
     expect(planOf(signed, 'Agena, plain send')).toEqual({ name: 'Agena', flush: 'async' })
     expect(planOf(signed, 'Agena, index off')).toMatchObject({ isIndexed: false })
     assert(work.kind === 'send')
     expect(loadOf(work, 'RocketMQ')).toContain('--transactional')
     expect(loadOf(work, 'Agena, plain send')).not.toContain('--transactional')
+  })
+
+  test('give both brokers of the production row a replica, ACL, TLS and three groups', () => {
+    const [row] = chooseRows(['production'], 'usual') as [Row]
+    const plan = { flush: 'async', copies: 'sync', protection: 'acl and tls' }
+    for (const name of BROKERS) expect(planOf(row, name)).toEqual({ name, ...plan })
+    assert(row.work.kind === 'send')
+    expect(loadOf(row.work, 'RocketMQ').join(' ')).toBe(
+      'e2e --size=1024 --connections=200 --in-flight=1 --groups=3 --rate=0',
+    )
   })
 
   const loads = rows.flatMap(({ id, work, fill }) => {
@@ -70,7 +79,7 @@ describe('choosing rows', () => {
 describe('the command line', () => {
   test('takes rows and times', () => {
     const words = parseVersusArguments(['--quick', '--rows', 'tls,pull', '--name', 'x'])
-    expect(words.rows.map(({ id }) => id)).toEqual(['pull-128', 'tls', 'pull-1k', 'pull-128-1024'])
+    expect(words.rows.map(({ id }) => id)).toEqual(['pull-128', 'pull-1k', 'pull-128-1024', 'tls'])
     expect(words).toMatchObject({ name: 'x' })
   })
 

@@ -78,9 +78,9 @@ test.skipIf(redisVersion() === undefined)(
     expect(entries.match(/^body$/gm)).toHaveLength(50)
     for (const text of ['KEYS\n', 'TAGS\n已发货\n', 'traceparent\n00-'])
       expect(entries).toContain(text)
-    // The load ends only when the reader has every entry.
+    // The load ends only when each reader has every entry.
     const times = { warmupMs: 0, durationMs: 200 }
-    const followed = await measureStreams(redis, { ...shape, rate: 1000 }, times)
+    const followed = await measureStreams(redis, { ...shape, rate: 1000, groups: 2 }, times)
     expect(followed.p50Us).toBeGreaterThan(0)
   },
 )

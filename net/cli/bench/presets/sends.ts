@@ -18,8 +18,8 @@ import { SendLoad } from '../../load/send-load.ts'
 import { sumOf } from '../statistics.ts'
 import { type Brokers, openBrokers, Session } from './session.ts'
 
-/** Longest wait for the next message after the last ack. */
-const ARRIVAL_MS_MAX = 5000
+/** Longest wait for the next message after the last ack. RocketMQ may wake a pull 5 s late. */
+const ARRIVAL_MS_MAX = 7000
 
 /** `agena bench send`: rate, latency and CPU time of sends. */
 export async function runSend(options: SendBenchOptions): Promise<BenchReport> {
@@ -48,26 +48,31 @@ export async function runSend(options: SendBenchOptions): Promise<BenchReport> {
   })
 }
 
-/** `agena bench e2e`: latency from a send until a waiting consumer has the message, at a rate. */
+/** `agena bench e2e`: latency from a send until a waiting consumer has the message. */
 export async function runEndToEnd(options: EndToEndBenchOptions): Promise<BenchReport> {
   const session = new Session(options, options.pid)
   const arrivals = new LatencyLog(options.hlog !== undefined)
   await using brokers = await openBrokers(options)
   await using load = await openSends({ ...options, stamp: true }, brokers)
   using follower = new Follower(arrivals)
-  const { group: consumerGroup, pull: messageCountMax } = options
-  // One connection for each topic and broker.
+  const { group, groups: groupCount = 1, pull: messageCountMax } = options
+  const ratePerSecond = options.rate === 0 ? undefined : options.rate
   const ends = await askEach([...session.topics], (topic) => {
     return Promise.all(brokers.targets.map((target) => queueEnds(target, [topic])))
   })
-  await follower.follow(ends.flat().map((queues) => ({ queues, consumerGroup, messageCountMax })))
+  // One connection for each group, topic and broker.
+  const shapes = Array.from({ length: groupCount }, (_, index) => {
+    const consumerGroup = index === 0 ? group : `${group}-${index}`
+    return ends.flat().map((queues) => ({ queues, consumerGroup, messageCountMax }))
+  })
+  await follower.follow(shapes.flat())
   return await session.measure(async (goal) => {
     const disk = new DiskAccount(options.data)
     const countBefore = follower.tally.count
     follower.sinceMsMin = performance.now()
     arrivals.start(Date.now())
-    const sent = await session.run(load, { ...goal, ratePerSecond: options.rate }, arrivals)
-    const dueCount = countBefore + sent.messageCount
+    const sent = await session.run(load, { ...goal, ratePerSecond }, arrivals)
+    const dueCount = countBefore + groupCount * sent.messageCount
     const lostCount = await whileFalling(() => dueCount - follower.tally.count, ARRIVAL_MS_MAX)
     if (lostCount > 0 && goal.name === 'measure') {
       throw new LoadError('LOAD_STALLED', `${lostCount} acknowledged messages did not arrive`)
@@ -77,6 +82,8 @@ export async function runEndToEnd(options: EndToEndBenchOptions): Promise<BenchR
       benchmark: 'e2e',
       ...sendConditions(options, brokers, load),
       ...session.report(sent, arrivals),
+      scheduledRatePerSecond: ratePerSecond,
+      groupCount,
       endToEnd: arrivals.summary(),
       secondP99: arrivals.secondP99(),
       disk: disk.figures(),
@@ -94,7 +101,7 @@ export async function openSends(
   const mix = mixShapeOf(options)
   assertFits(mix, targets)
   if (isBodyStamped === true) assertStampable(mix)
-  const kind = { isTransactional, delayMs, nextDueMs, isBodyStamped }
+  const kind = { isTransactional, delayMs, nextDueMs, isBodyStamped, isAnyQueue: options.anyQueue }
   const load = new SendLoad(targets, { mix, topics: topicsOf(options), ...kind })
   await load.connect(options.connections, options.inFlight)
   return load

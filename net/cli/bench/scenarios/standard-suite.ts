@@ -1,4 +1,5 @@
 /** The scenarios of a run without a workload file. */
+import { openFilesMax } from '../../../../engine/base/open-files-limit.ts'
 import { type MixShape, topicSuffixesOf } from '../../load/mix/message-mix.ts'
 import { assertStampable, mixShapeOf } from '../../load/mix/mix-options.ts'
 import { formatValue } from '../page/chart.ts'
@@ -8,6 +9,7 @@ import { measureLibrary } from './library.ts'
 import {
   connect,
   drainBacklog,
+  IN_FLIGHT_BYTES_MAX,
   inRounds,
   sendAndConsume,
   sendBacklog,
@@ -21,11 +23,16 @@ const WARMUP_MS = 3000
 const QUEUE_COUNT = 8
 /** As `agena bench send`. */
 const SATURATED = { count: 16, inFlight: 16 }
+/** As many applications, each of which awaits its send. */
+const PRODUCER_COUNT = 256
+/** Of the connections that a broker takes with this process's limit of open files. */
+const CONNECTIONS_SHARE = 0.75
 const SERIAL = { count: 1, inFlight: 1 }
 /** An open loop must not wait for responses. */
 const PACED = { count: 4, inFlight: 512 }
 /** Parts of the duration of a round. */
 const SERIAL_SHARE = 0.25
+const PRODUCERS_SHARE = 0.5
 const STEP_SHARE = 0.5
 const DRAIN: ScenarioDescription = {
   id: 'drain',
@@ -78,7 +85,8 @@ async function measureBrokers(
   const stepMs = options.step ?? STEP_SHARE * durationMs
   // A round of a sweep sends about as much as a closed loop in the time of four steps.
   const sweepMs = parts.includes('sweep') ? 4 * stepMs : 0
-  const closedMs = sweepMs + (parts.includes('send') || parts.includes('shards') ? durationMs : 0)
+  const sendMs = parts.includes('send') ? (1 + PRODUCERS_SHARE) * durationMs : 0
+  const closedMs = sweepMs + sendMs + (parts.includes('shards') ? durationMs : 0)
   const pacedMs = parts.includes('latency') ? rounds * durationMs : 0
   const logBytes =
     estimateLogBytes(mix.bodyBytes, warmupMs + rounds * closedMs) +
@@ -93,6 +101,7 @@ async function measureBrokers(
     if (warmupMs > 0) await sendAndConsume(testbed, 'warm-up', warmupMs, pace)
     if (parts.includes('send')) {
       await saturatedSends(testbed, times, settings.length === 0)
+      if (settings.length === 0) await producerSends(testbed, times)
       await serialSends(testbed, times)
     }
     if (parts.includes('shards')) await saturatedSends(testbed, times, false, options.shards?.[0])
@@ -121,6 +130,25 @@ async function saturatedSends(
     const round = await drainBacklog(testbed, DRAIN.title)
     if (reportsDrain) testbed.findings.add(DRAIN, round)
   })
+}
+
+/** Each read of the broker has only one request, so its fixed cost is not shared. */
+async function producerSends(testbed: Testbed, times: Times): Promise<void> {
+  const { id, title, isSynced } = aboutSends(testbed)
+  const fitting = Math.ceil(IN_FLIGHT_BYTES_MAX / testbed.traffic.plan.mix.bodyBytes)
+  const accepted = Math.ceil(CONNECTIONS_SHARE * openFilesMax('connections'))
+  const count = Math.min(PRODUCER_COUNT, fitting, accepted)
+  const about: ScenarioDescription = {
+    id: `${id}-producers`,
+    title: `${title}, many producers`,
+    kind: 'saturated',
+    isSynced,
+    conditions: await connect(testbed, { count, inFlight: 1 }),
+  }
+  const durationMs = PRODUCERS_SHARE * times.durationMs
+  await inRounds(testbed, about, times, (round) => sendBacklog(testbed, round, durationMs))
+  await testbed.traffic.setConsumers('running')
+  await testbed.traffic.verify()
 }
 
 async function serialSends(testbed: Testbed, times: Times): Promise<void> {

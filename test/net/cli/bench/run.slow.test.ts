@@ -62,7 +62,7 @@ describe('a run with a temporary broker', { timeout: TIMEOUT_MS }, () => {
       scenarios.map(({ id, rounds }) => [id, rounds[0]!.messageCount]),
     )
     expect(Object.keys(counts).join()).toBe(
-      'send,drain,send-serial,end-to-end,send-sync,send-sync-serial,library',
+      'send,drain,send-producers,send-serial,end-to-end,send-sync,send-sync-serial,library',
     )
     expect(Math.min(...Object.values(counts))).toBeGreaterThan(0)
     expect(verifiedCount).toBeGreaterThan(counts['send']! + counts['send-sync']!)
@@ -81,7 +81,7 @@ describe('a run with a temporary broker', { timeout: TIMEOUT_MS }, () => {
       await using browser = await startBrowser()
       for (const [name, chartCount] of [
         ['run.html', 6],
-        ['both.html', 7],
+        ['both.html', 8],
       ] as const) {
         const page = await browser.newPage({ offline: true })
         const errors: string[] = []
@@ -158,7 +158,10 @@ test('a list of shards repeats the sends', { timeout: TIMEOUT_MS }, async () => 
   const words = [...SHORT, '--only=send', '--shards=1,2', '--json']
   const ended = await runAgena(words, { cwd: folder.path })
   const { scenarios } = JSON.parse(ended.stdout) as RunResults
-  expect(scenarios.map(({ id }) => id)).toEqual(['send', 'drain', 'send-serial', 'send-2-shards'])
+  expect(scenarios.map(({ id }) => id).join()).toBe(
+    'send,drain,send-producers,send-serial,send-2-shards',
+  )
+  expect(scenarios[2]?.conditions).toMatch(/^(\d{2,}) connections, at most \1 in flight$/)
   expect(scenarios.at(-1)?.rounds[0]?.loopCpuUs).toBeGreaterThan(0)
 })
 

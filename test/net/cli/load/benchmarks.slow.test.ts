@@ -125,6 +125,9 @@ test('by default, consume and e2e read the topics that send writes', async () =>
     code: 'LOAD_TOPIC_EMPTY',
   })
   expect((await runEndToEnd({ ...reading, rate: 2000 })).endToEnd?.count).toBe(200)
+  const fanned = await runEndToEnd({ ...reading, rate: 0, groups: 3, anyQueue: true })
+  expect(fanned).toMatchObject({ messageCount: 200, groupCount: 3, endToEnd: { count: 600 } })
+  expect(fanned.scheduledRatePerSecond).toBeUndefined()
 })
 
 test('pops acknowledge every stored message, and leave no group', async () => {

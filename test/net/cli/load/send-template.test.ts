@@ -56,6 +56,11 @@ function javaHeader(properties: string, { code = 310, sysFlag = 0 } = {}): strin
 
 const THREE = `${EXT}city=杭州市;${KEYS}traceparent=00-ab-01;${UNIQ_KEY}WAIT=true;TAGS=已支付;`
 
+test('a send can leave the queue to the broker', () => {
+  const [header] = built([message(3)], { isAnyQueue: true })
+  expect(header).toBe(javaHeader(THREE).replace('"e":"2"', '"e":"-1"'))
+})
+
 test('a single send', () => {
   expect(built([message(3)])).toEqual([javaHeader(THREE), Buffer.from('{"a":1}')])
 })
