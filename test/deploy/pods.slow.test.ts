@@ -93,7 +93,9 @@ describe.skipIf(MISSING !== '')(`the chart in network namespaces${MISSING}`, () 
 
     const route = await release.admin('topicRoute -t Orders')
     const [, master = '', node = ''] = /"?0"?:\s*"(agena-broker(-\d))/.exec(route)!
-    expect(await network.scrape(release.pods(master)[0]!)).toContain('topic="Orders"')
+    // A scrape has the last snapshot, which can be older than the send.
+    const scrape = () => network.scrape(release.pods(master)[0]!)
+    await expect.poll(scrape, PATIENT).toContain('topic="Orders"')
     await network.lose(release.pods(node))
     await release.send('second', 'agena-grpc:8081')
     await network.start(release.pods(node))

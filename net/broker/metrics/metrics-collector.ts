@@ -13,6 +13,8 @@ import { trafficRows } from './traffic-rows.ts'
 const SLICE_MS = 0.3
 /** Snapshots take at most this share of the event loop's time. With many series, they are rarer. */
 const SHARE_MAX = 0.005
+/** The cheapest of so many snapshots counts: the others may include a pause of the process. */
+const COST_SAMPLE_COUNT = 3
 /** Prometheus usually scrapes every 15 seconds. */
 const GAP_MS_MAX = 10_000
 
@@ -41,6 +43,7 @@ export class MetricsCollector {
   /** Time that the last snapshot took, and when the next one may begin. */
   #costMs = 0
   #nextMs = 0
+  #recentCostsMs: readonly number[] = []
   #next: NodeJS.Immediate | undefined
 
   constructor(parts: MetricsCollectorParts) {
@@ -56,7 +59,9 @@ export class MetricsCollector {
     this.#broker.sample()
     this.#consumers.ask(nowMs)
     if (this.#steps !== undefined || nowMs < this.#nextMs) return
-    this.#nextMs = nowMs + Math.min(this.#costMs / SHARE_MAX, GAP_MS_MAX)
+    this.#recentCostsMs = [...this.#recentCostsMs, this.#costMs].slice(-COST_SAMPLE_COUNT)
+    const gapMs = Math.min(...this.#recentCostsMs) / SHARE_MAX
+    this.#nextMs = nowMs + Math.min(gapMs, GAP_MS_MAX)
     this.#costMs = 0
     this.#steps = this.#write()
     this.#continue()
