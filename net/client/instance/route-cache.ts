@@ -131,6 +131,10 @@ export class RouteCache {
     if (fresh !== undefined && !fresh.isTemplate) return fresh
     const data = await this.#options.fetch(template.topic)
     if (data === undefined) return fresh
+    // A broker that registered after the first request may have the topic, with other queues than
+    // the template's. Sharding keys would then move with the next refresh.
+    const registered = await this.#options.fetch(topic)
+    if (registered !== undefined) return this.#store(topic, registered, undefined)
     return this.#store(topic, routeFromTemplate(data, template.queueCountMax), template)
   }
 
@@ -192,9 +196,8 @@ export class RouteCache {
 
   async #refresh(topic: string): Promise<TopicRoute | undefined> {
     const data = await this.#options.fetch(topic)
-    if (data !== undefined) this.#gone.delete(topic)
-    else if (this.#entries.has(topic)) this.#gone.add(topic)
     if (data !== undefined) return this.#store(topic, data, undefined)
+    if (this.#entries.has(topic)) this.#gone.add(topic)
     // The brokers that would create the topic may have new masters.
     const template = this.#entries.get(topic)?.template
     const inherited = template && (await this.#options.fetch(template.topic))
@@ -203,6 +206,7 @@ export class RouteCache {
   }
 
   #store(topic: string, data: TopicRouteData, template: TopicTemplate | undefined): TopicRoute {
+    if (template === undefined) this.#gone.delete(topic)
     const text = textOf(data, template !== undefined)
     const known = this.#entries.get(topic)
     const isChanged = known?.text !== text

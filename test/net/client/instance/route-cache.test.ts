@@ -123,9 +123,17 @@ test('a new topic gets topicQueueCount queues, at most those of the template', a
   const route = await cache.writeRoute('New', TEMPLATE)
   expect(places(route?.writeQueues)).toEqual(['a:0', 'a:1', 'a:2', 'a:3', 'b:0', 'b:1'])
   expect(route).toMatchObject({ isTemplate: true, readQueues: [] })
-  expect(asked).toEqual(['New', 'TBW102'])
+  expect(asked).toEqual(['New', 'TBW102', 'New'])
   await cache.writeRoute('New', TEMPLATE)
-  expect(asked).toHaveLength(2)
+  expect(asked).toHaveLength(3)
+})
+
+test('a topic keeps its own queues when its broker registers between two requests', async () => {
+  const finding = cache.writeRoute('Old', TEMPLATE)
+  expect(asked).toEqual(['Old'])
+  known.set('TBW102', routeOf([{ name: 'a', queues: 8 }]))
+  known.set('Old', routeOf([{ name: 'a', queues: 2 }]))
+  expect(places((await finding)?.writeQueues)).toEqual(['a:0', 'a:1'])
 })
 
 test('the real route of a new topic replaces that of the template', async () => {
