@@ -129,10 +129,19 @@ export class CommitLog {
   }
 
   /**
-   * Store time of the next message, in ms since 1970. Messages that are written together share it.
+   * Store time of the next message, in ms since 1970. The clock is read once per write, not for
+   * each message.
    */
   get nextTimestampMs(): number {
     return this.#stagedBytes === 0 ? this.clock() : this.#storeTimestampMs
+  }
+
+  /**
+   * @internal Reads the clock again within a write. A server calls it for each request, which may
+   * have been sent after the write began: a delay from the older time would end early.
+   */
+  renewTimestamp(): void {
+    if (this.#stagedBytes > 0) this.#storeTimestampMs = this.clock()
   }
 
   /** Longest body of a message, in bytes. */

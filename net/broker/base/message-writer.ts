@@ -49,6 +49,7 @@ export class MessageWriter implements StoreListener {
   async put(source: RecordSource, place: () => QueueTail): Promise<WrittenMessage> {
     const { log } = this.#store
     source.storeHost = this.#storeHost
+    log.renewTimestamp()
     for (;;) {
       const outcome = appendAgain(this.#store, source, place())
       if (outcome === AppendOutcome.APPENDED) break

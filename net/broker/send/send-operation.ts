@@ -103,6 +103,7 @@ export class SendOperation {
     const { bornHost, waitingBytes } = connectionState(peer)
     if (backlog.isFull(waitingBytes)) return 'flush'
     this.#check(send, target)
+    store.log.renewTimestamp()
     if (send.priority !== undefined) send.queueId = target.queueIdOfPriority(send.priority)
     const { source } = send
     setQueue(source, target.nameBytes, send.queueId)

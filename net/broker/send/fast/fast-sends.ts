@@ -138,7 +138,9 @@ export class FastSends {
     this.#state.setInt32(Fast.CALL_STOP, Fast.STOP_END, true)
     this.#connection = undefined
     const framesEnd = fastFramesEnd(buffer, start, end, this.#memory)
-    if (framesEnd === start || !log.findRoom(this.#room)) return start
+    if (framesEnd === start) return start
+    log.renewTimestamp()
+    if (!log.findRoom(this.#room)) return start
     const at = scanner.locate(buffer, start, framesEnd)
     if (at < 0) return start
     this.#connection = connection

@@ -10,7 +10,7 @@ import {
 } from '../../../../net/protocol/waiting-message.ts'
 import { type Capability, operation } from '../capability.ts'
 import { attempt } from '../model/findings.ts'
-import { type ModelMessage, SHARED_STORE_TIME_MS, type TopicModel } from '../model/topic-model.ts'
+import type { ModelMessage, TopicModel } from '../model/topic-model.ts'
 import type { Member } from '../servers/member.ts'
 import { ADMIN, LEVEL_DELAYS_MS } from '../servers/settings.ts'
 import { type Acknowledged, LOAD_TOPIC, TOPICS, VIA, type World } from '../world.ts'
@@ -141,7 +141,7 @@ class ScheduledMessages implements Capability {
     const options = {
       kind: 'delayed',
       queueId: 0,
-      dueMs: Date.now() + delayMs - SHARED_STORE_TIME_MS,
+      dueMs: Date.now() + delayMs,
       isAtLeastOnce: true,
     }
     const send = () => this.#world.send(topic, options, { delayLevel })

@@ -1,11 +1,6 @@
 import type { StoredMessage } from '../../../../engine/format/stored-message.ts'
 import type { ReceivedMessage } from '../../../../net/client/index.ts'
-import {
-  type Ledger,
-  type ModelMessage,
-  SHARED_STORE_TIME_MS,
-  USER_PROPERTIES,
-} from './topic-model.ts'
+import { type Ledger, type ModelMessage, USER_PROPERTIES } from './topic-model.ts'
 
 /** That of Agena's consumers. */
 const SEND_BACK_TIMEOUT_MS = 5_000
@@ -106,7 +101,7 @@ export class RetryModel {
     )
     if (before === undefined) return
     const earlyMs = before.atMs + (this.#rules.delaysMs[reconsumeTimes - 1] ?? 0) - storeTimestampMs
-    if (earlyMs > SHARED_STORE_TIME_MS) this.#add('early-retry', `came back ${earlyMs} ms early`)
+    if (earlyMs > 0) this.#add('early-retry', `came back ${earlyMs} ms early`)
   }
 
   #add(rule: string, detail: string): void {

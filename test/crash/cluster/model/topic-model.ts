@@ -4,11 +4,6 @@ import type { Findings } from './findings.ts'
 import type { Timeline } from './timeline.ts'
 
 const PADDING = '订单 Grüße 1871234567890123457 '
-/**
- * Messages that are written together have the store time of the first one, from which a delay level
- * counts. So a broker that is preempted in between begins a delay before its message was sent.
- */
-export const SHARED_STORE_TIME_MS = 500
 /** Those of each message that a producer sends by itself. */
 export const USER_PROPERTIES = { colour: 'röd' }
 
