@@ -30,24 +30,26 @@ export interface ConfigurableServer {
   configure(options: BrokerOptions): Promise<void>
 }
 
+/** The present settings of each broker, as its file would have them. */
+export type RunningSettings = () => Promise<readonly BrokerConfig[]>
+
 export interface BrokerReloadParts {
   /** The settings with which the broker started. */
   readonly started: BrokerConfig
   /** Reads all settings as a start does, and logs warnings. */
   readonly read: () => Promise<BrokerConfig>
+  readonly running: RunningSettings
   readonly server: ConfigurableServer
 }
 
 /** The `apply` of {@link reloadFile} for brokers. */
 export function brokerReload(parts: BrokerReloadParts): () => Promise<ReloadOutcome> {
-  const { started, read, server } = parts
-  let applied = started
+  const { started, read, running, server } = parts
   return async () => {
     const { settingsDifference } = await import('../broker/options/settings-table.ts')
     const next = await read()
-    const difference = settingsDifference({ started, applied, next })
+    const difference = settingsDifference({ started, running: await running(), next })
     await server.configure(difference.options)
-    applied = next
     return difference
   }
 }

@@ -103,6 +103,11 @@ export class NameServer extends Lifecycle {
     return this.#listening.address
   }
 
+  /** @internal The present settings. */
+  get config(): NameServerConfig {
+    return this.#context.settings.current
+  }
+
   /** @internal See `KvConfigs.copyTo`. */
   copyKvConfigs(paths: readonly string[]): Promise<void> {
     return this.#context.kvConfigs.copyTo(paths)

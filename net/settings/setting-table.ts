@@ -25,12 +25,12 @@ export interface SettingErrors {
   unknownKey(key: string): string
 }
 
-/** Three readings of a server's settings, for example of its file. */
+/** A new reading of a server's settings, for example of its file, and what it is compared with. */
 export interface Readings<Config> {
   /** The settings with which the server started. */
   readonly started: Config
-  /** The last reading that was applied. */
-  readonly applied: Config
+  /** The present settings of each server that it is for. Requests may have changed them. */
+  readonly running: readonly Config[]
   readonly next: Config
 }
 
@@ -146,13 +146,14 @@ export class SettingTable {
   }
 
   /** Divides what a new reading changes into live changes and those that need a restart. */
-  difference({ started, applied, next }: Readings<Values>): Difference<Values> {
+  difference({ started, running, next }: Readings<Values>): Difference<Values> {
     const changed: Setting[] = []
     const needRestart: string[] = []
     for (const setting of this.byKey.values()) {
       const isLive = isLiveChange(setting, started, next)
-      const before = isLive ? applied : started
-      if (isDeepStrictEqual(before[setting.option], next[setting.option])) continue
+      const { option } = setting
+      const before = isLive ? running : [started]
+      if (before.every((values) => isDeepStrictEqual(values[option], next[option]))) continue
       if (isLive) changed.push(setting)
       else needRestart.push(setting.key)
     }

@@ -44,7 +44,7 @@ export function settingsOf(config: BrokerConfig): Map<string, string> {
 export function settingsDifference(readings: Readings<BrokerConfig>): Difference<BrokerOptions> {
   const difference = SETTINGS.difference({
     started: valuesOf(readings.started),
-    applied: valuesOf(readings.applied),
+    running: readings.running.map(valuesOf),
     next: valuesOf(readings.next),
   })
   return { ...difference, options: optionsOf(difference.options) }

@@ -199,7 +199,7 @@ export class RoleMachine<T extends Instance> {
     const before = this.#config
     const difference = settingsDifference({
       started: before,
-      applied: before,
+      running: [before],
       next: instance.config,
     })
     this.#config = withOptions(before, difference.options)

@@ -16,7 +16,7 @@ import {
 import { givenNameServers, NAME_SERVERS_VARIABLE } from '../name-servers.ts'
 import { createScanProgress } from '../scan-progress.ts'
 import type { CheckedServer, ServerProcess } from '../server-process.ts'
-import { brokerReload, type ConfigurableServer } from '../settings-reload.ts'
+import { brokerReload, type ConfigurableServer, type RunningSettings } from '../settings-reload.ts'
 
 const EXAMPLES = `
 Examples:
@@ -51,6 +51,7 @@ export function brokerCommand(): Command {
 
 interface StartedBrokers {
   readonly server: Lifecycle & ConfigurableServer & CheckedServer
+  readonly running: RunningSettings
   readonly facts: Readonly<Record<string, string>>
 }
 
@@ -60,7 +61,7 @@ async function start(
 ): Promise<ServerProcess> {
   const { shards } = options
   const { config, configFile } = await readSettings(options)
-  const started =
+  const { running, ...started } =
     shards === undefined
       ? await startOne(config, { configFile, onClosed })
       : await startShards({ config, configFile }, shards)
@@ -70,7 +71,7 @@ async function start(
     ...started,
     store: config.store,
     healthChecks: () => started.server.healthChecks(),
-    reload: brokerReload({ started: config, read, server: started.server }),
+    reload: brokerReload({ started: config, read, running, server: started.server }),
     hints: [
       '',
       reachHint(config.listenHost),
@@ -114,6 +115,7 @@ async function startOne(
   })
   return {
     server,
+    running: async () => [server.config],
     facts: { broker: server.listenAddress, data: server.config.storeDirectory },
   }
 }
@@ -124,5 +126,6 @@ async function startShards(
 ): Promise<StartedBrokers> {
   const { ShardGroup, shardFacts } = await import('../shards/shard-group.ts')
   const server = await ShardGroup.start({ config, configFile, shardCount, logger: stderrLogger })
-  return { server, facts: shardFacts(server, config.storeDirectory) }
+  const running: RunningSettings = async () => server.runningSettings
+  return { server, running, facts: shardFacts(server, config.storeDirectory) }
 }

@@ -89,7 +89,6 @@ async function startNameServer(given: NameServerArguments): Promise<ServerProces
   const options = await readOptions(given)
   const started = parseNameServerOptions(options)
   const server = await NameServer.start(options)
-  let applied = started
   return {
     server,
     facts: { namesrv: server.address },
@@ -102,9 +101,8 @@ async function startNameServer(given: NameServerArguments): Promise<ServerProces
     reload: async () => {
       const { SETTINGS } = await import('../../namesrv/name-server-settings.ts')
       const next = parseNameServerOptions(await readOptions(given))
-      const difference = SETTINGS.difference({ started, applied, next })
+      const difference = SETTINGS.difference({ started, running: [server.config], next })
       await server.configure(difference.options)
-      applied = next
       return difference
     },
   }

@@ -23,7 +23,7 @@ import type { ServeWeb } from '../console-door.ts'
 import { hostNameOption, listenerOption } from '../repeated-options.ts'
 import { createScanProgress } from '../scan-progress.ts'
 import type { CheckedServer, ServerProcess } from '../server-process.ts'
-import { brokerReload, type ConfigurableServer } from '../settings-reload.ts'
+import { brokerReload, type ConfigurableServer, type RunningSettings } from '../settings-reload.ts'
 
 const REPLICA_COUNT_MAX = 8
 /** With fewer brokers, no majority would be left after a loss. */
@@ -137,7 +137,7 @@ async function start(options: StandaloneArguments): Promise<ServerWithWeb> {
   const { config, warnings } = settings
   const isOne = shards === undefined && replicas === undefined && cluster === undefined
   if (!isOne) for (const warning of warnings) stderrLogger.warn(warning)
-  const { server, nameServerAddress, facts, serveWeb } = isOne
+  const { server, running, nameServerAddress, facts, serveWeb } = isOne
     ? await startOne(options, settings)
     : shards === undefined
       ? await startReplicas(options, config)
@@ -147,6 +147,11 @@ async function start(options: StandaloneArguments): Promise<ServerWithWeb> {
     for (const warning of again.warnings) stderrLogger.warn(warning)
     return again.config
   }
+  // The file does not list the command's own name server.
+  const asInFile = (present: BrokerConfig): BrokerConfig => {
+    const [first, ...others] = present.namesrvAddresses
+    return first === nameServerAddress ? { ...present, namesrvAddresses: others } : present
+  }
   return {
     server,
     serveWeb,
@@ -155,7 +160,12 @@ async function start(options: StandaloneArguments): Promise<ServerWithWeb> {
     store: config.store,
     healthChecks: () => server.healthChecks(),
     hints: hintsOf(nameServerAddress),
-    reload: brokerReload({ started: config, read, server }),
+    reload: brokerReload({
+      started: config,
+      read,
+      running: async () => (await running()).map(asInFile),
+      server,
+    }),
   }
 }
 
@@ -183,6 +193,7 @@ function sourcesOf(
 interface StartedStandalone {
   readonly serveWeb?: ServeWeb
   readonly server: Lifecycle & ConfigurableServer & CheckedServer
+  readonly running: RunningSettings
   readonly nameServerAddress: string
   readonly facts: Readonly<Record<string, string>>
 }
@@ -212,6 +223,7 @@ async function startOne(
   const { nameServerAddress, brokerAddress, dataDirectory } = server
   return {
     server,
+    running: async () => [server.broker.config],
     serveWeb: (web) => server.broker.serveWeb(web),
     nameServerAddress,
     facts: { broker: brokerAddress, data: dataDirectory },
@@ -236,7 +248,8 @@ async function startShards(
   })
   const facts = shardFacts(server.shards, config.storeDirectory)
   const serveWeb: ServeWeb = (web) => server.shards.serveWeb(web)
-  return { server, serveWeb, nameServerAddress: server.nameServer.address, facts }
+  const running: RunningSettings = async () => server.shards.runningSettings
+  return { server, running, serveWeb, nameServerAddress: server.nameServer.address, facts }
 }
 
 /** Starts only the name server in this process, too. */
@@ -260,7 +273,8 @@ async function startReplicas(
     logger: stderrLogger,
   })
   const facts = (isElected ? clusterFacts : replicaFacts)(server, config.storeDirectory)
-  return { server, nameServerAddress: server.nameServer.address, facts }
+  const running: RunningSettings = () => server.runningSettings()
+  return { server, running, nameServerAddress: server.nameServer.address, facts }
 }
 
 function hintsOf(nameServerAddress: string): string[] {

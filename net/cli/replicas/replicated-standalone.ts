@@ -12,7 +12,7 @@ import {
 } from '../../standalone/own-name-server.ts'
 import { RESTART_TIMES } from '../shards/restart-policy.ts'
 import { Shard } from '../shards/shard.ts'
-import { shardOptions } from '../shards/shard-plan.ts'
+import { commonOptions, shardOptions } from '../shards/shard-plan.ts'
 import { LocalEtcd } from './local-etcd.ts'
 import { planCluster, planReplicas, type StartPlan } from './replica-plan.ts'
 
@@ -114,6 +114,12 @@ export class ReplicatedStandalone extends Lifecycle {
   /** The port of the broker that is registered as `address`; undefined without one. */
   portOf(address: string): number | undefined {
     return this.#brokers.find((broker) => broker.address?.address === address)?.address?.port
+  }
+
+  /** The settings of all brokers, with the advertised ports of the first. */
+  async runningSettings(): Promise<readonly BrokerConfig[]> {
+    const all = await Promise.all(this.#brokers.map((broker) => broker.configs()))
+    return all.flatMap((configs, index) => configs.map((config) => commonOptions(config, index)))
   }
 
   /** Changes settings of all brokers, see `ShardGroup.configure`. */

@@ -7,9 +7,14 @@ import type { Logger } from '../../../engine/base/logger.ts'
 import type { BrokerConfigFile } from '../../broker/options/broker-config.ts'
 import type { BrokerConfig, BrokerOptions } from '../../broker/options/broker-options.ts'
 import { BrokerSettings } from '../../broker/options/broker-settings.ts'
-import { optionsOf, SETTINGS, settingsOf } from '../../broker/options/settings-table.ts'
+import {
+  optionsOf,
+  SETTINGS,
+  settingsOf,
+  withOptions,
+} from '../../broker/options/settings-table.ts'
 import type { Ledger } from './ledger.ts'
-import { SHARD_OWN_KEYS, shardOptions } from './shard-plan.ts'
+import { commonOptions, SHARD_OWN_KEYS, shardOptions } from './shard-plan.ts'
 
 const TABLE = 'settings'
 
@@ -52,6 +57,13 @@ export class CommonSettings {
     settings.onStoreChange((store) => {
       this.#changed = { ...this.#changed, store: { ...this.#changed.store, ...store } }
     })
+  }
+
+  /** The present settings, and their variants where a request has changed a single shard. */
+  get variants(): readonly BrokerConfig[] {
+    const { live } = this.#settings
+    const own = [...this.#own].map(([index, options]) => commonOptions(options, index))
+    return [live, ...own.map((options) => withOptions(live, options))]
   }
 
   /** All settings of a shard that have changed since the command has started. */

@@ -42,6 +42,7 @@ export class ShardGroup extends Lifecycle {
   /** Those of each shard at its start. */
   readonly configs: readonly BrokerConfig[]
   readonly #shards: readonly Shard[]
+  readonly #settings: CommonSettings
   readonly #coordinator: Coordinator
   readonly #metrics: ShardMetrics
   readonly #lock: StoreLock
@@ -78,6 +79,7 @@ export class ShardGroup extends Lifecycle {
     this.config = options.config
     this.configs = configs
     this.#lock = lock
+    this.#settings = settings
     this.#coordinator = new Coordinator({ file, settings, shardCount: configs.length, logger })
     this.#metrics = new ShardMetrics(configs, logger)
     const shardPlaces = configs.map(({ brokerName, listenPort }) => ({ brokerName, listenPort }))
@@ -115,6 +117,11 @@ export class ShardGroup extends Lifecycle {
   /** The port of the broker that is registered as `address`; undefined without one. */
   portOf(address: string): number | undefined {
     return this.#shards.find((shard) => shard.address?.address === address)?.address?.port
+  }
+
+  /** See {@link CommonSettings.variants}. */
+  get runningSettings(): readonly BrokerConfig[] {
+    return this.#settings.variants
   }
 
   /** Changes settings that may change while brokers run, also of brokers that start later. */

@@ -24,6 +24,7 @@ await run(await Promise.race([settings.promise, stopped.promise.then(() => undef
 
 function listenToCommand(): void {
   calls.offer({
+    config: async () => (await started.promise).config,
     configure: async (options) => (await started.promise).configure(options),
     serveMetrics: async () => {
       return (await started.promise).serveWeb({ host: '127.0.0.1', port: 0, routeSets: [] })

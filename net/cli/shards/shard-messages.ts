@@ -24,6 +24,8 @@ export interface ShardAddress {
 
 /** What the command may call, besides the methods of a `Follower`. They wait for the start. */
 export interface BrokerCalls {
+  /** The present settings of a replica. */
+  config(): Promise<BrokerConfig>
   /** Changes the settings of a replica. */
   configure(options: BrokerOptions): Promise<void>
   /** Serves the metrics on a free port of the loopback interface. @returns that port */

@@ -63,6 +63,11 @@ export function shardOptions<T extends BrokerOptions>(options: T, index: number)
   return { ...options, ...Object.fromEntries(shifted) }
 }
 
+/** The inverse of {@link shardOptions}. */
+export function commonOptions<T extends BrokerOptions>(options: T, index: number): T {
+  return shardOptions(options, -index)
+}
+
 /** Gives each shard its own folders for the log. */
 export function shardStore<T extends LogFolderOptions>(store: T, index: number): T {
   const { logDirectories, readOnlyLogDirectories } = store

@@ -1,12 +1,16 @@
 import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
-import type { BrokerOptions } from '../../broker/options/broker-options.ts'
+import { within } from '../../../engine/base/within.ts'
+import type { BrokerConfig, BrokerOptions } from '../../broker/options/broker-options.ts'
 import { withOptions } from '../../broker/options/settings-table.ts'
 import type { HealthCheck } from '../../protocol/health.ts'
 import { ShardError } from './errors.ts'
 import { RestartPolicy, type RestartTimes } from './restart-policy.ts'
 import type { ShardAddress, ShardSettings } from './shard-messages.ts'
 import { ShardProcess } from './shard-process.ts'
+
+/** A frozen broker must not hold up the reload of the others for longer. */
+const SETTINGS_WAIT_MS = 4_000
 
 /** Callbacks and options of a shard, apart from the settings of its broker. */
 export interface ShardExtras {
@@ -54,6 +58,19 @@ export class Shard {
   async started(): Promise<void> {
     this.#address = await this.#process.ready
     void this.#supervise()
+  }
+
+  /** The settings of its next start, and those that it runs with if it responds. */
+  async configs(): Promise<readonly BrokerConfig[]> {
+    const { calls, title } = this.#process
+    try {
+      const present = await within(SETTINGS_WAIT_MS, calls.remote.config())
+      if (present === undefined) throw new ShardError('SHARD_FAILED', 'it does not respond')
+      return [this.#settings.config, present]
+    } catch (error) {
+      this.#extras.logger.warn(`cannot read the settings of ${title}: ${describeError(error)}`)
+      return [this.#settings.config]
+    }
   }
 
   /** Changes settings that may change while the broker runs, also for later starts. */

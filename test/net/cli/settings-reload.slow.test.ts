@@ -69,6 +69,45 @@ test('shards take over a changed file', async () => {
   await expect.poll(settings).toContain('\nfileReservedTime=24\n')
 })
 
+test.each([
+  ['broker --broker-port 0', 'broker'],
+  [`standalone ${FREE_PORTS.join(' ')}`, 'broker'],
+  [`standalone ${FREE_PORTS.join(' ')} --shards 2`, 'brokers'],
+  [`standalone ${FREE_PORTS.join(' ')} --replicas 1`, 'slaves'],
+])('a restored file undoes what requests have changed: %s', async (command, fact) => {
+  using folder = temporaryFolder('reload')
+  const path = join(folder.path, 'broker.conf')
+  const declared = `${SMALL}advertisedAddresses=10.0.0.0/8=127.0.0.1:7000\n`
+  writeFileSync(path, declared)
+  await using server = new AgenaProcess([...command.split(' '), '-c', path], { cwd: folder.path })
+  const broker = (await server.ready())[fact]!.split(',').at(-1)!
+  const settings = () => ask(broker, RequestCode.GET_BROKER_CONFIG, '')
+  const before = await settings()
+  const changes = 'deleteWhen=05\nadvertisedAddresses=10.0.0.0/8=127.0.0.1:8000\n'
+  expect(await ask(broker, RequestCode.UPDATE_BROKER_CONFIG, changes)).toBe('')
+  expect(await settings()).toContain('\ndeleteWhen=05\n')
+
+  writeFileSync(path, declared)
+  server.child.kill('SIGHUP')
+  await server.printed(/reloaded \S+: advertisedAddresses=\S+:7000 deleteWhen=04\n/)
+  await expect.poll(settings).toBe(before)
+  server.child.kill('SIGHUP')
+  await server.printed(/reloaded \S+: no setting has changed/)
+})
+
+test('a restored file undoes a request to a name server', async () => {
+  using folder = temporaryFolder('reload')
+  const path = join(folder.path, 'namesrv.conf')
+  writeFileSync(path, 'listenPort=0\n')
+  await using server = new AgenaProcess(['namesrv', '-c', path])
+  const { namesrv = '' } = await server.ready()
+  expect(await ask(namesrv, RequestCode.UPDATE_NAMESRV_CONFIG, 'enableTopicList=false')).toBe('')
+  writeFileSync(path, 'listenPort=0\n')
+  server.child.kill('SIGHUP')
+  await server.printed(/reloaded \S+: enableTopicList=true\n/)
+  expect(await ask(namesrv, RequestCode.GET_NAMESRV_CONFIG, '')).toContain('enableTopicList=true')
+})
+
 test('a name server reads its file again; its log is JSON, with a level that changes', async () => {
   using folder = temporaryFolder('reload')
   const path = join(folder.path, 'namesrv.conf')

@@ -75,10 +75,10 @@ test.each([
   expect(change).toThrow(message)
 })
 
-test('compares live settings with the last reading, and others with the start', () => {
-  const applied = { ...DEFAULTS, idleMs: 9_000, compress: true }
+test('compares live settings with every running server, and others with the start', () => {
+  const running = [DEFAULTS, { ...DEFAULTS, idleMs: 9_000, compress: true }]
   const next = { ...DEFAULTS, compress: true, guard: 'off', zones: ['a'] }
-  expect(tableOf().difference({ started: DEFAULTS, applied, next })).toEqual({
+  expect(tableOf().difference({ started: DEFAULTS, running, next })).toEqual({
     options: { idleMs: 5_000 },
     changed: ['idleSeconds=5'],
     needRestart: ['guard', 'compress'],

@@ -61,10 +61,10 @@ test('only a start turns access control on or off', () => {
   const [off, report, enforce] = (['off', 'report', 'enforce'] as const).map((accessControl) => {
     return parseBrokerConfig({ defaults: { accessControl } }).config
   }) as [BrokerConfig, BrokerConfig, BrokerConfig]
-  const changed = settingsDifference({ started: report, applied: report, next: enforce })
+  const changed = settingsDifference({ started: report, running: [report], next: enforce })
   expect(changed).toMatchObject({ changed: ['accessControl=enforce'], needRestart: [] })
   // The first reading was not applied.
-  const refused = settingsDifference({ started: off, applied: enforce, next: report })
+  const refused = settingsDifference({ started: off, running: [enforce], next: report })
   expect(refused.changed).toEqual([])
   expect(refused.needRestart).toContain('accessControl')
 })
