@@ -49,14 +49,30 @@ export const ALERTS: readonly Alert[] = [
   },
   {
     name: 'BrokerNotReady',
-    // The checks of replication and of the tier have their own alerts.
+    // The checks of replication, tier, reads and certificates have their own alerts.
     expression:
-      'agena_health_problem{check!~"master|replicas|tier", code!="REGISTRATION_INCOMPLETE"} ' +
-      'and on (job, instance, node_id) agena_ready == 0',
+      'agena_health_problem{check!~"master|replicas|tier|reads|certificate", ' +
+      'code!="REGISTRATION_INCOMPLETE"} and on (job, instance, node_id) agena_ready == 0',
     duration: '1m',
     severity: 'critical',
     summary: `${BROKER} at {{ $labels.instance }} is not ready: {{ $labels.code }}`,
     action: 'agena health gives the reason.',
+  },
+  {
+    name: 'BrokerServesNoReads',
+    expression: 'max without (check, code) (agena_health_problem{check="reads"})',
+    duration: '5m',
+    severity: 'critical',
+    summary: `${BROKER} has no read permission, so its consumers get nothing`,
+    action: 'Set brokerPermission to 6.',
+  },
+  {
+    name: 'CertificateExpires',
+    expression: 'max without (check, code) (agena_health_problem{check="certificate"})',
+    duration: '5m',
+    severity: 'warning',
+    summary: `a TLS certificate of ${BROKER} expires soon, or has expired`,
+    action: 'agena health names the file. Replace it; no restart is needed.',
   },
   {
     name: 'NoMaster',

@@ -6,6 +6,7 @@ import {
 } from '../protocol/expected-brokers.ts'
 import { decodeHeader } from '../protocol/header-table.ts'
 import {
+  certificateChecks,
   degraded,
   Health,
   type HealthCheck,
@@ -16,12 +17,12 @@ import {
 import { encodeBody } from '../protocol/json-shape.ts'
 import { ResponseCode } from '../protocol/response-code.ts'
 import { createResponse } from '../remoting/remoting-command.ts'
-import type { NameServerHandler } from './name-server-context.ts'
+import type { NameServerContext, NameServerHandler } from './name-server-context.ts'
 
 /** GET_HEALTH. */
 export const getHealth: NameServerHandler = async (context, request) => {
-  const { isReady, checkEtcd, seen, settings, table } = context
-  const checks = [routesCheck(isReady())]
+  const { checkEtcd, seen, settings, table } = context
+  const checks = localChecks(context)
   if (checkEtcd !== undefined) checks.push(await controllerCheck(checkEtcd))
   const { expectedBrokers, hasOwnBrokers } = settings.current
   const listed = expectedBrokers.flatMap((entry) => parseExpectedGroup(entry) ?? [])
@@ -44,7 +45,12 @@ export const forgetMissingBrokers: NameServerHandler = ({ seen, table }, request
   return createResponse(request, ResponseCode.SUCCESS)
 }
 
-export function routesCheck(isReady: boolean): HealthCheck {
+/** The checks that need no request to etcd. */
+export function localChecks({ isReady, tls }: NameServerContext): HealthCheck[] {
+  return [routesCheck(isReady()), ...certificateChecks(tls.expiry())]
+}
+
+function routesCheck(isReady: boolean): HealthCheck {
   if (isReady) return passing('routes', 'serves routes')
   const text = 'waits for brokers before it serves routes (waitSecondsForService)'
   return unready('routes', 'ROUTES_NOT_READY', text)

@@ -1,6 +1,7 @@
 import type { Controller } from '../controller/controller.ts'
 import type { Connection } from '../remoting/connection.ts'
 import type { RemotingCommand } from '../remoting/remoting-command.ts'
+import type { OpenTls } from '../remoting/tls/server-tls.ts'
 import type { KvConfigs } from './kv-configs.ts'
 import type { NameServerSettings } from './name-server-settings.ts'
 import type { AddressFor } from './route-answer.ts'
@@ -10,6 +11,7 @@ import type { SeenBrokers } from './seen-brokers.ts'
 /** The state of one name server, for the handlers of its requests. */
 export interface NameServerContext {
   readonly settings: NameServerSettings
+  readonly tls: Pick<OpenTls, 'expiry'>
   readonly table: RouteTable
   readonly seen: SeenBrokers
   /** Names of the listeners, by their ports. */

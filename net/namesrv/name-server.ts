@@ -15,7 +15,7 @@ import type { RequestRoutes } from '../remoting/request-routes.ts'
 import { loadTls } from '../remoting/tls/load-tls.ts'
 import type { OpenTls, ServerTls } from '../remoting/tls/server-tls.ts'
 import { NameServerError } from './errors.ts'
-import { routesCheck } from './health-request.ts'
+import { localChecks } from './health-request.ts'
 import { KvConfigs } from './kv-configs.ts'
 import type { NameServerContext } from './name-server-context.ts'
 import type { NameServerConfig, NameServerOptions } from './name-server-options.ts'
@@ -76,6 +76,7 @@ export class NameServer extends Lifecycle {
     this.#client = new RemotingClient({ logger: config.logger, tls: tls.client })
     this.#context = {
       settings: new NameServerSettings(config),
+      tls,
       table: new RouteTable(() => performance.now()),
       seen: new SeenBrokers(),
       listenerNames: this.#listenerNames,
@@ -123,7 +124,7 @@ export class NameServer extends Lifecycle {
 
   /** Whether it serves routes, and why not. */
   healthChecks(): readonly HealthCheck[] {
-    return [this.status === 'open' ? routesCheck(this.#isReady()) : STOPPING]
+    return this.status === 'open' ? localChecks(this.#context) : [STOPPING]
   }
 
   protected override async drain(): Promise<void> {

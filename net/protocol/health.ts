@@ -2,6 +2,7 @@
  * The health of a server, as a list of checks. GET_HEALTH, the HTTP probes, the metrics and the
  * console all show this list. Servers answer GET_HEALTH to everybody, also without a signature.
  */
+import type { Expiry } from '../remoting/tls/certificate-expiry.ts'
 import { boolean, int32, list, object, type ShapeOf, text, withDefault } from './json-shape.ts'
 
 /** One thing that a server should be able to do. */
@@ -82,6 +83,16 @@ export function dead(name: string, code: string, predicate: string): HealthCheck
 
 export const STARTING = unready('server', 'SERVER_STARTING', 'is starting, or recovering its store')
 export const STOPPING = unready('server', 'SERVER_STOPPING', 'is stopping')
+
+/**
+ * Only a failing one. The server stays ready: open connections and clients that do not verify it
+ * still work, and its replicas usually have the same certificate.
+ */
+export function certificateChecks(expiry: Expiry | undefined): HealthCheck[] {
+  if (expiry === undefined) return []
+  const code = expiry.isExpired ? 'CERTIFICATE_EXPIRED' : 'CERTIFICATE_EXPIRING'
+  return [degraded('certificate', code, `needs new TLS files: ${expiry.text}`)]
+}
 
 export function failuresOf(checks: readonly HealthCheck[]): HealthCheck[] {
   return checks.filter(({ isHealthy }) => !isHealthy)

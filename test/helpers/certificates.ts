@@ -40,7 +40,7 @@ export class Issuer {
   /** Makes or replaces `NAME.pem` and `NAME.key`, by default for the common name `name`. */
   async issue(
     name: string,
-    { alternative = `DNS:${name}`, subject = `/CN=${name}` } = {},
+    { alternative = `DNS:${name}`, subject = `/CN=${name}`, days = 2 } = {},
   ): Promise<{ certPath: string; keyPath: string }> {
     const [certPath, keyPath, requestPath, extensionPath] = ['pem', 'key', 'csr', 'ext'].map(
       (ending) => join(this.folder, `${name}.${ending}`),
@@ -50,7 +50,7 @@ export class Issuer {
     await writeFile(extensionPath, `subjectAltName=${alternative}\n`)
     const issuer = ['-CA', this.caPath, '-CAkey', join(this.folder, 'ca.key'), '-CAcreateserial']
     const files = ['-in', requestPath, '-out', certPath, '-extfile', extensionPath]
-    await run('openssl', ['x509', '-req', ...issuer, ...files, '-days', '2'])
+    await run('openssl', ['x509', '-req', ...issuer, ...files, '-days', String(days)])
     return { certPath, keyPath }
   }
 

@@ -32,7 +32,7 @@ const STANDING = 'standing'
 const GONE = 'gone'
 const WAIT = { timeout: 120_000, interval: 500 }
 const TEST_MS_MAX = 240_000
-/** These need shards, a replica group, or a disk that fails or changes records. */
+/** These need shards, a replica group, TLS, no readers, or a disk that fails or changes records. */
 const NOT_STAGED = new Set([
   'ShardDown',
   'NoMaster',
@@ -42,6 +42,8 @@ const NOT_STAGED = new Set([
   'FrequentElections',
   'DeliveriesStalled',
   'CorruptMessagesSkipped',
+  'BrokerServesNoReads',
+  'CertificateExpires',
   'TierFails',
   'TierFallsBehind',
 ])

@@ -5,6 +5,7 @@ import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { BUILD, HEALTH, HEALTH_PROBLEMS } from '../../metrics/series.ts'
 import type { SnapshotWriter } from '../../metrics/snapshot-writer.ts'
 import {
+  certificateChecks,
   dead,
   degraded,
   failuresOf,
@@ -19,18 +20,21 @@ import { encodeBody } from '../../protocol/json-shape.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { createResponse, type RemotingCommand } from '../../remoting/remoting-command.ts'
+import type { OpenTls } from '../../remoting/tls/server-tls.ts'
 import type { Capability } from '../base/capability.ts'
 import { byteCountText } from '../base/java-text.ts'
 import type { Route } from '../base/routes.ts'
 import type { RuntimeRows } from '../base/runtime-rows.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
+import { isReadablePermission } from '../topics/permission.ts'
 import { diskUsage } from './disk-usage.ts'
 
 /** One of the brokers that a command with `--shards` runs. */
 export type ShardPlace = Pick<BrokerConfig, 'brokerName' | 'listenPort'>
 
 export interface HealthParts {
-  readonly config: Pick<BrokerConfig, 'brokerName' | 'totalReplicas'>
+  readonly config: Pick<BrokerConfig, 'brokerName' | 'brokerPermission' | 'totalReplicas'>
+  readonly tls: Pick<OpenTls, 'expiry'>
   readonly store: ThreadedStore
   readonly isLeading: () => boolean
   /** The checks of registration and capabilities. */
@@ -53,8 +57,8 @@ export class BrokerHealth implements Capability {
 
   /** The present verdict. It makes no system call. */
   get checks(): readonly [store: HealthCheck, ...others: HealthCheck[]] {
-    const { store, isLeading, otherChecks } = this.#parts
-    const others = otherChecks()
+    const { config, store, tls, isLeading, otherChecks } = this.#parts
+    const others = [...otherChecks(), ...readChecks(config), ...certificateChecks(tls.expiry())]
     const isAccepting = isLeading() && others.every(({ isReady }) => isReady)
     const works = passing('store', isAccepting ? 'accepts messages' : 'can write its log')
     return [storeFailure(store) ?? pauseFailure(store) ?? works, ...others]
@@ -120,6 +124,13 @@ function pauseFailure(store: ThreadedStore): HealthCheck | undefined {
   const pause = store.progress.pause
   if (pause === undefined) return undefined
   return degraded('store', 'QUEUES_PAUSED', `cannot deliver new messages: ${describeError(pause)}`)
+}
+
+/** Only a failing one. As with paused queues, the broker stays ready. */
+function readChecks({ brokerPermission }: HealthParts['config']): HealthCheck[] {
+  if (isReadablePermission(brokerPermission)) return []
+  const text = `has no read permission (brokerPermission=${brokerPermission})`
+  return [degraded('reads', 'NO_READ_PERMISSION', text)]
 }
 
 /** The fullest disk. How full is too full, the store decides. */

@@ -6,6 +6,7 @@ export const NO_TLS: OpenTls = Object.freeze({
   server: undefined,
   client: undefined,
   replication: undefined,
+  expiry: () => undefined,
   close: async () => undefined,
 })
 

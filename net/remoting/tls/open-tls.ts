@@ -7,6 +7,7 @@ import {
   type SecureContextOptions,
 } from 'node:tls'
 import type { Logger } from '../../../engine/base/logger.ts'
+import { firstExpiry } from './certificate-expiry.ts'
 import { PemFiles } from './pem-files.ts'
 import type { OpenTls } from './server-tls.ts'
 import { TLS_VERSIONS, type TlsOptions } from './tls-options.ts'
@@ -28,6 +29,7 @@ export function openTls(options: TlsOptions, logger: Logger): OpenTls {
     server,
     client: clientEnable ? client : undefined,
     replication: replicationEnable && server && client ? { server, client } : undefined,
+    expiry: () => firstExpiry([files, ownFiles].flatMap((pem) => pem?.validities ?? [])),
     close: async () => {
       files?.close()
       ownFiles?.close()

@@ -1,9 +1,9 @@
-import { X509Certificate } from 'node:crypto'
 import { readFileSync, statSync } from 'node:fs'
 import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls'
 import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { RemotingError } from '../errors.ts'
+import { byEnd, firstExpiry, type Validity, validityOf } from './certificate-expiry.ts'
 import { readCertificates, withCheckedKey } from './key-material.ts'
 
 /** Files of one side of TLS, and what does not change with them. */
@@ -18,6 +18,7 @@ export interface PemPaths {
 interface LoadedFiles {
   readonly options: SecureContextOptions
   readonly context: SecureContext
+  readonly validities: readonly Validity[]
 }
 
 /** Somebody who replaces files needs less than this from the first to the last, in ms. */
@@ -36,6 +37,7 @@ export class PemFiles {
   #usedState: string
   #seenState: string
   #loaded: LoadedFiles
+  #loggedExpiry: string | undefined
 
   /** @throws {RemotingError} `REMOTING_TLS_INVALID` */
   constructor(paths: PemPaths, logger: Logger) {
@@ -44,6 +46,7 @@ export class PemFiles {
     this.#seenState = this.#state()
     this.#usedState = this.#seenState
     this.#loaded = this.#load()
+    this.#warnOfExpiry()
     this.#timer = setInterval(() => this.#look(), LOOK_MS).unref()
   }
 
@@ -54,6 +57,11 @@ export class PemFiles {
   /** Made of {@link options}. */
   get context(): SecureContext {
     return this.#loaded.context
+  }
+
+  /** Of the certificates in use: the own chain, and the trusted issuer that is valid longest. */
+  get validities(): readonly Validity[] {
+    return this.#loaded.validities
   }
 
   /** Calls `listener` when there are new {@link options}. */
@@ -67,6 +75,7 @@ export class PemFiles {
 
   /** Takes new files once they have stayed the same for a while. */
   #look(): void {
+    this.#warnOfExpiry()
     const state = this.#state()
     const isSettled = state === this.#seenState
     this.#seenState = state
@@ -87,7 +96,7 @@ export class PemFiles {
     const { cert, key, ca, settings } = this.#paths
     try {
       const issuers = ca === undefined ? undefined : readFileSync(ca)
-      if (issuers !== undefined) readCertificates(issuers, 'the CA file')
+      const trusted = validitiesIn(issuers, ca, 'the CA file')
       const options = withCheckedKey({
         ...settings,
         ...(cert === undefined ? {} : { cert: readFileSync(cert) }),
@@ -95,18 +104,21 @@ export class PemFiles {
         ...(issuers === undefined ? {} : { ca: [...[settings.ca ?? []].flat(), issuers] }),
       })
       const context = createSecureContext(options)
-      if (cert !== undefined) this.#warnOfExpiry(options.cert as Buffer)
-      return { options, context }
+      const chain = validitiesIn(options.cert as Buffer | undefined, cert, 'the certificate file')
+      // Bundles of issuers keep retired ones.
+      return { options, context, validities: [...chain, ...trusted.sort(byEnd).slice(-1)] }
     } catch (error) {
       const message = `cannot use ${this.#named()} for TLS: ${describeError(error)}`
       throw new RemotingError('REMOTING_TLS_INVALID', message, { cause: error })
     }
   }
 
-  #warnOfExpiry(cert: Buffer): void {
-    const { validTo } = new X509Certificate(cert)
-    if (Date.parse(validTo) > Date.now()) return
-    this.#logger.warn(`${this.#named()} expired at ${validTo}: peers will reject it`)
+  #warnOfExpiry(): void {
+    const text = firstExpiry(this.validities)?.text
+    if (text !== undefined && text !== this.#loggedExpiry) {
+      this.#logger.warn(`${text}: replace the file, since peers reject expired certificates`)
+    }
+    this.#loggedExpiry = text
   }
 
   #named(): string {
@@ -118,6 +130,11 @@ export class PemFiles {
     const { cert, key, ca } = this.#paths
     return [cert, key, ca].map((path) => (path === undefined ? '' : stateOf(path))).join(' / ')
   }
+}
+
+function validitiesIn(pem: Buffer | undefined, path: string | undefined, name: string): Validity[] {
+  if (pem === undefined || path === undefined) return []
+  return readCertificates(pem, name).map((certificate) => validityOf(certificate, path))
 }
 
 /** A text that changes when the file is replaced, or its permissions change. */

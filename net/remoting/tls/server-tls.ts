@@ -1,4 +1,5 @@
 import type { ConnectionOptions } from 'node:tls'
+import type { Expiry } from './certificate-expiry.ts'
 import type { PemFiles } from './pem-files.ts'
 
 /** How a server encrypts connections. */
@@ -23,6 +24,8 @@ export interface OpenTls {
   readonly client: (() => ConnectionOptions) | undefined
   /** For the connections between master and slaves; undefined for plain ones. */
   readonly replication: SecureReplication | undefined
+  /** The first of all its certificates that has expired, or soon will. */
+  expiry(): Expiry | undefined
   /** Stops looking for new files. */
   close(): Promise<void>
 }

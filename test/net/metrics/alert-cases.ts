@@ -91,6 +91,7 @@ export const ALERT_CASES: readonly AlertCase[] = [
     series: {
       ...problem('store', 'STORE_SPACE_SHORT', '_ 1x20'),
       ...problem('registration', 'REGISTRATION_INCOMPLETE', '1x21'),
+      ...problem('certificate', 'CERTIFICATE_EXPIRING', '1x21'),
       ...problem('replicas', 'REPLICAS_TOO_FEW', '_ 1x20'),
       [READY]: '1 0x20',
     },
@@ -102,6 +103,30 @@ export const ALERT_CASES: readonly AlertCase[] = [
     name: 'BrokerNotReady',
     series: { ...problem('store', 'STORE_SPACE_SHORT', '_ 1 stale'), [READY]: '1 0 1x20' },
     at: 5,
+  },
+  {
+    name: 'BrokerServesNoReads',
+    series: problem('reads', 'NO_READ_PERMISSION', '_ 1x20'),
+    at: 10,
+    summary: 'b has no read permission, so its consumers get nothing',
+    labels: ON_FIRST,
+  },
+  {
+    name: 'BrokerServesNoReads',
+    series: problem('reads', 'NO_READ_PERMISSION', '_ 1 stale'),
+    at: 10,
+  },
+  {
+    name: 'CertificateExpires',
+    series: problem('certificate', 'CERTIFICATE_EXPIRING', '_ 1x20'),
+    at: 10,
+    summary: 'a TLS certificate of b expires soon, or has expired',
+    labels: ON_FIRST,
+  },
+  {
+    name: 'CertificateExpires',
+    series: problem('certificate', 'CERTIFICATE_EXPIRING', '_ 1 stale'),
+    at: 10,
   },
   {
     name: 'NoMaster',

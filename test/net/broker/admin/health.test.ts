@@ -27,6 +27,8 @@ test('a broker with access control tells it without a signature', async () => {
     ['disk', true],
     ['registration', true],
   ])
+  await running.server.configure({ brokerPermission: 2 })
+  expect(problemCodes((await health()).checks)).toEqual(['NO_READ_PERMISSION'])
   await running.server.configure({ brokerPermission: 4 })
   const readOnly = (await health()).checks
   expect(problemCodes(readOnly)).toEqual(['NO_WRITE_PERMISSION'])

@@ -1,0 +1,41 @@
+/** When the certificates of a server stop being valid, and from when on it warns of that. */
+import type { X509Certificate } from 'node:crypto'
+
+const DAY_MS = 86_400_000
+const WARNING_MS_MAX = 21 * DAY_MS
+/** Automatic renewal usually begins with a third of the lifetime left, and must come first. */
+const WARNING_SHARE_MAX = 1 / 4
+
+/** Times are in ms since 1970. */
+export interface Validity {
+  /** The file with the certificate. */
+  readonly path: string
+  readonly warningMs: number
+  readonly endMs: number
+}
+
+export interface Expiry {
+  readonly isExpired: boolean
+  /** Names the file and the time. */
+  readonly text: string
+}
+
+export function validityOf({ validFrom, validTo }: X509Certificate, path: string): Validity {
+  const endMs = Date.parse(validTo)
+  const aheadMs = Math.min(WARNING_MS_MAX, (endMs - Date.parse(validFrom)) * WARNING_SHARE_MAX)
+  return { path, warningMs: endMs - aheadMs, endMs }
+}
+
+export function byEnd(left: Validity, right: Validity): number {
+  return left.endMs - right.endMs
+}
+
+/** The earliest end among those that have passed or are near. */
+export function firstExpiry(validities: readonly Validity[]): Expiry | undefined {
+  const nowMs = Date.now()
+  const [first] = validities.filter(({ warningMs }) => nowMs >= warningMs).sort(byEnd)
+  if (first === undefined) return undefined
+  const isExpired = nowMs >= first.endMs
+  const end = `${isExpired ? 'expired' : 'expires'} at ${new Date(first.endMs).toISOString()}`
+  return { isExpired, text: `a certificate in ${first.path} ${end}` }
+}
