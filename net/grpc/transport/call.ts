@@ -373,6 +373,8 @@ export class Call implements StreamListener {
     if (!partial.isFull) return at
     this.#partial = undefined
     partial.release()
+    // Rust's client sends the empty frame that ends its stream only while that has window.
+    if (this.#handling === undefined) this.connection.http2.grantStreamWindow(this.#stream, 1)
     this.#collected = partial.bytes
     this.#deliver(partial.bytes, PREFIX_BYTES, partial.sizeBytes)
     this.#collected = undefined

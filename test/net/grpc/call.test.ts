@@ -2,57 +2,17 @@
  * Goal: however a call ends, its memory returns to the budget, and large requests wait for room.
  * Method: frames to a connection on a socket in memory.
  */
-import type { Socket } from 'node:net'
-import { PassThrough } from 'node:stream'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { expect, test } from 'vitest'
-import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
+import { MIB } from '../../../engine/base/units.ts'
 import type { CallContext, ServiceParts } from '../../../net/grpc/calls/call-context.ts'
 import { ackMessage } from '../../../net/grpc/calls/receives.ts'
 import { FrameType } from '../../../net/grpc/http2/frames.ts'
-import type { Call, CallConnection } from '../../../net/grpc/transport/call.ts'
-import { GrpcConnection } from '../../../net/grpc/transport/grpc-connection.ts'
-import { GrpcServer, type ServerParts } from '../../../net/grpc/transport/grpc-server.ts'
 import { CALL_BYTES } from '../../../net/grpc/transport/memory-budget.ts'
 import { pacer } from '../../../net/grpc/transport/pacer.ts'
 import { frameOf } from './grpc-client.ts'
-import {
-  frame,
-  framesOf,
-  type HeaderField,
-  headers,
-  OPENING,
-  reset,
-} from './http2/client-frames.ts'
-
-const MIB = 2 ** 20
-const IDLE_MS = 120_000
-const FIELDS: HeaderField[] = [
-  [':method', 'POST'],
-  [':scheme', 'http'],
-  [':path', '/apache.rocketmq.v2.MessagingService/Heartbeat'],
-]
-
-function open(onCall = (call: Call): void => call.readBytes(() => undefined)) {
-  const lines: string[] = []
-  const note = (line: string): void => void lines.push(line)
-  const log = new LimitedLogger({ info: note, warn: note, error: note })
-  const settings = { bodyBytesMax: MIB, idleMs: IDLE_MS }
-  const broker = { callerOf: () => ({ admit: () => undefined }) }
-  const server = new GrpcServer({ broker, log, settings } as unknown as ServerParts, onCall)
-  const socket = new PassThrough()
-  const peer = { remoteAddress: 'client' } as CallConnection['peer']
-  const connection = new GrpcConnection(socket as unknown as Socket, peer, server)
-  /** @returns the server's output */
-  const send = async (...frames: Buffer[]): Promise<Buffer> => {
-    for (const one of frames) connection.receive(one, one.length)
-    await nextTurn()
-    await nextTurn()
-    return socket.read() ?? Buffer.alloc(0)
-  }
-  connection.receive(OPENING, OPENING.length)
-  return { budget: server.budget, connection, lines, send }
-}
+import { frame, framesOf, type HeaderField, headers, reset } from './http2/client-frames.ts'
+import { FIELDS, IDLE_MS, open } from './memory-connection.ts'
 
 /** Opens a send, which may be large, and sends the first bytes of its request. */
 function begin(id: number, requestBytes: number, ...more: HeaderField[]): Buffer[] {
@@ -78,6 +38,27 @@ test('a large request gets its window when all of it has room', async () => {
   expect(granted(await send(...begin(1, 20 * MIB), ...begin(3, 20 * MIB)))).toEqual([1])
   expect(budget.totalBytes).toBeLessThan(21 * MIB)
   expect(granted(await send(reset(1)))).toEqual([3])
+})
+
+test.each([
+  ['fills its first window', 65_535],
+  ['has waited for room', 200_000],
+])('a request that %s has window left to end its stream', async (_, bytes) => {
+  const { budget, connection, send } = open((call) => call.readBytes(() => call.finish()))
+  const heldBytes = budget.connectionBytesMax / 2
+  connection.account.addCalls(heldBytes)
+  await send(...begin(1, bytes - 5))
+  connection.account.addCalls(-heldBytes)
+  connection.onReleased()
+  const rest: Buffer[] = []
+  for (let at = 15; at < bytes; at += 16_384) {
+    rest.push(frame(FrameType.DATA, 0, 1, Buffer.alloc(Math.min(16_384, bytes - at))))
+  }
+  const windowBytes = framesOf(await send(...rest))
+    .filter(({ type, streamId }) => type === FrameType.WINDOW_UPDATE && streamId === 1)
+    .reduce((sum, { payload }) => sum + payload.readUInt32BE(), 65_535)
+  expect(windowBytes).toBeGreaterThan(bytes)
+  expect(budget.totalBytes).toBe(0)
 })
 
 test('a stream frees the memory of each request that it has handled', async () => {
