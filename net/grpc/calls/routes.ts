@@ -14,8 +14,17 @@ import { type QueueList, writeQueueLists } from './queue-lists.ts'
 
 const Permission = { NONE: 1, READ: 2, WRITE: 3, READ_WRITE: 4 } as const
 const ALL_QUEUES = -1
-/** Java's client has priority messages since 5.2.0. */
-const JAVA_WITHOUT_PRIORITIES = /^5\.[01]\./
+/** Every client knows these. */
+const FIRST_TYPES: readonly MessageTypeName[] = ['NORMAL', 'FIFO', 'DELAY', 'TRANSACTION']
+/** By language: the first version known to take `PRIORITY`, and whether older ones fail on it. */
+const PRIORITY_SUPPORT: ReadonlyMap<string, { since: readonly number[]; failsBefore: boolean }> =
+  new Map([
+    ['JAVA', { since: [5, 2, 0], failsBefore: true }],
+    ['DOTNET', { since: [5, 2, 1], failsBefore: true }],
+    ['PYTHON', { since: [5, 1, 2], failsBefore: false }],
+    [NODE_LANGUAGE, { since: [1, 0, 8], failsBefore: false }],
+  ])
+const VERSION = /^(\d+)\.(\d+)\.(\d+)/
 /** Of the texts in a request that the response repeats for every queue. */
 const TEXT_CHARS_MAX = 300
 
@@ -47,9 +56,7 @@ export async function queryRoute(
     const first = {
       topic: query.topic,
       broker: { name: queues.name, endpoints: endpointsOf(reached, route, asker) },
-      acceptMessageTypes: types
-        .filter((name) => knows(asker, name))
-        .map((name) => MessageType[name]),
+      acceptMessageTypes: typesFor(asker, types).map((name) => MessageType[name]),
     }
     return { count, first, permissionAt: (id) => permissionOf(queues, id) }
   })
@@ -92,10 +99,25 @@ function checkTexts({ topic, endpoints }: RouteQuery): void {
   throw new StatusError(Code.BAD_REQUEST, message)
 }
 
-/** A client rejects the whole route if it has a type that the client does not know. */
-function knows({ language, version }: Asker, type: MessageTypeName): boolean {
-  if (type === 'PRIORITY') return language !== 'JAVA' || !JAVA_WITHOUT_PRIORITIES.test(version)
-  return type !== 'UNSPECIFIED'
+/**
+ * A client may reject the whole route for a type that it does not know. So an unknown client gets
+ * `PRIORITY` only for a topic that accepts nothing else.
+ */
+function typesFor(asker: Asker, types: readonly MessageTypeName[]): MessageTypeName[] {
+  return types.filter((type) => {
+    if (type === 'PRIORITY') return knowsPriorities(asker) ?? types.length === 1
+    return FIRST_TYPES.includes(type)
+  })
+}
+
+/** @returns undefined for an unknown client */
+function knowsPriorities({ language, version }: Asker): boolean | undefined {
+  const support = PRIORITY_SUPPORT.get(language)
+  const numbers = VERSION.exec(version)?.slice(1).map(Number)
+  if (support === undefined || numbers === undefined) return undefined
+  const differences = support.since.map((number, at) => numbers[at]! - number)
+  if ((differences.find((one) => one !== 0) ?? 0) >= 0) return true
+  return support.failsBefore ? false : undefined
 }
 
 function permissionOf({ readQueueCount, writeQueueCount }: BrokerQueues, id: number): number {

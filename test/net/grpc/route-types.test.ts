@@ -21,6 +21,13 @@ test.each<[string, string, string, string[]]>([
   ['JAVA', '5.10.0', 'PRIORITY', ['PRIORITY']],
   ['JAVA', '5.2.2', 'UNSPECIFIED', []],
   ['PYTHON', '5.1.2', 'PRIORITY', ['PRIORITY']],
+  ['HTTP', '1.0.8', 'new', [...PLAIN, 'PRIORITY']],
+  ['DOTNET', '5.1.0', 'new', PLAIN],
+  ['DOTNET', '5.2.0.0', 'PRIORITY', []],
+  ['DOTNET', '5.2.1', 'new', [...PLAIN, 'PRIORITY']],
+  ['JAVA', 'unknown', 'new', PLAIN],
+  ['RUBY', '9.0.0', 'new', PLAIN],
+  ['RUBY', '9.0.0', 'PRIORITY', ['PRIORITY']],
 ])('%s %s gets for a %s topic the types %j', async (language, version, type, types) => {
   using client = new GrpcClient(broker.server.grpcAddress)
   const name = type === 'new' ? newName() : await createTopic(broker, type)
