@@ -136,6 +136,7 @@ export class BrokerParts implements Closable {
     this.grpc = new GrpcEndpoint({
       ...context,
       isLeading: () => this.master !== undefined,
+      healthChecks: () => this.health.checks,
       pops: () => this.pops,
       sends: () => this.#sends,
       transactions: () => this.#transactions,

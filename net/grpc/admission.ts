@@ -67,6 +67,7 @@ export class Admission {
   }
 
   #authenticate(call: Call, caller: Caller): Status | undefined {
+    if (call.method.isHealth) return undefined
     try {
       caller.admit(call.method.name)
       return undefined
@@ -78,7 +79,8 @@ export class Admission {
 
 /** Clients ignore a status inside a telemetry stream, so that fails as a whole. */
 export function reject(call: Call, status: Status): void {
-  if (call.method.name === 'Telemetry') call.fail(grpcStatusOf(status.code), status.message)
+  const { isHealth, name } = call.method
+  if (isHealth || name === 'Telemetry') call.fail(grpcStatusOf(status.code), status.message)
   else call.end([{ status }])
 }
 

@@ -21,6 +21,7 @@ import { MissedResponses } from './clients/missed-responses.ts'
 import { scanSend } from './codec/send-scanner.ts'
 import { scanAck, scanChange, scanReceive } from './delivery/requests.ts'
 import { Unpacker } from './delivery/unpacker.ts'
+import { HealthService } from './health-service.ts'
 import type { Operations } from './operations.ts'
 import { resolveNames } from './protocol/namespaces.ts'
 import { Code, liteUnsupported, StatusError } from './protocol/status.ts'
@@ -82,6 +83,7 @@ export class MessagingService implements ServiceParts {
   readonly waits = new Set<Wait>()
   settings: ServiceSettings
   readonly #callers: Callers
+  readonly #health: HealthService
   #isClosing = false
   readonly #server: GrpcServer
   readonly #telemetryCalls = new Set<Call>()
@@ -93,6 +95,7 @@ export class MessagingService implements ServiceParts {
     this.log = new LimitedLogger(logger)
     this.settings = settings
     this.#callers = new Callers(broker)
+    this.#health = new HealthService(broker)
     this.unpacker = new Unpacker(this.log)
     this.clients = new Clients(this)
     this.#server = new GrpcServer(this, (call) => this.#begin(call))
@@ -107,6 +110,7 @@ export class MessagingService implements ServiceParts {
     this.#isClosing = true
     for (const wait of this.waits) wait.cancel()
     clearInterval(this.#sweeper)
+    this.#health.close()
     for (const call of this.#telemetryCalls) call.fail(GrpcStatus.UNAVAILABLE, 'the broker stops')
     await this.#server.close()
     await this.unpacker.close()
@@ -124,6 +128,8 @@ export class MessagingService implements ServiceParts {
         const request = scanned ?? call.decode(bytes, start, end)
         if (request !== undefined) this.#respond(handler, context, request as object)
       })
+    } else if (call.method.isHealth) {
+      this.#health.begin(call)
     } else if (method !== 'Telemetry') {
       call.fail(GrpcStatus.UNIMPLEMENTED, `this broker does not support ${method}`)
     } else if (clientId === '') {
@@ -168,6 +174,7 @@ export class MessagingService implements ServiceParts {
     try {
       this.#server.everySecond(nowMs)
       this.clients.everySecond(nowMs)
+      this.#health.everySecond(nowMs)
     } catch (error) {
       this.log.error('sweep', `the upkeep of gRPC clients failed: ${describeError(error)}`)
     }

@@ -18,6 +18,8 @@ export interface Operations {
   callerOf(peer: Peer, credentials: Credentials | undefined): Caller
   /** The status for the failure of an operation. Logs those that are not the client's fault. */
   statusOf(error: unknown): Status
+  /** Whether a load balancer should lead clients here. */
+  isServing(): boolean
 
   route(caller: Caller, request: RouteRequest): Promise<Route>
   /** Registers a client until its peer closes, and renews that. */

@@ -1,5 +1,6 @@
 import type { Logger } from '../../../engine/base/logger.ts'
 import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { HealthCheck } from '../../protocol/health.ts'
 import type { Peer } from '../../remoting/peer.ts'
 import type { RemotingClient } from '../../remoting/remoting-client.ts'
 import type { ServerList } from '../../remoting/server-list.ts'
@@ -34,6 +35,7 @@ export interface GatewayParts {
   /** The group, if a controller elects its master. */
   readonly member?: ElectedGroup | undefined
   readonly isLeading: () => boolean
+  readonly healthChecks: () => readonly HealthCheck[]
   readonly pops: () => PopOperations | undefined
   readonly sends: () => SendOperation | undefined
   readonly transactions: () => Pick<Transactions, 'end' | 'whenEnded'> | undefined

@@ -64,6 +64,7 @@ function operationsOf(
     open: (address, listener) => open(parts, peers, new GrpcPeer(address, listener)),
     callerOf: (peer: GrpcPeer, credentials) => new GrpcCaller(parts.guard, peer, credentials),
     statusOf: (error) => loggedStatusOf(error, log),
+    isServing: () => isServing(parts),
     route: routes.find.bind(routes),
     join: async (caller: GrpcCaller, membership) => join(parts, caller, membership),
     checkMember,
@@ -76,6 +77,15 @@ function operationsOf(
     deadLetter: receives.deadLetter.bind(receives),
     whenReplicated: receives.whenReplicated.bind(receives),
   }
+}
+
+/** A master that only rejects sends must keep its consumers. A slave can only lead to a master. */
+function isServing({ healthChecks, isLeading }: GatewayParts): boolean {
+  const checks = healthChecks()
+  if (checks.some(({ needsRestart }) => needsRestart)) return false
+  return (
+    isLeading() || !checks.some(({ code }) => code === 'NO_MASTER' || code === 'NOT_REGISTERED')
+  )
 }
 
 function open(parts: GatewayParts, peers: Set<GrpcPeer>, peer: GrpcPeer): GrpcPeer {

@@ -3,11 +3,23 @@ import { fileURLToPath } from 'node:url'
 import protobuf from 'protobufjs'
 import { RequestReader } from './request-reader.ts'
 
-const SERVICE = 'apache.rocketmq.v2.MessagingService'
+export const SERVICE = 'apache.rocketmq.v2.MessagingService'
 const FILE = 'apache/rocketmq/v2/service.proto'
+/** The standard health service of gRPC. The status is an enum, which is an `int32` on the wire. */
+const HEALTH = `
+  syntax = "proto3";
+  package grpc.health.v1;
+  message Request { string service = 1; }
+  message Response { int32 status = 1; }
+  service Health {
+    rpc Check(Request) returns (Response);
+    rpc Watch(Request) returns (stream Response);
+  }`
 
 export interface MethodCodec {
   readonly name: string
+  /** Whether it belongs to the health service, which has no credentials and no `Status`. */
+  readonly isHealth: boolean
   /**
    * @param memory is told how much heap the request takes
    * @throws {RequestTooLarge} or another error when the bytes are not a request of this method
@@ -55,11 +67,20 @@ function useNumbers(namespace: protobuf.NamespaceBase): void {
 
 /** @returns the methods by their HTTP/2 path */
 export function loadMethods(): ReadonlyMap<string, MethodCodec> {
-  const codecs = loadService().methodsArray.map((method): MethodCodec => {
+  const health = protobuf.parse(HEALTH).root.resolveAll().lookupService('Health')
+  return new Map([...methodsOf(loadService(), false), ...methodsOf(health, true)])
+}
+
+function methodsOf(
+  { fullName, methodsArray }: protobuf.Service,
+  isHealth: boolean,
+): [string, MethodCodec][] {
+  const codecs = methodsArray.map((method): MethodCodec => {
     const requests = method.resolvedRequestType!
     const responses = method.resolvedResponseType!
     return {
       name: method.name,
+      isHealth,
       decode: (bytes, memory) => {
         const reader = new RequestReader(bytes)
         const request = requests.decode(reader)
@@ -69,5 +90,5 @@ export function loadMethods(): ReadonlyMap<string, MethodCodec> {
       encode: (response) => responses.encode(response).finish() as Buffer,
     }
   })
-  return new Map(codecs.map((codec) => [`/${SERVICE}/${codec.name}`, codec]))
+  return codecs.map((codec) => [`/${fullName.slice(1)}/${codec.name}`, codec])
 }

@@ -19,6 +19,7 @@ export const GrpcStatus = {
   OK: 0,
   INVALID_ARGUMENT: 3,
   DEADLINE_EXCEEDED: 4,
+  NOT_FOUND: 5,
   PERMISSION_DENIED: 7,
   RESOURCE_EXHAUSTED: 8,
   UNIMPLEMENTED: 12,
@@ -38,6 +39,8 @@ export interface CallConnection {
   calls(): Iterable<Call>
   /** Ends it with all its calls, and logs why. */
   cut(why: string): void
+  /** It is in use, even without traffic: its idle time begins again. */
+  keepAlive(): void
   /** Counts its unsent responses again. */
   countUnsent(): void
   /** Memory has become free. */

@@ -134,6 +134,10 @@ export class GrpcConnection implements CallConnection, RequestHandler, YieldingC
     } else stream.listener = new OtherRequest(this, stream)
   }
 
+  keepAlive(): void {
+    this.#watch.noteActivity()
+  }
+
   countUnsent(): void {
     this.account.setUnsent(this.http2.sender.queuedBytes + this.#output.unsentBytes)
   }
