@@ -56,8 +56,8 @@ export class Admission {
       const rejection = this.#authenticate(call, this.#callers.find(call.peer, call.credentials))
       if (rejection === undefined) continue
       // A status would wait behind the response.
-      if (call.unsentBytes > 0) return connection.cut(rejection.message)
-      reject(call, rejection)
+      if (call.unsentBytes > 0) call.reset(rejection.message)
+      else reject(call, rejection)
     }
   }
 

@@ -119,19 +119,36 @@ export class Http2Connection implements FrameSink, SenderHost {
     stream.receiveWindow = bytes
   }
 
-  /** Lets time pass. @returns the longest time for which the client has kept a response waiting */
+  /**
+   * Lets time pass, also for {@link Stream.stalledMs}.
+   * @returns the time for which the peer has acknowledged none of the open pings
+   */
   pass(elapsedMs: number): number {
     this.#allowance.pass(elapsedMs)
+    for (const stream of this.queuedStreams()) stream.stalledMs += elapsedMs
     const confirmations = this.#confirmations
     confirmations.silentMs = confirmations.count === 0 ? 0 : confirmations.silentMs + elapsedMs
-    let stalledMs = confirmations.silentMs
-    if (this.sender.queuedBytes === 0) return stalledMs
-    for (const stream of this.#streams.values()) {
-      if (stream.queue === undefined) continue
-      stream.stalledMs += elapsedMs
-      stalledMs = Math.max(stalledMs, stream.stalledMs)
-    }
-    return stalledMs
+    return confirmations.silentMs
+  }
+
+  /** The streams whose responses wait for the peer. */
+  queuedStreams(): Stream[] {
+    if (this.sender.queuedBytes === 0) return []
+    return [...this.#streams.values()].filter(({ queue }) => queue !== undefined)
+  }
+
+  /** Like {@link halt}, for one open stream. {@link cancelHalted} must follow. */
+  haltStream(stream: Stream): void {
+    stream.isClosed = true
+    this.#streams.delete(stream.id)
+    this.#abandon(stream.id)
+    this.sender.drop(stream)
+  }
+
+  /** Tells the peer and the listener. */
+  cancelHalted(stream: Stream): void {
+    if (!this.#isClosed) this.#writer.reset(stream.id, ErrorCode.CANCEL)
+    stream.listener?.onStreamClosed(false)
   }
 
   /** Takes no new streams. Clients repeat those elsewhere. The open ones continue. */

@@ -37,8 +37,8 @@ export interface CallConnection {
   /** The time of its last read, by `performance.now()`. */
   readonly readMs: number
   calls(): Iterable<Call>
-  /** Ends it with all its calls, and logs why. */
-  cut(why: string): void
+  /** Ends open streams without the rest of their responses, and logs why. */
+  reset(streams: readonly Stream[], why: string): void
   /** It is in use, even without traffic: its idle time begins again. */
   keepAlive(): void
   /** Counts its unsent responses again. */
@@ -295,6 +295,11 @@ export class Call implements StreamListener {
 
   fail(status: GrpcStatus, details: string): void {
     if (this.isOpen) this.#finish(trailersOf(status, details))
+  }
+
+  /** Ends the call without a status, and drops its unsent responses. */
+  reset(why: string): void {
+    if (!this.#stream.isClosed) this.connection.reset([this.#stream], why)
   }
 
   /** Fails a call that is late. @param nowMs by `performance.now()` */

@@ -25,6 +25,10 @@ import { RESPONSE_HEADERS, trailersOf } from './response-headers.ts'
 
 /** As on the remoting port: the longest time for which a client may take nothing of a response. */
 const STALL_MS = 30_000
+/** The same, while unread responses keep other clients of the connection from being served. */
+const BLOCKING_STALL_MS = 3000
+/** Unread responses are the cause of a lack of memory if they have this share of a connection's. */
+const UNREAD_SHARE_MIN = 0.25
 /** Only frames without flow control can fill the output so far. The socket is then not read. */
 const PAUSE_BYTES = 2 * OUTPUT_BYTES_HIGH
 /** Time for the client to read the last frames and close its side. */
@@ -69,7 +73,11 @@ export class GrpcConnection implements CallConnection, RequestHandler, YieldingC
       earlyBytes: Number.POSITIVE_INFINITY,
       onProgress: () => this.#onProgress(),
     })
-    this.account = new Account(host.budget, (why) => this.cut(why))
+    this.account = new Account(
+      host.budget,
+      (why) => this.#cut(why),
+      (why) => this.#shed(why),
+    )
     this.http2 = new Http2Connection(this.#output, host.schema, this)
     // A socket that fails is closed, too.
     socket.on('error', () => undefined)
@@ -154,7 +162,7 @@ export class GrpcConnection implements CallConnection, RequestHandler, YieldingC
     this.#host.log.error('call', message)
   }
 
-  /** Ends late calls, and a connection that is idle or stalled. */
+  /** Ends late calls, stalled streams, and a connection that is idle or stalled. */
   sweep(nowMs: number, elapsedMs: number): void {
     if (this.#isEnded) return
     const { idleMs } = this.#host
@@ -167,10 +175,11 @@ export class GrpcConnection implements CallConnection, RequestHandler, YieldingC
       frameMark: this.http2.frameMark,
     })
     if (this.http2.pass(elapsedMs) >= STALL_MS || verdict === 'stalled') {
-      this.cut(`it has taken nothing of a response for ${STALL_MS} ms`)
+      this.#cut(`it has taken nothing of a response for ${STALL_MS} ms`)
     } else if (verdict === 'unfinished') {
-      this.cut(`a frame is unfinished after ${idleMs} ms`)
+      this.#cut(`a frame is unfinished after ${idleMs} ms`)
     } else if (verdict === 'idle') this.end(new Http2Error('NO_ERROR', 'idle'))
+    else this.#resetStalled()
   }
 
   /** Takes no new calls, and ends when the open ones have. */
@@ -181,8 +190,16 @@ export class GrpcConnection implements CallConnection, RequestHandler, YieldingC
     this.onReleased()
   }
 
-  cut(why: string): void {
-    this.#reject(new Http2Error('ENHANCE_YOUR_CALM', why))
+  /** Like {@link end}, it frees the responses at once and runs the listeners a moment later. */
+  reset(streams: readonly Stream[], why: string): void {
+    if (streams.length === 0) return
+    this.#host.log.warn('reset', `gRPC calls of ${this.peer.remoteAddress} are reset: ${why}`)
+    for (const stream of streams) this.http2.haltStream(stream)
+    process.nextTick(() => {
+      for (const stream of streams) this.http2.cancelHalted(stream)
+      this.onReleased()
+    })
+    this.countUnsent()
   }
 
   /**
@@ -203,6 +220,39 @@ export class GrpcConnection implements CallConnection, RequestHandler, YieldingC
       this.#socket.end().resume()
       this.#linger = setTimeout(() => this.#socket.destroy(), LINGER_MS)
     })
+  }
+
+  #resetStalled(): void {
+    const stalled = this.http2.queuedStreams().filter((one) => one.stalledMs >= BLOCKING_STALL_MS)
+    if (stalled.length === 0) return
+    const limitMs = !this.account.mayRead && this.#isShared() ? BLOCKING_STALL_MS : STALL_MS
+    const late = stalled.filter(({ stalledMs }) => stalledMs >= limitMs)
+    this.reset(late, `their client has taken nothing of a response for ${limitMs} ms`)
+  }
+
+  #isShared(): boolean {
+    return new Set(Array.from(this.calls(), ({ clientId }) => clientId)).size > 1
+  }
+
+  /**
+   * Drops half of the unread bytes, so that the next response does not need another search. The
+   * streams that have stalled for longest go first, and then the largest.
+   */
+  #shed(why: string): boolean {
+    const { queuedBytes } = this.http2.sender
+    if (queuedBytes <= this.account.heldBytes * UNREAD_SHARE_MIN) return false
+    const streams = this.http2.queuedStreams()
+    streams.sort(
+      (one, other) => other.stalledMs - one.stalledMs || other.queuedBytes - one.queuedBytes,
+    )
+    let count = 0
+    for (let bytes = 0; bytes < queuedBytes / 2; count += 1) bytes += streams[count]!.queuedBytes
+    this.reset(streams.slice(0, count), why)
+    return true
+  }
+
+  #cut(why: string): void {
+    this.#reject(new Http2Error('ENHANCE_YOUR_CALM', why))
   }
 
   #reject(error: Http2Error): void {

@@ -6,7 +6,7 @@
  * 2. A connection whose calls and responses hold much gets no window for further requests.
  * 3. A connection opens no calls while it has more of the heap than is left for all others.
  * 4. Above a limit, or while it keeps a much smaller one waiting, the connection that holds the
- *    most is closed.
+ *    most loses unread responses. If those are not the cause, it is closed.
  */
 import { getHeapStatistics } from 'node:v8'
 import { memoryLimit } from '../../../engine/base/memory-limit.ts'
@@ -83,7 +83,7 @@ export class MemoryBudget {
     return Math.max(portBytes, this.#limits.requestBytesMax * REQUESTS_PER_PORT)
   }
 
-  /** Closes connections until all are within the limits. @param grown has just taken memory */
+  /** Frees memory until all are within the limits. @param grown has just taken memory */
   enforce(grown: Account): void {
     while (this.heapBytes > this.heapBytesMax) {
       const why = `the open calls of all connections may take ${this.heapBytesMax} bytes of heap`
@@ -91,12 +91,12 @@ export class MemoryBudget {
     }
     if (this.totalBytes <= this.connectionBytesMin) return
     const { connectionBytesMax, portBytesMax } = this
-    if (grown.heldBytes > connectionBytesMax) {
-      grown.evict(`a connection may hold ${connectionBytesMax} bytes`)
+    while (grown.heldBytes > connectionBytesMax && this.accounts.has(grown)) {
+      grown.shrink(`a connection may hold ${connectionBytesMax} bytes`)
     }
     while (this.totalBytes > portBytesMax) {
       const why = `all connections may hold ${portBytesMax} bytes, and it holds the most`
-      this.#largestBy('heldBytes').evict(why)
+      this.#largestBy('heldBytes').shrink(why)
     }
   }
 
@@ -118,7 +118,7 @@ export class MemoryBudget {
       while (account.lackedBytes > 0) {
         const largest = this.#largestBy('heldBytes')
         if (largest.heldBytes < (account.heldBytes + account.lackedBytes) * EVICTION_RATIO) break
-        largest.evict('requests of other connections wait for memory, and it holds the most')
+        largest.shrink('requests of other connections wait for memory, and it holds the most')
       }
       account.grantRoom()
     }
@@ -149,6 +149,7 @@ export class Account {
   heapBytes = 0
   readonly #budget: MemoryBudget
   readonly #onEvicted: (why: string) => void
+  readonly #shed: ((why: string) => boolean) | undefined
   readonly #waiters = new Set<RoomWaiter>()
   #unfinishedBytes = 0
   #callBytes = 0
@@ -157,7 +158,13 @@ export class Account {
   #grantedBytes = 0
   #isOpen = true
 
-  constructor(budget: MemoryBudget, onEvicted: (why: string) => void) {
+  /** @param shed drops some unread responses at once, or returns false */
+  constructor(
+    budget: MemoryBudget,
+    onEvicted: (why: string) => void,
+    shed?: (why: string) => boolean,
+  ) {
+    this.#shed = shed
     this.#budget = budget
     this.#onEvicted = onEvicted
     budget.accounts.add(this)
@@ -248,6 +255,11 @@ export class Account {
       waiter.onRoom()
     }
     budget.waiting.delete(this)
+  }
+
+  /** Frees some of its buffers. Streams go first, since a proxy's connection has many clients. */
+  shrink(why: string): void {
+    if (this.#shed?.(`${why}: it has ${this.heldBytes}`) !== true) this.evict(why)
   }
 
   evict(why: string): void {

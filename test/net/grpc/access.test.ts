@@ -174,6 +174,8 @@ test('a deleted user gets no more of a response that it has not read', async () 
   await broker.root.demand(RequestCode.AUTH_DELETE_USER, { username: credentials.accessKey })
   call.stream.resume()
   expect((await call.ended).status).not.toBe(0)
+  // Behind a proxy, other users share the connection.
+  expect((await consumer.route(topic)).status.code).toBe('UNAUTHORIZED')
 })
 
 test('a lost permission ends the stream of a consumer, and is not remembered', async () => {

@@ -368,12 +368,12 @@ const CHECKS: Readonly<Record<string, () => Promise<void>>> = {
     const paused = times(20, (at) => client.startReceive(`Slow-${at}`, small))
     for (const call of paused) call.stream.pause()
     await client.roundTrip()
-    const why = whyClosed(client)
     // These are small until they are decompressed.
     const fields = sendFields(small, { f: COMPRESSED_FLAG | COMPRESSION_LZ4_TYPE })
     await ask(RequestCode.SEND_MESSAGE_V2, fields, compressFrameSync(Buffer.alloc(10 * MIB)))
-    const [, held] = /may hold 134217728 bytes: it has (\d+)/.exec(await why) ?? []
+    const [, held] = await server.printed(/are reset: .* may hold 134217728 bytes: it has (\d+)/)
     expect(Number(held)).toBeLessThan(144 * MIB)
+    await client.roundTrip()
   },
 
   async 'Incomplete requests'() {

@@ -178,9 +178,9 @@ test('a response is stalled from its last progress on, and so is an open ping', 
   const server = open(request(1))
   const { http2 } = server
   respond(server, 1, 70_000)
-  expect([http2.pass(1000), http2.pass(1000)]).toEqual([1000, 2000])
+  expect([http2.pass(1000), http2.pass(1000), server.stream(1).stalledMs]).toEqual([0, 0, 2000])
   server.receive(windowUpdate(0, MIB), windowUpdate(1, 1))
-  expect(http2.pass(1000)).toBe(1000)
+  expect([http2.pass(1000), server.stream(1).stalledMs]).toEqual([0, 1000])
   server.receive(windowUpdate(1, MIB))
   expect([http2.pass(500), server.events]).toEqual([500, ['1 written']])
   server.receive(frame(PING, Flag.ACK, 0, server.take(PING)[0]!.payload))
