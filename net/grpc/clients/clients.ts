@@ -5,6 +5,9 @@ import type { TelemetryStream } from './telemetry-stream.ts'
 
 /** The heap of a client, without its key and its renewals. */
 const CLIENT_BYTES = 1536
+/** Bound the memory for terminated clients. The ids of the official ones are much shorter. */
+const TERMINATED_COUNT_MAX = 1024
+const TERMINATED_KEY_CHARS_MAX = 512
 
 /** Who has made a call. */
 export interface Origin {
@@ -17,8 +20,8 @@ export interface Origin {
 export class Clients {
   readonly #parts: ClientParts
   readonly #clients = new Map<string, Client>()
-  /** The key of the client that has last terminated on a connection. */
-  readonly #terminated = new WeakMap<PeerAddress, string>()
+  /** The keys of the clients that have terminated last, the oldest first. */
+  readonly #terminated = new Set<string>()
   readonly #memory: ClientMemory
   /** The calls of a read mostly have one client, and a `Map` compares their keys byte by byte. */
   #found: { readonly key: string; readonly client: Client | undefined } | undefined
@@ -57,9 +60,12 @@ export class Clients {
   }
 
   remove(origin: Origin): void {
-    this.#terminated.set(origin.address, keyOf(origin))
+    const key = keyOf(origin)
+    const [oldest] = this.#terminated
+    if (this.#terminated.size >= TERMINATED_COUNT_MAX) this.#terminated.delete(oldest!)
+    if (key.length <= TERMINATED_KEY_CHARS_MAX) this.#terminated.add(key)
     this.find(origin)?.end('left')
-    this.#delete(keyOf(origin))
+    this.#delete(key)
   }
 
   /**
@@ -67,8 +73,7 @@ export class Clients {
    * replaces a broken stream after 1 s, also while it closes, and then waits for the stream's end.
    */
   isLateStream(origin: Origin): boolean {
-    const { address } = origin
-    return this.#terminated.get(address) === keyOf(origin) && this.#terminated.delete(address)
+    return this.#terminated.delete(keyOf(origin))
   }
 
   /** @param nowMs by `performance.now()` */

@@ -116,6 +116,8 @@ export class TelemetryStream {
     const registration = this.#registration
     if (registration === undefined) return
     this.#hasHeartbeat = true
+    // A proxy may give this stream a connection of its own.
+    this.#call.connection.keepAlive()
     const group = await this.#join(registration.membership, credentials)
     if (isDeepStrictEqual(group, registration.group)) return
     registration.group = group
