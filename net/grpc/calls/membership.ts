@@ -36,7 +36,7 @@ export function telemetry(parts: ServiceParts, context: CallContext): void {
     try {
       resolveSettings(parts.broker.namespaces, call.namespace, settings)
       await stream.register(clientId, credentials, settings, heapBytes)
-      if (call.isOpen) parts.clients.admit(context).streams.add(stream)
+      if (call.isOpen) parts.clients.admit(context).attach(stream)
     } catch (error) {
       const rejection = parts.broker.statusOf(error)
       const why = rejection.message
@@ -68,6 +68,7 @@ export async function heartbeat(
     if (!context.call.isOpen) return []
   }
   await stream.heartbeat(context.credentials)
+  client?.unconfirmed.noteHeartbeat(performance.now())
   return { status: OK }
 }
 

@@ -51,7 +51,7 @@ export async function receiveMessage(
   const { clients, unpacker } = parts
   const { call } = context
   const request = receiveRequestOf(given, context)
-  clients.find(context)?.noteAttempt(request.attemptId)
+  clients.find(context)?.unconfirmed.noteReceive(request.topic, request.attemptId)
   const lack = lackOf(parts, context, given)
   if (lack !== undefined) return [{ status: lack }]
   const received = await receive(parts, context, request)
@@ -83,7 +83,7 @@ export async function receiveMessage(
     response.withdraw()
     return WRITTEN
   }
-  response.follow(largestOf(deliveries, contents), given.autoRenew)
+  response.follow(context, largestOf(deliveries, contents), given.autoRenew)
   const named = namedAs(given.messageQueue?.topic, deliveries)
   call.writeFramed(receiveResponses(named, contents, Date.now()))
   return WRITTEN

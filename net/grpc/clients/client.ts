@@ -6,6 +6,7 @@ import type { Wait } from '../wait.ts'
 import type { ClientMemory } from './client-memory.ts'
 import { RENEWED_MS, Renewals } from './renewals.ts'
 import type { TelemetryStream } from './telemetry-stream.ts'
+import { UnconfirmedResponses } from './unconfirmed-responses.ts'
 
 /** Clients open a broken telemetry stream again after 1 s, that of Go after 5 s. */
 const RECONNECT_MS = 6000
@@ -22,8 +23,7 @@ export interface ClientParts {
 /** One producer or consumer. It outlasts its connections. Times are by `performance.now()`. */
 export class Client {
   readonly renewals: Renewals
-  /** Responses that are not known to have arrived, by the attempt ids of their receives. */
-  readonly unconfirmed = new Map<string, { readonly sentMs: number; miss(): void }>()
+  readonly unconfirmed: UnconfirmedResponses
   /** Its receives in progress. */
   readonly waits = new Set<Wait>()
   /** A client has one for each address under which it knows this broker. The last is the newest. */
@@ -35,6 +35,7 @@ export class Client {
 
   constructor(parts: ClientParts, caller: Caller, memory: ClientMemory) {
     this.renewals = new Renewals(memory)
+    this.unconfirmed = new UnconfirmedResponses(this.renewals, memory)
     this.#parts = parts
     this.#caller = caller
   }
@@ -44,21 +45,22 @@ export class Client {
     this.#goneMs = performance.now() + SILENCE_MS
   }
 
-  /** A client repeats the attempt id of a receive only when it has got no messages for it. */
-  noteAttempt(attemptId: string | undefined): void {
-    if (attemptId === undefined) return
-    this.unconfirmed.get(attemptId)?.miss()
-    this.unconfirmed.delete(attemptId)
-  }
-
   /** The stream on a connection. A proxy may spread the calls, so otherwise it is the newest. */
   streamOn(connection: PeerAddress): TelemetryStream | undefined {
     const streams = [...this.streams]
     return streams.findLast(({ address }) => address === connection) ?? streams.at(-1)
   }
 
+  /** A further stream may replace one whose end a proxy has not noticed. */
+  attach(stream: TelemetryStream): void {
+    if (this.streams.size > 0 && !this.streams.has(stream)) this.unconfirmed.noteInterruption()
+    this.streams.add(stream)
+  }
+
   detach(stream: TelemetryStream): void {
-    if (this.streams.delete(stream)) this.#goneMs = performance.now() + RECONNECT_MS
+    if (!this.streams.delete(stream)) return
+    this.#goneMs = performance.now() + RECONNECT_MS
+    this.unconfirmed.noteInterruption()
   }
 
   /** Python's client opens no stream after it has reconnected, but goes on receiving. */
@@ -68,9 +70,7 @@ export class Client {
 
   everySecond(nowMs: number): void {
     for (const stream of this.streams) stream.repeatSettings()
-    for (const [attemptId, { sentMs }] of this.unconfirmed) {
-      if (nowMs - sentMs > RENEWED_MS) this.unconfirmed.delete(attemptId)
-    }
+    this.unconfirmed.everySecond(nowMs)
     for (const due of this.renewals.takeDue(nowMs)) this.#hide(due, RENEWED_MS)
   }
 

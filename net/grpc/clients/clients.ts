@@ -99,6 +99,7 @@ export class Clients {
 
   #delete(key: string): void {
     this.#found = undefined
+    this.#clients.get(key)?.unconfirmed.clear()
     if (this.#clients.delete(key)) this.#memory.usedBytes -= CLIENT_BYTES + key.length
   }
 }

@@ -5,7 +5,7 @@ import type { ClientMemory } from './client-memory.ts'
 /** The invisible time of each delivery and each renewal. */
 export const RENEWED_MS = 60_000
 /** Leaves 20 s for a broker that is busy. */
-const INTERVAL_MS = 40_000
+export const INTERVAL_MS = 40_000
 /** As in RocketMQ, a listener that hangs loses its message after three hours. */
 const TOTAL_MS_MAX = 3 * 3_600_000
 /** The heap of a receipt handle with its entry. */
@@ -55,6 +55,11 @@ export class Renewals {
     const { size } = open
     for (const receiptHandle of receiptHandles) open.delete(receiptHandle)
     this.#addCount(open.size - size)
+  }
+
+  hasAll({ topic, receiptHandles }: Receipts): boolean {
+    const open = this.#topics.get(topic)
+    return open !== undefined && receiptHandles.every((one) => open.has(one))
   }
 
   /** The deliveries to renew now. They are due again after the interval. */
