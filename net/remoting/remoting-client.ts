@@ -14,10 +14,13 @@ import { parseClientOptions } from './remoting-options.ts'
 import type { RequestRoutes } from './request-routes.ts'
 import type { SocketConnection } from './socket-connection.ts'
 import { receiveThrough } from './socket-handle.ts'
+import { REMOTING_HANDSHAKE_MS } from './tls/handshake-limit.ts'
 
 /** The connection to one address, from the first attempt on. */
 interface Link {
   readonly connecting: Promise<Connection>
+  /** What calls wait for during a TLS handshake, which outlasts the connect timeout. */
+  waiting?: Promise<Connection> | undefined
   connection: Connection | undefined
 }
 
@@ -80,7 +83,7 @@ export class RemotingClient extends Lifecycle {
    */
   async connection(address: string, timeoutMs = Number.POSITIVE_INFINITY): Promise<Connection> {
     if (this.status !== 'open') throw clientClosed()
-    const { connecting } = this.#linkTo(address)
+    const connecting = this.#waitFor(address)
     if (timeoutMs >= this.#config.connectTimeoutMs) return connecting
     return withDeadline(connecting, timeoutMs, () => timedOut(address, timeoutMs))
   }
@@ -106,6 +109,19 @@ export class RemotingClient extends Lifecycle {
     // A close in progress waits for the connections: without them it ends too.
     void this.#group.destroyAll(reason)
     return super.destroy(reason)
+  }
+
+  /** The connection to `address`, or a failure within the connect timeout. */
+  #waitFor(address: string): Promise<Connection> {
+    const link = this.#linkTo(address)
+    const { connectTimeoutMs, tls } = this.#config
+    if (tls === undefined) return link.connecting
+    link.waiting ??= withDeadline(link.connecting, connectTimeoutMs, () => {
+      link.waiting = undefined
+      const message = `cannot connect to ${address} with TLS in ${connectTimeoutMs} ms`
+      return new RemotingError('REMOTING_CONNECT_FAILED', message)
+    })
+    return link.waiting
   }
 
   #linkTo(address: string): Link {
@@ -153,6 +169,7 @@ export class RemotingClient extends Lifecycle {
 
   async #connectSecurely(address: string, options: ConnectionOptions): Promise<Connection> {
     const { connectSecurely } = await import('./tls/secure-socket.ts')
+    if (this.status !== 'open') throw clientClosed()
     const socket = connectSecurely(parseAddress(address), options)
     const connection = await this.#add(socket, address, 'secureConnect')
     receiveThrough(socket, connection, this.#group.receiveBuffer)
@@ -165,6 +182,7 @@ export class RemotingClient extends Lifecycle {
     address: string,
     readyEvent: 'connect' | 'secureConnect',
   ): Promise<SocketConnection> {
+    if (this.#config.isBackground) socket.unref()
     this.#connecting.add(socket)
     try {
       await connected(socket, address, { readyEvent, timeoutMs: this.#config.connectTimeoutMs })
@@ -175,7 +193,6 @@ export class RemotingClient extends Lifecycle {
       socket.destroy()
       throw clientClosed()
     }
-    if (this.#config.isBackground) socket.unref()
     const connection = this.#group.add(socket)
     endWhenMoved(connection, socket, parseAddress(address).host)
     return connection
@@ -187,7 +204,7 @@ interface Readiness {
   readonly timeoutMs: number
 }
 
-/** Resolves when `socket` is connected; destroys it otherwise. */
+/** Resolves when `socket` is ready; destroys it otherwise. A TLS handshake gets extra time. */
 function connected(
   socket: Socket,
   address: string,
@@ -201,9 +218,15 @@ function connected(
     }
     const how = readyEvent === 'secureConnect' ? ' with TLS' : ''
     const onError = (error: Error): void => fail(`cannot connect to ${address}${how}`, error)
-    const timer = setTimeout(() => {
-      fail(`cannot connect to ${address}${how} in ${timeoutMs} ms`)
-    }, timeoutMs)
+    const giveUp = (ms: number): void => fail(`cannot connect to ${address}${how} in ${ms} ms`)
+    const awaitHandshake = (): void => {
+      timer = setTimeout(giveUp, REMOTING_HANDSHAKE_MS, timeoutMs + REMOTING_HANDSHAKE_MS).unref()
+      // A busy event loop runs its timers before it learns that TCP has connected.
+      setImmediate(() => {
+        if (socket.connecting) giveUp(timeoutMs)
+      })
+    }
+    let timer = setTimeout(readyEvent === 'connect' ? giveUp : awaitHandshake, timeoutMs, timeoutMs)
     socket.once('error', onError)
     socket.once(readyEvent, () => {
       clearTimeout(timer)

@@ -83,7 +83,8 @@ export type RequestSigner = (request: RemotingCommand) => void
 
 /** Options of a {@link RemotingClient}. */
 export interface RemotingClientOptions extends ConnectionOptions {
-  /** Longest time to connect, in milliseconds.
+  /** Longest time that calls wait for a connection, in milliseconds. A TLS handshake that is under
+   *  way continues for later calls, for up to 30 s more.
    *  @default 3000 (RocketMQ `com.rocketmq.remoting.client.connect.timeout`) */
   readonly connectTimeoutMs?: number | undefined
   /** Whether the process may end while connections are open, even with calls in progress.

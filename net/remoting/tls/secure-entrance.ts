@@ -5,6 +5,7 @@ import { formatAddress, normaliseHost } from '../address.ts'
 import type { ConnectionGroup } from '../connection-group.ts'
 import { TLS_HANDSHAKE_BYTE } from '../frame-format.ts'
 import { receiveThrough } from '../socket-handle.ts'
+import { REMOTING_HANDSHAKE_MS } from './handshake-limit.ts'
 import { createSecureServer, flawOfPeer } from './secure-server.ts'
 import type { ServerTls } from './server-tls.ts'
 
@@ -20,7 +21,7 @@ export class SecureEntrance {
   constructor(tls: ServerTls, group: ConnectionGroup) {
     this.#tls = tls
     this.#group = group
-    this.#server = createSecureServer(tls)
+    this.#server = createSecureServer(tls, REMOTING_HANDSHAKE_MS)
     this.#server.on('secureConnection', (socket) => this.#addSecure(socket))
     this.#server.on('tlsClientError', (error, socket) => this.#refuse(socket, describeError(error)))
   }

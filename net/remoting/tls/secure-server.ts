@@ -1,12 +1,15 @@
 import { createServer, type Server, type TLSSocket, type TlsOptions } from 'node:tls'
 import type { ServerTls } from './server-tls.ts'
 
-/** Longest time for a handshake, in ms. */
+/** Longest time for a handshake, in ms, unless a port has its own. */
 const HANDSHAKE_MS = 10_000
 
 /** A TLS server that uses new files when they are replaced. It does not listen yet. */
-export function createSecureServer({ files, clientAuth }: ServerTls): Server {
-  const server = createTlsServer(files.options, clientAuth)
+export function createSecureServer(
+  { files, clientAuth }: ServerTls,
+  handshakeTimeout = HANDSHAKE_MS,
+): Server {
+  const server = createTlsServer({ ...files.options, handshakeTimeout }, clientAuth)
   files.onChange(() => server.setSecureContext(files.options))
   return server
 }
@@ -14,8 +17,8 @@ export function createSecureServer({ files, clientAuth }: ServerTls): Server {
 /** A TLS server with one certificate. It does not listen yet. */
 export function createTlsServer(options: TlsOptions, clientAuth: ServerTls['clientAuth']): Server {
   return createServer({
-    ...options,
     handshakeTimeout: HANDSHAKE_MS,
+    ...options,
     requestCert: clientAuth !== 'none',
     rejectUnauthorized: clientAuth === 'require',
   })

@@ -5,7 +5,7 @@
  */
 import { once } from 'node:events'
 import { copyFile, readFile } from 'node:fs/promises'
-import type { AddressInfo } from 'node:net'
+import { type AddressInfo, connect, createServer as createPlainServer, type Socket } from 'node:net'
 import { createServer, type TLSSocket } from 'node:tls'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { silentLogger } from '../../../engine/base/logger.ts'
@@ -14,6 +14,7 @@ import { createRequest, createResponse } from '../../../net/remoting/remoting-co
 import { RemotingServer } from '../../../net/remoting/remoting-server.ts'
 import type { RequestRoutes } from '../../../net/remoting/request-routes.ts'
 import { receiveThrough, writeQueueBytes } from '../../../net/remoting/socket-handle.ts'
+import { REMOTING_HANDSHAKE_MS } from '../../../net/remoting/tls/handshake-limit.ts'
 import { loadTls } from '../../../net/remoting/tls/load-tls.ts'
 import { connectSecurely } from '../../../net/remoting/tls/secure-socket.ts'
 import type { TlsOptions } from '../../../net/remoting/tls/tls-options.ts'
@@ -137,6 +138,63 @@ describe('a client', () => {
     const own = { serverCertPath: issuer.caPath, serverKeyPath: `${issuer.folder}/ca.key` }
     const server = await serve(own)
     expect(await echoOf(await clientOf({ ...own, clientEnable: true }), server)).toBe(true)
+  })
+})
+
+describe('a handshake that outlasts the connect timeout', () => {
+  /** Longer than a test, so that only the test's clock ends it. */
+  const CONNECT_MS = 600_000
+
+  /** Lets a call time out at a port that has received its first bytes, and has not responded. */
+  async function stall(clock: TestClock) {
+    const sockets: Socket[] = []
+    const gate = createPlainServer((socket) => sockets.push(socket.on('error', () => undefined)))
+    await once(gate.listen(0, '127.0.0.1'), 'listening')
+    closeAfterTest({
+      close: async () => {
+        gate.close()
+        for (const socket of sockets) socket.destroy()
+      },
+    })
+    const address = `127.0.0.1:${(gate.address() as AddressInfo).port}`
+    const { client: tls } = closeAfterTest(await loadTls(trusting, silentLogger))
+    const client = closeAfterTest(new RemotingClient({ tls, connectTimeoutMs: CONNECT_MS }))
+    const call = (timeoutMs = CONNECT_MS) =>
+      client.invoke(address, createRequest(1), timeoutMs).catch((error: unknown) => error)
+    const first = call()
+    await until(() => sockets.some((socket) => socket.readableLength > 0))
+    await clock.skip(CONNECT_MS)
+    expect(await first).toMatchObject({ code: 'REMOTING_CONNECT_FAILED' })
+    return { client, call, sockets, held: sockets[0]! }
+  }
+
+  it('serves later calls, which keep their own timeouts', async () => {
+    using clock = new TestClock()
+    const { call, sockets, held } = await stall(clock)
+    expect(await call(1)).toMatchObject({ code: 'REMOTING_TIMEOUT' })
+    const later = call()
+    const server = await serve(certified)
+    held.pipe(connect(server.port, '127.0.0.1').on('error', () => undefined)).pipe(held)
+    await until(() => server.connections.size > 0 || sockets.length > 1)
+    expect(sockets.length).toBe(1)
+    expect(await later).toMatchObject({ code: 0 })
+  })
+
+  it('is replaced when the peer stays silent', async () => {
+    using clock = new TestClock()
+    const { call, sockets, held } = await stall(clock)
+    await clock.skip(REMOTING_HANDSHAKE_MS)
+    await until(() => held.resume().closed)
+    void call()
+    await expect.poll(() => sockets.length).toBe(2)
+  })
+
+  it('ends with its client', async () => {
+    using clock = new TestClock()
+    const { client, held } = await stall(clock)
+    await client.close()
+    await until(() => held.resume().closed)
+    expect(client.connections.size).toBe(0)
   })
 })
 
