@@ -1,7 +1,9 @@
 /**
  * Goal: new connections do not wait for a round trip of the busy clients each, and do not starve
- * them. Method: counts of responses, on a clock that moves by 1 ms with each paused read.
+ * them. Method: counts of responses, on a clock that moves by 1 ms with each paused read. Thousands of
+ * clients are simulated, turn by turn.
  */
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { RequestCode } from '../../../net/protocol/request-code.ts'
 import { acceptPriority } from '../../../net/remoting/accept-priority.ts'
@@ -70,4 +72,40 @@ test.each([
   const roundTrips = await Promise.all(sending)
   expect(Math.max(...roundTrips)).toBeLessThan(NEW_COUNT / 4)
   expect(Math.min(...roundTrips)).toBeGreaterThan(3)
+})
+
+async function endStorm(): Promise<void> {
+  await nextTurn()
+  await nextTurn()
+}
+
+test('pauses begin within a turn that polls many times', async () => {
+  await endStorm()
+  const states = [1, 2, 3].map(() => {
+    acceptPriority.noteAccepted()
+    return acceptPriority.isActive
+  })
+  await endStorm()
+  expect([...states, acceptPriority.isActive]).toEqual([false, false, true, false])
+})
+
+test.each([
+  ['accepts its share', 0.125, 500],
+  ['ends although accepts are slow', 10, 45],
+])('a round whose responses take several turns %s', async (_, acceptMs, expected) => {
+  let nowMs = Math.ceil(performance.now())
+  using _clock = vi.spyOn(performance, 'now').mockImplementation(() => nowMs)
+  const accept = async (turnMs: number): Promise<void> => {
+    acceptPriority.noteAccepted()
+    nowMs += turnMs
+    await nextTurn()
+  }
+  await endStorm()
+  while (!acceptPriority.isActive) await accept(0)
+  const endYield = vi.fn<() => void>()
+  for (let i = 0; i < 2000; i += 1) acceptPriority.add({ endYield })
+  let count = 0
+  for (; endYield.mock.calls.length === 0; count += 1) await accept(count < 3 ? 40 : acceptMs)
+  await endStorm()
+  expect(count).toBe(expected)
 })
