@@ -123,7 +123,7 @@ export function decideRetention(rules: RetentionRules, facts: RetentionFacts): R
   else if (mayGo && (isRoomNeeded || (isTiered && isTight))) deletion = 'space'
   const full = isOverLimit && rules.whenFull === 'refuse' ? fullError(rules) : undefined
   const shortage = shortageOf(rules, facts, disk) ?? facts.shortage ?? full
-  return { deletion, isTight: isTight || isDropping, shortage }
+  return { deletion, isTight: isTight || isDropping || isRoomNeeded, shortage }
 }
 
 /** The error for a message that would exceed the size limit. */

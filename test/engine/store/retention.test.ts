@@ -146,6 +146,13 @@ describe('writing', () => {
     expect(shortage({ space: low }, { diskFreeBytesMin: 20 * MIB })).toBeUndefined()
   })
 
+  it('hurries a forced deletion also below a higher diskMaxUsedPercent', () => {
+    const rules = { ...EXPIRING, diskMaxUsedPercent: 88 }
+    const isTightAt = (percent: number) =>
+      decideRetention(rules, facts({ space: disk(percent), isOldestFree: false })).isTight
+    expect([84, 86].map(isTightAt)).toEqual([false, true])
+  })
+
   it('ignores the percentages while enough bytes are free', () => {
     const rules = { ...EXPIRING, diskFreeBytesEnough: GIB }
     const decide = (percent: number) =>
