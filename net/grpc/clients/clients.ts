@@ -5,6 +5,8 @@ import type { TelemetryStream } from './telemetry-stream.ts'
 
 /** The heap of a client, without its key and its renewals. */
 const CLIENT_BYTES = 1536
+/** A stream that comes later after a termination is that of a new client with the same id. */
+const LATE_STREAM_MS = 10_000
 /** Bound the memory for terminated clients. The ids of the official ones are much shorter. */
 const TERMINATED_COUNT_MAX = 1024
 const TERMINATED_KEY_CHARS_MAX = 512
@@ -20,8 +22,8 @@ export interface Origin {
 export class Clients {
   readonly #parts: ClientParts
   readonly #clients = new Map<string, Client>()
-  /** The keys of the clients that have terminated last, the oldest first. */
-  readonly #terminated = new Set<string>()
+  /** When the last clients have terminated, by their keys. The oldest comes first. */
+  readonly #terminated = new Map<string, number>()
   readonly #memory: ClientMemory
   /** The calls of a read mostly have one client, and a `Map` compares their keys byte by byte. */
   #found: { readonly key: string; readonly client: Client | undefined } | undefined
@@ -61,9 +63,9 @@ export class Clients {
 
   remove(origin: Origin): void {
     const key = keyOf(origin)
-    const [oldest] = this.#terminated
+    const [oldest] = this.#terminated.keys()
     if (this.#terminated.size >= TERMINATED_COUNT_MAX) this.#terminated.delete(oldest!)
-    if (key.length <= TERMINATED_KEY_CHARS_MAX) this.#terminated.add(key)
+    if (key.length <= TERMINATED_KEY_CHARS_MAX) this.#terminated.set(key, performance.now())
     this.find(origin)?.end('left')
     this.#delete(key)
   }
@@ -73,7 +75,10 @@ export class Clients {
    * replaces a broken stream after 1 s, also while it closes, and then waits for the stream's end.
    */
   isLateStream(origin: Origin): boolean {
-    return this.#terminated.delete(keyOf(origin))
+    const key = keyOf(origin)
+    const terminatedMs = this.#terminated.get(key)
+    this.#terminated.delete(key)
+    return terminatedMs !== undefined && performance.now() - terminatedMs < LATE_STREAM_MS
   }
 
   /** @param nowMs by `performance.now()` */

@@ -29,3 +29,13 @@ test('a stream after the termination is ended on any connection', async () => {
   late.stream.end()
   expect([(await late.ended).status, late.responses]).toEqual([0, []])
 })
+
+test('a later client may have the id of a terminated one', async () => {
+  using clock = new TestClock()
+  await using broker = await RunningStandalone.start()
+  using first = new GrpcClient(broker.server.grpcAddress)
+  await first.ask('NotifyClientTermination', {})
+  await clock.skip(30_000)
+  using second = new GrpcClient(broker.server.grpcAddress, { clientId: first.clientId })
+  expect(await second.introduce(producerSettings()).next('settings')).toBeDefined()
+})
