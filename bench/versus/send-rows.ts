@@ -139,7 +139,7 @@ export const featureRows: readonly Row[] = [
     contenders: AGAINST_PLAIN,
     warmUpShare: 1,
   }),
-  topicsRow(100, {}),
+  topicsRow(100, { run: 'usual' }),
   // RocketMQ takes minutes to create the files of so many queues.
   topicsRow(10_000, { contenders: AGAINST_PLAIN, store: 'topics' }),
   // The CPU time includes the entry into the timer wheel, but no delivery.
