@@ -37,7 +37,7 @@ async function createBar(stream: NodeJS.WriteStream, name: string): Promise<Byte
   return {
     show: (doneBytes, totalBytes) => {
       bar.setTotal(Math.max(1, totalBytes))
-      bar.update(doneBytes, { text: `of ${gibibytes(totalBytes)}, ${rate(doneBytes)}` })
+      bar.update(doneBytes, { text: `of ${sizeText(totalBytes)}, ${rate(doneBytes)}` })
     },
     end: () => bar.stop(),
   }
@@ -51,13 +51,13 @@ export function createLines(write: (line: string) => void, name: string): BytePr
     show: (doneBytes, totalBytes) => {
       if (performance.now() - lineMs < LINE_EVERY_MS) return
       lineMs = performance.now()
-      const done = `${gibibytes(doneBytes)} of ${gibibytes(totalBytes)}`
+      const done = `${sizeText(doneBytes)} of ${sizeText(totalBytes)}`
       write(`${name} ${done}, ${rate(doneBytes)}`)
     },
     end: () => undefined,
   }
 }
 
-function gibibytes(bytes: number): string {
-  return `${(bytes / GIB).toFixed(1)} GiB`
+function sizeText(bytes: number): string {
+  return bytes < GIB ? `${(bytes / MIB).toFixed(0)} MiB` : `${(bytes / GIB).toFixed(1)} GiB`
 }

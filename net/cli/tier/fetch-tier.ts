@@ -55,7 +55,7 @@ export async function fetchTier(
   const { startOffset, endOffset, losses = [] } = fetched
   const result = `${directory} has the log from offset ${startOffset} to ${endOffset}`
   const advice = isDetached
-    ? 'Start it without a tier: that builds its queues and its index.'
+    ? 'Start it without a tier, or with a new prefix: that builds its queues and its index.'
     : `It continues ${location}: start it with the same tier and broker name.`
   const lines = [...losses.map(({ key, effect }) => `without ${key}: ${effect}`), result, advice]
   return { json: { location, directory, isDetached, ...fetched }, text: `${lines.join('\n')}\n` }

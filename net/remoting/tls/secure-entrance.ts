@@ -68,7 +68,8 @@ export class SecureEntrance {
   }
 
   #refuse(socket: Socket, why: string): void {
-    this.#group.log.warn('handshake', `TLS handshake with ${peerOf(socket)} failed: ${why}`)
+    const peer = socket.remoteAddress === undefined ? 'a disconnected client' : peerOf(socket)
+    this.#group.log.warn('handshake', `TLS handshake with ${peer} failed: ${why}`)
     socket.destroy()
   }
 }
