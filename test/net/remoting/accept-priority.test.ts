@@ -1,7 +1,7 @@
 /**
  * Goal: new connections do not wait for a round trip of the busy clients each, and do not starve
- * them. Method: counts of responses, on a clock that moves by 1 ms with each paused read. Thousands of
- * clients are simulated, turn by turn.
+ * them. Method: counts of responses, on a clock that moves by 1 ms with each paused read. Thousands
+ * of clients are simulated, turn by turn.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'

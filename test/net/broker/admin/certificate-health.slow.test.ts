@@ -16,11 +16,12 @@ import { REQUEST_TIMEOUT_MS, requestOf } from '../../../helpers/request-of.ts'
 import { RunningStandalone } from '../../../helpers/running-standalone.ts'
 
 const DAY_MS = 86_400_000
+const realNow = Date.now
 
 afterEach(() => vi.restoreAllMocks())
 
 function setDay(day: number) {
-  vi.spyOn(Date, 'now').mockImplementation(() => Number(new Date()) + Math.round(day * DAY_MS))
+  vi.spyOn(Date, 'now').mockImplementation(() => realNow() + Math.round(day * DAY_MS))
 }
 
 async function serverFiles(issuer: Issuer, days: number) {
