@@ -1,3 +1,4 @@
+import { readSync } from 'node:fs'
 import { LimitedLogger } from '../../../../../engine/base/limited-logger.ts'
 import { silentLogger } from '../../../../../engine/base/logger.ts'
 import { nodeFileSystem } from '../../../../../engine/file/node-file-system.ts'
@@ -107,7 +108,8 @@ export class WiredBroker implements AsyncDisposable {
       responses.push(output.subarray(at, at + 4 + output.readInt32BE(at)))
     }
     const { segments, writtenOffset } = this.store.log
-    const log = Buffer.from(segments.last!.region.bytes.subarray(this.#readOffset, writtenOffset))
+    const log = Buffer.alloc(writtenOffset - this.#readOffset)
+    readSync(segments.last!.fd, log, 0, log.length, this.#readOffset)
     this.#output = []
     this.#readOffset = writtenOffset
     return { responses, log }
