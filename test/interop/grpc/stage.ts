@@ -170,6 +170,13 @@ export class Stage implements AsyncDisposable {
     await waitFor('lag of 0', async () => (await groups.progress(group, topic)).lag === 0)
   }
 
+  async awaitMembers(group: string, count: number): Promise<void> {
+    await waitFor(`${count} members`, async () => {
+      const listed = await this.server.admin.groups.connections(group)
+      return new Set(listed?.connectionSet.map(({ clientId }) => clientId)).size === count
+    })
+  }
+
   /** Closes the clients, which must succeed. */
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all(this.#closers.splice(0).map((close) => close()))
