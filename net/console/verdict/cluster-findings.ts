@@ -1,9 +1,10 @@
 /** Problems of name servers, brokers and replication. */
 import { isError } from '../../../engine/base/realms.ts'
 import type { Finding, Sentence, Step } from '../answers.ts'
+import { chineseHealthAdvice } from '../text/chinese/health.ts'
 import { counted } from '../text/duration.ts'
 import { shellWord } from '../text/shell-word.ts'
-import { listed, sentence, sentences, t } from '../text/translate.ts'
+import { language, listed, sentence, sentences, t } from '../text/translate.ts'
 import type { BrokerWatch } from '../watch/broker-watch.ts'
 import { replicationOf } from '../watch/replication-state.ts'
 
@@ -119,11 +120,12 @@ function healthProblems({ healthFailures = [], isMaster }: BrokerWatch): Problem
       name === 'tier'
         ? sentence('has a <tiered storage problem> ({code})', { code })
         : sentence('is <degraded> ({code})', { code })
+    const advice = language() === 'en' ? [] : [chineseHealthAdvice(code)]
     return {
       kind: `health ${code}`,
       isUrgent: isMaster && !isReady,
       says: isReady ? impaired : blocked,
-      detail: t('The broker {reason}.', { reason: text }),
+      detail: sentences(...advice, t('The broker {reason}.', { reason: text })),
     }
   })
 }

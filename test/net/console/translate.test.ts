@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { failureText, invalid } from '../../../net/console/refusals.ts'
 import { inLanguage } from '../../../net/console/request-language.ts'
@@ -7,7 +8,10 @@ import { CHINESE_SERVER } from '../../../net/console/text/chinese/server.ts'
 import { counted, shortDuration } from '../../../net/console/text/duration.ts'
 import { preferredLanguage } from '../../../net/console/text/preferred-language.ts'
 import { t } from '../../../net/console/text/translate.ts'
+import { clusterFindings } from '../../../net/console/verdict/cluster-findings.ts'
 import { groupFinding } from '../../../net/console/verdict/group-finding.ts'
+import type { BrokerWatch } from '../../../net/console/watch/broker-watch.ts'
+import { unready } from '../../../net/protocol/health.ts'
 import { factsWith, inspectionWith } from './group-facts.ts'
 
 const inChinese = <T>(write: () => T): T => inLanguage('zh-CN', write)
@@ -46,6 +50,31 @@ test('a finding keeps its links and its emphasis in Chinese word order', () => {
     '没有在线的消费者',
     '。',
   ])
+})
+
+function healthDetailOf(code: string): unknown {
+  const watch = {
+    broker: { address: '127.0.0.1:10911', brokerName: 'shop' },
+    healthFailures: [unready('store', code, 'has a reason')],
+    isLive: true,
+    isMaster: true,
+    rejected: { count: 0 },
+    number: () => null,
+    text: () => undefined,
+  } as unknown as BrokerWatch
+  const facts = { watches: [watch], nameServers: [], nameServerFailure: undefined }
+  return clusterFindings(facts)[0]!.detail[0]
+}
+
+test('each health code of a broker has its cause and remedy in Chinese', () => {
+  expect(healthDetailOf('STORE_DISK_FULL')).toBe('The broker has a reason.')
+  const chinese = (code: string) => inChinese(() => healthDetailOf(code))
+  expect(chinese('STORE_DISK_FULL')).toMatch(/^磁盘空间不足。请.+：has a reason。$/)
+  const manual = readFileSync(new URL('../../../../docs/operating.md', import.meta.url), 'utf8')
+  const rows = manual.split('\n').filter((line) => /\| (yes|no) +\| (yes|no) /.test(line))
+  const codes = rows.flatMap((row) => row.split('|')[1]!.match(/[A-Z_]+(?=`)/g) ?? [])
+  const ofOthers = ['SHARD_DOWN', 'ROUTES_NOT_READY', 'ETCD_UNAVAILABLE']
+  expect(codes.filter((code) => chinese(code) === chinese('UNKNOWN'))).toEqual(ofOthers)
 })
 
 test('an error is Chinese for its reader, and English for the log', () => {

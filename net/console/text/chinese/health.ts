@@ -1,0 +1,38 @@
+/** Cause and remedy of a broker's failing health check, by its code. Its own text is English. */
+const FULL_DISK = '磁盘空间不足。请释放空间、扩容磁盘或缩短消息保留时间，之后写入会自动恢复。'
+const STORE_FAILURE = '存储的写入、刷盘或线程出错。请查看 Broker 日志并检查磁盘，然后重启 Broker。'
+const OTHER = '健康检查未通过。请运行 agena health 并查看 Broker 日志。'
+
+const BY_CODE = new Map(
+  Object.entries({
+    SERVER_STARTING: '正在启动或恢复存储。请稍候。',
+    SERVER_STOPPING: '正在停止。如非计划内操作，请查看 Broker 日志。',
+    STORE_SPACE_SHORT: FULL_DISK,
+    STORE_DISK_FULL: FULL_DISK,
+    QUEUES_PAUSED: '消费队列和索引没有可用空间，新消息已存储但无法投递。请释放磁盘空间。',
+    FLUSH_STALLED: '刷盘超时且尚未完成。请检查磁盘的负载和状态。',
+    SEGMENT_NOT_READY: '新的段文件未能及时创建。请检查磁盘的负载和剩余空间。',
+    NO_WRITE_PERMISSION: 'Broker 被禁止写入。如需恢复，请将 brokerPermission 设为 6。',
+    NO_READ_PERMISSION: 'Broker 被禁止读取。如需恢复，请将 brokerPermission 设为 6。',
+    REPLICAS_TOO_FEW: '处于同步状态的副本不足。请启动缺失的从节点，并检查主从之间的网络。',
+    REPLICAS_STALLED: '副本未能及时确认消息。请检查从节点的磁盘和主从之间的网络。',
+    NO_MASTER: '副本组没有主节点。请启动处于同步状态的副本，并检查 Controller。',
+    MASTER_CHANGING: '正在进行主从切换。请稍候。',
+    NOT_REPLICATING: '从节点未在复制。请检查主节点、复制端口和从节点的日志。',
+    NOT_IN_SYNC: '从节点尚未追上主节点。若持续如此，请检查它的磁盘和网络。',
+    NOT_REGISTERED: '没有 NameServer 接受注册。请检查 namesrvAddr、网络和凭据。',
+    REGISTRATION_INCOMPLETE: '只有部分 NameServer 接受了注册。请检查其余的 NameServer。',
+    CERTIFICATE_EXPIRING: 'TLS 证书即将过期。请在到期前更换证书文件。',
+    CERTIFICATE_EXPIRED: 'TLS 证书已过期，校验证书的客户端无法连接。请更换证书文件。',
+    TIER_SLOW: '向分层存储的上传滞后。请检查带宽和上传限速。',
+    STORE_TIER_UNAVAILABLE: '无法访问分层存储。请检查其地址、凭据和网络。',
+    STORE_TIER_FENCED: '另一个同名 Broker 已接管分层存储。请停止其中一个。',
+    STORE_TIER_FOREIGN: '分层存储中的日志与本地日志不符。请检查前缀和 Broker 名称。',
+    STORE_TIER_CORRUPT: '分层存储中有对象缺失或损坏。请运行 agena store tier verify。',
+    STORE_TIER_UNSUPPORTED: '对象存储不支持条件写入。请改用支持条件写入的服务。',
+  }),
+)
+
+export function chineseHealthAdvice(code: string): string {
+  return BY_CODE.get(code) ?? (code.startsWith('STORE_') ? STORE_FAILURE : OTHER)
+}
