@@ -89,6 +89,7 @@ export class Call implements StreamListener {
   #isClosed = false
   #isWorking = false
   #isWritten = false
+  #isCounted = true
 
   constructor(connection: CallConnection, stream: Stream, method: MethodCodec, metadata: Metadata) {
     this.connection = connection
@@ -125,6 +126,11 @@ export class Call implements StreamListener {
   /** Bytes of responses that wait for the client to take earlier ones. */
   get unsentBytes(): number {
     return this.#stream.queuedBytes
+  }
+
+  /** The memory of an open call, without its unsent responses. */
+  get countedBytes(): number {
+    return CALL_BYTES + this.#heapBytes + this.#heldBytes
   }
 
   /** Takes the only request of the call, undecoded. */
@@ -180,16 +186,22 @@ export class Call implements StreamListener {
 
   /** Counts buffers until the call closes. Its request counts already. Negative gives some back. */
   hold(deltaBytes: number): void {
-    if (this.#isClosed && !this.#isWorking) return
+    if (!this.#isCounted) return
     this.#heldBytes += deltaBytes
     this.connection.account.addCalls(deltaBytes)
   }
 
   /** Like {@link hold}, for objects and text. Beyond the limit, it may end the call. */
   holdHeap(deltaBytes: number): void {
-    if (this.#isClosed && !this.#isWorking) return
+    if (!this.#isCounted) return
     this.#heapBytes += deltaBytes
     this.connection.account.addHeap(deltaBytes)
+  }
+
+  /** For a call that is reset for its memory: that counts no more, even if its handler waits. */
+  writeOff(): void {
+    this.#heapBytes += CALL_BYTES
+    this.#free()
   }
 
   /** Its handler waits. It keeps its memory even if the client cancels, so that stays counted. */
@@ -449,6 +461,8 @@ export class Call implements StreamListener {
   }
 
   #free(): void {
+    if (!this.#isCounted) return
+    this.#isCounted = false
     this.connection.account.addCalls(-this.#heldBytes)
     this.connection.account.addHeap(-this.#heapBytes)
   }

@@ -60,6 +60,8 @@ export class GrpcConnection implements CallConnection, RequestHandler, YieldingC
   #isPaused = false
   #isDraining = false
   #isEnded = false
+  /** Since the last sweep. */
+  #hasDroppedClient = false
   #linger: NodeJS.Timeout | undefined
 
   /** @param socket is open; its owner gives the bytes that it reads to {@link receive} */
@@ -76,7 +78,7 @@ export class GrpcConnection implements CallConnection, RequestHandler, YieldingC
     this.account = new Account(
       host.budget,
       (why) => this.#cut(why),
-      (why) => this.#shed(why),
+      (why) => this.#shed(why) || this.#dropClient(why),
     )
     this.http2 = new Http2Connection(this.#output, host.schema, this)
     // A socket that fails is closed, too.
@@ -167,6 +169,8 @@ export class GrpcConnection implements CallConnection, RequestHandler, YieldingC
     if (this.#isEnded) return
     const { idleMs } = this.#host
     for (const call of this.calls()) call.checkTime(nowMs, idleMs)
+    this.#hasDroppedClient = false
+    if (this.account.isAtHeapLimit) this.#dropClient('the connection cannot open calls')
     const { unsentBytes, writtenCount } = this.#output
     const verdict = this.#watch.check(elapsedMs, {
       unsentBytes,
@@ -249,6 +253,26 @@ export class GrpcConnection implements CallConnection, RequestHandler, YieldingC
     for (let bytes = 0; bytes < queuedBytes / 2; count += 1) bytes += streams[count]!.queuedBytes
     this.reset(streams.slice(0, count), why)
     return true
+  }
+
+  /**
+   * Resets the calls of a client that holds most of a shared connection's memory. Their handlers
+   * may keep it for a moment without being counted, so this happens only once per sweep.
+   */
+  #dropClient(why: string): boolean {
+    if (this.#hasDroppedClient || !this.#isShared()) return false
+    const calls = [...this.calls()]
+    const sums = new Map<string, number>()
+    for (const { clientId, countedBytes } of calls) {
+      sums.set(clientId, (sums.get(clientId) ?? 0) + countedBytes)
+    }
+    const [largest] = [...sums].find(([, bytes]) => 2 * bytes > this.account.heldBytes) ?? []
+    this.#hasDroppedClient = largest !== undefined
+    for (const call of calls.filter(({ clientId }) => clientId === largest)) {
+      call.writeOff()
+      call.reset(`${why}, and client ${largest} holds most of its memory`)
+    }
+    return this.#hasDroppedClient
   }
 
   #cut(why: string): void {

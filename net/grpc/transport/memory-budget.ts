@@ -6,7 +6,7 @@
  * 2. A connection whose calls and responses hold much gets no window for further requests.
  * 3. A connection opens no calls while it has more of the heap than is left for all others.
  * 4. Above a limit, or while it keeps a much smaller one waiting, the connection that holds the
- *    most loses unread responses. If those are not the cause, it is closed.
+ *    most loses unread responses, or the calls of one of its clients. Otherwise it is closed.
  */
 import { getHeapStatistics } from 'node:v8'
 import { memoryLimit } from '../../../engine/base/memory-limit.ts'
@@ -87,7 +87,7 @@ export class MemoryBudget {
   enforce(grown: Account): void {
     while (this.heapBytes > this.heapBytesMax) {
       const why = `the open calls of all connections may take ${this.heapBytesMax} bytes of heap`
-      this.#largestBy('heapBytes').evict(`${why}, and it holds the most`)
+      this.#largestBy('heapBytes').shrink(`${why}, and it holds the most`)
     }
     if (this.totalBytes <= this.connectionBytesMin) return
     const { connectionBytesMax, portBytesMax } = this
@@ -131,7 +131,7 @@ export class MemoryBudget {
     const largest = this.#largestBy('heapBytes')
     if (blocked.every(({ heapBytes }) => heapBytes * HEAP_EVICTION_RATIO > largest.heapBytes))
       return
-    largest.evict('other connections cannot open calls for lack of heap, and it holds the most')
+    largest.shrink('other connections cannot open calls for lack of heap, and it holds the most')
   }
 
   #largestBy(size: 'heapBytes' | 'heldBytes'): Account {
@@ -158,7 +158,7 @@ export class Account {
   #grantedBytes = 0
   #isOpen = true
 
-  /** @param shed drops some unread responses at once, or returns false */
+  /** @param shed drops some responses or calls at once, or returns false */
   constructor(
     budget: MemoryBudget,
     onEvicted: (why: string) => void,
@@ -185,6 +185,11 @@ export class Account {
 
   get mayOpenCall(): boolean {
     return this.heapBytes <= this.#budget.heapBytesMax - this.#budget.heapBytes
+  }
+
+  /** Whether it may open no calls because of its own, rather than those of other connections. */
+  get isAtHeapLimit(): boolean {
+    return !this.mayOpenCall && 2 * this.heapBytes > this.#budget.heapBytes
   }
 
   /** The size of its next request if that waits only for room of the port; otherwise 0. */
@@ -257,15 +262,12 @@ export class Account {
     budget.waiting.delete(this)
   }
 
-  /** Frees some of its buffers. Streams go first, since a proxy's connection has many clients. */
+  /** Frees some of its memory. Streams go first, since a proxy's connection has many clients. */
   shrink(why: string): void {
-    if (this.#shed?.(`${why}: it has ${this.heldBytes}`) !== true) this.evict(why)
-  }
-
-  evict(why: string): void {
-    const { heldBytes } = this
+    const reason = `${why}: it has ${this.heldBytes}`
+    if (this.#shed?.(reason) === true) return
     this.close()
-    this.#onEvicted(`${why}: it has ${heldBytes}`)
+    this.#onEvicted(reason)
   }
 
   /** Its memory counts no more. */

@@ -62,3 +62,35 @@ test('above the memory limit, the stalled response is dropped at once', async ()
   expect(budget.totalBytes).toBeLessThan(5 * MIB)
   expect([await endedAfter(0), calls[0]!.isOpen]).toEqual([[3], true])
 })
+
+test.each(['hold', 'holdHeap'] as const)(
+  'a client whose calls %s too much loses all of them, and no other does',
+  async (hold) => {
+    const { budget, calls, endedAfter } = await share('greedy', 'modest', 'greedy')
+    calls[0]!.beginWork()
+    calls[0]![hold](budget.heapBytesMax + budget.connectionBytesMax)
+    expect(budget.totalBytes).toBeLessThan(MIB)
+    expect(await endedAfter(0)).toEqual([1, 5])
+    calls[0]![hold](-MIB)
+    calls[0]!.endWork()
+    calls[1]!.finish()
+    await endedAfter(0)
+    expect([budget.totalBytes, budget.heapBytes]).toEqual([0, 0])
+  },
+)
+
+test('a second excess within a second closes the connection', async () => {
+  const { budget, calls, endedAfter } = await share('first', 'second', 'modest')
+  for (const call of calls.slice(0, 2)) call.hold(budget.connectionBytesMax)
+  await endedAfter(0)
+  expect([calls[2]!.isOpen, budget.totalBytes]).toEqual([false, 0])
+})
+
+test('a client that keeps the others from opening calls loses its own', async () => {
+  const { budget, calls, connection, endedAfter } = await share('modest', 'greedy')
+  Object.assign(budget, { heapBytesMax: 16 * MIB })
+  calls[1]!.holdHeap(9 * MIB)
+  expect(connection.account.mayOpenCall).toBe(false)
+  expect(await endedAfter(1000)).toEqual([3])
+  expect(connection.account.mayOpenCall).toBe(true)
+})
