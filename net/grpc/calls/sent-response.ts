@@ -22,6 +22,7 @@ export class SentResponse implements UnconfirmedResponse {
   readonly sentMs = performance.now()
   readonly receipts: Receipts
   readonly attemptId: string | undefined
+  awaitsNext: boolean
   isRead = false
   isFollowed = false
   isInDoubt = false
@@ -52,6 +53,7 @@ export class SentResponse implements UnconfirmedResponse {
     this.receipts = { group, topic, receiptHandles: deliveries.map((one) => one.receiptHandle) }
     this.#reader = reader
     this.#isRepeatable = isRepeatable
+    this.awaitsNext = !isRepeatable
     this.#retryCountMax = retryCountMax
   }
 

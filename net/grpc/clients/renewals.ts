@@ -20,6 +20,8 @@ interface Renewal {
 
 /** All times are by `performance.now()`. */
 export class Renewals {
+  /** When a delivery was last removed. */
+  removedMs = 0
   /** By topic and receipt handle. Those of a topic are in the order in which they are due. */
   readonly #topics = new Map<string, Map<string, Renewal>>()
   readonly #memory: ClientMemory
@@ -54,6 +56,7 @@ export class Renewals {
     if (open === undefined) return
     const { size } = open
     for (const receiptHandle of receiptHandles) open.delete(receiptHandle)
+    if (open.size < size) this.removedMs = performance.now()
     this.#addCount(open.size - size)
   }
 

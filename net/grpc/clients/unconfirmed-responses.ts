@@ -5,7 +5,8 @@
  *     it acknowledges or rejects one of the messages                  arrived
  *     it repeats the receive's attempt id                             missed
  *     it goes on with another receive for the topic                   arrived, unless in doubt
- *     its telemetry stream breaks before that or a heartbeat          in doubt
+ *     it does so late, and not because its cache was full             in doubt
+ *     its telemetry stream breaks before a receive or a heartbeat     in doubt
  *
  * In doubt, the client may be consuming the messages. They keep their invisible time, but are not
  * renewed. A consumer asks again as soon as it has a response, so a topic rarely has more than one.
@@ -21,6 +22,8 @@ const RESPONSE_BYTES = 2 * KIB
 const PER_TOPIC_MAX = 64
 /** An earlier heartbeat may have crossed the response on its way. */
 const CROSSING_MS = 1000
+/** Consumers wait for 1 s after a failed receive. */
+const BACKOFF_MS = 900
 
 export interface UnconfirmedResponse {
   readonly receipts: Receipts
@@ -30,6 +33,8 @@ export interface UnconfirmedResponse {
   readonly isRead: boolean
   /** Whether the client was still in contact after it. */
   isFollowed: boolean
+  /** Whether the topic's next receive is its successor. FIFO consumers have several at a time. */
+  awaitsNext: boolean
   isInDoubt: boolean
   /** Whether it is one of the {@link UnconfirmedResponses}. */
   isTracked: boolean
@@ -75,6 +80,8 @@ export class UnconfirmedResponses {
         this.#take(responses, at).miss()
         return
       }
+      if (response.awaitsNext) response.isInDoubt ||= this.#hasBackedOff(response)
+      response.awaitsNext = false
       if (response.isRead && !response.isInDoubt) this.#take(responses, at).arrive()
       else response.isFollowed = true
     }
@@ -110,6 +117,11 @@ export class UnconfirmedResponses {
 
   #all(): UnconfirmedResponse[] {
     return [...this.#topics.values()].flat()
+  }
+
+  /** A full cache delays the next receive too, but only until the consumer has ended a delivery. */
+  #hasBackedOff({ sentMs }: UnconfirmedResponse): boolean {
+    return this.#renewals.removedMs < sentMs && performance.now() - sentMs >= BACKOFF_MS
   }
 
   #isUntouched({ receipts }: UnconfirmedResponse): boolean {

@@ -70,7 +70,9 @@ test.each([false, true])(
     await take('Heartbeat')
     await clock.skip(2000)
     await client.ask('Heartbeat', {})
+    const [earlier] = await take('Earlier')
     await take('Received')
+    await client.settle('AckMessage', group, earlier)
     await poll('Received')
     const [first] = await take('Acknowledged')
     await take('Lost')
@@ -87,3 +89,32 @@ test.each([false, true])(
     }
   },
 )
+
+test('a consumer that asks again late, and for no full cache, may have had an error', async () => {
+  using clock = new TestClock()
+  await using broker = await RunningStandalone.start()
+  using client = new GrpcClient(broker.server.grpcAddress)
+  const poll = async (topic: string) => {
+    const call = client.startReceive('G', topic, { longPollingTimeout: {} })
+    await call.ended
+    return call.responses[0].status.code
+  }
+  const take = async (topic: string) => {
+    await client.send(topic, 'a')
+    const [message] = await client.receive('G', topic, 1, { autoRenew: true })
+    await clock.skip(1000)
+    return message
+  }
+  await client.introduce(consumerSettings('G', 'Lost')).next('settings')
+  const earlier = await take('Earlier')
+  await take('Cached')
+  await client.settle('AckMessage', 'G', earlier)
+  await poll('Cached')
+  await take('Lost')
+  await poll('Lost')
+
+  await clock.skip(41_000)
+  await clock.skip(21_000)
+  await expect.poll(() => poll('Lost')).toBe('OK')
+  expect(await poll('Cached')).toBe('MESSAGE_NOT_FOUND')
+})
