@@ -8,7 +8,7 @@
 import process from 'node:process'
 import { installMissing } from './install-missing.mjs'
 
-installMissing('interop', ['etcd-server', 'prometheus', 'iproute2'])
+installMissing('interop', ['etcd-server', 'prometheus', 'iproute2', 'nginx', 'haproxy'])
 
 const [node, , ...flags] = process.argv
 if (flags.includes('--long')) process.env.AGENA_LONG = '1'

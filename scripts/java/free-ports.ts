@@ -11,6 +11,7 @@ const BLOCK_COUNT = 300
 /** A Java broker listens on `listenPort`, on the port two below it, and on the one above it. */
 const BROKER_PORTS = 4
 const LISTEN_PORT_STEP = 2
+const SHARD_PORTS = 10
 
 /** The ports of the last block that have not been returned yet. */
 let unused = { next: 0, end: 0 }
@@ -23,6 +24,12 @@ export function freePort(): Promise<number> {
 /** Finds a free port for a Java broker, which also listens on neighbouring ports. */
 export async function freeBrokerPort(): Promise<number> {
   return (await freeRange(BROKER_PORTS)) + LISTEN_PORT_STEP
+}
+
+/** Finds ports for the first of up to three shards. Those of the others are 10 and 20 higher. */
+export async function freeShardPorts(count: number): Promise<Record<'broker' | 'grpc', number>> {
+  const first = await freeRange(count * SHARD_PORTS)
+  return { broker: first + LISTEN_PORT_STEP, grpc: first + BROKER_PORTS }
 }
 
 /** Returns the first of `count` successive ports. */

@@ -2,6 +2,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, test } from 'vitest'
 import { type Deferred, deferred } from '../../../engine/base/deferred.ts'
 import { isLong } from '../../helpers/crash-lane.ts'
+import { findProgram } from '../../helpers/server-program.ts'
 import { makeScratch, type Scratch } from '../lane.ts'
 import { Security } from '../security.ts'
 import { type Language, languages, obstacleOf, startClientProcess } from './client-programs.ts'
@@ -45,7 +46,7 @@ export class GrpcSuite {
     for (const scenario of scenarios) {
       for (const { kind, language } of pairs) {
         if (scenario.appliesTo?.(kind, language) === false) continue
-        const obstacle = obstacleOf(language)
+        const obstacle = obstacleOf(language) ?? lackOf(kind)
         const note = obstacle === undefined ? '' : ` [${obstacle}]`
         const options = { timeout: TIMEOUT_MS, skip: obstacle !== undefined }
         test(`${language} ${kind.title} ${scenario.title}${note}`, options, async () => {
@@ -103,6 +104,12 @@ export class GrpcSuite {
     this.#nameCount += 1
     return `${kind.toLowerCase()}${this.#nameCount}`
   }
+}
+
+function lackOf({ balancer }: ServerKind): string | undefined {
+  return balancer !== undefined && findProgram(balancer) === undefined
+    ? `no ${balancer}`
+    : undefined
 }
 
 async function expectSuccess(scenario: Scenario, opened: Stage): Promise<void> {

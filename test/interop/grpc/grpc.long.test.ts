@@ -5,7 +5,14 @@ import { GrpcSuite } from './grpc-suite.ts'
 import { quickStart } from './scenarios/connecting.ts'
 import { longScenarios, quickScenarios } from './scenarios/index.ts'
 import { load } from './scenarios/restarts.ts'
-import { agena, control, proxiedAgena, securedAgena } from './servers.ts'
+import {
+  agena,
+  balancedAgenas,
+  balancedShards,
+  control,
+  proxiedAgena,
+  securedAgena,
+} from './servers.ts'
 
 describeWithJava('gRPC clients', () => {
   const suite = new GrpcSuite()
@@ -13,7 +20,7 @@ describeWithJava('gRPC clients', () => {
   describe.concurrent('at the same time', () => {
     suite.test(longScenarios, [control, proxiedAgena], ['Java'])
     suite.test(longScenarios, [securedAgena])
-    suite.test(quickScenarios, [agena, control, proxiedAgena])
+    suite.test(quickScenarios, [agena, control, proxiedAgena, ...balancedAgenas, ...balancedShards])
   })
 
   describe('one at a time', () => {

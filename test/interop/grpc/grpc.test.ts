@@ -4,16 +4,17 @@ import { describeWithJava } from '../lane.ts'
 import { GrpcSuite } from './grpc-suite.ts'
 import { closeAfterReconnect } from './scenarios/closing.ts'
 import { brokerPort, mappedPort, quickStart } from './scenarios/connecting.ts'
-import { popScenarios, quickScenarios } from './scenarios/index.ts'
+import { balancedScenarios, popScenarios, quickScenarios } from './scenarios/index.ts'
 import { namespaces } from './scenarios/namespaces.ts'
 import { openWork } from './scenarios/restarts.ts'
-import { agena, batchedAgena, securedAgena } from './servers.ts'
+import { agena, balancedAgenas, batchedAgena, securedAgena } from './servers.ts'
 
 describeWithJava('gRPC clients', () => {
   const suite = new GrpcSuite()
 
   describe.concurrent('at the same time', () => {
     suite.test(quickScenarios, [securedAgena])
+    suite.test(balancedScenarios, balancedAgenas)
     suite.test([mappedPort], [agena])
     suite.test([closeAfterReconnect], [agena], ['Java'])
     suite.test([brokerPort], [agena, securedAgena])

@@ -1,11 +1,13 @@
 /** The servers that the gRPC clients are tested with. */
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
+import { SHARD_PORT_STRIDE } from '../../../net/cli/shards/shard-plan.ts'
 import { AdminClient } from '../../../net/client/admin/index.ts'
 import type { ClientOptions } from '../../../net/client/index.ts'
-import { freeBrokerPort, freePort } from '../../../scripts/java/free-ports.ts'
+import { freePort, freeShardPorts } from '../../../scripts/java/free-ports.ts'
 import type { JavaProcess } from '../../../scripts/java/java-process.ts'
 import { CuttingProxy } from '../../helpers/cutting-proxy.ts'
+import { type Http2Proxy, type ProxyProgram, startHttp2Proxy } from '../../helpers/http2-proxy.ts'
 import { startAgena } from '../agena-peers.ts'
 import type { Cluster, PeerOptions } from '../cluster.ts'
 import { startJavaBroker } from '../java-peers.ts'
@@ -30,6 +32,10 @@ export interface ServerKind {
   readonly hasBatchAck: boolean
   /** The broker enforces TLS and access control, and creates no topics or groups. */
   readonly isSecured: boolean
+  /** Clients connect to this load balancer, with TLS. @default none */
+  readonly balancer?: ProxyProgram
+  /** @default a single broker */
+  readonly shards?: number
 }
 
 export const agena: ServerKind = {
@@ -59,6 +65,12 @@ export const replicatedAgena: ServerKind = {
   title: 'on a replica group of Agena',
   broker: 'Pair',
 }
+export const balancedAgenas = (['nginx', 'haproxy'] as const).map((balancer): ServerKind => {
+  return { ...securedAgena, title: `on Agena behind ${balancer}`, balancer }
+})
+export const balancedShards = balancedAgenas.map((kind): ServerKind => {
+  return { ...kind, title: `on two shards behind ${kind.balancer}`, shards: 2 }
+})
 /** A scenario that fails here is wrong itself. */
 export const control: ServerKind = {
   ...proxiedAgena,
@@ -81,24 +93,26 @@ export class GrpcServer implements AsyncDisposable {
   readonly rootOptions: ClientOptions
   readonly admin: AdminClient
   /** Port of the gRPC endpoint on 127.0.0.1. */
-  readonly #port: number
+  #port: number
   readonly #security: Security
   readonly #options: PeerOptions
   readonly #mappings: CuttingProxy[] = []
   #cluster: Cluster
   #proxy: JavaProcess | undefined
+  #balancer: Http2Proxy | undefined
 
   static async start(kind: ServerKind, scratch: string, security: Security): Promise<GrpcServer> {
     await mkdir(scratch, { recursive: true })
-    const port = await freePort()
+    const { shards = 1 } = kind
+    const { broker, grpc: port } = await freeShardPorts(shards)
     const closed = { autoCreateTopicEnable: 'false', autoCreateSubscriptionGroup: 'false' }
     const settings = {
       ...BROKER_SETTINGS,
       ...(kind.hasProxy ? {} : { grpcServerPort: String(port) }),
       ...(kind.isSecured ? { ...security.brokerSettings, ...closed } : {}),
     }
-    const ports = { nameServer: await freePort(), broker: await freeBrokerPort() }
-    const options = { scratch, settings, ports }
+    const ports = { nameServer: await freePort(), broker }
+    const options = { scratch, settings, ports, ...(shards > 1 ? { shards } : {}) }
     const cluster = await BROKERS[kind.broker](options)
     const server = new GrpcServer({ kind, port, security, options, cluster })
     try {
@@ -109,6 +123,7 @@ export class GrpcServer implements AsyncDisposable {
         port,
       }
       if (kind.hasProxy) server.#proxy = await startApacheProxy(proxy)
+      if (kind.balancer !== undefined) await server.#balance(kind.balancer, shards)
     } catch (error) {
       await server[Symbol.asyncDispose]()
       throw error
@@ -179,6 +194,15 @@ export class GrpcServer implements AsyncDisposable {
     await this.admin.close()
     for (const mapping of this.#mappings) await mapping[Symbol.asyncDispose]()
     await this.#proxy?.kill()
+    await this.#balancer?.[Symbol.asyncDispose]()
     await this.#cluster.kill()
+  }
+
+  async #balance(program: ProxyProgram, length: number): Promise<void> {
+    const targetOf = (_: unknown, at: number) => `127.0.0.1:${this.#port + at * SHARD_PORT_STRIDE}`
+    const settings = this.#security.brokerSettings
+    const tlsPaths = [settings['tls.server.certPath']!, settings['tls.server.keyPath']!]
+    this.#balancer = await startHttp2Proxy(program, Array.from({ length }, targetOf), tlsPaths)
+    this.#port = this.#balancer.port
   }
 }

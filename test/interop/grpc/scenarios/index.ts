@@ -57,3 +57,6 @@ export const longScenarios: readonly Scenario[] = [
 
 /** The short form for Apache's proxy. */
 export const popScenarios: readonly Scenario[] = [deadLetter, fifo, acknowledgments, redelivery]
+
+/** The short form for nginx and HAProxy. */
+export const balancedScenarios: readonly Scenario[] = [fifo, transactions, largestBody, redelivery]
