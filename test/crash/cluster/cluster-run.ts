@@ -192,7 +192,7 @@ class ClusterRun implements AsyncDisposable {
     const isAgreed = await findings.eventually('members-differ', async () => {
       const reports = await Promise.all(group.members.map((member) => this.#report(member)))
       const [first = {}] = reports
-      const differing = Object.keys(first).filter((key) => {
+      const differing = (group.sharedReports ?? Object.keys(first)).filter((key) => {
         return reports.some((report) => !isDeepStrictEqual(report[key], first[key]))
       })
       const lines = differing.flatMap((key) =>

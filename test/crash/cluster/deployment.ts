@@ -12,6 +12,10 @@ export interface Term {
 /** Servers that have to look like one broker that sometimes restarts. */
 export interface Deployment extends AsyncDisposable {
   readonly members: readonly Member[]
+  /** Of the queues that the model has. */
+  readonly brokerName: string
+  /** Of shards: the reports on which they have to agree. Replicas agree on all. */
+  readonly sharedReports?: readonly string[]
   readonly nameServerAddress: string
   readonly admin: AdminClient
   readonly timeline: Timeline

@@ -30,7 +30,7 @@ import {
   USER_PROPERTIES,
 } from './model/topic-model.ts'
 import type { Member } from './servers/member.ts'
-import { APPLICATION, BROKER_NAME } from './servers/settings.ts'
+import { APPLICATION } from './servers/settings.ts'
 
 /** Topics and groups that steps create and delete. They are few, so that steps meet. */
 export const TOPICS = ['ShopOrders', 'ShopMails'] as const
@@ -142,6 +142,11 @@ export class World<Servers extends Deployment = Deployment> implements AsyncDisp
     })
   }
 
+  /** The receiver of a request about messages or offsets, which shards do not share. */
+  ownerFor(via: Via): Via {
+    return this.group.sharedReports === undefined ? via : 'master'
+  }
+
   /** Sends one admin request. @returns whether it was acknowledged */
   async tryToDecide(via: Via, change: Change): Promise<boolean> {
     const { master } = await this.group.term()
@@ -214,7 +219,7 @@ export class World<Servers extends Deployment = Deployment> implements AsyncDisp
     const message = topic.newMessage(options)
     const knownEnd = topic.queues[queueId]!.end
     const producer = await this.producer()
-    const queue = { topic: topic.name, brokerName: BROKER_NAME, queueId }
+    const queue = { topic: topic.name, brokerName: this.group.brokerName, queueId }
     const content = {
       topic: topic.name,
       body: message.body,

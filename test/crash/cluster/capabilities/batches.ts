@@ -2,7 +2,6 @@
 import { type Capability, operation } from '../capability.ts'
 import { attempt } from '../model/findings.ts'
 import type { TopicModel } from '../model/topic-model.ts'
-import { BROKER_NAME } from '../servers/settings.ts'
 import { LOAD_TOPIC, physicalOffsetOf, TOPICS, type World } from '../world.ts'
 
 export function batches(world: World): Capability {
@@ -10,7 +9,7 @@ export function batches(world: World): Capability {
     const options = { kind: 'batched', queueId: 0, padding: 300 }
     const messages = Array.from({ length }, () => topic.newMessage(options))
     const contents = messages.map(({ id, body }) => ({ topic: topic.name, body, keys: id }))
-    const queue = { topic: topic.name, brokerName: BROKER_NAME, queueId: 0 }
+    const queue = { topic: topic.name, brokerName: world.group.brokerName, queueId: 0 }
     const producer = await world.producer()
     const results = await attempt(() => producer.sendBatch(contents, { queue }))
     if (results instanceof Error || results[0]?.status !== 'SEND_OK') return false

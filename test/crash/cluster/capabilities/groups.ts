@@ -128,7 +128,7 @@ class Groups implements Capability {
 
   async #reset(group: string, topic: string, timestamp: number, via: Via): Promise<true> {
     const readers = await this.#readersOf(group, topic)
-    await this.#world.decide(via, async (address) => {
+    await this.#world.decide(this.#world.ownerFor(via), async (address) => {
       const code = RequestCode.INVOKE_BROKER_TO_RESET_OFFSET
       const { extFields } = requestOf(code, { topic, group, timestamp, isForce: true })
       const { body } = await this.#world.admin.ask(address, code, { extFields })

@@ -14,7 +14,7 @@ import { popLagOf } from './pop-consumers.ts'
 const TOPIC = 'ShopParcels'
 const GROUP = 'shop-couriers'
 /** The lowest valid value. */
-const INVISIBLE_SECONDS = 10
+export const INVISIBLE_SECONDS = 10
 const CALL_TIMEOUT_MS = 20_000
 
 interface Held {
@@ -170,7 +170,7 @@ class GrpcConsumer implements Capability {
 }
 
 /** @throws {Rejection} if the call ends without its responses */
-async function call(address: string, method: string, request: object): Promise<Decoded[]> {
+export async function call(address: string, method: string, request: object): Promise<Decoded[]> {
   using client = new GrpcClient(address, { clientId: 'courier', credentials: APPLICATION })
   client.session.setTimeout(CALL_TIMEOUT_MS, () => client.session.destroy())
   const started = client.start(method, request)

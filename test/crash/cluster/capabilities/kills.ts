@@ -45,7 +45,8 @@ export function kills(world: Loaded): Capability {
         ...exclusive,
         weight: 12,
         choices: { rounds: [1, 2, 3], afterMs: [0, 3, 10, 30] },
-        run: ({ rounds, afterMs }) => killUnderLoad(world, rounds, afterMs),
+        run: ({ rounds, afterMs }) =>
+          killUnderLoad(world, rounds, afterMs, () => world.group.restart('SIGKILL')),
       }),
       killWhenQuiet: operation({
         ...exclusive,
@@ -69,7 +70,12 @@ export function kills(world: Loaded): Capability {
  * Runs the loads of all capabilities at once, and kills the broker soon after each has had some
  * acknowledged rounds. @returns whether that interrupted a request
  */
-async function killUnderLoad(world: Loaded, rounds: number, afterMs: number): Promise<boolean> {
+export async function killUnderLoad(
+  world: World,
+  rounds: number,
+  afterMs: number,
+  strike: () => Promise<void>,
+): Promise<boolean> {
   await world.beforeFault()
   const state = { isOver: false, isInterrupted: false }
   const counts = world.loads.map(() => 0)
@@ -87,7 +93,7 @@ async function killUnderLoad(world: Loaded, rounds: number, afterMs: number): Pr
     await sleep(afterMs)
     // A later round would reach the next start, and overwrite what the kill has lost.
     state.isOver = true
-    await world.group.restart('SIGKILL')
+    await strike()
   }
   await Promise.all([...loads, kill()]).finally(() => {
     state.isOver = true

@@ -177,7 +177,7 @@ class ScheduledMessages implements Capability {
     const waiting = this.#take(fits)
     if (waiting === undefined) return false
     let outcome = ''
-    await this.#world.tryToDecide(via, async (address) => {
+    await this.#world.tryToDecide(this.#world.ownerFor(via), async (address) => {
       const extFields = new Map([['msgId', waiting.result.messageId]])
       const code = RequestCode.CANCEL_WAITING_MESSAGE
       const { body } = await this.#world.admin.ask(address, code, { extFields })

@@ -209,7 +209,7 @@ export async function rangesOf(world: World, member: Member, topic: string): Pro
     .sort((left, right) => left.queueId - right.queueId)
 }
 
-async function queueCounts(world: World, member: Member): Promise<Record<string, string>> {
+export async function queueCounts(world: World, member: Member): Promise<Record<string, string>> {
   const configs = [...(await world.admin.topics.configs(member.address))]
   const own = configs.filter(([name]) => /^(Shop|%RETRY%)/.test(name))
   return Object.fromEntries(own.map(([name, { readQueueNums }]) => [name, `${readQueueNums}`]))

@@ -5,7 +5,6 @@ import { COMMIT, ROLLBACK } from '../../../helpers/transactions.ts'
 import { type Capability, operation } from '../capability.ts'
 import { attempt } from '../model/findings.ts'
 import { idOf, type ModelMessage, type TopicModel } from '../model/topic-model.ts'
-import { BROKER_NAME } from '../servers/settings.ts'
 import { type Acknowledged, LOAD_TOPIC, physicalOffsetOf, TOPICS, type World } from '../world.ts'
 import { whenDelivered } from './topics.ts'
 
@@ -102,7 +101,7 @@ class Transactions implements Capability {
         else this.#end(message, outcome)
         return staysOpen ? 'unknown' : outcome
       },
-      { queue: { topic: topic.name, brokerName: BROKER_NAME, queueId } },
+      { queue: { topic: topic.name, brokerName: this.#world.group.brokerName, queueId } },
     )
     message.physicalOffset = physicalOffsetOf(result)
     return { message, result }

@@ -26,6 +26,7 @@ interface Surroundings {
 
 /** Three brokers, a name server that elects their master, and etcd. */
 export class ElectedGroup extends Elections<Member> implements Deployment {
+  readonly brokerName = BROKER_NAME
   readonly nameServerProcess: ServerProcess
   readonly nameServerAddress: string
   readonly etcd: EtcdServer

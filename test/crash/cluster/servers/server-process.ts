@@ -33,6 +33,11 @@ export class ServerProcess {
     return this.#process !== undefined
   }
 
+  /** Of the running process: its standard output, and then its log. */
+  get output(): string {
+    return this.#process === undefined ? '' : this.#process.stdout + this.#process.stderr
+  }
+
   /** Resident memory without the page cache; 0 while the server is down. */
   get memoryMib(): number {
     if (this.#process === undefined) return 0

@@ -8,7 +8,7 @@ import type { Findings } from '../model/findings.ts'
 import { Timeline } from '../model/timeline.ts'
 import { Member } from './member.ts'
 import { ServerProcess } from './server-process.ts'
-import { ADMIN, BROKER_SETTINGS } from './settings.ts'
+import { ADMIN, BROKER_NAME, BROKER_SETTINGS } from './settings.ts'
 
 const FLUSH_MODES = ['ASYNC_FLUSH', 'SYNC_FLUSH']
 /** The delays of the first two retries, which have levels 3 and 4. */
@@ -30,6 +30,7 @@ const SETTINGS = {
 
 /** One broker and a name server. Each start of the broker is a term, with the other flush mode. */
 export class SingleBroker implements Deployment {
+  readonly brokerName = BROKER_NAME
   readonly nameServerAddress: string
   readonly admin: AdminClient
   readonly timeline = new Timeline()
