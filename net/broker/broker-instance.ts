@@ -313,12 +313,14 @@ export class BrokerInstance extends Lifecycle implements Instance {
     if (fixedPort > SECOND_PORT_DISTANCE) await this.#listenBelow(fixedPort)
     if (fixedPort > 0) await this.#listenForSlaves(parts)
     await parts.grpc.listen()
+    const shards = this.#extras.shardPlaces?.slice()
     const registration = await Registration.start({
       config,
       client: this.#client,
       nameServers: this.#nameServers,
       brokerAddress: () => this.address,
       topics: parts.topics,
+      shardSet: shards && (() => ({ shards, disputedTopics: parts.disputedTopics })),
       logger: this.#logger,
       onMaster: (addresses) => parts.noteMaster(addresses),
     })

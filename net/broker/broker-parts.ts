@@ -165,6 +165,11 @@ export class BrokerParts implements Closable {
     return Math.max(0, log.writtenOffset - reputOffset) + this.#timer.backlogBytes
   }
 
+  /** The topics in which the shards differ. */
+  get disputedTopics(): string[] {
+    return this.#context.sharing?.disputedKeys(this.topics.name) ?? []
+  }
+
   /** Resolves when a shard has the decisions of the others. */
   async joinShards(): Promise<void> {
     const tables = this.#shared.flatMap(({ sharedTables = [] }) => sharedTables)

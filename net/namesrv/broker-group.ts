@@ -1,6 +1,7 @@
 import { assert } from '../../engine/base/assert.ts'
 import type { AdvertisedAddress } from '../protocol/advertised-address.ts'
 import type { DataVersion } from '../protocol/data-version.ts'
+import type { ShardSet } from '../protocol/expected-brokers.ts'
 import { MASTER_ID } from '../protocol/topic-route.ts'
 
 /** The connection that a broker registered over. */
@@ -16,6 +17,8 @@ export interface BrokerMember {
   readonly brokerAddress: string
   /** For clients that do not reach `brokerAddress`. The first that matches applies. */
   readonly advertisedAddresses?: readonly AdvertisedAddress[] | undefined
+  /** Undefined unless the broker is a shard. */
+  readonly shardSet?: ShardSet | undefined
   /** The address that slaves replicate from. */
   readonly haServerAddress: string
   /** Version of its registered topics. */

@@ -7,7 +7,7 @@ import {
   parseAdvertisedAddress,
 } from '../protocol/advertised-address.ts'
 import { DataVersion, sameDataVersion } from '../protocol/data-version.ts'
-import { SEEN_BROKERS } from '../protocol/expected-brokers.ts'
+import { SEEN_BROKERS, SHARD_SET, ShardSet } from '../protocol/expected-brokers.ts'
 import { decodeHeader, encodeHeaderFields } from '../protocol/header-table.ts'
 import { decodeBody, encodeBody } from '../protocol/json-shape.ts'
 import { NAMESPACE_ORDER_TOPIC_CONFIG } from '../protocol/kv-config.ts'
@@ -145,12 +145,14 @@ function registrationOf(
 ): BrokerRegistration {
   const body = repeatedBodyOf(request, header.compressed, connection)
   const wrapper = body?.topicConfigSerializeWrapper
+  const shardSet = request.extFields.get(SHARD_SET)
   return {
     clusterName: header.clusterName,
     brokerName: header.brokerName,
     brokerId: header.brokerId,
     brokerAddress: header.brokerAddr,
     haServerAddress: header.haServerAddr,
+    shardSet: shardSet === undefined ? undefined : decodeBody(ShardSet, Buffer.from(shardSet)),
     zoneName: request.extFields.get(ZONE_NAME),
     heartbeatTimeoutMs: header.heartbeatTimeoutMillis ?? HEARTBEAT_TIMEOUT_MS,
     enableActingMaster: header.enableActingMaster,

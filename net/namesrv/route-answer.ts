@@ -1,6 +1,9 @@
 /** Builds the routes, addresses and groups for clients from the route table. */
+
+import { AUTO_CREATE_TOPIC, isSystemTopic, RETRY_PREFIX } from '../protocol/system-topics.ts'
 import type { BrokerData, QueueData, TopicRouteData } from '../protocol/topic-route.ts'
 import { MASTER_ID, PERMISSION } from '../protocol/topic-route.ts'
+import { formatAddress, isAddress, parseAddress } from '../remoting/address.ts'
 import type { BrokerGroup, BrokerMember } from './broker-group.ts'
 import type { RouteTable } from './route-table.ts'
 
@@ -39,6 +42,45 @@ export function routeOf(
     queueDatas: [...queues.values()],
     topicQueueMappingByBroker: mappings === undefined ? undefined : new Map(mappings),
   }
+}
+
+/**
+ * Adds the shards that are down. Producers hash a key over the queues of their route, so a shorter
+ * one would let messages overtake each other. Queues and address follow from those of a registered
+ * shard, so this also works during a start of the shards or of the name server.
+ */
+export function withAbsentShards(
+  route: TopicRouteData,
+  table: RouteTable,
+  topic: string,
+): TopicRouteData {
+  const isInternal = topic.startsWith(RETRY_PREFIX) || isSystemTopic(topic)
+  if (isInternal && topic !== AUTO_CREATE_TOPIC) return route
+  const brokers = new Map(route.brokerDatas.map((data) => [data.brokerName, data]))
+  const queues = new Map(route.queueDatas.map((data) => [data.brokerName, data]))
+  // The last one counts, and should not be one that has lost its write permission.
+  for (const model of route.queueDatas.toSorted((left, right) => left.perm - right.perm)) {
+    const { shards = [], disputedTopics = [] } =
+      table.group(model.brokerName)?.master?.shardSet ?? {}
+    const place = shards.find(({ brokerName }) => brokerName === model.brokerName)
+    if (place === undefined || topic === place.brokerName || disputedTopics.includes(topic))
+      continue
+    const data = brokers.get(model.brokerName)!
+    const address = data.brokerAddrs.get(MASTER_ID)
+    if (!isAddress(address)) continue
+    const { host, port } = parseAddress(address)
+    for (const { brokerName, listenPort } of shards) {
+      if (table.group(brokerName)?.hasMaster === true) continue
+      // Java's producers skip a broker without an address. Port 0 rejects all connections.
+      const absent = formatAddress(host, listenPort && port + listenPort - place.listenPort)
+      const brokerAddrs = new Map(brokers.get(brokerName)?.brokerAddrs)
+      // An acting master keeps its place: it serves consumers, and rejects sends.
+      if (!brokerAddrs.has(MASTER_ID)) brokerAddrs.set(MASTER_ID, absent)
+      brokers.set(brokerName, { ...data, brokerName, brokerAddrs })
+      queues.set(brokerName, { ...model, brokerName })
+    }
+  }
+  return { ...route, brokerDatas: [...brokers.values()], queueDatas: [...queues.values()] }
 }
 
 /** The addresses of a group. */

@@ -16,7 +16,7 @@ import { ZONE_MODE, ZONE_NAME } from '../protocol/zone.ts'
 import { createResponse } from '../remoting/remoting-command.ts'
 import type { NameServerHandler } from './name-server-context.ts'
 import { addressesFor } from './name-server-context.ts'
-import { addressesOf, brokerDataOf, routeOf, withinZone } from './route-answer.ts'
+import { addressesOf, brokerDataOf, routeOf, withAbsentShards, withinZone } from './route-answer.ts'
 
 /**
  * GET_ROUTEINFO_BY_TOPIC (105). The answer is always standard JSON, also without the header's
@@ -24,7 +24,7 @@ import { addressesOf, brokerDataOf, routeOf, withinZone } from './route-answer.t
  */
 export const getRouteInfoByTopic: NameServerHandler = (context, request, connection) => {
   const { extFields } = request
-  const { topic } = decodeHeader(GetRouteInfoRequestHeader, extFields)
+  const { topic, registeredOnly } = decodeHeader(GetRouteInfoRequestHeader, extFields)
   const { settings, table, kvConfigs } = context
   if (!context.isReady()) {
     const remark = 'the name server waits for brokers to register'
@@ -32,11 +32,12 @@ export const getRouteInfoByTopic: NameServerHandler = (context, request, connect
   }
   const { supportActingMaster, orderMessageEnable } = settings.current
   const addressFor = addressesFor(context, connection)
-  const route = routeOf(table, topic, { addressFor, supportActingMaster })
-  if (route === undefined) {
+  const registered = routeOf(table, topic, { addressFor, supportActingMaster })
+  if (registered === undefined) {
     const remark = `no broker has the topic ${topic}`
     return createResponse(request, ResponseCode.TOPIC_NOT_EXIST, { remark })
   }
+  const route = registeredOnly ? registered : withAbsentShards(registered, table, topic)
   const zoneName = extFields.get(ZONE_NAME)?.trim() ?? ''
   const inZone = parseBoolean(extFields.get(ZONE_MODE) ?? '') && zoneName !== ''
   const answer = inZone ? withinZone(route, zoneName) : route

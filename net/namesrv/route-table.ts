@@ -283,6 +283,7 @@ function memberOf(
     brokerId,
     brokerAddress,
     advertisedAddresses: registration.advertisedAddresses,
+    shardSet: registration.shardSet,
     haServerAddress,
     dataVersion: registration.dataVersion,
     filterServers: registration.filterServers ?? previous?.filterServers ?? [],

@@ -1,13 +1,25 @@
 import { required } from './header-table.ts'
 import type { ExpectedGroup } from './health.ts'
+import { int32, list, object, type ShapeOf, text } from './json-shape.ts'
 
 /** Agena's field in REGISTER_BROKER and its response: the brokers that a name server has seen. */
 export const SEEN_BROKERS = 'seenBrokers'
 
+/** Agena's field in REGISTER_BROKER of a shard, with a {@link ShardSet}. */
+export const SHARD_SET = 'shardSet'
+
+export const ShardSet = object({
+  /** All shards of the sender's command. The port is 0 if the system chooses it. */
+  shards: list(object({ brokerName: text, listenPort: int32 })),
+  /** The topics of applications in which the shards differ. */
+  disputedTopics: list(text),
+})
+export type ShardSet = ShapeOf<typeof ShardSet>
+
 export const ForgetMissingBrokersRequestHeader = { brokerName: required('string') } as const
 
 /** Reads `NAME`, or `NAME:COUNT` for a master with slaves. Undefined for any other text. */
-export function parseExpectedGroup(text: string): ExpectedGroup | undefined {
-  const [, brokerName, count = '1'] = /^([^\s:;,]+)(?::([1-9]\d{0,2}))?$/.exec(text) ?? []
+export function parseExpectedGroup(entry: string): ExpectedGroup | undefined {
+  const [, brokerName, count = '1'] = /^([^\s:;,]+)(?::([1-9]\d{0,2}))?$/.exec(entry) ?? []
   return brokerName === undefined ? undefined : { brokerName, count: Number(count) }
 }

@@ -25,6 +25,8 @@ export const MASTER_ID = 0
 export const GetRouteInfoRequestHeader = {
   topic: required('string'),
   acceptStandardJsonOnly: optional('boolean'),
+  /** Agena's field: leaves out the shards that are down. */
+  registeredOnly: optional('boolean'),
 } as const
 
 /** Java: BrokerData. */

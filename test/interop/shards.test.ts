@@ -1,4 +1,9 @@
 import { expect, test } from 'vitest'
+import { silentLogger } from '../../engine/base/logger.ts'
+import { AdminClient } from '../../net/client/admin/index.ts'
+import { NameServer } from '../../net/namesrv/index.ts'
+import { temporaryFolder } from '../helpers/temporary-folder.ts'
+import { CLUSTER, RunningShards } from '../net/cli/shards/running-shards.ts'
 import { startAgena } from './agena-peers.ts'
 import { brokerName, clusterName } from './cluster.ts'
 import { describeAgenaAlone } from './lane.ts'
@@ -39,6 +44,40 @@ describeAgenaAlone('two shards under one command', () => {
       const { stdout, stderr } = await suite.admin('updateTopic', ...words)
       expect(stdout.match(/create topic to \S+ success/g), stderr).toHaveLength(2)
     }
+  })
+
+  test("keep the Java client's keys in their queues while one is down", async () => {
+    using folder = temporaryFolder('shards')
+    await using server = await NameServer.start({ port: 0, logger: silentLogger })
+    const nameServer = server.address
+    await using shards = await RunningShards.start(
+      folder.path,
+      2,
+      '--set',
+      `namesrvAddr=${nameServer}`,
+    )
+    await shards.admin('updateTopic', ...CLUSTER, '-t', 'Steps', '-r', '1', '-w', '1')
+    await using admin = new AdminClient({ nameServers: [nameServer] })
+    const queues = async () => (await admin.topics.status('Steps')).queues
+    await expect.poll(queues).toHaveLength(2)
+    const brokersOf = async (how: { mode: 'sync' | 'async'; shardingKey?: string }) => {
+      const request = {
+        nameServer,
+        group: 'P-steps',
+        topic: 'Steps',
+        messages: numbered('step', 4),
+      }
+      const { sent } = await suite.toolbox.produce({ ...request, ...how })
+      return sent?.map((row) => row.brokerName)
+    }
+    await shards.whileKeptDown(1, async () => {
+      await expect.poll(queues).toHaveLength(1)
+      const first = Array(4).fill('corner-0')
+      expect(await brokersOf({ mode: 'sync' })).toEqual(first)
+      expect(await brokersOf({ mode: 'async' })).toEqual(first)
+      expect(await brokersOf({ mode: 'sync', shardingKey: '0' })).toEqual(first)
+      await expect(brokersOf({ mode: 'sync', shardingKey: '1' })).rejects.toThrow(/connect/i)
+    })
   })
 
   /** Sorted names of the brokers in a topic's route. */

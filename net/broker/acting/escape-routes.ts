@@ -67,6 +67,7 @@ export class EscapeRoutes {
     const extFields = encodeHeaderFields(GetRouteInfoRequestHeader, {
       topic,
       acceptStandardJsonOnly: true,
+      registeredOnly: true,
     })
     const request = createRequest(RequestCode.GET_ROUTEINFO_BY_TOPIC, { extFields })
     for (const address of nameServers.addresses) {

@@ -73,7 +73,7 @@ export class TopicQueues {
     topic: string,
     timeoutMs: number,
   ): Promise<TopicRouteData | undefined> {
-    const header = { topic, acceptStandardJsonOnly: true }
+    const header = { topic, acceptStandardJsonOnly: true, registeredOnly: true }
     const extFields = encodeHeaderFields(GetRouteInfoRequestHeader, header)
     const request = createRequest(RequestCode.GET_ROUTEINFO_BY_TOPIC, { extFields })
     const answer = await this.#parts.client.invoke(address, request, timeoutMs)

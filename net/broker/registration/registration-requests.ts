@@ -1,6 +1,6 @@
 import { ADVERTISED_ADDRESSES } from '../../protocol/advertised-address.ts'
 import { DataVersion } from '../../protocol/data-version.ts'
-import { SEEN_BROKERS } from '../../protocol/expected-brokers.ts'
+import { SEEN_BROKERS, SHARD_SET, ShardSet } from '../../protocol/expected-brokers.ts'
 import { encodeHeaderFields } from '../../protocol/header-table.ts'
 import { encodeBody } from '../../protocol/json-shape.ts'
 import { RegisterTopicBody, RegisterTopicRequestHeader } from '../../protocol/name-server-topic.ts'
@@ -41,6 +41,8 @@ export interface RegistrationSource {
   /** `host:port` under which clients reach the broker. */
   readonly brokerAddress: () => string
   readonly topics: RegisteredTopics
+  /** Undefined unless the broker is a shard. */
+  readonly shardSet?: (() => ShardSet) | undefined
 }
 
 /** The body of a registration, and what it was made from. */
@@ -63,7 +65,7 @@ export class RegistrationRequests {
 
   /** REGISTER_BROKER (103) with all topics. */
   register(): RemotingCommand {
-    const { config } = this.#source
+    const { config, shardSet } = this.#source
     const { body, crc32 } = this.#registered()
     const extFields = encodeHeaderFields(RegisterBrokerRequestHeader, {
       ...this.#identity(),
@@ -79,6 +81,7 @@ export class RegistrationRequests {
     const advertised = config.advertisedAddresses.join(';')
     if (advertised !== '') extFields.set(ADVERTISED_ADDRESSES, advertised)
     extFields.set(SEEN_BROKERS, this.seenBrokers)
+    if (shardSet) extFields.set(SHARD_SET, encodeBody(ShardSet, shardSet()).toString())
     return createRequest(RequestCode.REGISTER_BROKER, { extFields, body })
   }
 

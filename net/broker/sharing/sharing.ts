@@ -20,7 +20,7 @@ import type { Decisions } from '../base/decisions.ts'
 import type { SharedTable } from '../base/shared-table.ts'
 import type { Table } from '../base/table.ts'
 import type { BrokerSettings } from '../options/broker-settings.ts'
-import type { Follower, LedgerMark, ShardLink, Update } from './shard-link.ts'
+import type { Change, Follower, LedgerMark, ShardLink, Update } from './shard-link.ts'
 import { SharedTables } from './shared-tables.ts'
 
 const MARK_FILE = 'ledger-mark.json'
@@ -42,6 +42,8 @@ export class Sharing implements Capability, Follower {
   readonly #shared = new SharedTables(() => queueMicrotask(() => this.#propose()))
   readonly #updates = new SerialTasks()
   readonly #listeners = new Map<string, (data: unknown) => void>()
+  /** By table and key. */
+  readonly #disputed = new Map<string, Change>()
   readonly #markFile: ConfigFile<LedgerMark>
   /** What the saved tables include. */
   #mark: LedgerMark | undefined
@@ -85,6 +87,11 @@ export class Sharing implements Capability, Follower {
     await this.#updates.settled()
     if (this.#applied === mark) throw new Error("the shards' decisions could not be applied")
     if (isFirstStart) for (const table of tables) table.addFirstEntries?.()
+  }
+
+  /** The keys of a table for which each shard keeps its own entry. */
+  disputedKeys(name: string): string[] {
+    return [...this.#disputed.values()].filter(({ table }) => table === name).map(({ key }) => key)
   }
 
   /** Runs a handler while no other shard runs one, and responds when all have its changes. */
@@ -149,6 +156,11 @@ export class Sharing implements Capability, Follower {
     const { settings, logger } = this.#parts
     if (options !== undefined) await settings.configure(options)
     this.#propose()
+    for (const entry of entries) {
+      const id = `${entry.table}:${entry.key}`
+      if (entry.isDisputed) this.#disputed.set(id, entry)
+      else this.#disputed.delete(id)
+    }
     // Without a mark, it is unknown whether a topic is older than its last deletion: it stays.
     const isKnown = this.#applied?.ledgerId === ledgerId
     const seenVersion = isKnown ? this.#applied!.version : Number.POSITIVE_INFINITY

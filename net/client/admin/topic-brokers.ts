@@ -9,7 +9,7 @@ import { type AdminCalls, isRefusal } from './admin-calls.ts'
 
 /** @throws {ClientError} `CLIENT_TOPIC_NOT_FOUND`, and as any request */
 export async function routeOf(calls: AdminCalls, topic: string): Promise<TopicRouteData> {
-  const header = { topic, acceptStandardJsonOnly: true }
+  const header = { topic, acceptStandardJsonOnly: true, registeredOnly: true }
   const extFields = requestFields(GetRouteInfoRequestHeader, header)
   const code = RequestCode.GET_ROUTEINFO_BY_TOPIC
   try {

@@ -3,10 +3,10 @@
  * Method: a route table filled by hand.
  */
 import { beforeEach, expect, test } from 'vitest'
-import { routeOf, withinZone } from '../../../net/namesrv/route-answer.ts'
+import { routeOf, withAbsentShards, withinZone } from '../../../net/namesrv/route-answer.ts'
 import { RouteTable } from '../../../net/namesrv/route-table.ts'
 import type { TopicRouteData } from '../../../net/protocol/topic-route.ts'
-import { registration, slaveRegistration } from './registrations.ts'
+import { registration, slaveRegistration, topicConfig } from './registrations.ts'
 
 let table: RouteTable
 beforeEach(() => {
@@ -117,4 +117,51 @@ test('a zone has its own brokers and those groups elsewhere that lost their mast
   expect(near.brokerDatas.map(({ brokerName }) => brokerName)).toEqual(['broker-a', 'broker-c'])
   expect(near.queueDatas.map(({ brokerName }) => brokerName)).toEqual(['broker-a', 'broker-c'])
   expect([...near.filterServerTable.keys()]).toEqual(['192.0.2.1:10911'])
+})
+
+/** Registers one of three shards. */
+function registerShard(index: number): void {
+  const shards = [0, 1, 2].map((at) => ({ brokerName: `s-${at}`, listenPort: 10911 + at * 10 }))
+  const { brokerName, listenPort } = shards[index]!
+  const names = ['topic-1', 'TBW102', 'disputed', '%RETRY%g_t', 'rmq_sys_wheel_timer', brokerName]
+  const topics = names.map((name) => topicConfig(name))
+  const shardSet = { shards, disputedTopics: ['disputed'] }
+  const brokerAddress = `192.0.2.1:${listenPort}`
+  table.register(registration({ brokerName, brokerAddress, topics, shardSet }), false)
+}
+
+function shardRoute(topic: string, question = plainly): string[] {
+  const route = withAbsentShards(routeOf(table, topic, question)!, table, topic)
+  const rows = route.queueDatas.map(({ brokerName, perm, writeQueueNums }) => {
+    const { brokerAddrs } = route.brokerDatas.find((data) => data.brokerName === brokerName)!
+    return `${brokerName} ${perm} ${writeQueueNums} ${[...brokerAddrs].join(' ')}`
+  })
+  return rows.sort()
+}
+
+test.each(['topic-1', 'TBW102'])('the route of %s stays while shards start and stop', (topic) => {
+  const mapped = { ...plainly, addressFor: (address: string) => `outer:3${address.slice(-4)}` }
+  const whole = ['s-0 6 8 0,outer:30911', 's-1 6 8 0,outer:30921', 's-2 6 8 0,outer:30931']
+  for (const index of [1, 2, 0]) {
+    registerShard(index)
+    expect(shardRoute(topic, mapped)).toEqual(whole)
+  }
+  for (const index of [0, 1]) {
+    expect(table.unregister(`s-${index}`, `192.0.2.1:109${index + 1}1`)).toBeDefined()
+    expect(shardRoute(topic, mapped)).toEqual(whole)
+  }
+})
+
+test('an absent shard gets no topic that belongs to another one', () => {
+  registerShard(1)
+  for (const topic of ['disputed', '%RETRY%g_t', 'rmq_sys_wheel_timer', 's-1']) {
+    expect(shardRoute(topic)).toEqual(['s-1 6 8 0,192.0.2.1:10921'])
+  }
+})
+
+test('an absent shard keeps its slave and its write permission', () => {
+  for (const index of [0, 1]) registerShard(index)
+  table.register(slaveRegistration(1, { brokerName: 's-2', enableActingMaster: false }), false)
+  table.topics.wipeWritePermission('s-1')
+  expect(shardRoute('topic-1')[2]).toBe('s-2 6 8 1,192.0.2.2:10911 0,192.0.2.1:10931')
 })

@@ -9,6 +9,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { ledgerPath } from '../../../../net/cli/shards/ledger-file.ts'
 import { AdminClient } from '../../../../net/client/admin/index.ts'
 import { Producer } from '../../../../net/client/index.ts'
+import { NameServer } from '../../../../net/namesrv/index.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { callAgena } from '../../../helpers/called-agena.ts'
 import { temporaryFolder } from '../../../helpers/temporary-folder.ts'
@@ -242,13 +243,23 @@ test('shards that never shared their tables lose nothing, and widen no right', a
     write('config/topics.json', { topicConfigTable: Object.fromEntries(configs) })
     write('agena/access.json', { users, policies: [] })
   }
-  await using shards = await RunningShards.start(folder.path, 3)
+  await using nameServer = await NameServer.start({ port: 0 })
+  const namesrv = ['--set', `namesrvAddr=${nameServer.address}`]
+  await using shards = await RunningShards.start(folder.path, 3, ...namesrv)
   await shards.server.printed(/WARN the shards differ in topics:Different, access:User:alice\. /)
   expect(await queueCounts(shards, 'Partial')).toEqual([2, 2, 2])
   expect(await queueCounts(shards, 'Different')).toEqual([2, 4, undefined])
   expect(await userNames(shards)).toEqual(['alice', '', ''])
   const newTable = readFileSync(join(folder.path, 'data/shard-2/config/topics.json'), 'utf8')
   expect(newTable).not.toContain('separatesNamespaces')
+  await shards.whileKeptDown(2, async () => {
+    const nameServers = [nameServer.address]
+    await using admin = new AdminClient({ nameServers })
+    await expect.poll(() => admin.brokers.list()).toHaveLength(2)
+    await using producer = await Producer.start({ nameServers, group: 'visitors' })
+    const queues = await producer.fetchQueues('Different')
+    expect(queues.map(({ brokerName }) => brokerName)).not.toContain('corner-2')
+  })
 
   await shards.admin('updateTopic', ...shards.at(0), '-t', 'Different', '-r', '5', '-w', '5')
   await shards.admin('deleteUser', ...shards.at(2), '-u', 'alice')

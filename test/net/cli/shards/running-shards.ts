@@ -62,15 +62,37 @@ export class RunningShards implements AsyncDisposable {
 
   /** Kills a shard, and resolves when it is ready again, which is after `meanwhile` has ended. */
   async whileDown(index: number, meanwhile: () => Promise<unknown>): Promise<void> {
-    const { server } = this
-    const ended = `shard corner-${index} \\(pid ${this.#pids[index]}\\) ended`
     this.signal(index, 'SIGKILL')
-    await server.printed(new RegExp(ended))
+    await this.server.printed(new RegExp(this.#endOf(index)))
     await meanwhile()
-    const again = `${ended}[^]*?corner-${index} is ready again at (\\S+), pid (\\d+)`
-    const [, address, pid] = await server.printed(new RegExp(again))
+    await this.#restarted(index)
+  }
+
+  #endOf(index: number): string {
+    return `shard (\\S+) \\(pid ${this.#pids[index]}\\) ended`
+  }
+
+  async #restarted(index: number): Promise<void> {
+    const again = `${this.#endOf(index)}[^]*?\\1 is ready again at (\\S+), pid (\\d+)`
+    const [, , address, pid] = await this.server.printed(new RegExp(again))
     this.brokers[index] = address!
     this.#pids[index] = Number(pid)
+  }
+
+  /**
+   * Keeps a shard down until `meanwhile` has ended, by freezing the command that would restart it.
+   * That includes its name server, so clients need another one.
+   */
+  async whileKeptDown(index: number, meanwhile: () => Promise<unknown>): Promise<void> {
+    const { child } = this.server
+    child.kill('SIGSTOP')
+    try {
+      this.signal(index, 'SIGKILL')
+      await meanwhile()
+    } finally {
+      child.kill('SIGCONT')
+    }
+    await this.#restarted(index)
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

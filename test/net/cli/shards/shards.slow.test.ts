@@ -13,7 +13,9 @@ import { parseBrokerConfig } from '../../../../net/broker/options/broker-config.
 import { inspectStore } from '../../../../net/cli/inspect/inspect-store.ts'
 import { RESTART_TIMES } from '../../../../net/cli/shards/restart-policy.ts'
 import { ShardedStandalone } from '../../../../net/cli/shards/sharded-standalone.ts'
+import { AdminClient } from '../../../../net/client/admin/index.ts'
 import { Producer } from '../../../../net/client/index.ts'
+import { NameServer } from '../../../../net/namesrv/index.ts'
 import { parseAddress } from '../../../../net/remoting/address.ts'
 import { freeBrokerPort } from '../../../../scripts/java/free-ports.ts'
 import { AgenaProcess, runAgena } from '../../../helpers/agena-process.ts'
@@ -21,6 +23,7 @@ import { callAgena } from '../../../helpers/called-agena.ts'
 import { rotating } from '../../../helpers/rotation.ts'
 import { SMALL_STORE } from '../../../helpers/running-standalone.ts'
 import { type TemporaryFolder, temporaryFolder } from '../../../helpers/temporary-folder.ts'
+import { CLUSTER, RunningShards } from './running-shards.ts'
 
 const SMALL = ['--set', 'mappedFileSizeCommitLog=1048576', '--set', 'maxIndexNum=1000']
 const NAMED = ['--set', 'brokerName=corner']
@@ -214,6 +217,28 @@ test.each(rotating(['SIGTERM', 'SIGHUP'] as const))(
     expect(server.stderr).not.toContain('the last stop was not clean')
   },
 )
+
+test('keys wait for a shard that is down, and other sends go around it', async () => {
+  await using nameServer = await NameServer.start({ port: 0, logger: silentLogger })
+  const client = { nameServers: [nameServer.address], logger: silentLogger }
+  const setting = `namesrvAddr=${nameServer.address}`
+  await using group = await RunningShards.start(folder.path, 2, '--set', setting)
+  await group.admin('updateTopic', ...CLUSTER, '-t', 'Steps', '-r', '1', '-w', '1')
+  await using admin = new AdminClient(client)
+  await expect.poll(async () => (await admin.topics.status('Steps')).queues).toHaveLength(2)
+  await using producer = await Producer.start({ ...client, group: 'writers' })
+  const brokerOf = async (options: { shardingKey?: string }) => {
+    const message = { topic: 'Steps', body: 'step' }
+    return (await producer.send(message, { ...options, timeoutMs: 60_000 })).queue.brokerName
+  }
+  let keyed: Promise<string[]> | undefined
+  await group.whileKeptDown(1, async () => {
+    await expect.poll(async () => (await admin.topics.status('Steps')).queues).toHaveLength(1)
+    keyed = Promise.all(['0', '1'].map((shardingKey) => brokerOf({ shardingKey })))
+    for (let count = 0; count < 4; count++) expect(await brokerOf({})).toBe('corner-0')
+  })
+  expect(await keyed).toEqual(['corner-0', 'corner-1'])
+})
 
 test('a shard that cannot start any more ends all, with the reason', async () => {
   const port = await freeBrokerPort()
