@@ -32,6 +32,7 @@ export const SHARDS_HELP = `
 With --shards N, there are N brokers NAME-0, NAME-1 …, each in its own process. Their ports are 10
 apart, and their stores are DIR/shard-0, DIR/shard-1 … Clients send to all of them. They
 have the same settings, users, topics and groups. With auto, N follows the CPU and memory limits.
+If DIR has the store of a single broker, that becomes the first shard, and keeps NAME and DIR.
   agena ready … brokers=HOST:PORT,… data=DIR shard-pids=N,… pid=N in=MS ms
 A shard that exits is restarted. If it exits within a minute seven times in a row, all shards are
 stopped, with exit code 1. SIGTERM to the process of one shard restarts it.

@@ -13,6 +13,7 @@ export const BackupWord = {
 export interface BackupSetup {
   readonly layout: StoreLayout
   readonly target: string
+  readonly leftOut: readonly string[]
   readonly words: BigInt64Array
   /** Whether the event loop knows the end of the log. */
   readonly hasWriter: boolean

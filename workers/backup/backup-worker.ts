@@ -8,7 +8,7 @@ import { type BackupSetup, BackupWord, type FromBackup } from './backup-messages
 import { BackupTarget } from './backup-target.ts'
 import { type BackupWatcher, copyStore } from './store-copier.ts'
 
-const { layout, target: path, words, hasWriter }: BackupSetup = workerData
+const { layout, target: path, leftOut, words, hasWriter }: BackupSetup = workerData
 const files = nodeFileSystem()
 
 const watcher: BackupWatcher = {
@@ -44,7 +44,7 @@ function discard(target: BackupTarget | undefined): string {
 let target: BackupTarget | undefined
 try {
   target = new BackupTarget(files, layout, path)
-  const log = copyStore(files, layout, target, watcher)
+  const log = copyStore(files, layout, target, watcher, leftOut)
   watcher.throwIfStopped()
   target.finish()
   post({ kind: 'copied', log })

@@ -20,6 +20,8 @@ export interface StoreBackupOptions {
   readonly signal?: AbortSignal | undefined
   /** Called with the bytes of the log that are copied, and their total. */
   readonly onProgress?: ((doneBytes: number, totalBytes: number) => void) | undefined
+  /** Folders inside the store that are no part of it. @default none */
+  readonly leftOut?: readonly string[]
   /** The store, if it is open in this thread. @default the end of the log is searched */
   readonly writer?: {
     readonly endOffset: () => number
@@ -37,12 +39,12 @@ export async function backUpStore(
   target: string,
   options: StoreBackupOptions = {},
 ): Promise<CopiedLog> {
-  const { signal, writer } = options
+  const { signal, writer, leftOut = [] } = options
   signal?.throwIfAborted()
   const words = new BigInt64Array(new SharedArrayBuffer(Object.keys(BackupWord).length * I64_BYTES))
   const stop = () => Atomics.store(words, BackupWord.STOP, 1n)
   signal?.addEventListener('abort', stop)
-  const setup = { layout, target: resolve(target), words, hasWriter: writer !== undefined }
+  const setup = { layout, target: resolve(target), leftOut, words, hasWriter: writer !== undefined }
   const outcome = await runThread(setup, options)
     .catch((cause: unknown) => {
       throw new StoreError('STORE_IO_FAILED', `cannot copy the store to ${target}`, { cause })

@@ -41,10 +41,11 @@ export function copyStore(
   source: StoreLayout,
   target: BackupTarget,
   watcher: BackupWatcher,
+  leftOut: readonly string[] = [],
 ): CopiedLog {
   const assertUncut = watchForCuts(files, source, 'backup')
   try {
-    return copyFiles(files, source, target, watcher)
+    return copyFiles(files, source, target, watcher, leftOut)
   } finally {
     assertUncut()
   }
@@ -55,11 +56,12 @@ function copyFiles(
   source: StoreLayout,
   target: BackupTarget,
   watcher: BackupWatcher,
+  leftOut: readonly string[],
 ): CopiedLog {
   const copy = storeLayout(target.unfinished)
   const copier = new FileCopier(files, copy.root, watcher.throwIfStopped)
   const neededOffset = loadDurableMark(files, source)?.durableOffset ?? Infinity
-  const skipped = [source.root, ...source.logFolders].map(statOf)
+  const skipped = [source.root, ...source.logFolders, ...leftOut].map(statOf)
   /** @returns the paths of the copies */
   const copyRow = (row: StoreFile | undefined): string[] =>
     // Each row lists anew, because it needs the files that were created during the earlier ones.

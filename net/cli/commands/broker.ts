@@ -106,8 +106,8 @@ async function startOne(
   extras: Pick<InstanceExtras, 'configFile' | 'onClosed'>,
 ): Promise<StartedBrokers> {
   const { Broker } = await import('../../broker/broker.ts')
-  const { checkUnsharded } = await import('../shards/shard-directories.ts')
-  await checkUnsharded(config.storeDirectory)
+  const { prepareUnsharded } = await import('../shards/shard-directories.ts')
+  await prepareUnsharded(config.storeDirectory)
   const server = await Broker.start(config, {
     ...extras,
     logger: stderrLogger,

@@ -204,8 +204,8 @@ async function startOne(
 ): Promise<StartedStandalone> {
   const { data, host, namesrvPort, brokerPort } = options
   const { startStandalone } = await import('../../standalone/index.ts')
-  const { checkUnsharded } = await import('../shards/shard-directories.ts')
-  await checkUnsharded(config.storeDirectory)
+  const { prepareUnsharded } = await import('../shards/shard-directories.ts')
+  await prepareUnsharded(config.storeDirectory)
   const { defaults, environment, overrides } = sourcesOf(options, configFile)
   const server = await startStandalone({
     dataDirectory: data,
@@ -260,8 +260,8 @@ async function startReplicas(
   const { ReplicatedStandalone, replicaFacts, clusterFacts } = await import(
     '../replicas/replicated-standalone.ts'
   )
-  const { checkUnsharded } = await import('../shards/shard-directories.ts')
-  await checkUnsharded(config.storeDirectory)
+  const { prepareUnsharded } = await import('../shards/shard-directories.ts')
+  await prepareUnsharded(config.storeDirectory)
   const isElected = cluster !== undefined
   const server = await ReplicatedStandalone.start({
     config,

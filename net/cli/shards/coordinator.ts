@@ -36,7 +36,8 @@ export interface Member {
 export interface CoordinatorParts {
   readonly file: LedgerFile
   readonly settings: CommonSettings
-  readonly shardCount: number
+  /** Number of shards from whose tables a new ledger is merged. */
+  readonly mergedCount: number
   readonly logger: Logger
 }
 
@@ -144,7 +145,7 @@ export class Coordinator {
   /** Resolves with true when the tables of all shards are merged. */
   #merge(member: Member, offer: Offer): Promise<boolean> {
     const { offers, done } = this.#merging!
-    if (offers.set(member.index, offer).size === this.#parts.shardCount) {
+    if (offers.set(member.index, offer).size === this.#parts.mergedCount) {
       this.#logSpread(this.#parts.file.ledger.merge([...offers.values()]).spread)
       this.#merging = undefined
       done.resolve(true)

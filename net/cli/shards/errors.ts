@@ -3,8 +3,8 @@ import { AgenaError } from '../../../engine/base/errors.ts'
 /** Codes of {@link ShardError}. */
 export type ShardErrorCode =
   /**
-   * The directory has the store of a single broker, but the command starts shards. Omit `--shards`,
-   * or use another directory.
+   * The store in the directory cannot become the first shard: it is a shard already, or `shard-0`
+   * has data too. Pass the directory of all shards, or move one of the two stores away.
    */
   | 'SHARDS_STORE_UNSHARDED'
   /**

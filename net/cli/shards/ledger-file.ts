@@ -5,7 +5,6 @@
 import { randomUUID } from 'node:crypto'
 import { constants } from 'node:fs'
 import { open, readFile } from 'node:fs/promises'
-import { join } from 'node:path'
 import { describeError, systemErrorCode } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { replaceFile } from '../../../engine/base/replace-file.ts'
@@ -14,15 +13,11 @@ import { withDiskReserve } from '../../broker/base/replace-store-file.ts'
 import type { LedgerEntry } from '../../broker/sharing/shard-link.ts'
 import { ShardError } from './errors.ts'
 import { Ledger } from './ledger.ts'
-import { shardDirectory } from './shard-directories.ts'
+import { holdsFirstStore, ledgerPath, shardDirectory } from './shard-directories.ts'
 
 const FILE_MODE = 0o600
 /** The file is rewritten when it has twice as many entries as the ledger, and this many more. */
 const SURPLUS_COUNT_MAX = 1000
-
-export function ledgerPath(dataDirectory: string): string {
-  return join(storeLayout(dataDirectory).work, 'shard-ledger.jsonl')
-}
 
 export class LedgerFile {
   readonly path: string
@@ -101,7 +96,8 @@ export class LedgerFile {
     }
     const { entries } = this.ledger
     const contents = `${JSON.stringify({ id })}\n${JSON.stringify(entries)}\n`
-    const { work } = storeLayout(shardDirectory(this.#dataDirectory, 0))
+    const isConverted = await holdsFirstStore(this.#dataDirectory)
+    const { work } = storeLayout(shardDirectory(this.#dataDirectory, 0, isConverted))
     await withDiskReserve(work, () => replaceFile(this.path, contents, FILE_MODE))
     this.#entryCount = entries.length
   }

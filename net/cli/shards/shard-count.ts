@@ -1,4 +1,4 @@
-/** The number of shards for `--shards auto`. */
+/** The shards that exist, and their number for `--shards auto`. */
 import { existsSync } from 'node:fs'
 import { availableParallelism, totalmem } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
@@ -10,8 +10,8 @@ import type { BrokerConfig } from '../../broker/options/broker-options.ts'
 import { SHARD_COUNT_MAX, type ShardCount } from '../broker-arguments.ts'
 import { allowedCpus, cpuQuotaOf, memoryLimitOf } from '../process-limits.ts'
 import { ShardError } from './errors.ts'
-import { ledgerPath } from './ledger-file.ts'
-import { shardsWithData } from './shard-directories.ts'
+import { holdsFirstStore, ledgerPath, shardsWithData } from './shard-directories.ts'
+import { shardName } from './shard-plan.ts'
 
 /** For the process, and the page cache from which its consumers read. */
 const SHARD_MEMORY_BYTES = 512 * MIB
@@ -27,17 +27,36 @@ export interface ShardResources {
   readonly existingCount: number
 }
 
+export interface ExistingShards extends Pick<ShardResources, 'existingCount'> {
+  /** Whether the first one is, or was, a single broker. */
+  readonly isConverted: boolean
+  readonly tieredCount: number
+}
+
+/** Only a first start or a restore asks the tier, so other starts survive its outage. */
+export async function existingShardsOf(config: BrokerConfig): Promise<ExistingShards> {
+  const { store, storeDirectory } = config
+  const isInRoot = await holdsFirstStore(storeDirectory)
+  const isKnown = isInRoot !== undefined && existsSync(ledgerPath(storeDirectory))
+  const { isConverted = false, tieredCount } =
+    store.tier && !isKnown
+      ? await tieredShards(config, isInRoot)
+      : { isConverted: isInRoot, tieredCount: 0 }
+  const last = Math.max(isConverted ? 0 : -1, ...(await shardsWithData(storeDirectory)))
+  return { isConverted, tieredCount, existingCount: Math.max(tieredCount, last + 1) }
+}
+
 /**
  * The given number, or the one that fits this process, which is logged.
  * @throws {ShardError} `SHARDS_TOO_FEW`
  */
-export async function shardCountOf(
+export function shardCountOf(
   given: ShardCount,
   config: BrokerConfig,
+  { existingCount, tieredCount }: ExistingShards,
   logger: Logger,
-): Promise<number> {
+): number {
   const { store, storeDirectory } = config
-  const tieredCount = await restorableCount(config)
   if (given !== 'auto') {
     if (given >= tieredCount) return given
     const message = `the tier has ${tieredCount} shards: restore them with --shards ${tieredCount}`
@@ -46,7 +65,6 @@ export async function shardCountOf(
   const { cores, memoryBytes } = usableResources()
   const freeBytes = freeBytesAt(resolve(store.logDirectories?.[0] ?? storeDirectory))
   const freeSegments = freeBytes / parseStoreOptions(store).segmentBytes
-  const existingCount = Math.max(tieredCount - 1, ...(await shardsWithData(storeDirectory))) + 1
   const count = fittingCount({ cores, memoryBytes, freeSegments, existingCount })
   const gib = (bytes: number) => `${(bytes / GIB).toFixed(1)} GiB`
   const limits = `cores: ${Number(cores.toFixed(2))}, memory: ${gib(memoryBytes)}`
@@ -57,22 +75,23 @@ export async function shardCountOf(
   return count
 }
 
-/** The number of shards in the tier. Only a first start asks, so later ones survive an outage. */
-async function restorableCount({
-  brokerName,
-  store,
-  storeDirectory,
-}: BrokerConfig): Promise<number> {
-  if (!store.tier || existsSync(ledgerPath(storeDirectory))) return 0
+async function tieredShards(
+  { brokerName, store }: BrokerConfig,
+  isInRoot: boolean | undefined,
+): Promise<Omit<ExistingShards, 'existingCount'>> {
   const { FORMAT_KEY } = await import('../../../engine/tier/manifest.ts')
   const { openObjects } = await import('../../../workers/tier/objects/open-objects.ts')
   const access = parseStoreOptions(store)
   const objects = openObjects(access, { retryMs: access.tierTimeoutMs })
+  const has = async (index: number, isConverted: boolean) => {
+    const key = `${shardName(brokerName, index, isConverted)}/${FORMAT_KEY}`
+    return (await objects.versionOf(key)) !== undefined
+  }
   try {
-    let count = 0
-    while ((await objects.versionOf(`${brokerName}-${count}/${FORMAT_KEY}`)) !== undefined)
-      count += 1
-    return count
+    const isConverted = isInRoot ?? (!(await has(0, false)) && (await has(0, true)))
+    let tieredCount = 0
+    while (await has(tieredCount, isConverted)) tieredCount += 1
+    return { isConverted, tieredCount }
   } finally {
     objects.close()
   }

@@ -13,7 +13,7 @@ import { Coordinator } from './coordinator.ts'
 import { LedgerFile } from './ledger-file.ts'
 import { RESTART_TIMES, type RestartTimes } from './restart-policy.ts'
 import { Shard } from './shard.ts'
-import { shardCountOf } from './shard-count.ts'
+import { existingShardsOf, shardCountOf } from './shard-count.ts'
 import { checkSharded, lockShards, lostShardDirectories } from './shard-directories.ts'
 import { ShardMetrics } from './shard-metrics.ts'
 import { planShards } from './shard-plan.ts'
@@ -30,6 +30,8 @@ interface OpenParts {
   readonly file: LedgerFile
   readonly settings: CommonSettings
   readonly lock: StoreLock
+  /** These start first, and a new ledger has their tables. */
+  readonly mergedCount: number
 }
 
 /**
@@ -41,7 +43,7 @@ export class ShardGroup extends Lifecycle {
   readonly config: BrokerConfig
   /** Those of each shard at its start. */
   readonly configs: readonly BrokerConfig[]
-  readonly #shards: readonly Shard[]
+  readonly #shards: Shard[] = []
   readonly #settings: CommonSettings
   readonly #coordinator: Coordinator
   readonly #metrics: ShardMetrics
@@ -60,9 +62,11 @@ export class ShardGroup extends Lifecycle {
    */
   static async start(options: ShardGroupOptions): Promise<ShardGroup> {
     requestFileAccess(options.config.store.fileAccess ?? 'auto')
-    const group = new ShardGroup(await openParts(options), options)
+    const parts = await openParts(options)
+    const group = new ShardGroup(parts, options)
     try {
-      await Promise.all(group.#shards.map((shard) => shard.started()))
+      await group.#startUpTo(parts.mergedCount, options)
+      await group.#startUpTo(parts.configs.length, options)
     } catch (error) {
       await group.close()
       throw error
@@ -73,24 +77,33 @@ export class ShardGroup extends Lifecycle {
     return group
   }
 
-  private constructor({ configs, file, settings, lock }: OpenParts, options: ShardGroupOptions) {
+  private constructor(parts: OpenParts, options: ShardGroupOptions) {
     super()
-    const { logger, restartTimes = RESTART_TIMES } = options
+    const { configs, file, settings, lock, mergedCount } = parts
+    const { logger } = options
     this.config = options.config
     this.configs = configs
     this.#lock = lock
     this.#settings = settings
-    this.#coordinator = new Coordinator({ file, settings, shardCount: configs.length, logger })
+    this.#coordinator = new Coordinator({ file, settings, mergedCount, logger })
     this.#metrics = new ShardMetrics(configs, logger)
+    // A second signal, or a slow stop, ends this process at once, and must end the brokers too.
+    process.on('exit', this.#killAll)
+  }
+
+  async #startUpTo(count: number, options: ShardGroupOptions): Promise<void> {
+    const { logger, restartTimes = RESTART_TIMES } = options
+    const { configs } = this
     const shardPlaces = configs.map(({ brokerName, listenPort }) => ({ brokerName, listenPort }))
-    this.#shards = configs.map((config, index) => {
+    const added = configs.slice(this.#shards.length, count).map((config) => {
+      const index = configs.indexOf(config)
       const hasMetricsPort = config.metricsPromExporterPort === this.config.metricsPromExporterPort
       return new Shard(
         { config, shardPlaces, link: { hasMetricsPort } },
         {
           logger,
           restartTimes,
-          changedOptions: () => settings.optionsOf(index),
+          changedOptions: () => this.#settings.optionsOf(index),
           onProcess: (forked) => {
             const { calls, ended, title } = forked
             calls.offer(this.#coordinator.connect({ index, title, ended, follower: calls.remote }))
@@ -100,8 +113,8 @@ export class ShardGroup extends Lifecycle {
         },
       )
     })
-    // A second signal, or a slow stop, ends this process at once, and must end the brokers too.
-    process.on('exit', this.#killAll)
+    this.#shards.push(...added)
+    await Promise.all(added.map((shard) => shard.started()))
   }
 
   /** The `host:port` of each broker, in order. */
@@ -155,8 +168,9 @@ export class ShardGroup extends Lifecycle {
 
 async function openParts(options: ShardGroupOptions): Promise<OpenParts> {
   const { config, logger } = options
-  const shardCount = await shardCountOf(options.shardCount, config, logger)
-  const configs = planShards(config, shardCount)
+  const existing = await existingShardsOf(config)
+  const shardCount = shardCountOf(options.shardCount, config, existing, logger)
+  const configs = planShards(config, shardCount, existing.isConverted)
   await checkSharded(config.storeDirectory, shardCount)
   const lock = lockShards(config.storeDirectory)
   try {
@@ -171,7 +185,10 @@ async function openParts(options: ShardGroupOptions): Promise<OpenParts> {
     const file = await LedgerFile.open(config.storeDirectory, logger)
     const settings = new CommonSettings(options, file.ledger)
     await settings.restore()
-    return { configs, file, settings, lock }
+    // The others wait: the empty tables of a killed attempt would dispute the broker's users.
+    const isConverting = file.isNew && existing.isConverted && existing.existingCount === 1
+    if (isConverting) logger.info(`the broker ${config.brokerName} becomes the first shard`)
+    return { configs, file, settings, lock, mergedCount: isConverting ? 1 : shardCount }
   } catch (error) {
     lock.release()
     throw error

@@ -9,6 +9,9 @@
  * Folders of the log outside of DIR (storePathCommitLog) get a shard-N each, too. All other
  * settings are the same, also the cluster's name. The directories have numbers, not the brokers'
  * names, so that a host still finds its data after it was renamed.
+ *
+ * A converted single broker keeps NAME, DIR and the folders of its log as shard 0. Its tier, its
+ * slaves, and the handles and local offsets of clients all refer to that name.
  */
 
 import type { LogFolderOptions } from '../../../engine/file/store-layout.ts'
@@ -29,7 +32,11 @@ export const SHARD_OWN_KEYS: ReadonlySet<string> = new Set(ADDRESS_OPTIONS)
  * @throws {BrokerOptionError} `BROKER_OPTION_INVALID` for a slave, and when there are not enough
  * ports
  */
-export function planShards(config: BrokerConfig, count: number): BrokerConfig[] {
+export function planShards(
+  config: BrokerConfig,
+  count: number,
+  isConverted = false,
+): BrokerConfig[] {
   if (config.brokerRole === 'SLAVE') {
     const message =
       'a SLAVE replicates a single broker: start one slave for each shard of the master'
@@ -38,13 +45,13 @@ export function planShards(config: BrokerConfig, count: number): BrokerConfig[] 
   return Array.from({ length: count }, (_, index) => {
     const plan: BrokerConfig = {
       ...shardOptions(config, index),
-      brokerName: `${config.brokerName}-${index}`,
+      brokerName: shardName(config.brokerName, index, isConverted),
       listenPort: shardPort(config.listenPort, index),
       haListenPort: shardPort(config.haListenPort, index),
       grpcServerPort: shardPort(config.grpcServerPort, index),
       metricsPromExporterPort: shardPort(config.metricsPromExporterPort, index),
-      storeDirectory: shardDirectory(config.storeDirectory, index),
-      store: shardStore(config.store, index),
+      storeDirectory: shardDirectory(config.storeDirectory, index, isConverted),
+      store: shardStore(config.store, index, isConverted),
     }
     if (Math.max(plan.listenPort, plan.haListenPort) <= PORT_MAX) return Object.freeze(plan)
     const { listenPort, haListenPort } = config
@@ -52,6 +59,10 @@ export function planShards(config: BrokerConfig, count: number): BrokerConfig[] 
     const message = `${first} leave no room for ${count} shards, ${SHARD_PORT_STRIDE} ports apart`
     throw new BrokerOptionError('BROKER_OPTION_INVALID', message)
   })
+}
+
+export function shardName(brokerName: string, index: number, isConverted: boolean): string {
+  return isConverted && index === 0 ? brokerName : `${brokerName}-${index}`
 }
 
 /** Settings that may change while the shards run, as one of them gets them. */
@@ -69,10 +80,14 @@ export function commonOptions<T extends BrokerOptions>(options: T, index: number
 }
 
 /** Gives each shard its own folders for the log. */
-export function shardStore<T extends LogFolderOptions>(store: T, index: number): T {
+export function shardStore<T extends LogFolderOptions>(
+  store: T,
+  index: number,
+  isConverted = false,
+): T {
   const { logDirectories, readOnlyLogDirectories } = store
   if (logDirectories === undefined && readOnlyLogDirectories === undefined) return store
-  const ofShard = (folder: string) => shardDirectory(folder, index)
+  const ofShard = (folder: string) => shardDirectory(folder, index, isConverted)
   return Object.freeze({
     ...store,
     logDirectories: logDirectories?.map(ofShard),

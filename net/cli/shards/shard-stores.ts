@@ -1,16 +1,15 @@
 /** The stores of a data directory with shards, for the commands of `agena store`. */
-import { basename } from 'node:path'
 import process from 'node:process'
 import { failureAt } from '../../../engine/base/errors.ts'
 import type { LogFolderOptions } from '../../../engine/file/store-layout.ts'
 import { EXIT_FAILURE } from '../exit-codes.ts'
 import { reportFailure } from '../failure.ts'
-import { shardCountIn, shardDirectory } from './shard-directories.ts'
+import { holdsFirstStore, shardCountIn, shardDirectory } from './shard-directories.ts'
 import { shardStore } from './shard-plan.ts'
 
 export interface ShardStore {
   readonly index: number
-  /** Of its folder, such as `shard-0`. */
+  /** Such as `shard-0`. */
   readonly name: string
   readonly directory: string
   readonly folders: LogFolderOptions
@@ -24,9 +23,15 @@ export async function shardStoresOf(
   dataDirectory: string,
   folders: LogFolderOptions = {},
 ): Promise<ShardStore[]> {
+  const isConverted = await holdsFirstStore(dataDirectory)
   return Array.from({ length: await shardCountIn(dataDirectory) }, (_, index) => {
-    const directory = shardDirectory(dataDirectory, index)
-    return { index, name: basename(directory), directory, folders: shardStore(folders, index) }
+    const directory = shardDirectory(dataDirectory, index, isConverted)
+    return {
+      index,
+      name: `shard-${index}`,
+      directory,
+      folders: shardStore(folders, index, isConverted),
+    }
   })
 }
 

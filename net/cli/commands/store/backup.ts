@@ -1,4 +1,4 @@
-import { join, resolve } from 'node:path'
+import { join, relative, resolve } from 'node:path'
 import process from 'node:process'
 import type { Command } from 'commander'
 import {
@@ -73,7 +73,8 @@ async function backUp(directory: string, target: string, options: BackupArgument
       : backUpStore(layouts[0]!, paths.target, watcher).then((log) => [log])
   const logs = await copy.finally(() => progress.end())
   for (const [index, { startOffset, endOffset }] of logs.entries()) {
-    const place = shards.length > 0 ? join(target, shards[index]!.name) : target
+    const place =
+      shards.length > 0 ? join(target, relative(directory, shards[index]!.directory)) : target
     process.stdout.write(`${place} has the log from offset ${startOffset} to ${endOffset}\n`)
     if (files.exists(manifestCopyPath(storeLayout(place))))
       process.stdout.write(tierNote(startOffset))

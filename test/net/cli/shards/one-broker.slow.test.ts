@@ -6,7 +6,7 @@
 import { cpSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { ledgerPath } from '../../../../net/cli/shards/ledger-file.ts'
+import { ledgerPath } from '../../../../net/cli/shards/shard-directories.ts'
 import { AdminClient } from '../../../../net/client/admin/index.ts'
 import { Producer } from '../../../../net/client/index.ts'
 import { NameServer } from '../../../../net/namesrv/index.ts'

@@ -13,6 +13,9 @@ export const ROOT = { AGENA_ACCESS_KEY: 'root', AGENA_SECRET_KEY: 'root-secret' 
 export const ROOT_SETTING = 'initAuthenticationUser={"username":"root","password":"root-secret"}'
 export const CLUSTER = ['-c', 'DefaultCluster']
 
+/** `none` starts a single broker. */
+type Count = number | 'auto' | 'none'
+
 /** `agena standalone --shards` on the folder `data` of a test's folder. */
 export class RunningShards implements AsyncDisposable {
   readonly server: AgenaProcess
@@ -21,17 +24,14 @@ export class RunningShards implements AsyncDisposable {
   readonly brokers: string[]
   readonly #pids: number[]
 
-  static async start(
-    folder: string,
-    count: number | 'auto',
-    ...words: string[]
-  ): Promise<RunningShards> {
+  static async start(folder: string, count: Count, ...words: string[]): Promise<RunningShards> {
     const server = RunningShards.spawn(folder, count, ...words)
     return new RunningShards(server, await server.ready())
   }
 
-  static spawn(folder: string, count: number | 'auto', ...words: string[]): AgenaProcess {
-    const given = ['--shards', String(count), '--data', join(folder, 'data'), ...FREE]
+  static spawn(folder: string, count: Count, ...words: string[]): AgenaProcess {
+    const shards = count === 'none' ? [] : ['--shards', String(count)]
+    const given = [...shards, '--data', join(folder, 'data'), ...FREE]
     const settings = SMALL.flatMap((setting) => ['--set', setting])
     return new AgenaProcess(['standalone', ...given, ...settings, ...words], { cwd: folder })
   }
@@ -39,8 +39,8 @@ export class RunningShards implements AsyncDisposable {
   private constructor(server: AgenaProcess, facts: Readonly<Record<string, string>>) {
     this.server = server
     this.namesrv = facts['namesrv']!
-    this.brokers = facts['brokers']!.split(',')
-    this.#pids = facts['shard-pids']!.split(',').map(Number)
+    this.brokers = (facts['brokers'] ?? facts['broker']!).split(',')
+    this.#pids = (facts['shard-pids'] ?? facts['pid']!).split(',').map(Number)
   }
 
   /** The options of a request to one shard. */

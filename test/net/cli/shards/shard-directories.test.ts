@@ -2,7 +2,7 @@
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { checkSharded, checkUnsharded } from '../../../../net/cli/shards/shard-directories.ts'
+import { checkSharded, prepareUnsharded } from '../../../../net/cli/shards/shard-directories.ts'
 import { type TemporaryFolder, temporaryFolder } from '../../../helpers/temporary-folder.ts'
 
 let folder: TemporaryFolder
@@ -20,17 +20,32 @@ function makeLog(...path: string[]): void {
 test('a directory that is new, empty or missing is for all', async () => {
   for (const path of [folder.path, join(folder.path, 'missing')]) {
     await checkSharded(path, 2)
-    await checkUnsharded(path)
+    await prepareUnsharded(path)
   }
   expect(readdirSync(folder.path)).toEqual([])
 })
 
-test('the store of a broker without shards is for that alone', async () => {
+test('a single broker can become a shard, and go back until another one has data', async () => {
   makeLog()
-  await checkUnsharded(folder.path)
+  makeLog('shard-1')
+  await checkSharded(folder.path, 1)
+  await prepareUnsharded(folder.path)
+  writeFileSync(join(folder.path, 'shard-1/commitlog/00000000000000000000'), 'a record')
+  await checkSharded(folder.path, 2)
+  await expect(checkSharded(folder.path, 1)).rejects.toMatchObject({ code: 'SHARDS_TOO_FEW' })
+  await expect(prepareUnsharded(folder.path)).rejects.toMatchObject({
+    code: 'SHARDS_STORE_SHARDED',
+  })
+})
+
+test('two stores cannot both be the first shard', async () => {
+  mkdirSync(join(folder.path, 'shard-0/consumequeue/Orders'), { recursive: true })
+  // As with storePathCommitLog=DIR/commitlog.
+  mkdirSync(join(folder.path, 'commitlog/shard-0'), { recursive: true })
+  await checkSharded(folder.path, 1)
+  makeLog()
   await expect(checkSharded(folder.path, 1)).rejects.toMatchObject({
     code: 'SHARDS_STORE_UNSHARDED',
-    message: expect.stringContaining(`${folder.path} holds the store of a broker without shards`),
   })
 })
 
@@ -46,7 +61,7 @@ test('shards are for as many as there are, and for more', async () => {
 
 test('shards are not for a broker without them', async () => {
   for (const index of [0, 1]) makeLog(`shard-${index}`)
-  await expect(checkUnsharded(folder.path)).rejects.toMatchObject({
+  await expect(prepareUnsharded(folder.path)).rejects.toMatchObject({
     code: 'SHARDS_STORE_SHARDED',
     message: expect.stringContaining('start it with --shards 2'),
   })
@@ -57,5 +72,5 @@ test('folders of other names, and without a log, count for nothing', async () =>
   makeLog('my-shard-3')
   mkdirSync(join(folder.path, 'shard-7', 'commitlog'), { recursive: true })
   await expect(checkSharded(folder.path, 1)).resolves.toBeUndefined()
-  await expect(checkUnsharded(folder.path)).resolves.toBeUndefined()
+  await expect(prepareUnsharded(folder.path)).resolves.toBeUndefined()
 })

@@ -5,7 +5,7 @@
 import { cpSync, existsSync, mkdirSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { ledgerPath } from '../../../../net/cli/shards/ledger-file.ts'
+import { ledgerPath } from '../../../../net/cli/shards/shard-directories.ts'
 import { callAgena } from '../../../helpers/called-agena.ts'
 import { temporaryFolder } from '../../../helpers/temporary-folder.ts'
 import { RunningShards } from './running-shards.ts'
