@@ -43,6 +43,8 @@ interface Row extends Partial<Handling> {
   readonly ifLost: string
   /** The structure of a JSON file of the engine. `table`: the broker has it, in Java's JSON. */
   readonly codec?: Check<unknown> | 'table'
+  /** Names the keyed table in this file among replicas and shards, also of other releases. */
+  readonly table?: string
   /** The way out, if its reader fails on corruption. @default it counts as missing */
   readonly remedy?: string
   /**
@@ -303,20 +305,33 @@ export const STORE_FILES = {
   'config/messageRequestMode.json': {
     ...TABLE,
     kind: 'decision',
+    table: 'request-modes',
     content: 'whether groups pull or pop',
   },
-  'config/subscriptionGroup.json': { ...TABLE, kind: 'decision', content: 'consumer groups' },
-  'config/topics.json': { ...TABLE, kind: 'decision', content: 'topics' },
+  'config/subscriptionGroup.json': {
+    ...TABLE,
+    kind: 'decision',
+    table: 'groups',
+    content: 'consumer groups',
+  },
+  'config/topics.json': { ...TABLE, kind: 'decision', table: 'topics', content: 'topics' },
   'agena/access.json': {
     kind: 'decision',
+    table: 'access',
     content: 'users and ACLs',
     ifLost: 'if corrupt, the start fails',
     codec: 'table',
   },
-  'agena/rate-limits.json': { ...TABLE, kind: 'decision', content: 'rate limits' },
+  'agena/rate-limits.json': {
+    ...TABLE,
+    kind: 'decision',
+    table: 'rate-limits',
+    content: 'rate limits',
+  },
   'agena/group-topics.json': {
     ...TABLE,
     kind: 'decision',
+    table: 'group-topics',
     content: 'which group reads which topic',
   },
   'agena/cancelled-delays': {

@@ -23,6 +23,7 @@ import { assignmentRoutes } from './assignment/assignment-routes.ts'
 import { Capabilities } from './base/capabilities.ts'
 import type { Capability } from './base/capability.ts'
 import { whenAllFlushed } from './base/durability.ts'
+import { isKeyed } from './base/keyed-table.ts'
 import { RequestPipeline } from './base/request-pipeline.ts'
 import { isReplicated, type ReplicatedTable, type TableRound } from './base/table.ts'
 import { type BrokerContext, type BrokerSurroundings, openContext } from './broker-context.ts'
@@ -78,9 +79,9 @@ import { recallMessage, recallRoutes } from './timer/recall.ts'
 import { TimerService } from './timer/timer-service.ts'
 import { timerSyncRoutes } from './timer/timer-sync.ts'
 import { adoptedBatchTopics } from './topics/adopted-batch-topics.ts'
-import { sharedTopics } from './topics/shared-topics.ts'
 import type { TopicConfigs } from './topics/topic-configs.ts'
 import { topicRoutes } from './topics/topic-routes.ts'
+import { topicTable } from './topics/topic-table.ts'
 import { DecidedHalves } from './transaction/decided-halves.ts'
 import { transactionRoutes } from './transaction/transaction-routes.ts'
 import { Transactions } from './transaction/transactions.ts'
@@ -167,12 +168,12 @@ export class BrokerParts implements Closable {
 
   /** The topics in which the shards differ. */
   get disputedTopics(): string[] {
-    return this.#context.sharing?.disputedKeys(this.topics.name) ?? []
+    return this.#context.sharing?.disputedKeys('topics') ?? []
   }
 
   /** Resolves when a shard has the decisions of the others. */
   async joinShards(): Promise<void> {
-    const tables = this.#shared.flatMap(({ sharedTables = [] }) => sharedTables)
+    const tables = this.#tables.filter(isKeyed).flatMap(({ shared }) => shared)
     await this.#context.sharing?.join(tables, !this.topics.hadTable)
   }
 
@@ -231,11 +232,11 @@ export class BrokerParts implements Closable {
         removeRetries: (group) => removeRetries({ ...context, positions }, group),
       }),
       { tables: [filters] },
+      deletions,
       {
         ...topicRoutes({ ...context, positions, isShard }),
-        sharedTables: sharedTopics({ ...context, positions }),
+        tables: [topicTable({ ...context, positions })],
       },
-      deletions,
       topics,
       this.#delays,
       this.#timer,

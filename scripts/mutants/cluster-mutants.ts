@@ -22,8 +22,8 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         path: 'net/broker/assignment/message-request-modes.ts',
-        from: 'replaceEntries(this.#modes, messageRequestModeMap, keys)',
-        to: 'replaceEntries(messageRequestModeMap, this.#modes, keys)',
+        from: 'unpack: (snapshot) => snapshot.messageRequestModeMap',
+        to: 'unpack: () => this.#modes',
       },
     ],
     test,

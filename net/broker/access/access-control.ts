@@ -3,16 +3,14 @@ import type { Credentials } from '../../protocol/request-signature.ts'
 import type { Capability } from '../base/capability.ts'
 import type { FrameCheck, RequestCheck, Route } from '../base/routes.ts'
 import type { RuntimeRows } from '../base/runtime-rows.ts'
-import type { SharedTable } from '../base/shared-table.ts'
 import type { Table } from '../base/table.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import type { AccessGuard } from './access-guard.ts'
 import { accessChanges, accessRoutes } from './access-routes.ts'
 import type { AccessTables } from './access-tables.ts'
 import type { FrameGuard } from './frames/frame-guard.ts'
-import { replicatedAccess } from './replicated-access.ts'
-import { sharedAccess } from './shared-access.ts'
 import type { SlaveAccess } from './slave-access.ts'
+import { userTable } from './user-table.ts'
 
 export interface AccessControlParts {
   readonly config: BrokerConfig
@@ -31,7 +29,6 @@ export class AccessControl implements Capability {
   readonly routes: readonly Route[]
   readonly decisionRoutes: readonly Route[]
   readonly tables: readonly Table[]
-  readonly sharedTables: readonly SharedTable[]
   /** Missing while access is open to all. */
   readonly checkRequest?: RequestCheck
   readonly checkFrame?: FrameCheck
@@ -51,13 +48,12 @@ export class AccessControl implements Capability {
     ]
     this.routes = accessRoutes(access).map(guarded)
     this.decisionRoutes = accessChanges(access, parts.isReplicated).map(guarded)
-    this.tables = [replicatedAccess(parts)]
     const addFirstUsers = (): void => {
       for (const credentials of [config.initAuthenticationUser, config.innerClientCredentials]) {
         makeSuperUser(access, credentials, logger)
       }
     }
-    this.sharedTables = [sharedAccess(access, addFirstUsers)]
+    this.tables = [userTable(parts, addFirstUsers)]
     addFirstUsers()
     if (!guard.isOn) return
     this.guardsBursts = true

@@ -6,7 +6,6 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathExists } from '../../../engine/base/path-exists.ts'
 import {
-  decodeBody,
   decodeFile,
   encodeBody,
   type JsonShape,
@@ -35,7 +34,7 @@ interface SavedPolicies extends Policies {
   readonly subject: string
 }
 
-interface SavedAccess {
+export interface SavedAccess {
   readonly users: readonly AccessUser[]
   readonly policies: readonly SavedPolicies[]
 }
@@ -44,15 +43,15 @@ const entries = list(
   object({ resource: text, actions: list(text), sourceIps: list(text), decision: text }),
 ) as JsonShape<readonly PolicyEntry[]>
 
-const SavedAccess: JsonShape<SavedAccess> = object({
+export const SavedAccess: JsonShape<SavedAccess> = object({
   users: list(
     object({ name: text, password: text, type: text, status: text }) as JsonShape<AccessUser>,
   ),
   policies: list(object({ subject: text, custom: entries, defaults: entries })),
 })
 
-/** @param userName the user whose account or policies have changed; undefined for any user */
-type AccessListener = (userName: string | undefined) => void
+/** @param userName the user whose account or policies have changed */
+type AccessListener = (userName: string) => void
 
 export class AccessTables {
   readonly #path: string
@@ -120,17 +119,9 @@ export class AccessTables {
   }
 
   /** All users and policies, as in the file. */
-  snapshot(): Buffer {
+  get saved(): SavedAccess {
     const policies = [...this.#policies].map(([subject, own]) => ({ subject, ...own }))
-    return encodeAccess({ users: this.users, policies })
-  }
-
-  /** Takes over a {@link snapshot}. One without users would end all access, and is ignored. */
-  adopt(snapshot: Buffer): void {
-    const adopted = decodeBody(SavedAccess, snapshot)
-    if (adopted.users.length === 0) return
-    this.#take(adopted)
-    this.#apply(undefined)
+    return { users: this.users, policies }
   }
 
   /** Writes all changes to the disk. One save follows the other, and writes the newest tables. */
@@ -138,7 +129,7 @@ export class AccessTables {
     const saved = this.#saving.then(async () => {
       if (this.#isSaved) return
       this.#isSaved = true
-      await replaceStoreFile(this.#path, this.snapshot(), FILE_MODE)
+      await replaceStoreFile(this.#path, encodeAccess(this.saved), FILE_MODE)
     })
     // The caller gets the error. The next save tries again.
     this.#saving = saved.catch(() => {
@@ -148,9 +139,7 @@ export class AccessTables {
   }
 
   #take({ users, policies }: SavedAccess): void {
-    this.#users.clear()
     for (const user of users) this.#users.set(user.name, user)
-    this.#policies.clear()
     for (const { subject, ...own } of policies) this.#policies.set(subject, own)
   }
 
@@ -165,10 +154,6 @@ export class AccessTables {
 
   #changed(userName: string, keys: readonly string[]): void {
     for (const key of keys) this.journal.note(key)
-    this.#apply(userName)
-  }
-
-  #apply(userName: string | undefined): void {
     this.version += 1
     this.#isSaved = false
     for (const listener of this.#listeners) listener(userName)

@@ -56,8 +56,7 @@ export function assignmentRoutes(given: AssignmentRouteParts): Capability {
   const modes = new MessageRequestModes(given.store.layout.config, given.logger)
   const parts = { ...given, modes, queues: new TopicQueues(given) }
   return {
-    tables: [modes],
-    sharedTables: [modes],
+    tables: [modes.keyed],
     decisionRoutes: [[RequestCode.SET_MESSAGE_REQUEST_MODE, (request) => setMode(parts, request)]],
     routes: [
       [RequestCode.QUERY_ASSIGNMENT, (request) => queryAssignment(parts, request)],

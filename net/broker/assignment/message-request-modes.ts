@@ -9,20 +9,36 @@ import { decodeBody, encodeBody } from '../../protocol/json-shape.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { createRequest } from '../../remoting/remoting-command.ts'
 import { ConfigFile } from '../base/config-file.ts'
-import { type SharedTable, sortedByKey } from '../base/shared-table.ts'
-import {
-  entriesOf,
-  type PolledMaster,
-  type ReplicatedTable,
-  replaceEntries,
-  type TableKeys,
-} from '../base/table.ts'
+import { keyedTable, sortedByKey } from '../base/keyed-table.ts'
 import { TableJournal } from '../base/table-journal.ts'
 
-export class MessageRequestModes implements ReplicatedTable, SharedTable {
-  readonly kind = 'decisions'
-  readonly name = 'request-modes'
-  readonly journal = new TableJournal()
+type GroupModes = Map<string, MessageRequestMode>
+
+export class MessageRequestModes {
+  readonly keyed = keyedTable<GroupModes, MessageRequestModeTable>({
+    file: 'config/messageRequestMode.json',
+    journal: new TableJournal(),
+    keys: () => this.#modes.keys(),
+    get: (topic) => this.#modes.get(topic),
+    set: (topic, groups) => this.#set(topic, groups),
+    save: () => this.#file.save(),
+    async poll(master) {
+      return (await master.ask(createRequest(RequestCode.GET_ALL_MESSAGE_REQUEST_MODE))).body
+    },
+    replicas: {
+      shape: MessageRequestModeTable,
+      pack: (messageRequestModeMap) => ({ messageRequestModeMap }),
+      unpack: (snapshot) => snapshot.messageRequestModeMap,
+    },
+    shards: {
+      format(groups, topic) {
+        const messageRequestModeMap = new Map([[topic, sortedByKey(groups)]])
+        return encodeBody(MessageRequestModeTable, { messageRequestModeMap }).toString()
+      },
+      parse: (text, topic) =>
+        decodeBody(MessageRequestModeTable, Buffer.from(text)).messageRequestModeMap.get(topic)!,
+    },
+  })
   readonly #file: ConfigFile<MessageRequestModeTable>
   /** By topic, then by group. */
   readonly #modes: MessageRequestModeTable['messageRequestModeMap']
@@ -45,55 +61,18 @@ export class MessageRequestModes implements ReplicatedTable, SharedTable {
 
   put(mode: MessageRequestMode): void {
     const groups = this.#modes.get(mode.topic) ?? new Map<string, MessageRequestMode>()
-    this.#modes.set(mode.topic, groups.set(mode.consumerGroup, mode))
-    this.#file.noteChange()
-    this.journal.note(mode.topic)
-  }
-
-  keys(): Iterable<string> {
-    return this.#modes.keys()
-  }
-
-  read(topic: string): string | undefined {
-    const groups = this.#modes.get(topic)
-    if (groups === undefined) return undefined
-    const messageRequestModeMap = new Map([[topic, sortedByKey(groups)]])
-    return encodeBody(MessageRequestModeTable, { messageRequestModeMap }).toString()
-  }
-
-  write(topic: string, value: string): void {
-    this.adopt(Buffer.from(value), [topic])
-    this.journal.note(topic)
-  }
-
-  remove(topic: string): void {
-    this.#modes.delete(topic)
-    this.#file.noteChange()
-    this.journal.note(topic)
-  }
-
-  snapshot(keys: TableKeys): Buffer {
-    const messageRequestModeMap = entriesOf(this.#modes, keys)
-    return encodeBody(MessageRequestModeTable, { messageRequestModeMap })
-  }
-
-  adopt(snapshot: Buffer, keys: TableKeys): void {
-    const { messageRequestModeMap } = decodeBody(MessageRequestModeTable, snapshot)
-    replaceEntries(this.#modes, messageRequestModeMap, keys)
-    this.#file.noteChange()
-  }
-
-  async poll(master: PolledMaster): Promise<Buffer> {
-    return (await master.ask(createRequest(RequestCode.GET_ALL_MESSAGE_REQUEST_MODE))).body
-  }
-
-  /** @returns false when the changes could not be written to the disk */
-  save(): Promise<boolean> {
-    return this.#file.save()
+    this.#set(mode.topic, groups.set(mode.consumerGroup, mode))
   }
 
   /** The table as code 402 returns it. */
   table(): MessageRequestModeTable {
     return { messageRequestModeMap: this.#modes }
+  }
+
+  #set(topic: string, groups: GroupModes | undefined): void {
+    if (groups === undefined) this.#modes.delete(topic)
+    else this.#modes.set(topic, groups)
+    this.#file.noteChange()
+    this.keyed.journal.note(topic)
   }
 }

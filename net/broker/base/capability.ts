@@ -4,7 +4,6 @@ import type { Peer } from '../../remoting/peer.ts'
 import type { BurstHandler, HoldingHandler } from '../../remoting/request-routes.ts'
 import type { FrameCheck, HotRoute, RequestCheck, Route } from './routes.ts'
 import type { RuntimeRows } from './runtime-rows.ts'
-import type { SharedTable } from './shared-table.ts'
 import type { Table, TableRound } from './table.ts'
 
 /**
@@ -34,11 +33,10 @@ export interface Capability {
   readonly guardsBursts?: boolean
   /**
    * Saved every `flushConsumerOffsetIntervalMs` and at the end, and replicated as their kinds say.
-   * Only a capability of all roles has replicated tables.
+   * Only a capability of all roles has replicated tables. With a keyed table, one shard at a time
+   * runs its {@link decisionRoutes}.
    */
   readonly tables?: readonly Table[]
-  /** Decisions that apply to all shards. One shard at a time runs its {@link decisionRoutes}. */
-  readonly sharedTables?: readonly SharedTable[]
   /** Called when the broker starts as a master or becomes one, before its capabilities open. */
   onPromotion?(): void
   /** Called on a slave after it has adopted changes of its master's tables, or found none. */

@@ -18,13 +18,14 @@ import {
   type RequestHandler,
 } from '../../remoting/request-routes.ts'
 import type { Capability } from './capability.ts'
+import { isKeyed } from './keyed-table.ts'
 import type { FrameCheck, RequestCheck } from './routes.ts'
 
 type RequestRows = Pick<
   Capability,
   | 'routes'
   | 'decisionRoutes'
-  | 'sharedTables'
+  | 'tables'
   | 'hotRoutes'
   | 'takeBurst'
   | 'checkRequest'
@@ -48,10 +49,10 @@ export class RequestPipeline {
     const checking = capabilities.filter(({ checkRequest }) => checkRequest !== undefined)
     const checks = checking.flatMap(({ checkRequest }) => checkRequest ?? [])
     this.#frameChecks = checking.flatMap(({ checkFrame }) => checkFrame ?? [])
-    const routes = capabilities.flatMap(({ routes: plain = [], decisionRoutes, sharedTables }) => [
+    const routes = capabilities.flatMap(({ routes: plain = [], decisionRoutes, tables = [] }) => [
       ...plain,
       ...(decisionRoutes ?? []).map(([code, handler]) => {
-        return [code, decide(handler, sharedTables !== undefined)] as const
+        return [code, decide(handler, tables.some(isKeyed))] as const
       }),
     ])
     const hotRoutes = capabilities.flatMap((capability) => capability.hotRoutes ?? [])

@@ -41,8 +41,7 @@ export function rateLimitRoutes(parts: RateLimitRouteParts): Capability {
     sharing.onBroadcast(USAGE_SUBJECT, (report) => limits.debit(report as UsageReport))
   }
   return {
-    tables: [limits.table],
-    sharedTables: [limits.table],
+    tables: [limits.table.keyed],
     decisionRoutes: [
       [RequestCode.UPDATE_RATE_LIMIT, (request) => update(parts, request)],
       [RequestCode.DELETE_RATE_LIMIT, (request) => remove(parts, request)],

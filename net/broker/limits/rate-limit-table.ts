@@ -12,8 +12,7 @@ import { ResponseCode } from '../../protocol/response-code.ts'
 import { BrokerError } from '../base/broker-error.ts'
 import { ConfigFile } from '../base/config-file.ts'
 import { ConfigFileError } from '../base/config-file-error.ts'
-import type { SharedTable } from '../base/shared-table.ts'
-import { entriesOf, type ReplicatedTable, replaceEntries, type TableKeys } from '../base/table.ts'
+import { keyedTable } from '../base/keyed-table.ts'
 import { TableJournal } from '../base/table-journal.ts'
 
 export const RATE_LIMIT_COUNT_MAX = 10_000
@@ -26,10 +25,24 @@ export function keyOf({ direction, resource }: RateLimitName): string {
   return `${direction} ${resource}`
 }
 
-export class RateLimitTable implements ReplicatedTable, SharedTable {
-  readonly kind = 'decisions'
-  readonly name = 'rate-limits'
-  readonly journal = new TableJournal()
+export class RateLimitTable {
+  readonly keyed = keyedTable<RateLimit, { limits: RateLimit[] }>({
+    file: 'agena/rate-limits.json',
+    journal: new TableJournal(),
+    keys: () => this.#limits.keys(),
+    get: (key) => this.get(key),
+    set: (key, limit) => (limit === undefined ? void this.remove(key) : this.put(limit)),
+    save: () => this.#file.save(),
+    replicas: {
+      shape: SavedLimits,
+      pack: (entries) => ({ limits: [...entries.values()] }),
+      unpack: ({ limits }) => limits.map((limit) => [keyOf(limit), limit] as const),
+    },
+    shards: {
+      format: (limit) => encodeBody(RateLimitJson, limit).toString(),
+      parse: (text) => decodeBody(RateLimitJson, Buffer.from(text)),
+    },
+  })
   readonly #limits = new Map<string, RateLimit>()
   readonly #file: ConfigFile<{ limits: RateLimit[] }>
   readonly #listeners: Listener[] = []
@@ -50,10 +63,6 @@ export class RateLimitTable implements ReplicatedTable, SharedTable {
 
   get all(): RateLimit[] {
     return [...this.#limits.values()]
-  }
-
-  keys(): string[] {
-    return [...this.#limits.keys()]
   }
 
   get(key: string): RateLimit | undefined {
@@ -81,30 +90,6 @@ export class RateLimitTable implements ReplicatedTable, SharedTable {
     return true
   }
 
-  read(key: string): string | undefined {
-    const limit = this.#limits.get(key)
-    return limit && encodeBody(RateLimitJson, limit).toString()
-  }
-
-  write(_key: string, value: string): void {
-    this.put(decodeBody(RateLimitJson, Buffer.from(value)))
-  }
-
-  snapshot(keys: TableKeys): Buffer {
-    return encodeBody(SavedLimits, { limits: [...entriesOf(this.#limits, keys).values()] })
-  }
-
-  adopt(snapshot: Buffer, keys: TableKeys): void {
-    const { limits } = decodeBody(SavedLimits, snapshot)
-    const changed = [...entriesOf(this.#limits, keys).values(), ...limits]
-    replaceEntries(this.#limits, new Map(limits.map((limit) => [keyOf(limit), limit])), keys)
-    if (changed.length > 0) this.#changed(changed)
-  }
-
-  save(): Promise<boolean> {
-    return this.#file.save()
-  }
-
   #flawOf(limit: RateLimit): string | undefined {
     const isFull = this.#limits.size >= RATE_LIMIT_COUNT_MAX && !this.#limits.has(keyOf(limit))
     return isFull ? `a broker has at most ${RATE_LIMIT_COUNT_MAX} limits` : flawOfRateLimit(limit)
@@ -112,7 +97,7 @@ export class RateLimitTable implements ReplicatedTable, SharedTable {
 
   #changed(names: readonly RateLimitName[]): void {
     this.#file.noteChange()
-    for (const name of names) this.journal.note(keyOf(name))
+    for (const name of names) this.keyed.journal.note(keyOf(name))
     for (const listener of this.#listeners) listener(names)
   }
 }

@@ -15,8 +15,6 @@ import type { Logger } from '../../../engine/base/logger.ts'
 import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { fieldInvalid } from '../../protocol/errors.ts'
 import {
-  decodeBody,
-  encodeBody,
   int64,
   type JsonShape,
   numberMap,
@@ -29,8 +27,7 @@ import { RETRY_PREFIX, TOOLS_GROUP } from '../../protocol/system-topics.ts'
 import type { Capability } from '../base/capability.ts'
 import { ConfigFile } from '../base/config-file.ts'
 import { EncodedEntries } from '../base/encoded-entries.ts'
-import type { SharedTable } from '../base/shared-table.ts'
-import { entriesOf, type ReplicatedTable, type TableKeys } from '../base/table.ts'
+import { keyedTable } from '../base/keyed-table.ts'
 import { TableJournal } from '../base/table-journal.ts'
 import type { ClientRegistry } from '../clients/client-registry.ts'
 import type { ConsumerGroupInfo } from '../clients/consumer-group-info.ts'
@@ -83,11 +80,29 @@ export interface GroupTopicsParts {
   readonly logger: Logger
 }
 
-export class GroupTopics implements Capability, ReplicatedTable, SharedTable {
-  readonly kind = 'decisions'
-  readonly name = 'group-topics'
+export class GroupTopics implements Capability {
   readonly journal = new TableJournal()
-  readonly tables = [this]
+  readonly keyed = keyedTable<GroupTopic, Map<string, GroupTopic>>({
+    file: 'agena/group-topics.json',
+    journal: this.journal,
+    keys: () => this.#entries.keys(),
+    get: (key) => this.#entries.get(key),
+    set: (key, entry) => this.#change(key, entry),
+    save: () => this.#file.save(),
+    replicas: { shape: GroupTopicTable, pack: (entries) => entries, unpack: (entries) => entries },
+    // They share the state alone: each has its own queues.
+    shards: {
+      format: ({ state }) => (state === 'left' ? undefined : state),
+      parse: (state) => entryOf(state === 'whole' ? state : 'since'),
+      put: (key, entry) => {
+        if (entry.state === 'since' && !this.#isReading(key)) this.#begin(key)
+        else this.#change(key, entry)
+      },
+      remove: (key) => this.remove(key),
+      // A group's retries are on the shard where it has failed.
+      isLocal: (key) => key.startsWith(RETRY_PREFIX),
+    },
+  })
   readonly #parts: GroupTopicsParts
   readonly #file: ConfigFile<Map<string, GroupTopic>>
   readonly #entries = new Map<string, Entry>()
@@ -133,7 +148,9 @@ export class GroupTopics implements Capability, ReplicatedTable, SharedTable {
 
   /** All pairs as `topic@group`, with the offsets that have no entry. */
   *pairs(): Generator<string> {
-    for (const key of this.keys()) if (!this.#isRetryOfLeft(key)) yield key
+    for (const [key, { state }] of this.#entries) {
+      if (state !== 'left' && !this.#isRetryOfLeft(key)) yield key
+    }
     for (const [key] of this.#parts.offsets.entries) if (!this.#entries.has(key)) yield key
   }
 
@@ -200,7 +217,7 @@ export class GroupTopics implements Capability, ReplicatedTable, SharedTable {
     if (!isDeleted) return
     for (const key of this.#index.ofTopic(topic)) {
       const members = this.#parts.clients.consumerGroup(topicAndGroup(key)[1])
-      const stays = members?.subscriptions.has(topic) === true && this.read(key) !== undefined
+      const stays = members?.subscriptions.has(topic) === true && this.#isReading(key)
       if (stays) this.#change(key, entryOf('whole'))
       else this.#end(key)
     }
@@ -219,40 +236,8 @@ export class GroupTopics implements Capability, ReplicatedTable, SharedTable {
     }
   }
 
-  *keys(): Generator<string> {
-    for (const [key, { state }] of this.#entries) if (state !== 'left') yield key
-  }
-
-  /** Shards share the state alone: each has its own queues. */
-  read(key: string): string | undefined {
-    const state = this.#entries.get(key)?.state
-    return state === 'left' ? undefined : state
-  }
-
-  write(key: string, state: string): void {
-    if (state === 'whole') this.#change(key, entryOf(state))
-    else if (this.read(key) === undefined) this.#begin(key)
-    else this.#change(key, entryOf('since'))
-  }
-
-  /** A group's retries are on the shard where it has failed. */
-  isLocal(key: string): boolean {
-    return key.startsWith(RETRY_PREFIX)
-  }
-
-  snapshot(keys: TableKeys): Buffer {
-    return encodeBody(GroupTopicTable, entriesOf(this.#entries, keys))
-  }
-
-  adopt(snapshot: Buffer, keys: TableKeys): void {
-    const adopted = decodeBody(GroupTopicTable, snapshot)
-    for (const key of new Set([...(keys ?? this.#entries.keys()), ...adopted.keys()])) {
-      this.#change(key, adopted.get(key))
-    }
-  }
-
-  save(): Promise<boolean> {
-    return this.#file.save()
+  #isReading(key: string): boolean {
+    return (this.#entries.get(key)?.state ?? 'left') !== 'left'
   }
 
   #hasLeft(group: string, topic: string): boolean {

@@ -33,7 +33,7 @@ export interface TopicGroupParts {
 
 export function topicGroupRoutes(parts: TopicGroupParts): Capability {
   return {
-    sharedTables: [parts.groupTopics],
+    tables: [parts.groupTopics.keyed],
     decisionRoutes: [
       [RequestCode.DELETE_SUBSCRIPTION, (request) => deleteSubscription(parts, request)],
     ],

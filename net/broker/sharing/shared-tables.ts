@@ -1,4 +1,4 @@
-import type { SharedTable } from '../base/shared-table.ts'
+import type { SharedTable } from '../base/keyed-table.ts'
 import type { Change, LedgerEntry, OfferedEntry } from './shard-link.ts'
 
 /** The shared tables of a shard. It tells their own changes from those that the ledger causes. */
@@ -25,9 +25,11 @@ export class SharedTables {
 
   offer(): OfferedEntry[] {
     return [...this.#tables.values()].flatMap((table) =>
-      changesOf(table, table.keys()).map((entry) => {
-        return { ...entry, maySpread: table.maySpread?.(entry.key) ?? true }
-      }),
+      changesOf(table, table.keys())
+        .filter(({ value }) => value !== undefined)
+        .map((entry) => {
+          return { ...entry, maySpread: table.maySpread?.(entry.key) ?? true }
+        }),
     )
   }
 

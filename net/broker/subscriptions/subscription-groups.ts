@@ -5,8 +5,7 @@
 import { join } from 'node:path'
 import type { Logger } from '../../../engine/base/logger.ts'
 import type { DataVersion } from '../../protocol/data-version.ts'
-import { decodeBody, encodeBody } from '../../protocol/json-shape.ts'
-import { RequestCode } from '../../protocol/request-code.ts'
+import { encodeBody } from '../../protocol/json-shape.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import {
   defaultSubscriptionGroup,
@@ -15,15 +14,8 @@ import {
 } from '../../protocol/subscription-group.ts'
 import { BrokerError } from '../base/broker-error.ts'
 import { ConfigFile } from '../base/config-file.ts'
-import {
-  entriesOf,
-  type PolledMaster,
-  type ReplicatedTable,
-  replaceEntries,
-  type TableKeys,
-} from '../base/table.ts'
 import { TableJournal } from '../base/table-journal.ts'
-import { pollVersioned, TableVersion } from '../base/table-version.ts'
+import { TableVersion } from '../base/table-version.ts'
 import { PERM_READ } from '../topics/permission.ts'
 import {
   ANY_NAMES,
@@ -51,9 +43,7 @@ export function isSystemGroup(group: string): boolean {
   return group.startsWith(SYSTEM_GROUP_PREFIX)
 }
 
-export class SubscriptionGroups implements ReplicatedTable {
-  readonly kind = 'decisions'
-  readonly name = 'groups'
+export class SubscriptionGroups {
   readonly journal = new TableJournal()
   readonly #file: ConfigFile<SubscriptionGroupTable>
   readonly #mayCreate: () => boolean
@@ -205,36 +195,9 @@ export class SubscriptionGroups implements ReplicatedTable {
     return () => this.#listeners.delete(listener)
   }
 
-  snapshot(keys: TableKeys): Buffer {
-    return encodeBody(SubscriptionGroupTable, {
-      dataVersion: this.dataVersion,
-      forbiddenTable: entriesOf(this.#forbidden, keys),
-      subscriptionGroupTable: entriesOf(this.#groups, keys),
-    })
-  }
-
-  adopt(snapshot: Buffer, keys: TableKeys): void {
-    const adopted = decodeBody(SubscriptionGroupTable, snapshot)
-    const { subscriptionGroupTable: groups, forbiddenTable: forbidden } = adopted
-    for (const group of groups.keys()) this.claim(group)
-    const isPlain = (group: string) => {
-      return groups.has(group) && !forbidden.has(group) && !this.#forbidden.has(group)
-    }
-    for (const group of keys ?? [undefined]) {
-      this.#file.noteChange(group !== undefined && isPlain(group) ? group : undefined)
-    }
-    const known = keys?.filter((group) => this.#groups.has(group)) ?? [...this.#groups.keys()]
-    replaceEntries(this.#groups, groups, keys)
-    replaceEntries(this.#forbidden, forbidden, keys)
-    this.#version.restore(adopted.dataVersion)
-    if (known.length > 0) this.#announce(known)
-  }
-
-  poll(master: PolledMaster): Promise<Buffer | undefined> {
-    return pollVersioned(master, this.dataVersion, {
-      code: RequestCode.GET_ALL_SUBSCRIPTIONGROUP_CONFIG,
-      smallPage: { groupSeq: '0', maxGroupNum: '1' },
-    })
+  /** Takes over the version of a master's table. */
+  adoptVersion(version: DataVersion | undefined): void {
+    this.#version.restore(version)
   }
 
   /**

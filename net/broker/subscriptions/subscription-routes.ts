@@ -21,7 +21,7 @@ import { TableJournal } from '../base/table-journal.ts'
 import { pageOf } from '../base/table-page.ts'
 import { validateGroupName } from '../topics/topic-validator.ts'
 import { GROUP_ATTRIBUTES } from './group-attributes.ts'
-import { type SharedGroupsParts, sharedGroups } from './shared-groups.ts'
+import { type GroupTableParts, groupTable } from './group-table.ts'
 import type { SubscriptionGroups } from './subscription-groups.ts'
 
 export interface SubscriptionRouteParts {
@@ -45,8 +45,7 @@ export function subscriptionRoutes(given: SubscriptionRouteParts): Capability {
   }
   const parts = { ...given, cleanOffsets, cleanings: new TableJournal() }
   return {
-    tables: [groups],
-    sharedTables: sharedGroups(parts),
+    tables: [groupTable(parts)],
     decisionRoutes: [
       [RequestCode.UPDATE_AND_CREATE_SUBSCRIPTIONGROUP, (request) => putGroup(parts, request)],
       [
@@ -95,7 +94,7 @@ function changedConfig(
 }
 
 async function deleteGroup(
-  { groups, stats, cleanings, cleanOffsets }: SharedGroupsParts,
+  { groups, stats, cleanings, cleanOffsets }: GroupTableParts,
   request: RemotingCommand,
 ): Promise<RemotingCommand> {
   const header = decodeHeader(DeleteSubscriptionGroupRequestHeader, request.extFields)

@@ -1,19 +1,16 @@
 /** The topics of this broker, in `config/topics.json` (TopicConfigManager). */
 import { join } from 'node:path'
-import { isDeepStrictEqual } from 'node:util'
 import { BytesMap } from '../../../engine/base/bytes-map.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { DataVersion } from '../../protocol/data-version.ts'
 import {
   boolean,
-  decodeBody,
   encodeBody,
   namedMap,
   object,
   optional,
   type ShapeOf,
 } from '../../protocol/json-shape.ts'
-import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import {
   AUTO_CREATE_TOPIC,
@@ -28,15 +25,8 @@ import { TopicConfig, type TopicConfigTable } from '../../protocol/topic-config.
 import { BrokerError } from '../base/broker-error.ts'
 import type { Capability } from '../base/capability.ts'
 import { ConfigFile } from '../base/config-file.ts'
-import {
-  entriesOf,
-  type PolledMaster,
-  type ReplicatedTable,
-  type Table,
-  type TableKeys,
-} from '../base/table.ts'
 import { TableJournal } from '../base/table-journal.ts'
-import { pollVersioned, TableVersion } from '../base/table-version.ts'
+import { TableVersion } from '../base/table-version.ts'
 import type { BrokerField } from '../options/settings-table.ts'
 import { type SystemTopicOptions, systemTopics, topicConfig } from './first-topics.ts'
 import { isInheritedPermission, PERM_INHERIT } from './permission.ts'
@@ -50,12 +40,12 @@ const UNIT_FLAG = 1 << 0
 const UNIT_SUB_FLAG = 1 << 1
 
 /** {@link TopicConfigTable} in the file and for slaves. RocketMQ skips the additional member. */
-const SavedTopics = object({
+export const SavedTopics = object({
   dataVersion: optional(DataVersion),
   separatesNamespaces: optional(boolean),
   topicConfigTable: namedMap(TopicConfig, 'topicName'),
 })
-type SavedTopics = ShapeOf<typeof SavedTopics>
+export type SavedTopics = ShapeOf<typeof SavedTopics>
 
 export interface TopicForSend {
   readonly topic: string
@@ -69,11 +59,8 @@ export interface TopicForSend {
   readonly attributes?: ReadonlyMap<string, string> | undefined
 }
 
-export class TopicConfigs implements Capability, ReplicatedTable {
-  readonly kind = 'decisions'
-  readonly name = 'topics'
+export class TopicConfigs implements Capability {
   readonly journal = new TableJournal()
-  readonly tables: readonly Table[] = [this]
   readonly #file: ConfigFile<SavedTopics>
   readonly #options: SystemTopicOptions
   readonly #logger: Logger
@@ -205,32 +192,16 @@ export class TopicConfigs implements Capability, ReplicatedTable {
     this.#announce(name)
   }
 
-  snapshot(keys: TableKeys): Buffer {
-    const configs = [...entriesOf(this.#topics, keys)].map(([name, { config }]) => {
-      return [name, config] as const
-    })
+  /** The given topics with the state of the whole table, for slaves. */
+  pack(topicConfigTable: Map<string, TopicConfig>): SavedTopics {
     const { dataVersion } = this
-    const table = { dataVersion, topicConfigTable: new Map(configs) }
-    return encodeBody(SavedTopics, { ...table, separatesNamespaces: this.#separatesNamespaces })
+    return { dataVersion, topicConfigTable, separatesNamespaces: this.#separatesNamespaces }
   }
 
-  adopt(snapshot: Buffer, keys: TableKeys): void {
-    const { topicConfigTable, dataVersion, separatesNamespaces } = decodeBody(SavedTopics, snapshot)
+  /** Takes over that state from a master. */
+  adoptState({ dataVersion, separatesNamespaces }: SavedTopics): void {
     this.separateNamespaces(separatesNamespaces === true)
-    for (const name of keys ?? [...this.#topics.keys()]) {
-      if (!topicConfigTable.has(name)) this.remove(name)
-    }
-    for (const [name, config] of topicConfigTable) {
-      if (!isDeepStrictEqual(this.find(name)?.config, config)) this.put(config)
-    }
     this.#version.restore(dataVersion)
-  }
-
-  poll(master: PolledMaster): Promise<Buffer | undefined> {
-    return pollVersioned(master, this.dataVersion, {
-      code: RequestCode.GET_ALL_TOPIC_CONFIG,
-      smallPage: { topicSeq: '0', maxTopicNum: '1' },
-    })
   }
 
   /** The next version of the table comes from the master of a new epoch (`stateVersion`). */

@@ -63,14 +63,14 @@ test('every slave has saved a decision when it is acknowledged', async () => {
 test('a new topic is copied alone, also when forwarded or after a failover', async () => {
   await using trio = await Trio.start()
   await trio.demand(CREATE, topicFields('First'))
-  using snapshots = vi.spyOn(TopicConfigs.prototype, 'snapshot')
+  using snapshots = vi.spyOn(TopicConfigs.prototype, 'pack')
   await trio.demand(CREATE, topicFields('Second'), undefined, trio.slaves[0])
   await trio.failOver()
   await until(() => trio.broker().slaveIds.length === 1)
   await trio.demand(CREATE, topicFields('Third'))
   await trio.demand(RequestCode.GET_TOPIC_CONFIG, { topic: 'Second' })
-  const copied = snapshots.mock.calls.flatMap(([keys]) => keys ?? ['all'])
-  expect(new Set(copied.filter((key) => key !== ''))).toEqual(new Set(['Second', 'Third']))
+  const copied = snapshots.mock.calls.flatMap(([topics]) => [...topics.keys()])
+  expect(new Set(copied)).toEqual(new Set(['Second', 'Third']))
 })
 
 test('nothing of a deleted topic reaches the next one, on a member that was down', async () => {

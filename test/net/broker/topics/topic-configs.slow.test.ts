@@ -112,13 +112,13 @@ describe('the file', () => {
   test('separates namespaces if it is new, and on a slave if that of the master does', async () => {
     await using java = await unpackStoreFixture('broker')
     const taken = open({}, join(java.directory, 'config'))
-    const old = taken.snapshot(undefined)
+    const old = taken.pack(new Map())
     await open().save()
     const slave = open()
-    const separating = slave.snapshot(undefined)
+    const separating = slave.pack(new Map())
     expect([taken.separatesNamespaces, slave.separatesNamespaces]).toEqual([false, true])
     for (const snapshot of [old, separating]) {
-      slave.adopt(snapshot, undefined)
+      slave.adoptState(snapshot)
       await slave.save()
       expect(open().separatesNamespaces).toBe(snapshot === separating)
     }
