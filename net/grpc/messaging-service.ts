@@ -21,6 +21,9 @@ import { MissedResponses } from './clients/missed-responses.ts'
 import { scanSend } from './codec/send-scanner.ts'
 import { scanAck, scanChange, scanReceive } from './delivery/requests.ts'
 import { Unpacker } from './delivery/unpacker.ts'
+import { forward, ownerOf } from './forwarding/forwarding.ts'
+import { Links } from './forwarding/links.ts'
+import { SpreadClients } from './forwarding/spread-clients.ts'
 import { HealthService } from './health-service.ts'
 import type { Operations } from './operations.ts'
 import { resolveNames } from './protocol/namespaces.ts'
@@ -79,6 +82,8 @@ export class MessagingService implements ServiceParts {
   readonly log: LimitedLogger
   readonly clients: Clients
   readonly unpacker: Unpacker
+  readonly links: Links
+  readonly spread: SpreadClients = new SpreadClients(this)
   readonly missed = new MissedResponses()
   readonly waits = new Set<Wait>()
   settings: ServiceSettings
@@ -97,6 +102,7 @@ export class MessagingService implements ServiceParts {
     this.#callers = new Callers(broker)
     this.#health = new HealthService(broker)
     this.unpacker = new Unpacker(this.log)
+    this.links = new Links(broker.cluster, this.log)
     this.clients = new Clients(this)
     this.#server = new GrpcServer(this, (call) => this.#begin(call))
   }
@@ -113,6 +119,7 @@ export class MessagingService implements ServiceParts {
     this.#health.close()
     for (const call of this.#telemetryCalls) call.fail(GrpcStatus.UNAVAILABLE, 'the broker stops')
     await this.#server.close()
+    this.links.close()
     await this.unpacker.close()
   }
 
@@ -126,7 +133,8 @@ export class MessagingService implements ServiceParts {
       call.readBytes((_call, bytes, start, end) => {
         const scanned = SCANNERS.get(method)?.(bytes, start, end, this, call.namespace)
         const request = scanned ?? call.decode(bytes, start, end)
-        if (request !== undefined) this.#respond(handler, context, request as object)
+        if (request !== undefined)
+          this.#respond(handler, context, request as object, bytes, start, end)
       })
     } else if (call.method.isHealth) {
       this.#health.begin(call)
@@ -142,22 +150,39 @@ export class MessagingService implements ServiceParts {
   }
 
   /** A handler that has its response at once needs no promise. */
-  #respond(handler: Handler, context: CallContext, request: object): void {
+  #respond(
+    handler: Handler,
+    context: CallContext,
+    request: object,
+    bytes: Buffer,
+    start: number,
+    end: number,
+  ): void {
     const { call, clientId } = context
     try {
       if (clientId === '') throw new StatusError(Code.CLIENT_ID_REQUIRED, NO_CLIENT_ID)
       if (this.#isClosing) throw new StatusError(Code.HA_NOT_AVAILABLE, 'the broker stops')
+      const owner = ownerOf(this.broker.cluster, call.method.name, request)
+      if (owner !== undefined) {
+        const forwarded = forward(this, context, owner, request, bytes.subarray(start, end))
+        void this.#respondLater(call, request, forwarded)
+        return
+      }
       // The scanner of sends has resolved their topic.
       if (!('isScanned' in request)) resolveNames(this.broker.namespaces, call.namespace, request)
       const response = handler(this, context, request as never)
-      if (isPromise(response)) void this.#respondLater(call, response)
+      if (isPromise(response)) void this.#respondLater(call, request, response)
       else respondWith(call, response)
     } catch (error) {
-      call.end([{ status: this.broker.statusOf(error) }])
+      this.#fail(call, request, error)
     }
   }
 
-  async #respondLater(call: Call, response: Promise<object | undefined>): Promise<void> {
+  async #respondLater(
+    call: Call,
+    request: object,
+    response: Promise<object | undefined>,
+  ): Promise<void> {
     call.beginWork()
     try {
       const result = await response
@@ -165,8 +190,13 @@ export class MessagingService implements ServiceParts {
       respondWith(call, result)
     } catch (error) {
       call.endWork()
-      call.end([{ status: this.broker.statusOf(error) }])
+      this.#fail(call, request, error)
     }
+  }
+
+  /** Java's client adopts the receipt handle of a response even if its call has failed. */
+  #fail(call: Call, { receiptHandle }: { receiptHandle?: string }, error: unknown): void {
+    call.end([{ status: this.broker.statusOf(error), receiptHandle }])
   }
 
   #sweep(): void {
@@ -174,6 +204,7 @@ export class MessagingService implements ServiceParts {
     try {
       this.#server.everySecond(nowMs)
       this.clients.everySecond(nowMs)
+      this.links.everySecond(nowMs)
       this.#health.everySecond(nowMs)
     } catch (error) {
       this.log.error('sweep', `the upkeep of gRPC clients failed: ${describeError(error)}`)

@@ -8,6 +8,7 @@ import type { Wait } from './wait.ts'
 
 export interface Operations {
   readonly namespaces: Namespaces
+  readonly cluster: Cluster
   /**
    * Calls `serve` if this broker handles the calls of a new connection, with the address of its
    * client. A slave may relay the socket to its master instead.
@@ -40,6 +41,23 @@ export interface Operations {
    * them wait for that. Undefined when there is nothing to wait for.
    */
   whenReplicated(group: string): Promise<void> | undefined
+}
+
+/** The other brokers, for calls that are forwarded. */
+export interface Cluster {
+  readonly ownName: string
+  isLeading(): boolean
+  /** Checks that the caller may send to these topics or, with a group, consume them. */
+  authorize(caller: Caller, method: string, topics: readonly string[], group?: string): void
+  /** The brokers of this cluster that this one does not lead, also those that are down. */
+  otherNames(): Promise<string[]>
+  /** @returns its address for the remoting protocol */
+  masterOf(brokerName: string): Promise<string | undefined>
+  /**
+   * Connects to a master's gRPC port, under the client's address if the master trusts this broker.
+   * @returns undefined when it has no such port
+   */
+  connect(master: string, brokerName: string, client: PeerAddress): Promise<Socket | undefined>
 }
 
 export interface Namespaces {

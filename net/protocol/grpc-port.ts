@@ -3,12 +3,16 @@
  *
  *     GET_GRPC_PORT            for the routes of any broker; a replica adds its list as the body
  *     EXCHANGE_GRPC_REPLICAS   a slave and its master tell each other their lists
- *     OPEN_GRPC_RELAY          a slave announces the connection of a client to its master
- *     FORWARD_GRPC_RECALL      any broker passes a client's recall to the master of the message
+ *     OPEN_GRPC_RELAY          a broker announces a connection for a client to a master
+ *     OPEN_GRPC_SHARD_RELAY    the same between shards, with a proof of their key as the body
+ *     FORWARD_GRPC_RECALL      an earlier release passes a recall to the master of the message
  */
 import { isAddress, parseAddress } from '../remoting/address.ts'
 import { optional, required, withDefault } from './header-table.ts'
 import { int32, int64, list, object, text } from './json-shape.ts'
+
+/** The environment variable in which the shards of one command get a common random key. */
+export const SHARD_KEY_VARIABLE = 'AGENA_SHARD_KEY'
 
 export const GetGrpcPortResponseHeader = {
   /** 0 when the broker serves no gRPC. */
@@ -44,7 +48,7 @@ export const GrpcReplicaList = object<{ readonly replicas: GrpcReplica[] }>({
   ),
 })
 
-/** The client's connection to the slave. */
+/** The client's connection to the sender. */
 export const OpenGrpcRelayRequestHeader = {
   remoteHost: required('string'),
   remotePort: required('int32'),

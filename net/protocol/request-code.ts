@@ -187,6 +187,7 @@ export const RequestCode = {
   EXCHANGE_GRPC_REPLICAS: 30021,
   OPEN_GRPC_RELAY: 30022,
   FORWARD_GRPC_RECALL: 30023,
+  OPEN_GRPC_SHARD_RELAY: 30024,
 } as const
 
 export type RequestCode = (typeof RequestCode)[keyof typeof RequestCode]

@@ -226,6 +226,8 @@ const PERMISSIONS = {
   [RequestCode.GET_HEALTH]: 'anyone',
   // Like the routes of name servers. Other brokers may have no user either.
   [RequestCode.GET_GRPC_PORT]: 'anyone',
+  // Shards have no user. The handler checks their key.
+  [RequestCode.OPEN_GRPC_SHARD_RELAY]: 'anyone',
   // Name servers and controllers do not sign these, which only make the broker ask them.
   [RequestCode.NOTIFY_MIN_BROKER_ID_CHANGE]: 'anyone',
   [RequestCode.NOTIFY_BROKER_ROLE_CHANGED]: 'anyone',

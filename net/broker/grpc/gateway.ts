@@ -8,9 +8,10 @@ import type { ServiceSettings } from '../../grpc/service-settings.ts'
 import { statusOf } from './failures.ts'
 import type { GatewayParts } from './gateway-parts.ts'
 import { GrpcCaller } from './grpc-caller.ts'
+import { GrpcCluster } from './grpc-cluster.ts'
 import { checkMember, join } from './grpc-members.ts'
 import { GrpcNamespaces } from './grpc-namespaces.ts'
-import { GrpcRecalls } from './grpc-recalls.ts'
+import { recall } from './grpc-recalls.ts'
 import { GrpcReceives } from './grpc-receives.ts'
 import { GrpcRoutes, type OwnPort } from './grpc-routes.ts'
 import { GrpcSends } from './grpc-sends.ts'
@@ -25,7 +26,7 @@ export class Gateway {
   readonly #peers = new Set<GrpcPeer>()
 
   constructor(parts: GatewayParts, own: OwnPort) {
-    this.relay = own.replicas && new Relay(parts, own.replicas)
+    this.relay = own.replicas && new Relay(parts, own.replicas, own.tickets)
     const operations = operationsOf(parts, own, this.relay, this.#peers)
     this.#parts = parts
     this.service = new MessagingService(operations, settingsOf(parts), parts.logger)
@@ -52,13 +53,13 @@ function operationsOf(
   const namespaces = new GrpcNamespaces(parts)
   const routes = new GrpcRoutes(parts, own, namespaces)
   const sends = new GrpcSends(parts)
-  const recalls = new GrpcRecalls(parts)
   const receives = new GrpcReceives(parts)
   return {
     namespaces,
+    cluster: new GrpcCluster(parts, own.tickets),
     admit: (socket, given, serve) => {
       const address = { ...given, isOnBrokerPort: given.localPort === parts.config.listenPort }
-      if (relay === undefined) serve(address)
+      if (relay === undefined) own.tickets.admit(socket, address, serve)
       else relay.admit(socket, address, serve)
     },
     open: (address, listener) => open(parts, peers, new GrpcPeer(address, listener)),
@@ -69,7 +70,7 @@ function operationsOf(
     join: async (caller: GrpcCaller, membership) => join(parts, caller, membership),
     checkMember,
     send: sends.send.bind(sends),
-    recall: recalls.recall.bind(recalls),
+    recall: recall.bind(undefined, parts),
     endTransaction: endTransaction.bind(undefined, parts),
     receive: receives.receive.bind(receives),
     ack: receives.ack.bind(receives),

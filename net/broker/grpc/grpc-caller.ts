@@ -22,6 +22,10 @@ const CODES: ReadonlyMap<string, number> = new Map([
   ['ForwardMessageToDeadLetterQueue', RequestCode.CONSUMER_SEND_MSG_BACK],
 ])
 
+export function codeOf(method: string): number {
+  return CODES.get(method) ?? RequestCode.HEART_BEAT
+}
+
 interface Grant {
   readonly code: number
   readonly needs: readonly Need[]
@@ -65,8 +69,7 @@ export class GrpcCaller implements Caller, Claim {
   admit(method: string): void {
     const guard = this.#guard
     if (!guard.isOn || this.#admittedVersion === guard.version) return
-    const code = CODES.get(method) ?? RequestCode.HEART_BEAT
-    if (guard.admit(this, code, this.connection)) this.#admittedVersion = guard.version
+    if (guard.admit(this, codeOf(method), this.connection)) this.#admittedVersion = guard.version
   }
 
   /** See {@link AccessGuard.authorize}. */

@@ -15,6 +15,7 @@ import type { Gateway } from './gateway.ts'
 import type { GatewayParts } from './gateway-parts.ts'
 import { GrpcReplicas } from './grpc-replicas.ts'
 import { OwnEndpoints } from './own-endpoints.ts'
+import { Tickets } from './tickets.ts'
 
 export class GrpcEndpoint implements Capability {
   /** 0 while it does not listen. */
@@ -23,6 +24,7 @@ export class GrpcEndpoint implements Capability {
   readonly ownEndpoints = new OwnEndpoints()
   /** Undefined unless a controller elects the master. */
   readonly replicas: GrpcReplicas | undefined
+  readonly tickets: Tickets
   readonly #parts: GatewayParts
   readonly #server = createServer(
     { pauseOnConnect: true, noDelay: true },
@@ -34,9 +36,11 @@ export class GrpcEndpoint implements Capability {
   constructor(parts: GatewayParts) {
     this.#parts = parts
     this.replicas = parts.member && new GrpcReplicas(parts, parts.member, this)
+    this.tickets = new Tickets(parts, this)
     this.routes = [
       [RequestCode.GET_GRPC_PORT, (request) => this.#tell(request)],
       [RequestCode.FORWARD_GRPC_RECALL, (request) => this.#recall(request)],
+      ...this.tickets.routes,
       ...(this.replicas?.routes ?? []),
     ]
     this.#server.on('connection', (socket) => void this.accept(socket))
@@ -73,6 +77,7 @@ export class GrpcEndpoint implements Capability {
   }
 
   everySecond(nowMs: number): void {
+    this.tickets.everySecond(nowMs)
     this.replicas?.everySecond(nowMs)
     this.#gateway?.relay?.everySecond()
   }

@@ -2,6 +2,7 @@
 import { javaHash } from '../../../engine/format/java-hash.ts'
 import { SECOND_MS } from '../../../engine/format/timer-format.ts'
 import type { GroupSettings, Membership } from '../../grpc/operations.ts'
+import { transactionIdOf } from '../../grpc/protocol/broker-names.ts'
 import {
   type ConsumerData,
   EXPRESSION_TYPE_SQL92,
@@ -48,7 +49,8 @@ export function join(
     consume: (record) => consumeDirectly(connection.listener, membership, record),
     onRevoked: (rejection) => void connection.destroy(new AccessError(rejection)),
     checkTransaction: ({ offsetMessageId, record, topic }) => {
-      connection.listener.onCheck?.({ transactionId: offsetMessageId, record, topic, attempt: 1 })
+      const transactionId = transactionIdOf(offsetMessageId, parts.config.brokerName)
+      connection.listener.onCheck?.({ transactionId, record, topic, attempt: 1 })
     },
   }
   const client = { clientId, language, version: REMOTING_VERSION, seenMs: performance.now() }

@@ -6,17 +6,9 @@
  * and restarts. A replica that is down stays in it: clients take a queue with other addresses for
  * another queue.
  */
-import { randomUUID } from 'node:crypto'
 import { describeError } from '../../../engine/base/errors.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
-import type { PeerAddress } from '../../grpc/operations.ts'
-import {
-  type GrpcReplica,
-  GrpcReplicaList,
-  OpenGrpcRelayRequestHeader,
-  OpenGrpcRelayResponseHeader,
-} from '../../protocol/grpc-port.ts'
-import { decodeHeader, encodeHeaderFields } from '../../protocol/header-table.ts'
+import { type GrpcReplica, GrpcReplicaList } from '../../protocol/grpc-port.ts'
 import { decodeBody, encodeBody } from '../../protocol/json-shape.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
@@ -25,14 +17,12 @@ import {
   createResponse,
   type RemotingCommand,
 } from '../../remoting/remoting-command.ts'
-import { BrokerError } from '../base/broker-error.ts'
 import type { Route } from '../base/routes.ts'
 import type { ElectedGroup } from '../replication/elected-group.ts'
 import type { GatewayParts } from './gateway-parts.ts'
 
 /** A replica is listed for this long after it was last heard. */
 const LISTED_MS = 600_000
-const TICKET_VALID_MS = 10_000
 const TIMEOUT_MS = 1000
 
 type ReplicaParts = Pick<GatewayParts, 'client' | 'config' | 'isLeading' | 'logger'>
@@ -46,7 +36,6 @@ interface Heard {
 export class GrpcReplicas {
   readonly routes: readonly Route[] = [
     [RequestCode.EXCHANGE_GRPC_REPLICAS, (request) => this.#exchange(request)],
-    [RequestCode.OPEN_GRPC_RELAY, (request) => this.#issueTicket(request)],
   ]
   readonly member: ElectedGroup
   readonly #parts: ReplicaParts
@@ -54,8 +43,6 @@ export class GrpcReplicas {
   readonly #log: LimitedLogger
   /** The other replicas, by their ids. */
   readonly #others = new Map<number, Heard>()
-  /** The clients whose connections slaves are about to relay here. */
-  readonly #tickets = new Map<string, { readonly client: PeerAddress; readonly atMs: number }>()
   #isAsking = false
   /** The address of the last master that has responded. */
   #toldMaster = ''
@@ -80,22 +67,8 @@ export class GrpcReplicas {
     return [own, ...others].filter((one) => one.port !== 0).sort((a, b) => a.id - b.id)
   }
 
-  get hasTickets(): boolean {
-    return this.#tickets.size > 0
-  }
-
-  /** The client for which a ticket was issued. A ticket is valid once. */
-  redeem(ticket: string): PeerAddress | undefined {
-    const client = this.#tickets.get(ticket)?.client
-    this.#tickets.delete(ticket)
-    return client
-  }
-
   everySecond(nowMs: number): void {
     for (const [id, { atMs }] of this.#others) if (nowMs - atMs > LISTED_MS) this.#others.delete(id)
-    for (const [ticket, { atMs }] of this.#tickets) {
-      if (nowMs - atMs > TICKET_VALID_MS) this.#tickets.delete(ticket)
-    }
     void this.#askMaster()
   }
 
@@ -139,18 +112,5 @@ export class GrpcReplicas {
       const isNews = replica.silentMs === 0 || atMs > knownMs
       if (isNews && replica.id !== this.member.id) this.#others.set(replica.id, { replica, atMs })
     }
-  }
-
-  /** Only a master issues tickets, and it relays nothing. So no connection is relayed twice. */
-  #issueTicket(request: RemotingCommand): RemotingCommand {
-    if (!this.#parts.isLeading()) {
-      throw new BrokerError(ResponseCode.SERVICE_NOT_AVAILABLE, 'this broker is not the master')
-    }
-    const client = decodeHeader(OpenGrpcRelayRequestHeader, request.extFields)
-    const ticket = randomUUID()
-    this.#tickets.set(ticket, { client, atMs: performance.now() })
-    const header = { ticket, port: this.#endpoint.port }
-    const extFields = encodeHeaderFields(OpenGrpcRelayResponseHeader, header)
-    return createResponse(request, ResponseCode.SUCCESS, { extFields })
   }
 }

@@ -23,6 +23,7 @@ import type { GrpcNamespaces } from './grpc-namespaces.ts'
 import type { GrpcReplicas } from './grpc-replicas.ts'
 import { acceptedTypesOf, NEW_TOPIC_QUEUES } from './message-types.ts'
 import type { OwnEndpoints } from './own-endpoints.ts'
+import type { Tickets } from './tickets.ts'
 
 /** For each server that is asked. Clients wait 3 s in all. */
 const TIMEOUT_MS = 1000
@@ -41,6 +42,7 @@ interface KnownPort {
 /** This broker's gRPC port. */
 export interface OwnPort {
   readonly port: number
+  readonly tickets: Tickets
   readonly ownEndpoints: OwnEndpoints
   readonly replicas: GrpcReplicas | undefined
 }

@@ -3,6 +3,7 @@
  */
 import { offsetMessageIdOf } from '../../../engine/format/message-id.ts'
 import { SECOND_MS } from '../../../engine/format/timer-format.ts'
+import { transactionIdOf } from '../../grpc/protocol/broker-names.ts'
 import {
   copyOfRequest,
   type NewMessage,
@@ -159,7 +160,7 @@ export class GrpcSends {
         operation.checkDurability()
         const obstacle = operation.append(send, topic.target, caller.connection, waiter)
         if (obstacle !== undefined) return obstacle
-        waiter.noteAppended(send)
+        waiter.noteAppended(send, this.#parts.config)
       } catch (error) {
         listener.onResult(progress.next, failure(operation.failed(topic.target.name, error)))
       }
@@ -219,12 +220,16 @@ class MessageWaiter implements SendWaiter, SendResult {
     this.#index = index
   }
 
-  noteAppended({ isHalf, physicalOffset, queueOffset, recallHandle, source }: Send): void {
+  noteAppended(
+    { isHalf, physicalOffset, queueOffset, recallHandle, source }: Send,
+    config: GatewayParts['config'],
+  ): void {
     const { storeHost } = source
     this.offset = queueOffset
     this.recallHandle = recallHandle
-    if (isHalf)
-      this.transactionId = offsetMessageIdOf(storeHost, 0, storeHost.length, physicalOffset)
+    if (!isHalf) return
+    const offsetId = offsetMessageIdOf(storeHost, 0, storeHost.length, physicalOffset)
+    this.transactionId = transactionIdOf(offsetId, config.brokerName)
   }
 
   onStored(): void {

@@ -1,5 +1,5 @@
 /**
- * The id of a transaction is the offset message id of its half message. So the broker keeps no
+ * The id of a transaction has the offset message id of its half message. So the broker keeps no
  * state for it, and a commit works after a reconnect, a restart and a failover.
  */
 import { PropertyName } from '../../../engine/format/message-const.ts'
@@ -10,6 +10,7 @@ import {
   TRANSACTION_ROLLBACK_TYPE,
 } from '../../../engine/format/sys-flag.ts'
 import type { TransactionEnd } from '../../grpc/operations.ts'
+import { parseTransactionId } from '../../grpc/protocol/broker-names.ts'
 import { Code, StatusError } from '../../grpc/protocol/status.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { TRANSACTION_HALF_TOPIC } from '../../protocol/system-topics.ts'
@@ -27,7 +28,7 @@ export async function endTransaction(
   caller.authorize(RequestCode.END_TRANSACTION, [needToSend(topic)])
   const transactions = parts.transactions()
   if (transactions === undefined) throw notLeading()
-  const id = parseOffsetMessageId(transactionId)
+  const id = parseOffsetMessageId(parseTransactionId(transactionId).offsetId)
   const record = id && (await parts.store.readRecord(id.physicalOffset))
   const half = record && decodeMessage(record)
   // After a failover, another message may be at that offset.

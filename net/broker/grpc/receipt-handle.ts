@@ -2,10 +2,10 @@
  * `RETRY_KIND QUEUE_ID QUEUE_OFFSET POP_TIME BROKER_NAME`, and ` CLIENT_ID` in a broadcasting
  * group. Clients only hand it back.
  */
+import { RECEIPT_NUMBERS } from '../../grpc/protocol/broker-names.ts'
 import type { RetryKind } from '../../protocol/pop/retry-topics.ts'
 import type { PopHandle } from '../pop/pop-operations.ts'
 
-const NUMBERS = /^[012] \d{1,9} \d{1,15} \d{1,15} /
 const SPACE = 0x20
 const DIGIT_0 = 0x30
 const DECIMAL = 10
@@ -22,7 +22,7 @@ export function decodeReceiptHandle(
   { group, topic }: Pick<PopHandle, 'group' | 'topic'>,
   brokerName: string,
 ): PopHandle | undefined {
-  if (!NUMBERS.test(text)) return undefined
+  if (!RECEIPT_NUMBERS.test(text)) return undefined
   // Captured groups would be five strings for each acknowledgement.
   let at = 0
   const nextNumber = (): number => {

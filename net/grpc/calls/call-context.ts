@@ -1,12 +1,16 @@
 import type { Clients, Origin } from '../clients/clients.ts'
 import type { MissedResponses } from '../clients/missed-responses.ts'
 import type { TelemetryParts } from '../clients/telemetry-stream.ts'
+import type { Links } from '../forwarding/links.ts'
+import type { SpreadClients } from '../forwarding/spread-clients.ts'
 import type { Credentials } from '../operations.ts'
 import type { Call } from '../transport/call.ts'
 import type { Wait } from '../wait.ts'
 
 export interface ServiceParts extends TelemetryParts {
   readonly clients: Clients
+  readonly links: Links
+  readonly spread: SpreadClients
   readonly missed: MissedResponses
   /** All receives in progress. */
   readonly waits: Set<Wait>

@@ -36,7 +36,9 @@ export function telemetry(parts: ServiceParts, context: CallContext): void {
     try {
       resolveSettings(parts.broker.namespaces, call.namespace, settings)
       await stream.register(clientId, credentials, settings, heapBytes)
-      if (call.isOpen) parts.clients.admit(context).attach(stream)
+      if (!call.isOpen) return
+      parts.clients.admit(context).attach(stream)
+      parts.spread.noteSettings(stream, context, settings)
     } catch (error) {
       const rejection = parts.broker.statusOf(error)
       const why = rejection.message
@@ -48,7 +50,7 @@ export function telemetry(parts: ServiceParts, context: CallContext): void {
 }
 
 export async function heartbeat(
-  { broker, clients }: ServiceParts,
+  { broker, clients, spread }: ServiceParts,
   context: CallContext,
   { group }: { readonly group: Resource | null },
 ): Promise<object> {
@@ -60,6 +62,7 @@ export async function heartbeat(
       broker.checkMember(context.caller, nameOf(group))
       client.noteCall(context.caller)
     }
+    if (await spread.passHeartbeat(context, { group })) return { status: OK }
     const message = 'the client has sent no settings on a telemetry stream'
     throw new StatusError(Code.UNRECOGNIZED_CLIENT_TYPE, message)
   }
@@ -69,16 +72,18 @@ export async function heartbeat(
   }
   await stream.heartbeat(context.credentials)
   client?.unconfirmed.noteHeartbeat(performance.now())
+  await spread.passHeartbeat(context, { group })
   return { status: OK }
 }
 
-export function notifyClientTermination(
-  { broker, clients }: ServiceParts,
+export async function notifyClientTermination(
+  { broker, clients, spread }: ServiceParts,
   context: CallContext,
   { group }: { readonly group: Resource | null },
-): object {
+): Promise<object> {
   broker.checkMember(context.caller, nameOf(group))
   clients.remove(context)
+  await spread.passTermination(context, { group })
   return { status: OK }
 }
 

@@ -27,7 +27,7 @@ const WAIT_MS_MAX = 60_000
 /** The wait ends this much before the deadline, so that the response arrives in time. */
 const DEADLINE_MARGIN_MS = 500
 const NO_MESSAGE = { code: Code.MESSAGE_NOT_FOUND, message: 'no new message' }
-const UNREAD = {
+export const UNREAD = {
   code: Code.TOO_MANY_REQUESTS,
   message: 'the requests and unread responses of this connection take too much memory',
 }
@@ -112,18 +112,28 @@ export function ackMessage(
   if (request.entries.length > ACK_COUNT_MAX) {
     throw new StatusError(Code.BAD_REQUEST, `a request has at most ${ACK_COUNT_MAX} entries`)
   }
-  const handles = request.entries.map(({ receiptHandle }) => receiptHandle)
-  const receipts = receiptsOf(request, handles)
-  const statuses = parts.broker.ack(context.caller, receipts)
-  parts.clients.find(context)?.renewals.remove(receipts)
-  const replicated = parts.broker.whenReplicated(receipts.group)
+  const statuses = acknowledge(parts, context, request)
+  const replicated = parts.broker.whenReplicated(nameOf(request.group))
   const respond = () => endWith(context, ackResponse(request.entries, statuses))
   if (replicated === undefined) return respond()
   context.call.holdHeap(request.entries.reduce((sum, entry) => sum + heapBytesOf(entry), 0))
   return replicated.then(respond)
 }
 
-function heapBytesOf({ messageId, receiptHandle }: AckEntry): number {
+/** Its response has to wait for `whenReplicated`. */
+export function acknowledge(
+  parts: ServiceParts,
+  context: CallContext,
+  request: AckRequest,
+): readonly Status[] {
+  const handles = request.entries.map(({ receiptHandle }) => receiptHandle)
+  const receipts = receiptsOf(request, handles)
+  const statuses = parts.broker.ack(context.caller, receipts)
+  parts.clients.find(context)?.renewals.remove(receipts)
+  return statuses
+}
+
+export function heapBytesOf({ messageId, receiptHandle }: AckEntry): number {
   return WAITING_ENTRY_BYTES + 2 * (messageId.length + receiptHandle.length)
 }
 

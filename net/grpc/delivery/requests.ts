@@ -30,7 +30,10 @@ export interface ChangeRequest extends OfGroup {
 
 export interface ReceiveMessageRequest {
   readonly group: Resource | null
-  readonly messageQueue: { readonly topic: Resource | null } | null
+  readonly messageQueue: {
+    readonly topic: Resource | null
+    readonly broker: { readonly name: string } | null
+  } | null
   readonly filterExpression: FilterExpression | null
   readonly batchSize: number
   readonly invisibleDuration: Time | null
@@ -60,6 +63,8 @@ const LONG_POLLING_TIMEOUT = lengthTag(7)
 const ATTEMPT_ID = lengthTag(8)
 
 const QUEUE_TOPIC = lengthTag(1)
+const QUEUE_BROKER = lengthTag(4)
+const BROKER_NAME = lengthTag(1)
 const FILTER_TYPE = varintTag(1)
 const FILTER_TEXT = lengthTag(2)
 
@@ -163,12 +168,24 @@ function readEntry(end: number): AckEntry {
 
 function readQueue(end: number): ReceiveMessageRequest['messageQueue'] {
   let topic: Resource | null = null
+  let broker: { name: string } | null = null
   while (reader.at < end) {
     const tag = reader.tag(end)
     if (tag === QUEUE_TOPIC) topic = readResource(enterOnce(topic, end))
+    else if (tag === QUEUE_BROKER) broker = readBroker(enterOnce(broker, end))
     else reader.skip(tag, end)
   }
-  return { topic }
+  return { topic, broker }
+}
+
+function readBroker(end: number): { name: string } {
+  let name = ''
+  while (reader.at < end) {
+    const tag = reader.tag(end)
+    if (tag === BROKER_NAME) name = readText(end)
+    else reader.skip(tag, end)
+  }
+  return { name }
 }
 
 function readFilter(end: number): FilterExpression {

@@ -75,7 +75,7 @@ function resolveUse(broker: Namespaces, header: string, use: Named): void {
 }
 
 /** Makes a copy, because scanners share their resources. */
-function resolved(broker: Namespaces, header: string, resource: Resource): Resource {
+export function resolved(broker: Namespaces, header: string, resource: Resource): Resource {
   const namespace = resource.resourceNamespace || header
   if (namespace === '' || !broker.separates(namespace)) return resource
   if (!NAMESPACE.test(namespace)) {

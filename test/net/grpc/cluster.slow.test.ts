@@ -107,11 +107,14 @@ test('a slave leads to its master, and serves its connections once it is promote
   const half = await toMaster.send('Orders', 'half', { messageType: 'TRANSACTION' })
   const master = [`pair 127.0.0.1:${pair.master.grpcPort}`]
   await expect.poll(async () => placesIn(await toSlave.route('Orders'))).toEqual(master)
-  expect((await toSlave.send('Orders', 'lost')).status.code).toBe('HA_NOT_AVAILABLE')
-  await expect(toSlave.receive('G', 'Orders')).rejects.toThrow('HA_NOT_AVAILABLE')
+  await expect.poll(async () => (await toSlave.send('Other', 'passed')).status.code).toBe('OK')
+  const [passed] = await toSlave.receive('G', 'Other')
+  expect(await toSlave.settle('AckMessage', 'G', passed)).toBe('OK')
 
   await pair.caughtUp()
   await pair.master.close()
+  expect((await toSlave.send('Orders', 'lost')).status.code).toBe('HA_NOT_AVAILABLE')
+  expect(await toSlave.settle('AckMessage', 'G', passed)).toBe('HA_NOT_AVAILABLE')
   await pair.slave.lead()
   const commit = { ...half, topic: { name: 'Orders' }, resolution: 'COMMIT' }
   expect((await toSlave.ask('EndTransaction', commit)).status.code).toBe('OK')

@@ -8,7 +8,7 @@ import { RequestCode } from '../../../net/protocol/request-code.ts'
 import { ResponseCode } from '../../../net/protocol/response-code.ts'
 import { BrokerPair } from '../../helpers/broker-pair.ts'
 import { RunningStandalone } from '../../helpers/running-standalone.ts'
-import { SecuredBroker } from '../../helpers/secured-broker.ts'
+import { ROOT, SecuredBroker } from '../../helpers/secured-broker.ts'
 import { bodiesOf, type Decoded, GrpcClient } from './grpc-client.ts'
 
 const topic = { name: 'Orders' }
@@ -30,8 +30,9 @@ test('a recall reaches the master of its message, and fails while that is down',
 
   const inProd = await owner.send('prod%Orders', 'later', dueIn(3600))
   const request = { topic, recallHandle: inProd.recallHandle }
-  const answer = await endpoint.ask('RecallMessage', request, { 'x-mq-namespace': 'prod' })
-  expect(answer).toMatchObject({ status: { code: 'OK' }, messageId: inProd.messageId })
+  await expect
+    .poll(() => endpoint.ask('RecallMessage', request, { 'x-mq-namespace': 'prod' }))
+    .toMatchObject({ status: { code: 'OK' }, messageId: inProd.messageId })
   expect((await recall(endpoint, inProd)).status.code).toBe('TOPIC_NOT_FOUND')
 
   const due = dueIn(3)
@@ -53,7 +54,9 @@ test('a slave forwards a recall to its master', async () => {
   using toSlave = new GrpcClient(`127.0.0.1:${(await pair.startSlave()).grpcPort}`)
   const sent = await toMaster.send('Orders', 'later', dueIn(3600))
   const { messageId } = sent
-  expect(await recall(toSlave, sent)).toMatchObject({ status: { code: 'OK' }, messageId })
+  await expect
+    .poll(() => recall(toSlave, sent))
+    .toMatchObject({ status: { code: 'OK' }, messageId })
 })
 
 test('both brokers check the user of a forwarded recall', async () => {
@@ -76,7 +79,7 @@ test('both brokers check the user of a forwarded recall', async () => {
 
   const allowed = 'Allow Pub Topic:Orders'
   await first.user('alice', allowed)
-  expect(await statusFor('alice')).toBe('UNAUTHORIZED: there is no user alice')
+  await expect.poll(() => statusFor('alice')).toBe('UNAUTHORIZED: there is no user alice')
   const direct = await second.user('alice')
   expect(await statusFor('alice')).toMatch('UNAUTHORIZED: alice may not Pub')
   await second.root.grant('alice', allowed)
@@ -92,6 +95,17 @@ test('both brokers check the user of a forwarded recall', async () => {
   expect(await statusFor('bob')).toMatch('UNAUTHORIZED: bob may not Pub')
   await second.root.demand(RequestCode.AUTH_UPDATE_USER, { username: 'alice' }, { password: 'new' })
   expect(await statusFor('alice')).toBe('UNAUTHORIZED: the signature of alice is wrong')
-  await second.root.demand(RequestCode.AUTH_DELETE_USER, { username: 'brokers' })
-  expect(await statusFor('alice')).toMatch(/^HA_NOT_AVAILABLE.*innerClientAuthentication/)
+})
+
+test('a broker whose own user is rejected says so', async () => {
+  const innerClientCredentials = { accessKey: 'brokers', secretKey: 'brokers-password' }
+  await using first = await SecuredBroker.start({ brokerName: 'a', innerClientCredentials })
+  const namesrvAddresses = [first.running.server.nameServerAddress]
+  await using second = await SecuredBroker.start({ brokerName: 'b', namesrvAddresses })
+  using endpoint = new GrpcClient(first.running.server.grpcAddress, { credentials: ROOT })
+  using owner = new GrpcClient(second.running.server.grpcAddress, { credentials: ROOT })
+  const sent = await owner.send('Orders', 'later', dueIn(3600))
+  await expect
+    .poll(async () => (await recall(endpoint, sent)).status)
+    .toEqual({ code: 'HA_NOT_AVAILABLE', message: expect.stringContaining('innerClientAuth') })
 })

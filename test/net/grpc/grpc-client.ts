@@ -28,6 +28,7 @@ export type Decoded = any
 export interface ClientOptions {
   readonly clientId?: string
   readonly credentials?: Credentials | undefined
+  readonly localAddress?: string
   readonly tls?: SecureClientSessionOptions
 }
 
@@ -109,7 +110,9 @@ export class GrpcClient implements Disposable {
     this.#credentials = options.credentials
     this.endpoints = { scheme: 'IPv4', addresses: [parseAddress(address!)] }
     const url = `${options.tls === undefined ? 'http' : 'https'}://${address}`
-    this.session = connect(url, { ...options.tls, maxSessionMemory: 256 })
+    const { localAddress, tls } = options
+    const all = { ...tls, localAddress, maxSessionMemory: 256 }
+    this.session = connect(url, all)
     // Its calls end without a status.
     this.session.on('error', () => undefined)
   }

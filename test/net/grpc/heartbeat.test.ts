@@ -11,7 +11,8 @@ test.each([
   ['that is not authorized does not', () => expect.unreachable('denied'), 'denied', false],
 ])('a heartbeat without settings %s', async (_, checkMember, failure, isKept) => {
   const now = vi.spyOn(performance, 'now').mockReturnValue(0)
-  const parts = { broker: { checkMember } } as unknown as ServiceParts
+  const spread = { passHeartbeat: async () => false }
+  const parts = { broker: { checkMember }, spread } as unknown as ServiceParts
   const clients = new Clients(parts)
   const context = { clientId: 'python', address: {}, caller: { name: '' } } as CallContext
   clients.admit(context)

@@ -120,7 +120,7 @@ test('each entry of an ack has its own status', async () => {
     entries: handles.map((receiptHandle) => ({ receiptHandle })),
   })
   expect(status.code).toBe('MULTIPLE_RESULTS')
-  const codes = ['INVALID_RECEIPT_HANDLE', 'INVALID_RECEIPT_HANDLE', 'OK']
+  const codes = ['HA_NOT_AVAILABLE', 'INVALID_RECEIPT_HANDLE', 'OK']
   expect(entries).toMatchObject(codes.map((code) => ({ status: { code } })))
 })
 

@@ -1,0 +1,167 @@
+/** Finds the masters of other brokers by their names, and connects to them for a client. */
+import { once } from 'node:events'
+import { connect, type Socket } from 'node:net'
+import { deferred } from '../../../engine/base/deferred.ts'
+import { describeError } from '../../../engine/base/errors.ts'
+import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
+import type { Cluster, PeerAddress } from '../../grpc/operations.ts'
+import { ClusterInfo } from '../../protocol/cluster-info.ts'
+import { GetGrpcPortResponseHeader } from '../../protocol/grpc-port.ts'
+import { decodeHeader } from '../../protocol/header-table.ts'
+import { decodeBody } from '../../protocol/json-shape.ts'
+import { RequestCode } from '../../protocol/request-code.ts'
+import { ResponseCode } from '../../protocol/response-code.ts'
+import { MASTER_ID } from '../../protocol/topic-route.ts'
+import { parseAddress } from '../../remoting/address.ts'
+import { lookup } from '../../remoting/host-lookup.ts'
+import { createRequest } from '../../remoting/remoting-command.ts'
+import { connectSecurely } from '../../remoting/tls/secure-socket.ts'
+import { needsToConsume, needToSend } from '../base/permissions.ts'
+import { checkGroup, checkTopic } from './failures.ts'
+import type { GatewayParts } from './gateway-parts.ts'
+import { codeOf, type GrpcCaller } from './grpc-caller.ts'
+import type { Ticket, Tickets } from './tickets.ts'
+
+/** For each server that is asked. Clients wait 3 s in all. */
+const TIMEOUT_MS = 1000
+/** Name servers are asked again after this time. */
+const VALID_MS = 1000
+
+/** What one name server has told. It is kept while that does not respond. */
+interface Listing {
+  /** By broker name. */
+  readonly masters: Map<string, string | undefined>
+  validUntilMs: number
+  asking?: Promise<void> | undefined
+}
+
+/** All times are by `performance.now()`. */
+export class GrpcCluster implements Cluster {
+  readonly ownName: string
+  readonly isLeading: () => boolean
+  readonly #parts: GatewayParts
+  readonly #tickets: Tickets
+  readonly #log: LimitedLogger
+  /** By the address of the name server. */
+  readonly #listings = new Map<string, Listing>()
+  /** When each broker of this broker's cluster was last listed. */
+  readonly #listedMs = new Map<string, number>()
+
+  constructor(parts: GatewayParts, tickets: Tickets) {
+    this.ownName = parts.config.brokerName
+    this.isLeading = parts.isLeading
+    this.#parts = parts
+    this.#tickets = tickets
+    this.#log = new LimitedLogger(parts.logger)
+  }
+
+  authorize(caller: GrpcCaller, method: string, topics: readonly string[], group?: string): void {
+    for (const topic of topics) checkTopic(topic)
+    if (group !== undefined) checkGroup(group)
+    const needs = group === undefined ? topics.map(needToSend) : needsToConsume(group, topics)
+    caller.authorize(codeOf(method), needs)
+  }
+
+  async otherNames(): Promise<string[]> {
+    await Promise.all(this.#parts.nameServers.addresses.map((one) => this.#refresh(one)))
+    return [...this.#listedMs.keys()].filter((name) => name !== this.ownName || !this.isLeading())
+  }
+
+  /** The first name server that knows it decides: another may be frozen, or have just started. */
+  async masterOf(brokerName: string): Promise<string | undefined> {
+    const { addresses } = this.#parts.nameServers
+    const listed = (validMs: number) =>
+      addresses
+        .flatMap((address) => this.#listings.get(address) ?? [])
+        .filter(({ validUntilMs }) => validUntilMs > validMs)
+        .map(({ masters }) => masters.get(brokerName))
+        .find((master) => master !== undefined)
+    const startMs = performance.now()
+    const known = listed(startMs)
+    if (known !== undefined) return known
+    const found = deferred<void>()
+    const asked = addresses.map(async (address) => {
+      await this.#refresh(address)
+      if (listed(startMs) !== undefined) found.resolve()
+    })
+    await Promise.race([found.promise, Promise.all(asked)])
+    return listed(startMs) ?? listed(0)
+  }
+
+  async connect(master: string, name: string, client: PeerAddress): Promise<Socket | undefined> {
+    const { config, guard, tls } = this.#parts
+    const mayAsk = !guard.isOn || config.innerClientCredentials.accessKey !== ''
+    const ticket =
+      (await this.#tickets.requestAsShard(master, name, client)) ??
+      (mayAsk ? await this.#tickets.request(master, client) : undefined)
+    return connectWith(ticket ?? { port: await this.#portOf(master), preface: '' }, master, tls)
+  }
+
+  async #portOf(master: string): Promise<number> {
+    const request = createRequest(RequestCode.GET_GRPC_PORT)
+    const { code, extFields, remark } = await this.#parts.client.invoke(master, request, TIMEOUT_MS)
+    if (code === ResponseCode.REQUEST_CODE_NOT_SUPPORTED) return 0
+    if (code !== ResponseCode.SUCCESS) throw new Error(remark ?? `response code ${code}`)
+    return decodeHeader(GetGrpcPortResponseHeader, extFields).port
+  }
+
+  #refresh(address: string): Promise<void> {
+    const listing: Listing = this.#listings.get(address) ?? { masters: new Map(), validUntilMs: 0 }
+    this.#listings.set(address, listing)
+    listing.asking ??= this.#ask(address, listing).finally(() => (listing.asking = undefined))
+    return listing.asking
+  }
+
+  async #ask(address: string, listing: Listing): Promise<void> {
+    try {
+      const request = createRequest(RequestCode.GET_BROKER_CLUSTER_INFO)
+      const { code, body, remark } = await this.#parts.client.invoke(address, request, TIMEOUT_MS)
+      if (code !== ResponseCode.SUCCESS) throw new Error(remark ?? `response code ${code}`)
+      this.#adopt(listing, body)
+    } catch (error) {
+      this.#log.warn(address, `no list of brokers from ${address}: ${describeError(error)}`)
+    }
+  }
+
+  #adopt(listing: Listing, body: Buffer): void {
+    const { clusterName, grpcAbsentBrokerMs } = this.#parts.config
+    const { brokerAddrTable } = decodeBody(ClusterInfo, body)
+    const nowMs = performance.now()
+    listing.validUntilMs = nowMs + VALID_MS
+    listing.masters.clear()
+    for (const [name, atMs] of this.#listedMs) {
+      if (nowMs - atMs >= grpcAbsentBrokerMs) this.#listedMs.delete(name)
+    }
+    for (const [name, { brokerAddrs, cluster }] of brokerAddrTable) {
+      listing.masters.set(name, brokerAddrs.get(MASTER_ID))
+      if (cluster === clusterName) this.#listedMs.set(name, nowMs)
+    }
+  }
+}
+
+/** @returns undefined for a master without a gRPC port */
+export async function connectWith(
+  { port, preface }: Ticket,
+  master: string,
+  tls: GatewayParts['tls'],
+): Promise<Socket | undefined> {
+  if (port === 0) return undefined
+  const address = { ...parseAddress(master), port }
+  const options = tls.client?.()
+  const socket =
+    options === undefined
+      ? connect({ ...address, lookup, noDelay: true })
+      : connectSecurely(address, { ...options, ALPNProtocols: ['h2'] })
+  // A socket that fails is closed, too.
+  socket.on('error', () => undefined)
+  try {
+    const signal = AbortSignal.timeout(TIMEOUT_MS)
+    await once(socket, options === undefined ? 'connect' : 'secureConnect', { signal })
+    // `node:http2` must not take over a socket with a write in progress.
+    if (preface !== '') await new Promise((resolve) => socket.write(preface, resolve))
+    return socket
+  } catch (error) {
+    socket.destroy()
+    throw error
+  }
+}

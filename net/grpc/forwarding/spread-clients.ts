@@ -1,0 +1,189 @@
+/**
+ * A load balancer can bring a client's calls to any broker, while only one has its telemetry
+ * stream: its home. The others need its heartbeats, or they would give its messages back. They
+ * also need a way to ask a producer about its transactions.
+ *
+ *     heartbeat elsewhere   goes to all brokers, with the name of the one that lacks a stream
+ *     heartbeat at home     goes to those that lack one, as far as the home knows of them
+ *     termination           goes to all brokers
+ *     producer              its home opens a stream to each of those, and passes their checks on
+ *
+ * So the heartbeats of a client with a stream to each broker are not forwarded.
+ */
+
+import { isDeepStrictEqual } from 'node:util'
+import { describeError } from '../../../engine/base/errors.ts'
+import type { ClientParts } from '../clients/client.ts'
+import type { Clients, Origin } from '../clients/clients.ts'
+import type { TelemetryStream } from '../clients/telemetry-stream.ts'
+import { nameOf, type Resource, type Settings } from '../protocol/messages.ts'
+import { resolved } from '../protocol/namespaces.ts'
+import { Code, type Status } from '../protocol/status.ts'
+import type { Call } from '../transport/call.ts'
+import { LENGTH_AT, PREFIX_BYTES } from '../transport/message-prefix.ts'
+import {
+  decodeResponse,
+  encodeRequest,
+  type ForwardOptions,
+  type Links,
+  noteOf,
+  STREAM_BYTES,
+} from './links.ts'
+
+/** A broker that is down must not make these calls miss their deadline of 3 s. */
+const TIMEOUT_MS = 1500
+/** Clients choose the names. */
+const BROKER_COUNT_MAX = 256
+
+type Parts = ClientParts & { readonly clients: Clients; readonly links: Links }
+type CallContext = Origin & { readonly call: Call }
+type OfMember = { readonly group: Resource | null }
+
+interface Home {
+  /** Of the telemetry stream. */
+  readonly context: CallContext
+  settings: Settings
+  /** The brokers that may lack a stream, each with the end of the one that was opened for it. */
+  readonly brokers: Map<string, AbortController | undefined>
+}
+
+interface Command {
+  readonly recoverOrphanedTransactionCommand: { readonly message: { topic: Resource } } | null
+}
+
+export class SpreadClients {
+  readonly #parts: Parts
+  readonly #homes = new WeakMap<TelemetryStream, Home>()
+
+  constructor(parts: Parts) {
+    this.#parts = parts
+  }
+
+  noteSettings(stream: TelemetryStream, context: CallContext, settings: Settings): void {
+    if (noteOf(context.call) !== undefined) return
+    const known = this.#homes.get(stream)
+    const home = known ?? { context, settings, brokers: new Map() }
+    this.#homes.set(stream, home)
+    if (known === undefined) context.call.onClose(() => endStreams(home))
+    // The next heartbeat opens them again.
+    if (!isDeepStrictEqual(settings, home.settings)) endStreams(home)
+    home.settings = settings
+  }
+
+  /** The client uses another broker through this one. */
+  noteBroker(context: CallContext, brokerName: string): void {
+    const home = this.#homeOf(context)
+    if (home !== undefined) add(home, brokerName)
+  }
+
+  /** @returns whether another broker has the client's stream, and has accepted the heartbeat */
+  async passHeartbeat(context: CallContext, request: OfMember): Promise<boolean> {
+    const { cluster } = this.#parts.broker
+    const home = this.#homeOf(context)
+    const sender = noteOf(context.call)
+    if (home === undefined) {
+      const options = { timeoutMs: TIMEOUT_MS, note: cluster.isLeading() ? cluster.ownName : '' }
+      return (await this.askAll(context, request, options)).some(({ code }) => code === Code.OK)
+    }
+    if (sender === undefined) {
+      if (!cluster.isLeading()) add(home, cluster.ownName)
+      const names = [...home.brokers.keys()]
+      await Promise.all(names.map((name) => this.#passFromHome(home, name, context, request)))
+    } else if (sender !== '') {
+      add(home, sender)
+      void this.#openStream(home, sender)
+    }
+    return false
+  }
+
+  /** A broker that misses it notices by itself that the client is gone. */
+  async passTermination(context: CallContext, request: OfMember): Promise<void> {
+    await this.askAll(context, request, { timeoutMs: TIMEOUT_MS })
+  }
+
+  /** Repeats a call that names no broker at all other masters, unless it comes from one. */
+  async askAll(
+    { call, caller }: CallContext,
+    request: OfMember,
+    options?: ForwardOptions,
+  ): Promise<Status[]> {
+    const { broker, links } = this.#parts
+    const names = noteOf(call) === undefined ? await broker.cluster.otherNames() : []
+    if (names.length === 0) return []
+    broker.cluster.authorize(caller, call.method.name, [], nameOf(request.group) || undefined)
+    const responses = await Promise.all(names.map((one) => links.ask(one, call, request, options)))
+    return responses.flatMap((response) => response?.status ?? [])
+  }
+
+  #homeOf(context: CallContext): Home | undefined {
+    const stream = this.#parts.clients.find(context)?.streamOn(context.address)
+    return stream && this.#homes.get(stream)
+  }
+
+  async #passFromHome(home: Home, name: string, { call }: CallContext, request: object) {
+    const response = await this.#parts.links.ask(name, call, request, { timeoutMs: TIMEOUT_MS })
+    const code = response?.status.code
+    if (code === Code.UNRECOGNIZED_CLIENT_TYPE) void this.#openStream(home, name)
+    // The client has a stream of its own there.
+    else if (code === Code.OK && home.brokers.get(name) === undefined) remove(home, name)
+  }
+
+  async #openStream(home: Home, name: string): Promise<void> {
+    const { brokers, context, settings } = home
+    const { call } = context
+    const isMissing = brokers.has(name) && brokers.get(name) === undefined
+    if (!isMissing || settings.subscription !== null || !call.isOpen) return
+    const ending = new AbortController()
+    brokers.set(name, ending)
+    try {
+      const stream = await this.#parts.links.open(name, call, ending.signal)
+      if (stream === undefined) return
+      stream.write(encodeRequest(call, { settings }))
+      for await (const command of responsesIn(stream)) this.#passCheck(context, command)
+    } catch (error) {
+      const what = `transaction checks of another broker do not reach client ${call.clientId}`
+      if (!ending.signal.aborted) this.#parts.log.warn('checks', `${what}: ${describeError(error)}`)
+    } finally {
+      ending.abort()
+      brokers.set(name, undefined)
+    }
+  }
+
+  /** A check for which there is no room is repeated later. */
+  #passCheck({ call, caller }: CallContext, command: Buffer): void {
+    const { cluster, namespaces } = this.#parts.broker
+    const check = (decodeResponse(call, command) as Command).recoverOrphanedTransactionCommand
+    if (check === null || !call.connection.account.mayRead) return
+    const topic = nameOf(resolved(namespaces, call.namespace, check.message.topic))
+    cluster.authorize(caller, 'EndTransaction', [topic])
+    call.writeFramed([command])
+  }
+}
+
+function add({ brokers, context }: Home, name: string): void {
+  if (brokers.has(name) || brokers.size >= BROKER_COUNT_MAX) return
+  brokers.set(name, undefined)
+  context.call.holdHeap(STREAM_BYTES + 2 * name.length)
+}
+
+function remove({ brokers, context }: Home, name: string): void {
+  if (brokers.delete(name)) context.call.holdHeap(-STREAM_BYTES - 2 * name.length)
+}
+
+function endStreams({ brokers }: Home): void {
+  for (const ending of brokers.values()) ending?.abort()
+}
+
+/** Each with its prefix. */
+async function* responsesIn(stream: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+  let rest = Buffer.alloc(0)
+  for await (const piece of stream) {
+    rest = Buffer.concat([rest, piece])
+    while (rest.length >= PREFIX_BYTES) {
+      const end = PREFIX_BYTES + rest.readUInt32BE(LENGTH_AT)
+      if (rest.length < end) break
+      yield rest.subarray(0, end)
+      rest = rest.subarray(end)
+    }
+  }
+}
