@@ -41,25 +41,29 @@ export interface QueueList {
   permissionAt(index: number): number
 }
 
-/** Many calls may wait for one name server, so their entries are made only in their turn. */
+export type Section = readonly QueueList[]
+
+/**
+ * Many calls may wait for one name server, so their entries are made only in their turn.
+ * @param sections follow each other. The lists of a section are interleaved.
+ */
 export async function writeQueueLists(
   call: Call,
   name: ListName,
-  lists: readonly QueueList[],
+  sections: readonly Section[],
 ): Promise<void> {
-  const steps = writeSlices(call, name, lists)
-  if (lists.reduce((sum, { count }) => sum + count, 0) > AT_ONCE_COUNT_MAX) {
+  const steps = writeSlices(call, name, sections)
+  if (sections.flat().reduce((sum, { count }) => sum + count, 0) > AT_ONCE_COUNT_MAX) {
     await pacer.run(call, steps)
   } else while (steps.next().done !== true);
 }
 
-function* writeSlices(call: Call, name: ListName, lists: readonly QueueList[]): Generator<void> {
+function* writeSlices(call: Call, name: ListName, sections: readonly Section[]): Generator<void> {
   const pieces = [call.method.encode({ status: OK })]
   let heldBytes = 0
-  for (const list of lists) {
-    const shared = encodeQueue(call, name, list.first)
-    for (let start = 0; start < list.count; start += SLICE_COUNT) {
-      const piece = encodeSlice(name, list, shared, start)
+  for (const lists of sections) {
+    const shared = lists.map(({ first }) => encodeQueue(call, name, first))
+    for (const piece of slicesOf(name, lists, shared)) {
       pieces.push(piece)
       heldBytes += piece.length
       call.hold(piece.length)
@@ -85,21 +89,47 @@ function encodeQueue({ method }: Call, name: ListName, messageQueue: object): Bu
   return bytes.subarray(reader.at)
 }
 
-function encodeSlice(name: ListName, list: QueueList, shared: Buffer, start: number): Buffer {
-  const end = Math.min(start + SLICE_COUNT, list.count)
-  const bytes = Buffer.allocUnsafe((end - start) * (shared.length + OWN_BYTES_MAX))
-  let at = 0
-  for (let id = start; id < end; id += 1) {
-    const idBytes = id === 0 ? 0 : varintBytes(QUEUE_ID) + varintBytes(id)
-    const queueBytes = shared.length + idBytes + PERMISSION_BYTES
-    if (name === 'assignments') {
-      at = writeField(bytes, at, ENTRY, lengthFieldBytes(ASSIGNED_QUEUE, queueBytes))
-      at = writeField(bytes, at, ASSIGNED_QUEUE, queueBytes)
-    } else at = writeField(bytes, at, ENTRY, queueBytes)
-    bytes.set(shared, at)
-    at += shared.length
-    if (id > 0) at = writeField(bytes, at, QUEUE_ID, id)
-    at = writeField(bytes, at, PERMISSION, list.permissionAt(id))
+/** In each round, the longest list has one entry. The others spread theirs evenly. */
+function* slicesOf(name: ListName, lists: Section, shared: readonly Buffer[]): Generator<Buffer> {
+  const roundCount = Math.max(...lists.map(({ count }) => count))
+  const roundBytesMax = shared.reduce((sum, { length }) => sum + length + OWN_BYTES_MAX, 0)
+  const roundsPerSlice = Math.ceil(SLICE_COUNT / lists.length)
+  const nextIds = lists.map(() => 0)
+  for (let round = 0; round < roundCount; ) {
+    const end = Math.min(round + roundsPerSlice, roundCount)
+    const bytes = Buffer.allocUnsafe((end - round) * roundBytesMax)
+    let at = 0
+    for (; round < end; round += 1) {
+      for (let index = 0; index < lists.length; index += 1) {
+        const list = lists[index]!
+        const id = nextIds[index]!
+        if (id * roundCount >= (round + 1) * list.count) continue
+        at = writeEntry(bytes, at, name, shared[index]!, id)
+        at = writeField(bytes, at, PERMISSION, list.permissionAt(id))
+        nextIds[index] = id + 1
+      }
+    }
+    // Short lists leave room that the call's memory would not count.
+    yield lists.length === 1 ? bytes.subarray(0, at) : Buffer.from(bytes.subarray(0, at))
   }
-  return bytes.subarray(0, at)
+}
+
+/** @returns where its permission has to follow */
+function writeEntry(
+  bytes: Buffer,
+  start: number,
+  name: ListName,
+  shared: Buffer,
+  id: number,
+): number {
+  const idBytes = id === 0 ? 0 : varintBytes(QUEUE_ID) + varintBytes(id)
+  const queueBytes = shared.length + idBytes + PERMISSION_BYTES
+  let at = start
+  if (name === 'assignments') {
+    at = writeField(bytes, at, ENTRY, lengthFieldBytes(ASSIGNED_QUEUE, queueBytes))
+    at = writeField(bytes, at, ASSIGNED_QUEUE, queueBytes)
+  } else at = writeField(bytes, at, ENTRY, queueBytes)
+  bytes.set(shared, at)
+  at += shared.length
+  return id === 0 ? at : writeField(bytes, at, QUEUE_ID, id)
 }

@@ -10,7 +10,7 @@ import {
 import { Code, StatusError } from '../protocol/status.ts'
 import { type Asker, endpointsOf, NODE_LANGUAGE } from './broker-endpoints.ts'
 import type { CallContext, ServiceParts } from './call-context.ts'
-import { type QueueList, writeQueueLists } from './queue-lists.ts'
+import { type QueueList, type Section, writeQueueLists } from './queue-lists.ts'
 
 const Permission = { NONE: 1, READ: 2, WRITE: 3, READ_WRITE: 4 } as const
 const ALL_QUEUES = -1
@@ -24,6 +24,8 @@ const PRIORITY_SUPPORT: ReadonlyMap<string, { since: readonly number[]; failsBef
     ['PYTHON', { since: [5, 1, 2], failsBefore: false }],
     [NODE_LANGUAGE, { since: [1, 0, 8], failsBefore: false }],
   ])
+/** Their producers use only writable queues, and their consumers only readable ones. */
+const HEED_PERMISSIONS: readonly string[] = ['JAVA', 'PYTHON', 'DOTNET']
 const VERSION = /^(\d+)\.(\d+)\.(\d+)/
 /** Of the texts in a request that the response repeats for every queue. */
 const TEXT_CHARS_MAX = 300
@@ -51,7 +53,7 @@ export async function queryRoute(
   const route = await broker.route(context.caller, request)
   if (!context.call.isOpen) return []
   const asker = askerOf(query, context)
-  const lists = entriesOf(route, asker).map(({ queues, reached, types }): QueueList => {
+  const listOf = ({ queues, reached, types }: Entry): QueueList => {
     const count = Math.max(1, queues.readQueueCount, queues.writeQueueCount)
     const first = {
       topic: query.topic,
@@ -59,8 +61,9 @@ export async function queryRoute(
       acceptMessageTypes: typesFor(asker, types).map((name) => MessageType[name]),
     }
     return { count, first, permissionAt: (id) => permissionOf(queues, id) }
-  })
-  await writeQueueLists(context.call, 'messageQueues', lists)
+  }
+  const sections: Section[] = sectionsOf(route, asker).map((entries) => entries.map(listOf))
+  await writeQueueLists(context.call, 'messageQueues', sections)
   clients.find(context)?.streamOn(context.address)?.repeatSettingsSoon()
   return []
 }
@@ -87,7 +90,7 @@ export async function queryAssignment(
     const count = route.isFifo ? queues.readQueueCount : 1
     return { count, first, permissionAt: () => permissionOf(queues, 0) }
   })
-  await writeQueueLists(context.call, 'assignments', lists)
+  await writeQueueLists(context.call, 'assignments', [lists])
   return []
 }
 
@@ -123,6 +126,24 @@ function knowsPriorities({ language, version }: Asker): boolean | undefined {
 function permissionOf({ readQueueCount, writeQueueCount }: BrokerQueues, id: number): number {
   if (id < readQueueCount) return id < writeQueueCount ? Permission.READ_WRITE : Permission.READ
   return id < writeQueueCount ? Permission.WRITE : Permission.NONE
+}
+
+/**
+ * A simple consumer takes the readable queues in turn, and waits at each for messages of its
+ * broker. So the brokers alternate. But a producer finds the broker of a message group by a position
+ * among the writable queues, which must never change. So such topics list their queues twice.
+ */
+function sectionsOf(route: Route, asker: Asker): Entry[][] {
+  const entries = entriesOf(route, asker)
+  if (!route.messageTypes.includes('FIFO')) return [entries]
+  const without = (count: 'readQueueCount' | 'writeQueueCount') =>
+    entries
+      .map((entry) => ({ ...entry, queues: { ...entry.queues, [count]: 0 } }))
+      .filter(({ queues }) => queues.readQueueCount + queues.writeQueueCount > 0)
+  const readable = without('writeQueueCount')
+  const isSplit = readable.length > 1 && HEED_PERMISSIONS.includes(asker.language)
+  if (!isSplit) return entries.map((entry) => [entry])
+  return [...without('readQueueCount').map((entry) => [entry]), readable]
 }
 
 /**

@@ -45,6 +45,27 @@ test('a route has every master with a gRPC port, by its own address', async () =
   expect(placesIn(await client.ask('QueryRoute', request))).toEqual(expected)
 })
 
+test('readable queues alternate between brokers, and message groups keep theirs', async () => {
+  await using first = await RunningStandalone.start({ brokerName: 'a' })
+  const namesrvAddresses = [first.server.nameServerAddress]
+  await using second = await RunningStandalone.start({ brokerName: 'b', namesrvAddresses })
+  for (const topic of ['NORMAL', 'FIFO']) {
+    await createTopic(first, topic, { topic })
+    await createTopic(second, topic, { topic, readQueueNums: 2, writeQueueNums: 2 })
+  }
+  using client = connect(first.server.broker)
+  const queuesFor = async (language: string, name: string, use: string) => {
+    const route = await client.ask('QueryRoute', { topic: { name } }, { 'x-mq-language': language })
+    const usable = route.messageQueues.filter((one: Decoded) => one.permission.includes(use))
+    return usable.map(({ broker, id }: Decoded) => broker.name + id).join(' ')
+  }
+  const [alternating, byBroker] = ['a0 b0 a1 a2 b1 a3', 'a0 a1 a2 a3 b0 b1']
+  await expect.poll(() => queuesFor('RUST', 'NORMAL', '')).toBe(alternating)
+  await expect.poll(() => queuesFor('RUST', 'FIFO', '')).toBe(byBroker)
+  await expect.poll(() => queuesFor('JAVA', 'FIFO', 'READ')).toBe(alternating)
+  await expect.poll(() => queuesFor('JAVA', 'FIFO', 'WRITE')).toBe(byBroker)
+})
+
 /** The places in the route and in the assignment that a client with this endpoint gets. */
 function askerAt(host: string, port: number) {
   const endpoints = { scheme: 'DOMAIN_NAME', addresses: [{ host, port }] }
