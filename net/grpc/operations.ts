@@ -35,6 +35,8 @@ export interface Operations {
   receive(caller: Caller, request: ReceiveRequest, wait: Wait): Promise<Received>
   ack(caller: Caller, request: Receipts): readonly Status[]
   changeInvisibleTime(caller: Caller, request: Receipts & InvisibleTime): readonly Status[]
+  /** The receipt handle of a message that its group is consuming; empty if there is none here. */
+  findReceipt(caller: Caller, request: ConsumedMessage): Promise<string>
   deadLetter(caller: Caller, request: Receipts): Promise<readonly Status[]>
   /**
    * Resolves when a failover would keep the group's deliveries as they are now. Responses about
@@ -206,6 +208,13 @@ export interface Receipts {
   readonly group: string
   readonly topic: string
   readonly receiptHandles: readonly string[]
+}
+
+export interface ConsumedMessage {
+  readonly clientId: string
+  readonly group: string
+  readonly topic: string
+  readonly messageId: string
 }
 
 export interface InvisibleTime {

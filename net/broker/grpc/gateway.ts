@@ -75,6 +75,7 @@ function operationsOf(
     receive: receives.receive.bind(receives),
     ack: receives.ack.bind(receives),
     changeInvisibleTime: receives.changeInvisibleTime.bind(receives),
+    findReceipt: receives.findReceipt.bind(receives),
     deadLetter: receives.deadLetter.bind(receives),
     whenReplicated: receives.whenReplicated.bind(receives),
   }

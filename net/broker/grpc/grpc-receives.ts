@@ -1,13 +1,23 @@
 /** Receives and acknowledgements of gRPC consumers, by the broker's POP operations. */
+
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import { describeError } from '../../../engine/base/errors.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import { PropertyName } from '../../../engine/format/message-const.ts'
 import { findProperty } from '../../../engine/format/properties-codec.ts'
+import { decodeMessage } from '../../../engine/format/stored-message.ts'
 import { shareOfResponse, viewOf } from '../../grpc/delivery/content.ts'
-import type { InvisibleTime, Receipts, Received, ReceiveRequest } from '../../grpc/operations.ts'
+import type {
+  ConsumedMessage,
+  InvisibleTime,
+  Receipts,
+  Received,
+  ReceiveRequest,
+} from '../../grpc/operations.ts'
 import { Code, OK, type Status, StatusError } from '../../grpc/protocol/status.ts'
 import type { Wait } from '../../grpc/wait.ts'
 import { EXPRESSION_TYPE_SQL92, EXPRESSION_TYPE_TAG } from '../../protocol/heartbeat.ts'
+import { storedTopicOf } from '../../protocol/pop/retry-topics.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import type { SubscriptionGroupConfig } from '../../protocol/subscription-group.ts'
 import { assertDurable } from '../base/durability.ts'
@@ -29,6 +39,8 @@ import { decodeReceiptHandle, encodeReceiptHandle } from './receipt-handle.ts'
 const TAGS = Buffer.from(PropertyName.TAGS)
 /** An orderly group keeps it with the state of each queue. */
 const ATTEMPT_ID_CHARS_MAX = 256
+/** A FIFO consumer gives up on the oldest message of a queue, which is always searched. */
+const SEARCHED_COUNT_MAX = 1024
 const ALL_QUEUES = -1
 /** The only failure after which clients do not repeat an acknowledgement. */
 const ENDED: Status = {
@@ -86,6 +98,23 @@ export class GrpcReceives {
       const visibleMs = handle && pops?.changeInvisibleTime(handle, request)
       return visibleMs === undefined ? ENDED : OK
     })
+  }
+
+  /** Deliveries have no ids in memory, so it reads their messages. */
+  async findReceipt(caller: GrpcCaller, message: ConsumedMessage): Promise<string> {
+    const { config, store } = this.#parts
+    const pops = this.#authorize(caller, RequestCode.CONSUMER_SEND_MSG_BACK, message)
+    const selection = { ...message, queueId: ALL_QUEUES, waitMs: 0 }
+    for (const handle of pops?.oldestDeliveries(selection, SEARCHED_COUNT_MAX) ?? []) {
+      const { group, queueId, queueOffset, retryKind, topic } = handle
+      const storedTopic = storedTopicOf(topic, group, retryKind)
+      const read = await store.read(storedTopic, queueId, { queueOffset, messageCountMax: 1 })
+      if (read.messageCount > 0 && messageIdOf(read.records) === message.messageId) {
+        return encodeReceiptHandle(handle, config.brokerName)
+      }
+      await nextTurn()
+    }
+    return ''
   }
 
   /** Clients repeat this call until it succeeds, so it does for a delivery that has ended. */
@@ -216,6 +245,11 @@ function popRequestOf(request: ReceiveRequest, isOrderly: boolean, waitMs: numbe
     limitsAttempts: true,
     shareOf: shareOfResponse,
   }
+}
+
+function messageIdOf(record: Buffer): string {
+  const { messageId, properties } = decodeMessage(record)
+  return properties.get(PropertyName.UNIQ_CLIENT_MESSAGE_ID_KEYIDX) ?? messageId
 }
 
 function tagOf(record: Buffer): string {

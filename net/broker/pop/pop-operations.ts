@@ -48,6 +48,9 @@ export interface PopOperations {
    * @throws {BrokerError} SYSTEM_BUSY while an earlier copy is not durable yet
    */
   deadLetter(handle: PopHandle): Promise<boolean>
+
+  /** The oldest deliveries in progress: the first of each queue, then the second, and so on. */
+  oldestDeliveries(selection: PopSelection, countMax: number): PopHandle[]
 }
 
 /** Gets the one outcome of a request, possibly before the call that starts it has returned. */

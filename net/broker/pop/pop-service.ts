@@ -1,5 +1,6 @@
 /** POP consumption on a master. `docs/pop.md` describes it for users. */
 import { ALL_QUEUES } from '../../protocol/pop/pop-headers.ts'
+import { RetryKind, storedTopicOf } from '../../protocol/pop/retry-topics.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { BrokerError } from '../base/broker-error.ts'
@@ -161,6 +162,21 @@ export class PopService implements PopOperations, Capability {
     if (this.#isClosed) throw closing()
     const queue = this.#parts.queues.find(handle)
     return queue !== undefined && (await this.#redelivery.deadLetter(queue, handle))
+  }
+
+  oldestDeliveries(selection: PopSelection, countMax: number): PopHandle[] {
+    const { group, topic } = selection
+    const reader = { group, member: this.#broadcasts.memberOf(selection) }
+    const queues = Object.values(RetryKind)
+      .flatMap((kind) => [...this.#parts.queues.of(reader, storedTopicOf(topic, group, kind))])
+      .filter(({ inFlightCount }) => inFlightCount > 0)
+    const ranked = queues.flatMap((queue) => {
+      const name = { ...reader, topic, retryKind: queue.retryKind, queueId: queue.queueId }
+      return queue
+        .oldest(Math.ceil(countMax / queues.length))
+        .map(({ queueOffset, popTimeMs }, rank) => ({ ...name, queueOffset, popTimeMs, rank }))
+    })
+    return ranked.sort((left, right) => left.rank - right.rank)
   }
 
   /** Waits like {@link pop}, but only tells whether that may find messages. */

@@ -158,12 +158,23 @@ function endWith({ call }: CallContext, response: readonly Buffer[]): undefined 
   call.endFramed(response)
 }
 
+/** The client for C++ sends only the id of the message, which may be at any broker. */
 export async function forwardToDeadLetterQueue(
   parts: ServiceParts,
   context: CallContext,
-  request: OfGroup & { readonly receiptHandle: string },
+  request: OfGroup & { readonly receiptHandle: string; readonly messageId: string },
 ): Promise<object> {
-  const receipts = receiptsOf(request, [request.receiptHandle])
+  const { messageId } = request
+  const message = { ...receiptsOf(request, []), clientId: context.clientId, messageId }
+  const handle = request.receiptHandle || (await parts.broker.findReceipt(context.caller, message))
+  if (handle === '') {
+    const others = await parts.spread.askAll(context, request)
+    const decisive =
+      others.find(({ code }) => code === Code.OK) ??
+      others.find(({ code }) => code !== Code.INVALID_RECEIPT_HANDLE)
+    if (decisive !== undefined) return { status: decisive }
+  }
+  const receipts = receiptsOf(request, [handle])
   const [status] = await parts.broker.deadLetter(context.caller, receipts)
   parts.clients.find(context)?.renewals.remove(receipts)
   await parts.broker.whenReplicated(receipts.group)

@@ -13,7 +13,7 @@ import { hasLoopbackRange } from '../../helpers/host-abilities.ts'
 import { newName, RunningStandalone } from '../../helpers/running-standalone.ts'
 import { ROOT, SignedClient } from '../../helpers/secured-broker.ts'
 import { TestClock } from '../../helpers/test-clock.ts'
-import { createTopic } from './broker-setup.ts'
+import { createGroup, createTopic } from './broker-setup.ts'
 import {
   bodiesOf,
   type ClientOptions,
@@ -94,6 +94,26 @@ test('each call reaches the broker that it names', async () => {
   const invalid = { systemProperties: { receiptHandle: 'nonsense' } }
   expect(await ackAll(toA, [near, far, invalid])).toEqual(['OK', 'OK', 'INVALID_RECEIPT_HANDLE'])
   expect(await toB.settle('ChangeInvisibleDuration', 'G', far)).toBe('INVALID_RECEIPT_HANDLE')
+})
+
+test('a dead letter without a receipt handle is found by its id, at any broker', async () => {
+  const { b, connect } = await start()
+  const [toA, toB] = await connect()
+  const name = await createGroup(b, { consumeMessageOrderly: true })
+  const giveUp = (client: GrpcClient, message: Decoded) => {
+    const byId = { receiptHandle: '', messageId: message.systemProperties.messageId }
+    return client.settle('ForwardMessageToDeadLetterQueue', name, message, byId)
+  }
+  for (const body of ['1', '2', '3']) await toB.send('Orders', body, { messageGroup: 'a' })
+  // A FIFO receive that gets only some of them would lock their queue.
+  await toB.receive('Onlookers', 'Orders', 3)
+  const [one, two] = await toB.receive(name, 'Orders', 2)
+  expect([await giveUp(toB, two), await giveUp(toA, one)]).toEqual(['OK', 'OK'])
+  expect(await giveUp(toA, one)).toBe('INVALID_RECEIPT_HANDLE')
+  expect(bodiesOf(await toB.receive('Readers', `%DLQ%${name}`, 2))).toEqual(['2', '1'])
+  const [three] = await toB.receive(name, 'Orders')
+  await b.server.broker.close()
+  expect(await giveUp(toA, three)).toBe('HA_NOT_AVAILABLE')
 })
 
 test('a call that cannot be forwarded can be repeated', async () => {
