@@ -34,7 +34,7 @@ const GRPC_CLIENT = fileURLToPath(new URL('../deploy/grpc-peer.js', import.meta.
 const PRINT_GRPC_ROUTES = `
   const [, module, topic, ...endpoints] = process.argv
   const { GrpcClient } = await import(module)
-  const routes = await Promise.all(endpoints.map((one) => new GrpcClient(one).route(topic)))
+  const routes = await Promise.all(endpoints.map((one) => new GrpcClient(one).route(topic, 'JAVA')))
   const masters = routes.map(({ messageQueues }) => messageQueues[0].broker.endpoints.addresses)
   process.stdout.write(JSON.stringify(masters), () => process.exit())`
 

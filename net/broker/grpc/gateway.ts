@@ -18,6 +18,9 @@ import { GrpcSends } from './grpc-sends.ts'
 import { endTransaction } from './grpc-transactions.ts'
 import { Relay } from './relay.ts'
 
+/** With these, a slave cannot forward calls. */
+const MASTER_FAILURES: readonly string[] = ['NO_MASTER', 'NOT_REPLICATING', 'NOT_REGISTERED']
+
 export class Gateway {
   readonly service: MessagingService
   /** Undefined unless a controller elects the master. */
@@ -82,11 +85,12 @@ function operationsOf(
 }
 
 /** A master that only rejects sends must keep its consumers. A slave can only lead to a master. */
-function isServing({ healthChecks, isLeading }: GatewayParts): boolean {
+function isServing({ healthChecks, isLeading, nameServers }: GatewayParts): boolean {
   const checks = healthChecks()
   if (checks.some(({ needsRestart }) => needsRestart)) return false
+  if (isLeading()) return true
   return (
-    isLeading() || !checks.some(({ code }) => code === 'NO_MASTER' || code === 'NOT_REGISTERED')
+    nameServers.addresses.length > 0 && !checks.some(({ code }) => MASTER_FAILURES.includes(code))
   )
 }
 

@@ -28,7 +28,7 @@ async function sendTo(address: string, options: ClientOptions = {}): Promise<str
 }
 
 async function addressesAt(client: GrpcClient): Promise<string[]> {
-  const { messageQueues } = await client.route('Orders')
+  const { messageQueues } = await client.route('Orders', 'JAVA')
   const all = messageQueues.flatMap(({ broker }: Decoded) => broker.endpoints.addresses)
   return [...new Set<string>(all.map(({ host, port }: Decoded) => `${host}:${port}`))]
 }

@@ -35,7 +35,10 @@ async function fill(client: GrpcClient, topic: string, bodies: readonly string[]
 
 async function addressesAt(client: GrpcClient, headers = {}, endpoints = client.endpoints) {
   const request = { topic: { name: 'Orders' }, endpoints }
-  const { messageQueues } = await client.ask('QueryRoute', request, headers)
+  const { messageQueues } = await client.ask('QueryRoute', request, {
+    'x-mq-language': 'JAVA',
+    ...headers,
+  })
   const { addresses } = messageQueues[0].broker.endpoints
   return addresses.map(({ host, port }: Decoded) => `${host}:${port}`)
 }
@@ -60,6 +63,7 @@ test(
     expect(await addressesAt(client, of('PYTHON'))).toEqual(all)
     expect(await addressesAt(client, of('HTTP', '1.0.8'))).toEqual(all.with(0, `ipv4:${all[0]}`))
     expect(await addressesAt(client, of('HTTP', '2.0.0'), several)).toEqual([master])
+    expect(await addressesAt(client, of(''), several)).toEqual([master])
     expect(await addressesAt(client, of('DOTNET'), several)).toEqual([master])
     expect(
       await addressesAt(client, {}, endpointsAt('localhost', group.broker().grpcPort)),

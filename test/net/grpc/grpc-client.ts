@@ -146,8 +146,9 @@ export class GrpcClient implements Disposable {
     await this.ask('AckMessage', {})
   }
 
-  route(topic: string): Promise<Decoded> {
-    return this.ask('QueryRoute', { topic: { name: topic }, endpoints: this.endpoints })
+  route(topic: string, language = ''): Promise<Decoded> {
+    const request = { topic: { name: topic }, endpoints: this.endpoints }
+    return this.ask('QueryRoute', request, { 'x-mq-language': language })
   }
 
   /** @returns the message's entry, or the response if the whole request is rejected */

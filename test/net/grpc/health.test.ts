@@ -6,8 +6,11 @@ import { once } from 'node:events'
 import { Client, credentials, status } from '@grpc/grpc-js'
 import { expect, onTestFinished, test } from 'vitest'
 import { StoreError } from '../../../engine/base/errors.ts'
+import { NameServer } from '../../../net/namesrv/index.ts'
+import { BrokerPair } from '../../helpers/broker-pair.ts'
 import { RunningStandalone } from '../../helpers/running-standalone.ts'
 import { TestClock } from '../../helpers/test-clock.ts'
+import { GrpcClient } from './grpc-client.ts'
 
 const [SERVING, NOT_SERVING, SERVICE_UNKNOWN] = ['0801', '0802', '0803']
 const PATH = '/grpc.health.v1.Health'
@@ -26,9 +29,9 @@ function start(): Promise<RunningStandalone> {
   })
 }
 
-function connect({ server }: RunningStandalone) {
+function connect({ grpcPort }: { readonly grpcPort: number }) {
   const options = { 'grpc.enable_http_proxy': 0 }
-  const client = new Client(server.grpcAddress!, credentials.createInsecure(), options)
+  const client = new Client(`127.0.0.1:${grpcPort}`, credentials.createInsecure(), options)
   onTestFinished(() => client.close())
   const check = (name: string) =>
     new Promise((resolve) => {
@@ -47,7 +50,7 @@ function connect({ server }: RunningStandalone) {
 
 test('a broker serves while it only rejects sends, but not after a failure', async () => {
   await using broker = await start()
-  const { check, watch } = connect(broker)
+  const { check, watch } = connect(broker.server.broker)
   const { seen } = watch('')
   await expect.poll(() => seen[0]).toBe(SERVING)
   expect(await check('apache.rocketmq.v2.MessagingService')).toBe(SERVING)
@@ -62,10 +65,24 @@ test('a broker serves while it only rejects sends, but not after a failure', asy
   await expect.poll(() => seen.at(-1)).toBe(NOT_SERVING)
 })
 
+test('a slave serves for as long as it can forward calls to its master', async () => {
+  await using nameServer = await NameServer.start({ port: 0 })
+  await using pair = new BrokerPair(nameServer.address)
+  await pair.startMaster()
+  const { check } = connect(await pair.startSlave())
+  using client = new GrpcClient(`127.0.0.1:${pair.slave.grpcPort}`)
+  const outcomes = async () => [await check(''), (await client.send('Orders', 'x')).status.code]
+  await expect.poll(outcomes).toEqual([SERVING, 'OK'])
+  await pair.master.close()
+  await expect.poll(outcomes).toEqual([NOT_SERVING, 'HA_NOT_AVAILABLE'])
+  await pair.slave.lead()
+  await expect.poll(outcomes).toEqual([SERVING, 'OK'])
+})
+
 test('a watch repeats its status, and ends when the broker stops', async () => {
   using clock = new TestClock()
   await using broker = await start()
-  const { watch } = connect(broker)
+  const { watch } = connect(broker.server.broker)
   const [own, other] = [watch(''), watch('another')]
   await expect.poll(() => [own.seen[0], other.seen[0]]).toEqual([SERVING, SERVICE_UNKNOWN])
   await clock.skip(30_000)

@@ -60,8 +60,9 @@ test('a relayed client has the rights of its own user', { timeout: 90_000 }, asy
   const [message] = await client.receive('billing', 'Orders')
   expect(bodiesOf([message])).toEqual(['relayed'])
   expect(await client.settle('AckMessage', 'billing', message)).toBe('OK')
+  const route = () => client.route('Orders', 'JAVA')
   await expect
-    .poll(async () => (await client.route('Orders')).messageQueues[0].broker.endpoints.addresses)
+    .poll(async () => (await route()).messageQueues[0].broker.endpoints.addresses)
     .toHaveLength(2)
 
   expect((await client.send('Payroll', 'x')).status.code).toBe('UNAUTHORIZED')
