@@ -32,8 +32,10 @@ export class TopicQueues {
   /** The last answers of the name servers, for the time when none answers. */
   readonly #known = new Map<string, TopicRouteData>()
   readonly #turns = new SerialTasks()
+  readonly #hasDownShards: boolean
 
-  constructor(parts: TopicQueuesParts) {
+  constructor(parts: TopicQueuesParts, { hasDownShards = false } = {}) {
+    this.#hasDownShards = hasDownShards
     this.#parts = parts
   }
 
@@ -73,7 +75,7 @@ export class TopicQueues {
     topic: string,
     timeoutMs: number,
   ): Promise<TopicRouteData | undefined> {
-    const header = { topic, acceptStandardJsonOnly: true, registeredOnly: true }
+    const header = { topic, acceptStandardJsonOnly: true, registeredOnly: !this.#hasDownShards }
     const extFields = encodeHeaderFields(GetRouteInfoRequestHeader, header)
     const request = createRequest(RequestCode.GET_ROUTEINFO_BY_TOPIC, { extFields })
     const answer = await this.#parts.client.invoke(address, request, timeoutMs)

@@ -53,6 +53,9 @@ export class GrpcRoutes {
   readonly #namespaces: GrpcNamespaces
   readonly #absent: AbsentBrokers
   readonly #queues: TopicQueues
+  readonly #allQueues: TopicQueues
+  /** When each shard was first found to be down, by `performance.now()`. */
+  readonly #downSinceMs = new Map<string, number>()
   readonly #log: LimitedLogger
   /** By the address for the remoting protocol. */
   readonly #ports = new Map<string, KnownPort>()
@@ -63,6 +66,7 @@ export class GrpcRoutes {
     this.#namespaces = namespaces
     this.#absent = new AbsentBrokers(parts)
     this.#queues = new TopicQueues(parts)
+    this.#allQueues = new TopicQueues(parts, { hasDownShards: true })
     this.#log = new LimitedLogger(parts.logger)
   }
 
@@ -80,7 +84,11 @@ export class GrpcRoutes {
     }
     const isEndpoint = endpoint !== undefined && this.#own.ownEndpoints.leadsHere(endpoint)
     const messageTypes = acceptedTypesOf(topics.find(topic))
-    const found = await this.#brokersOf(topic, isEndpoint)
+    const isHashed = group === undefined && messageTypes.includes('FIFO')
+    const [found, down] = await Promise.all([
+      this.#brokersOf(topic, isEndpoint),
+      isHashed ? this.#downShards(topic) : [],
+    ])
     const isNewInNamespace = found === undefined && plainTopic !== topic
     if (isNewInNamespace && (await this.#brokersOf(plainTopic, isEndpoint)) !== undefined) {
       throw this.#namespaces.hidden(plainTopic, topic)
@@ -88,8 +96,8 @@ export class GrpcRoutes {
     const missing = messageTypes.includes('FIFO') ? await this.#missing(topic, found ?? []) : []
     const brokers =
       found === undefined && missing.length === 0
-        ? await this.#creators(isEndpoint)
-        : [...(found ?? []).map(({ queues }) => queues), ...missing]
+        ? await this.#creators(isEndpoint, isHashed)
+        : union([...(found ?? []).map(({ queues }) => queues), ...missing], down)
     if (brokers === undefined) throw topicNotFound(topic)
     if (brokers.every(({ isAbsent }) => isAbsent)) {
       throw new StatusError(Code.HA_NOT_AVAILABLE, `no master of topic ${topic} serves gRPC`)
@@ -107,10 +115,43 @@ export class GrpcRoutes {
     return missing.filter(({ name }) => !isLeading() || name !== config.brokerName)
   }
 
+  /** Name servers know these even if this broker has never seen them in a route. */
+  async #downShards(topic: string): Promise<BrokerQueues[]> {
+    const [all, registered] = await Promise.all(
+      [this.#allQueues, this.#queues].map((queues) => queues.route(topic, TIMEOUT_MS)),
+    )
+    if (all === undefined || registered === undefined) return []
+    const nowMs = performance.now()
+    return all.queueDatas.flatMap((data) => {
+      const name = data.brokerName
+      const isNamed = ({ brokerName }: { brokerName: string }) => brokerName === name
+      const address = all.brokerDatas.find(isNamed)?.brokerAddrs.get(MASTER_ID)
+      if (
+        address === undefined ||
+        registered.brokerDatas.find(isNamed)?.brokerAddrs.has(MASTER_ID)
+      ) {
+        this.#downSinceMs.delete(name)
+        return []
+      }
+      const sinceMs = this.#downSinceMs.get(name) ?? nowMs
+      this.#downSinceMs.set(name, sinceMs)
+      if (nowMs - sinceMs >= this.#parts.config.grpcAbsentBrokerMs) return []
+      // Its own port serves gRPC too.
+      const { host, port } = parseAddress(address)
+      return { ...NO_PORT, name, host, port, ...countsOf(data), isEndpoint: false, isAbsent: true }
+    })
+  }
+
   /** As for remoting clients, a new topic has the route of the brokers that would create it. */
-  async #creators(isEndpoint: boolean): Promise<BrokerQueues[] | undefined> {
+  async #creators(isEndpoint: boolean, isHashed: boolean): Promise<BrokerQueues[] | undefined> {
     if (!this.#parts.config.autoCreateTopicEnable) return undefined
-    return (await this.#brokersOf(AUTO_CREATE_TOPIC, isEndpoint))?.map(({ queues }) => ({
+    const [found, down] = await Promise.all([
+      this.#brokersOf(AUTO_CREATE_TOPIC, isEndpoint),
+      isHashed ? this.#downShards(AUTO_CREATE_TOPIC) : [],
+    ])
+    if (found === undefined) return undefined
+    const live = found.map(({ queues }) => queues)
+    return union(live, down).map((queues) => ({
       ...queues,
       readQueueCount: Math.min(queues.readQueueCount, NEW_TOPIC_QUEUES),
       writeQueueCount: Math.min(queues.writeQueueCount, NEW_TOPIC_QUEUES),
@@ -189,6 +230,10 @@ export class GrpcRoutes {
       return last ?? NO_PORT
     }
   }
+}
+
+function union(known: BrokerQueues[], more: readonly BrokerQueues[]): BrokerQueues[] {
+  return [...known, ...more.filter(({ name }) => !known.some((one) => one.name === name))]
 }
 
 function countsOf(

@@ -10,6 +10,8 @@ import { RemotingClient } from '../../../net/remoting/remoting-client.ts'
 import { BrokerPair } from '../../helpers/broker-pair.ts'
 import { requestOf } from '../../helpers/request-of.ts'
 import { RunningStandalone } from '../../helpers/running-standalone.ts'
+import { temporaryFolder } from '../../helpers/temporary-folder.ts'
+import { CLUSTER, RunningShards } from '../cli/shards/running-shards.ts'
 import { createTopic } from './broker-setup.ts'
 import { bodiesOf, type Decoded, GrpcClient } from './grpc-client.ts'
 
@@ -149,6 +151,22 @@ test('a send waits for the slave like any other, and reports that there is none'
   expect((await client.send('Orders', 'alone')).status.code).toBe('HA_NOT_AVAILABLE')
   await pair.startSlave()
   await expect.poll(async () => (await client.send('Orders', 'copied')).status.code).toBe('OK')
+})
+
+test('a shard keeps its place even if it is down before the first route', async () => {
+  using folder = temporaryFolder('shards')
+  await using nameServer = await NameServer.start({ port: 0 })
+  const namesrv = ['--set', `namesrvAddr=${nameServer.address}`]
+  await using shards = await RunningShards.start(folder.path, 2, ...namesrv)
+  const fifo = ['-r', '4', '-w', '4', '-a', '+message.type=FIFO']
+  await shards.admin('updateTopic', ...CLUSTER, '-t', 'Steps', ...fifo)
+  using client = new GrpcClient(shards.brokers[0])
+  const usesOf = async (topic: string) =>
+    (await client.route(topic)).messageQueues.map((one: Decoded) => one.permission)
+  const uses = ['READ_WRITE', 'WRITE'].flatMap((use) => new Array(4).fill(use))
+  await shards.whileKeptDown(1, async () => {
+    await expect.poll(() => Promise.all(['Steps', 'New'].map(usesOf))).toEqual([uses, uses])
+  })
 })
 
 test('a broker that is down keeps its place among the queues of message groups', async () => {
