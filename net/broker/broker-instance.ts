@@ -11,10 +11,8 @@ import { hostOf } from '../../engine/format/host.ts'
 import type { ThreadedStore, ThreadedStoreOptions } from '../../workers/store/threaded-store.ts'
 import type { GroupView } from '../controller/replica-rules.ts'
 import { type HealthCheck, STARTING, STOPPING } from '../protocol/health.ts'
-import { signerOf } from '../protocol/request-signature.ts'
 import type { TopicConfig } from '../protocol/topic-config.ts'
 import { formatAddress } from '../remoting/address.ts'
-import { RemotingClient } from '../remoting/remoting-client.ts'
 import type { Http2Handler } from '../remoting/remoting-options.ts'
 import { type PausedCounts, RemotingServer } from '../remoting/remoting-server.ts'
 import { HotOutcome, type RequestRoutes } from '../remoting/request-routes.ts'
@@ -23,6 +21,7 @@ import { loadTls } from '../remoting/tls/load-tls.ts'
 import type { OpenTls } from '../remoting/tls/server-tls.ts'
 import { WebError } from '../web/errors.ts'
 import type { ThreadServerOptions } from '../web/thread-messages.ts'
+import { BrokerClient } from './access/broker-client.ts'
 import { takeOverFromSlaves } from './acting/returning-master.ts'
 import type { ShardPlace } from './admin/broker-health.ts'
 import { type Periodic, startPeriodic } from './base/periodic.ts'
@@ -77,7 +76,7 @@ export class BrokerInstance extends Lifecycle implements Instance {
   readonly #logger: Logger
   readonly #extras: InstanceExtras
   readonly #tls: OpenTls
-  readonly #client: RemotingClient
+  readonly #client: BrokerClient
   readonly #nameServers: ServerList
   readonly #web: BrokerWeb
   readonly #gate: RequestGate | undefined
@@ -133,7 +132,7 @@ export class BrokerInstance extends Lifecycle implements Instance {
   ) {
     super()
     const { logger = silentLogger } = extras
-    const sign = signerOf(settings.live.innerClientCredentials)
+    const users = { config: settings.live, access: () => this.#parts?.access }
     this.#extras = extras
     this.#gate = extras.shardLink && new RequestGate()
     void this.closed.then(extras.onClosed)
@@ -142,7 +141,7 @@ export class BrokerInstance extends Lifecycle implements Instance {
     this.store = this.attach(store)
     this.#tls = this.attach(tls)
     this.#logger = logger
-    this.#client = this.attach(new RemotingClient({ logger, sign, tls: tls.client }))
+    this.#client = this.attach(new BrokerClient({ ...users, logger, tls: tls.client }))
     this.#nameServers = nameServersOf(this.config, logger)
     this.#web = this.attach(new BrokerWeb(logger))
     // Requests may change settings as soon as the broker listens, which is before it is open.

@@ -89,6 +89,7 @@ import { waitingRoutes } from './waiting/waiting-routes.ts'
 
 export class BrokerParts implements Closable {
   readonly topics: TopicConfigs
+  readonly access: BrokerContext['access']
   readonly metrics: Metrics
   readonly health: BrokerHealth
   readonly grpc: GrpcEndpoint
@@ -125,6 +126,7 @@ export class BrokerParts implements Closable {
     const { config, decisions, settings, topics } = context
     this.#context = context
     this.topics = topics
+    this.access = context.access
     this.metrics = new Metrics({
       ...context,
       writeOthers: (writer) => this.#all.writeMetrics(writer),

@@ -112,7 +112,8 @@ export class SettingTable {
     for (const [key, text] of properties) {
       const setting = this.byKey.get(key)
       // Requests and their changes are logged.
-      if (protectedKeys.includes(key) || (setting?.isLive && setting.kind.isPassword)) {
+      const isSecret = setting?.kind.isPassword === true || setting?.kind.isSecret === true
+      if (protectedKeys.includes(key) || (isSecret && setting.isLive)) {
         throw this.#errors.protected(`${key} cannot be changed by request`)
       }
       if (setting === undefined) throw this.#errors.invalid(this.#errors.unknownKey(key))

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util'
 import type { Logger } from '../../../engine/base/logger.ts'
 import type { Credentials } from '../../protocol/request-signature.ts'
 import type { Capability } from '../base/capability.ts'
@@ -24,6 +25,12 @@ export interface AccessControlParts {
   readonly logger: Logger
 }
 
+/** The settings that declare Super users. */
+const DECLARED_USERS = [
+  { field: 'initAuthenticationUser', key: 'initAuthenticationUser' },
+  { field: 'innerClientCredentials', key: 'innerClientAuthenticationCredentials' },
+] as const
+
 /** Users, their policies, and the check of each request. */
 export class AccessControl implements Capability {
   readonly routes: readonly Route[]
@@ -35,9 +42,11 @@ export class AccessControl implements Capability {
   /** The fast path of sends asks the same {@link FrameGuard}. */
   readonly guardsBursts?: boolean
   readonly #parts: AccessControlParts
+  /** By field. A shard gets earlier changes again, which must not bring back a deleted user. */
+  readonly #declared = new Map<string, Credentials>()
 
   constructor(parts: AccessControlParts) {
-    const { config, access, guard, frameGuard, logger } = parts
+    const { access, guard, frameGuard } = parts
     this.#parts = parts
     const guarded = ([code, answer]: Route): Route => [
       code,
@@ -48,11 +57,7 @@ export class AccessControl implements Capability {
     ]
     this.routes = accessRoutes(access).map(guarded)
     this.decisionRoutes = accessChanges(access, parts.isReplicated).map(guarded)
-    const addFirstUsers = (): void => {
-      for (const credentials of [config.initAuthenticationUser, config.innerClientCredentials]) {
-        makeSuperUser(access, credentials, logger)
-      }
-    }
+    const addFirstUsers = () => this.#declareUsers(DECLARED_USERS)
     this.tables = [userTable(parts, addFirstUsers)]
     addFirstUsers()
     if (!guard.isOn) return
@@ -65,16 +70,40 @@ export class AccessControl implements Capability {
     this.#warnWithoutAdministrator()
   }
 
-  /** `accessControl` may change to `enforce`, and the whitelists may change. */
+  /** `accessControl` may change to `enforce`, and the whitelists and declared users may change. */
   onSettingsChange(fields: ReadonlySet<string>): void {
     this.#parts.guard.noteSettingsChange()
     this.#parts.frameGuard?.forget()
+    const { config } = this.#parts
+    this.#declareUsers(
+      DECLARED_USERS.filter(
+        ({ field }) => !isDeepStrictEqual(config[field], this.#declared.get(field)),
+      ),
+    )
     if (fields.has('accessControl')) this.#warnWithoutAdministrator()
   }
 
   runtimeRows(): RuntimeRows {
     if (this.checkRequest === undefined) return []
     return [['accessRefused', String(this.#parts.guard.refusedCount)]]
+  }
+
+  /** An existing user stays as it is: an old file must not bring back a revoked password. */
+  #declareUsers(settings: readonly (typeof DECLARED_USERS)[number][]): void {
+    const { access, config, logger } = this.#parts
+    for (const { field, key } of settings) {
+      const { accessKey: name, secretKey: password } = config[field]
+      this.#declared.set(field, config[field])
+      if (name !== '' && access.user(name) === undefined) {
+        access.putUser({ name, password, type: 'Super', status: 'enable' })
+        logger.info(`created the Super user ${name}`)
+      } else if (access.differingPassword(config[field]) !== undefined) {
+        logger.warn(
+          `the user ${name} keeps its password, which differs from that in ${key}: ` +
+            'change it with "agena admin updateUser", or correct the setting',
+        )
+      }
+    }
   }
 
   #warnWithoutAdministrator(): void {
@@ -85,15 +114,4 @@ export class AccessControl implements Capability {
         'set initAuthenticationUser',
     )
   }
-}
-
-/** A user of that name stays as it is. */
-function makeSuperUser(
-  tables: AccessTables,
-  { accessKey: name, secretKey: password }: Credentials,
-  logger: Logger,
-): void {
-  if (name === '' || tables.user(name) !== undefined) return
-  tables.putUser({ name, password, type: 'Super', status: 'enable' })
-  logger.info(`created the Super user ${name}`)
 }

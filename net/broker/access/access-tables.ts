@@ -13,6 +13,7 @@ import {
   object,
   text,
 } from '../../protocol/json-shape.ts'
+import type { Credentials } from '../../protocol/request-signature.ts'
 import { ConfigFileError } from '../base/config-file-error.ts'
 import type { Action } from '../base/permissions.ts'
 import { replaceStoreFile } from '../base/replace-store-file.ts'
@@ -92,6 +93,12 @@ export class AccessTables {
 
   user(name: string): AccessUser | undefined {
     return this.#users.get(name)
+  }
+
+  /** The password of the user with that name, if it is not that of the credentials. */
+  differingPassword({ accessKey, secretKey }: Credentials): string | undefined {
+    const password = this.user(accessKey)?.password
+    return password === secretKey ? undefined : password
   }
 
   policiesOf(subject: string): Policies {

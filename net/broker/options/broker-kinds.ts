@@ -99,7 +99,8 @@ export function account(nameKey: string, passwordKey: string): Kind<Credentials>
     },
     accepts: (value) => {
       const { accessKey, secretKey } = (value ?? {}) as Partial<Credentials>
-      return value === NO_CREDENTIALS || (name.accepts(accessKey) && text.accepts(secretKey))
+      const isEmpty = accessKey === '' && secretKey === ''
+      return isEmpty || (name.accepts(accessKey) && text.accepts(secretKey))
     },
     write: ({ accessKey }) => (accessKey === '' ? '' : written(accessKey, '******')),
   }

@@ -177,11 +177,11 @@ export const BROKER_ROWS = {
   authenticationWhitelist: live(requestCodes, []),
   /** Request codes that need no permission. */
   authorizationWhitelist: live(requestCodes, []),
-  /** A Super user, which the broker creates at startup unless a user of that name exists. */
-  initAuthenticationUser: fixed(account('username', 'password'), NO_CREDENTIALS),
+  /** A Super user, which the broker creates unless a user of that name exists. */
+  initAuthenticationUser: live(account('username', 'password'), NO_CREDENTIALS),
   /** Credentials for requests to other brokers, for example from a slave to its master. The user is
    *  created like that of `initAuthenticationUser`. */
-  innerClientCredentials: fixed(
+  innerClientCredentials: live(
     account('accessKey', 'secretKey'),
     NO_CREDENTIALS,
     'innerClientAuthenticationCredentials',

@@ -9,9 +9,9 @@ import {
   parseJavaProperties,
   propertiesToMap,
 } from '../../protocol/java-properties.ts'
-import { signerOf } from '../../protocol/request-signature.ts'
-import { RemotingClient } from '../../remoting/remoting-client.ts'
 import { loadTls } from '../../remoting/tls/load-tls.ts'
+import { AccessTables } from '../access/access-tables.ts'
+import { BrokerClient } from '../access/broker-client.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import { Master } from './master.ts'
 import { ReplicationError } from './replication-error.ts'
@@ -58,13 +58,11 @@ async function sharedSettings(
   config: BrokerConfig,
   logger: Logger,
 ): Promise<ReadonlyMap<string, string>> {
-  const { slaveOf, innerClientCredentials } = config
+  const { slaveOf, storeDirectory } = config
   const path = pathOf(config)
   const tls = await loadTls(config.tls, logger)
-  await using client = new RemotingClient({
-    sign: signerOf(innerClientCredentials),
-    tls: tls.client,
-  })
+  const access = () => new AccessTables(storeLayout(storeDirectory).work)
+  await using client = new BrokerClient({ config, access, tls: tls.client })
   try {
     const all = await new Master(config, client).settings()
     const shared = [...all].filter(([key]) => SHARED_KEYS.includes(key))

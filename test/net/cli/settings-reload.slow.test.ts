@@ -10,6 +10,7 @@ import { RequestCode } from '../../../net/protocol/request-code.ts'
 import { RemotingClient } from '../../../net/remoting/remoting-client.ts'
 import { createRequest } from '../../../net/remoting/remoting-command.ts'
 import { AgenaProcess, COMMAND_LINE } from '../../helpers/agena-process.ts'
+import { SignedClient } from '../../helpers/secured-broker.ts'
 import { temporaryFolder } from '../../helpers/temporary-folder.ts'
 
 const FREE_PORTS = ['--namesrv-port', '0', '--broker-port', '0']
@@ -93,6 +94,35 @@ test.each([
   await expect.poll(settings).toBe(before)
   server.child.kill('SIGHUP')
   await server.printed(/reloaded \S+: no setting has changed/)
+})
+
+test.each([
+  ['broker', 'broker'],
+  ['broker --shards 2', 'brokers'],
+])('a reload declares users as a start does: %s', async (command, fact) => {
+  using folder = temporaryFolder('reload')
+  const path = join(folder.path, 'broker.conf')
+  const declare = (username: string, password: string) => {
+    const user = username && JSON.stringify({ username, password })
+    writeFileSync(path, `${SMALL}accessControl=enforce\ninitAuthenticationUser=${user}\n`)
+  }
+  declare('admin', 'secret-1')
+  const words = [...command.split(' '), '--broker-port', '0', '-c', path]
+  await using server = new AgenaProcess(words, { cwd: folder.path })
+  const broker = (await server.ready())[fact]!.split(',').at(-1)!
+  declare('admin', 'secret-2')
+  server.child.kill('SIGHUP')
+  await server.printed(/WARN .*the user admin keeps its password, which differs/)
+
+  declare('root', 'secret-3')
+  server.child.kill('SIGHUP')
+  await using root = new SignedClient(broker, { accessKey: 'root', secretKey: 'secret-3' })
+  const settings = async () => String((await root.ask(RequestCode.GET_BROKER_CONFIG)).body)
+  await expect.poll(settings).toContain('"root"')
+  declare('', '')
+  server.child.kill('SIGHUP')
+  await expect.poll(settings).toContain('\ninitAuthenticationUser=\n')
+  expect(server.stderr).not.toMatch(/secret-\d/)
 })
 
 test('a restored file undoes a request to a name server', async () => {

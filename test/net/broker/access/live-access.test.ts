@@ -9,7 +9,7 @@ import {
   type BrokerConfig,
   parseBrokerConfig,
 } from '../../../../net/broker/options/broker-config.ts'
-import { settingsDifference } from '../../../../net/broker/options/settings-table.ts'
+import { SETTINGS, settingsDifference } from '../../../../net/broker/options/settings-table.ts'
 import { AdminClient } from '../../../../net/client/admin/index.ts'
 import { Producer } from '../../../../net/client/index.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
@@ -67,4 +67,11 @@ test('only a start turns access control on or off', () => {
   const refused = settingsDifference({ started: off, running: [enforce], next: report })
   expect(refused.changed).toEqual([])
   expect(refused.needRestart).toContain('accessControl')
+})
+
+test('no request changes a declared user', () => {
+  for (const key of ['initAuthenticationUser', 'innerClientAuthenticationCredentials']) {
+    const change = () => SETTINGS.readChanges(new Map([[key, '']]), {}, [])
+    expect(change).toThrow(`${key} cannot be changed by request`)
+  }
 })

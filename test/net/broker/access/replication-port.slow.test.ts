@@ -82,6 +82,29 @@ test('a slave with credentials replicates until its user is deleted', async () =
   expect(pair.slave.store.log.writtenOffset).toBe(end)
 })
 
+test('a slave replicates through a change of its password, in either order', async () => {
+  await using pair = new BrokerPair()
+  await using root = await startMaster(pair, ENFORCE)
+  const updateUser = (password: string) =>
+    root.demand(RequestCode.AUTH_UPDATE_USER, { username: 'brokers' }, { password })
+  const replicate = async () => {
+    await root.send('Payroll', SECRET)
+    await pair.caughtUp()
+  }
+  await pair.startSlave(ENFORCE)
+  await replicate()
+  await pair.slave.close()
+  await pair.startSlave(ENFORCE.map((line) => line.replace(BROKERS.secretKey, 'second')))
+  await replicate()
+  expect(pair.log.join('\n')).toMatch(/slave: the user brokers keeps its password/)
+  await updateUser('second')
+  await replicate()
+
+  await updateUser('third')
+  await pair.slave.configure({ innerClientCredentials: { ...BROKERS, secretKey: 'third' } })
+  await replicate()
+})
+
 const hasIPv6 = Object.values(networkInterfaces())
   .flat()
   .some((one) => one?.address === '::1')
