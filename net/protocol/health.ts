@@ -97,3 +97,18 @@ export function certificateChecks(expiry: Expiry | undefined): HealthCheck[] {
 export function failuresOf(checks: readonly HealthCheck[]): HealthCheck[] {
   return checks.filter(({ isHealthy }) => !isHealthy)
 }
+
+const SEND_FAILURES: ReadonlySet<string> = new Set([
+  'STORE_SPACE_SHORT',
+  'STORE_DISK_FULL',
+  'SEGMENT_NOT_READY',
+  'FLUSH_STALLED',
+  'NO_WRITE_PERMISSION',
+  'REPLICAS_TOO_FEW',
+  'REPLICAS_STALLED',
+])
+
+/** Whether the server is ready, except that it may not acknowledge sends. */
+export function servesConsumers({ isReady, needsRestart, code }: HealthCheck): boolean {
+  return isReady || (!needsRestart && SEND_FAILURES.has(code))
+}

@@ -29,7 +29,8 @@ ports:
   - { name: {{ $name }}, containerPort: {{ $port }} }
   {{- end }}
 {{- $live := dict "httpGet" (dict "path" "/health/live" "port" "health") }}
-{{- $ready := dict "httpGet" (dict "path" "/health/ready" "port" "health") }}
+{{- /* The disks of replicas fill together, and consumers must still reach them to make room. */}}
+{{- $ready := dict "httpGet" (dict "path" "/health/ready?for=consumers" "port" "health") }}
 {{ include "agena.probes" (list .root $live $ready) }}
 {{- end }}
 

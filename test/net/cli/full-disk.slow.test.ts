@@ -99,6 +99,7 @@ describe.skipIf(disk === undefined)('a full disk (skipped where nothing may be m
     const verdict = await callAgena(['health', '-n', namesrv])
     expect(verdict.stdout).toMatch(/^unhealthy: .* rejects messages: .*\(STORE_SPACE_SHORT\)$/m)
     await expect.poll(() => probe(health, 'ready'), WAIT).toEqual([503, 'STORE_SPACE_SHORT'])
+    await expect.poll(() => probe(health, 'ready?for=consumers'), WAIT).toEqual([200])
     expect(await probe(health, 'live')).toEqual([200])
     rmSync(filler)
     const again = await produceUntilTaken()

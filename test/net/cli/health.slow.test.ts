@@ -109,6 +109,7 @@ test('the probes respond while the event loop is blocked, in recovery and later'
   await server.printed(/blocked until started/)
   expect(await probe(address, 'live')).toEqual([200])
   expect(await probe(address, 'ready')).toEqual([503, 'SERVER_STARTING'])
+  expect(await probe(address, 'ready?for=consumers')).toEqual([503, 'SERVER_STARTING'])
   release('started')
   expect((await server.ready())['health']).toBe(address)
   await expect.poll(() => probe(address, 'ready'), WAIT).toEqual([200])
