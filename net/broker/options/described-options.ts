@@ -140,7 +140,7 @@ export interface DescribedBrokerOptions extends Options {
   /** Request codes that need no permission.
    *  @default [] */
   readonly authorizationWhitelist?: Options['authorizationWhitelist']
-  /** A Super user, which the broker creates at startup unless a user of that name exists.
+  /** A Super user, which the broker creates unless a user of that name exists.
    *  @default { accessKey: '', secretKey: '' } */
   readonly initAuthenticationUser?: Options['initAuthenticationUser']
   /** Credentials for requests to other brokers, for example from a slave to its master. The user is created like that of `initAuthenticationUser`.
