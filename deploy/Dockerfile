@@ -16,8 +16,9 @@ RUN npm ci --ignore-scripts --no-audit --no-fund \
 FROM debian:bookworm-slim AS etcd
 RUN apt-get update \
   && apt-get install -y --no-install-recommends etcd-server \
+  && usermod --non-unique --uid 100 etcd \
   && rm -rf /var/lib/apt/lists/*
-USER etcd
+USER 100
 WORKDIR /var/lib/etcd
 VOLUME /var/lib/etcd
 ENTRYPOINT ["etcd"]
@@ -30,7 +31,8 @@ RUN apt-get update \
 COPY --from=build /usr/local/bin/node /usr/local/bin/node
 COPY --from=build /agena /usr/local
 RUN useradd --uid 10911 --user-group --home-dir /var/lib/agena --create-home agena
-USER agena
+# Kubernetes can verify runAsNonRoot only for a number.
+USER 10911
 # The store is the folder agena-data here.
 WORKDIR /var/lib/agena
 VOLUME /var/lib/agena

@@ -7,7 +7,7 @@ mode: standalone
 # Built from deploy/Dockerfile.
 image:
   repository: agena
-  # Default: the chart's appVersion.
+  # Default: the chart's appVersion. Quote a tag such as "1.0" or "007", which YAML reads as 1 and 7.
   tag: ""
   pullPolicy: IfNotPresent
   # Names of Secrets.
@@ -111,3 +111,5 @@ terminationGracePeriodSeconds: 30
 clusterDomain: cluster.local
 # elected: how long DNS caches keep a pod's previous address. A new pod is not ready before that.
 dnsCacheSeconds: 30
+# Checks that an upgrade skips, as their errors name them: `CHECK@REVISION`.
+skipChecks: []

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
 import { withVariables } from '../../net/namesrv/index.ts'
+import { isWithin } from '../../net/remoting/address-ranges.ts'
 import { packageRoot } from '../../scripts/package-root.ts'
 import { CHART, type Container, HELM_MISSING, helm, ofKind, render, selects } from './helm.ts'
 
@@ -38,6 +39,11 @@ test('the chart has the version of the package', () => {
   expect(chart).toMatchObject({ version, appVersion: version })
 })
 
+test('the images have numeric users, which runAsNonRoot needs', () => {
+  const dockerfile = readFileSync(join(packageRoot, 'deploy/Dockerfile'), 'utf8')
+  expect(dockerfile.match(/(?<=^USER ).*/gm)).toEqual(['100', '10911'])
+})
+
 describe.skipIf(HELM_MISSING !== '')(`the chart${HELM_MISSING}`, () => {
   test.each(Object.entries(VALUES))('passes helm lint and helm template: %s', (_, values) => {
     expect(helm(['lint', '--strict'], values)).toContain('0 chart(s) failed')
@@ -62,7 +68,7 @@ describe.skipIf(HELM_MISSING !== '')(`the chart${HELM_MISSING}`, () => {
   test('passes settings in the form that the server reads, and lets env replace a variable', () => {
     const settings = { maxMessageSize: 1_073_741_824, traceOn: false, deleteWhen: '04;16' }
     const own = { name: 'AGENA_BROKER_NAME', valueFrom: { secretKeyRef: { name: 'a', key: 'b' } } }
-    const { args, env } = containerOf({ broker: { settings, env: [own] } }, 'agena-broker')
+    const { args, env = [] } = containerOf({ broker: { settings, env: [own] } }, 'agena-broker')
     expect(args.slice(-3)).toEqual([
       '--set=deleteWhen=04;16',
       '--set=maxMessageSize=1073741824',
@@ -74,7 +80,7 @@ describe.skipIf(HELM_MISSING !== '')(`the chart${HELM_MISSING}`, () => {
   test('gives name servers an existing etcd, and runs none of its own', () => {
     const values = { mode: 'elected', etcd: ETCD }
     expect(ofKind(render(values), 'StatefulSet')).toHaveLength(2)
-    const { env, volumeMounts } = containerOf(values, 'agena-namesrv')
+    const { env = [], volumeMounts } = containerOf(values, 'agena-namesrv')
     const variables = Object.fromEntries(env.map(({ name, value }) => [name, value]))
     const { options, warnings } = withVariables({}, { ...variables, AGENA_HEALTH_PORT: '' })
     expect(warnings).toEqual([])
@@ -97,7 +103,26 @@ describe.skipIf(HELM_MISSING !== '')(`the chart${HELM_MISSING}`, () => {
     })
   })
 
+  test.each(['1st', 'mq.prod'])('gives the release %s valid names', (release) => {
+    for (const { metadata } of render(VALUES.elected, release)) {
+      expect(metadata.name).toMatch(/^[a-z][a-z0-9-]*$/)
+    }
+  })
+
+  test.each([0, 20_260_101])('takes the image tag %i', (tag) => {
+    expect(containerOf({ image: { tag } }, 'agena-broker').image).toBe(`agena:${tag}`)
+  })
+
+  test('routes forwarded ports to loopback, but not the clients behind a sidecar', () => {
+    const { env = [] } = containerOf({}, 'agena-broker')
+    const { value = '' } = env.find(({ name }) => name === 'AGENA_ADVERTISED_ADDRESSES')!
+    const isLocal = (source: string) => isWithin(source, value.split('=', 1))
+    expect(['127.0.0.1', '127.0.0.6'].filter(isLocal)).toEqual(['127.0.0.1'])
+  })
+
   test.each([
+    [{ external: { ...BALANCED, grpcPort: 30_911 } }, /ports must differ/],
+    [{ mode: 'elected', broker: { settings: { minInSyncReplicas: 4 } } }, /exceeds/],
     [{ brokers: {} }, /brokers/],
     [{ mode: 'elected', broker: { replicas: 2 } }, /replicas/],
     [{ mode: 'elected', broker: { shards: 2 } }, /a replica group has no shards/],

@@ -1,6 +1,7 @@
 /** Runs Helm on deploy/chart. The types have the fields of Kubernetes objects that tests read. */
 import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
+import process from 'node:process'
 import { parseAllDocuments } from 'yaml'
 import { packageRoot } from '../../scripts/package-root.ts'
 import { findProgram } from '../helpers/server-program.ts'
@@ -13,9 +14,10 @@ export interface Probe {
 }
 
 export interface Container {
+  readonly image: string
   readonly command: readonly string[]
   readonly args: readonly string[]
-  readonly env: readonly { name: string; value?: string; valueFrom?: object }[]
+  readonly env?: readonly { name: string; value?: string; valueFrom?: object }[]
   readonly ports: readonly { name: string; containerPort: number }[]
   readonly workingDir: string
   readonly volumeMounts: readonly { name: string; mountPath: string }[]
@@ -29,6 +31,7 @@ export interface PodTemplate {
   readonly spec: {
     readonly terminationGracePeriodSeconds: number
     readonly securityContext: { runAsUser: number; runAsGroup: number; fsGroup: number }
+    readonly initContainers?: readonly Container[]
     readonly containers: readonly [Container]
     readonly volumes?: readonly {
       readonly name: string
@@ -66,16 +69,20 @@ export const CHART = join(packageRoot, 'deploy/chart')
 export const NAMESPACE = 'shop'
 
 /** @throws with Helm's output when it fails */
-export function helm(words: readonly string[], values: object): string {
-  const all = [...words, CHART, '--namespace', NAMESPACE, '--values', '-']
-  const ended = spawnSync(HELM!, all, { input: JSON.stringify(values), encoding: 'utf8' })
+export function helm(
+  words: readonly string[],
+  values: object,
+  { chart = CHART, env = process.env } = {},
+): string {
+  const all = [...words, chart, '--namespace', NAMESPACE, '--values', '-']
+  const ended = spawnSync(HELM!, all, { input: JSON.stringify(values), encoding: 'utf8', env })
   if (ended.status !== 0) throw ended.error ?? new Error(ended.stdout + ended.stderr)
   return ended.stdout
 }
 
-/** The objects of the release `agena`. */
-export function render(values: object): Manifest[] {
-  return parseAllDocuments(helm(['template', 'agena'], values)).map((document) => {
+/** The objects of a release. */
+export function render(values: object, release = 'agena'): Manifest[] {
+  return parseAllDocuments(helm(['template', release], values)).map((document) => {
     if (document.errors.length > 0) throw new Error(document.errors.join('\n'))
     return document.toJS()
   })

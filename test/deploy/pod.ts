@@ -4,7 +4,15 @@
  */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { chmodSync, chownSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import {
+  chmodSync,
+  chownSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
 import { join, relative } from 'node:path'
 import process from 'node:process'
 import { packageRoot } from '../../scripts/package-root.ts'
@@ -89,15 +97,30 @@ export class Pod {
 
   /** @param under the words that start a program in its network namespace */
   async start(under: readonly string[]): Promise<void> {
+    for (const container of this.template.spec.initContainers ?? []) {
+      await this.#run(container, under)
+      if ((await this.#ended) !== 0) throw new Error(`${this.name} is not initialized: ${this.log}`)
+    }
+    await this.#run(this.#container, under)
+  }
+
+  /** Empties the data volume of a stopped pod. */
+  loseVolume(): void {
+    const path = join(this.#folder, this.#container.workingDir)
+    for (const name of readdirSync(path)) rmSync(join(path, name), { recursive: true })
+  }
+
+  async #run(container: Container, under: readonly string[]): Promise<void> {
     const { runAsUser, runAsGroup, fsGroup } = this.template.spec.securityContext
-    const { command, args, env, workingDir } = this.#container
+    const { command, args, env = [], workingDir } = container
     const values = new Map<string, string>()
     const expand = (text: string) =>
       text.replace(/\$\((\w+)\)/g, (whole, name) => values.get(name) ?? whole)
     // The chart's only reference is to the pod's name.
     for (const { name, value = this.name } of env) values.set(name, expand(value))
     const isEtcd = command[0] === 'etcd'
-    const script = isEtcd ? [] : [join('/run/image', relative(packageRoot, COMMAND_LINE))]
+    const script =
+      command[0] !== 'agena' ? [] : [join('/run/image', relative(packageRoot, COMMAND_LINE))]
     const [program, ...words] = [
       ...under,
       ...['unshare', '--pid', '--fork', '--kill-child', 'sh', '-ec', ENTER, this.#folder],

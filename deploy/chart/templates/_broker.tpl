@@ -18,8 +18,8 @@ AGENA_INNER_CLIENT_AUTHENTICATION_CREDENTIALS_FILE: /run/agena/users/innerClient
 {{- $address := include "agena.address" (list $external.host $external.brokerPort) -}}
 AGENA_BROKER_IP1: {{ include "agena.name" . }}.{{ include "agena.domain" . }}
 AGENA_HA_LISTEN_ENABLE: "false"
-{{- /* Clients on loopback run in the pod, or come through `kubectl port-forward`. */}}
-AGENA_ADVERTISED_ADDRESSES: "{{ if $external.enabled }}external={{ $address }};{{ end }}127.0.0.0/8=127.0.0.1:10911"
+{{- /* Clients from 127.0.0.1 run in the pod, or use `kubectl port-forward`. A sidecar brings all others from 127.0.0.6. */}}
+AGENA_ADVERTISED_ADDRESSES: "{{ if $external.enabled }}external={{ $address }};{{ end }}127.0.0.1/32=127.0.0.1:10911"
 {{- if $external.enabled }}
 AGENA_LISTENERS: external:9877
 AGENA_GRPC_ADVERTISED_ADDRESSES: {{ printf "%s=%s" $external.host $address | quote }}

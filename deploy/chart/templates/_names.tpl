@@ -1,6 +1,11 @@
 {{/* The prefix of all names, short enough for the labels that a StatefulSet derives from it. */}}
 {{- define "agena.name" -}}
 {{- $name := ternary .Release.Name (printf "%s-agena" .Release.Name) (contains "agena" .Release.Name) }}
+{{- $name = replace "." "-" $name | trunc 44 | trimSuffix "-" }}
+{{- /* Most clusters reject a Service that begins with a digit. In the others, a release keeps its names. */}}
+{{- if regexMatch "^[0-9]" $name }}
+{{- if not (lookup "v1" "Service" .Release.Namespace $name) }}{{ $name = print "agena-" $name }}{{ end }}
+{{- end }}
 {{- $name | trunc 44 | trimSuffix "-" }}
 {{- end }}
 

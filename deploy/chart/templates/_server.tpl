@@ -3,9 +3,8 @@ The container of a broker or name server. Takes a dict:
 root, values (settings and env), args (list), env (dict of texts), ports (dict of numbers).
 */}}
 {{- define "agena.server" -}}
-{{- $values := .root.Values }}
 {{- $env := merge (dict "AGENA_HEALTH_PORT" "5558") .env (include "agena.tlsEnv" .root | fromYaml) -}}
-image: {{ printf "%s:%s" $values.image.repository ($values.image.tag | default .root.Chart.AppVersion) | quote }}
+image: {{ include "agena.image" .root }}
 command: [agena]
 args:
   {{- toYaml .args | nindent 2 }}
@@ -32,6 +31,12 @@ ports:
 {{- /* The disks of replicas fill together, and consumers must still reach them to make room. */}}
 {{- $ready := dict "httpGet" (dict "path" "/health/ready?for=consumers" "port" "health") }}
 {{ include "agena.probes" (list .root $live $ready) }}
+{{- end }}
+
+{{/* `toString` would give a long numeric tag an exponent. */}}
+{{- define "agena.image" -}}
+{{- $tag := get .Values.image "tag" | toJson | trimAll "\"" }}
+{{- printf "%s:%s" .Values.image.repository ($tag | default .Chart.AppVersion) | quote }}
 {{- end }}
 
 {{/* Servers are clients of each other, with the same certificate. */}}

@@ -1,16 +1,51 @@
 {{/*
 A StatefulSet with its headless Service and its disruption budget. Takes a dict:
-root, component, replicas, values (storage and resources), dataPath, container (YAML),
-mounts (the volume source of each folder in /run/agena), and annotations.
+root, component, replicas, values (storage and resources), dataPath, container and optionally
+initContainer (YAML), mounts (the volume source of each folder in /run/agena), and annotations.
 */}}
 {{- define "agena.workload" -}}
 {{- $values := .root.Values }}
 {{- $selector := include "agena.selector" (list .root .component) }}
-{{- $metadata := include "agena.metadata" (list .root .component .component) -}}
+{{- $metadata := include "agena.metadata" (list .root .component .component) }}
+{{- $spec := include "agena.statefulSpec" . }}
+{{- $annotated := printf "%s\nannotations: { checksum/spec: %q }" $metadata (sha256sum $spec) }}
+{{- $new := set (fromYaml $spec) "metadata" (fromYaml $annotated) }}
+{{- include "agena.checkUpgrade" (dict "root" .root "component" .component "new" $new) -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
+  {{- $annotated | nindent 2 }}
+{{ $spec }}
+---
+apiVersion: v1
+kind: Service
+metadata:
   {{- $metadata | nindent 2 }}
+spec:
+  clusterIP: None
+  # Members find each other before they are ready, and consumers still read from a full broker.
+  publishNotReadyAddresses: true
+  selector:
+    {{- $selector | nindent 4 }}
+  ports:
+    {{- range (fromYaml .container).ports }}
+    - { name: {{ .name }}, port: {{ .containerPort }} }
+    {{- end }}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  {{- $metadata | nindent 2 }}
+spec:
+  maxUnavailable: {{ $values.disruptionBudget.maxUnavailable }}
+  selector:
+    matchLabels:
+      {{- $selector | nindent 6 }}
+{{- end }}
+
+{{- define "agena.statefulSpec" -}}
+{{- $values := .root.Values }}
+{{- $selector := include "agena.selector" (list .root .component) -}}
 spec:
   serviceName: {{ include "agena.name" .root }}-{{ .component }}
   replicas: {{ .replicas }}
@@ -49,22 +84,26 @@ spec:
           preferredDuringSchedulingIgnoredDuringExecution:
             {{- list (dict "weight" 100 "podAffinityTerm" $term) | toYaml | nindent 12 }}
           {{- end }}
-      containers:
-        - name: {{ .component }}
+      {{- range $field, $container := dict "initContainers" .initContainer "containers" .container }}
+      {{- if $container }}
+      {{ $field }}:
+        - name: {{ $.component }}{{ if eq $field "initContainers" }}-init{{ end }}
           imagePullPolicy: {{ $values.image.pullPolicy }}
-          {{- .container | nindent 10 }}
+          {{- $container | nindent 10 }}
           resources:
-            {{- toYaml .values.resources | nindent 12 }}
+            {{- toYaml $.values.resources | nindent 12 }}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: { drop: [ALL] }
-          workingDir: {{ .dataPath }}
+          workingDir: {{ $.dataPath }}
           volumeMounts:
-            - { name: data, mountPath: {{ .dataPath }} }
-            {{- range $name, $_ := .mounts }}
+            - { name: data, mountPath: {{ $.dataPath }} }
+            {{- range $name, $_ := $.mounts }}
             - { name: {{ $name }}, mountPath: /run/agena/{{ $name }}, readOnly: true }
             {{- end }}
+      {{- end }}
+      {{- end }}
       {{- with .mounts }}
       volumes:
         {{- range $name, $source := . }}
@@ -80,31 +119,6 @@ spec:
         {{- end }}
         resources:
           requests: { storage: {{ quote .values.storage.size }} }
----
-apiVersion: v1
-kind: Service
-metadata:
-  {{- $metadata | nindent 2 }}
-spec:
-  clusterIP: None
-  # Members find each other before they are ready, and consumers still read from a full broker.
-  publishNotReadyAddresses: true
-  selector:
-    {{- $selector | nindent 4 }}
-  ports:
-    {{- range (fromYaml .container).ports }}
-    - { name: {{ .name }}, port: {{ .containerPort }} }
-    {{- end }}
----
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  {{- $metadata | nindent 2 }}
-spec:
-  maxUnavailable: {{ $values.disruptionBudget.maxUnavailable }}
-  selector:
-    matchLabels:
-      {{- $selector | nindent 6 }}
 {{- end }}
 
 {{/* Takes the name of a Secret: its volume source, readable for the pod's group. */}}

@@ -60,6 +60,7 @@ spec:
       port: {{ $port }}
       targetPort: {{ $name }}
       {{- if eq $type "NodePort" }}
+      {{- include "agena.checkNodePort" (list $.root (printf "%s-%s" (include "agena.name" $.root) $.suffix) $port) }}
       nodePort: {{ $port }}
       {{- end }}
     {{- end }}

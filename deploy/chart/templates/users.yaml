@@ -5,7 +5,11 @@ kind: Secret
 metadata:
   {{- include "agena.metadata" (list $ "broker" "users") | nindent 2 }}
 data:
-  initAuthenticationUser: {{ dict "username" "admin" "password" .adminPassword | toJson | b64enc }}
-  innerClientAuthenticationCredentials: {{ dict "accessKey" "brokers" "secretKey" .brokersPassword | toJson | b64enc }}
+  {{- include "agena.users" . | nindent 2 }}
 {{- end }}
+{{- end }}
+
+{{- define "agena.users" -}}
+initAuthenticationUser: {{ dict "username" "admin" "password" .adminPassword | toJson | b64enc }}
+innerClientAuthenticationCredentials: {{ dict "accessKey" "brokers" "secretKey" .brokersPassword | toJson | b64enc }}
 {{- end }}

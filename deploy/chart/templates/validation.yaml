@@ -4,6 +4,10 @@
 {{- fail "broker.shards needs the mode standalone: a replica group has no shards" }}
 {{- end }}
 
+{{- if and $isElected (gt (get (.Values.broker.settings | default dict) "minInSyncReplicas" | int) (int .Values.broker.replicas)) }}
+{{- fail "minInSyncReplicas exceeds broker.replicas: no send would be acknowledged" }}
+{{- end }}
+
 {{- range $key, $_ := merge (dict) .Values.broker.settings .Values.nameServer.settings }}
 {{- if regexMatch "(?i)password|credentials|accessKey|secretKey|initAuthenticationUser" $key }}
 {{- fail (printf "%s is a secret, and settings are visible in the pod's arguments: use env with a secretKeyRef" $key) }}
@@ -34,6 +38,16 @@
 {{- with .Values.external }}
 {{- if and .enabled (not .host) }}
 {{- fail "external.host is missing: the name or IP address at which outside clients reach the cluster" }}
+{{- end }}
+{{- if .enabled }}
+{{- $ports := list (int .nameServerPort) (int .grpcPort) }}
+{{- range until (ternary $.Values.broker.replicas $.Values.broker.shards $isElected | max 1 | int) }}
+{{- $ports = append $ports (add $.Values.external.brokerPort (mul 10 .) | int) }}
+{{- end }}
+{{- $shareHost := or (not $isElected) (eq .type "NodePort") }}
+{{- if or (gt (last $ports) 65535) (and $shareHost (ne (len $ports) (len (uniq $ports)))) }}
+{{- fail (printf "the external ports must differ, and be at most 65535: %v" $ports) }}
+{{- end }}
 {{- end }}
 {{- if and .brokerHosts (not (and $isElected (eq (len .brokerHosts) (int $.Values.broker.replicas)))) }}
 {{- fail "external.brokerHosts needs the mode elected, and one host for each of broker.replicas" }}
