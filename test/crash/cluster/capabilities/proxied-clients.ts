@@ -27,10 +27,12 @@ export function proxiedClients(world: World<ShardedBroker>): Capability {
 
 class ProxiedClients implements Capability {
   readonly #world: World<ShardedBroker>
-  /** Not one of the world's topics, whose queues are those of the first shard. */
+  /** Its messages are on any shard and have no known offset, so any expiry may delete them. */
   readonly #model: TopicModel
-  /** When each message was last received. */
-  readonly #receivedMs = new Map<string, number>()
+  /** These three are by the id of the message. */
+  readonly #sentMs = new Map<string, number>()
+  readonly #received = new Set<string>()
+  readonly #acknowledged = new Set<string>()
   /** The shards from which messages came. */
   readonly #sources = new Set<string>()
   /** The ends of the transactions that stay open across a fault. */
@@ -53,9 +55,9 @@ class ProxiedClients implements Capability {
       preparation: 'sendThroughProxy count=12',
       choices: {},
       run: async () => {
-        const { size } = this.#receivedMs
+        const { size } = this.#received
         await attempt(() => this.#consume())
-        return this.#receivedMs.size > size
+        return this.#received.size > size
       },
     }),
   }
@@ -90,7 +92,7 @@ class ProxiedClients implements Capability {
     await findings.eventually('proxied-consumer-stalled', async () => {
       await this.#consume()
       const lacking = [...this.#model.messages.values()].find((message) => {
-        return ledger.isRequired(message) && !this.#receivedMs.has(message.id)
+        return ledger.isRequired(message) && !this.#received.has(message.id)
       })
       if (lacking !== undefined) return `it lacks ${lacking.id}`
       const { lag } = await admin.groups.progress(group.name)
@@ -119,8 +121,7 @@ class ProxiedClients implements Capability {
 
   async #send(kind: Kind): Promise<void> {
     const message = this.#model.newMessage({ kind, queueId: 0, padding: 90 })
-    // Its shard is unknown, so any later expiry may delete it.
-    message.physicalOffset = this.#world.ledger.expiredBelow > 0 ? -1 : 0
+    this.#sentMs.set(message.id, Date.now())
     const send = async (fields: object): Promise<Decoded> => {
       const messages = [messageOf(topic.name, message.body, fields)]
       return (await this.#ask('SendMessage', { messages })).entries[0]
@@ -178,8 +179,10 @@ class ProxiedClients implements Capability {
     const [{ status }] = await call(servers.proxyAddress, 'AckMessage', { group, topic, entries })
     const isExcused =
       servers.timeline.hasFaultSince(askedMs) || Date.now() - askedMs > INVISIBLE_SECONDS * 1000
-    if (status.code === 'OK' || PASSING.test(status.code) || isExcused) return
-    findings.add('proxied-ack-rejected', `${status.code}: ${status.message}`)
+    if (PASSING.test(status.code) || isExcused) return
+    if (status.code !== 'OK')
+      findings.add('proxied-ack-rejected', `${status.code}: ${status.message}`)
+    for (const { body } of messages) this.#acknowledged.add(idOf(Buffer.from(body).toString()))
   }
 
   #check(body: string): void {
@@ -188,12 +191,10 @@ class ProxiedClients implements Capability {
     const message = this.#model.messages.get(id)
     if (message?.body !== body) findings.add('proxied-consumer-invents', `it got ${body}`)
     if (message?.fate === 'forbidden') findings.add(`withdrawn-${message.kind}-message`, id)
-    const earlierMs = this.#receivedMs.get(id)
-    this.#receivedMs.set(id, Date.now())
-    if (earlierMs === undefined) return
-    ledger.duplicateCount += 1
-    if (!ledger.timeline.isAgreedBetween(earlierMs, Date.now())) return
-    findings.add('proxied-consumer-duplicate', `${id} came again after its group had no lag`)
+    if (this.#received.has(id)) ledger.duplicateCount += 1
+    this.#received.add(id)
+    if (!this.#acknowledged.has(id) || ledger.timeline.hasFaultSince(this.#sentMs.get(id)!)) return
+    findings.add('proxied-consumer-duplicate', `${id} came again after its acknowledgement`)
   }
 
   /** @throws {Rejection} */
