@@ -80,5 +80,8 @@ test('a slave keeps its users until its master has some', () => {
 test('every snapshot has all users, as earlier slaves expect', () => {
   const { access, table } = openUsers()
   access.putUser(ALICE)
-  expect(JSON.parse(`${table.snapshot(['User:bob'])}`)).toEqual({ users: [ALICE], policies: [] })
+  expect(JSON.parse(table.snapshot(['User:bob']).toString())).toEqual({
+    users: [ALICE],
+    policies: [],
+  })
 })

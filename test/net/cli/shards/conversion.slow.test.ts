@@ -66,7 +66,8 @@ function cashierOf(shards: RunningShards, decision: 'commit' | 'unknown') {
 
 async function pop(consumer: SimpleConsumer, count: number): Promise<string[]> {
   const bodies = new Set<string>()
-  while (bodies.size < count) for (const { body } of await consumer.receive()) bodies.add(`${body}`)
+  while (bodies.size < count)
+    for (const { body } of await consumer.receive()) bodies.add(body.toString())
   return [...bodies].sort()
 }
 
@@ -194,7 +195,7 @@ test('a group of release 0.1 resumes, and misses nothing on the new shard', asyn
   await using books = await LitePullConsumer.start({ ...clientOf(shards), ...options })
   const bodies: string[] = []
   while (bodies.length <= unread.length)
-    for (const { body } of await books.poll()) bodies.push(`${body}`)
+    for (const { body } of await books.poll()) bodies.push(body.toString())
   expect(bodies).toContain('new')
   expect(bodies).toHaveLength(unread.length + 1)
 })
