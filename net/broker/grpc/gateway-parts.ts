@@ -13,6 +13,7 @@ import type { BrokerConfig } from '../options/broker-options.ts'
 import type { PopOperations } from '../pop/pop-operations.ts'
 import type { ElectedGroup } from '../replication/elected-group.ts'
 import type { SendOperation } from '../send/send-operation.ts'
+import type { Sharing } from '../sharing/sharing.ts'
 import type { SubscriptionGroups } from '../subscriptions/subscription-groups.ts'
 import type { RecallRequest } from '../timer/recall.ts'
 import type { TopicConfigs } from '../topics/topic-configs.ts'
@@ -34,6 +35,8 @@ export interface GatewayParts {
   readonly logger: Logger
   /** The group, if a controller elects its master. */
   readonly member?: ElectedGroup | undefined
+  /** Undefined unless the broker is a shard. */
+  readonly sharing?: Pick<Sharing, 'broadcast' | 'onBroadcast'> | undefined
   readonly isLeading: () => boolean
   readonly healthChecks: () => readonly HealthCheck[]
   readonly pops: () => PopOperations | undefined

@@ -21,7 +21,7 @@ export class GrpcEndpoint implements Capability {
   /** 0 while it does not listen. */
   port = 0
   readonly routes: readonly Route[]
-  readonly ownEndpoints = new OwnEndpoints()
+  readonly ownEndpoints: OwnEndpoints
   /** Undefined unless a controller elects the master. */
   readonly replicas: GrpcReplicas | undefined
   readonly tickets: Tickets
@@ -36,6 +36,7 @@ export class GrpcEndpoint implements Capability {
   constructor(parts: GatewayParts) {
     this.#parts = parts
     this.replicas = parts.member && new GrpcReplicas(parts, parts.member, this)
+    this.ownEndpoints = new OwnEndpoints(parts)
     this.tickets = new Tickets(parts, this)
     this.routes = [
       [RequestCode.GET_GRPC_PORT, (request) => this.#tell(request)],

@@ -3,7 +3,8 @@ import { describe } from 'vitest'
 import { describeWithJava } from '../lane.ts'
 import { GrpcSuite } from './grpc-suite.ts'
 import { quickStart } from './scenarios/connecting.ts'
-import { longScenarios, quickScenarios } from './scenarios/index.ts'
+import { broadcast, fifo } from './scenarios/consuming.ts'
+import { longScenarios, quickScenarios, shardScenarios } from './scenarios/index.ts'
 import { load } from './scenarios/restarts.ts'
 import {
   agena,
@@ -20,11 +21,14 @@ describeWithJava('gRPC clients', () => {
   describe.concurrent('at the same time', () => {
     suite.test(longScenarios, [control, proxiedAgena], ['Java'])
     suite.test(longScenarios, [securedAgena])
-    suite.test(quickScenarios, [agena, control, proxiedAgena, ...balancedAgenas, ...balancedShards])
+    suite.test(quickScenarios, [agena, control, proxiedAgena, ...balancedAgenas])
+    suite.test(shardScenarios, balancedShards)
   })
 
   describe('one at a time', () => {
     suite.test([quickStart], [control, proxiedAgena])
+    // By now, the shards have noticed their load balancer.
+    suite.test([fifo, broadcast], balancedShards)
     suite.testRestart('lose no message when Agena is killed under load', agena, load)
   })
 })

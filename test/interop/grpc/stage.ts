@@ -170,10 +170,15 @@ export class Stage implements AsyncDisposable {
     await waitFor('lag of 0', async () => (await groups.progress(group, topic)).lag === 0)
   }
 
-  async awaitMembers(group: string, count: number): Promise<void> {
+  /** Waits until every broker of a topic lists them. */
+  async awaitMembers(group: string, topic: string, count: number): Promise<void> {
+    const { groups, topics } = this.server.admin
     await waitFor(`${count} members`, async () => {
-      const listed = await this.server.admin.groups.connections(group)
-      return new Set(listed?.connectionSet.map(({ clientId }) => clientId)).size === count
+      for (const { brokerAddrs } of (await topics.route(topic)).brokerDatas) {
+        const listed = (await groups.connections(group, brokerAddrs.get(0)))?.connectionSet ?? []
+        if (new Set(listed.map(({ clientId }) => clientId)).size < count) return false
+      }
+      return true
     })
   }
 

@@ -206,3 +206,19 @@ test('a broker that is down keeps its place among the queues of message groups',
   await live.server.broker.configure({ grpcAbsentBrokerMs: 1 })
   await expect.poll(() => placesOf('Ordered')).toEqual([both[1]])
 })
+
+test('an endpoint that leads to two shards is the address of neither', async () => {
+  using folder = temporaryFolder('balanced')
+  await using shards = await RunningShards.start(folder.path, 2)
+  const endpoints = { scheme: 'IPv4', addresses: [{ host: '127.0.0.1', port: 1 }] }
+  const addressesAt = async (index: number) => {
+    using client = new GrpcClient(shards.brokers[index])
+    const route = await client.ask('QueryRoute', { topic: { name: 'Orders' }, endpoints })
+    return placesIn(route).map((place) => place.split(' ')[1])
+  }
+  await expect.poll(() => addressesAt(0)).toEqual(['127.0.0.1:1', shards.brokers[1]])
+  for (const index of [1, 0]) await expect.poll(() => addressesAt(index)).toEqual(shards.brokers)
+  await shards.server.printed(/leads to several shards/)
+  await shards.whileDown(1, async () => undefined)
+  await expect.poll(() => addressesAt(1)).toEqual(shards.brokers)
+})

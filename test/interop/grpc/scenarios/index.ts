@@ -60,3 +60,8 @@ export const popScenarios: readonly Scenario[] = [deadLetter, fifo, acknowledgme
 
 /** The short form for nginx and HAProxy. */
 export const balancedScenarios: readonly Scenario[] = [fifo, transactions, largestBody, redelivery]
+
+/** Those that hold when any call may reach any shard. */
+export const shardScenarios = quickScenarios.filter((scenario) => {
+  return ![fifo, broadcast, mappedPort, rateLimits, priorities].includes(scenario)
+})
