@@ -130,7 +130,7 @@ function permissionOf({ readQueueCount, writeQueueCount }: BrokerQueues, id: num
 
 /**
  * A simple consumer takes the readable queues in turn, and waits at each for messages of its
- * broker. So the brokers alternate. But a producer finds the broker of a message group by a position
+ * broker. So the brokers alternate. But a producer finds the broker of a message group by its place
  * among the writable queues, which must never change. So such topics list their queues twice.
  */
 function sectionsOf(route: Route, asker: Asker): Entry[][] {

@@ -25,9 +25,9 @@ async function startBalancer(targets: readonly string[], issuer: Issuer): Promis
   const { certPath, keyPath } = await issuer.issue('proxy', { alternative: 'DNS:localhost' })
   const [cert, key] = [certPath, keyPath].map((path) => readFileSync(path))
   const server = createSecureServer({ cert, key }).on('stream', (near, headers) => {
-    const key = [headers[':path'], headers['x-mq-client-id']].join()
-    const turn = turns.get(key) ?? 0
-    turns.set(key, turn + 1)
+    const kind = [headers[':path'], headers['x-mq-client-id']].join()
+    const turn = turns.get(kind) ?? 0
+    turns.set(kind, turn + 1)
     const session = connect(`http://${targets[turn % targets.length]}`).on('error', ignore)
     const far = session.request(headers).on('error', () => near.destroy())
     let trailers: object = { 'grpc-status': '14' }

@@ -231,8 +231,13 @@ test("a push consumer keeps another broker's messages until it terminates", asyn
     await clock.skip(5000)
   }
   await expect(other.receive('G', 'Orders', 1, NO_WAIT)).rejects.toThrow('MESSAGE_NOT_FOUND')
-  await toA.ask('NotifyClientTermination', { group })
-  const [again] = await other.receive('G', 'Orders', 1, { longPollingTimeout: { seconds: 20 } })
+  const afterTermination = async () => {
+    await toA.ask('NotifyClientTermination', { group })
+    return (await other.receive('G', 'Orders', 1, NO_WAIT))[0].systemProperties
+  }
   const { messageId } = message.systemProperties
-  expect(again.systemProperties).toMatchObject({ messageId, deliveryAttempt: 1 })
+  // A little later, the second broker would take the client for lost.
+  await expect
+    .poll(afterTermination, { timeout: 20_000 })
+    .toMatchObject({ messageId, deliveryAttempt: 1 })
 })
