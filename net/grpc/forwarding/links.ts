@@ -164,7 +164,10 @@ export class Links {
       if (this.#links.get(key) === link) this.#links.delete(key)
     }
     const session = this.#cluster.connect(master, brokerName, peer).then((socket) => {
-      if (socket === undefined) return forget()
+      if (socket === undefined) {
+        forget()
+        return undefined
+      }
       const opened = connect('http://broker', {
         createConnection: () => socket,
         maxSessionMemory: SESSION_MEMORY_MAX,
