@@ -161,21 +161,37 @@ export class MessagingService implements ServiceParts {
     const { call, clientId } = context
     try {
       if (clientId === '') throw new StatusError(Code.CLIENT_ID_REQUIRED, NO_CLIENT_ID)
-      if (this.#isClosing) throw new StatusError(Code.HA_NOT_AVAILABLE, 'the broker stops')
-      const owner = ownerOf(this.broker.cluster, call.method.name, request)
-      if (owner !== undefined) {
-        const forwarded = forward(this, context, owner, request, bytes.subarray(start, end))
-        void this.#respondLater(call, request, forwarded)
-        return
-      }
-      // The scanner of sends has resolved their topic.
-      if (!('isScanned' in request)) resolveNames(this.broker.namespaces, call.namespace, request)
-      const response = handler(this, context, request as never)
+      const owner = this.#isClosing
+        ? undefined
+        : ownerOf(this.broker.cluster, call.method.name, request)
+      const response =
+        owner === undefined
+          ? this.#serve(handler, context, request)
+          : this.#forward(handler, context, request, owner, bytes.subarray(start, end))
       if (isPromise(response)) void this.#respondLater(call, request, response)
       else respondWith(call, response)
     } catch (error) {
       this.#fail(call, request, error)
     }
+  }
+
+  #serve(handler: Handler, context: CallContext, request: object): ReturnType<Handler> {
+    if (this.#isClosing) throw new StatusError(Code.HA_NOT_AVAILABLE, 'the broker stops')
+    const { namespaces } = this.broker
+    // The scanner of sends has resolved their topic.
+    if (!('isScanned' in request)) resolveNames(namespaces, context.call.namespace, request)
+    return handler(this, context, request as never)
+  }
+
+  async #forward(
+    handler: Handler,
+    context: CallContext,
+    request: object,
+    owner: string,
+    bytes: Buffer,
+  ): Promise<object | undefined> {
+    const isEnded = await forward(this, context, owner, request, bytes)
+    return isEnded || !context.call.isOpen ? undefined : this.#serve(handler, context, request)
   }
 
   async #respondLater(

@@ -55,6 +55,8 @@ export interface Cluster {
   otherNames(): Promise<string[]>
   /** @returns its address for the remoting protocol */
   masterOf(brokerName: string): Promise<string | undefined>
+  /** Whether the cluster has no such broker, not even one that is down. */
+  isUnknown(brokerName: string): Promise<boolean>
   /**
    * Connects to a master's gRPC port, under the client's address if the master trusts this broker.
    * @returns undefined when it has no such port

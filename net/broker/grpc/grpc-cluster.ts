@@ -8,6 +8,7 @@ import type { Cluster, PeerAddress } from '../../grpc/operations.ts'
 import { ClusterInfo } from '../../protocol/cluster-info.ts'
 import { GetGrpcPortResponseHeader } from '../../protocol/grpc-port.ts'
 import { decodeHeader } from '../../protocol/header-table.ts'
+import { Health } from '../../protocol/health.ts'
 import { decodeBody } from '../../protocol/json-shape.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
@@ -26,6 +27,8 @@ import type { Ticket, Tickets } from './tickets.ts'
 const TIMEOUT_MS = 1000
 /** Name servers are asked again after this time. */
 const VALID_MS = 1000
+/** Name servers may not have seen all shards of a command yet. */
+const SHARD_NUMBER = /(-\d{1,2})+$/
 
 /** What one name server has told. It is kept while that does not respond. */
 interface Listing {
@@ -46,6 +49,7 @@ export class GrpcCluster implements Cluster {
   readonly #listings = new Map<string, Listing>()
   /** When each broker of this broker's cluster was last listed. */
   readonly #listedMs = new Map<string, number>()
+  #expected: { readonly names: Promise<string[] | undefined>; readonly atMs: number } | undefined
 
   constructor(parts: GatewayParts, tickets: Tickets) {
     this.ownName = parts.config.brokerName
@@ -88,6 +92,17 @@ export class GrpcCluster implements Cluster {
     return listed(startMs) ?? listed(0)
   }
 
+  async isUnknown(brokerName: string): Promise<boolean> {
+    const [stem, ownStem] = [brokerName, this.ownName].map((one) => one.replace(SHARD_NUMBER, ''))
+    if (stem === ownStem || this.#listedMs.has(brokerName)) return false
+    if ((await this.masterOf(brokerName)) !== undefined) return false
+    const atMs = performance.now()
+    if (this.#expected === undefined || atMs - this.#expected.atMs > VALID_MS) {
+      this.#expected = { names: this.#askForExpected(), atMs }
+    }
+    return (await this.#expected.names)?.includes(brokerName) === false
+  }
+
   async connect(master: string, name: string, client: PeerAddress): Promise<Socket | undefined> {
     const { config, guard, tls } = this.#parts
     const mayAsk = !guard.isOn || config.innerClientCredentials.accessKey !== ''
@@ -105,6 +120,26 @@ export class GrpcCluster implements Cluster {
     return decodeHeader(GetGrpcPortResponseHeader, extFields).port
   }
 
+  /** Undefined unless all name servers tell them, which those of RocketMQ do not. */
+  async #askForExpected(): Promise<string[] | undefined> {
+    const asked = this.#parts.nameServers.addresses.map(async (address) => {
+      return decodeBody(Health, await this.#demand(address, RequestCode.GET_HEALTH)).expected
+    })
+    try {
+      return (await Promise.all(asked)).flat().map(({ brokerName }) => brokerName)
+    } catch (error) {
+      this.#log.warn('expected', `no list of expected brokers: ${describeError(error)}`)
+      return undefined
+    }
+  }
+
+  async #demand(address: string, requestCode: number): Promise<Buffer> {
+    const request = createRequest(requestCode)
+    const { code, body, remark } = await this.#parts.client.invoke(address, request, TIMEOUT_MS)
+    if (code !== ResponseCode.SUCCESS) throw new Error(remark ?? `response code ${code}`)
+    return body
+  }
+
   #refresh(address: string): Promise<void> {
     const listing: Listing = this.#listings.get(address) ?? { masters: new Map(), validUntilMs: 0 }
     this.#listings.set(address, listing)
@@ -114,10 +149,7 @@ export class GrpcCluster implements Cluster {
 
   async #ask(address: string, listing: Listing): Promise<void> {
     try {
-      const request = createRequest(RequestCode.GET_BROKER_CLUSTER_INFO)
-      const { code, body, remark } = await this.#parts.client.invoke(address, request, TIMEOUT_MS)
-      if (code !== ResponseCode.SUCCESS) throw new Error(remark ?? `response code ${code}`)
-      this.#adopt(listing, body)
+      this.#adopt(listing, await this.#demand(address, RequestCode.GET_BROKER_CLUSTER_INFO))
     } catch (error) {
       this.#log.warn(address, `no list of brokers from ${address}: ${describeError(error)}`)
     }

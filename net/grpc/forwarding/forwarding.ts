@@ -2,6 +2,9 @@
  * The step before each handler: a call that names another broker goes to that broker's master. A
  * slave does the same with the calls for its own name. Both brokers check the caller's permissions.
  * No call is forwarded twice, so stale addresses cannot make a loop.
+ *
+ * A name that the cluster does not know may be an earlier one of this broker, which then serves the
+ * call: clients would repeat an acknowledgement without end.
  */
 import { decodeRecallHandle } from '../../protocol/recall-message.ts'
 import type { CallContext, ServiceParts } from '../calls/call-context.ts'
@@ -78,18 +81,22 @@ function ownerOfAll(entries: readonly AckEntry[], ownName: string): string | und
   return owner
 }
 
-/** Ends a call with the responses of its owner. @param bytes are copied before it returns */
+/**
+ * Ends a call with the responses of its owner.
+ * @param bytes are copied before it returns
+ * @returns false if this broker has to serve it
+ */
 export async function forward(
   parts: ServiceParts,
   context: CallContext,
   owner: string,
   request: object,
   bytes: Buffer,
-): Promise<undefined> {
+): Promise<boolean> {
   const { call } = context
   if (noteOf(call) !== undefined) throw notForwarded(owner, 'its master has moved')
   authorize(parts, context, request as Request)
-  if (owner === SEVERAL) return forwardAcks(parts, context, request as Request)
+  if (owner === SEVERAL) return forwardAcks(parts, context, request as Request).then(() => true)
   const wait = new Wait()
   if (call.method.name === 'ReceiveMessage') {
     if (!call.connection.account.mayRead) throw new StatusError(UNREAD.code, UNREAD.message)
@@ -100,6 +107,10 @@ export async function forward(
     const responses = await parts.links.exchange(owner, call, framed(bytes), { wait })
     if (responses === undefined) throw notForwarded(owner, NO_GRPC)
     call.endFramed(responses)
+    return true
+  } catch (error) {
+    if (await parts.broker.cluster.isUnknown(owner)) return false
+    throw error
   } finally {
     parts.waits.delete(wait)
   }
@@ -153,7 +164,8 @@ async function acknowledgeAt(
 ): Promise<readonly Status[]> {
   const { broker, links } = parts
   const { call } = context
-  if (owner === broker.cluster.ownName && broker.cluster.isLeading()) {
+  const { cluster } = broker
+  if (owner === cluster.ownName ? cluster.isLeading() : await cluster.isUnknown(owner)) {
     resolveNames(broker.namespaces, call.namespace, request)
     const statuses = acknowledge(parts, context, request)
     await broker.whenReplicated(nameOf(request.group))

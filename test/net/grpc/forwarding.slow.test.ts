@@ -136,6 +136,25 @@ test('a call that cannot be forwarded can be repeated', async () => {
   })
 })
 
+test('a broker serves the calls for its earlier name, but not for one that is down', async () => {
+  const { a, b } = await start()
+  await b.server.broker.close()
+  using client = new GrpcClient(a.server.grpcAddress)
+  const half = await client.send('Orders', 'half', HALF)
+  const commitAt = (name: string) =>
+    commit(client, { ...half, transactionId: half.transactionId.replace(/a$/, name) })
+  for (const name of ['b', 'a-1']) expect(await commitAt(name)).toBe('HA_NOT_AVAILABLE')
+  await expect.poll(() => commitAt('earlier')).toBe('OK')
+  const [own] = await client.receive('G', 'Orders')
+  const receiptHandle = own.systemProperties.receiptHandle.replace(/a$/, 'earlier')
+  const old = { systemProperties: { receiptHandle } }
+  for (const messages of [[old], [old, own]]) {
+    await expect
+      .poll(async () => (await ackAll(client, messages))[0])
+      .toBe('INVALID_RECEIPT_HANDLE')
+  }
+})
+
 test('a forwarded receive ends with its client, and with the broker in between', async () => {
   const { a, b, connect } = await start()
   const [toA] = await connect()

@@ -113,7 +113,7 @@ test('each entry of an ack has its own status', async () => {
   const { topic, group } = await filled(['a'])
   const [message] = await client.receive(group, topic)
   const own: string = message.systemProperties.receiptHandle
-  const handles = [`${own}-of-another-broker`, 'nonsense', own]
+  const handles = [`${own}-1`, 'nonsense', own]
   const { status, entries } = await client.ask('AckMessage', {
     group: { name: group },
     topic: { name: topic },
