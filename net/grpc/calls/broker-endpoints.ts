@@ -64,7 +64,7 @@ function listOf(replicas: readonly Address[], asker: Asker): Endpoints | undefin
 /** The client for C# would use only the first address. Java's alone verifies no certificate. */
 function takesList(scheme: number, { language, version, address }: Asker): boolean {
   if (scheme === Scheme.DOMAIN_NAME) return false
-  if (language === 'JAVA') return true
+  if (language === 'JAVA' || language === '') return true
   if (scheme !== Scheme.IPV4 || address.isEncrypted === true) return false
   return language === 'PYTHON' || (language === NODE_LANGUAGE && NODE_VERSIONS.test(version))
 }

@@ -63,7 +63,7 @@ test(
     expect(await addressesAt(client, of('PYTHON'))).toEqual(all)
     expect(await addressesAt(client, of('HTTP', '1.0.8'))).toEqual(all.with(0, `ipv4:${all[0]}`))
     expect(await addressesAt(client, of('HTTP', '2.0.0'), several)).toEqual([master])
-    expect(await addressesAt(client, of(''), several)).toEqual([master])
+    expect(await addressesAt(client, of(''), several)).toEqual(all)
     expect(await addressesAt(client, of('DOTNET'), several)).toEqual([master])
     expect(
       await addressesAt(client, {}, endpointsAt('localhost', group.broker().grpcPort)),
