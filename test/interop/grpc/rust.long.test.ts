@@ -27,7 +27,7 @@ test.skipIf(MISSING !== '')(
   { timeout: BUILD_MS + 2 * RUN_MS },
   async () => {
     const cwd = join(packageRoot, 'test/interop/grpc/rust')
-    const build = ['cargo', 'build', '--locked', '--quiet', '--target-dir', TARGET]
+    const build = ['cargo', 'build', '--quiet', '--target-dir', TARGET]
     await run('nice', ['-n', '19', ...build], { cwd, timeout: BUILD_MS })
 
     using folder = temporaryFolder('rust')
