@@ -1,8 +1,10 @@
 import { type ChildProcess, fork } from 'node:child_process'
+import { randomUUID } from 'node:crypto'
 import { fileURLToPath } from 'node:url'
 import { deferred } from '../../../engine/base/deferred.ts'
 import { AgenaError } from '../../../engine/base/errors.ts'
 import type { Follower } from '../../broker/sharing/shard-link.ts'
+import { SHARD_KEY_VARIABLE } from '../../protocol/grpc-port.ts'
 import { type HealthCheck, unready } from '../../protocol/health.ts'
 import { ReportedHealth } from '../health/reported-health.ts'
 import { ShardError } from './errors.ts'
@@ -16,6 +18,8 @@ import type {
 } from './shard-messages.ts'
 
 const PROGRAM = fileURLToPath(new URL('../bundle/shard-main.js', import.meta.url))
+/** With it, the shards of this command trust each other with the addresses of their clients. */
+const SHARD_KEY = randomUUID()
 const STDERR_FD = 2
 
 /**
@@ -51,6 +55,7 @@ export class ShardProcess {
       stdio: ['ignore', STDERR_FD, STDERR_FD, 'ipc'],
       serialization: 'advanced',
       detached: true,
+      env: { ...process.env, [SHARD_KEY_VARIABLE]: SHARD_KEY },
     })
     this.#child.on('message', (message) => this.#onMessage(message as FromShard))
     this.#child.on('exit', (code, signal) => this.#onEnd(signal ?? `exit code ${code}`))

@@ -3,16 +3,20 @@
  * Method: two brokers in this process, and raw gRPC calls.
  */
 import { readFileSync } from 'node:fs'
-import { expect, onTestFinished, test, vi } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { type BrokerOptions, parseBrokerConfig } from '../../../net/broker/options/broker-config.ts'
 import { SHARD_KEY_VARIABLE } from '../../../net/protocol/grpc-port.ts'
 import { RequestCode } from '../../../net/protocol/request-code.ts'
 import { ResponseCode } from '../../../net/protocol/response-code.ts'
+import { RemotingClient } from '../../../net/remoting/remoting-client.ts'
 import { Issuer } from '../../helpers/certificates.ts'
 import { hasLoopbackRange } from '../../helpers/host-abilities.ts'
+import { requestOf } from '../../helpers/request-of.ts'
 import { newName, RunningStandalone } from '../../helpers/running-standalone.ts'
 import { ROOT, SignedClient } from '../../helpers/secured-broker.ts'
+import { temporaryFolder } from '../../helpers/temporary-folder.ts'
 import { TestClock } from '../../helpers/test-clock.ts'
+import { CLUSTER, ROOT_SETTING, RunningShards } from '../cli/shards/running-shards.ts'
 import { createGroup, createTopic } from './broker-setup.ts'
 import {
   bodiesOf,
@@ -196,26 +200,27 @@ test('brokers without a user of their own forward under mutual TLS', async () =>
 })
 
 test.runIf(hasLoopbackRange)("shards check policies against the client's address", async () => {
-  vi.stubEnv(SHARD_KEY_VARIABLE, 'key')
-  const { a, b, connect } = await start(SECURED).finally(() => vi.unstubAllEnvs())
+  using folder = temporaryFolder('forwarding')
+  const settings = [ROOT_SETTING, 'accessControl=enforce'].flatMap((one) => ['--set', one])
+  await using shards = await RunningShards.start(folder.path, 2, ...settings)
   const localAddress = '127.0.0.2'
-  const entry = { resource: 'Topic:Orders', actions: ['Pub'], decision: 'Allow' }
-  const policies = [{ entries: [{ ...entry, sourceIps: [localAddress] }] }]
-  for (const { server } of [a, b]) {
-    await using root = new SignedClient(server.brokerAddress, ROOT)
-    await root.createUser('alice')
-    await root.demand(RequestCode.AUTH_CREATE_ACL, { subject: 'User:alice' }, { policies })
-  }
-  const credentials = { accessKey: 'alice', secretKey: 'alice-password' }
-  const [toA, toB] = await connect({ credentials, localAddress })
-  const [elsewhere] = await connect({ credentials })
+  const policy = `-s User:alice -r Topic:Orders -a Pub -d Allow -i ${localAddress}`
+  await shards.admin('createUser', ...CLUSTER, '-u', 'alice', '-p', 'secret', '-t', 'Normal')
+  await shards.admin('createAcl', ...CLUSTER, ...policy.split(' '))
+  const credentials = { accessKey: 'alice', secretKey: 'secret' }
+  using toA = new GrpcClient(shards.brokers[0], { credentials, localAddress })
+  using toB = new GrpcClient(shards.brokers[1], { credentials, localAddress })
+  using elsewhere = new GrpcClient(shards.brokers[0], { credentials })
   const half = await toB.send('Orders', 'half', HALF)
   expect(await commit(elsewhere, half)).toBe('UNAUTHORIZED')
-  expect(await commit(toA, half)).toBe('OK')
+  await expect.poll(() => commit(toA, half)).toBe('OK')
+  expect(shards.server.stderr).not.toContain(SHARD_KEY_VARIABLE)
 
+  await using client = new RemotingClient()
   const claim = { remoteHost: localAddress, remotePort: 1, localHost: localAddress, localPort: 1 }
   for (const proof of [Buffer.alloc(0), Buffer.alloc(32)]) {
-    const { code } = await b.ask(RequestCode.OPEN_GRPC_SHARD_RELAY, claim, proof)
+    const request = requestOf(RequestCode.OPEN_GRPC_SHARD_RELAY, claim, proof)
+    const { code } = await client.invoke(shards.brokers[1]!, request, 30_000)
     expect(code).toBe(ResponseCode.NO_PERMISSION)
   }
 })
