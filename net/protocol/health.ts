@@ -90,7 +90,7 @@ export const STOPPING = unready('server', 'SERVER_STOPPING', 'is stopping')
  */
 export function certificateChecks(expiry: Expiry | undefined): HealthCheck[] {
   if (expiry === undefined) return []
-  const code = expiry.isExpired ? 'CERTIFICATE_EXPIRED' : 'CERTIFICATE_EXPIRING'
+  const code = `CERTIFICATE_${expiry.stage}`
   return [degraded('certificate', code, `needs new TLS files: ${expiry.text}`)]
 }
 

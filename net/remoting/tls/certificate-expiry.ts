@@ -10,32 +10,39 @@ const WARNING_SHARE_MAX = 1 / 4
 export interface Validity {
   /** The file with the certificate. */
   readonly path: string
+  readonly startMs: number
   readonly warningMs: number
   readonly endMs: number
 }
 
 export interface Expiry {
-  readonly isExpired: boolean
+  readonly stage: 'NOT_YET_VALID' | 'EXPIRING' | 'EXPIRED'
   /** Names the file and the time. */
   readonly text: string
 }
 
 export function validityOf({ validFrom, validTo }: X509Certificate, path: string): Validity {
-  const endMs = Date.parse(validTo)
-  const aheadMs = Math.min(WARNING_MS_MAX, (endMs - Date.parse(validFrom)) * WARNING_SHARE_MAX)
-  return { path, warningMs: endMs - aheadMs, endMs }
+  const [startMs, endMs] = [Date.parse(validFrom), Date.parse(validTo)]
+  const aheadMs = Math.min(WARNING_MS_MAX, (endMs - startMs) * WARNING_SHARE_MAX)
+  return { path, startMs, warningMs: endMs - aheadMs, endMs }
 }
 
 export function byEnd(left: Validity, right: Validity): number {
   return left.endMs - right.endMs
 }
 
-/** The earliest end among those that have passed or are near. */
+/** A start that is still to come, or the earliest end among those that have passed or are near. */
 export function firstExpiry(validities: readonly Validity[]): Expiry | undefined {
   const nowMs = Date.now()
+  const early = validities.find(({ startMs }) => nowMs < startMs)
+  if (early !== undefined) {
+    const start = new Date(early.startMs).toISOString()
+    return { stage: 'NOT_YET_VALID', text: `a certificate in ${early.path} is valid from ${start}` }
+  }
   const [first] = validities.filter(({ warningMs }) => nowMs >= warningMs).sort(byEnd)
   if (first === undefined) return undefined
   const isExpired = nowMs >= first.endMs
   const end = `${isExpired ? 'expired' : 'expires'} at ${new Date(first.endMs).toISOString()}`
-  return { isExpired, text: `a certificate in ${first.path} ${end}` }
+  const stage = isExpired ? 'EXPIRED' : 'EXPIRING'
+  return { stage, text: `a certificate in ${first.path} ${end}` }
 }

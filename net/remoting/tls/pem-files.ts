@@ -105,8 +105,10 @@ export class PemFiles {
       })
       const context = createSecureContext(options)
       const chain = validitiesIn(options.cert as Buffer | undefined, cert, 'the certificate file')
-      // Bundles of issuers keep retired ones.
-      return { options, context, validities: [...chain, ...trusted.sort(byEnd).slice(-1)] }
+      // Bundles of issuers keep retired ones, and get new ones early.
+      const startMs = Math.min(...trusted.map((one) => one.startMs))
+      const last = trusted.sort(byEnd).at(-1)
+      return { options, context, validities: last ? [...chain, { ...last, startMs }] : chain }
     } catch (error) {
       const message = `cannot use ${this.#named()} for TLS: ${describeError(error)}`
       throw new RemotingError('REMOTING_TLS_INVALID', message, { cause: error })
@@ -116,7 +118,7 @@ export class PemFiles {
   #warnOfExpiry(): void {
     const text = firstExpiry(this.validities)?.text
     if (text !== undefined && text !== this.#loggedExpiry) {
-      this.#logger.warn(`${text}: replace the file, since peers reject expired certificates`)
+      this.#logger.warn(`${text}: replace the file, since peers reject invalid certificates`)
     }
     this.#loggedExpiry = text
   }

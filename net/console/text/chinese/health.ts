@@ -22,6 +22,7 @@ const BY_CODE = new Map(
     NOT_IN_SYNC: '从节点尚未追上主节点。若持续如此，请检查它的磁盘和网络。',
     NOT_REGISTERED: '没有 NameServer 接受注册。请检查 namesrvAddr、网络和凭据。',
     REGISTRATION_INCOMPLETE: '只有部分 NameServer 接受了注册。请检查其余的 NameServer。',
+    CERTIFICATE_NOT_YET_VALID: 'TLS 证书尚未生效。请检查系统时间，或更换证书文件。',
     CERTIFICATE_EXPIRING: 'TLS 证书即将过期。请在到期前更换证书文件。',
     CERTIFICATE_EXPIRED: 'TLS 证书已过期，校验证书的客户端无法连接。请更换证书文件。',
     TIER_SLOW: '向分层存储的上传滞后。请检查带宽和上传限速。',

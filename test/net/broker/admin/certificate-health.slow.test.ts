@@ -42,6 +42,7 @@ test.each([
     setDay(day)
     return problemCodes(server.healthChecks())
   }
+  expect(codesOn(-1)).toEqual(['CERTIFICATE_NOT_YET_VALID', 'CERTIFICATE_NOT_YET_VALID'])
   expect(codesOn(times.calmDay)).toEqual([])
   expect(codesOn(times.warningDay)).toEqual(['CERTIFICATE_EXPIRING', 'CERTIFICATE_EXPIRING'])
   expect(codesOn(times.days + 1)).toEqual(['CERTIFICATE_EXPIRED', 'CERTIFICATE_EXPIRED'])
