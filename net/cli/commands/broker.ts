@@ -108,6 +108,9 @@ async function startOne(
   const { Broker } = await import('../../broker/broker.ts')
   const { prepareUnsharded } = await import('../shards/shard-directories.ts')
   await prepareUnsharded(config.storeDirectory)
+  if (config.store.tier) {
+    await (await import('../shards/shard-count.ts')).warnOfTieredShards(config, stderrLogger)
+  }
   const server = await Broker.start(config, {
     ...extras,
     logger: stderrLogger,

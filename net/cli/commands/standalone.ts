@@ -206,6 +206,9 @@ async function startOne(
   const { startStandalone } = await import('../../standalone/index.ts')
   const { prepareUnsharded } = await import('../shards/shard-directories.ts')
   await prepareUnsharded(config.storeDirectory)
+  if (config.store.tier) {
+    await (await import('../shards/shard-count.ts')).warnOfTieredShards(config, stderrLogger)
+  }
   const { defaults, environment, overrides } = sourcesOf(options, configFile)
   const server = await startStandalone({
     dataDirectory: data,

@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs'
 import { availableParallelism, totalmem } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
+import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { GIB, MIB } from '../../../engine/base/units.ts'
 import { diskSpace } from '../../../engine/file/plain-calls.ts'
@@ -75,14 +76,32 @@ export function shardCountOf(
   return count
 }
 
+/** For a start without shards. It only warns: `NAME-1` may be a broker of its own. */
+export async function warnOfTieredShards(config: BrokerConfig, logger: Logger): Promise<void> {
+  if ((await holdsFirstStore(config.storeDirectory)) !== undefined) return
+  try {
+    // The store waits for its tier next.
+    const { isConverted, tieredCount } = await tieredShards(config, undefined, 0)
+    if (tieredCount <= (isConverted ? 1 : 0)) return
+    const last = shardName(config.brokerName, tieredCount - 1, isConverted)
+    logger.warn(
+      `the tier also has ${last}, whose messages this start leaves out: if that is a shard of ` +
+        `this broker, restore an empty folder with --shards ${tieredCount}`,
+    )
+  } catch (error) {
+    logger.info(`cannot look for shards in the tier: ${describeError(error)}`)
+  }
+}
+
 async function tieredShards(
   { brokerName, store }: BrokerConfig,
   isInRoot: boolean | undefined,
+  retryMs?: number,
 ): Promise<Omit<ExistingShards, 'existingCount'>> {
   const { FORMAT_KEY } = await import('../../../engine/tier/manifest.ts')
   const { openObjects } = await import('../../../workers/tier/objects/open-objects.ts')
   const access = parseStoreOptions(store)
-  const objects = openObjects(access, { retryMs: access.tierTimeoutMs })
+  const objects = openObjects(access, { retryMs: retryMs ?? access.tierTimeoutMs })
   const has = async (index: number, isConverted: boolean) => {
     const key = `${shardName(brokerName, index, isConverted)}/${FORMAT_KEY}`
     return (await objects.versionOf(key)) !== undefined

@@ -112,6 +112,11 @@ test('keeps its state, log folder and tier, and can be restored', LONG, async ()
 
   for (const path of [data, log]) rmSync(path, { recursive: true })
   {
+    await using alone = await start(folder.path, 'none', ...words, ...set('tierReadOnly=true'))
+    await alone.server.printed(/WARN the tier also has corner-1.*--shards 2/)
+  }
+  for (const path of [data, log]) rmSync(path, { recursive: true })
+  {
     await using fromTier = await start(folder.path, 2, ...words)
     await expectFilled(fromTier, ends)
   }
