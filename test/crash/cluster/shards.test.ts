@@ -46,9 +46,10 @@ function* scheduleOf(seed: number, operations: Operations, effective: readonly S
 }
 
 const skip = findProgram('haproxy') === undefined
-const title = `shards break no rule, with AGENA_SEED=%i${skip ? ' [no haproxy]' : ''}`
+const note = skip ? ' [no haproxy]' : ''
+const options = { skip, timeout: 1_200_000 }
 const seeds = Array.from({ length: SEED_COUNT }, (_, at) => firstSeed() + at)
-test.each(seeds)(title, { skip, timeout: 1_200_000 }, async (seed) => {
+test.each(seeds)(`shards break no rule, with AGENA_SEED=%i${note}`, options, async (seed) => {
   const result = await runCluster(SHARDS, (...all) => scheduleOf(seed, ...all), undefined)
   console.log(result.summary)
   if (result.findings.length > 0) expect.fail(describeFindings(result))
