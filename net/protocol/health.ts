@@ -90,8 +90,7 @@ export const STOPPING = unready('server', 'SERVER_STOPPING', 'is stopping')
  */
 export function certificateChecks(expiry: Expiry | undefined): HealthCheck[] {
   if (expiry === undefined) return []
-  const code = `CERTIFICATE_${expiry.stage}`
-  return [degraded('certificate', code, `needs new TLS files: ${expiry.text}`)]
+  return [degraded('certificate', expiry.code, `needs new TLS files: ${expiry.text}`)]
 }
 
 export function failuresOf(checks: readonly HealthCheck[]): HealthCheck[] {

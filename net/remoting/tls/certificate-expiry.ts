@@ -16,7 +16,7 @@ export interface Validity {
 }
 
 export interface Expiry {
-  readonly stage: 'NOT_YET_VALID' | 'EXPIRING' | 'EXPIRED'
+  readonly code: 'CERTIFICATE_NOT_YET_VALID' | 'CERTIFICATE_EXPIRING' | 'CERTIFICATE_EXPIRED'
   /** Names the file and the time. */
   readonly text: string
 }
@@ -37,12 +37,15 @@ export function firstExpiry(validities: readonly Validity[]): Expiry | undefined
   const early = validities.find(({ startMs }) => nowMs < startMs)
   if (early !== undefined) {
     const start = new Date(early.startMs).toISOString()
-    return { stage: 'NOT_YET_VALID', text: `a certificate in ${early.path} is valid from ${start}` }
+    return {
+      code: 'CERTIFICATE_NOT_YET_VALID',
+      text: `a certificate in ${early.path} is valid from ${start}`,
+    }
   }
   const [first] = validities.filter(({ warningMs }) => nowMs >= warningMs).sort(byEnd)
   if (first === undefined) return undefined
   const isExpired = nowMs >= first.endMs
   const end = `${isExpired ? 'expired' : 'expires'} at ${new Date(first.endMs).toISOString()}`
-  const stage = isExpired ? 'EXPIRED' : 'EXPIRING'
-  return { stage, text: `a certificate in ${first.path} ${end}` }
+  const code = isExpired ? 'CERTIFICATE_EXPIRED' : 'CERTIFICATE_EXPIRING'
+  return { code, text: `a certificate in ${first.path} ${end}` }
 }
