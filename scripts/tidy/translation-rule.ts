@@ -7,6 +7,9 @@ import type { Finding, SourceFile } from './source-file.ts'
 
 const SOURCE = /^net\/console\/.*\.tsx?$/
 const TRANSLATIONS = /^net\/console\/text\/chinese\//
+/** Its keys are codes, which the servers report and the console does not name. */
+const HEALTH_ADVICE = 'net/console/text/chinese/health.ts'
+const SERVER_SOURCE = /^(engine|workers|net(?!\/console\/))\/.*\.ts$/
 /** Their texts are for the log, the terminal and programs. */
 const ENGLISH_FILES = /\/(console-server|console-routes|static-files|main)\.tsx?$/
 
@@ -24,10 +27,12 @@ const SAME_EVERYWHERE = /^\s*Agena\s*$|\bagena\b|^Topic:/
 export function checkTranslations(files: readonly SourceFile[]): Finding[] {
   const own = files.filter(({ path }) => SOURCE.test(path))
   const sources = own.filter(({ path }) => !TRANSLATIONS.test(path))
-  const code = sources.map(({ text }) => text).join('\n')
+  const servers = files.filter(({ path }) => SERVER_SOURCE.test(path))
   return [
     ...sources.filter(({ path }) => !ENGLISH_FILES.test(path)).flatMap(untranslated),
-    ...own.filter(({ path }) => TRANSLATIONS.test(path)).flatMap((file) => unused(file, code)),
+    ...own
+      .filter(({ path }) => TRANSLATIONS.test(path))
+      .flatMap((file) => unused(file, file.path === HEALTH_ADVICE ? servers : sources)),
   ]
 }
 
@@ -61,7 +66,8 @@ function untranslated(file: SourceFile): Finding[] {
   return findings
 }
 
-function unused(file: SourceFile, code: string): Finding[] {
+function unused(file: SourceFile, users: readonly SourceFile[]): Finding[] {
+  const code = users.map(({ text }) => text).join('\n')
   const findings: Finding[] = []
   new Visitor({
     Property({ key }) {

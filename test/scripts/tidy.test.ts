@@ -221,4 +221,13 @@ describe("the console's texts", () => {
     const texts = { [PAGE]: "t('Send')", [path]: "const a = { Send: '发送', 'Go on': '继续' }" }
     expect(findingsIn(texts)).toEqual([`${path}:1 nothing uses the translation of "Go on"`])
   })
+
+  test('finds advice for a code that no server reports', () => {
+    const path = 'net/console/text/chinese/health.ts'
+    const texts = {
+      'net/broker/health.ts': "report('NO_MASTER')",
+      [path]: "const a = { NO_MASTER: '无主节点', GONE: '已删除' }",
+    }
+    expect(findingsIn(texts)).toEqual([`${path}:1 nothing uses the translation of "GONE"`])
+  })
 })
