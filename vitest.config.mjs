@@ -143,8 +143,6 @@ export default defineConfig({
     // Most tests wait for disks and sockets, so two share even a single core well.
     maxWorkers: Math.max(2, availableParallelism()),
     sequence: { sequencer: LongFilesFirst },
-    // The runner's own race: a line of the console was on its way to it when a file ended.
-    onUnhandledError: (error) => !String(error.message).includes('"onUserConsoleLog" was pending'),
     projects: [
       { test: { ...unit, name: 'unit', include: ['**/*.test.js'] } },
       // For a second version of Node.

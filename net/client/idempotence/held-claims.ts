@@ -69,6 +69,8 @@ export class HeldClaims {
 
   #extendAll(): void {
     const isLate = performance.now() - this.#startedMs > this.#options.consumeTimeoutMs
+    // A listener that hangs never settles its claims.
+    if (isLate) clearInterval(this.#timer)
     if (isLate || this.#extending !== undefined) return
     const extended = [...this.#keys].map((key) =>
       this.#logged('extend the claim of', key, async () => {

@@ -2,7 +2,7 @@
  * Goal: a wrapped listener consumes each message once, and no message is lost on the way.
  * Method: the listener is called as consumers call it, with each kind of result and of failure.
  */
-import { beforeEach, describe, expect, test } from 'vitest'
+import { beforeEach, describe, expect, test, vi } from 'vitest'
 import { deferred } from '../../../../engine/base/deferred.ts'
 import {
   type ClaimStore,
@@ -212,8 +212,10 @@ describe('two members with the same message', () => {
     expect(await deliver(other, 'a')).toBe('success')
   })
 
-  test('a listener that hangs gives up its claim after the time limit', async () => {
+  test('a listener that hangs gives up its claim and its timer after the time limit', async () => {
     using clock = new TestClock()
+    using started = vi.spyOn(globalThis, 'setInterval')
+    using stopped = vi.spyOn(globalThis, 'clearInterval')
     const store = memoryStore()
     const hanging = idempotent(() => new Promise(() => undefined), {
       store,
@@ -228,6 +230,7 @@ describe('two members with the same message', () => {
     }
     await clock.skip(0.4 * CLAIM_MS)
     expect(await deliver(other, 'a')).toBe('success')
+    expect(stopped.mock.calls.flat()).toContain(started.mock.results[0]!.value)
   })
 })
 
