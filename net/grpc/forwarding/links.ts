@@ -9,6 +9,7 @@ import {
   type IncomingHttpHeaders,
   type OutgoingHttpHeaders,
 } from 'node:http2'
+import { finished } from 'node:stream/promises'
 import { deferred } from '../../../engine/base/deferred.ts'
 import { describeError } from '../../../engine/base/errors.ts'
 import type { LimitedLogger } from '../../../engine/base/limited-logger.ts'
@@ -33,6 +34,8 @@ const WINDOW_BYTES = 4 * MIB
 /** In MB. The port's own budget counts the same bytes, and is the lower limit. */
 const SESSION_MEMORY_MAX = 1024
 const REASON_CHARS_MAX = 1024
+/** Notices outlast their calls, so the budget of a connection does not bound them. */
+const NOTICE_COUNT_MAX = 4096
 
 interface Link {
   /** Undefined for a broker that serves no gRPC. */
@@ -62,6 +65,7 @@ export class Links {
   readonly #log: LimitedLogger
   /** By the master's address and the client's host. */
   readonly #links = new Map<string, Link>()
+  #noticeCount = 0
 
   constructor(cluster: Cluster, log: LimitedLogger) {
     this.#cluster = cluster
@@ -117,6 +121,20 @@ export class Links {
     } catch (error) {
       if (!(error instanceof StatusError)) throw error
       return { status: error.status } as Response
+    }
+  }
+
+  /** Repeats a call whose response does not matter, and goes on after its end. Logs a failure. */
+  async notify(brokerName: string, call: Call, request: object): Promise<void> {
+    this.#noticeCount += 1
+    try {
+      if (this.#noticeCount > NOTICE_COUNT_MAX) throw new Error('too many calls are in progress')
+      const stream = await this.open(brokerName, call, AbortSignal.timeout(IDLE_MS))
+      if (stream !== undefined) await finished(stream.end(encodeRequest(call, request)).resume())
+    } catch (error) {
+      this.#log.warn('forward', notForwarded(brokerName, describeError(error)).message)
+    } finally {
+      this.#noticeCount -= 1
     }
   }
 

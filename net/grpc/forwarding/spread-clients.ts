@@ -13,6 +13,7 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import { describeError } from '../../../engine/base/errors.ts'
+import { settledBefore } from '../../remoting/settled-before.ts'
 import type { ClientParts } from '../clients/client.ts'
 import type { Clients, Origin } from '../clients/clients.ts'
 import type { TelemetryStream } from '../clients/telemetry-stream.ts'
@@ -96,23 +97,35 @@ export class SpreadClients {
     return false
   }
 
-  /** A broker that misses it notices by itself that the client is gone. */
+  /**
+   * A broker that misses it keeps the client's messages hidden for 30 s, and then counts them as
+   * failed. So a slow one still gets it after the client has its response.
+   */
   async passTermination(context: CallContext, request: OfMember): Promise<void> {
-    await this.askAll(context, request, { timeoutMs: TIMEOUT_MS })
+    const names = await this.#otherMasters(context, request)
+    const notices = names.map((name) => this.#parts.links.notify(name, context.call, request))
+    const deadlineMs = performance.now() + TIMEOUT_MS
+    await Promise.all(notices.map((notice) => settledBefore(deadlineMs, notice)))
   }
 
-  /** Repeats a call that names no broker at all other masters, unless it comes from one. */
+  /** Repeats a call that names no broker at all other masters. */
   async askAll(
-    { call, caller }: CallContext,
+    context: CallContext,
     request: OfMember,
     options?: ForwardOptions,
   ): Promise<Status[]> {
-    const { broker, links } = this.#parts
-    const names = noteOf(call) === undefined ? await broker.cluster.otherNames() : []
-    if (names.length === 0) return []
-    broker.cluster.authorize(caller, call.method.name, [], nameOf(request.group) || undefined)
-    const responses = await Promise.all(names.map((one) => links.ask(one, call, request, options)))
-    return responses.flatMap((response) => response?.status ?? [])
+    const names = await this.#otherMasters(context, request)
+    const asked = names.map((name) => this.#parts.links.ask(name, context.call, request, options))
+    return (await Promise.all(asked)).flatMap((response) => response?.status ?? [])
+  }
+
+  /** Authorizes the call for them. There are none for a call that comes from one. */
+  async #otherMasters({ call, caller }: CallContext, { group }: OfMember): Promise<string[]> {
+    const { cluster } = this.#parts.broker
+    const names = noteOf(call) === undefined ? await cluster.otherNames() : []
+    if (names.length > 0)
+      cluster.authorize(caller, call.method.name, [], nameOf(group) || undefined)
+    return names
   }
 
   #homeOf(context: CallContext): Home | undefined {

@@ -3,7 +3,9 @@
  * Method: two brokers in this process, and raw gRPC calls.
  */
 import { readFileSync } from 'node:fs'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { deferred } from '../../../engine/base/deferred.ts'
+import { GrpcCluster } from '../../../net/broker/grpc/grpc-cluster.ts'
 import { type BrokerOptions, parseBrokerConfig } from '../../../net/broker/options/broker-config.ts'
 import { SHARD_KEY_VARIABLE } from '../../../net/protocol/grpc-port.ts'
 import { RequestCode } from '../../../net/protocol/request-code.ts'
@@ -255,13 +257,24 @@ test("a push consumer keeps another broker's messages until it terminates", asyn
     await clock.skip(5000)
   }
   await expect(other.receive('G', 'Orders', 1, NO_WAIT)).rejects.toThrow('MESSAGE_NOT_FOUND')
-  const afterTermination = async () => {
-    await toA.ask('NotifyClientTermination', { group })
-    return (await other.receive('G', 'Orders', 1, NO_WAIT))[0].systemProperties
-  }
+  await toA.ask('NotifyClientTermination', { group })
+  const [again] = await other.receive('G', 'Orders', 1, { longPollingTimeout: { seconds: 20 } })
   const { messageId } = message.systemProperties
-  // A little later, the second broker would take the client for lost.
-  await expect
-    .poll(afterTermination, { timeout: 20_000 })
-    .toMatchObject({ messageId, deliveryAttempt: 1 })
+  expect(again.systemProperties).toMatchObject({ messageId, deliveryAttempt: 1 })
+})
+
+test('a termination reaches a broker that is too slow for the response to the client', async () => {
+  const { b, connect } = await start()
+  const [[toA, toB], [, other]] = [await connect(), await connect()]
+  await toA.introduce(consumerSettings('G', 'Orders')).next('settings')
+  await toB.send('Orders', 'slow')
+  const [message] = await toA.receive('G', 'Orders', 1, { ...AT_B, autoRenew: true })
+  const master = deferred<string>()
+  using _ = vi.spyOn(GrpcCluster.prototype, 'masterOf').mockReturnValue(master.promise)
+  expect((await toA.ask('NotifyClientTermination', { group })).status.code).toBe('OK')
+  toA[Symbol.dispose]()
+  master.resolve(b.server.brokerAddress)
+  const [again] = await other.receive('G', 'Orders', 1, { longPollingTimeout: { seconds: 20 } })
+  const { messageId } = message.systemProperties
+  expect(again.systemProperties).toMatchObject({ messageId, deliveryAttempt: 1 })
 })
