@@ -195,12 +195,7 @@ describe.skipIf(!canTrace())('a failing system call (skipped without strace)', (
       const refused = await run.sendUntilRefused()
       expect(refused.remark).toMatch(/STORE_DISK_FULL|ENOSPC/)
       expect(await run.missing(run.broker)).toEqual([])
-      let answer = refused
-      for (let tries = 0; answer.code !== ResponseCode.SUCCESS && tries < 100; tries += 1) {
-        await new Promise((resolve) => setTimeout(resolve, 100))
-        answer = await run.send()
-      }
-      expect(answer.code).toBe(ResponseCode.SUCCESS)
+      await run.sendAcross(1)
       expect(await run.missing(run.broker)).toEqual([])
       expect((await run.broker.stop()).exitCode).toBe(0)
     } finally {

@@ -13,6 +13,7 @@ import { probe } from '../../helpers/problem-codes.ts'
 import { SeededRandom } from '../../helpers/seeded-random.ts'
 import { segmentNames } from '../../helpers/segment-names.ts'
 import { SmallDisk } from '../../helpers/small-disk.ts'
+import { until } from '../../helpers/until.ts'
 
 const DISK_MEGABYTES = 96
 const FILLER_BYTES = 86 * 1024 * 1024
@@ -102,8 +103,7 @@ describe.skipIf(disk === undefined)('a full disk (skipped where nothing may be m
     await expect.poll(() => probe(health, 'ready?for=consumers'), WAIT).toEqual([200])
     expect(await probe(health, 'live')).toEqual([200])
     rmSync(filler)
-    const again = await produceUntilTaken()
-    expect(again.exitCode).toBe(0)
+    await produceUntilTaken()
     expect(await consume(sent + 1)).toBe(sent + 1)
     await expect.poll(() => probe(health, 'ready'), WAIT).toEqual([200])
     expect((await server.stop()).exitCode).toBe(0)
@@ -150,18 +150,14 @@ describe.skipIf(disk === undefined)('a full disk (skipped where nothing may be m
     expect(exitCode).toBe(0)
     expect(await consume(1, 'Late')).toBe(1)
     rmSync(filler)
-    expect((await produceUntilTaken()).exitCode).toBe(0)
+    await produceUntilTaken()
     expect(await consume(2)).toBe(2)
     expect(server.stderr).not.toMatch(/read-only/)
     expect((await server.stop()).exitCode).toBe(0)
   })
 
   /** The broker looks for room again twice a second. */
-  async function produceUntilTaken(): Promise<{ exitCode: number | null; stderr: string }> {
-    for (let tries = 0; ; tries += 1) {
-      const result = await produce(1)
-      if (result.exitCode === 0 || tries === 20) return result
-      await new Promise((resolve) => setTimeout(resolve, 250))
-    }
+  function produceUntilTaken(): Promise<void> {
+    return until(async () => (await produce(1)).exitCode === 0)
   }
 })

@@ -56,7 +56,7 @@ async function stoppedPeer(running: RunningStandalone): Promise<RawPeer> {
   peer.socket.pause()
   peer.send(...Array.from({ length: PULLS }, (_, index) => pull(index % IN_OLDEST)))
   const oldest = running.server.broker.store.log.segments.first
-  await until(() => (oldest?.references ?? 0) > 0)
+  await until(() => (oldest?.references ?? 0) > 1)
   // Until the system's buffers are full: then what is lent out stays as it is.
   for (let before = -1; before !== oldest?.references; ) {
     before = oldest?.references ?? 0

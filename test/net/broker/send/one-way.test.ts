@@ -37,9 +37,13 @@ test.each(['JSON', 'ROCKETMQ'] as const)('one-way sends in %s', async (serialize
   const [answer, ...others] = await peer.receive(1)
   expect(answer?.opaque).toBe(question.opaque)
   expect(answer?.extFields.get('offset')).toBe('1')
-  await new Promise((resolve) => setTimeout(resolve, 100))
+  // Responses to the earlier sends would come before this one's.
+  const parts = { extFields: fieldsOf(sendFields('T')), body: Buffer.from('last') }
+  const last = { ...createRequest(SEND_MESSAGE_V2, parts), opaque: question.opaque + 1 }
+  peer.send(last)
+  await peer.receive(2)
   expect(others).toEqual([])
-  expect(peer.commands).toHaveLength(1)
+  expect(peer.commands.map(({ opaque }) => opaque)).toEqual([question.opaque, last.opaque])
   await peer.close()
 })
 

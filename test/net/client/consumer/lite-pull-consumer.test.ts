@@ -216,7 +216,7 @@ test('seek moves back and forth and drops the messages that were pulled', async 
   const consumer = await start({ pullCountMax: 1 })
   await consumer.assign([queue(0)])
   expect(await bodiesOf(consumer)).toEqual(['a'])
-  await sleep(30)
+  await expect.poll(() => offsetsAsked(0)).toContain(4)
   await consumer.seek(queue(0), 3)
   expect(await bodiesOf(consumer)).toEqual(['d'])
   await consumer.seek(queue(0), 'first')

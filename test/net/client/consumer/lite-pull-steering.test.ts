@@ -3,7 +3,6 @@
  * administrator resets it to.
  * Method: a fake name server and a fake broker with queues in memory, on loopback.
  */
-import { setTimeout as sleep } from 'node:timers/promises'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { LitePullConsumer } from '../../../../net/client/consumer/lite-pull-consumer.ts'
 import { encodeBody } from '../../../../net/protocol/json-shape.ts'
@@ -88,7 +87,8 @@ test('a reset drops the pulled messages and commits the new offset', async () =>
   expect(await poll(NOW)).toEqual([])
   await expect.poll(() => broker.committed(GROUP, 'T', 0)).toBe(3)
   append(0, 'd')
-  await sleep(30)
+  const pulls = () => peer.requestsOf(RequestCode.LITE_PULL_MESSAGE)
+  await expect.poll(() => pulls().map((one) => one.extFields.get('queueOffset'))).toContain('4')
   expect(await resetTo(1)).toBe(0)
   const seen = await poll()
   while (!seen.includes('d')) seen.push(...(await poll()))

@@ -105,6 +105,7 @@ test('a paused consumer neither pulls nor calls until it is resumed', async () =
   const bodies = await place.collect()
   await expect.poll(() => bodies).toEqual(['a'])
   const [consumer] = place.consumers
+  await expect.poll(() => offsetsAsked()[0]).toBe(1)
   consumer!.pause()
   // The pull that waits at the broker still returns a message.
   place.append('b')
