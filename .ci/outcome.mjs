@@ -1,9 +1,12 @@
-// Evaluates a suite that has run: node .ci/outcome.mjs STEM EXIT_CODE
+// Evaluates a suite that has run: node .ci/outcome.mjs STEM EXIT_CODE [CONDITION...]
 //
 // Reads STEM.json, the report of the test runner, or else the last `N passed, N failed` in
 // STEM.log. Prints `PASSED FAILED SKIPPED FILE...`, with the files to repeat if they account for
 // all failures. Writes the failed tests to STEM.failures, each with the start of its error. If they
 // do not account for a bad end, it adds the part of the log that does.
+//
+// A skipped test counts as failed, unless .ci/skips lists it for this suite or for one of the
+// conditions. The condition `any` allows all skips.
 
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { basename } from 'node:path'
@@ -14,14 +17,16 @@ const ERROR_LINE_COUNT_MAX = 3
 const LINE_LENGTH_MAX = 200
 const LOG_LINE_COUNT_MAX = 40
 
-const [stem, exitCode] = process.argv.slice(2)
+const [stem, exitCode, ...conditions] = process.argv.slice(2)
+const allowsAnySkip = conditions.includes('any')
+const allowedSkips = readAllowedSkips()
 const log = readFileSync(`${stem}.log`, 'utf8')
 const { passed, failed, skipped, failures } = existsSync(`${stem}.json`) ? readReport() : readLog()
 
-const isBad = exitCode !== '0' || passed + skipped === 0
+const isBad = exitCode !== '0' || passed + (allowsAnySkip ? skipped : 0) === 0
 // The report leaves out errors outside of tests, such as the death of a worker.
 const unhandledAt = log.indexOf('Unhandled Errors')
-const isAccountedFor = exitCode === '1' && unhandledAt < 0 && failures.length > 0
+const isAccountedFor = Number(exitCode) <= 1 && unhandledAt < 0 && failures.length > 0
 const paths = isAccountedFor ? new Set(failures.map(({ path }) => path)) : []
 const named = failures.slice(0, FAILURE_COUNT_MAX).map(describe).join('')
 writeFileSync(`${stem}.failures`, isBad && !isAccountedFor ? named + describeLog() : named)
@@ -32,11 +37,13 @@ function readReport() {
   const tests = files.flatMap((file) => file.assertionResults)
   const countOf = (status) => tests.filter((test) => test.status === status).length
   const found = files.filter(({ status }) => status === 'failed').flatMap(failuresOf)
+  // A failed hook skips the tests of its file.
+  const unlisted = files.filter(({ status }) => status !== 'failed').flatMap(unlistedSkipsOf)
   return {
     passed: countOf('passed'),
-    failed: found.length,
-    skipped: tests.length - countOf('passed') - countOf('failed'),
-    failures: found,
+    failed: found.length + unlisted.length,
+    skipped: tests.filter(isSkipped).length - unlisted.length,
+    failures: [...found, ...unlisted],
   }
 }
 
@@ -45,9 +52,35 @@ function readLog() {
   return { passed: Number(last[1]), failed: Number(last[2]), skipped: 0, failures: [] }
 }
 
+function readAllowedSkips() {
+  const lines = readFileSync(new URL('skips', import.meta.url), 'utf8').split('\n')
+  return lines
+    .map((line) => line.split(' '))
+    .filter(([condition]) => [basename(stem), ...conditions].includes(condition))
+    .map(([, file, ...words]) => ({ path: `dist/test/${file}.test.js`, part: words.join(' ') }))
+}
+
+function isSkipped({ status }) {
+  return status !== 'passed' && status !== 'failed'
+}
+
+function unlistedSkipsOf(file) {
+  const path = pathOf(file)
+  const isAllowed = ({ fullName }) =>
+    allowsAnySkip || allowedSkips.some((skip) => skip.path === path && fullName.includes(skip.part))
+  const error = 'it was skipped, and .ci/skips does not list it'
+  return file.assertionResults
+    .filter((test) => isSkipped(test) && !isAllowed(test))
+    .map(({ fullName }) => ({ path, title: `${path}: ${fullName}`, error }))
+}
+
+/** The portable suite runs in a copy of the build. */
+function pathOf(file) {
+  return file.name.replace(/^.*\/(?=dist\/test\/)/, '')
+}
+
 function failuresOf(file) {
-  // The portable suite runs in a copy of the build.
-  const path = file.name.replace(/^.*\/(?=dist\/test\/)/, '')
+  const path = pathOf(file)
   const tests = file.assertionResults.filter(({ status }) => status === 'failed')
   // A file that cannot be loaded has failed without a failed test.
   if (tests.length === 0) return [{ path, title: path, error: file.message ?? '' }]

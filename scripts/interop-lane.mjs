@@ -6,9 +6,9 @@
 // Agena's with.
 
 import process from 'node:process'
-import { installMissing } from './install-missing.mjs'
+import { nameMissingPackages } from './system-packages.mjs'
 
-installMissing('interop', ['etcd-server', 'prometheus', 'iproute2', 'nginx', 'haproxy'])
+nameMissingPackages('interop')
 
 const [node, , ...flags] = process.argv
 if (flags.includes('--long')) process.env.AGENA_LONG = '1'

@@ -3,7 +3,7 @@
  * script may use, and a fake npm that prints and reports what a test tells it to.
  */
 import { spawnSync } from 'node:child_process'
-import { cp, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises'
+import { cp, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
@@ -55,6 +55,8 @@ beforeEach(async () => {
   await writeFile(join(folder, 'npm'), `#!/usr/bin/env node\n${NPM}`, { mode: 0o755 })
   await cp(join(packageRoot, '.ci'), join(folder, '.ci'), { recursive: true })
   await writeFile(join(folder, '.ci/as-newcomer'), AS_NEWCOMER)
+  await writeFile(join(folder, '.ci/gate'), '# a comment\ncrash kills\n')
+  await writeFile(join(folder, '.ci/skips'), 'tests 0 a claim\ntests 1 another\nnewcomer 0\n')
   await symlink(process.execPath, join(folder, 'node'))
   for (const tool of [...TOOLS, 'mvn', 'c++', 'python3', 'helm', 'minio', 'ip'])
     await symlink(findTool(tool), join(folder, tool))
@@ -77,7 +79,7 @@ function runLanes(acts: Readonly<Record<string, Act>>, ...words: string[]) {
     encoding: 'utf8',
   })
   const lines = stdout.trimEnd().split('\n')
-  return { code: status, stderr, lines: lines.slice(lines.indexOf('== summary') + 1) }
+  return { code: status, stdout, stderr, lines: lines.slice(lines.indexOf('== summary') + 1) }
 }
 
 type Counts = readonly [passed: number, failed: number, skipped: number]
@@ -129,10 +131,45 @@ function suitesOf({ lines }: { lines: string[] }): string[] {
   return lines.flatMap((line) => /^\S+(?=: )/.exec(line) ?? []).toSorted()
 }
 
-test('runs all suites, or those that are named', () => {
+test('runs the suites of a level, or those that are named', () => {
   const all = 'check crash interop mmap-io newcomer node24 pack portable slow tests'
-  expect(suitesOf(runLanes({}))).toEqual(all.split(' '))
+  expect(suitesOf(runLanes({}, '--full'))).toEqual(all.split(' '))
+  expect(suitesOf(runLanes({}))).toEqual('check crash interop pack slow tests'.split(' '))
   expect(suitesOf(runLanes({}, 'slow', 'pack'))).toEqual(['pack', 'slow'])
+})
+
+test('runs only the files of the gate without --full, also when it repeats a suite', () => {
+  const acts = {
+    'test:crash': { report: report([9, 0, 0]) },
+    'test:crash dist/test/kills.test.js': { report: report([2, 0, 0]), exitCode: 124 },
+  }
+  expect(runLanes(acts, 'crash').lines.at(-1)).toBe('2 passed, 1 failed, 0 skipped')
+  expect(runLanes(acts, '--failed').lines.at(-1)).toBe('2 passed, 1 failed, 0 skipped')
+  expect(runLanes(acts, '--full', 'crash').lines.at(-1)).toBe('9 passed, 0 failed, 0 skipped')
+})
+
+test('stops after failed static checks', () => {
+  const run = runLanes({ check: { print: '7 passed, 1 failed', exitCode: 1 } }, '--full')
+  expect([run.code, suitesOf(run)]).toEqual([1, ['check']])
+  expect(run.lines.at(-1)).toBe('7 passed, 1 failed, 0 skipped')
+})
+
+test('fails for a skip that is not listed with its suite, file and name', () => {
+  const act = { report: report([1, 0, 1], [1, 0, 1], [1, 0, 1]) }
+  const acts = { test: act, 'test:slow': act }
+  const { code, lines } = runLanes(acts, 'tests')
+  expect([code, lines[0]]).toEqual([1, 'FAILED dist/test/1.test.js: a claim'])
+  expect(lines.at(-1)).toBe('3 passed, 2 failed, 1 skipped')
+  expect(runLanes(acts, 'slow').lines.at(-1)).toBe('3 passed, 3 failed, 0 skipped')
+  expect(runLanes(acts, 'slow', '--allow-skips').lines.at(-1)).toBe('3 passed, 0 failed, 3 skipped')
+})
+
+test.runIf(process.getuid?.() === 0)('names the packages before it installs them', async () => {
+  const script = 'scripts/system-packages.mjs'
+  await cp(join(packageRoot, script), join(folder, script))
+  await writeFile(join(folder, 'apt-get'), '#!/bin/sh\necho "$@" >installed', { mode: 0o755 })
+  expect(runLanes({}, 'check', 'newcomer').stdout).toMatch(/^.* installs with apt-get: iproute2\n/)
+  expect(await readFile(join(folder, 'installed'), 'utf8')).toMatch(/^install .* iproute2\n$/)
 })
 
 test.each(['test', '--fail', 'check pack', ''])('rejects the suite "%s"', (name) => {
@@ -146,14 +183,14 @@ test('repeats only the failed files and suites, until they pass', () => {
   const acts = {
     'test:slow': { report: report([3, 0, 0], [4, 2, 0]), exitCode: 1 },
     'test:slow dist/test/1.test.js': { report: report([6, 0, 0]) },
-    check: { exitCode: 1 },
+    'check:pack': { exitCode: 1 },
   }
-  runLanes(acts, 'tests', 'slow', 'check')
+  runLanes(acts, 'tests', 'slow', 'pack')
   expect(runLanes(acts, '--failed').lines.at(-1)).toBe('6 passed, 1 failed, 0 skipped')
-  expect(suitesOf(runLanes({}, '--failed'))).toEqual(['check'])
+  expect(suitesOf(runLanes({}, '--failed'))).toEqual(['pack'])
   expect(runLanes({}, '--failed')).toMatchObject({
     code: 0,
-    lines: ['0 passed, 0 failed, 0 skipped'],
+    lines: [expect.stringContaining('took'), '0 passed, 0 failed, 0 skipped'],
   })
 })
 
@@ -171,14 +208,17 @@ test('runs the unit tests as a newcomer, or says why not', async () => {
   const acts = { 'test@newcomer': { report: report([7, 0, 2]) } }
   expect(runLanes(acts, 'newcomer').lines.at(-1)).toBe('7 passed, 0 failed, 2 skipped')
   await writeFile(join(folder, '.ci/as-newcomer'), 'exit 1')
-  expect(runLanes(acts, 'newcomer').lines[0]).toMatch(/^newcomer: SKIPPED, .*namespaces/)
+  expect(runLanes(acts, 'newcomer').lines[0]).toMatch(/^newcomer: CANNOT RUN, .*namespaces/)
 })
 
 test('runs the tests of the runtime and the package check on Node 24 too', () => {
-  const { code, lines } = runLanes({
-    'test:runtime@24': { report: report([9, 1, 0]), exitCode: 1 },
-    'check:pack with a second Node': { print: 'pack: 7 passed, 0 failed' },
-  })
+  const { code, lines } = runLanes(
+    {
+      'test:runtime@24': { report: report([9, 1, 0]), exitCode: 1 },
+      'check:pack with a second Node': { print: 'pack: 7 passed, 0 failed' },
+    },
+    '--full',
+  )
   expect(lines).toContainEqual(expect.stringMatching(/^node24: 9 passed, 1 failed, /))
   expect(lines).toContainEqual(expect.stringMatching(/^pack: 7 passed, 0 failed, /))
   expect(lines.at(-1)).toMatch(/^\d+ passed, 1 failed, 0 skipped$/)
@@ -186,14 +226,14 @@ test('runs the tests of the runtime and the package check on Node 24 too', () =>
 })
 
 test('names Node 24 as skipped when it cannot be installed', () => {
-  const { code, lines } = runLanes({ install: { exitCode: 1 } })
+  const { code, lines } = runLanes({ install: { exitCode: 1 } }, '--full', '--allow-skips')
   expect(lines).toContainEqual(expect.stringMatching(/^node24: SKIPPED, npm cannot install node-/))
   expect(code).toBe(0)
 })
 
 test('counts a test file that cannot be loaded as a failure', () => {
   const broken = { name: 'broken.test.js', status: 'failed', assertionResults: [] }
-  const whole = { status: 'passed', assertionResults: [{ status: 'passed' }] }
+  const whole = { name: 'whole.test.js', status: 'passed', assertionResults: [{ status: 'passed' }] }
   const acts = { test: { report: { testResults: [broken, whole] }, exitCode: 1 } }
   expect(runLanes(acts, 'tests').lines).toContainEqual(
     expect.stringMatching(/^tests: 1 passed, 1 failed/),
@@ -204,9 +244,10 @@ test.each<[string, Act]>([
   ['that crashes', { exitCode: 139 }],
   ['that fails after all its tests passed', { report: report([9, 0, 0]), exitCode: 1 }],
   ['that runs nothing', { report: report([0, 0, 0]) }],
+  ['that skips everything', { report: report([0, 0, 2]) }],
 ])('counts a lane %s as one failure', (_, act) => {
   const { code, lines } = runLanes({ test: act }, 'tests')
-  expect(lines.at(-1)).toMatch(/^\d+ passed, 1 failed, 0 skipped$/)
+  expect(lines.at(-1)).toMatch(/^\d+ passed, 1 failed, \d skipped$/)
   expect(code).toBe(1)
 })
 
@@ -217,7 +258,8 @@ test.each([
   ['minio', /^minio: SKIPPED, no minio on the path/],
 ])('names the lane that cannot run without %s', async (tool, line) => {
   await rm(join(folder, tool))
-  const { code, lines } = runLanes({})
+  expect(runLanes({}, '--full').code).toBe(1)
+  const { code, lines } = runLanes({}, '--full', '--allow-skips')
   expect(lines).toContainEqual(expect.stringMatching(line))
   expect(lines.at(-1)).toMatch(/^\d+ passed, 0 failed, 1 skipped$/)
   expect(code).toBe(0)
