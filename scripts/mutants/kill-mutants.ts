@@ -25,7 +25,7 @@ export const KILL_MUTANTS: readonly Mutant[] = [
   mutant(
     'store-decision-not-saved',
     'net/broker/base/durability.ts',
-    'decisions.save(),',
+    'this.#parts.decisions.save(),',
     'Promise.resolve(true),',
   ),
   mutant(
