@@ -233,7 +233,11 @@ test('names Node 24 as skipped when it cannot be installed', () => {
 
 test('counts a test file that cannot be loaded as a failure', () => {
   const broken = { name: 'broken.test.js', status: 'failed', assertionResults: [] }
-  const whole = { name: 'whole.test.js', status: 'passed', assertionResults: [{ status: 'passed' }] }
+  const whole = {
+    name: 'whole.test.js',
+    status: 'passed',
+    assertionResults: [{ status: 'passed' }],
+  }
   const acts = { test: { report: { testResults: [broken, whole] }, exitCode: 1 } }
   expect(runLanes(acts, 'tests').lines).toContainEqual(
     expect.stringMatching(/^tests: 1 passed, 1 failed/),
