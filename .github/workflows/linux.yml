@@ -1,0 +1,31 @@
+# Runs a command on Debian as root, since the tests mount disk images and make network namespaces.
+name: linux
+
+on:
+  workflow_call:
+    inputs:
+      command: { type: string, required: true }
+      minutes: { type: number, required: true }
+
+permissions:
+  contents: read
+
+jobs:
+  run:
+    runs-on: ubuntu-24.04
+    timeout-minutes: ${{ inputs.minutes }}
+    container:
+      image: node:20-bookworm
+      options: --privileged --init --volume /dev:/dev
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - run: git config --global --add safe.directory '*'
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          environment-name: tests
+          create-args: openjdk=17 maven python=3.11 pip go minio-server kubernetes-helm actionlint
+      - run: ${{ inputs.command }}
+        shell: bash -el {0}

@@ -1,0 +1,29 @@
+name: nightly
+
+on:
+  schedule:
+    - cron: '17 2 * * *'
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  full:
+    uses: ./.github/workflows/linux.yml
+    with:
+      command: .ci/run --full
+      minutes: 90
+
+  # The gate installs the packages, and shows that the tests pass without a new seed or a mutant.
+  seeds:
+    uses: ./.github/workflows/linux.yml
+    with:
+      command: .ci/run && npm run test:explore -- --minutes 90 seeds
+      minutes: 150
+
+  mutants:
+    uses: ./.github/workflows/linux.yml
+    with:
+      command: .ci/run && npm run test:mutants
+      minutes: 150
