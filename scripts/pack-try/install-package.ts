@@ -5,7 +5,7 @@ import { install, run } from './child.ts'
 
 /** Nothing else may be in the tarball. */
 const SHIPPED = [
-  /^(package\.json|(\w+\/)*README(\.zh-CN)?\.md|CHANGELOG\.md|LICENSE|NOTICE)$/,
+  /^(package\.json|(\w+\/)*README(\.zh-CN)?\.md|(CHANGELOG|SECURITY)\.md|LICENSE|NOTICE)$/,
   /^(docs|deploy|bench\/results|net\/console\/assets)\//,
   // Types, bundles, two launchers, the modules for browsers, and the gRPC protocol.
   /^dist\/(types\/|.*\bbundle\b|net\/cli\/.*main\.js$|.*\/(page|text)\/.*\.js$|.*\.proto$)/,
