@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest'
 import { encodeProperties } from '../../../../engine/format/properties-codec.ts'
 import { decodeMessage } from '../../../../engine/format/stored-message.ts'
 import { readDeliveredElsewhere } from '../../../../net/broker/timer/delivered-elsewhere.ts'
+import { slotMsOf } from '../../../../net/broker/timer/delivery-time.ts'
 import { NameServer } from '../../../../net/namesrv/index.ts'
 import { decodeBody } from '../../../../net/protocol/json-shape.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
@@ -205,7 +206,8 @@ describe('with enableRemoteEscape, the slave', () => {
     await expect.poll(() => bodiesAt(pair, pair.masterAddress)).toEqual(['before'])
     await pair.caughtUp()
     pair.skip(10_000)
-    await whenPassed(pair, startMs + 5_000)
+    // A master tells its progress only after a change, which may be before the skip.
+    await whenPassed(pair, slotMsOf(startMs + 500))
     await pair.kill('master')
     await pair.slave.close()
     await pair.startSlave()
