@@ -7,6 +7,7 @@
  * topics and groups.
  */
 
+import { didYouMean } from '../../../engine/base/closest-name.ts'
 import type { AclInfo, UserInfo } from '../../protocol/access.ts'
 import { TRACE_TOPIC } from '../../protocol/system-topics.ts'
 import { ClientError } from '../message/client-error.ts'
@@ -41,18 +42,33 @@ const ACTIONS: ReadonlyMap<string, readonly string[]> = new Map([
   ['SUB|PUB', ['Pub', 'Sub']],
 ])
 
+/** A broker adds `dataVersion` when it saves the file. */
+const FILE_KEYS = ['accounts', 'globalWhiteRemoteAddresses', 'dataVersion']
+const TEXT_KEYS = [
+  'accessKey',
+  'secretKey',
+  'admin',
+  'whiteRemoteAddress',
+  'defaultTopicPerm',
+  'defaultGroupPerm',
+]
+const ACCOUNT_KEYS = [...TEXT_KEYS, 'topicPerms', 'groupPerms']
+
 /** @throws {ClientError} `CLIENT_OPTION_INVALID` for a file that is no access file */
 export async function readPlainAcl(files: readonly PlainAclFile[]): Promise<PlainAcl> {
   const accounts = new Map<string, PlainAccount>()
   const losses: string[] = []
   for (const file of files) {
-    const { accounts: given, globalWhiteRemoteAddresses: open } = await fieldsIn(file)
+    const content = await fieldsIn(file)
+    checkKeys(file, 'it', content, FILE_KEYS)
+    const { accounts: given, globalWhiteRemoteAddresses: open } = content
     for (const address of listOf(file, 'globalWhiteRemoteAddresses', open)) {
       losses.push(`clients at ${text(address)} needed no user, and now need one`)
     }
     for (const account of listOf(file, 'accounts', given)) {
-      const fields = account as Fields
+      const fields = isMapping(account) ? account : {}
       const name = text(fields['accessKey'])
+      checkKeys(file, name || 'an account', fields, ACCOUNT_KEYS)
       if (name === '') throw invalid(file, 'an account has no accessKey')
       if (text(fields['secretKey']) === '') throw invalid(file, `${name} has no secretKey`)
       if (accounts.has(name)) losses.push(`${name} is in ${file.path} again: the first one counts`)
@@ -62,16 +78,30 @@ export async function readPlainAcl(files: readonly PlainAclFile[]): Promise<Plai
   return { accounts: [...accounts.values()], losses }
 }
 
+/** A key or value that was skipped could be a denial. */
+function checkKeys(file: PlainAclFile, owner: string, fields: Fields, known: string[]): void {
+  for (const [key, value] of Object.entries(fields)) {
+    if (!known.includes(key)) {
+      // Without a space after its colon, a key includes the value, which may be a password.
+      const shown = key.replace(/([:=\s]).*/s, '$1…')
+      throw invalid(file, `${owner} has the unknown key ${shown}${didYouMean(shown, known)}`)
+    }
+    if (TEXT_KEYS.includes(key) && typeof (value ?? '') !== 'string') {
+      throw invalid(file, `${owner} needs a single value for ${key}`)
+    }
+  }
+}
+
 /** All values stay texts, so that a password such as 0123 keeps its zero. */
 async function fieldsIn(file: PlainAclFile): Promise<Fields> {
   const { parse, YAMLError } = await importExternal('yaml')
   try {
     // The warnings and messages of the parser quote the file, with its passwords.
-    const value: unknown = parse(file.text, { schema: 'failsafe', logLevel: 'error' })
-    if (typeof value === 'object' && value !== null && !Array.isArray(value)) return value as Fields
+    const value: unknown = parse(file.text, { schema: 'failsafe', merge: true, logLevel: 'error' })
+    if (isMapping(value)) return value
   } catch (error) {
     if (!(error instanceof YAMLError))
-      throw invalid(file, 'a value that begins with * needs quotes')
+      throw invalid(file, 'a value that begins with * needs quotes, and << needs a mapping')
     throw invalid(file, `line ${error.linePos?.[0].line} is not valid YAML (${error.code})`)
   }
   throw invalid(file, 'it has no accounts')
@@ -100,7 +130,8 @@ function accountOf(file: PlainAclFile, fields: Fields, losses: string[]): PlainA
   }
   const perms = (key: string, type: string) => {
     return listOf(file, key, fields[key]).map((one) => {
-      const [resource = '', perm = ''] = text(one).split('=')
+      const [, resource, perm = ''] = /^([^=]+)=([^=]*)$/.exec(text(one)) ?? []
+      if (resource === undefined) throw invalid(file, `${name} needs NAME=PERMISSION in ${key}`)
       return entry(`${type}:${resource.trim()}`, perm.trim())
     })
   }
@@ -154,6 +185,10 @@ function listOf(file: PlainAclFile, key: string, value: unknown): readonly unkno
   if (value === undefined || value === null || value === '') return []
   if (Array.isArray(value)) return value
   throw invalid(file, `${key} is not a list`)
+}
+
+function isMapping(value: unknown): value is Fields {
+  return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 
 function text(value: unknown): string {

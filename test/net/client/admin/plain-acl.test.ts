@@ -11,6 +11,8 @@ import { networksOf } from '../../../../net/client/admin/plain-acl-address.ts'
 import { RunningStandalone } from '../../../helpers/running-standalone.ts'
 
 const TEXT = `
+dataVersion:
+  - { counter: 1, timestamp: 1700000000000 }
 globalWhiteRemoteAddresses:
   - 10.10.103.*
 
@@ -97,6 +99,13 @@ test.each([
   ['accounts: none', 'accounts is not a list'],
   ['accounts:\n  - secretKey: a', 'an account has no accessKey'],
   ['accounts:\n  - accessKey: a', 'a has no secretKey'],
+  ['acounts: []', 'it has the unknown key acounts'],
+  ['accounts: [{ accessKey: a, topicPerm: [A=DENY] }]', 'a has the unknown key topicPerm'],
+  ['accounts: [{ accessKey: a, <<: { deny: A } }]', 'a has the unknown key deny'],
+  ['accounts: [{ accessKey: a, secretKey:hidden }]', 'the unknown key secretKey:…'],
+  ['accounts: [{ accessKey: a, <<: b }]', '<< needs a mapping'],
+  ['accounts: [{ accessKey: a, admin: [no] }]', 'a single value for admin'],
+  ['accounts: [{ accessKey: a, secretKey: b, topicPerms: [A: DENY] }]', 'PERMISSION in topicPerms'],
   ['a: [', 'line 1 is not valid YAML'],
   ['', 'it has no accounts'],
 ])('another file is refused: %j', async (text, why) => {
@@ -131,4 +140,15 @@ test('a broker gets the users once, and none in a dry run', async () => {
   expect(await run(false)).toMatchObject({ created: [], existing: names })
   const acl = await admin.access.acl(brokerAddress, 'User:reader')
   expect(acl?.policies[0]?.entries[0]?.sourceIps).toEqual(['192.168.1.0/24'])
+})
+
+test('an account has the keys that it merges, unless it sets them', async () => {
+  const read = (account: string) => {
+    const shop = '{ accessKey: a, secretKey: s, defaultTopicPerm: PUB, topicPerms: [Pay=DENY] }'
+    return readPlainAcl([{ path: 'plain_acl.yml', text: `accounts: [&shop ${shop}, ${account}]` }])
+  }
+  const own = 'accessKey: b, secretKey: t, defaultTopicPerm: SUB'
+  const expected = await read(`{ ${own}, topicPerms: [Pay=DENY] }`)
+  expect(await read(`{ <<: *shop, ${own} }`)).toEqual(expected)
+  expect(await read(`{ ${own}, <<: [*shop, { topicPerms: [] }] }`)).toEqual(expected)
 })
