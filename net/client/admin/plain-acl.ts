@@ -139,22 +139,37 @@ function accountOf(file: PlainAclFile, fields: Fields, losses: string[]): PlainA
     const perm = text(fields[key])
     return perm === '' ? [] : [entry(`${type}:*`, perm)]
   }
-  const custom = [...perms('topicPerms', 'Topic'), ...perms('groupPerms', 'Group')]
+  const listed = [...perms('topicPerms', 'Topic'), ...perms('groupPerms', 'Group')]
   if (isAdmin) {
-    if (custom.some(({ decision }) => decision === 'Deny')) {
-      losses.push(`${name} is an administrator, who may now do everything`)
-    }
+    if (listed.length > 0) losses.push(`${name} is an administrator, who may now do everything`)
     return { user, acl: undefined }
   }
-  custom.push(...openEntries(name, text(fields['whiteRemoteAddress']), losses))
+  const named = listed.filter(({ decision, resource }) => {
+    if (decision === 'Deny' || !resource.endsWith('*')) return true
+    losses.push(`${name}: ${resource} was no wildcard, and allows nothing as before`)
+    return false
+  })
+  const open = openEntries(name, text(fields['whiteRemoteAddress']), losses)
+  const general = [
+    ...defaults('defaultTopicPerm', 'Topic'),
+    ...defaults('defaultGroupPerm', 'Group'),
+  ]
   const policies = [
-    { policyType: 'Custom', entries: withTraces(custom) },
-    {
-      policyType: 'Default',
-      entries: [...defaults('defaultTopicPerm', 'Topic'), ...defaults('defaultGroupPerm', 'Group')],
-    },
+    { policyType: 'Custom', entries: withTraces([...named, ...open]) },
+    { policyType: 'Default', entries: general.flatMap((one) => [one, ...exceptions(one, named)]) },
   ].filter(({ entries }) => entries.length > 0)
   return { user, acl: { subject: `User:${name}`, policies } }
+}
+
+/** In version 4 a listed permission replaces the default. In version 5 it adds to it. */
+function exceptions(general: Entry, named: readonly Entry[]): Entry[] {
+  if (general.decision === 'Deny') return []
+  return named.flatMap((entry) => {
+    const isCovered = entry.resource.startsWith(general.resource.slice(0, -1))
+    const actions = general.actions.filter((action: string) => !entry.actions.includes(action))
+    if (!isCovered || entry.decision === 'Deny' || actions.length === 0) return []
+    return { ...entry, actions, decision: 'Deny' }
+  })
 }
 
 /** Since 4.9.4 every account may send traces, so files do not list that. A denial stays. */

@@ -8,7 +8,9 @@ import { importPlainAcl } from '../../../../net/client/admin/import-plain-acl.ts
 import { AdminClient } from '../../../../net/client/admin/index.ts'
 import { readPlainAcl } from '../../../../net/client/admin/plain-acl.ts'
 import { networksOf } from '../../../../net/client/admin/plain-acl-address.ts'
+import { ResponseCode } from '../../../../net/protocol/response-code.ts'
 import { RunningStandalone } from '../../../helpers/running-standalone.ts'
+import { ROOT, SecuredBroker } from '../../../helpers/secured-broker.ts'
 
 const TEXT = `
 dataVersion:
@@ -151,4 +153,19 @@ test('an account has the keys that it merges, unless it sets them', async () => 
   const expected = await read(`{ ${own}, topicPerms: [Pay=DENY] }`)
   expect(await read(`{ <<: *shop, ${own} }`)).toEqual(expected)
   expect(await read(`{ ${own}, <<: [*shop, { topicPerms: [] }] }`)).toEqual(expected)
+})
+
+test('a listed permission replaces the default, and has no wildcards', async () => {
+  await using broker = await SecuredBroker.start()
+  const { brokerAddress, nameServerAddress } = broker.running.server
+  await using admin = new AdminClient({ nameServers: [nameServerAddress], credentials: ROOT })
+  const perms = 'defaultTopicPerm: PUB, defaultGroupPerm: SUB, topicPerms: [Pay=SUB, Ord*=SUB]'
+  const text = `accounts: [{ accessKey: a, secretKey: b, ${perms} }]`
+  await importPlainAcl(admin, brokerAddress, { files: [{ path: 'a.yml', text }], isDryRun: false })
+  await broker.root.send('Pay', 'one')
+  const user = broker.connect({ accessKey: 'a', secretKey: 'b' })
+  expect((await user.send('Orders', 'one')).code).toBe(ResponseCode.SUCCESS)
+  expect((await user.send('Pay', 'two')).code).toBe(ResponseCode.NO_PERMISSION)
+  expect((await user.pull('Orders')).code).toBe(ResponseCode.NO_PERMISSION)
+  await expect.poll(async () => (await user.pull('Pay')).code).toBe(ResponseCode.SUCCESS)
 })
