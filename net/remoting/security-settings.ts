@@ -2,23 +2,24 @@
 interface Demand {
   readonly protection: string
   readonly offValues: readonly string[]
-  /** What to do about it. @default to start without the protection */
-  readonly instead?: string
+  /** What to do about it. */
+  readonly instead: string
 }
 
 const OLD_ACCESS_CONTROL: Demand = {
   protection: 'the access control of RocketMQ 4.x',
-  instead: 'remove the setting, and use accessControl=enforce instead',
+  instead: 'remove only this setting, and import the accounts with "agena admin importAcl"',
   offValues: ['false', ''],
 }
 const ACCESS_CONTROL: Demand = {
   protection: 'access control of a name server',
+  instead: 'set it for brokers only; a name server is open to everyone who reaches its port',
   offValues: ['false', ''],
 }
 
 /** RocketMQ reads keys with dots from system properties, but people write them into files too. */
 export const SECURITY_DEMANDS: ReadonlyMap<string, Demand> = new Map([
-  ['aclEnable', OLD_ACCESS_CONTROL],
+  ['aclEnable', ACCESS_CONTROL],
   ['migrateAuthFromV1Enabled', OLD_ACCESS_CONTROL],
   ['authenticationEnabled', ACCESS_CONTROL],
   ['authorizationEnabled', ACCESS_CONTROL],
@@ -32,9 +33,6 @@ export function unmetSecurity(key: string, value: string): string | undefined {
   const demand = SECURITY_DEMANDS.get(key)
   if (demand === undefined) return undefined
   if (demand.offValues.includes(value.trim().toLowerCase())) return undefined
-  const {
-    protection,
-    instead = 'remove the setting to start without it, open to everyone who reaches the port',
-  } = demand
+  const { protection, instead } = demand
   return `${key}=${value} asks for ${protection}, which Agena does not have yet: ${instead}`
 }

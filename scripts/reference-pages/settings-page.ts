@@ -80,7 +80,7 @@ ${markdownTable(['setting', 'default', 'meaning'], tlsRows())}
 ## Settings that prevent the start
 
 With any other value a broker does not start, since Agena does not support it. The
-settings of access control prevent the start of a name server too, including
+settings of access control prevent the start of a name server too, including \`aclEnable=true\`,
 \`authenticationEnabled=true\` and \`authorizationEnabled=true\`, because it has no users.
 
 ${markdownTable(['setting', 'allowed', 'why'], soleValues())}

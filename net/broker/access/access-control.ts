@@ -68,6 +68,7 @@ export class AccessControl implements Capability {
     }
     this.checkFrame = (frame, connection) => frameGuard?.passes(frame, connection) ?? false
     this.#warnWithoutAdministrator()
+    this.#warnWithoutAccounts()
   }
 
   /** `accessControl` may change to `enforce`, and the whitelists and declared users may change. */
@@ -104,6 +105,16 @@ export class AccessControl implements Capability {
         )
       }
     }
+  }
+
+  #warnWithoutAccounts(): void {
+    const { access, config, logger } = this.#parts
+    const declared = DECLARED_USERS.map(({ field }) => config[field].accessKey)
+    if (!config.aclEnable || access.users.some(({ name }) => !declared.includes(name))) return
+    logger.warn(
+      'aclEnable turns access control on, but plain_acl.yml is not read: ' +
+        'import its accounts with "agena admin importAcl"',
+    )
   }
 
   #warnWithoutAdministrator(): void {

@@ -173,11 +173,12 @@ function complete(given: BrokerOptions): BrokerConfig {
 function accessOf(
   given: BrokerOptions,
 ): Pick<BrokerConfig, 'accessControl' | 'authorizationEnabled'> {
-  const { accessControl, authenticationEnabled, authorizationEnabled = false } = given
+  const { accessControl, authenticationEnabled } = given
+  const authorizationEnabled = given.authorizationEnabled === true || given.aclEnable === true
   const isAskedFor = authenticationEnabled === true || authorizationEnabled
   if (isAskedFor && accessControl === 'off') {
     throw invalid(
-      'accessControl is off, but authenticationEnabled or authorizationEnabled turns it on',
+      'accessControl is off, but aclEnable, authenticationEnabled or authorizationEnabled is true',
     )
   }
   if (accessControl === undefined) {

@@ -8,6 +8,7 @@ import { isAddressServer } from '../../remoting/address-server.ts'
 import {
   anyCase,
   choice,
+  flag,
   type Kind,
   listOf,
   oneOf,
@@ -114,3 +115,6 @@ function readObject(given: string): Readonly<Record<string, unknown>> {
     return {}
   }
 }
+
+/** An empty value means `false`. */
+export const flagOrEmpty: Kind<boolean> = { ...flag, read: (given) => flag.read(given || 'false') }

@@ -22,6 +22,7 @@ import {
   addressRanges,
   advertised,
   advertisedGrpc,
+  flagOrEmpty,
   flagOrPriority,
   host,
   labels,
@@ -165,13 +166,17 @@ export const BROKER_ROWS = {
   // ## Access control
   /** Turns on authentication and authorization. `report` lets all requests pass, and logs what
    *  `enforce` would reject. While the broker runs, it only changes between these two.
-   *  @default 'off', 'enforce' with `authenticationEnabled` or `authorizationEnabled` */
+   *  @default 'off', 'enforce' with `aclEnable`, `authenticationEnabled` or
+   *  `authorizationEnabled` */
   accessControl: live(accessMode, undefined),
+  /** RocketMQ 4's switch for authentication and authorization. Import its accounts with
+   *  `agena admin importAcl`. */
+  aclEnable: fixed(flagOrEmpty, false),
   /** Turns on authentication. Without `authorizationEnabled` and `accessControl`, a valid signature
    *  is enough for what needs no Super user. */
   authenticationEnabled: fixed(flag, false),
   /** Turns on authentication, and authorization by ACLs.
-   *  @default false, true with `accessControl` */
+   *  @default false, true with `accessControl` or `aclEnable` */
   authorizationEnabled: fixed(flag, undefined),
   /** Request codes that need no signature, if they need no permission either. */
   authenticationWhitelist: live(requestCodes, []),

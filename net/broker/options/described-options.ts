@@ -126,13 +126,16 @@ export interface DescribedBrokerOptions extends Options {
    *  @default 500 */
   readonly haLagMsMax?: Options['haLagMsMax']
   /** Turns on authentication and authorization. `report` lets all requests pass, and logs what `enforce` would reject. While the broker runs, it only changes between these two.
-   *  @default 'off', 'enforce' with `authenticationEnabled` or `authorizationEnabled` */
+   *  @default 'off', 'enforce' with `aclEnable`, `authenticationEnabled` or `authorizationEnabled` */
   readonly accessControl?: Options['accessControl']
+  /** RocketMQ 4's switch for authentication and authorization. Import its accounts with `agena admin importAcl`.
+   *  @default false */
+  readonly aclEnable?: Options['aclEnable']
   /** Turns on authentication. Without `authorizationEnabled` and `accessControl`, a valid signature is enough for what needs no Super user.
    *  @default false */
   readonly authenticationEnabled?: Options['authenticationEnabled']
   /** Turns on authentication, and authorization by ACLs.
-   *  @default false, true with `accessControl` */
+   *  @default false, true with `accessControl` or `aclEnable` */
   readonly authorizationEnabled?: Options['authorizationEnabled']
   /** Request codes that need no signature, if they need no permission either.
    *  @default [] */

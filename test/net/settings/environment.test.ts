@@ -54,7 +54,10 @@ test.each([
   [{ AGENA_TLS_SERVER_KEY_PASSWORD_FILE: 'hunter2' }, '_FILE: cannot read ***: ENOENT'],
   [{ AGENA_REGION_ID_FILE: '/' }, 'AGENA_REGION_ID_FILE: cannot read /: EISDIR'],
   [{ AGENA_REGION_ID: 'a', AGENA_REGION_ID_FILE: 'b' }, 'both set regionId'],
-  [{ AGENA_ACL_ENABLE: 'true' }, 'AGENA_ACL_ENABLE: aclEnable=true asks for'],
+  [
+    { AGENA_MIGRATE_AUTH_FROM_V1_ENABLED: 'true' },
+    '_ENABLED: migrateAuthFromV1Enabled=true asks for',
+  ],
   [{ AGENA_STORE_TYPE: 'defaultRocksDB' }, 'AGENA_STORE_TYPE: storeType is'],
 ])('rejects %j', (environment, message) => {
   expect(() => parse(environment)).toThrow(

@@ -11,6 +11,7 @@ import { ResponseCode } from '../../../../net/protocol/response-code.ts'
 import type { RemotingCommand } from '../../../../net/remoting/remoting-command.ts'
 import { type Fields, requestOf } from '../../../helpers/request-of.ts'
 import { pullFields, RunningStandalone, sendFields } from '../../../helpers/running-standalone.ts'
+import { SecuredBroker } from '../../../helpers/secured-broker.ts'
 import { until } from '../../../helpers/until.ts'
 
 const TIMEOUT_MS = 10_000
@@ -192,6 +193,16 @@ test('with authentication alone, a signature is enough, but not for passwords', 
     ResponseCode.NO_PERMISSION,
   )
   expect(await codeOf(ALICE, RequestCode.AUTH_LIST_USER)).toBe(ResponseCode.NO_PERMISSION)
+})
+
+test('aclEnable demands signatures and permissions, and asks for the accounts', async () => {
+  const others = { accessControl: undefined, authorizationEnabled: false }
+  await using broker = await SecuredBroker.start({ ...others, aclEnable: true })
+  const alice = await broker.user('alice', 'Allow Pub Topic:Orders')
+  expect((await alice.send('Orders', 'one')).code).toBe(0)
+  expect((await alice.send('Letters', 'one')).code).toBe(ResponseCode.NO_PERMISSION)
+  expect((await broker.connect().send('Orders', 'one')).code).toBe(ResponseCode.NO_PERMISSION)
+  expect(broker.log).toContainEqual(expect.stringContaining('importAcl'))
 })
 
 test('without enforcement, too, only administrators see users', async () => {

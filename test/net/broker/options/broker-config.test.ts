@@ -251,19 +251,19 @@ test('a role and an id that do not match are refused', () => {
   expect(() => roleOf(both)).toThrow('has no master')
 })
 
-test.each([
-  ['aclEnable=true', 'the access control of RocketMQ 4.x'],
-  ['migrateAuthFromV1Enabled=TRUE', 'the access control of RocketMQ 4.x'],
-])('%s never starts an open broker', (line, what) => {
-  const why = `${line} asks for ${what}`
-  const invalid = (where: string) =>
-    expect.objectContaining({
-      code: 'BROKER_OPTION_INVALID',
-      message: expect.stringContaining(`${where}: ${why}`),
-    })
-  expect(() => parseText(`\n${line}`)).toThrow(invalid('broker.conf line 2'))
-  expect(() => parseBrokerConfig({ overrides: [line] })).toThrow(invalid('--set'))
-})
+test.each([['migrateAuthFromV1Enabled=TRUE', 'the access control of RocketMQ 4.x']])(
+  '%s never starts an open broker',
+  (line, what) => {
+    const why = `${line} asks for ${what}`
+    const invalid = (where: string) =>
+      expect.objectContaining({
+        code: 'BROKER_OPTION_INVALID',
+        message: expect.stringContaining(`${where}: ${why}`),
+      })
+    expect(() => parseText(`\n${line}`)).toThrow(invalid('broker.conf line 2'))
+    expect(() => parseBrokerConfig({ overrides: [line] })).toThrow(invalid('--set'))
+  },
+)
 
 test.each([
   'tls.server.mode=enforcing',
@@ -289,6 +289,8 @@ test('the settings of TLS are read from the file', () => {
 
 test.each([
   ['accessControl=report', 'report'],
+  ['aclEnable=true', 'enforce'],
+  ['aclEnable=true\naccessControl=enforce', 'enforce'],
   ['authenticationEnabled=true', 'enforce'],
   ['authorizationEnabled=TRUE', 'enforce'],
   ['authorizationEnabled=true\naccessControl=report', 'report'],
@@ -296,8 +298,8 @@ test.each([
   expect(parseText(lines).config.accessControl).toBe(expected)
 })
 
-test('access control that is both on and off is an error', () => {
-  expect(() => parseText('authenticationEnabled=true\naccessControl=off')).toThrow(
+test.each(['aclEnable', 'authenticationEnabled'])('%s contradicts accessControl=off', (key) => {
+  expect(() => parseText(`${key}=true\naccessControl=off`)).toThrow(
     expect.objectContaining({ code: 'BROKER_OPTION_INVALID' }),
   )
 })
@@ -321,6 +323,7 @@ test('an account has a name and a password, which no message shows', () => {
 
 test('protection that is not asked for is no matter', () => {
   expect(() => parseText('aclEnable=false\nauthenticationEnabled = FALSE')).not.toThrow()
+  expect(parseText('aclEnable=').config.accessControl).toBe('off')
 })
 
 test('clients are never sent to an address where nobody listens', () => {
