@@ -247,7 +247,7 @@ export const STORE_FILES = {
     content: 'deleted topics, with the offset of the log at their deletion',
     ifLost: 'if corrupt, rebuilt from `topic-deletions.json`',
     codec: listOf(rowOf(isText, isCount)),
-    remedy: 'restore it from a backup, or remove it and let deleted topics return',
+    remedy: 'restore it from a backup, or move it away and let deleted topics return',
     group: 'deletions',
   },
   'agena/queue-ends.json': {
@@ -255,7 +255,7 @@ export const STORE_FILES = {
     content: 'where the deleted messages of each queue end',
     ifLost: 'rebuilt from intact queues',
     codec: listOf(rowOf(isTopic, isCount, isCount, isInteger, isFlag)),
-    remedy: 'restore it from a backup, or remove it and let empty queues start at offset 0',
+    remedy: 'restore it from a backup, or move it away and let empty queues start at offset 0',
   },
   'agena/stream-ends': {
     kind: 'summary',
@@ -400,7 +400,7 @@ export const STORE_FILES = {
       segmentBytes: orMissing(isCount),
       usedUntilOffset: orMissing(isCount),
     }),
-    remedy: 'empty the folder of this slave, which then copies the log of its master',
+    remedy: 'keep this folder until the slave has copied the log of its master into a new one',
     isInTier: false,
   },
   'agena/truncation': {
@@ -413,7 +413,7 @@ export const STORE_FILES = {
   'agena/tier-restoring': {
     kind: 'decision',
     content: 'a restore from the tier in progress',
-    ifLost: 'empty the folder, and restore again',
+    ifLost: 'restore again, into a new folder',
     isInTier: false,
   },
 

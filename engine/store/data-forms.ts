@@ -61,7 +61,7 @@ const LOG_FORMS: readonly DataForm[] = [
   {
     data: 'an unfinished backup',
     setting: 'agena store backup',
-    solution: 'wait for it. If it was killed, empty its target and back up again',
+    solution: 'wait for it. If it was killed, back up again, into a new folder',
     find: findPath(UNFINISHED_BACKUP_FOLDER),
   },
 ]

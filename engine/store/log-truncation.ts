@@ -147,7 +147,7 @@ export function resumeTruncation(place: Place): void {
 function parse(content: Buffer, layout: StoreLayout): SavedTruncation {
   const [, crc, text = ''] = /^(\d+) (.+)\n$/.exec(content.toString()) ?? []
   if (crc32(text) === Number(crc)) return JSON.parse(text) as SavedTruncation
-  const advice = 'delete it, and check the end of the log'
+  const advice = 'move it away, and check the end of the log'
   throw new StoreError('STORE_FILE_INVALID', `${pathOf(layout)} is corrupt: ${advice}`)
 }
 

@@ -37,6 +37,6 @@ export function assertTierFits(files: FileSystem, layout: StoreLayout, tier = ''
   throw new StoreError(
     'STORE_LOG_MISSING',
     `the store in ${layout.root} keeps its history in a tier, but none is set. Nothing was ` +
-      `changed. Set tier (--tier), or delete ${copy} to go on with the local messages alone`,
+      `changed. Set tier (--tier), or move ${copy} away to go on with the local messages alone`,
   )
 }

@@ -88,7 +88,7 @@ function assertUsable(files: FileSystem, { root, logFolders }: StoreLayout, path
   }
   if (existing !== path) return
   if (files.exists(join(path, UNFINISHED_BACKUP_FOLDER))) {
-    throw unusable(path, 'has an unfinished backup: wait for it, or empty the folder')
+    throw unusable(path, 'has an unfinished backup: wait for it, or choose another folder')
   }
   if (!files.isDirectory(path) || !files.list(path).every(isLitter)) {
     throw unusable(path, 'exists, and is not an empty folder')

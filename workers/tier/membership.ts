@@ -219,7 +219,7 @@ export class Membership {
       throw new StoreError(
         'STORE_TIER_CORRUPT',
         `${config.tier} is empty, although this store has used a tier. Is it the right place, ` +
-          `and mounted? To begin a new tier, stop and delete ${manifestCopyPath(layout)}`,
+          `and mounted? To begin a new tier, stop and move ${manifestCopyPath(layout)} away`,
       )
     } catch (error) {
       if (systemErrorCode(error) === 'STORE_TIER_CORRUPT') this.#safeOffset = 0
@@ -378,7 +378,7 @@ function* surprisesOf(
   }
   if (manifest.number === 1 && range.endOffset === 0 && isAbsolute(config.tier)) {
     yield `this store starts empty, with a new tier in ${config.tier}. If it should have been ` +
-      'restored, stop it, delete both, and mount the folder with its tier'
+      'restored, stop it, move both away, and mount the folder with its tier'
   }
 }
 

@@ -137,7 +137,8 @@ export function isRestorable(files: FileSystem, layout: StoreLayout): boolean {
   if (unfinished !== undefined) {
     // Segments in other folders than those of the first attempt belong to somebody else.
     if (!hasLog || unfinished.equals(foldersText(layout))) return true
-    const message = `${layout.root} has an unfinished restore with other log folders: empty it`
+    const advice = 'name the same ones as before, or restore into new folders'
+    const message = `${layout.root} has an unfinished restore with other log folders: ${advice}`
     throw new StoreError('STORE_DIRECTORY_UNUSABLE', message)
   }
   // A store whose log is on a disk that is not mounted must stay as it is.

@@ -237,7 +237,7 @@ function packManifest(manifest: Manifest): Buffer {
 }
 
 function unpackManifest(number: number, packed: Buffer): Manifest {
-  const advice = 'delete it, and the manifest before it counts'
+  const advice = 'move it out of the tier, and the manifest before it counts'
   const message = `${manifestKey(number)} of the tier is corrupt: ${advice}`
   let bytes: Buffer
   try {

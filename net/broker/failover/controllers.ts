@@ -96,8 +96,9 @@ export class Controllers {
     } catch (cause) {
       if (!(cause instanceof ControllerRefusal)) throw cause
       const message =
-        `the controller rejects this broker: ${cause.message}. If it was removed from its group, ` +
-        'start it with an empty folder: see "Replacing a lost node" in the manual'
+        `the controller rejects this broker: ${cause.message}. Keep its folder, which may have ` +
+        'the only copy of messages. Check controllerAddr, and see "A broker that the controller ' +
+        'does not know" in the manual'
       throw new ReplicationError('REPLICATION_REFUSED', message, { cause })
     }
   }

@@ -381,7 +381,7 @@ export class GroupMember extends Lifecycle implements ElectedGroup {
       this.#log.error(
         'epoch',
         `the controller reports epoch ${news.epoch}, but this log has epoch ${logEpoch}: if the ` +
-          'data of the controller was lost, see "Replacing a lost node" in the manual',
+          'controller is new or has lost its data, see "Moving to a new controller" in the manual',
       )
       return
     }

@@ -126,7 +126,7 @@ export class Coordinator {
     const { ledger, path } = this.#parts.file
     const { mark } = offer
     if (mark?.ledgerId === ledger.id && mark.version > ledger.version) {
-      const advice = "restore the newer file, or delete it to merge the shards' tables anew"
+      const advice = "restore the newer file, or move it away to merge the shards' tables anew"
       const message = `${path} is older than this shard, and would undo changes: ${advice}`
       throw new ShardError('SHARDS_LEDGER_STALE', message)
     }

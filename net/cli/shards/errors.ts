@@ -19,12 +19,12 @@ export type ShardErrorCode =
   | 'SHARDS_TOO_FEW'
   /**
    * The ledger of the shards is corrupt, or cannot be read. Restore `agena/shard-ledger.jsonl`, or
-   * delete it: the start then merges the tables of the shards.
+   * move it away: the start then merges the tables of the shards.
    */
   | 'SHARDS_LEDGER_UNREADABLE'
   /**
    * The ledger is older than the tables of a shard. Restore the newest `agena/shard-ledger.jsonl`,
-   * or delete it.
+   * or move it away.
    */
   | 'SHARDS_LEDGER_STALE'
   /** A shard ended before it was ready, or too often. Fix the error that it logged before. */

@@ -86,7 +86,7 @@ export async function warnOfTieredShards(config: BrokerConfig, logger: Logger): 
     const last = shardName(config.brokerName, tieredCount - 1, isConverted)
     logger.warn(
       `the tier also has ${last}, whose messages this start leaves out: if that is a shard of ` +
-        `this broker, restore an empty folder with --shards ${tieredCount}`,
+        `this broker, restore into a new folder with --shards ${tieredCount}`,
     )
   } catch (error) {
     logger.info(`cannot look for shards in the tier: ${describeError(error)}`)

@@ -54,7 +54,7 @@ export type ClientErrorCode =
   /** The queue does not reach to the offset. Choose one between the two that the message names. */
   | 'CLIENT_OFFSET_OUT_OF_RANGE'
   /** A broadcasting consumer can read neither its offset file nor the backup. Repair one of
-   *  them, or remove both: the consumer then starts where `consumeFrom` says. */
+   *  them, or move both away: the consumer then starts where `consumeFrom` says. */
   | 'CLIENT_OFFSET_FILE_UNREADABLE'
   /** A broadcasting consumer cannot write its offset file. Check the permissions and the free space
    *  of `offsetFolder`. */

@@ -151,7 +151,7 @@ describe('a trial', () => {
     })
     const { lines, logger } = logged()
     for (const _ of [1, 2]) await (await place.open({ logger })).close()
-    expect(lines).toEqual([expect.stringContaining('starts empty, with a new tier')])
+    expect(lines).toEqual([expect.stringMatching(/starts empty, with a new tier.*move both away/)])
   })
 })
 
