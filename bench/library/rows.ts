@@ -1,6 +1,7 @@
 /** The rows of `npm run bench:library`, and their tables. */
-import { medianOf, ratioOf } from '../../net/cli/bench/statistics.ts'
+import { medianOf } from '../../net/cli/bench/statistics.ts'
 import { markdownTable } from '../../scripts/markdown-table.ts'
+import { pageRatio } from '../page-ratio.ts'
 import { ratioText } from '../versus/report/table.ts'
 
 /** The last run, from the package's root. */
@@ -61,12 +62,20 @@ export function libraryTable({ rows }: LibraryResults): string {
       CONTENDERS.map((one) => {
         return values(one, first).length === 0 ? '' : format((any) => medianOf(values(one, any)))
       })
-    const best = (figure: string, choose: typeof Math.max) =>
-      values('lmdb', figure).map((one, at) => choose(one, values('better-sqlite3', figure)[at]!))
+    const best = (figure: string, choose: typeof Math.max) => {
+      const databases = [values('lmdb', figure), values('better-sqlite3', figure)].filter(
+        ({ length }) => length > 0,
+      )
+      const medians = databases.map(medianOf)
+      return databases[medians.indexOf(choose(...medians))] ?? []
+    }
     const figures = new Set(Object.values(samples).flatMap(([first]) => Object.keys(first!)))
     if (figures.delete('ratePerSecond') && figures.delete('cpuUs')) {
-      const throughput = ratioOf(values('Agena', 'ratePerSecond'), best('ratePerSecond', Math.max))
-      const perCpu = ratioOf(best('cpuUs', Math.min), values('Agena', 'cpuUs'))
+      const throughput = pageRatio(
+        values('Agena', 'ratePerSecond'),
+        best('ratePerSecond', Math.max),
+      )
+      const perCpu = pageRatio(best('cpuUs', Math.min), values('Agena', 'cpuUs'))
       rates.push([name, ...cells(rateText, 'cpuUs'), ratioText(throughput), ratioText(perCpu)])
     }
     for (const figure of figures) {

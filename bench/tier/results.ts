@@ -1,6 +1,7 @@
 /** The results of `npm run bench:tier`, and their table. */
-import { ratioOf, type Spread, spreadOf } from '../../net/cli/bench/statistics.ts'
+import { type Spread, spreadOf } from '../../net/cli/bench/statistics.ts'
 import { markdownTable } from '../../scripts/markdown-table.ts'
+import { pageRatio } from '../page-ratio.ts'
 
 /** The last run, from the package's root. */
 export const TIER_RESULTS = 'bench/results/tier.json'
@@ -11,7 +12,7 @@ export type Pairs = Record<string, (readonly [value: number, control: number])[]
 export function tierTable(rows: Pairs): string {
   const lines = Object.entries(rows).map(([name, pairs]) => {
     const [values, controls] = [pairs.map(([one]) => one), pairs.map(([, one]) => one)]
-    const spreads = [spreadOf(values), spreadOf(controls), ratioOf(values, controls)]
+    const spreads = [spreadOf(values), spreadOf(controls), pageRatio(values, controls)]
     return [...name.split('; '), ...spreads.map((spread) => spreadText(spread!))]
   })
   return markdownTable(['figure', 'compared with', 'value', 'control', 'ratio'], lines)

@@ -1,9 +1,9 @@
 /** The tables of the manual and the README, made of the results of one comparison. */
 
-import { ratioOf } from '../../../net/cli/bench/statistics.ts'
 import { markdownTable } from '../../../scripts/markdown-table.ts'
+import { pageRatio } from '../../page-ratio.ts'
 import { type MetricName, metricOf } from '../metrics.ts'
-import { advantageOf, figureOf, type RowOutcome, valuesOf } from '../outcome.ts'
+import { figureOf, type RowOutcome, valuesOf } from '../outcome.ts'
 import type { Contender } from '../row.ts'
 import { SWEEP } from '../rows.ts'
 import { formatMachine } from './machine.ts'
@@ -204,6 +204,11 @@ class Figures {
     return SIDES.map((side) => this.of(id, side, ...names))
   }
 
+  ratio(id: string, name: MetricName, dividend: Contender, divisor: Contender): string {
+    const row = this.row(id)
+    return ratioText(pageRatio(valuesOf(row, dividend, name), valuesOf(row, divisor, name)))
+  }
+
   /** The id and a name of the row of this run with the lowest score. */
   lowest(score: (outcome: RowOutcome) => number | undefined): readonly [string, string] {
     const scored = ownOutcomes(this.#results).filter((outcome) => score(outcome) !== undefined)
@@ -278,7 +283,8 @@ function footprint(figures: Figures): Line[] {
 function againstRocketMq(figures: Figures, title: string, labels: Labels): string {
   const lines = linesOf(labels, (id) => [
     ...figures.ofBoth(id, ...RATE_AND_CPU, 'p99Us'),
-    ...RATE_AND_CPU.map((name) => ratioText(advantageOf(figures.row(id), 'RocketMQ', name))),
+    figures.ratio(id, 'ratePerSecond', 'Agena', 'RocketMQ'),
+    figures.ratio(id, 'cpuUs', 'RocketMQ', 'Agena'),
   ])
   return figures.table([title, ...SIDES, 'throughput', 'per CPU second'], lines)
 }
@@ -296,11 +302,13 @@ function sideBySide(
 
 function features(figures: Figures): string {
   const lines = linesOf(FEATURES, (id) => {
-    const cpuOf = (name: Contender) => valuesOf(figures.row(id), name, 'cpuUs')
-    const ratio = ratioText(ratioOf(cpuOf('Agena'), cpuOf('Agena, plain send')))
-    return [figures.of(id, 'Agena', ...RATE_AND_CPU, 'p99Us'), ratio]
+    const sides = ['Agena', 'Agena, plain send'] as const
+    return [
+      ...sides.map((side) => figures.of(id, side, 'cpuUs')),
+      figures.ratio(id, 'cpuUs', ...sides),
+    ]
   })
-  return figures.table(['send with', 'Agena', 'CPU of a plain send'], lines)
+  return figures.table(['CPU per send', 'with it', 'without, in the same rounds', 'ratio'], lines)
 }
 
 function sustained(figures: Figures, label: string): string {

@@ -25,7 +25,7 @@ export function levelTables(
   })
 }
 
-/** The median of the rounds' ratios, with the lowest and the highest. */
+/** A ratio, with those of the lowest and the highest round. */
 export function ratioText(spread: Spread | undefined): string {
   if (spread === undefined) return ''
   const [median, min, max] = [spread.median, spread.min, spread.max].map((ratio) => {

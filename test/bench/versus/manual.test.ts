@@ -40,10 +40,19 @@ test('a table has the medians and ratios of the rows that were measured', () => 
   const blocks = blocksOf([sends])
   expect(blocks['sends']?.replaceAll(/ +/g, ' ').split('\n').slice(2)).toEqual([
     '| 128 B | 250 k/s, 4.50 µs, 2.50 ms | 28 k/s, 50.0 µs, 9.00 ms | ' +
-      '9.0 × (8.0-10) | 11 × (10-12) |',
+      '9.1 × (8.0-10) | 11 × (10-12) |',
   ])
   expect(blocks['kafka']).toBe('Not measured in this run.')
   expect(blocks['headline']).toContain('Measured on 2027-01-02 with the realistic mix')
+})
+
+test('a ratio follows from the cells, also where most rounds say the opposite', () => {
+  const rounds = (...rates: number[]) => rates.map((rate) => ({ ratePerSecond: rate * 1000 }))
+  const row = outcomeOf('pull-128', {
+    Agena: rounds(110, 150, 220),
+    RocketMQ: rounds(100, 170, 200),
+  })
+  expect(blocksOf([row])['pulls']).toMatch(/150 k\/s +\| 170 k\/s +\| 0.9 × \(0.9-1.1\)/)
 })
 
 test('the usual run fills all tables, and has a row for each target', () => {
