@@ -14,7 +14,7 @@ import { manualBlocks, withBlocks } from './versus/report/manual-blocks.ts'
 import { readResults } from './versus/report/results-file.ts'
 
 const PAGES = [
-  ...['docs/benchmarks.md', 'docs/benchmarks-library.md', 'docs/benchmarks-tier.md'],
+  ...['', '-details', '-library', '-tier'].map((part) => `docs/benchmarks${part}.md`),
   ...['README.md', 'README.zh-CN.md', 'bench/README.md'],
 ]
 const COUNTED_ROWS = ['send-1', 'send-256', 'pull-256']

@@ -30,10 +30,22 @@ const UNITS: Partial<Record<MetricName, string>> = {
   addedBytes: ' MiB',
 }
 
+/** The loads by which a broker is sized. The other tables against RocketMQ leave them out. */
+const SIZING: Labels = {
+  production: 'production, 1 KiB',
+  'producers-256': 'send 1 KiB, 256 producers',
+  'send-128-1-async': 'send 128 B, one producer',
+  'send-1k-1-sync': 'send 1 KiB, one producer, sync flush',
+  'send-1k-256-async': 'send 1 KiB, pipelined',
+  'send-1k-256-sync': 'send 1 KiB, pipelined, sync flush',
+  'copied-sync-1k': 'send 1 KiB, pipelined, synchronous replica',
+  'pull-1k': 'pull 1 KiB from memory',
+  'cold-1k': 'pull 1 KiB from disk',
+  'grpc-send-tls': 'gRPC send 128 B, TLS',
+  'grpc-receive-tls': 'gRPC receive and ack 128 B, TLS',
+}
 const SENDS: Labels = {
   'send-128-256-async': '128 B',
-  'send-1k-256-async': '1 KiB',
-  'send-128-1-async': '128 B, 1 in flight',
   'send-128-1024-async': '128 B, 1,024 in flight',
   'batch-128-async': '128 B, batches',
   'batch-1k-async': '1 KiB, batches',
@@ -41,29 +53,19 @@ const SENDS: Labels = {
   'timed-send': '128 B, scheduled',
   'topics-100': '128 B, 100 topics',
 }
-const SYNCED_SENDS: Labels = { 'send-1k-256-sync': '1 KiB', 'send-1k-1-sync': '1 KiB, 1 in flight' }
-const FLEETS: Labels = {
-  'producers-256': '256 producers, one send in flight each',
-  'copied-sync-1k': 'synchronous replica, pipelined',
-  production: 'production',
-}
 const GROUPS: Labels = { 'groups-1': '1 group, 1,000/s', 'groups-20': '20 groups, 500/s' }
 const STORMS: Labels = { 'storm-1000': '1,000 producers' }
 const IDLE: Labels = { 'idle-metrics': 'no clients, metrics on' }
 const READS: Labels = {
   'pull-128': '128 B from memory',
-  'pull-1k': '1 KiB from memory',
   'pull-128-1024': '128 B from memory, up to 1,024 per pull',
-  'cold-1k': '1 KiB from disk',
 }
 const POPS: Labels = {
   'pop-128': 'pop and ack',
   'grpc-send': 'gRPC send',
-  'grpc-send-tls': 'gRPC send, TLS',
   'grpc-send-java': "gRPC send, Apache's Java client, TLS",
   'grpc-send-node': "gRPC send, Apache's Node client",
   'grpc-receive': 'gRPC receive and ack',
-  'grpc-receive-tls': 'gRPC receive and ack, TLS',
   'grpc-receive-java': "gRPC receive and ack, Apache's Java client, TLS",
   'grpc-receive-node': "gRPC receive and ack, Apache's Node client",
 }
@@ -128,8 +130,6 @@ export function manualBlocks(results: Results): Blocks {
   const batches = {
     'batch-128-async': '32 of 128 B',
     'batch-1k-async': '32 of 1 KiB',
-    'batch-100-realistic': '100 of 128 B',
-    'batch-100-minimal': '100 of 128 B, no keys or properties',
   }
   const poll = { [POLL_ID]: '128 B, 10,000/s' }
   const picture =
@@ -143,9 +143,8 @@ export function manualBlocks(results: Results): Blocks {
     'headline in Chinese': `${headline(figures, 'zh')}\n\n${chineseRunLine(results)}`,
     run: `${runLine(results)}\n\n\`\`\`text\n${formatMachine(results.machine)}\n\`\`\``,
     method: methodText(results),
+    sizing: againstRocketMq(figures, 'load', SIZING),
     sends: againstRocketMq(figures, 'async flush', SENDS),
-    'synced sends': againstRocketMq(figures, 'sync flush', SYNCED_SENDS),
-    fleets: againstRocketMq(figures, '1 KiB', FLEETS),
     'minimal sends': sideBySide(figures, 'sends', { 'producers-256': '256 producers' }, MINIMAL),
     storms: sideBySide(figures, 'last first acknowledgement', STORMS, SIDES, ['lastFirstUs']),
     groups: sideBySide(figures, 'CPU per delivery', GROUPS, ['Agena', 'Redis'], ['deliveryCpuUs']),
@@ -154,7 +153,6 @@ export function manualBlocks(results: Results): Blocks {
     kafka: sideBySide(figures, 'batches', batches, ['Agena', 'Agena, index off', 'Kafka']),
     features: features(figures),
     pulls: againstRocketMq(figures, 'pulls', READS),
-    minimal: sideBySide(figures, 'pulls', { 'pull-128': '128 B' }, MINIMAL),
     'long poll': sideBySide(figures, LATENCY_TITLE, poll, ['Agena', 'Redis'], latency),
     deliveries: sideBySide(figures, LATENCY_TITLE, DELIVERIES, SIDES, latency),
     sustained: sustained(figures, long),
@@ -321,15 +319,14 @@ function sustained(figures: Figures, label: string): string {
 
 function inFlight(figures: Figures): string {
   const of = (...names: MetricName[]): string => figures.of('pop-1m', 'Agena', ...names)
-  const cells = [of('rssAnonBytes'), of('addedBytes'), of('p50Us', 'p99Us', 'p999Us')]
-  const head = ['Agena', 'memory', 'more than before the pops', 'delay: p50, p99, p99.9']
+  const cells = [of('addedBytes'), of('p50Us', 'p99Us', 'p999Us')]
+  const head = ['Agena', 'memory that the pops add', 'delay: p50, p99, p99.9']
   return figures.table(head, [['pop-1m', 'a million messages in flight', ...cells]])
 }
 
 function eventLoop(figures: Figures): string {
-  const lines = linesOf({ ...MAIN_LOADS, 'pop-128': 'pop and ack' }, (id) => {
-    const own = figures.of(id, 'Agena', 'loopCpuUs')
-    return [own && figures.of(id, 'Agena', 'cpuUs'), own]
-  })
-  return figures.table(['CPU per message', 'all threads', 'event loop'], lines)
+  const lines = linesOf({ ...MAIN_LOADS, 'pop-128': 'pop and ack' }, (id) => [
+    figures.of(id, 'Agena', 'loopCpuUs'),
+  ])
+  return figures.table(['load', 'CPU of the event loop per message'], lines)
 }
