@@ -1,11 +1,12 @@
 /**
  * Runs the code of the manual. Each TypeScript block is type-checked, then runs in a process of its
  * own with a new broker. It must print what its `→` comments show and exit with 0, after a SIGINT
- * if it waits for one. The commands in blocks fenced as `shell` run, too; `sh` is only shown.
+ * if it waits for one. The commands in blocks fenced as `shell` run, too. Other shell blocks belong
+ * to `procedures.slow.test.ts`.
  */
 
 import { execFile } from 'node:child_process'
-import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
@@ -21,7 +22,7 @@ import { rotating } from '../helpers/rotation.ts'
 import { RunningStandalone, SMALL_STORE } from '../helpers/running-standalone.ts'
 import { type TemporaryFolder, temporaryFolder } from '../helpers/temporary-folder.ts'
 import { ADDRESS, linkPackages, RUNNER, writeCompiled } from './snippet-programs.ts'
-import { type Snippet, snippetsIn } from './snippets.ts'
+import { blocksIn, type Snippet, snippetsIn } from './snippets.ts'
 
 const run = promisify(execFile)
 const WAIT = { timeout: 20_000, interval: 20 }
@@ -42,18 +43,6 @@ const COMPILER_OPTIONS = {
   strict: true,
   skipLibCheck: true,
   noEmit: true,
-}
-
-/** The folder has pictures, too. */
-const PAGE_NAMES = readdirSync(join(packageRoot, 'docs')).filter((name) => name.endsWith('.md'))
-const PAGES = ['README.md', 'README.zh-CN.md', ...PAGE_NAMES.map((name) => `docs/${name}`)]
-
-/** The code blocks of a language in all pages. */
-function blocksIn(language: string): readonly (Snippet & { readonly page: string })[] {
-  return PAGES.flatMap((page) => {
-    const text = readFileSync(join(packageRoot, page), 'utf8')
-    return snippetsIn(text, language).map((snippet) => ({ page, ...snippet }))
-  })
 }
 
 let folder: TemporaryFolder
