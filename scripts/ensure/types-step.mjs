@@ -14,7 +14,7 @@ const NAMED_IMPORT = /^import (?:type )?\{(.*)\} from .*\r?\n/gm
 const MAP_COMMENT = /^\/\/# sourceMappingURL=.*/m
 const EXPORT_LIST = /^export (?:type )?\{.*\}/gm
 const CLASS =
-  /^(?:\/\*\*(?:(?!\*\/)[\s\S])*\*\/\r?\n)?(?:export )?declare (?:abstract )?class (\w+)[\s\S]*?^\}/gm
+  /^(?:\/\*\*(?:(?!\*\/).)*\*\/\r?\n)?(?:export )?declare (?:abstract )?class (\w+).*?^\}/gms
 /** The start of a class or of a member, with the end of its comment. */
 const DECLARATION_START = /(\*\/\r?\n)?^( {4}|)(?=[\w[])/gm
 /** Base classes of exported ones, and the type of a setting. */
