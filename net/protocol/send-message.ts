@@ -29,6 +29,12 @@ export const MESSAGE_FIELDS = {
   unitMode: withDefault('boolean', false),
 } as const
 
+/**
+ * An extra field on a send that an acting master forwards, which RocketMQ ignores. Such a send must
+ * leave the queue to the broker, because the fast path would not read the field.
+ */
+export const ESCAPED_FIELD = 'escaped'
+
 /** Java: SendMessageRequestHeader. */
 export const SendMessageRequestHeader = {
   ...MESSAGE_FIELDS,

@@ -22,6 +22,7 @@ import { type DeletionReason, decideRetention } from '../../engine/store/retenti
 import type { StoreConfig } from '../../engine/store/store-options.ts'
 import type { StoreReader } from '../read/store-reader.ts'
 import type { StoreStreams } from '../streams/store-streams.ts'
+import type { LogProgress } from '../threads/log-progress.ts'
 import type { Chore, DiskCheck, FromWorker, ToHousekeeping, ToReput } from '../threads/messages.ts'
 import { describeHold, type Holds } from './holds.ts'
 
@@ -65,7 +66,7 @@ export interface RetentionParts {
     /** @internal */
     readonly tier: object | undefined
     /** @internal */
-    readonly progress: { readonly pause: StoreError | undefined }
+    readonly progress: Pick<LogProgress, 'pause' | 'whenFlushed'>
   }
   readonly logger: Logger
   readonly askHousekeeping: (message: ToHousekeeping) => void
@@ -340,7 +341,17 @@ export class RetentionLoop {
     }
     segment.close()
     expiring.isReleased = true
-    this.#parts.askHousekeeping({ kind: 'delete-segment', startOffset: segment.startOffset })
+    void this.#deleteFile(segment)
+  }
+
+  /**
+   * Flushes first, because the end of the log may have copies of the segment's messages. A failed
+   * flush, which the store reports, must not keep a full disk full.
+   */
+  async #deleteFile({ startOffset }: LogSegment): Promise<void> {
+    const { log, progress } = this.#parts.store
+    await Promise.allSettled([progress.whenFlushed(log.writtenOffset)])
+    if (!this.#isClosed) this.#parts.askHousekeeping({ kind: 'delete-segment', startOffset })
   }
 
   #reportShortage(shortage: StoreError | undefined): void {

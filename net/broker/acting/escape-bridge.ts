@@ -3,7 +3,11 @@ import type { Logger } from '../../../engine/base/logger.ts'
 import { encodeHeaderFields } from '../../protocol/header-table.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
-import { SendMessageRequestHeaderV2, toShortNames } from '../../protocol/send-message.ts'
+import {
+  ESCAPED_FIELD,
+  SendMessageRequestHeaderV2,
+  toShortNames,
+} from '../../protocol/send-message.ts'
 import { AUTO_CREATE_TOPIC } from '../../protocol/system-topics.ts'
 import type { RemotingClient } from '../../remoting/remoting-client.ts'
 import { createRequest, type RemotingCommand } from '../../remoting/remoting-command.ts'
@@ -14,10 +18,11 @@ import type { EscapedMessage } from './escaped-message.ts'
 
 const TIMEOUT_MS = 3_000
 const NEW_TOPIC_QUEUES = 8
-/** The message is stored, although not yet as safely as its sender may have asked for. */
+/** See {@link ESCAPED_FIELD}. */
+const ANY_QUEUE = -1
+/** The message is stored, although slaves of that master may lack it. */
 const STORED_CODES: ReadonlySet<number> = new Set([
   ResponseCode.SUCCESS,
-  ResponseCode.FLUSH_DISK_TIMEOUT,
   ResponseCode.SLAVE_NOT_AVAILABLE,
   ResponseCode.FLUSH_SLAVE_TIMEOUT,
 ])
@@ -80,7 +85,7 @@ export class EscapeBridge {
       topic: message.topic,
       defaultTopic: AUTO_CREATE_TOPIC,
       defaultTopicQueueNums: NEW_TOPIC_QUEUES,
-      queueId: this.#turn % target.queueCount,
+      queueId: ANY_QUEUE,
       sysFlag: message.sysFlag,
       bornTimestamp: message.bornTimestampMs,
       flag: message.flag,
@@ -91,7 +96,8 @@ export class EscapeBridge {
       batch: false,
       bname: target.brokerName,
     })
-    const extFields = encodeHeaderFields(SendMessageRequestHeaderV2, header)
+    const extFields = new Map(encodeHeaderFields(SendMessageRequestHeaderV2, header))
+    extFields.set(ESCAPED_FIELD, 'true')
     return createRequest(RequestCode.SEND_MESSAGE_V2, { extFields, body: message.body })
   }
 }

@@ -24,11 +24,10 @@ export interface EscapeRoutesParts {
   readonly client: Pick<RemotingClient, 'invoke'>
 }
 
-/** The queues of a topic on the master of another group. */
+/** The master of another group that has a topic. */
 export interface EscapeTarget {
   readonly brokerName: string
   readonly address: string
-  readonly queueCount: number
 }
 
 interface Entry {
@@ -87,9 +86,7 @@ export class EscapeRoutes {
       const isOpen = isOther && (perm & PERMISSION.WRITE) !== 0 && writeQueueNums > 0
       const broker = brokerDatas.find((data) => data.brokerName === brokerName)
       const address = broker?.brokerAddrs.get(MASTER_ID)
-      return isOpen && address !== undefined
-        ? [{ brokerName, address, queueCount: writeQueueNums }]
-        : []
+      return isOpen && address !== undefined ? [{ brokerName, address }] : []
     })
   }
 }

@@ -3,6 +3,9 @@
  * `SYNC_FLUSH`, and on enough replicas, with a `SYNC_MASTER` or a controller. A decision is durable
  * when it is saved and on those replicas.
  *
+ * A copy, such as a retry, replaces a message that may have been on the disk for long. Its original
+ * is released only when the copy is settled: flushed in either mode, and safe from elections.
+ *
  * Sends wait for {@link Durability.offset} in reused objects. All other writers use the promises.
  */
 import type { StoreListener, ThreadedStore } from '../../../workers/store/threaded-store.ts'
@@ -69,6 +72,11 @@ const CLOSING: LateAnswer = {
 const NOT_SAVED: LateAnswer = {
   code: ResponseCode.SYSTEM_ERROR,
   remark: 'done, but it could not be saved: the log of the broker says why',
+}
+/** Not a timeout code, because clients take those for success. */
+const NOT_SETTLED: LateAnswer = {
+  code: ResponseCode.SYSTEM_ERROR,
+  remark: 'the copy of the message was not flushed or replicated in time',
 }
 const DURABLE = 'durable'
 
@@ -182,16 +190,27 @@ export class Durability implements StoreListener {
    * @throws {StoreError} when the write failed
    */
   async whenDurable(offset: number): Promise<LateAnswer | undefined> {
-    const { log, progress } = this.#parts.store
-    await progress.whenWritten(offset)
+    await this.#parts.store.progress.whenWritten(offset)
     this.want(offset)
     const outcome = await this.#conditions.until(() => {
       if (this.offset >= offset) return DURABLE
-      if (log.refusal === undefined) return this.#end ?? this.shortage
-      const { responseCode: code, message: remark } = storeFailure(log.refusal)
-      return { code, remark }
+      return this.#storeFailure ?? this.#end ?? this.shortage
     }, this.timeoutMs)
     return outcome === DURABLE ? undefined : (outcome ?? this.lateAnswer(offset))
+  }
+
+  /**
+   * Resolves when a written copy that ends at an offset is settled, or with the error for the
+   * sender that holds its original. Concurrent calls share a flush.
+   */
+  async whenCopySettled(offset: number): Promise<LateAnswer | undefined> {
+    const { store } = this.#parts
+    store.wantFlush(offset)
+    const outcome = await this.#conditions.until(() => {
+      if (Math.min(store.flushedOffset, this.irrevocableOffset) >= offset) return DURABLE
+      return this.#storeFailure ?? this.#end
+    }, store.config.syncFlushTimeoutMs)
+    return outcome === DURABLE ? undefined : (outcome ?? NOT_SETTLED)
   }
 
   /** Resolves when all decisions so far are durable, or with the reason why they are not. */
@@ -244,6 +263,13 @@ export class Durability implements StoreListener {
     const isCopied = () => (this.#replicas.confirmedDecision >= latest ? DURABLE : this.#end)
     const outcome = await this.#conditions.until(isCopied, config.slaveTimeoutMs)
     return outcome === DURABLE ? undefined : (outcome ?? this.#notCopied)
+  }
+
+  get #storeFailure(): LateAnswer | undefined {
+    const { refusal } = this.#parts.store.log
+    if (refusal === undefined) return undefined
+    const { responseCode: code, message: remark } = storeFailure(refusal)
+    return { code, remark }
   }
 
   /** Why waiting for replicas is pointless; undefined while it is not. */

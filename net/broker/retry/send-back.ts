@@ -18,7 +18,7 @@ import type { Connection } from '../../remoting/connection.ts'
 import { createResponse, type RemotingCommand } from '../../remoting/remoting-command.ts'
 import type { AccessGuard } from '../access/access-guard.ts'
 import { BrokerError } from '../base/broker-error.ts'
-import { assertDurable } from '../base/durability.ts'
+import { assertDurable, type Durability } from '../base/durability.ts'
 import { setProperties, setQueue, sourceOfRecord } from '../base/message-source.ts'
 import type { MessageWriter } from '../base/message-writer.ts'
 import type { PutCounter, PutHook } from '../base/put-hooks.ts'
@@ -46,6 +46,7 @@ export interface SendBackParts {
   readonly stats: BrokerStats
   readonly putHooks: readonly PutHook[]
   readonly writer: MessageWriter
+  readonly durability: Pick<Durability, 'whenCopySettled'>
   readonly guard: Pick<AccessGuard, 'readable'>
 }
 
@@ -112,7 +113,7 @@ interface Retry {
 }
 
 async function storeAgain(parts: SendBackParts, record: Buffer, retry: Retry): Promise<void> {
-  const { putHooks, stats, store, writer } = parts
+  const { durability, putHooks, stats, store, writer } = parts
   const view = createRecordView()
   readRecord(record, 0, record.length, view, { checkCrc: false })
   if ((view.sysFlag & INNER_BATCH_FLAG) !== 0) {
@@ -128,7 +129,7 @@ async function storeAgain(parts: SendBackParts, record: Buffer, retry: Retry): P
   source.reconsumeTimes += 1
   const deadLetterGroup = isDead ? retry.group : undefined
   let counter: PutCounter | undefined
-  const { bytes, late } = await writer.put(source, () => {
+  const { physicalOffset, bytes, late } = await writer.put(source, () => {
     setProperties(source, properties)
     setQueue(source, retry.topic.nameBytes, queueId)
     const failed = { source, deadLetterGroup, delayLevel, isHalf: false, isTimed: false }
@@ -142,6 +143,7 @@ async function storeAgain(parts: SendBackParts, record: Buffer, retry: Retry): P
   stats.sentBack(retry.group, origin, bytes)
   // Without any slave, an error would only make the consumer store further copies here.
   if (late?.code !== ResponseCode.SLAVE_NOT_AVAILABLE) assertDurable(late)
+  assertDurable(await durability.whenCopySettled(physicalOffset + bytes))
 }
 
 /** The original topic and message id are kept over all retries. */

@@ -7,7 +7,7 @@ import { offsetMessageIdOf, type UniqueMessageIds } from '../../../engine/format
 import { propertyToString } from '../../../engine/format/properties-codec.ts'
 import { TRANSACTION_NOT_TYPE, withTransactionType } from '../../../engine/format/sys-flag.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
-import type { SendMessageRequestHeader } from '../../protocol/send-message.ts'
+import { ESCAPED_FIELD, type SendMessageRequestHeader } from '../../protocol/send-message.ts'
 import type { Connection } from '../../remoting/connection.ts'
 import { UTF8_BYTES_MAX } from '../../remoting/header-binary.ts'
 import { createResponse, isOneway, type RemotingCommand } from '../../remoting/remoting-command.ts'
@@ -64,6 +64,7 @@ export class SendAppender {
     const uniqueKey = this.#setProperties(header, target)
     send.isOneway = isOneway(request)
     send.waitsForSafety &&= !send.isOneway
+    send.isEscaped = request.extFields.has(ESCAPED_FIELD)
     send.allowance = allowance
     const waiter = new RemotingWaiter(connection)
     const obstacle = operation.append(send, target, connection, waiter)

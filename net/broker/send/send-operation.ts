@@ -6,6 +6,7 @@
  *
  * The WebAssembly code in fast/ does the same for many remoting sends at once.
  */
+
 import { StoreError } from '../../../engine/base/errors.ts'
 import { PropertyName } from '../../../engine/format/message-const.ts'
 import { decodeProperties, encodeProperties } from '../../../engine/format/properties-codec.ts'
@@ -26,6 +27,7 @@ import { hasRoomToGrow, hasTooLongProperties } from '../base/stored-again.ts'
 import { isDeadLetter, type RetryRules, redirectFailed } from '../retry/dead-letters.ts'
 import type { BrokerStats } from '../stats/broker-stats.ts'
 import { appendBatch, appendBatchWhole } from './batch-append.ts'
+import { CopyWaiter } from './copy-waiter.ts'
 import type { Obstacle, Send, SendWaiter } from './send.ts'
 import type { SendAcks } from './send-acks.ts'
 import type { SendAdmission } from './send-admission.ts'
@@ -125,7 +127,9 @@ export class SendOperation {
     const { allowance, isOneway } = send
     allowance?.charge(count, byteCount)
     const paced = allowance && !isOneway ? this.throttle.pace(allowance, waiter) : waiter
-    const ack = acks.addWaiter(peer, paced, waitsForSafety, count, byteCount)
+    const isCopy = !isOneway && (send.isEscaped || target.retryGroup !== undefined)
+    const held = isCopy ? new CopyWaiter(paced, durability, store.log.appendedOffset) : paced
+    const ack = acks.addWaiter(peer, held, waitsForSafety, count, byteCount)
     ack.countLatency(place.stats.latencyOf(place.tail.queueId), 1)
     return undefined
   }

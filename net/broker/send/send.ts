@@ -28,6 +28,8 @@ export class Send {
   maxReconsumeTimes: number | undefined
   /** False for a sender that only waits for the write, whatever the settings say. */
   waitsForSafety = true
+  /** Whether an acting master forwards it, and releases its own message on the response. */
+  isEscaped = false
   /** Whether it was read in place, as metrics count it. */
   isScanned = false
   /** The rate limits that it has passed, and that are charged for it. */
