@@ -47,6 +47,7 @@ export class MemoryDisk implements FileSystem, OwnLinks {
   readonly #journal = new MemoryJournal()
   readonly #descriptors = new Map<number, MemoryFile>()
   readonly #locks = new Map<MemoryFile, number>()
+  readonly #failing = new Set<MemoryFile>()
   #nextDescriptor = 3
   #space: DiskSpace = { totalBytes: TIB, freeBytes: TIB, availableBytes: TIB }
 
@@ -77,6 +78,18 @@ export class MemoryDisk implements FileSystem, OwnLinks {
     this.#durableNames = this.#durableNames.copy()
     this.#names = this.#durableNames.copy()
     for (const file of this.#names.files()) file.lose()
+  }
+
+  /** Makes the next sync of a file fail with `EIO`. See {@link MemoryFile} for the effect. */
+  failNextSync(path: string): void {
+    const file = this.#names.file(path)
+    if (file === undefined) throw systemError('ENOENT', 'open', path)
+    this.#failing.add(file)
+  }
+
+  /** Drops the clean part of the page cache, as the operating system may at any time. */
+  evict(): void {
+    for (const file of this.#names.files()) file.evict()
   }
 
   open(path: string, intent: OpenIntent): number {
@@ -162,12 +175,12 @@ export class MemoryDisk implements FileSystem, OwnLinks {
   sync(fd: number): void {
     const file = this.#file(fd)
     this.#journal.commitKey(file)
-    file.persistAll()
+    this.#persist(file, 'fdatasync')
   }
 
   syncAll(): void {
     this.#journal.commitAll()
-    for (const file of this.#names.files()) file.persistAll()
+    for (const file of this.#names.files()) this.#persist(file, 'syncfs')
   }
 
   rename(from: string, to: string): void {
@@ -245,6 +258,14 @@ export class MemoryDisk implements FileSystem, OwnLinks {
     const end = position + lengthBytes
     if (end > file.lengthBytes) throw systemError('ENXIO', 'mmap', String(fd))
     return new MemoryRegion(file.map(position, end))
+  }
+
+  #persist(file: MemoryFile, call: string): void {
+    if (this.#failing.delete(file)) {
+      file.failSync()
+      throw systemError('EIO', call, 'failed')
+    }
+    file.persistAll()
   }
 
   #link(path: string, file: MemoryFile): void {

@@ -7,6 +7,9 @@
  * Both are kept in blocks of 512 bytes, the most that a disk writes atomically. Writing a block
  * makes it dirty until it is persisted. A block that was persisted between two writes keeps that
  * state.
+ *
+ * As on Linux, a failed sync makes the dirty blocks clean without persisting them. Programs still
+ * read them, and no later sync covers them unless they are written again.
  */
 import { DISK_BLOCK_BYTES as BLOCK_BYTES } from '../base/units.ts'
 
@@ -25,6 +28,8 @@ export class MemoryFile {
   #durable: Buffer = Buffer.alloc(CAPACITY_MIN)
   #durableLengthBytes = 0
   readonly #dirty = new Set<number>()
+  /** Blocks of failed syncs, as they were then. In a mapping, only a change is a write. */
+  readonly #failed = new Map<number, Buffer>()
   /** Writes through a mapping are not noticed, so every block may be dirty. */
   #isMapped = false
 
@@ -88,8 +93,29 @@ export class MemoryFile {
     }
   }
 
+  /** An fdatasync that fails. */
+  failSync(): void {
+    for (const block of this.#dirtyBlocks()) {
+      this.#failed.set(block, Buffer.from(this.bytes.subarray(...this.#rangeOf(block))))
+    }
+    this.#dirty.clear()
+  }
+
+  /** Drops the clean blocks from the cache, so that those of failed syncs read as on the disk. */
+  evict(): void {
+    for (const block of this.#dirtyBlocks()) this.#failed.delete(block)
+    for (const block of this.#failed.keys()) {
+      const [start, end] = this.#rangeOf(block)
+      if (start >= end) continue
+      this.bytes.fill(0, start, end)
+      this.#durable.subarray(start, end).copy(this.bytes, start)
+    }
+    this.#failed.clear()
+  }
+
   /** Drops everything that is not durable. */
   lose(): void {
+    if (this.#failed.size > 0) this.evict()
     const dirty = this.#dirtyBlocks()
     this.setLength(this.#durableLengthBytes)
     for (const block of dirty) {
@@ -101,6 +127,7 @@ export class MemoryFile {
   }
 
   #persistBlock(block: number): void {
+    this.#failed.delete(block)
     const [start, end] = this.#rangeOf(block)
     if (start < end) this.bytes.copy(this.#durable, start, start, end)
   }
@@ -119,7 +146,8 @@ export class MemoryFile {
     for (let start = 0; start < this.lengthBytes; start += BLOCK_BYTES) {
       const end = Math.min(start + BLOCK_BYTES, this.lengthBytes)
       const isSame =
-        end <= sharedBytes && this.bytes.compare(this.#durable, start, end, start, end) === 0
+        this.#failed.get(start / BLOCK_BYTES)?.equals(this.bytes.subarray(start, end)) ??
+        (end <= sharedBytes && this.bytes.compare(this.#durable, start, end, start, end) === 0)
       if (!isSame) this.#dirty.add(start / BLOCK_BYTES)
     }
   }
