@@ -1,5 +1,6 @@
 import * as fs from 'node:fs'
 import { processBudgets, withBudgets } from './budgets.ts'
+import { HAS_DIRECT_READS } from './direct-reads.ts'
 import { withExactTopicFolders } from './exact-topic-folders.ts'
 import { fileAccess } from './file-access.ts'
 import type { FileSystem } from './file-system.ts'
@@ -31,9 +32,12 @@ export function nodeFileSystem(regions: RegionProvider = sharedRegions): FileSys
   return withBudgets(withExactTopicFolders(files), processBudgets)
 }
 
-function nativeFileSystem(regions: RegionProvider): FileSystem & FolderCalls {
+function nativeFileSystem(
+  regions: RegionProvider,
+): FileSystem & FolderCalls & { readonly [HAS_DIRECT_READS]: true } {
   return {
     ...plainCalls,
+    [HAS_DIRECT_READS]: true,
     readCached: (fd, target, start, lengthBytes, position) =>
       readCachedBytes(fd, target, start, lengthBytes, position) ??
       fs.readSync(fd, target, start, lengthBytes, position),

@@ -1,8 +1,10 @@
 /** Entry of the threads that verify a store. */
+
 import { parentPort, workerData } from 'node:worker_threads'
 import { unreachable } from '../../engine/base/assert.ts'
 import { systemErrorCode } from '../../engine/base/errors.ts'
 import { silentLogger } from '../../engine/base/logger.ts'
+import { withDirectReads } from '../../engine/file/direct-reads.ts'
 import { nodeFileSystem } from '../../engine/file/node-file-system.ts'
 import type { SegmentEnding } from '../../engine/log/log-verify.ts'
 import { listSegmentStarts } from '../../engine/log/segment-listing.ts'
@@ -25,7 +27,7 @@ const RETRY_MS = 50
 
 const setup: VerifySetup = workerData
 const words = new Int32Array(setup.words)
-const files = nodeFileSystem()
+const files = setup.areRecordsWanted ? withDirectReads(nodeFileSystem()) : nodeFileSystem()
 const { layout } = setup
 const throttle = new ThreadThrottle(setup.words, setup.bytesPerSecond)
 const deletions = new DeletedTopics(files, layout.work)
