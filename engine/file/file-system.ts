@@ -2,8 +2,10 @@
  * The engine's only access to the disk, so that tests can simulate one. All calls are synchronous
  * and throw the operating system's error (`code` is `ENOSPC`, `EIO` …).
  */
+
 import { assert } from '../base/assert.ts'
 import { systemErrorCode } from '../base/errors.ts'
+import { MIB } from '../base/units.ts'
 import type { DiskSpace } from './disk-space.ts'
 import type { MappedRegion } from './mapped-region.ts'
 
@@ -109,6 +111,18 @@ export function readFully(
     done += count
   }
   return done
+}
+
+/**
+ * Writes a range again with its own contents, so that the next sync covers it. After a failed sync,
+ * Linux keeps the unwritten pages in its cache as clean ones, and later syncs succeed without them.
+ */
+export function rewriteRange(files: FileSystem, fd: number, from: number, end: number): void {
+  const chunk = Buffer.allocUnsafe(Math.min(MIB, Math.max(0, end - from)))
+  for (let position = from; position < end; position += chunk.length) {
+    const range = { start: 0, lengthBytes: Math.min(chunk.length, end - position), position }
+    writeFully(files, fd, chunk, { ...range, lengthBytes: readFully(files, fd, chunk, range) })
+  }
 }
 
 /** Opens a file that another thread may have just deleted. Undefined when it does not exist. */

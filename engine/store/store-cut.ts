@@ -3,7 +3,7 @@ import type { FileSystem } from '../file/file-system.ts'
 import { findSegment, type StoreLayout } from '../file/store-layout.ts'
 import type { SegmentListing } from '../log/segment-listing.ts'
 import { removeStaleHashes } from '../verify/block-hashes.ts'
-import { saveDurableMark } from './durable-mark.ts'
+import { loadDurableMark, saveDurableMark } from './durable-mark.ts'
 import { cutSegment, setAside } from './log-cut.ts'
 import { clampCheckpoint } from './store-checkpoint.ts'
 
@@ -30,7 +30,9 @@ export function cutStore(
   const { files, layout } = place
   const segmentStart = offset - (offset % segmentBytes)
   const lowerMark = () => {
-    saveDurableMark(files, layout, { durableOffset: offset, segmentBytes })
+    // Only a start may raise the mark: the records after it may not be on the disk.
+    const durableOffset = Math.min(offset, loadDurableMark(files, layout)?.durableOffset ?? offset)
+    saveDurableMark(files, layout, { durableOffset, segmentBytes })
   }
   if (isDiscarded) lowerMark()
   // Begin at the end of the log, so that an interrupted cut leaves no gap and can be repeated.

@@ -49,6 +49,7 @@ import {
   type StorePlace,
 } from './store-examination.ts'
 import type { TopicNames } from './topic-names.ts'
+import { flushRecoveredLog } from './unflushed-log.ts'
 
 export interface RecoveredStore {
   readonly segments: LogSegments
@@ -177,10 +178,11 @@ function repairStore(
   const { files, layout, logger } = place
   for (const folder of workFolders(layout)) removeUnfinishedFiles(files, folder)
   const { listing, wasAborted, endMark } = findings
+  const { segmentBytes } = listing
   const queues = new ScannedQueues()
   const result = recoverLog(files, input, scan, queues, known)
   if (result.decision === 'refuse') {
-    throw corruptLogError(files, layout, { ...result, segmentBytes: listing.segmentBytes })
+    throw corruptLogError(files, layout, { ...result, segmentBytes })
   }
   place.names.adopt(presentTopics(place, queues))
   if (wasAborted) {
@@ -192,6 +194,7 @@ function repairStore(
   if (result.decision === 'cut-durable') beginGeneration(place)
   removeWrittenMark(files, layout)
   repairFiles(place, findings, result)
+  if (wasAborted) flushRecoveredLog(files, { directory: layout.logFolders, segmentBytes }, result)
   cutLog(place, findings, result)
   const cutOffset = cutQueues(place, findings, result)
   const logStartOffset = listing.startOffsets[0] ?? 0
@@ -207,8 +210,6 @@ function repairStore(
   if (count > 0) logger.warn(`restored the offsets of ${count} queues, whose files were lost`)
   const restartOffsets = restartQueues(files, queuesPlace(place), present)
   const opened = openSegments(place, listing, { endOffset: result.endOffset, wasAborted })
-  if (wasAborted) syncSegments(files, opened.segments, result.redoFromOffset)
-  const { segmentBytes } = listing
   // A mark that is behind is still correct, and the next flush overwrites it in place.
   unlessFull(() =>
     saveDurableMark(files, layout, { durableOffset: result.endOffset, segmentBytes }),
@@ -309,17 +310,6 @@ function dropDeleted(
     deleteConsumeQueues(files, queuesPlace(place), topic)
   }
   return [...queues].filter(({ topic, recordEnd }) => !deletedTopics.has(topic, recordEnd - 1))
-}
-
-/**
- * Records of a killed process may only be in memory. They count as flushed from now on, so sync
- * them before acknowledging later ones.
- */
-function syncSegments(files: FileSystem, segments: LogSegments, fromOffset: number): void {
-  for (const segment of segments) {
-    if (segment.endOffset > fromOffset) files.sync(segment.fd)
-    if (segment !== segments.last) closeDescriptor(segment)
-  }
 }
 
 function openSegments(

@@ -129,6 +129,10 @@ export class StreamEnds {
       yield* writeEnds(file, table, startOffset, changed)
       yield { kind: 'sync', fd }
       this.#sizeBytes = file.position
+    } catch (error) {
+      // The next start would read these ends from the page cache, and take them for durable.
+      files.setLength(fd, this.#sizeBytes)
+      throw error
     } finally {
       files.close(fd)
     }

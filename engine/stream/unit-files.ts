@@ -10,7 +10,13 @@ import { openFilesMax } from '../base/open-files-limit.ts'
 import { alignDown } from '../base/units.ts'
 import { DescriptorCache } from '../file/descriptor-cache.ts'
 import { canMap } from '../file/disk-abilities.ts'
-import { type FileSystem, openIfExists, readFully, writeFully } from '../file/file-system.ts'
+import {
+  type FileSystem,
+  openIfExists,
+  readFully,
+  rewriteRange,
+  writeFully,
+} from '../file/file-system.ts'
 import { segmentName } from '../format/segment-name.ts'
 import { type MappedFile, ResidentBlocks, SCATTERED_CACHED_MS } from '../read/resident-blocks.ts'
 import type { Steps } from './stream-steps.ts'
@@ -62,6 +68,7 @@ export class UnitFiles {
   #windowStart = 0
   #windowEnd = 0
   #mappedCount = 0
+  #hasSyncFailed = false
   #written: { readonly start: number; readonly fd: number } | undefined
 
   constructor(place: UnitPlace) {
@@ -126,11 +133,19 @@ export class UnitFiles {
       const fd = openIfExists(files, this.pathOf(unit), 'write')
       if (fd === undefined) throw new CorruptStreamFile(this.pathOf(unit))
       try {
+        if (this.#hasSyncFailed) {
+          const endBytes = Math.min(end - unit, unitsPerFile) * UNIT_BYTES
+          rewriteRange(files, fd, Math.max(0, from - unit) * UNIT_BYTES, endBytes)
+        }
         yield { kind: 'sync', fd }
+      } catch (error) {
+        this.#hasSyncFailed = true
+        throw error
       } finally {
         files.close(fd)
       }
     }
+    this.#hasSyncFailed = false
     yield { kind: 'sync-folder', path: folder }
   }
 

@@ -54,7 +54,10 @@ export class TimerFiles {
   readonly #files: FileSystem
   readonly #wheelFd: number
   readonly #checkFd: number
+  /** The timer log is on the disk up to here. */
   #syncedPosition: number
+  /** A sync up to here may have failed, in this process or an earlier one. */
+  #attemptedPosition: number
 
   /** @throws {StoreError} `STORE_FORM_UNSUPPORTED`, `STORE_FILE_INVALID`, or a system error */
   constructor({ files, layout, logFileBytes }: TimerFilesPlace, commitLog: TimedLog) {
@@ -82,7 +85,8 @@ export class TimerFiles {
     this.#wheelFd = files.open(wheelPath, 'write')
     if (hasWheel) this.wheel.load(files, this.#wheelFd)
     this.queueOffset = this.#recover(commitLog, hasWheel)
-    this.#syncedPosition = this.log.writtenPosition
+    this.#attemptedPosition = this.log.writtenPosition
+    this.#syncedPosition = Math.min(this.saved?.logPosition ?? 0, this.#attemptedPosition)
     files.makeDirectory(layout.config)
     this.#checkFd = files.open(checkPath(layout), 'create')
   }
@@ -98,17 +102,22 @@ export class TimerFiles {
     return this.saved?.nextSlotMs ?? Math.min(this.#firstSlotMs, nowMs)
   }
 
-  /** Writes the wheel. @returns the descriptors to sync before {@link writeCheck} */
+  /**
+   * Writes the wheel, and again everything of a save that did not get to its check.
+   * @returns the descriptors to sync before {@link writeCheck}
+   */
   write(): number[] {
     this.log.write()
     this.wheel.write(this.#files, this.#wheelFd)
-    const changed = this.log.fdsFrom(this.#syncedPosition)
-    this.#syncedPosition = this.log.writtenPosition
-    return [...changed, this.#wheelFd]
+    this.log.rewrite(this.#syncedPosition, this.#attemptedPosition)
+    this.#attemptedPosition = this.log.writtenPosition
+    return [...this.log.fdsFrom(this.#syncedPosition), this.#wheelFd]
   }
 
   /** Writes how far the broker has come. @returns the descriptor to sync */
   writeCheck(check: Readonly<TimerCheck>): number {
+    this.#syncedPosition = this.#attemptedPosition
+    this.wheel.noteSynced()
     const bytes = encodeTimerCheck(check, Date.now())
     const range = { start: 0, lengthBytes: bytes.length, position: 0 }
     writeFully(this.#files, this.#checkFd, bytes, range)

@@ -14,7 +14,13 @@ import { assert } from '../base/assert.ts'
 import { StoreError } from '../base/errors.ts'
 import { KIB } from '../base/units.ts'
 import type { ColdRange, MissingFiles } from '../file/cold-range.ts'
-import { type FileSystem, openIfExists, readFully, writeFully } from '../file/file-system.ts'
+import {
+  type FileSystem,
+  openIfExists,
+  readFully,
+  rewriteRange,
+  writeFully,
+} from '../file/file-system.ts'
 import { segmentPath } from '../file/store-layout.ts'
 import { isOffset, parseSegmentName } from '../format/segment-name.ts'
 import {
@@ -179,6 +185,30 @@ export class TimerLog {
   /** The position of the record after the one at `position`. */
   after(position: number): number {
     return this.#skipBlank(position + TIMER_RECORD_BYTES)
+  }
+
+  /**
+   * Writes the records between two positions again, see {@link rewriteRange}.
+   * @throws {StoreError} `STORE_IO_FAILED` when the page cache no longer has them
+   */
+  rewrite(from: number, end: number): void {
+    if (from >= end) return
+    const first = this.#isBoundary(from) ? from : this.startPosition
+    for (const [start, fd] of this.#fds) {
+      rewriteRange(
+        this.#files,
+        fd,
+        Math.max(0, first - start),
+        Math.min(end - start, this.fileBytes),
+      )
+    }
+    this.#windowEnd = 0
+    for (let position = this.#skipBlank(first); position < end; position = this.after(position)) {
+      if (!this.#isIn(position)) this.#fillWindow(position, position)
+      if (this.#isIn(position) && this.#readWindow(position, this.#record)) continue
+      const message = `a failed flush lost the timer log at ${position}: restart the broker`
+      throw new StoreError('STORE_IO_FAILED', message)
+    }
   }
 
   /** The descriptors of the files that have records from `position` on, to sync them. */

@@ -25,6 +25,8 @@ const EMPTY_PAGE = Buffer.alloc(PAGE_BYTES)
 export class TimerWheel {
   readonly #bytes = Buffer.alloc(TIMER_WHEEL_BYTES)
   readonly #changedPages = new Set<number>()
+  /** Written, but their sync may have failed. */
+  readonly #unsyncedPages = new Set<number>()
   readonly #slot = createTimerSlot()
 
   /**
@@ -72,7 +74,11 @@ export class TimerWheel {
   enter(record: Readonly<TimerRecord>, position: number): void {
     const slot = this.#slot
     const isKnown = this.get(secondOf(record.slotMs), slot)
-    if (isKnown && slot.last >= position) return
+    if (isKnown && slot.last >= position) {
+      // The slot may have come from the page cache, after a failed sync.
+      this.put(slot)
+      return
+    }
     if (record.before < 0) {
       slot.first = position
       slot.count = 0
@@ -130,14 +136,20 @@ export class TimerWheel {
     }
   }
 
-  /** Writes the changed pages to the wheel's file. After an error they are still changed. */
+  /** Writes the changed pages to the wheel's file, with each call until {@link noteSynced}. */
   write(files: FileSystem, fd: number): void {
-    for (const page of this.#changedPages) {
+    for (const page of this.#changedPages) this.#unsyncedPages.add(page)
+    this.#changedPages.clear()
+    for (const page of this.#unsyncedPages) {
       const start = page * PAGE_BYTES
       const lengthBytes = Math.min(PAGE_BYTES, TIMER_WHEEL_BYTES - start)
       writeFully(files, fd, this.#bytes, { start, lengthBytes, position: start })
-      this.#changedPages.delete(page)
     }
+  }
+
+  /** The pages of the last {@link write} are on the disk. */
+  noteSynced(): void {
+    this.#unsyncedPages.clear()
   }
 
   #isPageEmpty(start: number): boolean {

@@ -102,6 +102,8 @@ export class LocalJobs {
 
   async #sync(chore: Chore): Promise<void> {
     assert(chore.kind === 'sync-queues', 'reput hands over nothing but files')
+    // A later sync would succeed, and move the checkpoint over what the failed one has lost.
+    if (this.hasFailed) return
     try {
       await syncFilesInPool(nodeFileSystem(), chore.built.unsynced)
       this.#housekeeping.noteSynced(chore.built)
