@@ -109,7 +109,14 @@ const register: ControllerHandler = async (controller, request) => {
   })
   if (result instanceof Refusal) return refusal(request, result)
   const isLed = hasLiveMaster(result, controller.liveBrokers(brokerName))
-  const fields = { clusterName, brokerName, ...(isLed ? masterFields(result) : {}) }
+  const isComplete = result.set.includes(brokerId) && !isShort && !header.mayLackMessages
+  const completeFromEpoch = isComplete ? (result.forcedEpoch ?? 0) : undefined
+  const fields = {
+    clusterName,
+    brokerName,
+    completeFromEpoch,
+    ...(isLed ? masterFields(result) : {}),
+  }
   const extFields = encodeHeaderFields(RegisterBrokerToControllerResponseHeader, fields)
   return createResponse(request, ResponseCode.SUCCESS, { extFields, body: setBody(result) })
 }

@@ -166,7 +166,8 @@ export function removeBrokers(
   const master = state.master !== undefined && set.includes(state.master) ? state.master : undefined
   const next = brokers.size === 0 ? FIRST_BROKER_ID : state.next
   const { epoch, setEpoch } = state
-  return { ...state, brokers, set, master, next, epoch: epoch + 1, setEpoch: setEpoch + 1 }
+  const rest = { ...state, brokers, set, master, next, epoch: epoch + 1, setEpoch: setEpoch + 1 }
+  return complete.length > 0 ? rest : { ...rest, forcedEpoch: rest.epoch }
 }
 
 function invalidRemoval(why: string): Refusal {

@@ -14,6 +14,8 @@ export interface GroupState {
   readonly set: readonly number[]
   /** Raised with every change of `set`, and with every epoch. */
   readonly setEpoch: number
+  /** @internal The last epoch in which a removal filled `set` with brokers that may lag. */
+  readonly forcedEpoch?: number | undefined
   /** Copies that an acknowledged message must have (`minInSyncReplicas`). */
   readonly min: number
   /** The id for the next new broker. */
@@ -38,6 +40,7 @@ export const GroupState: JsonShape<GroupState> = object({
   epoch: int32,
   set: list(int64),
   setEpoch: int32,
+  forcedEpoch: optional(int32),
   min: int32,
   next: int64,
   brokers: numberMap(GroupMember),

@@ -100,6 +100,11 @@ export const RegisterBrokerToControllerRequestHeader = {
 export const RegisterBrokerToControllerResponseHeader = {
   ...GetNextBrokerIdRequestHeader,
   ...MasterHeader,
+  /**
+   * Only from Agena: the broker has every confirmed message if its log has reached this epoch.
+   * Without the field, it may lack some.
+   */
+  completeFromEpoch: optional('int32'),
 } as const
 
 /** Java: GetMetaDataResponseHeader. */

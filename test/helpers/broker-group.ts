@@ -73,6 +73,10 @@ export class BrokerGroup extends LocalGroup {
     return this.#store.state(GROUP)!
   }
 
+  get controllerAddress(): string {
+    return this.#live!.address
+  }
+
   broker(name = this.master): Broker {
     return this.brokers.get(name)!
   }

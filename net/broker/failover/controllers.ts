@@ -13,6 +13,7 @@ import {
   GetReplicaInfoRequestHeader,
   MasterHeader,
   RegisterBrokerToControllerRequestHeader,
+  RegisterBrokerToControllerResponseHeader,
   SyncStateSet,
 } from '../../protocol/controller.ts'
 import { decodeHeader, encodeHeaderFields, type HeaderInput } from '../../protocol/header-table.ts'
@@ -87,12 +88,14 @@ export class Controllers {
   /** Registers this broker at its start (CONTROLLER_REGISTER_BROKER). @throws as {@link ask} */
   async register(
     broker: Omit<HeaderInput<typeof RegisterBrokerToControllerRequestHeader>, keyof GroupName>,
-  ): Promise<GroupReport> {
+  ): Promise<GroupReport & { readonly completeFromEpoch: number | undefined }> {
     const header = { ...this.#group, ...broker }
     const extFields = encodeHeaderFields(RegisterBrokerToControllerRequestHeader, header)
     const request = createRequest(RequestCode.CONTROLLER_REGISTER_BROKER, { extFields })
     try {
-      return reportOf(await this.ask(request))
+      const response = await this.ask(request)
+      const fields = decodeHeader(RegisterBrokerToControllerResponseHeader, response.extFields)
+      return { ...reportOf(response), completeFromEpoch: fields.completeFromEpoch }
     } catch (cause) {
       if (!(cause instanceof ControllerRefusal)) throw cause
       const message =

@@ -37,7 +37,7 @@ import { brokerIdOf } from './broker-identity.ts'
 import { ConfirmedMark } from './confirmed-mark.ts'
 import { ControllerRefusal, Controllers, type GroupReport, reportOf } from './controllers.ts'
 import { EpochFile } from './epoch-file.ts'
-import { isSameBoot, mayLackMessages, noteBoot } from './lost-tail.ts'
+import { isSameBoot, mayLackMessages, noteBoot, setLostEnd } from './lost-tail.ts'
 
 /** Time between two heartbeats. A broker counts as dead when three are missing. */
 const BEAT_MS = 250
@@ -85,6 +85,7 @@ export class GroupMember extends Lifecycle implements ElectedGroup {
   readonly #hadEpochs: boolean
   #view: GroupView
   #masterAddress = ''
+  #isRegistered = false
   #isLeaving = false
   /** The epoch whose master lacks confirmed messages; 0 for none. */
   #lackingEpoch = 0
@@ -137,6 +138,8 @@ export class GroupMember extends Lifecycle implements ElectedGroup {
     })
     this.#hadEpochs = this.epochs.epochs.length > 0
     const hearNotice = (request: RemotingCommand): undefined => {
+      // It must not lead before it knows whether its log is complete.
+      if (!this.#isRegistered) return
       // Notices have no signature, so anybody could send them.
       if (config.accessControl !== 'off') void this.refresh()
       else this.#hear(reportOf(request))
@@ -320,6 +323,9 @@ export class GroupMember extends Lifecycle implements ElectedGroup {
       mayLackMessages: this.#mayLackMessages || isShort || isEmptied,
       maxOffset,
     })
+    const isComplete = newestEpoch(this.epochs.epochs) >= (report.completeFromEpoch ?? Infinity)
+    if (!isComplete && maxOffset > 0) setLostEnd(this.#config.storeDirectory, true, this.#logger)
+    this.#isRegistered = true
     await this.confirmed.lower(maxOffset)
     await noteBoot(this.#config)
     this.#hear(report)

@@ -45,7 +45,7 @@ interface MarkParts {
 /** Marks a store that has lost power. A member notes the boot when its controller knows of it. */
 export async function noteStart(parts: MarkParts, hasLostPower: boolean): Promise<void> {
   const storeDirectory = parts.store.layout.root
-  if (hasLostPower) setMark(parts, true)
+  if (hasLostPower) setLostEnd(storeDirectory, true, parts.logger)
   if (parts.member !== undefined || isSameBoot(storeDirectory)) return
   try {
     await noteBoot({ storeDirectory })
@@ -56,36 +56,40 @@ export async function noteStart(parts: MarkParts, hasLostPower: boolean): Promis
 
 /**
  * Keeps a slave's store marked while its master's consumers may be ahead of it. That is always,
- * except for a member that has followed a master, and is in the in-sync set or about to join it.
+ * except for a member that is in the in-sync set or about to join it. Whether a member has missed
+ * messages while it was stopped is decided at its registration.
  */
-export function laggingReplica(parts: MarkParts): Capability {
-  const { member, store } = parts
-  const isInSync = () => member?.view.set.includes(member.view.self) === true
+export function laggingReplica({ member, store, logger }: MarkParts): Capability {
   let isMarked = false
   // It may be elected before it has heard that it is in the set.
   let joiningUntilMs = 0
+  const mayLag = () => {
+    if (member === undefined) return true
+    // The set is empty until the controller has responded.
+    const { set, self } = member.view
+    return set.length > 0 && !set.includes(self) && performance.now() > joiningUntilMs
+  }
   const mark = () => {
-    if (isMarked || isInSync() || store.log.writtenOffset === 0) return
+    if (isMarked || !mayLag() || store.log.writtenOffset === 0) return
     isMarked = true
-    setMark(parts, true)
+    setLostEnd(store.layout.root, true, logger)
   }
   mark()
   return {
-    everySecond: () => {
-      if (performance.now() > joiningUntilMs) mark()
-    },
+    everySecond: mark,
     close: mark,
     onTablesCopied: ({ logOffset }) => {
       if (member === undefined || store.log.writtenOffset < logOffset) return
       joiningUntilMs = performance.now() + JOINING_MS
       isMarked = false
-      setMark(parts, false)
+      setLostEnd(store.layout.root, false, logger)
     },
   }
 }
 
-/** A broker on a full or failing disk still serves its consumers. */
-function setMark({ store: { layout }, logger }: MarkParts, isLost: boolean): void {
+/** Only logs a failure: a broker on a full or failing disk still serves its consumers. */
+export function setLostEnd(storeDirectory: string, isLost: boolean, logger: Logger): void {
+  const layout = storeLayout(storeDirectory)
   const files = withReserve(nodeFileSystem(), layout.work, 'progress')
   try {
     if (isLost) markLostEnd(files, layout)
