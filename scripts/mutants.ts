@@ -8,6 +8,7 @@
  *
  * The tests run with `AGENA_MUTANT=NAME`, so that they do not search for a shorter failure.
  */
+
 import { execFileSync, spawnSync } from 'node:child_process'
 import {
   closeSync,
@@ -24,11 +25,12 @@ import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { CLUSTER_MUTANTS } from './mutants/cluster-mutants.ts'
 import { KILL_MUTANTS } from './mutants/kill-mutants.ts'
+import { LOSS_MUTANTS } from './mutants/loss-mutants.ts'
 import { type Mutant, mutatedFiles } from './mutants/mutant.ts'
 import { STORE_MUTANTS } from './mutants/store-mutants.ts'
 import { packageRoot } from './package-root.ts'
 
-const MUTANTS = [...CLUSTER_MUTANTS, ...KILL_MUTANTS, ...STORE_MUTANTS]
+const MUTANTS = [...CLUSTER_MUTANTS, ...KILL_MUTANTS, ...LOSS_MUTANTS, ...STORE_MUTANTS]
 const SHOWN_LINE_COUNT = 4
 const SHOWN_LINE_LENGTH = 200
 

@@ -1,9 +1,11 @@
 /** The trials of an exploration. Each is a shell command, which also repeats it. */
+
 import { randomInt } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { CLUSTER_MUTANTS } from '../mutants/cluster-mutants.ts'
 import { KILL_MUTANTS } from '../mutants/kill-mutants.ts'
+import { LOSS_MUTANTS } from '../mutants/loss-mutants.ts'
 import { STORE_MUTANTS } from '../mutants/store-mutants.ts'
 import { packageRoot } from '../package-root.ts'
 
@@ -30,7 +32,9 @@ export function chooseTrials(parts: readonly string[]): Iterator<string>[] {
     })
 
   const seeded = files.filter((path) => !isLong(path) && isSeeded(path))
-  const mutants = [...CLUSTER_MUTANTS, ...KILL_MUTANTS, ...STORE_MUTANTS].map(({ name }) => name)
+  const mutants = [...CLUSTER_MUTANTS, ...KILL_MUTANTS, ...LOSS_MUTANTS, ...STORE_MUTANTS].map(
+    ({ name }) => name,
+  )
   const kinds = [
     withNewSeeds(choose('seeds', seeded)),
     choose('mutants', mutants).map((name) => `npm run test:mutants -- ${name}`),

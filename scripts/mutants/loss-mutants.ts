@@ -1,0 +1,34 @@
+import type { Mutant } from './mutant.ts'
+
+/** Faults in what counts as durable, and in what counts as lost. */
+export const LOSS_MUTANTS: readonly Mutant[] = [
+  {
+    name: 'send-back-before-flush',
+    edits: [
+      {
+        path: 'net/broker/retry/send-back.ts',
+        from: 'whenCopySettled(physicalOffset + bytes)',
+        to: 'whenCopySettled(physicalOffset * 0)',
+      },
+    ],
+    test: 'test settled-copies',
+  },
+  {
+    // Recovery only syncs the records after the durable mark.
+    name: 'failed-flush-not-rewritten',
+    edits: [
+      {
+        path: 'engine/store/unflushed-log.ts',
+        from: 'Math.max(0, from - start), end)',
+        to: 'end, end)',
+      },
+    ],
+    test: 'test failed-flush',
+  },
+  {
+    // A member that has not heard of its group yet counts as out of sync.
+    name: 'start-counts-as-loss',
+    edits: [{ path: 'net/broker/failover/lost-tail.ts', from: 'set.length > 0 && ', to: '' }],
+    test: 'test:slow group-restart',
+  },
+]
