@@ -1,4 +1,5 @@
 import { assert } from '../../engine/base/assert.ts'
+import { nextTick, setImmediate } from '../../engine/base/real-timers.ts'
 import { KIB } from '../../engine/base/units.ts'
 import { OutputRanges } from './output-ranges.ts'
 
@@ -79,7 +80,7 @@ export class SharedOutput {
     this.#openCount += 1
     if (this.#dirty.push(output) > 1) return
     if (this.isReading) setImmediate(this.#flushAll)
-    else process.nextTick(this.#flushAll)
+    else nextTick(this.#flushAll)
   }
 
   /** An output no longer needs its pieces and reservations. */

@@ -1,5 +1,6 @@
 import { type Deferred, deferred } from '../../engine/base/deferred.ts'
 import { StoreError } from '../../engine/base/errors.ts'
+import { setImmediate } from '../../engine/base/real-timers.ts'
 import type { Reason } from './messages.ts'
 import type { StoreListener } from './store-listener.ts'
 

@@ -3,7 +3,7 @@
  * messages. Promises alone never yield: a backlog would hold up timers, sockets and signals.
  */
 import { performance } from 'node:perf_hooks'
-import { setImmediate } from 'node:timers'
+import { setImmediate } from '../../../engine/base/real-timers.ts'
 
 const SLICE_MS = 5
 

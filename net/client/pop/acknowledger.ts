@@ -1,5 +1,5 @@
-import { setImmediate } from 'node:timers'
 import { type Deferred, deferred } from '../../../engine/base/deferred.ts'
+import { setImmediate } from '../../../engine/base/real-timers.ts'
 import { toError } from '../../../engine/base/realms.ts'
 import { decodeHeader, encodeHeaderFields, type HeaderInput } from '../../protocol/header-table.ts'
 import { encodeBody } from '../../protocol/json-shape.ts'

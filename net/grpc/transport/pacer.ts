@@ -3,6 +3,7 @@
  * runs in each turn of the event loop, and connections take turns. A connection's jobs run one
  * after the other, and none begins while the connection holds much memory.
  */
+import { setImmediate, setTimeout } from '../../../engine/base/real-timers.ts'
 import type { Call, CallConnection } from './call.ts'
 
 /** While all connections wait for their clients to read. */
