@@ -37,6 +37,8 @@ interface OutputSettings {
   readonly sendRanges: RangeSender
   /** Output of this size is sent at once, not at the end of the tick. */
   readonly earlyBytes: number
+  /** Whether slices that fit into a chunk may change after their tick. @default false */
+  readonly copiesUnsent?: boolean
   /** Called after each finished write, within {@link ConnectionOutput.flush} when the socket takes
    *  all of it at once. */
   readonly onProgress: () => void
@@ -69,6 +71,7 @@ export class ConnectionOutput implements Flushable, Reservation {
   readonly #shared: SharedOutput
   readonly #onProgress: () => void
   readonly #earlyBytes: number
+  readonly #copiesUnsent: boolean
   readonly #sendRanges: RangeSender
   readonly #queued: QueuedWrite[] = []
   readonly #onWritten = (error?: Error | null): void => {
@@ -85,7 +88,7 @@ export class ConnectionOutput implements Flushable, Reservation {
   constructor(
     socket: Socket,
     shared: SharedOutput,
-    { sendRanges, earlyBytes, onProgress }: OutputSettings,
+    { sendRanges, earlyBytes, copiesUnsent = false, onProgress }: OutputSettings,
   ) {
     this.#sendRanges = sendRanges
     this.#socket = socket
@@ -93,6 +96,7 @@ export class ConnectionOutput implements Flushable, Reservation {
     this.#shared = shared
     this.#onProgress = onProgress
     this.#earlyBytes = earlyBytes
+    this.#copiesUnsent = copiesUnsent
   }
 
   /** Committed bytes whose write has not finished. */
@@ -132,17 +136,21 @@ export class ConnectionOutput implements Flushable, Reservation {
     this.#grow(bytes)
   }
 
-  /** Sends `slice` after the committed output. Its bytes must not change any more. */
-  append(slice: Buffer): void {
+  /**
+   * Sends `slice` after the committed output. Its bytes must not change, unless it is copied.
+   * @param mustCopy whether it is copied at once, whatever its size
+   */
+  append(slice: Buffer, mustCopy = false): void {
     if (this.#released) return
-    if (slice.length <= COPIED_SLICE_BYTES_MAX) {
+    if (mustCopy || slice.length <= COPIED_SLICE_BYTES_MAX) {
       const { buffer, at } = this.reserve(slice.length)
       buffer.set(slice, at)
       this.commit(slice.length)
       return
     }
     this.#open()
-    this.#addPiece(slice, 0, slice.length, false)
+    const isCopied = this.#copiesUnsent && slice.length <= COPIED_PART_BYTES_MAX
+    this.#addPiece(slice, 0, slice.length, isCopied)
     this.#grow(slice.length)
   }
 

@@ -97,6 +97,8 @@ export class SocketConnection
     this.#output = new ConnectionOutput(socket, host.output, {
       sendRanges: host.config.sendRanges,
       earlyBytes: host.side === 'client' ? CLIENT_EARLY_BYTES : Number.POSITIVE_INFINITY,
+      // A call can time out before it is written, and its caller then reuses the body.
+      copiesUnsent: host.side === 'client',
       onProgress: () => this.#noteProgress(),
     })
     this.#pending = new PendingRequests(this.remoteAddress)
@@ -161,10 +163,10 @@ export class SocketConnection
     this.#resume(PAUSED_BY_ACCEPTS)
   }
 
-  send(command: RemotingCommand): boolean {
+  send(command: RemotingCommand, mustCopy = false): boolean {
     const { body } = command
     this.#output.commit(writeFrameHead(command, this.#output))
-    if (body.length > 0) this.#output.append(body)
+    if (body.length > 0) this.#output.append(body, mustCopy)
     this.#checkOutput()
     return this.#socket.writable
   }
@@ -209,7 +211,8 @@ export class SocketConnection
     this.#assertCallable()
     request.opaque = this.#pending.takeOpaque()
     this.#host.config.sign(request)
-    this.send(markOneway(request))
+    // No response tells the caller when it may reuse the body.
+    this.send(markOneway(request), true)
   }
 
   deferResponse(): void {

@@ -1,6 +1,7 @@
 /**
  * The share of each turn of the event loop in which all consumers of the process decode and deliver
- * messages. Promises alone never yield: a backlog would hold up timers, sockets and signals.
+ * messages, and producers send one-way. Promises alone never yield: a backlog would hold up timers,
+ * sockets and signals.
  */
 import { performance } from 'node:perf_hooks'
 import { setImmediate } from '../../../engine/base/real-timers.ts'
@@ -10,6 +11,7 @@ const SLICE_MS = 5
 /** Undefined until the slice of this turn begins. */
 let endMs: number | undefined
 const waiters: (() => void)[] = []
+let sharedWait: Promise<void> | undefined
 
 /** Whether more work may begin in this turn. */
 export function hasTime(nowMs = performance.now()): boolean {
@@ -33,6 +35,15 @@ export function hasTimeToDecode(): boolean {
 export function nextSlice(): Promise<void> {
   setImmediate(wakeOne)
   return new Promise((resolve) => waiters.push(resolve))
+}
+
+/** Undefined while this slice has time. All callers together take one place among the waiters. */
+export function yieldIfDue(): Promise<void> | undefined {
+  if (hasTime()) return undefined
+  sharedWait ??= nextSlice().finally(() => {
+    sharedWait = undefined
+  })
+  return sharedWait
 }
 
 /** Node runs promises between two immediates, so the next waiter sees what this one has used. */

@@ -23,6 +23,7 @@ import type {
 } from '../message/message.ts'
 import type { MessageQueue } from '../message/message-queue.ts'
 import { unwrapMessage, unwrapQueue, wrapNamespace, wrapQueue } from '../message/namespace.ts'
+import { yieldIfDue } from '../message/time-slice.ts'
 import { sendTraceHook } from '../trace/trace-hooks.ts'
 import { AutoBatch } from './auto-batch.ts'
 import { sendParts, splitBatch } from './batch-split.ts'
@@ -160,7 +161,7 @@ export class Producer extends BackgroundLifecycle {
 
   /**
    * Sends a message without a response from the broker, so the application never knows whether it
-   * is stored. Resolves when the request is on its way.
+   * is stored. Resolves when the connection has a copy of the message: its body may then change.
    * @throws {ClientError} as {@link send}, for failures before that
    */
   sendOneway(
@@ -362,7 +363,8 @@ export class Producer extends BackgroundLifecycle {
       const timeoutMs = this.#config.sendTimeoutMs
       const plan = { ...this.#plan(message, options), timeoutMs, isOneway: true }
       this.#pipeline.start(this.#prepare(message, options), plan, {
-        resolve: () => resolve(),
+        // No response is awaited, so nothing else lets a loop of these sends yield.
+        resolve: () => resolve(yieldIfDue()),
         reject,
       })
     })

@@ -433,3 +433,18 @@ test.each([7, 8, 9])('connections get only their own bytes, in order (seed %i)',
   // No output has remained open.
   expect(shared.reserve(1)).toBe(0)
 })
+
+test('with copiesUnsent, a slice may change while its write is unfinished', async () => {
+  const sink = new SlowSink()
+  const output = new ConnectionOutput(sink as unknown as Socket, new SharedOutput(), {
+    sendRanges: sendNoRanges,
+    earlyBytes: Number.POSITIVE_INFINITY,
+    copiesUnsent: true,
+    onProgress: () => undefined,
+  })
+  const slice = large('a')
+  output.append(slice)
+  await nextTurn()
+  slice.fill('b')
+  expect(sink.text).toBe(large('a').toString())
+})
