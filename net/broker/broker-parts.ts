@@ -336,9 +336,9 @@ export class BrokerParts implements Closable {
     this.#own = new Capabilities([role, ...own])
     assert(!this.#own.tables.some(isReplicated), 'replicated tables exist in all roles')
     this.#all = new Capabilities(capabilities)
-    this.#requests = new RequestPipeline(capabilities, (handler, isShared) => {
-      const sharing = isShared ? this.#context.sharing : undefined
-      return role.decide(sharing?.inTurn(handler) ?? handler)
+    this.#requests = new RequestPipeline(capabilities, (handler, table) => {
+      const sharing = table && this.#context.sharing
+      return role.decide(sharing?.inTurn(handler) ?? handler, table)
     })
   }
 

@@ -3,6 +3,7 @@ import type { Logger } from '../../../engine/base/logger.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { createRequest } from '../../remoting/remoting-command.ts'
 import { type KeyedTable, keyedTable } from '../base/keyed-table.ts'
+import type { PolledMaster } from '../base/table.ts'
 import { snapshotOfLists } from './access-bodies.ts'
 import type { AccessGuard } from './access-guard.ts'
 import {
@@ -29,6 +30,8 @@ export interface UserTableParts {
 /** Users and policies as a table. It has the passwords, so only a Super user gets it. */
 export function userTable(parts: UserTableParts, addFirstUsers: () => void): KeyedTable {
   const { access, guard, logger } = parts
+  // RocketMQ's slaves have users of their own.
+  const isPolledFrom = ({ isAgena }: PolledMaster) => guard.isOn && isAgena
   return keyedTable<Entry, SavedAccess>({
     file: 'agena/access.json',
     journal: access.journal,
@@ -62,9 +65,9 @@ export function userTable(parts: UserTableParts, addFirstUsers: () => void): Key
     isReadable: (request, connection) => {
       return guard.administrationRejection(request, connection) === undefined
     },
+    isPolledFrom,
     async poll(master) {
-      // RocketMQ's slaves have users of their own.
-      if (!guard.isOn || !master.isAgena) return undefined
+      if (!isPolledFrom(master)) return undefined
       const users = await master.ask(createRequest(RequestCode.AUTH_LIST_USER))
       const acls = await master.ask(createRequest(RequestCode.AUTH_LIST_ACL))
       return snapshotOfLists(users.body, acls.body)

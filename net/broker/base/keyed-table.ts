@@ -17,7 +17,7 @@ type TableRow = { kind: 'decision'; table: string; isInTier?: true; isInBackup?:
 type TableFile = { [Path in keyof Rows]: Rows[Path] extends TableRow ? Path : never }[keyof Rows]
 
 export interface TableDeclaration<Entry, Snapshot>
-  extends Pick<ReplicatedTable, 'journal' | 'save' | 'poll' | 'isReadable'> {
+  extends Pick<ReplicatedTable, 'journal' | 'save' | 'poll' | 'isPolledFrom' | 'isReadable'> {
   readonly file: TableFile
   readonly keys: () => Iterable<string>
   readonly get: (key: string) => Entry | undefined

@@ -18,7 +18,7 @@ import {
   type RequestHandler,
 } from '../../remoting/request-routes.ts'
 import type { Capability } from './capability.ts'
-import { isKeyed } from './keyed-table.ts'
+import { isKeyed, type KeyedTable } from './keyed-table.ts'
 import type { FrameCheck, RequestCheck } from './routes.ts'
 
 type RequestRows = Pick<
@@ -44,7 +44,7 @@ export class RequestPipeline {
   /** @param decide wraps the handlers of {@link Capability.decisionRoutes} */
   constructor(
     capabilities: readonly RequestRows[],
-    decide: (handler: RequestHandler, isShared: boolean) => RequestHandler,
+    decide: (handler: RequestHandler, table: KeyedTable | undefined) => RequestHandler,
   ) {
     const checking = capabilities.filter(({ checkRequest }) => checkRequest !== undefined)
     const checks = checking.flatMap(({ checkRequest }) => checkRequest ?? [])
@@ -52,7 +52,7 @@ export class RequestPipeline {
     const routes = capabilities.flatMap(({ routes: plain = [], decisionRoutes, tables = [] }) => [
       ...plain,
       ...(decisionRoutes ?? []).map(([code, handler]) => {
-        return [code, decide(handler, tables.some(isKeyed))] as const
+        return [code, decide(handler, tables.find(isKeyed))] as const
       }),
     ])
     const hotRoutes = capabilities.flatMap((capability) => capability.hotRoutes ?? [])

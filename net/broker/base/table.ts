@@ -39,6 +39,8 @@ export interface ReplicatedTable extends SavedTable {
    * @returns undefined when there is nothing to adopt
    */
   poll?(master: PolledMaster): Promise<Buffer | undefined>
+  /** Whether {@link poll} copies the table from this master. @default true */
+  isPolledFrom?(master: PolledMaster): boolean
 }
 
 /** A master of RocketMQ, or of Agena before it synchronized tables. */

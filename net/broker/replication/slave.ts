@@ -2,6 +2,7 @@ import { type HealthCheck, passing, unready } from '../../protocol/health.ts'
 import type { RemotingClient } from '../../remoting/remoting-client.ts'
 import type { Capability } from '../base/capability.ts'
 import type { Route } from '../base/routes.ts'
+import type { ReplicatedTable } from '../base/table.ts'
 import type { MasterAddresses } from '../registration/registration-requests.ts'
 import type { ElectedGroup } from './elected-group.ts'
 import { slaveStatusRoute } from './ha-status.ts'
@@ -59,10 +60,10 @@ export class Slave implements Capability {
     else if (slaveOf !== '' || namesrvAddresses.length === 0) this.#start()
   }
 
-  /** How the tables are copied at present; undefined without a connection to the master. */
-  get tableCopy(): 'synchronized' | 'polled' | undefined {
-    if (!this.link.isConnected || this.isActing) return undefined
-    return this.#source?.isPolled === true ? 'polled' : 'synchronized'
+  /** Whether the last master is known not to replace this table. */
+  hasOwn(table: ReplicatedTable): boolean {
+    if (this.#source?.isPolled !== true) return false
+    return table.poll === undefined || table.isPolledFrom?.(this.master) === false
   }
 
   /** A name server has responded, with the addresses of the master if it knows one. */

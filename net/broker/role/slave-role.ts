@@ -8,6 +8,7 @@ import type { RequestHandler } from '../../remoting/request-routes.ts'
 import type { OpenTls } from '../../remoting/tls/server-tls.ts'
 import { BrokerError } from '../base/broker-error.ts'
 import type { Durability } from '../base/durability.ts'
+import type { KeyedTable } from '../base/keyed-table.ts'
 import type { Route } from '../base/routes.ts'
 import { type RuntimeRows, requestQueueRows } from '../base/runtime-rows.ts'
 import { SlaveAdvice } from '../pull/reader-advice.ts'
@@ -74,17 +75,23 @@ export class SlaveRole implements Role {
   }
 
   /**
-   * A change made here would be overwritten, so it goes to the master. As in RocketMQ, it is made
-   * here if the master is polled, and in a group without elections while the master is away.
+   * A change made here would be overwritten, so it goes to the master or is rejected, unless the
+   * master does not replicate its table.
    */
-  decide(handler: RequestHandler): RequestHandler {
+  decide(handler: RequestHandler, table: KeyedTable | undefined): RequestHandler {
+    const { slave } = this
     const { durability, member } = this.#parts
     const here = decideHere(handler, durability)
     return (request, connection) => {
-      const { tableCopy } = this.slave
-      if (tableCopy === 'synchronized') return this.#forward(request)
-      if (tableCopy === 'polled' || member === undefined) return here(request, connection)
-      throw noMaster()
+      const hasMaster = slave.link.isConnected && !slave.isActing
+      const isOwn = table !== undefined && slave.hasOwn(table)
+      // An election may bring a master of another kind.
+      if (isOwn && (hasMaster || member === undefined)) return here(request, connection)
+      if (!hasMaster) throw noMaster()
+      if (slave.master.isAgena) return this.#forward(request)
+      // RocketMQ may trust all requests from the address of its slave.
+      const remark = `this broker is a slave: make the change at its master ${slave.master.address}`
+      throw new BrokerError(ResponseCode.SERVICE_NOT_AVAILABLE, remark)
     }
   }
 

@@ -6,6 +6,7 @@ import { ResetOffsetBody, ResetOffsetRequestHeader } from '../../protocol/reset-
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { GetTopicStatsInfoRequestHeader, TopicStatsTable } from '../../protocol/topic-stats.ts'
 import { checkedInteger, checkedQueueId } from '../instance/arguments.ts'
+import { noMaster } from '../instance/broker-choice.ts'
 import type { ClientInstance } from '../instance/client-instance.ts'
 import { requireOptions } from '../instance/option-merge.ts'
 import { QueueOffsets } from '../instance/queue-offsets.ts'
@@ -14,6 +15,7 @@ import type { BrokerAddress } from '../instance/route-cache.ts'
 import { ClientError } from '../message/client-error.ts'
 import type { MessageQueue } from '../message/message-queue.ts'
 import { type AdminCalls, type BrokerTarget, isRefusal } from './admin-calls.ts'
+import { isMaster } from './cluster-brokers.ts'
 import { committedOffsetOf, GroupAdmin, type QueueProgress } from './groups.ts'
 import { brokersOfTopic } from './topic-brokers.ts'
 import { TopicAdmin } from './topics.ts'
@@ -125,8 +127,11 @@ export class OffsetAdmin {
     targetGroup: string,
     topic: string,
   ): Promise<readonly QueueProgress[]> {
-    const { queues } = await this.#groups.progress(sourceGroup, topic)
     const brokers = await brokersOfTopic(this.#calls, topic)
+    // A slave takes these commits for a consumer's, and its master keeps only those that advance.
+    const slave = brokers.find((broker) => !isMaster(broker))
+    if (slave !== undefined) throw noMaster(slave.brokerName)
+    const { queues } = await this.#groups.progress(sourceGroup, topic)
     const cloned = queues
       .filter((queue) => queue.topic === topic && queue.consumerOffset >= 0)
       .map((queue) => ({ ...queue, consumerOffset: committedOffsetOf(queue) }))
