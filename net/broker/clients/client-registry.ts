@@ -23,6 +23,13 @@ export type SubscriptionsListener = (
   changedTopics: readonly string[],
 ) => void
 
+/** Called when one member has left topics or changed their filters, whatever its group wants. */
+export type FiltersEndListener = (
+  connection: Peer,
+  group: string,
+  topics: readonly string[],
+) => void
+
 export interface ClientRegistryParts {
   /** A client without a heartbeat for this time counts as gone (Java: channelExpiredTimeout). */
   readonly clientExpiryMs: number
@@ -38,6 +45,7 @@ interface Memberships {
 }
 
 export class ClientRegistry implements Capability {
+  onFiltersEnd: FiltersEndListener | undefined
   readonly #consumers = new Map<string, ConsumerGroupInfo>()
   readonly #producers = new Map<string, Map<Peer, ClientMember>>()
   /** By client id, the connection that came last. */
@@ -215,9 +223,10 @@ export class ClientRegistry implements Capability {
   ): boolean {
     const changedTopics: string[] = []
     const isChanged = group.subscribe(subscriptions, (topic) => changedTopics.push(topic))
-    group.noteSubscriptions(member, subscriptions)
+    const ended = group.noteSubscriptions(member, subscriptions)
     this.#version += changedTopics.length
     this.#onSubscriptions?.(group, changedTopics)
+    if (ended.length > 0) this.onFiltersEnd?.(member.connection, group.name, ended)
     return isChanged
   }
 

@@ -110,11 +110,12 @@ export class ConsumerGroupInfo {
     return (this.#memberSubscriptions.of(connection)?.subscriptions ?? []).map(({ topic }) => topic)
   }
 
+  /** @returns as {@link MemberSubscriptions.set} */
   noteSubscriptions(
     { connection, clientId }: ClientMember,
     subscriptions: readonly SubscriptionData[],
-  ): void {
-    this.#memberSubscriptions.set(connection, { clientId, subscriptions })
+  ): string[] {
+    return this.#memberSubscriptions.set(connection, { clientId, subscriptions })
   }
 
   /** @returns false when it was not a member */

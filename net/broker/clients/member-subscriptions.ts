@@ -16,12 +16,19 @@ export class MemberSubscriptions {
     return this.#kinds.get(this.#kindOf.get(connection) ?? '')?.get(connection)
   }
 
-  set(connection: Peer, subscriber: Subscriber): void {
-    const kind = JSON.stringify([...expressionsOf(subscriber)].map(String).sort())
-    if (this.#kindOf.get(connection) !== kind) this.delete(connection)
+  /** @returns the topics that the member has left, or of which it now wants other messages */
+  set(connection: Peer, subscriber: Subscriber): string[] {
+    const expressions = expressionsOf(subscriber)
+    const kind = JSON.stringify([...expressions].map(String).sort())
+    const replaced = this.#kindOf.get(connection) === kind ? undefined : this.of(connection)
+    if (replaced !== undefined) this.delete(connection)
     this.#kindOf.set(connection, kind)
     const members = this.#kinds.get(kind) ?? new Map<Peer, Subscriber>()
     this.#kinds.set(kind, members.set(connection, subscriber))
+    if (replaced === undefined) return []
+    return [...expressionsOf(replaced)]
+      .filter(([topic, expression]) => expressions.get(topic) !== expression)
+      .map(([topic]) => topic)
   }
 
   delete(connection: Peer): void {

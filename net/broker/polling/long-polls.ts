@@ -93,6 +93,14 @@ export class LongPolls implements Capability, QueueListener {
     }
   }
 
+  /** Ends the waits of a member whose filters have changed: they would skip messages it wants. */
+  endWaits(connection: Peer, group: string, topics: readonly string[]): void {
+    const ended = new Set(topics)
+    for (const poll of [...(this.#byConnection.get(connection) ?? [])]) {
+      if (poll.group === group && ended.has(poll.topic) && this.remove(poll)) poll.expire()
+    }
+  }
+
   /** Wakes the pops that read a topic: those of one group, or all. */
   wakePops(storedTopic: string, group?: string): void {
     for (const line of this.lines.reading(storedTopic, group)) {

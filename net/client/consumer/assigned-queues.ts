@@ -1,5 +1,6 @@
 import { assert } from '../../../engine/base/assert.ts'
 import type { SubscriptionData } from '../../protocol/heartbeat.ts'
+import { EMPTY_BODY } from '../../remoting/remoting-command.ts'
 import type { ClientLog } from '../instance/client-log.ts'
 import { settledWithin } from '../instance/settled-within.ts'
 import type { ReceivedMessage } from '../message/message.ts'
@@ -14,7 +15,7 @@ import type { QueueBuffer } from './queue-buffer.ts'
 import type { QueueLocks } from './queue-locks.ts'
 import { QueuePauses } from './queue-pauses.ts'
 import { QueuePuller } from './queue-puller.ts'
-import { wants } from './subscription.ts'
+import { hasSameFilter, wants } from './subscription.ts'
 
 /** Options of {@link AssignedQueues}. */
 export interface AssignedQueuesOptions {
@@ -290,14 +291,15 @@ export class AssignedQueues {
       sink: openSink(queue, startOffset),
       log,
       counts: pullCounts,
-      pull: (offset, countMax) => {
+      pull: async (offset, countMax) => {
         const mayCommit = commitsWithPull && locks?.isHeld(queue) !== false
         const commitOffset = mayCommit ? store.get(queue) : undefined
-        return pullClient.pull(queue, subscriptionTo(queue.topic), {
-          offset,
-          countMax,
-          commitOffset,
-        })
+        const asked = subscriptionTo(queue.topic)
+        const result = await pullClient.pull(queue, asked, { offset, countMax, commitOffset })
+        const isCurrent = hasSameFilter(asked, subscriptionTo(queue.topic))
+        if (isCurrent || result.status === 'OFFSET_ILLEGAL') return result
+        // The earlier filter may have skipped messages that are wanted now.
+        return { status: 'NO_NEW_MESSAGE', nextOffset: offset, body: EMPTY_BODY }
       },
       decode: (body, range) => {
         const subscription = subscriptionTo(queue.topic)

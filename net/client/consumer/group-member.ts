@@ -35,7 +35,7 @@ import { QueueLocks } from './queue-locks.ts'
 import { Rebalancer } from './rebalancer.ts'
 import { RemoteOffsetStore } from './remote-offset-store.ts'
 import { consumeFromWhereOf, startOffsetOf } from './start-offset.ts'
-import { type Filter, subscriptionOf } from './subscription.ts'
+import { type Filter, hasSameFilter, subscriptionOf } from './subscription.ts'
 
 /** Options of a {@link GroupMember}. */
 export interface GroupMemberOptions extends ConsumerRequestsOptions {
@@ -96,6 +96,8 @@ export class GroupMember extends Lifecycle implements RequestedConsumer {
   readonly #rebalancer: Rebalancer
   readonly #persistTask: PeriodicTask
   readonly #subscriptions = new Map<string, SubscriptionData>()
+  /** The pops in progress. */
+  readonly #pops = new Map<Promise<unknown>, SubscriptionData>()
   #lastVersion = 0
 
   constructor(options: GroupMemberOptions) {
@@ -167,6 +169,14 @@ export class GroupMember extends Lifecycle implements RequestedConsumer {
     return this.#subscriptions.get(topic) ?? subscriptionOf(topic, '*', 0)
   }
 
+  /** Runs a pop with the current subscription. A change of the filter waits for its end. */
+  popWith<T>(topic: string, pop: (subscription: SubscriptionData) => Promise<T>): Promise<T> {
+    const subscription = this.subscriptionTo(topic)
+    const popping = pop(subscription)
+    this.#pops.set(popping, subscription)
+    return popping.finally(() => this.#pops.delete(popping))
+  }
+
   /** Divides the queues again, at once. */
   rebalance(): void {
     this.#rebalancer.trigger()
@@ -195,8 +205,13 @@ export class GroupMember extends Lifecycle implements RequestedConsumer {
       }
     })
     for (const subscription of added) this.#subscriptions.set(subscription.topic, subscription)
+    // These skip messages for good. Agena's brokers end them at the heartbeat.
+    const outdated = [...this.#pops].filter(([, asked]) => {
+      return filters.has(asked.topic) && !hasSameFilter(asked, this.subscriptionTo(asked.topic))
+    })
     await this.instance.heartbeat()
     await this.#rebalancer.runNow()
+    await Promise.allSettled(outdated.map(([popping]) => popping))
   }
 
   /** Unsubscribes from a topic and revokes its queues. */

@@ -20,6 +20,7 @@ export function popContextOf(member: GroupMember, config: PopConfig, retryMs: nu
     isFromFirst: config.consumeFrom === 'first',
     requests: new Acknowledger(instance, { group, retryMs }),
     subscriptionTo: (topic) => member.subscriptionTo(topic),
+    popWith: (topic, pop) => member.popWith(topic, pop),
     isWanted: ({ failure, message }, subscription) => {
       if (!wants(subscription, message.tags)) return false
       if (filters.isEmpty || failure !== undefined) return true

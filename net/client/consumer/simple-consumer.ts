@@ -99,7 +99,8 @@ export class SimpleConsumer extends BackgroundLifecycle implements AsyncIterable
   }
 
   /**
-   * Subscribes to one more topic, or to the same topic with another filter.
+   * Subscribes to one more topic, or to the same topic with another filter. The filter applies to
+   * all messages that are sent after this has resolved.
    * @throws {ClientError} as {@link start}
    */
   subscribe(topic: string, filter: Filter = '*'): Promise<void> {

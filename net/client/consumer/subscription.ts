@@ -65,6 +65,10 @@ export function wants(subscription: SubscriptionData, tags: string | undefined):
   return tagsSet.length === 0 || (tags !== undefined && tagsSet.includes(tags))
 }
 
+export function hasSameFilter(one: SubscriptionData, other: SubscriptionData): boolean {
+  return one.subString === other.subString && one.expressionType === other.expressionType
+}
+
 function tagsIn(topic: string, expression: string): string[] {
   if (expression === '' || expression === ALL) return []
   const tags = expression

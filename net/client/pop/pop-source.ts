@@ -29,6 +29,11 @@ export interface PopContext {
   readonly requests: ReceiptRequests
   /** The current subscription to a topic. */
   readonly subscriptionTo: (topic: string) => SubscriptionData
+  /** Runs a pop with that subscription. */
+  readonly popWith: (
+    topic: string,
+    pop: (subscription: SubscriptionData) => Promise<PopResult>,
+  ) => Promise<PopResult>
   /** Whether the application gets a message. The others are acknowledged. */
   readonly isWanted: (pulled: PulledMessage, subscription: SubscriptionData) => boolean
 }
@@ -71,9 +76,15 @@ export class PopSource implements BrokerTopic {
   }
 
   /** @throws {ClientError} as any request */
-  async pop({ countMax, invisibleMs, waitMs }: PopRequest): Promise<PopResult> {
-    const { instance, isFromFirst, isOrderly, subscriptionTo } = this.#context
-    const subscription = subscriptionTo(this.topic)
+  pop(request: PopRequest): Promise<PopResult> {
+    return this.#context.popWith(this.topic, (subscription) => this.#pop(request, subscription))
+  }
+
+  async #pop(
+    { countMax, invisibleMs, waitMs }: PopRequest,
+    subscription: SubscriptionData,
+  ): Promise<PopResult> {
+    const { instance, isFromFirst, isOrderly } = this.#context
     const attemptId = isOrderly ? (this.#lostAttemptId ?? randomUUID()) : undefined
     this.#lostAttemptId = undefined
     const extFields = encodeHeaderFields(PopMessageRequestHeader, {

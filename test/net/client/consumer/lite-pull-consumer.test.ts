@@ -3,12 +3,16 @@
  * continues where the application seeks.
  * Method: a fake name server and a fake broker with queues in memory, on loopback.
  */
+
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterEach, beforeEach, expect, test } from 'vitest'
+import { deferred } from '../../../../engine/base/deferred.ts'
 import { COMPRESSED_FLAG } from '../../../../engine/format/sys-flag.ts'
 import { LitePullConsumer } from '../../../../net/client/consumer/lite-pull-consumer.ts'
 import type { LitePullConsumerOptions } from '../../../../net/client/consumer/lite-pull-options.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
+import { ResponseCode } from '../../../../net/protocol/response-code.ts'
+import { createResponse } from '../../../../net/remoting/remoting-command.ts'
 import { FakeCluster, type FakePeer } from '../../../helpers/fake-cluster.ts'
 import { FakeMessageBroker } from '../../../helpers/fake-message-broker.ts'
 
@@ -306,4 +310,27 @@ test.each([
   ['half a message', { pullCountMax: 0.5 }],
 ])('%s is refused at start', async (_, options) => {
   await expect(start(options)).rejects.toMatchObject({ code: 'CLIENT_OPTION_INVALID' })
+})
+
+test('a pull with the earlier filter skips nothing', async () => {
+  const widened = deferred<void>()
+  const pull = peer.handlerOf(RequestCode.LITE_PULL_MESSAGE)!
+  peer.on(RequestCode.LITE_PULL_MESSAGE, async (request, connection) => {
+    if (request.extFields.get('subscription') === '*') return pull(request, connection)
+    await widened.promise
+    const fields = {
+      suggestWhichBrokerId: '0',
+      nextBeginOffset: '1',
+      minOffset: '0',
+      maxOffset: '1',
+    }
+    const extFields = new Map(Object.entries(fields))
+    return createResponse(request, ResponseCode.PULL_RETRY_IMMEDIATELY, { extFields })
+  })
+  const consumer = await start({ subscriptions: { T: 'paid' } })
+  await expect.poll(() => offsetsAsked(0)).toEqual([0])
+  await consumer.subscribe('T', '*')
+  append('one', 'two')
+  widened.resolve()
+  expect(await bodiesOf(consumer)).toEqual(['one', 'two'])
 })

@@ -246,3 +246,22 @@ test('bad arguments are rejected', async () => {
     await expect(start(options as never)).rejects.toMatchObject(invalid)
   }
 })
+
+test('subscribe waits for a pop with the earlier filter', async () => {
+  cluster.setTopic('T', [{ broker: a.peer, count: 1 }])
+  const held = deferred<void>()
+  a.peer.on(POP_MESSAGE, async (request) => {
+    await held.promise
+    return createResponse(request, ResponseCode.POLLING_TIMEOUT)
+  })
+  await using consumer = await start({ subscriptions: { T: 'paid' } })
+  const receiving = consumer.receive({ timeoutMs: 0 })
+  await expect.poll(() => a.fieldsOf(POP_MESSAGE, 'exp')).toEqual(['paid'])
+  await consumer.subscribe('T', 'paid')
+  const widening = consumer.subscribe('T', '*').then(() => 'resolved')
+  for (const topic of ['U', 'V']) await consumer.subscribe(topic)
+  const state = await Promise.race([widening, Promise.resolve('waiting')])
+  held.resolve()
+  await Promise.all([widening, receiving])
+  expect(state).toBe('waiting')
+})
