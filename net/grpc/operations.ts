@@ -128,6 +128,10 @@ export interface Route {
   readonly messageTypes: readonly MessageTypeName[]
   /** Whether the group consumes in order. */
   readonly isFifo: boolean
+  /** The name of the only broker to which the endpoint in the request leads. */
+  readonly brokerAtEndpoint: string | undefined
+  /** Whether that endpoint is a load balancer, which serves as the address of all brokers. */
+  readonly isBalanced: boolean
 }
 
 /** Where a broker serves gRPC. */
@@ -146,8 +150,6 @@ export interface BrokerQueues extends Place {
   readonly replicas: readonly Place[]
   /** It is down, and keeps its place for the sake of message groups. */
   readonly isAbsent: boolean
-  /** Whether the endpoint in the request leads to it. */
-  readonly isEndpoint: boolean
   /** Zero without the permission. */
   readonly readQueueCount: number
   readonly writeQueueCount: number

@@ -70,7 +70,11 @@ function operationsOf(
     statusOf: (error) => loggedStatusOf(error, log),
     isServing: () => isServing(parts),
     route: routes.find.bind(routes),
-    join: async (caller: GrpcCaller, membership) => join(parts, caller, membership),
+    join: async (caller: GrpcCaller, membership) => {
+      const settings = join(parts, caller, membership)
+      own.ownEndpoints.noteMember(membership)
+      return settings
+    },
     checkMember,
     send: sends.send.bind(sends),
     recall: recall.bind(undefined, parts),

@@ -51,6 +51,7 @@ export class GrpcEndpoint implements Capability {
   async listen(): Promise<void> {
     const { config, logger } = this.#parts
     if (!config.grpcServerEnable) return
+    this.ownEndpoints.askOtherShards()
     const isListening = (await this.#listenOn(config.grpcServerPort)) || (await this.#listenOn(0))
     if (!isListening) return
     this.#server.on('error', (error) => logger.error(`cannot accept gRPC: ${error.message}`))

@@ -82,21 +82,20 @@ export class GrpcRoutes {
       checkGroup(group)
       caller.authorize(RequestCode.POP_MESSAGE, needsToConsume(group, [topic]))
     }
-    const isEndpoint = endpoint !== undefined && this.#own.ownEndpoints.leadsHere(endpoint)
     const messageTypes = acceptedTypesOf(topics.find(topic))
     const isHashed = group === undefined && messageTypes.includes('FIFO')
     const [found, down] = await Promise.all([
-      this.#brokersOf(topic, isEndpoint),
+      this.#brokersOf(topic),
       isHashed ? this.#downShards(topic) : [],
     ])
     const isNewInNamespace = found === undefined && plainTopic !== topic
-    if (isNewInNamespace && (await this.#brokersOf(plainTopic, isEndpoint)) !== undefined) {
+    if (isNewInNamespace && (await this.#brokersOf(plainTopic)) !== undefined) {
       throw this.#namespaces.hidden(plainTopic, topic)
     }
     const missing = messageTypes.includes('FIFO') ? await this.#missing(topic, found ?? []) : []
     const brokers =
       found === undefined && missing.length === 0
-        ? await this.#creators(isEndpoint, isHashed)
+        ? await this.#creators(isHashed)
         : union([...(found ?? []).map(({ queues }) => queues), ...missing], down)
     if (brokers === undefined) throw topicNotFound(topic)
     if (brokers.every(({ isAbsent }) => isAbsent)) {
@@ -106,7 +105,26 @@ export class GrpcRoutes {
       brokers: brokers.sort((left, right) => (left.name < right.name ? -1 : 1)),
       messageTypes,
       isFifo: group !== undefined && groups.get(group)?.consumeMessageOrderly === true,
+      ...this.#reachOf(endpoint, brokers, messageTypes),
     }
+  }
+
+  /**
+   * Shards forward calls, so a load balancer leads to all brokers. But a send stays where it
+   * arrives, so FIFO topics and those that this shard lacks need an address for each broker.
+   */
+  #reachOf(
+    endpoint: string | undefined,
+    brokers: readonly BrokerQueues[],
+    types: Route['messageTypes'],
+  ): Pick<Route, 'brokerAtEndpoint' | 'isBalanced'> {
+    const { config, isLeading } = this.#parts
+    const names =
+      endpoint !== undefined && isLeading() ? this.#own.ownEndpoints.brokersAt(endpoint) : []
+    if (names.length < 2) return { brokerAtEndpoint: names[0], isBalanced: false }
+    const hasTopic = brokers.some(({ name }) => name === config.brokerName)
+    const isBalanced = hasTopic && types.some((type) => type !== 'FIFO')
+    return { brokerAtEndpoint: undefined, isBalanced }
   }
 
   async #missing(topic: string, found: readonly FoundBroker[]): Promise<BrokerQueues[]> {
@@ -138,15 +156,15 @@ export class GrpcRoutes {
       if (nowMs - sinceMs >= this.#parts.config.grpcAbsentBrokerMs) return []
       // Its own port serves gRPC too.
       const { host, port } = parseAddress(address)
-      return { ...NO_PORT, name, host, port, ...countsOf(data), isEndpoint: false, isAbsent: true }
+      return { ...NO_PORT, name, host, port, ...countsOf(data), isAbsent: true }
     })
   }
 
   /** As for remoting clients, a new topic has the route of the brokers that would create it. */
-  async #creators(isEndpoint: boolean, isHashed: boolean): Promise<BrokerQueues[] | undefined> {
+  async #creators(isHashed: boolean): Promise<BrokerQueues[] | undefined> {
     if (!this.#parts.config.autoCreateTopicEnable) return undefined
     const [found, down] = await Promise.all([
-      this.#brokersOf(AUTO_CREATE_TOPIC, isEndpoint),
+      this.#brokersOf(AUTO_CREATE_TOPIC),
       isHashed ? this.#downShards(AUTO_CREATE_TOPIC) : [],
     ])
     if (found === undefined) return undefined
@@ -159,7 +177,7 @@ export class GrpcRoutes {
   }
 
   /** Undefined when no broker has the topic. A master knows its own queues before name servers. */
-  async #brokersOf(topic: string, isEndpoint: boolean): Promise<FoundBroker[] | undefined> {
+  async #brokersOf(topic: string): Promise<FoundBroker[] | undefined> {
     const { config, isLeading, topics } = this.#parts
     const { brokerDatas = [], queueDatas = [] } =
       (await this.#queues.route(topic, TIMEOUT_MS)) ?? {}
@@ -178,7 +196,7 @@ export class GrpcRoutes {
     const self = { name: config.brokerName, host: config.brokerIP1, ...ports }
     const advertised = config.grpcAdvertisedAddresses
     const replicas = this.#own.replicas?.list() ?? []
-    const queues = { ...self, ...counts, advertised, replicas, isEndpoint, isAbsent: false }
+    const queues = { ...self, ...counts, advertised, replicas, isAbsent: false }
     return [...found.flat(), { queues, address: undefined }]
   }
 
@@ -192,9 +210,7 @@ export class GrpcRoutes {
     const told = await this.#portOf(address)
     if (told.port === 0 || (!addresses.has(MASTER_ID) && told.replicas.length === 0)) return []
     const place = { name: data.brokerName, host: parseAddress(address).host, ...told }
-    return [
-      { queues: { ...place, ...countsOf(data), isEndpoint: false, isAbsent: false }, address },
-    ]
+    return [{ queues: { ...place, ...countsOf(data), isAbsent: false }, address }]
   }
 
   #portOf(address: string): Promise<Port> {

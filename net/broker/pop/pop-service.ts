@@ -124,8 +124,8 @@ export class PopService implements PopOperations, Capability {
     return new PopPoll(this.#polls, this.#popping, request, receiver)
   }
 
-  join(group: string, topics: readonly string[], clientId: string): void {
-    this.#broadcasts.join(group, topics, clientId)
+  join(group: string, topics: readonly string[], clientId: string, isElsewhere?: boolean): void {
+    this.#broadcasts.join(group, topics, clientId, isElsewhere)
   }
 
   ack(handle: PopHandle): boolean {

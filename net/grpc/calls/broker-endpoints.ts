@@ -32,7 +32,8 @@ export function endpointsOf(broker: BrokerQueues, route: Route, asker: Asker): E
   const addressOf = (place: Place): Address => advertisedFor(place) ?? directAddress(place, asker)
   const listed = listOf(broker.replicas.map(addressOf), asker)
   // The client's own address works also behind a mapped port, or a name for all replicas.
-  const isOwn = broker.isEndpoint && advertisedFor(broker) === undefined
+  const isEndpoint = route.isBalanced || broker.name === route.brokerAtEndpoint
+  const isOwn = isEndpoint && advertisedFor(broker) === undefined
   if (isOwn && !(listed !== undefined && isListed(addresses[0]!, listed, asker)))
     return asker.given!
   if (listed !== undefined) return asker.language === NODE_LANGUAGE ? forNode(listed) : listed

@@ -55,10 +55,14 @@ export async function queryRoute(
   const asker = askerOf(query, context)
   const listOf = ({ queues, reached, types }: Entry): QueueList => {
     const count = Math.max(1, queues.readQueueCount, queues.writeQueueCount)
+    const endpoints = endpointsOf(reached, route, asker)
+    // A load balancer would spread a message group over brokers. The client fails such a send.
+    const keepsOrder = !route.isBalanced || endpoints !== asker.given
+    const accepted = typesFor(asker, types).filter((type) => keepsOrder || type !== 'FIFO')
     const first = {
       topic: query.topic,
-      broker: { name: queues.name, endpoints: endpointsOf(reached, route, asker) },
-      acceptMessageTypes: typesFor(asker, types).map((name) => MessageType[name]),
+      broker: { name: queues.name, endpoints },
+      acceptMessageTypes: accepted.map((name) => MessageType[name]),
     }
     return { count, first, permissionAt: (id) => permissionOf(queues, id) }
   }

@@ -170,15 +170,14 @@ export class Stage implements AsyncDisposable {
     await waitFor('lag of 0', async () => (await groups.progress(group, topic)).lag === 0)
   }
 
-  /** Waits until every broker of a topic lists them. */
-  async awaitMembers(group: string, topic: string, count: number): Promise<void> {
-    const { groups, topics } = this.server.admin
+  async awaitMembers(group: string, count: number): Promise<void> {
+    const { brokers, groups } = this.server.admin
     await waitFor(`${count} members`, async () => {
-      for (const { brokerAddrs } of (await topics.route(topic)).brokerDatas) {
-        const listed = (await groups.connections(group, brokerAddrs.get(0)))?.connectionSet ?? []
-        if (new Set(listed.map(({ clientId }) => clientId)).size < count) return false
-      }
-      return true
+      // Behind a load balancer, each registers at any one shard.
+      const all = await brokers.list()
+      const lists = await Promise.all(all.map(({ address }) => groups.connections(group, address)))
+      const members = lists.flatMap((list) => list?.connectionSet ?? [])
+      return new Set(members.map(({ clientId }) => clientId)).size === count
     })
   }
 

@@ -13,7 +13,7 @@ import { RunningStandalone } from '../../helpers/running-standalone.ts'
 import { temporaryFolder } from '../../helpers/temporary-folder.ts'
 import { CLUSTER, RunningShards } from '../cli/shards/running-shards.ts'
 import { createTopic } from './broker-setup.ts'
-import { bodiesOf, type Decoded, GrpcClient } from './grpc-client.ts'
+import { bodiesOf, consumerSettings, type Decoded, GrpcClient } from './grpc-client.ts'
 
 function connect({ grpcPort }: Broker): GrpcClient {
   return new GrpcClient(`127.0.0.1:${grpcPort}`)
@@ -207,18 +207,59 @@ test('a broker that is down keeps its place among the queues of message groups',
   await expect.poll(() => placesOf('Ordered')).toEqual([both[1]])
 })
 
-test('an endpoint that leads to two shards is the address of neither', async () => {
+test('a load balancer is the address of all shards, except for message groups', async () => {
   using folder = temporaryFolder('balanced')
   await using shards = await RunningShards.start(folder.path, 2)
-  const endpoints = { scheme: 'IPv4', addresses: [{ host: '127.0.0.1', port: 1 }] }
-  const addressesAt = async (index: number) => {
-    using client = new GrpcClient(shards.brokers[index])
-    const route = await client.ask('QueryRoute', { topic: { name: 'Orders' }, endpoints })
-    return placesIn(route).map((place) => place.split(' ')[1])
+  for (const type of ['NORMAL', 'FIFO']) {
+    await shards.admin('updateTopic', ...shards.at(0), '-t', type, '-a', `+message.type=${type}`)
   }
-  await expect.poll(() => addressesAt(0)).toEqual(['127.0.0.1:1', shards.brokers[1]])
-  for (const index of [1, 0]) await expect.poll(() => addressesAt(index)).toEqual(shards.brokers)
+  await shards.admin(
+    'updateSubGroup',
+    ...shards.at(0),
+    '-g',
+    'all',
+    '--attributes',
+    '+broadcast=true',
+  )
+  const endpoints = { scheme: 'IPv4', addresses: [{ host: '127.0.0.1', port: 1 }] }
+  const balanced = ['127.0.0.1:1', '127.0.0.1:1']
+  const askAt = async (index: number, method: string, name: string) => {
+    using client = new GrpcClient(shards.brokers[index])
+    return await client.ask(method, { topic: { name }, group: { name: 'all' }, endpoints })
+  }
+  const addressesIn = (route: Decoded) => placesIn(route).map((place) => place.split(' ')[1])
+  const routeAt = async (index: number, topic: string) => {
+    return addressesIn(await askAt(index, 'QueryRoute', topic))
+  }
+  const assignmentAt = async (index: number) => {
+    const { assignments } = await askAt(index, 'QueryAssignment', 'NORMAL')
+    return addressesIn({ messageQueues: assignments.map((one: Decoded) => one.messageQueue) })
+  }
+  const mapped = [balanced[0], shards.brokers[1]]
+  await expect.poll(() => routeAt(0, 'NORMAL')).toEqual(mapped)
+  await expect.poll(() => assignmentAt(1)).toEqual(mapped)
+  for (const index of [1, 0]) {
+    await expect.poll(() => routeAt(index, 'NORMAL')).toEqual(balanced)
+    await expect.poll(() => routeAt(index, 'FIFO')).toEqual(shards.brokers)
+  }
   await shards.server.printed(/leads to several shards/)
+
+  const mixed = await askAt(0, 'QueryRoute', 'New')
+  const typesIn = ({ messageQueues }: Decoded) =>
+    messageQueues.flatMap((one: Decoded) => one.acceptMessageTypes)
+  expect(addressesIn(mixed)).toEqual(balanced)
+  expect(typesIn(mixed)).not.toContain('FIFO')
+  using direct = new GrpcClient(shards.brokers[0])
+  expect(addressesIn(await direct.route('New'))).toEqual(shards.brokers)
+  expect(typesIn(await direct.route('New'))).toContain('FIFO')
+
   await shards.whileDown(1, async () => undefined)
-  await expect.poll(() => addressesAt(1)).toEqual(shards.brokers)
+  await expect.poll(() => assignmentAt(1)).toEqual(balanced)
+
+  await direct.introduce(consumerSettings('all', 'NORMAL')).next('settings')
+  // The other shard gets this change after the news of the member.
+  await shards.admin('updateTopic', ...shards.at(0), '-t', 'Later')
+  using other = new GrpcClient(shards.brokers[1], { clientId: direct.clientId })
+  await other.send('NORMAL', 'first')
+  expect(bodiesOf(await other.receive('all', 'NORMAL'))).toEqual(['first'])
 })

@@ -76,12 +76,13 @@ export class Broadcasts {
   }
 
   /** See `PopOperations.join`. A client that cannot be a member learns why when it receives. */
-  join(group: string, topics: readonly string[], clientId: string): void {
+  join(group: string, topics: readonly string[], clientId: string, isElsewhere = false): void {
     if (!this.#isOn(group) || !CLIENT_ID.test(clientId)) return
     for (const topic of topics) {
       // Nobody pops a retry topic, and an offset there would make it this group's.
       if (topic.startsWith(RETRY_PREFIX)) continue
-      this.#admit(group, topic, clientId)?.noteRegistered(clientId)
+      const audience = this.#admit(group, topic, clientId)
+      if (!isElsewhere) audience?.noteRegistered(clientId)
     }
   }
 

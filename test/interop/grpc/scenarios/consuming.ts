@@ -56,7 +56,7 @@ export const broadcast: Scenario = {
     await stage.pushConsumer(topic, failOnce, { group })
     const simple = await stage.simpleConsumer(topic, { group })
     // Python's simple consumer has started before the broker has its settings.
-    await stage.awaitMembers(group, topic, 3)
+    await stage.awaitMembers(group, 3)
     const bodies = ['a', 'b', 'c']
     for (const body of bodies) await producer.send({ topic, body })
     expect(bodiesOf(await simple.consume(bodies.length))).toEqual(bodies)
