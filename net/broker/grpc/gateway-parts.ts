@@ -9,6 +9,7 @@ import type { AccessGuard } from '../access/access-guard.ts'
 import type { Durability } from '../base/durability.ts'
 import type { ClientRegistry } from '../clients/client-registry.ts'
 import type { RateLimits } from '../limits/rate-limits.ts'
+import type { GroupTopics } from '../offsets/group-topics.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import type { PopOperations } from '../pop/pop-operations.ts'
 import type { ElectedGroup } from '../replication/elected-group.ts'
@@ -25,6 +26,7 @@ export interface GatewayParts {
   readonly store: ThreadedStore
   readonly topics: TopicConfigs
   readonly groups: SubscriptionGroups
+  readonly groupTopics: Pick<GroupTopics, 'groupsOf'>
   readonly clients: ClientRegistry
   readonly durability: Pick<Durability, 'whenProgressCopied'>
   readonly guard: AccessGuard

@@ -105,16 +105,17 @@ export class GrpcRoutes {
       brokers: brokers.sort((left, right) => (left.name < right.name ? -1 : 1)),
       messageTypes,
       isFifo: group !== undefined && groups.get(group)?.consumeMessageOrderly === true,
-      ...this.#reachOf(endpoint, brokers, messageTypes),
+      ...this.#reachOf(endpoint, topic, brokers, messageTypes),
     }
   }
 
   /**
    * Shards forward calls, so a load balancer leads to all brokers. But a send stays where it
-   * arrives, so FIFO topics and those that this shard lacks need an address for each broker.
+   * arrives, so ordered topics and those that this shard lacks need an address for each broker.
    */
   #reachOf(
     endpoint: string | undefined,
+    topic: string,
     brokers: readonly BrokerQueues[],
     types: Route['messageTypes'],
   ): Pick<Route, 'brokerAtEndpoint' | 'isBalanced'> {
@@ -123,8 +124,16 @@ export class GrpcRoutes {
       endpoint !== undefined && isLeading() ? this.#own.ownEndpoints.brokersAt(endpoint) : []
     if (names.length < 2) return { brokerAtEndpoint: names[0], isBalanced: false }
     const hasTopic = brokers.some(({ name }) => name === config.brokerName)
-    const isBalanced = hasTopic && types.some((type) => type !== 'FIFO')
+    const isBalanced = hasTopic && !this.#isOrdered(topic, types)
     return { brokerAtEndpoint: undefined, isBalanced }
+  }
+
+  /** A topic of mixed types is ordered if a group reads it in order. */
+  #isOrdered(topic: string, types: Route['messageTypes']): boolean {
+    if (!types.includes('FIFO')) return false
+    const { groups, groupTopics } = this.#parts
+    const isOrderly = (group: string) => groups.get(group)?.consumeMessageOrderly === true
+    return types.length === 1 || groupTopics.groupsOf(topic).some(isOrderly)
   }
 
   async #missing(topic: string, found: readonly FoundBroker[]): Promise<BrokerQueues[]> {

@@ -92,7 +92,7 @@ export class OwnEndpoints {
     if (this.#parts.config.grpcAdvertisedAddresses.length > 0) return
     this.#parts.logger.warn(
       `the gRPC endpoint ${JSON.stringify(endpoint)} leads to several shards, and cannot keep ` +
-        "FIFO order: routes of FIFO topics now name the shards' own ports, and those of MIXED " +
+        "FIFO order: routes of ordered topics now name the shards' own ports, and those of other " +
         'topics accept no FIFO messages. For FIFO messages, set grpcAdvertisedAddresses',
     )
   }

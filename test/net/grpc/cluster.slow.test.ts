@@ -253,6 +253,12 @@ test('a load balancer is the address of all shards, except for message groups', 
   expect(addressesIn(await direct.route('New'))).toEqual(shards.brokers)
   expect(typesIn(await direct.route('New'))).toContain('FIFO')
 
+  await shards.admin('updateSubGroup', ...shards.at(0), '-g', 'orderly', '-o', 'true')
+  await direct.send('New', 'first', { messageType: 'FIFO', messageGroup: 'one' })
+  await direct.receive('orderly', 'New')
+  for (const index of [0, 1]) await expect.poll(() => routeAt(index, 'New')).toEqual(shards.brokers)
+  expect(typesIn(await askAt(0, 'QueryRoute', 'New'))).toContain('FIFO')
+
   await shards.whileDown(1, async () => undefined)
   await expect.poll(() => assignmentAt(1)).toEqual(balanced)
 
