@@ -1,6 +1,7 @@
 import { closeSync, openSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import type { Piscina } from 'piscina'
+import { type Deferred, deferred } from '../../engine/base/deferred.ts'
 import { threadFlags } from './thread-script.ts'
 
 /**
@@ -11,8 +12,7 @@ export class TaskThread<Task, Result> {
   readonly #script: URL
   readonly #idleMs: number
   readonly #queuedMax: number
-  /** Rejects each task in progress. */
-  readonly #rejects = new Set<(error: unknown) => void>()
+  readonly #running = new Set<Deferred<Result>>()
   #pool: Piscina<Task, Result> | undefined
   #destroyed: Promise<unknown> | undefined
 
@@ -23,19 +23,18 @@ export class TaskThread<Task, Result> {
     this.#idleMs = idleMs
   }
 
-  run(task: Task): Promise<Result> {
-    return new Promise((resolve, reject) => {
-      this.#pool ??= this.#open()
-      this.#rejects.add(reject)
-      void this.#pool
-        .run(task)
-        .then(resolve, reject)
-        .finally(() => this.#rejects.delete(reject))
-    })
+  async run(task: Task): Promise<Result> {
+    this.#pool ??= this.#open()
+    const result = deferred<Result>()
+    this.#running.add(result)
+    this.#pool.run(task).then(result.resolve, result.reject)
+    return result.promise.finally(() => this.#running.delete(result))
   }
 
   /** Waits for the tasks in progress. */
   async close(): Promise<void> {
+    // Piscina would terminate a thread that is still loading, which can abort the process.
+    await Promise.allSettled([...this.#running].map(({ promise }) => promise))
     await Promise.all([this.#pool?.close(), this.#destroyed])
   }
 
@@ -55,10 +54,10 @@ export class TaskThread<Task, Result> {
       idleTimeout: this.#idleMs,
     })
     // Piscina emits the errors that it cannot attribute to a task. Unhandled, they end the process.
-    pool.on('error', (error: unknown) => {
+    pool.on('error', (error: Error) => {
       if (this.#pool !== pool) return
       this.#pool = undefined
-      for (const reject of this.#rejects) reject(error)
+      for (const { reject } of this.#running) reject(error)
       this.#destroyed = Promise.allSettled([this.#destroyed, pool.destroy()])
     })
     return pool

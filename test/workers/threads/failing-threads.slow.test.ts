@@ -28,6 +28,15 @@ test('a thread that fails to load, throws or exits is replaced', async () => {
   await thread.close()
 })
 
+test('closing waits for a task whose thread is still loading', async () => {
+  using folder = temporaryFolder()
+  const path = join(folder.path, 'task.mjs')
+  writeFileSync(path, 'export default (number) => number + 1')
+  const thread = new TaskThread<number, number>(pathToFileURL(path), 10_000)
+  const [result] = await Promise.all([thread.run(1), thread.close()])
+  expect(result).toBe(2)
+})
+
 test('a thread that could not start without a free descriptor starts later', async () => {
   using folder = temporaryFolder()
   const module = join(folder.path, 'main.mjs')
