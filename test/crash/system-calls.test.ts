@@ -17,6 +17,9 @@ const FIRST_SEGMENT = `commitlog/${'0'.repeat(20)}`
 const SECOND_SEGMENT = `agena/making-commitlog-${'1048576'.padStart(20, '0')}`
 /** The same segment after it was renamed. */
 const SECOND_IN_PLACE = `commitlog/${'1048576'.padStart(20, '0')}`
+const THIRD_SEGMENT = `agena/making-commitlog-${'2097152'.padStart(20, '0')}`
+/** A segment has room for one such body. */
+const LARGE_BODY_BYTES = 600_000
 const BODY_BYTES = 10_000
 /** More messages than fit in the first segment. */
 const SENDS_TO_ROLL = 130
@@ -60,11 +63,11 @@ class FailingRun {
     this.broker = broker
   }
 
-  async send(): Promise<RemotingCommand> {
+  async send(bodyBytes = BODY_BYTES): Promise<RemotingCommand> {
     this.#count += 1
     const text = `message ${this.#count} `
     this.lastText = text
-    const body = Buffer.from(text.padEnd(BODY_BYTES, 'x'))
+    const body = Buffer.from(text.padEnd(bodyBytes, 'x'))
     const answer = await this.broker.ask(RequestCode.SEND_MESSAGE_V2, sendFields('T'), body)
     if (answer.code === ResponseCode.SUCCESS) {
       this.acked.push({ text, queueOffset: Number(answer.extFields.get('queueOffset')) })
@@ -99,9 +102,9 @@ class FailingRun {
     await over
   }
 
-  async sendUntilRefused(): Promise<RemotingCommand> {
+  async sendUntilRefused(bodyBytes = BODY_BYTES): Promise<RemotingCommand> {
     for (let count = 0; count < SENDS_MAX; count += 1) {
-      const answer = await this.send()
+      const answer = await this.send(bodyBytes)
       if (answer.code !== ResponseCode.SUCCESS) return answer
     }
     throw new Error('every send was acknowledged')
@@ -189,13 +192,14 @@ describe.skipIf(!canTrace())('a failing system call (skipped without strace)', (
   test('fallocate with ENOSPC only delays the log until there is space', async () => {
     using folder = temporaryFolder('calls')
     const directory = join(realpathSync(folder.path), 'data')
-    const under = failing('fallocate', 'ENOSPC', join(directory, SECOND_SEGMENT), '1..6')
+    // The fault begins with the second send, and the third one needs that segment.
+    const under = failing('fallocate', 'ENOSPC', join(directory, THIRD_SEGMENT), '1..6')
     const run = new FailingRun(await KilledBroker.start(directory, SMALL_FILES, { under }))
     try {
-      const refused = await run.sendUntilRefused()
+      const refused = await run.sendUntilRefused(LARGE_BODY_BYTES)
       expect(refused.remark).toMatch(/STORE_DISK_FULL|ENOSPC/)
       expect(await run.missing(run.broker)).toEqual([])
-      await run.sendAcross(1)
+      await run.sendAcross(SENDS_TO_ROLL)
       expect(await run.missing(run.broker)).toEqual([])
       expect((await run.broker.stop()).exitCode).toBe(0)
     } finally {
