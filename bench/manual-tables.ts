@@ -17,7 +17,7 @@ const PAGES = [
   ...['', '-details', '-library', '-tier'].map((part) => `docs/benchmarks${part}.md`),
   ...['README.md', 'README.zh-CN.md', 'bench/README.md'],
 ]
-const COUNTED_ROWS = ['send-1', 'send-256', 'pull-256']
+const COUNTED_ROWS = ['send-1', 'send-256', 'pull-256', 'waiting-pull-1', 'replicated-send-1']
 
 const counted = Object.entries(readCostBaseline().rows).filter(([id]) => COUNTED_ROWS.includes(id))
 const blocks = {

@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url'
 import { packageRoot } from '../../scripts/package-root.ts'
 import { bytesText } from './costs-table.ts'
 import type { CountRow } from './count-row.ts'
-import { withWarmBroker } from './warm-broker.ts'
+import { withWarmBrokers } from './warm-broker.ts'
 
 /** Functions by their calls, each with the bytes that it allocated itself. */
 export interface AllocationNode {
@@ -59,8 +59,8 @@ const BYTES_WIDTH = 10
 
 /** Prints the functions that allocate most for each row, with their bytes for one burst. */
 export function printAllocations(rows: readonly CountRow[], burstCount: number): Promise<void> {
-  return withWarmBroker(rows, async (broker, load) => {
-    for (const row of rows) {
+  return withWarmBrokers(rows, async (own, broker, load) => {
+    for (const row of own) {
       await broker.ask('sample')
       for (let count = 0; count < burstCount; count += 1) await load.runPaused(row, () => undefined)
       const functions = allocatingFunctions(await broker.ask('samples'), join(packageRoot, 'dist'))

@@ -36,7 +36,7 @@ export function toBurstCosts(
     sleepCount: middleMean(readings.map(({ sleepCount }) => sleepCount)),
     faultCount: middleMean(readings.map(({ faultCount }) => faultCount)),
     copiedBytes: middleMean(traced.map(({ copiedBytes }) => copiedBytes)),
-    allocatedBytes: middleMean(readings.map(({ allocatedBytes }) => allocatedBytes)),
+    allocatedBytes: lowerQuartile(readings.map(({ allocatedBytes }) => allocatedBytes)),
   }
 }
 
@@ -69,7 +69,7 @@ export function middleMean(values: readonly number[]): number {
   return Number(mean.toFixed(FRACTION_DIGITS))
 }
 
-/** Three of four values are not lower. Timers of the broker only add calls to a burst. */
+/** Three of four values are not lower. Timers of the broker only add calls and objects. */
 export function lowerQuartile(values: readonly number[]): number {
   const sorted = values.toSorted((left, right) => left - right)
   return sorted[Math.floor(sorted.length * QUARTER)] ?? 0

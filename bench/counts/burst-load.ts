@@ -67,7 +67,7 @@ export class BurstLoad implements Disposable {
   }
 
   #whenAnswered(row: CountRow): Promise<void> {
-    this.#missingCount = requestsOf(row)
+    this.#missingCount = requestsOf(row) * (row.request === 'waiting-pull' ? 2 : 1)
     return new Promise((resolve, reject) => {
       const late = new Error(`the broker has not answered all of ${row.id} in time`)
       const timer = setTimeout(() => this.#onEnd(late), ANSWERS_MS_MAX)

@@ -41,8 +41,8 @@ const COMPARED: readonly (readonly [string, (costs: BurstCosts) => number, numbe
   ['futex calls', (costs) => callsOf(costs, true), 0.5, 6],
   // Writes of the log end at a multiple of 4 KiB.
   ['copied bytes', (costs) => costs.copiedBytes, 0.03, 1024],
-  // V8 does not compile the code for a tick of the event loop the same way each time.
-  [ALLOCATED, (costs) => costs.allocatedBytes, 0.15, 8192],
+  // V8 does not always keep the same objects off the heap.
+  [ALLOCATED, (costs) => costs.allocatedBytes, 0.1, 64],
 ]
 
 /** Compares the costs of each row that the baseline has. */

@@ -10,7 +10,7 @@ import { type CountRow, QUIET_MS } from './count-row.ts'
 import type { CountedBroker } from './counted-broker.ts'
 import { type CallsOfBurst, readSystemCalls } from './system-call-log.ts'
 import { readThreads } from './thread-counters.ts'
-import { withWarmBroker } from './warm-broker.ts'
+import { withWarmBrokers } from './warm-broker.ts'
 
 /**
  * Bursts of each row that do not count. After the first ones, the thread that builds queues writes
@@ -21,17 +21,21 @@ const SETTLING_COUNT = 12
 /** Costs by the id of their row. */
 export type CountedCosts = Readonly<Record<string, BurstCosts>>
 
-/** Starts a broker and counts the costs of each row in `burstCount` bursts. */
-export function countCosts(rows: readonly CountRow[], burstCount: number): Promise<CountedCosts> {
-  return withWarmBroker(rows, async (broker, load) => {
+/** Counts the costs of each row in `burstCount` bursts. */
+export async function countCosts(
+  rows: readonly CountRow[],
+  burstCount: number,
+): Promise<CountedCosts> {
+  const costs: Record<string, BurstCosts> = {}
+  await withWarmBrokers(rows, async (own, broker, load) => {
     const readings: (readonly BurstReadings[])[] = []
-    for (const row of rows) readings.push(await readBursts(broker, load, row, burstCount))
-    const traced = await traceBursts(broker, load, rows, burstCount)
-    const costs = rows.map(({ id }, at) => {
-      return [id, toBurstCosts(broker.threadNames, traced[at]!, readings[at]!)]
-    })
-    return Object.fromEntries(costs) as CountedCosts
+    for (const row of own) readings.push(await readBursts(broker, load, row, burstCount))
+    const traced = await traceBursts(broker, load, own, burstCount)
+    for (const [at, { id }] of own.entries()) {
+      costs[id] = toBurstCosts(broker.threadNames, traced[at]!, readings[at]!)
+    }
   })
+  return costs
 }
 
 /** @returns the calls for each burst of each row */

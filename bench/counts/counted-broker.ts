@@ -4,7 +4,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import process from 'node:process'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { freeBrokerPort } from '../../scripts/java/free-ports.ts'
 import { AgenaProgram } from '../agena-program.ts'
+import { whenCopied } from '../versus/sides/start-side.ts'
 import type { HeapQuestion } from './broker-door.ts'
 import { readThreads, threadNamesOf } from './thread-counters.ts'
 
@@ -26,6 +28,7 @@ export class CountedBroker implements AsyncDisposable {
   readonly threadNames: ReadonlyMap<number, string>
   readonly directory: string
   readonly #program: AgenaProgram
+  #slave: AgenaProgram | undefined
 
   private constructor(directory: string, program: AgenaProgram) {
     this.directory = directory
@@ -35,11 +38,25 @@ export class CountedBroker implements AsyncDisposable {
     this.threadNames = threadNamesOf(program.pid)
   }
 
-  static async start(): Promise<CountedBroker> {
+  static async start(isReplicated: boolean): Promise<CountedBroker> {
     const directory = mkdtempSync(join(tmpdir(), 'agena-counts-'))
-    const words = ['broker', '--data', join(directory, 'store'), '--broker-port', '0']
+    // A slave needs a fixed port beside the one for clients.
+    const port = isReplicated ? await freeBrokerPort() : 0
+    const words = ['broker', '--data', join(directory, 'store'), '--broker-port', String(port)]
+    if (isReplicated) words.push('--set', 'brokerRole=SYNC_MASTER', '--set', 'grpcServerPort=0')
     const program = await AgenaProgram.start(words, directory, NODE_OPTIONS, 'ipc')
     return new CountedBroker(directory, program)
+  }
+
+  /** Resolves when the slave is in sync. */
+  async addSlave(): Promise<void> {
+    const scratch = join(this.directory, 'slave')
+    const place = ['--data', join(scratch, 'store'), '--broker-port', '0']
+    this.#slave = await AgenaProgram.start(
+      ['broker', '--slave-of', this.address, ...place],
+      scratch,
+    )
+    await whenCopied(this.address)
   }
 
   /** Stops all threads. Returns when none of them runs any more. */
@@ -78,6 +95,7 @@ export class CountedBroker implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
+    await this.#slave?.kill()
     await this.#program.kill()
     rmSync(this.directory, { recursive: true, force: true })
   }

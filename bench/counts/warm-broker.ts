@@ -3,28 +3,45 @@ import { RemotingClient } from '../../net/remoting/remoting-client.ts'
 import { BurstLoad } from './burst-load.ts'
 import { type CountRow, createRow, requestsOf } from './count-row.ts'
 import { CountedBroker } from './counted-broker.ts'
-import { QUEUE_COUNT, TOPICS } from './request-frames.ts'
+import { AWAITED_TOPIC, QUEUE_COUNT, TOPICS } from './request-frames.ts'
 
-/** Ticks of the event loop, and requests of each kind, after which V8 has compiled their code. */
-const WARM_UP_TICKS = 300
-const WARM_UP_REQUESTS = 10_000
+/** Messages for pulls to read. */
+const STORED_COUNT = 10_000
+/**
+ * Requests after which V8 has optimized their code. They come one at a time, because the code that
+ * runs once per tick of the event loop allocates more until it is optimized too.
+ */
+const WARM_UP_REQUESTS = 12_000
 
-/** Runs `count` with a broker that has compiled its code for the requests of `rows`. */
-export async function withWarmBroker<T>(
+/**
+ * Runs `count` for the rows of each request, with a broker that has compiled the code for that
+ * request. So the costs of a row do not depend on the other requests that are counted.
+ */
+export async function withWarmBrokers(
   rows: readonly CountRow[],
-  count: (broker: CountedBroker, load: BurstLoad) => Promise<T>,
-): Promise<T> {
-  await using broker = await CountedBroker.start()
-  await using client = new RemotingClient()
-  const control = new BrokerControl(client, broker.address)
-  for (const topic of TOPICS) await control.createTopic(topic, QUEUE_COUNT)
-  using load = new BurstLoad(broker, (await control.settings()).get('brokerName') ?? '')
-  await client.close()
-  // The sends come first, since pulls need messages.
-  for (const request of new Set(['send' as const, ...rows.map((row) => row.request)])) {
-    const row = createRow(request, 16, 64)
-    for (let sent = 0; sent < WARM_UP_REQUESTS; sent += requestsOf(row)) await load.run(row)
-    for (let tick = 0; tick < WARM_UP_TICKS; tick += 1) await load.run(createRow(request, 16, 1))
+  count: (rows: readonly CountRow[], broker: CountedBroker, load: BurstLoad) => Promise<void>,
+): Promise<void> {
+  for (const request of new Set(rows.map((row) => row.request))) {
+    const isReplicated = request === 'replicated-send'
+    await using broker = await CountedBroker.start(isReplicated)
+    using load = new BurstLoad(broker, await createTopics(broker))
+    if (isReplicated) await broker.addSlave()
+    await repeat(load, createRow('send', 16, 64), STORED_COUNT)
+    await repeat(load, createRow(request, 1, 1), WARM_UP_REQUESTS)
+    const own = rows.filter((row) => row.request === request)
+    await count(own, broker, load)
   }
-  return await count(broker, load)
+}
+
+/** @returns the broker's name */
+async function createTopics({ address }: CountedBroker): Promise<string> {
+  await using client = new RemotingClient()
+  const control = new BrokerControl(client, address)
+  for (const topic of TOPICS) await control.createTopic(topic, QUEUE_COUNT)
+  await control.createTopic(AWAITED_TOPIC, 1)
+  return (await control.settings()).get('brokerName') ?? ''
+}
+
+async function repeat(load: BurstLoad, row: CountRow, requestCount: number): Promise<void> {
+  for (let sent = 0; sent < requestCount; sent += requestsOf(row)) await load.run(row)
 }

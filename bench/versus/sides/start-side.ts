@@ -46,7 +46,7 @@ export async function startSide(
 }
 
 /** Waits until a master sends its log to a slave that is near its end. */
-async function whenCopied(master: string, admin: Protection['admin']): Promise<void> {
+export async function whenCopied(master: string, admin?: Protection['admin']): Promise<void> {
   await using client = new RemotingClient({ sign: admin && signerOf(admin) })
   await waitUpTo(COPIED_MS_MAX)('slave in sync', async () => {
     const question = createRequest(RequestCode.GET_BROKER_HA_STATUS)

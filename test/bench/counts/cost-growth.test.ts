@@ -1,7 +1,11 @@
 /** Compares costs with a baseline, and the baseline with the manual. */
 import { describe, expect, test } from 'vitest'
 import { type BurstCosts, lowerQuartile, middleMean } from '../../../bench/counts/burst-costs.ts'
-import { findCostChanges, formatCostChange } from '../../../bench/counts/cost-baseline.ts'
+import {
+  findCostChanges,
+  formatCostChange,
+  readCostBaseline,
+} from '../../../bench/counts/cost-baseline.ts'
 
 const before: BurstCosts = {
   calls: { 'event loop': { read: 16, sendmsg: 16, pwrite64: 1, futex: 2 }, reput: { futex: 5 } },
@@ -21,7 +25,7 @@ function grownCosts(now: Partial<BurstCosts>, nodeVersion = 20) {
 describe('a cost', () => {
   test('may differ as much as it does between runs', () => {
     const calls = { ...before.calls, reput: { futex: 8 } }
-    expect(grownCosts({ calls, copiedBytes: 405_000, allocatedBytes: 45_000 })).toEqual([])
+    expect(grownCosts({ calls, copiedBytes: 405_000, allocatedBytes: 43_000 })).toEqual([])
   })
 
   test('has grown with a second write of the log', () => {
@@ -39,6 +43,17 @@ describe('a cost', () => {
       'GROWN send-256, allocated bytes: 40,000 before, 56,384 now',
     ])
   })
+
+  test.each(Object.entries(readCostBaseline().rows))(
+    'of %s may not grow by a fifth',
+    (id, kept) => {
+      const now = { [id]: { ...kept, allocatedBytes: 1.2 * kept.allocatedBytes } }
+      const changes = findCostChanges(now, { nodeVersion: 20, rows: { [id]: kept } }, 20)
+      expect(changes.filter(({ hasGrown }) => hasGrown)).toMatchObject([
+        { cost: 'allocated bytes' },
+      ])
+    },
+  )
 
   test('is not compared between the compilers of two versions of Node', () => {
     expect(grownCosts({ allocatedBytes: 80_000 }, 22)).toEqual([])

@@ -11,10 +11,10 @@ import {
 } from '../../../bench/counts/cost-baseline.ts'
 import { countRows } from '../../../bench/counts/count-row.ts'
 
-const ROWS = ['send-1', 'send-1024', 'pull-256', 'ack-256']
-const BURSTS = 8
+const ROWS = ['send-1', 'send-1024', 'pull-256', 'ack-256', 'waiting-pull-1', 'replicated-send-1']
+const BURSTS = 24
 /** Rows that seem to cost more are counted twice. */
-const TIMEOUT_MS = 120_000
+const TIMEOUT_MS = 600_000
 
 test.skipIf(!canAttach())(
   'no request costs more than before (skipped without strace)',
