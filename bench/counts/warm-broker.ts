@@ -27,6 +27,8 @@ export async function withWarmBrokers(
     using load = new BurstLoad(broker, await createTopics(broker))
     if (isReplicated) await broker.addSlave()
     await repeat(load, createRow('send', 16, 64), STORED_COUNT)
+    // A pull creates the group.
+    if (request === 'ack') await load.run(createRow('pull', 1, 1))
     await repeat(load, createRow(request, 1, 1), WARM_UP_REQUESTS)
     const own = rows.filter((row) => row.request === request)
     await count(own, broker, load)
