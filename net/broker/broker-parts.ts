@@ -147,7 +147,7 @@ export class BrokerParts implements Closable {
       onConnectionClosed: (connection) => this.connectionClosed(connection),
     })
     this.#polls = new LongPolls(context)
-    context.clients.onFiltersEnd = this.#polls.endWaits.bind(this.#polls)
+    context.clients.onFiltersEnd = this.#polls.endPops.bind(this.#polls)
     this.#delays = new DelayTables(context)
     context.store.holds.add('waiting messages', new WaitingMessagesHold(context, this.#delays))
     this.#timer = new TimerService(context)

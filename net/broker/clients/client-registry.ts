@@ -23,7 +23,7 @@ export type SubscriptionsListener = (
   changedTopics: readonly string[],
 ) => void
 
-/** Called when one member has new filters for some topics, whatever its group wants. */
+/** Called when one member has left topics or changed their filters, whatever its group wants. */
 export type FiltersEndListener = (
   connection: Peer,
   group: string,

@@ -16,7 +16,7 @@ export class MemberSubscriptions {
     return this.#kinds.get(this.#kindOf.get(connection) ?? '')?.get(connection)
   }
 
-  /** @returns the topics for which a known member has a new filter */
+  /** @returns the topics that the member has left, or of which it now wants other messages */
   set(connection: Peer, subscriber: Subscriber): string[] {
     const expressions = expressionsOf(subscriber)
     const kind = JSON.stringify([...expressions].map(String).sort())
@@ -26,9 +26,8 @@ export class MemberSubscriptions {
     const members = this.#kinds.get(kind) ?? new Map<Peer, Subscriber>()
     this.#kinds.set(kind, members.set(connection, subscriber))
     if (replaced === undefined) return []
-    const before = expressionsOf(replaced)
-    return [...expressions]
-      .filter(([topic, expression]) => before.get(topic) !== expression)
+    return [...expressionsOf(replaced)]
+      .filter(([topic, expression]) => expressions.get(topic) !== expression)
       .map(([topic]) => topic)
   }
 

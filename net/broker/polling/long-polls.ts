@@ -93,11 +93,12 @@ export class LongPolls implements Capability, QueueListener {
     }
   }
 
-  /** Ends the waits of a member whose filters have changed: they would skip messages it wants. */
-  endWaits(connection: Peer, group: string, topics: readonly string[]): void {
+  /** Ends the pops of a member whose filters have changed: they would skip messages it wants. */
+  endPops(connection: Peer, group: string, topics: readonly string[]): void {
     const ended = new Set(topics)
     for (const poll of [...(this.#byConnection.get(connection) ?? [])]) {
-      if (poll.group === group && ended.has(poll.topic) && this.remove(poll)) poll.expire()
+      const isEnded = poll.isPop && poll.group === group && ended.has(poll.topic)
+      if (isEnded && this.remove(poll)) poll.expire()
     }
   }
 

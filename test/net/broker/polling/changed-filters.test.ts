@@ -10,7 +10,7 @@ import { createTopic } from '../../grpc/broker-setup.ts'
 
 const HOUR_MS = 3_600_000
 
-test('a heartbeat with another filter ends the pops of that member only', async () => {
+test('a heartbeat with another filter or topic ends the pops of that member only', async () => {
   await using broker = await RunningStandalone.start()
   await using first = new RemotingClient()
   await using second = new RemotingClient()
@@ -18,8 +18,8 @@ test('a heartbeat with another filter ends the pops of that member only', async 
   const selection = { consumerGroup: 'g', topic, queueId: -1 }
   const ask = (client: RemotingClient, code: number, fields: Fields, body?: Buffer) =>
     client.invoke(broker.server.broker.listenAddress, requestOf(code, fields, body), HOUR_MS)
-  const subscribe = (client: RemotingClient, filter: string, version: number) => {
-    const subscriptionDataSet = [subscriptionOf(topic, filter, version)]
+  const subscribe = (client: RemotingClient, filter: string, version: number, name = topic) => {
+    const subscriptionDataSet = [subscriptionOf(name, filter, version)]
     const consumerDataSet = [{ groupName: 'g', subscriptionDataSet }]
     const data = { clientID: client === first ? 'first' : 'second', consumerDataSet }
     return ask(client, RequestCode.HEART_BEAT, {}, Buffer.from(JSON.stringify(data)))
@@ -37,6 +37,6 @@ test('a heartbeat with another filter ends the pops of that member only', async 
   expect(await waitingCount()).toBe('2')
   await subscribe(first, '*', 3)
   expect(await waitingCount()).toBe('1')
-  await subscribe(second, '*', 3)
+  await subscribe(second, 'paid', 3, 'Other')
   for (const pop of pops) expect(await pop).toBe(ResponseCode.POLLING_TIMEOUT)
 })
