@@ -4,7 +4,7 @@ import { AdminClient } from '../../../../net/client/admin/index.ts'
 import { Producer, PushConsumer, silentLogger } from '../../../../net/client/index.ts'
 import { createTopic } from '../../../helpers/popping.ts'
 import { RunningStandalone } from '../../../helpers/running-standalone.ts'
-import { until } from '../../../helpers/until.ts'
+import { until, whenBuilt } from '../../../helpers/until.ts'
 
 const PAUSED_COUNT = 5
 
@@ -40,6 +40,8 @@ test('a restart during a pause repeats no retry of another topic', async () => {
   }
   for (let count = 0; count < PAUSED_COUNT; count += 1)
     await producer.send({ topic: 'Paused', body: 'a' })
+  // The first call pauses the topic, so one pull has to return them all.
+  await whenBuilt(running.server.broker.store)
   {
     await using _ = await startPaused(false)
     await until(() => tries.Paused.length === PAUSED_COUNT)
