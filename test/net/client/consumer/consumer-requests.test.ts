@@ -3,9 +3,10 @@
  * Method: a fake broker sends them over the consumer's own connection.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { deferred } from '../../../../engine/base/deferred.ts'
 import { LitePullConsumer } from '../../../../net/client/consumer/lite-pull-consumer.ts'
+import { PeriodCounter } from '../../../../net/client/consumer/period-counter.ts'
 import type { PushConsumerOptions } from '../../../../net/client/consumer/push-options.ts'
 import {
   ConsumeMessageDirectlyResult,
@@ -113,6 +114,12 @@ test('the status has the offsets of a topic', async () => {
 })
 
 test('the running info has the options, queues and statistics of the consumer', async () => {
+  // Rates fall when the clock passes a multiple of ten seconds, so they are read at time 0.
+  const total = Reflect.get(PeriodCounter.prototype, 'total')
+  using totals = vi.spyOn(PeriodCounter.prototype, 'total')
+  totals.mockImplementation(function (this: PeriodCounter) {
+    return total.call(this, 0)
+  })
   const startedAtMs = Date.now()
   place.append('a', 'b', 'waits', 'waits')
   const hold = deferred<void>()
