@@ -1,4 +1,5 @@
 import type { Logger } from './logger.ts'
+import { performance } from './real-timers.ts'
 
 const QUIET_MS = 60_000
 const KINDS_MAX = 256

@@ -1,4 +1,5 @@
 import { printableLine } from './printable.ts'
+import { systemClock } from './real-timers.ts'
 
 /** Receives the log lines of every layer. Never called once per message. */
 export interface Logger {
@@ -64,7 +65,7 @@ function writeLine(level: LogLevel, text: string, broker: string | undefined): v
   if (LOG_LEVELS.indexOf(level) < LOG_LEVELS.indexOf(settings.logLevel)) return
   const isLong = text.length > MESSAGE_CHARACTERS_MAX
   const message = isLong ? `${text.slice(0, MESSAGE_CHARACTERS_MAX)}…` : text
-  const time = new Date().toISOString()
+  const time = new Date(systemClock()).toISOString()
   const name = broker === undefined ? '' : `${broker}: `
   const line = isLogJson()
     ? JSON.stringify({ time, level, broker, message })

@@ -1,4 +1,5 @@
 import { assert } from './assert.ts'
+import { clearInterval, setInterval } from './real-timers.ts'
 
 /** The longest interval that a timer can have. */
 const NEVER_MS = 0x7fff_ffff

@@ -1,6 +1,7 @@
 /** Rules of Windows that every writer of files has to follow. Elsewhere they change nothing. */
 import process from 'node:process'
 import { systemErrorCode } from './errors.ts'
+import { setTimeout } from './real-timers.ts'
 
 export const IS_WINDOWS = process.platform === 'win32'
 

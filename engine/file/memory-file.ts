@@ -11,6 +11,7 @@
  * As on Linux, a failed sync makes the dirty blocks clean without persisting them. Programs still
  * read them, and no later sync covers them unless they are written again.
  */
+import { systemClock } from '../base/real-timers.ts'
 import { DISK_BLOCK_BYTES as BLOCK_BYTES } from '../base/units.ts'
 
 /**
@@ -24,7 +25,7 @@ export class MemoryFile {
   bytes: Buffer = Buffer.alloc(CAPACITY_MIN)
   lengthBytes = 0
   /** Time of the last write, in ms. Survives a loss of power. */
-  modifiedMs = Date.now()
+  modifiedMs = systemClock()
   #durable: Buffer = Buffer.alloc(CAPACITY_MIN)
   #durableLengthBytes = 0
   readonly #dirty = new Set<number>()
@@ -36,7 +37,7 @@ export class MemoryFile {
   write(source: Buffer, start: number, lengthBytes: number, position: number): number {
     const end = position + lengthBytes
     if (end > this.lengthBytes) this.setLength(end)
-    this.modifiedMs = Date.now()
+    this.modifiedMs = systemClock()
     this.#markDirty(position, end)
     return source.copy(this.bytes, position, start, start + lengthBytes)
   }

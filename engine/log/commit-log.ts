@@ -16,8 +16,8 @@
  */
 
 import { assert } from '../base/assert.ts'
-import { type Clock, systemClock } from '../base/clock.ts'
 import type { StoreError } from '../base/errors.ts'
+import { type Clock, systemClock } from '../base/real-timers.ts'
 import { alignUp, MIB, PAGE_BYTES } from '../base/units.ts'
 import { canReserve } from '../file/disk-abilities.ts'
 import { type FileSystem, writeFully } from '../file/file-system.ts'

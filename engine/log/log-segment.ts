@@ -1,5 +1,6 @@
 import { assert } from '../base/assert.ts'
 import { StoreError } from '../base/errors.ts'
+import { performance, setImmediate } from '../base/real-timers.ts'
 import { budgetsOf } from '../file/budgets.ts'
 import type { FileSystem } from '../file/file-system.ts'
 import type { MappedRegion } from '../file/mapped-region.ts'

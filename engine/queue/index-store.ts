@@ -1,5 +1,6 @@
 import { basename, join } from 'node:path'
 import { StoreError } from '../base/errors.ts'
+import { systemClock } from '../base/real-timers.ts'
 import type { FileSystem } from '../file/file-system.ts'
 import { listStoreFiles } from '../file/folder-entries.ts'
 import { prepareFile } from '../file/preallocator.ts'
@@ -205,8 +206,8 @@ export class IndexStore {
     const newest = this.#current?.path
     const name =
       newest === undefined
-        ? indexFileName(Date.now())
-        : nextIndexFileName(basename(newest), Date.now())
+        ? indexFileName(systemClock())
+        : nextIndexFileName(basename(newest), systemClock())
     return join(this.#location.directory, name)
   }
 }

@@ -1,4 +1,5 @@
 /** The memory of block caches. It has one limit for all the stores of a thread. */
+import { setImmediate } from '../base/real-timers.ts'
 import type { LogMemory } from './log-span.ts'
 
 /** The part of a budget that may wait for its next use. */

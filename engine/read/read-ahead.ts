@@ -9,6 +9,7 @@
  * Everything else is read on demand and verified by the reader: records that are far apart, the
  * start of a backlog, and whatever a load has failed on or found damaged.
  */
+import { performance } from '../base/real-timers.ts'
 import { KIB, MIB } from '../base/units.ts'
 import type { ColdRange } from '../file/cold-range.ts'
 import type { LogSegments } from '../log/log-segments.ts'

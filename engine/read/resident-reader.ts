@@ -5,6 +5,7 @@
  */
 import { totalmem } from 'node:os'
 import { StoreError } from '../base/errors.ts'
+import { performance } from '../base/real-timers.ts'
 import { I32_BYTES } from '../base/units.ts'
 import { readInt32 } from '../format/big-endian.ts'
 import {

@@ -4,10 +4,10 @@
  */
 
 import { join } from 'node:path'
-import type { Clock } from '../base/clock.ts'
 import { StoreError } from '../base/errors.ts'
 import type { Logger } from '../base/logger.ts'
 import { openFilesMax } from '../base/open-files-limit.ts'
+import type { Clock } from '../base/real-timers.ts'
 import { DISK_BLOCK_BYTES, I32_BYTES } from '../base/units.ts'
 import { DescriptorCache } from '../file/descriptor-cache.ts'
 import { canMap } from '../file/disk-abilities.ts'

@@ -11,6 +11,7 @@ import { join } from 'node:path'
 import process from 'node:process'
 import { crc32 } from 'node:zlib'
 import { parseJson } from '../base/json-checks.ts'
+import { systemClock } from '../base/real-timers.ts'
 import { type FileSystem, readWholeFile } from '../file/file-system.ts'
 import { folderCallsOf } from '../file/folder-calls.ts'
 import { replaceSmallFile } from '../file/replace-small-file.ts'
@@ -35,7 +36,7 @@ export interface StoreIdentity {
 /** The next generation of a store, or the first one of a store without an identity. */
 export function nextIdentity(identity: StoreIdentity | undefined): StoreIdentity {
   const { storeId = newStoreId(), generation = 0 } = identity ?? {}
-  return { storeId, generation: Math.max(generation + 1, Date.now()) }
+  return { storeId, generation: Math.max(generation + 1, systemClock()) }
 }
 
 /** Only a new store needs `node:crypto`, which is slow to load. */

@@ -9,6 +9,7 @@
  */
 import { join } from 'node:path'
 import { StoreError } from '../base/errors.ts'
+import { systemClock } from '../base/real-timers.ts'
 import { type FileSystem, readWholeFile, writeFully } from '../file/file-system.ts'
 import type { StoreLayout } from '../file/store-layout.ts'
 import { isOffset } from '../format/segment-name.ts'
@@ -118,7 +119,7 @@ export class TimerFiles {
   writeCheck(check: Readonly<TimerCheck>): number {
     this.#syncedPosition = this.#attemptedPosition
     this.wheel.noteSynced()
-    const bytes = encodeTimerCheck(check, Date.now())
+    const bytes = encodeTimerCheck(check, systemClock())
     const range = { start: 0, lengthBytes: bytes.length, position: 0 }
     writeFully(this.#files, this.#checkFd, bytes, range)
     this.#savedCheck = bytes

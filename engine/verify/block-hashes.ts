@@ -3,6 +3,7 @@
  * segment was flushed, and compared later.
  */
 import { join } from 'node:path'
+import { systemClock } from '../base/real-timers.ts'
 import { isError } from '../base/realms.ts'
 import type { Throttle } from '../base/throttle.ts'
 import { I64_BYTES, KIB } from '../base/units.ts'
@@ -183,7 +184,7 @@ export function hashSegment(
   { layout, startOffset, segmentBytes }: HashedSegment,
   throttle: Throttle,
 ): BlockHashes | undefined {
-  const madeAtMs = Date.now()
+  const madeAtMs = systemClock()
   const blockBytes = HASHED_BLOCK_BYTES
   const hashes: string[] = []
   const path = findSegment(files, layout.logFolders, startOffset)

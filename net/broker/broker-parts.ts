@@ -5,6 +5,7 @@
 
 import { assert } from '../../engine/base/assert.ts'
 import type { Closable } from '../../engine/base/lifecycle.ts'
+import { performance } from '../../engine/base/real-timers.ts'
 import { keepCopiedPositions, keepPositions } from '../../workers/retention/positions-keeper.ts'
 import type { CopiedTopic } from '../../workers/store/log-copier.ts'
 import type { GroupView } from '../controller/replica-rules.ts'

@@ -1,9 +1,9 @@
 /** The broker that programs start. It keeps its identity while its role and its log change. */
 
-import type { Clock } from '../../engine/base/clock.ts'
 import { describeError } from '../../engine/base/errors.ts'
 import { Lifecycle } from '../../engine/base/lifecycle.ts'
 import { type Logger, silentLogger } from '../../engine/base/logger.ts'
+import type { Clock } from '../../engine/base/real-timers.ts'
 import { requestFileAccess } from '../../engine/file/file-access.ts'
 import { withStoreCode } from '../../engine/file/system-failure.ts'
 import type { ThreadedStoreOptions } from '../../workers/store/threaded-store.ts'

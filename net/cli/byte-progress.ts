@@ -1,3 +1,4 @@
+import { performance } from '../../engine/base/real-timers.ts'
 import { GIB, MIB } from '../../engine/base/units.ts'
 
 /** Shows on standard error how many of the bytes to read are done. */

@@ -1,6 +1,6 @@
 import process from 'node:process'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { describeError } from '../../engine/base/errors.ts'
+import { sleep } from '../../engine/base/real-timers.ts'
 import {
   ClientError,
   type ClientErrorCode,

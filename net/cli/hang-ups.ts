@@ -1,6 +1,7 @@
 import { closeSync, openSync, readFileSync } from 'node:fs'
 import process from 'node:process'
 import { systemErrorCode } from '../../engine/base/errors.ts'
+import { setTimeout } from '../../engine/base/real-timers.ts'
 
 /** A shell may send SIGHUP before its terminal has closed, but not long before. */
 const TERMINAL_CLOSES_MS = 1_000

@@ -1,5 +1,6 @@
 /** The work of `agena transaction`: lists undecided transactions, and decides them. */
 import process from 'node:process'
+import { systemClock } from '../../engine/base/real-timers.ts'
 import { KEY_SEPARATOR } from '../../engine/format/message-const.ts'
 import { AdminClient } from '../client/admin/admin-client.ts'
 import { decideTransaction, listOpenTransactions } from '../client/admin/open-transactions.ts'
@@ -77,7 +78,7 @@ function print(
   }
   const facts = {
     storeTime,
-    ageMs: Math.max(0, Date.now() - storeTimestamp),
+    ageMs: Math.max(0, systemClock() - storeTimestamp),
     messageId: msgId,
     offsetMessageId: offsetMsgId,
     topic,

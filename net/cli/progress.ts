@@ -1,3 +1,5 @@
+import { clearInterval, setInterval } from '../../engine/base/real-timers.ts'
+
 const TERMINAL_MS = 500
 /** Interval in a file or a pipe, where each update is a new line. */
 const LINES_MS = 10_000

@@ -1,6 +1,7 @@
 import process from 'node:process'
 import { describeError } from '../../engine/base/errors.ts'
 import { stderrLogger } from '../../engine/base/logger.ts'
+import { hrtime, setInterval } from '../../engine/base/real-timers.ts'
 
 const US_PER_MS = 1_000
 const NS_PER_US = 1_000n
@@ -33,7 +34,7 @@ export async function openServiceManager(): Promise<ServiceManager | undefined> 
   if (isWatched) setInterval(tell, Number(watchdogUs) / US_PER_MS / 2, 'WATCHDOG=1').unref()
   return {
     ready: (status) => tell(status === undefined ? 'READY=1' : `READY=1\nSTATUS=${status}`),
-    reloading: () => tell(`RELOADING=1\nMONOTONIC_USEC=${process.hrtime.bigint() / NS_PER_US}`),
+    reloading: () => tell(`RELOADING=1\nMONOTONIC_USEC=${hrtime.bigint() / NS_PER_US}`),
     stopping: () => tell('STOPPING=1'),
   }
 }

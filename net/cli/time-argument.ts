@@ -1,4 +1,5 @@
 /** Parses times that people type. */
+import { systemClock } from '../../engine/base/real-timers.ts'
 
 const UNITS_MS: Readonly<Record<string, number>> = {
   ms: 1,
@@ -34,7 +35,7 @@ export const COMING_TIME_EXAMPLES = '12:30, 2026-01-31 or 2026-01-31T12:00Z'
  * Does the same as {@link timeOf} for a time in the future: a time of day is the next one, and
  * durations are invalid.
  */
-export function comingTimeOf(text: string, nowMs: number = Date.now()): number | undefined {
+export function comingTimeOf(text: string, nowMs: number = systemClock()): number | undefined {
   const given = text.trim()
   if (AGO.test(given)) return undefined
   const timeMs = timeOf(given, nowMs)
@@ -46,7 +47,7 @@ export function comingTimeOf(text: string, nowMs: number = Date.now()): number |
  * The time in `text`, in ms since 1970; undefined for an invalid one. Without a zone it is local. A
  * time of day is the last one in the past, and a duration counts back from now.
  */
-export function timeOf(text: string, nowMs: number = Date.now()): number | undefined {
+export function timeOf(text: string, nowMs: number = systemClock()): number | undefined {
   const given = text.trim()
   if (EPOCH.test(given)) return Number(given) * (SECONDS_DIGITS.includes(given.length) ? 1000 : 1)
   const ago = AGO.exec(given)?.[1]

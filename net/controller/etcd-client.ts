@@ -1,5 +1,6 @@
 /** The few requests of etcd's JSON gateway that the controller needs. Keys and values are texts. */
 import type { SecureContext } from 'node:tls'
+import { performance } from '../../engine/base/real-timers.ts'
 import { ATTEMPT_MS_MAX, EtcdMembers } from './etcd-members.ts'
 import { type EtcdCredentials, EtcdSession } from './etcd-session.ts'
 

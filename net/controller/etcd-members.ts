@@ -3,9 +3,9 @@ import { once } from 'node:events'
 import { Agent as HttpAgent, request as httpRequest, type IncomingMessage } from 'node:http'
 import { Agent as HttpsAgent, request as httpsRequest } from 'node:https'
 import { text } from 'node:stream/consumers'
-import { setTimeout as delay } from 'node:timers/promises'
 import type { SecureContext } from 'node:tls'
 import { describeError } from '../../engine/base/errors.ts'
+import { clearTimeout, performance, setTimeout, sleep } from '../../engine/base/real-timers.ts'
 import { isError } from '../../engine/base/realms.ts'
 import { lookup } from '../remoting/host-lookup.ts'
 import { ControllerError } from './errors.ts'
@@ -75,7 +75,7 @@ export class EtcdMembers {
       const next = (first + turn) % this.#urls.length
       if (!pending.has(next)) pending.set(next, this.#attempt(next, request))
       const waitMs = Math.min(request.hedgeMs, request.deadlineMs - performance.now())
-      const hedge = delay(Math.max(waitMs, 1), undefined, { ref: false })
+      const hedge = sleep(Math.max(waitMs, 1), undefined, { ref: false })
       const attempt = await Promise.race([...pending.values(), hedge])
       // A member that responds to other requests is only busy, and hedging would add to the load.
       const isBusy = next === this.#preferred && performance.now() - this.#respondedMs < waitMs
@@ -90,7 +90,7 @@ export class EtcdMembers {
         return outcome
       }
       this.#failures.set(member, outcome)
-      if (turn >= this.#urls.length) await delay(RETRY_MS)
+      if (turn >= this.#urls.length) await sleep(RETRY_MS)
     }
     throw this.unavailable()
   }

@@ -1,4 +1,5 @@
 /** Authentication with etcd: gets a token, and a new one when etcd no longer accepts it. */
+import { clearTimeout, performance, setTimeout } from '../../engine/base/real-timers.ts'
 import { ControllerError } from './errors.ts'
 import type { EtcdMembers, EtcdRequest } from './etcd-members.ts'
 

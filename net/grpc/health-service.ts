@@ -1,4 +1,5 @@
 /** `grpc.health.v1.Health`, for load balancers. */
+import { performance } from '../../engine/base/real-timers.ts'
 import { KIB } from '../../engine/base/units.ts'
 import type { Operations } from './operations.ts'
 import { SERVICE } from './protocol/definitions.ts'

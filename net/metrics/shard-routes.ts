@@ -1,6 +1,7 @@
 /** The metrics of all shards in one scrape. The web thread of their command loads this module. */
 import { get, type IncomingMessage } from 'node:http'
 import { text } from 'node:stream/consumers'
+import { timeoutSignal } from '../../engine/base/real-timers.ts'
 import type { OpenRoutes } from '../web/routes.ts'
 import { metricsRoutes } from './metrics-routes.ts'
 import { joinedText, metricsText } from './metrics-text.ts'
@@ -30,7 +31,7 @@ export const openRoutes: OpenRoutes<ShardRoutesOptions> = ({ ports, labels }) =>
 
 async function scrape(port: number): Promise<string> {
   if (port === 0) return ''
-  const signal = AbortSignal.timeout(SCRAPE_MS_MAX)
+  const signal = timeoutSignal(SCRAPE_MS_MAX)
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
     const request = { host: '127.0.0.1', port, path: '/metrics', agent: false, signal }
     get(request, resolve).on('error', reject)

@@ -1,6 +1,7 @@
 import { assert } from '../../engine/base/assert.ts'
 import { describeError } from '../../engine/base/errors.ts'
 import { Lifecycle } from '../../engine/base/lifecycle.ts'
+import { clearTimeout, performance, setTimeout } from '../../engine/base/real-timers.ts'
 import { Controller } from '../controller/controller.ts'
 import { parseListener } from '../protocol/advertised-address.ts'
 import { encodeHeaderFields } from '../protocol/header-table.ts'

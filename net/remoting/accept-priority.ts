@@ -10,7 +10,7 @@
  * Unlike a loop over `accept4`, this needs no native call. Replication and outgoing connections are
  * never paused, and a probe or heartbeat waits for one round at most.
  */
-import { setImmediate } from '../../engine/base/real-timers.ts'
+import { performance, setImmediate } from '../../engine/base/real-timers.ts'
 
 /** Connections that may wait in the kernel, which also limits them (`net.core.somaxconn`). */
 export const ACCEPT_BACKLOG = 4096

@@ -1,6 +1,7 @@
 /** RocketMQ's address server: an HTTP endpoint that lists name servers (DefaultTopAddressing). */
 import { once } from 'node:events'
 import type { IncomingMessage } from 'node:http'
+import { timeoutSignal } from '../../engine/base/real-timers.ts'
 import { isAddress } from './address.ts'
 import { lookup } from './host-lookup.ts'
 
@@ -20,7 +21,7 @@ export function isAddressServer(value: unknown): boolean {
 /** The `host:port` in the first line of the response. Rejects unless there is at least one. */
 export async function fetchNameServers(url: string, timeoutMs: number): Promise<readonly string[]> {
   const { get } = url.startsWith('https:') ? await import('node:https') : await import('node:http')
-  const request = get(url, { agent: false, lookup, signal: AbortSignal.timeout(timeoutMs) })
+  const request = get(url, { agent: false, lookup, signal: timeoutSignal(timeoutMs) })
   // After the response has begun, its stream reports the same error.
   request.on('error', () => undefined)
   try {

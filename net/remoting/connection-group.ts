@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net'
 import { LimitedLogger } from '../../engine/base/limited-logger.ts'
+import { clearInterval, setInterval } from '../../engine/base/real-timers.ts'
 import { CommandReader } from './command-reader.ts'
 import type { ConnectionHost } from './connection-host.ts'
 import { InflightBytes } from './inflight-bytes.ts'

@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net'
+import { clearTimeout, setTimeout } from '../../engine/base/real-timers.ts'
 import type { ConnectionGroup } from './connection-group.ts'
 import { type Opening, openingOf } from './first-bytes.ts'
 import type { Http2Handler } from './remoting-options.ts'

@@ -6,8 +6,8 @@
  */
 import { promises as dns, type LookupAddress } from 'node:dns'
 import { isIP, type LookupFunction } from 'node:net'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { callbackify } from 'node:util'
+import { sleep } from '../../engine/base/real-timers.ts'
 
 type Addresses = readonly LookupAddress[]
 

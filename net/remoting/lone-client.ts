@@ -1,4 +1,5 @@
 import { availableParallelism } from 'node:os'
+import { performance, setImmediate } from '../../engine/base/real-timers.ts'
 
 /** Longest time between two requests of a client that is waited for. 60 µs miss too many. */
 const GAP_MS_MAX = 0.1

@@ -4,6 +4,7 @@
  * to give them up.
  */
 import { isIP, type Socket } from 'node:net'
+import { clearTimeout, setTimeout } from '../../engine/base/real-timers.ts'
 import { RemotingError } from './errors.ts'
 import { hasLostAddress } from './host-lookup.ts'
 import { createRequest } from './remoting-command.ts'

@@ -1,5 +1,10 @@
-import { performance } from 'node:perf_hooks'
 import { assert } from '../../engine/base/assert.ts'
+import {
+  clearTimeout,
+  performance,
+  setImmediate,
+  setTimeout,
+} from '../../engine/base/real-timers.ts'
 import type { ReceivedCommand } from './command-reader.ts'
 import { RemotingError } from './errors.ts'
 import type { RemotingCommand } from './remoting-command.ts'

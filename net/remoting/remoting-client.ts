@@ -2,6 +2,12 @@ import type { Socket } from 'node:net'
 import { connect } from 'node:net'
 import type { ConnectionOptions } from 'node:tls'
 import { Lifecycle } from '../../engine/base/lifecycle.ts'
+import {
+  clearTimeout,
+  performance,
+  setImmediate,
+  setTimeout,
+} from '../../engine/base/real-timers.ts'
 import { parseAddress } from './address.ts'
 import type { Connection } from './connection.ts'
 import { ConnectionGroup } from './connection-group.ts'

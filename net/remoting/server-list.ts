@@ -11,6 +11,7 @@
  */
 import { isIP } from 'node:net'
 import { describeError } from '../../engine/base/errors.ts'
+import { performance } from '../../engine/base/real-timers.ts'
 import { formatAddress, parseAddress } from './address.ts'
 import { fetchNameServers, isAddressServer } from './address-server.ts'
 import { addressesOfHost } from './host-lookup.ts'

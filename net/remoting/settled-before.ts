@@ -1,4 +1,4 @@
-import { setTimeout as sleep } from 'node:timers/promises'
+import { performance, sleep } from '../../engine/base/real-timers.ts'
 
 /** Waits for the first of `events`, or until `deadlineMs` on the clock of `performance.now`. */
 export async function settledBefore(

@@ -4,6 +4,7 @@ import { type Deferred, deferred } from '../../engine/base/deferred.ts'
 import { describeError } from '../../engine/base/errors.ts'
 import type { Closable } from '../../engine/base/lifecycle.ts'
 import { type Logger, silentLogger } from '../../engine/base/logger.ts'
+import { clearTimeout, performance, setTimeout } from '../../engine/base/real-timers.ts'
 import { WebError } from './errors.ts'
 import type { FromWebWorker, ThreadServerOptions, ToWebWorker } from './thread-messages.ts'
 

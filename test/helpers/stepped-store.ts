@@ -1,6 +1,6 @@
 import { join } from 'node:path'
-import type { Clock } from '../../engine/base/clock.ts'
 import { silentLogger } from '../../engine/base/logger.ts'
+import type { Clock } from '../../engine/base/real-timers.ts'
 import { MIB } from '../../engine/base/units.ts'
 import { canMap } from '../../engine/file/disk-abilities.ts'
 import type { FileSystem } from '../../engine/file/file-system.ts'

@@ -6,6 +6,7 @@
  */
 import { syncBuiltinESMExports } from 'node:module'
 import timerPromises from 'node:timers/promises'
+import { replaceTimers, sleep } from '../../engine/base/real-timers.ts'
 
 /** The size of the skips of {@link TestClock.hurry}. */
 const STEP_MS = 50
@@ -50,6 +51,7 @@ export class TestClock implements Disposable {
       clearInterval: this.#clear.bind(this),
     })
     this.#replace(timerPromises, { setTimeout: sleep })
+    replaceTimers(globalThis)
     syncBuiltinESMExports()
   }
 
@@ -85,6 +87,7 @@ export class TestClock implements Disposable {
   [Symbol.dispose](): void {
     for (const { early } of this.#timers.values()) real.clearTimeout(early)
     for (const restore of this.#restores.splice(0)) restore()
+    replaceTimers()
     syncBuiltinESMExports()
   }
 
@@ -119,20 +122,3 @@ export class TestClock implements Disposable {
     this.#restores.push(() => Object.assign(target, Object.fromEntries(before)))
   }
 }
-
-/** The `setTimeout` of `node:timers/promises`, on the global timers. */
-const sleep: typeof real.sleep = (ms, value, options = {}) =>
-  new Promise((resolve, reject) => {
-    const { signal, ref = true } = options
-    const abort = (): void => {
-      clearTimeout(timeout)
-      real.sleep(0, value, options).catch(reject)
-    }
-    const timeout = setTimeout(() => {
-      signal?.removeEventListener('abort', abort)
-      resolve(value!)
-    }, ms)
-    if (!ref) timeout.unref()
-    if (signal?.aborted === true) abort()
-    else signal?.addEventListener('abort', abort, { once: true })
-  })

@@ -1,6 +1,7 @@
 /** Logs the progress when a start has to rebuild queues and index. */
 import type { LifecycleStatus } from '../../engine/base/lifecycle.ts'
 import type { Logger } from '../../engine/base/logger.ts'
+import { clearInterval, performance, setInterval } from '../../engine/base/real-timers.ts'
 import { GIB, MIB } from '../../engine/base/units.ts'
 
 /** Smaller parts are rebuilt too quickly for a report. */

@@ -1,3 +1,4 @@
+import { performance } from '../../engine/base/real-timers.ts'
 import { KIB } from '../../engine/base/units.ts'
 
 /** The log's progress and the number of flush requests, as the event loop publishes them. */

@@ -9,6 +9,7 @@
  */
 import { type MessagePort, receiveMessageOnPort } from 'node:worker_threads'
 import { describeError } from '../../engine/base/errors.ts'
+import { performance } from '../../engine/base/real-timers.ts'
 import { MIB, PAGE_BYTES } from '../../engine/base/units.ts'
 import type { FileSystem } from '../../engine/file/file-system.ts'
 import { nodeFileSystem } from '../../engine/file/node-file-system.ts'

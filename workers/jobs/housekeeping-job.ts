@@ -6,6 +6,7 @@
 import { type MessagePort, receiveMessageOnPort } from 'node:worker_threads'
 import { unreachable } from '../../engine/base/assert.ts'
 import { describeError, StoreError } from '../../engine/base/errors.ts'
+import { clearTimeout, setTimeout } from '../../engine/base/real-timers.ts'
 import { DiskReserve, withReserve } from '../../engine/file/disk-reserve.ts'
 import { type DiskSpace, diskUsedPercent } from '../../engine/file/disk-space.ts'
 import type { FileSystem } from '../../engine/file/file-system.ts'

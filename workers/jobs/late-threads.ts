@@ -7,6 +7,7 @@
  *     └─────────────────────────┘ building counts as paused until the next attempt
  */
 import { describeError, StoreError } from '../../engine/base/errors.ts'
+import { clearTimeout, performance, setTimeout } from '../../engine/base/real-timers.ts'
 import { KIB, MIB } from '../../engine/base/units.ts'
 import { processBudgets } from '../../engine/file/budgets.ts'
 import type { StoreConfig } from '../../engine/store/store-options.ts'

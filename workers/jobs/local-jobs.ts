@@ -3,10 +3,10 @@
  * synced in Node's pool. Nothing is built before the stop: reput and housekeeping create files only
  * while the store opens and closes, when the event loop does so anyway.
  */
-import { setImmediate } from 'node:timers/promises'
 import { MessageChannel, type MessagePort, receiveMessageOnPort } from 'node:worker_threads'
 import { assert } from '../../engine/base/assert.ts'
 import { StoreError, systemErrorCode } from '../../engine/base/errors.ts'
+import { nextTurn, queueMicrotask } from '../../engine/base/real-timers.ts'
 import { nodeFileSystem } from '../../engine/file/node-file-system.ts'
 import { syncFilesInPool } from '../../engine/file/pool-syncs.ts'
 import { storeErrorOf } from '../../engine/file/system-failure.ts'
@@ -86,9 +86,9 @@ export class LocalJobs {
     this.#state.stop(StopStage.FLUSH)
     await this.#flushEnded
     for (const chore of messagesOf<Chore>(this.#built.port2)) await this.#sync(chore)
-    await setImmediate()
+    await nextTurn()
     if (!this.keepHouse({ kind: 'stop' })) this.#launch.onDeath(this.#failure!)
-    await setImmediate()
+    await nextTurn()
   }
 
   /** Ends the jobs where they are. Resolves when no flush is in progress. */

@@ -1,6 +1,7 @@
 /** Lets the threads of a store wait for the end of a short fault of the disk or the system. */
 import type { MessagePort } from 'node:worker_threads'
 import { describeError, systemErrorCode } from '../../engine/base/errors.ts'
+import { performance } from '../../engine/base/real-timers.ts'
 import { isError } from '../../engine/base/realms.ts'
 import type { FileSystem } from '../../engine/file/file-system.ts'
 import { realPath } from '../../engine/file/real-path.ts'

@@ -14,6 +14,7 @@
  * is lost. After work the thread only naps instead of setting its idle word. That way the event
  * loop does not have to wake it for each message.
  */
+import { nextTick } from '../../engine/base/real-timers.ts'
 import { MIB } from '../../engine/base/units.ts'
 import type { SharedState } from '../threads/shared-state.ts'
 
@@ -39,7 +40,7 @@ export class ReputListener {
   constructor(
     state: SharedState,
     writtenOffset: number,
-    soon: (wake: () => void) => void = (wake) => process.nextTick(wake),
+    soon: (wake: () => void) => void = (wake) => nextTick(wake),
   ) {
     this.#state = state
     this.#wokenAt = writtenOffset

@@ -8,6 +8,7 @@
  */
 import { describeError, StoreError } from '../../engine/base/errors.ts'
 import type { Logger } from '../../engine/base/logger.ts'
+import { clearTimeout, setTimeout } from '../../engine/base/real-timers.ts'
 import { MIB } from '../../engine/base/units.ts'
 import { DiskReserve } from '../../engine/file/disk-reserve.ts'
 import type { DiskSpace } from '../../engine/file/disk-space.ts'

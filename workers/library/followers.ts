@@ -2,6 +2,7 @@
  * Scans that wait at the end of a log that another process writes. One walk over the new records
  * wakes those that they concern, so a write costs the same beside any number of quiet scans.
  */
+import { clearInterval, setInterval } from '../../engine/base/real-timers.ts'
 import type { RecordView } from '../../engine/format/record-decoder.ts'
 import { RepeatedText } from '../../engine/format/repeated-text.ts'
 import { RecordStreams, unescapedName } from '../../engine/stream/stream-names.ts'

@@ -1,7 +1,7 @@
 import { resolve } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { StoreError } from '../../engine/base/errors.ts'
 import { Lifecycle } from '../../engine/base/lifecycle.ts'
+import { sleep } from '../../engine/base/real-timers.ts'
 import { requestFileAccess } from '../../engine/file/file-access.ts'
 import { nodeFileSystem } from '../../engine/file/node-file-system.ts'
 import { type StoreLayout, storeLayout } from '../../engine/file/store-layout.ts'

@@ -1,4 +1,4 @@
-import type { Clock } from '../../engine/base/clock.ts'
+import type { Clock } from '../../engine/base/real-timers.ts'
 import type { ClockSteps } from '../../engine/queue/clock-steps.ts'
 import type { PatientReads } from '../read/patient-reads.ts'
 import type { QueueName, StreamName } from './arguments.ts'

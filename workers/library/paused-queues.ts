@@ -3,7 +3,7 @@
  * load its positions and consume what it has to consume before it may trim.
  */
 
-import { setImmediate } from 'node:timers/promises'
+import { nextTurn } from '../../engine/base/real-timers.ts'
 import type { ThreadedStore } from '../store/threaded-store.ts'
 import type { QueueName } from './arguments.ts'
 import type { LazyRecord } from './log-record.ts'
@@ -77,7 +77,7 @@ export class PausedQueues {
       this.#unbuilt = unbuilt
       if (unbuilt.endOffset >= offset) return
       await unbuilt.extend(offset)
-      await setImmediate()
+      await nextTurn()
     }
   }
 }

@@ -4,10 +4,9 @@
  */
 
 import { type FSWatcher, realpathSync, watch } from 'node:fs'
-import { setImmediate } from 'node:timers/promises'
-import { systemClock } from '../../engine/base/clock.ts'
 import { StoreError, systemErrorCode } from '../../engine/base/errors.ts'
 import { silentLogger } from '../../engine/base/logger.ts'
+import { nextTurn, systemClock } from '../../engine/base/real-timers.ts'
 import { DescriptorCache } from '../../engine/file/descriptor-cache.ts'
 import type { FileSystem } from '../../engine/file/file-system.ts'
 import { findSegment, type StoreLayout } from '../../engine/file/store-layout.ts'
@@ -285,7 +284,7 @@ export class ReaderSource implements LogSource {
     unbuilt.moveStart(builtOffset)
     while (unbuilt.endOffset < maxOffset) {
       await unbuilt.extend(maxOffset)
-      if (unbuilt.endOffset < maxOffset) await setImmediate()
+      if (unbuilt.endOffset < maxOffset) await nextTurn()
     }
     return unbuilt
   }

@@ -1,5 +1,6 @@
 /** Walks through a queue, a stream or the log, page by page. */
 import { StoreError } from '../../engine/base/errors.ts'
+import { clearTimeout, setTimeout } from '../../engine/base/real-timers.ts'
 import type { TimeEdge } from '../../engine/queue/time-search.ts'
 import type { LazyRecord } from './log-record.ts'
 import type { LogRange, LogSource, StreamsAtHand } from './log-source.ts'

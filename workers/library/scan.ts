@@ -2,7 +2,7 @@
  * The iterator of scans. It is written by hand, because the `return()` of a generator would wait
  * behind a pending `next()`, and because a generator takes several promises for each item.
  */
-import { setImmediate } from 'node:timers/promises'
+import { nextTurn, performance } from '../../engine/base/real-timers.ts'
 import { withStoreCode } from '../../engine/file/system-failure.ts'
 import type { LazyRecord } from './log-record.ts'
 import type { Pages } from './scan-pages.ts'
@@ -154,7 +154,7 @@ export class PagedScan<T, Item = LazyRecord> implements Scan<T> {
       while (this.#index >= this.#page.length && !this.#isLastPage) {
         const pages = this.#opened?.pages ?? this.#open()
         if (performance.now() - this.#yieldedMs > BLOCKING_MS_MAX) {
-          await setImmediate()
+          await nextTurn()
           this.#yieldedMs = performance.now()
         }
         const { done, value } = await pages.next()

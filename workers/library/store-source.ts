@@ -1,8 +1,8 @@
 /** Scans in the process that writes the store. */
 
-import type { Clock } from '../../engine/base/clock.ts'
 import { StoreError } from '../../engine/base/errors.ts'
 import type { ProcessHold } from '../../engine/base/process-hold.ts'
+import type { Clock } from '../../engine/base/real-timers.ts'
 import { nodeFileSystem } from '../../engine/file/node-file-system.ts'
 import { storeErrorOf } from '../../engine/file/system-failure.ts'
 import type { QueueTail } from '../../engine/log/queue-tail.ts'

@@ -1,6 +1,6 @@
 /** Decides what a truncation removes, and whether it may. `LiveCuts` carries it out. */
-import { setImmediate } from 'node:timers/promises'
 import { StoreError, systemErrorCode } from '../../engine/base/errors.ts'
+import { nextTurn } from '../../engine/base/real-timers.ts'
 import { nodeFileSystem } from '../../engine/file/node-file-system.ts'
 import { withStoreCode } from '../../engine/file/system-failure.ts'
 import type { RecordView } from '../../engine/format/record-decoder.ts'
@@ -222,7 +222,7 @@ async function walk(
   to: number,
   visit: (buffer: Buffer, view: RecordView) => void,
 ): Promise<void> {
-  for (let offset = from; offset < to; await setImmediate()) {
+  for (let offset = from; offset < to; await nextTurn()) {
     offset = await segments.walk(offset, to, visit)
   }
 }

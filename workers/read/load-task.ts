@@ -1,4 +1,5 @@
 /** Entry of the read-ahead thread. Each task reads and verifies one block of the log. */
+import { performance } from '../../engine/base/real-timers.ts'
 import { nodeFileSystem } from '../../engine/file/node-file-system.ts'
 import { BlockVerifier } from '../../engine/read/block-verifier.ts'
 import { LOADS_MAX, type LogBlock } from '../../engine/read/read-ahead.ts'

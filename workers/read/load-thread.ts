@@ -1,4 +1,5 @@
 import { StoreError } from '../../engine/base/errors.ts'
+import { performance } from '../../engine/base/real-timers.ts'
 import { type BlockLoader, LOADS_MAX, type LogBlock } from '../../engine/read/read-ahead.ts'
 import type { ReadFailures } from '../../engine/read/read-failures.ts'
 import { TaskThread } from '../threads/task-thread.ts'

@@ -10,6 +10,7 @@
 import { describeError, StoreError, systemErrorCode } from '../../engine/base/errors.ts'
 import { LimitedLogger } from '../../engine/base/limited-logger.ts'
 import type { Logger } from '../../engine/base/logger.ts'
+import { clearTimeout, performance, setTimeout } from '../../engine/base/real-timers.ts'
 
 /** Less than the 3 s that clients wait for a response. */
 export const PATIENCE_MS = 2_000

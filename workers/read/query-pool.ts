@@ -1,6 +1,6 @@
-import { setImmediate as nextTick } from 'node:timers/promises'
 import { assert } from '../../engine/base/assert.ts'
 import { StoreError, systemErrorCode } from '../../engine/base/errors.ts'
+import { nextTurn } from '../../engine/base/real-timers.ts'
 import type { ColdRange } from '../../engine/file/cold-range.ts'
 import type { FileSystem } from '../../engine/file/file-system.ts'
 import type { StoreLayout } from '../../engine/file/store-layout.ts'
@@ -129,7 +129,7 @@ export class QueryPool {
     for (let coldRanges = 0; coldRanges <= COLD_RANGES_MAX; coldRanges += 1) {
       // Run one look-up in each tick: a request may start one for each queue of a topic, and would
       // block the event loop.
-      await nextTick()
+      await nextTurn()
       const end = lookUpInMemory(files, (inMemory) => lookUp(inMemory, task))
       if (end.kind === 'found') return end.found
       if (end.kind === 'long') break

@@ -9,6 +9,7 @@
 import { closeSync, openSync, read, readSync } from 'node:fs'
 import { promisify } from 'node:util'
 import { StoreError } from '../../engine/base/errors.ts'
+import { performance, setImmediate } from '../../engine/base/real-timers.ts'
 import type { LogSegment } from '../../engine/log/log-segment.ts'
 import type { LogSegments } from '../../engine/log/log-segments.ts'
 import type { LogRange } from '../../engine/read/log-span.ts'

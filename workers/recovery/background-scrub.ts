@@ -4,9 +4,9 @@
  * busy, new hashes wait for up to a minute: they take memory bandwidth from it. While clients
  * wait for the disk, the thread leaves it to them.
  */
-import { performance } from 'node:perf_hooks'
 import { describeError } from '../../engine/base/errors.ts'
 import type { Logger } from '../../engine/base/logger.ts'
+import { clearTimeout, performance, setTimeout } from '../../engine/base/real-timers.ts'
 import { alignDown } from '../../engine/base/units.ts'
 import type { FileSystem } from '../../engine/file/file-system.ts'
 import type { StoreLayout } from '../../engine/file/store-layout.ts'

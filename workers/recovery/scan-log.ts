@@ -4,6 +4,7 @@
  */
 import { describeError } from '../../engine/base/errors.ts'
 import type { Logger } from '../../engine/base/logger.ts'
+import { performance } from '../../engine/base/real-timers.ts'
 import { GIB, MIB } from '../../engine/base/units.ts'
 import type { SegmentFolders } from '../../engine/file/store-layout.ts'
 import type { LogRecoveryInput, LogScanPlan } from '../../engine/log/log-recovery.ts'

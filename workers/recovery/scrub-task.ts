@@ -1,5 +1,6 @@
 /** Entry of the scrub thread. Each task covers one segment, at a low priority. */
 import { unreachable } from '../../engine/base/assert.ts'
+import { systemClock } from '../../engine/base/real-timers.ts'
 import { lowerOwnPriority } from '../../engine/base/thread-priority.ts'
 import { nodeFileSystem } from '../../engine/file/node-file-system.ts'
 import type { StoreLayout } from '../../engine/file/store-layout.ts'
@@ -37,7 +38,7 @@ export default function run(task: HashTask | CompareTask): HashStep | ScrubStep 
     case 'hash':
       return hashStep(files, hasher, task, throttle)
     case 'compare':
-      return scrubStep(files, hasher, { ...task, nowMs: Date.now() }, throttle)
+      return scrubStep(files, hasher, { ...task, nowMs: systemClock() }, throttle)
     default:
       return unreachable(task)
   }

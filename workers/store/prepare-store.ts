@@ -1,9 +1,9 @@
 /** The steps of a start before the store is changed: options, lock, and the scan of the log. */
 
 import { dirname, resolve } from 'node:path'
-import { setImmediate as nextTurn } from 'node:timers/promises'
 import { StoreError } from '../../engine/base/errors.ts'
 import { silentLogger } from '../../engine/base/logger.ts'
+import { nextTurn } from '../../engine/base/real-timers.ts'
 import { KIB, MIB } from '../../engine/base/units.ts'
 import { requestFileAccess, whyPortable } from '../../engine/file/file-access.ts'
 import type { FileSystem } from '../../engine/file/file-system.ts'

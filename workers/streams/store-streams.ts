@@ -3,9 +3,9 @@
  * and do their long work in slices. A store loads them at its start if it has ever had any, and
  * otherwise at their first use.
  */
-import { setImmediate as nextTurn } from 'node:timers/promises'
 import { describeError, StoreError } from '../../engine/base/errors.ts'
 import type { Logger } from '../../engine/base/logger.ts'
+import { nextTurn, performance } from '../../engine/base/real-timers.ts'
 import { SerialTasks } from '../../engine/base/serial-tasks.ts'
 import { MIB } from '../../engine/base/units.ts'
 import { nodeFileSystem } from '../../engine/file/node-file-system.ts'

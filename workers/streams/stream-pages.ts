@@ -6,6 +6,7 @@
  */
 import { StoreError } from '../../engine/base/errors.ts'
 import { openFilesMax } from '../../engine/base/open-files-limit.ts'
+import { performance } from '../../engine/base/real-timers.ts'
 import { KIB } from '../../engine/base/units.ts'
 import { DescriptorCache } from '../../engine/file/descriptor-cache.ts'
 import { canMap } from '../../engine/file/disk-abilities.ts'

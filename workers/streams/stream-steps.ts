@@ -1,8 +1,8 @@
 /** Runs the long work on streams in slices, and its calls that wait for the disk in Node's pool. */
 import { fdatasync } from 'node:fs'
 import { open, rename, unlink } from 'node:fs/promises'
-import { setImmediate as nextTurn } from 'node:timers/promises'
 import { promisify } from 'node:util'
+import { nextTurn, performance } from '../../engine/base/real-timers.ts'
 import { IS_WINDOWS } from '../../engine/base/windows-files.ts'
 import type { FileSystem } from '../../engine/file/file-system.ts'
 import type { DiskCall, Steps } from '../../engine/stream/stream-steps.ts'

@@ -4,6 +4,7 @@
  * frees its stack and heap when a thread ends, which leaks three mappings.
  */
 import type { Worker } from 'node:worker_threads'
+import { clearTimeout, setTimeout } from '../../engine/base/real-timers.ts'
 
 /** A thread without a job ends after this time. */
 const IDLE_MS = 60_000

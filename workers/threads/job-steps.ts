@@ -2,7 +2,7 @@
  * The loops of flush and reput are generators that yield instead of sleeping. So a loop can have a
  * thread of its own, share one with the loops of other stores, or run on the event loop.
  */
-import { setImmediate } from 'node:timers/promises'
+import { nextTurn } from '../../engine/base/real-timers.ts'
 import type { JobStart } from './messages.ts'
 import { SharedState, StopStage, type TickWord } from './shared-state.ts'
 import { StartGate } from './start-gate.ts'
@@ -58,7 +58,7 @@ export async function runInTurn(
       continue
     }
     const mayWait = wait !== undefined && !mustEnd()
-    await ((mayWait ? state.sleepAsync(...wait) : undefined) ?? setImmediate())
+    await ((mayWait ? state.sleepAsync(...wait) : undefined) ?? nextTurn())
     if (mustEnd()) return
   }
 }

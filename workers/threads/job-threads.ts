@@ -4,6 +4,7 @@
  */
 import { availableParallelism } from 'node:os'
 import { Worker } from 'node:worker_threads'
+import { clearInterval, setInterval } from '../../engine/base/real-timers.ts'
 import { MIB } from '../../engine/base/units.ts'
 import { threadFlags, threadScript } from './thread-script.ts'
 import { JobWord } from './thread-throttle.ts'

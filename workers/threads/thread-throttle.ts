@@ -1,3 +1,4 @@
+import { performance } from '../../engine/base/real-timers.ts'
 import type { Throttle } from '../../engine/base/throttle.ts'
 import { MIB } from '../../engine/base/units.ts'
 

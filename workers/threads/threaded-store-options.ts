@@ -1,5 +1,5 @@
-import type { Clock } from '../../engine/base/clock.ts'
 import type { Logger } from '../../engine/base/logger.ts'
+import type { Clock } from '../../engine/base/real-timers.ts'
 import type { StoreOptions } from '../../engine/store/store-options.ts'
 
 /** The options of a store, including its logger. */

@@ -2,6 +2,7 @@
 import type { StoreError } from '../../engine/base/errors.ts'
 import { LimitedLogger } from '../../engine/base/limited-logger.ts'
 import type { Logger } from '../../engine/base/logger.ts'
+import { performance } from '../../engine/base/real-timers.ts'
 import type { StoreConfig } from '../../engine/store/store-options.ts'
 import type { History } from '../../engine/tier/manifest.ts'
 import type { HistoryIndex } from './history-index.ts'

@@ -1,6 +1,7 @@
 /** Finds records, units and times in the sealed segments of a tier, with a few ranged reads. */
 import { crc32 } from 'node:zlib'
 import { systemErrorCode } from '../../engine/base/errors.ts'
+import { performance } from '../../engine/base/real-timers.ts'
 import { alignDown } from '../../engine/base/units.ts'
 import {
   CONSUME_QUEUE_UNIT_BYTES,

@@ -6,9 +6,9 @@
  * Safety does not depend on it: a writer that was taken for dead cannot create its next manifest.
  */
 import { randomUUID } from 'node:crypto'
-import { setTimeout as delay } from 'node:timers/promises'
 import { StoreError } from '../../engine/base/errors.ts'
 import { fieldsOf, isCount, parseJson } from '../../engine/base/json-checks.ts'
+import { performance, sleep, systemClock } from '../../engine/base/real-timers.ts'
 import { leaseKey, type TierWriter } from '../../engine/tier/manifest.ts'
 import type { ObjectStore } from './object-store.ts'
 
@@ -53,7 +53,7 @@ export class Lease {
     const { signal } = this.#stop
     this.#answering ??= (async () => {
       while (!signal.aborted) {
-        const pause = delay(this.#lookMs, undefined, { signal, ref: false })
+        const pause = sleep(this.#lookMs, undefined, { signal, ref: false })
         await Promise.allSettled([this.#answer(), pause])
       }
     })()
@@ -91,9 +91,9 @@ export async function outwaitLease(
   // The writer of a corrupt lease may be running.
   const saidMs = parseJson(lease.bytes, hasLength)?.leaseMs ?? Number.POSITIVE_INFINITY
   const leaseMs = Math.min(saidMs, MISSED_COUNT * LOOK_MS_MAX)
-  await objects.put(key, jsonLine({ knockedMs: Date.now(), leaseMs }))
+  await objects.put(key, jsonLine({ knockedMs: systemClock(), leaseMs }))
   for (const endMs = performance.now() + leaseMs; performance.now() < endMs; ) {
-    await delay(POLL_MS)
+    await sleep(POLL_MS)
     const found = await objects.get(key)
     if (found === undefined) return
     if (parseJson(found.bytes, isKnock) !== undefined) continue

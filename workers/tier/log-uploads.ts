@@ -1,6 +1,6 @@
 /** Uploads parts of the local log, and describes them for the manifest. */
-import { setTimeout as delay, setImmediate as nextTick } from 'node:timers/promises'
 import { StoreError } from '../../engine/base/errors.ts'
+import { nextTurn, performance, sleep, systemClock } from '../../engine/base/real-timers.ts'
 import { alignDown, MIB } from '../../engine/base/units.ts'
 import { readFully } from '../../engine/file/file-system.ts'
 import { findSegment } from '../../engine/file/store-layout.ts'
@@ -69,7 +69,7 @@ export class LogUploads {
     const found = surveyRecords(this.#local, { startOffset: from, endOffset })
     const minMs = Math.min(found.minMs, timestampAt(files, log, startOffset) || 0)
     // A corrupt last record must not make the segment expire.
-    const maxMs = found.maxMs || Date.now()
+    const maxMs = found.maxMs || systemClock()
     if (minMs < (history.segments.at(-1)?.maxMs ?? 0)) steps.unshift(startOffset)
     const piece = await this.#put('log', { id, startOffset, endOffset }, found.lastOffset)
     return {
@@ -108,7 +108,7 @@ export class LogUploads {
     for (const queue of listConsumeQueues(this.#local.files, queuesPlace(this.#setup))) {
       units.add(queue, this.#counts)
       // Knocks at the lease are answered on this thread.
-      await nextTick()
+      await nextTurn()
     }
     return units
   }
@@ -148,7 +148,7 @@ export class LogUploads {
     const fromMs = Math.max(this.#dueMs, performance.now() - BURST_MS)
     this.#dueMs = fromMs + (lengthBytes * MS_PER_SECOND) / Number(limit)
     while (this.#dueMs - performance.now() > BURST_MS) {
-      await delay(BURST_MS)
+      await sleep(BURST_MS)
       if (Atomics.load(rate, 0) !== limit) this.#dueMs = 0
     }
   }

@@ -4,6 +4,7 @@ import { hostname } from 'node:os'
 import { isAbsolute } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { StoreError, systemErrorCode } from '../../engine/base/errors.ts'
+import { performance, systemClock } from '../../engine/base/real-timers.ts'
 import { alignDown } from '../../engine/base/units.ts'
 import { unlessFull } from '../../engine/file/disk-reserve.ts'
 import { readWholeFile } from '../../engine/file/file-system.ts'
@@ -183,7 +184,8 @@ export class Membership {
   }
 
   get #clockLeadMs(): number {
-    const leadMs = Date.now() - performance.now() - (this.#clockBaseMs ?? Number.POSITIVE_INFINITY)
+    const leadMs =
+      systemClock() - performance.now() - (this.#clockBaseMs ?? Number.POSITIVE_INFINITY)
     return leadMs > CLOCK_ERROR_MS ? leadMs : 0
   }
 

@@ -1,6 +1,7 @@
 /** Decides whether a start with an empty folder restores the tier's store, and does that. */
 import { describeError, StoreError, systemErrorCode } from '../../engine/base/errors.ts'
 import { type Logger, silentLogger } from '../../engine/base/logger.ts'
+import { performance } from '../../engine/base/real-timers.ts'
 import { requestFileAccess } from '../../engine/file/file-access.ts'
 import { nodeFileSystem } from '../../engine/file/node-file-system.ts'
 import { storeLayout } from '../../engine/file/store-layout.ts'

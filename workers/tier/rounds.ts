@@ -1,9 +1,9 @@
 /** Runs the rounds of a tier one after the other, repeats those that fail, and reports them. */
-import { setTimeout as delay } from 'node:timers/promises'
 import { type Deferred, deferred } from '../../engine/base/deferred.ts'
 import { describeError, StoreError } from '../../engine/base/errors.ts'
 import { LimitedLogger } from '../../engine/base/limited-logger.ts'
 import type { Logger } from '../../engine/base/logger.ts'
+import { clearTimeout, performance, setTimeout, sleep } from '../../engine/base/real-timers.ts'
 import type { StoreConfig } from '../../engine/store/store-options.ts'
 
 const FIRST_RETRY_MS = 100
@@ -72,7 +72,7 @@ export class Rounds {
         const isOver = !this.isStarted || performance.now() + pauseMs > endMs
         if (isOver || !mayGoOn(error as StoreError)) throw error
       }
-      await delay(pauseMs)
+      await sleep(pauseMs)
     }
   }
 

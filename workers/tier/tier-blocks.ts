@@ -7,6 +7,7 @@
  *
  * A single read costs one block. A replay soon has requests of several MiB in flight.
  */
+import { setImmediate } from '../../engine/base/real-timers.ts'
 import { alignDown, KIB, MIB } from '../../engine/base/units.ts'
 import type { LogMemory, LogRange, LogSpan } from '../../engine/read/log-span.ts'
 import { Turns } from '../threads/turns.ts'

@@ -1,4 +1,5 @@
 /** The segment source of a store with a tier: the local segments, and history before them. */
+import { performance } from '../../engine/base/real-timers.ts'
 import type { LogRange, LogSpan } from '../../engine/read/log-span.ts'
 import { corruptObject, type History, pieceKey, segmentAt } from '../../engine/tier/manifest.ts'
 import type { SegmentSource } from '../read/segment-source.ts'

@@ -12,11 +12,11 @@
  *
  * A replica builds only what its group has confirmed, so no election takes an upload back.
  */
-import { setTimeout as delay } from 'node:timers/promises'
 import { assert } from '../../engine/base/assert.ts'
 import { describeError, StoreError } from '../../engine/base/errors.ts'
 import type { Logger } from '../../engine/base/logger.ts'
 import { pathExists } from '../../engine/base/path-exists.ts'
+import { performance, sleep, systemClock } from '../../engine/base/real-timers.ts'
 import { alignDown, I64_BYTES } from '../../engine/base/units.ts'
 import { within } from '../../engine/base/within.ts'
 import type { QueueKey } from '../../engine/queue/built-counts.ts'
@@ -145,7 +145,7 @@ export class Tier implements Holder, StoreTier {
       localOffset: log.segments.startOffset,
       segmentCount: history.segments.length,
       lagBytes: Math.max(0, log.writtenOffset - endOffset),
-      lagMs: isWriter ? Math.max(0, Date.now() - coveredMs) : 0,
+      lagMs: isWriter ? Math.max(0, systemClock() - coveredMs) : 0,
       uploadedBytes: this.#uploadedBytes,
       downloadedBytes: totalBytes,
       failedUploadCount: this.#rounds.failedCount,
@@ -223,7 +223,7 @@ export class Tier implements Holder, StoreTier {
 
   lead(leader = SOLE_LEADER): void {
     this.#leader = leader
-    this.#coveredMs = Date.now()
+    this.#coveredMs = systemClock()
     this.#rounds.wake()
   }
 
@@ -336,7 +336,7 @@ export class Tier implements Holder, StoreTier {
     const store = this.#store
     const { segmentBytes, startOffset: localOffset } = store.log.segments
     const { isLocalLogNeeded, isReplicated, spentOffsets } = leader.needs()
-    const takenMs = Date.now()
+    const takenMs = systemClock()
     await leader.save()
     await this.#uploader.call('takeProgress')
     const endOffset = store.log.writtenOffset
@@ -385,7 +385,7 @@ export class Tier implements Holder, StoreTier {
       }
       store.wantFlush(offset)
       if (!isBuilt()) store.wantReput(store.reputOffset)
-      await delay(POLL_MS)
+      await sleep(POLL_MS)
     }
     return true
   }
@@ -400,7 +400,7 @@ export class Tier implements Holder, StoreTier {
       if (oldest === undefined || oldest.endOffset > limit) return
       const verdict = await this.#expiry.review(oldest)
       if (verdict === 'keep') return
-      if (verdict === 'wait') await delay(POLL_MS)
+      if (verdict === 'wait') await sleep(POLL_MS)
       else {
         await this.#uploader.call('dropBefore', oldest.endOffset)
         await this.#adopt(() => store.holds.noteDeleting(verdict))

@@ -1,6 +1,7 @@
 /** Work on a tier that is due now and then. It neither holds up the uploads nor fails them. */
 import { describeError, type StoreError } from '../../engine/base/errors.ts'
 import type { Logger } from '../../engine/base/logger.ts'
+import { performance } from '../../engine/base/real-timers.ts'
 import { within } from '../../engine/base/within.ts'
 
 /** Longer work goes on beside the round. */

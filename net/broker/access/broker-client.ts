@@ -1,3 +1,4 @@
+import { performance } from '../../../engine/base/real-timers.ts'
 import { signerOf } from '../../protocol/request-signature.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { RemotingClient } from '../../remoting/remoting-client.ts'

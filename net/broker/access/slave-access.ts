@@ -3,6 +3,7 @@
  * every slave also sends signed requests to the client port. One that a Super user has signed
  * authenticates the slave's host.
  */
+import { performance } from '../../../engine/base/real-timers.ts'
 import { SLAVE_SOCKET_FIELD } from '../../protocol/exchange-ha-info.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { type Address, formatAddress } from '../../remoting/address.ts'

@@ -4,6 +4,7 @@
  * their offsets, and the master takes those over when it returns.
  */
 import { describeError } from '../../../engine/base/errors.ts'
+import { performance } from '../../../engine/base/real-timers.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { MASTER_ID } from '../../protocol/topic-route.ts'

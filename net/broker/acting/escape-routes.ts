@@ -1,3 +1,4 @@
+import { performance } from '../../../engine/base/real-timers.ts'
 import { encodeHeaderFields } from '../../protocol/header-table.ts'
 import { decodeBody } from '../../protocol/json-shape.ts'
 import { RequestCode } from '../../protocol/request-code.ts'

@@ -2,6 +2,7 @@
  * A slave's responses about deliveries: GET_ALL_DELAY_OFFSET (45) and
  * GET_TIMER_CHECK_POINT (60). A master that returns asks for both.
  */
+import { systemClock } from '../../../engine/base/real-timers.ts'
 import { encodeTimerCheck } from '../../../engine/format/timer-format.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
@@ -49,7 +50,7 @@ export function savedProgressRoutes(parts: SavedProgressParts): readonly Route[]
  * nothing therefore gives the oldest possible one.
  */
 function timerCheckOf({ fromMs, untilMs, queueOffset }: DeliveredElsewhere): Buffer {
-  const versionMs = untilMs > fromMs ? Date.now() : 0
+  const versionMs = untilMs > fromMs ? systemClock() : 0
   const check = {
     nextSlotMs: untilMs > fromMs ? untilMs : 0,
     logPosition: 0,

@@ -1,5 +1,6 @@
 /** Delivers the messages of {@link WaitingTimers} to other masters when they are due. */
 import type { Logger } from '../../../engine/base/logger.ts'
+import { clearTimeout, setTimeout } from '../../../engine/base/real-timers.ts'
 import { AppendOutcome } from '../../../engine/log/append-outcome.ts'
 import { createDueMessage, type DueMessage } from '../../../engine/timer/due-heap.ts'
 import { RecordCursor, RecordStep } from '../../../workers/read/record-cursor.ts'

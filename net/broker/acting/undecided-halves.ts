@@ -3,6 +3,7 @@
  * another master, which asks the producers (TransactionalMessageServiceImpl.check on a slave).
  */
 import type { Logger } from '../../../engine/base/logger.ts'
+import { clearTimeout, setTimeout } from '../../../engine/base/real-timers.ts'
 import { PropertyName } from '../../../engine/format/message-const.ts'
 import { decodeProperties } from '../../../engine/format/properties-codec.ts'
 import { AppendOutcome } from '../../../engine/log/append-outcome.ts'

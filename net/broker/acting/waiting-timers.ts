@@ -3,10 +3,10 @@
  * stored, and keeps their times in memory, so that it can deliver them as soon as the master is
  * gone.
  */
-import { setTimeout as delay, setImmediate as nextTick } from 'node:timers/promises'
 import { describeError } from '../../../engine/base/errors.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
+import { nextTurn, sleep } from '../../../engine/base/real-timers.ts'
 import { SECOND_MS, type TimerCheck } from '../../../engine/format/timer-format.ts'
 import { createDueMessage, DueHeap, type DueMessage } from '../../../engine/timer/due-heap.ts'
 import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
@@ -185,9 +185,9 @@ export class WaitingTimers {
         queue.onWritten()
       }
       if (step === QueueStep.READING) {
-        await delay(await new Promise<number>((resolve) => (this.#resume = resolve)))
+        await sleep(await new Promise<number>((resolve) => (this.#resume = resolve)))
       }
-      if (count % MESSAGES_PER_TICK === 0) await nextTick()
+      if (count % MESSAGES_PER_TICK === 0) await nextTurn()
     }
   }
 

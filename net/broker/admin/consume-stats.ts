@@ -1,4 +1,4 @@
-import { setImmediate as nextTick } from 'node:timers/promises'
+import { nextTurn, performance } from '../../../engine/base/real-timers.ts'
 import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { encodeBody, list, textMap } from '../../protocol/json-shape.ts'
 import {
@@ -82,7 +82,7 @@ export async function allConsumeStats(
     }
     pieces.push(encodeBody(GroupStats, new Map([[groupName, ofGroup]])).toString())
     if (performance.now() < sliceEndMs) continue
-    await nextTick()
+    await nextTurn()
     sliceEndMs = performance.now() + SLICE_MS
   }
   const totals = `"totalDiff":${totalDiff},"totalInflightDiff":${totalInflightDiff}`

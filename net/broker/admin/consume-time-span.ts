@@ -1,3 +1,4 @@
+import { systemClock } from '../../../engine/base/real-timers.ts'
 import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import type {
   QueryConsumeTimeSpanRequestHeader,
@@ -44,7 +45,7 @@ async function timeSpan(
   const minTimeStamp = await timeOf(store.minQueueOffset(topic, queueId))
   return {
     consumeTimeStamp: offset > 0 ? await timeOf(offset - 1) : minTimeStamp,
-    delayTime: offset < endOffset ? Date.now() - (await timeOf(offset)) : 0,
+    delayTime: offset < endOffset ? systemClock() - (await timeOf(offset)) : 0,
     maxTimeStamp: await timeOf(endOffset - 1),
     messageQueue: { brokerName: config.brokerName, queueId, topic },
     minTimeStamp,

@@ -2,9 +2,9 @@
  * Finds the queues of a topic on all brokers, by asking the name servers
  * (TopicRouteInfoManager.getTopicSubscribeInfo).
  */
-import { setImmediate as nextTurn } from 'node:timers/promises'
 import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
+import { nextTurn } from '../../../engine/base/real-timers.ts'
 import { SerialTasks } from '../../../engine/base/serial-tasks.ts'
 import { encodeHeaderFields } from '../../protocol/header-table.ts'
 import { decodeBody } from '../../protocol/json-shape.ts'

@@ -1,3 +1,5 @@
+import { clearTimeout, setTimeout } from '../../../engine/base/real-timers.ts'
+
 /** Promises that wait for conditions, which are checked again after each event. */
 export class Conditions {
   readonly #checks = new Set<() => void>()

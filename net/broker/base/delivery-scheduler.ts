@@ -3,6 +3,7 @@
  * append a limited number of messages, which are written together with those of clients. Sources
  * with more to deliver continue in the next tick, after those that had to wait.
  */
+import { clearImmediate, setImmediate, setTimeout } from '../../../engine/base/real-timers.ts'
 import { KIB } from '../../../engine/base/units.ts'
 import type { RecordSource } from '../../../engine/format/record-encoder.ts'
 import { AppendOutcome } from '../../../engine/log/append-outcome.ts'

@@ -1,5 +1,6 @@
 import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
+import { clearInterval, setInterval } from '../../../engine/base/real-timers.ts'
 
 /** A task that is repeated until it is stopped. */
 export interface Periodic {

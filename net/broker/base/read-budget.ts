@@ -1,4 +1,4 @@
-import { setImmediate as nextTick } from 'node:timers/promises'
+import { nextTurn } from '../../../engine/base/real-timers.ts'
 import { KIB, MIB } from '../../../engine/base/units.ts'
 
 /** One request reads about this much, and then says where the next one goes on. */
@@ -28,6 +28,6 @@ export class ReadBudget {
     this.#tickBytesLeft -= bytes
     if (this.#tickBytesLeft > 0) return undefined
     this.#tickBytesLeft = TICK_BYTES
-    return nextTick()
+    return nextTurn()
   }
 }

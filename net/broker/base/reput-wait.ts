@@ -1,3 +1,4 @@
+import { performance } from '../../../engine/base/real-timers.ts'
 import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { settledBefore } from '../../remoting/settled-before.ts'
 

@@ -1,3 +1,4 @@
+import { systemClock } from '../../../engine/base/real-timers.ts'
 import { DataVersion, sameDataVersion } from '../../protocol/data-version.ts'
 import { decodeBody, object, optional } from '../../protocol/json-shape.ts'
 import { createRequest } from '../../remoting/remoting-command.ts'
@@ -7,7 +8,7 @@ const Versioned = object({ dataVersion: optional(DataVersion) })
 
 /** The version of a table that name servers and `mqadmin` compare (DataVersion). */
 export class TableVersion {
-  #version: DataVersion = { counter: 0, stateVersion: 0, timestamp: Date.now() }
+  #version: DataVersion = { counter: 0, stateVersion: 0, timestamp: systemClock() }
 
   get value(): DataVersion {
     return this.#version
@@ -21,7 +22,7 @@ export class TableVersion {
   /** @param stateVersion raised when the master changes. @default as before */
   next(stateVersion: number = this.#version.stateVersion): void {
     const { counter } = this.#version
-    this.#version = { counter: counter + 1, stateVersion, timestamp: Date.now() }
+    this.#version = { counter: counter + 1, stateVersion, timestamp: systemClock() }
   }
 }
 

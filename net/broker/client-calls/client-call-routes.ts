@@ -1,5 +1,6 @@
 /** Requests of admin tools that the broker forwards to a consumer (AdminBrokerProcessor). */
 import type { Logger } from '../../../engine/base/logger.ts'
+import { performance } from '../../../engine/base/real-timers.ts'
 import { parseOffsetMessageId } from '../../../engine/format/message-id.ts'
 import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { ConsumeMessageDirectlyResult } from '../../protocol/consumer-running-info.ts'

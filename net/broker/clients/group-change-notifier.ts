@@ -4,6 +4,7 @@
  */
 import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
+import { setImmediate, setTimeout } from '../../../engine/base/real-timers.ts'
 import { NotifyConsumerIdsChangedRequestHeader } from '../../protocol/consumer-list.ts'
 import { encodeHeaderFields } from '../../protocol/header-table.ts'
 import { RequestCode } from '../../protocol/request-code.ts'

@@ -1,4 +1,5 @@
 /** Requests of admin tools about groups and their members (AdminBrokerProcessor). */
+import { performance, systemClock } from '../../../engine/base/real-timers.ts'
 import {
   ProducerTableInfo,
   QuerySubscriptionRequestHeader,
@@ -28,7 +29,7 @@ function subscription(clients: ClientRegistry, request: RemotingCommand): Remoti
 
 function allProducers(clients: ClientRegistry, request: RemotingCommand): RemotingCommand {
   const data: ProducerTableInfo['data'] = new Map()
-  const startedAtMs = Date.now() - performance.now()
+  const startedAtMs = systemClock() - performance.now()
   for (const group of clients.producerGroups) {
     const members = clients.producers(group) ?? []
     const rows = members.map(({ connection, clientId, language, version, seenMs }) => {

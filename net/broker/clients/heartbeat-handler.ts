@@ -1,5 +1,6 @@
 /** HEART_BEAT, in both versions (ClientManageProcessor.heartBeat, heartBeatV2). */
 
+import { performance } from '../../../engine/base/real-timers.ts'
 import { encodeHeaderFields } from '../../protocol/header-table.ts'
 import { HeartbeatData, HeartbeatResponseHeader } from '../../protocol/heartbeat.ts'
 import { decodeBody } from '../../protocol/json-shape.ts'

@@ -1,3 +1,4 @@
+import { performance } from '../../../engine/base/real-timers.ts'
 import type { Peer } from '../../remoting/peer.ts'
 import { currentSigner } from '../base/connection-state.ts'
 import type { ClientMember } from './client-member.ts'

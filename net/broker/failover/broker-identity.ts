@@ -5,9 +5,9 @@
  */
 import { readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { systemErrorCode } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
+import { performance, sleep, systemClock } from '../../../engine/base/real-timers.ts'
 import { replaceFile } from '../../../engine/base/replace-file.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { formatAddress } from '../../remoting/address.ts'
@@ -62,7 +62,7 @@ async function applyForId(
   const temporaryPath = `${path}-temp`
   let application = await readIdentity(names, temporaryPath)
   for (let tries = 0; tries < TRIES_MAX; tries += 1) {
-    const [id = String(await controllers.nextId()), checkCode = `${address};${Date.now()}`] =
+    const [id = String(await controllers.nextId()), checkCode = `${address};${systemClock()}`] =
       application ?? []
     await replaceFile(temporaryPath, identityText(names, id, checkCode))
     try {

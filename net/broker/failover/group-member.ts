@@ -3,12 +3,12 @@
  * sends heartbeats, and knows who leads. It lives longer than the open broker, which may have to
  * end and start again to change its log.
  */
-import { setTimeout as sleep } from 'node:timers/promises'
 import { assert } from '../../../engine/base/assert.ts'
 import { describeError } from '../../../engine/base/errors.ts'
 import { Lifecycle } from '../../../engine/base/lifecycle.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
+import { clearInterval, performance, setInterval, sleep } from '../../../engine/base/real-timers.ts'
 import { newestEpoch } from '../../controller/log-epochs.ts'
 import {
   askFailed,

@@ -2,8 +2,8 @@
  * Keeps the in-sync set of a master's group: takes slaves in that have every confirmed message and
  * decision, and leaves out members that stay behind, since every send would wait for them.
  */
-import { setTimeout as sleep } from 'node:timers/promises'
 import { assert } from '../../../engine/base/assert.ts'
+import { clearInterval, performance, setInterval, sleep } from '../../../engine/base/real-timers.ts'
 import { isMaster, mayJoin } from '../../controller/replica-rules.ts'
 import type { Decisions } from '../base/decisions.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'

@@ -5,6 +5,7 @@
 import { join } from 'node:path'
 import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
+import { systemClock } from '../../../engine/base/real-timers.ts'
 import type { MessageFilter } from '../../../engine/read/message-filter.ts'
 import type { SubscriptionData } from '../../protocol/heartbeat.ts'
 import { ConfigFile } from '../base/config-file.ts'
@@ -39,7 +40,7 @@ export class ConsumerFilters {
    * @param now time in ms of the epoch
    * @throws {ConfigFileError} `BROKER_TABLE_UNREADABLE`
    */
-  constructor(configDirectory: string, logger: Logger, now: () => number = Date.now) {
+  constructor(configDirectory: string, logger: Logger, now: () => number = systemClock) {
     this.#file = new ConfigFile({
       path: join(configDirectory, 'consumerFilter.json'),
       shape: ConsumerFilterTable,

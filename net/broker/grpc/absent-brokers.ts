@@ -3,6 +3,7 @@
  * group over the queues of its route, so a shorter route would let new messages overtake older
  * ones.
  */
+import { performance } from '../../../engine/base/real-timers.ts'
 import type { BrokerQueues } from '../../grpc/operations.ts'
 import { encodeHeaderFields } from '../../protocol/header-table.ts'
 import { RequestCode } from '../../protocol/request-code.ts'

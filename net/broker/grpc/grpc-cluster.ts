@@ -4,6 +4,7 @@ import { connect, type Socket } from 'node:net'
 import { deferred } from '../../../engine/base/deferred.ts'
 import { describeError } from '../../../engine/base/errors.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
+import { performance, timeoutSignal } from '../../../engine/base/real-timers.ts'
 import type { Cluster, PeerAddress } from '../../grpc/operations.ts'
 import { ClusterInfo } from '../../protocol/cluster-info.ts'
 import { GetGrpcPortResponseHeader } from '../../protocol/grpc-port.ts'
@@ -187,7 +188,7 @@ export async function connectWith(
   // A socket that fails is closed, too.
   socket.on('error', () => undefined)
   try {
-    const signal = AbortSignal.timeout(TIMEOUT_MS)
+    const signal = timeoutSignal(TIMEOUT_MS)
     await once(socket, options === undefined ? 'connect' : 'secureConnect', { signal })
     // `node:http2` must not take over a socket with a write in progress.
     if (preface !== '') await new Promise((resolve) => socket.write(preface, resolve))

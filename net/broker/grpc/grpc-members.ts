@@ -1,4 +1,5 @@
 /** Registers gRPC clients like all others, so that admin tools and transaction checks find them. */
+import { performance } from '../../../engine/base/real-timers.ts'
 import { javaHash } from '../../../engine/format/java-hash.ts'
 import { SECOND_MS } from '../../../engine/format/timer-format.ts'
 import type { GroupSettings, Membership } from '../../grpc/operations.ts'

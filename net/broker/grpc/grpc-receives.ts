@@ -1,8 +1,8 @@
 /** Receives and acknowledgements of gRPC consumers, by the broker's POP operations. */
 
-import { setImmediate as nextTurn } from 'node:timers/promises'
 import { describeError } from '../../../engine/base/errors.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
+import { nextTurn, performance } from '../../../engine/base/real-timers.ts'
 import { PropertyName } from '../../../engine/format/message-const.ts'
 import { findProperty } from '../../../engine/format/properties-codec.ts'
 import { decodeMessage } from '../../../engine/format/stored-message.ts'

@@ -8,6 +8,7 @@
  */
 import { describeError } from '../../../engine/base/errors.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
+import { performance } from '../../../engine/base/real-timers.ts'
 import { type GrpcReplica, GrpcReplicaList } from '../../protocol/grpc-port.ts'
 import { decodeBody, encodeBody } from '../../protocol/json-shape.ts'
 import { RequestCode } from '../../protocol/request-code.ts'

@@ -1,6 +1,7 @@
 /** Finds the brokers of a topic, and their gRPC ports. */
 import { describeError } from '../../../engine/base/errors.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
+import { performance } from '../../../engine/base/real-timers.ts'
 import type { BrokerQueues, Route, RouteRequest } from '../../grpc/operations.ts'
 import { Code, StatusError } from '../../grpc/protocol/status.ts'
 import { GetGrpcPortResponseHeader, GrpcReplicaList } from '../../protocol/grpc-port.ts'

@@ -6,9 +6,9 @@
  * next address of its route, and its calls wait while it connects.
  */
 import type { Socket } from 'node:net'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { describeError } from '../../../engine/base/errors.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
+import { performance, sleep } from '../../../engine/base/real-timers.ts'
 import type { PeerAddress } from '../../grpc/operations.ts'
 import type { GatewayParts } from './gateway-parts.ts'
 import { connectWith } from './grpc-cluster.ts'

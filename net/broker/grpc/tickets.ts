@@ -12,6 +12,7 @@
 import { createHmac, randomUUID, timingSafeEqual } from 'node:crypto'
 import type { Socket } from 'node:net'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
+import { performance } from '../../../engine/base/real-timers.ts'
 import type { PeerAddress } from '../../grpc/operations.ts'
 import {
   OpenGrpcRelayRequestHeader,

@@ -1,3 +1,4 @@
+import { performance } from '../../../engine/base/real-timers.ts'
 import { SEND_DELAY_MS_MAX } from '../../protocol/rate-limit.ts'
 import type { Limiter, Turn } from './limiter.ts'
 

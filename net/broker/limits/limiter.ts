@@ -7,6 +7,7 @@
  *     send          │   passes               │   response is delayed   │   rejected, or in line
  */
 import { type Link, LinkedList, unlink } from '../../../engine/base/linked-list.ts'
+import { clearTimeout, performance, setTimeout } from '../../../engine/base/real-timers.ts'
 import {
   describeRates,
   RATE_LIMITED,

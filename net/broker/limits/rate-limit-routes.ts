@@ -1,5 +1,6 @@
 /** The requests that change and list rate limits, and their metrics. */
 import type { Logger } from '../../../engine/base/logger.ts'
+import { performance } from '../../../engine/base/real-timers.ts'
 import { RATE_LIMITS } from '../../metrics/series.ts'
 import type { SnapshotWriter } from '../../metrics/snapshot-writer.ts'
 import { decodeHeader } from '../../protocol/header-table.ts'

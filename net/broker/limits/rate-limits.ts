@@ -3,6 +3,7 @@
  * may delete and create a topic could otherwise lift its limit.
  */
 import type { Logger } from '../../../engine/base/logger.ts'
+import { performance } from '../../../engine/base/real-timers.ts'
 import { partsOfResource, type RateLimit, type RateLimitName } from '../../protocol/rate-limit.ts'
 import { RETRY_PREFIX, TOOLS_GROUP } from '../../protocol/system-topics.ts'
 import type { Signer } from '../base/connection-state.ts'

@@ -3,6 +3,7 @@
  * from it what the others report, too. So one busy shard gets the whole rate, and what several
  * overdraw between two reports is a debt of all.
  */
+import { setTimeout } from '../../../engine/base/real-timers.ts'
 import type { Limiter } from './limiter.ts'
 import { keyOf } from './rate-limit-table.ts'
 

@@ -1,4 +1,5 @@
 /** LOCK_BATCH_MQ and UNLOCK_BATCH_MQ (AdminBrokerProcessor.lockBatchMQ, unlockBatchMQ). */
+import { performance } from '../../../engine/base/real-timers.ts'
 import { decodeBody, encodeBody } from '../../protocol/json-shape.ts'
 import { LockBatchRequestBody, LockBatchResponseBody } from '../../protocol/lock.ts'
 import { RequestCode } from '../../protocol/request-code.ts'

@@ -2,6 +2,7 @@ import { stat } from 'node:fs/promises'
 import { describeError } from '../../../engine/base/errors.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
+import { performance, systemClock } from '../../../engine/base/real-timers.ts'
 import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { APPENDS, BROKER, DISKS, OWN_READS } from '../../metrics/series.ts'
 import type { SnapshotWriter } from '../../metrics/snapshot-writer.ts'
@@ -68,7 +69,7 @@ export class BrokerRows {
   write(writer: SnapshotWriter): void {
     const { config, store, topics, groups, stats } = this.#parts
     const { writtenOffset } = store.log
-    const ageMs = Math.max(0, Date.now() - this.#oldest.storedMs)
+    const ageMs = Math.max(0, systemClock() - this.#oldest.storedMs)
     const loop = this.#loop
     const { answers, sends, requests } = this.#pausedSeconds
     const values = [

@@ -1,5 +1,5 @@
-import { createHistogram, performance, type RecordableHistogram } from 'node:perf_hooks'
-import { clearTimeout, setTimeout } from 'node:timers'
+import { createHistogram, type RecordableHistogram } from 'node:perf_hooks'
+import { clearTimeout, performance, setTimeout } from '../../../engine/base/real-timers.ts'
 
 /** Time between two samples. */
 const STEP_MS = 10

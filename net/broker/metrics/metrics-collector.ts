@@ -1,5 +1,6 @@
 import { deferred } from '../../../engine/base/deferred.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
+import { clearImmediate, performance, setImmediate } from '../../../engine/base/real-timers.ts'
 import { allocateMetrics } from '../../metrics/snapshot-layout.ts'
 import { SnapshotWriter } from '../../metrics/snapshot-writer.ts'
 import type { Retention } from '../retention/retention.ts'

@@ -1,6 +1,7 @@
 /** The port that `metricsExporterType=PROM` opens. */
 import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
+import { setTimeout } from '../../../engine/base/real-timers.ts'
 import { formatAddress } from '../../remoting/address.ts'
 import type { ThreadServerOptions } from '../../web/thread-messages.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'

@@ -2,6 +2,7 @@
  * Metrics of the broker for Prometheus. Once a second, and only after somebody asked for them, the
  * event loop writes the numbers into shared memory. The web thread makes the text.
  */
+import { performance } from '../../../engine/base/real-timers.ts'
 import type { RouteSet } from '../../web/routes.ts'
 import type { Capability } from '../base/capability.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'

@@ -1,4 +1,5 @@
 import type { Logger } from '../../../engine/base/logger.ts'
+import { systemClock } from '../../../engine/base/real-timers.ts'
 import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { DEAD_LETTERS, PROGRESS, QUEUES } from '../../metrics/series.ts'
 import type { SnapshotWriter } from '../../metrics/snapshot-writer.ts'
@@ -183,5 +184,5 @@ function openQueue({ topic, queues }: GroupProgress, queueId: number): QueueProg
 
 /** NaN while no time is known. */
 function ageOf(storedMs: number): number {
-  return storedMs === Number.POSITIVE_INFINITY ? Number.NaN : Math.max(0, Date.now() - storedMs)
+  return storedMs === Number.POSITIVE_INFINITY ? Number.NaN : Math.max(0, systemClock() - storedMs)
 }

@@ -22,6 +22,7 @@
 import { join } from 'node:path'
 import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
+import { performance } from '../../../engine/base/real-timers.ts'
 import { unlessFull, withReserve } from '../../../engine/file/disk-reserve.ts'
 import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
 import { replaceSmallFile } from '../../../engine/file/replace-small-file.ts'

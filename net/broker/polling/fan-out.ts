@@ -2,6 +2,7 @@
  * Wakes the members of broadcasting groups in turns. One message may be for thousands of them: all
  * at once, they would block the event loop for a second, and each would hold a copy of the message.
  */
+import { setImmediate, setTimeout } from '../../../engine/base/real-timers.ts'
 import { type Line, wake } from './poll.ts'
 
 /** The responses of a turn are in the port's budget before the next one begins. */

@@ -7,6 +7,7 @@
  */
 import { getHeapStatistics } from 'node:v8'
 import { LinkedList, unlink } from '../../../engine/base/linked-list.ts'
+import { clearTimeout, performance, setTimeout } from '../../../engine/base/real-timers.ts'
 import type { QueueTail } from '../../../engine/log/queue-tail.ts'
 import type { QueueListener } from '../../../workers/threads/store-listener.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'

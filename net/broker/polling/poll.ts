@@ -1,4 +1,5 @@
 import type { Link, LinkedList } from '../../../engine/base/linked-list.ts'
+import { performance } from '../../../engine/base/real-timers.ts'
 import type { Peer } from '../../remoting/peer.ts'
 import { currentSigner, type Sender, type Signer } from '../base/connection-state.ts'
 import { type Limiter, Turn } from '../limits/limiter.ts'

@@ -1,3 +1,4 @@
+import { performance } from '../../../engine/base/real-timers.ts'
 import { ALL_QUEUES } from '../../protocol/pop/pop-headers.ts'
 import type { Allowance } from '../limits/allowance.ts'
 import type { Tenant } from '../limits/rate-limits.ts'

@@ -3,6 +3,7 @@
  * needed, and reports the topic once another read may succeed.
  */
 import { StoreError } from '../../../engine/base/errors.ts'
+import { setImmediate } from '../../../engine/base/real-timers.ts'
 import { toError } from '../../../engine/base/realms.ts'
 import { readInt32 } from '../../../engine/format/big-endian.ts'
 import { RECORD_MIN_BYTES, RECORD_SIZE_AT } from '../../../engine/format/record-format.ts'

@@ -1,4 +1,5 @@
 /** POP_MESSAGE (200050), PEEK_MESSAGE (200052), NOTIFICATION (200054), POLLING_INFO (200055). */
+import { systemClock } from '../../../engine/base/real-timers.ts'
 import { decodeHeader, encodeHeaderFields, type HeaderOf } from '../../protocol/header-table.ts'
 import {
   INIT_MODE,
@@ -134,7 +135,7 @@ class PopResponder extends Responder<PopRequest> implements Receiver<PopResult> 
   }
 
   protected sendFull(remark: string): void {
-    const nothing = { popTimeMs: Date.now(), messages: [], remainingCount: 0 }
+    const nothing = { popTimeMs: systemClock(), messages: [], remainingCount: 0 }
     this.send(ResponseCode.POLLING_FULL, { ...this.#partsOf(nothing), remark })
   }
 

@@ -5,11 +5,15 @@
  * A message stays in flight until its copy is flushed and safe from elections. So a crash in
  * between repeats the copy, and never loses the message.
  */
-import { setImmediate as nextTick } from 'node:timers/promises'
-import type { Clock } from '../../../engine/base/clock.ts'
 import { describeError } from '../../../engine/base/errors.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
+import {
+  type Clock,
+  clearInterval,
+  nextTurn,
+  setInterval,
+} from '../../../engine/base/real-timers.ts'
 import { MIB } from '../../../engine/base/units.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { BrokerError } from '../base/broker-error.ts'
@@ -123,7 +127,7 @@ export class Redelivery {
         await Promise.all(writes.splice(0))
         bytes = 0
       }
-      await Promise.all([...writes, nextTick()])
+      await Promise.all([...writes, nextTurn()])
     }
   }
 

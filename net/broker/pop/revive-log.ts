@@ -5,10 +5,10 @@
  *
  * Agena writes nothing to that topic.
  */
-import { setImmediate as nextTick } from 'node:timers/promises'
 import { describeError, systemErrorCode } from '../../../engine/base/errors.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
+import { nextTurn } from '../../../engine/base/real-timers.ts'
 import { PropertyName } from '../../../engine/format/message-const.ts'
 import { messagesIn, type StoredMessage } from '../../../engine/format/stored-message.ts'
 import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
@@ -128,7 +128,7 @@ export class ReviveLog {
 
   /** @returns false at the end of what can be read */
   async #read(queue: ReviveQueue): Promise<boolean> {
-    await nextTick()
+    await nextTurn()
     const read = await this.#readOrSkip(queue)
     if (read.nextBeginOffset <= queue.nextOffset) return false
     for (const message of messagesIn(read.records)) {

@@ -5,7 +5,7 @@
  * The messages carry their counts. Who holds them is not saved: after a restart, a consumer may get
  * one more set.
  */
-import type { Clock } from '../../../engine/base/clock.ts'
+import { type Clock, setImmediate } from '../../../engine/base/real-timers.ts'
 import { ABANDONED_COUNT_MAX } from './attempts.ts'
 import type { Delivery } from './deliveries.ts'
 import type { PopQueue } from './pop-queue.ts'

@@ -2,7 +2,7 @@
  * Look-ups: by key (12), by id (33), offsets of a queue by time and at its ends (29-32), and its
  * units (321) (QueryMessageProcessor, AdminBrokerProcessor).
  */
-import { setImmediate as nextTick } from 'node:timers/promises'
+import { nextTurn } from '../../../engine/base/real-timers.ts'
 import { indexKeyHash, indexTagHash } from '../../../engine/format/index-format.ts'
 import { decodeMessage } from '../../../engine/format/stored-message.ts'
 import type { QueueRequest } from '../../../workers/read/store-reader.ts'
@@ -91,7 +91,7 @@ function inTurn(lookUp: LookUp): RequestHandler {
     // The dispatcher reports a failure. The response leaves at the end of its tick.
     latest.set(
       connection,
-      Promise.allSettled([response]).then(() => nextTick()),
+      Promise.allSettled([response]).then(() => nextTurn()),
     )
     return response
   }

@@ -1,5 +1,6 @@
 import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
+import { clearTimeout, performance, setTimeout } from '../../../engine/base/real-timers.ts'
 import { SEEN_BROKERS } from '../../protocol/expected-brokers.ts'
 import { decodeHeader } from '../../protocol/header-table.ts'
 import { decodeBody } from '../../protocol/json-shape.ts'

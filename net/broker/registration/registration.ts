@@ -1,6 +1,6 @@
-import { setImmediate } from 'node:timers/promises'
 import { Lifecycle } from '../../../engine/base/lifecycle.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
+import { nextTurn, performance } from '../../../engine/base/real-timers.ts'
 import { MASTER_ID } from '../../protocol/topic-route.ts'
 import type { RemotingClient } from '../../remoting/remoting-client.ts'
 import type { ServerList } from '../../remoting/server-list.ts'
@@ -99,7 +99,7 @@ export class Registration extends Lifecycle {
   }
 
   async #tellAtTurnEnd(): Promise<void> {
-    await setImmediate()
+    await nextTurn()
     this.#isChangePending = false
     const topics = this.#changedTopics
     this.#changedTopics = new Set()

@@ -2,7 +2,7 @@
  * Finds where the log of a slave stops being equal to its master's. They differ when the slave was
  * ahead of a master that lost its tail, or belonged to another master before.
  */
-import { setImmediate as nextTick } from 'node:timers/promises'
+import { nextTurn, performance } from '../../../engine/base/real-timers.ts'
 import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
 import { decodeMessage } from '../../../engine/format/stored-message.ts'
 import { LogScanner, ScanStep } from '../../../engine/log/log-scanner.ts'
@@ -162,7 +162,7 @@ async function recordsFrom(
       records.push({ offset, endOffset: offset + totalBytes, timestampMs })
       offset += totalBytes
       if (performance.now() < sliceEndMs) continue
-      await nextTick()
+      await nextTurn()
       sliceEndMs = performance.now() + SLICE_MS
     }
   } finally {

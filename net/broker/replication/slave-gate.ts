@@ -6,6 +6,7 @@
 import type { Socket } from 'node:net'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
+import { performance } from '../../../engine/base/real-timers.ts'
 import { type Address, normaliseHost } from '../../remoting/address.ts'
 import type { SlaveAccess } from '../access/slave-access.ts'
 import type { Signer } from '../base/connection-state.ts'

@@ -1,3 +1,4 @@
+import { performance } from '../../../engine/base/real-timers.ts'
 import { type HealthCheck, passing, unready } from '../../protocol/health.ts'
 import type { RemotingClient } from '../../remoting/remoting-client.ts'
 import type { Capability } from '../base/capability.ts'

@@ -4,10 +4,10 @@
  * Decisions are adopted at once. Progress waits until this log has everything that the master had
  * stored by then: otherwise this broker, as the next master, would skip messages.
  */
-import { setTimeout as sleep } from 'node:timers/promises'
 import { assert } from '../../../engine/base/assert.ts'
 import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
+import { performance, sleep } from '../../../engine/base/real-timers.ts'
 import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { settledBefore } from '../../remoting/settled-before.ts'
 import type { ReplicatedTable, TableRound } from '../base/table.ts'

@@ -4,8 +4,8 @@
  */
 
 import { randomUUID } from 'node:crypto'
-import { setImmediate as nextTick } from 'node:timers/promises'
 import { assert } from '../../../engine/base/assert.ts'
+import { nextTurn } from '../../../engine/base/real-timers.ts'
 import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { decodeBody } from '../../protocol/json-shape.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
@@ -101,7 +101,7 @@ export class TableFeeds {
     const isDue = () => decisions.latest > decision || this.#term !== term || undefined
     await this.#held.until(isDue, PROGRESS_INTERVAL_MS)
     // A request changes several tables in one tick. The slave gets all of that or nothing.
-    await nextTick()
+    await nextTurn()
     const rejection = guard.recheck(sender, request.code, [])
     if (rejection !== undefined) throw new BrokerError(ResponseCode.NO_PERMISSION, rejection)
     const changes = tables

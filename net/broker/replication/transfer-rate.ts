@@ -1,3 +1,5 @@
+import { performance } from '../../../engine/base/real-timers.ts'
+
 const SECOND_MS = 1_000
 
 /** Bytes of the log that went over a connection in the last second. */

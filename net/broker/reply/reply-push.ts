@@ -4,6 +4,7 @@
  */
 import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
+import { systemClock } from '../../../engine/base/real-timers.ts'
 import { formatHost } from '../../../engine/format/host.ts'
 import { PropertyName } from '../../../engine/format/message-const.ts'
 import {
@@ -45,7 +46,7 @@ export async function pushReply(
   if (connection === undefined) {
     return `the reply was not delivered: ${clientId} is not connected`
   }
-  const nowMs = Date.now()
+  const nowMs = systemClock()
   properties.set(PropertyName.PUSH_REPLY_TIME, String(nowMs))
   const extFields = encodeHeaderFields(ReplyMessageRequestHeader, {
     ...header,

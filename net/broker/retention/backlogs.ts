@@ -1,5 +1,5 @@
 /** Finds and counts the messages that groups have not consumed. */
-import { setImmediate as nextTick } from 'node:timers/promises'
+import { nextTurn, performance } from '../../../engine/base/real-timers.ts'
 import type { ReadableQueue } from '../../../engine/queue/readable-queue.ts'
 import { type NowOrLater } from '../../../workers/read/store-reader.ts'
 import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
@@ -59,7 +59,7 @@ export class Backlogs {
     const resume = (): NowOrLater<Backlog[]> => {
       const step = slices.next()
       if (step.done === true) return step.value
-      return nextTick().then(() => (this.#parts.store.status === 'open' ? resume() : []))
+      return nextTurn().then(() => (this.#parts.store.status === 'open' ? resume() : []))
     }
     return resume()
   }

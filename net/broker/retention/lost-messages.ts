@@ -7,6 +7,7 @@
  */
 import { join } from 'node:path'
 import type { Logger } from '../../../engine/base/logger.ts'
+import { performance } from '../../../engine/base/real-timers.ts'
 import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import {
   decodeBody,

@@ -4,6 +4,7 @@
  */
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
+import { performance } from '../../../engine/base/real-timers.ts'
 import { PropertyName } from '../../../engine/format/message-const.ts'
 import type { CommitLog } from '../../../engine/log/commit-log.ts'
 import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'

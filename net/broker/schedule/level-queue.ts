@@ -6,6 +6,7 @@
  * message starts it.
  */
 import type { Logger } from '../../../engine/base/logger.ts'
+import { clearTimeout, performance, setTimeout } from '../../../engine/base/real-timers.ts'
 import { isExtendedAddress } from '../../../engine/format/consume-queue-format.ts'
 import { AppendOutcome } from '../../../engine/log/append-outcome.ts'
 import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'

@@ -6,6 +6,7 @@
  * that (Java: BrokerFastFailure).
  */
 import type { LimitedLogger } from '../../../engine/base/limited-logger.ts'
+import { clearTimeout, performance, setTimeout } from '../../../engine/base/real-timers.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import type { Peer } from '../../remoting/peer.ts'
 import { BrokerError } from '../base/broker-error.ts'

@@ -4,6 +4,7 @@
  * read on. Only when that memory is full is the connection paused.
  */
 import { LinkedList } from '../../../engine/base/linked-list.ts'
+import { clearTimeout, setImmediate, setTimeout } from '../../../engine/base/real-timers.ts'
 import { KIB, MIB } from '../../../engine/base/units.ts'
 import type { SendMessageRequestHeader } from '../../protocol/send-message.ts'
 import type { Connection } from '../../remoting/connection.ts'

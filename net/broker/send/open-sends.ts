@@ -1,6 +1,7 @@
 import { randomInt } from 'node:crypto'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
+import { systemClock } from '../../../engine/base/real-timers.ts'
 import { I32_BYTES } from '../../../engine/base/units.ts'
 import { UniqueMessageIds } from '../../../engine/format/message-id.ts'
 import type { RequestScanner } from '../../protocol/scanner/request-scanner.ts'
@@ -50,5 +51,5 @@ export function openSends(parts: SendsParts): SendHandler {
 function uniqueIdsOf(storeHost: Buffer): UniqueMessageIds {
   const address = storeHost.subarray(0, storeHost.length - I32_BYTES)
   const instance = randomInt(INSTANCE_MAX)
-  return new UniqueMessageIds({ address, pid: process.pid, instance, now: Date.now })
+  return new UniqueMessageIds({ address, pid: process.pid, instance, now: systemClock })
 }

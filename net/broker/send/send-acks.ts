@@ -3,6 +3,7 @@
  * slaves, or both, as the settings say. When one of these offsets moves, one pass responds to all
  * sends before it.
  */
+import { performance } from '../../../engine/base/real-timers.ts'
 import type { CommitLog } from '../../../engine/log/commit-log.ts'
 import { type OffsetWaiter, WaiterRing } from '../../../engine/log/waiter-ring.ts'
 import type { Connection } from '../../remoting/connection.ts'

@@ -4,6 +4,7 @@
  * fails. The connection keeps being read, so its other requests do not wait.
  */
 import type { LimitedLogger } from '../../../engine/base/limited-logger.ts'
+import { performance, setTimeout } from '../../../engine/base/real-timers.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { BrokerError } from '../base/broker-error.ts'
 import type { Allowance } from '../limits/allowance.ts'

@@ -3,6 +3,7 @@
  * append, and {@link SendAcks} after it.
  */
 import type { StoreError } from '../../../engine/base/errors.ts'
+import { clearInterval, performance, setInterval } from '../../../engine/base/real-timers.ts'
 import type { StoreListener, ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import type { Peer } from '../../remoting/peer.ts'
 import { DEPOSED, type Durability } from '../base/durability.ts'

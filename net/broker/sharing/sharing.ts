@@ -8,6 +8,7 @@
 import { join } from 'node:path'
 import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
+import { queueMicrotask } from '../../../engine/base/real-timers.ts'
 import { SerialTasks } from '../../../engine/base/serial-tasks.ts'
 import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { int64, object, text } from '../../protocol/json-shape.ts'

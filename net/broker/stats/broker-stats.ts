@@ -2,6 +2,7 @@
  * Counts stored and delivered messages by topic and by group (Java: BrokerStatsManager,
  * StoreStatsService, BrokerStats).
  */
+import { performance, systemClock } from '../../../engine/base/real-timers.ts'
 import type { Capability } from '../base/capability.ts'
 import { BrokerTotal } from './broker-total.ts'
 import { FailureCounts } from './failure-counts.ts'
@@ -81,7 +82,7 @@ export class BrokerStats implements Capability {
   #today: string
 
   constructor(parts: BrokerStatsParts) {
-    const { now = Date.now, hasTopic = () => true, hasGroup = () => true } = parts
+    const { now = systemClock, hasTopic = () => true, hasGroup = () => true } = parts
     this.#clusterName = parts.clusterName
     this.#isSystemTopic = parts.isSystemTopic
     this.sendFailures = new FailureCounts(hasTopic)

@@ -2,7 +2,7 @@
  * The messages that an earlier master delivered after its last progress. They are found in the
  * commit log, so that none comes twice after a kill or a failover.
  */
-import { setTimeout as delay, setImmediate as nextTick } from 'node:timers/promises'
+import { nextTurn, sleep } from '../../../engine/base/real-timers.ts'
 import { KIB } from '../../../engine/base/units.ts'
 import type { RecordView } from '../../../engine/format/record-decoder.ts'
 import { SECOND_MS } from '../../../engine/format/timer-format.ts'
@@ -91,7 +91,7 @@ export class FinishedMessages {
       } finally {
         scanner.close()
       }
-      await delay(READ_RETRY_MS)
+      await sleep(READ_RETRY_MS)
     }
   }
 
@@ -104,7 +104,7 @@ export class FinishedMessages {
     let pauseOffset = offset + BYTES_PER_TICK
     while (offset < end && !this.#isStopped) {
       if (offset >= pauseOffset) {
-        await nextTick()
+        await nextTurn()
         pauseOffset = offset + BYTES_PER_TICK
       }
       const step = scanner.at(offset, end)

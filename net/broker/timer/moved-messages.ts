@@ -7,6 +7,7 @@
  *                                ^offset                 ^wanted end
  */
 import type { Logger } from '../../../engine/base/logger.ts'
+import { clearTimeout, setTimeout } from '../../../engine/base/real-timers.ts'
 import { decodeProperties, encodeProperties } from '../../../engine/format/properties-codec.ts'
 import { createTimerRecord } from '../../../engine/format/timer-format.ts'
 import { AppendOutcome } from '../../../engine/log/append-outcome.ts'

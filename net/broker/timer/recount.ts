@@ -2,7 +2,7 @@
  * Counts the messages in the wheel again when a broker becomes master. The counts that were saved,
  * or that its last master told, are from another moment than the wheel.
  */
-import { setImmediate as nextTick } from 'node:timers/promises'
+import { nextTurn } from '../../../engine/base/real-timers.ts'
 import { PropertyName } from '../../../engine/format/message-const.ts'
 import { decodeMessage } from '../../../engine/format/stored-message.ts'
 import type { TimerFiles } from '../../../engine/timer/timer-files.ts'
@@ -46,7 +46,7 @@ export async function recount(parts: RecountParts): Promise<void> {
         corrections.set(hash, (corrections.get(hash) ?? 0) + (isTombstone ? -1 : 1))
       }
     }
-    if (readCount % ENTRIES_PER_TICK === 0) await nextTick()
+    if (readCount % ENTRIES_PER_TICK === 0) await nextTurn()
   }
 }
 

@@ -5,6 +5,7 @@
 import { join } from 'node:path'
 import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
+import { systemClock } from '../../../engine/base/real-timers.ts'
 import { javaHash } from '../../../engine/format/java-hash.ts'
 import { TimerMetricsTable } from '../../protocol/timer-metrics.ts'
 import { ConfigFile } from '../base/config-file.ts'
@@ -101,7 +102,7 @@ export class TimerMetrics implements LocalTable {
     for (const [hash, topic] of this.#topics) {
       const count = this.#countOf(hash)
       if ((this.#metrics.get(topic)?.count ?? 0) === count) continue
-      this.#metrics.set(topic, { count, timeStamp: Date.now() })
+      this.#metrics.set(topic, { count, timeStamp: systemClock() })
       isChanged = true
     }
     if (isChanged) {

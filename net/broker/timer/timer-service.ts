@@ -6,6 +6,7 @@
  */
 import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
+import { performance } from '../../../engine/base/real-timers.ts'
 import { secondOf } from '../../../engine/timer/timer-wheel.ts'
 import { type WheelPlace, WheelScan } from '../../../engine/timer/wheel-scan.ts'
 import type { StoreListener, ThreadedStore } from '../../../workers/store/threaded-store.ts'

@@ -2,6 +2,7 @@
  * GET_TIMER_CHECK_POINT (60) and GET_TIMER_METRICS (61): how far the timer has come, and what waits
  * there. Slaves ask for both.
  */
+import { systemClock } from '../../../engine/base/real-timers.ts'
 import {
   encodeTimerCheck,
   SECOND_MS,
@@ -35,7 +36,7 @@ export function timerSyncRoutes({ config, timer }: TimerSyncParts): readonly Rou
   ]
   return [
     route(RequestCode.GET_TIMER_CHECK_POINT, 'checkpoint', () => {
-      return timerCheckForSlave(timer.savedCheck ?? checkWithoutMessages(Date.now()))
+      return timerCheckForSlave(timer.savedCheck ?? checkWithoutMessages(systemClock()))
     }),
     route(RequestCode.GET_TIMER_METRICS, 'timer message store', () =>
       encodeBody(TimerMetricsTable, timer.metrics()),

@@ -1,4 +1,5 @@
 /** Cancels messages that wait for their delivery time, as RocketMQ does: with a tombstone. */
+import { systemClock } from '../../../engine/base/real-timers.ts'
 import { PropertyName } from '../../../engine/format/message-const.ts'
 import { encodeProperties } from '../../../engine/format/properties-codec.ts'
 import { createRecordSource } from '../../../engine/format/record-encoder.ts'
@@ -49,7 +50,7 @@ export async function storeTombstone(
   { group, bornHost }: Canceller,
   refusal: () => Error,
 ): Promise<void> {
-  const nowMs = Date.now()
+  const nowMs = systemClock()
   const slotMs = slotMsOf(timestampMs)
   const properties = encodeProperties(
     new Map<string, string>([

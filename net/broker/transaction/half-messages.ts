@@ -2,6 +2,7 @@
  * Stores transactional messages in the half topic, where no consumer sees them. Their properties
  * keep the topic and queue that they are for (TransactionalMessageBridge.parseHalfMessageInner).
  */
+import { performance } from '../../../engine/base/real-timers.ts'
 import { PropertyName } from '../../../engine/format/message-const.ts'
 import {
   decodeProperties,

@@ -1,5 +1,5 @@
 /** Reads the properties of half messages that transactions need. */
-import { type Clock, systemClock } from '../../../engine/base/clock.ts'
+import { type Clock, performance, systemClock } from '../../../engine/base/real-timers.ts'
 import { PropertyName } from '../../../engine/format/message-const.ts'
 import { PropertyFinder } from '../../../engine/format/properties-codec.ts'
 import type { RecordView } from '../../../engine/format/record-decoder.ts'

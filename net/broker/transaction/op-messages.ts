@@ -3,6 +3,7 @@
  * their queue offsets, each with a comma behind it: `0,2,`
  * (TransactionalMessageServiceImpl.getOpMessage).
  */
+import { systemClock } from '../../../engine/base/real-timers.ts'
 import { PropertyName } from '../../../engine/format/message-const.ts'
 import { encodeProperties } from '../../../engine/format/properties-codec.ts'
 import { createRecordSource, type RecordSource } from '../../../engine/format/record-encoder.ts'
@@ -54,7 +55,7 @@ export class OpMessage {
     }
     source.bodyStart = 0
     source.bodyEnd = end
-    source.bornTimestampMs = Date.now()
+    source.bornTimestampMs = systemClock()
     return index
   }
 }

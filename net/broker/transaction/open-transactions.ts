@@ -1,4 +1,5 @@
 /** Shows undecided transactions to the people who operate the broker, and lets them decide. */
+import { performance, systemClock } from '../../../engine/base/real-timers.ts'
 import { KEY_SEPARATOR, PropertyName } from '../../../engine/format/message-const.ts'
 import {
   decodeMessage,
@@ -60,7 +61,7 @@ export class OpenTransactions {
     const { table } = this.#parts
     const offset = header.tranStateTableOffset
     if (this.#isOpen(offset) && table.physicalOffsetOf(offset) === header.commitLogOffset) {
-      table.noteUnknown(offset, Date.now())
+      table.noteUnknown(offset, systemClock())
     }
   }
 
@@ -134,7 +135,7 @@ export class OpenTransactions {
     return {
       ...this.#described(message, groups.nameOf(table.groupOf(offset))),
       questionCount: table.questionCountOf(offset),
-      nextQuestionTimestamp: Math.round(Date.now() + table.dueMsOf(offset) - performance.now()),
+      nextQuestionTimestamp: Math.round(systemClock() + table.dueMsOf(offset) - performance.now()),
       unknownTimestamp: table.unknownMsOf(offset),
     }
   }

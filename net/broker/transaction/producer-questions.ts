@@ -6,9 +6,9 @@
  * until they are as old as `fileReservedTime` and the log is about to expire. With
  * `keepUnconsumedMessages` it does not expire under them.
  */
-import { setImmediate as nextTick } from 'node:timers/promises'
 import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
+import { nextTurn, performance } from '../../../engine/base/real-timers.ts'
 import { offsetMessageIdOf } from '../../../engine/format/message-id.ts'
 import { createRecordView, readRecord } from '../../../engine/format/record-decoder.ts'
 import { encodeRecord, recordBytes } from '../../../engine/format/record-encoder.ts'
@@ -103,7 +103,7 @@ export class ProducerQuestions {
         const end = Math.min(first + MESSAGES_PER_TICK, pass.end, table.end)
         const due = this.#due(first, end, pass)
         for (const offset of due) await this.#askAbout(offset, pass.askable)
-        await nextTick()
+        await nextTurn()
       }
     } catch (error) {
       this.#parts.logger.error(`transaction check failed: ${describeError(error)}`)

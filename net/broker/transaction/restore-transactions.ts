@@ -3,8 +3,8 @@
  * come the op messages, because decisions of producers have to wait for them; then the half
  * messages, in the background.
  */
-import { setTimeout as delay, setImmediate as nextTick } from 'node:timers/promises'
 import type { Logger } from '../../../engine/base/logger.ts'
+import { nextTurn, sleep } from '../../../engine/base/real-timers.ts'
 import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { TRANSACTION_HALF_TOPIC, TRANSACTION_OP_TOPIC } from '../../protocol/system-topics.ts'
 import { InternalQueue, QueueStep } from '../base/internal-queue.ts'
@@ -140,9 +140,9 @@ export class TransactionRestore {
       if (step === QueueStep.UNBUILT) await store.progress.whenBuilt(store.log.writtenOffset)
       if (step === QueueStep.READING) {
         // The read ends in a later tick at the earliest.
-        await delay(await new Promise<number>((resolve) => (resume = resolve)))
+        await sleep(await new Promise<number>((resolve) => (resume = resolve)))
       }
-      if (count % MESSAGES_PER_TICK === 0) await nextTick()
+      if (count % MESSAGES_PER_TICK === 0) await nextTurn()
     }
   }
 }

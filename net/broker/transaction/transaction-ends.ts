@@ -11,6 +11,12 @@ import { describeError, StoreError } from '../../../engine/base/errors.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import {
+  clearImmediate,
+  performance,
+  setImmediate,
+  setTimeout,
+} from '../../../engine/base/real-timers.ts'
+import {
   createRecordView,
   RecordVerdict,
   readRecord,

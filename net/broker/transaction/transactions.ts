@@ -5,6 +5,7 @@
 
 import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
+import { performance } from '../../../engine/base/real-timers.ts'
 import { createRecordView, readRecord } from '../../../engine/format/record-decoder.ts'
 import { TRANSACTION_COMMIT_TYPE } from '../../../engine/format/sys-flag.ts'
 import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'

@@ -1,5 +1,5 @@
 /** LIST_WAITING_MESSAGES and CANCEL_WAITING_MESSAGE, which RocketMQ does not have. */
-import { setTimeout as wait } from 'node:timers/promises'
+import { sleep } from '../../../engine/base/real-timers.ts'
 import { decodeHeader } from '../../protocol/header-table.ts'
 import { encodeBody } from '../../protocol/json-shape.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
@@ -64,6 +64,6 @@ async function whenEntered({ store, timer }: WaitingRouteParts): Promise<void> {
   await whenCaughtUp(store)
   const end = store.maxQueueOffset(TIMER_TOPIC, 0)
   for (let count = 0; count < ENTRY_WAITS_MAX && timer.enteredOffset < end; count += 1) {
-    await wait(ENTRY_WAIT_MS)
+    await sleep(ENTRY_WAIT_MS)
   }
 }

@@ -1,4 +1,4 @@
-import { setTimeout as sleep } from 'node:timers/promises'
+import { sleep } from '../../../engine/base/real-timers.ts'
 
 const MS_PER_SECOND = 1000
 

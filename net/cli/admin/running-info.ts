@@ -1,4 +1,5 @@
 /** Prints and judges the answers of connected consumers, as `mqadmin` does. */
+import { systemClock } from '../../../engine/base/real-timers.ts'
 import type { ConsumerRunningInfo, ProcessQueueInfo } from '../../protocol/consumer-running-info.ts'
 import { compareQueues, type MessageQueue } from '../../protocol/message-queue.ts'
 import { format, localDigits, shown } from './java-format.ts'
@@ -59,7 +60,7 @@ export function haveSameSubscription(infos: readonly ConsumerRunningInfo[]): boo
   const [first, ...others] = infos
   if (first === undefined || !isPush(first)) return true
   const startedMs = Number(first.properties.get('PROP_CONSUMER_START_TIMESTAMP'))
-  if (Date.now() - startedMs <= STARTED_MS_MIN) return true
+  if (systemClock() - startedMs <= STARTED_MS_MIN) return true
   const wanted = subscriptionText(first)
   return others.every((info) => subscriptionText(info) === wanted)
 }
@@ -86,13 +87,13 @@ export function queueText({ brokerName, queueId, topic }: MessageQueue): string 
 
 function lockProblem(state: ProcessQueueInfo): string | undefined {
   const { droped: isDropped, lastLockTimestamp, locked, tryUnlockTimes } = state
-  if (!locked) return `can't lock for a while, ${Date.now() - lastLockTimestamp}ms`
+  if (!locked) return `can't lock for a while, ${systemClock() - lastLockTimestamp}ms`
   if (!isDropped || tryUnlockTimes === 0) return undefined
   return `unlock ${tryUnlockTimes} times, still failed`
 }
 
 function delayProblem(state: ProcessQueueInfo): string | undefined {
-  const delayMs = Date.now() - state.lastConsumeTimestamp
+  const delayMs = systemClock() - state.lastConsumeTimestamp
   if (delayMs <= CONSUMING_MS_MAX || state.cachedMsgCount === 0) return undefined
   return `can't consume for a while, maybe blocked, ${delayMs}ms`
 }

@@ -1,4 +1,5 @@
 /** Kinds of values that options of `agena admin` take. */
+import { systemClock } from '../../../engine/base/real-timers.ts'
 import { parseAddress } from '../../remoting/address.ts'
 import { TIME_EXAMPLES, timeOf } from '../time-argument.ts'
 import type { CompletedNames, ValueKind } from './subcommand.ts'
@@ -81,7 +82,7 @@ export const TIME: ValueKind<GivenTime> = {
   placeholder: 'time',
   completes: ['now'],
   read: (text) => {
-    const timestampMs = text === 'now' ? Date.now() : timeOf(text)
+    const timestampMs = text === 'now' ? systemClock() : timeOf(text)
     if (timestampMs === undefined) throw new UsageError(`must be a time, such as ${TIME_EXAMPLES}`)
     return { text, timestampMs }
   },

@@ -1,5 +1,6 @@
 import process from 'node:process'
 import { describeError } from '../../../engine/base/errors.ts'
+import { performance } from '../../../engine/base/real-timers.ts'
 import { EXIT_INTERRUPTED } from '../exit-codes.ts'
 import { LoadError } from '../load/errors.ts'
 import { ignoreOutputErrors, STOP_SIGNALS } from '../stop-signals.ts'

@@ -10,6 +10,7 @@ import {
 import { dirname, join } from 'node:path'
 import process from 'node:process'
 import { AgenaError, describeError, systemErrorCode } from '../../../engine/base/errors.ts'
+import { systemClock } from '../../../engine/base/real-timers.ts'
 import { EXIT_INTERRUPTED } from '../exit-codes.ts'
 import { BrokerProcess } from '../load/broker-process.ts'
 import { LoadError } from '../load/errors.ts'
@@ -38,7 +39,7 @@ const SIGNIFICANT_DIGITS = 8
 
 /** `agena bench run`. If it ends early, it reports the finished rounds and then fails. */
 export async function runBenchmark(options: RunOptions): Promise<void> {
-  const date = new Date().toISOString()
+  const date = new Date(systemClock()).toISOString()
   const stamp = date.replace(/[-:]|\..*/g, '').replace('T', '-')
   const out = (options.out ?? `agena-bench-${stamp}`).replace(/\.(json|html)$/, '')
   prepare(options, out)

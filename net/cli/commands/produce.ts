@@ -1,4 +1,5 @@
 import { Command, InvalidArgumentError, Option } from 'commander'
+import { systemClock } from '../../../engine/base/real-timers.ts'
 import { durationArgument, integerArgument, repeated } from '../arguments.ts'
 import { nameServersOption } from '../name-servers.ts'
 import type { ProduceArguments } from '../produce-messages.ts'
@@ -75,6 +76,6 @@ function comingTimeArgument(text: string): number {
   if (timeMs === undefined) {
     throw new InvalidArgumentError(`It must be a time such as ${COMING_TIME_EXAMPLES}.`)
   }
-  if (timeMs > Date.now()) return timeMs
+  if (timeMs > systemClock()) return timeMs
   throw new InvalidArgumentError(`It must be in the future, not ${new Date(timeMs).toISOString()}.`)
 }

@@ -1,4 +1,5 @@
 import { Command, InvalidArgumentError, Option } from 'commander'
+import { systemClock } from '../../../engine/base/real-timers.ts'
 import { durationArgument, integerArgument } from '../arguments.ts'
 import { nameServersOption } from '../name-servers.ts'
 import { COMING_TIME_EXAMPLES, comingTimeOf } from '../time-argument.ts'
@@ -70,7 +71,7 @@ function dueOption(flags: string, description: string): Option {
 function dueArgument(text: string): number {
   const duration = DURATION.exec(text.trim())?.[1]
   const timeMs =
-    duration === undefined ? comingTimeOf(text) : Date.now() + durationArgument(duration)
+    duration === undefined ? comingTimeOf(text) : systemClock() + durationArgument(duration)
   if (timeMs !== undefined) return timeMs
   throw new InvalidArgumentError(`It must be a time such as 10m, ${COMING_TIME_EXAMPLES}.`)
 }

@@ -1,3 +1,4 @@
+import { performance } from '../../../engine/base/real-timers.ts'
 import { dead, type HealthCheck, STARTING, unready } from '../../protocol/health.ts'
 
 /** Interval at which an event loop reports its checks. */

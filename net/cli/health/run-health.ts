@@ -1,6 +1,6 @@
 /** The work of `agena health`: asks servers how they are, and sums it up. */
 import process from 'node:process'
-import { setTimeout as delay } from 'node:timers/promises'
+import { performance, sleep } from '../../../engine/base/real-timers.ts'
 import { connectionTls } from '../../client/instance/client-tls.ts'
 import { failuresOf, type HealthCheck } from '../../protocol/health.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
@@ -34,7 +34,7 @@ export async function runHealth(options: HealthArguments): Promise<void> {
     const found = await surveyOnce(options)
     const failures = failureTexts(found, options)
     if (failures.length > 0 && performance.now() < untilMs) {
-      await delay(WAIT_STEP_MS)
+      await sleep(WAIT_STEP_MS)
       continue
     }
     const isHealthy = failures.length === 0

@@ -1,3 +1,4 @@
+import { performance } from '../../../engine/base/real-timers.ts'
 import type { LogStore } from '../../../workers/index.ts'
 import { type LoadFigures, measurePhase, type Phase } from './load-meter.ts'
 import type { MixShape } from './mix/message-mix.ts'

@@ -1,4 +1,4 @@
-import { setTimeout as sleep } from 'node:timers/promises'
+import { performance, sleep } from '../../../engine/base/real-timers.ts'
 import { LoadError } from './errors.ts'
 import type { LoadTarget } from './load-target.ts'
 

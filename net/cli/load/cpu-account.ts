@@ -1,3 +1,4 @@
+import { clearInterval, setInterval } from '../../../engine/base/real-timers.ts'
 import { ProcessMeter } from './broker-process.ts'
 
 const MEMORY_INTERVAL_MS = 250

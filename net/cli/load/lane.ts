@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net'
+import { performance } from '../../../engine/base/real-timers.ts'
 import { KIB, MIB } from '../../../engine/base/units.ts'
 import { type FrameSink, FrameSplitter, type RawFrame } from '../../remoting/frame-splitter.ts'
 import { LaneOutput } from './lane-output.ts'

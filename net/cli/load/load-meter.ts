@@ -1,4 +1,10 @@
 import { type Deferred, deferred } from '../../../engine/base/deferred.ts'
+import {
+  clearInterval,
+  performance,
+  setInterval,
+  systemClock,
+} from '../../../engine/base/real-timers.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { LoadError, refusal } from './errors.ts'
 import type { LatencyLog, LatencySummary } from './latency-log.ts'
@@ -61,7 +67,7 @@ export async function measurePhase(
   { latencies, onProgress }: Pick<Phase, 'latencies' | 'onProgress'>,
   begin: (meter: LoadMeter, done: Deferred<void>) => void,
 ): Promise<LoadFigures> {
-  latencies.start(Date.now())
+  latencies.start(systemClock())
   const done = deferred<void>()
   const meter = new LoadMeter(latencies)
   const startMs = meter.lastMs
@@ -77,7 +83,7 @@ export async function measurePhase(
     reported = { elapsedMs: performance.now() - startMs, messageCount: meter.messageCount }
     const count = reported.messageCount - before.messageCount
     const ratePerSecond = (count * 1000) / (reported.elapsedMs - before.elapsedMs)
-    const latency = latencies.endInterval(Date.now())
+    const latency = latencies.endInterval(systemClock())
     onProgress?.({ ...reported, ratePerSecond, latency })
   }, INTERVAL_MS)
   try {
@@ -86,7 +92,7 @@ export async function measurePhase(
   } finally {
     clearInterval(timer)
   }
-  latencies.endInterval(Date.now())
+  latencies.endInterval(systemClock())
   const { messageCount, bytes, lastMs, refusals } = meter
   return {
     messageCount,

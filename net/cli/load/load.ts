@@ -1,4 +1,5 @@
 import type { Deferred } from '../../../engine/base/deferred.ts'
+import { performance } from '../../../engine/base/real-timers.ts'
 import type { RawFrame } from '../../remoting/frame-splitter.ts'
 import { Lane, type LaneDriver } from './lane.ts'
 import { type LoadFigures, type LoadMeter, measurePhase, type Phase } from './load-meter.ts'

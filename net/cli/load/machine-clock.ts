@@ -2,6 +2,7 @@
  * The common clock of all processes on a machine (CLOCK_MONOTONIC), in milliseconds since the
  * machine started. `performance.now()` is the same clock, but counts from the start of its process.
  */
+import { hrtime, performance } from '../../../engine/base/real-timers.ts'
 
 const NS_PER_MS = 1e6
 const TRY_COUNT = 100
@@ -22,7 +23,7 @@ function offsetMs(): number {
   let least = Number.POSITIVE_INFINITY
   for (let index = 0; index < TRY_COUNT; index++) {
     const ownMs = performance.now()
-    const machineMs = Number(process.hrtime.bigint()) / NS_PER_MS
+    const machineMs = Number(hrtime.bigint()) / NS_PER_MS
     least = Math.min(least, machineMs - ownMs)
   }
   return least

@@ -1,3 +1,4 @@
+import { systemClock } from '../../../engine/base/real-timers.ts'
 import { decodeHeader } from '../../protocol/header-table.ts'
 import { decodeOffsetInfo } from '../../protocol/pop/offset-info.ts'
 import { PopMessageResponseHeader } from '../../protocol/pop/pop-headers.ts'
@@ -35,7 +36,7 @@ export class PopLoad extends Load<Pop> {
   /** @param queues for each broker that has any */
   constructor(reading: Reading, queues: readonly (readonly FullQueue[])[]) {
     super(queues.map(([queue]) => queue!.address))
-    this.#groupPrefix = `${reading.consumerGroup}-${Date.now().toString(36)}`
+    this.#groupPrefix = `${reading.consumerGroup}-${systemClock().toString(36)}`
     this.#reading = reading
     this.#queues = queues
   }

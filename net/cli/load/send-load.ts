@@ -1,3 +1,4 @@
+import { performance, systemClock } from '../../../engine/base/real-timers.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import type { RawFrame } from '../../remoting/frame-splitter.ts'
 import type { Lane } from './lane.ts'
@@ -29,7 +30,7 @@ export class SendLoad extends Load<Send> {
     share = 0,
   ) {
     super(brokers.map(({ address }) => address))
-    const keys = new LoadKeys(Date.now(), share)
+    const keys = new LoadKeys(systemClock(), share)
     const signer = LoadSigner.given()
     this.pools = brokers.map(({ brokerName, queueCount }) => {
       return new SendPool({ ...shape, brokerName, queueCount, signer }, keys)
@@ -78,7 +79,7 @@ export class SendLoad extends Load<Send> {
 
   #fill(lane: Lane<Send>): void {
     const nowMs = performance.now()
-    const wallMs = Date.now()
+    const wallMs = systemClock()
     while (!lane.slots.isFull && this.hasMore(nowMs, this.#sentCount))
       this.#send(lane, nowMs, wallMs)
   }
@@ -87,7 +88,7 @@ export class SendLoad extends Load<Send> {
   #sendDue(schedule: SendSchedule): void {
     if (this.#schedule !== schedule || this.failure !== undefined) return
     const nowMs = performance.now()
-    const wallMs = Date.now()
+    const wallMs = systemClock()
     while (schedule.nextMs <= nowMs && this.hasMore(schedule.nextMs, this.#sentCount)) {
       const lane = this.#nextFreeLane()
       if (lane === undefined) break

@@ -1,4 +1,5 @@
 import { writeFileSync } from 'node:fs'
+import { setImmediate, setTimeout } from '../../../engine/base/real-timers.ts'
 
 /** Closer to the next request than this, no timer is used: Node's are up to a millisecond late,
  *  which would count as latency. */

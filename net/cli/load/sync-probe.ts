@@ -1,6 +1,7 @@
 import { closeSync, fdatasyncSync, fsyncSync, openSync, rmSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
 import { pid } from 'node:process'
+import { performance } from '../../../engine/base/real-timers.ts'
 import { PAGE_BYTES } from '../../../engine/base/units.ts'
 
 /** The latency of small durable writes on a disk. */

@@ -2,10 +2,10 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdir } from 'node:fs/promises'
 import { type AddressInfo, createServer } from 'node:net'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { AgenaError, describeError, systemErrorCode } from '../../../engine/base/errors.ts'
 import { Lifecycle } from '../../../engine/base/lifecycle.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
+import { performance, sleep } from '../../../engine/base/real-timers.ts'
 
 /** Codes of {@link EtcdError}. */
 export type EtcdErrorCode =

@@ -2,6 +2,7 @@
 import { type Deferred, deferred } from '../../../engine/base/deferred.ts'
 import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
+import { clearTimeout, performance, setTimeout } from '../../../engine/base/real-timers.ts'
 import { SerialTasks } from '../../../engine/base/serial-tasks.ts'
 import type { BrokerOptions } from '../../broker/options/broker-options.ts'
 import type {

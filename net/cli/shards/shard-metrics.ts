@@ -1,6 +1,7 @@
 import { describeError } from '../../../engine/base/errors.ts'
 import type { Closable } from '../../../engine/base/lifecycle.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
+import { performance } from '../../../engine/base/real-timers.ts'
 import { BrokerWeb } from '../../broker/metrics/broker-web.ts'
 import { labelsOf } from '../../broker/metrics/metrics.ts'
 import type { BrokerConfig } from '../../broker/options/broker-options.ts'

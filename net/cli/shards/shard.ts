@@ -1,5 +1,6 @@
 import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
+import { clearTimeout, setTimeout } from '../../../engine/base/real-timers.ts'
 import { within } from '../../../engine/base/within.ts'
 import type { BrokerConfig, BrokerOptions } from '../../broker/options/broker-options.ts'
 import { withOptions } from '../../broker/options/settings-table.ts'

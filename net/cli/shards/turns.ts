@@ -1,3 +1,5 @@
+import { clearTimeout, setTimeout } from '../../../engine/base/real-timers.ts'
+
 /** Lets one request at a time change the shared tables, in the order of their arrival. */
 export class Turns<Owner> {
   readonly #limitMs: number

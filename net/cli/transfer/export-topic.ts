@@ -5,6 +5,7 @@
 
 import process from 'node:process'
 import { StoreError, systemErrorCode } from '../../../engine/base/errors.ts'
+import { systemClock } from '../../../engine/base/real-timers.ts'
 import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
 import type { LogFolderOptions, StoreLayout } from '../../../engine/file/store-layout.ts'
 import { messagesInside } from '../../../engine/format/inner-batch.ts'
@@ -100,7 +101,7 @@ export async function* messagesOf(request: ExportRequest): Messages {
     }
     if (files.exists(manifestCopyPath(layout))) warnOfTier(queues, request)
     const lifetimeMs = savedLifetimeMs(layout.config, topic)
-    const places = [request.from, lifetimeMs > 0 && { timestampMs: Date.now() - lifetimeMs }]
+    const places = [request.from, lifetimeMs > 0 && { timestampMs: systemClock() - lifetimeMs }]
     const scans: Messages[] = []
     // Where each queue starts is settled now. Later, a search by time would skip what was deleted.
     for (const queue of queues) {

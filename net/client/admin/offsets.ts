@@ -1,3 +1,4 @@
+import { systemClock } from '../../../engine/base/real-timers.ts'
 import { UpdateConsumerOffsetRequestHeader } from '../../protocol/consumer-offset.ts'
 import { type HeaderInput } from '../../protocol/header-table.ts'
 import { compareQueues } from '../../protocol/message-queue.ts'
@@ -111,7 +112,7 @@ export class OffsetAdmin {
     await this.#commit(broker, group, queue, wanted)
     // Connected consumers would commit their own offsets again. A broker that cannot reset a single
     // queue ignores the offset: with this time and without force, it then moves nothing.
-    const position = { queueId, offset, timestamp: Date.now(), isForce: false }
+    const position = { queueId, offset, timestamp: systemClock(), isForce: false }
     try {
       const queues = await this.#askToReset(broker, { topic, group, ...position })
       return queues.find((one) => one.queueId === queueId)?.offset ?? wanted

@@ -1,4 +1,5 @@
 import { describeError } from '../../../engine/base/errors.ts'
+import { performance } from '../../../engine/base/real-timers.ts'
 import type { ConsumeMessageDirectlyResult } from '../../protocol/consumer-running-info.ts'
 import { decodeRecords } from '../message/pulled-messages.ts'
 import type { ListenerCalls } from './listener-calls.ts'

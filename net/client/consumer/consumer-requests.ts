@@ -1,3 +1,4 @@
+import { systemClock } from '../../../engine/base/real-timers.ts'
 import type { ConsumeMessageDirectlyResult } from '../../protocol/consumer-running-info.ts'
 import {
   ConsumerRunningInfo,
@@ -44,7 +45,7 @@ export interface ConsumerRequestsOptions extends ConsumerProfile {
 export class ConsumerRequests {
   readonly #consumer: RequestedConsumer
   readonly #options: ConsumerRequestsOptions
-  readonly #startedAtMs = Date.now()
+  readonly #startedAtMs = systemClock()
   readonly #handlers: ReadonlyMap<number, RequestHandler> = new Map<number, RequestHandler>([
     [RequestCode.NOTIFY_CONSUMER_IDS_CHANGED, (request, peer) => this.#rebalance(request, peer)],
     [RequestCode.RESET_CONSUMER_CLIENT_OFFSET, (request) => this.#resetOffsets(request)],

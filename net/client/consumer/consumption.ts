@@ -1,6 +1,11 @@
-import { performance } from 'node:perf_hooks'
 import { describeError } from '../../../engine/base/errors.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
+import {
+  clearInterval,
+  performance,
+  setInterval,
+  setTimeout,
+} from '../../../engine/base/real-timers.ts'
 import { settledWithin } from '../instance/settled-within.ts'
 import { WorkInProgress } from '../instance/work-in-progress.ts'
 import { ClientError } from '../message/client-error.ts'

@@ -1,5 +1,6 @@
 import { AssertionFailure } from '../../../engine/base/assert.ts'
 import { Lifecycle } from '../../../engine/base/lifecycle.ts'
+import { performance, systemClock } from '../../../engine/base/real-timers.ts'
 import {
   CheckClientRequestBody,
   type ConsumerData,
@@ -278,7 +279,7 @@ export class GroupMember extends Lifecycle implements RequestedConsumer {
 
   /** A time in milliseconds, and later than the last version. */
   #nextVersion(): number {
-    this.#lastVersion = Math.max(Date.now(), this.#lastVersion + 1)
+    this.#lastVersion = Math.max(systemClock(), this.#lastVersion + 1)
     return this.#lastVersion
   }
 

@@ -1,7 +1,7 @@
-import { performance } from 'node:perf_hooks'
 import { describeError } from '../../../engine/base/errors.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
+import { performance } from '../../../engine/base/real-timers.ts'
 import { AsyncScope } from '../instance/async-scope.ts'
 import { isCalledFrom } from '../instance/called-from.ts'
 import { CONSUME_CHANNEL } from '../instance/channels.ts'

@@ -1,5 +1,6 @@
 import { types } from 'node:util'
 import { BackgroundLifecycle } from '../../../engine/base/background-lifecycle.ts'
+import { clearTimeout, performance, setTimeout } from '../../../engine/base/real-timers.ts'
 import { checkedQueue, checkedText } from '../instance/arguments.ts'
 import type { ConsumeHooks } from '../instance/hook-calls.ts'
 import {

@@ -1,5 +1,5 @@
-import { setTimeout as sleep } from 'node:timers/promises'
 import { type Deferred, deferred } from '../../../engine/base/deferred.ts'
+import { performance, sleep } from '../../../engine/base/real-timers.ts'
 import { MIB } from '../../../engine/base/units.ts'
 import type { PoppedMessage, PopSource } from '../pop/pop-source.ts'
 

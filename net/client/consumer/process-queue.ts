@@ -1,6 +1,6 @@
-import { performance } from 'node:perf_hooks'
 import { assert } from '../../../engine/base/assert.ts'
 import { type Deferred, deferred } from '../../../engine/base/deferred.ts'
+import { performance, systemClock } from '../../../engine/base/real-timers.ts'
 
 /** Totals of the messages of one queue that were pulled but not consumed. */
 export interface CachedMessages {
@@ -83,7 +83,7 @@ export class ProcessQueue {
       bytes: this.#bytes,
       minOffset: isEmpty ? 0 : this.#offsets[this.#first]!,
       maxOffset: isEmpty ? 0 : this.#offsets.at(-1)!,
-      lastConsumeAtMs: Date.now() - Math.floor(performance.now() - this.#lastConsumeMs),
+      lastConsumeAtMs: systemClock() - Math.floor(performance.now() - this.#lastConsumeMs),
     }
   }
 

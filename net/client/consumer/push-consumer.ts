@@ -1,5 +1,5 @@
-import { setTimeout as sleep } from 'node:timers/promises'
 import { BackgroundLifecycle } from '../../../engine/base/background-lifecycle.ts'
+import { clearTimeout, setTimeout, sleep } from '../../../engine/base/real-timers.ts'
 import { checkedText } from '../instance/arguments.ts'
 import type { MessageQueue } from '../message/message-queue.ts'
 import { unwrapNamespace, unwrapQueue, wrapNamespace } from '../message/namespace.ts'

@@ -1,3 +1,4 @@
+import { performance, systemClock } from '../../../engine/base/real-timers.ts'
 import { decodeBody, encodeBody } from '../../protocol/json-shape.ts'
 import { LockBatchRequestBody, LockBatchResponseBody } from '../../protocol/lock.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
@@ -222,7 +223,7 @@ export class QueueLocks {
 }
 
 function lockOf(queue: MessageQueue, confirmedMs: number): QueueLock {
-  return { queue, confirmedMs, confirmedAtMs: Date.now() }
+  return { queue, confirmedMs, confirmedAtMs: systemClock() }
 }
 
 function isReliable(lock: QueueLock): boolean {

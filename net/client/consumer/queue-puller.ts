@@ -1,5 +1,5 @@
-import { setTimeout as sleep } from 'node:timers/promises'
 import { AgenaError } from '../../../engine/base/errors.ts'
+import { performance, sleep, systemClock } from '../../../engine/base/real-timers.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import type { ClientLog } from '../instance/client-log.ts'
 import { ClientError } from '../message/client-error.ts'
@@ -45,7 +45,7 @@ export class QueuePuller {
   readonly #stopping = new AbortController()
   readonly #size: PullSize
   #failureCount = 0
-  #lastPullAtMs = Date.now()
+  #lastPullAtMs = systemClock()
 
   constructor(options: QueuePullerOptions) {
     this.#options = options
@@ -104,7 +104,7 @@ export class QueuePuller {
   /** Pulls once and returns the offset of the next pull. */
   async #step(offset: number): Promise<number> {
     const { decode, log, onPulled, pull, queue, sink } = this.#options
-    this.#lastPullAtMs = Date.now()
+    this.#lastPullAtMs = systemClock()
     const startedMs = performance.now()
     const { status, nextOffset: endOffset, body } = await pull(offset, this.#size.count)
     const range = { offset, unpackedBytesMax: sink.limits.bytesMax * EXCESS_SHARE }

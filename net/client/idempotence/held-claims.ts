@@ -1,8 +1,7 @@
 import { randomUUID } from 'node:crypto'
-import { performance } from 'node:perf_hooks'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
+import { clearInterval, performance, setInterval, sleep } from '../../../engine/base/real-timers.ts'
 import type { ClaimStore, KeyState } from './claim-store.ts'
 
 /** Options of {@link HeldClaims}. */

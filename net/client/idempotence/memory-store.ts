@@ -1,4 +1,4 @@
-import { performance } from 'node:perf_hooks'
+import { performance } from '../../../engine/base/real-timers.ts'
 import { mergeOptions, requirePositive } from '../instance/option-merge.ts'
 import type { ClaimStore, KeyClaim, KeyState } from './claim-store.ts'
 

@@ -1,3 +1,4 @@
+import { performance } from '../../../engine/base/real-timers.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import type { ReceivedCommand } from '../../remoting/command-reader.ts'
 import type { Connection } from '../../remoting/connection.ts'

@@ -7,6 +7,7 @@
 import { isIPv6 } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import process from 'node:process'
+import { hrtime } from '../../../engine/base/real-timers.ts'
 import { invalidOption } from './option-merge.ts'
 
 const LOOPBACK = '127.0.0.1'
@@ -22,7 +23,7 @@ export function checkInstanceName(instanceName: string): void {
 }
 
 export function defaultInstanceName(): string {
-  return `${process.pid}#${process.hrtime.bigint()}`
+  return `${process.pid}#${hrtime.bigint()}`
 }
 
 /** An address at which other hosts reach this one: IPv4 before IPv6, public before private. */

@@ -1,4 +1,5 @@
 import { Lifecycle } from '../../../engine/base/lifecycle.ts'
+import { setImmediate } from '../../../engine/base/real-timers.ts'
 import { encodeHeaderFields } from '../../protocol/header-table.ts'
 import {
   type ConsumerData,

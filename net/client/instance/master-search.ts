@@ -1,4 +1,4 @@
-import { setTimeout as sleep } from 'node:timers/promises'
+import { clearTimeout, performance, setTimeout, sleep } from '../../../engine/base/real-timers.ts'
 import { MASTER_ID } from '../../protocol/topic-route.ts'
 import type { ClientLog } from './client-log.ts'
 import type { BrokerAddress, RouteCache } from './route-cache.ts'

@@ -1,3 +1,4 @@
+import { clearTimeout, performance, setTimeout } from '../../../engine/base/real-timers.ts'
 import type { ClientLog } from './client-log.ts'
 
 /** Options of a {@link PeriodicTask}. */

@@ -1,3 +1,4 @@
+import { clearInterval, setInterval } from '../../../engine/base/real-timers.ts'
 import type { ReceivedCommand } from '../../remoting/command-reader.ts'
 import type { ResponseWaiter } from '../../remoting/pending-requests.ts'
 

@@ -1,4 +1,4 @@
-import { setTimeout as sleep } from 'node:timers/promises'
+import { performance, sleep } from '../../../engine/base/real-timers.ts'
 import { isServerAway } from './remote-failure.ts'
 
 /** First and longest pause before a call is repeated, in milliseconds. */

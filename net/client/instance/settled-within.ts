@@ -1,3 +1,5 @@
+import { clearTimeout, setTimeout } from '../../../engine/base/real-timers.ts'
+
 /** Resolves when all `promises` are settled, or after `timeoutMs`. */
 export async function settledWithin(
   promises: Iterable<Promise<unknown>>,

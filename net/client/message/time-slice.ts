@@ -3,8 +3,7 @@
  * messages, and producers send one-way. Promises alone never yield: a backlog would hold up timers,
  * sockets and signals.
  */
-import { performance } from 'node:perf_hooks'
-import { setImmediate } from '../../../engine/base/real-timers.ts'
+import { performance, setImmediate } from '../../../engine/base/real-timers.ts'
 
 const SLICE_MS = 5
 

@@ -1,3 +1,4 @@
+import { performance } from '../../../engine/base/real-timers.ts'
 import type { ExtraInfo } from '../../protocol/pop/extra-info.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { ClientError } from '../message/client-error.ts'

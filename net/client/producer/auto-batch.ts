@@ -1,3 +1,4 @@
+import { clearTimeout, setTimeout } from '../../../engine/base/real-timers.ts'
 import { AsyncScope } from '../instance/async-scope.ts'
 import type { BatchSendResult, Message, SendOptions, SendResult } from '../message/message.ts'
 import { type MessageQueue, queueKey } from '../message/message-queue.ts'

@@ -2,6 +2,7 @@
  * Finds out which brokers a producer should avoid for a while because they were slow or failed.
  * RocketMQ: `MQFaultStrategy`, `LatencyFaultToleranceImpl`.
  */
+import { performance } from '../../../engine/base/real-timers.ts'
 
 /** Options of {@link LatencyFaults}. */
 export interface LatencyFaultOptions {

@@ -1,5 +1,6 @@
 import { randomInt } from 'node:crypto'
 import process from 'node:process'
+import { systemClock } from '../../../engine/base/real-timers.ts'
 import { I32_BYTES } from '../../../engine/base/units.ts'
 import { hostOf } from '../../../engine/format/host.ts'
 import { UniqueMessageIds } from '../../../engine/format/message-id.ts'
@@ -13,6 +14,6 @@ export function messageIdsOf(clientIp: string): UniqueMessageIds {
     address: hostOf(clientIp, 0).subarray(0, -I32_BYTES),
     pid: process.pid,
     instance: randomInt(INSTANCE_LIMIT),
-    now: Date.now,
+    now: systemClock,
   })
 }

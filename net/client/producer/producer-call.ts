@@ -1,5 +1,6 @@
 import { describeError } from '../../../engine/base/errors.ts'
 import type { LimitedLogger } from '../../../engine/base/limited-logger.ts'
+import { nextTick } from '../../../engine/base/real-timers.ts'
 import type { WorkInProgress } from '../instance/work-in-progress.ts'
 import { ClientError } from '../message/client-error.ts'
 
@@ -65,7 +66,7 @@ class WatchedPromise<T> extends Promise<T> {
   unlessHandled(report: () => void): void {
     if (this.#handlerCount > 0) return
     // A promise that an async function returns gets its handler a few microtasks later.
-    this.catch(() => process.nextTick(() => this.#handlerCount === 0 && report()))
+    this.catch(() => nextTick(() => this.#handlerCount === 0 && report()))
     this.#handlerCount = 0
   }
 }

@@ -9,6 +9,7 @@ import { type Deferred, deferred } from '../../../engine/base/deferred.ts'
 import { describeError } from '../../../engine/base/errors.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
+import { clearTimeout, setTimeout, systemClock } from '../../../engine/base/real-timers.ts'
 import { toError } from '../../../engine/base/realms.ts'
 import { KEY_SEPARATOR, PropertyName } from '../../../engine/format/message-const.ts'
 import { propertiesFromString } from '../../../engine/format/properties-codec.ts'
@@ -151,7 +152,7 @@ export class PendingReplies {
   async #receive(push: RemotingCommand): Promise<RemotingCommand> {
     const header = decodeHeader(ReplyMessageRequestHeader, push.extFields)
     const properties = showInJson(propertiesFromString(header.properties ?? ''))
-    properties.set(PropertyName.REPLY_MESSAGE_ARRIVE_TIME, String(Date.now()))
+    properties.set(PropertyName.REPLY_MESSAGE_ARRIVE_TIME, String(systemClock()))
     const correlationId = properties.get(PropertyName.CORRELATION_ID) ?? ''
     const waiting = this.#waiting.get(correlationId)
     if (waiting === undefined) {

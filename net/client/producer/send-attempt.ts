@@ -1,7 +1,7 @@
 /** Sends a message to one queue, once. RocketMQ: `DefaultMQProducerImpl.sendKernelImpl`. */
 
-import { performance } from 'node:perf_hooks'
 import { describeError } from '../../../engine/base/errors.ts'
+import { performance, systemClock } from '../../../engine/base/real-timers.ts'
 import { encodeHeaderFields } from '../../protocol/header-table.ts'
 import { GetMaxOffsetRequestHeader } from '../../protocol/queue-offset.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
@@ -308,7 +308,7 @@ export class SendAttempts {
       topic: message.topic,
       queueId: queue.queueId,
       sysFlag: message.sysFlag,
-      bornTimestamp: Date.now(),
+      bornTimestamp: systemClock(),
       flag: message.flag,
       properties: message.properties,
       reconsumeTimes: message.reconsumeTimes ?? 0,

@@ -11,6 +11,7 @@
  * A send that fails leaves its line, and those behind it continue.
  */
 import { assert } from '../../../engine/base/assert.ts'
+import { clearTimeout, performance, setTimeout } from '../../../engine/base/real-timers.ts'
 import { RemotingError } from '../../remoting/errors.ts'
 import { masterAddressOf } from '../instance/broker-choice.ts'
 import type { ClientInstance } from '../instance/client-instance.ts'

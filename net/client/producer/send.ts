@@ -1,5 +1,5 @@
-import { performance } from 'node:perf_hooks'
 import { describeError } from '../../../engine/base/errors.ts'
+import { performance, queueMicrotask } from '../../../engine/base/real-timers.ts'
 import { RATE_LIMITED, SEND_DELAY_MS_MAX } from '../../protocol/rate-limit.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { AsyncScope } from '../instance/async-scope.ts'

@@ -1,6 +1,7 @@
 /** Hooks that record traces. RocketMQ: `SendMessageTraceHookImpl`,
  *  `ConsumeMessageTraceHookImpl`. */
 
+import { systemClock } from '../../../engine/base/real-timers.ts'
 import { KEY_SEPARATOR, PropertyName } from '../../../engine/format/message-const.ts'
 import type {
   ConsumeHook,
@@ -32,7 +33,7 @@ export function sendTraceHook(traceTopic: string, append: Append): SendHook {
   return {
     name: 'message trace',
     before: (context) => {
-      startedAtMs.set(context, Date.now())
+      startedAtMs.set(context, systemClock())
     },
     after: (context, { sent }) => {
       const timestampMs = startedAtMs.get(context)
@@ -45,7 +46,7 @@ export function sendTraceHook(traceTopic: string, append: Append): SendHook {
         group: withoutNamespace(context.group),
         topic: withoutNamespace(context.topic),
         brokerAddress: context.brokerAddress,
-        costMs: Date.now() - timestampMs,
+        costMs: systemClock() - timestampMs,
         kind: context.kind,
         isSuccess: sent.status === 'SEND_OK',
       } as const
@@ -69,7 +70,7 @@ export function consumeTraceHook(nextId: () => string, append: Append): ConsumeH
       const regionId = last.properties.get(PropertyName.MSG_REGION) ?? DEFAULT_REGION
       const event: BeforeConsumeEvent = {
         type: 'SubBefore',
-        timestampMs: Date.now(),
+        timestampMs: systemClock(),
         regionId,
         group: withoutNamespace(context.group),
         topic: withoutNamespace(traced[0]!.topic),
@@ -82,7 +83,7 @@ export function consumeTraceHook(nextId: () => string, append: Append): ConsumeH
     after: (context, { isSuccess, returned }) => {
       const before = begun.get(context)
       if (before === undefined) return
-      const nowMs = Date.now()
+      const nowMs = systemClock()
       append({
         ...before,
         type: 'SubAfter',

@@ -1,3 +1,4 @@
+import { systemClock } from '../../../engine/base/real-timers.ts'
 import type { PositionHistory, QueueMove } from '../action-answers.ts'
 
 const CHANGES_MAX = 20
@@ -12,7 +13,7 @@ export class MovedPositions {
   }
 
   add(group: string, moves: readonly QueueMove[]): void {
-    const changes = [{ atMs: Date.now(), moves }, ...this.of(group)]
+    const changes = [{ atMs: systemClock(), moves }, ...this.of(group)]
     this.#changes.set(group, changes.slice(0, CHANGES_MAX))
   }
 }

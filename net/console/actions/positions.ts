@@ -1,5 +1,6 @@
 /** Moves a group's position in a topic: first a preview, then the move, and the way back. */
 
+import { systemClock } from '../../../engine/base/real-timers.ts'
 import { committedOffsetOf } from '../../client/admin/groups.ts'
 import { inParallel } from '../../client/admin/in-parallel.ts'
 import type { QueueProgress } from '../../client/admin/index.ts'
@@ -33,7 +34,7 @@ async function history(
   const full = queues.filter(({ maxOffset, minOffset }) => maxOffset > minOffset)
   const times = await inParallel(full, async (queue) => {
     const { messages } = await admin.messages.read(queue, queue.minOffset)
-    return messages[0]?.storeTimestampMs ?? Date.now()
+    return messages[0]?.storeTimestampMs ?? systemClock()
   })
   const oldestMs = times.length === 0 ? 0 : Math.min(...times)
   const changes = positions.of(group).filter(({ moves }) => moves[0]?.topic === topic)

@@ -1,4 +1,5 @@
 /** Lists groups, and shows one with its queues and consumers. */
+import { systemClock } from '../../../engine/base/real-timers.ts'
 import { committedOffsetOf } from '../../client/admin/groups.ts'
 import type { ClusterBroker } from '../../client/admin/index.ts'
 import type { ClientConnection } from '../../protocol/connections.ts'
@@ -37,7 +38,7 @@ async function groupDetail(
     throw notFound('No reachable broker has committed offsets of the group {name}.', { name })
   const members = await answers.of(name, () => groupMembers(admin, brokersOf(watch, group), name))
   const infos = [...members.answers.values()].filter((answer) => typeof answer === 'object')
-  const atMs = Date.now()
+  const atMs = systemClock()
   const findings = watch.findingsOf(group, atMs)
   const connections = [...members.connections.values()]
   const pops = group.queues.flatMap(({ progress }) => progress.pop ?? [])

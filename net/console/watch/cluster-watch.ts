@@ -4,6 +4,13 @@
  * or receive messages cost further requests.
  */
 import type { Closable } from '../../../engine/base/lifecycle.ts'
+import {
+  clearInterval,
+  clearTimeout,
+  setInterval,
+  setTimeout,
+  systemClock,
+} from '../../../engine/base/real-timers.ts'
 import { type AdminClient, ClientError, type ClusterBroker } from '../../client/admin/index.ts'
 import { settledWithin } from '../../client/instance/settled-within.ts'
 import { MASTER_ID } from '../../protocol/topic-route.ts'
@@ -120,7 +127,7 @@ export class ClusterWatch implements Closable {
   /** The newest look, after the first two when the watch begins: one about groups, one about
    *  brokers. */
   async start(): Promise<NowWithHistory> {
-    this.#lastViewerAtMs = Date.now()
+    this.#lastViewerAtMs = systemClock()
     if (this.#loop === undefined) {
       this.#now = undefined
       this.#loop = this.#run()
@@ -139,7 +146,7 @@ export class ClusterWatch implements Closable {
     this.#listeners.add(listener)
     signal.addEventListener('abort', () => {
       this.#listeners.delete(listener)
-      this.#lastViewerAtMs = Date.now()
+      this.#lastViewerAtMs = systemClock()
     })
   }
 
@@ -166,30 +173,30 @@ export class ClusterWatch implements Closable {
     this.#groupsDueMs = 0
     await this.#lookAtBrokers()
     while (!this.#isClosed && this.#isWatched()) {
-      const startedMs = Date.now()
+      const startedMs = systemClock()
       await this.#look(startedMs)
-      const restMs = Math.max(0, LOOK_MS - (Date.now() - startedMs))
+      const restMs = Math.max(0, LOOK_MS - (systemClock() - startedMs))
       await new Promise((resolve) => setTimeout(resolve, restMs))
     }
     this.#loop = undefined
   }
 
   #isWatched(): boolean {
-    if (this.#listeners.size > 0) this.#lastViewerAtMs = Date.now()
-    return Date.now() - this.#lastViewerAtMs < LINGER_MS
+    if (this.#listeners.size > 0) this.#lastViewerAtMs = systemClock()
+    return systemClock() - this.#lastViewerAtMs < LINGER_MS
   }
 
   async #look(atMs: number): Promise<void> {
     if (this.#isGroupsTurn && atMs >= this.#groupsDueMs) {
       await this.#lookAtGroups()
-      const restMs = Math.min((Date.now() - atMs) * REST_PER_WORK, GROUPS_EVERY_MS_MAX)
-      this.#groupsDueMs = Date.now() + restMs
+      const restMs = Math.min((systemClock() - atMs) * REST_PER_WORK, GROUPS_EVERY_MS_MAX)
+      this.#groupsDueMs = systemClock() + restMs
       this.#isGroupsTurn = false
     } else {
       await this.#lookAtBrokers()
       this.#isGroupsTurn = true
     }
-    this.#publish(Date.now())
+    this.#publish(systemClock())
   }
 
   async #listBrokers(): Promise<void> {
@@ -198,7 +205,7 @@ export class ClusterWatch implements Closable {
     }, ANSWER_MS_MAX)
     try {
       this.#brokers = await this.admin.brokers.list()
-      this.known.update(this.#brokers, Date.now())
+      this.known.update(this.#brokers, systemClock())
       this.#nameServerFailure = undefined
     } catch (error) {
       this.#nameServerFailure = error
@@ -215,7 +222,7 @@ export class ClusterWatch implements Closable {
     }
     await this.#askEach(this.known.registered, async (watch) => {
       const runtime = await this.admin.brokers.runtime(watch.broker)
-      watch.look(runtime, Date.now())
+      watch.look(runtime, systemClock())
     })
   }
 
@@ -234,7 +241,7 @@ export class ClusterWatch implements Closable {
     // The offsets of other brokers are stale, and would show a lag that may not exist.
     const current = masters.filter((watch) => watch.isLive && watch.groupsFailure === undefined)
     const names = new Set(current.map(({ broker }) => broker.brokerName))
-    const atMs = Date.now()
+    const atMs = systemClock()
     for (const [name, group] of this.#groups) {
       group.keepBrokers(names)
       if (group.queues.length === 0) this.#groups.delete(name)
@@ -245,7 +252,7 @@ export class ClusterWatch implements Closable {
 
   /** Applies the offsets of all groups on one broker. */
   #track(brokerName: string, progress: readonly BrokerGroup[]): void {
-    const atMs = Date.now()
+    const atMs = systemClock()
     const gone = new Set(this.#groups.keys())
     for (const part of progress) {
       if (isSystemGroup(part.group)) continue
@@ -277,13 +284,13 @@ export class ClusterWatch implements Closable {
   ): Promise<void> {
     const free = watches.filter((watch) => !this.#busy.has(watch))
     const answers = free.map(async (watch) => {
-      const sentMs = Date.now()
+      const sentMs = systemClock()
       this.#busy.add(watch)
       const late = setInterval(() => watch.failed(new NoResponse(), sentMs), ANSWER_MS_MAX)
       try {
         await ask(watch)
       } catch (error) {
-        watch.failed(error, Date.now())
+        watch.failed(error, systemClock())
       } finally {
         clearInterval(late)
         this.#busy.delete(watch)

@@ -1,6 +1,7 @@
 /** Finds out why groups are behind: asks brokers how old their next messages are, and consumers
  *  what they do. */
 
+import { systemClock } from '../../../engine/base/real-timers.ts'
 import { consumeTimes, groupConfig } from '../../client/admin/group-requests.ts'
 import type { AdminClient, BrokerAddress, RateLimitStatus } from '../../client/admin/index.ts'
 import type { QueueTimeSpan } from '../../protocol/consume-progress.ts'
@@ -58,7 +59,7 @@ export class LateGroups {
   async look(groups: readonly GroupTrack[], atMs: number): Promise<void> {
     this.#forgetGone(groups)
     await this.#confirm(groups, atMs)
-    for (const group of groups) this.#judge(group, Date.now())
+    for (const group of groups) this.#judge(group, systemClock())
     await this.#inspect(groups, atMs)
   }
 
@@ -131,11 +132,11 @@ export class LateGroups {
     try {
       const times = await consumeTimes(this.#admin, broker, group.name, topic)
       for (const time of times) {
-        const nowMs = Date.now()
+        const nowMs = systemClock()
         group.queueLike(time.messageQueue)?.confirm(waitingMs(time, nowMs), nowMs)
       }
       // Brokers report the time since 1970 for a message that no longer exists.
-      if (times.some(({ delayTime }) => delayTime > Date.now() / 2)) {
+      if (times.some(({ delayTime }) => delayTime > systemClock() / 2)) {
         await this.#skipExpired(group, topic)
       }
     } catch {

@@ -1,4 +1,5 @@
 /** Telemetry, Heartbeat and NotifyClientTermination. */
+import { performance } from '../../../engine/base/real-timers.ts'
 import { reject } from '../admission.ts'
 import { TelemetryStream } from '../clients/telemetry-stream.ts'
 import type { Verification } from '../operations.ts'

@@ -1,4 +1,5 @@
 /** ReceiveMessage, and the calls that end or prolong its deliveries. */
+import { systemClock } from '../../../engine/base/real-timers.ts'
 import { LONG_POLLING_MS, RECEIVE_COUNT_MAX } from '../clients/client-settings.ts'
 import { keyOf } from '../clients/clients.ts'
 import { RENEWED_MS } from '../clients/renewals.ts'
@@ -85,7 +86,7 @@ export async function receiveMessage(
   }
   response.follow(context, largestOf(deliveries, contents), given.autoRenew)
   const named = namedAs(given.messageQueue?.topic, deliveries)
-  call.writeFramed(receiveResponses(named, contents, Date.now()))
+  call.writeFramed(receiveResponses(named, contents, systemClock()))
   return WRITTEN
 }
 

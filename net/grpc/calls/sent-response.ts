@@ -9,6 +9,7 @@
  * For a push consumer, `UnconfirmedResponses` decides the last two. The messages of a simple
  * consumer return after their invisible time anyway.
  */
+import { performance } from '../../../engine/base/real-timers.ts'
 import { type Client, changeInvisibleTime, moveToDeadLetters } from '../clients/client.ts'
 import { type Suspect, suspectOf } from '../clients/missed-responses.ts'
 import type { UnconfirmedResponse } from '../clients/unconfirmed-responses.ts'

@@ -1,4 +1,5 @@
 /** The settings that a client sends on its telemetry stream, and those that it gets back. */
+import { systemClock } from '../../../engine/base/real-timers.ts'
 import type { GroupSettings, Membership } from '../operations.ts'
 import { ClientType, filterOf, nameOf, type Settings, timeOf } from '../protocol/messages.ts'
 import { Code, liteUnsupported, StatusError } from '../protocol/status.ts'
@@ -52,7 +53,7 @@ export function membershipOf(clientId: string, settings: Settings): Membership {
       topic: nameOf(topic),
       ...filterOf(expression),
     })),
-    subscribedMs: Date.now(),
+    subscribedMs: systemClock(),
   }
 }
 

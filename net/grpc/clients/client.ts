@@ -1,5 +1,6 @@
 import { describeError } from '../../../engine/base/errors.ts'
 import type { LimitedLogger } from '../../../engine/base/limited-logger.ts'
+import { performance } from '../../../engine/base/real-timers.ts'
 import type { Caller, InvisibleTime, Operations, PeerAddress, Receipts } from '../operations.ts'
 import { Code } from '../protocol/status.ts'
 import type { Wait } from '../wait.ts'

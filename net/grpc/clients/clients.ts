@@ -1,3 +1,4 @@
+import { performance } from '../../../engine/base/real-timers.ts'
 import type { Caller, PeerAddress } from '../operations.ts'
 import { Client, type ClientParts } from './client.ts'
 import { ClientMemory } from './client-memory.ts'

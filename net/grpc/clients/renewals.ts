@@ -1,4 +1,5 @@
 /** Keeps the messages of a push consumer invisible to its group while it works on them. */
+import { performance } from '../../../engine/base/real-timers.ts'
 import type { Receipts } from '../operations.ts'
 import type { ClientMemory } from './client-memory.ts'
 

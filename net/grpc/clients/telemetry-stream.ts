@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { describeError } from '../../../engine/base/errors.ts'
 import type { LimitedLogger } from '../../../engine/base/limited-logger.ts'
+import { clearTimeout, setTimeout } from '../../../engine/base/real-timers.ts'
 import { KIB, MIB } from '../../../engine/base/units.ts'
 import { RemotingError } from '../../remoting/errors.ts'
 import type { Peer } from '../../remoting/peer.ts'

@@ -11,6 +11,7 @@
  * In doubt, the client may be consuming the messages. They keep their invisible time, but are not
  * renewed. A consumer asks again as soon as it has a response, so a topic rarely has more than one.
  */
+import { performance } from '../../../engine/base/real-timers.ts'
 import { KIB } from '../../../engine/base/units.ts'
 import type { Receipts } from '../operations.ts'
 import type { ClientMemory } from './client-memory.ts'

@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto'
+import { clearTimeout, setTimeout } from '../../../engine/base/real-timers.ts'
 import type { Verification } from '../operations.ts'
 
 /** As for remoting clients. */

@@ -1,4 +1,5 @@
 /** Loads the WebAssembly code that reads sends and writes deliveries, and gives it its tables. */
+import { systemClock } from '../../../engine/base/real-timers.ts'
 import { I32_BYTES, KIB } from '../../../engine/base/units.ts'
 import { PropertyName } from '../../../engine/format/message-const.ts'
 import { NAME_VALUE_SEPARATOR } from '../../../engine/format/properties-codec.ts'
@@ -61,7 +62,7 @@ function loadCodec(): Codec | undefined {
     view.setUint32(base + layout.MD5_SINES + step * I32_BYTES, sine, true)
   }
   const code = memory.load<'place' | 'scanSend' | 'writeDelivery'>(CODE, {
-    state: { nowMs: () => Date.now() },
+    state: { nowMs: () => systemClock() },
   })
   code.place(base, names.at)
   return { bytes, view, base, scanSend: code.scanSend, writeDelivery: code.writeDelivery }

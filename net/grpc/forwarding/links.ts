@@ -13,6 +13,12 @@ import { finished } from 'node:stream/promises'
 import { deferred } from '../../../engine/base/deferred.ts'
 import { describeError } from '../../../engine/base/errors.ts'
 import type { LimitedLogger } from '../../../engine/base/limited-logger.ts'
+import {
+  clearTimeout,
+  performance,
+  setTimeout,
+  timeoutSignal,
+} from '../../../engine/base/real-timers.ts'
 import { KIB, MIB } from '../../../engine/base/units.ts'
 import type { Cluster } from '../operations.ts'
 import { loadService, SERVICE } from '../protocol/definitions.ts'
@@ -129,7 +135,7 @@ export class Links {
     this.#noticeCount += 1
     try {
       if (this.#noticeCount > NOTICE_COUNT_MAX) throw new Error('too many calls are in progress')
-      const stream = await this.open(brokerName, call, AbortSignal.timeout(IDLE_MS))
+      const stream = await this.open(brokerName, call, timeoutSignal(IDLE_MS))
       if (stream !== undefined) await finished(stream.end(encodeRequest(call, request)).resume())
     } catch (error) {
       this.#log.warn('forward', notForwarded(brokerName, describeError(error)).message)

@@ -13,6 +13,7 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import { describeError } from '../../../engine/base/errors.ts'
+import { performance } from '../../../engine/base/real-timers.ts'
 import { settledBefore } from '../../remoting/settled-before.ts'
 import type { ClientParts } from '../clients/client.ts'
 import type { Clients, Origin } from '../clients/clients.ts'

@@ -2,6 +2,7 @@
  * Checks a producer's decoded messages, and gives them the form in which the log stores them. This
  * is the reference for `codec/send-scanner.ts`, and decides what that declines.
  */
+import { systemClock } from '../../../engine/base/real-timers.ts'
 import { javaHash } from '../../../engine/format/java-hash.ts'
 import {
   KEY_SEPARATOR,
@@ -54,7 +55,7 @@ function newMessageOf(sent: SentMessage, body: Buffer, bodyBytesMax: number): Ne
   if (body.length === 0) throw new StatusError(Code.MESSAGE_BODY_EMPTY, 'the body is empty')
   if (body.length > bodyBytesMax) throw bodyTooLarge(bodyBytesMax)
   const properties = applicationProperties(sent.userProperties, system)
-  const bornMs = system.bornTimestamp === null ? Date.now() : msOf(system.bornTimestamp)
+  const bornMs = system.bornTimestamp === null ? systemClock() : msOf(system.bornTimestamp)
   if (!Number.isSafeInteger(bornMs)) throw badRequest('the born timestamp is out of range')
   addFields(properties, system)
   properties.set(PropertyName.BORN_TIMESTAMP, String(bornMs))

@@ -3,6 +3,12 @@ import type { Socket } from 'node:net'
 import { deferred } from '../../../engine/base/deferred.ts'
 import { describeError } from '../../../engine/base/errors.ts'
 import type { LimitedLogger } from '../../../engine/base/limited-logger.ts'
+import {
+  clearTimeout,
+  nextTick,
+  performance,
+  setTimeout,
+} from '../../../engine/base/real-timers.ts'
 import { sendRanges } from '../../../engine/file/send-ranges.ts'
 import { acceptPriority, type YieldingConnection } from '../../remoting/accept-priority.ts'
 import { ConnectionOutput } from '../../remoting/connection-output.ts'
@@ -199,7 +205,7 @@ export class GrpcConnection implements CallConnection, RequestHandler, YieldingC
     if (streams.length === 0) return
     this.#host.log.warn('reset', `gRPC calls of ${this.peer.remoteAddress} are reset: ${why}`)
     for (const stream of streams) this.http2.haltStream(stream)
-    process.nextTick(() => {
+    nextTick(() => {
       for (const stream of streams) this.http2.cancelHalted(stream)
       this.onReleased()
     })
@@ -215,7 +221,7 @@ export class GrpcConnection implements CallConnection, RequestHandler, YieldingC
     this.#isEnded = true
     this.account.close()
     this.http2.halt()
-    process.nextTick(() => {
+    nextTick(() => {
       this.http2.close(error)
       this.#host.budget.distribute()
       if (this.#socket.destroyed) return

@@ -1,6 +1,7 @@
 /** The connections of a gRPC port, on the sockets that the broker hands over. */
 import type { Socket } from 'node:net'
 import type { LimitedLogger } from '../../../engine/base/limited-logger.ts'
+import { performance } from '../../../engine/base/real-timers.ts'
 import { MIB } from '../../../engine/base/units.ts'
 import { normaliseHost } from '../../remoting/address.ts'
 import { LoneClient } from '../../remoting/lone-client.ts'

@@ -5,6 +5,7 @@
 import { generateKeyPairSync, randomBytes, sign, X509Certificate } from 'node:crypto'
 import type { SecureContextOptions } from 'node:tls'
 import forge from 'node-forge'
+import { systemClock } from '../../../engine/base/real-timers.ts'
 
 type Value = forge.asn1.Asn1
 
@@ -25,7 +26,7 @@ export function selfSignedCertificate(): SecureContextOptions {
   const name = sequence(
     value(Type.SET, [sequence(identifier(COMMON_NAME), value(Type.UTF8, NAME))]),
   )
-  const notBefore = asn1.dateToUtcTime(new Date(Date.now() - DAY_MS))
+  const notBefore = asn1.dateToUtcTime(new Date(systemClock() - DAY_MS))
   const content = sequence(
     // The first byte keeps the serial number positive.
     value(Type.INTEGER, `\x01${randomBytes(SERIAL_BYTES).toString('latin1')}`),

@@ -1,5 +1,6 @@
 /** When the certificates of a server stop being valid, and from when on it warns of that. */
 import type { X509Certificate } from 'node:crypto'
+import { systemClock } from '../../../engine/base/real-timers.ts'
 
 const DAY_MS = 86_400_000
 const WARNING_MS_MAX = 21 * DAY_MS
@@ -33,7 +34,7 @@ export function byEnd(left: Validity, right: Validity): number {
 
 /** A start that is still to come, or the earliest end among those that have passed or are near. */
 export function firstExpiry(validities: readonly Validity[]): Expiry | undefined {
-  const nowMs = Date.now()
+  const nowMs = systemClock()
   const early = validities.find(({ startMs }) => nowMs < startMs)
   if (early !== undefined) {
     const start = new Date(early.startMs).toISOString()

@@ -3,12 +3,13 @@
  * Method: random series are appended to two logs, once as a series and once one by one.
  */
 
-import { afterEach, beforeEach, expect, it, vi } from 'vitest'
+import { afterEach, beforeEach, expect, it } from 'vitest'
 import { MemoryDisk } from '../../../engine/file/memory-file-system.ts'
 import { hostOf } from '../../../engine/format/host.ts'
 import { createRecordSource } from '../../../engine/format/record-encoder.ts'
 import { AppendOutcome } from '../../../engine/log/append-outcome.ts'
 import { RecordSeries } from '../../../engine/log/record-series.ts'
+import { useFakeTimers, useRealTimers } from '../../helpers/product-timers.ts'
 import { SeededRandom } from '../../helpers/seeded-random.ts'
 import { segmentNames } from '../../helpers/segment-names.ts'
 import { SteppedStore } from '../../helpers/stepped-store.ts'
@@ -16,8 +17,8 @@ import { SteppedStore } from '../../helpers/stepped-store.ts'
 const OPTIONS = { segmentBytes: 64 * 1024, indexSlotCount: 10, indexEntryCount: 100 }
 const NOW_MS = 1_700_000_000_000
 
-beforeEach(() => void vi.useFakeTimers({ now: NOW_MS }))
-afterEach(() => void vi.useRealTimers())
+beforeEach(() => useFakeTimers({ now: NOW_MS }))
+afterEach(() => useRealTimers())
 
 function openLog() {
   const disk = new MemoryDisk()

@@ -15,6 +15,7 @@ import { RecordDigests } from '../../../engine/queue/record-digests.ts'
 import { Reputter } from '../../../engine/queue/reput-step.ts'
 import { LinearMemory } from '../../../engine/simd/linear-memory.ts'
 import { isPortableRun } from '../../helpers/portable-run.ts'
+import { useFakeTimers, useRealTimers } from '../../helpers/product-timers.ts'
 import { SeededRandom } from '../../helpers/seeded-random.ts'
 import { SteppedStore } from '../../helpers/stepped-store.ts'
 import { temporaryFolder } from '../../helpers/temporary-folder.ts'
@@ -110,7 +111,7 @@ function filesBelow(disk: FileSystem, path: string): string[] {
 }
 
 it('digested records get the same units and index entries (seeded)', () => {
-  vi.useFakeTimers({ now: 1_700_000_000_000 })
+  useFakeTimers({ now: 1_700_000_000_000 })
   try {
     const { seed } = new SeededRandom()
     const read = vi.spyOn(RecordDigests.prototype, 'read')
@@ -122,7 +123,7 @@ it('digested records get the same units and index entries (seeded)', () => {
     vi.spyOn(LinearMemory, 'reserve').mockReturnValue(undefined)
     expect(digested, `seed ${seed}`).toEqual(buildAll(seed))
   } finally {
-    vi.useRealTimers()
+    useRealTimers()
   }
 })
 
@@ -139,7 +140,7 @@ it.skipIf(isPortableRun)('an index file in linear memory gets the same entries (
     map: (fd, lengthBytes, position) =>
       isIndex(lengthBytes) ? regions.map(fd, lengthBytes) : plain.map(fd, lengthBytes, position),
   }
-  vi.useFakeTimers({ now: 1_700_000_000_000, toFake: ['Date'] })
+  useFakeTimers({ now: 1_700_000_000_000, toFake: ['Date'] })
   try {
     const { seed } = new SeededRandom()
     const added = vi.spyOn(RecordDigests.prototype, 'index')
@@ -148,6 +149,6 @@ it.skipIf(isPortableRun)('an index file in linear memory gets the same entries (
     vi.spyOn(LinearMemory, 'reserve').mockReturnValue(undefined)
     expect(built, `seed ${seed}`).toEqual(buildAll(seed))
   } finally {
-    vi.useRealTimers()
+    useRealTimers()
   }
 })

@@ -1,9 +1,10 @@
 /** Goal: a long task shows its progress, and a short one shows nothing. */
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { showProgress } from '../../../net/cli/progress.ts'
+import { useFakeTimers, useRealTimers } from '../../helpers/product-timers.ts'
 
-beforeEach(() => void vi.useFakeTimers())
-afterEach(() => void vi.useRealTimers())
+beforeEach(() => useFakeTimers())
+afterEach(() => useRealTimers())
 
 function printedIn(ms: number, isTTY: boolean): string {
   let printed = ''

@@ -18,8 +18,9 @@ test('brokers respond with fake timers, and after them', async () => {
   const wide = { topic: 'Wide', readQueueNums: 300 }
   await using first = await RunningStandalone.start()
   await createTopic(first, 'NORMAL', wide)
-  vi.useFakeTimers({ toFake: ['setImmediate', 'clearImmediate'] })
+  vi.useFakeTimers({ now: 0 })
   await expectResponses(first)
+  expect(vi.getTimerCount()).toBe(0)
   vi.useRealTimers()
   await using second = await RunningStandalone.start()
   await createTopic(second, 'NORMAL', wide)

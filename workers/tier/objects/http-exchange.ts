@@ -1,5 +1,6 @@
 /** One HTTP request and its response. `fetch` would copy the bodies several times. */
 import type { ClientRequest, IncomingHttpHeaders, IncomingMessage } from 'node:http'
+import { clearTimeout, setTimeout } from '../../../engine/base/real-timers.ts'
 import { toError } from '../../../engine/base/realms.ts'
 import { KIB } from '../../../engine/base/units.ts'
 

@@ -1,7 +1,7 @@
 import { setMaxListeners } from 'node:events'
 import process from 'node:process'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { StoreError, systemErrorCode } from '../../../engine/base/errors.ts'
+import { performance, sleep, systemClock } from '../../../engine/base/real-timers.ts'
 import type { TierAccess } from '../object-store.ts'
 import { type HttpResponse, isSuccess, Silence } from './http-exchange.ts'
 import { type HttpRequest, HttpTransport } from './http-transport.ts'
@@ -135,7 +135,13 @@ export class S3Client {
       const credentials = await this.#currentCredentials()
       const location = this.#location
       const url = redirect ?? urlOf(location, request)
-      const headers = sign(request, url, credentials, location.region, Date.now() + location.skewMs)
+      const headers = sign(
+        request,
+        url,
+        credentials,
+        location.region,
+        systemClock() + location.skewMs,
+      )
       const response = await this.#transport.send(url, headers, request)
       if (isSuccess(response.status) || count === CORRECTIONS_MAX) return response
       const better = corrected(location, response)

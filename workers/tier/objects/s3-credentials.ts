@@ -1,6 +1,7 @@
 /** Keys from the settings, or from AWS's package. No message repeats a key. */
 import { createRequire } from 'node:module'
 import { systemErrorCode } from '../../../engine/base/errors.ts'
+import { performance } from '../../../engine/base/real-timers.ts'
 import type { TierAccess } from '../object-store.ts'
 import { firstSet } from './s3-location.ts'
 import { invalid } from './unavailable.ts'

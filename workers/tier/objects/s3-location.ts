@@ -2,6 +2,7 @@
  * From settings to URLs, and what a server's rejection says to change about them. No message
  * repeats a setting's value: it may contain a secret.
  */
+import { systemClock } from '../../../engine/base/real-timers.ts'
 import type { TierAccess } from '../object-store.ts'
 import type { HttpResponse } from './http-exchange.ts'
 import { errorCodeOf, textOf } from './s3-xml.ts'
@@ -100,7 +101,7 @@ export function corrected(used: S3Location, response: HttpResponse): S3Location 
   }
   // Vendors differ in their code for this, and the response to a HEAD has none.
   if (response.status !== 400 && response.status !== 403) return undefined
-  const skewMs = Date.parse(response.headers.date ?? '') - Date.now()
+  const skewMs = Date.parse(response.headers.date ?? '') - systemClock()
   return Math.abs(skewMs - used.skewMs) > SKEW_MS_MAX ? { ...used, skewMs } : undefined
 }
 

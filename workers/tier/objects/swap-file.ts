@@ -11,8 +11,8 @@
  * result in step 3. If both lose their drafts, they start again after a random pause.
  */
 import { basename, dirname, join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { systemErrorCode } from '../../../engine/base/errors.ts'
+import { sleep } from '../../../engine/base/real-timers.ts'
 import { DraftFile, finalNameOf } from './draft-file.ts'
 import { namesIn, removeFile } from './folder-files.ts'
 

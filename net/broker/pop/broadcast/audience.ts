@@ -1,4 +1,5 @@
 /** The members of a broadcasting group that consume one topic. */
+import { performance } from '../../../../engine/base/real-timers.ts'
 import type { ThreadedStore } from '../../../../workers/store/threaded-store.ts'
 import { RetryKind } from '../../../protocol/pop/retry-topics.ts'
 import { type ConsumerOffsets, offsetKeyOf } from '../../offsets/consumer-offsets.ts'

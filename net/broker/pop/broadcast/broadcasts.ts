@@ -5,6 +5,7 @@
  * offsets, and redeliver in place, so a member needs no topic, group or file. The group's own
  * offsets only follow its slowest member.
  */
+import { performance } from '../../../../engine/base/real-timers.ts'
 import { ResponseCode } from '../../../protocol/response-code.ts'
 import { RETRY_PREFIX } from '../../../protocol/system-topics.ts'
 import { BrokerError } from '../../base/broker-error.ts'

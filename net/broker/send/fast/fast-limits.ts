@@ -4,6 +4,7 @@
  * A balance that has grown since its last charge is brought up to date by a send on the slow path.
  */
 import { assert } from '../../../../engine/base/assert.ts'
+import { performance } from '../../../../engine/base/real-timers.ts'
 import { I32_BYTES } from '../../../../engine/base/units.ts'
 import type { LinearMemory } from '../../../../engine/simd/linear-memory.ts'
 import { NameTable } from '../../../../engine/simd/name-table.ts'

@@ -1,3 +1,4 @@
+import { systemClock } from '../../../../engine/base/real-timers.ts'
 import type { AdminClient, ClusterBroker } from '../../../client/admin/index.ts'
 import { format } from '../java-format.ts'
 import { repeated } from '../repeated.ts'
@@ -85,7 +86,7 @@ function baseRow({ address, brokerId, brokerName, clusterName, runtime }: Broker
   }
   const earliestMs = number('earliestMessageTimeStamp')
   const hours =
-    text('earliestMessageTimeStamp') === '' ? 0 : (Date.now() - earliestMs) / MS_PER_HOUR
+    text('earliestMessageTimeStamp') === '' ? 0 : (systemClock() - earliestMs) / MS_PER_HOUR
   const timer = format(
     '%d-%d(%.1fw, %.1f, %.1f)',
     number('timerReadBehind'),

@@ -1,4 +1,5 @@
 /** Subcommands that ask connected consumers, once or again and again. */
+import { systemClock } from '../../../../engine/base/real-timers.ts'
 import { inParallel } from '../../../client/admin/in-parallel.ts'
 import type { AdminClient } from '../../../client/admin/index.ts'
 import type { ConsumerRunningInfo } from '../../../protocol/consumer-running-info.ts'
@@ -97,7 +98,7 @@ async function askMembers(
 
 /** Writes the answer of each consumer to a file, in a new folder here. */
 function withFiles(members: readonly Member[]): Promise<readonly Member[]> {
-  const folder = String(Date.now())
+  const folder = String(systemClock())
   return inParallel(members, async (member) => {
     const text = `${runningInfoLines(member.info).join('\n')}\n`
     return { ...member, path: await writeOutput(folder, member.clientId, text) }

@@ -1,6 +1,7 @@
 import { mkdir, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
+import { systemClock } from '../../../../engine/base/real-timers.ts'
 import type { AdminClient, BrokerTarget } from '../../../client/admin/index.ts'
 import { SubscriptionGroupConfig } from '../../../protocol/subscription-group.ts'
 import { TopicConfig } from '../../../protocol/topic-config.ts'
@@ -64,7 +65,7 @@ export const exportCommands = [
         ...(groups ? { subscriptionGroupTable: await groupTable(admin, brokers) } : {}),
       }
       const name = isTopicsOnly ? 'topic' : isGroupsOnly ? 'subscriptionGroup' : 'metadata'
-      return write(folder, `${name}.json`, { ...tables, exportTime: Date.now() })
+      return write(folder, `${name}.json`, { ...tables, exportTime: systemClock() })
     },
     text: exportedLine,
   }),

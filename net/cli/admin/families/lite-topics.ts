@@ -1,3 +1,4 @@
+import { systemClock } from '../../../../engine/base/real-timers.ts'
 import type { AdminClient, BrokerAddress } from '../../../client/admin/index.ts'
 import {
   encodeHeaderFields,
@@ -193,8 +194,8 @@ export const liteTopicCommands = [
     text: (answers, { group, liteTopic, parent }) => {
       const infos = answers.map(({ info }) => info)
       const times = infos.map(({ earliestUnconsumedTimestamp: time }) => time)
-      const earliest = Math.min(Date.now(), ...times.filter((time) => time > 0))
-      const secondsAgo = Math.floor((Date.now() - earliest) / MS_PER_SECOND)
+      const earliest = Math.min(systemClock(), ...times.filter((time) => time > 0))
+      const secondsAgo = Math.floor((systemClock() - earliest) / MS_PER_SECOND)
       const lag = infos.reduce((sum, { totalLagCount }) => sum + Math.max(0, totalLagCount), 0)
       return [
         `Lite Group Info: [${group}] [${parent}]`,

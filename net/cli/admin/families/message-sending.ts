@@ -1,3 +1,4 @@
+import { performance } from '../../../../engine/base/real-timers.ts'
 import { ClientError } from '../../../client/admin/index.ts'
 import type { MessageQueue } from '../../../client/index.ts'
 import { shellWord } from '../../../console/text/shell-word.ts'

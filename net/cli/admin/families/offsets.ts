@@ -1,3 +1,4 @@
+import { systemClock } from '../../../../engine/base/real-timers.ts'
 import type { AdminClient, OffsetReset, ResetQueue } from '../../../client/admin/index.ts'
 import { offsetAtTime } from '../../../client/admin/queue-positions.ts'
 import { format } from '../java-format.ts'
@@ -113,7 +114,7 @@ async function setQueue(
   timestampMs: number,
 ): Promise<SetQueue> {
   const { broker, group, queueId, topic } = queue
-  const timeMs = timestampMs === END_MS ? Date.now() : timestampMs
+  const timeMs = timestampMs === END_MS ? systemClock() : timestampMs
   const offset = queue.offset ?? (await offsetAtTime(admin, broker, queue, timeMs))
   await admin.offsets.set(broker, group, { topic, queueId }, offset)
   return { broker, queueId, offset }

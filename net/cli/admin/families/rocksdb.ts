@@ -1,4 +1,5 @@
 /** Subcommands about RocksDB, in which brokers of Apache RocketMQ may keep tables and queues. */
+import { systemClock } from '../../../../engine/base/real-timers.ts'
 import { encodeHeaderFields } from '../../../protocol/header-table.ts'
 import { decodeBody } from '../../../protocol/json-shape.ts'
 import { RequestCode } from '../../../protocol/request-code.ts'
@@ -64,7 +65,7 @@ export const rocksdbCommands = [
         integer(0),
       ),
     },
-    ask: async (admin, { cluster, from = Date.now() - MS_PER_MONTH, topic = '' }) => {
+    ask: async (admin, { cluster, from = systemClock() - MS_PER_MONTH, topic = '' }) => {
       const header = { topic, checkStoreTime: from }
       const extFields = encodeHeaderFields(CheckRocksdbQueuesHeader, header)
       const code = RequestCode.CHECK_ROCKSDB_CQ_WRITE_PROGRESS

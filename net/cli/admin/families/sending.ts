@@ -1,5 +1,5 @@
 /** Subcommands that send messages to find out how brokers answer. */
-import { setTimeout as sleep } from 'node:timers/promises'
+import { performance, sleep, systemClock } from '../../../../engine/base/real-timers.ts'
 import { type AdminClient, ClientError } from '../../../client/admin/index.ts'
 import type { Producer, SendResult } from '../../../client/index.ts'
 import type { ClusterOptions } from '../../cluster-options.ts'
@@ -50,7 +50,9 @@ export const sendingCommands = [
     text: ({ isFirst, ...times }, { isLog, room = 'noname' }) => {
       if (isLog !== true) return isFirst ? [RT_HEAD, timesRow(times)] : [timesRow(times)]
       const { brokerName, clusterName, meanMs } = times
-      return [[localTime(Date.now()), room, clusterName, brokerName, Math.round(meanMs)].join('|')]
+      return [
+        [localTime(systemClock()), room, clusterName, brokerName, Math.round(meanMs)].join('|'),
+      ]
     },
   }),
   subcommand({

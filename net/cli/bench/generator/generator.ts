@@ -1,6 +1,7 @@
 import { once } from 'node:events'
 import { connect } from 'node:net'
 import { assert } from '../../../../engine/base/assert.ts'
+import { performance } from '../../../../engine/base/real-timers.ts'
 import { MIB } from '../../../../engine/base/units.ts'
 import type { LogStore } from '../../../../workers/index.ts'
 import { AppendLoad, type AppendLoadShape } from '../../load/append-load.ts'

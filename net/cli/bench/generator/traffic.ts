@@ -1,3 +1,4 @@
+import { performance } from '../../../../engine/base/real-timers.ts'
 import { whileFalling } from '../../load/catch-up.ts'
 import { LoadError } from '../../load/errors.ts'
 import type { FollowShape } from '../../load/follower.ts'

@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
+import { performance } from '../../../../engine/base/real-timers.ts'
 import { allowedCpus, cpuQuotaOf, textOf } from '../../process-limits.ts'
 import { sumOf } from '../statistics.ts'
 

@@ -1,3 +1,4 @@
+import { performance } from '../../../../engine/base/real-timers.ts'
 import { ProcessMeter } from '../../load/broker-process.ts'
 import { DiskAccount } from '../../load/disk-account.ts'
 import { OtherLoad } from './other-load.ts'

@@ -1,3 +1,4 @@
+import { performance, systemClock } from '../../../../engine/base/real-timers.ts'
 import type { EndToEndBenchOptions, SendBenchOptions } from '../../load/bench-options.ts'
 import type { BenchReport } from '../../load/bench-report.ts'
 import { waitUntilCaughtUp, whileFalling } from '../../load/catch-up.ts'
@@ -70,14 +71,14 @@ export async function runEndToEnd(options: EndToEndBenchOptions): Promise<BenchR
     const disk = new DiskAccount(options.data)
     const countBefore = follower.tally.count
     follower.sinceMsMin = performance.now()
-    arrivals.start(Date.now())
+    arrivals.start(systemClock())
     const sent = await session.run(load, { ...goal, ratePerSecond }, arrivals)
     const dueCount = countBefore + groupCount * sent.messageCount
     const lostCount = await whileFalling(() => dueCount - follower.tally.count, ARRIVAL_MS_MAX)
     if (lostCount > 0 && goal.name === 'measure') {
       throw new LoadError('LOAD_STALLED', `${lostCount} acknowledged messages did not arrive`)
     }
-    arrivals.endInterval(Date.now())
+    arrivals.endInterval(systemClock())
     return {
       benchmark: 'e2e',
       ...sendConditions(options, brokers, load),

@@ -2,6 +2,7 @@
  * A preset is one load of `agena bench run`, with a warm-up and one round. It runs in the process
  * of the command, which leaves the cores of a small host to the load and the broker.
  */
+import { systemClock } from '../../../../engine/base/real-timers.ts'
 import type { BenchOptions, MeasureOptions, TopicOptions } from '../../load/bench-options.ts'
 import { type ProgressGoal, ProgressView } from '../../load/bench-progress.ts'
 import type { BenchReport } from '../../load/bench-report.ts'
@@ -57,7 +58,7 @@ export class Session {
   ): Promise<LoadFigures> {
     using view = new ProgressView(this.#options.quiet === true ? undefined : process.stderr, goal)
     const onProgress = (seen: LoadProgress): void => {
-      view.show({ ...seen, latency: shown?.endInterval(Date.now()) ?? seen.latency })
+      view.show({ ...seen, latency: shown?.endInterval(systemClock()) ?? seen.latency })
     }
     this.cpu.start()
     try {

@@ -7,7 +7,7 @@
  * A message is late by the time between the one that it asked for and the one at which the broker
  * stored it in its topic. The messages are read only afterwards, which costs the broker nothing.
  */
-import { setTimeout as sleep } from 'node:timers/promises'
+import { sleep, systemClock } from '../../../../engine/base/real-timers.ts'
 import { PropertyName } from '../../../../engine/format/message-const.ts'
 import { decodeProperties } from '../../../../engine/format/properties-codec.ts'
 import type { RecordView } from '../../../../engine/format/record-decoder.ts'
@@ -37,16 +37,16 @@ export async function runTimed(options: TimedBenchOptions): Promise<BenchReport>
   await using load = await openSends(options, brokers, nextDueMs)
   const currentEnds = () => Promise.all(brokers.targets.map((one) => queueEnds(one, topics)))
   const starts = await currentEnds()
-  const firstMs = Date.now() + delay
+  const firstMs = systemClock() + delay
   const goal = { name: 'store', messageCountMax: count, durationMs: Number.POSITIVE_INFINITY }
   const sent = await session.run(load, goal)
   await waitUntilCaughtUp(brokers.targets)
   const { ratePerSecond, latency, brokerCpuUsPerMessage } = session.report(sent)
-  if (Date.now() > firstMs) {
+  if (systemClock() > firstMs) {
     const message = `storing ${count} messages took longer than ${delay} ms: see --delay`
     throw new LoadError('LOAD_STALLED', message)
   }
-  await sleep(firstMs + warmup - Date.now())
+  await sleep(firstMs + warmup - systemClock())
   cpu.start()
   const deliveredCount = async () => sumOfEnds(await currentEnds()) - sumOfEnds(starts)
   await untilCount(sent.messageCount, deliveredCount)
@@ -54,10 +54,10 @@ export async function runTimed(options: TimedBenchOptions): Promise<BenchReport>
   cpu.stopGenerator()
   using reader = new LatenessReader(latencies)
   reader.fromMs = firstMs + warmup
-  latencies.start(Date.now())
+  latencies.start(systemClock())
   await reader.follow(starts.map((queues) => ({ ...READER, queues })))
   await untilCount(await deliveredCount(), () => reader.tally.count)
-  latencies.endInterval(Date.now())
+  latencies.endInterval(systemClock())
   const late = latencies.summary()
   const conditions = sendConditions(options, brokers, load)
   const elapsedMs = Math.max(1, reader.lastMs - reader.fromMs)

@@ -1,5 +1,5 @@
 /** The loads that scenarios consist of. Each is one measurement. */
-import { setTimeout as sleep } from 'node:timers/promises'
+import { sleep } from '../../../../engine/base/real-timers.ts'
 import { MIB } from '../../../../engine/base/units.ts'
 import type { Connections } from '../generator/traffic.ts'
 import { UsageMeter } from '../host/usage-meter.ts'

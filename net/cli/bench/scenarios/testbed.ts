@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { describeError } from '../../../../engine/base/errors.ts'
+import { performance, sleep } from '../../../../engine/base/real-timers.ts'
 import { toError } from '../../../../engine/base/realms.ts'
 import { GIB, MIB } from '../../../../engine/base/units.ts'
 import { accessFailureIn } from '../../../protocol/access-failure.ts'

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
-import { setTimeout as sleep } from 'node:timers/promises'
+import { setImmediate, sleep } from '../../../../engine/base/real-timers.ts'
 import { GIB } from '../../../../engine/base/units.ts'
 import { startChild } from '../child-process.ts'
 import type { Cleanup } from '../cleanup.ts'

@@ -3,7 +3,7 @@
  *
  *   [find the rate] ─▶ warm-up ─▶ [build a backlog ─▶ drain it] ─▶ test, in rounds
  */
-import { setTimeout as sleep } from 'node:timers/promises'
+import { sleep } from '../../../../engine/base/real-timers.ts'
 import { GIB } from '../../../../engine/base/units.ts'
 import type { MixShape } from '../../load/mix/message-mix.ts'
 import { formatValue } from '../page/chart.ts'

@@ -1,3 +1,4 @@
+import { systemClock } from '../../../../engine/base/real-timers.ts'
 import type { TopicNames } from '../topic-names.ts'
 import { KeySerials } from './key-serials.ts'
 import { drawRequests, type MixMessage, type MixShape } from './message-mix.ts'
@@ -40,7 +41,7 @@ export function routeRequests(
 /** The messages of a mix as objects, without end, for loads that call a library. */
 export class MessageSource {
   readonly #requests: readonly RoutedRequest[]
-  readonly #serials = new KeySerials(Date.now())
+  readonly #serials = new KeySerials(systemClock())
   #index = 0
 
   constructor(shape: MixShape, topics: TopicNames, queueCount: number) {

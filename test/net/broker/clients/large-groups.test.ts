@@ -10,6 +10,7 @@ import type { ClientMember } from '../../../../net/broker/clients/client-member.
 import { type ClientsParts, openClients } from '../../../../net/broker/clients/open-clients.ts'
 import { differenceOf } from '../../../../net/broker/clients/subscription-consistency.ts'
 import { ConsumerData, SubscriptionData } from '../../../../net/protocol/heartbeat.ts'
+import { useFakeTimers, useRealTimers } from '../../../helpers/product-timers.ts'
 
 const DATA = ConsumerData.read({ groupName: 'shop' }, '')
 const SIZE = 200
@@ -64,8 +65,8 @@ test('the ids are listed again only when the members have changed', () => {
 })
 
 test('changes in quick succession are announced together, and the last one is', async () => {
-  vi.useFakeTimers({ toFake: ['setTimeout'] })
-  onTestFinished(() => void vi.useRealTimers())
+  useFakeTimers({ toFake: ['setTimeout'] })
+  onTestFinished(() => useRealTimers())
   const { counts, join } = groupOf()
   await nextTick()
   expect(counts.notices).toBe(SIZE)

@@ -7,6 +7,7 @@ import { silentLogger } from '../../../../engine/base/logger.ts'
 import { Turn } from '../../../../net/broker/limits/limiter.ts'
 import { RateLimits } from '../../../../net/broker/limits/rate-limits.ts'
 import type { RateLimit } from '../../../../net/protocol/rate-limit.ts'
+import { useFakeTimers, useRealTimers } from '../../../helpers/product-timers.ts'
 import { type TemporaryFolder, temporaryFolder } from '../../../helpers/temporary-folder.ts'
 
 const ORDERS = { resource: 'Topic:Orders', direction: 'consume' } as const
@@ -15,11 +16,11 @@ let folder: TemporaryFolder
 
 beforeEach(() => {
   folder = temporaryFolder('rate-limits')
-  vi.useFakeTimers({ toFake: ['performance', 'setTimeout', 'clearTimeout'] })
+  useFakeTimers({ toFake: ['performance', 'setTimeout', 'clearTimeout'] })
 })
 
 afterEach(() => {
-  vi.useRealTimers()
+  useRealTimers()
   folder[Symbol.dispose]()
 })
 

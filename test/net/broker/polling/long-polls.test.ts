@@ -12,12 +12,13 @@ import { LongPolls } from '../../../../net/broker/polling/long-polls.ts'
 import { deadlineAfter, type Poll } from '../../../../net/broker/polling/poll.ts'
 import { ResponseCode } from '../../../../net/protocol/response-code.ts'
 import type { Connection } from '../../../../net/remoting/connection.ts'
+import { useFakeTimers, useRealTimers } from '../../../helpers/product-timers.ts'
 
 let polls: LongPolls
 let events: string[]
 
 beforeEach(() => {
-  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] })
+  useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] })
   events = []
   polls = new LongPolls({
     config: { waitingPullsPerConnectionMax: 50_000, popPollingSize: 2 },
@@ -27,7 +28,7 @@ beforeEach(() => {
   })
 })
 afterEach(() => {
-  vi.useRealTimers()
+  useRealTimers()
 })
 
 /** It finds nothing when it looks. */

@@ -21,6 +21,7 @@ import { decodeFrame } from '../../../../net/remoting/command-codec.ts'
 import type { Connection } from '../../../../net/remoting/connection.ts'
 import type { BufferPart } from '../../../../net/remoting/connection-output.ts'
 import type { RemotingCommand } from '../../../../net/remoting/remoting-command.ts'
+import { useFakeTimers, useRealTimers } from '../../../helpers/product-timers.ts'
 import { requestOf } from '../../../helpers/request-of.ts'
 import { firstSeed } from '../../../helpers/rotation.ts'
 import { pullFields } from '../../../helpers/running-standalone.ts'
@@ -341,10 +342,10 @@ async function settled(): Promise<void> {
 }
 
 beforeEach(() => {
-  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] })
+  useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] })
 })
 afterEach(() => {
-  vi.useRealTimers()
+  useRealTimers()
 })
 
 test('no wake-up is lost, whatever comes when (seeded)', async () => {

@@ -8,6 +8,7 @@ import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { ResponseCode } from '../../../../net/protocol/response-code.ts'
 import { BrokerPair } from '../../../helpers/broker-pair.ts'
 import { problemCodes } from '../../../helpers/problem-codes.ts'
+import { useGlobalTimers } from '../../../helpers/product-timers.ts'
 import { pullFields, sendFields } from '../../../helpers/running-standalone.ts'
 import { until, whenBuilt } from '../../../helpers/until.ts'
 
@@ -203,6 +204,7 @@ it('a master whose store is destroyed sends no more of its log', async () => {
       if (!String(work).includes('#push()')) return original(work, waitMs)
       return original(() => gathered.push(work), waitMs)
     })
+    using _product = useGlobalTimers()
     await send(pair, ['gathered'])
   }
   await until(() => gathered.length > 0)

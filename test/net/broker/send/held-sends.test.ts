@@ -7,6 +7,7 @@ import { connectionState } from '../../../../net/broker/base/connection-state.ts
 import { HeldSends } from '../../../../net/broker/send/held-sends.ts'
 import { ResponseCode } from '../../../../net/protocol/response-code.ts'
 import type { Connection } from '../../../../net/remoting/connection.ts'
+import { useFakeTimers, useRealTimers } from '../../../helpers/product-timers.ts'
 
 const WAIT_MS = 1_000
 const config = { brokerFastFailureEnable: true, waitTimeInSendQueueMs: WAIT_MS }
@@ -16,7 +17,7 @@ let lines: string[]
 let tried: string[]
 
 beforeEach(() => {
-  vi.useFakeTimers({ now: 1_000_000 })
+  useFakeTimers({ now: 1_000_000 })
   // No process starts and holds a send in the same moment.
   vi.advanceTimersByTime(1)
   lines = []
@@ -26,7 +27,7 @@ beforeEach(() => {
 })
 afterEach(() => {
   held.close()
-  vi.useRealTimers()
+  useRealTimers()
 })
 
 /** A connection whose send is never taken: it is held again each time, or refused. */

@@ -14,6 +14,7 @@ import {
   type ReceivedMessage,
   type TransactionStore,
 } from '../../../../net/client/index.ts'
+import { useGlobalTimers } from '../../../helpers/product-timers.ts'
 import { TestClock } from '../../../helpers/test-clock.ts'
 import { deliver, newContext, received } from './listener-calls.ts'
 
@@ -216,6 +217,7 @@ describe('two members with the same message', () => {
     using clock = new TestClock()
     using started = vi.spyOn(globalThis, 'setInterval')
     using stopped = vi.spyOn(globalThis, 'clearInterval')
+    using _product = useGlobalTimers()
     const store = memoryStore()
     const hanging = idempotent(() => new Promise(() => undefined), {
       store,

@@ -11,6 +11,7 @@ import { UniqueMessageIds } from '../../../../../engine/format/message-id.ts'
 import { AccessTables } from '../../../../../net/broker/access/access-tables.ts'
 import { decodeFrame } from '../../../../../net/remoting/command-codec.ts'
 import { Fences, placeAtEnd } from '../../../../helpers/guarded-memory.ts'
+import { useFakeTimers, useRealTimers } from '../../../../helpers/product-timers.ts'
 import { SeededRandom } from '../../../../helpers/seeded-random.ts'
 import { rawFrameOf } from '../../../raw-frame.ts'
 import { type Half, NOW_MS, RandomSends, TOPICS } from './random-sends.ts'
@@ -31,10 +32,10 @@ const SETUPS = [
 type Setup = (typeof SETUPS)[number]
 
 beforeEach(() => {
-  vi.useFakeTimers({ now: NOW_MS, toFake: ['Date'] })
+  useFakeTimers({ now: NOW_MS, toFake: ['Date'] })
 })
 afterEach(() => {
-  vi.useRealTimers()
+  useRealTimers()
   vi.restoreAllMocks()
 })
 
