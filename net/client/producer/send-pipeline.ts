@@ -66,8 +66,8 @@ export class SendPipeline implements SendOwner {
   readonly #holds = new Map<string, Hold>()
   /** One for the queues of each route, until the route changes. */
   readonly #roundRobins = new WeakMap<readonly MessageQueue[], RoundRobin>()
-  /** The sequence number of the latest ordered send by queue id, whatever its topic and broker. */
-  readonly #latest = new Map<number, number>()
+  /** The sequence number of the latest ordered send by topic, broker and queue id. */
+  readonly #latest = new Map<string, Map<string, number[]>>()
   #sequence = 0
 
   constructor(instance: ClientInstance, config: SenderConfig) {
@@ -107,7 +107,7 @@ export class SendPipeline implements SendOwner {
   }
 
   isLatest({ queue, sequence }: Send): boolean {
-    return this.#latest.get(queue!.queueId) === sequence
+    return this.#latestAt(queue!)[queue!.queueId] === sequence
   }
 
   repeat(send: Send): void {
@@ -121,6 +121,7 @@ export class SendPipeline implements SendOwner {
       this.#inFlightCount -= 1
       this.#inFlightBytes -= send.bytes
     }
+    if (this.#inFlightCount === 0 && this.#latest.size > 0) this.#latest.clear()
     // An admitted send can fail at once, and come here again.
     if (this.#isAdmitting) return
     this.#isAdmitting = true
@@ -263,7 +264,7 @@ export class SendPipeline implements SendOwner {
     const { brokers, routes } = this.#instance
     const { brokerName, queueId, topic } = queue
     this.#sequence += 1
-    this.#latest.set(queueId, this.#sequence)
+    this.#latestAt(queue)[queueId] = this.#sequence
     send.sequence = this.#sequence
     send.queue = queue
     const key = `${topic}/${brokerName}`
@@ -277,6 +278,15 @@ export class SendPipeline implements SendOwner {
         this.config.retryCountMax > 0 && isServerAway(error) && routes.knowsBroker(brokerName),
       proceed: (next) => next.attempt(),
     })
+  }
+
+  /** A joined key would have to be hashed for each send. */
+  #latestAt({ brokerName, topic }: MessageQueue): number[] {
+    const known = this.#latest.get(topic)?.get(brokerName)
+    if (known !== undefined) return known
+    const sequences: number[] = []
+    this.#latest.set(topic, (this.#latest.get(topic) ?? new Map()).set(brokerName, sequences))
+    return sequences
   }
 
   async #reachMaster({ brokerName, topic }: MessageQueue): Promise<void> {

@@ -1,0 +1,45 @@
+/** Goal: a rejected send is repeated exactly where that can help and keeps the order. */
+import { beforeEach, expect, test } from 'vitest'
+import { silentLogger } from '../../../../net/client/index.ts'
+import { RATE_LIMITED } from '../../../../net/protocol/rate-limit.ts'
+import { RequestCode } from '../../../../net/protocol/request-code.ts'
+import { ResponseCode } from '../../../../net/protocol/response-code.ts'
+import { createResponse } from '../../../../net/remoting/remoting-command.ts'
+import { storedAnswer } from '../../../helpers/fake-cluster.ts'
+import { ProducerPlace } from './producer-place.ts'
+
+const QUEUE = { topic: 'T', brokerName: 'a', queueId: 0 }
+const REJECTED = { topic: 'T', body: 'rejected' }
+const place = new ProducerPlace(['a', 'b'], { logger: silentLogger, sendTimeoutMs: 30_000 })
+
+beforeEach(() => {
+  const queues = place.cluster.brokers.map((broker) => ({ broker, count: 2 }))
+  for (const topic of ['T', 'U']) place.cluster.setTopic(topic, queues)
+})
+
+/** Has the brokers reject the first `count` attempts with {@link REJECTED}. */
+function reject(count: number, code: number, remark: string): void {
+  let leftCount = count
+  for (const broker of place.cluster.brokers) {
+    broker.on(RequestCode.SEND_MESSAGE_V2, (request) => {
+      const isRejected = request.body.toString() === REJECTED.body && leftCount-- > 0
+      return isRejected ? createResponse(request, code, { remark }) : storedAnswer(request)
+    })
+  }
+}
+
+test.each([
+  [{ topic: 'U' }, 'fulfilled'],
+  [{ brokerName: 'b' }, 'fulfilled'],
+  [{ queueId: 1 }, 'fulfilled'],
+  [{}, 'rejected'],
+])('before a send that differs in %o, a rate-limited ordered send is %s', async (change, end) => {
+  reject(1, ResponseCode.SYSTEM_BUSY, RATE_LIMITED)
+  const producer = await place.start()
+  const queue = { ...QUEUE, ...change }
+  const ends = await Promise.allSettled([
+    producer.send(REJECTED, { queue: QUEUE }),
+    producer.send({ topic: queue.topic, body: 'later' }, { queue }),
+  ])
+  expect(ends.map(({ status }) => status)).toEqual([end, 'fulfilled'])
+})
