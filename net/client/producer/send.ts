@@ -1,5 +1,6 @@
 import { describeError } from '../../../engine/base/errors.ts'
 import { performance, queueMicrotask } from '../../../engine/base/real-timers.ts'
+import { accessFailureIn } from '../../protocol/access-failure.ts'
 import { RATE_LIMITED, SEND_DELAY_MS_MAX } from '../../protocol/rate-limit.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { AsyncScope } from '../instance/async-scope.ts'
@@ -128,6 +129,11 @@ export class Send implements AttemptListener {
       // Such attempts do not count: only the time limit ends them.
       if (this.leftMs <= LIMITED_ATTEMPT_MS) this.#failureCount = Number.POSITIVE_INFINITY
     } else if (!this.#isForLackOfMaster(error)) this.#failureCount += 1
+    if (isAccessDenied(error)) {
+      // Each broker has its own users and permissions, so another one may accept the send.
+      this.#queues = this.#queues.filter(({ brokerName }) => brokerName !== this.queue!.brokerName)
+      if (this.#queues.length === 0) this.#failureCount = Number.POSITIVE_INFINITY
+    }
     this.#tryElsewhere()
   }
 
@@ -215,4 +221,8 @@ export class Send implements AttemptListener {
 
 function isRateLimited({ message, responseCode }: ClientError): boolean {
   return responseCode === ResponseCode.SYSTEM_BUSY && message.includes(RATE_LIMITED)
+}
+
+function isAccessDenied({ message, responseCode }: ClientError): boolean {
+  return responseCode === ResponseCode.NO_PERMISSION && accessFailureIn(message) !== undefined
 }

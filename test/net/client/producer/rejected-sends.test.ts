@@ -43,3 +43,13 @@ test.each([
   ])
   expect(ends.map(({ status }) => status)).toEqual([end, 'fulfilled'])
 })
+
+test.each([
+  ['user ann may not send to Topic:T', 2],
+  ['topic T has no write permission', 3],
+])('after "%s", two brokers get %i attempts', async (remark, length) => {
+  reject(3, ResponseCode.NO_PERMISSION, remark)
+  const sent = (await place.start()).send(REJECTED)
+  await expect(sent).rejects.toHaveProperty('brokersTried.length', length)
+  await expect(sent).rejects.toHaveProperty('responseCode', ResponseCode.NO_PERMISSION)
+})
