@@ -345,7 +345,9 @@ export class Producer extends BackgroundLifecycle {
   async #request(message: Message, options: RequestOptions): Promise<ReplyMessage> {
     const plan = this.#plan(message, options)
     return this.#replies.ask(message, this.clientId, plan.timeoutMs, async (request) => {
-      const outgoing = this.#prepare(request, options)
+      const prepared = this.#prepare(request, options)
+      // The reply, or its time limit, can end the request before its send.
+      const outgoing = { ...prepared, body: Buffer.from(prepared.body) }
       const isKnown = this.#instance.routes.get(outgoing.topic) !== undefined
       const after = isKnown ? undefined : this.#joinBrokersOf(outgoing.topic, plan.timeoutMs)
       return Promise.all([after, this.#pipeline.send(outgoing, { ...plan, after })])

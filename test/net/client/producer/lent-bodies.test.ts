@@ -36,3 +36,13 @@ test('a loop of one-way sends lets timers run', async () => {
   }
   expect(signal.aborted).toBe(true)
 })
+
+test('a request does not read its body later, because its send can outlast it', async () => {
+  const { producer, lastBytes } = await connected()
+  const body = Buffer.alloc(2_000, 1)
+  const asked = producer.request({ topic: 'T', body })
+  body.fill(2)
+  await expect.poll(() => lastBytes.length).toBe(2)
+  await Promise.allSettled([asked, producer.destroy(new Error('no reply comes'))])
+  expect(lastBytes).toEqual([0, 1])
+})
