@@ -284,7 +284,11 @@ export class Consumption implements MessageTarget {
       lane.waiting.prepend(retried)
       const wantedMs = context.suspendMs < 0 ? config.suspendMs : context.suspendMs
       this.#suspend(lane, Math.min(Math.max(wantedMs, SUSPEND_MS_MIN), SUSPEND_MS_MAX))
-    } else if (lane.waiting.size === 0 && lane.uncommitted.length > 0) processQueue.overdraw()
+    } else if (lane.waiting.size === 0 && lane.uncommitted.length > 0 && !processQueue.overdraw()) {
+      const held = `${lane.uncommitted.length} messages of ${lane.queueKey} wait for a commit`
+      const remedy = 'commit earlier, or raise queueCountMax and totalCountMax'
+      this.#log.warn('uncommitted', `${held}, and no more are pulled: ${remedy}`)
+    }
   }
 
   async #trySendBack(pulled: PulledMessage, delayLevel: number): Promise<boolean> {

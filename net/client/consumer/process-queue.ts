@@ -134,10 +134,15 @@ export class ProcessQueue {
     this.#room = undefined
   }
 
-  /** Allows one pull beyond `bytesMax`, because the listener needs more messages to commit any. */
-  overdraw(): void {
+  /**
+   * Allows one pull of any size, because the listener needs more messages to commit any.
+   * @returns false if `countMax` forbids it
+   */
+  overdraw(): boolean {
     this.#mayOverdraw = true
-    if (this.#isBelowLimits()) this.#room?.resolve()
+    const hasRoom = this.#isBelowLimits()
+    if (hasRoom) this.#room?.resolve()
+    return hasRoom
   }
 
   /** Marks the queue as revoked: the results of its messages do not count any more. */
@@ -148,10 +153,11 @@ export class ProcessQueue {
 
   #isBelowLimits(): boolean {
     const { bytesMax, countMax, spanMax } = this.#limits()
+    if (this.#mayOverdraw) return this.#count < countMax
     const span = (this.#offsets.at(-1) ?? 0) - (this.#offsets[this.#first] ?? 0)
     // The limit may have fallen below the size of the pull.
     const isRoom = this.#count + Math.min(this.#roomCount, countMax) <= countMax
-    return isRoom && (this.#bytes < bytesMax || this.#mayOverdraw) && span < spanMax
+    return isRoom && this.#bytes < bytesMax && span < spanMax
   }
 
   /** The index of a message that is not done; -1 when there is none with this offset. */

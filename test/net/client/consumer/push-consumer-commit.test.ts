@@ -8,6 +8,7 @@ import type {
   ConsumeResult,
   PushConsumerOptions,
 } from '../../../../net/client/consumer/push-options.ts'
+import { silentLogger } from '../../../../net/client/index.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { createResponse } from '../../../../net/remoting/remoting-command.ts'
 import { PushPlace } from './push-place.ts'
@@ -102,11 +103,23 @@ test('with autoCommit, commit and rollback mean success, also for earlier messag
 test('uncommitted messages count towards the limits', async () => {
   place.append('m0', 'm1', 'm2', 'm3')
   const script = Array.from({ length: 4 }, () => ['success', false] as const)
-  const calls = await follow(script, { queueCountMax: 2, pullCountMax: 1 })
+  const warnings: string[] = []
+  const logger = { ...silentLogger, warn: (line: string) => warnings.push(line) }
+  const calls = await follow(script, { queueCountMax: 2, pullCountMax: 1, logger })
+  await expect.poll(() => warnings.join()).toMatch(/2 messages of T.* wait for a commit/)
   await expect.poll(() => calls).toEqual(['m0.0', 'm1.0'])
   expect(place.broker.peer.requests.length).toBeGreaterThan(0)
   await place.consumers[0]!.close()
   expect(calls).toEqual(['m0.0', 'm1.0'])
+})
+
+test('a listener can commit as late as the limit allows, also after pulls have grown', async () => {
+  const script = Array.from({ length: 600 }, (_, at) => {
+    return [at % 200 === 199 ? 'commit' : 'success', false] as const
+  })
+  place.append(...script.map(String))
+  await follow(script, { queueCountMax: 200 })
+  await expect.poll(place.committed).toBe(600)
 })
 
 test('without orderly mode, a commit is not a valid result', async () => {
