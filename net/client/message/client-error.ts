@@ -59,8 +59,8 @@ export type ClientErrorCode =
   /** A broadcasting consumer cannot write its offset file. Check the permissions and the free space
    *  of `offsetFolder`. */
   | 'CLIENT_OFFSET_FILE_UNWRITABLE'
-  /** A bundled application needs a package that bundles do not contain, for example for LZ4.
-   *  Install the package that the message names next to the bundle. */
+  /** A package that is loaded on first use, for example for LZ4, is missing or cannot be loaded.
+   *  Install the package that the message names, in a bundled application next to the bundle. */
   | 'CLIENT_PACKAGE_MISSING'
   /** The producer or consumer is closed or closing. Start a new one. */
   | 'CLIENT_CLOSED'

@@ -25,7 +25,7 @@ const inflateAsync = promisify(zlib.inflate) as (
 
 /**
  * Decompresses `body` as `sysFlag` says; returns `body` itself when it is not compressed.
- * @throws {ClientError} `CLIENT_BODY_UNREADABLE`
+ * @throws {ClientError} `CLIENT_BODY_UNREADABLE`, `CLIENT_PACKAGE_MISSING`
  */
 export async function decompress(
   body: Buffer,
@@ -49,7 +49,7 @@ export async function decompress(
         return unreachable(compression)
     }
   } catch (error) {
-    if (error instanceof ClientError && error.code === 'CLIENT_BODY_UNREADABLE') throw error
+    if (error instanceof ClientError) throw error
     const message = `${compression} body cannot be read: ${describeError(error)}`
     throw new ClientError('CLIENT_BODY_UNREADABLE', message, { cause: error })
   }

@@ -1,4 +1,4 @@
-import { systemErrorCode } from '../../../engine/base/errors.ts'
+import { describeError, systemErrorCode } from '../../../engine/base/errors.ts'
 import { ClientError } from './client-error.ts'
 
 /** Packages that a bundle cannot contain: they load native code, files or CommonJS built-ins. */
@@ -15,12 +15,21 @@ interface ExternalPackages {
  */
 export async function importExternal<Name extends keyof ExternalPackages>(
   name: Name,
+  initialize?: (loaded: ExternalPackages[Name]) => Promise<void>,
 ): Promise<ExternalPackages[Name]> {
   try {
-    return await import(/* webpackIgnore: true */ /* @vite-ignore */ name)
+    const loaded = await import(/* webpackIgnore: true */ /* @vite-ignore */ name)
+    await initialize?.(loaded)
+    return loaded
   } catch (cause) {
-    if (systemErrorCode(cause)?.endsWith('MODULE_NOT_FOUND') !== true) throw cause
-    const message = `the package ${name} is not part of a bundle: install it next to the bundle`
+    const message = systemErrorCode(cause)?.endsWith('MODULE_NOT_FOUND')
+      ? `the package ${name} is not part of a bundle: install it next to the bundle`
+      : `the package ${name} cannot be loaded: ${describeError(cause)}`
     throw new ClientError('CLIENT_PACKAGE_MISSING', message, { cause })
   }
+}
+
+/** Whether a body is unreadable only in this process, so that its message must not be skipped. */
+export function lacksPackage(failure: ClientError | undefined): failure is ClientError {
+  return failure?.code === 'CLIENT_PACKAGE_MISSING'
 }

@@ -16,6 +16,7 @@ import {
 } from '../../../engine/format/sys-flag.ts'
 import { ClientError } from './client-error.ts'
 import { decompress } from './decompress.ts'
+import { lacksPackage } from './external-package.ts'
 import { isInnerBatch, splitInnerBatch } from './inner-messages.ts'
 import type { ReceivedMessage } from './message.ts'
 import type { MessageQueue } from './message-queue.ts'
@@ -67,6 +68,7 @@ const TAGS: ByteRange = { start: 0, end: 0 }
 /**
  * Decodes the messages of `body` that pass the filters.
  * @throws {StoreError} `STORE_RECORD_CORRUPT` when a record is not whole
+ * @throws {ClientError} `CLIENT_PACKAGE_MISSING` for the first message; a later one is left
  */
 export async function decodePulled(
   body: Buffer,
@@ -97,6 +99,11 @@ export async function decodePulled(
     } else if (keptBytes >= unpackedBytesMax) nextOffset = queueOffset
     else {
       const whole = await unpack(records, at, sysFlag)
+      if (lacksPackage(whole.failure)) {
+        if (queueOffset <= offset) throw whole.failure
+        nextOffset = queueOffset
+        break
+      }
       const isSplit = isBatch && whole.failure === undefined
       for (const pulled of isSplit ? splitInnerBatch(whole.message).map(readable) : [whole]) {
         if (matches?.(pulled.message.tags) !== false) keep(pulled)

@@ -57,9 +57,9 @@ export async function decompressByWasm(body: Buffer, bytesMax: number): Promise<
 }
 
 async function loadWasm(): Promise<ZstdOfWasm> {
-  loading ??= importExternal('@bokuweb/zstd-wasm').then(async (wasm) => {
-    await wasm.init()
-    return wasm
+  loading ??= importExternal('@bokuweb/zstd-wasm', (wasm) => wasm.init()).catch((error) => {
+    loading = undefined
+    throw error
   })
   return loading
 }

@@ -14,6 +14,8 @@ import { createRequest, type RemotingCommand } from '../../remoting/remoting-com
 import type { ClientInstance } from '../instance/client-instance.ts'
 import { toClientError } from '../instance/remote-failure.ts'
 import { retryPauseMs } from '../instance/retry-while-away.ts'
+import { lacksPackage } from '../message/external-package.ts'
+import { queueKey } from '../message/message-queue.ts'
 import type { PulledMessage } from '../message/pulled-messages.ts'
 import { askMaster, type BrokerTopic } from './master-calls.ts'
 import { decodePopped } from './popped-records.ts'
@@ -96,13 +98,15 @@ export class PopSource implements BrokerTopic {
     })
     try {
       const request = createRequest(RequestCode.POP_MESSAGE, { extFields })
-      const response = await askMaster(instance, this, request, waitMs)
+      const response = await askMaster(instance, this, request, waitMs).catch((error: unknown) => {
+        this.#lostAttemptId ??= attemptId
+        throw error
+      })
       const isFound = response.code === ResponseCode.SUCCESS
       const result = isFound ? await this.#resultOf(response, subscription) : NOTHING
       this.#failureCount = 0
       return result
     } catch (error) {
-      this.#lostAttemptId ??= attemptId
       throw toClientError(error, `broker ${this.brokerName}`)
     }
   }
@@ -171,6 +175,26 @@ export class PopSource implements BrokerTopic {
       if (isWanted(pulled, subscription)) messages.push({ pulled, receipt })
       else void this.settle('ack', receipt.ack())
     }
-    return { messages, hasMore: restCount > 0 }
+    return { messages: await this.#readable(messages), hasMore: restCount > 0 }
   }
+
+  /**
+   * Releases the messages that need a missing package, and in order also those after them.
+   * @throws {ClientError} `CLIENT_PACKAGE_MISSING` when no other is left
+   */
+  async #readable(messages: readonly PoppedMessage[]): Promise<readonly PoppedMessage[]> {
+    const lacking = messages.map(({ pulled }) => pulled).filter((one) => lacksPackage(one.failure))
+    if (lacking.length === 0) return messages
+    const isBlocked = ({ pulled }: PoppedMessage): boolean =>
+      lacking.some((one) => one === pulled || (this.#context.isOrderly && precedes(one, pulled)))
+    await this.release(messages.filter(isBlocked))
+    if (messages.every(isBlocked)) throw lacking[0]!.failure!
+    this.noteFailure(lacking[0]!.failure)
+    return messages.filter((popped) => !isBlocked(popped))
+  }
+}
+
+function precedes(one: PulledMessage, other: PulledMessage): boolean {
+  const isSameQueue = queueKey(one.message.queue) === queueKey(other.message.queue)
+  return isSameQueue && one.queueOffset < other.queueOffset
 }
