@@ -127,7 +127,8 @@ function optionsOf(dist, { folder, entries }, bundleByModule) {
       format: 'esm',
       chunkFileNames: '[name].js',
       minifyInternalExports: false,
-      comments: false,
+      // Annotations tell an application's bundler which imports to leave alone.
+      comments: { annotation: true, jsdoc: false, legal: false },
       ...(folder === EXPORTS_FOLDER && {
         codeSplitting: {
           groups: [

@@ -2,9 +2,10 @@ import { copyFile, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { build } from 'esbuild'
-import { Child, run } from './child.ts'
+import { Child, install, run } from './child.ts'
 
 const READY_LIMIT_MS = 30_000
+const ENTRY = 'service.mjs'
 const EXTENSIONS = { esm: 'mjs', cjs: 'cjs' } as const
 
 /** Prints the result of a send with each compression, and of an admin request. */
@@ -34,7 +35,7 @@ console.log('at', (await startStandalone(options)).nameServerAddress)
 `
 
 /**
- * Bundles a client with esbuild's defaults for Node.js, in both formats. A bundle runs without
+ * Bundles a client with the defaults of esbuild and webpack for Node.js. A bundle runs without
  * `node_modules`, and finds LZ4 where there is one.
  */
 export async function checkBundle(folder: string): Promise<void> {
@@ -43,13 +44,10 @@ export async function checkBundle(folder: string): Promise<void> {
   const server = new Child('node', ['server.mjs'], folder)
   try {
     const [, address = ''] = await server.waitFor(/^at (\S+)$/m, READY_LIMIT_MS)
-    for (const format of ['esm', 'cjs'] as const) {
-      const name = `bundle.${EXTENSIONS[format]}`
-      const stdin = { contents: PROGRAM, resolveDir: folder }
-      const outfile = join(folder, name)
-      const { warnings } = await build({ stdin, outfile, format, bundle: true, platform: 'node' })
-      if (warnings.length > 0) throw new Error(`esbuild warns: ${warnings[0]?.text}`)
-      await copyFile(outfile, join(alone, name))
+    await writeFile(join(folder, ENTRY), PROGRAM)
+    const bundles = [byEsbuild(folder, 'esm'), byEsbuild(folder, 'cjs'), byWebpack(folder)]
+    for (const name of await Promise.all(bundles)) {
+      await copyFile(join(folder, name), join(alone, name))
       await expectOutput([name, address], alone, 'SEND_OK CLIENT_PACKAGE_MISSING 1')
       await expectOutput([name, address], folder, 'SEND_OK SEND_OK 1')
     }
@@ -58,6 +56,23 @@ export async function checkBundle(folder: string): Promise<void> {
     await server.exit(READY_LIMIT_MS)
     await rm(alone, { recursive: true, force: true })
   }
+}
+
+async function byEsbuild(folder: string, format: 'esm' | 'cjs'): Promise<string> {
+  const name = `bundle.${EXTENSIONS[format]}`
+  const files = { entryPoints: [join(folder, ENTRY)], outfile: join(folder, name) }
+  const { warnings } = await build({ ...files, format, bundle: true, platform: 'node' })
+  if (warnings.length > 0) throw new Error(`esbuild warns: ${warnings[0]?.text}`)
+  return name
+}
+
+async function byWebpack(folder: string): Promise<string> {
+  const name = 'webpack.cjs'
+  await install(['--prefix', 'bundler', '--ignore-scripts', 'webpack@5', 'webpack-cli@6'], folder)
+  const options = ['--mode=production', '--target=node', '--fail-on-warnings']
+  const files = [`--entry=./${ENTRY}`, '--output-path=.', `--output-filename=${name}`]
+  await run('node', ['bundler/node_modules/webpack/bin/webpack.js', ...options, ...files], folder)
+  return name
 }
 
 async function expectOutput(words: string[], folder: string, expected: string): Promise<void> {
