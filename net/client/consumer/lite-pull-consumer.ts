@@ -71,6 +71,8 @@ export class LitePullConsumer
   readonly #dispatcher = new Dispatcher(() => this.#wakePollers())
   /** Polls that wait for a message. */
   readonly #pollers = new Set<() => void>()
+  /** The end of the last seek in progress, by queue. */
+  readonly #seeks = new Map<string, Promise<unknown>>()
   readonly #hooks: ConsumeHooks
   #mode: 'none' | 'subscribe' | 'assign' = 'none'
 
@@ -193,7 +195,7 @@ export class LitePullConsumer
     for (;;) {
       if (!hasTime()) await nextSlice()
       if (this.status !== 'open') return []
-      const lane = this.#dispatcher.rotate()
+      const lane = this.#nextLane()
       if (lane !== undefined) return this.#take(lane, countMax)
       const leftMs = deadlineMs - performance.now()
       if (leftMs <= 0) return []
@@ -226,7 +228,8 @@ export class LitePullConsumer
   }
 
   /**
-   * Continues at another place in an assigned queue.
+   * Continues at another place in an assigned queue. From the call on, no poll returns a message
+   * from the former place, unless the seek fails. Seeks take effect in the order of their calls.
    * @throws {ClientError} `CLIENT_QUEUE_NOT_ASSIGNED`, `CLIENT_OFFSET_OUT_OF_RANGE`, and as any
    *   request
    */
@@ -234,6 +237,17 @@ export class LitePullConsumer
     this.#assertOpen()
     const queue = this.#wrapped(at)
     this.#assertAssigned(queue)
+    const key = queueKey(queue)
+    const seeking = this.#seek(queue, to, this.#seeks.get(key))
+    const ended: Promise<unknown> = Promise.allSettled([seeking]).then(() => {
+      if (this.#seeks.get(key) === ended) this.#seeks.delete(key)
+    })
+    this.#seeks.set(key, ended)
+    await seeking
+  }
+
+  async #seek(queue: MessageQueue, to: SeekTarget, earlier?: Promise<unknown>): Promise<void> {
+    await earlier
     const { offsets } = this.#member
     const { max, min, offset } = await this.#ask(async () => {
       const [first, last] = await Promise.all([offsets.min(queue), offsets.max(queue)])
@@ -243,7 +257,8 @@ export class LitePullConsumer
       const message = `offset ${offset} of ${queueKey(queue)} is not between ${min} and ${max}`
       throw new ClientError('CLIENT_OFFSET_OUT_OF_RANGE', message)
     }
-    // A rebalance may have taken the queue away meanwhile.
+    // A close or a rebalance may have taken the queue away meanwhile.
+    this.#assertOpen()
     this.#assertAssigned(queue)
     this.#member.queues.seek(queue, offset)
   }
@@ -302,6 +317,16 @@ export class LitePullConsumer
   /** Runs `call`, and repeats it while servers are away. */
   #ask<T>(call: () => Promise<T>): Promise<T> {
     return this.hold.during(() => retryWhileAway(this.#config.requestTimeoutMs, call))
+  }
+
+  /** Blocks the lanes whose queue has a seek in progress. */
+  #nextLane(): Lane | undefined {
+    for (;;) {
+      const lane = this.#dispatcher.rotate()
+      const seek = lane && this.#seeks.get(lane.queueKey)
+      if (seek === undefined) return lane
+      void seek.then(this.#dispatcher.block(lane!))
+    }
   }
 
   /** @throws {ClientError} `CLIENT_BODY_UNREADABLE`, until a seek skips the message */

@@ -106,3 +106,18 @@ test('a paused queue that is reset continues there when it is resumed', async ()
   consumer.resume([FIRST])
   expect(await poll()).toEqual(['a', 'b'])
 })
+
+test('a poll waits for a seek in progress, and the last seek wins', async () => {
+  for (const body of ['a', 'b', 'c', 'd']) append(0, body)
+  await consumer.poll({ ...SOON, countMax: 1 })
+  const seeks = [consumer.seek(FIRST, 'first'), consumer.seek(FIRST, 3)]
+  expect(await poll()).toEqual(['d'])
+  await Promise.all(seeks)
+})
+
+test('after a failed seek, the queue continues where it was', async () => {
+  for (const body of ['a', 'b']) append(0, body)
+  await consumer.poll({ ...SOON, countMax: 1 })
+  const ends = await Promise.allSettled([consumer.seek(FIRST, 9), poll()])
+  expect(ends).toMatchObject([{ status: 'rejected' }, { value: ['b'] }])
+})
