@@ -64,6 +64,8 @@ export class AssignedQueues {
   readonly pauses = new QueuePauses()
   readonly #options: AssignedQueuesOptions
   readonly #pullers = new Map<string, QueuePuller>()
+  /** The queues of the latest assignments. An earlier one may still wait for a broker. */
+  readonly #wanted = new Map<string, MessageQueue>()
   readonly #transitions = new Map<string, Transition>()
   /** Offsets of revoked queues that could not be stored. */
   readonly #unstored = new Map<string, number>()
@@ -177,8 +179,9 @@ export class AssignedQueues {
     kept: readonly MessageQueue[],
     isConcerned: (queue: MessageQueue) => boolean,
   ): Promise<void> {
-    const keys = new Set(kept.map(queueKey))
-    const lost = this.list.filter((queue) => isConcerned(queue) && !keys.has(queueKey(queue)))
+    for (const [key, queue] of this.#wanted) if (isConcerned(queue)) this.#wanted.delete(key)
+    for (const queue of kept) this.#wanted.set(queueKey(queue), queue)
+    const lost = this.list.filter((queue) => !this.#wanted.has(queueKey(queue)))
     await Promise.all(lost.map((queue) => this.#revoke(queue)))
   }
 
@@ -220,8 +223,9 @@ export class AssignedQueues {
     puller.close()
     try {
       const offset = await startOffsetOf(queue)
-      // The lock may have been lost again since the broker was asked.
-      if (locks?.isHeld(queue) === false) return await this.#release(queue)
+      // The queue may have been lost again since the broker was asked.
+      const isLost = locks?.isHeld(queue) === false || !this.#wanted.has(queueKey(queue))
+      if (isLost) return await this.#release(queue)
       if (this.#isStopped) return
       const startOffset = Math.max(offset, store.get(queue) ?? 0)
       store.set(queue, startOffset)
@@ -275,6 +279,7 @@ export class AssignedQueues {
     if (this.#pullers.has(key)) return
     const offset = await this.#options.startOffsetOf(queue)
     if (this.#isStopped || this.#pullers.has(key)) return
+    if (!this.#wanted.has(key)) return this.#options.locks?.unlock([queue])
     // The queue may have been revoked while its broker was away and could not store the offset.
     this.#start(queue, Math.max(offset, this.#unstored.get(key) ?? 0))
     this.#unstored.delete(key)

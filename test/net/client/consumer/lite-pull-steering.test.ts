@@ -4,6 +4,7 @@
  * Method: a fake name server and a fake broker with queues in memory, on loopback.
  */
 import { afterEach, beforeEach, expect, test } from 'vitest'
+import { deferred } from '../../../../engine/base/deferred.ts'
 import { LitePullConsumer } from '../../../../net/client/consumer/lite-pull-consumer.ts'
 import { encodeBody } from '../../../../net/protocol/json-shape.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
@@ -120,4 +121,21 @@ test('after a failed seek, the queue continues where it was', async () => {
   await consumer.poll({ ...SOON, countMax: 1 })
   const ends = await Promise.allSettled([consumer.seek(FIRST, 9), poll()])
   expect(ends).toMatchObject([{ status: 'rejected' }, { value: ['b'] }])
+})
+
+test('a rebalance in progress assigns no queue after unsubscribe', async () => {
+  await consumer.unsubscribe('T')
+  const [asked, answered] = [deferred<void>(), deferred<void>()]
+  const usual = peer.handlerOf(RequestCode.QUERY_CONSUMER_OFFSET)!
+  peer.on(RequestCode.QUERY_CONSUMER_OFFSET, async (request, connection) => {
+    asked.resolve()
+    await answered.promise
+    return usual(request, connection)
+  })
+  const subscribed = consumer.subscribe('T')
+  await asked.promise
+  await consumer.unsubscribe('T')
+  answered.resolve()
+  await subscribed
+  expect(consumer.assigned).toEqual([])
 })
