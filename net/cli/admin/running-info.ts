@@ -1,5 +1,6 @@
 /** Prints and judges the answers of connected consumers, as `mqadmin` does. */
 import { systemClock } from '../../../engine/base/real-timers.ts'
+import { isPausedIn } from '../../client/consumer/running-info.ts'
 import type { ConsumerRunningInfo, ProcessQueueInfo } from '../../protocol/consumer-running-info.ts'
 import { compareQueues, type MessageQueue } from '../../protocol/message-queue.ts'
 import { format, localDigits, shown } from './java-format.ts'
@@ -70,6 +71,7 @@ export function stuckQueues(clientId: string, info: ConsumerRunningInfo): readon
   if (!isPush(info)) return []
   const isOrdered = info.properties.get('PROP_CONSUMEORDERLY') === 'true'
   return info.mqTable.flatMap(([queue, state]) => {
+    if (isPausedIn(info, queue)) return []
     const problem = isOrdered ? lockProblem(state) : delayProblem(state)
     return problem === undefined ? [] : [`${clientId} ${queueText(queue)} ${problem}`]
   })

@@ -8,6 +8,10 @@ export class QueuePauses {
   readonly #keys = new Set<string>()
   #resumption = deferred<void>()
 
+  get keys(): readonly string[] {
+    return [...this.#keys]
+  }
+
   pause(key: string): void {
     this.#keys.add(key)
   }

@@ -4,15 +4,19 @@ import process from 'node:process'
 import { MIB } from '../../../engine/base/units.ts'
 import type { ConsumerRunningInfo, ProcessQueueInfo } from '../../protocol/consumer-running-info.ts'
 import type { SubscriptionData } from '../../protocol/heartbeat.ts'
+import { type MessageQueue, queueKey } from '../message/message-queue.ts'
 import type { AssignedQueues, QueueState } from './assigned-queues.ts'
 import type { ConsumeStats } from './consume-stats.ts'
 import type { ConsumerConfig } from './consumer-options.ts'
 import type { OffsetStore } from './offset-store.ts'
 import type { QueueLocks } from './queue-locks.ts'
+import { ALL_TOPICS } from './queue-pauses.ts'
 import { consumeFromWhereOf } from './start-offset.ts'
 
 /** Version of RocketMQ whose behaviour the client has (Java: MQVersion.getVersionDesc). */
 const VERSION_TEXT = 'V5_5_0'
+/** Agena's own property: the keys of the pauses, with commas between them. */
+const PAUSED = 'paused'
 
 /** Facts about a consumer that do not change. */
 export interface ConsumerProfile {
@@ -39,15 +43,23 @@ export function runningInfoOf(
   startedAtMs: number,
 ): ConsumerRunningInfo {
   const { queues, stats, subscriptions } = state
+  const properties = new Map([...commonPropertiesOf(profile, startedAtMs), ...profile.properties])
+  if (queues.pauses.keys.length > 0) properties.set(PAUSED, queues.pauses.keys.join(','))
   return {
     jstack: undefined,
     mqPopTable: [],
     mqTable: queues.states.map((queue) => [queue.queue, queueInfoOf(state, queue)]),
-    properties: new Map([...commonPropertiesOf(profile, startedAtMs), ...profile.properties]),
+    properties,
     statusTable: new Map(subscriptions.map(({ topic }) => [topic, stats.statusOf(topic)])),
     subscriptionSet: [...subscriptions],
     userConsumerInfo: new Map(),
   }
+}
+
+/** Whether a consumer reports that its application has paused a queue. Java's reports no pause. */
+export function isPausedIn({ properties }: ConsumerRunningInfo, queue: MessageQueue): boolean {
+  const keys = properties.get(PAUSED)?.split(',') ?? []
+  return [ALL_TOPICS, queue.topic, queueKey(queue)].some((key) => keys.includes(key))
 }
 
 /** Lists the resources that this process waits for, in place of the stacks of Java's threads. */

@@ -16,6 +16,7 @@ export type CauseCode =
   | 'listener-busy'
   | 'message-fails-in-order'
   | 'one-message-busy'
+  | 'paused'
   | 'takes-nothing'
   | 'unacknowledged'
   | 'unacknowledged-in-order'

@@ -72,6 +72,7 @@ export interface HeldQueue {
   readonly cachedCount: number
   readonly firstCached: number
   readonly isLocked: boolean
+  readonly isPaused: boolean
   /** By the consumer's clock. */
   readonly lastConsumedMs: number
 }

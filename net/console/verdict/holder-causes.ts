@@ -46,6 +46,16 @@ export function holderCause(
   return undefined
 }
 
+const paused: Rule = ({ held, name, page }) => {
+  if (!held.isPaused) return undefined
+  return {
+    code: 'paused',
+    clause: sentence('the application has paused {name}', { name }),
+    detail: [t('It keeps its queues, and continues when the application resumes it.')],
+    steps: [{ text: t('Consumer'), to: page }],
+  }
+}
+
 const lockLost: Rule = ({ answer, facts, held, name, page }) => {
   if (!answer.isOrderly || held.isLocked) return undefined
   return {
@@ -164,6 +174,7 @@ const mostFail: Rule = ({ answer, name, page }) => {
 }
 
 const RULES: readonly Rule[] = [
+  paused,
   lockLost,
   failsInOrder,
   listenerBusy,

@@ -1,5 +1,6 @@
 /** Turns what consumers and brokers answered into the facts that the rules for causes read. */
 import type { MessageQueue } from '../../client/admin/index.ts'
+import { isPausedIn } from '../../client/consumer/running-info.ts'
 import type { ClientConnection } from '../../protocol/connections.ts'
 import type { ConsumerRunningInfo } from '../../protocol/consumer-running-info.ts'
 import type {
@@ -85,13 +86,14 @@ export function listsQueues({ mqPopTable, mqTable, properties }: ConsumerRunning
   return type !== PULLS_BY_ITSELF || mqTable.length > 0
 }
 
-function heldQueue({ mqTable }: ConsumerRunningInfo, queue: MessageQueue): HeldQueue | undefined {
-  const found = mqTable.find(([held]) => isSame(held, queue))?.[1]
+function heldQueue(info: ConsumerRunningInfo, queue: MessageQueue): HeldQueue | undefined {
+  const found = info.mqTable.find(([held]) => isSame(held, queue))?.[1]
   if (found === undefined || found.droped) return undefined
   return {
     cachedCount: found.cachedMsgCount,
     firstCached: found.cachedMsgMinOffset,
     isLocked: found.locked,
+    isPaused: isPausedIn(info, queue),
     lastConsumedMs: found.lastConsumeTimestamp,
   }
 }

@@ -78,5 +78,12 @@ export function silentConsumer(clientId = '10.0.0.7@1'): ConsumerFacts {
 
 export function heldWith(changes: Partial<HeldQueue> = {}): HeldQueue {
   const lastConsumedMs = NOW_MS - 500
-  return { cachedCount: 20, firstCached: 120, isLocked: true, lastConsumedMs, ...changes }
+  return {
+    cachedCount: 20,
+    firstCached: 120,
+    isLocked: true,
+    isPaused: false,
+    lastConsumedMs,
+    ...changes,
+  }
 }

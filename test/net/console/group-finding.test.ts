@@ -65,6 +65,7 @@ describe('the cause of a group that is behind', () => {
       'listener-busy',
       { succeededPerSecond: 0, held: heldWith({ lastConsumedMs: NOW_MS - 14 * MINUTE_MS }) },
     ],
+    ['paused', { succeededPerSecond: 0, held: heldWith({ lastConsumedMs: 0, isPaused: true }) }],
     ['one-message-busy', { held: heldWith({ firstCached: 100 }) }],
     ['takes-nothing', { pulledPerSecond: 0, held: heldWith({ cachedCount: 0 }) }],
     ['most-fail', { failedPerSecond: 90 }],

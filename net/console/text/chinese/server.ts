@@ -121,6 +121,9 @@ export const CHINESE_SERVER = {
     '在消费者重新锁定该队列之前，顺序消费会暂停。',
   'It responds and is idle. The application may have paused it.':
     '它有响应，但处于空闲状态，可能已被应用暂停。',
+  'the application has paused {name}': '应用已暂停 {name}',
+  'It keeps its queues, and continues when the application resumes it.':
+    '它仍持有自己的队列，应用恢复后会继续消费。',
   '{name} has lost the lock on queue {queueId}': '{name} 失去了队列 {queueId} 的锁',
   'one message keeps failing on {name} and blocks its queue, because consumption is ordered':
     '一条消息在 {name} 上反复消费失败，由于是顺序消费，它阻塞了所在队列',

@@ -8,6 +8,7 @@ import { deferred } from '../../../../engine/base/deferred.ts'
 import { LitePullConsumer } from '../../../../net/client/consumer/lite-pull-consumer.ts'
 import { PeriodCounter } from '../../../../net/client/consumer/period-counter.ts'
 import type { PushConsumerOptions } from '../../../../net/client/consumer/push-options.ts'
+import { isPausedIn } from '../../../../net/client/consumer/running-info.ts'
 import {
   ConsumeMessageDirectlyResult,
   ConsumerRunningInfo,
@@ -242,4 +243,16 @@ test('a change of the group causes a rebalance at once', async () => {
   const extFields = new Map([['consumerGroup', GROUP]])
   place.peer.pushTo(connection!, RequestCode.NOTIFY_CONSUMER_IDS_CHANGED, extFields)
   await expect.poll(lists).toBeGreaterThan(before)
+})
+
+test('a consumer reports its pauses', async () => {
+  const consumer = await place.start()
+  const isPaused = async () => isPausedIn(await runningInfo(), QUEUE)
+  consumer.pauseTopic('Other')
+  expect(await isPaused()).toBe(false)
+  consumer.pause()
+  expect(await isPaused()).toBe(true)
+  consumer.resume()
+  consumer.pauseTopic('T')
+  expect(await isPaused()).toBe(true)
 })
