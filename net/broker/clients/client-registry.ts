@@ -141,6 +141,13 @@ export class ClientRegistry implements Capability {
     this.#membershipsOf(member.connection).producerGroups.add(group)
   }
 
+  /** A member leaves by itself, and waits for the end of its pops. */
+  leaveGroup(groupName: string, connection: Peer): void {
+    const topics = this.#consumers.get(groupName)?.topicsOf(connection) ?? []
+    this.onFiltersEnd?.(connection, groupName, topics)
+    this.unregisterConsumer(groupName, connection)
+  }
+
   unregisterConsumer(groupName: string, connection: Peer): void {
     const group = this.#consumers.get(groupName)
     if (group?.leave(connection) !== true) return

@@ -57,7 +57,7 @@ function unregister(
   const header = decodeHeader(UnregisterClientRequestHeader, request.extFields)
   const { consumerGroup, producerGroup } = header
   if (producerGroup !== undefined) clients.unregisterProducer(producerGroup, connection)
-  if (consumerGroup !== undefined) clients.unregisterConsumer(consumerGroup, connection)
+  if (consumerGroup !== undefined) clients.leaveGroup(consumerGroup, connection)
   return createResponse(request, ResponseCode.SUCCESS)
 }
 

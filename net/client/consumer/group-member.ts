@@ -17,6 +17,7 @@ import { FilterHooks } from '../instance/hook-calls.ts'
 import { PeriodicTask } from '../instance/periodic-task.ts'
 import { QueueOffsets } from '../instance/queue-offsets.ts'
 import { retryWhileAway } from '../instance/retry-while-away.ts'
+import { settledWithin } from '../instance/settled-within.ts'
 import type { MessageQueue } from '../message/message-queue.ts'
 import { unwrapMessage, unwrapQueue } from '../message/namespace.ts'
 import { AssignedQueues } from './assigned-queues.ts'
@@ -58,6 +59,8 @@ export interface PopOptions {
   readonly isPopped: (topic: string) => boolean
   /** Called with all brokers that have readable queues of a popped topic. */
   readonly assign: (topic: string, brokerNames: ReadonlySet<string>) => void
+  /** Resolves when the last pops of a closing consumer have ended and released their messages. */
+  readonly ended: () => Promise<void>
 }
 
 /** Options of a member that pops every topic. */
@@ -80,6 +83,8 @@ export interface OrderOptions {
 
 /** Longest time that a close waits for queues that are being revoked, in milliseconds. */
 const SETTLE_TIMEOUT_MS = 1_000
+/** The same for pops. Agena's brokers end them when their member leaves; RocketMQ's keep them. */
+const LAST_POPS_MS = 500
 
 /**
  * Member of a consumer group: subscribes to topics, takes its share of their queues, pulls them,
@@ -116,6 +121,7 @@ export class GroupMember extends Lifecycle implements RequestedConsumer {
         onRouteChange: (topic) => this.#routeChanged(topic),
         onMasterLost: (brokerName) => this.locks?.doubt(brokerName),
         onNewMaster: (brokerName) => this.#continueAt(brokerName),
+        onLeft: () => settledWithin(options.pop ? [options.pop.ended()] : [], LAST_POPS_MS),
         handlerOf: (code) => requests.handlerOf(code),
       }),
     )

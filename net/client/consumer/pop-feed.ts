@@ -30,6 +30,8 @@ export class PopFeed {
   /** Totals of its messages that the consumer holds. */
   heldCount = 0
   heldBytes = 0
+  /** Ends after the last pop, and the release of its messages if the feed is stopped. */
+  lastPop: Promise<unknown> | undefined
   readonly #options: PopFeedOptions
   #isStopped = false
   /** Size of the largest message in the last pop. A pop can ask only for a number of them. */
@@ -67,6 +69,7 @@ export class PopFeed {
       if (this.#isStopped) return
       if (hasRoom(this) && this.#freeBytes > 0) {
         const step = this.#step(waitMs)
+        this.lastPop = step
         if (waitMs === 0) this.#promptPop = step
         waitMs = await step
       } else {

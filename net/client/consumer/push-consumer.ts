@@ -261,6 +261,7 @@ export class PushConsumer extends BackgroundLifecycle {
     return {
       isPopped: (topic) => this.#isPopped(topic),
       assign: (topic, brokerNames) => this.#popping?.assign(topic, brokerNames),
+      ended: async () => this.#popping?.popsEnded(),
     }
   }
 

@@ -44,6 +44,8 @@ export class PushPopping {
   readonly #batches = new Set<PoppedBatch>()
   /** Requests that a close waits for. */
   readonly #requests = new WorkInProgress()
+  /** Stopped feeds whose pop may still bring messages. */
+  readonly #stopping = new Set<PopFeed>()
   readonly #renewalTask: PeriodicTask
   #isStopped = false
 
@@ -76,8 +78,7 @@ export class PushPopping {
     const missing = new Set(this.#isStopped ? [] : brokerNames)
     for (const feed of this.#feeds) {
       if (feed.source.topic !== topic || missing.delete(feed.source.brokerName)) continue
-      this.#feeds.delete(feed)
-      void this.#track(feed.stop())
+      void this.#stopFeed(feed)
       for (const batch of this.#batches) if (batch.feed === feed) void this.#revoke(batch)
     }
     for (const brokerName of missing) this.#feeds.add(this.#openFeed(topic, brokerName))
@@ -117,8 +118,7 @@ export class PushPopping {
   /** Pops no more. */
   stop(): void {
     this.#isStopped = true
-    for (const feed of this.#feeds) void this.#track(feed.stop())
-    this.#feeds.clear()
+    for (const feed of this.#feeds) void this.#stopFeed(feed)
   }
 
   /** Releases the messages that are not consumed, and waits at most `timeoutMs` for brokers. */
@@ -127,6 +127,19 @@ export class PushPopping {
     await this.#renewalTask.stop()
     for (const batch of this.#batches) this.#drop(batch)
     await settledWithin([this.#requests.ended()], timeoutMs)
+  }
+
+  /** Resolves when the pops of all stopped feeds have ended. */
+  async popsEnded(): Promise<void> {
+    for (const feed of this.#stopping) await feed.lastPop
+  }
+
+  async #stopFeed(feed: PopFeed): Promise<void> {
+    this.#feeds.delete(feed)
+    this.#stopping.add(feed)
+    await this.#track(feed.stop())
+    await feed.lastPop
+    this.#stopping.delete(feed)
   }
 
   #openFeed(topic: string, brokerName: string): PopFeed {

@@ -48,6 +48,7 @@ export class SimpleConsumer extends BackgroundLifecycle implements AsyncIterable
   readonly #receiver: Receiver
   readonly #hooks: ConsumeHooks
   readonly #receipts = new WeakMap<ReceivedMessage, Receipt>()
+  readonly #receiving = new WorkInProgress(this.hold)
   /** Calls of `ack` and `extend`. */
   readonly #settling = new WorkInProgress(this.hold)
 
@@ -67,6 +68,7 @@ export class SimpleConsumer extends BackgroundLifecycle implements AsyncIterable
         pop: {
           isPopped: () => true,
           assign: (topic, brokerNames) => this.#receiver.assign(topic, brokerNames),
+          ended: () => this.#receiving.ended(),
         },
       }),
     )
@@ -128,7 +130,8 @@ export class SimpleConsumer extends BackgroundLifecycle implements AsyncIterable
     requireInteger({ invisibleMs }, 'invisibleMs', INVISIBLE_MS_MIN, INVISIBLE_MS_MAX)
     this.#assertOpen()
     const request = { countMax, invisibleMs, waitMs }
-    return this.#deliver(await this.hold.during(() => this.#receiver.receive(request)))
+    this.#receiving.begin()
+    return this.#deliver(await this.#receiver.receive(request).finally(() => this.#receiving.end()))
   }
 
   /** Receives one message after the other until the consumer is closed. Each needs an `ack`. */

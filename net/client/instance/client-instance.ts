@@ -47,6 +47,8 @@ export interface ClientRole {
   onMasterLost?(brokerName: string): void
   /** Called when a broker has a master again, or another one. */
   onNewMaster?(brokerName: string): void
+  /** @internal Awaited by a close after it has left its groups, before the connections end. */
+  onLeft?(): Promise<void>
   /** The handler for requests of brokers with this code. Others get REQUEST_CODE_NOT_SUPPORTED. */
   handlerOf?(code: number): RequestHandler | undefined
 }
@@ -206,6 +208,7 @@ export class ClientInstance extends Lifecycle {
   protected override async drain(): Promise<void> {
     await this.#stopTasks()
     await this.#unregister()
+    await this.#role.onLeft?.()
     if (this.#role.abandonsRequests === true) {
       await this.#remoting.destroy(new ClientError('CLIENT_CLOSED', 'the client is closed'))
     } else await this.#remoting.close()

@@ -10,7 +10,7 @@ import { createTopic } from '../../grpc/broker-setup.ts'
 
 const HOUR_MS = 3_600_000
 
-test('a heartbeat with another filter or topic ends the pops of that member only', async () => {
+test('another filter or topic, or leaving, ends the pops of that member only', async () => {
   await using broker = await RunningStandalone.start()
   await using first = new RemotingClient()
   await using second = new RemotingClient()
@@ -26,17 +26,22 @@ test('a heartbeat with another filter or topic ends the pops of that member only
   }
   const waitingCount = async () =>
     (await broker.ask(RequestCode.POLLING_INFO, selection)).extFields.get('pollingNum')
-  const pops = [first, second].map(async (client) => {
+  const popBy = async (client: RemotingClient) => {
     await subscribe(client, 'paid', 1)
     const times = { invisibleTime: HOUR_MS, pollTime: HOUR_MS, bornTime: 0 }
     const wanted = { maxMsgNums: 1, initMode: 0, expType: 'TAG', exp: 'paid' }
     return (await ask(client, RequestCode.POP_MESSAGE, { ...selection, ...times, ...wanted })).code
-  })
+  }
+  const pops = [first, second].map(popBy)
   await expect.poll(waitingCount).toBe('2')
   await subscribe(first, 'paid', 2)
   expect(await waitingCount()).toBe('2')
   await subscribe(first, '*', 3)
   expect(await waitingCount()).toBe('1')
   await subscribe(second, 'paid', 3, 'Other')
+  pops.push(popBy(second))
+  await expect.poll(waitingCount).toBe('1')
+  await ask(second, RequestCode.UNREGISTER_CLIENT, { clientID: 'second', consumerGroup: 'g' })
+  expect(await waitingCount()).toBe('0')
   for (const pop of pops) expect(await pop).toBe(ResponseCode.POLLING_TIMEOUT)
 })

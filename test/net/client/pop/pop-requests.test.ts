@@ -265,3 +265,20 @@ test('subscribe waits for a pop with the earlier filter', async () => {
   await Promise.all([widening, receiving])
   expect(state).toBe('waiting')
 })
+
+test('a close releases the messages that its waiting pop gets', async () => {
+  cluster.setTopic('T', [{ broker: a.peer, count: 1 }])
+  const [usual, left] = [a.peer.handlerOf(POP_MESSAGE)!, deferred<void>()]
+  a.peer.on(POP_MESSAGE, (...call) => left.promise.then(() => usual(...call)))
+  a.peer.on(RequestCode.UNREGISTER_CLIENT, (request) => {
+    left.resolve()
+    return createResponse(request, 0)
+  })
+  a.peer.on(CHANGE_MESSAGE_INVISIBLETIME, (request) => createResponse(request, 0))
+  a.offer(['late'])
+  const consumer = await start()
+  const receiving = consumer.receive({ timeoutMs: HOUR_MS })
+  await consumer.close()
+  expect(await receiving).toEqual([])
+  await expect.poll(() => a.fieldsOf(CHANGE_MESSAGE_INVISIBLETIME, 'invisibleTime')).toEqual(['0'])
+})
