@@ -22,6 +22,7 @@ export interface AssignedQueuesOptions {
   readonly store: OffsetStore
   readonly pullClient: PullClient
   readonly pullCounts: PullCounts
+  readonly pullIntervalMs: number
   /** Locks for consuming in order; undefined when queues need none. */
   readonly locks: QueueLocks | undefined
   readonly log: ClientLog
@@ -296,6 +297,7 @@ export class AssignedQueues {
       sink: openSink(queue, startOffset),
       log,
       counts: pullCounts,
+      intervalMs: this.#options.pullIntervalMs,
       pull: async (offset, countMax) => {
         const mayCommit = commitsWithPull && locks?.isHeld(queue) !== false
         const commitOffset = mayCommit ? store.get(queue) : undefined

@@ -61,6 +61,9 @@ export interface ConsumerOptions extends ClientOptions {
   /** Memory limit for the messages of one queue that are pulled and not consumed, in bytes.
    *  @default 104857600 (RocketMQ `pullThresholdSizeForQueue`) */
   readonly queueBytesMax?: number | undefined
+  /** Pause of a queue after each pull or pop that brings messages, 0 to 65535 milliseconds. With a
+   *  pause, pulls do not grow beyond `pullCountMax`. @default 0 (RocketMQ `pullInterval`) */
+  readonly pullIntervalMs?: number | undefined
   /** Hooks around each call of the listener, or around each poll. @default none */
   readonly consumeHooks?: readonly ConsumeHook[] | undefined
   /** Hooks that filter pulled messages. @default none */
@@ -86,6 +89,7 @@ export const CONSUMER_DEFAULTS = Object.freeze({
   persistIntervalMs: 5_000,
   queueCountMax: 1_000,
   queueBytesMax: 100 * MIB,
+  pullIntervalMs: 0,
   consumeHooks: [],
   filterHooks: [],
   onAssigned: () => {},
@@ -96,6 +100,8 @@ export const CONSUMER_DEFAULTS = Object.freeze({
 export const UNLIMITED = -1
 export const TOTAL_BYTES_DEFAULT = 256 * MIB
 
+/** Java: DefaultMQPushConsumerImpl.checkConfig. */
+const PULL_INTERVAL_MS_MAX = 65_535
 const MESSAGE_MODELS: ReadonlySet<unknown> = new Set<MessageModel>(['clustering', 'broadcasting'])
 /** Java: ClientConfig.instanceName, which only clustering consumers change to their process id. */
 const LASTING_INSTANCE_NAME = 'DEFAULT'
@@ -117,6 +123,7 @@ export function checkConsumerConfig(config: ConsumerConfig): void {
     'queueBytesMax',
   ])
   requireInteger(config, 'startTimeoutMs', 0)
+  requireInteger(config, 'pullIntervalMs', 0, PULL_INTERVAL_MS_MAX)
   requireHooks(config, 'consumeHooks', ['before', 'after'])
   requireHooks(config, 'filterHooks', ['wants'])
   const { allocateStrategy, consumeFrom, messageModel, offsetFolder } = config

@@ -133,6 +133,7 @@ export class GroupMember extends Lifecycle implements RequestedConsumer {
       store: this.store,
       pullClient: new PullClient(this.instance, { group, ...options.pull }),
       pullCounts: options.pullCounts,
+      pullIntervalMs: config.pullIntervalMs,
       locks: this.locks,
       log: this.instance.log,
       commitsWithPull: options.commitsWithPull,

@@ -8,6 +8,8 @@ export interface PopFeedOptions {
   readonly source: PopSource
   readonly countMax: number
   readonly invisibleMs: number
+  /** Pause after a pop that brings messages. */
+  readonly intervalMs: number
   /** Whether the consumer can hold a larger number of messages of this feed. */
   readonly hasRoom: (feed: PopFeed) => boolean
   /** Limit of {@link PopFeed.heldBytes}, which one message may exceed. */
@@ -34,6 +36,7 @@ export class PopFeed {
   lastPop: Promise<unknown> | undefined
   readonly #options: PopFeedOptions
   #isStopped = false
+  #interval: Promise<void> | undefined
   /** Size of the largest message in the last pop. A pop can ask only for a number of them. */
   #messageBytes = FIRST_MESSAGE_BYTES
   #room: Deferred<void> | undefined
@@ -72,6 +75,7 @@ export class PopFeed {
         this.lastPop = step
         if (waitMs === 0) this.#promptPop = step
         waitMs = await step
+        await this.#interval
       } else {
         this.#room = deferred()
         await this.#room.promise
@@ -99,7 +103,8 @@ export class PopFeed {
 
   /** Releases what does not fit, because the messages are larger than those before. */
   async #take(messages: readonly PoppedMessage[], startedMs: number): Promise<void> {
-    const { accept, source } = this.#options
+    const { accept, intervalMs, source } = this.#options
+    if (intervalMs > 0) this.#interval = pause(intervalMs)
     this.#messageBytes = Math.max(...messages.map(({ pulled }) => pulled.memoryBytes))
     let [count, freeBytes] = [0, this.#freeBytes]
     do freeBytes -= messages[count++]!.pulled.memoryBytes

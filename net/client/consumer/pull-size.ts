@@ -23,12 +23,13 @@ export interface PullCounts {
   readonly grown: number
 }
 
-/** Pulls grow unless the application has set `pullCountMax`. */
+/** Pulls grow unless the application has set `pullCountMax`, or limits their rate. */
 export function pullCountsOf(
   given: { readonly pullCountMax?: number | undefined },
-  config: { readonly pullCountMax: number },
+  config: { readonly pullCountMax: number; readonly pullIntervalMs: number },
 ): PullCounts {
-  return { usual: config.pullCountMax, grown: given.pullCountMax ?? GROWN_COUNT_MAX }
+  const isFixed = given.pullCountMax !== undefined || config.pullIntervalMs > 0
+  return { usual: config.pullCountMax, grown: isFixed ? config.pullCountMax : GROWN_COUNT_MAX }
 }
 
 export class PullSize {

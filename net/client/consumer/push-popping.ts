@@ -149,6 +149,7 @@ export class PushPopping {
       source: new PopSource(this.#context, { topic, brokerName }),
       countMax: Math.min(pullCountMax, POP_MESSAGE_COUNT_MAX),
       invisibleMs,
+      intervalMs: this.#config.pullIntervalMs,
       hasRoom: (feed) => this.#hasRoom(feed),
       bytesMax: () => this.#limits().bytesMax,
       resumed: () => queues.pauses.resumed(topic),

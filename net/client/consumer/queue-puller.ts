@@ -16,6 +16,8 @@ export interface QueuePullerOptions {
   readonly sink: QueueBuffer
   readonly log: ClientLog
   readonly counts: PullCounts
+  /** Pause after a pull that brings messages. */
+  readonly intervalMs: number
   readonly pull: (offset: number, countMax: number) => Promise<PullResult>
   readonly decode: (body: Buffer, range: DecodeRange) => Promise<DecodedPull>
   /** Called after a pull that brought `count` messages in `ms` milliseconds. */
@@ -103,7 +105,7 @@ export class QueuePuller {
 
   /** Pulls once and returns the offset of the next pull. */
   async #step(offset: number): Promise<number> {
-    const { decode, log, onPulled, pull, queue, sink } = this.#options
+    const { decode, intervalMs, log, onPulled, pull, queue, sink } = this.#options
     this.#lastPullAtMs = systemClock()
     const startedMs = performance.now()
     const { status, nextOffset: endOffset, body } = await pull(offset, this.#size.count)
@@ -118,6 +120,7 @@ export class QueuePuller {
     if (status === 'OFFSET_ILLEGAL' && nextOffset < offset) sink.rewind(nextOffset)
     else sink.accept(messages, nextOffset)
     this.#size.adapt(messages, sink)
+    if (intervalMs > 0 && messages.length > 0) await this.#pause(intervalMs)
     return nextOffset
   }
 

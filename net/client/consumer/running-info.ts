@@ -112,6 +112,7 @@ function commonPropertiesOf(
       messageModel: config.messageModel.toUpperCase(),
       consumeFromWhere: consumeFromWhereOf(config.consumeFrom),
       allocateMessageQueueStrategy: config.allocateStrategy.name,
+      pullInterval: String(config.pullIntervalMs),
       pullThresholdForQueue: String(config.queueCountMax),
       pullThresholdSizeForQueue: String(Math.floor(config.queueBytesMax / MIB)),
       pollNameServerInterval: String(config.routeIntervalMs),

@@ -72,6 +72,7 @@ const CLIENT_FIELDS = {
   consumeConcurrency: true,
   batchSizeMax: true,
   pullCountMax: true,
+  pullIntervalMs: true,
   pullBytesMax: true,
   queueSpanMax: true,
   totalCountMax: true,
