@@ -56,6 +56,7 @@ export {
 export type { TransactionStore } from './idempotence/transaction-store.ts'
 export type { ConsumeTrace, SendTrace } from './instance/channels.ts'
 export type { ClientOptions } from './instance/client-options.ts'
+export type { ConsumerStats, DurationStats, ProducerStats } from './instance/client-stats.ts'
 export type { ClientTls } from './instance/client-tls.ts'
 export type {
   CheckForbiddenHook,

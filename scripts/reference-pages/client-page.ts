@@ -99,6 +99,7 @@ const SECTIONS: Readonly<Record<string, readonly string[]>> = {
     'ConsumeReturn',
     'FilterHook',
   ],
+  Statistics: ['ProducerStats', 'ConsumerStats', 'DurationStats'],
   Errors: ['ClientError', 'ClientErrorCode'],
 }
 

@@ -6,6 +6,7 @@ import {
   setInterval,
   setTimeout,
 } from '../../../engine/base/real-timers.ts'
+import { ClientCounters } from '../instance/client-stats.ts'
 import { settledWithin } from '../instance/settled-within.ts'
 import { WorkInProgress } from '../instance/work-in-progress.ts'
 import { ClientError } from '../message/client-error.ts'
@@ -64,6 +65,7 @@ const LATE_DELAY_LEVEL = 3
  *     revoked queue      results do not count          waits for the call, whose result counts
  */
 export class Consumption implements MessageTarget {
+  readonly counters = new ClientCounters()
   readonly #options: ConsumptionOptions
   readonly #isOrderly: boolean
   readonly #concurrency: number
@@ -226,6 +228,7 @@ export class Consumption implements MessageTarget {
     }
     call.index = -1
     const isSuccess = isDone(outcome)
+    this.counters.record(messages.length, isSuccess, endedMs - call.startedMs)
     const isManual = this.#isOrderly && (!context.autoCommit || lane.uncommitted.length > 0)
     if (lane.source.processQueue.isDropped || (!isSuccess && context.isInterrupted)) {
       // The next owner of the queue gets these messages again.

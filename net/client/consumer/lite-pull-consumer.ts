@@ -2,6 +2,7 @@ import { types } from 'node:util'
 import { BackgroundLifecycle } from '../../../engine/base/background-lifecycle.ts'
 import { clearTimeout, performance, setTimeout } from '../../../engine/base/real-timers.ts'
 import { checkedQueue, checkedText } from '../instance/arguments.ts'
+import { ClientCounters, type ConsumerStats } from '../instance/client-stats.ts'
 import type { ConsumeHooks } from '../instance/hook-calls.ts'
 import {
   invalidOption,
@@ -73,6 +74,7 @@ export class LitePullConsumer
   readonly #pollers = new Set<() => void>()
   /** The end of the last seek in progress, by queue. */
   readonly #seeks = new Map<string, Promise<unknown>>()
+  readonly #counters = new ClientCounters()
   readonly #hooks: ConsumeHooks
   #mode: 'none' | 'subscribe' | 'assign' = 'none'
 
@@ -131,6 +133,11 @@ export class LitePullConsumer
   /** Id of this consumer at the brokers: `ip@instanceName`. */
   get clientId(): string {
     return this.#member.instance.clientId
+  }
+
+  /** Returns the total of polled messages, without a request. */
+  stats(): ConsumerStats {
+    return this.#counters.ofConsumer()
   }
 
   /** Queues that are assigned to this consumer at the moment. */
@@ -336,6 +343,7 @@ export class LitePullConsumer
     const taken = lane.take(countMax)
     const messages = taken.map(({ message }) => unwrapMessage(this.#config.namespace, message))
     lane.source.complete(taken)
+    this.#counters.succeededCount += messages.length
     this.#hooks.returned(this.#config.group, messages)
     return messages
   }

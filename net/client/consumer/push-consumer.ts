@@ -1,6 +1,7 @@
 import { BackgroundLifecycle } from '../../../engine/base/background-lifecycle.ts'
 import { clearTimeout, setTimeout, sleep } from '../../../engine/base/real-timers.ts'
 import { checkedText } from '../instance/arguments.ts'
+import type { ConsumerStats } from '../instance/client-stats.ts'
 import type { MessageQueue } from '../message/message-queue.ts'
 import { unwrapNamespace, unwrapQueue, wrapNamespace } from '../message/namespace.ts'
 import { checkTopic, retryTopicOf } from '../message/resource-name.ts'
@@ -153,6 +154,11 @@ export class PushConsumer extends BackgroundLifecycle {
   /** Id of this consumer at the brokers: `ip@instanceName`. */
   get clientId(): string {
     return this.#member.instance.clientId
+  }
+
+  /** Returns the totals of messages, failures and listener time, without a request. */
+  stats(): ConsumerStats {
+    return this.#consumption.counters.ofConsumer()
   }
 
   /** Queues that are assigned to this consumer at the moment, with those of the retry topic. Popped

@@ -1,6 +1,7 @@
 import { BackgroundLifecycle } from '../../../engine/base/background-lifecycle.ts'
 import { POP_MESSAGE_COUNT_MAX } from '../../protocol/pop/pop-headers.ts'
 import { checkedTimeoutMs } from '../instance/arguments.ts'
+import { ClientCounters, type ConsumerStats } from '../instance/client-stats.ts'
 import { itemsOf } from '../instance/given-values.ts'
 import type { ConsumeHooks } from '../instance/hook-calls.ts'
 import { invalidOption, requireInteger, requireOptions } from '../instance/option-merge.ts'
@@ -46,6 +47,7 @@ export class SimpleConsumer extends BackgroundLifecycle implements AsyncIterable
   readonly #config: PopConfig
   readonly #member: GroupMember
   readonly #receiver: Receiver
+  readonly #counters = new ClientCounters()
   readonly #hooks: ConsumeHooks
   readonly #receipts = new WeakMap<ReceivedMessage, Receipt>()
   readonly #receiving = new WorkInProgress(this.hold)
@@ -98,6 +100,11 @@ export class SimpleConsumer extends BackgroundLifecycle implements AsyncIterable
   /** Id of this consumer at the brokers: `ip@instanceName`. */
   get clientId(): string {
     return this.#member.instance.clientId
+  }
+
+  /** Returns the total of received messages, without a request. */
+  stats(): ConsumerStats {
+    return this.#counters.ofConsumer()
   }
 
   /**
@@ -213,6 +220,7 @@ export class SimpleConsumer extends BackgroundLifecycle implements AsyncIterable
         messages.push(message)
       }
     }
+    this.#counters.succeededCount += messages.length
     this.#hooks.returned(group, messages)
     return messages
   }

@@ -6,6 +6,7 @@ import { MessageQuery, type QueryOptions } from '../admin/message-query.ts'
 import { checkedQueue, checkedText, checkedTimeoutMs } from '../instance/arguments.ts'
 import { SEND_CHANNEL, traceSend } from '../instance/channels.ts'
 import { ClientInstance } from '../instance/client-instance.ts'
+import type { ProducerStats } from '../instance/client-stats.ts'
 import { listOf } from '../instance/option-merge.ts'
 import { PeriodicTask } from '../instance/periodic-task.ts'
 import { QueueOffsets } from '../instance/queue-offsets.ts'
@@ -140,6 +141,11 @@ export class Producer extends BackgroundLifecycle {
   /** Id of this producer at the brokers: `ip@instanceName`. */
   get clientId(): string {
     return this.#instance.clientId
+  }
+
+  /** Returns the totals of sends, failures, retries and latency, without a request. */
+  stats(): ProducerStats {
+    return this.#pipeline.counters.ofProducer()
   }
 
   /**

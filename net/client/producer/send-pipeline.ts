@@ -15,6 +15,7 @@ import { clearTimeout, performance, setTimeout } from '../../../engine/base/real
 import { RemotingError } from '../../remoting/errors.ts'
 import { masterAddressOf } from '../instance/broker-choice.ts'
 import type { ClientInstance } from '../instance/client-instance.ts'
+import { ClientCounters } from '../instance/client-stats.ts'
 import { Fifo } from '../instance/fifo.ts'
 import { isServerAway, toClientError } from '../instance/remote-failure.ts'
 import { retryPauseMs } from '../instance/retry-while-away.ts'
@@ -51,6 +52,7 @@ interface Condition<T> {
 export class SendPipeline implements SendOwner {
   readonly attempts: SendAttempts
   readonly config: SenderConfig
+  readonly counters = new ClientCounters()
   readonly #instance: ClientInstance
   readonly #unadmitted = new Fifo<Send>()
   #isAdmitting = false

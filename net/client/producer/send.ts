@@ -4,6 +4,7 @@ import { accessFailureIn } from '../../protocol/access-failure.ts'
 import { RATE_LIMITED, SEND_DELAY_MS_MAX } from '../../protocol/rate-limit.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { AsyncScope } from '../instance/async-scope.ts'
+import type { ClientCounters } from '../instance/client-stats.ts'
 import { isServerAway, reachedNoBroker } from '../instance/remote-failure.ts'
 import { retryPauseMs } from '../instance/retry-while-away.ts'
 import { ClientError } from '../message/client-error.ts'
@@ -29,6 +30,7 @@ export interface SendPlan {
 export interface SendOwner {
   readonly attempts: SendAttempts
   readonly config: SenderConfig
+  readonly counters: ClientCounters
   /** Whether no later send has been passed on to the queue of an ordered one. */
   isLatest(send: Send): boolean
   /** Passes an ordered send on to its queue again. */
@@ -66,6 +68,8 @@ export class Send implements AttemptListener {
   isEnded = false
   readonly #owner: SendOwner
   readonly #outcome: Outcome<SendResult | undefined>
+  readonly #startedMs = performance.now()
+  #isAttempted = false
   #roundRobin: RoundRobin | undefined
   #queues: readonly MessageQueue[] = NONE
   /** Brokers of the failed attempts, in order. */
@@ -89,7 +93,7 @@ export class Send implements AttemptListener {
     this.plan = plan
     this.bytes = message.body.length
     this.scope = owner.attempts.hasHooks ? new AsyncScope() : undefined
-    this.deadlineMs = performance.now() + plan.timeoutMs
+    this.deadlineMs = this.#startedMs + plan.timeoutMs
   }
 
   get leftMs(): number {
@@ -105,7 +109,9 @@ export class Send implements AttemptListener {
 
   /** Makes one attempt, to `queue`. */
   attempt(timeoutMs = this.leftMs): void {
-    const { attempts } = this.#owner
+    const { attempts, counters } = this.#owner
+    if (this.#isAttempted) counters.retryCount += 1
+    this.#isAttempted = true
     if (this.plan.isOneway) void attempts.startOneway(this.queue!, this.message, this)
     else attempts.start(this.queue!, this.message, timeoutMs, this)
   }
@@ -139,11 +145,17 @@ export class Send implements AttemptListener {
 
   reject(error: Error): void {
     this.#outcome.reject(error)
-    this.#owner.ended(this)
+    this.#end(false)
   }
 
   #resolve(receipt: SendResult | undefined): void {
     this.#outcome.resolve(receipt)
+    this.#end(true)
+  }
+
+  #end(isSuccess: boolean): void {
+    const ms = performance.now() - this.#startedMs
+    this.#owner.counters.record(this.message.messageIds.length, isSuccess, ms)
     this.#owner.ended(this)
   }
 

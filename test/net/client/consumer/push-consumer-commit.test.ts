@@ -87,6 +87,8 @@ test('a message that fails is tried again behind the uncommitted ones', async ()
   ])
   await expect.poll(() => calls).toEqual(['m0.0', 'm1.0', 'm1.1', 'm2.0'])
   await expect.poll(place.committed).toBe(3)
+  const stats = { consumedCount: 3, failedCount: 1, listenerTime: { count: 4 } }
+  expect(place.consumers[0]!.stats()).toMatchObject(stats)
 })
 
 test('with autoCommit, commit and rollback mean success, also for earlier messages', async () => {

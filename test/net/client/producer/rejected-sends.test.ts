@@ -53,3 +53,16 @@ test.each([
   await expect(sent).rejects.toHaveProperty('brokersTried.length', length)
   await expect(sent).rejects.toHaveProperty('responseCode', ResponseCode.NO_PERMISSION)
 })
+
+test('stats count messages, retries and durations', async () => {
+  reject(4, ResponseCode.SYSTEM_ERROR, 'broken')
+  const producer = await place.start()
+  await expect(producer.send(REJECTED)).rejects.toThrow('failed 3 times')
+  await producer.send(REJECTED)
+  const { latency, ...counts } = producer.stats()
+  expect(counts).toEqual({ sentCount: 1, failedCount: 1, retryCount: 3 })
+  expect(latency.buckets.at(-1)).toEqual({ maxMs: Infinity, count: 2 })
+  // The third attempt follows a pause.
+  expect(latency.buckets[0]!.count).toBeLessThan(2)
+  expect(latency.sumMs).toBeGreaterThan(1)
+})
