@@ -154,7 +154,7 @@ export class LitePullConsumer
     return this.#subscribe(new Map([[topic, filter]]))
   }
 
-  /** Unsubscribes from a topic. */
+  /** Unsubscribes from a topic. When this resolves, no poll returns its messages any more. */
   async unsubscribe(topic: string): Promise<void> {
     const inner = wrapNamespace(this.#config.namespace, topic)
     await this.hold.during(() => this.#member.unsubscribe(inner))
@@ -162,7 +162,8 @@ export class LitePullConsumer
 
   /**
    * Consumes exactly these queues, also if other consumers do so. Starts at the offsets that the
-   * group has committed, or else as `consumeFrom` says.
+   * group has committed, or else as `consumeFrom` says. When this resolves, no poll returns
+   * messages of other queues.
    * @throws {ClientError} `CLIENT_SUBSCRIPTION_INVALID` after `subscribe`, and as any request
    */
   async assign(queues: readonly MessageQueue[]): Promise<void> {
@@ -216,7 +217,8 @@ export class LitePullConsumer
   }
 
   /**
-   * Commits the offsets after all polled messages.
+   * Commits the offsets after all polled messages. When this resolves, the brokers have them, or
+   * the offset file of a broadcasting consumer.
    * @throws {ClientError} `CLIENT_OFFSET_FILE_UNWRITABLE` when broadcasting, and as any request
    */
   async commit(): Promise<void> {
@@ -270,7 +272,8 @@ export class LitePullConsumer
     this.#member.queues.seek(queue, offset)
   }
 
-  /** Stops pulling these queues until {@link resume}. Pulled messages can still be polled. */
+  /** Stops pulling these queues until {@link resume}. Pulled messages can still be polled, also
+   *  those of a pull in progress. */
   pause(queues: readonly MessageQueue[]): void {
     for (const queue of this.#wrappedAll(queues)) this.#member.queues.pauses.pause(queueKey(queue))
   }

@@ -177,7 +177,8 @@ export class PushConsumer extends BackgroundLifecycle {
     return this.#member.subscribe(new Map([[wrapNamespace(this.#config.namespace, topic), filter]]))
   }
 
-  /** Unsubscribes from a topic. */
+  /** Unsubscribes from a topic. When this resolves, no further call of the listener starts for it,
+   *  except with retries from the group's retry queue. Calls in progress go on. */
   unsubscribe(topic: string): Promise<void> {
     return this.#member.unsubscribe(wrapNamespace(this.#config.namespace, topic))
   }
@@ -211,7 +212,8 @@ export class PushConsumer extends BackgroundLifecycle {
 
   /**
    * Waits for the calls of the listener in progress, at most `closeTimeoutMs`, commits the offsets
-   * and leaves the group. When the listener itself calls it, it resolves before that call has
+   * and leaves the group. No further call starts, and popped messages that are not consumed are
+   * visible again. When the listener itself calls it, it resolves before that call has
    * ended, whose result still counts.
    */
   override close(): Promise<void> {

@@ -29,7 +29,8 @@ import type { Filter } from './subscription.ts'
 /**
  * Receives messages and acknowledges each of them (POP). A received message is invisible to the
  * group for a time, and is delivered again unless it is acknowledged by then. All members of a
- * group receive from all queues, so there is no rebalance.
+ * group receive from all queues, so there is no rebalance. When `close` resolves, all calls of
+ * `ack` have ended, and only messages that `receive` has returned are still invisible.
  *
  * ```ts
  * await using consumer = await SimpleConsumer.start({
@@ -116,7 +117,8 @@ export class SimpleConsumer extends BackgroundLifecycle implements AsyncIterable
     return this.#subscribe([[topic, filter]])
   }
 
-  /** Unsubscribes from a topic. Its received messages can still be acknowledged. */
+  /** Unsubscribes from a topic. When this resolves, `receive` returns none of its messages any
+   *  more. Its received messages can still be acknowledged. */
   async unsubscribe(topic: string): Promise<void> {
     const inner = wrapNamespace(this.#config.namespace, topic)
     await this.hold.during(() => this.#member.unsubscribe(inner))

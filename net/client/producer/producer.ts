@@ -73,7 +73,7 @@ interface ProducerInternals {
 
 /**
  * Sends messages. One producer serves a whole process: it has one connection to each broker, and
- * may have thousands of sends in flight.
+ * may have thousands of sends in flight. When `close` resolves, all of them have ended.
  *
  * ```ts
  * await using producer = await Producer.start({ nameServers: ['127.0.0.1:9876'], group: 'orders' })
@@ -150,7 +150,8 @@ export class Producer extends BackgroundLifecycle {
 
   /**
    * Sends a message and resolves when a broker has stored it. Queues are used by round robin, and a
-   * failed send is tried again on other brokers, unless `options` choose a queue.
+   * failed send is tried again on other brokers, unless `options` choose a queue. The body may
+   * change when the call has resolved or failed. After a timeout, the message may still be stored.
    * @throws {ClientError} `CLIENT_MESSAGE_ILLEGAL`, `CLIENT_OPTION_INVALID`,
    *   `CLIENT_SEND_FORBIDDEN`, `CLIENT_TOPIC_NOT_FOUND`, and as any request
    */
@@ -186,6 +187,7 @@ export class Producer extends BackgroundLifecycle {
    *
    * All messages must have the same `waitForStore` and no delay; they are not compressed. The first
    * request that fails ends the batch: `batchesStored` of the error has the results before it.
+   * The bodies may change when the call has resolved or failed.
    * @throws {ClientError} as {@link send}
    */
   sendBatch(
@@ -201,7 +203,7 @@ export class Producer extends BackgroundLifecycle {
 
   /**
    * Sends a message and resolves with the reply, which a consumer makes with {@link createReply}
-   * and sends. RocketMQ: `DefaultMQProducer.request`.
+   * and sends. The body is copied at the call. RocketMQ: `DefaultMQProducer.request`.
    * @throws {ClientError} `CLIENT_REPLY_TIMEOUT`, `CLIENT_BODY_UNREADABLE`, and as {@link send}
    */
   request(message: SendableMessage, options: RequestOptions = NO_OPTIONS): Promise<ReplyMessage> {

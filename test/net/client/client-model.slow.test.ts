@@ -1,5 +1,6 @@
 /**
- * Goal: order, limits and at-least-once delivery hold for any options, sizes, pauses and restarts.
+ * Goal: order, limits and at-least-once delivery hold for any options, sizes, pauses and restarts,
+ * and each call has taken effect when it resolves.
  * Method: a seeded series of sends and faults, with our broker. Hooks and the listener note each
  * broken rule. `AGENA_SEED` repeats the options and steps, though not their timing.
  */
@@ -7,6 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import {
   type ConsumeResult,
+  type ConsumerOptions,
   LitePullConsumer,
   type MessageQueue,
   Producer,
@@ -14,12 +16,13 @@ import {
   PushConsumer,
   type ReceivedMessage,
   type SendContext,
+  SimpleConsumer,
   silentLogger,
 } from '../../../net/client/index.ts'
 import { queueKey } from '../../../net/client/message/message-queue.ts'
 import { startStandalone } from '../../../net/standalone/index.ts'
 import { firstSeed } from '../../helpers/rotation.ts'
-import { SMALL_STORE } from '../../helpers/running-standalone.ts'
+import { RunningStandalone, SMALL_STORE } from '../../helpers/running-standalone.ts'
 import { SeededRandom } from '../../helpers/seeded-random.ts'
 import { temporaryFolder } from '../../helpers/temporary-folder.ts'
 import { until, whenPortIsFree } from '../../helpers/until.ts'
@@ -89,11 +92,14 @@ async function send(model: Model, random: SeededRandom, producer: Producer, queu
     const flag = model.sent.length
     const body = ''.padEnd(random.pick([10, 10, 300, 5_000, 20_000]), `${flag} `)
     model.sent.push({ body, isOrdered: Object.keys(options).length > 0 })
-    return { topic: queue.topic, body, flag, tags: random.pick(['a', 'b']) }
+    return { topic: queue.topic, body: Buffer.from(body), flag, tags: random.pick(['a', 'b']) }
   })
   await (way === 'sendBatch'
     ? producer[way](messages, options)
-    : producer[way](messages[0]!, options))
+    : producer[way](messages[0]!, options)
+  ).finally(() => {
+    for (const { body } of messages) body.fill(0)
+  })
   if (way !== 'sendOneway') for (const { flag } of messages) model.acknowledged.add(flag)
 }
 
@@ -213,3 +219,119 @@ test.each(KINDS)(
     }
   },
 )
+
+/** A message that stays invisible is missing at the end. */
+const POP = { requestMode: 'pop', invisibleMs: 3_600_000 } as const
+const PUSH_MODES = {
+  concurrently: {},
+  orderly: { consumeMode: 'orderly' },
+  broadcasting: { messageModel: 'broadcasting' },
+  pop: POP,
+  'orderly pop': { ...POP, consumeMode: 'orderly' },
+} as const
+const MODES = [
+  ...(Object.keys(PUSH_MODES) as (keyof typeof PUSH_MODES)[]),
+  'lite',
+  'simple',
+] as const
+
+async function joinIn(
+  mode: (typeof MODES)[number],
+  options: Omit<ConsumerOptions, 'consumeFrom'>,
+  deliver: (message: ReceivedMessage) => void,
+): Promise<PushConsumer | LitePullConsumer | SimpleConsumer> {
+  if (mode !== 'lite' && mode !== 'simple') {
+    const onMessage = ([message]: readonly ReceivedMessage[]) => {
+      deliver(message!)
+      return sleep(1, 'success' as const)
+    }
+    return PushConsumer.start({ ...options, ...PUSH_MODES[mode], onMessage })
+  }
+  const consumer = await (mode === 'lite'
+    ? LitePullConsumer.start(options)
+    : SimpleConsumer.start({ ...options, invisibleMs: POP.invisibleMs }))
+  void (async () => {
+    for await (const message of consumer) {
+      deliver(message)
+      if (consumer instanceof SimpleConsumer) void consumer.ack(message)
+    }
+  })()
+  return consumer
+}
+
+test.each(MODES)('each call has taken effect when it resolves, in mode %s', async (mode) => {
+  const model = new Model()
+  using folder = temporaryFolder('client-model')
+  await using broker = await RunningStandalone.start()
+  const nameServers = [broker.server.nameServerAddress]
+  const options = { nameServers, group: 'g', logger: silentLogger, requestTimeoutMs: 30_000 }
+  await using producer = await Producer.start({
+    ...options,
+    topicQueueCount: 1,
+    sendTimeoutMs: 30_000,
+  })
+  const buffer = Buffer.alloc(2_000)
+  const sendNext = async (way: 'send' | 'sendOneway'): Promise<void> => {
+    const flag = model.sent.length
+    model.sent.push({ body: buffer.fill(`${flag} `).toString(), isOrdered: false })
+    await producer[way]({ topic: 'A', body: buffer, flag, tags: flag % 2 === 0 ? 'a' : 'b' })
+  }
+  await sendNext('send')
+  const traffic = (async () => {
+    for (; producer.status === 'open'; await sleep(2)) {
+      await sendNext(model.sent.length % 3 === 0 ? 'sendOneway' : 'send')
+    }
+  })()
+  const offsets: number[] = []
+  const join = (filter: string) =>
+    joinIn(
+      mode,
+      { ...options, offsetFolder: folder.path, subscriptions: { A: filter } },
+      (message) => {
+        offsets.push(message.queueOffset)
+        model.consume(message, false)
+      },
+    )
+  const grown = (list: readonly unknown[], count = list.length + 5) =>
+    until(() => list.length >= count)
+  const requireSilence = async (call: string, count = offsets.length): Promise<void> => {
+    await grown(model.sent)
+    model.require(`no delivery after ${call}`, offsets.length === count)
+  }
+
+  let consumer = await join('a')
+  await using _consumer = { [Symbol.asyncDispose]: () => consumer.close() }
+  await grown(offsets)
+  await consumer.subscribe('A', '*')
+  const firstWanted = model.sent.length
+  await grown(offsets)
+  if (consumer instanceof PushConsumer) {
+    consumer.pause()
+    await requireSilence('pause')
+    consumer.resume()
+  } else if (consumer instanceof LitePullConsumer) {
+    const [queue, polled] = [consumer.assigned[0]!, offsets.at(-1)!]
+    await consumer.commit()
+    expect(await consumer.committed(queue)).toBeGreaterThan(polled)
+    await grown(offsets)
+    const count = offsets.length
+    await Promise.all([consumer.seek(queue, 1), grown(offsets)])
+    expect(offsets[count]).toBe(1)
+  }
+  await consumer.unsubscribe('A')
+  await requireSilence('unsubscribe')
+  await consumer.subscribe('A', '*')
+  for (let round = 0; round < 3; round += 1) {
+    await grown(offsets)
+    if (consumer instanceof PushConsumer && round === 0) consumer.pause()
+    await grown(model.sent)
+    await consumer.close()
+    await requireSilence('close')
+    expect(consumer.stats().consumedCount).toBe(offsets.splice(0).length)
+    consumer = await join('*')
+  }
+  await Promise.all([producer.close(), traffic])
+  const wanted = [...model.sent.keys()].slice(firstWanted)
+  await expect.poll(() => wanted.filter((flag) => !model.consumed.has(flag))).toEqual([])
+  expect([...model.broken]).toEqual([])
+})
