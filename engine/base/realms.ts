@@ -16,3 +16,7 @@ export function toError(value: unknown): Error {
 export function isPromise<T>(value: T): value is Extract<T, Promise<unknown>> {
   return types.isPromise(value)
 }
+
+export function isOfOtherRealm(value: object): boolean {
+  return !Object.prototype.isPrototypeOf.call(Object.prototype, value)
+}

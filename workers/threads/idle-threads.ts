@@ -5,6 +5,7 @@
  */
 import type { Worker } from 'node:worker_threads'
 import { clearTimeout, setTimeout } from '../../engine/base/real-timers.ts'
+import { isOfOtherRealm } from '../../engine/base/realms.ts'
 
 /** A thread without a job ends after this time. */
 const IDLE_MS = 60_000
@@ -25,9 +26,11 @@ export function takeThread(name: string, start: (name: string) => Worker): Worke
 }
 
 /** Keeps a thread whose job has ended in order. It does not keep the process alive. */
-export function keepThread(name: string, worker: Worker): void {
+export async function keepThread(name: string, worker: Worker): Promise<void> {
   // A thread that has ended has no id.
   if (worker.threadId < 0) return
+  // Jest loads this module in a new realm for each test file, so no later file could take it.
+  if (isOfOtherRealm(worker)) return void (await worker.terminate())
   const end = (): void => {
     forgetThread(worker)
     void worker.terminate()

@@ -51,7 +51,7 @@ export class ReusedJob extends EventEmitter {
       whenIdleOrEnded(worker, (error) => this.emit('error', error)),
       new Promise((resolve) => this.#port.once('close', resolve)),
     ])
-    if (this.#mayKeepThread) keepThread(name, worker)
+    if (this.#mayKeepThread) await keepThread(name, worker)
     else await worker.terminate()
     this.#worker = undefined
     this.emit('exit', exitCode)

@@ -79,6 +79,6 @@ function leaveThread(name: string, thread: SharedThread): void {
   if (threads.get(name) !== thread) return
   threads.delete(name)
   thread.worker.off('error', thread.onError)
-  if (thread.mayBeKept) keepThread(name, thread.worker)
+  if (thread.mayBeKept) void keepThread(name, thread.worker)
   else void thread.worker.terminate()
 }

@@ -89,7 +89,7 @@ export class TierThread<Service> {
       await running.worker.terminate()
     } else {
       running.detach()
-      keepThread(running.name, running.worker)
+      await keepThread(running.name, running.worker)
     }
   }
 
