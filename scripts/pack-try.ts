@@ -20,9 +20,9 @@ import {
   checkOlderProject,
 } from './pack-try/import-check.ts'
 import { installPackage } from './pack-try/install-package.ts'
-import { checkJest } from './pack-try/jest-check.ts'
 import { checkLinks, checkModules } from './pack-try/link-check.ts'
 import { checkWithoutKoffi } from './pack-try/portable-check.ts'
+import { checkGuides, checkJest } from './pack-try/runner-check.ts'
 
 type Check = readonly [name: string, check: (folder: string) => Promise<void>]
 
@@ -35,6 +35,7 @@ const RUNTIME_CHECKS: readonly Check[] = [
   ['the client is pure JavaScript', checkClientIsPure],
   ['a bundled client', checkBundle],
   ['a broker under Jest', checkJest],
+  ['the guides with vitest, node:test and prom-client', checkGuides],
 ]
 const CHECKS: readonly Check[] = [
   ['agena --version', checkCommand],
