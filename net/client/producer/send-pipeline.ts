@@ -24,6 +24,7 @@ import { ClientError } from '../message/client-error.ts'
 import { compressBody, needsCompression } from '../message/compress.ts'
 import type { SendResult } from '../message/message.ts'
 import type { MessageQueue } from '../message/message-queue.ts'
+import { BodyCopies } from './body-copies.ts'
 import type { OutgoingMessage } from './outgoing-message.ts'
 import type { Outcome } from './producer-call.ts'
 import { RoundRobin } from './queue-choice.ts'
@@ -52,6 +53,7 @@ interface Condition<T> {
 export class SendPipeline implements SendOwner {
   readonly attempts: SendAttempts
   readonly config: SenderConfig
+  readonly copies = new BodyCopies()
   readonly counters = new ClientCounters()
   readonly #instance: ClientInstance
   readonly #unadmitted = new Fifo<Send>()

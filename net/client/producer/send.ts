@@ -10,6 +10,7 @@ import { retryPauseMs } from '../instance/retry-while-away.ts'
 import { ClientError } from '../message/client-error.ts'
 import type { SendResult } from '../message/message.ts'
 import type { MessageQueue } from '../message/message-queue.ts'
+import { type BodyCopies, needsCopy } from './body-copies.ts'
 import type { OutgoingMessage } from './outgoing-message.ts'
 import type { Outcome } from './producer-call.ts'
 import { brokerPreferences, type QueueChoice, type RoundRobin } from './queue-choice.ts'
@@ -30,6 +31,7 @@ export interface SendPlan {
 export interface SendOwner {
   readonly attempts: SendAttempts
   readonly config: SenderConfig
+  readonly copies: BodyCopies
   readonly counters: ClientCounters
   /** Whether no later send has been passed on to the queue of an ordered one. */
   isLatest(send: Send): boolean
@@ -69,7 +71,8 @@ export class Send implements AttemptListener {
   readonly #owner: SendOwner
   readonly #outcome: Outcome<SendResult | undefined>
   readonly #startedMs = performance.now()
-  #isAttempted = false
+  #attemptCount = 0
+  #copy: Buffer | undefined
   #roundRobin: RoundRobin | undefined
   #queues: readonly MessageQueue[] = NONE
   /** Brokers of the failed attempts, in order. */
@@ -109,9 +112,13 @@ export class Send implements AttemptListener {
 
   /** Makes one attempt, to `queue`. */
   attempt(timeoutMs = this.leftMs): void {
-    const { attempts, counters } = this.#owner
-    if (this.#isAttempted) counters.retryCount += 1
-    this.#isAttempted = true
+    const { attempts, copies, counters } = this.#owner
+    this.#attemptCount += 1
+    if (this.#attemptCount > 1) counters.retryCount += 1
+    else if (needsCopy(this.message) && !this.plan.isOneway) {
+      this.#copy = copies.copy(this.message.body)
+      this.message = { ...this.message, body: this.#copy }
+    }
     if (this.plan.isOneway) void attempts.startOneway(this.queue!, this.message, this)
     else attempts.start(this.queue!, this.message, timeoutMs, this)
   }
@@ -149,6 +156,8 @@ export class Send implements AttemptListener {
   }
 
   #resolve(receipt: SendResult | undefined): void {
+    // Only a response shows that its request is written.
+    if (this.#copy !== undefined && this.#attemptCount === 1) this.#owner.copies.recycle(this.#copy)
     this.#outcome.resolve(receipt)
     this.#end(true)
   }

@@ -71,7 +71,7 @@ function producerOptions(model: Model, random: SeededRandom): Partial<ProducerOp
     sendBytesInFlightMax: bytesMax,
     autoBatch: random.pick([true, false]),
     compressType: random.pick(['zlib', 'lz4', 'zstd'] as const),
-    compressFromBytes: random.pick([200, 4_096]),
+    compressFromBytes: random.pick([200, 4_096, 24_000]),
     messageBytesMax: 24_000,
     topicQueueCount: 2,
     sendTimeoutMs: 30_000,

@@ -1,5 +1,6 @@
 /** Goal: a body can be reused when its send has ended, and one-way sends let timers run. */
-import { expect, test } from 'vitest'
+import { Socket } from 'node:net'
+import { expect, test, vi } from 'vitest'
 import { silentLogger } from '../../../../net/client/index.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { storedAnswer } from '../../../helpers/fake-cluster.ts'
@@ -45,4 +46,22 @@ test('a request does not read its body later, because its send can outlast it', 
   await expect.poll(() => lastBytes.length).toBe(2)
   await Promise.allSettled([asked, producer.destroy(new Error('no reply comes'))])
   expect(lastBytes).toEqual([0, 1])
+})
+
+test('a large body can change after a timeout, while its socket is still backed up', async () => {
+  const { producer, lastBytes } = await connected()
+  const body = Buffer.alloc(50_000)
+  const send = (value: number, timeoutMs?: number) =>
+    producer.send({ topic: 'T', body: body.fill(value) }, { timeoutMs })
+  await send(1)
+  // The output corks its socket for each write of several parts.
+  const uncork = vi.spyOn(Socket.prototype, 'uncork').mockReturnValue()
+  const codes: string[] = []
+  for (const value of [2, 3]) await send(value, 20).catch(({ code }) => codes.push(code))
+  const sockets = [...uncork.mock.contexts] as Socket[]
+  uncork.mockRestore()
+  for (const socket of sockets) socket.uncork()
+  await send(4)
+  expect(codes).toEqual(['CLIENT_TIMEOUT', 'CLIENT_TIMEOUT'])
+  expect([...new Set(lastBytes)]).toEqual([0, 1, 2, 3, 4])
 })
