@@ -459,12 +459,12 @@ export const STORE_FILES = {
   },
   'agena/boot-id': {
     kind: 'local',
-    content: "the machine's boot at the last start",
+    content: "the machine's boot and the log's mounts at the last start",
     ifLost: 'a crash counts as a power loss',
   },
   'agena/recent-confirmed-offset': {
     kind: 'local',
-    content: '`confirmed-offset` without its lag, valid until the machine restarts',
+    content: '`confirmed-offset` without its lag, valid while `boot-id` matches',
     ifLost: '`confirmed-offset` counts',
   },
   'agena/hold.json': {

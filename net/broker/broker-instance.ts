@@ -104,7 +104,7 @@ export class BrokerInstance extends Lifecycle implements Instance {
     let broker: BrokerInstance | undefined
     const isReady = (): boolean => broker !== undefined && broker.#parts?.isComplete === true
     const options = { logger, onScanProgress, isBuildingLimited, clock }
-    const hasLostPower = mayHaveLostPower(config.storeDirectory)
+    const hasLostPower = mayHaveLostPower(config)
     const opened = openBrokerStore(config, options, isReady)
     const store = await opened.catch(async (error: unknown) => {
       await tls.close()
@@ -116,7 +116,7 @@ export class BrokerInstance extends Lifecycle implements Instance {
       extras,
     )
     try {
-      await noteStart({ store, logger, member }, hasLostPower)
+      await noteStart({ store, logger, member }, config, hasLostPower)
       await broker.#open()
     } catch (error) {
       await broker.close()

@@ -2,7 +2,7 @@
  * Makes system calls of a broker fail with strace. The broker must not acknowledge messages that it
  * has not stored. It must report the error, serve pulls, and start again without losses.
  */
-import { readFileSync, realpathSync } from 'node:fs'
+import { existsSync, readFileSync, realpathSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { canTrace } from '../../bench/counts/broker-trace.ts'
@@ -275,6 +275,8 @@ describe.skipIf(!canTrace())('a failing system call (skipped without strace)', (
       run.broker.end()
     }
     await expectCleanStart(directory, run)
+    // The cache might have dropped messages that consumers had got.
+    expect(existsSync(join(directory, 'agena/reused-offsets.json'))).toBe(true)
   })
 
   test.each([

@@ -4,7 +4,7 @@
  *
  * The file lags by some seconds, so that it names only messages which every replica has flushed.
  * After a power loss of all replicas, none then demands messages that the others had no time to
- * flush. A killed process loses nothing, so until the machine restarts, the offset in
+ * flush. A killed process loses nothing, so while the page cache lasts, the offset in
  * `agena/recent-confirmed-offset` counts too. That file is written often, and never synced.
  */
 import { constants, readFileSync } from 'node:fs'
@@ -27,7 +27,7 @@ export class ConfirmedMark {
   #earlierOffset: number
   #savedOffset: number | undefined
 
-  /** @param isSameBoot whether the machine has kept running since the broker's last start */
+  /** @param isSameBoot whether the page cache has lasted since the broker's last start */
   constructor(storeDirectory: string, isSameBoot: boolean) {
     const { work } = storeLayout(storeDirectory)
     this.#path = join(work, 'confirmed-offset')

@@ -37,7 +37,7 @@ import { brokerIdOf } from './broker-identity.ts'
 import { ConfirmedMark } from './confirmed-mark.ts'
 import { ControllerRefusal, Controllers, type GroupReport, reportOf } from './controllers.ts'
 import { EpochFile } from './epoch-file.ts'
-import { isSameBoot, mayLackMessages, noteBoot, setLostEnd } from './lost-tail.ts'
+import { isSameCache, mayLackMessages, noteCache, setLostEnd } from './lost-tail.ts'
 
 /** Time between two heartbeats. A broker counts as dead when three are missing. */
 const BEAT_MS = 250
@@ -132,7 +132,7 @@ export class GroupMember extends Lifecycle implements ElectedGroup {
     this.attach(parts.tls)
     this.attach(parts.client)
     this.#mayLackMessages = mayLackMessages(config)
-    this.confirmed = new ConfirmedMark(config.storeDirectory, isSameBoot(config.storeDirectory))
+    this.confirmed = new ConfirmedMark(config.storeDirectory, isSameCache(config))
     this.epochs = new EpochFile(config.storeDirectory, (path) => {
       logger.warn(`${path} is corrupt: the logs are compared without it`)
     })
@@ -327,7 +327,7 @@ export class GroupMember extends Lifecycle implements ElectedGroup {
     if (!isComplete && maxOffset > 0) setLostEnd(this.#config.storeDirectory, true, this.#logger)
     this.#isRegistered = true
     await this.confirmed.lower(maxOffset)
-    await noteBoot(this.#config)
+    await noteCache(this.#config)
     this.#hear(report)
   }
 

@@ -1,5 +1,5 @@
 /** Finds out whether a broker's log may lack its end: after a loss of power, or on a replica. */
-import { readFileSync } from 'node:fs'
+import { readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
@@ -14,44 +14,48 @@ import type { GroupView } from '../../controller/replica-rules.ts'
 import type { Capability } from '../base/capability.ts'
 import { replaceStoreFile } from '../base/replace-store-file.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
+import { bootId, volumeIdOf } from './cache-identity.ts'
 
-/** Changes with every start of the machine. Without it, every crash counts as such a start. */
-const BOOT_ID_PATH = '/proc/sys/kernel/random/boot_id'
+type StorePlace = Pick<BrokerConfig, 'storeDirectory' | 'store'>
 
-/**
- * Whether acknowledged messages may be missing: the machine has started again since, the broker did
- * not end in order, and it acknowledges messages before they are flushed.
- */
-export function mayLackMessages({
-  storeDirectory,
-  store,
-}: Pick<BrokerConfig, 'storeDirectory' | 'store'>): boolean {
-  return store.flush !== 'sync' && mayHaveLostPower(storeDirectory)
+/** Whether acknowledged messages may be missing, because they were not flushed. */
+export function mayLackMessages(config: StorePlace): boolean {
+  return config.store.flush !== 'sync' && mayHaveLostPower(config)
 }
 
 /** Ask before the store opens. Consumers get unflushed messages, also with a synchronous flush. */
-export function mayHaveLostPower(storeDirectory: string): boolean {
-  return pathExists(storeLayout(storeDirectory).abort) && !isSameBoot(storeDirectory)
+export function mayHaveLostPower(config: StorePlace): boolean {
+  return pathExists(storeLayout(config.storeDirectory).abort) && !isSameCache(config)
 }
 
 /** A member that has caught up hears within this time that it is in the set. */
 const JOINING_MS = 5_000
 
 interface MarkParts {
-  readonly store: Pick<ThreadedStore, 'layout' | 'log'>
+  readonly store: Pick<ThreadedStore, 'layout' | 'log' | 'listen' | 'flushedOffset'>
   readonly logger: Logger
   readonly member?: { readonly view: GroupView } | undefined
 }
 
-/** Marks a store that has lost power. A member notes the boot when its controller knows of it. */
-export async function noteStart(parts: MarkParts, hasLostPower: boolean): Promise<void> {
-  const storeDirectory = parts.store.layout.root
-  if (hasLostPower) setLostEnd(storeDirectory, true, parts.logger)
-  if (parts.member !== undefined || isSameBoot(storeDirectory)) return
+/** Marks a store that has lost power. A member notes the cache when its controller knows of it. */
+export async function noteStart(
+  { store, logger, member }: MarkParts,
+  config: StorePlace,
+  hasLostPower: boolean,
+): Promise<void> {
+  if (hasLostPower) setLostEnd(config.storeDirectory, true, logger)
+  store.listen({
+    onReadOnly({ code }) {
+      const isDiskFailure = code === 'STORE_IO_FAILED' || code === 'STORE_DISK_FULL'
+      if (isDiskFailure && store.flushedOffset < store.log.writtenOffset)
+        forgetCache(config, logger)
+    },
+  })
+  if (member !== undefined) return
   try {
-    await noteBoot({ storeDirectory })
+    await noteCache(config)
   } catch (error) {
-    parts.logger.warn(`the next crash will count as a power loss: ${describeError(error)}`)
+    logger.warn(`the next crash will count as a power loss: ${describeError(error)}`)
   }
 }
 
@@ -100,19 +104,40 @@ export function setLostEnd(storeDirectory: string, isLost: boolean, logger: Logg
   }
 }
 
-/** Whether the machine has kept running since the last {@link noteBoot}. */
-export function isSameBoot(storeDirectory: string): boolean {
-  const path = pathOf(storeDirectory)
-  return bootId() !== '' && pathExists(path) && readFileSync(path, 'utf8') === bootId()
+/**
+ * Whether the page cache has all that was written since the last {@link noteCache}. An unknown
+ * boot counts as a new one. An unknown volume does not, or every kill on it would be a loss.
+ */
+export function isSameCache(config: StorePlace): boolean {
+  const [notedBoot, ...noted] = notedCache(config)?.split('\n') ?? []
+  const [boot, ...volumes] = presentCache(config)
+  const isRemounted = volumes.some((id, at) => id && noted[at] && id !== noted[at])
+  return boot !== '' && boot === notedBoot && !isRemounted
 }
 
 /** The controller knows what {@link mayLackMessages} has said. */
-export async function noteBoot({ storeDirectory }: Pick<BrokerConfig, 'storeDirectory'>) {
-  await replaceStoreFile(pathOf(storeDirectory), bootId())
+export async function noteCache(config: StorePlace): Promise<void> {
+  const text = presentCache(config).join('\n')
+  if (text !== notedCache(config)) await replaceStoreFile(pathOf(config.storeDirectory), text)
 }
 
-function bootId(): string {
-  return pathExists(BOOT_ID_PATH) ? readFileSync(BOOT_ID_PATH, 'utf8').trim() : ''
+/** The cache may drop the pages of a failed flush. A removal that is lost goes with the mount. */
+function forgetCache({ storeDirectory }: StorePlace, logger: Logger): void {
+  try {
+    rmSync(pathOf(storeDirectory), { force: true })
+  } catch (error) {
+    logger.warn(`mount the volume again before the next start: ${describeError(error)}`)
+  }
+}
+
+/** The boot, and the volume of each folder of the log. */
+function presentCache({ storeDirectory, store }: StorePlace): (string | undefined)[] {
+  return [bootId(), ...storeLayout(storeDirectory, store).logFolders.map(volumeIdOf)]
+}
+
+function notedCache({ storeDirectory }: StorePlace): string | undefined {
+  const path = pathOf(storeDirectory)
+  return pathExists(path) ? readFileSync(path, 'utf8') : undefined
 }
 
 function pathOf(storeDirectory: string): string {
