@@ -31,4 +31,16 @@ export const LOSS_MUTANTS: readonly Mutant[] = [
     edits: [{ path: 'net/broker/failover/lost-tail.ts', from: 'set.length > 0 && ', to: '' }],
     test: 'test:slow group-restart',
   },
+  {
+    // A group reads its retry topic only from its first commit there.
+    name: 'first-retries-not-kept',
+    edits: [
+      {
+        path: 'net/broker/offsets/group-topics.ts',
+        from: 'queueId) > 0) return true',
+        to: 'queueId) < 0) return true',
+      },
+    ],
+    test: 'test uncommitted-queues',
+  },
 ]

@@ -26,7 +26,7 @@ export interface ConsumeStatsParts {
   readonly topics: TopicConfigs
   readonly groups: SubscriptionGroups
   readonly offsets: ConsumerOffsets
-  readonly groupTopics: Pick<GroupTopics, 'topicsOf'>
+  readonly groupTopics: Pick<GroupTopics, 'topicsOf' | 'neededOffset'>
   readonly clients: ClientRegistry
   readonly stats: BrokerStats
   readonly retention: Pick<Retention, 'lossOf'>
@@ -140,11 +140,14 @@ async function queueProgress(
   topic: string,
   queueId: number,
 ): Promise<OffsetWrapper> {
-  const { store, offsets, retention, stats } = parts
+  const { store, groupTopics, offsets, retention, stats } = parts
   // As in RocketMQ, messages of deleted segments still count as lag.
   const hasLifetime = store.reads.expiry?.concerns(topic) === true
   const minOffset = hasLifetime ? store.minQueueOffset(topic, queueId) : 0
-  const consumerOffset = Math.max(minOffset, offsets.get(group, topic, queueId))
+  // A group that has left the topic needs nothing, and still shows its offset.
+  const committed = offsets.get(group, topic, queueId)
+  const offset = committed >= 0 ? committed : groupTopics.neededOffset(group, topic, queueId)
+  const consumerOffset = Math.max(minOffset, offset)
   const storedMs =
     consumerOffset > 0 ? await storeTimeOf(store, topic, queueId, consumerOffset - 1) : 0
   const popped = offsets.popped.get(offsetKeyOf(topic, group), queueId)

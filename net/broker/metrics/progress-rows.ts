@@ -5,7 +5,7 @@ import { DEAD_LETTERS, PROGRESS, QUEUES } from '../../metrics/series.ts'
 import type { SnapshotWriter } from '../../metrics/snapshot-writer.ts'
 import { deadLetterTopicOf, groupOfRetryTopic } from '../../protocol/system-topics.ts'
 import type { ClientRegistry } from '../clients/client-registry.ts'
-import { type ConsumerOffsets, topicAndGroup } from '../offsets/consumer-offsets.ts'
+import { type ConsumerOffsets, OFFSET_UNKNOWN, topicAndGroup } from '../offsets/consumer-offsets.ts'
 import type { GroupTopics } from '../offsets/group-topics.ts'
 import type { BrokerStats } from '../stats/broker-stats.ts'
 import { isSystemGroup, type SubscriptionGroups } from '../subscriptions/subscription-groups.ts'
@@ -17,7 +17,7 @@ export interface ProgressRowsParts {
   readonly topics: TopicConfigs
   readonly groups: SubscriptionGroups
   readonly offsets: ConsumerOffsets
-  readonly groupTopics: Pick<GroupTopics, 'pairs' | 'startOf'>
+  readonly groupTopics: Pick<GroupTopics, 'pairs' | 'neededOffset'>
   readonly clients: ClientRegistry
   readonly stats: BrokerStats
   readonly logger: Logger
@@ -105,8 +105,9 @@ export class ProgressRows {
     let readySinceMs = Number.POSITIVE_INFINITY
     const committed = offsets.committedIn(key)
     for (let queueId = 0; queueId < queueCount; queueId += 1) {
-      const committedOffset = committed?.get(queueId) ?? groupTopics.startOf(key, queueId)
-      if (committedOffset === undefined) continue
+      const committedOffset =
+        committed?.get(queueId) ?? groupTopics.neededOffset(group, topic, queueId)
+      if (committedOffset === OFFSET_UNKNOWN) continue
       // Expired messages can no longer be consumed.
       const offset = Math.max(committedOffset, store.minQueueOffset(topic, queueId))
       const endOffset = store.maxQueueOffset(topic, queueId)

@@ -9,8 +9,10 @@
  *
  * Offsets outlive the end, so it is recorded too. Offsets without any entry were written by
  * RocketMQ or an earlier release: they count as reading, and the next master records that.
+ * A group reads its own retry topic as soon as that has had a message, also without an entry.
  */
 import { join } from 'node:path'
+import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { fieldInvalid } from '../../protocol/errors.ts'
@@ -31,10 +33,12 @@ import { keyedTable } from '../base/keyed-table.ts'
 import { TableJournal } from '../base/table-journal.ts'
 import type { ClientRegistry } from '../clients/client-registry.ts'
 import type { ConsumerGroupInfo } from '../clients/consumer-group-info.ts'
+import { isBroadcastGroup } from '../subscriptions/group-attributes.ts'
 import { isSystemGroup, type SubscriptionGroups } from '../subscriptions/subscription-groups.ts'
 import type { TopicConfigs } from '../topics/topic-configs.ts'
 import type { TopicDeletions } from '../topics/topic-deletions.ts'
 import { type ConsumerOffsets, OFFSET_UNKNOWN, offsetKeyOf } from './consumer-offsets.ts'
+import { type FirstMessageStore, hasFirstMessage } from './first-message.ts'
 import { KeyIndex, topicAndGroup } from './offset-table.ts'
 
 /** A service may subscribe to its topics one by one. This is two heartbeats of Java's clients. */
@@ -46,7 +50,7 @@ const STATES = ['since', 'whole', 'left'] as const
 interface GroupTopic {
   /** The group reads the topic `since` its {@link starts}, as a `whole`, or has `left` it. */
   readonly state: (typeof STATES)[number]
-  /** Where this broker's queues ended when the group began. Those that were empty are missing. */
+  /** Where the group would have started in this broker's queues when it began, unless at 0. */
   readonly starts: Map<number, number>
 }
 
@@ -71,9 +75,9 @@ const EntryShape = object<GroupTopic>({
 const GroupTopicTable = textMap(EntryShape)
 
 export interface GroupTopicsParts {
-  readonly store: Pick<ThreadedStore, 'layout' | 'maxQueueOffset' | 'retention'>
+  readonly store: FirstMessageStore & Pick<ThreadedStore, 'layout' | 'maxQueueOffset' | 'retention'>
   readonly topics: Pick<TopicConfigs, 'find' | 'isSystem'>
-  readonly groups: Pick<SubscriptionGroups, 'get' | 'onChange'>
+  readonly groups: Pick<SubscriptionGroups, 'get' | 'onChange' | 'values'>
   readonly offsets: ConsumerOffsets
   readonly clients: Pick<ClientRegistry, 'consumerGroup' | 'consumerGroups'>
   readonly deletions: Pick<TopicDeletions, 'isPending'>
@@ -146,39 +150,54 @@ export class GroupTopics implements Capability {
     return groups.get(group) !== undefined && !topics.isSystem(topic)
   }
 
-  /** All pairs as `topic@group`, with the offsets that have no entry. */
+  /** All pairs as `topic@group`, with the offsets and retries that have no entry. */
   *pairs(): Generator<string> {
     for (const [key, { state }] of this.#entries) {
       if (state !== 'left' && !this.#isRetryOfLeft(key)) yield key
     }
     for (const [key] of this.#parts.offsets.entries) if (!this.#entries.has(key)) yield key
+    for (const { groupName } of this.#parts.groups.values()) {
+      const topic = RETRY_PREFIX + groupName
+      const key = offsetKeyOf(topic, groupName)
+      const isListed = this.#entries.has(key) || this.#parts.offsets.committedIn(key) !== undefined
+      if (!isListed && this.#hasRetries(groupName, topic)) yield key
+    }
   }
 
   groupsOf(topic: string): string[] {
     const recorded = this.#index.ofTopic(topic).map((key) => topicAndGroup(key)[1])
     const all = new Set([...this.#parts.offsets.groupsOf(topic), ...recorded])
+    const owner = topic.slice(RETRY_PREFIX.length)
+    if (this.#hasRetries(owner, topic)) all.add(owner)
     return [...all].filter((group) => !this.#hasLeft(group, topic))
   }
 
   topicsOf(group: string): string[] {
     const recorded = this.#index.ofGroup(group).map((key) => topicAndGroup(key)[0])
     const all = new Set([...this.#parts.offsets.topicsOf(group), ...recorded])
+    if (this.#hasRetries(group, RETRY_PREFIX + group)) all.add(RETRY_PREFIX + group)
     return [...all].filter((topic) => !this.#hasLeft(group, topic))
   }
 
-  /** The first message that came after the group began; undefined for a group that is new. */
+  /** Where the group would have started when it began; undefined for a group that is new. */
   startOf(key: string, queueId: number): number | undefined {
     const entry = this.#entries.get(key)
     if (entry === undefined || entry.state === 'left') return undefined
     return entry.starts.get(queueId) ?? 0
   }
 
-  /** The first message that the group still needs; {@link OFFSET_UNKNOWN} when it needs none. */
+  /**
+   * Where the group's next read begins, even if that message is gone; {@link OFFSET_UNKNOWN} when
+   * it does not read the topic. Retention, lag and the count of losses all go by this.
+   */
   neededOffset(group: string, topic: string, queueId: number): number {
     if (this.#hasLeft(group, topic)) return OFFSET_UNKNOWN
     const committed = this.#parts.offsets.get(group, topic, queueId)
     if (committed >= 0) return committed
-    return this.startOf(offsetKeyOf(topic, group), queueId) ?? OFFSET_UNKNOWN
+    if (this.#hasRetries(group, topic)) return 0
+    const start = this.startOf(offsetKeyOf(topic, group), queueId) ?? OFFSET_UNKNOWN
+    // Earlier releases recorded the end of every queue.
+    return start > 0 && this.#startsAtZero(group, topic, queueId) ? 0 : start
   }
 
   /** The group reads the topic now. This costs one look-up, unless it is news. */
@@ -253,7 +272,50 @@ export class GroupTopics implements Capability {
     return topic !== undefined && this.#entries.get(offsetKeyOf(topic, group))?.state === 'left'
   }
 
+  /** Whether this is the group's own retry topic, and has had a message. It is read from 0. */
+  #hasRetries(group: string, topic: string): boolean {
+    const { deletions, store, topics } = this.#parts
+    if (topic !== RETRY_PREFIX + group || !this.concerns(group, topic)) return false
+    const queueCount = deletions.isPending(topic) ? 0 : (topics.find(topic)?.queueCount ?? 0)
+    for (let queueId = 0; queueId < queueCount; queueId += 1) {
+      if (store.maxQueueOffset(topic, queueId) > 0) return true
+    }
+    return false
+  }
+
+  /** The members of a broadcasting group get only the messages that come after them. */
+  #startsAtZero(group: string, topic: string, queueId: number): boolean {
+    const { groups, store } = this.#parts
+    const config = groups.get(group)
+    return !(config && isBroadcastGroup(config)) && hasFirstMessage(store, topic, queueId)
+  }
+
+  /** Where the group's consumers would start now in a queue without an offset. */
+  #presentStart(group: string, topic: string, queueId: number): number {
+    const { clients, logger, store } = this.#parts
+    const end = store.maxQueueOffset(topic, queueId)
+    if (end === 0) return 0
+    const wantsAll = clients.consumerGroup(group)?.consumeFromWhere === 'CONSUME_FROM_FIRST_OFFSET'
+    try {
+      if (this.#startsAtZero(group, topic, queueId)) return 0
+      return wantsAll ? store.minQueueOffset(topic, queueId) : end
+    } catch (error) {
+      // One unreadable queue must not fail the commits in all others.
+      logger.error(`cannot find the start of ${topic} queue ${queueId}: ${describeError(error)}`)
+      return end
+    }
+  }
+
+  /** With an entry, the retry topic ends and begins again as the consumers subscribe to it. */
+  #recordRetries({ name, subscriptions }: ConsumerGroupInfo): void {
+    const topic = RETRY_PREFIX + name
+    const key = offsetKeyOf(topic, name)
+    const isRead = subscriptions.has(topic) || !this.#entries.has(key)
+    if (isRead && this.#hasRetries(name, topic)) this.noteUse(key)
+  }
+
   #review(members: ConsumerGroupInfo, nowMs: number): void {
+    this.#recordRetries(members)
     for (const key of this.#index.ofGroup(members.name)) {
       const entry = this.#entries.get(key)
       if (entry === undefined || entry.state === 'left') continue
@@ -274,19 +336,21 @@ export class GroupTopics implements Capability {
   }
 
   #begin(key: string): void {
-    const { deletions, store, topics } = this.#parts
-    const [topic] = topicAndGroup(key)
+    const { deletions, topics } = this.#parts
+    const [topic, group] = topicAndGroup(key)
     const queueCount = deletions.isPending(topic) ? 0 : (topics.find(topic)?.queueCount ?? 0)
     const entry = entryOf('since')
     for (let queueId = 0; queueId < queueCount; queueId += 1) {
-      const end = store.maxQueueOffset(topic, queueId)
-      if (end > 0) entry.starts.set(queueId, end)
+      const start = this.#presentStart(group, topic, queueId)
+      if (start > 0) entry.starts.set(queueId, start)
     }
     this.#change(key, entry)
   }
 
   #end(key: string): void {
-    const state = this.#parts.offsets.committedIn(key) === undefined ? undefined : 'left'
+    const [topic, group] = topicAndGroup(key)
+    const hasOffsets = this.#parts.offsets.committedIn(key) !== undefined
+    const state = hasOffsets || this.#hasRetries(group, topic) ? 'left' : undefined
     if (this.#entries.get(key)?.state !== state) this.#change(key, state && entryOf(state))
   }
 

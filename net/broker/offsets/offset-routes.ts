@@ -15,7 +15,7 @@ import { BrokerError } from '../base/broker-error.ts'
 import type { Route } from '../base/routes.ts'
 import type { SubscriptionGroups } from '../subscriptions/subscription-groups.ts'
 import type { TopicConfigs } from '../topics/topic-configs.ts'
-import { type ConsumerOffsets, offsetKeyOf } from './consumer-offsets.ts'
+import { type ConsumerOffsets, OFFSET_UNKNOWN } from './consumer-offsets.ts'
 import type { ConsumerPositions } from './consumer-positions.ts'
 import { hasFirstMessage } from './first-message.ts'
 import type { GroupTopics } from './group-topics.ts'
@@ -23,7 +23,7 @@ import type { ReusedOffsets } from './reused-offsets.ts'
 
 export interface OffsetRouteParts {
   readonly offsets: ConsumerOffsets
-  readonly groupTopics: Pick<GroupTopics, 'startOf'>
+  readonly groupTopics: Pick<GroupTopics, 'neededOffset'>
   readonly groups: SubscriptionGroups
   readonly topics: TopicConfigs
   readonly store: ThreadedStore
@@ -59,7 +59,7 @@ function queryOffset(parts: OffsetRouteParts, request: RemotingCommand): Remotin
  * The first offset of a group, whether it asks for the start or the end of the queue; undefined
  * when its consumers have to choose.
  *
- * A group that reads the topic starts at the oldest message, if all came after it began to read.
+ * A group that reads the topic starts at the oldest message, if that is unconsumed.
  *
  * If a queue still has its first message on the disk, a group starts there. RocketMQ does so only
  * when that message is in memory, but on Java 17 it takes every message for being in memory
@@ -81,8 +81,8 @@ function startOf(
   const first = store.minQueueOffset(topic, queueId)
   const isEmpty = first >= store.maxQueueOffset(topic, queueId)
   if (isEmpty && topic.startsWith(RETRY_PREFIX)) return undefined
-  const start = groupTopics.startOf(offsetKeyOf(topic, group), queueId)
-  const isNew = start !== undefined && start <= first
+  const start = groupTopics.neededOffset(group, topic, queueId)
+  const isNew = start !== OFFSET_UNKNOWN && start <= first
   return isEmpty || isNew || hasFirstMessage(store, topic, queueId) ? Math.max(first, 0) : undefined
 }
 

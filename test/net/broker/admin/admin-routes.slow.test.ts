@@ -104,7 +104,7 @@ beforeEach(async () => {
       topics,
       groups: new SubscriptionGroups(tables.path, () => true, silentLogger),
       offsets,
-      groupTopics: offsets,
+      groupTopics: { topicsOf: (group: string) => offsets.topicsOf(group), neededOffset: () => -1 },
       clients,
       stats,
       retention: { lossOf: () => undefined },

@@ -68,7 +68,7 @@ beforeEach(async () => {
   offsets = new ConsumerOffsets(tables.path, silentLogger)
   const positions = { mayCommit: () => true, noteStart: () => undefined }
   const reused = { limitCommit: (_: unknown, offset: number) => offset }
-  const groupTopics = { startOf: () => undefined }
+  const groupTopics = { neededOffset: () => -1 }
   live = await LiveRoutes.start(
     offsetRoutes({ groupTopics, offsets, groups, topics, store, positions, reused }),
   )
