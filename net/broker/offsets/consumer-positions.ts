@@ -50,6 +50,8 @@ export interface PullKind {
 }
 
 export interface MovablePull extends ConsumerPosition, PullKind {
+  /** @internal The offset before a filter has passed over messages. */
+  readonly askedOffset: number
   /** Makes it a pull from another offset. */
   moveTo(offset: number): void
 }

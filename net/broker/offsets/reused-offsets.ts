@@ -16,11 +16,15 @@
  *   - an offset that this connection was told, such as the end of the queue
  *
  * Any other consumer is moved back. No connection outlives the loss, so after one valid pull it may
- * seek wherever it likes. POP needs none of this: its positions are in the broker, and a handle
- * contains the time of its pop.
+ * seek wherever it likes. The application may have stored that offset before the loss, so a seek
+ * over new messages is logged.
+ *
+ * POP needs none of this: its positions are in the broker, and a handle contains
+ * the time of its pop.
  */
 import { join } from 'node:path'
 import { describeError } from '../../../engine/base/errors.ts'
+import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { performance } from '../../../engine/base/real-timers.ts'
 import { unlessFull, withReserve } from '../../../engine/file/disk-reserve.ts'
@@ -98,6 +102,9 @@ interface Reading {
   reachedOffset: number
   /** The offset from which it was last moved back. */
   movedOffset: number | undefined
+  /** Where its last pull began, and where the last response ended. Any other offset is a seek. */
+  askedOffset: number
+  nextOffset: number
 }
 
 export interface ReusedOffsetsParts {
@@ -115,6 +122,7 @@ export class ReusedOffsets implements Capability, ReplicatedTable {
   readonly journal = new TableJournal()
   readonly tables = [this]
   readonly #parts: ReusedOffsetsParts
+  readonly #log: LimitedLogger
   readonly #files = nodeFileSystem()
   readonly #path: string
   readonly #file: ConfigFile<Note>
@@ -129,6 +137,7 @@ export class ReusedOffsets implements Capability, ReplicatedTable {
   /** @throws {ConfigFileError} `BROKER_TABLE_UNREADABLE` */
   constructor(parts: ReusedOffsetsParts) {
     this.#parts = parts
+    this.#log = new LimitedLogger(parts.logger)
     this.#path = join(parts.store.layout.work, 'reused-offsets.json')
     this.#file = new ConfigFile({
       path: this.#path,
@@ -157,7 +166,13 @@ export class ReusedOffsets implements Capability, ReplicatedTable {
   placeOf(pull: MovablePull): number | undefined {
     if (!this.#concerns(pull)) return undefined
     const reading = this.#openReading(pull)
-    if (reading.reachedOffset >= 0) return undefined
+    if (reading.reachedOffset >= 0) {
+      const { askedOffset } = pull
+      const isSeek = askedOffset !== reading.askedOffset && askedOffset !== reading.nextOffset
+      if (isSeek) this.#reportSeek(pull, askedOffset)
+      reading.askedOffset = askedOffset
+      return undefined
+    }
     const { connection, group, topic, queueId, offset } = pull
     if (!this.#isKnown(pull)) {
       const place = this.#safeOffset(pull)
@@ -178,6 +193,11 @@ export class ReusedOffsets implements Capability, ReplicatedTable {
         pull.moveTo(place)
       }
     }
+    const canSeek = (pull.sysFlag & PULL_SYS_FLAG.LITE_PULL) !== 0 || this.#choosesOffsets(pull)
+    if (canSeek && pull.offset !== this.#deliveredTo(this.#readerOf(pull), pull)) {
+      this.#reportSeek(pull, pull.offset)
+    }
+    reading.askedOffset = pull.offset
     reading.reachedOffset = Math.max(0, pull.offset)
     this.#trustBeyond(pull, 0)
     return undefined
@@ -189,6 +209,7 @@ export class ReusedOffsets implements Capability, ReplicatedTable {
     const reading = this.#openReading(pull)
     if (reading.reachedOffset < 0) return
     reading.reachedOffset = Math.max(reading.reachedOffset, nextOffset)
+    reading.nextOffset = nextOffset
     const { connection, group, topic, queueId } = pull
     const isMember = this.#parts.clients.consumerGroup(group)?.has(connection) === true
     // Its heartbeat may yet say that it broadcasts.
@@ -219,8 +240,12 @@ export class ReusedOffsets implements Capability, ReplicatedTable {
     if (!this.#concerns(position)) return offset
     const reading = this.#readings.get(position.connection)?.get(keyOf(position))
     if (reading !== undefined && reading.reachedOffset >= 0) {
+      if (offset <= reading.reachedOffset) return offset
       // A lite pull consumer commits its old offset until the application has polled again.
-      if (reading.movedOffset === undefined || offset <= reading.reachedOffset) return offset
+      if (reading.movedOffset === undefined) {
+        this.#reportSeek(position, offset)
+        return offset
+      }
     }
     if (offset <= position.offset && this.#isKnown(position)) return offset
     return Math.min(offset, Math.max(this.#endOf(position), this.#committed(position)))
@@ -345,6 +370,19 @@ export class ReusedOffsets implements Capability, ReplicatedTable {
     void this.#file.save()
   }
 
+  /** Pulled messages do not count as received: a consumer that seeks drops those in its buffer. */
+  #reportSeek(position: ConsumerPosition, offset: number): void {
+    const { connection, group, topic, queueId } = position
+    const from = Math.max(this.#endOf(position), this.#committed(position))
+    if (offset <= from) return
+    this.#log.warn(
+      keyOf(position),
+      `${connection.remoteAddress} of group ${group} seeks to ${offset} on ${topic} queue ` +
+        `${queueId}: if it stored that offset before messages were lost, it skips new ones, ` +
+        `and has to seek to ${from}`,
+    )
+  }
+
   /** Tools read any offset, and keep none. */
   #concerns({ group }: ConsumerPosition): boolean {
     return this.isWatching && group !== TOOLS_GROUP && !isSystemGroup(group)
@@ -419,7 +457,7 @@ export class ReusedOffsets implements Capability, ReplicatedTable {
     const key = keyOf(position)
     let reading = readings.get(key)
     if (reading === undefined) {
-      reading = { reachedOffset: -1, movedOffset: undefined }
+      reading = { reachedOffset: -1, movedOffset: undefined, askedOffset: -1, nextOffset: -1 }
       readings.set(key, reading)
     }
     return reading

@@ -276,6 +276,31 @@ describe('a valid offset is served', () => {
   )
 })
 
+describe('a seek over new messages', () => {
+  test.each<[string, (reader: Reader) => Promise<unknown>]>([
+    ['beyond the pulled ones', (reader) => reader.pull(20, LITE)],
+    ['into the pulled ones', (reader) => reader.pull(13, LITE)],
+    ['that is committed first', (reader) => reader.commit(20)],
+  ])('%s is logged', async (_, seek) => {
+    await using place = await restored(10)
+    const reader = await place.reader().join()
+    await reader.pull(10, LITE)
+    await seek(reader)
+    expect(place.running.log.join()).toMatch(/group \S+ seeks to \d+ .* has to seek to 10/)
+  })
+
+  test('is not seen in a repeated pull, a replay or a rebalance', async () => {
+    await using place = await restored(10)
+    const [one, two] = [await place.reader('one').join(), await place.reader('two').join()]
+    for (const offset of [10, 15, 15, 5, 10]) await one.pull(offset, LITE)
+    await one.commit(15)
+    for (const offset of [15, 20]) await two.pull(offset, LITE)
+    await two.commit(25)
+    await one.pull(25, LITE)
+    expect(place.running.log.join()).not.toContain('seeks to')
+  })
+})
+
 test('the note ends after 72 hours of operation', async () => {
   using seconds = vi.spyOn(ReusedOffsets.prototype, 'everySecond')
   await using place = await restored(undefined)
