@@ -11,8 +11,8 @@
  *   - up to the group's committed offset, which therefore is always one of this log
  *   - where the last response to this reader ended. Other members must not go by that: the one that
  *     got the messages may have died. Without a committed offset, anything before it counts too
- *   - for a broadcasting member, any offset beyond the one with which it came back. It has no other
- *     old one, so a later crash or failover need not know how far it has read
+ *   - for a member, any offset beyond the one with which it came back. It has no other old one, so
+ *     a later crash or failover need not know how far it has read, and does not move it again
  *   - an offset that this connection was told, such as the end of the queue
  *
  * Any other consumer is moved back. No connection outlives the loss, so after one valid pull it may
@@ -76,7 +76,7 @@ interface Note {
   readonly ends: Map<string, QueueOffsets>
   /** Where the last response ended, by `topic@group` and the client id of a broadcasting member. */
   readonly delivered: Map<string, Map<string, QueueOffsets>>
-  /** By the same keys, only for broadcasting members. */
+  /** By `topic@group` and the client id of any member. */
   readonly trusted: Map<string, Map<string, Map<number, TrustedOffsets>>>
 }
 
@@ -356,12 +356,15 @@ export class ReusedOffsets implements Capability, ReplicatedTable {
     }
   }
 
-  /** @param oldOffset that with which a broadcasting member came back; 0 if that was valid */
+  /** @param oldOffset that with which a member came back; 0 if that was valid */
   #trustBeyond(position: ConsumerPosition, oldOffset: number): void {
-    const reader = this.#readerOf(position)
-    if (reader === undefined || reader === WHOLE_GROUP) return
+    const clientId = this.#clientOf(position)
+    if (clientId === undefined) return
     const key = offsetKeyOf(position.topic, position.group)
-    const queues = entryOf(entryOf(this.#note.trusted, key), reader)
+    const members = entryOf(this.#note.trusted, key)
+    // Until the next heartbeat, only this entry tells that the group does not broadcast.
+    if (this.#readerOf(position) === WHOLE_GROUP) entryOf(members, WHOLE_GROUP)
+    const queues = entryOf(members, clientId)
     const known = queues.get(position.queueId)
     if (known !== undefined && known.until === undefined && known.after >= oldOffset) return
     queues.set(position.queueId, { after: Math.max(known?.after ?? 0, oldOffset) })
@@ -397,7 +400,7 @@ export class ReusedOffsets implements Capability, ReplicatedTable {
     const reader = this.#readerOf(position)
     const readers = this.#note.trusted.get(offsetKeyOf(topic, position.group))
     const { after = offset, until = offset } =
-      readers?.get(reader ?? WHOLE_GROUP)?.get(queueId) ?? {}
+      readers?.get(this.#clientOf(position) ?? WHOLE_GROUP)?.get(queueId) ?? {}
     if (offset > after && offset <= until) return true
     const delivered = this.#deliveredTo(reader, position)
     if (reader !== WHOLE_GROUP || committed < 0) return offset <= delivered
@@ -418,6 +421,13 @@ export class ReusedOffsets implements Capability, ReplicatedTable {
     }
     // A consumer that is moved drops the messages that it has not processed yet.
     return choosesOffsets ? Math.max(end, committed) : committed
+  }
+
+  /** Undefined without a heartbeat, and for a clustering consumer that may hold stored offsets. */
+  #clientOf({ connection, group }: ConsumerPosition): string | undefined {
+    const members = this.#parts.clients.consumerGroup(group)
+    const hasOneOffset = members?.isBroadcasting || members?.consumeType === 'CONSUME_PASSIVELY'
+    return hasOneOffset ? members.memberOf(connection)?.clientId : undefined
   }
 
   /** Undefined for a connection of a broadcasting group whose client is unknown. */

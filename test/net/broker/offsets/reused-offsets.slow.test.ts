@@ -179,6 +179,18 @@ describe('an old offset', () => {
     expect(await pull(33)).toBe('moved to 26')
   })
 
+  test('of a push consumer moves it once for each loss', async () => {
+    await using place = await restored(4)
+    const pull = async (offset: number, clientId = 'one') =>
+      (await place.reader(clientId).join({ consumeType: 'CONSUME_PASSIVELY' })).pull(offset)
+    expect([await pull(20), await pull(4)]).toEqual(['moved to 4', 'next 9'])
+    await place.restart()
+    expect([await pull(21), await pull(21, 'two')]).toEqual(['next 26', 'moved to 4'])
+    await place.lose(() => place.grow(5))
+    await place.grow(10)
+    expect(await pull(33)).toBe('moved to 4')
+  })
+
   test('is recognized after a second loss, also if it is from the first', async () => {
     await using place = await restored(undefined)
     const other = new Subscription(place.running.ask, place.orders.topic)
