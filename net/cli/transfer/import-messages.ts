@@ -14,7 +14,7 @@ import { TextEncodingError } from '../../protocol/text-encoding.ts'
 import { inputLines } from '../input-lines.ts'
 import { shardStoresOf } from '../shards/shard-stores.ts'
 import { existingSizes } from './existing-sizes.ts'
-import { type ImportedMessage, importedMessage } from './imported-message.ts'
+import { type ImportedMessage, importedMessage, type StoreOwner } from './imported-message.ts'
 import { TransferError } from './transfer-error.ts'
 
 /** Messages in one append, which share a write. */
@@ -57,7 +57,7 @@ export async function importMessages(
   const appender = new BatchAppender(stores, onAppended)
   if (signal !== undefined) addAbortSignal(signal, input)
   const unknown = new Set<string>()
-  const isForLibrary = loadLibrarySettings(nodeFileSystem(), directory) !== undefined
+  const owner = shards.length > 0 ? 'broker' : ownerOf(directory)
   try {
     for await (const { number, text } of jsonLines(input)) {
       const onUnknown = (name: string): void => {
@@ -65,7 +65,7 @@ export async function importMessages(
         unknown.add(name)
         warn(`line ${number}: ${name} is left out: what is your own goes into properties`)
       }
-      const message = messageOn(number, () => importedMessage(text, topic, onUnknown, isForLibrary))
+      const message = messageOn(number, () => importedMessage(text, topic, onUnknown, owner))
       if (appender.add(number, message)) await appender.append()
     }
   } catch (error) {
@@ -82,6 +82,12 @@ export async function importMessages(
   }
   // The stores close when this function is left.
   return await appender.finish()
+}
+
+function ownerOf(directory: string): StoreOwner {
+  const files = nodeFileSystem()
+  if (loadLibrarySettings(files, directory) !== undefined) return 'library'
+  return files.exists(storeLayout(directory).config) ? 'broker' : undefined
 }
 
 async function openForImport(directory: string, folders: LogFolderOptions): Promise<LogStore> {

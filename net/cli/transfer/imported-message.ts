@@ -22,19 +22,22 @@ export interface ImportedMessage extends LogMessage {
 /** A record has two bytes for this length. */
 const PROPERTIES_BYTES_MAX = 0x7fff
 
+/** Undefined for a store that is new, or has only had imports. */
+export type StoreOwner = 'library' | 'broker' | undefined
+
 type Members = Readonly<Record<string, unknown>>
 
 /**
  * The message of a line from `agena store export` or `agena consume --json`.
  * @param onUnknown called with each unknown member
- * @param isForLibrary the store is the log library's, which has its own rule for topics
+ * @param owner whose rule for topics applies. Without one, that of the message's origin
  * @throws {TransferError} `TRANSFER_LINE_INVALID`
  */
 export function importedMessage(
   line: string,
   topic: string | undefined,
   onUnknown: (name: string) => void,
-  isForLibrary = false,
+  owner: StoreOwner,
 ): ImportedMessage {
   const members = parsed(line)
   for (const name of Object.keys(members)) {
@@ -49,7 +52,7 @@ export function importedMessage(
   properties.delete(PropertyName.KEYS)
   properties.delete(PropertyName.TAGS)
   return {
-    topic: topic ?? topicOf(members, isForLibrary),
+    topic: topic ?? topicOf(members, owner),
     queueId: whole(members, 'queueId', 0, QUEUE_ID_MAX),
     shard: members['shard'] === undefined ? undefined : whole(members, 'shard', 0, QUEUE_ID_MAX),
     stream: streamOf(members),
@@ -93,11 +96,13 @@ function jsonOf(line: string): unknown {
 }
 
 /** Checks the topic as a client does, but accepts those of retries, which only brokers create. */
-function topicOf(members: Members, isForLibrary: boolean): string {
+function topicOf(members: Members, owner: StoreOwner): string {
   const topic = text(members, 'topic')
   if (isRetryTopic(topic)) return topic
+  // The library's records have a store host without a port.
+  const origin = String(members['storeHost']).endsWith(':0') ? 'library' : 'broker'
   try {
-    if (isForLibrary) checkQueue(topic)
+    if ((owner ?? origin) === 'library') checkQueue(topic)
     else checkTopic(topic, 'CLIENT_MESSAGE_ILLEGAL')
     return topic
   } catch (error) {

@@ -5,7 +5,7 @@
 
 import { spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
-import { appendFileSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { appendFileSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { PassThrough, Readable } from 'node:stream'
@@ -298,3 +298,18 @@ test('the commands work on a store with streams, and an import continues them', 
     found.push(`${streamOffset} ${body.toString()}`)
   expect(found).toEqual(['0 one', '1 two', '2 one', '3 two'])
 })
+
+test.each(['orders.v1', '订单 1'])(
+  "the library's topic %s goes into any store but a broker's",
+  async (topic) => {
+    const [source, target] = [join(scratch, 'source'), join(scratch, 'target')]
+    await using store = await openStore(source, { size: 'small' })
+    await store.append({ topic, body: 'one' })
+    const input = (await exported(source, topic)).join('\n')
+    const runImport = () => callAgena(['store', 'import', target], { input })
+    expect([(await runImport()).stderr, (await runImport()).stderr]).toEqual(['', ''])
+    expect(await exported(target, topic)).toHaveLength(2)
+    mkdirSync(join(target, 'config'))
+    expect((await runImport()).stderr).toContain('--topic gives another one')
+  },
+)

@@ -15,7 +15,8 @@ the messages. A missing directory is created; no broker may be running on it. Me
 queue, stream, keys, tags, properties and flag, but get new offsets and times. A broker serves a
 topic only if it is in its own table: create it with "agena admin updateTopic", with as many queues.
 With shards, a message goes to the shard that its line names, or else to one by its queue.
-A store with a tier is rejected.
+A store with a tier is rejected. A broker's store takes no topic that only the log library allows,
+such as orders.v1.
 
 Examples:
   agena store import other-data < orders.ndjson
