@@ -54,7 +54,7 @@ export function foundBuildSettings(files: FileSystem, layout: StoreLayout): Stor
   const saved = loadBuildSettings(files, layout)
   if (saved !== undefined) return saved
   const { fileBytes, batches } = foundQueuesPlace(files, layout)
-  const size = indexSizeOf(files, layout.index)
+  const size = indexSizeOf(files, layout)
   const sizes = {
     consumeQueueFileBytes: fileBytes,
     batchQueueFileBytes: batches?.fileBytes,

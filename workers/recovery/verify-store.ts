@@ -132,7 +132,7 @@ async function verifyFiles(
     indexFiles: answers.flatMap((answer) => (answer.kind === 'index' ? answer.verification : [])),
     streamFaults: answers.flatMap((answer) => (answer.kind === 'streams' ? answer.faults : [])),
     areQueuesVerified,
-    isIndexVerified: areQueuesVerified && indexSizeOf(files, layout.index) !== 'unknown',
+    isIndexVerified: areQueuesVerified && indexSizeOf(files, layout) !== 'unknown',
   }
 }
 
@@ -167,7 +167,7 @@ function createSetup(
     jobs.unshift({ kind: 'streams', endOffset: loadDurableMark(files, layout)?.durableOffset ?? 0 })
   }
   const areQueuesWanted = all && !isOpen
-  const size = indexSizeOf(files, layout.index)
+  const size = indexSizeOf(files, layout)
   if (areQueuesWanted && typeof size === 'object') {
     const names = listStoreFiles(files, layout.index).filter(isIndexFileName)
     const paths = names.map((name) => join(layout.index, name))

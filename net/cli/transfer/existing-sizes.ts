@@ -16,7 +16,7 @@ export function existingSizes(directory: string): StoreOptions {
   const { index } = layout
   const { batches, fileBytes: consumeQueueFileBytes } = foundQueuesPlace(files, layout)
   const queues = { consumeQueueFileBytes, batchQueueFileBytes: batches?.fileBytes }
-  const size = indexSizeOf(files, index)
+  const size = indexSizeOf(files, layout)
   if (size === 'none') return queues
   if (size === 'unknown') {
     const message = `the length of the files in ${index} does not tell how many slots they have`

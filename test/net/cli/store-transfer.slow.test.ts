@@ -313,3 +313,19 @@ test.each(['orders.v1', '订单 1'])(
     expect((await runImport()).stderr).toContain('--topic gives another one')
   },
 )
+
+// The length of the first file also fits four entries per slot, and that of the second does not.
+test.each([2_500, 333])(
+  'verify and import know an index of 100 slots and %i entries',
+  async (indexEntryCount) => {
+    const store = await openStore(scratch, { size: 'small', indexSlotCount: 100, indexEntryCount })
+    await store.append({ topic: 'T', body: 'one', keys: ['key'] })
+    await store.close()
+    const names = readdirSync(join(scratch, 'index'))
+    const input = '{"topic":"T","body":"two","keys":"key"}'
+    expect((await callAgena(['store', 'import', scratch], { input })).stderr).toBe('')
+    expect(readdirSync(join(scratch, 'index'))).toEqual(names)
+    const report = verificationReport(scratch, await verifyStore(scratch, { all: true }))
+    expect(report).toMatchObject({ isIndexVerified: true, isDamaged: false })
+  },
+)
