@@ -25,6 +25,7 @@ import { ReaderSource } from './reader-source.ts'
 import { PagedScan, type Scan } from './scan.ts'
 import { checkRangeTarget, planScan, type ScanOptions, type ScanPlan } from './scan-options.ts'
 import { closedError, type Pages, scanPages } from './scan-pages.ts'
+import { withoutReleases } from './trim.ts'
 
 const TRUNCATION_POLL_MS = 10
 const TRUNCATION_POLLS_MAX = 300
@@ -89,9 +90,18 @@ export class LogReader extends Lifecycle {
   /** Like the store's `position`. */
   async position(name: string): Promise<number | undefined> {
     checkPositionName(name)
+    return (await this.#loadPositions()).get(name)
+  }
+
+  /** Like the store's `positions`. */
+  async positions(): Promise<Map<string, number>> {
+    return withoutReleases(await this.#loadPositions())
+  }
+
+  async #loadPositions(): Promise<ReadonlyMap<string, number>> {
     const { values } = await this.#reads.run(() => loadPositions(this.#source, this.#layout, true))
     this.#source.assertUnchanged()
-    return values.get(name)
+    return values
   }
 
   protected override async drain(): Promise<void> {

@@ -37,7 +37,7 @@ import { PagedScan, type Scan } from './scan.ts'
 import { checkRangeTarget, planScan, type ScanOptions } from './scan-options.ts'
 import { closedError, type Pages, scanAtOnce, scanPages } from './scan-pages.ts'
 import { StoreSource } from './store-source.ts'
-import { type RemovalParts, type TrimOptions, trim } from './trim.ts'
+import { type RemovalParts, type TrimOptions, trim, withoutReleases } from './trim.ts'
 import { type TruncateOptions, truncate } from './truncation.ts'
 import { Truncations, TruncationWatch } from './truncation-watch.ts'
 import { keepWaitingMessages } from './waiting-messages.ts'
@@ -152,6 +152,12 @@ export class LogStore extends BackgroundLifecycle {
   position(name: string): number | undefined {
     this.#assertOpen()
     return this.#positions.get(checkPositionName(name))
+  }
+
+  /** All positions that have a value, by name. The map is a copy. */
+  positions(): Map<string, number> {
+    this.#assertOpen()
+    return withoutReleases(this.#positions.all)
   }
 
   /**

@@ -84,6 +84,11 @@ export function releasesCutAt(positions: Positions, offset: number): PositionCha
     .map(([name]) => [name, offset])
 }
 
+/** A copy of the positions without those that trims have stored. */
+export function withoutReleases(positions: ReadonlyMap<string, number>): Map<string, number> {
+  return new Map([...positions].filter(([name]) => !name.startsWith(RELEASED)))
+}
+
 async function deleteBefore(store: ThreadedStore, offset: number): Promise<void> {
   await store.retention.deleteBefore(offset)
   await store.tier?.trim(offset)

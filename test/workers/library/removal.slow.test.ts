@@ -36,6 +36,19 @@ async function termsOf(scan: AsyncIterable<{ body: Buffer }>): Promise<string> {
 const termsIn = (store: LogStore) => termsOf(store.scan({ topic: 'log' }))
 
 describe('a trim of a queue', () => {
+  test('adds nothing to the list of positions', async () => {
+    using folder = temporaryFolder('trim')
+    await using store = await openStore(folder.path, OPTIONS)
+    await store.commit(messagesOf('log', 3), { positions: { fast: 3, slow: 1, gone: 0 } })
+    await store.commit([], { positions: { gone: null } })
+    await store.trim({ topic: 'log', positions: store.positions().keys() })
+    store.positions().clear()
+    await using reader = await openReader(folder.path)
+    for (const positions of [store.positions(), await reader.positions()]) {
+      expect(Object.fromEntries(positions)).toEqual({ fast: 3, slow: 1 })
+    }
+  })
+
   test('follows the slowest consumer, and waits for one that has no position', async () => {
     using folder = temporaryFolder('trim')
     await using store = await openStore(folder.path, OPTIONS)
