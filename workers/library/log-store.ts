@@ -2,7 +2,8 @@ import { resolve } from 'node:path'
 import { assert } from '../../engine/base/assert.ts'
 import { BackgroundLifecycle } from '../../engine/base/background-lifecycle.ts'
 import { StoreError } from '../../engine/base/errors.ts'
-import { silentLogger } from '../../engine/base/logger.ts'
+import { LimitedLogger } from '../../engine/base/limited-logger.ts'
+import { type Logger, silentLogger } from '../../engine/base/logger.ts'
 import { isError } from '../../engine/base/realms.ts'
 import { withStoreCode } from '../../engine/file/system-failure.ts'
 import type { StoredMessage } from '../../engine/format/stored-message.ts'
@@ -64,11 +65,12 @@ export class LogStore extends BackgroundLifecycle {
   readonly #reads = new PendingReads()
   readonly #trims = new PendingReads()
   readonly #truncations = new Truncations()
+  readonly #logger: LimitedLogger
   #positions!: Positions
 
   /** @ignore See {@link openStore}. */
   static async open(store: ThreadedStore, { logger }: LogStoreOptions): Promise<LogStore> {
-    const opened = new LogStore(store)
+    const opened = new LogStore(store, logger ?? silentLogger)
     try {
       keepWaitingMessages(store, logger ?? silentLogger)
       const saved = await loadPositions(opened.#source, store.layout, false)
@@ -81,8 +83,9 @@ export class LogStore extends BackgroundLifecycle {
     return opened
   }
 
-  private constructor(store: ThreadedStore) {
+  private constructor(store: ThreadedStore, logger: Logger) {
     super()
+    this.#logger = new LimitedLogger(logger)
     this.#store = store
     this.#appender = new LogAppender(store, this.hold)
     this.#source = new StoreSource(store, this.#appender, this.hold)
@@ -270,7 +273,8 @@ export class LogStore extends BackgroundLifecycle {
    * Deletes old segments, but never the current one. Without a topic: those that end at or before
    * a physical offset. With a topic it releases the queue's messages before a queue offset, and
    * deletes the segments before the first message of any queue that is not released. Resolves with
-   * the offset at which the log or the queue starts then.
+   * the offset at which the log or the queue starts then. If another queue keeps released segments,
+   * a warning to the store's `logger` names it.
    * @throws `STORE_OFFSET_AHEAD` beyond the end of the queue; `STORE_SEGMENT_NEEDED` at a segment
    * in which a broker's message may still wait
    */
@@ -387,7 +391,7 @@ export class LogStore extends BackgroundLifecycle {
 
   get #parts(): RemovalParts {
     const [store, appender, source] = [this.#store, this.#appender, this.#source]
-    return { store, appender, source, positions: this.#positions }
+    return { store, appender, source, positions: this.#positions, logger: this.#logger }
   }
 
   async #flushAppended(): Promise<void> {

@@ -5,6 +5,8 @@
  *   rmq_sys_trim/0/orders = 81920    the queue's messages before this physical offset
  */
 import { StoreError, systemErrorCode } from '../../engine/base/errors.ts'
+import type { LimitedLogger } from '../../engine/base/limited-logger.ts'
+import { alignDown } from '../../engine/base/units.ts'
 import { nodeFileSystem } from '../../engine/file/node-file-system.ts'
 import {
   createConsumeQueueUnit,
@@ -52,6 +54,8 @@ export interface RemovalParts {
   readonly appender: LogAppender
   readonly source: StoreSource
   readonly positions: Positions
+  /** @internal */
+  readonly logger: LimitedLogger
 }
 
 export const TRIM_RANGE_OPTIONS = ['before', 'positions'] as const
@@ -135,7 +139,16 @@ async function trimQueue(
   // A full disk may keep the rest from being built. The segments before it can still be deleted.
   const [building] = await Promise.allSettled([store.progress.whenBuiltSoon(sealedOffset)])
   const builtOffset = Math.min(sealedOffset, store.reputOffset)
-  const offset = readOrExplain(() => oldestKept(parts, { queue, released }, builtOffset))
+  const { offset, holder } = readOrExplain(() =>
+    oldestKept(parts, { queue, released }, builtOffset),
+  )
+  if (holder !== undefined) {
+    const held = `queue ${holder.queueId} of ${holder.topic} holds the log from ${offset} on`
+    parts.logger.warn(
+      nameOf(holder),
+      `a trim of ${queue.topic} keeps segments: ${held}, until it is trimmed too`,
+    )
+  }
   await deleteBefore(store, offset)
   if (building.status === 'rejected' && offset === builtOffset) throw building.reason
 }
@@ -171,12 +184,15 @@ function release(
   return true
 }
 
-/** Physical offset of the oldest message that is not released, but at most `builtOffset`. */
+/**
+ * Physical offset of the oldest message that is not released, but at most `builtOffset`. The holder
+ * is another queue that keeps a segment which the trimmed one has released.
+ */
 function oldestKept(
   { store, source, positions }: RemovalParts,
   own: { readonly queue: QueueName; readonly released: number },
   builtOffset: number,
-): number {
+): { readonly offset: number; readonly holder: QueueName | undefined } {
   const { segmentBytes } = store.log.segments
   const { startOffset, unitsOffset, history } = store.reads
   const firstKept = (queue: QueueName): number => {
@@ -187,12 +203,15 @@ function oldestKept(
     return inHistory < unitsOffset ? inHistory : firstRecordFrom(store, queue, offset)
   }
   let oldest = Math.min(builtOffset, firstKept(own.queue))
+  let holder: QueueName | undefined
   const isFutile = (): boolean => oldest < startOffset + segmentBytes
   for (const queue of isFutile() ? [] : source.queueNames()) {
-    oldest = Math.min(oldest, firstKept(queue))
+    const first = firstKept(queue)
+    if (first < alignDown(oldest, segmentBytes)) holder = queue
+    oldest = Math.min(oldest, first)
     if (isFutile()) break
   }
-  return oldest
+  return { offset: oldest, holder }
 }
 
 /** Physical offset of a queue's first built record from an offset on; infinite for none. */

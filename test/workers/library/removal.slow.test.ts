@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { describe, expect, test } from 'vitest'
 import { storeLayout } from '../../../engine/file/store-layout.ts'
-import { Producer } from '../../../net/client/index.ts'
+import { Producer, silentLogger } from '../../../net/client/index.ts'
 import { startStandalone } from '../../../net/standalone/index.ts'
 import { backUpStore } from '../../../workers/backup/backup.ts'
 import { type LogStore, openReader, openStore, StoreError } from '../../../workers/index.ts'
@@ -47,6 +47,19 @@ describe('a trim of a queue', () => {
     for (const positions of [store.positions(), await reader.positions()]) {
       expect(Object.fromEntries(positions)).toEqual({ fast: 3, slow: 1 })
     }
+  })
+
+  test('names the queue that holds the log', async () => {
+    using folder = temporaryFolder('trim')
+    const warnings: string[] = []
+    const logger = { ...silentLogger, warn: (line: string) => void warnings.push(line) }
+    await using store = await openStore(folder.path, { ...OPTIONS, logger })
+    await store.append({ topic: 'audit', queueId: 2, body: 'forgotten' })
+    await store.appendBatch(messagesOf('log', 100))
+    await store.trim({ topic: 'log', before: 1 })
+    expect(warnings).toEqual([])
+    expect(await store.trim({ topic: 'log', before: 90 })).toBe(0)
+    expect(warnings).toEqual([expect.stringContaining('queue 2 of audit holds the log from 0 on')])
   })
 
   test('follows the slowest consumer, and waits for one that has no position', async () => {
