@@ -15,6 +15,7 @@ import { SERIES_COUNT_MAX } from '../../engine/log/series-memory.ts'
 import type { ThreadedStore } from '../store/threaded-store.ts'
 import type { Backpressure } from './backpressure.ts'
 import { copyOf, type LogInput, type LogMessage, MessageEncoder } from './log-message.ts'
+import { withRecordFields } from './log-record.ts'
 import { type Placement, Placer, placementOf } from './placement.ts'
 import { illegal } from './property-writer.ts'
 import { SizeLimit } from './size-limit.ts'
@@ -81,7 +82,8 @@ export class LogAppender {
   }
 
   /** @throws {StoreError} why the message is rejected */
-  append(message: LogInput): Promise<AppendResult> {
+  append(given: LogInput): Promise<AppendResult> {
+    const message = withRecordFields(given)
     const source = this.#encode(message)
     const tail = this.#store.tail(message.topic, source.queueId)
     const placement = placementOf(message)
@@ -108,7 +110,8 @@ export class LogAppender {
   }
 
   /** Appends messages in order, up to the first one that is rejected. @throws as {@link append} */
-  appendBatch(messages: readonly LogInput[]): Promise<AppendResult[]> {
+  appendBatch(given: readonly LogInput[]): Promise<AppendResult[]> {
+    const messages = given.map(withRecordFields)
     const results: AppendResult[] = []
     while (results.length < messages.length && !this.isBlocked) {
       if (this.#putSeries(messages, results)) continue
@@ -123,7 +126,8 @@ export class LogAppender {
   }
 
   /** Checks a message, and copies it for a later {@link put}. @throws as {@link append} */
-  entryOf(message: LogInput): Entry {
+  entryOf(given: LogInput): Entry {
+    const message = withRecordFields(given)
     const source = copyOf(this.#encode(message))
     const tail = this.#store.tail(message.topic, source.queueId)
     return { source, tail, placement: placementOf(message) }

@@ -100,8 +100,7 @@ export function writableQueue<T>(
   const { codec, name } = checkQueueOptions(topic, options)
   const { queueId } = name
   const message = (value: T, fields = NO_FIELDS): LogInput => {
-    if (fields !== NO_FIELDS) checkFields(fields)
-    const { keys, tags, flag, properties, expectedOffset } = fields
+    const { keys, tags, flag, properties, expectedOffset } = checkFields(fields)
     const body = encode(codec, value)
     return { topic, queueId, body, keys, tags, flag, properties, expectedOffset }
   }

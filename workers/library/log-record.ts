@@ -19,7 +19,8 @@ import { streamOfRecord } from '../../engine/stream/stream-names.ts'
 
 /**
  * A message that a scan returns. Most fields are getters that decode on demand, so the spread
- * syntax does not copy them. Its body belongs to the caller, but shares memory with its page.
+ * syntax does not copy them, but `append({ ...record, body })` still finds them. Its body
+ * belongs to the caller, but shares memory with its page.
  */
 export interface LogRecord extends StoredMessage {
   /** Empty without keys. */
@@ -32,6 +33,8 @@ export interface LogRecord extends StoredMessage {
   readonly streamOffset: number | undefined
 }
 
+/** The spread syntax copies this member, so a copy still leads to its record. */
+const ORIGIN = Symbol('record')
 const STRUCTURE = { checkCrc: false }
 const NAME_END = String.fromCharCode(NAME_VALUE_SEPARATOR)
 const VALUE_END = String.fromCharCode(PROPERTY_SEPARATOR)
@@ -45,6 +48,8 @@ export class LazyRecord implements LogRecord {
   readonly queueOffset: number
   readonly physicalOffset: number
   readonly storeTimestampMs: number
+  /** @internal */
+  readonly [ORIGIN]: LazyRecord = this
   readonly #bytes: Buffer
   readonly #start: number
   readonly #bodyStart: number
@@ -182,6 +187,18 @@ export class LazyRecord implements LogRecord {
     readRecord(this.#bytes, this.#start, this.#bytes.length, scratch, STRUCTURE)
     return scratch
   }
+}
+
+/** Adds the getters' values to a `{ ...record }`, unless it replaces them. */
+export function withRecordFields<Fields>(given: Fields): Fields {
+  const record = (given as Partial<LazyRecord> | undefined)?.[ORIGIN]
+  if (record === undefined || record === given) return given
+  const { body, flag, keys, tags, stream } = record
+  // Otherwise the copy could not remove its keys or its tag.
+  const properties = new Map(record.properties)
+  properties.delete(PropertyName.KEYS)
+  properties.delete(PropertyName.TAGS)
+  return { body, flag, keys, tags, stream, properties, ...given }
 }
 
 export function keysIn(properties: ReadonlyMap<string, string>): string[] {

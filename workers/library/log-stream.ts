@@ -117,9 +117,8 @@ export class StreamHandle<T> extends ReadableStreamHandle<T> implements LogStrea
   }
 
   message(value: T, fields = NO_FIELDS): LogInput {
-    if (fields !== NO_FIELDS) checkFields(fields)
     const { topic, stream } = this
-    const { keys, tags, flag, properties, expectedOffset } = fields
+    const { keys, tags, flag, properties, expectedOffset } = checkFields(fields)
     const body = encode(this.codec, value)
     return { topic, stream, body, keys, tags, flag, properties, expectedOffset }
   }

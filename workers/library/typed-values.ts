@@ -4,7 +4,7 @@ import { callbackify } from 'node:util'
 import { describeError, StoreError } from '../../engine/base/errors.ts'
 import { invalid, isRecord, shown } from './arguments.ts'
 import type { LogBody, MessageFields } from './log-message.ts'
-import type { LogRecord } from './log-record.ts'
+import { type LogRecord, withRecordFields } from './log-record.ts'
 import { misspeltField } from './misspelt-fields.ts'
 import { illegal } from './property-writer.ts'
 
@@ -55,10 +55,11 @@ export function checkCodec<T>(given: string | Codec<T> = 'json'): Codec<T> {
   throw invalid('codec', given, "'json', 'text', 'bytes' or { encode, decode }")
 }
 
-export function checkFields(fields: MessageFields): void {
+export function checkFields(fields: MessageFields): MessageFields {
+  if (fields === NO_FIELDS) return fields
   if (!isRecord(fields)) throw invalid('fields', fields, 'an object')
   const misspelt = misspeltField(fields)
-  if (misspelt === undefined) return
+  if (misspelt === undefined) return withRecordFields(fields)
   throw new StoreError('STORE_ARGUMENT_INVALID', `there is no message field ${misspelt}`)
 }
 
