@@ -275,7 +275,9 @@ export function foundQueueFileBytes(files: FileSystem, root: string): number | u
     if (name === undefined) continue
     const fd = files.open(join(location.directory, name), 'read')
     try {
-      return files.sizeBytes(fd)
+      // A power loss can leave a new file empty.
+      const fileBytes = files.sizeBytes(fd)
+      if (fileBytes > 0) return fileBytes
     } finally {
       files.close(fd)
     }

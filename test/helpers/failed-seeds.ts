@@ -13,6 +13,9 @@ export const FAILED_SEEDS = {
     310, // the keys of a message span two index files
     216_200_944, // the link of an index entry is in a lost sector
   ],
+  'power-loss-export': [
+    204_801_991, // the files of a deleted topic are still there
+  ],
   'random-replication': [
     615_910_135, // only one side has its next segment
   ],

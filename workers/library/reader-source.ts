@@ -3,7 +3,8 @@
  * checksums alone would also accept a write that is taken back or cut later.
  */
 
-import { type FSWatcher, realpathSync, watch } from 'node:fs'
+import { type FSWatcher, realpathSync, statSync, watch } from 'node:fs'
+import { join } from 'node:path'
 import { StoreError, systemErrorCode } from '../../engine/base/errors.ts'
 import { silentLogger } from '../../engine/base/logger.ts'
 import { nextTurn, systemClock } from '../../engine/base/real-timers.ts'
@@ -332,7 +333,8 @@ export class ReaderSource implements LogSource {
     const descriptors = new DescriptorCache(this.#files, { intent: 'read', countMax: 1 })
     try {
       const location = this.#queues.locate(name)
-      const queue = openQueue(this.#files, { ...name, location, descriptors })
+      const files = this.#recovered === undefined ? this.#files : withoutEmptyFiles(this.#files)
+      const queue = openQueue(files, { ...name, location, descriptors })
       const maxOffset = found?.next ?? queue.minQueueOffset(unbuilt.startOffset)
       if (unbuilt.startOffset <= this.#startOffset) {
         if (found !== undefined) return { minOffset: found.first, maxOffset }
@@ -340,11 +342,22 @@ export class ReaderSource implements LogSource {
         const end = Math.max(maxOffset, saved.endOf(name, this.#startOffset))
         return { minOffset: end, maxOffset: end }
       }
-      return { minOffset: Math.min(queue.minQueueOffset(this.#startOffset), maxOffset), maxOffset }
+      // A crash can leave the files of a deleted topic.
+      const from = Math.max(this.#startOffset, unbuilt.deleted?.untilOffsetOf(name.topic) ?? 0)
+      return {
+        minOffset: Math.min(queue.minQueueOffset(from), found?.first ?? maxOffset),
+        maxOffset,
+      }
     } finally {
       descriptors.close()
     }
   }
+}
+
+/** A power loss can leave a new queue file empty. A recovery counts its units as not built. */
+function withoutEmptyFiles(files: FileSystem): FileSystem {
+  const isEmpty = (path: string) => statSync(path, { throwIfNoEntry: false })?.size === 0
+  return { ...files, list: (path) => files.list(path).filter((name) => !isEmpty(join(path, name))) }
 }
 
 /** Undefined when the system has no watch left: polling then finds the changes. */

@@ -13,15 +13,15 @@ import type { PlantedBug } from './planted-bugs.ts'
 import { assertStore, checkIndex, checkLog, checkQueues } from './store-checker.ts'
 import { WholeFiles } from './whole-files.ts'
 
-const ROOT = '/store'
-const OPTIONS = {
+export const ROOT = '/store'
+export const OPTIONS = {
   segmentBytes: 8 * 1024,
   messageBytesMax: 4 * 1024,
   consumeQueueFileBytes: 20 * 32,
   indexSlotCount: 200,
   indexEntryCount: 64,
 } satisfies StoreOptions
-const TOPICS = ['A', 'B', 'LongerTopic'] as const
+export const TOPICS = ['A', 'B', 'LongerTopic'] as const
 const QUEUES = 2
 const KEYS = 12
 const STEPS_MAX = 30
@@ -39,6 +39,8 @@ export interface PowerLossOptions {
   readonly isPremature?: boolean | undefined
   /** Counts the events of several runs. */
   readonly counts?: EventCounts | undefined
+  /** Called after each loss of power, before the next start. */
+  readonly onLoss?: ((disk: MemoryDisk) => void) | undefined
 }
 
 type Step = (stepped: SteppedStore) => void
@@ -113,6 +115,7 @@ export class PowerLossRun {
     this.#disk.crash(this.#isLazy ? undefined : this.#random)
     this.#power.restore()
     this.#wholeFiles.check()
+    this.#options.onLoss?.(this.#disk)
     checkAsJava(this.#disk, ROOT, OPTIONS, this.#model)
   }
 
