@@ -25,6 +25,7 @@ import {
   orMissing,
   rowOf,
 } from '../base/json-checks.ts'
+import type { ReserveUse } from './disk-reserve.ts'
 import type { FileSystem } from './file-system.ts'
 
 export type StoreFileKind = 'derived' | 'progress' | 'summary' | 'decision' | 'local'
@@ -58,6 +59,10 @@ interface Row extends Partial<Handling> {
    * - `deletions`: changes with the deletion of a topic
    */
   readonly group?: 'timer' | 'offsets' | 'deletions'
+  /** Its share of the reserve in `store-writes.ts`. @default progress */
+  readonly reserve?: ReserveUse
+  /** Whether it is read only while the page cache lasts, and so needs no sync. @default false */
+  readonly isVolatile?: boolean
 }
 
 /** The path is below the store's root. That of a folder ends with `/`, and a prefix with `*`. */
@@ -357,12 +362,14 @@ export const STORE_FILES = {
     kind: 'decision',
     content: "the broker's id from the controller",
     ifLost: 'the broker gets a new id',
+    reserve: 'opening',
     isInTier: false,
   },
   'epochFileCheckpoint*': {
     kind: 'decision',
     content: 'the epochs of the log',
     ifLost: 'logs are compared by their records',
+    reserve: 'opening',
     isInTier: false,
   },
   'agena/master.properties': {
@@ -381,6 +388,7 @@ export const STORE_FILES = {
     kind: 'decision',
     content: "a cut or restart of a slave's log in progress",
     ifLost: 'the slave compares its log again',
+    reserve: 'opening',
     codec: fieldsOf({
       divergence: fieldsOf({
         kind: oneOf('cut', 'restart'),
@@ -466,6 +474,7 @@ export const STORE_FILES = {
     kind: 'local',
     content: '`confirmed-offset` without its lag, valid while `boot-id` matches',
     ifLost: '`confirmed-offset` counts',
+    isVolatile: true,
   },
   'agena/hold.json': {
     kind: 'local',

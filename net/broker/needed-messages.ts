@@ -1,6 +1,6 @@
 /** The messages that wait in the broker's own queues: for retention, and for later programs. */
 import { describeError } from '../../engine/base/errors.ts'
-import { nodeFileSystem } from '../../engine/file/node-file-system.ts'
+import { storeDisk } from '../../engine/file/store-writes.ts'
 import type { ReadableQueue } from '../../engine/queue/readable-queue.ts'
 import { declareNeeded, type NeededFrom } from '../../engine/store/needed-records.ts'
 import type { Holder, SegmentRange } from '../../workers/retention/holds.ts'
@@ -94,7 +94,8 @@ export async function declareNeededMessages(
   const queues = all.filter(([, , offset]) => offset > 0)
   if (queues.length === 0 || store.log.refusal !== undefined) return
   try {
-    if (await whenAllFlushed(store)) declareNeeded(nodeFileSystem(), store.layout, queues)
+    if (await whenAllFlushed(store))
+      declareNeeded(storeDisk(store.layout.work), store.layout, queues)
   } catch (error) {
     logger.warn(`the log library will keep delivered messages, too: ${describeError(error)}`)
   }

@@ -6,9 +6,16 @@ import { checkLiteralOffsets } from './offset-rule.ts'
 import type { Finding, SourceFile } from './source-file.ts'
 import { checkTranslations } from './translation-rule.ts'
 import { checkBannedWords } from './word-rule.ts'
+import { checkStoreWrites } from './write-rule.ts'
 
 /** Rules that need only one file. */
-const FILE_RULES = [checkLineLength, checkLiteralOffsets, checkBannedWords, checkSilentCatch]
+const FILE_RULES = [
+  checkLineLength,
+  checkLiteralOffsets,
+  checkBannedWords,
+  checkSilentCatch,
+  checkStoreWrites,
+]
 
 /** The findings in `files`, sorted by path and line. `paths` has all files of the repository. */
 export function checkAll(files: readonly SourceFile[], paths: readonly string[]): Finding[] {

@@ -33,6 +33,17 @@ test('a clean product has no finding', () => {
   expect(findingsIn({})).toEqual([])
 })
 
+test.each([
+  ["{ readFileSync, type Stats } from 'node:fs'", 'net/broker', 0],
+  ["{ writeFile as read } from 'node:fs/promises'", 'net/broker', 1],
+  ["* as fs from 'node:fs'", 'engine/store', 1],
+  ["* as fs from 'node:fs'", 'engine/file', 0],
+  ["{ replaceFile } from './replace-file.ts'", 'workers/store', 1],
+  ["{ nodeFileSystem } from './node-file-system.ts'", 'net/broker', 1],
+])('writers of a store: import %s in %s', (imported, folder, count) => {
+  expect(inspect(`import ${imported}\n`, `${folder}/example.ts`)).toHaveLength(count)
+})
+
 test('line length', () => {
   const long = `// ${'a'.repeat(98)}\n`
   expect(inspect(`// ${'a'.repeat(97)}\n`)).toEqual([])

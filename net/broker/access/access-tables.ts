@@ -5,6 +5,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathExists } from '../../../engine/base/path-exists.ts'
+import { replaceStoreFile } from '../../../engine/file/store-writes.ts'
 import {
   decodeFile,
   encodeBody,
@@ -16,7 +17,6 @@ import {
 import type { Credentials } from '../../protocol/request-signature.ts'
 import { ConfigFileError } from '../base/config-file-error.ts'
 import type { Action } from '../base/permissions.ts'
-import { replaceStoreFile } from '../base/replace-store-file.ts'
 import { TableJournal } from '../base/table-journal.ts'
 import { NO_POLICIES, type Policies, type PolicyEntry } from './decision.ts'
 

@@ -7,8 +7,8 @@ import { join } from 'node:path'
 import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { readWholeFile } from '../../../engine/file/file-system.ts'
-import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
 import type { StoreLayout } from '../../../engine/file/store-layout.ts'
+import { storeDisk } from '../../../engine/file/store-writes.ts'
 import { readTimerCheck } from '../../../engine/format/timer-format.ts'
 import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { ConsumerOffsetTable } from '../../protocol/consumer-offset.ts'
@@ -89,7 +89,7 @@ async function takeOverFrom(
 async function takeOverTimer(answer: Buffer, layout: StoreLayout): Promise<void> {
   const delivered = readTimerCheck(answer)
   if (delivered === undefined) return
-  const own = readWholeFile(nodeFileSystem(), join(layout.config, 'timercheck'))
+  const own = readWholeFile(storeDisk(layout.work), join(layout.config, 'timercheck'))
   const fromMs = (own && readTimerCheck(own)?.nextSlotMs) ?? 0
   const { nextSlotMs: untilMs, queueOffset } = delivered
   // Of several slaves, the one that came furthest counts.

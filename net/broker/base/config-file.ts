@@ -3,13 +3,13 @@
  * read at start and replaced as a whole after changes; `.bak` holds the previous file. Changed
  * entries of a large table are written into the file, see `table-room.ts`.
  */
-import { readFileSync, renameSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { pathExists } from '../../../engine/base/path-exists.ts'
+import { renameStoreFile, replaceStoreFile } from '../../../engine/file/store-writes.ts'
 import { decodeFile, encodeBody, type JsonShape } from '../../protocol/json-shape.ts'
 import { ConfigFileError } from './config-file-error.ts'
-import { replaceStoreFile } from './replace-store-file.ts'
 import { type TableAdditions, TableRoom } from './table-room.ts'
 
 const BACKUP_SUFFIX = '.bak'
@@ -71,7 +71,7 @@ export class ConfigFile<T> {
     logger.warn(`${own.problem ?? `${path} is missing or empty`}: its backup is used`)
     this.#isStale = true
     // The next save backs up the file at this path, which must not be the broken one.
-    if (pathExists(path)) renameSync(path, `${path}${BROKEN_SUFFIX}`)
+    if (pathExists(path)) renameStoreFile(path, `${path}${BROKEN_SUFFIX}`)
     return backup.table
   }
 

@@ -10,8 +10,8 @@
  * entry and the head each lie in one sector, which a disk writes completely or not at all. An entry
  * that was changed is there twice, and readers of JSON use the last one.
  */
-import { open } from 'node:fs/promises'
 import { assert } from '../../../engine/base/assert.ts'
+import { changeStoreFile } from '../../../engine/file/store-writes.ts'
 import { DataVersion } from '../../protocol/data-version.ts'
 import { encodeBody } from '../../protocol/json-shape.ts'
 
@@ -72,7 +72,7 @@ export class TableRoom {
    * Writes additions and syncs them.
    * @returns false when they do not fit, or somebody else changed the file. It then has to be
    *   replaced, as after an error.
-   * @throws the system's error
+   * @throws {StoreError} when a write fails
    */
   async add({ version, entries }: TableAdditions): Promise<boolean> {
     const start = this.#position
@@ -86,17 +86,13 @@ export class TableRoom {
     const versionJson = encodeBody(DataVersion, version).toString()
     const head = Buffer.from(`{"dataVersion":${versionJson}`.padEnd(HEAD_BYTES))
     assert(head.length === HEAD_BYTES, 'the version fits')
-    const file = await open(this.#path, 'r+')
-    try {
+    return changeStoreFile(this.#path, 'r+', async (file) => {
       if ((await file.stat()).size !== this.#fileBytes) return false
       // The version goes first. Slaves copy a table only when it has another version than theirs.
       const { bytesWritten: headBytes } = await file.write(head, 0, head.length, 0)
       const { bytesWritten: addedBytes } = await file.write(added, 0, added.length, start)
-      await file.datasync()
       return headBytes === head.length && addedBytes === added.length
-    } finally {
-      await file.close()
-    }
+    })
   }
 
   /** Takes the places of all lines, or of none. */

@@ -3,12 +3,12 @@
  * `cluster#name#id`, and `brokerIdentity-temp` with `#checkCode` until the controller has confirmed
  * it (BrokerMetadata, TempBrokerMetadata).
  */
-import { readFile, rm } from 'node:fs/promises'
+import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { systemErrorCode } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { performance, sleep, systemClock } from '../../../engine/base/real-timers.ts'
-import { replaceFile } from '../../../engine/base/replace-file.ts'
+import { removeStoreFile, replaceStoreFile } from '../../../engine/file/store-writes.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { formatAddress } from '../../remoting/address.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
@@ -64,7 +64,7 @@ async function applyForId(
   for (let tries = 0; tries < TRIES_MAX; tries += 1) {
     const [id = String(await controllers.nextId()), checkCode = `${address};${systemClock()}`] =
       application ?? []
-    await replaceFile(temporaryPath, identityText(names, id, checkCode))
+    await replaceStoreFile(temporaryPath, identityText(names, id, checkCode))
     try {
       await controllers.applyId(Number(id), checkCode)
     } catch (error) {
@@ -75,8 +75,8 @@ async function applyForId(
       application = undefined
       continue
     }
-    await replaceFile(path, identityText(names, id))
-    await rm(temporaryPath, { force: true })
+    await replaceStoreFile(path, identityText(names, id))
+    await removeStoreFile(temporaryPath)
     return Number(id)
   }
   const message = `other brokers took ${TRIES_MAX} ids of ${names.brokerName} meanwhile`

@@ -8,12 +8,11 @@
  * `agena/recent-confirmed-offset` counts too. That file is written often, and never synced.
  */
 import { constants, readFileSync } from 'node:fs'
-import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { assert } from '../../../engine/base/assert.ts'
 import { pathExists } from '../../../engine/base/path-exists.ts'
 import { storeLayout } from '../../../engine/file/store-layout.ts'
-import { replaceStoreFile } from '../base/replace-store-file.ts'
+import { changeStoreFile, replaceStoreFile } from '../../../engine/file/store-writes.ts'
 
 /** The recent offset has a fixed length, so that one write replaces it. */
 const RECENT_DIGITS = 16
@@ -64,7 +63,8 @@ export class ConfirmedMark {
     const offset = this.#offset
     if (offset === this.#recentOffset) return
     const text = `${String(offset).padStart(RECENT_DIGITS, '0')}\n`
-    await writeFile(this.#recentPath, text, { flag: constants.O_WRONLY | constants.O_CREAT })
+    const flags = constants.O_WRONLY | constants.O_CREAT
+    await changeStoreFile(this.#recentPath, flags, (file) => file.writeFile(text))
     this.#recentOffset = offset
   }
 

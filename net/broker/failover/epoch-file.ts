@@ -2,13 +2,16 @@
  * The epochs of a log in RocketMQ's file `epochFileCheckpoint` (EpochFileCache, CheckpointFile):
  * the number of lines, their CRC-32, and a line `epoch-offset` for each epoch.
  */
-import { readFileSync, renameSync, writeFileSync } from 'node:fs'
-import { writeFile } from 'node:fs/promises'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import { assert } from '../../../engine/base/assert.ts'
 import { systemErrorCode } from '../../../engine/base/errors.ts'
-import { outlastUseSync } from '../../../engine/base/windows-files.ts'
+import {
+  changeStoreFile,
+  renameStoreFile,
+  replaceStoreFileSync,
+} from '../../../engine/file/store-writes.ts'
 import { beginEpoch, cutEpochs, type EpochStart, newestEpoch } from '../../controller/log-epochs.ts'
 import { ReplicationError } from '../replication/replication-error.ts'
 
@@ -60,7 +63,7 @@ export class EpochFile {
   async prepare(epoch: EpochStart): Promise<void> {
     const text = formatEpochs(this.#with(epoch))
     this.#prepared = undefined
-    await writeFile(`${this.#path}.next`, text, { flush: true })
+    await changeStoreFile(`${this.#path}.next`, 'w', (file) => file.writeFile(text))
     this.#prepared = text
   }
 
@@ -78,11 +81,10 @@ export class EpochFile {
     if (sameEpochs(epochs, this.#epochs)) return
     assert(areAscending(epochs), 'epochs and their starts increase')
     const text = formatEpochs(epochs)
-    const isPrepared = text === this.#prepared
-    const temporary = `${this.#path}.${isPrepared ? 'next' : 'tmp'}`
-    if (isPrepared) this.#prepared = undefined
-    else writeFileSync(temporary, text, { flush: true })
-    outlastUseSync(() => renameSync(temporary, this.#path))
+    if (text === this.#prepared) {
+      this.#prepared = undefined
+      renameStoreFile(`${this.#path}.next`, this.#path)
+    } else replaceStoreFileSync(this.#path, Buffer.from(text))
     this.#epochs = epochs
   }
 }

@@ -1,18 +1,16 @@
 /** Finds out whether a broker's log may lack its end: after a loss of power, or on a replica. */
-import { readFileSync, rmSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { pathExists } from '../../../engine/base/path-exists.ts'
 import { performance } from '../../../engine/base/real-timers.ts'
-import { withReserve } from '../../../engine/file/disk-reserve.ts'
-import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
 import { storeLayout } from '../../../engine/file/store-layout.ts'
+import { replaceStoreFile, storeDisk } from '../../../engine/file/store-writes.ts'
 import { markLostEnd, unmarkLostEnd } from '../../../engine/store/lost-end-mark.ts'
 import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import type { GroupView } from '../../controller/replica-rules.ts'
 import type { Capability } from '../base/capability.ts'
-import { replaceStoreFile } from '../base/replace-store-file.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import { bootId, volumeIdOf } from './cache-identity.ts'
 
@@ -95,7 +93,7 @@ export function laggingReplica({ member, store, logger }: MarkParts): Capability
 /** Only logs a failure: a broker on a full or failing disk still serves its consumers. */
 export function setLostEnd(storeDirectory: string, isLost: boolean, logger: Logger): void {
   const layout = storeLayout(storeDirectory)
-  const files = withReserve(nodeFileSystem(), layout.work, 'progress')
+  const files = storeDisk(layout.work)
   try {
     if (isLost) markLostEnd(files, layout)
     else unmarkLostEnd(files, layout)
@@ -124,7 +122,8 @@ export async function noteCache(config: StorePlace): Promise<void> {
 /** The cache may drop the pages of a failed flush. A removal that is lost goes with the mount. */
 function forgetCache({ storeDirectory }: StorePlace, logger: Logger): void {
   try {
-    rmSync(pathOf(storeDirectory), { force: true })
+    const path = pathOf(storeDirectory)
+    if (pathExists(path)) storeDisk(storeLayout(storeDirectory).work).unlink(path)
   } catch (error) {
     logger.warn(`mount the volume again before the next start: ${describeError(error)}`)
   }

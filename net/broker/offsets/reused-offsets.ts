@@ -27,9 +27,10 @@ import { describeError } from '../../../engine/base/errors.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { performance } from '../../../engine/base/real-timers.ts'
-import { unlessFull, withReserve } from '../../../engine/file/disk-reserve.ts'
-import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
+import { unlessFull } from '../../../engine/file/disk-reserve.ts'
+import type { FileSystem } from '../../../engine/file/file-system.ts'
 import { replaceSmallFile } from '../../../engine/file/replace-small-file.ts'
+import { storeDisk } from '../../../engine/file/store-writes.ts'
 import { listConsumeQueues } from '../../../engine/queue/consume-queue-store.ts'
 import { queuesPlace } from '../../../engine/queue/queues-place.ts'
 import { hasLostEnd, unmarkLostEnd } from '../../../engine/store/lost-end-mark.ts'
@@ -123,7 +124,7 @@ export class ReusedOffsets implements Capability, ReplicatedTable {
   readonly tables = [this]
   readonly #parts: ReusedOffsetsParts
   readonly #log: LimitedLogger
-  readonly #files = nodeFileSystem()
+  readonly #files: FileSystem
   readonly #path: string
   readonly #file: ConfigFile<Note>
   readonly #note: Note
@@ -138,6 +139,7 @@ export class ReusedOffsets implements Capability, ReplicatedTable {
   constructor(parts: ReusedOffsetsParts) {
     this.#parts = parts
     this.#log = new LimitedLogger(parts.logger)
+    this.#files = storeDisk(parts.store.layout.work)
     this.#path = join(parts.store.layout.work, 'reused-offsets.json')
     this.#file = new ConfigFile({
       path: this.#path,
@@ -338,9 +340,8 @@ export class ReusedOffsets implements Capability, ReplicatedTable {
     )
     // At once: a crash after the first append would find later ends. `save` reports a full disk.
     const { work: workDirectory } = store.layout
-    const files = withReserve(this.#files, workDirectory, 'progress')
     const content = this.snapshot(undefined)
-    unlessFull(() => replaceSmallFile(files, { path: this.#path, workDirectory }, content))
+    unlessFull(() => replaceSmallFile(this.#files, { path: this.#path, workDirectory }, content))
   }
 
   #cut(topic: string, queues: QueueOffsets): void {

@@ -3,11 +3,10 @@
  * `agena/log-change.json` exists while that is in progress, so that the next start finishes what a
  * kill has interrupted.
  */
-import { unlink } from 'node:fs/promises'
 import { join } from 'node:path'
-import { replaceFile } from '../../../engine/base/replace-file.ts'
 import { loadJson } from '../../../engine/file/json-files.ts'
 import { storeLayout } from '../../../engine/file/store-layout.ts'
+import { removeStoreFile, replaceStoreFile } from '../../../engine/file/store-writes.ts'
 import { type ClosedStore, endLogAt, restartLogAt } from '../../../engine/store/replaced-log.ts'
 import type { Divergence } from './log-comparison.ts'
 
@@ -21,7 +20,7 @@ export interface LogChange {
 
 /** @throws {StoreError} as {@link endLogAt} and {@link restartLogAt} */
 export async function changeLog(store: ClosedStore, change: LogChange): Promise<void> {
-  await replaceFile(pathIn(store), JSON.stringify(change))
+  await replaceStoreFile(pathIn(store), JSON.stringify(change))
   await finishLogChange(store)
 }
 
@@ -33,7 +32,7 @@ export async function finishLogChange(store: ClosedStore): Promise<void> {
   const { offset, lastTimestampMs = 0, emptyQueues } = divergence
   if (divergence.kind === 'cut') endLogAt(store, { offset, lastTimestampMs, usedUntilOffset })
   else restartLogAt(store, { offset, emptyQueues, segmentBytes })
-  await unlink(pathIn(store))
+  await removeStoreFile(pathIn(store))
 }
 
 function pathIn({ directory }: ClosedStore): string {

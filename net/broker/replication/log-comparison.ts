@@ -3,7 +3,7 @@
  * ahead of a master that lost its tail, or belonged to another master before.
  */
 import { nextTurn, performance } from '../../../engine/base/real-timers.ts'
-import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
+import { storeDisk } from '../../../engine/file/store-writes.ts'
 import { decodeMessage } from '../../../engine/format/stored-message.ts'
 import { LogScanner, ScanStep } from '../../../engine/log/log-scanner.ts'
 import type { EmptyQueue } from '../../../engine/queue/empty-queue.ts'
@@ -152,7 +152,7 @@ async function recordsFrom(
 ): Promise<Omit<Place, 'isLast'>[]> {
   const { segmentBytes } = log.segments
   const location = { directory: layout.logFolders, segmentBytes }
-  const scanner = new LogScanner(nodeFileSystem(), location, { checkCrc: false })
+  const scanner = new LogScanner(storeDisk(layout.work), location, { checkCrc: false })
   const limit = Math.min(log.writtenOffset, start - (start % segmentBytes) + segmentBytes)
   const records: Omit<Place, 'isLast'>[] = []
   let sliceEndMs = performance.now() + SLICE_MS

@@ -2,8 +2,8 @@ import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describeError, systemErrorCode } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
-import { replaceFile } from '../../../engine/base/replace-file.ts'
 import { storeLayout } from '../../../engine/file/store-layout.ts'
+import { replaceStoreFile } from '../../../engine/file/store-writes.ts'
 import {
   formatJavaProperties,
   parseJavaProperties,
@@ -66,7 +66,7 @@ async function sharedSettings(
   try {
     const all = await new Master(config, client).settings()
     const shared = [...all].filter(([key]) => SHARED_KEYS.includes(key))
-    await replaceFile(path, formatJavaProperties([...shared, ['slaveOf', slaveOf]]))
+    await replaceStoreFile(path, formatJavaProperties([...shared, ['slaveOf', slaveOf]]))
     return new Map(shared)
   } catch (cause) {
     if (cause instanceof ReplicationError) throw cause

@@ -16,7 +16,8 @@ import { assert } from '../../../engine/base/assert.ts'
 import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { toError } from '../../../engine/base/realms.ts'
-import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
+import { storeLayout } from '../../../engine/file/store-layout.ts'
+import { storeDisk } from '../../../engine/file/store-writes.ts'
 import { checkDataForms } from '../../../engine/store/data-forms.ts'
 import { assertReadable } from '../../../engine/store/found-store.ts'
 import type { ClosedStore } from '../../../engine/store/replaced-log.ts'
@@ -84,10 +85,11 @@ export class RoleMachine<T extends Instance> {
    */
   async start(): Promise<void> {
     const { enableControllerMode, slaveOf, storeDirectory } = this.#config
+    const { files } = this.#closedStore
     // Some files of the store are read before it opens.
-    assertReadable(nodeFileSystem(), storeDirectory)
+    assertReadable(files, storeDirectory)
     // These two also write some, and a controller may elect a member that has joined.
-    if (enableControllerMode || slaveOf !== '') checkDataForms(nodeFileSystem(), storeDirectory)
+    if (enableControllerMode || slaveOf !== '') checkDataForms(files, storeDirectory)
     if (enableControllerMode) await this.#join()
     await this.#open()
     if (this.#config.brokerRole !== 'SLAVE') await warnOfOtherName(this.#config, this.#parts.logger)
@@ -234,7 +236,8 @@ export class RoleMachine<T extends Instance> {
 
   get #closedStore(): ClosedStore {
     const { storeDirectory: directory, store: options } = this.#config
-    return { files: nodeFileSystem(), directory, options, logger: this.#parts.logger }
+    const files = storeDisk(storeLayout(directory).work, 'opening')
+    return { files, directory, options, logger: this.#parts.logger }
   }
 }
 

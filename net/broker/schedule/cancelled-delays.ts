@@ -15,9 +15,10 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
-import { readWholeFile, writeFully } from '../../../engine/file/file-system.ts'
-import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
+import { unlessFull } from '../../../engine/file/disk-reserve.ts'
+import { type FileSystem, readWholeFile, writeFully } from '../../../engine/file/file-system.ts'
 import { replaceSmallFile } from '../../../engine/file/replace-small-file.ts'
+import { storeDisk } from '../../../engine/file/store-writes.ts'
 import type { TableKeys } from '../base/table.ts'
 import { TableJournal } from '../base/table-journal.ts'
 
@@ -39,7 +40,7 @@ interface Cancellation extends DelayedPosition {
 export class CancelledDelays {
   /** By line. */
   readonly journal = new TableJournal()
-  readonly #files = nodeFileSystem()
+  readonly #files: FileSystem
   readonly #directory: string
   readonly #path: string
   readonly #deliveredOffset: (level: number) => number
@@ -55,6 +56,7 @@ export class CancelledDelays {
    * @param deliveredOffset the queue offset up to which a level is delivered, as saved
    */
   constructor(directory: string, deliveredOffset: (level: number) => number) {
+    this.#files = storeDisk(directory)
     this.#directory = directory
     this.#path = join(directory, NAME)
     this.#deliveredOffset = deliveredOffset
@@ -63,8 +65,9 @@ export class CancelledDelays {
     this.#note(content)
     // Removes the lines of messages that are delivered, and a last one without its end.
     const rest = this.snapshot(undefined)
-    replaceSmallFile(this.#files, { path: this.#path, workDirectory: directory }, rest)
-    this.#writtenBytes = rest.length
+    const place = { path: this.#path, workDirectory: directory }
+    const isReplaced = unlessFull(() => replaceSmallFile(this.#files, place, rest))
+    this.#writtenBytes = isReplaced ? rest.length : content.lastIndexOf('\n') + 1
   }
 
   has(level: number, position: DelayedPosition): boolean {

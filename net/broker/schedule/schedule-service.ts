@@ -4,7 +4,7 @@
  */
 import type { Logger } from '../../../engine/base/logger.ts'
 import { listQueueIds } from '../../../engine/file/folder-entries.ts'
-import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
+import { storeDisk } from '../../../engine/file/store-writes.ts'
 import { DelayLevels } from '../../../engine/queue/delay-levels.ts'
 import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { DELAY_LEVELS } from '../../metrics/series.ts'
@@ -166,7 +166,11 @@ const FORMER_LEVELS_MAX = 1024
 
 /** The highest level with messages, in queue files or still to be built; 0 for none. */
 export function highestUsedLevel(store: ThreadedStore): number {
-  const built = listQueueIds(nodeFileSystem(), store.layout.consumeQueue, SCHEDULE_TOPIC)
+  const built = listQueueIds(
+    storeDisk(store.layout.work),
+    store.layout.consumeQueue,
+    SCHEDULE_TOPIC,
+  )
   const known = store.tails.filter(({ topic }) => topic === SCHEDULE_TOPIC)
   const queueIds = [...built, ...known.map(({ queueId }) => queueId)]
   const isUsed = (id: number) =>

@@ -7,8 +7,7 @@
  */
 import { join } from 'node:path'
 import { readWholeFile } from '../../../engine/file/file-system.ts'
-import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
-import { replaceStoreFile } from '../base/replace-store-file.ts'
+import { replaceStoreFile, storeDisk } from '../../../engine/file/store-writes.ts'
 
 const LINE = /^(\d+) (\d+) (\d+)\n$/
 
@@ -22,7 +21,8 @@ export interface DeliveredElsewhere {
 
 /** @param workDirectory the store's folder for files that RocketMQ does not know */
 export function readDeliveredElsewhere(workDirectory: string): DeliveredElsewhere | undefined {
-  const text = readWholeFile(nodeFileSystem(), pathIn(workDirectory))?.toString('latin1') ?? ''
+  const text =
+    readWholeFile(storeDisk(workDirectory), pathIn(workDirectory))?.toString('latin1') ?? ''
   const [fromMs, untilMs, queueOffset] = (LINE.exec(text) ?? []).slice(1).map(Number)
   if (fromMs === undefined || untilMs === undefined || queueOffset === undefined) return undefined
   return { fromMs, untilMs, queueOffset }

@@ -2,7 +2,8 @@
  * Opens the timer's files, and finds where the deliveries after a save begin. Both cannot wait, and
  * concern only the log after the last save. The timer keeps that part on the local disk.
  */
-import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
+
+import { storeDisk } from '../../../engine/file/store-writes.ts'
 import type { TimerCheck } from '../../../engine/format/timer-format.ts'
 import { LogScanner, ScanStep } from '../../../engine/log/log-scanner.ts'
 import { TimerFiles } from '../../../engine/timer/timer-files.ts'
@@ -22,7 +23,7 @@ export function hasTimer(store: ThreadedStore): boolean {
 /** Reads the segments on the local disk. Close it after use. */
 export function localScanner({ log, layout }: ThreadedStore): LogScanner {
   const location = { directory: layout.logFolders, segmentBytes: log.segments.segmentBytes }
-  return new LogScanner(nodeFileSystem(), location, { checkCrc: false })
+  return new LogScanner(storeDisk(layout.work), location, { checkCrc: false })
 }
 
 export function openTimerFiles(store: ThreadedStore, logFileBytes: number): TimerFiles {
@@ -30,7 +31,7 @@ export function openTimerFiles(store: ThreadedStore, logFileBytes: number): Time
   const scanner = localScanner(store)
   try {
     return new TimerFiles(
-      { files: nodeFileSystem(), layout, logFileBytes },
+      { files: storeDisk(layout.work), layout, logFileBytes },
       {
         endOffset: log.writtenOffset,
         queueOffsetOf: ({ physicalOffset, recordBytes }) => {

@@ -1,7 +1,8 @@
 /** A broker on a store of the log library keeps its retention rule, and serves its topics. */
 
 import type { Logger } from '../../../engine/base/logger.ts'
-import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
+import { storeLayout } from '../../../engine/file/store-layout.ts'
+import { storeDisk } from '../../../engine/file/store-writes.ts'
 import { listConsumeQueues } from '../../../engine/queue/consume-queue-store.ts'
 import { queuesPlace } from '../../../engine/queue/queues-place.ts'
 import { loadLibrarySettings } from '../../../engine/store/library-settings.ts'
@@ -23,7 +24,8 @@ export function withRetention(
   logger: Logger,
 ): StoreOptions {
   const isSet = store.expire !== undefined || store.fileReservedMs !== undefined
-  const saved = isSet ? undefined : loadLibrarySettings(nodeFileSystem(), storeDirectory)
+  const files = storeDisk(storeLayout(storeDirectory).work)
+  const saved = isSet ? undefined : loadLibrarySettings(files, storeDirectory)
   if (saved === undefined) return withDefaults(store, { expire: true })
   if (saved.retention.expire !== true) {
     logger.warn('segments do not expire in this store of the log library: set fileReservedTime')
@@ -41,7 +43,7 @@ export async function adoptLibraryTopics(
   topics: TopicConfigs,
   logger: Logger,
 ): Promise<boolean> {
-  const files = nodeFileSystem()
+  const files = storeDisk(store.layout.work)
   if (loadLibrarySettings(files, store.layout.root) === undefined) return false
   const { building, log } = store
   if (!building.isLimited) {

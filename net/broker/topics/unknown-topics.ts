@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { listTopics } from '../../../engine/file/folder-entries.ts'
-import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
+import { storeDisk } from '../../../engine/file/store-writes.ts'
 import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import type { TopicConfigs } from './topic-configs.ts'
 
@@ -13,7 +13,7 @@ const NAMED_MAX = 5
 /** The topics that have queues in the store, but do not exist (any more). */
 export function unknownTopics(store: ThreadedStore, topics: TopicConfigs): string[] {
   const { batchConsumeQueue, consumeQueue } = store.layout
-  const files = nodeFileSystem()
+  const files = storeDisk(store.layout.work)
   const stored = [consumeQueue, batchConsumeQueue].map((root) => listTopics(files, root))
   return [...new Set(stored.flat())].filter((topic) => {
     const isKept = topics.isSystem(topic) || topic.startsWith(LIGHT_QUEUE_PREFIX)

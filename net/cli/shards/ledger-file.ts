@@ -3,13 +3,11 @@
  * each save appends a line with the changed entries. Only its owner may read it: it has passwords.
  */
 import { randomUUID } from 'node:crypto'
-import { constants } from 'node:fs'
-import { open, readFile } from 'node:fs/promises'
+import { readFile } from 'node:fs/promises'
 import { describeError, systemErrorCode } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
-import { replaceFile } from '../../../engine/base/replace-file.ts'
 import { storeLayout } from '../../../engine/file/store-layout.ts'
-import { withDiskReserve } from '../../broker/base/replace-store-file.ts'
+import { changeStoreFile, replaceStoreFile } from '../../../engine/file/store-writes.ts'
 import type { LedgerEntry } from '../../broker/sharing/shard-link.ts'
 import { ShardError } from './errors.ts'
 import { Ledger } from './ledger.ts'
@@ -98,17 +96,20 @@ export class LedgerFile {
     const contents = `${JSON.stringify({ id })}\n${JSON.stringify(entries)}\n`
     const isConverted = await holdsFirstStore(this.#dataDirectory)
     const { work } = storeLayout(shardDirectory(this.#dataDirectory, 0, isConverted))
-    await withDiskReserve(work, () => replaceFile(this.path, contents, FILE_MODE))
+    await replaceStoreFile(this.path, contents, FILE_MODE, work)
     this.#entryCount = entries.length
   }
 
   /** @returns false when the file has to be replaced */
   async #append(entries: readonly LedgerEntry[]): Promise<boolean> {
+    const line = Buffer.from(`${JSON.stringify(entries)}\n`)
+    let endBytes: number | undefined
     try {
-      await using file = await open(this.path, constants.O_WRONLY | constants.O_APPEND)
-      await file.appendFile(`${JSON.stringify(entries)}\n`)
-      await file.datasync()
-      return true
+      return await changeStoreFile(this.path, 'r+', async (file) => {
+        endBytes ??= (await file.stat()).size
+        const { bytesWritten } = await file.write(line, 0, line.length, endBytes)
+        return bytesWritten === line.length
+      })
     } catch (error) {
       this.#logger.warn(`cannot add to ${this.path}, so it is replaced: ${describeError(error)}`)
       return false

@@ -67,6 +67,7 @@ describe.each(DISKS)('on $name (skipped where nothing may be mounted)', ({ mount
       await first[Symbol.asyncDispose]()
       if (stop !== 'stop') writeFileSync(layout.abort, '')
       if (stop === 'power loss') writeFileSync(join(layout.work, 'boot-id'), 'another start')
+      writeFileSync(join(layout.work, 'cancelled-delays'), '5 1042 1767225600000\n')
       fill(disk)
       await using running = await start(disk)
       const pull = () => running.ask(RequestCode.PULL_MESSAGE, pullFields('T'))

@@ -29,7 +29,7 @@ it('begins a prepared epoch without a write, and any other with one', async () =
   await file.prepare(EPOCHS[1]!)
   expect(parseEpochs(readFileSync(path, 'utf8'))).toEqual(EPOCHS.slice(0, 1))
   // A write would fail.
-  mkdirSync(`${path}.tmp`)
+  mkdirSync(join(folder.path, 'agena/making-epochFileCheckpoint'))
   file.begin(EPOCHS[1]!)
   expect(readFileSync(path, 'utf8')).toBe(TEXT)
 })
