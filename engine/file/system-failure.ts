@@ -20,3 +20,9 @@ export function storeErrorOf(error: unknown, what: string, path: string): StoreE
 export function withStoreCode(error: unknown, what: string, path = 'the store'): unknown {
   return isError(error) && 'syscall' in error ? storeErrorOf(error, what, path) : error
 }
+
+/** Whether a write has found the disk full, or has failed as a {@link storeErrorOf}. */
+export function isDiskFailure(error: unknown): boolean {
+  if (!(error instanceof StoreError)) return isDiskFull(error)
+  return ['STORE_DISK_FULL', 'STORE_DIRECTORY_UNUSABLE', 'STORE_IO_FAILED'].includes(error.code)
+}

@@ -3,6 +3,7 @@
 import { join } from 'node:path'
 import { StoreError } from '../base/errors.ts'
 import type { Logger } from '../base/logger.ts'
+import { unlessFull } from '../file/disk-reserve.ts'
 import { type FileSystem, readWholeFile } from '../file/file-system.ts'
 import { listStoreFiles } from '../file/folder-entries.ts'
 import { prepareFile } from '../file/preallocator.ts'
@@ -68,13 +69,16 @@ export function restartLogAt(store: ClosedStore, start: LogStart): void {
     // An attempt that was interrupted may have moved everything.
     if (!(error instanceof StoreError) || error.code !== 'STORE_DIRECTORY_UNUSABLE') throw error
   }
-  prepareFile(files, {
+  const segment = {
     path: segmentPath(layout.newLogFolders[0] ?? layout.commitLog, start.offset),
     sizeBytes: start.segmentBytes ?? segmentBytes,
     workDirectory: layout.work,
-    preparation: 'allocate',
     durable: true,
-  })
+  }
+  // Each start repeats an unfinished restart, and has to succeed on a full disk.
+  if (!unlessFull(() => prepareFile(files, { ...segment, preparation: 'allocate' }))) {
+    prepareFile(files, { ...segment, preparation: 'sparse' })
+  }
   const place = queuesPlace({ layout, config: parseStoreOptions(options) })
   for (const queue of start.emptyQueues ?? []) {
     createEmptyQueue(files, { ...place, workDirectory: layout.work }, queue)

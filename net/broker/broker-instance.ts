@@ -261,6 +261,9 @@ export class BrokerInstance extends Lifecycle implements Instance {
       get isMasterHeard() {
         return parts()?.slave?.slave.isMasterHeard === true
       },
+      get canWrite() {
+        return store.log.obstacle === undefined
+      },
       get backlogBytes() {
         return parts()?.backlogBytes ?? 0
       },

@@ -213,8 +213,8 @@ export const heartbeat: ControllerHandler = (controller, request, connection) =>
   const { epoch = 0, maxOffset = 0, electionPriority: priority = Number.MAX_SAFE_INTEGER } = header
   const { heardMasterEpoch: heardEpoch, heartbeatTimeoutMills: timeoutMs } = header
   const beat = { brokerName, brokerId, epoch, maxOffset, priority, heardEpoch, timeoutMs }
-  const { confirmOffset, lackingMasterEpoch: lackingEpoch, backlogBytes } = header
-  controller.hear({ ...beat, confirmOffset, lackingEpoch, backlogBytes }, connection)
+  const { confirmOffset, lackingMasterEpoch: lackingEpoch, backlogBytes, canWrite } = header
+  controller.hear({ ...beat, confirmOffset, lackingEpoch, backlogBytes, canWrite }, connection)
   return createResponse(request, ResponseCode.SUCCESS)
 }
 

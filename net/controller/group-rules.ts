@@ -41,6 +41,8 @@ export interface Candidate {
   readonly lackingEpoch?: number | undefined
   /** Bytes of its log from which it has yet to build queues, index and timer. @default 0 */
   readonly backlogBytes?: number | undefined
+  /** Whether its store could take the messages of a master. @default true */
+  readonly canWrite?: boolean | undefined
 }
 
 const UNKNOWN_PROGRESS: Candidate = Object.freeze({
@@ -256,6 +258,12 @@ export function handOver(
   leaving?: number,
 ): GroupState | Refusal {
   if (state.master === brokerId && live.has(brokerId)) return state
+  if (leaving !== undefined && live.get(brokerId)?.canWrite === false) {
+    return new Refusal(
+      ResponseCode.CONTROLLER_ELECT_MASTER_FAILED,
+      `broker ${brokerId} cannot write`,
+    )
+  }
   if (state.set.includes(brokerId) && live.has(brokerId)) {
     return ledBy(state, brokerId, setWithout(state, leaving))
   }
@@ -357,6 +365,7 @@ function bestOf(ids: readonly number[], live: Candidates): number | undefined {
       right.epoch - left.epoch ||
       // Otherwise the other one would have to cut its log, and sends may have to wait for it.
       right.maxOffset - left.maxOffset ||
+      Number(left.canWrite === false) - Number(right.canWrite === false) ||
       compareBacklogs(left, right) ||
       left.priority - right.priority ||
       left.id - right.id,

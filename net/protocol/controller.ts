@@ -126,6 +126,8 @@ export const ControllerHeartbeatHeader = {
   lackingMasterEpoch: optional('int32'),
   /** Bytes of its log from which it has yet to build queues, index and timer. */
   backlogBytes: optional('int64'),
+  /** Whether its store could take the messages of a master. */
+  canWrite: optional('boolean'),
 } as const
 
 /** The body of code 1006's request: names of groups. */

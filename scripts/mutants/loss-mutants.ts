@@ -26,6 +26,28 @@ export const LOSS_MUTANTS: readonly Mutant[] = [
     test: 'test failed-flush',
   },
   {
+    name: 'epoch-without-reserve',
+    edits: [
+      {
+        path: 'engine/file/store-writes.ts',
+        from: '!reserve.release(place.use)',
+        to: "path.includes('epoch') || !reserve.release(place.use)",
+      },
+    ],
+    test: 'test:slow failing-disks',
+  },
+  {
+    name: 'exit-when-elected-on-full-disk',
+    edits: [
+      {
+        path: 'net/broker/role/role-machine.ts',
+        from: 'if (isPrepared) await this.#reopen(instance)',
+        to: 'if (!isPrepared) throw error',
+      },
+    ],
+    test: 'test:slow failing-disks',
+  },
+  {
     // A member that has not heard of its group yet counts as out of sync.
     name: 'start-counts-as-loss',
     edits: [{ path: 'net/broker/failover/lost-tail.ts', from: 'set.length > 0 && ', to: '' }],

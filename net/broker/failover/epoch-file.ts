@@ -11,6 +11,7 @@ import {
   changeStoreFile,
   renameStoreFile,
   replaceStoreFileSync,
+  syncStoreName,
 } from '../../../engine/file/store-writes.ts'
 import { beginEpoch, cutEpochs, type EpochStart, newestEpoch } from '../../controller/log-epochs.ts'
 import { ReplicationError } from '../replication/replication-error.ts'
@@ -23,6 +24,8 @@ const BEFORE_ALL: EpochStart = { epoch: -1, start: -1 }
 export class EpochFile {
   readonly #path: string
   #epochs: readonly EpochStart[]
+  /** Whether the file still has epochs that {@link cut} has removed. */
+  #isStale = false
   /** The content of the file that {@link prepare} has written. */
   #prepared: string | undefined
 
@@ -46,7 +49,10 @@ export class EpochFile {
    */
   begin(epoch: EpochStart): void {
     const last = this.#epochs.at(-1)
-    if (last?.epoch === epoch.epoch && last.start <= epoch.start) return
+    if (last?.epoch === epoch.epoch && last.start <= epoch.start) {
+      if (this.#isStale) this.#save(this.#epochs)
+      return
+    }
     if (epoch.epoch < newestEpoch(this.#epochs) || epoch.start < 0) {
       const found = `epoch ${epoch.epoch} from offset ${epoch.start}`
       const message = `${found} cannot follow epoch ${newestEpoch(this.#epochs)} of this log`
@@ -67,9 +73,20 @@ export class EpochFile {
     this.#prepared = text
   }
 
-  /** The log ends at an offset now. */
+  /** @internal Makes the {@link begin} of a prepared epoch durable. */
+  sync(): Promise<void> {
+    return syncStoreName(this.#path)
+  }
+
+  /**
+   * The log ends at an offset now.
+   * @throws {StoreError} when that is not saved. {@link begin} then saves it before the log grows
+   */
   cut(endOffset: number): void {
-    this.#save(cutEpochs(this.#epochs, endOffset))
+    const epochs = cutEpochs(this.#epochs, endOffset)
+    this.#isStale ||= epochs.length < this.#epochs.length
+    this.#epochs = epochs
+    this.#save(epochs)
   }
 
   /** An epoch may have been noted for records that never reached the log, as on a full disk. */
@@ -78,13 +95,14 @@ export class EpochFile {
   }
 
   #save(epochs: readonly EpochStart[]): void {
-    if (sameEpochs(epochs, this.#epochs)) return
+    if (!this.#isStale && sameEpochs(epochs, this.#epochs)) return
     assert(areAscending(epochs), 'epochs and their starts increase')
     const text = formatEpochs(epochs)
     if (text === this.#prepared) {
       this.#prepared = undefined
       renameStoreFile(`${this.#path}.next`, this.#path)
     } else replaceStoreFileSync(this.#path, Buffer.from(text))
+    this.#isStale = false
     this.#epochs = epochs
   }
 }

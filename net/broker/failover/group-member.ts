@@ -63,6 +63,8 @@ export interface MemberLog {
   readonly isMasterHeard: boolean
   /** Bytes of the log from which queues, index and timer are yet to be built. */
   readonly backlogBytes?: number
+  /** @internal Whether its store could take the messages of a master. */
+  readonly canWrite?: boolean
 }
 
 export class GroupMember extends Lifecycle implements ElectedGroup {
@@ -253,7 +255,7 @@ export class GroupMember extends Lifecycle implements ElectedGroup {
 
   /** Lets another member of the set lead. @param slaves ids of the candidates, the best first */
   async handOver(slaves: readonly number[]): Promise<void> {
-    const others = slaves.filter((id) => this.#view.set.includes(id))
+    const others = slaves.filter((id) => id !== this.id && this.#view.set.includes(id))
     if (!isMaster(this.#view) || others.length === 0) return
     try {
       await this.#settleLogs()
@@ -270,7 +272,7 @@ export class GroupMember extends Lifecycle implements ElectedGroup {
         this.#hear(await this.#controllers.elect(id, this.id))
         if (!isMaster(this.#view)) return
       } catch (error) {
-        this.#logger.warn(`broker ${id} cannot take over: ${describeError(error)}`)
+        this.#log.warn(`successor ${id}`, `broker ${id} cannot take over: ${describeError(error)}`)
       }
       if (performance.now() > end) return
     }
@@ -326,8 +328,12 @@ export class GroupMember extends Lifecycle implements ElectedGroup {
     const isComplete = newestEpoch(this.epochs.epochs) >= (report.completeFromEpoch ?? Infinity)
     if (!isComplete && maxOffset > 0) setLostEnd(this.#config.storeDirectory, true, this.#logger)
     this.#isRegistered = true
-    await this.confirmed.lower(maxOffset)
-    await noteCache(this.#config)
+    try {
+      await this.confirmed.lower(maxOffset)
+      await noteCache(this.#config)
+    } catch (error) {
+      this.#logger.warn(`the next start may report a loss of messages: ${describeError(error)}`)
+    }
     this.#hear(report)
   }
 
@@ -360,6 +366,7 @@ export class GroupMember extends Lifecycle implements ElectedGroup {
         heardMasterEpoch: isMasterHeard ? this.#view.epoch : 0,
         lackingMasterEpoch: this.#lackingEpoch,
         backlogBytes: this.log.backlogBytes,
+        canWrite: this.log.canWrite,
       },
       (failure) => {
         if (this.status === 'open') this.#log.warn('beat', `heartbeat failed: ${failure}`)

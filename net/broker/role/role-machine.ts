@@ -11,13 +11,17 @@
  *
  * A promotion happens while the broker runs. Both other changes close it and open it again: the log
  * can be cut only while the store is closed, and nothing of a lost epoch stays in memory.
+ *
+ * An elected member that cannot save its epoch stays a slave, until it can or another takes over.
  */
 import { assert } from '../../../engine/base/assert.ts'
 import { describeError } from '../../../engine/base/errors.ts'
+import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { toError } from '../../../engine/base/realms.ts'
 import { storeLayout } from '../../../engine/file/store-layout.ts'
 import { storeDisk } from '../../../engine/file/store-writes.ts'
+import { isDiskFailure, withStoreCode } from '../../../engine/file/system-failure.ts'
 import { checkDataForms } from '../../../engine/store/data-forms.ts'
 import { assertReadable } from '../../../engine/store/found-store.ts'
 import type { ClosedStore } from '../../../engine/store/replaced-log.ts'
@@ -28,6 +32,8 @@ import { settingsDifference, withOptions } from '../options/settings-table.ts'
 import { changeLog, finishLogChange } from '../replication/log-change.ts'
 import type { Divergence } from '../replication/log-comparison.ts'
 import { warnOfOtherName, withMasterIdentity } from '../replication/master-identity.ts'
+
+const PROMOTION_RETRY_MS = 1_000
 
 /** A broker from the opening of its store until its closing. */
 export interface Instance {
@@ -66,10 +72,13 @@ export class RoleMachine<T extends Instance> {
   /** Changes of the log and of the role, one after the other. */
   #change: Promise<void> = Promise.resolve()
   #isClosing = false
+  #promotionRetry: NodeJS.Timeout | undefined
+  readonly #log: LimitedLogger
 
   constructor(config: BrokerConfig, parts: RoleMachineParts<T>) {
     this.#config = config
     this.#parts = parts
+    this.#log = new LimitedLogger(parts.logger)
   }
 
   /** The instance that was opened last. It is closed while the log is changed. */
@@ -146,7 +155,15 @@ export class RoleMachine<T extends Instance> {
     this.#member = member
     this.#config = Object.freeze({ ...this.#config, brokerId: member.id })
     member.onChange = (before, after) => {
-      if (this.#instance?.status === 'open') this.#instance.groupChanged(before, after)
+      const instance = this.#instance
+      try {
+        if (instance?.status === 'open') instance.groupChanged(before, after)
+      } catch (error) {
+        // A master that is elected again begins an epoch too.
+        if (!isDiskFailure(error)) throw error
+        this.#postponePromotion(member, error)
+        this.#inTurn(() => this.#reopen(instance!))
+      }
       if (before.epoch !== after.epoch) this.#inTurn(() => this.#takeRole(member))
     }
   }
@@ -154,14 +171,36 @@ export class RoleMachine<T extends Instance> {
   /** Leads or follows, as the controller has decided. */
   async #takeRole(member: GroupMember): Promise<void> {
     const { instance } = this
-    if (isMaster(member.view) && !instance.isLeading) {
-      await member.epochs.prepare({ epoch: member.view.epoch, start: instance.memberLog.endOffset })
-    }
     const isElected = isMaster(member.view)
     if (isElected === instance.isLeading) return
     if (!isElected) return this.#reopen(instance)
-    await instance.lead()
-    assert(instance.isLeading || instance.status !== 'open', 'an elected broker leads')
+    if (this.#promotionRetry !== undefined) return
+    let isPrepared = false
+    try {
+      await member.epochs.prepare({ epoch: member.view.epoch, start: instance.memberLog.endOffset })
+      isPrepared = true
+      if (!isMaster(member.view)) return
+      await instance.lead()
+      assert(instance.isLeading || instance.status !== 'open', 'an elected broker leads')
+      await member.epochs.sync()
+    } catch (error) {
+      if (!isDiskFailure(error)) throw error
+      this.#postponePromotion(member, error)
+      if (isPrepared) await this.#reopen(instance)
+    }
+  }
+
+  /** The pause keeps members that all fail from electing each other without a break. */
+  #postponePromotion(member: GroupMember, error: unknown): void {
+    this.#log.error('lead', `this broker is elected, but cannot lead: ${describeError(error)}`)
+    this.#promotionRetry ??= setTimeout(() => {
+      this.#inTurn(async () => {
+        this.#promotionRetry = undefined
+        if (this.#isClosing) return
+        await member.handOver(member.view.set)
+        await this.#takeRole(member)
+      })
+    }, PROMOTION_RETRY_MS).unref()
   }
 
   async #open(): Promise<void> {
@@ -182,7 +221,12 @@ export class RoleMachine<T extends Instance> {
     this.#instance = instance
     if (member === undefined || view === undefined) return
     assert(!instance.isLeading, 'a member of a group opens as a slave')
-    member.epochs.cut(instance.memberLog.endOffset)
+    try {
+      member.epochs.cut(instance.memberLog.endOffset)
+    } catch (error) {
+      if (!isDiskFailure(error)) throw error
+      this.#log.warn('cut', `this broker only serves reads for now: ${describeError(error)}`)
+    }
     member.log = instance.memberLog
     // It was not told of what happened while it opened.
     if (view !== member.view) instance.groupChanged(view, member.view)
@@ -230,7 +274,7 @@ export class RoleMachine<T extends Instance> {
     this.#change = this.#change.then(change).catch((error: unknown) => {
       this.#parts.logger.error(`the broker cannot continue: ${describeError(error)}`)
       this.#isClosing = true
-      this.#parts.onFailure(toError(error))
+      this.#parts.onFailure(toError(withStoreCode(error, 'change', this.#config.storeDirectory)))
     })
   }
 

@@ -131,6 +131,17 @@ describe('a lost master', () => {
     expect(masterOf(rebuilding, {}, GROUP)).toBe(2)
   })
 
+  it('is replaced by a broker that cannot write only if no other has as much', () => {
+    const whole = { ...GROUP, set: [1, 2, 3] }
+    const full = { canWrite: false }
+    expect(replaceMaster(whole, live([2, full], [3, {}]))).toMatchObject({ master: 3 })
+    expect(replaceMaster(whole, live([2, full], [3, { maxOffset: 99 }]))).toMatchObject({
+      master: 2,
+    })
+    expect(handOver(whole, 2, live([2, full]), 1)).toBeInstanceOf(Refusal)
+    expect(handOver(whole, 2, live([2, full]))).toMatchObject({ master: 2 })
+  })
+
   it('stays in the set when the group needs as many copies', () => {
     expect(replaceMaster({ ...GROUP, min: 2 }, ALL)).toMatchObject({ master: 2, set: [1, 2] })
   })

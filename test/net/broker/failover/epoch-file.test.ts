@@ -1,4 +1,4 @@
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { EpochFile, formatEpochs, parseEpochs } from '../../../../net/broker/failover/epoch-file.ts'
@@ -75,4 +75,18 @@ it.each([
   const rejection = expect.objectContaining({ code: 'REPLICATION_LOG_DIFFERS' })
   expect(() => file.begin(epoch)).toThrow(rejection)
   expect(file.epochs).toEqual(EPOCHS)
+})
+
+it('lets no epoch continue until a failed cut is saved', () => {
+  using folder = temporaryFolder('epochs')
+  const open = () => new EpochFile(folder.path, () => expect.unreachable())
+  const file = open()
+  for (const epoch of EPOCHS) file.begin(epoch)
+  const obstacle = join(folder.path, 'agena/making-epochFileCheckpoint')
+  mkdirSync(obstacle)
+  expect(() => file.cut(8000)).toThrow('cannot write')
+  expect(() => file.begin(EPOCHS[0]!)).toThrow('cannot write')
+  rmdirSync(obstacle)
+  file.begin(EPOCHS[0]!)
+  expect(open().epochs).toEqual(EPOCHS.slice(0, 1))
 })

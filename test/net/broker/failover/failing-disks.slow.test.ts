@@ -1,0 +1,76 @@
+/** Goal: a member whose disk is full or slow keeps running, and the best member leads. */
+import { mkdirSync, rmSync, symlinkSync } from 'node:fs'
+import { expect, test } from 'vitest'
+import { RequestCode } from '../../../../net/protocol/request-code.ts'
+import { BrokerGroup } from '../../../helpers/broker-group.ts'
+import { pullFields, sendFields } from '../../../helpers/running-standalone.ts'
+import { SmallDisk } from '../../../helpers/small-disk.ts'
+import { until } from '../../../helpers/until.ts'
+
+/** No check notices the full disk, and no periodic save frees a part of the reserve. */
+const UNAWARE = [
+  'minInSyncReplicas=1',
+  'diskFreeBytesMin=0',
+  'cleanResourceInterval=3600000',
+  'flushConsumerOffsetInterval=3600000',
+]
+
+async function expectSend(group: BrokerGroup, name: string): Promise<void> {
+  const send = () => group.ask(name, RequestCode.SEND_MESSAGE_V2, sendFields('T'))
+  await until(async () => (await send()).code === 0)
+}
+
+async function expectPull(group: BrokerGroup, name: string): Promise<void> {
+  const pull = () => group.ask(name, RequestCode.PULL_MESSAGE, pullFields('T'))
+  await until(async () => (await pull()).code === 0)
+}
+
+const whenLogged = (group: BrokerGroup, pattern: RegExp) =>
+  until(() => group.log.some((line) => pattern.test(line)))
+
+/** The slave `two` has its store on the disk. */
+async function startPair(disk: SmallDisk): Promise<BrokerGroup> {
+  const group = await BrokerGroup.start(UNAWARE, { names: ['one'] })
+  symlinkSync(disk.path, group.path('two'))
+  await group.bringBack('two')
+  await expectSend(group, 'one')
+  await expectPull(group, 'two')
+  return group
+}
+
+test('a member on a full disk leads with its reserve', async ({ skip }) => {
+  using disk = SmallDisk.mount(24) ?? skip()
+  await using group = await startPair(disk)
+  disk.fill()
+  await group.failOver()
+  await expectPull(group, 'two')
+  expect(group.log.filter((line) => line.includes('cannot lead'))).toEqual([])
+})
+
+test('without a reserve, it starts, serves reads, and leads when there is space', async ({
+  skip,
+}) => {
+  using disk = SmallDisk.mount(24) ?? skip()
+  await using group = await startPair(disk)
+  // It has led in an epoch without messages, which its next start removes.
+  await group.failOver()
+  await group.stop('two')
+  for (const name of ['reserve', 'boot-id'])
+    rmSync(group.path('two', `agena/${name}`), { recursive: true })
+  disk.fill()
+  await group.startBroker('two')
+  await whenLogged(group, /^two: .*cannot lead.*ENOSPC/)
+  await expectPull(group, 'two')
+  disk.empty()
+  await until(() => group.leaders.includes('two'))
+})
+
+test('an elected member that cannot save its epoch hands over', async () => {
+  await using group = await BrokerGroup.start()
+  await expectSend(group, 'one')
+  mkdirSync(group.path('two', 'epochFileCheckpoint.next'))
+  await group.stop('one')
+  await whenLogged(group, /^two: .*cannot lead/)
+  await expectSend(group, 'three')
+  expect(group.broker('two').status).toBe('open')
+})
