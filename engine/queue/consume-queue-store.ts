@@ -100,6 +100,12 @@ export class ConsumeQueueStore {
   writeStaged(): void {
     for (const units of this.#unpublished) units.publish()
     this.#unpublished.length = 0
+    this.#tools.pages.guard.endStep()
+  }
+
+  /** Call this before a failed step is repeated. */
+  expectRepetition(): void {
+    this.#tools.pages.guard.endStep()
   }
 
   /** Adds the files of every queue that has at least `bytesMin` unsynced. */

@@ -1,7 +1,6 @@
 /** The slots and entries of an open index file: in its mapping, or else in buffers. */
 import { MIB } from '../base/units.ts'
 import { BufferedItems } from '../file/buffered-items.ts'
-import { canMap } from '../file/disk-abilities.ts'
 import { type FileSystem, writeFully } from '../file/file-system.ts'
 import { prepareSync } from '../file/linear-regions.ts'
 import {
@@ -43,8 +42,9 @@ export function openIndexContents(
   files: FileSystem,
   fd: number,
   size: IndexFileSize,
+  isMapped: boolean,
 ): IndexContents {
-  return canMap(files) ? mappedContents(files, fd, size) : bufferedContents(files, fd, size)
+  return isMapped ? mappedContents(files, fd, size) : bufferedContents(files, fd, size)
 }
 
 function mappedContents(files: FileSystem, fd: number, size: IndexFileSize): IndexContents {

@@ -13,6 +13,7 @@ import { alignUp, MIB } from '../base/units.ts'
 import { discardEnd } from '../file/discard-end.ts'
 import { unlessFull } from '../file/disk-reserve.ts'
 import { type FileSystem, readFully } from '../file/file-system.ts'
+import { MappingGuard } from '../file/mapping-guard.ts'
 import type { UnsyncedFiles } from '../file/sync-files.ts'
 import {
   createIndexEntry,
@@ -46,11 +47,13 @@ export type { IndexFileSize } from './index-contents.ts'
 
 export class IndexFile {
   readonly path: string
+  readonly #folder: string
   readonly #files: FileSystem
   readonly #size: IndexFileSize
   readonly #fd: number
   readonly #lengthBytes: number
-  readonly #contents: IndexContents
+  readonly #guard: MappingGuard
+  #opened: IndexContents | undefined
   readonly #header: IndexHeader = createIndexHeader()
   readonly #entry = createIndexEntry()
   #reservedBytes = 0
@@ -59,6 +62,7 @@ export class IndexFile {
 
   constructor(files: FileSystem, path: string, size: IndexFileSize) {
     this.path = path
+    this.#folder = dirname(path)
     this.#files = files
     this.#size = size
     this.#fd = files.open(path, 'write')
@@ -75,7 +79,7 @@ export class IndexFile {
     readFully(files, this.#fd, header, { start: 0, lengthBytes: header.length, position: 0 })
     readIndexHeader(header, this.#header)
     this.#lengthBytes = lengthBytes
-    this.#contents = openIndexContents(files, this.#fd, size)
+    this.#guard = new MappingGuard(files)
   }
 
   get isFull(): boolean {
@@ -126,7 +130,7 @@ export class IndexFile {
     assert(!this.isFull, 'an index file has room')
     const header = this.#header
     const number = header.indexCount
-    this.reserveNext()
+    if (this.#contents.mapping !== undefined) this.reserveNext()
     const slot = indexSlotOf(keyHash, this.#size.slotCount)
     const older = this.#newestCounted(this.#readSlot(slot))
     const timeDiffSeconds = indexTimeDiffSeconds(storeTimestampMs, header.beginTimestampMs)
@@ -194,30 +198,49 @@ export class IndexFile {
 
   /** Stores the header, so that searches find the new entries. */
   writeHeader(): void {
-    if (!this.#isHeaderStale) return
-    this.#contents.publish(this.#header)
-    this.#isHeaderStale = false
-    this.#hasUnsynced = true
+    if (this.#isHeaderStale) {
+      this.#contents.publish(this.#header)
+      this.#isHeaderStale = false
+      this.#hasUnsynced = true
+    }
+    this.endStep()
+  }
+
+  /** The disk may fill before the next access. */
+  endStep(): void {
+    this.#guard.endStep()
   }
 
   /** Adds the file if it was changed since the last call. */
   takeUnsynced(unsynced: UnsyncedFiles): void {
     if (this.#hasUnsynced) {
-      this.#contents.prepareSync()
+      this.#opened?.prepareSync()
       unsynced.paths.push(this.path)
-      unsynced.folders.add(dirname(this.path))
+      unsynced.folders.add(this.#folder)
     }
     this.#hasUnsynced = false
   }
 
   /** Only an unfinished step leaves something to write. The next start repeats that step. */
   close(): void {
+    this.endStep()
     try {
       unlessFull(() => this.writeHeader())
     } finally {
-      this.#contents.close()
+      this.#opened?.close()
       this.#files.close(this.#fd)
     }
+  }
+
+  /** Mapped in the steps in which that is safe, and otherwise buffered. */
+  get #contents(): IndexContents {
+    const isMapped = this.#guard.allows(this.#folder)
+    const before = this.#opened
+    if (before !== undefined && isMapped === (before.mapping !== undefined)) return before
+    before?.letGo()
+    this.#opened = openIndexContents(this.#files, this.#fd, this.#size, isMapped)
+    before?.close()
+    return this.#opened
   }
 
   /**

@@ -75,6 +75,7 @@ export class IndexStore {
     for (const path of useless) this.#files.unlink(path)
     // After a clean stop usually nothing is to remove, and a cut looks at millions of slots.
     if (wasAborted || count !== this.#current?.entryCount) this.#current?.cut(count)
+    this.#current?.endStep()
     this.#lastOffsetBefore = this.#current?.endPhysicalOffset ?? NOTHING_BEFORE
   }
 
@@ -108,6 +109,7 @@ export class IndexStore {
 
   /** After a failure, the keys of the newest message are put again. Some of them may be missing. */
   expectRepetition(): void {
+    this.#current?.endStep()
     this.#lastOffsetBefore = this.#current?.endPhysicalOffset ?? NOTHING_BEFORE
   }
 

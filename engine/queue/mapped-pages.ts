@@ -10,6 +10,7 @@ import { systemErrorCode } from '../base/errors.ts'
 import { BudgetShare, budgetsOf } from '../file/budgets.ts'
 import type { FileSystem } from '../file/file-system.ts'
 import type { MappedRegion } from '../file/mapped-region.ts'
+import { MappingGuard } from '../file/mapping-guard.ts'
 
 /**
  * Only every so many requests look for a page to replace. Otherwise queues that are all in use
@@ -28,6 +29,7 @@ export interface PageOwner {
 }
 
 export class MappedPages {
+  readonly guard: MappingGuard
   readonly #files: FileSystem
   readonly #owners: PageOwner[] = []
   readonly #share: BudgetShare
@@ -41,6 +43,7 @@ export class MappedPages {
   /** @param countMax for all stores of the process together */
   constructor(files: FileSystem, countMax: number) {
     this.#files = files
+    this.guard = new MappingGuard(files)
     const dropOne = () => this.#take(this.#owners.at(-1))
     this.#share = new BudgetShare(budgetsOf(files), 'queue-pages', () => countMax, dropOne)
   }
@@ -48,7 +51,7 @@ export class MappedPages {
   /**
    * Maps a page for an owner that has none. Call {@link remove} after closing it.
    * @param position start of the page in the file
-   * @returns undefined when there are too many mappings
+   * @returns undefined when there are too many mappings, or the disk is full
    */
   map(
     owner: PageOwner,
@@ -56,8 +59,11 @@ export class MappedPages {
   ): MappedRegion | undefined {
     const hasRoom = this.#owners.length < this.#refusedCount && this.#share.hasRoom
     if (!hasRoom && !this.#replaceOne()) return undefined
+    if (!this.guard.completePage(fd, position, lengthBytes)) return undefined
     const page = this.#map(fd, lengthBytes, position)
     if (page === undefined) return undefined
+    // The first store takes the blocks of the page's folio, and now the disk is known to have them.
+    page.bytes.fill(page.bytes[0]!, 0, 1)
     owner.pageNumber = this.#owners.length
     owner.isPageUsed = true
     this.#owners.push(owner)

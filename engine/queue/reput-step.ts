@@ -118,7 +118,10 @@ export class Reputter {
    * written
    */
   reputStep(untilOffset: number, writtenOffset: number = untilOffset): number {
-    if (this.#isStepUnfinished) this.#tools.index?.expectRepetition()
+    if (this.#isStepUnfinished) {
+      this.#tools.queues.expectRepetition()
+      this.#tools.index?.expectRepetition()
+    }
     this.#isStepUnfinished = true
     const stepEnd = Math.min(untilOffset, this.#reputOffset + STEP_BYTES_MAX)
     let offset = this.#reputOffset

@@ -1,7 +1,6 @@
 import { StoreError } from '../base/errors.ts'
 import { alignDown } from '../base/units.ts'
 import type { DescriptorCache } from '../file/descriptor-cache.ts'
-import { canMap } from '../file/disk-abilities.ts'
 import { type FileSystem, writeFully } from '../file/file-system.ts'
 import type { MappedRegion } from '../file/mapped-region.ts'
 import { systemPageBytes } from '../file/posix.ts'
@@ -41,8 +40,7 @@ export interface UnitWriterTools {
  * - Few units in each step, as in a store with thousands of queues, go directly into the mapped
  *   page that contains the end of the queue.
  *
- * A page is mapped only after a `pwrite` to it, which reserves its disk block: on a full disk, a
- * store to a page without one would kill the process.
+ * A page is mapped only after a `pwrite` to it, and used only while the `MappingGuard` allows it.
  */
 export class UnitWriter implements PageOwner {
   /** Bytes written since the last sync. */
@@ -111,9 +109,8 @@ export class UnitWriter implements PageOwner {
   place(index: number): number {
     const pageBytes = this.#pageBytes
     const at = index * this.#unitBytes - this.#pageStart
-    if (this.#stagedBytes > 0 || at < 0 || at + this.#unitBytes > pageBytes.length) {
-      return this.#stage(index)
-    }
+    const isInPage = at >= 0 && at + this.#unitBytes <= pageBytes.length
+    if (this.#stagedBytes > 0 || !isInPage || !this.#mayUsePage) return this.#stage(index)
     this.#unitEnd = index + 1
     this.isPageUsed = true
     if (this.unsyncedBytes === 0) this.#unsyncedFiles.add(this.#lastPath)
@@ -162,7 +159,7 @@ export class UnitWriter implements PageOwner {
     this.#stagedBytes = 0
     const isSmall = stagedBytes <= SMALL_WRITE_UNITS * this.#unitBytes
     this.#smallWrites = isSmall ? this.#smallWrites + 1 : 0
-    if (this.#smallWrites >= SMALL_WRITES_MIN && canMap(this.#tools.files)) {
+    if (this.#smallWrites >= SMALL_WRITES_MIN && this.#tools.pages.guard.allowsNew(this.#root)) {
       this.#mapPage(this.#stagedFrom * this.#unitBytes + stagedBytes)
     }
   }
@@ -203,6 +200,10 @@ export class UnitWriter implements PageOwner {
     this.#page = undefined
     this.#pageBytes = NOTHING
     this.target = NOTHING
+  }
+
+  get #mayUsePage(): boolean {
+    return this.#tools.pages.guard.allows(this.#root)
   }
 
   #stage(index: number): number {
