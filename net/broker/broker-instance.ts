@@ -262,7 +262,7 @@ export class BrokerInstance extends Lifecycle implements Instance {
         return parts()?.slave?.slave.isMasterHeard === true
       },
       get canWrite() {
-        return store.log.obstacle === undefined
+        return store.obstacle === undefined
       },
       get backlogBytes() {
         return parts()?.backlogBytes ?? 0

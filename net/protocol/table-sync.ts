@@ -31,8 +31,10 @@ export interface KnownTable {
 
 export interface TableSyncRequest {
   readonly slaveId: number
-  /** Whether the slave's store accepts messages. */
+  /** Whether the slave's store accepts messages, and has no overdue flush. */
   readonly canWrite: boolean
+  /** Earlier releases do not send it. */
+  readonly flushedOffset: number | undefined
   /** Bytes of its log from which it has yet to build queues, index and timer. */
   readonly backlogBytes: number | undefined
   /** `term` and `decision` of the last response that the slave has adopted and saved. */
@@ -45,6 +47,7 @@ export interface TableSyncRequest {
 export const TableSyncRequest = object<TableSyncRequest>({
   slaveId: int64,
   canWrite: boolean,
+  flushedOffset: optional(int64),
   backlogBytes: optional(int64),
   term: text,
   decision: int64,

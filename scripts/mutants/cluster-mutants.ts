@@ -34,7 +34,7 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         path: 'net/broker/role/master-role.ts',
-        from: 'const { obstacle } = store.log',
+        from: 'const { obstacle } = store',
         to: 'const obstacle = store.log.refusal',
       },
     ],

@@ -92,6 +92,7 @@ class FlushLoop {
       const isGroupAwaited = isWanted && !isStopping && !this.#isOnEventLoop
       const offset = isGroupAwaited ? group.await(flusher.flushedOffset) : state.writtenOffset
       const isFlushing = isWanted || isStopping || this.#isDue(offset)
+      state.setFlushing(true)
       if (isFlushing) {
         group.take(offset - flusher.flushedOffset)
         if (this.#isOnEventLoop) yield* this.#flushInPool(offset)
@@ -112,6 +113,7 @@ class FlushLoop {
       }
       // Without readers, answer the senders first: a durable mark that is behind is still correct.
       this.#writeMark(flusher.flushedOffset)
+      state.setFlushing(false)
       if (isStopping && state.writtenOffset === offset) return
       yield isFlushing ? undefined : ['FLUSH', tick, this.#sleepMs()]
     }

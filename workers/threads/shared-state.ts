@@ -11,6 +11,7 @@
  *   REPUT              reput         physical offset   queues and index are built up to here
  *   LAST_BUILT         reput         physical offset   the last record with a unit; -1 if unknown
  *   BUILD_LIMIT        event loop    physical offset   queues and index may be built up to here
+ *   FLUSH_BEGAN        flush         monotonic ns      start of its work on the disk; 0 while idle
  *
  *   FLUSH_TICK         event loop    count             changes to wake the flush worker
  *   REPUT_TICK         event loop    count             changes to wake the reput worker
@@ -29,7 +30,10 @@
  * the offset.
  */
 import { assert } from '../../engine/base/assert.ts'
+import { hrtime } from '../../engine/base/real-timers.ts'
 import { I64_BYTES } from '../../engine/base/units.ts'
+
+const NS_PER_MS = 1e6
 
 const Offsets = {
   WRITTEN: 0,
@@ -40,6 +44,7 @@ const Offsets = {
   REPUT: 5,
   LAST_BUILT: 6,
   BUILD_LIMIT: 7,
+  FLUSH_BEGAN: 8,
 } as const
 const OFFSET_COUNT = Object.keys(Offsets).length
 
@@ -104,6 +109,12 @@ export class SharedState {
 
   get flushedTimestampMs(): number {
     return this.#offset(Offsets.FLUSHED_TIMESTAMP)
+  }
+
+  /** @internal How long the present flush has waited for the disk; 0 without one. */
+  get flushingMs(): number {
+    const beganNs = Atomics.load(this.#offsets, Offsets.FLUSH_BEGAN)
+    return beganNs === 0n ? 0 : Number(hrtime.bigint() - beganNs) / NS_PER_MS
   }
 
   get reputOffset(): number {
@@ -186,6 +197,11 @@ export class SharedState {
     Atomics.store(this.#words, Words.STOP, stage)
     this.wake('REPUT')
     this.wake('FLUSH')
+  }
+
+  /** @internal For the flush worker, around the calls that may wait for the disk. */
+  setFlushing(isFlushing: boolean): void {
+    Atomics.store(this.#offsets, Offsets.FLUSH_BEGAN, isFlushing ? hrtime.bigint() : 0n)
   }
 
   /** For the flush worker. */

@@ -61,7 +61,8 @@ export class BrokerHealth implements Capability {
     const others = [...otherChecks(), ...readChecks(config), ...certificateChecks(tls.expiry())]
     const isAccepting = isLeading() && others.every(({ isReady }) => isReady)
     const works = passing('store', isAccepting ? 'accepts messages' : 'can write its log')
-    return [storeFailure(store) ?? pauseFailure(store) ?? works, ...others]
+    const failure = storeFailure(store) ?? flushFailure(store, others) ?? pauseFailure(store)
+    return [failure ?? works, ...others]
   }
 
   runtimeRows(): RuntimeRows {
@@ -117,6 +118,17 @@ function storeFailure({ isBuilding, isFlushing, log }: ThreadedStore): HealthChe
   if (obstacle === undefined) return undefined
   const failing = refusal === undefined ? unready : dead
   return failing('store', obstacle.code, `rejects messages: ${describeError(obstacle)}`)
+}
+
+/** A send that has timed out may show it already. With an asynchronous flush, sends continue. */
+function flushFailure(
+  { obstacle, config }: ThreadedStore,
+  others: readonly HealthCheck[],
+): HealthCheck | undefined {
+  if (obstacle === undefined || others.some(({ code }) => code === 'FLUSH_STALLED'))
+    return undefined
+  const failing = config.flush === 'sync' ? unready : degraded
+  return failing('store', 'FLUSH_STALLED', `waits for its disk: ${obstacle.message}`)
 }
 
 /** Sends are acknowledged meanwhile, so the broker stays ready. */

@@ -44,6 +44,7 @@ export interface TableReplica {
   /** The latest decision that it has saved; 0 before the first of this term. */
   readonly decision: number
   readonly canWrite: boolean
+  readonly flushedOffset?: number | undefined
   readonly backlogBytes?: number | undefined
   /** Undefined once it is closed. */
   readonly connection: Connection | undefined
@@ -95,8 +96,8 @@ export class TableFeeds {
     const asked = decodeBody(TableSyncRequest, request.body)
     const term = this.#term
     const decision = asked.term === term ? Math.min(asked.decision, decisions.latest) : 0
-    const { slaveId, canWrite, backlogBytes } = asked
-    this.#replicas.set(slaveId, { decision, canWrite, backlogBytes, connection })
+    const { slaveId, canWrite, flushedOffset, backlogBytes } = asked
+    this.#replicas.set(slaveId, { decision, canWrite, flushedOffset, backlogBytes, connection })
     onAcknowledged()
     const isDue = () => decisions.latest > decision || this.#term !== term || undefined
     await this.#held.until(isDue, PROGRESS_INTERVAL_MS)

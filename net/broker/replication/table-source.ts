@@ -44,7 +44,7 @@ export interface TableSource {
 
 export interface TableSourceParts {
   readonly master: Master
-  readonly store: Pick<ThreadedStore, 'log'>
+  readonly store: Pick<ThreadedStore, 'obstacle' | 'flushedOffset'>
   readonly slaveId: number
   /** See `TableSyncRequest`. */
   readonly backlogBytes: () => number
@@ -85,7 +85,8 @@ class SyncedTables implements TableSource {
     const { slaveId, store, backlogBytes } = this.#parts
     const body = encodeBody(TableSyncRequest, {
       slaveId,
-      canWrite: store.log.obstacle === undefined,
+      canWrite: store.obstacle === undefined,
+      flushedOffset: store.flushedOffset,
       backlogBytes: backlogBytes(),
       ...this.#acknowledged,
       tables: new Map(tables.map((table) => [table.name, knownOf(table)])),

@@ -33,6 +33,8 @@ export class MasterRole implements Role {
   readonly #parts: MasterRoleParts
   readonly #inSyncSet: InSyncSet | undefined
   #blockedChecks = 0
+  /** The end of the log at the first of these checks. */
+  #blockedOffset = 0
   #handingOver: Promise<void> | undefined
 
   constructor(parts: MasterRoleParts) {
@@ -101,13 +103,18 @@ export class MasterRole implements Role {
     this.slaves.confirm()
   }
 
-  /** Hands over when the disk is full or has failed. */
+  /** Hands over when the disk is full, has failed or hangs. */
   everySecond(): void {
     const { store, member, logger } = this.#parts
-    const { obstacle } = store.log
+    const { obstacle } = store
+    if (this.#blockedChecks === 0) this.#blockedOffset = store.log.writtenOffset
     this.#blockedChecks = obstacle === undefined ? 0 : this.#blockedChecks + 1
     if (member === undefined || this.#blockedChecks < BLOCKED_CHECKS_MAX) return
-    const successors = this.successors.filter((id) => member.view.set.includes(id))
+    // Disks often stall together. A slave that has overtaken the overdue flush has a better one.
+    const flushedMin = store.log.obstacle === undefined ? this.#blockedOffset : 0
+    const successors = this.successors
+      .filter((id) => member.view.set.includes(id))
+      .filter((id) => (this.slaves.tableReplicas.get(id)?.flushedOffset ?? 0) >= flushedMin)
     if (successors.length === 0 || this.#handingOver !== undefined) return
     logger.warn(`this master cannot write, and hands over: ${describeError(obstacle)}`)
     this.#handingOver = member.handOver(successors).finally(() => {

@@ -18,6 +18,12 @@ import { assert } from '../../../engine/base/assert.ts'
 import { describeError } from '../../../engine/base/errors.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
+import {
+  clearInterval,
+  performance,
+  setInterval,
+  setTimeout,
+} from '../../../engine/base/real-timers.ts'
 import { toError } from '../../../engine/base/realms.ts'
 import { storeLayout } from '../../../engine/file/store-layout.ts'
 import { storeDisk } from '../../../engine/file/store-writes.ts'
@@ -43,7 +49,10 @@ export interface Instance {
   /** Ids of the slaves to which a master may hand over. */
   readonly successors: readonly number[]
   readonly memberLog: MemberLog
-  readonly store: { readonly log: { readonly segments: { readonly segmentBytes: number } } }
+  readonly store: {
+    readonly config: { readonly syncFlushTimeoutMs: number }
+    readonly log: { readonly segments: { readonly segmentBytes: number } }
+  }
   lead(): Promise<void>
   groupChanged(before: GroupView, after: GroupView): void
   configure(options: BrokerOptions): Promise<void>
@@ -73,6 +82,8 @@ export class RoleMachine<T extends Instance> {
   #change: Promise<void> = Promise.resolve()
   #isClosing = false
   #promotionRetry: NodeJS.Timeout | undefined
+  /** If all disks are slow, the group comes back to a member, which then has to wait longer. */
+  #lastPrepareMs = 0
   readonly #log: LimitedLogger
 
   constructor(config: BrokerConfig, parts: RoleMachineParts<T>) {
@@ -177,7 +188,7 @@ export class RoleMachine<T extends Instance> {
     if (this.#promotionRetry !== undefined) return
     let isPrepared = false
     try {
-      await member.epochs.prepare({ epoch: member.view.epoch, start: instance.memberLog.endOffset })
+      await this.#prepareEpoch(member)
       isPrepared = true
       if (!isMaster(member.view)) return
       await instance.lead()
@@ -187,6 +198,29 @@ export class RoleMachine<T extends Instance> {
       if (!isDiskFailure(error)) throw error
       this.#postponePromotion(member, error)
       if (isPrepared) await this.#reopen(instance)
+    }
+  }
+
+  /** This may be the first sync that shows an idle member that its disk hangs. */
+  async #prepareEpoch(member: GroupMember): Promise<void> {
+    const { store, memberLog } = this.instance
+    const { epoch } = member.view
+    const startMs = performance.now()
+    const offering = setInterval(
+      () => {
+        this.#log.warn(
+          'slow',
+          `the disk has not saved epoch ${epoch} yet, so this broker hands over`,
+        )
+        void member.handOver(member.view.set)
+      },
+      Math.max(store.config.syncFlushTimeoutMs, 2 * this.#lastPrepareMs) + PROMOTION_RETRY_MS,
+    )
+    try {
+      await member.epochs.prepare({ epoch, start: memberLog.endOffset })
+    } finally {
+      clearInterval(offering)
+      this.#lastPrepareMs = performance.now() - startMs
     }
   }
 

@@ -1,8 +1,13 @@
 /** Goal: a member whose disk is full or slow keeps running, and the best member leads. */
 import { mkdirSync, rmSync, symlinkSync } from 'node:fs'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
+import { deferred } from '../../../../engine/base/deferred.ts'
+import { StoreError } from '../../../../engine/base/errors.ts'
+import { EpochFile } from '../../../../net/broker/failover/epoch-file.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
+import type { ThreadedStore } from '../../../../workers/store/threaded-store.ts'
 import { BrokerGroup } from '../../../helpers/broker-group.ts'
+import { problemCodes } from '../../../helpers/problem-codes.ts'
 import { pullFields, sendFields } from '../../../helpers/running-standalone.ts'
 import { SmallDisk } from '../../../helpers/small-disk.ts'
 import { until } from '../../../helpers/until.ts'
@@ -73,4 +78,26 @@ test('an elected member that cannot save its epoch hands over', async () => {
   await whenLogged(group, /^two: .*cannot lead/)
   await expectSend(group, 'three')
   expect(group.broker('two').status).toBe('open')
+})
+
+test('so does one whose disk hangs while it saves its epoch', async () => {
+  await using group = await BrokerGroup.start(['syncFlushTimeout=100'])
+  const disk = deferred<void>()
+  using _ = vi.spyOn(EpochFile.prototype, 'prepare').mockReturnValueOnce(disk.promise)
+  await group.failOver().finally(disk.resolve)
+  expect(group.master).toBe('three')
+})
+
+test('an overdue flush causes a handover only to a member that has flushed more', async () => {
+  await using group = await BrokerGroup.start(['flushCommitLogThoroughInterval=3600000'])
+  await expectSend(group, 'one')
+  const overdue = new StoreError('STORE_NOT_READY', 'overdue')
+  using _ = vi
+    .spyOn(group.broker('one').store as ThreadedStore, 'obstacle', 'get')
+    .mockReturnValue(overdue)
+  expect(problemCodes(group.broker('one').healthChecks())).toEqual(['FLUSH_STALLED'])
+  const { progress, log } = group.broker('three').store
+  await progress.whenFlushed(log.writtenOffset)
+  await until(() => group.stored.master !== 1)
+  expect(group.stored.master).toBe(3)
 })
