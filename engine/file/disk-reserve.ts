@@ -118,6 +118,9 @@ export class DiskReserve {
 const TAKES_BLOCKS = [
   'open',
   'write',
+  // With copy-on-write, these two take a block for each one that they clear in part.
+  'zero',
+  'discard',
   'setLength',
   'rename',
   'makeDirectory',

@@ -6,7 +6,7 @@
  * the file, so they show writes at once.
  */
 import { dirname } from 'node:path'
-import { GIB } from '../base/units.ts'
+import { alignUp, GIB, PAGE_BYTES } from '../base/units.ts'
 import type { DiskSpace } from './disk-space.ts'
 import type { FileSystem, OpenIntent } from './file-system.ts'
 import { CountedRegion, type MappedRegion } from './mapped-region.ts'
@@ -49,6 +49,7 @@ export class MemoryDisk implements FileSystem, OwnLinks {
   readonly #locks = new Map<MemoryFile, number>()
   readonly #failing = new Set<MemoryFile>()
   #nextDescriptor = 3
+  #isFilled = false
   #space: DiskSpace = { totalBytes: TIB, freeBytes: TIB, availableBytes: TIB }
 
   /**
@@ -85,6 +86,15 @@ export class MemoryDisk implements FileSystem, OwnLinks {
     const file = this.#names.file(path)
     if (file === undefined) throw systemError('ENOENT', 'open', path)
     this.#failing.add(file)
+  }
+
+  /**
+   * Takes all free space of a copy-on-write disk, as btrfs is. From now on, overwriting or clearing
+   * a part of a page takes a new one, and only the deletion of a file frees any.
+   */
+  fill(): void {
+    this.#isFilled = true
+    this.#take(this.#space.freeBytes)
   }
 
   /** Drops the clean part of the page cache, as the operating system may at any time. */
@@ -126,7 +136,7 @@ export class MemoryDisk implements FileSystem, OwnLinks {
     return this.#space
   }
 
-  /** Sets the result of {@link space}. Writing does not change it. */
+  /** Sets the result of {@link space}. Writing changes it only after {@link fill}. */
   setSpace(space: DiskSpace): void {
     this.#space = space
   }
@@ -148,16 +158,19 @@ export class MemoryDisk implements FileSystem, OwnLinks {
   }
 
   write(fd: number, source: Buffer, start: number, lengthBytes: number, position: number): number {
+    this.#take(alignUp((position % PAGE_BYTES) + lengthBytes, PAGE_BYTES))
     return this.#file(fd).write(source, start, lengthBytes, position)
   }
 
   allocate(fd: number, start: number, lengthBytes: number, keepSize: boolean): boolean {
+    this.#take(lengthBytes)
     const end = start + lengthBytes
     if (!keepSize && end > this.#file(fd).lengthBytes) this.setLength(fd, end)
     return true
   }
 
   zero(fd: number, start: number, lengthBytes: number): void {
+    if (start % PAGE_BYTES > 0) this.#take(PAGE_BYTES)
     this.#file(fd).zero(start, start + lengthBytes)
   }
 
@@ -201,6 +214,7 @@ export class MemoryDisk implements FileSystem, OwnLinks {
     const file = this.#names.file(path)
     if (file === undefined) throw systemError('ENOENT', 'unlink', path)
     this.#names.remove(path)
+    this.#take(-file.lengthBytes)
     const commit = () => void this.#durableNames.remove(path)
     const folder = dirname(path)
     this.#journal.add({ provides: [folder], needs: [folder], commit })
@@ -258,6 +272,13 @@ export class MemoryDisk implements FileSystem, OwnLinks {
     const end = position + lengthBytes
     if (end > file.lengthBytes) throw systemError('ENXIO', 'mmap', String(fd))
     return new MemoryRegion(file.map(position, end))
+  }
+
+  #take(bytes: number): void {
+    if (!this.#isFilled) return
+    const freeBytes = this.#space.freeBytes - bytes
+    if (freeBytes < 0) throw systemError('ENOSPC', 'write', 'failed')
+    this.#space = { ...this.#space, freeBytes, availableBytes: freeBytes }
   }
 
   #persist(file: MemoryFile, call: string): void {

@@ -5,12 +5,12 @@
 import { closeSync, fstatSync } from 'node:fs'
 import { constants } from 'node:os'
 import { assert } from '../base/assert.ts'
-import { alignDown } from '../base/units.ts'
+import { alignDown, alignUp } from '../base/units.ts'
 import { isDiskFull } from './disk-reserve.ts'
 import { fileAccess } from './file-access.ts'
 import { isUnsupported, lastError, libc, SEND_FLAGS } from './libc.ts'
 import { lockNameOf, socketAddressOf } from './lock-names.ts'
-import { rewrite, writeZeros } from './written-ranges.ts'
+import { clearRange, rewrite, writeZeros } from './written-ranges.ts'
 
 const PROT_READ = 0x1
 const PROT_READ_WRITE = PROT_READ | 0x2
@@ -125,7 +125,7 @@ export function zeroRange(fd: number, start: number, lengthBytes: number): void 
     if (lengthBytes === 0 || tryFallocate(fd, operation, start, lengthBytes)) return
     writeZeros(fd, start, start + lengthBytes)
   } catch (error) {
-    if (!isDiskFull(error) || !tryFallocate(fd, PUNCH_HOLE, start, lengthBytes)) throw error
+    if (!isDiskFull(error) || !punchHole(fd, start, lengthBytes)) throw error
   }
 }
 
@@ -147,8 +147,25 @@ export function startWriteBack(fd: number, start: number, lengthBytes: number): 
 
 /** Makes a range of a file read as zeros, and frees its blocks where that is supported. */
 export function discardRange(fd: number, start: number, lengthBytes: number): void {
-  if (lengthBytes === 0 || tryFallocate(fd, PUNCH_HOLE, start, lengthBytes)) return
+  if (lengthBytes === 0 || punchHole(fd, start, lengthBytes)) return
   zeroRange(fd, start, lengthBytes)
+}
+
+/** @returns false when the file system does not support that */
+function punchHole(fd: number, start: number, lengthBytes: number): boolean {
+  try {
+    return tryFallocate(fd, PUNCH_HOLE, start, lengthBytes)
+  } catch (error) {
+    if (!isDiskFull(error)) throw error
+  }
+  // With copy-on-write, the kernel copies the blocks at both ends, even if they have only zeros.
+  const end = start + lengthBytes
+  const from = Math.min(alignUp(start, systemPageBytes()), end)
+  const to = Math.max(alignDown(end, systemPageBytes()), from)
+  if (from < to && !tryFallocate(fd, PUNCH_HOLE, from, to - from)) return false
+  clearRange(fd, start, from - start)
+  clearRange(fd, to, end - to)
+  return true
 }
 
 /** @returns false when the file system does not support the operation */

@@ -1,4 +1,5 @@
 import { StoreError } from '../base/errors.ts'
+import { unlessFull } from './disk-reserve.ts'
 import type { FileSystem, OpenIntent } from './file-system.ts'
 import { folderCallsOf } from './folder-calls.ts'
 
@@ -25,7 +26,8 @@ type LockingFiles = FileSystem | (FileSystem & LockingOpen)
 export function takeStoreLock(files: FileSystem, path: string): StoreLock {
   const lock = takeLock(files, path, `another process uses this store: ${path} is locked`)
   try {
-    files.write(lock.fd, LOCK_CONTENT, 0, LOCK_CONTENT.length, 0)
+    // Nobody reads it, and with copy-on-write even an overwrite takes space.
+    unlessFull(() => files.write(lock.fd, LOCK_CONTENT, 0, LOCK_CONTENT.length, 0))
   } catch (error) {
     lock.release()
     throw error

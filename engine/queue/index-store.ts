@@ -40,6 +40,7 @@ export class IndexStore {
   #current: IndexFile | undefined
   /** The newest message from an earlier process. Some of its keys may be missing. */
   #lastOffsetBefore = NOTHING_BEFORE
+  #isCutUnfinished = false
   /** Full files that are not synced yet. */
   readonly #full: IndexFile[] = []
 
@@ -51,10 +52,15 @@ export class IndexStore {
 
   /**
    * Removes all entries of records at or after a physical offset, because reput adds them again.
-   * After a crash the index may be ahead of the log.
+   * After a crash the index may be ahead of the log. A failed cut can be repeated.
    * @param wasAborted also removes entries that may not have been on the disk
    */
   cut(physicalOffset: number, { wasAborted }: { readonly wasAborted: boolean }): void {
+    if (this.#isCutUnfinished) {
+      this.close()
+      this.#openNewest()
+    }
+    this.#isCutUnfinished = true
     const { workDirectory } = this.#location
     const known = loadIndexMark(this.#files, workDirectory)
     const mark = wasAborted && (known?.untilOffset ?? -1) >= physicalOffset ? known : undefined
@@ -76,6 +82,7 @@ export class IndexStore {
     // After a clean stop usually nothing is to remove, and a cut looks at millions of slots.
     if (wasAborted || count !== this.#current?.entryCount) this.#current?.cut(count)
     this.#current?.endStep()
+    this.#isCutUnfinished = false
     this.#lastOffsetBefore = this.#current?.endPhysicalOffset ?? NOTHING_BEFORE
   }
 

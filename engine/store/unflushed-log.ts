@@ -4,7 +4,7 @@
  */
 import { StoreError } from '../base/errors.ts'
 import { alignDown } from '../base/units.ts'
-import { withDirectReads } from '../file/direct-reads.ts'
+import { HAS_DIRECT_READS, withDirectReads } from '../file/direct-reads.ts'
 import { unlessFull } from '../file/disk-reserve.ts'
 import { type FileSystem, rewriteRange } from '../file/file-system.ts'
 import { findSegment } from '../file/store-layout.ts'
@@ -22,7 +22,7 @@ export function flushRecoveredLog(
 ): void {
   const { directory, segmentBytes } = log
   const from = Math.max(durableOffset, scanStartOffset)
-  let isRewritten = true
+  let isRewritten = !canSpareRewrite(files, log, from, endOffset)
   // Without a mark, the durable offset is only assumed, so every scanned segment is synced.
   for (
     let start = alignDown(scanStartOffset, segmentBytes);
@@ -47,6 +47,14 @@ export function flushRecoveredLog(
   throw isRewritten
     ? new StoreError('STORE_IO_FAILED', `${lack}: the next start truncates the log there`)
     : new StoreError('STORE_DISK_FULL', `${lack}: free some space, so that they can be written`)
+}
+
+/** With copy-on-write, it would use up the reserve of a full disk, which later steps need. */
+function canSpareRewrite(files: FileSystem, log: LogLocation, from: number, end: number): boolean {
+  if (from >= end || !(HAS_DIRECT_READS in files)) return false
+  const path = findSegment(files, log.directory, alignDown(from, log.segmentBytes))
+  const isShort = files.space(path).availableBytes < 2 * (end - from)
+  return isShort && hasRecords(withDirectReads(files), log, from, end)
 }
 
 function hasRecords(files: FileSystem, log: LogLocation, from: number, endOffset: number): boolean {

@@ -12,7 +12,7 @@ import { performance } from '../../engine/base/real-timers.ts'
 import { alignUp, MIB, PAGE_BYTES } from '../../engine/base/units.ts'
 import { processBudgets } from '../../engine/file/budgets.ts'
 import { canMap } from '../../engine/file/disk-abilities.ts'
-import { DiskReserve, isDiskFull } from '../../engine/file/disk-reserve.ts'
+import { DiskReserve, isDiskFull, unlessFull } from '../../engine/file/disk-reserve.ts'
 import type { FileSystem } from '../../engine/file/file-system.ts'
 import { LinearRegions } from '../../engine/file/linear-regions.ts'
 import { nodeFileSystem } from '../../engine/file/node-file-system.ts'
@@ -136,6 +136,8 @@ class ReputLoop {
   /** Once it has proved too small, it is left to other work until a segment is deleted. */
   #mayUseReserve = true
   #hasStarted = false
+  /** With copy-on-write, cutting the index takes space. Only building has to wait for that. */
+  #pendingCut: (() => void) | undefined
   /** Naps since the thread was idle, or a reader waited for it. */
   #napCount = 0
 
@@ -174,7 +176,8 @@ class ReputLoop {
     const { memory, regions } = isOnEventLoop ? {} : reserveMemory(config)
     const indexFiles = patient(nodeFileSystem(regions))
     this.#index = config.index ? new IndexStore(indexFiles, indexLocation) : undefined
-    this.#index?.cut(setup.cutOffset, setup)
+    const cutIndex = () => this.#index?.cut(setup.cutOffset, setup)
+    if (!unlessFull(cutIndex)) this.#pendingCut = cutIndex
     this.#deletedTopics = new DeletedTopics(files, workDirectory)
     const log = { directory: layout.logFolders, segmentBytes: setup.segmentBytes }
     this.#clockSteps = new ClockStepWriter(files, log, workDirectory, this.#state.lastBuiltOffset)
@@ -232,6 +235,8 @@ class ReputLoop {
       // messages after it.
       const { buildableOffset } = state
       this.#readMessages()
+      this.#pendingCut?.()
+      this.#pendingCut = undefined
       const untilOffset = Math.min(buildableOffset, this.#deletions[0]?.atOffset ?? Infinity)
       const isBehind = this.#reputter.reputOffset < untilOffset
       // The limit can lie within a record, which then has to wait.

@@ -12,6 +12,7 @@ const TAKES_ROOM = [
   'write',
   'allocate',
   'zero',
+  'discard',
   'setLength',
   'rename',
   'makeDirectory',
