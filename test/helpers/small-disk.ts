@@ -1,4 +1,4 @@
-import { spawnSync } from 'node:child_process'
+import { execFileSync, spawnSync } from 'node:child_process'
 import {
   closeSync,
   fsyncSync,
@@ -6,6 +6,7 @@ import {
   mkdtempSync,
   openSync,
   rmSync,
+  statfsSync,
   truncateSync,
   writeFileSync,
   writeSync,
@@ -65,13 +66,14 @@ export class SmallDisk implements Disposable {
 
   /** Takes every free byte, as another program might. */
   fill(): void {
-    const fd = openSync(this.#newFiller(), 'w')
-    for (const chunk of [Buffer.alloc(BYTES_PER_MEGABYTE, 1), Buffer.alloc(1024, 1)]) {
-      while (unlessFull(() => writeSync(fd, chunk)));
-      // This also frees the blocks that ext4 has set aside for delayed writes.
-      fsyncSync(fd)
-    }
-    closeSync(fd)
+    fillFile(this.#newFiller())
+  }
+
+  /** Changes the size of a tmpfs, so that it has this much free space. */
+  resize(freeMegabytes: number): void {
+    const { blocks, bfree, bsize } = statfsSync(this.path)
+    const bytes = (blocks - bfree) * bsize + freeMegabytes * BYTES_PER_MEGABYTE
+    execFileSync('mount', ['-o', `remount,size=${bytes}`, this.path])
   }
 
   /** Takes every free inode. */
@@ -94,4 +96,16 @@ export class SmallDisk implements Disposable {
     spawnSync('umount', [this.path])
     rmSync(this.#folder, { recursive: true })
   }
+}
+
+/** Writes a file until its disk is full. */
+export function fillFile(path: string): void {
+  const fd = openSync(path, 'w')
+  for (const bytes of [BYTES_PER_MEGABYTE, 1024, 1024]) {
+    const chunk = Buffer.alloc(bytes, 1)
+    while (unlessFull(() => writeSync(fd, chunk)));
+    // This also frees the blocks that were set aside for delayed writes.
+    fsyncSync(fd)
+  }
+  closeSync(fd)
 }

@@ -7,7 +7,7 @@ import { isUpgrade } from '../servers/builds.ts'
 import type { ElectedGroup } from '../servers/elected-group.ts'
 import type { GroupNetwork } from '../servers/group-network.ts'
 import type { Member } from '../servers/member.ts'
-import { HEARTBEAT_TIMEOUT_MS } from '../servers/settings.ts'
+import { DISK_MEGABYTES, HEARTBEAT_TIMEOUT_MS } from '../servers/settings.ts'
 import type { World } from '../world.ts'
 import { FailoverRecalls } from './failover-recalls.ts'
 import { partitions } from './partitions.ts'
@@ -16,7 +16,9 @@ import { bucketOutage, loseAllDisks } from './tier.ts'
 const TARGETS = ['master', 'master', 'master', 'slave', 'otherSlave'] as const
 const SIGNALS = ['SIGKILL', 'SIGKILL', 'SIGTERM'] as const
 const LOSSES = ['wipe', 'repair', 'restore'] as const
-/** The highest valid value, and the default. */
+/** A disk shrinks before it is filled, to save memory. */
+const FILLER_MEGABYTES = 8
+/** Imitates a full disk without the right to mount: the highest valid value, and the default. */
 const FREE_BYTES_MIN = { full: 2 ** 40, usual: 2 ** 25 }
 /** A master hands over two seconds after its disk is full. These sends take ten times as long. */
 const FULL_SEND_COUNT_MAX = 80
@@ -206,7 +208,10 @@ class Faults implements Capability {
   }
 
   async #recover(): Promise<void> {
-    if (this.#full?.isRunning === true) {
+    if (this.#full?.disk !== undefined) {
+      this.#full.disk.empty()
+      this.#full.disk.resize(DISK_MEGABYTES)
+    } else if (this.#full?.isRunning === true) {
       await this.#setFreeBytesMin(this.#full, FREE_BYTES_MIN.usual)
     }
     this.#full = undefined
@@ -267,7 +272,9 @@ class Faults implements Capability {
     await this.#group.whenWhole()
     const member = await this.#find(target)
     this.#full = member
-    await this.#setFreeBytesMin(member, FREE_BYTES_MIN.full)
+    member.disk?.resize(FILLER_MEGABYTES)
+    member.disk?.fill()
+    if (member.disk === undefined) await this.#setFreeBytesMin(member, FREE_BYTES_MIN.full)
     if (target === 'master') await this.#whenHandedOver(member)
     return true
   }

@@ -4,6 +4,7 @@ import type { ReplicasInfo } from '../../../../net/client/admin/index.ts'
 import { freeBrokerPort, freePort } from '../../../../scripts/java/free-ports.ts'
 import { Elections } from '../../../../scripts/replicas/elections.ts'
 import { EtcdServer } from '../../../helpers/etcd-server.ts'
+import { SmallDisk } from '../../../helpers/small-disk.ts'
 import { coalesced } from '../coalesced.ts'
 import type { Deployment, Term } from '../deployment.ts'
 import { attempt, type Findings } from '../model/findings.ts'
@@ -13,7 +14,7 @@ import { commandOf, MEMBER_NAMES } from './builds.ts'
 import type { GroupNetwork } from './group-network.ts'
 import { Member } from './member.ts'
 import { ServerProcess } from './server-process.ts'
-import { ADMIN, BROKER_NAME, BROKER_SETTINGS, CLUSTER_NAME } from './settings.ts'
+import { ADMIN, BROKER_NAME, BROKER_SETTINGS, CLUSTER_NAME, DISK_MEGABYTES } from './settings.ts'
 
 const WATCH_INTERVAL_MS = 1_000
 
@@ -58,7 +59,8 @@ export class ElectedGroup extends Elections<Member> implements Deployment {
     for (const name of MEMBER_NAMES) {
       const ports = { port: await freeBrokerPort(), grpcPort: await freePort() }
       const place = network?.placeOf(name) ?? { host }
-      members.push(new Member({ name, ...place, ...ports, folder, settings, findings }))
+      const disk = SmallDisk.mount(DISK_MEGABYTES)
+      members.push(new Member({ name, ...place, ...ports, folder, disk, settings, findings }))
     }
     const etcd = await EtcdServer.start()
     const words = ['namesrv', '--host', host, '--port', `${port}`, '--controller', etcd.url]
@@ -125,6 +127,7 @@ export class ElectedGroup extends Elections<Member> implements Deployment {
     clearInterval(this.#watch)
     const servers = [...this.members, this.nameServerProcess]
     await Promise.all(servers.map((server) => server.stop('SIGKILL')))
+    await Promise.all(this.members.map((member) => member.unmount()))
     await this.etcd[Symbol.asyncDispose]()
     await this.bucket?.[Symbol.asyncDispose]()
     await super[Symbol.asyncDispose]()

@@ -6,6 +6,7 @@ import { systemErrorCode } from '../../../../engine/base/errors.ts'
 import { segmentName } from '../../../../engine/format/segment-name.ts'
 import { brokerWords } from '../../../../scripts/replicas/replica-group.ts'
 import { runAgena } from '../../../helpers/agena-process.ts'
+import type { SmallDisk } from '../../../helpers/small-disk.ts'
 import { Abort, type Findings } from '../model/findings.ts'
 import { ServerProcess } from './server-process.ts'
 import { SEGMENT_BYTES } from './settings.ts'
@@ -23,6 +24,8 @@ export interface MemberOptions {
   readonly findings: Findings
   /** A program that starts it, with its arguments. @default none */
   readonly under?: readonly string[] | undefined
+  /** A disk for the store, until {@link Member.unmount}. @default the store is in `folder` */
+  readonly disk?: SmallDisk | undefined
 }
 
 /** A broker of the group, and what an operator can do to its files. */
@@ -30,6 +33,9 @@ export class Member extends ServerProcess {
   readonly address: string
   readonly grpcAddress: string
   readonly store: string
+  readonly disk: SmallDisk | undefined
+  /** The place of the store in the folder of the run. */
+  readonly #kept: string
   readonly #findings: Findings
 
   constructor({
@@ -41,18 +47,27 @@ export class Member extends ServerProcess {
     settings,
     findings,
     under,
+    disk,
   }: MemberOptions) {
-    const store = join(folder, name)
+    const store = join(disk?.path ?? folder, name)
     const pairs = Object.entries({ ...settings, grpcServerPort: grpcPort })
     const words = brokerWords(
       { name, host, port, directory: store },
       pairs.map((pair) => pair.join('=')),
     )
-    super(name, words, `${store}.log`, findings, under)
+    super(name, words, join(folder, `${name}.log`), findings, under)
     this.address = `${host}:${port}`
     this.grpcAddress = `${host}:${grpcPort}`
     this.store = store
+    this.disk = disk
+    this.#kept = join(folder, name)
     this.#findings = findings
+  }
+
+  /** Keeps the store for the report of a failure. */
+  async unmount(): Promise<void> {
+    using disk = this.disk
+    if (disk !== undefined && existsSync(this.store)) await replaceFolder(this.store, this.#kept)
   }
 
   wipe(): void {
@@ -72,12 +87,12 @@ export class Member extends ServerProcess {
   /** Takes a snapshot of the store, as a file system would. */
   async backUp(): Promise<void> {
     this.signal('SIGSTOP')
-    await replaceFolder(this.store, `${this.store}-backup`)
+    await replaceFolder(this.store, `${this.#kept}-backup`)
     this.signal('SIGCONT')
   }
 
   restore(): Promise<void> {
-    return replaceFolder(`${this.store}-backup`, this.store)
+    return replaceFolder(`${this.#kept}-backup`, this.store)
   }
 
   /** Makes the segments below an offset old enough for retention. @returns their number */

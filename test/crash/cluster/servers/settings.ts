@@ -4,6 +4,8 @@ import { KIB } from '../../../../engine/base/units.ts'
 export const CLUSTER_NAME = 'DefaultCluster'
 export const BROKER_NAME = 'trio'
 export const SEGMENT_BYTES = 256 * KIB
+/** Free space of a member whose disk is not full. */
+export const DISK_MEGABYTES = 2048
 /** Long enough for a busy machine. The end of a process is noticed at once. */
 export const HEARTBEAT_TIMEOUT_MS = 2_500
 /** The delays of levels 1 and 2. Clients use the higher levels, which are short, for retries. */
