@@ -4,7 +4,17 @@ import { spawnSync } from 'node:child_process'
 
 const PACKAGES = {
   newcomer: ['iproute2'],
-  crash: ['strace', 'gcc', 'libc6-dev', 'libjemalloc2', 'iproute2', 'etcd-server', 'haproxy'],
+  crash: [
+    'strace',
+    'gcc',
+    'libc6-dev',
+    'libjemalloc2',
+    'iproute2',
+    'etcd-server',
+    'haproxy',
+    'xfsprogs',
+    'btrfs-progs',
+  ],
   slow: [
     'strace',
     'iproute2',
