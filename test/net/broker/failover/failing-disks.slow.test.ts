@@ -3,6 +3,8 @@ import { mkdirSync, rmSync, symlinkSync } from 'node:fs'
 import { expect, test, vi } from 'vitest'
 import { deferred } from '../../../../engine/base/deferred.ts'
 import { StoreError } from '../../../../engine/base/errors.ts'
+import { DiskReserve } from '../../../../engine/file/disk-reserve.ts'
+import { nodeFileSystem } from '../../../../engine/file/node-file-system.ts'
 import { EpochFile } from '../../../../net/broker/failover/epoch-file.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import type { ThreadedStore } from '../../../../workers/store/threaded-store.ts'
@@ -42,6 +44,21 @@ async function startPair(disk: SmallDisk): Promise<BrokerGroup> {
   await expectPull(group, 'two')
   return group
 }
+
+test('epochs are saved with the part of the reserve that tables leave', async ({ skip }) => {
+  using disk = SmallDisk.mount(1) ?? skip()
+  const reserve = new DiskReserve(nodeFileSystem(), `${disk.path}/agena`)
+  reserve.fill(0)
+  while (reserve.release('progress'));
+  const open = () => new EpochFile(disk.path, () => expect.unreachable())
+  const file = open()
+  disk.fill()
+  await file.prepare({ epoch: 1, start: 0 })
+  file.begin({ epoch: 1, start: 0 })
+  disk.fill()
+  file.begin({ epoch: 2, start: 100 })
+  expect(open().epochs).toHaveLength(2)
+})
 
 test('a member on a full disk leads with its reserve', async ({ skip }) => {
   using disk = SmallDisk.mount(24) ?? skip()
