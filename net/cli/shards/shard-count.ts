@@ -1,7 +1,8 @@
 /** The shards that exist, and their number for `--shards auto`. */
 import { existsSync } from 'node:fs'
-import { availableParallelism, totalmem } from 'node:os'
+import { totalmem } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
+import { memoryLimitOf, usableCores } from '../../../engine/base/control-groups.ts'
 import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { GIB, MIB } from '../../../engine/base/units.ts'
@@ -9,7 +10,6 @@ import { diskSpace } from '../../../engine/file/plain-calls.ts'
 import { parseStoreOptions } from '../../../engine/store/store-options.ts'
 import type { BrokerConfig } from '../../broker/options/broker-options.ts'
 import { SHARD_COUNT_MAX, type ShardCount } from '../broker-arguments.ts'
-import { allowedCpus, cpuQuotaOf, memoryLimitOf } from '../process-limits.ts'
 import { ShardError } from './errors.ts'
 import { holdsFirstStore, ledgerPath, shardsWithData } from './shard-directories.ts'
 import { shardName } from './shard-plan.ts'
@@ -118,13 +118,8 @@ async function tieredShards(
 
 /** @param root the folder that has `proc` and `sys` */
 export function usableResources(root = '/'): Pick<ShardResources, 'cores' | 'memoryBytes'> {
-  const folder = join(root, 'proc/self')
-  const cpuCount = allowedCpus(folder).length || availableParallelism()
-  const [, quota] = cpuQuotaOf(folder, root)
-  const [, memoryLimit] = memoryLimitOf(folder, root)
-  // The affinity may list processors that are offline.
-  const cores = Math.min(cpuCount, quota, root === '/' ? availableParallelism() : cpuCount)
-  return { cores, memoryBytes: Math.min(memoryLimit, totalmem()) }
+  const [, memoryLimit] = memoryLimitOf(join(root, 'proc/self'), root)
+  return { cores: usableCores(root), memoryBytes: Math.min(memoryLimit, totalmem()) }
 }
 
 /** Never fewer than there are, since their messages would be out of reach. */

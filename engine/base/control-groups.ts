@@ -3,6 +3,7 @@
  * given by its folder in `proc`, and `root` is the folder that has `proc` and `sys`.
  */
 import { existsSync, readFileSync } from 'node:fs'
+import { availableParallelism } from 'node:os'
 import { dirname, join } from 'node:path'
 
 /** The control group with the lowest limit above a process, and that limit. */
@@ -15,6 +16,15 @@ export function allowedCpus(folder: string): string[] {
     const [first = 0, last = first] = range.split('-').map(Number)
     return Array.from({ length: last - first + 1 }, (_, index) => `cpu${first + index}`)
   })
+}
+
+/** The cores of this process, within its affinity and its quota. */
+export function usableCores(root = '/'): number {
+  const folder = join(root, 'proc/self')
+  const cpuCount = allowedCpus(folder).length || availableParallelism()
+  const [, quota] = cpuQuotaOf(folder, root)
+  // The affinity may list processors that are offline.
+  return Math.min(cpuCount, quota, root === '/' ? availableParallelism() : cpuCount)
 }
 
 /** In cores; infinite without a quota. */
