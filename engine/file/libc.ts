@@ -47,6 +47,7 @@ function bind(koffi: Koffi) {
   return {
     errno: (): number => koffi.errno(),
     address: (view: Uint8Array): bigint => koffi.address(view),
+    view: (address: number, bytes: number): ArrayBuffer => koffi.view(BigInt(address), bytes),
     pageBytes: Number(call('int getpagesize()')()),
     mmap: call('intptr_t mmap(uintptr_t at, size_t length, int prot, int flags, int fd, int64_t)'),
     mincore: call('int mincore(uintptr_t address, size_t length, uintptr_t pages)'),
@@ -61,6 +62,8 @@ function bind(koffi: Koffi) {
     syncRange: call('int sync_file_range(int fd, int64_t offset, int64_t length, unsigned int)'),
     flock: call('int flock(int fd, int operation)'),
     fcntl: library.func('fcntl', 'int', ['int', 'int', koffi.pointer(range)]) as Call,
+    fcntlInt: call('int fcntl(int fd, int command, int value)'),
+    prctl: call('int prctl(int option, const char *text)'),
     getxattr: call('intptr_t getxattr(const char *path, const char *name, void *value, size_t)'),
     setxattr: call('int setxattr(const char *path, const char *name, void *value, size_t, int)'),
     socket: call('int socket(int domain, int type, int protocol)'),

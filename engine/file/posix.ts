@@ -28,6 +28,10 @@ const PUNCH_HOLE = FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE
 const SYNC_FILE_RANGE_WRITE = 0x2
 const POSIX_FADV_RANDOM = 1
 const RWF_NOWAIT = 0x8
+const F_DUPFD_CLOEXEC = 1030
+/** libuv never closes the descriptors of the standard streams. */
+const FIRST_OWN_DESCRIPTOR = 3
+const PR_SET_NAME = 15
 const F_OFD_SETLK = 37
 const F_RDLCK = 0
 const F_WRLCK = 1
@@ -58,6 +62,23 @@ export function addressOf(view: Uint8Array): number {
   const address = Number(libc().address(view))
   assert(Number.isSafeInteger(address) && address > 0, 'address of a view')
   return address
+}
+
+/** A view of memory that another thread owns. To touch a byte that is not mapped is fatal. */
+export function memoryAt(address: number, lengthBytes: number): Buffer {
+  return Buffer.from(libc().view(address, lengthBytes))
+}
+
+/** A second descriptor, which child processes do not inherit. @throws such as `EMFILE` */
+export function duplicate(fd: number): number {
+  const copy = Number(libc().fcntlInt(fd, F_DUPFD_CLOEXEC, FIRST_OWN_DESCRIPTOR))
+  if (copy < 0) throw lastError('fcntl')
+  return copy
+}
+
+/** Names the calling thread for `top -H` and `perf`, with up to 15 characters. */
+export function nameThread(name: string): void {
+  libc().prctl(PR_SET_NAME, name)
 }
 
 /**

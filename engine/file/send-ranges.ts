@@ -30,10 +30,11 @@ const sentAddresses = new WeakMap<Uint8Array, number>()
 /**
  * Sends ranges to a socket, in order, until it takes no more. The portable mode sends none, which
  * leaves them to Node.
+ * @param fd negative for a socket that only Node can write, such as an encrypted one
  * @returns the number of bytes sent. An error counts as 0: the next write reports it.
  */
 export function sendRanges(fd: number, ranges: MemoryRanges): number {
-  if (fileAccess() === 'portable') return 0
+  if (fd < 0 || fileAccess() === 'portable') return 0
   messageAddress ??= prepareMessage()
   let sent = 0
   for (let first = 0; first < ranges.count; first += SENT_RANGES_MAX) {
@@ -81,7 +82,8 @@ function setVectors(ranges: MemoryRanges, first: number, count: number): number 
   return bytes
 }
 
-function sentAddress(buffer: Uint8Array): number {
+/** The address of a buffer, for as long as that is alive. */
+export function sentAddress(buffer: Uint8Array): number {
   let address = sentAddresses.get(buffer)
   if (address === undefined) {
     assert(buffer.length > MOVED_BYTES_MAX, 'a buffer that stays where it is')

@@ -21,6 +21,7 @@ import { openClients } from './clients/open-clients.ts'
 import type { GroupMember } from './failover/group-member.ts'
 import { ConsumerFilters } from './filter/consumer-filters.ts'
 import { RateLimits } from './limits/rate-limits.ts'
+import type { NetworkThreads } from './network/network-threads.ts'
 import { ConsumerOffsets } from './offsets/consumer-offsets.ts'
 import { GroupTopics } from './offsets/group-topics.ts'
 import { ReusedOffsets } from './offsets/reused-offsets.ts'
@@ -56,6 +57,8 @@ export interface BrokerSurroundings {
   readonly registered: () => Promise<void>
   /** Connections of clients that are not read at the moment. @default none */
   readonly pausedCounts?: (() => PausedCounts) | undefined
+  /** @default all sockets stay on the event loop */
+  readonly threads?: NetworkThreads | undefined
   /** Whether name servers know this broker. */
   readonly registrationCheck: () => HealthCheck
   /** All shards, if this broker is one of them. */

@@ -30,6 +30,7 @@ import type { MemberLog } from './failover/group-member.ts'
 import { mayHaveLostPower, noteStart } from './failover/lost-tail.ts'
 import { BrokerWeb } from './metrics/broker-web.ts'
 import { loadExporter, startExporter } from './metrics/metrics-exporter.ts'
+import { NetworkThreads } from './network/network-threads.ts'
 import type { BrokerConfigFile } from './options/broker-config.ts'
 import type { BrokerConfig, BrokerOptions } from './options/broker-options.ts'
 import { BrokerSettings } from './options/broker-settings.ts'
@@ -79,6 +80,7 @@ export class BrokerInstance extends Lifecycle implements Instance {
   readonly #client: BrokerClient
   readonly #nameServers: ServerList
   readonly #web: BrokerWeb
+  readonly #threads: NetworkThreads
   readonly #gate: RequestGate | undefined
   readonly #periodics: Periodic[] = []
   #server: RemotingServer | undefined
@@ -144,6 +146,8 @@ export class BrokerInstance extends Lifecycle implements Instance {
     this.#client = this.attach(new BrokerClient({ ...users, logger, tls: tls.client }))
     this.#nameServers = nameServersOf(this.config, logger)
     this.#web = this.attach(new BrokerWeb(logger))
+    const isShard = extras.shardLink !== undefined
+    this.#threads = this.attach(NetworkThreads.of(this.config.networkThreads, isShard, logger))
     // Requests may change settings as soon as the broker listens, which is before it is open.
     settings.onChange(() => this.#registration?.changed())
     settings.onChange(() => logger.configure?.(this.config))
@@ -345,6 +349,7 @@ export class BrokerInstance extends Lifecycle implements Instance {
       storeHost: hostOf(storeIp, this.port),
       address: this.address,
       pausedCounts: () => this.#pausedCounts(),
+      threads: this.#threads,
       registered: async () => this.#registration?.settled(),
       registrationCheck: () => this.#registrationCheck(),
       shardPlaces: this.#extras.shardPlaces,
@@ -401,6 +406,7 @@ export class BrokerInstance extends Lifecycle implements Instance {
       allotBuffer: memory?.allot.bind(memory),
       sendRanges,
       tls: this.#tls.server,
+      threads: this.#threads,
       onHttp2: grpcServerEnable ? onHttp2 : undefined,
       logger: this.#logger,
     }

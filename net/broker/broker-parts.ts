@@ -254,6 +254,7 @@ export class BrokerParts implements Closable {
       ...(member === undefined ? [] : [{ routes: member.routes }]),
       new AccessControl({ ...context, isReplicated: () => isShard || this.#role.isReplicated }),
       ...(isShard ? [sharing] : []),
+      context.threads ?? {},
       this.metrics,
       this.grpc,
     ]

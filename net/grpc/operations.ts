@@ -1,5 +1,6 @@
 /** What the service asks of its broker. An operation that fails throws or rejects. */
 import type { Socket } from 'node:net'
+import type { ClientSocket, SocketMover } from '../remoting/client-socket.ts'
 import type { Peer } from '../remoting/peer.ts'
 import type { MessageTypeName } from './protocol/messages.ts'
 import type { SendListener, SendRequest } from './protocol/send-request.ts'
@@ -9,11 +10,13 @@ import type { Wait } from './wait.ts'
 export interface Operations {
   readonly namespaces: Namespaces
   readonly cluster: Cluster
+  /** Undefined without network threads. */
+  readonly threads: SocketMover | undefined
   /**
    * Calls `serve` if this broker handles the calls of a new connection, with the address of its
    * client. A slave may relay the socket to its master instead.
    */
-  admit(socket: Socket, address: PeerAddress, serve: (address: PeerAddress) => void): void
+  admit(socket: ClientSocket, address: PeerAddress, serve: (address: PeerAddress) => void): void
   /** Makes a connection, or a client on it, known to the broker. */
   open(address: PeerAddress, listener: PeerListener): Peer
   callerOf(peer: Peer, credentials: Credentials | undefined): Caller

@@ -91,6 +91,15 @@ export const REQUEST_QUEUES: Table = {
   columns: [gauge('rocketmq_processor_watermark', 'Queued requests.')],
 }
 
+export const NETWORK_THREADS: Table = {
+  labels: ['thread'],
+  columns: [
+    counter('agena_network_thread_busy_seconds_total', 'Time that a network thread was busy.'),
+    gauge('agena_network_thread_connections', 'Connections that a network thread serves.'),
+    counter('agena_network_thread_failures_total', 'Exits and failed starts of a network thread.'),
+  ],
+}
+
 const BY_PATH = 'agena_sends_by_path_total'
 const BY_PATH_HELP = 'Stored sends, by the path that they took. A batch counts once.'
 
@@ -334,6 +343,7 @@ export const TABLES: readonly Table[] = [
   HEALTH_PROBLEMS,
   APPENDS,
   REQUEST_QUEUES,
+  NETWORK_THREADS,
   OWN_READS,
   DISKS,
   LOG_HOLDS,

@@ -1,6 +1,6 @@
-import type { Socket } from 'node:net'
 import { LimitedLogger } from '../../engine/base/limited-logger.ts'
 import { clearInterval, setInterval } from '../../engine/base/real-timers.ts'
+import type { ClientSocket } from './client-socket.ts'
 import { CommandReader } from './command-reader.ts'
 import type { ConnectionHost } from './connection-host.ts'
 import { InflightBytes } from './inflight-bytes.ts'
@@ -71,7 +71,7 @@ export class ConnectionGroup implements ConnectionHost {
   }
 
   /** Takes over a connected socket. */
-  add(socket: Socket): SocketConnection {
+  add(socket: ClientSocket): SocketConnection {
     const connection = new SocketConnection(socket, this)
     this.#connections.add(connection)
     this.#sweeper ??= setInterval(() => this.#sweep(), this.#sweepMs).unref()

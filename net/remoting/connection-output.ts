@@ -1,10 +1,10 @@
-import type { Socket } from 'node:net'
 import { assert } from '../../engine/base/assert.ts'
 import { KIB } from '../../engine/base/units.ts'
+import { type ClientSocket, isMoved, type MovedSocket } from './client-socket.ts'
 import type { RangeSender } from './output-ranges.ts'
 import type { Flushable, Piece, SharedOutput } from './shared-output.ts'
 import { OUTPUT_CHUNK_BYTES } from './shared-output.ts'
-import { descriptorOf } from './socket-handle.ts'
+import { descriptorOf, writeQueueBytes } from './socket-handle.ts'
 
 /** Room to build in: the reserved number of bytes from `at` on. */
 export interface Reservation {
@@ -25,7 +25,7 @@ interface QueuedWrite {
 /** Smaller slices are copied into the chunk: cheaper than an I/O vector of their own. */
 const COPIED_SLICE_BYTES_MAX = 1024
 /** A part of up to this size is copied when the socket did not take it: cheaper than a slice. */
-const COPIED_PART_BYTES_MAX = 16 * KIB
+export const COPIED_PART_BYTES_MAX = 16 * KIB
 
 /** A range of bytes in some buffer. */
 export interface BufferPart {
@@ -50,7 +50,8 @@ interface OutputSettings {
  *
  * When no earlier write is unfinished, the socket is offered the bytes where they lie, and usually
  * takes them all. Node's socket writes the rest, of which the shared and the small pieces are
- * copied: a peer that does not read holds no memory of the others.
+ * copied: a peer that does not read holds no memory of the others. A network thread does the same
+ * with the pieces of its sockets.
  */
 export class ConnectionOutput implements Flushable, Reservation {
   /** The last reservation. */
@@ -65,7 +66,9 @@ export class ConnectionOutput implements Flushable, Reservation {
   #unsentBytes = 0
   #writtenCount = 0
   #released = false
-  readonly #socket: Socket
+  readonly #socket: ClientSocket
+  /** The same, if a network thread serves it. */
+  readonly #moved: MovedSocket | undefined
   /** Valid while the socket is writable. */
   readonly #descriptor: number
   readonly #shared: SharedOutput
@@ -86,12 +89,13 @@ export class ConnectionOutput implements Flushable, Reservation {
   }
 
   constructor(
-    socket: Socket,
+    socket: ClientSocket,
     shared: SharedOutput,
     { sendRanges, earlyBytes, copiesUnsent = false, onProgress }: OutputSettings,
   ) {
     this.#sendRanges = sendRanges
     this.#socket = socket
+    this.#moved = isMoved(socket) ? socket : undefined
     this.#descriptor = descriptorOf(socket)
     this.#shared = shared
     this.#onProgress = onProgress
@@ -104,9 +108,11 @@ export class ConnectionOutput implements Flushable, Reservation {
     return this.#unsentBytes
   }
 
-  /** Number of writes that have finished. */
-  get writtenCount(): number {
-    return this.#writtenCount
+  /** A number that changes when the peer takes some of the unsent output. */
+  checkProgress(): number {
+    // Most connections have no output, and asking their sockets takes time.
+    if (this.#unsentBytes === 0) return 0
+    return this.#writtenCount + (this.#moved?.checkProgress() ?? writeQueueBytes(this.#socket))
   }
 
   /**
@@ -154,6 +160,13 @@ export class ConnectionOutput implements Flushable, Reservation {
     this.#grow(slice.length)
   }
 
+  /** Sends a range that stays as it is: a small one until the flush, a large one until it is sent. */
+  appendRange(buffer: Buffer, start: number, lengthBytes: number): void {
+    this.#open()
+    this.#addPiece(buffer, start, lengthBytes, lengthBytes <= COPIED_PART_BYTES_MAX)
+    this.#grow(lengthBytes)
+  }
+
   /**
    * Sends `parts[first..end]` of `buffer`. A small part is copied only if the socket does not take
    * it at the end of the tick. The bytes must stay as they are until `onSent`.
@@ -174,6 +187,7 @@ export class ConnectionOutput implements Flushable, Reservation {
     for (let index = first; index < end; index += 1) {
       const { start, lengthBytes } = parts[index]!
       this.#addPiece(buffer, start, lengthBytes, lengthBytes <= COPIED_PART_BYTES_MAX)
+      this.#last!.isLeased = true
       bytes += lengthBytes
     }
     this.#last!.onSent = onSent
@@ -197,18 +211,19 @@ export class ConnectionOutput implements Flushable, Reservation {
       return
     }
     const isWritable = this.#socket.writable && !this.#released
-    const taken = isWritable && isNext ? this.#offer(first) : 0
-    if (taken === bytes) {
+    const isLocal = isWritable && this.#moved === undefined
+    const taken = isLocal && isNext ? this.#offer(first) : 0
+    if (taken === bytes || (isWritable && this.#moved?.sendPieces(first, this.#onWritten))) {
       this.#clear(first, callListener)
       this.#noteWritten(bytes)
       return
     }
     // If nothing is written any more, release() frees it when the socket closes.
     const write: QueuedWrite = { bytes, chunks: [], listeners: [] }
-    const slices = isWritable ? this.#slicesBehind(taken, first, write) : []
+    const slices = isLocal ? this.#slicesBehind(taken, first, write) : []
     this.#clear(first, (listener) => write.listeners.push(listener))
     this.#queued.push(write)
-    if (isWritable) this.#write(slices)
+    if (isLocal) this.#write(slices)
   }
 
   /**

@@ -1,32 +1,52 @@
 import type { Socket } from 'node:net'
 import { clearTimeout, setTimeout } from '../../engine/base/real-timers.ts'
+import { type ClientSocket, peerOf, whenReady } from './client-socket.ts'
 import type { ConnectionGroup } from './connection-group.ts'
 import { type Opening, openingOf } from './first-bytes.ts'
-import type { Http2Handler } from './remoting-options.ts'
+import { TLS_HANDSHAKE_BYTE } from './frame-format.ts'
+import type { RemotingServerConfig } from './remoting-options.ts'
 import type { SocketConnection } from './socket-connection.ts'
-import { readIntoBuffer } from './socket-handle.ts'
-import type { SecureEntrance } from './tls/secure-entrance.ts'
+import { plainSocketOf, readIntoBuffer, receiveThrough } from './socket-handle.ts'
+import type { Handshakes } from './tls/handshakes.ts'
+
+type EntranceConfig = Pick<RemotingServerConfig, 'onHttp2' | 'threads' | 'tls'>
 
 /**
  * Accepts several protocols on one port. Their first bytes tell them apart, so a connection is made
- * only when those have arrived.
+ * only when those have arrived, and its TLS handshake has succeeded.
  */
 export class Entrance {
   readonly #group: ConnectionGroup
-  readonly #secure: SecureEntrance | undefined
-  readonly #onHttp2: Http2Handler | undefined
-  /** Sockets whose protocol is not known yet, each with the timer that ends it. */
-  readonly #waiting = new Map<Socket, NodeJS.Timeout>()
+  readonly #config: EntranceConfig
+  /** Sockets that are not in the group yet. A timer ends one whose first bytes do not arrive. */
+  readonly #waiting = new Map<ClientSocket, NodeJS.Timeout | undefined>()
+  /** With the present certificate; undefined without one. */
+  #handshakes: Handshakes | undefined
 
-  constructor(group: ConnectionGroup, secure?: SecureEntrance, onHttp2?: Http2Handler) {
+  /** @param LoadedHandshakes is loaded only for a server with a certificate */
+  constructor(
+    group: ConnectionGroup,
+    config: EntranceConfig,
+    LoadedHandshakes?: typeof Handshakes,
+  ) {
     this.#group = group
-    this.#secure = secure
-    this.#onHttp2 = onHttp2
+    this.#config = config
+    if (config.tls === undefined || LoadedHandshakes === undefined) return
+    const { files, clientAuth } = config.tls
+    const renew = (): void => {
+      const rules = { protocol: 'remoting', options: files.options, clientAuth } as const
+      this.#handshakes = new LoadedHandshakes(rules, {
+        onSecure: (socket) => this.#add(socket),
+        onFailed: (socket, why) => this.#logFailure(socket, why),
+      })
+    }
+    renew()
+    files.onChange(renew)
   }
 
   /** Number of accepted sockets that are not in the group yet. */
   get waitingCount(): number {
-    return this.#waiting.size + (this.#secure?.waitingCount ?? 0)
+    return this.#waiting.size
   }
 
   accept(accepted: Socket): void {
@@ -50,9 +70,7 @@ export class Entrance {
     }
     const socket = readIntoBuffer(accepted, { buffer: receiveBuffer, callback })
     if (socket === undefined) return
-    const timer = setTimeout(() => socket.destroy(), config.idleMs).unref()
-    this.#waiting.set(socket, timer)
-    socket.on('close', () => this.#forget(socket))
+    this.#await(socket, setTimeout(() => socket.destroy(), config.idleMs).unref())
     // A socket that fails is closed, too.
     socket.on('error', () => undefined)
   }
@@ -60,21 +78,53 @@ export class Entrance {
   /** Ends what has no connection yet. */
   close(): void {
     for (const socket of this.#waiting.keys()) socket.destroy()
-    this.#secure?.close()
   }
 
   /** @returns undefined when the socket is handed on, or rejected */
   #arrive(socket: Socket, opening: Opening, bytes: Buffer): SocketConnection | undefined {
+    const { onHttp2, tls } = this.#config
+    const isEncrypted = bytes[0] === TLS_HANDSHAKE_BYTE
+    const handshakes = isEncrypted ? this.#handshakes : undefined
     this.#forget(socket)
-    if (opening === 'http2' && this.#onHttp2 !== undefined) {
-      this.#onHttp2(socket, Buffer.from(bytes))
-      return undefined
+    if (opening === 'http2' && onHttp2 !== undefined) {
+      onHttp2(socket, Buffer.from(bytes))
+    } else if (!isEncrypted && tls?.isRequired === true) {
+      const why = 'it has to use TLS (tls.server.mode=enforcing)'
+      this.#group.log.warn('REMOTING_TLS_REQUIRED', `${peerOf(socket)} is rejected: ${why}`)
+      socket.destroy()
+    } else if (!this.#move(socket, bytes, handshakes)) {
+      if (handshakes === undefined) return this.#group.add(socket)
+      this.#await(socket)
+      handshakes.begin(socket, bytes)
     }
-    const isPlain = this.#secure?.admitsPlain(socket, bytes) ?? true
-    return isPlain ? this.#group.add(socket) : undefined
+    return undefined
   }
 
-  #forget(socket: Socket): void {
+  /** @returns whether a network thread takes the socket */
+  #move(socket: Socket, bytes: Buffer, handshakes: Handshakes | undefined): boolean {
+    const moved = this.#config.threads?.move(socket, bytes, handshakes?.rules)
+    if (moved === undefined) return false
+    this.#await(moved)
+    whenReady(moved, this.#add.bind(this, moved), (why) => this.#logFailure(moved, why))
+    return true
+  }
+
+  #add(socket: ClientSocket): void {
+    this.#forget(plainSocketOf(socket))
+    receiveThrough(socket, this.#group.add(socket), this.#group.receiveBuffer)
+  }
+
+  #logFailure(socket: ClientSocket, why: string): void {
+    const what = socket.encrypted === true ? 'TLS handshake' : 'the connection'
+    this.#group.log.warn('handshake', `${what} with ${peerOf(socket)} failed: ${why}`)
+  }
+
+  #await(socket: ClientSocket, timer?: NodeJS.Timeout): void {
+    this.#waiting.set(socket, timer)
+    socket.once('close', () => this.#forget(socket))
+  }
+
+  #forget(socket: ClientSocket): void {
     clearTimeout(this.#waiting.get(socket))
     this.#waiting.delete(socket)
   }

@@ -4,6 +4,7 @@ import type { Logger } from '../../engine/base/logger.ts'
 import { silentLogger } from '../../engine/base/logger.ts'
 import { openFilesMax } from '../../engine/base/open-files-limit.ts'
 import { KIB, MIB } from '../../engine/base/units.ts'
+import type { SocketMover } from './client-socket.ts'
 import { RemotingError } from './errors.ts'
 import { FRAME_BYTES_DEFAULT, FRAME_BYTES_LIMIT } from './frame-format.ts'
 import { type RangeSender, sendNoRanges } from './output-ranges.ts'
@@ -73,6 +74,8 @@ export interface RemotingServerOptions extends ConnectionOptions {
   readonly tls?: ServerTls | undefined
   /** Takes over the clients that speak HTTP/2, plain or by TLS. @default they are disconnected */
   readonly onHttp2?: Http2Handler | undefined
+  /** @internal Takes sockets to network threads. @default all stay on the event loop */
+  readonly threads?: SocketMover | undefined
 }
 
 /** Gets a socket during its first read. It reads no more, and is left to `readIntoBuffer`. */
@@ -95,7 +98,9 @@ export interface RemotingClientOptions extends ConnectionOptions {
 }
 
 type Filled<T> = {
-  readonly [K in keyof T]-?: K extends 'tls' | 'onHttp2' ? T[K] : Exclude<T[K], undefined>
+  readonly [K in keyof T]-?: K extends 'tls' | 'onHttp2' | 'threads'
+    ? T[K]
+    : Exclude<T[K], undefined>
 }
 export type ConnectionConfig = Filled<ConnectionOptions>
 export type RemotingServerConfig = Filled<RemotingServerOptions>
@@ -128,6 +133,7 @@ export const SERVER_DEFAULTS: RemotingServerConfig = Object.freeze({
     return openFilesMax('connections')
   },
   onHttp2: undefined,
+  threads: undefined,
   tls: undefined,
 })
 

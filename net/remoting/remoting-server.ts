@@ -22,7 +22,7 @@ export class RemotingServer extends Lifecycle {
   readonly #config: RemotingServerConfig
   readonly #group: ConnectionGroup
   readonly #server: Server
-  /** Accepts connections when some may be encrypted, or speak HTTP/2. */
+  /** Accepts connections when some may be encrypted, speak HTTP/2, or move to a thread. */
   #entrance: Entrance | undefined
   #port = 0
 
@@ -130,13 +130,10 @@ export class RemotingServer extends Lifecycle {
   }
 
   async #prepareEntrance(): Promise<void> {
-    const { onHttp2, tls } = this.#config
-    if (tls !== undefined) {
-      const { SecureEntrance } = await import('./tls/secure-entrance.ts')
-      this.#entrance = new Entrance(this.#group, new SecureEntrance(tls, this.#group), onHttp2)
-    } else if (onHttp2 !== undefined) {
-      this.#entrance = new Entrance(this.#group, undefined, onHttp2)
-    }
+    const { onHttp2, threads, tls } = this.#config
+    if ((tls ?? onHttp2 ?? threads) === undefined) return
+    const secure = tls && (await import('./tls/handshakes.ts'))
+    this.#entrance = new Entrance(this.#group, this.#config, secure?.Handshakes)
   }
 
   async #stopListening(): Promise<void> {

@@ -23,6 +23,8 @@ export class Piece {
   lengthBytes = 0
   /** Whether it is copied when the socket does not take it at once. */
   isCopied = false
+  /** Whether it stays as it is until an {@link onSent}, so that another thread may read it. */
+  isLeased = false
   /** Called when the socket no longer needs this piece and those before it. */
   onSent: (() => void) | undefined
   /** The next one of the same connection. */
@@ -32,6 +34,7 @@ export class Piece {
   clear(): Piece | undefined {
     const { next } = this
     this.buffer = EMPTY
+    this.isLeased = false
     this.onSent = undefined
     this.next = undefined
     return next

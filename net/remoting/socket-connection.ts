@@ -1,4 +1,3 @@
-import type { Socket } from 'node:net'
 import { assert } from '../../engine/base/assert.ts'
 import { deferred } from '../../engine/base/deferred.ts'
 import { AgenaError, describeError } from '../../engine/base/errors.ts'
@@ -8,6 +7,7 @@ import { isError } from '../../engine/base/realms.ts'
 import { KIB } from '../../engine/base/units.ts'
 import { acceptPriority, type YieldingConnection } from './accept-priority.ts'
 import { formatAddress, normaliseHost } from './address.ts'
+import type { ClientSocket, Receiver } from './client-socket.ts'
 import { writeFrameHead } from './command-codec.ts'
 import type { ReceivedCommand } from './command-reader.ts'
 import type { ConnectionHost } from './connection-host.ts'
@@ -22,7 +22,6 @@ import { markOneway } from './remoting-command.ts'
 import type { Requester } from './request-dispatcher.ts'
 import { HotOutcome } from './request-routes.ts'
 import { settledBefore } from './settled-before.ts'
-import { writeQueueBytes } from './socket-handle.ts'
 import { TrafficWatch } from './traffic-watch.ts'
 
 /**
@@ -56,7 +55,7 @@ const PEER_CLOSE_MS = 500
  */
 export class SocketConnection
   extends Lifecycle
-  implements Requester, FrameSink, YieldingConnection
+  implements Requester, Receiver, FrameSink, YieldingConnection
 {
   readonly remoteHost: string
   readonly remotePort: number
@@ -67,7 +66,7 @@ export class SocketConnection
   inflightBytes = 0
 
   readonly #host: ConnectionHost
-  readonly #socket: Socket
+  readonly #socket: ClientSocket
   readonly #splitter: FrameSplitter
   readonly #output: ConnectionOutput
   readonly #pending: PendingRequests
@@ -84,7 +83,7 @@ export class SocketConnection
   #onIdle: (() => void) | undefined
 
   /** @param socket is connected; its owner gives the bytes it reads to {@link receive} */
-  constructor(socket: Socket, host: ConnectionHost) {
+  constructor(socket: ClientSocket, host: ConnectionHost) {
     super()
     this.remoteHost = normaliseHost(socket.remoteAddress ?? '')
     this.remotePort = socket.remotePort ?? 0
@@ -158,6 +157,10 @@ export class SocketConnection
       this.#pause(PAUSED_BY_ACCEPTS)
       acceptPriority.add(this)
     }
+  }
+
+  onInputWaiting(): void {
+    this.#countBuffered()
   }
 
   endYield(): void {
@@ -288,11 +291,9 @@ export class SocketConnection
   /** Disconnects an idle or stalled peer. The host calls it every `sweepMs`. */
   sweep(sweepMs: number): void {
     const { idleMs, outputStallMs } = this.#host.config
-    const { unsentBytes, writtenCount } = this.#output
     const verdict = this.#watch.check(sweepMs, {
-      unsentBytes,
-      // Most connections have no output, and asking their sockets takes time.
-      progressMark: unsentBytes === 0 ? 0 : writtenCount + writeQueueBytes(this.#socket),
+      unsentBytes: this.#output.unsentBytes,
+      progressMark: this.#output.checkProgress(),
       isReading: (this.#paused & ~PAUSED_BY_ACCEPTS) === 0,
       frameMark: this.#splitter.isMidFrame ? this.#frameCount : undefined,
     })
@@ -357,7 +358,8 @@ export class SocketConnection
   }
 
   #countBuffered(): void {
-    const delta = this.#splitter.bufferCapacityBytes - this.#bufferedBytes
+    const waitingBytes = this.#paused === 0 ? 0 : this.#socket.readableLength
+    const delta = this.#splitter.bufferCapacityBytes + waitingBytes - this.#bufferedBytes
     if (delta === 0) return
     this.#bufferedBytes += delta
     if (this.#host.countBuffered(delta)) return

@@ -6,13 +6,21 @@
 
 import type { OnReadOpts, SocketConstructorOpts } from 'node:net'
 import { Socket } from 'node:net'
+import { assert } from '../../engine/base/assert.ts'
+import { type ClientSocket, isMoved, type Receiver } from './client-socket.ts'
 import { RemotingError } from './errors.ts'
 
-interface Handle {
+/** A connection that no socket reads. */
+export interface DetachedHandle {
+  readonly fd: number
+  close(): void
+}
+
+interface Handle extends DetachedHandle {
   readonly writeQueueSize?: number
-  readonly fd?: number
   /** Under the handle of an encrypted socket, that of the plain one. */
   readonly _parent?: Handle
+  readStop(): void
   useUserBuffer?(buffer: Buffer): void
 }
 
@@ -30,14 +38,32 @@ interface HandleOptions extends SocketConstructorOpts {
  * into `onread.buffer`; undefined when the peer is gone already.
  */
 export function readIntoBuffer(accepted: Socket, onread: OnReadOpts): Socket | undefined {
-  const source = accepted as unknown as SocketWithHandle
-  const handle = source._handle
+  const handle = takeHandle(accepted)
   if (handle === null) return undefined
-  source._handle = null
-  // Without its handle, this only takes it off the server's count of connections.
-  accepted.destroy()
   const options: HandleOptions = { handle, onread }
   return new Socket(options)
+}
+
+/** Destroys an open socket, and keeps its connection for another thread. */
+export function detachHandle(socket: Socket): DetachedHandle {
+  const handle = takeHandle(socket)
+  assert(handle !== null, 'an open socket has a handle')
+  handle.readStop()
+  return handle
+}
+
+function takeHandle(socket: Socket): Handle | null {
+  const source = socket as unknown as SocketWithHandle
+  const handle = source._handle
+  source._handle = null
+  // Without its handle, this only takes it off the server's count of connections.
+  socket.destroy()
+  return handle
+}
+
+/** The socket under an encrypted one; any other is its own. */
+export function plainSocketOf(socket: ClientSocket): ClientSocket {
+  return (socket as { _parent?: Socket | null })._parent ?? socket
 }
 
 /**
@@ -45,17 +71,15 @@ export function readIntoBuffer(accepted: Socket, onread: OnReadOpts): Socket | u
  * socket still decrypts what it has read. That waits in its stream, so that the peer's end comes
  * after it.
  */
-export function receiveThrough(
-  socket: Socket,
-  receiver: { receive(buffer: Buffer, length: number): void },
-  buffer: Buffer,
-): void {
-  setOnRead(socket, buffer, (length) => {
+export function receiveThrough(socket: ClientSocket, receiver: Receiver, buffer: Buffer): void {
+  const onRead = (length: number): boolean => {
     const mustWait = socket.isPaused() || socket.readableLength > 0
     if (mustWait) return socket.push(Buffer.from(buffer.subarray(0, length)))
     receiver.receive(buffer, length)
     return true
-  })
+  }
+  if (isMoved(socket)) socket.readInto(receiver, buffer)
+  else setOnRead(socket, buffer, onRead)
   socket.on('data', (chunk: Buffer) => {
     for (let at = 0; at < chunk.length; at += buffer.length) {
       receiver.receive(buffer, chunk.copy(buffer, 0, at))
@@ -68,7 +92,11 @@ export function receiveThrough(
  * version of Node.js that keeps the option elsewhere: the socket then emits its data as usual.
  * @param onRead false stops the reading
  */
-function setOnRead(socket: Socket, buffer: Buffer, onRead: (length: number) => boolean): void {
+function setOnRead(
+  socket: ClientSocket,
+  buffer: Buffer,
+  onRead: (length: number) => boolean,
+): void {
   const symbols = Object.getOwnPropertySymbols(socket)
   const bufferKey = symbols.find(({ description }) => description === 'kBuffer')
   const callbackKey = symbols.find(({ description }) => description === 'kBufferCb')
@@ -79,14 +107,13 @@ function setOnRead(socket: Socket, buffer: Buffer, onRead: (length: number) => b
 }
 
 /** The descriptor of an open socket; -1 when output cannot go straight to it. */
-export function descriptorOf(socket: Socket): number {
-  const isEncrypted = 'encrypted' in socket && socket.encrypted === true
-  if (isEncrypted) return -1
+export function descriptorOf(socket: ClientSocket): number {
+  if (socket.encrypted === true) return -1
   return (socket as unknown as SocketWithHandle)._handle?.fd ?? -1
 }
 
 /** Bytes of the write in progress that the operating system has not taken yet. */
-export function writeQueueBytes(socket: Socket): number {
+export function writeQueueBytes(socket: ClientSocket): number {
   const handle = (socket as unknown as SocketWithHandle)._handle
   return (handle?._parent ?? handle)?.writeQueueSize ?? 0
 }

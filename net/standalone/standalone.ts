@@ -170,8 +170,11 @@ async function start(options: StandaloneOptions, data?: Closable): Promise<Stand
     const namesrvAddresses = [nameServer.address, ...config.namesrvAddresses]
     const { configFile, onScanProgress } = options
     const extras = { logger, configFile, onScanProgress }
-    const store = options.temporary === true ? onSharedDisk(config.store) : config.store
-    broker = await Broker.start({ ...config, namesrvAddresses, store }, extras)
+    const modest = options.temporary === true && {
+      store: onSharedDisk(config.store),
+      networkThreads: config.networkThreads === 'auto' ? 0 : config.networkThreads,
+    }
+    broker = await Broker.start({ ...config, namesrvAddresses, ...modest }, extras)
     await keepKvConfigsIn([config], nameServer, logger)
     return new Standalone(nameServer, broker, data)
   } catch (error) {

@@ -6,7 +6,8 @@ import { basename, dirname, isAbsolute, join, relative, sep } from 'node:path'
 import { step } from './progress.mjs'
 
 /** Sources with which threads start; each becomes one file. Paths here have no extension. */
-const THREAD_SCRIPT = /^(workers\/[a-z]+|net\/grpc\/delivery)\/[a-z]+-(worker|task)$/
+const THREAD_SCRIPT =
+  /^(workers\/[a-z]+|net\/grpc\/delivery|net\/broker\/network)\/[a-z]+-(worker|task)$/
 /** Sources that share chunks, which are loaded on first use, by the folder of their bundles. */
 const GROUPS = {
   'net/cli/bundle': [

@@ -1,6 +1,7 @@
 import type { Logger } from '../../../engine/base/logger.ts'
 import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import type { HealthCheck } from '../../protocol/health.ts'
+import type { SocketMover } from '../../remoting/client-socket.ts'
 import type { Peer } from '../../remoting/peer.ts'
 import type { RemotingClient } from '../../remoting/remoting-client.ts'
 import type { ServerList } from '../../remoting/server-list.ts'
@@ -34,6 +35,7 @@ export interface GatewayParts {
   readonly client: RemotingClient
   readonly nameServers: ServerList
   readonly tls: OpenTls
+  readonly threads?: SocketMover | undefined
   readonly logger: Logger
   /** The group, if a controller elects its master. */
   readonly member?: ElectedGroup | undefined

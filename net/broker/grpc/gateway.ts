@@ -60,6 +60,7 @@ function operationsOf(
   return {
     namespaces,
     cluster: new GrpcCluster(parts, own.tickets),
+    threads: parts.threads,
     admit: (socket, given, serve) => {
       const address = { ...given, isOnBrokerPort: given.localPort === parts.config.listenPort }
       if (relay === undefined) own.tickets.admit(socket, address, serve)

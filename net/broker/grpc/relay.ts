@@ -10,6 +10,7 @@ import { describeError } from '../../../engine/base/errors.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import { performance, sleep } from '../../../engine/base/real-timers.ts'
 import type { PeerAddress } from '../../grpc/operations.ts'
+import type { ClientSocket } from '../../remoting/client-socket.ts'
 import type { GatewayParts } from './gateway-parts.ts'
 import { connectWith } from './grpc-cluster.ts'
 import type { GrpcReplicas } from './grpc-replicas.ts'
@@ -27,7 +28,7 @@ export class Relay {
   readonly #tickets: Tickets
   readonly #log: LimitedLogger
   /** The connections of a slave, each with the address of its master; empty without one. */
-  readonly #masters = new Map<Socket, string>()
+  readonly #masters = new Map<ClientSocket, string>()
 
   constructor(parts: RelayParts, replicas: GrpcReplicas, tickets: Tickets) {
     this.#parts = parts
@@ -37,7 +38,7 @@ export class Relay {
   }
 
   /** Calls `serve` if this broker handles the calls of a connection. */
-  admit(socket: Socket, address: PeerAddress, serve: Serve): void {
+  admit(socket: ClientSocket, address: PeerAddress, serve: Serve): void {
     if (!this.#parts.isLeading()) void this.#findMaster(socket, address, serve)
     else this.#tickets.admit(socket, address, serve)
   }
@@ -51,7 +52,7 @@ export class Relay {
     }
   }
 
-  async #findMaster(socket: Socket, client: PeerAddress, serve: Serve): Promise<void> {
+  async #findMaster(socket: ClientSocket, client: PeerAddress, serve: Serve): Promise<void> {
     const untilMs = performance.now() + ELECTION_MS
     socket.once('close', () => this.#masters.delete(socket))
     while (!socket.destroyed) {
@@ -78,7 +79,12 @@ export class Relay {
   }
 
   /** Without an upstream, the client gets routes here. */
-  #begin(socket: Socket, upstream: Socket | undefined, master: string, serve: () => void): void {
+  #begin(
+    socket: ClientSocket,
+    upstream: Socket | undefined,
+    master: string,
+    serve: () => void,
+  ): void {
     if (socket.destroyed) {
       upstream?.destroy()
       return
@@ -89,7 +95,7 @@ export class Relay {
       return
     }
     socket.once('close', () => upstream.destroy())
-    upstream.once('close', () => socket.destroySoon())
+    upstream.once('close', () => socket.end(() => socket.destroy()))
     socket.setTimeout(this.#parts.config.idleMs, () => socket.destroy())
     socket.pipe(upstream).pipe(socket)
   }

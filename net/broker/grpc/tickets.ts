@@ -10,7 +10,6 @@
  * no permission: the master checks the signature of every call as usual.
  */
 import { createHmac, randomUUID, timingSafeEqual } from 'node:crypto'
-import type { Socket } from 'node:net'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import { performance } from '../../../engine/base/real-timers.ts'
 import type { PeerAddress } from '../../grpc/operations.ts'
@@ -22,6 +21,7 @@ import {
 import { decodeHeader, encodeHeaderFields } from '../../protocol/header-table.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
+import type { ClientSocket } from '../../remoting/client-socket.ts'
 import {
   createRequest,
   createResponse,
@@ -85,7 +85,7 @@ export class Tickets {
   }
 
   /** A connection that begins with a ticket is served under the address of its client. */
-  admit(socket: Socket, address: PeerAddress, serve: Serve): void {
+  admit(socket: ClientSocket, address: PeerAddress, serve: Serve): void {
     if (this.#issued.size === 0) {
       serve(address)
       return

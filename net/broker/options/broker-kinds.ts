@@ -15,6 +15,7 @@ import {
   readList,
   text,
   textOf,
+  wholeNumber,
 } from '../../settings/kinds.ts'
 
 /** A name for requests and paths. */
@@ -31,6 +32,16 @@ export const host: Kind<string> = {
 export const flagOrPriority = anyCase(
   choice<boolean | 'priority'>({ true: true, false: false, priority: 'priority' }),
 )
+
+const THREAD_COUNT_MAX = 64
+const someThreads = wholeNumber(0, THREAD_COUNT_MAX)
+
+export const threadCount: Kind<number | 'auto'> = {
+  expected: `auto, or ${someThreads.expected}`,
+  read: (given) => (given.toLowerCase() === 'auto' ? 'auto' : someThreads.read(given)),
+  accepts: (value) => value === 'auto' || someThreads.accepts(value),
+  write: String,
+}
 
 export const addressOrNone = textOf('host:port, or empty', (one) => one === '' || isAddress(one))
 

@@ -30,6 +30,7 @@ import {
   nameServers,
   names,
   requestCodes,
+  threadCount,
 } from './broker-kinds.ts'
 
 /** All bits of Java's PermName: priority, read, write, inherit. */
@@ -87,6 +88,10 @@ export const BROKER_ROWS = {
   grpcNamespaces: fixed(oneOf('auto', 'separate', 'ignore'), 'auto'),
   /** Closes a connection after this time without traffic, in milliseconds. */
   idleMs: fixed(seconds, 120_000, 'serverChannelMaxIdleTimeSeconds'),
+  /** Threads that serve the sockets and TLS of clients. `auto` takes half of the usable cores, up
+   *  to 8, and keeps the first 8 connections on the event loop; it takes none below four cores, for
+   *  shards and for temporary brokers. A number moves all connections to threads. */
+  networkThreads: fixed(threadCount, 'auto'),
   /** Heartbeat timeout of clients, in milliseconds. */
   clientExpiryMs: fixed(milliseconds, 120_000, 'channelExpiredTimeout'),
   /** Settings that no request may change, by their names in RocketMQ. */

@@ -1,27 +1,29 @@
 /** Accepts plain and encrypted connections on one port. The first byte tells them apart. */
 import type { Socket } from 'node:net'
-import type { Server } from 'node:tls'
 import { describeError } from '../../../engine/base/errors.ts'
 import type { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { openFilesMax } from '../../../engine/base/open-files-limit.ts'
 import { KIB } from '../../../engine/base/units.ts'
-import { formatAddress, normaliseHost } from '../../remoting/address.ts'
+import {
+  type ClientSocket,
+  isMoved,
+  peerOf,
+  type Receiver,
+  whenReady,
+} from '../../remoting/client-socket.ts'
 import { TLS_HANDSHAKE_BYTE } from '../../remoting/frame-format.ts'
 import { readIntoBuffer } from '../../remoting/socket-handle.ts'
-import { createTlsServer, flawOfPeer } from '../../remoting/tls/secure-server.ts'
+import { Handshakes } from '../../remoting/tls/handshakes.ts'
+import type { Operations } from '../operations.ts'
 import type { ConfiguredTls, ServiceSettings } from '../service-settings.ts'
 
 const RECEIVE_BUFFER_BYTES = 128 * KIB
 
-export interface Receiver {
-  /** The bytes may be overwritten when this returns. */
-  receive(bytes: Buffer, length: number): void
-}
-
 export interface EntranceParts {
   /** The present ones. */
   readonly settings: ServiceSettings
+  readonly broker: Pick<Operations, 'threads'>
   readonly logger: Logger
   readonly log: LimitedLogger
 }
@@ -29,19 +31,21 @@ export interface EntranceParts {
 export class Entrance {
   readonly #parts: EntranceParts
   readonly #countMax: number
-  readonly #onReady: (socket: Socket) => void
+  readonly #onReady: (socket: ClientSocket) => void
   /** All accepted sockets. A plain one gets its receiver when HTTP/2 begins. */
-  readonly #sockets = new Map<Socket, { receiver: Receiver | undefined }>()
+  readonly #sockets = new Map<ClientSocket, { receiver: Receiver | undefined }>()
   /** Every socket reads into this buffer: its bytes are handled before the next read. */
   readonly #buffer = Buffer.allocUnsafeSlow(RECEIVE_BUFFER_BYTES)
-  /** Made for the first encrypted connection with these settings. It never listens. */
-  #secure: { readonly tls: ServiceSettings['tls']; readonly server: Promise<Server> } | undefined
+  /** Made for the first encrypted connection with these settings. */
+  #secure:
+    | { readonly tls: ServiceSettings['tls']; readonly opened: Promise<Handshakes> }
+    | undefined
 
   /**
    * @param countMax the connections for which the heap has room
    * @param onReady gets each socket when HTTP/2 can begin on it
    */
-  constructor(parts: EntranceParts, countMax: number, onReady: (socket: Socket) => void) {
+  constructor(parts: EntranceParts, countMax: number, onReady: (socket: ClientSocket) => void) {
     // As on the other ports, so that clients leave descriptors for the store.
     this.#countMax = Math.min(countMax, openFilesMax('connections'))
     this.#parts = parts
@@ -70,9 +74,10 @@ export class Entrance {
   /**
    * Gives all further bytes of a ready socket to `receiver`, those of a plain one without a copy.
    */
-  readInto(socket: Socket, receiver: Receiver): void {
+  readInto(socket: ClientSocket, receiver: Receiver): void {
     const plain = this.#sockets.get(socket)
-    if (plain !== undefined) plain.receiver = receiver
+    if (isMoved(socket)) socket.readInto(receiver, this.#buffer)
+    else if (plain !== undefined) plain.receiver = receiver
     socket.on('data', (chunk: Buffer) => receiver.receive(chunk, chunk.length)).resume()
   }
 
@@ -99,7 +104,7 @@ export class Entrance {
 
   #admitPlain(socket: Socket): void {
     const { tls } = this.#parts.settings
-    if (typeof tls === 'string' || !tls.isRequired) this.#onReady(socket)
+    if (typeof tls === 'string' || !tls.isRequired) this.#begin(socket)
     else this.#reject(socket, 'it has to use TLS (tls.server.mode=enforcing)')
   }
 
@@ -109,27 +114,33 @@ export class Entrance {
       this.#reject(socket, 'it uses TLS (tls.server.mode=disabled)')
       return
     }
-    if (this.#secure?.tls !== tls) this.#secure = { tls, server: this.#openSecure(tls) }
+    if (this.#secure?.tls !== tls) this.#secure = { tls, opened: this.#openSecure(tls) }
     try {
-      const server = await this.#secure.server
-      if (!socket.destroyed) server.emit('connection', socket)
+      const handshakes = await this.#secure.opened
+      if (!socket.destroyed) this.#begin(socket, handshakes)
     } catch (error) {
       this.#reject(socket, `TLS is not available: ${describeError(error)}`)
     }
   }
 
-  async #openSecure(given: ConfiguredTls | 'self-signed'): Promise<Server> {
-    const tls = given === 'self-signed' ? await this.#selfSigned() : given
-    const server = createTlsServer({ ...tls.options, ALPNProtocols: ['h2'] }, tls.clientAuth)
-    server.on('tlsClientError', (error, socket) => {
-      this.#reject(socket, `the TLS handshake failed: ${describeError(error)}`)
-    })
-    server.on('secureConnection', (socket) => {
-      const flaw = socket.alpnProtocol === 'h2' ? flawOfPeer(socket, tls) : 'it offers no HTTP/2'
-      if (flaw === undefined) this.#onReady(socket)
-      else this.#reject(socket, flaw)
-    })
-    return server
+  /** @param socket is paused, with its first bytes in its stream */
+  #begin(socket: Socket, handshakes?: Handshakes): void {
+    const firstBytes = socket.read(socket.readableLength) as Buffer
+    const moved = this.#parts.broker.threads?.move(socket, firstBytes, handshakes?.rules)
+    if (moved !== undefined) {
+      this.#sockets.set(moved, { receiver: undefined })
+      moved.on('close', () => this.#sockets.delete(moved))
+      whenReady(moved, this.#onReady.bind(this, moved), (why) => this.#fail(moved, why))
+    } else if (handshakes === undefined) {
+      socket.unshift(firstBytes)
+      this.#onReady(socket)
+    } else handshakes.begin(socket, firstBytes)
+  }
+
+  async #openSecure(given: ConfiguredTls | 'self-signed'): Promise<Handshakes> {
+    const { options, clientAuth } = given === 'self-signed' ? await this.#selfSigned() : given
+    const listener = { onSecure: this.#onReady, onFailed: this.#fail }
+    return new Handshakes({ protocol: 'h2', options, clientAuth }, listener)
   }
 
   async #selfSigned(): Promise<ConfiguredTls> {
@@ -142,9 +153,12 @@ export class Entrance {
     return { options, isRequired: false, clientAuth: 'none' }
   }
 
-  #reject(socket: Socket, why: string): void {
-    const peer = formatAddress(normaliseHost(socket.remoteAddress ?? ''), socket.remotePort ?? 0)
-    this.#parts.log.warn('entrance', `gRPC client ${peer} is rejected: ${why}`)
+  readonly #fail = (socket: ClientSocket, why: string): void => {
+    this.#reject(socket, socket.encrypted === true ? `the TLS handshake failed: ${why}` : why)
+  }
+
+  #reject(socket: ClientSocket, why: string): void {
+    this.#parts.log.warn('entrance', `gRPC client ${peerOf(socket)} is rejected: ${why}`)
     socket.destroy()
   }
 }

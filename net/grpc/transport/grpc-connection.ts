@@ -1,5 +1,4 @@
 /** Joins a socket, HTTP/2 and the calls on it. All responses of a tick leave in one write. */
-import type { Socket } from 'node:net'
 import { deferred } from '../../../engine/base/deferred.ts'
 import { describeError } from '../../../engine/base/errors.ts'
 import type { LimitedLogger } from '../../../engine/base/limited-logger.ts'
@@ -11,11 +10,11 @@ import {
 } from '../../../engine/base/real-timers.ts'
 import { sendRanges } from '../../../engine/file/send-ranges.ts'
 import { acceptPriority, type YieldingConnection } from '../../remoting/accept-priority.ts'
+import type { ClientSocket } from '../../remoting/client-socket.ts'
 import { ConnectionOutput } from '../../remoting/connection-output.ts'
 import type { LoneClient } from '../../remoting/lone-client.ts'
 import type { Peer } from '../../remoting/peer.ts'
 import type { SharedOutput } from '../../remoting/shared-output.ts'
-import { writeQueueBytes } from '../../remoting/socket-handle.ts'
 import { TrafficWatch } from '../../remoting/traffic-watch.ts'
 import { Http2Error } from '../http2/frames.ts'
 import type { HeaderSchema } from '../http2/header-decoder.ts'
@@ -59,7 +58,7 @@ export class GrpcConnection implements CallConnection, RequestHandler, YieldingC
   readonly account: Account
   readMs = 0
   readonly #host: ConnectionHost
-  readonly #socket: Socket
+  readonly #socket: ClientSocket
   readonly #output: ConnectionOutput
   readonly #watch: TrafficWatch
   readonly #closed = deferred<void>()
@@ -71,7 +70,7 @@ export class GrpcConnection implements CallConnection, RequestHandler, YieldingC
   #linger: NodeJS.Timeout | undefined
 
   /** @param socket is open; its owner gives the bytes that it reads to {@link receive} */
-  constructor(socket: Socket, peer: Peer & PeerAddress, host: ConnectionHost) {
+  constructor(socket: ClientSocket, peer: Peer & PeerAddress, host: ConnectionHost) {
     this.peer = peer
     this.#host = host
     this.#socket = socket
@@ -177,10 +176,9 @@ export class GrpcConnection implements CallConnection, RequestHandler, YieldingC
     for (const call of this.calls()) call.checkTime(nowMs, idleMs)
     this.#hasDroppedClient = false
     if (this.account.isAtHeapLimit) this.#dropClient('the connection cannot open calls')
-    const { unsentBytes, writtenCount } = this.#output
     const verdict = this.#watch.check(elapsedMs, {
-      unsentBytes,
-      progressMark: unsentBytes === 0 ? 0 : writtenCount + writeQueueBytes(this.#socket),
+      unsentBytes: this.#output.unsentBytes,
+      progressMark: this.#output.checkProgress(),
       isReading: !this.#isPaused,
       frameMark: this.http2.frameMark,
     })

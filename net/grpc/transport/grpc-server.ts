@@ -4,6 +4,7 @@ import type { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import { performance } from '../../../engine/base/real-timers.ts'
 import { MIB } from '../../../engine/base/units.ts'
 import { normaliseHost } from '../../remoting/address.ts'
+import type { ClientSocket } from '../../remoting/client-socket.ts'
 import { LoneClient } from '../../remoting/lone-client.ts'
 import { settledBefore } from '../../remoting/settled-before.ts'
 import { SharedOutput } from '../../remoting/shared-output.ts'
@@ -25,7 +26,7 @@ const CLOSE_MS = 2000
 const SECOND_MS = 1000
 
 export interface ServerParts extends EntranceParts {
-  readonly broker: Pick<Operations, 'admit' | 'open' | 'callerOf' | 'statusOf'>
+  readonly broker: Pick<Operations, 'admit' | 'open' | 'callerOf' | 'statusOf' | 'threads'>
 }
 
 export class GrpcServer implements ConnectionHost {
@@ -86,11 +87,11 @@ export class GrpcServer implements ConnectionHost {
     await closed
   }
 
-  #begin(socket: Socket): void {
+  #begin(socket: ClientSocket): void {
     this.#parts.broker.admit(socket, addressOf(socket), (address) => this.#serve(socket, address))
   }
 
-  #serve(socket: Socket, address: PeerAddress): void {
+  #serve(socket: ClientSocket, address: PeerAddress): void {
     if (this.#isClosing || socket.destroyed || socket.remoteAddress === undefined) {
       socket.destroy()
       return
@@ -109,12 +110,12 @@ export class GrpcServer implements ConnectionHost {
   }
 }
 
-function addressOf(socket: Socket): PeerAddress {
+function addressOf(socket: ClientSocket): PeerAddress {
   return {
     remoteHost: normaliseHost(socket.remoteAddress ?? ''),
     remotePort: socket.remotePort ?? 0,
     localHost: normaliseHost(socket.localAddress ?? ''),
     localPort: socket.localPort ?? 0,
-    isEncrypted: 'encrypted' in socket,
+    isEncrypted: socket.encrypted === true,
   }
 }

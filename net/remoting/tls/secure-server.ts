@@ -5,11 +5,8 @@ import type { ServerTls } from './server-tls.ts'
 const HANDSHAKE_MS = 10_000
 
 /** A TLS server that uses new files when they are replaced. It does not listen yet. */
-export function createSecureServer(
-  { files, clientAuth }: ServerTls,
-  handshakeTimeout = HANDSHAKE_MS,
-): Server {
-  const server = createTlsServer({ ...files.options, handshakeTimeout }, clientAuth)
+export function createSecureServer({ files, clientAuth }: ServerTls): Server {
+  const server = createTlsServer(files.options, clientAuth)
   files.onChange(() => server.setSecureContext(files.options))
   return server
 }

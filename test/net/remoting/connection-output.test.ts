@@ -264,7 +264,6 @@ test('a write that the socket takes at once has finished when the tick ends', as
   expect(taken).toBe(`head3456${log.toString('latin1', 20, 30_020)}tail`)
   expect(sent).toEqual(['parts'])
   expect(progress).toEqual([0])
-  expect(output.writtenCount).toBe(1)
   expect(sink.writes).toHaveLength(0)
   // The shared memory is free again.
   expect([shared.reserve(1), shared.ranges.count]).toEqual([0, 0])

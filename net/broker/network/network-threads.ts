@@ -1,0 +1,161 @@
+/** Decides which thread serves a client's socket, and reports how busy the threads are. */
+import type { Socket } from 'node:net'
+import { usableCores } from '../../../engine/base/control-groups.ts'
+import { describeError } from '../../../engine/base/errors.ts'
+import type { Logger } from '../../../engine/base/logger.ts'
+import { performance } from '../../../engine/base/real-timers.ts'
+import { fileAccess } from '../../../engine/file/file-access.ts'
+import { NETWORK_THREADS } from '../../metrics/series.ts'
+import type { SnapshotWriter } from '../../metrics/snapshot-writer.ts'
+import type { MovedSocket, SocketMover } from '../../remoting/client-socket.ts'
+import type { HandshakeRules } from '../../remoting/tls/handshakes.ts'
+import type { Capability } from '../base/capability.ts'
+import type { RuntimeRows } from '../base/runtime-rows.ts'
+import type { BrokerConfig } from '../options/broker-options.ts'
+import { NetworkThread } from './network-thread.ts'
+
+/** With fewer cores, the event loop and the store's threads need them all. */
+const AUTO_CORES_MIN = 4
+const AUTO_COUNT_MAX = 8
+/** A hop to a thread and back adds latency, and a few clients do not fill the event loop. */
+const AUTO_LOCAL_COUNT = 8
+/** The event loop serves new clients for this long after a thread has failed to start. */
+const START_PAUSE_MS = 60_000
+const SECOND_MS = 1000
+const EVENT_LOOP = 'event-loop'
+
+export interface ThreadPlan {
+  readonly count: number
+  /** Connections that stay on the event loop. */
+  readonly localCount: number
+}
+
+export function threadPlanOf(setting: BrokerConfig['networkThreads'], cores: number): ThreadPlan {
+  if (setting !== 'auto') return { count: setting, localCount: 0 }
+  const count = cores < AUTO_CORES_MIN ? 0 : Math.min(Math.floor(cores / 2), AUTO_COUNT_MAX)
+  return { count, localCount: AUTO_LOCAL_COUNT }
+}
+
+/** The place of a thread. It starts for its first socket, also after an exit. */
+interface Slot {
+  readonly name: string
+  thread: NetworkThread | undefined
+  /** Of all its threads so far. */
+  busyMs: number
+  exitCount: number
+}
+
+export class NetworkThreads implements SocketMover, Capability {
+  readonly #slots: readonly Slot[]
+  readonly #logger: Logger
+  #localRoom: number
+  #pausedUntilMs = 0
+  #isClosed = false
+  #loop = performance.eventLoopUtilization()
+  #busiest = { name: EVENT_LOOP, utilization: 0 }
+
+  /** @param isShard its cores are those of the other shards too */
+  static of(
+    setting: BrokerConfig['networkThreads'],
+    isShard: boolean,
+    logger: Logger,
+  ): NetworkThreads {
+    if (fileAccess() !== 'portable') {
+      return new NetworkThreads(threadPlanOf(setting, isShard ? 1 : usableCores()), logger)
+    }
+    if (setting !== 'auto' && setting > 0) {
+      logger.warn(`networkThreads=${setting} has no effect: the portable mode has no such threads`)
+    }
+    return new NetworkThreads({ count: 0, localCount: 0 }, logger)
+  }
+
+  constructor({ count, localCount }: ThreadPlan, logger: Logger) {
+    this.#slots = Array.from({ length: count }, (_, index) => {
+      return { name: `network-${index}`, thread: undefined, busyMs: 0, exitCount: 0 }
+    })
+    this.#localRoom = localCount
+    this.#logger = logger
+  }
+
+  move(socket: Socket, firstBytes: Buffer, rules?: HandshakeRules): MovedSocket | undefined {
+    if (this.#slots.length === 0 || this.#isClosed) return undefined
+    if (this.#localRoom > 0) {
+      this.#localRoom -= 1
+      socket.once('close', () => {
+        this.#localRoom += 1
+      })
+      return undefined
+    }
+    const mayStart = performance.now() >= this.#pausedUntilMs
+    const usable = this.#slots.filter(({ thread }) => mayStart || thread !== undefined)
+    const [slot] = usable.sort((one, other) => socketCountOf(one) - socketCountOf(other))
+    if (slot === undefined) return undefined
+    slot.thread ??= this.#start(slot)
+    return slot.thread?.adopt(socket, firstBytes, rules)
+  }
+
+  everySecond(): void {
+    const before = this.#loop
+    this.#loop = performance.eventLoopUtilization()
+    const { active, idle } = performance.eventLoopUtilization(this.#loop, before)
+    let busiest = { name: EVENT_LOOP, busyMs: active }
+    for (const slot of this.#slots) {
+      const busyMs = slot.thread?.takeBusyMs() ?? 0
+      slot.busyMs += busyMs
+      if (busyMs > busiest.busyMs) busiest = { name: slot.name, busyMs }
+    }
+    const utilization = Math.min(1, busiest.busyMs / Math.max(1, active + idle))
+    this.#busiest = { name: busiest.name, utilization }
+  }
+
+  runtimeRows(): RuntimeRows {
+    return [
+      ['networkThreads', this.#slots.length],
+      ['busiestThread', this.#busiest.name],
+      ['busiestThreadUtilization', this.#busiest.utilization.toFixed(2)],
+    ]
+  }
+
+  writeMetrics(writer: SnapshotWriter): void {
+    for (const slot of this.#slots) {
+      if (!writer.row(NETWORK_THREADS)) return
+      writer.label(slot.name)
+      writer.value(slot.busyMs / SECOND_MS)
+      writer.value(socketCountOf(slot))
+      writer.value(slot.exitCount)
+    }
+  }
+
+  /** Call it after the ports have closed, and before the store does. */
+  async close(): Promise<void> {
+    this.#isClosed = true
+    await Promise.all(this.#slots.map(async ({ thread }) => thread?.close()))
+  }
+
+  #start(slot: Slot): NetworkThread | undefined {
+    try {
+      return new NetworkThread(slot.name, (reason) => this.#onExit(slot, reason))
+    } catch (error) {
+      this.#onExit(slot, describeError(error))
+      return undefined
+    }
+  }
+
+  #onExit(slot: Slot, reason: string): void {
+    const { name, thread } = slot
+    slot.thread = undefined
+    if (this.#isClosed) return
+    slot.exitCount += 1
+    if (thread?.hasStarted === true) {
+      const consequence = `its ${thread.socketCount} clients have to reconnect`
+      this.#logger.error(`the thread ${name} has exited, and ${consequence}: ${reason}`)
+      return
+    }
+    this.#pausedUntilMs = performance.now() + START_PAUSE_MS
+    this.#logger.error(`the thread ${name} cannot start, so others serve its clients: ${reason}`)
+  }
+}
+
+function socketCountOf({ thread }: Slot): number {
+  return thread?.socketCount ?? 0
+}

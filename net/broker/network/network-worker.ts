@@ -1,0 +1,125 @@
+/** A network thread. It reads, decrypts, encrypts and writes its sockets, and decides nothing. */
+import { Socket, type SocketConstructorOpts } from 'node:net'
+import { type MessagePort, parentPort, workerData } from 'node:worker_threads'
+import { describeError } from '../../../engine/base/errors.ts'
+import { performance, setImmediate } from '../../../engine/base/real-timers.ts'
+import { duplicate, nameThread } from '../../../engine/file/posix.ts'
+import { SharedOutput } from '../../remoting/shared-output.ts'
+import { plainSocketOf, receiveThrough } from '../../remoting/socket-handle.ts'
+import { Handshakes } from '../../remoting/tls/handshakes.ts'
+import {
+  ChannelReader,
+  ChannelRecord,
+  ChannelWriter,
+  PAYLOAD_BYTES_MAX,
+  type RecordSink,
+} from './channel.ts'
+import { type Adoption, type Command, Report, type ThreadSetup, type TlsStart } from './records.ts'
+import { ServedSocket, type SocketServer } from './served-socket.ts'
+
+/** A handshake takes about a millisecond, and connected clients wait meanwhile. */
+const ADOPTIONS_PER_TURN = 16
+
+class NetworkWorker implements SocketServer, RecordSink<Command> {
+  readonly output = new SharedOutput()
+  readonly record = new ChannelRecord<Report>()
+  readonly #reports: ChannelWriter<Report>
+  readonly #sockets = new Map<number, ServedSocket>()
+  readonly #adoptions: Adoption[] = []
+  readonly #handshakes = new Map<TlsStart['protocol'], Handshakes>()
+  readonly #byPlainSocket = new WeakMap<object, ServedSocket>()
+  /** Every socket reads into this buffer. */
+  readonly #buffer = Buffer.allocUnsafeSlow(PAYLOAD_BYTES_MAX)
+  /** The socket of the last command. Its output is written when another one's commands begin. */
+  #addressed: ServedSocket | undefined
+  #isPublishing = false
+
+  constructor(setup: ThreadSetup, port: MessagePort) {
+    this.#reports = new ChannelWriter(setup.reports, () => port.postMessage(null))
+    const commands = new ChannelReader(setup.commands, this)
+    port.on('message', (adoption: Adoption | null) => {
+      if (adoption === null) commands.wake()
+      else if (this.#adoptions.push(adoption) === 1) setImmediate(this.#adoptSome)
+    })
+  }
+
+  onRecord(command: ChannelRecord<Command>): void {
+    if (this.#addressed?.id !== command.id) {
+      this.#addressed?.flush()
+      this.#addressed = this.#sockets.get(command.id)
+    }
+    this.#addressed?.execute(command)
+  }
+
+  onBatchEnd(): void {
+    this.#addressed?.flush()
+    this.#addressed = undefined
+  }
+
+  /** The reports of one turn are one batch. The event loop never waits, so this thread may. */
+  report(record: ChannelRecord<Report>): void {
+    if (!this.#reports.write(record)) {
+      const startMs = performance.now()
+      do this.#reports.awaitRoom()
+      while (!this.#reports.write(record))
+      this.report(record.as(Report.WAITED, 0, performance.now() - startMs))
+    }
+    if (this.#isPublishing) return
+    this.#isPublishing = true
+    setImmediate(this.#publish)
+  }
+
+  onClosed(id: number, failure: string): void {
+    this.#sockets.delete(id)
+    const text = Buffer.from(failure)
+    this.report(this.record.as(Report.CLOSED, id).carrying(text, 0, text.length))
+  }
+
+  readonly #publish = (): void => {
+    this.#isPublishing = false
+    this.#reports.publish()
+  }
+
+  readonly #adoptSome = (): void => {
+    for (const adoption of this.#adoptions.splice(0, ADOPTIONS_PER_TURN)) this.#adopt(adoption)
+    if (this.#adoptions.length > 0) setImmediate(this.#adoptSome)
+  }
+
+  #adopt({ id, descriptor, tls }: Adoption): void {
+    const handshakes = tls && this.#handshakesFor(tls)
+    let fd: number
+    try {
+      fd = duplicate(descriptor)
+    } catch (error) {
+      this.onClosed(id, describeError(error))
+      return
+    }
+    const buffer = this.#buffer
+    const onread = { buffer, callback: (length: number) => served.receive(buffer, length) }
+    const socket = new Socket({ fd, allowHalfOpen: true, onread } as SocketConstructorOpts)
+    const served: ServedSocket = new ServedSocket(id, socket, this)
+    this.#sockets.set(id, served)
+    this.#byPlainSocket.set(socket, served)
+    this.report(this.record.as(Report.ADOPTED, id))
+    if (tls === undefined) served.begin(socket)
+    else handshakes?.begin(socket, tls.firstBytes)
+  }
+
+  #handshakesFor({ protocol, rules }: TlsStart): Handshakes {
+    if (rules === undefined) return this.#handshakes.get(protocol)!
+    const servedOf = (socket: Socket) => this.#byPlainSocket.get(plainSocketOf(socket))!
+    const handshakes = new Handshakes(rules, {
+      onSecure: (socket) => {
+        servedOf(socket).begin(socket)
+        receiveThrough(socket, servedOf(socket), this.#buffer)
+      },
+      onFailed: (socket, why) => servedOf(socket).noteFailure(why),
+    })
+    this.#handshakes.set(protocol, handshakes)
+    return handshakes
+  }
+}
+
+const setup = workerData as ThreadSetup
+nameThread(setup.name)
+void new NetworkWorker(setup, parentPort!)

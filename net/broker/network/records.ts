@@ -1,0 +1,65 @@
+/** What the event loop and a network thread tell each other. The README has the rules. */
+import { KIB } from '../../../engine/base/units.ts'
+import type { HandshakeRules } from '../../remoting/tls/handshakes.ts'
+
+/** A thread stops reading a socket when the event loop has not consumed this much of its input. */
+export const INPUT_WINDOW_BYTES = 256 * KIB
+
+/** To the thread. */
+export const Command = Object.freeze({
+  /** Send the payload. */
+  SEND: 0,
+  /** Send `count` bytes at `address`. They stay there until the next confirmation, or the close. */
+  SEND_LENT: 1,
+  /** Report when all earlier output is written. */
+  CONFIRM: 2,
+  /** `count` bytes of input are consumed. */
+  CONSUMED: 3,
+  /** Report the progress of the output. */
+  PROBE: 4,
+  /** End the output, and confirm that. */
+  END: 5,
+  CLOSE: 6,
+} as const)
+export type Command = (typeof Command)[keyof typeof Command]
+
+/** To the event loop. */
+export const Report = Object.freeze({
+  /** The thread has its own descriptor, and accepts commands for the socket. */
+  ADOPTED: 0,
+  /** The TLS handshake, if any, has succeeded. */
+  READY: 1,
+  /** The payload is input. */
+  RECEIVED: 2,
+  CONFIRMED: 3,
+  /** `count` changes when the peer takes output. */
+  PROGRESS: 4,
+  /** The peer has ended the input. */
+  ENDED: 5,
+  /** The last report of a socket. A payload describes its error. */
+  CLOSED: 6,
+  /** The thread has waited `count` ms for room in the channel. */
+  WAITED: 7,
+} as const)
+export type Report = (typeof Report)[keyof typeof Report]
+
+export interface ThreadSetup {
+  readonly name: string
+  readonly commands: SharedArrayBuffer
+  readonly reports: SharedArrayBuffer
+}
+
+/** A message that gives a socket to the thread. A message without a value wakes it. */
+export interface Adoption {
+  readonly id: number
+  /** The event loop keeps it open until the first report. */
+  readonly descriptor: number
+  readonly tls: TlsStart | undefined
+}
+
+export interface TlsStart {
+  readonly firstBytes: Uint8Array
+  readonly protocol: HandshakeRules['protocol']
+  /** Undefined while they are the same as for the last socket of this protocol. */
+  readonly rules: HandshakeRules | undefined
+}

@@ -1,0 +1,145 @@
+/** A socket in a network thread. Its other half, on the event loop, is a `ThreadSocket`. */
+import type { Socket } from 'node:net'
+import { describeError } from '../../../engine/base/errors.ts'
+import { GIB } from '../../../engine/base/units.ts'
+import { memoryAt } from '../../../engine/file/posix.ts'
+import { sendRanges } from '../../../engine/file/send-ranges.ts'
+import { ConnectionOutput } from '../../remoting/connection-output.ts'
+import type { SharedOutput } from '../../remoting/shared-output.ts'
+import type { ChannelRecord } from './channel.ts'
+import { Command, INPUT_WINDOW_BYTES, Report } from './records.ts'
+
+/** The thread, as its sockets see it. */
+export interface SocketServer {
+  readonly output: SharedOutput
+  /** For the next report. */
+  readonly record: ChannelRecord<Report>
+  report(record: ChannelRecord<Report>): void
+  /** @param failure empty after a normal close */
+  onClosed(id: number, failure: string): void
+}
+
+export class ServedSocket {
+  readonly id: number
+  readonly #server: SocketServer
+  /** The encrypted one, after a handshake. */
+  #socket: Socket
+  #output: ConnectionOutput | undefined
+  #unconsumedBytes = 0
+  /** All output so far, and the sizes of it at which the event loop wants a confirmation. */
+  #outputBytes = 0
+  readonly #confirmations: number[] = []
+  #failure = ''
+
+  /** @param socket is plain. It also closes when an encrypted one on top of it does */
+  constructor(id: number, socket: Socket, server: SocketServer) {
+    this.id = id
+    this.#server = server
+    this.#socket = socket
+    socket.on('error', this.noteFailure)
+    socket.on('close', () => {
+      this.#output?.release()
+      server.onClosed(id, this.#failure)
+    })
+  }
+
+  /** @param socket carries the protocol; its owner gives the bytes it reads to {@link receive} */
+  begin(socket: Socket): void {
+    this.#socket = socket
+    this.#output = new ConnectionOutput(socket, this.#server.output, {
+      sendRanges,
+      earlyBytes: Number.POSITIVE_INFINITY,
+      onProgress: () => this.#confirm(),
+    })
+    socket.on('error', (error) => {
+      this.noteFailure(error)
+      socket.destroy()
+    })
+    socket.on('end', () => this.#report(Report.ENDED))
+    this.#report(Report.READY)
+  }
+
+  readonly noteFailure = (reason: Error | string): void => {
+    this.#failure ||= typeof reason === 'string' ? reason : describeError(reason)
+  }
+
+  receive(buffer: Buffer, length: number): void {
+    const server = this.#server
+    server.report(server.record.as(Report.RECEIVED, this.id).carrying(buffer, 0, length))
+    this.#unconsumedBytes += length
+    if (this.#unconsumedBytes >= INPUT_WINDOW_BYTES) this.#socket.pause()
+  }
+
+  /** Output refers to the channel until the next {@link flush}. */
+  execute({ kind, count, address, bytes, start, end }: ChannelRecord<Command>): void {
+    switch (kind) {
+      case Command.SEND:
+        return this.#send(bytes, start, end - start)
+      case Command.SEND_LENT:
+        return this.#sendLent(address, count)
+      case Command.CONFIRM:
+        this.#confirmations.push(this.#outputBytes)
+        return this.#confirm()
+      case Command.CONSUMED:
+        this.#unconsumedBytes -= count
+        if (this.#unconsumedBytes < INPUT_WINDOW_BYTES) this.#socket.resume()
+        return
+      case Command.PROBE:
+        return this.#report(Report.PROGRESS, this.#output!.checkProgress())
+      case Command.END:
+        this.flush()
+        this.#socket.end().once('finish', () => this.#report(Report.CONFIRMED))
+        return
+      case Command.CLOSE:
+        this.flush()
+        this.#socket.destroy()
+    }
+  }
+
+  flush(): void {
+    this.#output?.flush()
+  }
+
+  #send(buffer: Buffer, start: number, lengthBytes: number): void {
+    this.#outputBytes += lengthBytes
+    this.#output!.appendRange(buffer, start, lengthBytes)
+  }
+
+  #sendLent(address: number, lengthBytes: number): void {
+    const index = Math.floor((address - WINDOWS_AT) / WINDOW_BYTES)
+    const start = address - WINDOWS_AT - index * WINDOW_BYTES
+    const within = Math.min(lengthBytes, WINDOW_BYTES - start)
+    this.#send(windowOf(index), start, within)
+    if (within < lengthBytes) this.#sendLent(address + within, lengthBytes - within)
+  }
+
+  #confirm(): void {
+    const confirmations = this.#confirmations
+    const sentBytes = this.#outputBytes - this.#output!.unsentBytes
+    while (confirmations.length > 0 && confirmations[0]! <= sentBytes) {
+      confirmations.shift()
+      this.#report(Report.CONFIRMED)
+    }
+  }
+
+  #report(kind: Report, count = 0): void {
+    this.#server.report(this.#server.record.as(kind, this.id, count))
+  }
+}
+
+/**
+ * Lent bytes are read through windows on the address space, which take no memory: a buffer for each
+ * range would cost more than to copy it. No buffer can begin at address 0.
+ */
+const WINDOW_BYTES = GIB
+const WINDOWS_AT = 4096
+const windows = new Map<number, Buffer>()
+
+function windowOf(index: number): Buffer {
+  let window = windows.get(index)
+  if (window === undefined) {
+    window = memoryAt(WINDOWS_AT + index * WINDOW_BYTES, WINDOW_BYTES)
+    windows.set(index, window)
+  }
+  return window
+}
