@@ -32,6 +32,8 @@ const metrics = {
   ratePerSecond: { heading: 'messages/s', better: 'more', format: formatRate },
   cpuUs: { heading: 'CPU µs', ...CPU },
   loopCpuUs: { heading: 'event loop µs', ...CPU },
+  busiestNetworkCpuUs: { heading: 'busiest network thread µs', ...CPU },
+  idlestNetworkCpuUs: { heading: 'idlest µs', ...CPU },
   /** `cpuUs` divided by the number of consumer groups. */
   deliveryCpuUs: { heading: 'CPU µs/delivery', ...CPU },
   /** In the rows of clients, where `cpuUs` is that of the client. */
@@ -87,14 +89,21 @@ export function percentilesOf({ p50Us, p99Us, p999Us }: LatencySummary): Sample 
   return { p50Us, p99Us, p999Us }
 }
 
+/** @param threadsUs the CPU time of each network thread per message */
+export function networkSampleOf(threadsUs: readonly number[] = []): Sample {
+  if (threadsUs.length === 0) return {}
+  return { busiestNetworkCpuUs: Math.max(...threadsUs), idlestNetworkCpuUs: Math.min(...threadsUs) }
+}
+
 /** The sample of a load that this process has put on a server. */
 export function sampleOf(figures: LoadFigures, cpu: CpuAccount): Sample {
   const { messageCount, elapsedMs, latency } = figures
-  const { brokerUs = 0, brokerLoopUs = 0, generatorUs } = cpu.figures()
+  const { brokerUs = 0, brokerLoopUs = 0, brokerNetworkUs, generatorUs } = cpu.figures()
   return {
     ratePerSecond: (messageCount * THOUSAND) / elapsedMs,
     cpuUs: brokerUs / messageCount,
     loopCpuUs: brokerLoopUs / messageCount,
+    ...networkSampleOf(brokerNetworkUs.map((us) => us / messageCount)),
     ...percentilesOf(latency),
     rssAnonBytes: cpu.brokerRssAnonBytes,
     generatorUs: generatorUs / messageCount,

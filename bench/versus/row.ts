@@ -3,10 +3,20 @@ import type { MixName } from '../../net/cli/load/mix/mix-names.ts'
 import type { ServerName } from './sides/server.ts'
 import type { SideShape } from './sides/side.ts'
 
-/** A server, or Agena once more: with `--mix fixed`, without the row's feature, or its index. */
-export type Contender = ServerName | 'Agena, fixed mix' | 'Agena, plain send' | 'Agena, index off'
+/**
+ * A server, or Agena once more: with `--mix fixed`, without the row's feature or its index, or with
+ * a fixed number of network threads.
+ */
+export type Contender =
+  | ServerName
+  | 'Agena, fixed mix'
+  | 'Agena, plain send'
+  | 'Agena, index off'
+  | 'Agena, no threads'
+  | 'Agena, 2 threads'
 
 export const BROKERS: readonly Contender[] = ['Agena', 'RocketMQ']
+export const BY_THREADS = ['Agena, no threads', 'Agena, 2 threads'] as const
 
 /** Titles of the tables. Each has rows with the same durability or kind of work. */
 export const levels = {

@@ -18,11 +18,13 @@ import {
   fleetRows,
   groupRows,
   largeBatchRows,
+  largeRows,
   longPollRow,
   plainRows,
   producersRow,
   sustainedRow,
   thoroughRows,
+  threadRows,
 } from './send-rows.ts'
 
 const SIZES = [128, KIB]
@@ -66,6 +68,8 @@ const allRows: readonly Row[] = [
   // The last row of its brokers, since RocketMQ merges the acks a minute later.
   popRow,
   ...fleetRows,
+  ...threadRows,
+  ...largeRows,
   { ...idleRow('no clients, metrics on', 0, 0), ...UNUSED },
   sustainedRow,
   ...grpcRows(false),

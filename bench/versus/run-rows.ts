@@ -74,6 +74,8 @@ export function planOf(
     ...plain,
     ...(contender === 'RocketMQ' && { name: contender }),
     ...(contender === 'Agena, index off' && { isIndexed: false }),
+    ...(contender === 'Agena, no threads' && { networkThreads: 0 }),
+    ...(contender === 'Agena, 2 threads' && { networkThreads: 2 }),
     ...(work.kind === 'grpc' && { hasGrpc: true }),
     ...(protection && { protection }),
     ...(copies && { copies }),

@@ -2,6 +2,7 @@
 import { KIB } from '../../engine/base/units.ts'
 import {
   BROKERS,
+  BY_THREADS,
   type Contender,
   createRow,
   type Row,
@@ -85,6 +86,36 @@ export const producersRow = sendRow(
 
 export const groupRows: readonly Row[] = [groupRow(1, 1000), groupRow(20, 500)]
 
+const productionRow = sendRow(
+  'production',
+  '200 producers, 3 groups, synchronous replication, ACL, TLS',
+  { ...AWAITING, connections: 200, groups: 3 },
+  [],
+  { copies: 'sync', protection: 'acl and tls', warmUpShare: 1 },
+)
+
+const GRPC_PRODUCERS = { ...AWAITING, connections: 200, isEncrypted: true }
+
+/** Loads of many connections, without network threads and with two. */
+export const threadRows: readonly Row[] = [
+  productionRow,
+  producersRow,
+  createRow(
+    'grpc',
+    'gRPC send from 200 producers, TLS',
+    { kind: 'grpc', call: 'send', ...GRPC_PRODUCERS },
+    { size: sizeText(KIB), inFlight: '200' },
+  ),
+].map((row) => ({ ...row, id: `threads-${row.id}`, contenders: BY_THREADS, warmUpShare: 1 }))
+
+export const largeRows: readonly Row[] = [16 * KIB, 128 * KIB, KIB * KIB].map((bodyBytes) => {
+  const shape = { bodyBytes, batch: 1, connections: 16, inFlight: 1 }
+  return sendRow(`large-${sizeName(bodyBytes)}`, 'large send', shape, [], {
+    store: 'large',
+    run: 'thorough',
+  })
+})
+
 /** These have brokers of their own. */
 export const fleetRows: readonly Row[] = [
   // With a limit of 20,000 open files, a broker takes only 2,000 connections.
@@ -102,13 +133,7 @@ export const fleetRows: readonly Row[] = [
       copies: 'sync',
     },
   ),
-  sendRow(
-    'production',
-    '200 producers, 3 groups, synchronous replication, ACL, TLS',
-    { ...AWAITING, connections: 200, groups: 3 },
-    [],
-    { copies: 'sync', protection: 'acl and tls', warmUpShare: 1 },
-  ),
+  productionRow,
 ]
 
 /** RocketMQ does not reach this rate on two cores. Each of its 60 seconds is a sample. */

@@ -1,7 +1,7 @@
 import { sumOf } from '../../../net/cli/bench/statistics.ts'
 import type { BenchReport } from '../../../net/cli/load/bench-report.ts'
 import { commandLinePath } from '../../agena-program.ts'
-import { percentilesOf, type Sample } from '../metrics.ts'
+import { networkSampleOf, percentilesOf, type Sample } from '../metrics.ts'
 import { type Fill, flagsOf } from '../row.ts'
 import type { BrokerPlace } from '../sides/server.ts'
 import { runForJson } from './child-report.ts'
@@ -67,6 +67,7 @@ export function sampleOfReport(report: BenchReport): Sample {
     ratePerSecond,
     cpuUs: report.brokerCpuUsPerMessage,
     loopCpuUs: report.brokerLoopCpuUsPerMessage,
+    ...networkSampleOf(report.brokerNetworkCpuUsPerMessage),
     ...percentilesOf(report.endToEnd ?? report.latency),
     typicalP99Us: secondP99?.typicalUs,
     worstP99Us: secondP99?.worstUs,

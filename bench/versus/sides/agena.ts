@@ -6,7 +6,7 @@ import { brokerSettings, type Side, type SideOptions } from './side.ts'
 
 /** Starts a name server and a broker of Agena, each in a process of its own. */
 export async function startAgena(options: SideOptions, ownSettings: object = {}): Promise<Side> {
-  const { dataDirectory, scratch, protection } = options
+  const { dataDirectory, scratch, protection, networkThreads } = options
   const nameServerProgram = await AgenaProgram.start(['namesrv', '-p', '0'], scratch)
   const nameServer = nameServerProgram.fact('namesrv')
   const grpcServerPort = options.hasGrpc === true ? await freePort() : undefined
@@ -15,6 +15,7 @@ export async function startAgena(options: SideOptions, ownSettings: object = {})
     ...brokerSettings(options),
     ...ownSettings,
     ...protection?.settings,
+    ...(networkThreads !== undefined && { networkThreads }),
     ...(grpcServerPort !== undefined && { grpcServerPort }),
     ...(metricsPort !== undefined && {
       metricsExporterType: 'PROM',

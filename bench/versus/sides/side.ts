@@ -40,6 +40,8 @@ export interface SideShape {
   readonly copies?: 'async' | 'sync'
   /** Only for Agena. @default false */
   readonly hasMetrics?: boolean
+  /** Only for Agena. @default auto */
+  readonly networkThreads?: number
   /** @default none */
   readonly protection?: ProtectionName
 }

@@ -72,6 +72,10 @@ function bottleneckOf(load: Load, { host, limits, target }: Analysed): Omit<Bott
   const generator = median((usage) => usage.generator.cores)
   const brokerThread = median((usage) => usage.broker?.busiestThreadCores)
   const server = load.id === 'library' ? 'the process' : 'the broker'
+  const networkThread = median((usage) => Math.max(0, ...(usage.broker?.networkCores ?? [])))
+  if (networkThread >= THREAD_SHARE) {
+    return found(`CPU: a network thread used ${percent(networkThread)} of a core (networkThreads).`)
+  }
   if (brokerThread >= THREAD_SHARE) {
     return found(`CPU: a thread of ${server} used ${percent(brokerThread)} of a core.`)
   }

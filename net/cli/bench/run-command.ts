@@ -117,10 +117,14 @@ async function publish(results: RunResults, out: string, options: RunOptions): P
   await new Promise((resolve) => process.stdout.write(text, resolve))
 }
 
-/** Producers and consumers together get all cores, or half of them beside a broker. */
+/**
+ * Producers and consumers together get all cores, or half of them beside a broker. A producer needs
+ * about as much CPU time as a network thread, so a comparison of threads gets one for each.
+ */
 function generatorCountOf(options: RunOptions, cores: number): number {
   const isShared = isTemporary(options) || options.pid.length > 0
-  const count = Math.floor(cores / (isShared ? 4 : 2))
+  const threadCount = Math.min(Math.max(0, ...(options.networkThreads ?? [])), cores / 2)
+  const count = Math.floor(Math.max(cores / (isShared ? 4 : 2), threadCount))
   return Math.max(1, Math.min(count, GENERATOR_COUNT_MAX))
 }
 

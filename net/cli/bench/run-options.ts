@@ -21,6 +21,8 @@ export interface RunOptions extends Omit<MessageOptions, 'batch'> {
   readonly set: readonly string[]
   /** The first number is that of the run. The others repeat its sends. */
   readonly shards?: readonly number[]
+  /** The first number is that of the run. Each one gets a load of many producers. */
+  readonly networkThreads?: readonly number[]
   readonly data: string
   readonly workload?: string
   readonly only: readonly PartName[]

@@ -20,6 +20,7 @@ const RUN_EXAMPLES = `
 Examples:
   agena bench run                                  a temporary broker, for about two minutes
   agena bench run --data /mnt/nvme --size 1KiB     another disk, and larger messages
+  agena bench run --network-threads 0,2,4          how one broker scales with its network threads
   agena bench run --shards 4 --generators 4        more cores for the broker and for the load
   agena bench run --only send --shards 1,2,4,8     how sends scale with the number of shards
   agena bench run -n rocketmq:9876 --warmup 20s    any cluster, with topics that it deletes again
@@ -99,11 +100,21 @@ function withTargetOptions(command: Command): Command {
         '--shards <n>',
         'processes of the temporary broker; a list such as 1,2,4 repeats "send"',
       )
-        .argParser((text) => [
-          ...new Set(text.split(',').map((one) => integerArgument(1, 64)(one))),
-        ])
+        .argParser(countsArgument(1))
         .conflicts(CLUSTER),
     )
+    .addOption(
+      new Option(
+        '--network-threads <n>',
+        'threads of the temporary broker; a list such as 0,2,4 measures many producers with each',
+      )
+        .argParser(countsArgument(0))
+        .conflicts(CLUSTER),
+    )
+}
+
+function countsArgument(least: number): (text: string) => number[] {
+  return (text) => [...new Set(text.split(',').map((one) => integerArgument(least, 64)(one)))]
 }
 
 function withLoadOptions(command: Command): Command {
@@ -146,6 +157,9 @@ function usageProblem(options: RunOptions): string | undefined {
   const { namesrv, broker, pid, only, shards = [], workload } = options
   if (shards.length > 1 && (workload !== undefined || !only.includes('send'))) {
     return 'a list of --shards needs the part "send", and no --workload'
+  }
+  if ((options.networkThreads?.length ?? 0) > 1 && workload !== undefined) {
+    return 'a list of --network-threads cannot be used with --workload'
   }
   if (namesrv === undefined && broker === undefined) {
     return pid.length > 0 ? '--pid needs --namesrv or --broker' : undefined

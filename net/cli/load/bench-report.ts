@@ -53,6 +53,8 @@ export interface BenchReport extends Omit<LoadFigures, 'bytes'> {
   readonly brokerCpuUsPerMessage?: number | undefined
   /** The part of their event loops, which limits one broker on a host with many cores. */
   readonly brokerLoopCpuUsPerMessage?: number | undefined
+  /** The part of each network thread; undefined without any. */
+  readonly brokerNetworkCpuUsPerMessage?: readonly number[] | undefined
   /** The highest of the samples that were taken during the measurement and after it. */
   readonly brokerRssAnonBytes?: number | undefined
   /** Work of the disk during the measurement, for all processes. */
@@ -113,6 +115,9 @@ function reportRows(report: BenchReport): (readonly [label: string, value: strin
     ],
     ['broker CPU', formatCpu(report.brokerCpuUsPerMessage)],
     ['event loop', formatCpu(report.brokerLoopCpuUsPerMessage)],
+    ...(report.brokerNetworkCpuUsPerMessage ?? []).map(
+      (us) => ['network thread', formatCpu(us)] as const,
+    ),
     ['stored', stored && formatStored(stored)],
     ['broker RssAnon', rssBytes === undefined ? undefined : `${(rssBytes / MIB).toFixed(0)} MiB`],
     ['disk', disk && formatDisk(report, disk)],

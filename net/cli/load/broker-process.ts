@@ -24,12 +24,13 @@ export class BrokerProcess {
     return this.#usOf(this.#read('stat'))
   }
 
-  /** CPU time of each thread in microseconds, by its id. */
-  threadsUs(): Map<string, number> {
+  /** CPU time of each thread in microseconds, by its id. @param name the start of their names */
+  threadsUs(name = ''): Map<string, number> {
     const threads = new Map<string, number>()
     for (const id of this.#reading(() => readdirSync(`/proc/${this.#pid}/task`))) {
       try {
-        threads.set(id, this.#usOf(readFileSync(`/proc/${this.#pid}/task/${id}/stat`, 'latin1')))
+        const stat = readFileSync(`/proc/${this.#pid}/task/${id}/stat`, 'latin1')
+        if (stat.startsWith(`${id} (${name}`)) threads.set(id, this.#usOf(stat))
       } catch (error) {
         if (!hasEnded(error)) throw error
       }
@@ -95,6 +96,12 @@ export class ProcessMeter {
       if (this.#pids.includes(Number(id))) loopUs += usedUs
     }
     return { loopUs: loopUs === 0 ? undefined : loopUs, busiestUs }
+  }
+
+  /** The time of each of Agena's network threads. */
+  networkThreadsUs(): number[] {
+    const threads = this.#processes.flatMap((one) => [...one.threadsUs('network-')])
+    return threads.map(([id, us]) => us - (this.#threadsStartUs.get(id) ?? 0))
   }
 
   rssAnonBytes(): number {

@@ -9,6 +9,8 @@ export interface CpuFigures {
   readonly brokerUs: number | undefined
   /** The part of their event loops. */
   readonly brokerLoopUs: number | undefined
+  /** The part of each network thread. */
+  readonly brokerNetworkUs: readonly number[]
   /** CPU time of this process. */
   readonly generatorUs: number
 }
@@ -52,7 +54,8 @@ export class CpuAccount {
   figures(): CpuFigures {
     const brokerLoopUs = this.#broker.threads().loopUs
     const brokerUs = this.#pids.length === 0 ? undefined : this.#broker.usedUs()
-    return { brokerUs, brokerLoopUs, generatorUs: this.#generatorUs }
+    const brokerNetworkUs = this.#broker.networkThreadsUs()
+    return { brokerUs, brokerLoopUs, brokerNetworkUs, generatorUs: this.#generatorUs }
   }
 
   #sampleMemory(): void {

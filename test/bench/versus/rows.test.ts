@@ -21,7 +21,7 @@ describe('the rows', () => {
   test('compare Agena with another contender', () => {
     const alone = /^(pop-1m|grpc-receive-node|sustained-1k-40k|producers-\d{4}|idle-metrics)$/
     for (const { contenders } of rows.filter(({ id }) => !alone.test(id))) {
-      expect(contenders[0]).toBe('Agena')
+      expect(contenders[0]).toMatch(/^Agena/)
       expect(contenders.length).toBeGreaterThan(1)
     }
   })

@@ -23,6 +23,8 @@ export interface ProcessUsage {
   readonly busiestThreadCores: number
   /** The main threads, which run the event loops; undefined if they were idle, as in a JVM. */
   readonly loopCores?: number | undefined
+  /** Each network thread. Missing in older files. */
+  readonly networkCores?: readonly number[]
   /** `RssAnon` at the end, which leaves out the page cache. */
   readonly memoryBytes: number
 }
@@ -77,6 +79,7 @@ function usageOf(meter: ProcessMeter, elapsedMs: number): ProcessUsage {
     cores: meter.usedUs() / elapsedUs,
     busiestThreadCores: busiestUs / elapsedUs,
     loopCores: loopUs && loopUs / elapsedUs,
+    networkCores: meter.networkThreadsUs().map((us) => us / elapsedUs),
     memoryBytes: meter.rssAnonBytes(),
   }
 }

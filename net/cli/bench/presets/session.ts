@@ -70,7 +70,7 @@ export class Session {
 
   /** The figures of the last phase, with the broker's CPU time until now. Saves `latencies`. */
   report({ bytes, ...figures }: LoadFigures, latencies = this.latencies): Measured {
-    const { brokerUs, brokerLoopUs, generatorUs } = this.cpu.figures()
+    const { brokerUs, brokerLoopUs, brokerNetworkUs, generatorUs } = this.cpu.figures()
     const { elapsedMs, messageCount } = figures
     if (this.#options.hlog !== undefined) latencies.writeFile(this.#options.hlog)
     return {
@@ -82,6 +82,8 @@ export class Session {
       bytesPerSecond: (bytes * 1000) / elapsedMs,
       brokerCpuUsPerMessage: brokerUs && brokerUs / messageCount,
       brokerLoopCpuUsPerMessage: brokerLoopUs && brokerLoopUs / messageCount,
+      brokerNetworkCpuUsPerMessage:
+        brokerNetworkUs.length === 0 ? undefined : brokerNetworkUs.map((us) => us / messageCount),
       brokerRssAnonBytes: this.cpu.brokerRssAnonBytes,
       generatorCpuUsPerMessage: generatorUs / messageCount,
     }

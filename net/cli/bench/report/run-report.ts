@@ -103,7 +103,7 @@ function scenarioHighlights({ id, title, kind, rounds }: Scenario): Labelled[] {
     formatValue(unit, medianOf(rounds.flatMap((round) => read(round) ?? [])))
   const rate = `${median('rate', (round) => round.ratePerSecond)} msg/s`
   if (kind !== 'paced')
-    return /^(send(-sync|-\d+-shards)?|catch-up)$/.test(id) ? [[title, rate]] : []
+    return /^(send(-sync|-\d+-(shards|threads))?|catch-up)$/.test(id) ? [[title, rate]] : []
   const p99: Labelled = [`p99, ${title}`, median('us', ({ latency }) => latency?.p99Us)]
   if (!rounds.some(isBehind)) return [p99]
   if (rounds[0]!.sentPerSecond === undefined) return [[`sent, ${title}`, rate], p99]

@@ -60,6 +60,11 @@ export async function runStandardSuite(run: Run): Promise<void> {
   for (const shards of options.shards?.slice(1) ?? []) {
     await measureBrokers({ ...run, options: { ...options, shards: [shards] } }, mix, ['shards'], [])
   }
+  const threadCounts = options.networkThreads ?? []
+  for (const count of threadCounts.length > 1 ? threadCounts : []) {
+    const withThreads = { ...run, options: { ...options, networkThreads: [count] } }
+    await measureBrokers(withThreads, mix, ['threads'], [])
+  }
   const hasSyncedSends = has('send') && findings.target?.settings['flushDiskType'] === 'SYNC_FLUSH'
   if (has('sync') && !hasSyncedSends) {
     await measureBrokers(run, mix, ['send'], ['flushDiskType=SYNC_FLUSH'])
@@ -75,7 +80,7 @@ function timesOf({ rounds, duration, warmup }: RunOptions): Times {
 async function measureBrokers(
   run: Run,
   mix: MixShape,
-  parts: readonly (PartName | 'shards')[],
+  parts: readonly (PartName | 'shards' | 'threads')[],
   settings: readonly string[],
 ): Promise<void> {
   if (parts.length === 0) return
@@ -86,7 +91,8 @@ async function measureBrokers(
   // A round of a sweep sends about as much as a closed loop in the time of four steps.
   const sweepMs = parts.includes('sweep') ? 4 * stepMs : 0
   const sendMs = parts.includes('send') ? (1 + PRODUCERS_SHARE) * durationMs : 0
-  const closedMs = sweepMs + sendMs + (parts.includes('shards') ? durationMs : 0)
+  const isScaling = parts.includes('shards') || parts.includes('threads')
+  const closedMs = sweepMs + sendMs + (isScaling ? durationMs : 0)
   const pacedMs = parts.includes('latency') ? rounds * durationMs : 0
   const logBytes =
     estimateLogBytes(mix.bodyBytes, warmupMs + rounds * closedMs) +
@@ -105,6 +111,7 @@ async function measureBrokers(
       await serialSends(testbed, times)
     }
     if (parts.includes('shards')) await saturatedSends(testbed, times, false, options.shards?.[0])
+    if (parts.includes('threads')) await producerSends(testbed, times, options.networkThreads?.[0])
     if (parts.includes('latency')) await endToEnd(testbed, options.rate, times)
     const steps = { rounds, stepMs, p99LimitUs: options.p99 * 1000 }
     if (parts.includes('sweep')) await sweepRates(testbed, { ...steps, connections: PACED })
@@ -133,7 +140,7 @@ async function saturatedSends(
 }
 
 /** Each read of the broker has only one request, so its fixed cost is not shared. */
-async function producerSends(testbed: Testbed, times: Times): Promise<void> {
+async function producerSends(testbed: Testbed, times: Times, threads?: number): Promise<void> {
   const { id, title, isSynced } = aboutSends(testbed)
   const fitting = Math.ceil(IN_FLIGHT_BYTES_MAX / testbed.traffic.plan.mix.bodyBytes)
   const accepted = Math.ceil(CONNECTIONS_SHARE * openFilesMax('connections'))
@@ -141,6 +148,10 @@ async function producerSends(testbed: Testbed, times: Times): Promise<void> {
   const about: ScenarioDescription = {
     id: `${id}-producers`,
     title: `${title}, many producers`,
+    ...(threads !== undefined && {
+      id: `send-${threads}-threads`,
+      title: `many producers, network threads: ${threads}`,
+    }),
     kind: 'saturated',
     isSynced,
     conditions: await connect(testbed, { count, inFlight: 1 }),

@@ -88,7 +88,8 @@ export async function withTestbed(
   use: (testbed: Testbed) => Promise<void>,
 ): Promise<void> {
   const { options, directory, generatorCount, findings, cleanup } = run
-  const { set } = options
+  const threads = options.networkThreads?.slice(0, 1) ?? []
+  const set = [...options.set, ...threads.map((count) => `networkThreads=${count}`)]
   const shards = options.shards?.[0]
   if (isTemporary(options)) {
     assertSpace(localSpace(options.data), shape.logBytes + (shards ?? 1) * EMPTY_STORE_BYTES)
