@@ -3,6 +3,7 @@ import { clearInterval, setInterval } from '../../engine/base/real-timers.ts'
 import type { ClientSocket } from './client-socket.ts'
 import { CommandReader } from './command-reader.ts'
 import type { ConnectionHost } from './connection-host.ts'
+import { FrameBuffers } from './frame-buffers.ts'
 import { InflightBytes } from './inflight-bytes.ts'
 import { LoneClient } from './lone-client.ts'
 import type { ConnectionConfig } from './remoting-options.ts'
@@ -27,6 +28,7 @@ export class ConnectionGroup implements ConnectionHost {
   readonly routes: RequestRoutes
   readonly output = new SharedOutput()
   readonly loneClient: LoneClient | undefined
+  readonly frameBuffers: FrameBuffers | undefined
   readonly inflight: InflightBytes
   readonly unsent: UnsentBytes
   readonly log: LimitedLogger
@@ -42,6 +44,7 @@ export class ConnectionGroup implements ConnectionHost {
   constructor(side: 'server' | 'client', config: ConnectionConfig, routes: RequestRoutes) {
     this.side = side
     this.loneClient = side === 'server' ? new LoneClient() : undefined
+    this.frameBuffers = side === 'server' ? new FrameBuffers() : undefined
     this.config = config
     this.routes = routes
     this.inflight = new InflightBytes(config.inflightBytesMax, config.connectionInflightBytesMax)
@@ -83,6 +86,7 @@ export class ConnectionGroup implements ConnectionHost {
     this.#connections.delete(connection)
     this.loneClient?.forget(connection)
     if (this.#connections.size > 0) return
+    this.frameBuffers?.clear()
     clearInterval(this.#sweeper)
     this.#sweeper = undefined
   }
@@ -102,6 +106,7 @@ export class ConnectionGroup implements ConnectionHost {
 
   #sweep(): void {
     for (const connection of this.#connections) connection.sweep(this.#sweepMs)
+    this.frameBuffers?.sweep()
     if (this.unsent.isOver && this.side === 'server') this.#relieve()
   }
 

@@ -1,6 +1,7 @@
 import type { LimitedLogger } from '../../engine/base/limited-logger.ts'
 import type { CommandReader } from './command-reader.ts'
 import type { Connection } from './connection.ts'
+import type { FrameBuffers } from './frame-buffers.ts'
 import type { InflightBytes } from './inflight-bytes.ts'
 import type { LoneClient } from './lone-client.ts'
 import type { ConnectionConfig } from './remoting-options.ts'
@@ -18,6 +19,8 @@ export interface ConnectionHost {
   readonly output: SharedOutput
   /** For a server only. */
   readonly loneClient: LoneClient | undefined
+  /** For a server only: a client keeps the buffers of its responses. */
+  readonly frameBuffers: FrameBuffers | undefined
   readonly inflight: InflightBytes
   readonly unsent: UnsentBytes
   readonly log: LimitedLogger

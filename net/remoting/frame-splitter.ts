@@ -2,6 +2,7 @@ import { assert } from '../../engine/base/assert.ts'
 import { KIB } from '../../engine/base/units.ts'
 import { readUint32 } from './big-endian.ts'
 import { RemotingError } from './errors.ts'
+import type { FrameBuffers } from './frame-buffers.ts'
 import {
   FRAME_BYTES_LIMIT,
   FRAME_PREFIX_BYTES,
@@ -55,6 +56,8 @@ const NO_BYTES = Buffer.alloc(0)
 const BUFFER_BYTES_FIRST = KIB
 /** A connection reuses a buffer of up to this size for its next unfinished frame. */
 const BUFFER_BYTES_RETAINED = 16 * KIB
+/** When this share of a frame has arrived, it gets its whole buffer: growing would copy it again. */
+const PROVEN_SHARE = 0.25
 
 /**
  * Splits received bytes into frames. Whole frames are read in the receive buffer. Only an
@@ -69,6 +72,7 @@ export class FrameSplitter {
   frameBytesMax: number
   readonly #sink: FrameSink
   readonly #trustedBytes: number
+  readonly #pool: FrameBuffers | undefined
   readonly #frame: SplitFrame
   #buffer: Buffer = NO_BYTES
   #bufferedStart = 0
@@ -78,8 +82,12 @@ export class FrameSplitter {
   #held = false
   #dispatching = false
 
-  /** @param trustedBytes a frame of up to this size gets its whole buffer with its first bytes */
-  constructor(sink: FrameSink, frameBytesMax: number, trustedBytes = 0) {
+  /**
+   * @param trustedBytes a frame of up to this size gets its whole buffer with its first bytes
+   * @param pool has the buffers that are too large to retain. @default each is used once
+   */
+  constructor(sink: FrameSink, frameBytesMax: number, trustedBytes = 0, pool?: FrameBuffers) {
+    this.#pool = pool
     this.#trustedBytes = trustedBytes
     this.#sink = sink
     this.frameBytesMax = frameBytesMax
@@ -122,8 +130,12 @@ export class FrameSplitter {
       at = this.#finishBuffered(received, length)
     if (!this.#held && at < length) at = this.#dispatch(received, at, length)
     if (at < length) {
-      const isSized = this.#trustedBytes > 0 && !this.#held
-      this.#store(received, at, length, isSized ? this.#measure(received, at, length) : undefined)
+      this.#store(
+        received,
+        at,
+        length,
+        this.#held ? undefined : this.#measure(received, at, length),
+      )
     }
     this.#invariants()
   }
@@ -192,6 +204,7 @@ export class FrameSplitter {
         frame.bodyEnd = at + frameBytes
         frame.serializeType = serializeTypeOf(word)
         frame.isDetached =
+          this.#pool === undefined &&
           frameBytes > BUFFER_BYTES_RETAINED &&
           buffer === this.#buffer &&
           frameBytes === buffer.length
@@ -255,12 +268,14 @@ export class FrameSplitter {
     const needed = bufferedBytes + (end - start)
     if (needed > this.#buffer.length) {
       const doubled = Math.max(BUFFER_BYTES_FIRST, 2 * this.#buffer.length)
-      const isTrusted = frameBytes <= this.#trustedBytes
+      const isTrusted = frameBytes <= this.#trustedBytes || this.#isProven(frameBytes, needed)
       const wanted = isTrusted ? frameBytes : Math.min(doubled, frameBytes)
-      const grown = Buffer.allocUnsafeSlow(Math.max(needed, wanted))
+      const size = Math.max(needed, wanted)
+      const pool = size > BUFFER_BYTES_RETAINED ? this.#pool : undefined
+      const grown = pool?.take(size) ?? Buffer.allocUnsafeSlow(size)
       grown.set(this.#buffer.subarray(this.#bufferedStart, this.#bufferedEnd), 0)
+      this.#clear()
       this.#buffer = grown
-      this.#bufferedStart = 0
     } else if (this.#bufferedEnd + (end - start) > this.#buffer.length) {
       this.#buffer.copyWithin(0, this.#bufferedStart, this.#bufferedEnd)
       this.#bufferedStart = 0
@@ -269,10 +284,16 @@ export class FrameSplitter {
     this.#bufferedEnd = this.#bufferedStart + needed
   }
 
+  #isProven(frameBytes: number, arrivedBytes: number): boolean {
+    return this.#pool !== undefined && !this.#held && arrivedBytes >= PROVEN_SHARE * frameBytes
+  }
+
   #clear(): void {
     this.#bufferedStart = 0
     this.#bufferedEnd = 0
-    if (this.#buffer.length > BUFFER_BYTES_RETAINED) this.#buffer = NO_BYTES
+    if (this.#buffer.length <= BUFFER_BYTES_RETAINED) return
+    this.#pool?.give(this.#buffer)
+    this.#buffer = NO_BYTES
   }
 
   #invariants(): void {

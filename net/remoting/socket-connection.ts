@@ -93,7 +93,12 @@ export class SocketConnection
     this.#host = host
     this.#socket = socket
     const trustedBytes = host.side === 'client' ? CLIENT_TRUSTED_BYTES : 0
-    this.#splitter = new FrameSplitter(this, host.config.frameBytesMax, trustedBytes)
+    this.#splitter = new FrameSplitter(
+      this,
+      host.config.frameBytesMax,
+      trustedBytes,
+      host.frameBuffers,
+    )
     this.#output = new ConnectionOutput(socket, host.output, {
       sendRanges: host.config.sendRanges,
       earlyBytes: host.side === 'client' ? CLIENT_EARLY_BYTES : Number.POSITIVE_INFINITY,

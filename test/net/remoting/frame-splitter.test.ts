@@ -6,6 +6,7 @@
  */
 import { assert, expect, test } from 'vitest'
 import { decodeFrame, encodeFrame } from '../../../net/remoting/command-codec.ts'
+import { FrameBuffers } from '../../../net/remoting/frame-buffers.ts'
 import type { FrameSink, RawFrame } from '../../../net/remoting/frame-splitter.ts'
 import { FrameSplitter } from '../../../net/remoting/frame-splitter.ts'
 import type { SerializeType } from '../../../net/remoting/remoting-command.ts'
@@ -263,4 +264,32 @@ test.each([1, 2, 3])('random bytes are frames or an error with a code (seed %i)'
       })
     }
   }
+})
+
+test('large frames of interleaved connections reuse buffers, and keep their bytes', () => {
+  const pool = new FrameBuffers()
+  const buffers = new Set<Buffer>()
+  let frames: Buffer[] = []
+  const intact: boolean[] = []
+  const splitters = [0, 1].map((index) => {
+    const onFrame = ({ buffer, frameStart, bodyEnd }: RawFrame) => {
+      buffers.add(buffer)
+      return intact.push(frames[index]!.equals(buffer.subarray(frameStart, bodyEnd))) > 0
+    }
+    return new FrameSplitter({ onFrame }, FRAME_BYTES_MAX, 0, pool)
+  })
+  for (let round = 0; round < 10; round++) {
+    frames = [frameOf(round, 300_000 + round), frameOf(100 + round, 300_000)]
+    for (let at = 0; at < 310_000; at += 10_000) {
+      for (const [index, splitter] of splitters.entries()) {
+        const piece = frames[index]!.subarray(at, at + 10_000)
+        splitter.feed(piece, piece.length)
+      }
+    }
+  }
+  expect(intact).toEqual(Array(20).fill(true))
+  expect(buffers.size).toBe(2)
+  pool.sweep()
+  pool.sweep()
+  expect(buffers.has(pool.take(300_100))).toBe(false)
 })
