@@ -2,7 +2,7 @@
 
 import type { Logger } from '../../engine/base/logger.ts'
 import type { ThreadedStore } from '../../workers/store/threaded-store.ts'
-import type { HealthCheck } from '../protocol/health.ts'
+import type { HealthCheck, LimitedPort } from '../protocol/health.ts'
 import { RequestScanner } from '../protocol/scanner/request-scanner.ts'
 import type { RemotingClient } from '../remoting/remoting-client.ts'
 import type { PausedCounts } from '../remoting/remoting-server.ts'
@@ -59,6 +59,8 @@ export interface BrokerSurroundings {
   readonly pausedCounts?: (() => PausedCounts) | undefined
   /** @default all sockets stay on the event loop */
   readonly threads?: NetworkThreads | undefined
+  /** Those of remoting. @default none */
+  readonly ports?: readonly LimitedPort[] | undefined
   /** Whether name servers know this broker. */
   readonly registrationCheck: () => HealthCheck
   /** All shards, if this broker is one of them. */

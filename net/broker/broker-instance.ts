@@ -10,6 +10,7 @@ import { sendRanges } from '../../engine/file/send-ranges.ts'
 import { hostOf } from '../../engine/format/host.ts'
 import type { ThreadedStore, ThreadedStoreOptions } from '../../workers/store/threaded-store.ts'
 import type { GroupView } from '../controller/replica-rules.ts'
+import { CLUSTER_REQUESTS } from '../protocol/cluster-requests.ts'
 import { type HealthCheck, STARTING, STOPPING } from '../protocol/health.ts'
 import type { TopicConfig } from '../protocol/topic-config.ts'
 import { formatAddress } from '../remoting/address.ts'
@@ -350,6 +351,7 @@ export class BrokerInstance extends Lifecycle implements Instance {
       address: this.address,
       pausedCounts: () => this.#pausedCounts(),
       threads: this.#threads,
+      ports: this.#servers,
       registered: async () => this.#registration?.settled(),
       registrationCheck: () => this.#registrationCheck(),
       shardPlaces: this.#extras.shardPlaces,
@@ -450,6 +452,7 @@ export class BrokerInstance extends Lifecycle implements Instance {
       hot: (frame, connection) => this.#parts?.hot(frame, connection) ?? HotOutcome.DECLINED,
       burst: (buffer, start, end, connection) =>
         this.#parts?.burst(buffer, start, end, connection) ?? start,
+      reservedCodes: CLUSTER_REQUESTS,
       nameOf: (connection) => this.#parts?.nameOf(connection),
       onClose: (connection) => this.#parts?.connectionClosed(connection),
     }

@@ -9,6 +9,7 @@ import { performance } from '../../engine/base/real-timers.ts'
 import { keepCopiedPositions, keepPositions } from '../../workers/retention/positions-keeper.ts'
 import type { CopiedTopic } from '../../workers/store/log-copier.ts'
 import type { GroupView } from '../controller/replica-rules.ts'
+import { connectionChecks } from '../protocol/health.ts'
 import type { Connection } from '../remoting/connection.ts'
 import type { RawFrame } from '../remoting/frame-splitter.ts'
 import type { Peer } from '../remoting/peer.ts'
@@ -255,6 +256,7 @@ export class BrokerParts implements Closable {
       new AccessControl({ ...context, isReplicated: () => isShard || this.#role.isReplicated }),
       ...(isShard ? [sharing] : []),
       context.threads ?? {},
+      { healthChecks: () => connectionChecks([...(context.ports ?? []), this.grpc]) },
       this.metrics,
       this.grpc,
     ]

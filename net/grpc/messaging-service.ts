@@ -108,6 +108,11 @@ export class MessagingService implements ServiceParts {
     this.#server = new GrpcServer(this, (call) => this.#begin(call))
   }
 
+  /** The limit of connections, if it has rejected one lately. */
+  get reachedLimit(): number | undefined {
+    return this.#server.reachedLimit
+  }
+
   accept(socket: Socket, firstBytes?: Buffer): void {
     this.#server.accept(socket, firstBytes)
   }

@@ -7,6 +7,7 @@ import {
 import { decodeHeader } from '../protocol/header-table.ts'
 import {
   certificateChecks,
+  connectionChecks,
   degraded,
   Health,
   type HealthCheck,
@@ -46,8 +47,8 @@ export const forgetMissingBrokers: NameServerHandler = ({ seen, table }, request
 }
 
 /** The checks that need no request to etcd. */
-export function localChecks({ isReady, tls }: NameServerContext): HealthCheck[] {
-  return [routesCheck(isReady()), ...certificateChecks(tls.expiry())]
+export function localChecks({ isReady, ports, tls }: NameServerContext): HealthCheck[] {
+  return [routesCheck(isReady()), ...certificateChecks(tls.expiry()), ...connectionChecks(ports)]
 }
 
 function routesCheck(isReady: boolean): HealthCheck {

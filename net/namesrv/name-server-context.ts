@@ -1,4 +1,5 @@
 import type { Controller } from '../controller/controller.ts'
+import type { LimitedPort } from '../protocol/health.ts'
 import type { Connection } from '../remoting/connection.ts'
 import type { RemotingCommand } from '../remoting/remoting-command.ts'
 import type { OpenTls } from '../remoting/tls/server-tls.ts'
@@ -21,6 +22,7 @@ export interface NameServerContext {
   readonly controller: Controller | undefined
   /** Rejects while the controller cannot use etcd; undefined without a controller. */
   readonly checkEtcd: (() => Promise<void>) | undefined
+  readonly ports: readonly LimitedPort[]
   /** Whether it answers requests for routes yet. */
   readonly isReady: () => boolean
   /** Logs and announces that a broker is gone. */

@@ -4,6 +4,7 @@ import { Lifecycle } from '../../engine/base/lifecycle.ts'
 import { clearTimeout, performance, setTimeout } from '../../engine/base/real-timers.ts'
 import { Controller } from '../controller/controller.ts'
 import { parseListener } from '../protocol/advertised-address.ts'
+import { CLUSTER_REQUESTS } from '../protocol/cluster-requests.ts'
 import { encodeHeaderFields } from '../protocol/header-table.ts'
 import { type HealthCheck, STOPPING } from '../protocol/health.ts'
 import { NotifyMinBrokerIdChangeRequestHeader } from '../protocol/min-broker-id.ts'
@@ -84,6 +85,7 @@ export class NameServer extends Lifecycle {
       kvConfigs,
       controller: etcd && this.#controllerFor(config, etcd),
       checkEtcd: etcd && (() => etcd.store.check()),
+      ports: this.#servers,
       isReady: () => this.#isReady(),
       departed: (departure, why) => this.#departed(departure, why),
       announce: (change) => this.#announce(change),
@@ -164,6 +166,7 @@ export class NameServer extends Lifecycle {
     const handlers = nameServerHandlers(this.#context)
     const routes: RequestRoutes = {
       route: (code) => handlers.get(code),
+      reservedCodes: CLUSTER_REQUESTS,
       onClose: (connection) => {
         this.#context.controller?.connectionClosed(connection)
         const departures = this.#context.table.ownerGone(connection)

@@ -93,6 +93,20 @@ export function certificateChecks(expiry: Expiry | undefined): HealthCheck[] {
   return [degraded('certificate', expiry.code, `needs new TLS files: ${expiry.text}`)]
 }
 
+/** Only a failing one. The server stays ready for the clients that it has. */
+export function connectionChecks(ports: readonly LimitedPort[]): HealthCheck[] {
+  const full = ports.find(({ reachedLimit }) => reachedLimit !== undefined)
+  if (full === undefined) return []
+  const why = `port ${full.port} has its limit of ${full.reachedLimit} connections`
+  return [degraded('connections', 'CONNECTION_LIMIT', `rejects clients: ${why}`)]
+}
+
+export interface LimitedPort {
+  readonly port: number
+  /** Its limit of connections, if it has rejected one lately. */
+  readonly reachedLimit: number | undefined
+}
+
 export function failuresOf(checks: readonly HealthCheck[]): HealthCheck[] {
   return checks.filter(({ isHealthy }) => !isHealthy)
 }

@@ -3,6 +3,7 @@ import { clearInterval, setInterval } from '../../engine/base/real-timers.ts'
 import type { ClientSocket } from './client-socket.ts'
 import { CommandReader } from './command-reader.ts'
 import type { ConnectionHost } from './connection-host.ts'
+import type { ConnectionLimit } from './connection-limit.ts'
 import { FrameBuffers } from './frame-buffers.ts'
 import { InflightBytes } from './inflight-bytes.ts'
 import { LoneClient } from './lone-client.ts'
@@ -29,6 +30,7 @@ export class ConnectionGroup implements ConnectionHost {
   readonly output = new SharedOutput()
   readonly loneClient: LoneClient | undefined
   readonly frameBuffers: FrameBuffers | undefined
+  limit: ConnectionLimit | undefined
   readonly inflight: InflightBytes
   readonly unsent: UnsentBytes
   readonly log: LimitedLogger

@@ -1,6 +1,7 @@
 import type { LimitedLogger } from '../../engine/base/limited-logger.ts'
 import type { CommandReader } from './command-reader.ts'
 import type { Connection } from './connection.ts'
+import type { ConnectionLimit } from './connection-limit.ts'
 import type { FrameBuffers } from './frame-buffers.ts'
 import type { InflightBytes } from './inflight-bytes.ts'
 import type { LoneClient } from './lone-client.ts'
@@ -21,6 +22,8 @@ export interface ConnectionHost {
   readonly loneClient: LoneClient | undefined
   /** For a server only: a client keeps the buffers of its responses. */
   readonly frameBuffers: FrameBuffers | undefined
+  /** For a server only. */
+  readonly limit: ConnectionLimit | undefined
   readonly inflight: InflightBytes
   readonly unsent: UnsentBytes
   readonly log: LimitedLogger

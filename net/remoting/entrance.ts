@@ -49,7 +49,8 @@ export class Entrance {
     return this.#waiting.size
   }
 
-  accept(accepted: Socket): void {
+  /** @returns the socket that reads it; undefined when the peer is gone already */
+  accept(accepted: Socket): Socket | undefined {
     const { receiveBuffer, config } = this.#group
     let connection: SocketConnection | undefined
     let earlier: Buffer | undefined
@@ -69,10 +70,10 @@ export class Entrance {
       return connection !== undefined
     }
     const socket = readIntoBuffer(accepted, { buffer: receiveBuffer, callback })
-    if (socket === undefined) return
+    if (socket === undefined) return undefined
     this.#await(socket, setTimeout(() => socket.destroy(), config.idleMs).unref())
     // A socket that fails is closed, too.
-    socket.on('error', () => undefined)
+    return socket.on('error', () => undefined)
   }
 
   /** Ends what has no connection yet. */
@@ -105,6 +106,7 @@ export class Entrance {
     const moved = this.#config.threads?.move(socket, bytes, handshakes?.rules)
     if (moved === undefined) return false
     this.#await(moved)
+    this.#group.limit?.noteMoved(socket, moved)
     whenReady(moved, this.#add.bind(this, moved), (why) => this.#logFailure(moved, why))
     return true
   }

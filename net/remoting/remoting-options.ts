@@ -67,7 +67,7 @@ export interface RemotingServerOptions extends ConnectionOptions {
   readonly host?: string | undefined
   /** Port to listen on, 0 for a free one. @default 0 */
   readonly port?: number | undefined
-  /** Most open connections; further ones are closed when accepted.
+  /** Most open connections; further ones are closed, see `connection-limit.ts`.
    *  @default a tenth of the files that the process may open, 65536 at most */
   readonly connectionCountMax?: number | undefined
   /** Encrypts connections. @default all are plain */

@@ -6,6 +6,7 @@ import { ACCEPT_BACKLOG, acceptPriority } from './accept-priority.ts'
 import { formatAddress } from './address.ts'
 import type { Connection } from './connection.ts'
 import { ConnectionGroup } from './connection-group.ts'
+import { ConnectionLimit } from './connection-limit.ts'
 import { Entrance } from './entrance.ts'
 import { RemotingError } from './errors.ts'
 import type { RemotingServerConfig, RemotingServerOptions } from './remoting-options.ts'
@@ -21,6 +22,7 @@ export type PausedCounts = Readonly<Record<PauseReason, number>>
 export class RemotingServer extends Lifecycle {
   readonly #config: RemotingServerConfig
   readonly #group: ConnectionGroup
+  readonly #limit: ConnectionLimit
   readonly #server: Server
   /** Accepts connections when some may be encrypted, speak HTTP/2, or move to a thread. */
   #entrance: Entrance | undefined
@@ -45,11 +47,21 @@ export class RemotingServer extends Lifecycle {
     super()
     this.#config = config
     this.#group = new ConnectionGroup('server', config, routes)
+    this.#limit = new ConnectionLimit({
+      countMax: config.connectionCountMax,
+      openCount: () => this.#group.connections.size + (this.#entrance?.waitingCount ?? 0),
+      reservedCodes: routes.reservedCodes,
+      log: this.#group.log,
+    })
+    this.#group.limit = this.#limit
     this.#server = createServer(
       { pauseOnConnect: true, noDelay: true },
       acceptPriority.noteAccepted,
     )
-    this.#server.on('connection', (accepted) => this.#accept(accepted))
+    this.#server.on('connection', (accepted) => {
+      if (this.status === 'open') this.#limit.accept(accepted, () => this.#open(accepted))
+      else accepted.destroy()
+    })
   }
 
   /** The port it listens on. */
@@ -64,6 +76,11 @@ export class RemotingServer extends Lifecycle {
 
   get connections(): ReadonlySet<Connection> {
     return this.#group.connections
+  }
+
+  /** The limit of connections, if it has rejected one lately. */
+  get reachedLimit(): number | undefined {
+    return this.#limit.reachedCount
   }
 
   get pausedCounts(): PausedCounts {
@@ -144,17 +161,8 @@ export class RemotingServer extends Lifecycle {
     await closed
   }
 
-  #accept(accepted: Socket): void {
-    const count = this.#group.connections.size + (this.#entrance?.waitingCount ?? 0)
-    if (this.status !== 'open' || count >= this.#config.connectionCountMax) {
-      this.#group.log.warn('REMOTING_OVERLOADED', `a connection was rejected, ${count} are open`)
-      accepted.destroy()
-      return
-    }
-    if (this.#entrance !== undefined) {
-      this.#entrance.accept(accepted)
-      return
-    }
+  #open(accepted: Socket): Socket | undefined {
+    if (this.#entrance !== undefined) return this.#entrance.accept(accepted)
     let connection: SocketConnection | undefined
     const { receiveBuffer } = this.#group
     const socket = readIntoBuffer(accepted, {
@@ -165,5 +173,6 @@ export class RemotingServer extends Lifecycle {
       },
     })
     if (socket !== undefined) connection = this.#group.add(socket)
+    return socket
   }
 }

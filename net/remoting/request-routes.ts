@@ -60,6 +60,8 @@ export interface RequestRoutes {
   route(code: number): HoldingHandler | undefined
   readonly hot?: HotHandler
   readonly burst?: BurstHandler
+  /** @internal Requests that a server accepts beyond its connection limit. @default none */
+  readonly reservedCodes?: ReadonlySet<number>
   /** Name of the peer, to log beside its address. */
   nameOf?(connection: Connection): string | undefined
   onConnect?(connection: Connection): void

@@ -255,7 +255,7 @@ export class SocketConnection
 
   onBurst(buffer: Buffer, start: number, end: number): number {
     const { burst } = this.#host.routes
-    if (burst === undefined || this.#paused !== 0 || this.#discarding) return start
+    if (burst === undefined || this.#paused !== 0 || this.#discarding || this.#isGuest) return start
     const taken = burst(buffer, start, end, this)
     if (taken > start) this.#frameCount += 1
     return taken
@@ -263,6 +263,7 @@ export class SocketConnection
 
   onFrame(frame: RawFrame): boolean {
     if (this.#paused !== 0 || this.#discarding) return false
+    if (this.#isGuest && !this.#admitGuest(frame)) return false
     this.#frameCount += 1
     if (this.#host.routes.hot?.(frame, this) === HotOutcome.HANDLED) return true
     const { received } = this.#host
@@ -343,6 +344,17 @@ export class SocketConnection
 
   protected override async abort(): Promise<void> {
     await this.#socketClosed.promise
+  }
+
+  get #isGuest(): boolean {
+    return this.#host.limit?.isGuest(this.#socket) === true
+  }
+
+  #admitGuest(frame: RawFrame): boolean {
+    const { limit, received } = this.#host
+    received.read(frame)
+    this.#discarding = limit?.admit(this.#socket, received.code) === false
+    return !this.#discarding
   }
 
   #assertCallable(): void {

@@ -319,8 +319,12 @@ test('Incomplete requests', async () => {
 
 test('Connections', async () => {
   for (let count = 0; count < OPEN_FILES / 10 + 1; count += 1) await connect()
+  peers.at(-1)!.send(requestOf(SEND_MESSAGE_V2, sendFields('T'), Buffer.from('x')))
   await peers.at(-1)!.whenClosed()
   expect(peers[0]?.isClosed).toBe(false)
+  const probe = await connect()
+  probe.send(requestOf(RequestCode.GET_HEALTH, {}))
+  expect(String((await probe.receive(1))[0]!.body)).toContain('CONNECTION_LIMIT')
 })
 
 test('Log message', async () => {

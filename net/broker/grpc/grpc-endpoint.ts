@@ -47,6 +47,11 @@ export class GrpcEndpoint implements Capability {
     this.#server.on('connection', (socket) => void this.accept(socket))
   }
 
+  /** The limit of connections, if it has rejected one lately. */
+  get reachedLimit(): number | undefined {
+    return this.#gateway?.service.reachedLimit
+  }
+
   /** Takes a free port if its own is taken: other brokers can still lead clients there. */
   async listen(): Promise<void> {
     const { config, logger } = this.#parts

@@ -12,6 +12,7 @@ import {
   type Receiver,
   whenReady,
 } from '../../remoting/client-socket.ts'
+import { ConnectionLimit } from '../../remoting/connection-limit.ts'
 import { TLS_HANDSHAKE_BYTE } from '../../remoting/frame-format.ts'
 import { readIntoBuffer } from '../../remoting/socket-handle.ts'
 import { Handshakes } from '../../remoting/tls/handshakes.ts'
@@ -29,8 +30,8 @@ export interface EntranceParts {
 }
 
 export class Entrance {
+  readonly limit: ConnectionLimit
   readonly #parts: EntranceParts
-  readonly #countMax: number
   readonly #onReady: (socket: ClientSocket) => void
   /** All accepted sockets. A plain one gets its receiver when HTTP/2 begins. */
   readonly #sockets = new Map<ClientSocket, { receiver: Receiver | undefined }>()
@@ -46,19 +47,24 @@ export class Entrance {
    * @param onReady gets each socket when HTTP/2 can begin on it
    */
   constructor(parts: EntranceParts, countMax: number, onReady: (socket: ClientSocket) => void) {
-    // As on the other ports, so that clients leave descriptors for the store.
-    this.#countMax = Math.min(countMax, openFilesMax('connections'))
+    this.limit = new ConnectionLimit({
+      // As on the other ports, so that clients leave descriptors for the store.
+      countMax: Math.min(countMax, openFilesMax('connections')),
+      openCount: () => this.#sockets.size,
+      reservedCodes: undefined,
+      log: parts.log,
+    })
     this.#parts = parts
     this.#onReady = onReady
   }
 
   accept(accepted: Socket, readBytes?: Buffer): void {
-    if (this.#sockets.size >= this.#countMax) {
-      this.#reject(accepted, `${this.#sockets.size} connections are open`)
-      return
-    }
+    this.limit.accept(accepted, () => this.#open(accepted, readBytes))
+  }
+
+  #open(accepted: Socket, readBytes: Buffer | undefined): Socket | undefined {
     const socket = this.#takeOver(accepted)
-    if (socket === undefined) return
+    if (socket === undefined) return undefined
     socket.on('close', () => this.#sockets.delete(socket))
     // A socket that fails is closed, too.
     socket.on('error', () => undefined)
@@ -69,6 +75,7 @@ export class Entrance {
       else this.#admitPlain(socket)
     })
     if (readBytes !== undefined) socket.unshift(readBytes)
+    return socket
   }
 
   /**
@@ -128,6 +135,7 @@ export class Entrance {
     const firstBytes = socket.read(socket.readableLength) as Buffer
     const moved = this.#parts.broker.threads?.move(socket, firstBytes, handshakes?.rules)
     if (moved !== undefined) {
+      this.#sockets.delete(socket)
       this.#sockets.set(moved, { receiver: undefined })
       moved.on('close', () => this.#sockets.delete(moved))
       whenReady(moved, this.#onReady.bind(this, moved), (why) => this.#fail(moved, why))

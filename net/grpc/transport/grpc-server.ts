@@ -61,6 +61,11 @@ export class GrpcServer implements ConnectionHost {
     return this.#parts.settings.idleMs
   }
 
+  /** The limit of connections, if it has rejected one lately. */
+  get reachedLimit(): number | undefined {
+    return this.#entrance.limit.reachedCount
+  }
+
   get connections(): ReadonlySet<GrpcConnection> {
     return this.#connections
   }

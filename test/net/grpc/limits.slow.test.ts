@@ -395,7 +395,7 @@ const CHECKS: Readonly<Record<string, () => Promise<void>>> = {
     const ends = await Promise.all(clients.map((client) => client.start('Heartbeat', {}).ended))
     const servedCount = ends.filter(({ status }) => status === GrpcStatus.OK).length
     expect(servedCount).toBeLessThan(clients.length)
-    await server.printed(/is rejected: 100 connections are open/)
+    await server.printed(/a connection was rejected, 100 are open/)
     await disconnect()
     await until(async () => (await connect().start('Heartbeat', {}).ended).status === GrpcStatus.OK)
   },

@@ -25,6 +25,7 @@ const BY_CODE = new Map(
     CERTIFICATE_NOT_YET_VALID: 'TLS 证书尚未生效。请检查系统时间，或更换证书文件。',
     CERTIFICATE_EXPIRING: 'TLS 证书即将过期。请在到期前更换证书文件。',
     CERTIFICATE_EXPIRED: 'TLS 证书已过期，校验证书的客户端无法连接。请更换证书文件。',
+    CONNECTION_LIMIT: '连接数已达上限，新的客户端被拒绝。请调高文件描述符上限，或减少连接。',
     TIER_SLOW: '向分层存储的上传滞后。请检查带宽和上传限速。',
     STORE_TIER_UNAVAILABLE: '无法访问分层存储。请检查其地址、凭据和网络。',
     STORE_TIER_FENCED: '另一个同名 Broker 已接管分层存储。请停止其中一个。',
