@@ -82,6 +82,8 @@ export interface BrokerRow {
   readonly deliveredPerSecond: number
   readonly replication: Replication
   readonly tier?: TierState | undefined
+  /** The event loop or a network thread, in the last second. Only Agena's brokers report it. */
+  readonly busiestThread?: { readonly name: string; readonly utilization: number } | undefined
 }
 
 /** The tiered storage of one broker. */

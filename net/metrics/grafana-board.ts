@@ -84,9 +84,12 @@ const PANELS: readonly Panel[] = [
     ]),
   },
   {
-    title: 'Event loop utilization',
+    title: 'Event loop and network thread utilization',
     unit: 'percentunit',
-    lines: [[`rate(agena_event_loop_busy_seconds_total${MINE}${RATE})`, MEMBER]],
+    lines: [
+      [`rate(agena_event_loop_busy_seconds_total${MINE}${RATE})`, MEMBER],
+      [`rate(agena_network_thread_busy_seconds_total${MINE}${RATE})`, `${MEMBER} {{thread}}`],
+    ],
   },
   {
     title: 'Mean listener time',

@@ -156,6 +156,7 @@ export class BrokerWatch {
       deliveredPerSecond: this.deliveredPerSecond,
       replication,
       tier: this.#tier,
+      busiestThread: this.#busiestThread,
     }
   }
 
@@ -180,6 +181,12 @@ export class BrokerWatch {
       lag: this.text('tierWriter') === 'true' ? lag : null,
       problem: this.healthFailures?.find(({ name }) => name === 'tier')?.code ?? null,
     }
+  }
+
+  get #busiestThread(): BrokerRow['busiestThread'] {
+    const name = this.text('busiestThread')
+    const utilization = this.number('busiestThreadUtilization') ?? 0
+    return name === undefined ? undefined : { name, utilization }
   }
 
   /** Agena's brokers also report the version of RocketMQ that they behave like. */

@@ -25,6 +25,7 @@ const COLUMNS: readonly Column[] = [
   { text: t('Out (msg/s)'), isNumber: true },
   { text: t('Disk usage'), isNumber: true },
   { text: t('Oldest message'), isNumber: true, isWide: true },
+  { text: t('Busiest thread'), isNumber: true, isWide: true },
   { text: t('Version'), isWide: true },
 ]
 
@@ -51,7 +52,14 @@ export function BrokersScreen() {
 }
 
 function Broker({ broker }: { readonly broker: BrokerRow }) {
-  const { diskUsedRatio, missingSinceMs, oldestMessageMs, role, version } = broker
+  const {
+    busiestThread: busiest,
+    diskUsedRatio,
+    missingSinceMs,
+    oldestMessageMs,
+    role,
+    version,
+  } = broker
   const outage = outageText(broker)
   if (outage !== undefined) {
     return (
@@ -74,6 +82,9 @@ function Broker({ broker }: { readonly broker: BrokerRow }) {
         {diskUsedRatio === null ? '–' : `${Math.round(diskUsedRatio * 100)} %`}
       </td>
       <td class="number wide">{oldestMessageMs === null ? '–' : shortDuration(oldestMessageMs)}</td>
+      <td class="number wide">
+        {busiest === undefined ? '–' : `${busiest.name} ${Math.round(busiest.utilization * 100)} %`}
+      </td>
       <td class="wide faint">{version}</td>
     </tr>
   )

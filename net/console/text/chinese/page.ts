@@ -187,6 +187,7 @@ export const CHINESE_PAGE = {
 
   Broker: 'Broker',
   'Out (msg/s)': '投递（条/秒）',
+  'Busiest thread': '最繁忙的线程',
   'Disk usage': '磁盘使用率',
   'Oldest message': '最早的消息',
   Version: '版本',
