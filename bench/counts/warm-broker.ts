@@ -1,4 +1,5 @@
 import { BrokerControl } from '../../net/cli/load/broker-control.ts'
+import { waitUntilCaughtUp } from '../../net/cli/load/catch-up.ts'
 import { RemotingClient } from '../../net/remoting/remoting-client.ts'
 import { BurstLoad } from './burst-load.ts'
 import { type CountRow, createRow, requestsOf } from './count-row.ts'
@@ -24,9 +25,11 @@ export async function withWarmBrokers(
   for (const request of new Set(rows.map((row) => row.request))) {
     const isReplicated = request === 'replicated-send'
     await using broker = await CountedBroker.start(isReplicated)
-    using load = new BurstLoad(broker, await createTopics(broker))
+    using load = new BurstLoad(broker, await withControl(broker, createTopics))
     if (isReplicated) await broker.addSlave()
     await repeat(load, createRow('send', 16, 64), STORED_COUNT)
+    // A pull that may not wait finds only the messages whose queue is built.
+    await withControl(broker, (control) => waitUntilCaughtUp([{ control }]))
     // A pull creates the group.
     if (request === 'ack') await load.run(createRow('pull', 1, 1))
     await repeat(load, createRow(request, 1, 1), WARM_UP_REQUESTS)
@@ -35,10 +38,16 @@ export async function withWarmBrokers(
   }
 }
 
-/** @returns the broker's name */
-async function createTopics({ address }: CountedBroker): Promise<string> {
+async function withControl<T>(
+  { address }: CountedBroker,
+  use: (control: BrokerControl) => Promise<T>,
+): Promise<T> {
   await using client = new RemotingClient()
-  const control = new BrokerControl(client, address)
+  return await use(new BrokerControl(client, address))
+}
+
+/** @returns the broker's name */
+async function createTopics(control: BrokerControl): Promise<string> {
   for (const topic of TOPICS) await control.createTopic(topic, QUEUE_COUNT)
   await control.createTopic(AWAITED_TOPIC, 1)
   return (await control.settings()).get('brokerName') ?? ''
