@@ -46,7 +46,13 @@ class LongFilesFirst extends BaseSequencer {
   }
 }
 
+/** With AGENA_NETWORK_THREADS=2, any suite runs with network threads in all its servers. */
+const THREADS = process.env['AGENA_NETWORK_THREADS']
+  ? ['dist/test/helpers/network-threads-setup.js']
+  : []
+
 const shared = {
+  setupFiles: THREADS,
   root: import.meta.dirname,
   dir: 'dist/test',
   globals: false,
@@ -67,7 +73,7 @@ const unit = {
   exclude: ['interop/**', 'crash/**', 'portable/**', SLOW],
   env: LOOPBACK_ONLY,
   execArgv: [...CHEAP_COLLECTIONS, ...LATE_OPTIMIZATION],
-  setupFiles: 'dist/test/helpers/buffer-equality.js',
+  setupFiles: [...THREADS, 'dist/test/helpers/buffer-equality.js'],
   expect: { poll: { ...shared.expect.poll, interval: 10 } },
   maxWorkers: WAITING_WORKERS + 1,
 }
@@ -157,7 +163,7 @@ export default defineConfig({
           include: READER_TESTS.map(patternOf),
           // This one is about mappings that delay the deletion of their file.
           exclude: [...unit.exclude, patternOf('net/broker/pull/stopped-reader')],
-          setupFiles: [unit.setupFiles, 'dist/test/helpers/stand-in-setup.js'],
+          setupFiles: [...unit.setupFiles, 'dist/test/helpers/stand-in-setup.js'],
         },
       },
       {
