@@ -43,6 +43,8 @@ export class WaiterRing<T extends OffsetWaiter> {
       this.#count -= 1
       release(slot)
     }
+    // The first slots are still in the processor's cache.
+    this.#head = 0
   }
 
   /** Releases all waiters for offsets beyond `fromOffset`, oldest first. */

@@ -8,6 +8,7 @@ import type { RemotingClient } from '../remoting/remoting-client.ts'
 import type { PausedCounts } from '../remoting/remoting-server.ts'
 import type { ServerList } from '../remoting/server-list.ts'
 import type { OpenTls } from '../remoting/tls/server-tls.ts'
+import type { Transport } from '../remoting/transport.ts'
 import { AccessGuard } from './access/access-guard.ts'
 import { AccessTables } from './access/access-tables.ts'
 import { FrameGuard } from './access/frames/frame-guard.ts'
@@ -57,6 +58,8 @@ export interface BrokerSurroundings {
   readonly registered: () => Promise<void>
   /** Connections of clients that are not read at the moment. @default none */
   readonly pausedCounts?: (() => PausedCounts) | undefined
+  /** @default one without connections */
+  readonly transport?: Transport | undefined
   /** @default all sockets stay on the event loop */
   readonly threads?: NetworkThreads | undefined
   /** Those of remoting. @default none */

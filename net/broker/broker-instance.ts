@@ -5,7 +5,6 @@
 import { describeError } from '../../engine/base/errors.ts'
 import { Lifecycle } from '../../engine/base/lifecycle.ts'
 import { type Logger, silentLogger } from '../../engine/base/logger.ts'
-import { KIB } from '../../engine/base/units.ts'
 import { sendRanges } from '../../engine/file/send-ranges.ts'
 import { hostOf } from '../../engine/format/host.ts'
 import type { ThreadedStore, ThreadedStoreOptions } from '../../workers/store/threaded-store.ts'
@@ -20,6 +19,7 @@ import { HotOutcome, type RequestRoutes } from '../remoting/request-routes.ts'
 import type { ServerList } from '../remoting/server-list.ts'
 import { loadTls } from '../remoting/tls/load-tls.ts'
 import type { OpenTls } from '../remoting/tls/server-tls.ts'
+import { BATCH_BYTES, Transport } from '../remoting/transport.ts'
 import { WebError } from '../web/errors.ts'
 import type { ThreadServerOptions } from '../web/thread-messages.ts'
 import { BrokerClient } from './access/broker-client.ts'
@@ -48,8 +48,6 @@ import { adoptLibraryTopics } from './topics/library-store.ts'
 import { warnOfMissingTable } from './topics/unknown-topics.ts'
 
 const SWEEP_MS = 1000
-/** Holds several batches: a frame that is split between two reads has to be copied twice. */
-const RECEIVE_BUFFER_BYTES = 512 * KIB
 
 /**
  * Distance to a second port below the first, to which old clients send (Java: `vipChannelEnabled`,
@@ -81,6 +79,7 @@ export class BrokerInstance extends Lifecycle implements Instance {
   readonly #client: BrokerClient
   readonly #nameServers: ServerList
   readonly #web: BrokerWeb
+  readonly #transport: Transport
   readonly #threads: NetworkThreads
   readonly #gate: RequestGate | undefined
   readonly #periodics: Periodic[] = []
@@ -147,8 +146,9 @@ export class BrokerInstance extends Lifecycle implements Instance {
     this.#client = this.attach(new BrokerClient({ ...users, logger, tls: tls.client }))
     this.#nameServers = nameServersOf(this.config, logger)
     this.#web = this.attach(new BrokerWeb(logger))
-    const isShard = extras.shardLink !== undefined
-    this.#threads = this.attach(NetworkThreads.of(this.config.networkThreads, isShard, logger))
+    this.#transport = new Transport(store.log.memory?.allot(BATCH_BYTES))
+    const network = { transport: this.#transport, logger, isShard: extras.shardLink !== undefined }
+    this.#threads = this.attach(NetworkThreads.of(this.config.networkThreads, network))
     // Requests may change settings as soon as the broker listens, which is before it is open.
     settings.onChange(() => this.#registration?.changed())
     settings.onChange(() => logger.configure?.(this.config))
@@ -351,6 +351,7 @@ export class BrokerInstance extends Lifecycle implements Instance {
       address: this.address,
       pausedCounts: () => this.#pausedCounts(),
       threads: this.#threads,
+      transport: this.#transport,
       ports: this.#servers,
       registered: async () => this.#registration?.settled(),
       registrationCheck: () => this.#registrationCheck(),
@@ -394,7 +395,6 @@ export class BrokerInstance extends Lifecycle implements Instance {
 
   async #listen(port: number): Promise<RemotingServer> {
     const { grpcServerEnable, listenHost, idleMs } = this.config
-    const { memory } = this.store.log
     const onHttp2: Http2Handler = (socket, firstBytes) => {
       if (this.#parts === undefined || this.#gate?.isOpen === false) socket.destroy()
       else void this.#parts.grpc.accept(socket, firstBytes)
@@ -404,8 +404,7 @@ export class BrokerInstance extends Lifecycle implements Instance {
       port,
       idleMs,
       frameBytesMax: this.#frameLimit,
-      receiveBufferBytes: RECEIVE_BUFFER_BYTES,
-      allotBuffer: memory?.allot.bind(memory),
+      transport: this.#transport,
       sendRanges,
       tls: this.#tls.server,
       threads: this.#threads,

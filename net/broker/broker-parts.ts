@@ -14,6 +14,7 @@ import type { Connection } from '../remoting/connection.ts'
 import type { RawFrame } from '../remoting/frame-splitter.ts'
 import type { Peer } from '../remoting/peer.ts'
 import type { HoldingHandler, HotOutcome } from '../remoting/request-routes.ts'
+import { Transport } from '../remoting/transport.ts'
 import { AccessControl } from './access/access-control.ts'
 import { ActingMaster } from './acting/acting-master.ts'
 import { masterInfoRoute, slaveInfoRoute } from './acting/ha-info-route.ts'
@@ -75,6 +76,7 @@ import type { SendOperation } from './send/send-operation.ts'
 import { statsRoutes } from './stats/stats-routes.ts'
 import { statsRows } from './stats/stats-rows.ts'
 import { subscriptionRoutes } from './subscriptions/subscription-routes.ts'
+import { Tick } from './tick.ts'
 import { leadTier } from './tier/tier-leader.ts'
 import { reportTier } from './tier/tier-report.ts'
 import { recallMessage, recallRoutes } from './timer/recall.ts'
@@ -106,6 +108,7 @@ export class BrokerParts implements Closable {
   readonly #locks = new QueueLocks()
   readonly #advice = new RoleAdvice()
   readonly #polls: LongPolls
+  readonly #tick: Tick
   readonly #delays: DelayTables
   readonly #timer: TimerService
   /** Only a master has them. */
@@ -149,6 +152,7 @@ export class BrokerParts implements Closable {
       onConnectionClosed: (connection) => this.connectionClosed(connection),
     })
     this.#polls = new LongPolls(context)
+    this.#tick = new Tick(context.transport ?? new Transport(), context.store, this.#polls)
     context.clients.onFiltersEnd = this.#polls.endPops.bind(this.#polls)
     this.#delays = new DelayTables(context)
     context.store.holds.add('waiting messages', new WaitingMessagesHold(context, this.#delays))
@@ -313,6 +317,7 @@ export class BrokerParts implements Closable {
     const admission = new SendAdmission(context)
     const sends = openSends({ ...context, admission, locks: this.#locks, putHooks, hooks })
     this.#sends = sends.operation
+    this.#tick.master = { slaves, sends: sends.operation.waits }
     this.#take(role, [
       slaves,
       { routes: [masterInfoRoute(context)] },

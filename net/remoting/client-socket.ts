@@ -6,8 +6,13 @@ import type { Piece } from './shared-output.ts'
 import type { HandshakeRules } from './tls/handshakes.ts'
 
 export interface Receiver {
-  /** The bytes may be overwritten when this returns. */
+  /** Gets one read of a socket. The bytes may be overwritten when this returns. */
   receive(buffer: Buffer, length: number): void
+}
+
+export interface InputHandler {
+  /** Gets a connection's part of a batch. The bytes may be overwritten when this returns. */
+  onInput(buffer: Buffer, start: number, end: number): void
   /** Input has arrived for a paused socket, and waits in its `readableLength`. */
   onInputWaiting?(): void
 }
@@ -25,8 +30,10 @@ export interface ClientSocket extends Duplex {
 
 /** It emits `ready` when it can be used, after its TLS handshake. */
 export interface MovedSocket extends ClientSocket {
-  /** While the stream flows, its input goes through `buffer` to `receiver` instead. */
-  readInto(receiver: Receiver, buffer: Buffer): void
+  /** Like `writable`, from a field: the state of a stream is rarely in the processor's cache. */
+  readonly takesOutput: boolean
+  /** Gives all input to `handler`, while the stream is not paused. */
+  readInto(handler: InputHandler): void
   /**
    * Sends a list of pieces. Leased and large ones must stay as they are until `onWritten`, or the
    * event `close`.

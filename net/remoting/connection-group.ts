@@ -12,6 +12,7 @@ import { RequestDispatcher } from './request-dispatcher.ts'
 import type { RequestRoutes } from './request-routes.ts'
 import { SharedOutput } from './shared-output.ts'
 import { SocketConnection } from './socket-connection.ts'
+import type { Transport } from './transport.ts'
 import { UnsentBytes } from './unsent-bytes.ts'
 
 /** How often connections are checked within the shortest of their timeouts. */
@@ -27,7 +28,8 @@ export class ConnectionGroup implements ConnectionHost {
   readonly side: 'server' | 'client'
   config: ConnectionConfig
   readonly routes: RequestRoutes
-  readonly output = new SharedOutput()
+  readonly transport: Transport | undefined
+  readonly output: SharedOutput
   readonly loneClient: LoneClient | undefined
   readonly frameBuffers: FrameBuffers | undefined
   limit: ConnectionLimit | undefined
@@ -43,7 +45,14 @@ export class ConnectionGroup implements ConnectionHost {
   #sweeper: NodeJS.Timeout | undefined
   #bufferedBytes = 0
 
-  constructor(side: 'server' | 'client', config: ConnectionConfig, routes: RequestRoutes) {
+  constructor(
+    side: 'server' | 'client',
+    config: ConnectionConfig,
+    routes: RequestRoutes,
+    transport?: Transport,
+  ) {
+    this.transport = transport
+    this.output = transport?.output ?? new SharedOutput()
     this.side = side
     this.loneClient = side === 'server' ? new LoneClient() : undefined
     this.frameBuffers = side === 'server' ? new FrameBuffers() : undefined
@@ -53,7 +62,7 @@ export class ConnectionGroup implements ConnectionHost {
     this.unsent = new UnsentBytes(config.outputBytesTotalMax)
     this.log = new LimitedLogger(config.logger)
     this.dispatcher = new RequestDispatcher(routes, this.inflight, this.log)
-    this.receiveBuffer = config.allotBuffer(config.receiveBufferBytes)
+    this.receiveBuffer = transport?.receiveBuffer ?? config.allotBuffer(config.receiveBufferBytes)
     const shortestMs = Math.min(config.idleMs, config.outputStallMs)
     const sweepMs = Math.floor(shortestMs / SWEEPS_PER_TIMEOUT)
     this.#sweepMs = Math.min(Math.max(sweepMs, SWEEP_MS_MIN), SWEEP_MS_MAX)

@@ -9,6 +9,7 @@ import type { ConnectionConfig } from './remoting-options.ts'
 import type { RequestDispatcher } from './request-dispatcher.ts'
 import type { RequestRoutes } from './request-routes.ts'
 import type { SharedOutput } from './shared-output.ts'
+import type { Transport } from './transport.ts'
 import type { UnsentBytes } from './unsent-bytes.ts'
 
 /** The parts of a server or client that its connections share. */
@@ -17,6 +18,8 @@ export interface ConnectionHost {
   readonly config: ConnectionConfig
   readonly routes: RequestRoutes
   readonly dispatcher: RequestDispatcher
+  /** Without one, each read is handled at once. */
+  readonly transport: Transport | undefined
   readonly output: SharedOutput
   /** For a server only. */
   readonly loneClient: LoneClient | undefined

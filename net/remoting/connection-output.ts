@@ -160,7 +160,7 @@ export class ConnectionOutput implements Flushable, Reservation {
     this.#grow(slice.length)
   }
 
-  /** Sends a range that stays as it is: a small one until the flush, a large one until it is sent. */
+  /** Sends a range that stays as it is: a small one until the flush, a large one until sent. */
   appendRange(buffer: Buffer, start: number, lengthBytes: number): void {
     this.#open()
     this.#addPiece(buffer, start, lengthBytes, lengthBytes <= COPIED_PART_BYTES_MAX)
@@ -210,7 +210,7 @@ export class ConnectionOutput implements Flushable, Reservation {
       this.#shared.close()
       return
     }
-    const isWritable = this.#socket.writable && !this.#released
+    const isWritable = (this.#moved?.takesOutput ?? this.#socket.writable) && !this.#released
     const isLocal = isWritable && this.#moved === undefined
     const taken = isLocal && isNext ? this.#offer(first) : 0
     if (taken === bytes || (isWritable && this.#moved?.sendPieces(first, this.#onWritten))) {

@@ -36,7 +36,7 @@ export class Entrance {
     const renew = (): void => {
       const rules = { protocol: 'remoting', options: files.options, clientAuth } as const
       this.#handshakes = new LoadedHandshakes(rules, {
-        onSecure: (socket) => this.#add(socket),
+        onSecure: (socket) => receiveThrough(socket, this.#add(socket), group.receiveBuffer),
         onFailed: (socket, why) => this.#logFailure(socket, why),
       })
     }
@@ -107,13 +107,14 @@ export class Entrance {
     if (moved === undefined) return false
     this.#await(moved)
     this.#group.limit?.noteMoved(socket, moved)
-    whenReady(moved, this.#add.bind(this, moved), (why) => this.#logFailure(moved, why))
+    const onReady = (): void => moved.readInto(this.#add(moved))
+    whenReady(moved, onReady, (why) => this.#logFailure(moved, why))
     return true
   }
 
-  #add(socket: ClientSocket): void {
+  #add(socket: ClientSocket): SocketConnection {
     this.#forget(plainSocketOf(socket))
-    receiveThrough(socket, this.#group.add(socket), this.#group.receiveBuffer)
+    return this.#group.add(socket)
   }
 
   #logFailure(socket: ClientSocket, why: string): void {

@@ -56,7 +56,7 @@ const NO_BYTES = Buffer.alloc(0)
 const BUFFER_BYTES_FIRST = KIB
 /** A connection reuses a buffer of up to this size for its next unfinished frame. */
 const BUFFER_BYTES_RETAINED = 16 * KIB
-/** When this share of a frame has arrived, it gets its whole buffer: growing would copy it again. */
+/** When this share of a frame has arrived, it gets its whole buffer: growing copies it again. */
 const PROVEN_SHARE = 0.25
 
 /**
@@ -118,16 +118,16 @@ export class FrameSplitter {
   }
 
   /**
-   * Takes the bytes `0..length` of `received`, which may be overwritten when this returns. After an
-   * error the rest of the stream cannot be read.
+   * Takes the bytes `start..length` of `received`, which may be overwritten when this returns.
+   * After an error the rest of the stream cannot be read.
    * @throws {RemotingError} `REMOTING_FRAME_INVALID`, `REMOTING_FRAME_TOO_LARGE`,
    *   `REMOTING_TLS_UNSUPPORTED`
    */
-  feed(received: Buffer, length: number): void {
+  feed(received: Buffer, length: number, start = 0): void {
     assert(!this.#dispatching, 'bytes arrived while a frame is being handled')
-    let at = 0
+    let at = start
     if (!this.#held && this.#bufferedEnd > this.#bufferedStart)
-      at = this.#finishBuffered(received, length)
+      at = this.#finishBuffered(received, start, length)
     if (!this.#held && at < length) at = this.#dispatch(received, at, length)
     if (at < length) {
       this.#store(
@@ -158,9 +158,9 @@ export class FrameSplitter {
     this.#held = false
   }
 
-  /** Completes the unfinished frame and dispatches it; returns how much of `received` it took. */
-  #finishBuffered(received: Buffer, length: number): number {
-    let at = 0
+  /** Completes the unfinished frame and dispatches it; returns its end in `received`. */
+  #finishBuffered(received: Buffer, start: number, length: number): number {
+    let at = start
     while (at < length) {
       const frameBytes = this.#measure(this.#buffer, this.#bufferedStart, this.#bufferedEnd)
       const missing = frameBytes - (this.#bufferedEnd - this.#bufferedStart)

@@ -10,6 +10,7 @@ import { FRAME_BYTES_DEFAULT, FRAME_BYTES_LIMIT } from './frame-format.ts'
 import { type RangeSender, sendNoRanges } from './output-ranges.ts'
 import type { RemotingCommand } from './remoting-command.ts'
 import type { ServerTls } from './tls/server-tls.ts'
+import type { Transport } from './transport.ts'
 
 /** Limits of every connection, server or client side. */
 export interface ConnectionOptions {
@@ -74,6 +75,8 @@ export interface RemotingServerOptions extends ConnectionOptions {
   readonly tls?: ServerTls | undefined
   /** Takes over the clients that speak HTTP/2, plain or by TLS. @default they are disconnected */
   readonly onHttp2?: Http2Handler | undefined
+  /** @internal Has the receive buffer, and runs the ticks. @default each read is handled at once */
+  readonly transport?: Transport | undefined
   /** @internal Takes sockets to network threads. @default all stay on the event loop */
   readonly threads?: SocketMover | undefined
 }
@@ -98,7 +101,7 @@ export interface RemotingClientOptions extends ConnectionOptions {
 }
 
 type Filled<T> = {
-  readonly [K in keyof T]-?: K extends 'tls' | 'onHttp2' | 'threads'
+  readonly [K in keyof T]-?: K extends 'tls' | 'onHttp2' | 'threads' | 'transport'
     ? T[K]
     : Exclude<T[K], undefined>
 }
@@ -134,6 +137,7 @@ export const SERVER_DEFAULTS: RemotingServerConfig = Object.freeze({
   },
   onHttp2: undefined,
   threads: undefined,
+  transport: undefined,
   tls: undefined,
 })
 

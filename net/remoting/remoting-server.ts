@@ -46,7 +46,7 @@ export class RemotingServer extends Lifecycle {
   private constructor(config: RemotingServerConfig, routes: RequestRoutes) {
     super()
     this.#config = config
-    this.#group = new ConnectionGroup('server', config, routes)
+    this.#group = new ConnectionGroup('server', config, routes, config.transport)
     this.#limit = new ConnectionLimit({
       countMax: config.connectionCountMax,
       openCount: () => this.#group.connections.size + (this.#entrance?.waitingCount ?? 0),

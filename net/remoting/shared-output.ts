@@ -55,6 +55,8 @@ export class SharedOutput {
    * not once for each connection.
    */
   isReading = false
+  /** True when its owner will call {@link flush} in this tick. */
+  isHeld = false
   /** The chunk of the last {@link reserve}. */
   chunk = EMPTY
   /** For one write at a time. */
@@ -69,7 +71,8 @@ export class SharedOutput {
   #dirty: Flushable[] = []
   #flushing: Flushable[] = []
   /** In the order of their first output: waiting consumers come before the sender. */
-  readonly #flushAll = (): void => {
+  readonly flush = (): void => {
+    this.isHeld = false
     const flushing = this.#dirty
     this.#dirty = this.#flushing
     this.#flushing = flushing
@@ -81,9 +84,9 @@ export class SharedOutput {
   /** Lets `output` use the shared memory, and flushes it at the end of the tick. */
   open(output: Flushable): void {
     this.#openCount += 1
-    if (this.#dirty.push(output) > 1) return
-    if (this.isReading) setImmediate(this.#flushAll)
-    else nextTick(this.#flushAll)
+    if (this.#dirty.push(output) > 1 || this.isHeld) return
+    if (this.isReading) setImmediate(this.flush)
+    else nextTick(this.flush)
   }
 
   /** An output no longer needs its pieces and reservations. */

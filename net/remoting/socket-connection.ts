@@ -7,7 +7,7 @@ import { isError } from '../../engine/base/realms.ts'
 import { KIB } from '../../engine/base/units.ts'
 import { acceptPriority, type YieldingConnection } from './accept-priority.ts'
 import { formatAddress, normaliseHost } from './address.ts'
-import type { ClientSocket, Receiver } from './client-socket.ts'
+import type { ClientSocket, InputHandler, Receiver } from './client-socket.ts'
 import { writeFrameHead } from './command-codec.ts'
 import type { ReceivedCommand } from './command-reader.ts'
 import type { ConnectionHost } from './connection-host.ts'
@@ -55,7 +55,7 @@ const PEER_CLOSE_MS = 500
  */
 export class SocketConnection
   extends Lifecycle
-  implements Requester, Receiver, FrameSink, YieldingConnection
+  implements Requester, Receiver, InputHandler, FrameSink, YieldingConnection
 {
   readonly remoteHost: string
   readonly remotePort: number
@@ -108,7 +108,10 @@ export class SocketConnection
     })
     this.#pending = new PendingRequests(this.remoteAddress)
     this.#watch = new TrafficWatch(host.config)
-    socket.on('error', (error) => void this.destroy(lost(this.remoteAddress, error)))
+    socket.on('error', (error) => {
+      host.transport?.deliverReads()
+      void this.destroy(lost(this.remoteAddress, error))
+    })
     socket.on('end', () => this.#peerEnded())
     socket.on('close', () => this.#socketIsClosed())
     this.markOpen()
@@ -143,15 +146,23 @@ export class SocketConnection
     return (this.#paused & PAUSED_BY_ADMISSION) === 0 ? undefined : 'requests'
   }
 
-  /** Handles `length` received bytes, which may be overwritten when this returns. */
+  /** @param buffer the receive buffer of its host */
   receive(buffer: Buffer, length: number): void {
+    const { transport } = this.#host
+    if (transport === undefined) this.onInput(buffer, 0, length)
+    else transport.addRead(this, length)
+    // It has to pause before the next poll, which may come before the tick.
+    if (acceptPriority.isActive) transport?.deliverReads()
+  }
+
+  onInput(buffer: Buffer, start: number, end: number): void {
     this.#watch.noteActivity()
     if (this.#discarding) return
     const { output, loneClient } = this.#host
     loneClient?.onRead(this)
     output.isReading = true
     try {
-      this.#splitter.feed(buffer, length)
+      this.#splitter.feed(buffer, end, start)
     } catch (error) {
       this.#fail(error)
     } finally {
@@ -446,6 +457,7 @@ export class SocketConnection
   }
 
   #peerEnded(): void {
+    this.#host.transport?.deliverReads()
     this.#endReason ??= lost(this.remoteAddress, undefined)
     this.#pending.failAll(this.#endReason)
     this.#output.flush()

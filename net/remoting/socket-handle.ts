@@ -7,7 +7,7 @@
 import type { OnReadOpts, SocketConstructorOpts } from 'node:net'
 import { Socket } from 'node:net'
 import { assert } from '../../engine/base/assert.ts'
-import { type ClientSocket, isMoved, type Receiver } from './client-socket.ts'
+import { type ClientSocket, type Receiver } from './client-socket.ts'
 import { RemotingError } from './errors.ts'
 
 /** A connection that no socket reads. */
@@ -71,15 +71,13 @@ export function plainSocketOf(socket: ClientSocket): ClientSocket {
  * socket still decrypts what it has read. That waits in its stream, so that the peer's end comes
  * after it.
  */
-export function receiveThrough(socket: ClientSocket, receiver: Receiver, buffer: Buffer): void {
-  const onRead = (length: number): boolean => {
+export function receiveThrough(socket: Socket, receiver: Receiver, buffer: Buffer): void {
+  setOnRead(socket, buffer, (length) => {
     const mustWait = socket.isPaused() || socket.readableLength > 0
     if (mustWait) return socket.push(Buffer.from(buffer.subarray(0, length)))
     receiver.receive(buffer, length)
     return true
-  }
-  if (isMoved(socket)) socket.readInto(receiver, buffer)
-  else setOnRead(socket, buffer, onRead)
+  })
   socket.on('data', (chunk: Buffer) => {
     for (let at = 0; at < chunk.length; at += buffer.length) {
       receiver.receive(buffer, chunk.copy(buffer, 0, at))
@@ -92,11 +90,7 @@ export function receiveThrough(socket: ClientSocket, receiver: Receiver, buffer:
  * version of Node.js that keeps the option elsewhere: the socket then emits its data as usual.
  * @param onRead false stops the reading
  */
-function setOnRead(
-  socket: ClientSocket,
-  buffer: Buffer,
-  onRead: (length: number) => boolean,
-): void {
+function setOnRead(socket: Socket, buffer: Buffer, onRead: (length: number) => boolean): void {
   const symbols = Object.getOwnPropertySymbols(socket)
   const bufferKey = symbols.find(({ description }) => description === 'kBuffer')
   const callbackKey = symbols.find(({ description }) => description === 'kBufferCb')

@@ -24,6 +24,7 @@ import { SteppedStore } from './stepped-store.ts'
  * a test decides when messages are flushed.
  */
 export class DrivenStore {
+  readonly status = 'open'
   readonly config: StoreConfig
   readonly stepped: SteppedStore
   /** While this is true, messages are only flushed by {@link flush}. */

@@ -182,6 +182,7 @@ export class Positions implements StoreListener, Holder {
   }
 
   onWritten(): void {
+    if (this.#staged.length === 0) return
     const saved = this.#saved
     for (const { entry, offset } of this.#staged.splice(0)) {
       const isWhole = entry.source.flag === WHOLE_FLAG

@@ -72,6 +72,10 @@ export class ThreadedStore extends Lifecycle {
   tier: StoreTier | undefined
   /** @internal Undefined while the store has never had any, see {@link useStreams}. */
   streams: StoreStreams | undefined
+  /** @internal Has the appended messages written in this tick. A broker does that in its own. */
+  scheduleWrite = (): void => {
+    this.#commitImmediate ??= setImmediate(() => this.#commitStaged())
+  }
   #config: StoreConfig
   readonly #state = new SharedState()
   readonly #store: MessageStore
@@ -144,9 +148,7 @@ export class ThreadedStore extends Lifecycle {
         onTakenBack: (offset, error) => this.#onTakenBack(offset, error),
         onSegmentWanted: (startOffset) => this.#onRolled(startOffset),
         ...urgency,
-        onFirstStaged: () => {
-          this.#commitImmediate ??= setImmediate(() => this.#commitStaged())
-        },
+        onFirstStaged: () => this.scheduleWrite(),
       },
       reputOffset: () => this.#state.reputOffset,
     })

@@ -180,6 +180,7 @@ class OffsetPromises {
   }
 
   resolveUpTo(reachedOffset: number): void {
+    if (this.#waiting.length === 0) return
     for (const { done } of this.#take(({ offset }) => offset <= reachedOffset)) done.resolve()
   }
 

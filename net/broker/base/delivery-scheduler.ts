@@ -118,6 +118,7 @@ export class DeliveryScheduler implements StoreListener {
   }
 
   onWritten(): void {
+    if (this.#touched.size === 0) return
     for (const source of this.#touched) source.onWritten()
     this.#touched.clear()
   }

@@ -8,15 +8,19 @@
  * bytes on ARM. The writer wakes the reader only if that has declared itself asleep.
  */
 import { assert } from '../../../engine/base/assert.ts'
-import { setImmediate } from '../../../engine/base/real-timers.ts'
-import { KIB, MIB } from '../../../engine/base/units.ts'
+import { nextTick } from '../../../engine/base/real-timers.ts'
+import { KIB } from '../../../engine/base/units.ts'
+import { addressOf, memoryAt } from '../../../engine/file/posix.ts'
+import { BATCH_BYTES, type InputSource } from '../../remoting/transport.ts'
 
 /** Most bytes that one record carries. */
 export const PAYLOAD_BYTES_MAX = 128 * KIB
-const CHANNEL_BYTES = MIB
+const CHANNEL_BYTES = BATCH_BYTES
 
-/** Shared words, each in a cache line of its own, and the start of the ring behind them. */
+/** Shared words, in a cache line for each owner, and the start of the ring behind them. */
 const WRITTEN = 0
+/** The end of the last record before the writer went back to the start of the ring. */
+const WRAPPED = 1
 const READ = 32
 const IS_AWAKE = 64
 const RING_AT = 384
@@ -28,8 +32,6 @@ const ID_AT = 8
 const COUNT_AT = 16
 const ADDRESS_AT = 24
 const HEADER_BYTES = 32
-/** A kind that says: the next record is at the start of the ring. */
-const WRAP = -1
 
 const NO_BYTES: Buffer = Buffer.alloc(0)
 
@@ -85,11 +87,11 @@ export class ChannelWriter<Kind extends number> {
   /** The reader's position when the ring last seemed full. */
   #readAt = RING_AT
 
-  /** @param wake makes the other thread call {@link ChannelReader.wake} */
+  /** @param wake makes the other thread read a batch */
   constructor(memory: SharedArrayBuffer, wake: () => void) {
     this.#words = new Int32Array(memory)
     this.#view = new DataView(memory)
-    this.#bytes = Buffer.from(memory)
+    this.#bytes = plainViewOf(memory)
     this.#wake = wake
   }
 
@@ -124,12 +126,12 @@ export class ChannelWriter<Kind extends number> {
     Atomics.wait(this.#words, READ, this.#readAt)
   }
 
-  /** A header always stays free: for {@link WRAP}, and so that a full ring does not look empty. */
+  /** Some room always stays free, so that a full ring does not look empty. */
   #findRoom(size: number): boolean {
     if (this.#at < this.#readAt) return this.#at + size < this.#readAt
     if (this.#at + size < CHANNEL_BYTES) return true
     if (RING_AT + size >= this.#readAt) return false
-    this.#view.setInt32(this.#at + KIND_AT, WRAP, true)
+    this.#words[WRAPPED] = this.#at
     this.#at = RING_AT
     return true
   }
@@ -137,56 +139,69 @@ export class ChannelWriter<Kind extends number> {
 
 export interface RecordSink<Kind extends number> {
   onRecord(record: ChannelRecord<Kind>): void
-  /** The payloads of the batch may be overwritten when this returns. */
-  onBatchEnd?(): void
+  /** Further records have arrived without a wake-up: read another batch in the next turn. */
+  onMore(): void
 }
 
-export class ChannelReader<Kind extends number> {
+export class ChannelReader<Kind extends number> implements InputSource {
   readonly #words: Int32Array
-  readonly #view: DataView
+  readonly #bytes: Buffer
   readonly #sink: RecordSink<Kind>
   readonly #record = new ChannelRecord<Kind>()
+  /** Of the record's bytes. */
+  #view = new DataView(NO_BYTES.buffer)
   #at = RING_AT
 
   constructor(memory: SharedArrayBuffer, sink: RecordSink<Kind>) {
     this.#words = new Int32Array(memory)
-    this.#view = new DataView(memory)
-    this.#record.bytes = Buffer.from(memory)
+    this.#bytes = plainViewOf(memory)
     this.#sink = sink
   }
 
-  /** Reads one batch in each turn of the event loop, until a turn ends without new records. */
-  wake(): void {
-    this.#readBatch()
-    setImmediate(this.#sleep)
-  }
-
-  readonly #sleep = (): void => {
-    Atomics.store(this.#words, IS_AWAKE, 0)
-    if (Atomics.load(this.#words, WRITTEN) === this.#at) return
-    if (Atomics.exchange(this.#words, IS_AWAKE, 1) === 0) this.wake()
-  }
-
-  #readBatch(): void {
-    const view = this.#view
+  /** The reader stays awake until its caller has returned to the event loop. */
+  readBatch(buffer: Buffer): void {
     const record = this.#record
-    const end = Atomics.load(this.#words, WRITTEN)
-    while (this.#at !== end) {
-      const at = view.getInt32(this.#at + KIND_AT, true) === WRAP ? RING_AT : this.#at
-      const payloadBytes = view.getInt32(at + PAYLOAD_BYTES_AT, true)
+    if (record.bytes !== buffer) this.#view = new DataView(buffer.buffer, buffer.byteOffset)
+    const view = this.#view
+    record.bytes = buffer
+    nextTick(this.#sleep)
+    for (let at = 0, end = this.#take(buffer); at < end; at += sizeOf(record.end - record.start)) {
       record.kind = view.getInt32(at + KIND_AT, true) as Kind
       record.id = view.getFloat64(at + ID_AT, true)
       record.count = view.getFloat64(at + COUNT_AT, true)
       record.address = view.getFloat64(at + ADDRESS_AT, true)
       record.start = at + HEADER_BYTES
-      record.end = record.start + payloadBytes
-      this.#at = at + sizeOf(payloadBytes)
+      record.end = record.start + view.getInt32(at + PAYLOAD_BYTES_AT, true)
       this.#sink.onRecord(record)
     }
-    this.#sink.onBatchEnd?.()
-    Atomics.store(this.#words, READ, end)
-    Atomics.notify(this.#words, READ)
   }
+
+  /**
+   * Empties the ring. One long copy out of another core's cache is faster than many short reads.
+   * @returns the length of the records
+   */
+  #take(buffer: Buffer): number {
+    const words = this.#words
+    const end = Atomics.load(words, WRITTEN)
+    const isWrapped = end < this.#at
+    let length = this.#bytes.copy(buffer, 0, this.#at, isWrapped ? words[WRAPPED] : end)
+    if (isWrapped) length += this.#bytes.copy(buffer, length, RING_AT, end)
+    this.#at = end
+    Atomics.store(words, READ, end)
+    Atomics.notify(words, READ)
+    return length
+  }
+
+  readonly #sleep = (): void => {
+    Atomics.store(this.#words, IS_AWAKE, 0)
+    if (Atomics.load(this.#words, WRITTEN) === this.#at) return
+    if (Atomics.exchange(this.#words, IS_AWAKE, 1) === 0) this.#sink.onMore()
+  }
+}
+
+/** V8 copies memory that it knows to be shared byte by byte. The caller keeps `memory` alive. */
+function plainViewOf(memory: SharedArrayBuffer): Buffer {
+  return memoryAt(addressOf(new Uint8Array(memory)), memory.byteLength)
 }
 
 function sizeOf(payloadBytes: number): number {

@@ -6,6 +6,7 @@ import { describeError } from '../../../engine/base/errors.ts'
 import { nextTick, setTimeout } from '../../../engine/base/real-timers.ts'
 import { storeThreadOptions } from '../../../workers/threads/thread-script.ts'
 import type { HandshakeRules } from '../../remoting/tls/handshakes.ts'
+import type { Transport } from '../../remoting/transport.ts'
 import {
   ChannelReader,
   ChannelRecord,
@@ -24,6 +25,7 @@ export class NetworkThread implements Commander, RecordSink<Report> {
   readonly record = new ChannelRecord<Command>()
   /** Whether it has got as far as to report anything. */
   hasStarted = false
+  readonly onMore: () => void
   readonly #worker: Worker
   readonly #commands: ChannelWriter<Command>
   /** The limits of unsent output bound them. */
@@ -42,7 +44,7 @@ export class NetworkThread implements Commander, RecordSink<Report> {
    * @param onExit is called before its sockets are closed
    * @throws when the process may not start a thread
    */
-  constructor(name: string, onExit: (reason: string) => void) {
+  constructor(name: string, transport: Transport, onExit: (reason: string) => void) {
     const setup: ThreadSetup = { name, commands: createChannel(), reports: createChannel() }
     const worker = new Worker(SCRIPT, { ...storeThreadOptions(name), workerData: setup })
     const reports = new ChannelReader(setup.reports, this)
@@ -53,7 +55,8 @@ export class NetworkThread implements Commander, RecordSink<Report> {
       this.hasStarted = true
       this.#loaded.resolve()
     })
-    worker.on('message', () => reports.wake())
+    this.onMore = () => transport.addSource(reports)
+    worker.on('message', this.onMore)
     worker.on('error', (error) => {
       reason = describeError(error)
     })

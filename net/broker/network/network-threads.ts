@@ -9,6 +9,7 @@ import { NETWORK_THREADS } from '../../metrics/series.ts'
 import type { SnapshotWriter } from '../../metrics/snapshot-writer.ts'
 import type { MovedSocket, SocketMover } from '../../remoting/client-socket.ts'
 import type { HandshakeRules } from '../../remoting/tls/handshakes.ts'
+import type { Transport } from '../../remoting/transport.ts'
 import type { Capability } from '../base/capability.ts'
 import type { RuntimeRows } from '../base/runtime-rows.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
@@ -36,6 +37,13 @@ export function threadPlanOf(setting: BrokerConfig['networkThreads'], cores: num
   return { count, localCount: AUTO_LOCAL_COUNT }
 }
 
+export interface ThreadsParts {
+  readonly transport: Transport
+  readonly logger: Logger
+  /** A shard has one core for itself. @default false */
+  readonly isShard?: boolean
+}
+
 /** The place of a thread. It starts for its first socket, also after an exit. */
 interface Slot {
   readonly name: string
@@ -47,6 +55,7 @@ interface Slot {
 
 export class NetworkThreads implements SocketMover, Capability {
   readonly #slots: readonly Slot[]
+  readonly #transport: Transport
   readonly #logger: Logger
   #localRoom: number
   #pausedUntilMs = 0
@@ -54,22 +63,18 @@ export class NetworkThreads implements SocketMover, Capability {
   #loop = performance.eventLoopUtilization()
   #busiest = { name: EVENT_LOOP, utilization: 0 }
 
-  /** @param isShard its cores are those of the other shards too */
-  static of(
-    setting: BrokerConfig['networkThreads'],
-    isShard: boolean,
-    logger: Logger,
-  ): NetworkThreads {
+  static of(setting: BrokerConfig['networkThreads'], parts: ThreadsParts): NetworkThreads {
     if (fileAccess() !== 'portable') {
-      return new NetworkThreads(threadPlanOf(setting, isShard ? 1 : usableCores()), logger)
+      return new NetworkThreads(threadPlanOf(setting, parts.isShard ? 1 : usableCores()), parts)
     }
     if (setting !== 'auto' && setting > 0) {
-      logger.warn(`networkThreads=${setting} has no effect: the portable mode has no such threads`)
+      parts.logger.warn(`networkThreads=${setting} has no effect in the portable mode`)
     }
-    return new NetworkThreads({ count: 0, localCount: 0 }, logger)
+    return new NetworkThreads({ count: 0, localCount: 0 }, parts)
   }
 
-  constructor({ count, localCount }: ThreadPlan, logger: Logger) {
+  constructor({ count, localCount }: ThreadPlan, { transport, logger }: ThreadsParts) {
+    this.#transport = transport
     this.#slots = Array.from({ length: count }, (_, index) => {
       return { name: `network-${index}`, thread: undefined, busyMs: 0, exitCount: 0 }
     })
@@ -134,7 +139,7 @@ export class NetworkThreads implements SocketMover, Capability {
 
   #start(slot: Slot): NetworkThread | undefined {
     try {
-      return new NetworkThread(slot.name, (reason) => this.#onExit(slot, reason))
+      return new NetworkThread(slot.name, this.#transport, (reason) => this.#onExit(slot, reason))
     } catch (error) {
       this.#onExit(slot, describeError(error))
       return undefined

@@ -7,6 +7,7 @@ import { duplicate, nameThread } from '../../../engine/file/posix.ts'
 import { SharedOutput } from '../../remoting/shared-output.ts'
 import { plainSocketOf, receiveThrough } from '../../remoting/socket-handle.ts'
 import { Handshakes } from '../../remoting/tls/handshakes.ts'
+import { BATCH_BYTES } from '../../remoting/transport.ts'
 import {
   ChannelReader,
   ChannelRecord,
@@ -24,21 +25,23 @@ class NetworkWorker implements SocketServer, RecordSink<Command> {
   readonly output = new SharedOutput()
   readonly record = new ChannelRecord<Report>()
   readonly #reports: ChannelWriter<Report>
+  readonly #commands: ChannelReader<Command>
+  readonly #batch = Buffer.allocUnsafeSlow(BATCH_BYTES)
   readonly #sockets = new Map<number, ServedSocket>()
   readonly #adoptions: Adoption[] = []
   readonly #handshakes = new Map<TlsStart['protocol'], Handshakes>()
   readonly #byPlainSocket = new WeakMap<object, ServedSocket>()
   /** Every socket reads into this buffer. */
   readonly #buffer = Buffer.allocUnsafeSlow(PAYLOAD_BYTES_MAX)
-  /** The socket of the last command. Its output is written when another one's commands begin. */
+  /** The socket of the last command. Its output is written when those of another one begin. */
   #addressed: ServedSocket | undefined
   #isPublishing = false
 
   constructor(setup: ThreadSetup, port: MessagePort) {
     this.#reports = new ChannelWriter(setup.reports, () => port.postMessage(null))
-    const commands = new ChannelReader(setup.commands, this)
+    this.#commands = new ChannelReader(setup.commands, this)
     port.on('message', (adoption: Adoption | null) => {
-      if (adoption === null) commands.wake()
+      if (adoption === null) this.onMore()
       else if (this.#adoptions.push(adoption) === 1) setImmediate(this.#adoptSome)
     })
   }
@@ -51,9 +54,8 @@ class NetworkWorker implements SocketServer, RecordSink<Command> {
     this.#addressed?.execute(command)
   }
 
-  onBatchEnd(): void {
-    this.#addressed?.flush()
-    this.#addressed = undefined
+  onMore(): void {
+    setImmediate(this.#execute)
   }
 
   /** The reports of one turn are one batch. The event loop never waits, so this thread may. */
@@ -75,7 +77,17 @@ class NetworkWorker implements SocketServer, RecordSink<Command> {
     this.report(this.record.as(Report.CLOSED, id).carrying(text, 0, text.length))
   }
 
+  readonly #execute = (): void => {
+    // The event loop can work on the input of this turn meanwhile.
+    this.#publish()
+    this.output.isHeld = true
+    this.#commands.readBatch(this.#batch)
+    this.output.flush()
+    this.#addressed = undefined
+  }
+
   readonly #publish = (): void => {
+    if (!this.#isPublishing) return
     this.#isPublishing = false
     this.#reports.publish()
   }

@@ -70,7 +70,7 @@ export class ServedSocket {
     if (this.#unconsumedBytes >= INPUT_WINDOW_BYTES) this.#socket.pause()
   }
 
-  /** Output refers to the channel until the next {@link flush}. */
+  /** Output refers to the batch until the next {@link flush}. */
   execute({ kind, count, address, bytes, start, end }: ChannelRecord<Command>): void {
     switch (kind) {
       case Command.SEND:

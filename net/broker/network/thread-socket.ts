@@ -4,7 +4,7 @@ import { Duplex } from 'node:stream'
 import { clearTimeout, setImmediate, setTimeout } from '../../../engine/base/real-timers.ts'
 import { KIB } from '../../../engine/base/units.ts'
 import { sentAddress } from '../../../engine/file/send-ranges.ts'
-import type { MovedSocket, Receiver } from '../../remoting/client-socket.ts'
+import type { InputHandler, MovedSocket } from '../../remoting/client-socket.ts'
 import { COPIED_PART_BYTES_MAX } from '../../remoting/connection-output.ts'
 import { RemotingError } from '../../remoting/errors.ts'
 import type { Piece } from '../../remoting/shared-output.ts'
@@ -39,8 +39,11 @@ export class ThreadSocket extends Duplex implements MovedSocket {
   readonly #thread: Commander
   /** Until the thread has its own descriptor. */
   #handle: DetachedHandle | undefined
-  #receiver: Receiver | undefined
-  #buffer: Buffer | undefined
+  takesOutput = true
+  #handler: InputHandler | undefined
+  /** Whether the stream is known to be flowing and empty, so that input may pass it by. */
+  #isDirect = false
+  #isDestroyed = false
   /** Input that the thread still counts against its window. */
   #receivedBytes = 0
   /** Output since the last request for a confirmation. */
@@ -66,9 +69,14 @@ export class ThreadSocket extends Duplex implements MovedSocket {
     this.descriptor = this.#handle.fd
   }
 
-  readInto(receiver: Receiver, buffer: Buffer): void {
-    this.#receiver = receiver
-    this.#buffer = buffer
+  readInto(handler: InputHandler): void {
+    this.#handler = handler
+    this.on('data', (chunk: Buffer) => handler.onInput(chunk, 0, chunk.length)).resume()
+  }
+
+  override pause(): this {
+    this.#isDirect = false
+    return super.pause()
   }
 
   sendPieces(first: Piece, onWritten: () => void): boolean {
@@ -92,7 +100,7 @@ export class ThreadSocket extends Duplex implements MovedSocket {
   onReport({ kind, count, bytes, start, end }: ChannelRecord<Report>): void {
     if (kind === Report.CLOSED) this.onClosed(bytes.toString('utf8', start, end))
     else if (kind === Report.ADOPTED) this.#onAdopted()
-    else if (this.destroyed) return
+    else if (this.#isDestroyed) return
     else if (kind === Report.RECEIVED) this.#receive(bytes, start, end)
     else if (kind === Report.CONFIRMED) this.#onConfirmed()
     else if (kind === Report.PROGRESS) this.#progressMark = count
@@ -124,12 +132,15 @@ export class ThreadSocket extends Duplex implements MovedSocket {
   }
 
   override _final(callback: Callback): void {
+    this.takesOutput = false
     this.#unconfirmed.push(callback)
     this.#command(Command.END)
   }
 
   /** Leases end with the event `close`, so that waits for the thread. */
   override _destroy(error: Error | null, callback: Callback): void {
+    this.#isDestroyed = true
+    this.takesOutput = false
     clearTimeout(this.#idleTimer)
     this.#onClosed = () => callback(error)
     if (this.#isClosed) this.#onClosed()
@@ -147,17 +158,16 @@ export class ThreadSocket extends Duplex implements MovedSocket {
   }
 
   #receive(bytes: Buffer, start: number, end: number): void {
-    const buffer = this.#buffer
     this.#receivedBytes += end - start
-    const isFlowing = this.readableFlowing === true && this.readableLength === 0
-    if (isFlowing && buffer !== undefined && end - start <= buffer.length) {
-      this.#receiver?.receive(buffer, bytes.copy(buffer, 0, start, end))
+    this.#isDirect ||= this.#handler !== undefined && !this.isPaused() && this.readableLength === 0
+    if (this.#isDirect) {
+      this.#handler!.onInput(bytes, start, end)
       this._read()
       return
     }
     this.#idleTimer?.refresh()
     this.push(Buffer.from(bytes.subarray(start, end)))
-    this.#receiver?.onInputWaiting?.()
+    this.#handler?.onInputWaiting?.()
   }
 
   #send(buffer: Buffer, start: number, lengthBytes: number, isLeased: boolean): void {

@@ -110,7 +110,8 @@ export class LongPolls implements Capability, QueueListener {
     }
   }
 
-  onWritten(_writtenOffset: number, tails: readonly QueueTail[]): void {
+  /** Wakes the requests that wait for queues with new messages. */
+  serve(tails: readonly QueueTail[]): void {
     if (this.count > 0) this.lines.wakeReaders(tails)
   }
 

@@ -10,7 +10,7 @@ import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { clearTimeout, setTimeout } from '../../../engine/base/real-timers.ts'
 import { KIB } from '../../../engine/base/units.ts'
-import type { StoreListener, ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { acceptPriority } from '../../remoting/accept-priority.ts'
 import { formatAddress } from '../../remoting/address.ts'
 import { RemotingError } from '../../remoting/errors.ts'
@@ -47,7 +47,7 @@ export interface SlavesParts
   readonly copies?: CopyRule | undefined
 }
 
-export class Slaves implements Capability, StoreListener, Replicas, Copies {
+export class Slaves implements Capability, Replicas, Copies {
   readonly routes: readonly Route[]
   readonly #tables: TableFeeds
   readonly #gate: SlaveGate
@@ -73,7 +73,6 @@ export class Slaves implements Capability, StoreListener, Replicas, Copies {
     this.#tables = new TableFeeds({ ...parts, onAcknowledged: () => this.confirm() })
     this.routes = this.#tables.routes
     this.#gate = new SlaveGate({ ...parts, feed: (socket) => this.#feed(socket) })
-    parts.store.listen(this)
   }
 
   /** The connected slaves. */
@@ -179,7 +178,8 @@ export class Slaves implements Capability, StoreListener, Replicas, Copies {
     return server
   }
 
-  onWritten(writtenOffset: number): void {
+  /** Sends new bytes of the log: at once if sends wait for slaves, and otherwise gathered. */
+  feed(writtenOffset: number): void {
     if (this.#copies.isAlone(this)) this.confirm()
     if (this.#feeds.size === 0) return
     if (this.areWaitedFor || writtenOffset - this.#pushedOffset >= GATHER_BYTES) this.#push()
@@ -263,7 +263,9 @@ export class Slaves implements Capability, StoreListener, Replicas, Copies {
     this.#timer = undefined
     assert(this.#pushedOffset <= this.writtenOffset, 'a master keeps what it has sent')
     this.#pushedOffset = this.writtenOffset
+    this.#output.isHeld = true
     for (const feed of this.#feeds) feed.push()
+    this.#output.flush()
   }
 
   #feed(socket: Socket): void {

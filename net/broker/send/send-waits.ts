@@ -77,7 +77,8 @@ export class SendWaits implements StoreListener {
     this.#parts.backlog.configured()
   }
 
-  onWritten(writtenOffset: number): void {
+  /** Responds to the sends that waited for the write, and asks for what the others wait for. */
+  acknowledgeWritten(writtenOffset: number): void {
     this.#parts.acks.written(writtenOffset)
     if (this.#parts.held.count > 0) this.#parts.backlog.watch()
     if (this.#parts.acks.waiterCount === 0) return

@@ -7,9 +7,9 @@ import { openFilesMax } from '../../../engine/base/open-files-limit.ts'
 import { KIB } from '../../../engine/base/units.ts'
 import {
   type ClientSocket,
+  type InputHandler,
   isMoved,
   peerOf,
-  type Receiver,
   whenReady,
 } from '../../remoting/client-socket.ts'
 import { ConnectionLimit } from '../../remoting/connection-limit.ts'
@@ -34,7 +34,7 @@ export class Entrance {
   readonly #parts: EntranceParts
   readonly #onReady: (socket: ClientSocket) => void
   /** All accepted sockets. A plain one gets its receiver when HTTP/2 begins. */
-  readonly #sockets = new Map<ClientSocket, { receiver: Receiver | undefined }>()
+  readonly #sockets = new Map<ClientSocket, { receiver: InputHandler | undefined }>()
   /** Every socket reads into this buffer: its bytes are handled before the next read. */
   readonly #buffer = Buffer.allocUnsafeSlow(RECEIVE_BUFFER_BYTES)
   /** Made for the first encrypted connection with these settings. */
@@ -81,11 +81,11 @@ export class Entrance {
   /**
    * Gives all further bytes of a ready socket to `receiver`, those of a plain one without a copy.
    */
-  readInto(socket: ClientSocket, receiver: Receiver): void {
+  readInto(socket: ClientSocket, receiver: InputHandler): void {
     const plain = this.#sockets.get(socket)
-    if (isMoved(socket)) socket.readInto(receiver, this.#buffer)
-    else if (plain !== undefined) plain.receiver = receiver
-    socket.on('data', (chunk: Buffer) => receiver.receive(chunk, chunk.length)).resume()
+    if (plain !== undefined) plain.receiver = receiver
+    if (isMoved(socket)) socket.readInto(receiver)
+    else socket.on('data', (chunk: Buffer) => receiver.onInput(chunk, 0, chunk.length)).resume()
   }
 
   /** Ends all sockets. */
@@ -96,12 +96,12 @@ export class Entrance {
   /** Until it has a receiver, the new socket is an ordinary stream. */
   #takeOver(accepted: Socket): Socket | undefined {
     const buffer = this.#buffer
-    const entry: { receiver: Receiver | undefined } = { receiver: undefined }
+    const entry: { receiver: InputHandler | undefined } = { receiver: undefined }
     const callback = (length: number): boolean => {
       if (entry.receiver === undefined || socket!.readableLength > 0) {
         return socket!.push(Buffer.from(buffer.subarray(0, length)))
       }
-      entry.receiver.receive(buffer, length)
+      entry.receiver.onInput(buffer, 0, length)
       return true
     }
     const socket = readIntoBuffer(accepted, { buffer, callback })

@@ -69,7 +69,7 @@ export class GrpcConnection implements CallConnection, RequestHandler, YieldingC
   #hasDroppedClient = false
   #linger: NodeJS.Timeout | undefined
 
-  /** @param socket is open; its owner gives the bytes that it reads to {@link receive} */
+  /** @param socket is open; its owner gives the bytes that it reads to {@link onInput} */
   constructor(socket: ClientSocket, peer: Peer & PeerAddress, host: ConnectionHost) {
     this.peer = peer
     this.#host = host
@@ -107,8 +107,8 @@ export class GrpcConnection implements CallConnection, RequestHandler, YieldingC
     }
   }
 
-  /** Handles `length` received bytes, which may be overwritten when this returns. */
-  receive(bytes: Buffer, length: number): void {
+  /** Handles received bytes, which may be overwritten when this returns. */
+  onInput(bytes: Buffer, start: number, end: number): void {
     if (this.#isEnded) return
     const { output, loneClient } = this.#host
     this.readMs = performance.now()
@@ -116,7 +116,7 @@ export class GrpcConnection implements CallConnection, RequestHandler, YieldingC
     loneClient.onRead(this)
     output.isReading = true
     try {
-      this.http2.receive(bytes, 0, length)
+      this.http2.receive(bytes, start, end)
       this.onReleased()
     } catch (error) {
       if (error instanceof Http2Error) this.#reject(error)

@@ -28,11 +28,11 @@ export function open(onCall = (call: Call): void => call.readBytes(() => undefin
   const connection = new GrpcConnection(socket as unknown as Socket, peer, server)
   /** @returns the server's output */
   const send = async (...frames: Buffer[]): Promise<Buffer> => {
-    for (const one of frames) connection.receive(one, one.length)
+    for (const one of frames) connection.onInput(one, 0, one.length)
     await nextTurn()
     await nextTurn()
     return socket.read() ?? Buffer.alloc(0)
   }
-  connection.receive(OPENING, OPENING.length)
+  connection.onInput(OPENING, 0, OPENING.length)
   return { budget: server.budget, connection, lines, send }
 }

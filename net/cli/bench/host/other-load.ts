@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { performance } from '../../../../engine/base/real-timers.ts'
 import { allowedCpus, cpuQuotaOf, textOf } from '../../../../engine/base/control-groups.ts'
+import { performance } from '../../../../engine/base/real-timers.ts'
 import { sumOf } from '../statistics.ts'
 
 const TICKS_PER_SECOND = 100

@@ -66,7 +66,7 @@ function park(name: string, more: Partial<Poll> = {}, waitMs = 15_000): Poll {
 
 function write(topic: string, ...queueIds: readonly number[]): string[] {
   const tails = queueIds.map((queueId) => new QueueTail(topic, queueId, 1))
-  polls.onWritten(0, tails)
+  polls.serve(tails)
   return events.splice(0)
 }
 

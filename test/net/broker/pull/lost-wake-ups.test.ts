@@ -148,6 +148,7 @@ class Interleaving {
       groups: { get: () => undefined, onChange: () => () => undefined },
       guard: { recheck: () => undefined },
     })
+    this.#store.asThreaded.listen({ onWritten: (_, queues) => this.#polls.serve(queues) })
     this.#pulls = new PullHandler({
       store: this.#store.asThreaded,
       config: { longPollingEnable: true } as BrokerConfig,

@@ -1,0 +1,55 @@
+/** The order of a broker's work in one tick of the event loop. */
+import type { QueueTail } from '../../engine/log/queue-tail.ts'
+import type { ThreadedStore } from '../../workers/store/threaded-store.ts'
+import type { Transport } from '../remoting/transport.ts'
+import type { LongPolls } from './polling/long-polls.ts'
+import type { Slaves } from './replication/slaves.ts'
+import type { SendWaits } from './send/send-waits.ts'
+
+export class Tick {
+  /** Undefined on a slave. */
+  master: { readonly slaves: Slaves; readonly sends: SendWaits } | undefined
+  readonly #transport: Transport
+  readonly #store: ThreadedStore
+  readonly #polls: LongPolls
+  /** The queues with new messages. The log also writes when its buffer or its segment is full. */
+  #written: readonly QueueTail[] | undefined
+
+  constructor(transport: Transport, store: ThreadedStore, polls: LongPolls) {
+    this.#transport = transport
+    this.#store = store
+    this.#polls = polls
+    transport.tick = () => this.#run()
+    store.scheduleWrite = transport.schedule
+    store.listen({
+      onWritten: (_offset, queues) => {
+        this.#written = this.#written?.concat(queues) ?? queues
+        transport.schedule()
+      },
+    })
+  }
+
+  /** @returns whether it has left work for another tick */
+  #run(): boolean {
+    const store = this.#store
+    const { log } = store
+    // 1. The requests of all connections: sends are appended, and pulls get a response or wait.
+    this.#transport.deliverInput()
+    const isOpen = store.status === 'open'
+    // 2. One write for all messages, also for those that the broker has made itself.
+    if (isOpen) log.commitStaged()
+    const queues = this.#written
+    this.#written = undefined
+    if (queues !== undefined) {
+      // 3. Replicas get the new bytes first, because sends may wait for them.
+      this.master?.slaves.feed(log.writtenOffset)
+      // 4. Waiting consumers get the messages from the log, before their queues are built.
+      if (isOpen) this.#polls.serve(queues)
+      // 5. Sends are acknowledged, or begin to wait for the disk and the replicas.
+      this.master?.sends.acknowledgeWritten(log.writtenOffset)
+    }
+    // 6. One write for each connection, or one batch for each network thread.
+    this.#transport.output.flush()
+    return isOpen && (this.#written !== undefined || log.appendedOffset > log.writtenOffset)
+  }
+}
