@@ -12,8 +12,8 @@ import type { Handshakes } from './tls/handshakes.ts'
 type EntranceConfig = Pick<RemotingServerConfig, 'onHttp2' | 'threads' | 'tls'>
 
 /**
- * Accepts several protocols on one port. Their first bytes tell them apart, so a connection is made
- * only when those have arrived, and its TLS handshake has succeeded.
+ * Turns accepted sockets into connections. On a port with several protocols, the first bytes tell
+ * them apart, so a connection is made only after those, and after its TLS handshake.
  */
 export class Entrance {
   readonly #group: ConnectionGroup
@@ -50,7 +50,7 @@ export class Entrance {
   }
 
   /** @returns the socket that reads it; undefined when the peer is gone already */
-  accept(accepted: Socket): Socket | undefined {
+  accept(accepted: Socket): ClientSocket | undefined {
     const { receiveBuffer, config } = this.#group
     let connection: SocketConnection | undefined
     let earlier: Buffer | undefined
@@ -71,6 +71,11 @@ export class Entrance {
     }
     const socket = readIntoBuffer(accepted, { buffer: receiveBuffer, callback })
     if (socket === undefined) return undefined
+    if ((this.#config.tls ?? this.#config.onHttp2) === undefined) {
+      const moved = this.#move(socket, Buffer.alloc(0))
+      if (moved === undefined) connection = this.#group.add(socket)
+      return moved ?? socket
+    }
     this.#await(socket, setTimeout(() => socket.destroy(), config.idleMs).unref())
     // A socket that fails is closed, too.
     return socket.on('error', () => undefined)
@@ -93,7 +98,7 @@ export class Entrance {
       const why = 'it has to use TLS (tls.server.mode=enforcing)'
       this.#group.log.warn('REMOTING_TLS_REQUIRED', `${peerOf(socket)} is rejected: ${why}`)
       socket.destroy()
-    } else if (!this.#move(socket, bytes, handshakes)) {
+    } else if (this.#move(socket, bytes, handshakes) === undefined) {
       if (handshakes === undefined) return this.#group.add(socket)
       this.#await(socket)
       handshakes.begin(socket, bytes)
@@ -101,15 +106,15 @@ export class Entrance {
     return undefined
   }
 
-  /** @returns whether a network thread takes the socket */
-  #move(socket: Socket, bytes: Buffer, handshakes: Handshakes | undefined): boolean {
+  /** @returns undefined unless a network thread takes the socket */
+  #move(socket: Socket, bytes: Buffer, handshakes?: Handshakes): ClientSocket | undefined {
     const moved = this.#config.threads?.move(socket, bytes, handshakes?.rules)
-    if (moved === undefined) return false
+    if (moved === undefined) return undefined
     this.#await(moved)
     this.#group.limit?.noteMoved(socket, moved)
     const onReady = (): void => moved.readInto(this.#add(moved))
     whenReady(moved, onReady, (why) => this.#logFailure(moved, why))
-    return true
+    return moved
   }
 
   #add(socket: ClientSocket): SocketConnection {

@@ -1,5 +1,5 @@
 import { once } from 'node:events'
-import type { Server, Socket } from 'node:net'
+import type { Server } from 'node:net'
 import { createServer } from 'node:net'
 import { Lifecycle } from '../../engine/base/lifecycle.ts'
 import { ACCEPT_BACKLOG, acceptPriority } from './accept-priority.ts'
@@ -12,8 +12,9 @@ import { RemotingError } from './errors.ts'
 import type { RemotingServerConfig, RemotingServerOptions } from './remoting-options.ts'
 import { parseServerOptions } from './remoting-options.ts'
 import type { RequestRoutes } from './request-routes.ts'
-import type { PauseReason, SocketConnection } from './socket-connection.ts'
-import { assertMovableHandles, readIntoBuffer } from './socket-handle.ts'
+import type { PauseReason } from './socket-connection.ts'
+import { assertMovableHandles } from './socket-handle.ts'
+import type { Handshakes } from './tls/handshakes.ts'
 
 /** Numbers of connections that are not read at the moment. */
 export type PausedCounts = Readonly<Record<PauseReason, number>>
@@ -24,8 +25,7 @@ export class RemotingServer extends Lifecycle {
   readonly #group: ConnectionGroup
   readonly #limit: ConnectionLimit
   readonly #server: Server
-  /** Accepts connections when some may be encrypted, speak HTTP/2, or move to a thread. */
-  #entrance: Entrance | undefined
+  readonly #entrance: Entrance
   #port = 0
 
   /**
@@ -37,19 +37,25 @@ export class RemotingServer extends Lifecycle {
     routes: RequestRoutes,
   ): Promise<RemotingServer> {
     assertMovableHandles()
-    const server = new RemotingServer(parseServerOptions(options), routes)
-    await server.#prepareEntrance()
+    const config = parseServerOptions(options)
+    const secure = config.tls && (await import('./tls/handshakes.ts'))
+    const server = new RemotingServer(config, routes, secure?.Handshakes)
     await server.#listen()
     return server
   }
 
-  private constructor(config: RemotingServerConfig, routes: RequestRoutes) {
+  private constructor(
+    config: RemotingServerConfig,
+    routes: RequestRoutes,
+    LoadedHandshakes?: typeof Handshakes,
+  ) {
     super()
     this.#config = config
     this.#group = new ConnectionGroup('server', config, routes, config.transport)
+    this.#entrance = new Entrance(this.#group, config, LoadedHandshakes)
     this.#limit = new ConnectionLimit({
       countMax: config.connectionCountMax,
-      openCount: () => this.#group.connections.size + (this.#entrance?.waitingCount ?? 0),
+      openCount: () => this.#group.connections.size + this.#entrance.waitingCount,
       reservedCodes: routes.reservedCodes,
       log: this.#group.log,
     })
@@ -59,7 +65,8 @@ export class RemotingServer extends Lifecycle {
       acceptPriority.noteAccepted,
     )
     this.#server.on('connection', (accepted) => {
-      if (this.status === 'open') this.#limit.accept(accepted, () => this.#open(accepted))
+      if (this.status === 'open')
+        this.#limit.accept(accepted, () => this.#entrance.accept(accepted))
       else accepted.destroy()
     })
   }
@@ -146,33 +153,11 @@ export class RemotingServer extends Lifecycle {
     this.markOpen()
   }
 
-  async #prepareEntrance(): Promise<void> {
-    const { onHttp2, threads, tls } = this.#config
-    if ((tls ?? onHttp2 ?? threads) === undefined) return
-    const secure = tls && (await import('./tls/handshakes.ts'))
-    this.#entrance = new Entrance(this.#group, this.#config, secure?.Handshakes)
-  }
-
   async #stopListening(): Promise<void> {
-    this.#entrance?.close()
+    this.#entrance.close()
     if (!this.#server.listening) return
     const closed = once(this.#server, 'close')
     this.#server.close()
     await closed
-  }
-
-  #open(accepted: Socket): Socket | undefined {
-    if (this.#entrance !== undefined) return this.#entrance.accept(accepted)
-    let connection: SocketConnection | undefined
-    const { receiveBuffer } = this.#group
-    const socket = readIntoBuffer(accepted, {
-      buffer: receiveBuffer,
-      callback: (length) => {
-        connection?.receive(receiveBuffer, length)
-        return true
-      },
-    })
-    if (socket !== undefined) connection = this.#group.add(socket)
-    return socket
   }
 }
