@@ -351,13 +351,21 @@ test('a name server that comes later, or comes back, is told everything', async 
     )
     return route !== undefined
   }
+  // A name server has the route before the broker has its response.
+  const registered = () => log.filter((line) => line.startsWith('registered'))
+  const logged = (count: number) =>
+    until(
+      async () => registered(),
+      ({ length }) => length >= count,
+    )
   const first = await LiveNameServer.start({ port })
   expect(await clock.hurry(known(first, 'topic-1'), 1000)).toBe(true)
+  await clock.hurry(logged(1), 1000)
   await first[Symbol.asyncDispose]()
   topics.add('topic-2')
   const second = use(await LiveNameServer.start({ port }))
   expect(await clock.hurry(known(second, 'topic-2'), 1000)).toBe(true)
-  expect(log.filter((line) => line.startsWith('registered'))).toHaveLength(2)
+  expect(await clock.hurry(logged(2), 1000)).toHaveLength(2)
 }, 20_000)
 
 test('it goes on registering in its interval', async () => {

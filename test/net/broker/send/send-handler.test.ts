@@ -92,6 +92,9 @@ describe('a send', () => {
       if (saved !== last) replaced += 1
       last = saved
     }
+    // Sends that still have to connect do not come all at once.
+    for (const index of clients.keys()) await send('Connected', index)
+    replaced = 0
     await Promise.all(topics.map(send))
     await Promise.all(clients.map((client) => client.close()))
     expect(replaced).toBeLessThan(topics.length / 5)
