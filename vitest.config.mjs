@@ -46,10 +46,9 @@ class LongFilesFirst extends BaseSequencer {
   }
 }
 
+const THREADS_SETUP = 'dist/test/helpers/network-threads-setup.js'
 /** With AGENA_NETWORK_THREADS=2, any suite runs with network threads in all its servers. */
-const THREADS = process.env['AGENA_NETWORK_THREADS']
-  ? ['dist/test/helpers/network-threads-setup.js']
-  : []
+const THREADS = process.env['AGENA_NETWORK_THREADS'] ? [THREADS_SETUP] : []
 
 const shared = {
   setupFiles: THREADS,
@@ -103,6 +102,7 @@ const RUNTIME_TESTS = [
   'net/remoting/backpressure',
   'net/remoting/host-lookup',
   'net/remoting/tls',
+  'net/broker/network',
   'net/grpc/transport',
   'net/grpc/self-signed',
   // From a producer to a consumer, and through a restart
@@ -114,6 +114,15 @@ const RUNTIME_TESTS = [
 const READER_TESTS = ['pull', 'pop', 'timer', 'schedule', 'transaction', 'query'].map(
   (capability) => `net/broker/${capability}`,
 )
+
+/** The unit tests of protocols, TLS and limits. */
+const SOCKET_TESTS = [
+  'net/remoting',
+  'net/grpc',
+  'net/broker/send',
+  'net/broker/pull',
+  'net/broker/access',
+]
 
 /** Model, kills and broker, for the lane without koffi. */
 const PORTABLE_TESTS = [
@@ -164,6 +173,17 @@ export default defineConfig({
           // This one is about mappings that delay the deletion of their file.
           exclude: [...unit.exclude, patternOf('net/broker/pull/stopped-reader')],
           setupFiles: [...unit.setupFiles, 'dist/test/helpers/stand-in-setup.js'],
+        },
+      },
+      {
+        // With all sockets in network threads. Runs with the slow tests.
+        test: {
+          ...unit,
+          name: 'threads',
+          maxWorkers: WAITING_WORKERS,
+          include: SOCKET_TESTS.map(patternOf),
+          env: { ...unit.env, AGENA_NETWORK_THREADS: '2' },
+          setupFiles: [THREADS_SETUP, ...unit.setupFiles],
         },
       },
       {

@@ -15,6 +15,12 @@ jobs:
       command: .ci/run --full
       minutes: 90
 
+  network-threads:
+    uses: ./.github/workflows/linux.yml
+    with:
+      command: AGENA_NETWORK_THREADS=2 .ci/run --full crash interop
+      minutes: 90
+
   # The gate installs the packages, and shows that the tests pass without a new seed or a mutant.
   seeds:
     uses: ./.github/workflows/linux.yml

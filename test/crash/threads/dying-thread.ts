@@ -17,6 +17,7 @@ const trigger = process.env['AGENA_DYING_TRIGGER'] ?? ''
 
 /** The name of this thread, from its worker data. */
 function thisThread(): string {
+  if (String(workerData?.name).startsWith('network')) return 'network'
   return typeof workerData === 'string' ? workerData.replace('-worker', '') : 'pool'
 }
 

@@ -83,7 +83,8 @@ describe('a handler that holds', () => {
   test('keeps no more than a read while the peer goes on sending', async () => {
     const { routes, gate } = holding()
     const receiveBufferBytes = 16 * 1024
-    const { server, peer } = await serve(routes, { receiveBufferBytes })
+    // A network thread has a window instead, and its own test.
+    const { server, peer } = await serve(routes, { receiveBufferBytes, threads: undefined })
     gate.held = true
     const count = 400
     peer.send(...Array.from({ length: count }, (_, opaque) => requestOf(opaque, 10_000)))
@@ -225,7 +226,7 @@ describe('a peer that does not read', () => {
     await expectServed(server)
     peer.socket.resume()
     expect(opaquesOf(await peer.receive(count))).toEqual(Array.from({ length: count }, (_, i) => i))
-    expect(connection!.unsentBytes).toBe(0)
+    await expect.poll(() => connection!.unsentBytes).toBe(0)
   })
 
   test('is ended after the stall time', async () => {
