@@ -49,7 +49,7 @@ export const SWEEP = { id: 'sweep-128', p99LimitMs: 50 } as const
 /** The rows of the README, which a run measures first. */
 const FIRST_IDS = new Set([
   ...['start-empty', 'send-128-256-async', 'send-128-1-async'],
-  ...['producers-256', 'pull-128'],
+  ...['producers-256', 'production', 'pull-128'],
 ])
 
 const allRows: readonly Row[] = [

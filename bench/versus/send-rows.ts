@@ -106,11 +106,17 @@ export const threadRows: readonly Row[] = [
     { kind: 'grpc', call: 'send', ...GRPC_PRODUCERS },
     { size: sizeText(KIB), inFlight: '200' },
   ),
-].map((row) => ({ ...row, id: `threads-${row.id}`, contenders: BY_THREADS, warmUpShare: 1 }))
+].map((row) => ({
+  ...row,
+  id: `threads-${row.id}`,
+  contenders: BY_THREADS,
+  run: 'thorough',
+  warmUpShare: 1,
+}))
 
 export const largeRows: readonly Row[] = [16 * KIB, 128 * KIB, KIB * KIB].map((bodyBytes) => {
   const shape = { bodyBytes, batch: 1, connections: 16, inFlight: 1 }
-  return sendRow(`large-${sizeName(bodyBytes)}`, 'large send', shape, [], {
+  return sendRow(`large-${sizeName(bodyBytes)}`, 'send', shape, [], {
     store: 'large',
     run: 'thorough',
   })

@@ -4,7 +4,7 @@ import { markdownTable } from '../../../scripts/markdown-table.ts'
 import { pageRatio } from '../../page-ratio.ts'
 import { type MetricName, metricOf } from '../metrics.ts'
 import { figureOf, type RowOutcome, valuesOf } from '../outcome.ts'
-import type { Contender } from '../row.ts'
+import { BY_THREADS, type Contender } from '../row.ts'
 import { SWEEP } from '../rows.ts'
 import { formatMachine } from './machine.ts'
 import { chineseRunLine, methodText, runLine } from './method-text.ts'
@@ -97,6 +97,12 @@ const MAIN_LOADS: Labels = {
   'grpc-send': 'gRPC send 128 B',
   'grpc-receive': 'gRPC receive and ack',
 }
+const THREAD_LOADS: Labels = {
+  'threads-production': 'production',
+  'threads-producers-256': '256 producers',
+  'threads-grpc': '200 gRPC producers, TLS',
+}
+const LARGE: Labels = { 'large-16k': '16 KiB', 'large-128k': '128 KiB', 'large-1024k': '1 MiB' }
 /** The rows of the READMEs. */
 const HEADLINES = [
   {
@@ -108,6 +114,11 @@ const HEADLINES = [
     id: 'producers-256',
     en: 'send 1 KiB, 256 producers: one at a time each',
     zh: '256 个生产者各自逐条发送 1 KiB',
+  },
+  {
+    id: 'production',
+    en: '200 producers, 3 groups, replica, ACL, TLS',
+    zh: '200 个生产者、3 个消费组、副本、ACL、TLS',
   },
   { id: 'send-128-1-async', en: 'send 128 B, one at a time', zh: '逐条发送 128 B' },
   { id: 'pull-128', en: 'pull 128 B, 32 per request', zh: '拉取 128 B：每次请求 32 条' },
@@ -163,6 +174,25 @@ export function manualBlocks(results: Results): Blocks {
     drain: sideBySide(figures, 'CPU of the broker', DRAIN, SIDES, ['brokerCpuUs']),
     'event loop': eventLoop(figures),
     footprint: figures.table(['', ...SIDES], footprint(figures)),
+  }
+}
+
+/** The tables of the rows `threads` and `large`, which have a run of their own. */
+export function networkBlocks(results: Results): Blocks {
+  const figures = new Figures(results)
+  const lines = Object.entries(THREAD_LOADS).flatMap(([id, label]) =>
+    BY_THREADS.map((side, index): Line => {
+      const of = (...names: MetricName[]): string => figures.of(id, side, ...names)
+      const loopUs = figureOf(figures.row(id), side, 'loopCpuUs')?.median
+      const ceiling = loopUs === undefined ? '' : `${Math.round(1000 / loopUs)} k/s`
+      const cpu = [of('cpuUs'), of('loopCpuUs'), of('busiestNetworkCpuUs', 'idlestNetworkCpuUs')]
+      return [id, index === 0 ? label : 'with two threads', of('ratePerSecond'), ...cpu, ceiling]
+    }),
+  )
+  const head = ['throughput', 'all threads', 'event loop', 'network threads', 'calculated ceiling']
+  return {
+    threads: figures.table(['1 KiB', ...head], lines),
+    large: againstRocketMq(figures, '16 producers', LARGE),
   }
 }
 
