@@ -1,10 +1,11 @@
 /** HTTP servers in a thread of their own, so that no request takes time from the event loop. */
-import { Worker } from 'node:worker_threads'
+import type { Worker } from 'node:worker_threads'
 import { type Deferred, deferred } from '../../engine/base/deferred.ts'
 import { describeError } from '../../engine/base/errors.ts'
 import type { Closable } from '../../engine/base/lifecycle.ts'
 import { type Logger, silentLogger } from '../../engine/base/logger.ts'
 import { clearTimeout, performance, setTimeout } from '../../engine/base/real-timers.ts'
+import { startThread } from '../../engine/base/supervised-thread.ts'
 import { WebError } from './errors.ts'
 import type { FromWebWorker, ThreadServerOptions, ToWebWorker } from './thread-messages.ts'
 
@@ -87,19 +88,12 @@ export class WebThread implements Closable {
   #start(): void {
     this.#restart = undefined
     this.#startedMs = performance.now()
-    const worker = new Worker(SCRIPT, {
-      name: 'web',
-      resourceLimits: { maxOldGenerationSizeMb: MEMORY_MIB_MAX },
+    const limits = { name: 'web', resourceLimits: { maxOldGenerationSizeMb: MEMORY_MIB_MAX } }
+    const worker: Worker = startThread(SCRIPT, limits, (failure) => {
+      if (this.#worker === worker) this.#ended(failure ?? 'exit code 0')
     })
     // The broker decides when the process ends.
     worker.unref()
-    let cause: unknown
-    worker.on('error', (error) => {
-      cause = error
-    })
-    worker.on('exit', (code) => {
-      if (this.#worker === worker) this.#ended(cause ?? `exit code ${code}`)
-    })
     worker.on('message', (message: FromWebWorker) => this.#receive(message))
     this.#worker = worker
     for (const [id, { options }] of this.#servers) this.#post({ kind: 'open', id, options })

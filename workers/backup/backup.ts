@@ -3,11 +3,11 @@
  * neither the event loop nor Node's file threads wait for the target's disk.
  */
 import { resolve } from 'node:path'
-import { Worker } from 'node:worker_threads'
 import { StoreError } from '../../engine/base/errors.ts'
+import { runThread } from '../../engine/base/supervised-thread.ts'
 import { I64_BYTES } from '../../engine/base/units.ts'
 import type { StoreLayout } from '../../engine/file/store-layout.ts'
-import { threadFlags, threadScript } from '../threads/thread-script.ts'
+import { threadScript } from '../threads/thread-script.ts'
 import {
   type BackupOutcome,
   type BackupSetup,
@@ -45,7 +45,7 @@ export async function backUpStore(
   const stop = () => Atomics.store(words, BackupWord.STOP, 1n)
   signal?.addEventListener('abort', stop)
   const setup = { layout, target: resolve(target), leftOut, words, hasWriter: writer !== undefined }
-  const outcome = await runThread(setup, options)
+  const outcome = await runBackup(setup, options)
     .catch((cause: unknown) => {
       throw new StoreError('STORE_IO_FAILED', `cannot copy the store to ${target}`, { cause })
     })
@@ -58,32 +58,25 @@ export async function backUpStore(
 }
 
 /** Resolves when the thread has ended. */
-function runThread(setup: BackupSetup, options: StoreBackupOptions): Promise<BackupOutcome> {
+async function runBackup(setup: BackupSetup, options: StoreBackupOptions): Promise<BackupOutcome> {
   const { writer, onProgress } = options
-  return new Promise((resolveOutcome, reject) => {
-    let outcome: BackupOutcome | undefined
-    const script = threadScript('backup/backup-worker')
-    const worker = new Worker(script, { ...threadFlags(), workerData: setup })
-    worker.on('message', (message: FromBackup) => {
-      switch (message.kind) {
-        case 'end-wanted':
-          Atomics.store(setup.words, BackupWord.END_OFFSET, BigInt(writer!.endOffset()))
-          Atomics.notify(setup.words, BackupWord.END_OFFSET)
-          break
-        case 'segments-opened':
-          writer?.onSegmentsOpened()
-          break
-        case 'progress':
-          onProgress?.(message.doneBytes, message.totalBytes)
-          break
-        default:
-          outcome = message
-      }
-    })
-    worker.on('error', reject)
-    worker.on('exit', () => {
-      if (outcome === undefined) reject(new Error('its thread ended unexpectedly'))
-      else resolveOutcome(outcome)
-    })
+  let outcome: BackupOutcome | undefined
+  await runThread(threadScript('backup/backup-worker'), setup, (message: FromBackup) => {
+    switch (message.kind) {
+      case 'end-wanted':
+        Atomics.store(setup.words, BackupWord.END_OFFSET, BigInt(writer!.endOffset()))
+        Atomics.notify(setup.words, BackupWord.END_OFFSET)
+        break
+      case 'segments-opened':
+        writer?.onSegmentsOpened()
+        break
+      case 'progress':
+        onProgress?.(message.doneBytes, message.totalBytes)
+        break
+      default:
+        outcome = message
+    }
   })
+  if (outcome === undefined) throw new Error('its thread ended unexpectedly')
+  return outcome
 }

@@ -2,16 +2,16 @@
  * Recovers a store in another thread after a kill. Scanning, cutting and syncing take up to
  * seconds, and the program may have other work meanwhile.
  */
-import { Worker } from 'node:worker_threads'
 import { describeError, StoreError, type StoreErrorCode } from '../../engine/base/errors.ts'
 import type { Logger } from '../../engine/base/logger.ts'
+import { runThread } from '../../engine/base/supervised-thread.ts'
 import { MIB } from '../../engine/base/units.ts'
 import type { StoreLayout } from '../../engine/file/store-layout.ts'
 import type { ScannedRuns } from '../../engine/log/log-run.ts'
 import type { MessageStorePlace, PreparedStore } from '../../engine/store/message-store.ts'
 import type { StoreConfig } from '../../engine/store/store-options.ts'
 import type { RecoveryPlan, RepairedStore } from '../../engine/store/store-recovery.ts'
-import { threadFlags, threadScript } from '../threads/thread-script.ts'
+import { threadScript } from '../threads/thread-script.ts'
 
 /** A smaller log is recovered before a thread would be running. */
 const LOG_BYTES_MIN = 8 * MIB
@@ -56,21 +56,13 @@ export async function recoverAside(
 }
 
 /** Settles when the thread has ended. */
-function runRecovery(workerData: RecoverySetup, logger: Logger): Promise<RepairedStore> {
-  return new Promise((resolve, reject) => {
-    const worker = new Worker(threadScript('recovery/recovery-worker'), {
-      ...threadFlags(),
-      workerData,
-    })
-    let settle = () => reject(new Error('it ended without a result'))
-    worker.on('message', (report: RecoveryReport) => {
-      if (report.kind === 'log') logger[report.level](report.text)
-      else if (report.kind === 'repaired') settle = () => resolve(report.repaired)
-      else settle = () => reject(new StoreError(report.code, report.message))
-    })
-    worker.on('error', (error: Error) => {
-      settle = () => reject(error)
-    })
-    worker.on('exit', () => settle())
+async function runRecovery(setup: RecoverySetup, logger: Logger): Promise<RepairedStore> {
+  let result: Exclude<RecoveryReport, { kind: 'log' }> | undefined
+  await runThread(threadScript('recovery/recovery-worker'), setup, (report: RecoveryReport) => {
+    if (report.kind === 'log') logger[report.level](report.text)
+    else result = report
   })
+  if (result === undefined) throw new Error('it ended without a result')
+  if (result.kind === 'repaired') return result.repaired
+  throw new StoreError(result.code, result.message)
 }

@@ -3,10 +3,10 @@
  * ends.
  */
 import { availableParallelism } from 'node:os'
-import { Worker } from 'node:worker_threads'
 import { clearInterval, setInterval } from '../../engine/base/real-timers.ts'
+import { runThread } from '../../engine/base/supervised-thread.ts'
 import { MIB } from '../../engine/base/units.ts'
-import { threadFlags, threadScript } from './thread-script.ts'
+import { threadScript } from './thread-script.ts'
 import { JobWord } from './thread-throttle.ts'
 
 const PROGRESS_MS = 200
@@ -48,21 +48,12 @@ export async function runJobs<Answer>(
   }, PROGRESS_MS)
   try {
     const threadCount = jobThreadCount(setup.jobs)
-    const threads = Array.from({ length: threadCount }, () => runThread<Answer>(script, setup))
-    const answers = await Promise.all(threads)
+    const answers = Array.from({ length: threadCount }, (): Answer[] => [])
+    const run = (own: Answer[]) => runThread(threadScript(script), setup, (one) => own.push(one))
+    await Promise.all(answers.map(run))
     onProgress?.(totalBytes, totalBytes)
     return answers.flat()
   } finally {
     clearInterval(timer)
   }
-}
-
-function runThread<Answer>(script: string, setup: JobSetup): Promise<Answer[]> {
-  return new Promise((resolve, reject) => {
-    const answers: Answer[] = []
-    const worker = new Worker(threadScript(script), { ...threadFlags(), workerData: setup })
-    worker.on('message', (answer: Answer) => answers.push(answer))
-    worker.on('error', reject)
-    worker.on('exit', () => resolve(answers))
-  })
 }

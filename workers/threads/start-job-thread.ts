@@ -1,4 +1,5 @@
-import { Worker } from 'node:worker_threads'
+import type { Worker } from 'node:worker_threads'
+import { startThread } from '../../engine/base/supervised-thread.ts'
 import { processBudgets } from '../../engine/file/budgets.ts'
 import { clearArena } from '../../engine/file/shared-region.ts'
 import type { FromThread } from './messages.ts'
@@ -6,16 +7,15 @@ import { storeThreadOptions, threadScript } from './thread-script.ts'
 
 /** Starts a thread that gets its jobs as messages. It does not keep the process alive. */
 export function startJobThread(name: string): Worker {
-  const worker = new Worker(threadScript(`jobs/${name}`), storeThreadOptions(name))
   const arenas: SharedArrayBuffer[] = []
   let holdings: Int32Array | undefined
+  const worker = startThread(threadScript(`jobs/${name}`), storeThreadOptions(name), () => {
+    for (const arena of arenas) clearArena(arena)
+    if (holdings !== undefined) processBudgets.writeOff(holdings)
+  })
   worker.on('message', (message: FromThread) => {
     if (message.kind === 'arena') arenas.push(message.buffer)
     else if (message.kind === 'holdings') holdings = message.holdings
-  })
-  worker.on('exit', () => {
-    for (const arena of arenas) clearArena(arena)
-    if (holdings !== undefined) processBudgets.writeOff(holdings)
   })
   worker.unref()
   return worker

@@ -2,7 +2,7 @@ import { closeSync, openSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import type { Piscina } from 'piscina'
 import { type Deferred, deferred } from '../../engine/base/deferred.ts'
-import { threadFlags } from './thread-script.ts'
+import { threadFlags } from '../../engine/base/supervised-thread.ts'
 
 /**
  * Runs tasks in a thread that starts on demand and ends when it is idle. A thread that fails, also

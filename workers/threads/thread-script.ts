@@ -1,4 +1,3 @@
-import process from 'node:process'
 import type { WorkerOptions } from 'node:worker_threads'
 
 /** These threads allocate little, so a small young generation is enough. */
@@ -13,15 +12,9 @@ export function threadScript(name: string): URL {
   return new URL(IS_COMPILED ? `../${name}.bundle.js` : `../${name}.ts`, import.meta.url)
 }
 
-/** Threads inherit the flags of the process, but none can load a file with `--input-type`. */
-export function threadFlags(): { execArgv?: string[] } {
-  return process.execArgv.some((flag) => flag.startsWith('--input-type')) ? { execArgv: [] } : {}
-}
-
 /** Options of the threads that flush, build and keep house. */
 export function storeThreadOptions(name: string): WorkerOptions {
   return {
-    ...threadFlags(),
     name,
     // For scripts that are preloaded into every thread: Node 20 does not tell a thread its name.
     workerData: name,

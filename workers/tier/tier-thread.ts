@@ -1,7 +1,8 @@
 /** Calls the methods of an object in `tier-worker.ts`. A call starts the thread if need be. */
-import { Worker } from 'node:worker_threads'
+import type { Worker } from 'node:worker_threads'
 import { type Deferred, deferred } from '../../engine/base/deferred.ts'
 import { StoreError, type StoreErrorCode } from '../../engine/base/errors.ts'
+import { startThread } from '../../engine/base/supervised-thread.ts'
 import { within } from '../../engine/base/within.ts'
 import type { StoreConfig } from '../../engine/store/store-options.ts'
 import type { History } from '../../engine/tier/manifest.ts'
@@ -105,7 +106,7 @@ export class TierThread<Service> {
   #start(): Running {
     const { kind, config } = this.#job()
     const name = `tier-${kind}`
-    const worker = takeThread(name, startThread)
+    const worker = takeThread(name, startTierThread)
     let cause: unknown
     const onError = (error: Error): void => {
       cause = error
@@ -135,8 +136,8 @@ export class TierThread<Service> {
   }
 }
 
-function startThread(name: string): Worker {
-  return new Worker(threadScript('tier/tier-worker'), storeThreadOptions(name))
+function startTierThread(name: string): Worker {
+  return startThread(threadScript('tier/tier-worker'), storeThreadOptions(name))
 }
 
 function closed(): StoreError {

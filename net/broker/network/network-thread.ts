@@ -1,9 +1,10 @@
 /** One network thread, as the event loop sees it from its start until its exit. */
 import type { Socket } from 'node:net'
-import { Worker } from 'node:worker_threads'
+import type { Worker } from 'node:worker_threads'
 import { deferred } from '../../../engine/base/deferred.ts'
 import { describeError } from '../../../engine/base/errors.ts'
 import { nextTick, setTimeout } from '../../../engine/base/real-timers.ts'
+import { startThread } from '../../../engine/base/supervised-thread.ts'
 import { storeThreadOptions } from '../../../workers/threads/thread-script.ts'
 import type { HandshakeRules } from '../../remoting/tls/handshakes.ts'
 import type { Transport } from '../../remoting/transport.ts'
@@ -46,27 +47,23 @@ export class NetworkThread implements Commander, RecordSink<Report> {
    */
   constructor(name: string, transport: Transport, onExit: (reason: string) => void) {
     const setup: ThreadSetup = { name, commands: createChannel(), reports: createChannel() }
-    const worker = new Worker(SCRIPT, { ...storeThreadOptions(name), workerData: setup })
+    const options = { ...storeThreadOptions(name), workerData: setup }
+    const worker = startThread(SCRIPT, options, (failure) => {
+      this.#hasExited = true
+      this.#loaded.resolve()
+      onExit(describeError(failure ?? 'exit code 0'))
+      for (const socket of this.#sockets.values()) socket.onClosed('its network thread has exited')
+      this.#sockets.clear()
+    })
     const reports = new ChannelReader(setup.reports, this)
     this.#worker = worker
     this.#commands = new ChannelWriter(setup.commands, () => worker.postMessage(null))
-    let reason: string | undefined
     worker.once('message', () => {
       this.hasStarted = true
       this.#loaded.resolve()
     })
     this.onMore = () => transport.addSource(reports)
     worker.on('message', this.onMore)
-    worker.on('error', (error) => {
-      reason = describeError(error)
-    })
-    worker.on('exit', (code) => {
-      this.#hasExited = true
-      this.#loaded.resolve()
-      onExit(reason ?? `exit code ${code}`)
-      for (const socket of this.#sockets.values()) socket.onClosed('its network thread has exited')
-      this.#sockets.clear()
-    })
   }
 
   get socketCount(): number {
