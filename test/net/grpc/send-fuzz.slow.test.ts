@@ -6,7 +6,7 @@
  * `AGENA_FUZZ_MINUTES=60 npm run test:slow -- send-fuzz` goes on with further seeds.
  */
 import { deepStrictEqual, ok } from 'node:assert'
-import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { afterEach, beforeEach, expect, test } from 'vitest'
 import { createRecordSource } from '../../../engine/format/record-encoder.ts'
 import { SendProperties } from '../../../net/broker/send/send-properties.ts'
 import { writeSendResponse } from '../../../net/grpc/calls/send-message.ts'
@@ -23,6 +23,7 @@ import {
 } from '../../../net/grpc/protocol/send-request.ts'
 import { sendRequestOf } from '../../../net/grpc/protocol/sent-message.ts'
 import { Code, OK, overallStatus } from '../../../net/grpc/protocol/status.ts'
+import { useFakeTimers, useRealTimers } from '../../helpers/product-timers.ts'
 import { SeededRandom } from '../../helpers/seeded-random.ts'
 import { RandomSendRequests } from './random-send-requests.ts'
 
@@ -37,8 +38,8 @@ const writer = new ResponseWriter()
 const { now } = Date
 
 // A message without a born timestamp gets the present time. A spy would keep all calls.
-beforeEach(() => vi.stubGlobal('Date', Object.assign(class extends Date {}, { now: () => 1e12 })))
-afterEach(() => vi.unstubAllGlobals())
+beforeEach(() => useFakeTimers({ now: 1e12, toFake: ['Date'] }))
+afterEach(() => useRealTimers())
 
 test('scanned sends agree with protobufjs (seeded)', { timeout: 60_000 * (1 + MINUTES) }, () => {
   const endMs = now() + MINUTES * 60_000
