@@ -31,6 +31,8 @@ export class ConsumeQueue {
   readonly #extended: ExtendedUnits | undefined
   readonly #extendedDirectory: string
   /** Extended units that the last read did not find in memory. */
+  /** A new path for each read would have to be joined and hashed. */
+  #lastFile: { readonly start: number; readonly path: string } | undefined
   #coldExtended: ColdRange | undefined
   #minQueueOffset = 0
   /** Start of the log for which the minimum is valid; -1 for none. */
@@ -100,7 +102,10 @@ export class ConsumeQueue {
     const { directory, fileBytes } = this.location
     const at = queueOffset * CONSUME_QUEUE_UNIT_BYTES
     const position = at % fileBytes
-    const path = segmentPath(directory, at - position)
+    const start = at - position
+    if (this.#lastFile?.start !== start)
+      this.#lastFile = { start, path: segmentPath(directory, start) }
+    const { path } = this.#lastFile
     return { path, position, lengthBytes: Math.min(lengthBytes, fileBytes - position) }
   }
 
