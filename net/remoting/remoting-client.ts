@@ -250,7 +250,10 @@ function withDeadline<T>(promise: Promise<T>, timeoutMs: number, late: () => Err
 }
 
 function timedOut(address: string, timeoutMs: number): RemotingError {
-  return new RemotingError('REMOTING_TIMEOUT', `no response from ${address} in ${timeoutMs} ms`)
+  return new RemotingError(
+    'REMOTING_TIMEOUT',
+    `no response from ${address} in ${Math.round(timeoutMs)} ms`,
+  )
 }
 
 function clientClosed(): RemotingError {
