@@ -72,8 +72,6 @@ export class LitePullConsumer
   readonly #dispatcher = new Dispatcher(() => this.#wakePollers())
   /** Polls that wait for a message. */
   readonly #pollers = new Set<() => void>()
-  /** The end of the last seek in progress, by queue. */
-  readonly #seeks = new Map<string, Promise<unknown>>()
   readonly #counters = new ClientCounters()
   readonly #hooks: ConsumeHooks
   #mode: 'none' | 'subscribe' | 'assign' = 'none'
@@ -217,8 +215,9 @@ export class LitePullConsumer
   }
 
   /**
-   * Commits the offsets after all polled messages. When this resolves, the brokers have them, or
-   * the offset file of a broadcasting consumer.
+   * Commits the offsets after all polled messages of the assigned queues. When this resolves, the
+   * brokers have them, or the offset file of a broadcasting consumer. Messages are delivered again
+   * if their queue was revoked before, or if a broker is killed before it has saved its offsets.
    * @throws {ClientError} `CLIENT_OFFSET_FILE_UNWRITABLE` when broadcasting, and as any request
    */
   async commit(): Promise<void> {
@@ -247,11 +246,12 @@ export class LitePullConsumer
     const queue = this.#wrapped(at)
     this.#assertAssigned(queue)
     const key = queueKey(queue)
-    const seeking = this.#seek(queue, to, this.#seeks.get(key))
+    const { seeks } = this.#member.queues.pauses
+    const seeking = this.#seek(queue, to, seeks.get(key))
     const ended: Promise<unknown> = Promise.allSettled([seeking]).then(() => {
-      if (this.#seeks.get(key) === ended) this.#seeks.delete(key)
+      if (seeks.get(key) === ended) seeks.delete(key)
     })
-    this.#seeks.set(key, ended)
+    seeks.set(key, ended)
     await seeking
   }
 
@@ -333,7 +333,7 @@ export class LitePullConsumer
   #nextLane(): Lane | undefined {
     for (;;) {
       const lane = this.#dispatcher.rotate()
-      const seek = lane && this.#seeks.get(lane.queueKey)
+      const seek = lane && this.#member.queues.pauses.seeks.get(lane.queueKey)
       if (seek === undefined) return lane
       void seek.then(this.#dispatcher.block(lane!))
     }

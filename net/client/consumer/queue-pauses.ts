@@ -5,6 +5,11 @@ export const ALL_TOPICS = '*'
 
 /** The pauses of a consumer, by topic or `queueKey`. They apply to later assignments too. */
 export class QueuePauses {
+  /**
+   * The end of the last seek in progress, by queue. A pull from the former place would tell a
+   * broker that has lost messages that this consumer's offsets are valid.
+   */
+  readonly seeks = new Map<string, Promise<unknown>>()
   readonly #keys = new Set<string>()
   #resumption = deferred<void>()
 
@@ -26,8 +31,12 @@ export class QueuePauses {
     return this.#keys.size > 0 && (this.#keys.has(key) || this.#keys.has(ALL_TOPICS))
   }
 
-  /** Resolves when none of `keys` is paused. */
+  /** Resolves when none of `keys` is paused, or has a seek in progress. */
   async resumed(...keys: readonly string[]): Promise<void> {
-    while (keys.some((key) => this.has(key))) await this.#resumption.promise
+    for (;;) {
+      const held = keys.find((key) => this.has(key) || this.seeks.has(key))
+      if (held === undefined) return
+      await (this.seeks.get(held) ?? this.#resumption.promise)
+    }
   }
 }

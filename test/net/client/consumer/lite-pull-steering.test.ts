@@ -139,3 +139,19 @@ test('a rebalance in progress assigns no queue after unsubscribe', async () => {
   await subscribed
   expect(consumer.assigned).toEqual([])
 })
+
+test('a seek in onAssigned comes before the first pull', async () => {
+  await consumer.close()
+  for (const body of ['a', 'b', 'c']) append(0, body)
+  consumer = await LitePullConsumer.start({
+    nameServers: [cluster.nameServer.address],
+    group: 'seekers',
+    consumeFrom: 'first',
+    onAssigned: (queue) => void consumer.seek(queue, 2),
+  })
+  await consumer.assign([FIRST])
+  expect(await poll()).toEqual(['c'])
+  const pulls = peer.requestsOf(RequestCode.LITE_PULL_MESSAGE).map(({ extFields }) => extFields)
+  const first = pulls.find((fields) => fields.get('consumerGroup') === 'seekers')
+  expect(first?.get('queueOffset')).toBe('2')
+})
