@@ -10,7 +10,7 @@ import { readCostBaseline } from './counts/cost-baseline.ts'
 import { formatCosts } from './counts/costs-table.ts'
 import { LIBRARY_RESULTS, libraryTable } from './library/rows.ts'
 import { TIER_RESULTS, tierTable } from './tier/results.ts'
-import { manualBlocks, withBlocks } from './versus/report/manual-blocks.ts'
+import { manualBlocks, networkBlocks, withBlocks } from './versus/report/manual-blocks.ts'
 import { readResults } from './versus/report/results-file.ts'
 
 const PAGES = [
@@ -22,6 +22,7 @@ const COUNTED_ROWS = ['send-1', 'send-256', 'pull-256', 'waiting-pull-1', 'repli
 const counted = Object.entries(readCostBaseline().rows).filter(([id]) => COUNTED_ROWS.includes(id))
 const blocks = {
   ...manualBlocks(readResults(join(packageRoot, 'bench/results/versus.json'))),
+  ...networkBlocks(readResults(join(packageRoot, 'bench/results/network.json'))),
   library: libraryTable(JSON.parse(readFileSync(join(packageRoot, LIBRARY_RESULTS), 'utf8'))),
   tier: tierTable(JSON.parse(readFileSync(join(packageRoot, TIER_RESULTS), 'utf8')).rows),
   counts: formatCosts(Object.fromEntries(counted)),
