@@ -40,7 +40,7 @@ export interface SideShape {
   readonly copies?: 'async' | 'sync'
   /** Only for Agena. @default false */
   readonly hasMetrics?: boolean
-  /** Only for Agena. @default auto */
+  /** Only for Agena. @default the broker's */
   readonly networkThreads?: number
   /** @default none */
   readonly protection?: ProtectionName
