@@ -116,7 +116,7 @@ export const threadRows: readonly Row[] = [
 
 export const largeRows: readonly Row[] = [16 * KIB, 128 * KIB, KIB * KIB].map((bodyBytes) => {
   const shape = { bodyBytes, batch: 1, connections: 16, inFlight: 1 }
-  return sendRow(`large-${sizeName(bodyBytes)}`, 'send', shape, [], {
+  return sendRow(`large-${sizeName(bodyBytes)}`, 'large send', shape, [], {
     store: 'large',
     run: 'thorough',
   })

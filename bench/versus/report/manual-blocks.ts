@@ -24,6 +24,8 @@ const UNITS: Partial<Record<MetricName, string>> = {
   ratePerSecond: '/s',
   cpuUs: ' µs',
   loopCpuUs: ' µs',
+  busiestNetworkCpuUs: ' µs',
+  idlestNetworkCpuUs: ' µs',
   deliveryCpuUs: ' µs',
   brokerCpuUs: ' µs',
   rssAnonBytes: ' MiB',
