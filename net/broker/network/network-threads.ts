@@ -65,7 +65,8 @@ export class NetworkThreads implements SocketMover, Capability {
 
   static of(setting: BrokerConfig['networkThreads'], parts: ThreadsParts): NetworkThreads {
     if (fileAccess() !== 'portable') {
-      return new NetworkThreads(threadPlanOf(setting, parts.isShard ? 1 : usableCores()), parts)
+      const cores = setting === 'auto' && parts.isShard !== true ? usableCores() : 1
+      return new NetworkThreads(threadPlanOf(setting, cores), parts)
     }
     if (setting !== 'auto' && setting > 0) {
       parts.logger.warn(`networkThreads=${setting} has no effect in the portable mode`)
