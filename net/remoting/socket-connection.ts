@@ -2,7 +2,7 @@ import { assert } from '../../engine/base/assert.ts'
 import { deferred } from '../../engine/base/deferred.ts'
 import { AgenaError, describeError } from '../../engine/base/errors.ts'
 import { Lifecycle } from '../../engine/base/lifecycle.ts'
-import { performance } from '../../engine/base/real-timers.ts'
+import { performance, setImmediate } from '../../engine/base/real-timers.ts'
 import { isError } from '../../engine/base/realms.ts'
 import { KIB } from '../../engine/base/units.ts'
 import { acceptPriority, type YieldingConnection } from './accept-priority.ts'
@@ -74,6 +74,8 @@ export class SocketConnection
   readonly #socketClosed = deferred<void>()
   #paused = 0
   #discarding = false
+  /** The peer has ended the connection behind frames that are still held. */
+  #isEndHeld = false
   #bufferedBytes = 0
   /** Unsent bytes as the host counted them last. */
   #countedBytes = 0
@@ -112,6 +114,7 @@ export class SocketConnection
       host.transport?.deliverReads()
       void this.destroy(lost(this.remoteAddress, error))
     })
+    socket.allowHalfOpen = true
     socket.on('end', () => this.#peerEnded())
     socket.on('close', () => this.#socketIsClosed())
     this.markOpen()
@@ -411,6 +414,7 @@ export class SocketConnection
     }
     this.#countBuffered()
     if (this.#paused === 0 && !this.#discarding) this.#socket.resume()
+    if (this.#isEndHeld) setImmediate(() => this.#peerEnded())
   }
 
   /** While all connections together have too much unsent output, each may have none. */
@@ -460,6 +464,9 @@ export class SocketConnection
     this.#host.transport?.deliverReads()
     this.#endReason ??= lost(this.remoteAddress, undefined)
     this.#pending.failAll(this.#endReason)
+    // TLS, threads and batches read ahead. One-way requests before the end must not be dropped.
+    this.#isEndHeld = this.#splitter.held && !this.#discarding
+    if (this.#isEndHeld) return
     this.#output.flush()
     this.#socket.end()
   }

@@ -58,6 +58,15 @@ async function serve(
   return { server, errors, adopters, join }
 }
 
+async function serveSecurely(localCount: number, other = echo) {
+  await using issuer = await Issuer.make()
+  const { certPath: serverCertPath, keyPath: serverKeyPath } = await issuer.issue('broker')
+  const tls = closeAfterTest(await loadTls({ serverCertPath, serverKeyPath }, silentLogger))
+  const { server, adopters } = await serve(1, localCount, other, { tls: tls.server })
+  const ca = await readFile(issuer.caPath)
+  return { adopters, options: { host: '127.0.0.1', port: server.port, servername: 'broker', ca } }
+}
+
 test('auto takes half of four cores or more, and a number moves every connection', () => {
   const counts = [1, 3.5, 4, 8, 64].map((cores) => threadPlanOf('auto', cores).count)
   expect(counts).toEqual([0, 0, 2, 4, 8])
@@ -168,17 +177,29 @@ describe.skipIf(fileAccess() === 'portable')('network threads', () => {
     expect(adopters).toHaveLength(0)
   })
 
+  test.each([0, 1])(
+    'keep held requests after a TLS end, with %i on the event loop',
+    async (local) => {
+      let offerCount = 0
+      const holdOnce: HoldingHandler = (_request, connection) => {
+        if (++offerCount % 2 === 0) return undefined
+        setImmediate(() => connection.retryHeld())
+        return HELD
+      }
+      const { options } = await serveSecurely(local, holdOnce)
+      const frame = encodeFrame(createRequest(OTHER, { body: Buffer.alloc(100) }))
+      await once(
+        connect(options)
+          .end(Buffer.concat(Array(200).fill(frame)))
+          .resume(),
+        'close',
+      )
+      expect(offerCount).toBe(400)
+    },
+  )
+
   test('resume a TLS session that began on the event loop', async () => {
-    await using issuer = await Issuer.make()
-    const { certPath: serverCertPath, keyPath: serverKeyPath } = await issuer.issue('broker')
-    const tls = closeAfterTest(await loadTls({ serverCertPath, serverKeyPath }, silentLogger))
-    const { server, adopters } = await serve(1, 1, echo, { tls: tls.server })
-    const options = {
-      host: '127.0.0.1',
-      port: server.port,
-      servername: 'broker',
-      ca: await readFile(issuer.caPath),
-    }
+    const { options, adopters } = await serveSecurely(1)
     const first = connect(options)
     const [session] = await once(first, 'session')
     const second = connect({ ...options, session })
