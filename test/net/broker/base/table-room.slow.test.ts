@@ -129,5 +129,5 @@ test('a file that somebody else replaced or removed gets no entries', async () =
   expect(await add(room, ['New-1'])).toBe(false)
   expect(readFileSync(path, 'utf8')).toBe('{}')
   rmSync(path)
-  await expect(add(room, ['New-1'])).rejects.toThrow('ENOENT')
+  await expect(add(room, ['New-1'])).rejects.toMatchObject({ cause: { code: 'ENOENT' } })
 })
