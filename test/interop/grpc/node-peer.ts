@@ -5,6 +5,7 @@
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { inspect } from 'node:util'
 import type { Connection, Incoming, Outgoing, Receipt, Requests, Subscription } from './requests.ts'
 
@@ -51,6 +52,9 @@ interface ClientPackage {
 /** Values of the protocol's enumerations. */
 const FILTER_TYPES = { tag: 1, sql: 2 }
 const RESOLUTIONS: Readonly<Record<string, number>> = { UNKNOWN: 0, COMMIT: 1, ROLLBACK: 2 }
+
+const RECONNECT_MS_MAX = 10_000
+const RECONNECT_POLL_MS = 100
 
 const require = createRequire(join(process.argv[2]!, 'package.json'))
 const rocketmq = require('rocketmq-client-nodejs') as ClientPackage
@@ -104,7 +108,22 @@ const tools: {
     return start(rocketmq.PushConsumer, request, options)
   },
   return: (request) => calls[request.call]!(request.result),
-  close: (_request, client) => client.shutdown(),
+  close: (_request, client) => shutDown(client),
+}
+
+/**
+ * The client has a channel for each queue. After a restart, one of them may still wait to reconnect
+ * while another works, and then fails a call without sending it.
+ */
+async function shutDown(client: Client): Promise<void> {
+  for (const endMs = performance.now() + RECONNECT_MS_MAX; ; await sleep(RECONNECT_POLL_MS)) {
+    try {
+      return await client.shutdown()
+    } catch (error) {
+      const isUnsent = String(error).includes('No connection established')
+      if (!isUnsent || performance.now() > endMs) throw error
+    }
+  }
 }
 
 async function start(Kind: ClientClass, request: Named<Connection>, more: object): Promise<void> {
