@@ -8,7 +8,7 @@ import { commandOf } from './builds.ts'
 export class ServerProcess {
   readonly name: string
   readonly #words: readonly string[]
-  readonly #logPath: string
+  readonly logPath: string
   readonly #findings: Findings
   readonly #under: readonly string[]
   #process: AgenaProcess | undefined
@@ -25,7 +25,7 @@ export class ServerProcess {
     this.#under = under
     this.name = name
     this.#words = words
-    this.#logPath = logPath
+    this.logPath = logPath
     this.#findings = findings
   }
 
@@ -55,7 +55,7 @@ export class ServerProcess {
     this.#startCount += 1
     const started = new AgenaProcess(this.#words, { module: this.command, under: this.#under })
     this.#process = started
-    started.child.stderr?.on('data', (chunk: Buffer) => appendFileSync(this.#logPath, chunk))
+    started.child.stderr?.on('data', (chunk: Buffer) => appendFileSync(this.logPath, chunk))
     void started.ended.then(({ exitCode, stderr }) => {
       if (this.#process !== started) return
       this.#process = undefined
