@@ -70,10 +70,16 @@ function bind(koffi: Koffi) {
     bind: call('int bind(int fd, void *address, uint32_t length)'),
     sendmsg: call('intptr_t sendmsg(int fd, uintptr_t message, int flags)'),
     sendto: call('intptr_t sendto(int fd, void *text, size_t, int flags, void *to, uint32_t)'),
+    // Of the OpenSSL in Node.js, unless that was built without deprecated functions.
+    sha1: unlessMissing(() => ({
+      init: call('int SHA1_Init(uintptr_t context)'),
+      update: call('int SHA1_Update(uintptr_t context, uintptr_t bytes, size_t length)'),
+      final: call('int SHA1_Final(uintptr_t hash, uintptr_t context)'),
+    })),
   }
 }
 
-function unlessMissing(find: () => Call): Call | undefined {
+function unlessMissing<Found>(find: () => Found): Found | undefined {
   try {
     return find()
   } catch (error) {

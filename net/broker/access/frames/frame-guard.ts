@@ -5,7 +5,6 @@
  * The permission of a subject (request code, address, user, topic and group) is looked up once, and
  * holds until a user, a policy or a setting changes. The signature is checked for every request.
  */
-import { createHmac, hash } from 'node:crypto'
 import { I32_BYTES, MIB } from '../../../../engine/base/units.ts'
 import { copyBytes } from '../../../../engine/simd/copy-bytes.ts'
 import type { Call, LinearMemory } from '../../../../engine/simd/linear-memory.ts'
@@ -27,6 +26,7 @@ import {
   GUARD_UNKNOWN_BYTES,
   STATE_WORDS,
 } from './guard-memory.ts'
+import { BLOCK_BYTES, KeyedHashes, padsOf } from './keyed-hashes.ts'
 
 /** The fields of a subject, in their order. */
 const SUBJECT_FIELDS = [ACCESS_KEY, 'b', 'topic', 'consumerGroup']
@@ -41,9 +41,6 @@ const CODES: ReadonlySet<number> = new Set([
   RequestCode.ACK_MESSAGE,
 ])
 const SUBJECTS_BYTES = 3 * MIB
-/** Of SHA-1. */
-const BLOCK_BYTES = 64
-const PADS = [0x36, 0x5c]
 
 type Guard = Pick<AccessGuard, 'noteSigner' | 'permittedUser' | 'version'>
 
@@ -57,8 +54,7 @@ export class FrameGuard {
   readonly #writeState: Call
   readonly #block: Buffer
   readonly #permitted: NameTable
-  /** The code refers to a password by its place here. */
-  readonly #passwords: string[] = []
+  readonly #hashes: KeyedHashes
   #version: number
 
   constructor(scanner: RequestScanner, guard: Guard) {
@@ -67,14 +63,15 @@ export class FrameGuard {
     this.#scanner = scanner
     this.#memory = memory
     this.#version = guard.version
-    const keys = { writeLongHash: this.#writeLongHash.bind(this) }
+    this.#hashes = new KeyedHashes(memory)
+    const keys = { writeLongHash: this.#hashes.write.bind(this.#hashes) }
     const code = memory.load<'checkRequests' | 'place' | 'writeState'>(CODE, { keys })
     this.checkRequests = code.checkRequests
     this.#writeState = code.writeState
     this.#at = memory.allotAt(GUARD_BYTES)
     this.#block = memory.allot(BLOCK_BYTES)
     this.#permitted = new NameTable(memory, SUBJECTS_BYTES)
-    code.place(this.#at, this.#permitted.at)
+    code.place(this.#at, this.#permitted.at, Number(this.#hashes.isDirect))
   }
 
   /** Whether a request may pass. If not, it has to be decoded. */
@@ -114,7 +111,7 @@ export class FrameGuard {
     const user = CODES.has(request.code) && this.#guard.permittedUser(request, connection)
     if (!user) return false
     const states = this.#statesOf(user.password)
-    const values = [this.#numberOf(user.password), 0] as const
+    const values = [this.#hashes.keyOf(user.password), 0] as const
     const name = subject.toString('latin1')
     const entry = { name, nameBytes: subject, itemCount: states.length, values }
     for (const [item, word] of states.entries()) this.#permitted.set(entry, item, word)
@@ -125,7 +122,7 @@ export class FrameGuard {
   forget(): void {
     this.#version = this.#guard.version
     this.#permitted.clear()
-    this.#passwords.length = 0
+    this.#hashes.clear()
   }
 
   /** The user in the subject of the last check. It follows the address. */
@@ -137,35 +134,14 @@ export class FrameGuard {
     return bytes.toString('utf8', start, start + view.getInt32(userAt, true))
   }
 
-  #numberOf(password: string): number {
-    const known = this.#passwords.indexOf(password)
-    return known >= 0 ? known : this.#passwords.push(password) - 1
-  }
-
   /** The states of SHA-1 after the inner and the outer pad of an HMAC. */
   #statesOf(password: string): number[] {
-    const given = Buffer.from(password)
-    const key = given.length > BLOCK_BYTES ? hash('sha1', given, 'buffer') : given
     const block = this.#block
-    return PADS.flatMap((pad) => {
-      for (let at = 0; at < BLOCK_BYTES; at += 1) block[at] = pad ^ (key[at] ?? 0)
+    return padsOf(password).flatMap((pad) => {
+      block.set(pad)
       this.#writeState(block.byteOffset, block.byteOffset)
       return [...new Int32Array(block.buffer, block.byteOffset, STATE_WORDS)]
     })
-  }
-
-  #writeLongHash(
-    user: number,
-    text: number,
-    textEnd: number,
-    body: number,
-    bodyEnd: number,
-    to: number,
-  ): void {
-    const { bytes } = this.#memory
-    const hmac = createHmac('sha1', this.#passwords[user]!)
-    hmac.update(bytes.subarray(text, textEnd)).update(bytes.subarray(body, bodyEnd))
-    bytes.write(hmac.digest('binary'), to, 'latin1')
   }
 }
 

@@ -108,7 +108,7 @@ it.each(CASES)(
 )
 
 it('a signature counts for a text of any length', () => {
-  for (let length = 0; length < 2400; length += length < 140 || length > 1900 ? 1 : 97) {
+  for (let length = 0; length < 2400; length += length < 300 || length > 1900 ? 1 : 97) {
     const request = requestOf(
       RequestCode.SEND_MESSAGE_V2,
       sendFields('Orders'),
@@ -173,6 +173,24 @@ it('nothing else passes', () => {
   signRequest(unknown, { ...ALICE, accessKey: 'bob' })
   for (const request of [foreign, unsigned, unknown])
     expect(verdicts(request)).toEqual([false, false])
+})
+
+it('each user signs with its own password, of any length', () => {
+  const users = [1, 64, 65, 200].map((length) => {
+    const [name, password] = [`user${length}`, 'p'.repeat(length)]
+    tables.putUser({ name, password, type: 'Super', status: 'enable' })
+    return { accessKey: name, secretKey: password }
+  })
+  for (const body of [Buffer.alloc(1), Buffer.alloc(3000)]) {
+    for (const user of users) {
+      for (const { secretKey } of users) {
+        const request = requestOf(RequestCode.SEND_MESSAGE_V2, sendFields('Orders'), body)
+        signRequest(request, { ...user, secretKey })
+        const isOwn = secretKey === user.secretKey
+        expect(verdicts(request)).toEqual([isOwn, isOwn])
+      }
+    }
+  }
 })
 
 it('a change of users or policies counts at once', async () => {

@@ -25,15 +25,20 @@ import { writeLongHash } from './keys.ts'
 export const HASH_BYTES: usize = 20
 const VECTOR_BYTES = 16
 const LENGTH_BYTES: usize = 8
-/** Longer texts are worth a call to Node's HMAC, which uses the processor's SHA instructions. */
+/** Longer texts are worth a call to `KeyedHashes`. */
 const SHORT_BYTES_MAX: usize = 2048
+/** The same for a direct call, per lane in use: one text takes as long as four. */
+const LANE_BYTES_MAX: usize = 256
 /** Ends a text. */
 const END_BYTE: u8 = 0x80
 const END_WORD: i32 = <i32>0x8000_0000
 
 let guard: usize = 0
+let isCallDirect: bool = false
+let shortBytesMax: usize = 0
 
-export function placeHashes(guardAt: usize): void {
+export function placeHashes(guardAt: usize, isDirect: bool): void {
+  isCallDirect = isDirect
   guard = guardAt
 }
 
@@ -56,7 +61,8 @@ export function writeState(block: usize, to: usize): void {
   }
 }
 
-export function clearTexts(): void {
+export function beginTexts(count: i32): void {
+  shortBytesMax = isCallDirect ? <usize>count * LANE_BYTES_MAX : SHORT_BYTES_MAX
   v128.store(guard, i32x4.splat(0), GUARD_BLOCK_COUNTS)
 }
 
@@ -67,7 +73,7 @@ export function clearTexts(): void {
 export function addText(lane: i32, entry: usize, valuesEnd: usize, body: usize, end: usize): void {
   const text = textAt(lane)
   const length = valuesEnd - text + (end - body)
-  if (length > SHORT_BYTES_MAX) {
+  if (length > shortBytesMax) {
     writeLongHash(load<i32>(entry, NAME_FIRST_VALUE), text, valuesEnd, body, end, hashAt(lane))
     return
   }

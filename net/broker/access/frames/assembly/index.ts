@@ -27,7 +27,7 @@ import {
 } from '../guard-memory.ts'
 import {
   addText,
-  clearTexts,
+  beginTexts,
   HASH_BYTES,
   hashAt,
   hashTexts,
@@ -46,16 +46,16 @@ let guard: usize = 0
 let permitted: usize = 0
 
 /** @param permittedAt the table of subjects that have the permission */
-export function place(guardAt: usize, permittedAt: usize): void {
+export function place(guardAt: usize, permittedAt: usize, isHashDirect: bool): void {
   guard = guardAt
   permitted = permittedAt
-  placeHashes(guardAt)
+  placeHashes(guardAt, isHashDirect)
 }
 
 /** @returns how many of the first `count` requests pass, up to the first one that does not */
 export function checkRequests(requests: usize, count: i32): i32 {
   store<i32>(guard, 0, GUARD_UNKNOWN_BYTES)
-  clearTexts()
+  beginTexts(count)
   let lane = 0
   while (lane < count && prepare(requests + lane * REQUEST_BYTES, lane)) lane += 1
   hashTexts()

@@ -1,4 +1,4 @@
-/** Imported from `FrameGuard`. */
+/** Imported from `KeyedHashes`. */
 
 /** Writes the HMAC of `[text, textEnd)` and `[body, bodyEnd)` with the password of a user. */
 export declare function writeLongHash(
