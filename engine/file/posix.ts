@@ -21,6 +21,7 @@ const MAP_ANONYMOUS = 0x20
 const MAP_NORESERVE = 0x4000
 const MADV_RANDOM = 1
 const MADV_DONTNEED = 4
+const MADV_POPULATE_READ = 22
 const FALLOC_FL_KEEP_SIZE = 0x01
 const FALLOC_FL_PUNCH_HOLE = 0x02
 const FALLOC_FL_ZERO_RANGE = 0x10
@@ -108,6 +109,17 @@ export function mapZerosAt(
   const protection = isWritable ? PROT_READ_WRITE : PROT_READ
   const mapped = Number(libc().mmap(address, lengthBytes, protection, flags, -1, 0))
   if (mapped !== address) throw lastError('mmap')
+}
+
+/** Advice to bring mapped bytes into memory, as a read of them would, but without its SIGBUS. */
+export function populate(mapped: Uint8Array): void {
+  if (fileAccess() === 'portable') return
+  const { madvise, pageBytes } = libc()
+  const address = addressOf(mapped)
+  const start = alignDown(address, pageBytes)
+  if (madvise(start, address + mapped.length - start, MADV_POPULATE_READ) === 0) return
+  // Linux has this advice since 5.14. Before, only a copy does it.
+  if (lastError('madvise').code === 'EINVAL') Buffer.from(mapped)
 }
 
 /** Advice to empty the page table of a shared mapping of a file. Other memory would be zeroed. */

@@ -3,6 +3,7 @@ import { assert } from '../base/assert.ts'
 import { memoryLimit } from '../base/memory-limit.ts'
 import { alignUp, MIB } from '../base/units.ts'
 import type { ColdRange } from '../file/cold-range.ts'
+import { populate } from '../file/posix.ts'
 import type { CommitLog } from '../log/commit-log.ts'
 import type { LogRange, LogSpan } from './log-span.ts'
 import { LOAD_BYTES, ReadAhead } from './read-ahead.ts'
@@ -66,6 +67,21 @@ export class MappedLog implements ResidentLog {
   noteRead(spans: readonly LogSpan[], totalBytes: number, nowMs: number): void {
     const endOffset = Math.min(this.trustedOffset, this.#log.writtenOffset)
     this.readAhead.note(spans, totalBytes, endOffset, nowMs)
+  }
+
+  /**
+   * Completes a successful load. On tmpfs, a read of pages that were never written, such as the
+   * unused end of a segment, returns zeros and caches nothing.
+   * @internal
+   */
+  settle(ranges: readonly LogRange[]): void {
+    for (const { physicalOffset, lengthBytes } of ranges) {
+      const segment = this.#log.segments.find(physicalOffset)
+      if (segment === undefined) continue
+      const start = physicalOffset - segment.startOffset
+      const bytes = segment.region.bytes.subarray(start, start + lengthBytes)
+      if (!segment.region.isResident(start, bytes.length)) populate(bytes)
+    }
   }
 
   /** Where ranges are in the segments' files. Those that have expired are left out. */

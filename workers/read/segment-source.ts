@@ -83,7 +83,8 @@ export class MappedSource implements SegmentSource {
     this.#log.noteRead(spans, totalBytes, nowMs)
   }
 
-  load(ranges: readonly LogRange[]): Promise<void> {
-    return this.#loadFiles(this.#log.inFiles(ranges))
+  async load(ranges: readonly LogRange[]): Promise<void> {
+    await this.#loadFiles(this.#log.inFiles(ranges))
+    this.#log.settle(ranges)
   }
 }

@@ -3,11 +3,15 @@
  * takes appends again. No call waits for ever.
  * Method: real file systems of a few megabytes, filled by the store itself or by another program.
  */
+
+import { execFileSync } from 'node:child_process'
 import { cpSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test, vi } from 'vitest'
 import { KIB } from '../../../engine/base/units.ts'
+import { copyOf } from '../../../engine/read/log-span.ts'
 import { type LogStore, type LogStoreOptions, openStore } from '../../../workers/index.ts'
+import { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { StoreStreams } from '../../../workers/streams/store-streams.ts'
 import { SmallDisk } from '../../helpers/small-disk.ts'
 import { temporaryFolder } from '../../helpers/temporary-folder.ts'
@@ -217,4 +221,22 @@ describe.each(DISKS)('on $name (skipped where nothing may be mounted)', ({ name,
     }
     await drain(store, COUNT + 6)
   })
+})
+
+test('a replica can read the unused end of a segment, which tmpfs does not cache', async ({
+  skip,
+}) => {
+  using disk = SmallDisk.mount(8) ?? skip()
+  const first = await openStore(disk.path, SIZES)
+  const message = { topic: 'mail', body: Buffer.alloc(SEGMENT_BYTES / 2) }
+  await first.appendBatch([message, message])
+  await first.close()
+  // The store may have touched these pages in advance.
+  const [start, length] = [SEGMENT_BYTES - 64 * KIB, 64 * KIB]
+  const path = join(disk.path, 'commitlog', '0'.repeat(20))
+  execFileSync('fallocate', ['--punch-hole', `--offset=${start}`, `--length=${length}`, path])
+
+  const { size: _, ...sizes } = SIZES
+  await using store = await ThreadedStore.open(disk.path, sizes)
+  expect(copyOf([(await store.reads.span(start, length))!])).toEqual(Buffer.alloc(length))
 })
