@@ -75,8 +75,9 @@ export class ColdReader {
     if (areLoaded.includes(false)) await this.#readNow(ranges)
   }
 
-  /** Ends the thread. */
+  /** Ends the thread, and waits for the reads ahead: their open files would keep a volume busy. */
   async close(): Promise<void> {
+    await Promise.allSettled(this.#reads.values())
     await this.#thread?.close()
   }
 
