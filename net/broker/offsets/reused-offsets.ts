@@ -106,6 +106,8 @@ interface Reading {
   /** Where its last pull began, and where the last response ended. Any other offset is a seek. */
   askedOffset: number
   nextOffset: number
+  /** A push consumer cannot. Its offset jumps when it has read from another replica meanwhile. */
+  canSeek: boolean
 }
 
 export interface ReusedOffsetsParts {
@@ -168,10 +170,11 @@ export class ReusedOffsets implements Capability, ReplicatedTable {
   placeOf(pull: MovablePull): number | undefined {
     if (!this.#concerns(pull)) return undefined
     const reading = this.#openReading(pull)
+    reading.canSeek = (pull.sysFlag & PULL_SYS_FLAG.LITE_PULL) !== 0 || this.#choosesOffsets(pull)
     if (reading.reachedOffset >= 0) {
       const { askedOffset } = pull
       const isSeek = askedOffset !== reading.askedOffset && askedOffset !== reading.nextOffset
-      if (isSeek) this.#reportSeek(pull, askedOffset)
+      if (isSeek) this.#reportSeek(pull, reading, askedOffset)
       reading.askedOffset = askedOffset
       return undefined
     }
@@ -195,10 +198,7 @@ export class ReusedOffsets implements Capability, ReplicatedTable {
         pull.moveTo(place)
       }
     }
-    const canSeek = (pull.sysFlag & PULL_SYS_FLAG.LITE_PULL) !== 0 || this.#choosesOffsets(pull)
-    if (canSeek && pull.offset !== this.#deliveredTo(this.#readerOf(pull), pull)) {
-      this.#reportSeek(pull, pull.offset)
-    }
+    this.#reportSeek(pull, reading, pull.offset)
     reading.askedOffset = pull.offset
     reading.reachedOffset = Math.max(0, pull.offset)
     this.#trustBeyond(pull, 0)
@@ -245,7 +245,7 @@ export class ReusedOffsets implements Capability, ReplicatedTable {
       if (offset <= reading.reachedOffset) return offset
       // A lite pull consumer commits its old offset until the application has polled again.
       if (reading.movedOffset === undefined) {
-        this.#reportSeek(position, offset)
+        this.#reportSeek(position, reading, offset)
         return offset
       }
     }
@@ -375,7 +375,8 @@ export class ReusedOffsets implements Capability, ReplicatedTable {
   }
 
   /** Pulled messages do not count as received: a consumer that seeks drops those in its buffer. */
-  #reportSeek(position: ConsumerPosition, offset: number): void {
+  #reportSeek(position: ConsumerPosition, { canSeek }: Reading, offset: number): void {
+    if (!canSeek || offset === this.#deliveredTo(this.#readerOf(position), position)) return
     const { connection, group, topic, queueId } = position
     const from = Math.max(this.#endOf(position), this.#committed(position))
     if (offset <= from) return
@@ -468,7 +469,13 @@ export class ReusedOffsets implements Capability, ReplicatedTable {
     const key = keyOf(position)
     let reading = readings.get(key)
     if (reading === undefined) {
-      reading = { reachedOffset: -1, movedOffset: undefined, askedOffset: -1, nextOffset: -1 }
+      reading = {
+        reachedOffset: -1,
+        movedOffset: undefined,
+        askedOffset: -1,
+        nextOffset: -1,
+        canSeek: false,
+      }
       readings.set(key, reading)
     }
     return reading

@@ -301,6 +301,23 @@ describe('a seek over new messages', () => {
     expect(place.running.log.join()).toMatch(/group \S+ seeks to \d+ .* has to seek to 10/)
   })
 
+  test('is not seen in a push consumer that has read elsewhere', async () => {
+    await using place = await restored(10)
+    const reader = await place.reader().join()
+    for (const offset of [10, 20]) await reader.pull(offset)
+    await reader.commit(28)
+    expect(place.running.log.join()).not.toContain('seeks to')
+  })
+
+  test('is not seen in a pull consumer that returns to an earlier connection', async () => {
+    await using place = await restored(10)
+    const [first, second] = [await place.reader().join(), await place.reader().join()]
+    await first.pull(10, LITE)
+    await second.pull(15, LITE)
+    expect(await first.pull(20, LITE)).toBe('next 25')
+    expect(place.running.log.join()).not.toContain('seeks to')
+  })
+
   test('is not seen in a repeated pull, a replay or a rebalance', async () => {
     await using place = await restored(10)
     const [one, two] = [await place.reader('one').join(), await place.reader('two').join()]
