@@ -12,7 +12,9 @@
  *   - where the last response to this reader ended. Other members must not go by that: the one that
  *     got the messages may have died. Without a committed offset, anything before it counts too
  *   - for a member, any offset beyond the one with which it came back. It has no other old one, so
- *     a later crash or failover need not know how far it has read, and does not move it again
+ *     a later crash or failover need not know how far it has read, and does not move it again.
+ *     A clustering pull consumer may have stored its old offset, so this holds only for its pulls,
+ *     and only after it has gone back
  *   - an offset that this connection was told, such as the end of the queue
  *
  * Any other consumer is moved back. No connection outlives the loss, so after one valid pull it may
@@ -179,7 +181,7 @@ export class ReusedOffsets implements Capability, ReplicatedTable {
       return undefined
     }
     const { connection, group, topic, queueId, offset } = pull
-    if (!this.#isKnown(pull)) {
+    if (!this.#isKnown(pull) && !this.#isTrusted(pull, this.#memberOf(pull))) {
       const place = this.#safeOffset(pull)
       const isRepeated = reading.movedOffset === offset
       reading.movedOffset = offset
@@ -201,6 +203,8 @@ export class ReusedOffsets implements Capability, ReplicatedTable {
     this.#reportSeek(pull, reading, pull.offset)
     reading.askedOffset = pull.offset
     reading.reachedOffset = Math.max(0, pull.offset)
+    const { movedOffset = -1 } = reading
+    if (pull.offset < movedOffset) this.#trustBeyond(pull, movedOffset, this.#memberOf(pull))
     this.#trustBeyond(pull, 0)
     return undefined
   }
@@ -358,8 +362,11 @@ export class ReusedOffsets implements Capability, ReplicatedTable {
   }
 
   /** @param oldOffset that with which a member came back; 0 if that was valid */
-  #trustBeyond(position: ConsumerPosition, oldOffset: number): void {
-    const clientId = this.#clientOf(position)
+  #trustBeyond(
+    position: ConsumerPosition,
+    oldOffset: number,
+    clientId = this.#clientOf(position),
+  ): void {
     if (clientId === undefined) return
     const key = offsetKeyOf(position.topic, position.group)
     const members = entryOf(this.#note.trusted, key)
@@ -399,14 +406,17 @@ export class ReusedOffsets implements Capability, ReplicatedTable {
     const committed = this.#committed(position)
     if (offset <= this.#endOf(position) || offset === committed) return true
     if (this.#told.get(connection)?.get(`${queueId} ${topic}`)?.includes(offset)) return true
+    if (this.#isTrusted(position, this.#clientOf(position))) return true
     const reader = this.#readerOf(position)
-    const readers = this.#note.trusted.get(offsetKeyOf(topic, position.group))
-    const { after = offset, until = offset } =
-      readers?.get(this.#clientOf(position) ?? WHOLE_GROUP)?.get(queueId) ?? {}
-    if (offset > after && offset <= until) return true
     const delivered = this.#deliveredTo(reader, position)
     if (reader !== WHOLE_GROUP || committed < 0) return offset <= delivered
     return offset < committed || offset === delivered
+  }
+
+  #isTrusted({ group, topic, queueId, offset }: ConsumerPosition, clientId = WHOLE_GROUP): boolean {
+    const members = this.#note.trusted.get(offsetKeyOf(topic, group))
+    const { after = offset, until = offset } = members?.get(clientId)?.get(queueId) ?? {}
+    return offset > after && offset <= until
   }
 
   #safeOffset(pull: MovablePull): number {
@@ -423,6 +433,10 @@ export class ReusedOffsets implements Capability, ReplicatedTable {
     }
     // A consumer that is moved drops the messages that it has not processed yet.
     return choosesOffsets ? Math.max(end, committed) : committed
+  }
+
+  #memberOf({ connection, group }: ConsumerPosition): string | undefined {
+    return this.#parts.clients.consumerGroup(group)?.memberOf(connection)?.clientId
   }
 
   /** Undefined without a heartbeat, and for a clustering consumer that may hold stored offsets. */

@@ -191,6 +191,24 @@ describe('an old offset', () => {
     expect(await pull(33)).toBe('moved to 4')
   })
 
+  test('of a pull consumer moves it once, also if its first offset was valid', async () => {
+    await using place = await restored(4)
+    const connect = () => place.reader().join({ consumeType: 'CONSUME_ACTIVELY' })
+    const pull = async (offset: number) => (await connect()).pull(offset, LITE)
+    expect(await pull(4)).toBe('next 9')
+    const stale = await connect()
+    expect([await stale.pull(20, LITE), await stale.pull(4, LITE)]).toEqual([
+      'moved to 4',
+      'next 9',
+    ])
+    await place.restart()
+    expect([await pull(20), await pull(21)]).toEqual(['moved to 4', 'next 26'])
+    expect(place.running.log.join()).toContain('seeks to 21')
+    await place.lose(() => place.grow(5))
+    await place.grow(10)
+    expect(await pull(33)).toBe('moved to 4')
+  })
+
   test('is recognized after a second loss, also if it is from the first', async () => {
     await using place = await restored(undefined)
     const other = new Subscription(place.running.ask, place.orders.topic)
