@@ -7,14 +7,18 @@
  * them otherwise, and writes the end of the log into it. That tells the next start of Agena that
  * everything is on the disk, and that the end mark shows where to continue.
  */
+import { join } from 'node:path'
 import { fieldsOf, isCount, parseJson } from '../base/json-checks.ts'
 import { type FileSystem, readWholeFile } from '../file/file-system.ts'
+import { createMark } from '../file/mark-file.ts'
 import { replaceSmallFile } from '../file/replace-small-file.ts'
 import type { StoreLayout } from '../file/store-layout.ts'
 
 /** Creates the marker durably. Otherwise a start after a power loss could assume a clean stop. */
 export function markOpen(files: FileSystem, layout: StoreLayout): void {
-  const fd = files.open(layout.abort, 'create')
+  // Without the end mark, a start only scans more of the log.
+  createMark(files, layout.abort, join(layout.work, 'end.json'))
+  const fd = files.open(layout.abort, 'write')
   try {
     if (files.sizeBytes(fd) > 0) {
       files.setLength(fd, 0)

@@ -1,10 +1,10 @@
 /**
- * The empty file `agena/lost-end` says that the log may lack messages that readers have got, so
+ * The file `agena/lost-end` says that the log may lack messages that readers have got, so
  * that new messages reuse their queue offsets. It stays until a broker has noted the queues' ends.
  */
 import { join } from 'node:path'
 import type { FileSystem } from '../file/file-system.ts'
-import { replaceSmallFile } from '../file/replace-small-file.ts'
+import { createMark } from '../file/mark-file.ts'
 import type { StoreLayout } from '../file/store-layout.ts'
 
 type Place = Pick<StoreLayout, 'work'>
@@ -15,7 +15,10 @@ export function hasLostEnd(files: FileSystem, layout: Place): boolean {
 
 export function markLostEnd(files: FileSystem, layout: Place): void {
   if (hasLostEnd(files, layout)) return
-  replaceSmallFile(files, { path: pathOf(layout), workDirectory: layout.work }, Buffer.alloc(0))
+  files.makeDirectory(layout.work)
+  // Without the boot id, the next crash only counts as a power loss.
+  createMark(files, pathOf(layout), join(layout.work, 'boot-id'))
+  files.syncDirectory(layout.work)
 }
 
 /** A mark that returns after a power loss does no harm, so the folder is not synced. */

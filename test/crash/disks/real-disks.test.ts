@@ -3,7 +3,7 @@
  * Method: disk images are cut, failed, filled and stalled under a store.
  */
 import { execFileSync } from 'node:child_process'
-import { symlinkSync, writeFileSync } from 'node:fs'
+import { rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { describe, expect, test } from 'vitest'
@@ -145,6 +145,22 @@ for (const format of FORMATS) {
       await expect
         .poll(() => running.ask(RequestCode.PULL_MESSAGE, pullFields('T')))
         .toMatchObject({ code: 0 })
+    })
+
+    test('a store without a reserve opens on a full disk', async () => {
+      using disk = new LoopDisk(format)
+      const path = join(disk.path, 'store')
+      await using first = await openStore(path, OPTIONS)
+      // The segment has no block to spare.
+      await first.append(record(0, MIB - 1000))
+      await first.close()
+      rmSync(join(path, 'agena/reserve'), { recursive: true })
+      disk.fill()
+      await using store = await openStore(path, OPTIONS)
+      await expectRecords(store, 1)
+      await store.close()
+      disk.empty()
+      await expectIntact(path, 1)
     })
 
     test('a master whose disk hangs is replaced, and rejoins', async () => {
