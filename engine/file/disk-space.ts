@@ -6,7 +6,11 @@ export interface DiskSpace {
   /** Free bytes that this process may use. */
   readonly availableBytes: number
   /** @internal `type` is the `f_type` of Linux. @default overwrites whole pages in place */
-  readonly format?: { readonly type: number; readonly blockBytes: number }
+  readonly format?: {
+    readonly type: number
+    readonly blockBytes: number
+    readonly inodeCount: number
+  }
 }
 
 const PERCENTS = 100

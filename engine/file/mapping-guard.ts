@@ -8,20 +8,27 @@
  */
 
 import { performance } from '../base/real-timers.ts'
-import { MIB } from '../base/units.ts'
+import { KIB, MIB } from '../base/units.ts'
 import { canMap } from './disk-abilities.ts'
 import { unlessFull } from './disk-reserve.ts'
+import type { DiskSpace } from './disk-space.ts'
 import type { FileSystem } from './file-system.ts'
+
+/** Also ext2 and ext3. */
+const EXT4 = 0xef53
+const TMPFS = 0x01021994
+const XFS = 0x58465342
+const OVERLAYFS = 0x794c7630
+const XFS_BLOCK_BYTES_MAX = 64 * KIB
 
 /**
  * The file systems that overwrite in place, by `f_type`, and for how long a check holds for pages
  * that have their blocks. Without shared blocks, only a page that was evicted can need more.
  */
 const CHECK_LIFETIMES_MS = new Map([
-  [0xef53, 1000], // ext2, ext3 and ext4
-  [0x01021994, 1000], // tmpfs
-  [0x794c7630, 1000], // overlayfs, which hides the type below it
-  [0x58465342, 0], // XFS
+  [EXT4, 1000],
+  [TMPFS, 1000],
+  [XFS, 0],
 ])
 /** Far more than one step of reput takes, or than other programs write meanwhile. */
 const FREE_BYTES_MIN = 256 * MIB
@@ -63,12 +70,23 @@ export class MappingGuard {
   }
 
   #examine(path: string): boolean {
-    const { availableBytes, format } = this.#files.space(path)
-    const lifetimeMs = format === undefined ? 0 : CHECK_LIFETIMES_MS.get(format.type)
+    const space = this.#files.space(path)
+    const { availableBytes, format } = space
+    const lifetimeMs = checkLifetimeMs(space)
     const hasRoom = lifetimeMs !== undefined && availableBytes >= FREE_BYTES_MIN
     this.#isPossible = lifetimeMs !== undefined
     this.#blockBytes = format?.blockBytes ?? this.#blockBytes
     this.#safeUntilMs = hasRoom ? performance.now() + lifetimeMs : 0
     return hasRoom
   }
+}
+
+/** Undefined where no check makes a mapping safe. */
+function checkLifetimeMs({ format, freeBytes, availableBytes }: DiskSpace): number | undefined {
+  if (format === undefined) return 0
+  if (format.type !== OVERLAYFS) return CHECK_LIFETIMES_MS.get(format.type)
+  // An overlay hides the type below it, but not its figures: btrfs counts no inodes, ZFS reports
+  // its records as blocks, and ext4, unlike XFS, withholds some free blocks.
+  if (format.inodeCount === 0 || format.blockBytes > XFS_BLOCK_BYTES_MAX) return undefined
+  return CHECK_LIFETIMES_MS.get(freeBytes > availableBytes ? EXT4 : XFS)
 }

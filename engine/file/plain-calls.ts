@@ -56,7 +56,7 @@ export function diskSpace(path: string, stats: fs.StatsFs = fs.statfsSync(path))
     totalBytes: stats.blocks * blockBytes,
     freeBytes: stats.bfree * blockBytes,
     availableBytes: stats.bavail * blockBytes,
-    format: { type: stats.type, blockBytes },
+    format: { type: stats.type, blockBytes, inodeCount: stats.files },
   }
 }
 

@@ -13,8 +13,9 @@ const OPTIONS = {
   indexSlotCount: 7,
   indexEntryCount: 100,
 }
-const XFS = { type: 0x58465342, blockBytes: 65_536 }
-const BTRFS = { type: 0x9123683e, blockBytes: 4096 }
+const XFS = { type: 0x58465342, blockBytes: 65_536, inodeCount: 1000 }
+const BTRFS = { type: 0x9123683e, blockBytes: 4096, inodeCount: 0 }
+const OVERLAY = { type: 0x794c7630 }
 
 /** Builds five messages with each amount of free space, and counts the writes for the last. */
 function build(format: typeof XFS, frees: readonly number[]) {
@@ -43,6 +44,14 @@ test('unit, entry, slot and header are written plainly while space is short', ()
 
 test('and always on a copy-on-write file system', () => {
   expect(build(BTRFS, [GIB]).writeCounts).toEqual([4])
+})
+
+test.each([
+  ['XFS', XFS, [0, 4]],
+  ['btrfs', BTRFS, [4, 4]],
+  ['ZFS', { ...XFS, blockBytes: 131_072 }, [4, 4]],
+])('an overlay has the rules of %s below it', (_, below, writeCounts) => {
+  expect(build({ ...below, ...OVERLAY }, [GIB, MIB]).writeCounts).toEqual(writeCounts)
 })
 
 test('a page gets all of its small blocks before it is mapped', () => {
