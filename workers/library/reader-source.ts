@@ -63,6 +63,7 @@ export class ReaderSource implements LogSource {
   readonly clock = systemClock
   isOpen = true
   readonly #files: FileSystem
+  readonly #filledFiles: FileSystem
   readonly #layout: StoreLayout
   readonly #queues: QueueFiles
   readonly #recovered: RecoveredLog | undefined
@@ -99,6 +100,7 @@ export class ReaderSource implements LogSource {
       loadLibrarySettings(files, layout.root)?.sizes ?? {}
     this.segments = new SegmentFiles(files, { directory: layout.logFolders, segmentBytes })
     this.#files = files
+    this.#filledFiles = withoutEmptyFiles(files)
     this.#layout = layout
     this.#recovered = recovered
     this.#history = new FollowedHistory(files, layout)
@@ -295,7 +297,8 @@ export class ReaderSource implements LogSource {
     const builtOffset = await this.#markedOffset(range)
     if (builtOffset === range.minOffset) return builtOffset
     const expected = { logStartOffset: range.minOffset, builtOffset }
-    this.#wasComplete ||= findIncompleteQueues(this.#files, this.#layout, expected).length === 0
+    this.#wasComplete ||=
+      findIncompleteQueues(this.#filledFiles, this.#layout, expected).length === 0
     return this.#wasComplete ? builtOffset : range.minOffset
   }
 
@@ -333,8 +336,7 @@ export class ReaderSource implements LogSource {
     const descriptors = new DescriptorCache(this.#files, { intent: 'read', countMax: 1 })
     try {
       const location = this.#queues.locate(name)
-      const files = this.#recovered === undefined ? this.#files : withoutEmptyFiles(this.#files)
-      const queue = openQueue(files, { ...name, location, descriptors })
+      const queue = openQueue(this.#filledFiles, { ...name, location, descriptors })
       const maxOffset = found?.next ?? queue.minQueueOffset(unbuilt.startOffset)
       if (unbuilt.startOffset <= this.#startOffset) {
         if (found !== undefined) return { minOffset: found.first, maxOffset }
@@ -354,10 +356,14 @@ export class ReaderSource implements LogSource {
   }
 }
 
-/** A power loss can leave a new queue file empty. A recovery counts its units as not built. */
+/** A power loss can leave a new queue file empty. Its units are then read from the log. */
 function withoutEmptyFiles(files: FileSystem): FileSystem {
   const isEmpty = (path: string) => statSync(path, { throwIfNoEntry: false })?.size === 0
-  return { ...files, list: (path) => files.list(path).filter((name) => !isEmpty(join(path, name))) }
+  return {
+    ...files,
+    exists: (path) => files.exists(path) && !isEmpty(path),
+    list: (path) => files.list(path).filter((name) => !isEmpty(join(path, name))),
+  }
 }
 
 /** Undefined when the system has no watch left: polling then finds the changes. */
