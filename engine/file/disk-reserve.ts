@@ -62,6 +62,10 @@ export class DiskReserve {
     this.#folder = join(workDirectory, 'reserve')
   }
 
+  get isEmpty(): boolean {
+    return this.#files.list(this.#folder).length === 0
+  }
+
   /** Frees one file. @returns false when none is left for this use */
   release(use: ReserveUse): boolean {
     // This needs no descriptor, unlike a listing.

@@ -4,7 +4,9 @@
  * everything before it changes anything, so a refused store stays unchanged.
  */
 
-import { unlessFull } from '../file/disk-reserve.ts'
+import { alignUp, MIB, PAGE_BYTES } from '../base/units.ts'
+import { canReserve } from '../file/disk-abilities.ts'
+import { DiskReserve, unlessFull } from '../file/disk-reserve.ts'
 import type { FileSystem } from '../file/file-system.ts'
 import { listStoreFiles } from '../file/folder-entries.ts'
 import { prepareFile, removeUnfinishedFiles } from '../file/preallocator.ts'
@@ -50,6 +52,9 @@ import {
 } from './store-examination.ts'
 import type { TopicNames } from './topic-names.ts'
 import { flushRecoveredLog } from './unflushed-log.ts'
+
+/** With less free space, a disk may refuse a new file. */
+const FREE_BYTES_MIN = MIB
 
 export interface RecoveredStore {
   readonly segments: LogSegments
@@ -196,6 +201,7 @@ function repairStore(
   repairFiles(place, findings, result)
   if (wasAborted) flushRecoveredLog(files, { directory: layout.logFolders, segmentBytes }, result)
   cutLog(place, findings, result)
+  replaceReserve(place, segmentBytes, result.endOffset)
   const cutOffset = cutQueues(place, findings, result)
   const logStartOffset = listing.startOffsets[0] ?? 0
   const ends = new QueueEnds(files, { ...queuesPlace(place), workDirectory: layout.work })
@@ -256,6 +262,25 @@ function cutLog(
   } else lowerMark()
   if (decision !== 'end') {
     clampCheckpoint(files, layout, { endOffset: offset, timestampMs: result.lastTimestampMs })
+  }
+}
+
+/**
+ * On a full disk without a reserve, frees the blocks that the log has preallocated after its end.
+ * A part of them would not do: btrfs frees only whole extents.
+ */
+function replaceReserve({ files, layout }: StorePlace, segmentBytes: number, end: number): void {
+  if (!canReserve(files) || !new DiskReserve(files, layout.work).isEmpty) return
+  const position = end % segmentBytes
+  const path = findSegment(files, layout.logFolders, end - position)
+  const from = alignUp(position, PAGE_BYTES)
+  if (from >= segmentBytes || !files.exists(path)) return
+  if ([layout.work, path].some((one) => files.space(one).availableBytes >= FREE_BYTES_MIN)) return
+  const fd = files.open(path, 'write')
+  try {
+    if (unlessFull(() => files.discard(fd, from, segmentBytes - from))) files.sync(fd)
+  } finally {
+    files.close(fd)
   }
 }
 

@@ -1,5 +1,5 @@
 /** Goal: a member whose disk is full or slow keeps running, and the best member leads. */
-import { mkdirSync, rmSync, symlinkSync } from 'node:fs'
+import { mkdirSync, rmSync, symlinkSync, truncateSync } from 'node:fs'
 import { expect, test, vi } from 'vitest'
 import { deferred } from '../../../../engine/base/deferred.ts'
 import { StoreError } from '../../../../engine/base/errors.ts'
@@ -76,7 +76,11 @@ test('without a reserve, it starts, serves reads, and leads when there is space'
   await using group = await startPair(disk)
   // It has led in an epoch without messages, which its next start removes.
   await group.failOver()
+  const { segments, writtenOffset } = group.broker('two').store.log
+  const { path } = segments.find(0)!
   await group.stop('two')
+  // Nor has its segment any preallocated blocks.
+  for (const bytes of [writtenOffset, segments.segmentBytes]) truncateSync(path, bytes)
   for (const name of ['reserve', 'boot-id'])
     rmSync(group.path('two', `agena/${name}`), { recursive: true })
   disk.fill()
