@@ -136,12 +136,9 @@ export class MessagingService implements ServiceParts {
     const context = { call, clientId, address: peer, caller, credentials }
     const handler = HANDLERS.get(method)
     if (handler !== undefined) {
-      call.readBytes((_call, bytes, start, end) => {
-        const scanned = SCANNERS.get(method)?.(bytes, start, end, this, call.namespace)
-        const request = scanned ?? call.decode(bytes, start, end)
-        if (request !== undefined)
-          this.#respond(handler, context, request as object, bytes, start, end)
-      })
+      call.readBytes((_call, bytes, start, end) =>
+        this.#respond(handler, context, bytes, start, end),
+      )
     } else if (call.method.isHealth) {
       this.#health.begin(call)
     } else if (method !== 'Telemetry') {
@@ -159,17 +156,21 @@ export class MessagingService implements ServiceParts {
   #respond(
     handler: Handler,
     context: CallContext,
-    request: object,
     bytes: Buffer,
     start: number,
     end: number,
   ): void {
     const { call, clientId } = context
+    const scanned = SCANNERS.get(call.method.name)?.(bytes, start, end, this, call.namespace)
+    const request = scanned ?? (call.decode(bytes, start, end) as object | undefined)
+    if (request === undefined) return
     try {
       if (clientId === '') throw new StatusError(Code.CLIENT_ID_REQUIRED, NO_CLIENT_ID)
-      const owner = this.#isClosing
-        ? undefined
-        : ownerOf(this.broker.cluster, call.method.name, request)
+      const owner = this.#isClosing ? undefined : ownerOf(this, context, request)
+      if (typeof owner === 'object') {
+        void this.#respondAfter(owner, handler, context, call.keep(bytes, start, end))
+        return
+      }
       const response =
         owner === undefined
           ? this.#serve(handler, context, request)
@@ -178,6 +179,23 @@ export class MessagingService implements ServiceParts {
       else respondWith(call, response)
     } catch (error) {
       this.#fail(call, request, error)
+    }
+  }
+
+  /** Reads the request again, because a scanned one is valid only until the next scan. */
+  async #respondAfter(
+    ready: Promise<void>,
+    handler: Handler,
+    context: CallContext,
+    bytes: Buffer,
+  ): Promise<void> {
+    const { call } = context
+    call.beginWork()
+    try {
+      await ready.finally(() => call.endWork())
+      if (call.isOpen) this.#respond(handler, context, bytes, 0, bytes.length)
+    } catch (error) {
+      this.#fail(call, {}, error)
     }
   }
 

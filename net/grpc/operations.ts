@@ -10,6 +10,7 @@ import type { Wait } from './wait.ts'
 export interface Operations {
   readonly namespaces: Namespaces
   readonly cluster: Cluster
+  readonly placement: SendPlacement
   /** Undefined without network threads. */
   readonly threads: SocketMover | undefined
   /**
@@ -28,6 +29,8 @@ export interface Operations {
   route(caller: Caller, request: RouteRequest): Promise<Route>
   /** Registers a client until its peer closes, and renews that. */
   join(caller: Caller, request: Membership): Promise<GroupSettings | undefined>
+  /** Lets a broadcasting consumer that has registered at another broker start here, too. */
+  announce(caller: Caller, request: Membership): void
   /** Checks that the caller may act as a member of the group. */
   checkMember(caller: Caller, group: string): void
   /** Throws when the whole request is rejected. Otherwise `listener` gets each result. */
@@ -65,6 +68,25 @@ export interface Cluster {
    * @returns undefined when it has no such port
    */
   connect(master: string, brokerName: string, client: PeerAddress): Promise<Socket | undefined>
+}
+
+/** Finds the broker of a send, which names none. */
+export interface SendPlacement {
+  /** Whether this broker can store such a send, whatever the others have. The topic is UTF-8. */
+  isLocal(topic: Buffer, start: number, end: number, hasGroups: boolean): boolean
+  /** Undefined when {@link brokerOf} can be called now. Otherwise, ask again after the promise. */
+  whenKnown(topic: string): Promise<void> | undefined
+  /**
+   * @param among the brokers that share the sends without a group with this one
+   * @returns undefined when the send stays where it has arrived
+   */
+  brokerOf(send: SendSummary, among: ReadonlySet<string> | undefined): string | undefined
+}
+
+export interface SendSummary {
+  readonly topic: string
+  /** Of the messages that have a group. */
+  readonly groupHashes: readonly number[]
 }
 
 export interface Namespaces {
@@ -121,8 +143,6 @@ export interface RouteRequest {
   readonly plainTopic: string
   /** Of a consumer that asks for its assignment. */
   readonly group: string | undefined
-  /** `host:port`, if the client is configured with exactly one endpoint. */
-  readonly endpoint: string | undefined
 }
 
 export interface Route {
@@ -131,10 +151,10 @@ export interface Route {
   readonly messageTypes: readonly MessageTypeName[]
   /** Whether the group consumes in order. */
   readonly isFifo: boolean
-  /** The name of the only broker to which the endpoint in the request leads. */
-  readonly brokerAtEndpoint: string | undefined
-  /** Whether that endpoint is a load balancer, which serves as the address of all brokers. */
-  readonly isBalanced: boolean
+  /** Whether clients choose the broker of a message group, which they do by its address. */
+  readonly needsOwnAddresses: boolean
+  /** Of all brokers that this one has met, whatever their topics. */
+  readonly places: readonly Place[]
 }
 
 /** Where a broker serves gRPC. */
@@ -179,6 +199,7 @@ export interface Membership {
 }
 
 export interface GroupSettings {
+  readonly isBroadcast?: boolean
   readonly isFifo: boolean
   readonly attemptsMax: number
   /** Delays between deliveries. The last one repeats. */

@@ -14,6 +14,8 @@ import { int32, int64, list, object, text } from './json-shape.ts'
 /** The environment variable in which the shards of one command get a common random key. */
 export const SHARD_KEY_VARIABLE = 'AGENA_SHARD_KEY'
 
+export const GetGrpcPortRequestHeader = { topic: optional('string') } as const
+
 export const GetGrpcPortResponseHeader = {
   /** 0 when the broker serves no gRPC. */
   port: required('int32'),
@@ -21,6 +23,10 @@ export const GetGrpcPortResponseHeader = {
   brokerPort: withDefault('int32', 0),
   /** The entries of `grpcAdvertisedAddresses`, separated by `;`. */
   advertised: withDefault('string', ''),
+  /** The `message.type` of the topic in the request. Earlier releases do not tell it. */
+  type: optional('string'),
+  /** Whether that topic has `message.group.routing=server`. */
+  routesGroups: withDefault('boolean', false),
 } as const
 
 /** A member of a group whose master is elected. */

@@ -1,7 +1,6 @@
 /**
- * Keeps brokers that are down in the routes of topics with message groups. A producer hashes a
- * group over the queues of its route, so a shorter route would let new messages overtake older
- * ones.
+ * Keeps brokers that are down among those of a topic with message groups. A group is hashed over
+ * the queues of all, so a shorter list would let new messages overtake older ones.
  */
 import { performance } from '../../../engine/base/real-timers.ts'
 import type { BrokerQueues } from '../../grpc/operations.ts'
@@ -11,13 +10,16 @@ import { ResponseCode } from '../../protocol/response-code.ts'
 import { GetTopicConfigRequestHeader } from '../../protocol/topic-config.ts'
 import { createRequest } from '../../remoting/remoting-command.ts'
 import type { GatewayParts } from './gateway-parts.ts'
+import type { TopicKind } from './message-types.ts'
 
 const TIMEOUT_MS = 500
 
 type AbsenceParts = Pick<GatewayParts, 'client' | 'config' | 'logger'>
 
+export type TopicBroker = BrokerQueues & TopicKind
+
 export interface FoundBroker {
-  readonly queues: BrokerQueues
+  readonly queues: TopicBroker
   /** For the remoting protocol; undefined for this broker. */
   readonly address: string | undefined
 }
@@ -39,7 +41,7 @@ export class AbsentBrokers {
   }
 
   /** Remembers the brokers of a route. @returns those of earlier routes that belong to it, too */
-  async missingFrom(topic: string, found: readonly FoundBroker[]): Promise<BrokerQueues[]> {
+  async missingFrom(topic: string, found: readonly FoundBroker[]): Promise<TopicBroker[]> {
     const seen = this.#seen.get(topic) ?? new Map<string, Seen>()
     const atMs = performance.now()
     const names = new Set(found.map(({ queues }) => queues.name))
@@ -56,7 +58,7 @@ export class AbsentBrokers {
   }
 
   /** Undefined when the broker has left the topic. */
-  async #check(topic: string, seen: Seen): Promise<BrokerQueues | undefined> {
+  async #check(topic: string, seen: Seen): Promise<TopicBroker | undefined> {
     const { config, logger } = this.#parts
     const { queues } = seen
     if (performance.now() - seen.atMs >= config.grpcAbsentBrokerMs) {

@@ -10,7 +10,6 @@ import type { AccessGuard } from '../access/access-guard.ts'
 import type { Durability } from '../base/durability.ts'
 import type { ClientRegistry } from '../clients/client-registry.ts'
 import type { RateLimits } from '../limits/rate-limits.ts'
-import type { GroupTopics } from '../offsets/group-topics.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import type { PopOperations } from '../pop/pop-operations.ts'
 import type { ElectedGroup } from '../replication/elected-group.ts'
@@ -27,7 +26,6 @@ export interface GatewayParts {
   readonly store: ThreadedStore
   readonly topics: TopicConfigs
   readonly groups: SubscriptionGroups
-  readonly groupTopics: Pick<GroupTopics, 'groupsOf'>
   readonly clients: ClientRegistry
   readonly durability: Pick<Durability, 'whenProgressCopied'>
   readonly guard: AccessGuard
@@ -40,7 +38,8 @@ export interface GatewayParts {
   /** The group, if a controller elects its master. */
   readonly member?: ElectedGroup | undefined
   /** Undefined unless the broker is a shard. */
-  readonly sharing?: Pick<Sharing, 'broadcast' | 'onBroadcast'> | undefined
+  readonly sharing?: Pick<Sharing, 'disputedKeys'> | undefined
+  readonly shardPlaces?: readonly Pick<BrokerConfig, 'brokerName' | 'listenPort'>[] | undefined
   readonly isLeading: () => boolean
   readonly healthChecks: () => readonly HealthCheck[]
   readonly pops: () => PopOperations | undefined

@@ -9,13 +9,14 @@ import { statusOf } from './failures.ts'
 import type { GatewayParts } from './gateway-parts.ts'
 import { GrpcCaller } from './grpc-caller.ts'
 import { GrpcCluster } from './grpc-cluster.ts'
-import { checkMember, join } from './grpc-members.ts'
+import { announce, checkMember, join } from './grpc-members.ts'
 import { GrpcNamespaces } from './grpc-namespaces.ts'
 import { recall } from './grpc-recalls.ts'
 import { GrpcReceives } from './grpc-receives.ts'
 import { GrpcRoutes, type OwnPort } from './grpc-routes.ts'
 import { GrpcSends } from './grpc-sends.ts'
 import { endTransaction } from './grpc-transactions.ts'
+import { Placements } from './placements.ts'
 import { Relay } from './relay.ts'
 
 /** With these, a slave cannot forward calls. */
@@ -55,11 +56,13 @@ function operationsOf(
   const log = new LimitedLogger(parts.logger)
   const namespaces = new GrpcNamespaces(parts)
   const routes = new GrpcRoutes(parts, own, namespaces)
-  const sends = new GrpcSends(parts)
+  const placement = new Placements(parts, routes)
+  const sends = new GrpcSends(parts, placement)
   const receives = new GrpcReceives(parts)
   return {
     namespaces,
     cluster: new GrpcCluster(parts, own.tickets),
+    placement,
     threads: parts.threads,
     admit: (socket, given, serve) => {
       const address = { ...given, isOnBrokerPort: given.localPort === parts.config.listenPort }
@@ -71,11 +74,8 @@ function operationsOf(
     statusOf: (error) => loggedStatusOf(error, log),
     isServing: () => isServing(parts),
     route: routes.find.bind(routes),
-    join: async (caller: GrpcCaller, membership) => {
-      const settings = join(parts, caller, membership)
-      own.ownEndpoints.noteMember(membership)
-      return settings
-    },
+    join: async (caller: GrpcCaller, membership) => join(parts, caller, membership),
+    announce: announce.bind(undefined, parts),
     checkMember,
     send: sends.send.bind(sends),
     recall: recall.bind(undefined, parts),

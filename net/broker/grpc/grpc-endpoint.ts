@@ -2,8 +2,8 @@
 import { once } from 'node:events'
 import { type AddressInfo, createServer, type Socket } from 'node:net'
 import { describeError } from '../../../engine/base/errors.ts'
-import { GetGrpcPortResponseHeader } from '../../protocol/grpc-port.ts'
-import { encodeHeaderFields } from '../../protocol/header-table.ts'
+import { GetGrpcPortRequestHeader, GetGrpcPortResponseHeader } from '../../protocol/grpc-port.ts'
+import { decodeHeader, encodeHeaderFields } from '../../protocol/header-table.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { ACCEPT_BACKLOG, acceptPriority } from '../../remoting/accept-priority.ts'
@@ -14,14 +14,13 @@ import type { Route } from '../base/routes.ts'
 import type { Gateway } from './gateway.ts'
 import type { GatewayParts } from './gateway-parts.ts'
 import { GrpcReplicas } from './grpc-replicas.ts'
-import { OwnEndpoints } from './own-endpoints.ts'
+import { kindOf } from './message-types.ts'
 import { Tickets } from './tickets.ts'
 
 export class GrpcEndpoint implements Capability {
   /** 0 while it does not listen. */
   port = 0
   readonly routes: readonly Route[]
-  readonly ownEndpoints: OwnEndpoints
   /** Undefined unless a controller elects the master. */
   readonly replicas: GrpcReplicas | undefined
   readonly tickets: Tickets
@@ -36,7 +35,6 @@ export class GrpcEndpoint implements Capability {
   constructor(parts: GatewayParts) {
     this.#parts = parts
     this.replicas = parts.member && new GrpcReplicas(parts, parts.member, this)
-    this.ownEndpoints = new OwnEndpoints(parts)
     this.tickets = new Tickets(parts, this)
     this.routes = [
       [RequestCode.GET_GRPC_PORT, (request) => this.#tell(request)],
@@ -56,7 +54,6 @@ export class GrpcEndpoint implements Capability {
   async listen(): Promise<void> {
     const { config, logger } = this.#parts
     if (!config.grpcServerEnable) return
-    this.ownEndpoints.askOtherShards()
     const isListening = (await this.#listenOn(config.grpcServerPort)) || (await this.#listenOn(0))
     if (!isListening) return
     this.#server.on('error', (error) => logger.error(`cannot accept gRPC: ${error.message}`))
@@ -130,9 +127,11 @@ export class GrpcEndpoint implements Capability {
   }
 
   #tell(request: RemotingCommand): RemotingCommand {
-    this.ownEndpoints.noteListing()
-    const advertised = this.#parts.config.grpcAdvertisedAddresses.join(';')
-    const header = { port: this.port, brokerPort: this.#parts.config.listenPort, advertised }
+    const { config, topics } = this.#parts
+    const { topic = '' } = decodeHeader(GetGrpcPortRequestHeader, request.extFields)
+    const advertised = config.grpcAdvertisedAddresses.join(';')
+    const kind = kindOf(topics.find(topic))
+    const header = { port: this.port, brokerPort: config.listenPort, advertised, ...kind }
     const extFields = encodeHeaderFields(GetGrpcPortResponseHeader, header)
     const body = this.replicas?.encode()
     return createResponse(request, ResponseCode.SUCCESS, { extFields, body })

@@ -18,6 +18,7 @@ import { needsToConsume } from '../base/permissions.ts'
 import type { ClientChannel } from '../clients/client-channel.ts'
 import { joinGroups } from '../clients/join-groups.ts'
 import { tagsIn } from '../filter/filter-expression.ts'
+import { isBroadcastGroup } from '../subscriptions/group-attributes.ts'
 import { consumeDirectly } from './direct-consumption.ts'
 import { checkGroup, checkTopic } from './failures.ts'
 import type { GatewayParts } from './gateway-parts.ts'
@@ -36,13 +37,8 @@ export function join(
   caller: GrpcCaller,
   membership: Membership,
 ): GroupSettings | undefined {
-  const { clientId, group, language, producedTopics, subscriptions } = membership
-  for (const topic of [...producedTopics, ...subscriptions.map((one) => one.topic)]) {
-    checkTopic(topic)
-  }
-  if (group !== undefined) checkGroup(group)
-  const topics = subscriptions.map(({ topic }) => topic)
-  caller.authorize(RequestCode.HEART_BEAT, group === undefined ? [] : needsToConsume(group, topics))
+  const { clientId, group, language, producedTopics } = membership
+  const topics = admit(caller, membership)
   const { connection } = caller
   const channel: ClientChannel = {
     remoting: undefined,
@@ -64,12 +60,30 @@ export function join(
   })
   if (group === undefined) return undefined
   parts.pops()?.join(group, topics, clientId)
-  const { consumeMessageOrderly, groupRetryPolicy, retryMaxTimes } = parts.groups.existing(group)
+  const config = parts.groups.existing(group)
+  const { consumeMessageOrderly, groupRetryPolicy, retryMaxTimes } = config
   return {
+    isBroadcast: isBroadcastGroup(config),
     isFifo: consumeMessageOrderly,
     attemptsMax: Math.min(Math.max(0, retryMaxTimes) + 1, INT32_MAX),
     backoffMs: backoffOf(groupRetryPolicy),
   }
+}
+
+export function announce(parts: GatewayParts, caller: GrpcCaller, membership: Membership): void {
+  const { clientId, group = '' } = membership
+  parts.pops()?.join(group, admit(caller, membership), clientId, true)
+}
+
+/** @returns the topics that the client consumes */
+function admit(caller: GrpcCaller, { group, producedTopics, subscriptions }: Membership): string[] {
+  for (const topic of [...producedTopics, ...subscriptions.map((one) => one.topic)]) {
+    checkTopic(topic)
+  }
+  if (group !== undefined) checkGroup(group)
+  const topics = subscriptions.map(({ topic }) => topic)
+  caller.authorize(RequestCode.HEART_BEAT, group === undefined ? [] : needsToConsume(group, topics))
+  return topics
 }
 
 export function checkMember(caller: GrpcCaller, group: string): void {

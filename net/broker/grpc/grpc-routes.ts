@@ -2,28 +2,39 @@
 import { describeError } from '../../../engine/base/errors.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import { performance } from '../../../engine/base/real-timers.ts'
-import type { BrokerQueues, Route, RouteRequest } from '../../grpc/operations.ts'
+import type { BrokerQueues, Place, Route, RouteRequest } from '../../grpc/operations.ts'
 import { Code, StatusError } from '../../grpc/protocol/status.ts'
-import { GetGrpcPortResponseHeader, GrpcReplicaList } from '../../protocol/grpc-port.ts'
-import { decodeHeader } from '../../protocol/header-table.ts'
+import {
+  GetGrpcPortRequestHeader,
+  GetGrpcPortResponseHeader,
+  GrpcReplicaList,
+} from '../../protocol/grpc-port.ts'
+import { decodeHeader, encodeHeaderFields } from '../../protocol/header-table.ts'
 import { decodeBody } from '../../protocol/json-shape.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { AUTO_CREATE_TOPIC } from '../../protocol/system-topics.ts'
-import { MASTER_ID, type QueueData } from '../../protocol/topic-route.ts'
+import type { TopicConfig } from '../../protocol/topic-config.ts'
+import { MASTER_ID, type QueueData, type TopicRouteData } from '../../protocol/topic-route.ts'
 import { parseAddress } from '../../remoting/address.ts'
 import { createRequest } from '../../remoting/remoting-command.ts'
 import { TopicQueues } from '../assignment/topic-queues.ts'
 import { needsToConsume } from '../base/permissions.ts'
 import { isReadablePermission, isWritablePermission } from '../topics/permission.ts'
-import { AbsentBrokers, type FoundBroker } from './absent-brokers.ts'
+import { GROUP_ROUTING } from '../topics/topic-attributes.ts'
+import { AbsentBrokers, type FoundBroker, type TopicBroker } from './absent-brokers.ts'
 import { checkGroup, checkTopic, topicNotFound } from './failures.ts'
 import type { GatewayParts } from './gateway-parts.ts'
 import type { GrpcCaller } from './grpc-caller.ts'
 import type { GrpcNamespaces } from './grpc-namespaces.ts'
 import type { GrpcReplicas } from './grpc-replicas.ts'
-import { acceptedTypesOf, NEW_TOPIC_QUEUES } from './message-types.ts'
-import type { OwnEndpoints } from './own-endpoints.ts'
+import {
+  acceptedTypesOf,
+  kindOf,
+  NEW_TOPIC_QUEUES,
+  type TopicKind,
+  UNKNOWN_KIND,
+} from './message-types.ts'
 import type { Tickets } from './tickets.ts'
 
 /** For each server that is asked. Clients wait 3 s in all. */
@@ -31,20 +42,28 @@ const TIMEOUT_MS = 1000
 /** The port of another broker is asked for again after this time. */
 const PORT_VALID_MS = 5000
 
-type Port = Pick<BrokerQueues, 'port' | 'brokerPort' | 'advertised' | 'replicas'>
+type Port = Pick<BrokerQueues, 'port' | 'brokerPort' | 'advertised' | 'replicas'> & TopicKind
 /** Of a broker without gRPC, such as one of RocketMQ. */
-const NO_PORT: Port = { port: 0, brokerPort: 0, advertised: [], replicas: [] }
+const NO_PORT: Port = { port: 0, brokerPort: 0, advertised: [], replicas: [], ...UNKNOWN_KIND }
 
 interface KnownPort {
   readonly askedMs: number
+  /** This broker's settings of the topic then. A change of them has probably reached all. */
+  readonly config: TopicConfig | undefined
   readonly port: Promise<Port>
+}
+
+/** A topic on all its brokers. */
+export interface Layout extends TopicKind, Pick<Route, 'needsOwnAddresses'> {
+  /** In the order of their names. Empty for a topic that nobody has or would create. */
+  readonly brokers: readonly BrokerQueues[]
+  readonly isNew: boolean
 }
 
 /** This broker's gRPC port. */
 export interface OwnPort {
   readonly port: number
   readonly tickets: Tickets
-  readonly ownEndpoints: OwnEndpoints
   readonly replicas: GrpcReplicas | undefined
 }
 
@@ -55,11 +74,14 @@ export class GrpcRoutes {
   readonly #absent: AbsentBrokers
   readonly #queues: TopicQueues
   readonly #allQueues: TopicQueues
-  /** When each shard was first found to be down, by `performance.now()`. */
+  /** When each broker was first found to be down, by `performance.now()`. */
   readonly #downSinceMs = new Map<string, number>()
   readonly #log: LimitedLogger
-  /** By the address for the remoting protocol. */
-  readonly #ports = new Map<string, KnownPort>()
+  /** By topic, and the address for the remoting protocol. */
+  readonly #ports = new Map<string, Map<string, KnownPort>>()
+  /** The last response from each such address. */
+  readonly #places = new Map<string, Place & Port>()
+  readonly #warnedTopics = new Set<string>()
 
   constructor(parts: GatewayParts, own: OwnPort, namespaces: GrpcNamespaces) {
     this.#parts = parts
@@ -72,98 +94,119 @@ export class GrpcRoutes {
   }
 
   async find(caller: GrpcCaller, request: RouteRequest): Promise<Route> {
-    const { topic, plainTopic, group, endpoint } = request
-    const { groups, topics } = this.#parts
+    const { topic, plainTopic, group } = request
+    const { groups } = this.#parts
     checkTopic(topic)
     if (group === undefined) {
       const need = { type: 'Topic', name: topic, actions: ['Pub', 'Sub', 'Get'] } as const
       caller.authorize(RequestCode.GET_TOPIC_CONFIG, [need])
-      if (endpoint !== undefined) this.#own.ownEndpoints.noteRouteQuery(endpoint)
     } else {
       checkGroup(group)
       caller.authorize(RequestCode.POP_MESSAGE, needsToConsume(group, [topic]))
     }
-    const messageTypes = acceptedTypesOf(topics.find(topic))
-    const isHashed = group === undefined && messageTypes.includes('FIFO')
-    const [found, down] = await Promise.all([
-      this.#brokersOf(topic),
-      isHashed ? this.#downShards(topic) : [],
-    ])
-    const isNewInNamespace = found === undefined && plainTopic !== topic
-    if (isNewInNamespace && (await this.#brokersOf(plainTopic)) !== undefined) {
+    const layout = await this.layoutOf(topic)
+    const { brokers, isNew, needsOwnAddresses } = layout
+    if (isNew && plainTopic !== topic && (await this.#brokersOf(plainTopic)) !== undefined) {
       throw this.#namespaces.hidden(plainTopic, topic)
     }
-    const missing = messageTypes.includes('FIFO') ? await this.#missing(topic, found ?? []) : []
-    const brokers =
-      found === undefined && missing.length === 0
-        ? await this.#creators(isHashed)
-        : union([...(found ?? []).map(({ queues }) => queues), ...missing], down)
-    if (brokers === undefined) throw topicNotFound(topic)
-    if (brokers.every(({ isAbsent }) => isAbsent)) {
+    if (isNew && brokers.length === 0) throw topicNotFound(topic)
+    const live = brokers.filter(({ isAbsent }) => !isAbsent)
+    if (live.length === 0) {
       throw new StatusError(Code.HA_NOT_AVAILABLE, `no master of topic ${topic} serves gRPC`)
     }
+    if (needsOwnAddresses && !isNew) this.#warnOfClientRouting(topic)
+    const places = [this.#ownPlace(), ...this.#places.values()]
     return {
-      brokers: brokers.sort((left, right) => (left.name < right.name ? -1 : 1)),
-      messageTypes,
+      brokers: needsOwnAddresses ? brokers : live,
+      messageTypes: acceptedTypesOf(layout),
       isFifo: group !== undefined && groups.get(group)?.consumeMessageOrderly === true,
-      ...this.#reachOf(endpoint, topic, brokers, messageTypes),
+      needsOwnAddresses,
+      places: places.flatMap((one) => [one, ...one.replicas]),
     }
   }
 
-  /**
-   * Shards forward calls, so a load balancer leads to all brokers. But a send stays where it
-   * arrives, so ordered topics and those that this shard lacks need an address for each broker.
-   */
-  #reachOf(
-    endpoint: string | undefined,
-    topic: string,
-    brokers: readonly BrokerQueues[],
-    types: Route['messageTypes'],
-  ): Pick<Route, 'brokerAtEndpoint' | 'isBalanced'> {
-    const { config, isLeading } = this.#parts
-    const names =
-      endpoint !== undefined && isLeading() ? this.#own.ownEndpoints.brokersAt(endpoint) : []
-    if (names.length < 2) return { brokerAtEndpoint: names[0], isBalanced: false }
-    const hasTopic = brokers.some(({ name }) => name === config.brokerName)
-    const isBalanced = hasTopic && !this.#isOrdered(topic, types)
-    return { brokerAtEndpoint: undefined, isBalanced }
+  async layoutOf(topic: string): Promise<Layout> {
+    const existing = await this.#placedBrokers(topic, kindOf(this.#parts.topics.find(topic)))
+    const brokers = existing ?? (await this.#creators())
+    brokers.sort((left, right) => (left.name < right.name ? -1 : 1))
+    const kinds = brokers.filter(({ isAbsent, type }) => !isAbsent || type !== undefined)
+    const own = kindOf(this.#parts.topics.find(topic))
+    const kind = {
+      type: [own, ...kinds].find(({ type }) => type !== undefined)?.type,
+      routesGroups: kinds.length > 0 && kinds.every(({ routesGroups }) => routesGroups),
+    }
+    const needsOwnAddresses = brokers.length > 1 && hasGroups(kind) && !kind.routesGroups
+    return { ...kind, brokers, isNew: existing === undefined, needsOwnAddresses }
   }
 
-  /** A topic of mixed types is ordered if a group reads it in order. */
-  #isOrdered(topic: string, types: Route['messageTypes']): boolean {
-    if (!types.includes('FIFO')) return false
-    const { groups, groupTopics } = this.#parts
-    const isOrderly = (group: string) => groups.get(group)?.consumeMessageOrderly === true
-    return types.length === 1 || groupTopics.groupsOf(topic).some(isOrderly)
+  #warnOfClientRouting(topic: string): void {
+    if (this.#warnedTopics.has(topic)) return
+    this.#warnedTopics.add(topic)
+    this.#parts.logger.warn(
+      `gRPC clients of topic ${topic} must reach each broker, and producers of different ` +
+        'languages break its FIFO order: when no FIFO messages wait, give it the attribute ' +
+        `+${GROUP_ROUTING}=server on all brokers (agena admin updateTopic)`,
+    )
   }
 
-  async #missing(topic: string, found: readonly FoundBroker[]): Promise<BrokerQueues[]> {
+  /** If the topic may have message groups, brokers that are down keep their place. */
+  async #placedBrokers(topic: string, own: TopicKind): Promise<TopicBroker[] | undefined> {
+    const [found, listed] = await Promise.all([
+      this.#brokersOf(topic),
+      hasGroups(own) ? this.#allQueues.route(topic, TIMEOUT_MS) : undefined,
+    ])
+    const live = found?.map(({ queues }) => queues)
+    if (!hasGroups(own)) return live
+    const missing = topic === AUTO_CREATE_TOPIC ? [] : await this.#missing(topic, found ?? [])
+    if (live === undefined && missing.length === 0) return undefined
+    const seen = [...(live ?? []), ...missing]
+    return this.#withShards(topic, union(seen, this.#unreached(listed, live ?? [])))
+  }
+
+  /** Shards share a topic, also before the name servers have heard that from all of them. */
+  #withShards(topic: string, brokers: TopicBroker[]): TopicBroker[] {
+    const { config, shardPlaces = [], sharing } = this.#parts
+    const shards = brokers.filter((one) => this.#isShard(one))
+    const model = shards.find(({ name }) => name === config.brokerName) ?? shards[0]
+    if (model === undefined || sharing?.disputedKeys('topics').includes(topic)) return brokers
+    const { host, readQueueCount, routesGroups, type, writeQueueCount } = model
+    const shared = { ...NO_PORT, host, readQueueCount, writeQueueCount, isAbsent: true }
+    const all = shardPlaces.map(({ brokerName: name, listenPort: port }) => ({
+      ...shared,
+      name,
+      port,
+    }))
+    return union(brokers, all).map((one) =>
+      this.#isShard(one) ? { ...one, routesGroups, type } : one,
+    )
+  }
+
+  #isShard({ name }: BrokerQueues): boolean {
+    return this.#parts.shardPlaces?.some(({ brokerName }) => brokerName === name) === true
+  }
+
+  async #missing(topic: string, found: readonly FoundBroker[]): Promise<TopicBroker[]> {
     const { config, isLeading } = this.#parts
     const missing = await this.#absent.missingFrom(topic, found)
     return missing.filter(({ name }) => !isLeading() || name !== config.brokerName)
   }
 
   /** Name servers know these even if this broker has never seen them in a route. */
-  async #downShards(topic: string): Promise<BrokerQueues[]> {
-    const [all, registered] = await Promise.all(
-      [this.#allQueues, this.#queues].map((queues) => queues.route(topic, TIMEOUT_MS)),
-    )
-    if (all === undefined || registered === undefined) return []
+  #unreached(listed: TopicRouteData | undefined, live: readonly TopicBroker[]): TopicBroker[] {
+    const { config, isLeading } = this.#parts
     const nowMs = performance.now()
-    return all.queueDatas.flatMap((data) => {
+    return (listed?.queueDatas ?? []).flatMap((data) => {
       const name = data.brokerName
-      const isNamed = ({ brokerName }: { brokerName: string }) => brokerName === name
-      const address = all.brokerDatas.find(isNamed)?.brokerAddrs.get(MASTER_ID)
-      if (
-        address === undefined ||
-        registered.brokerDatas.find(isNamed)?.brokerAddrs.has(MASTER_ID)
-      ) {
+      const address = addressOf(listed, name)
+      const isUp =
+        live.some((one) => one.name === name) || (name === config.brokerName && isLeading())
+      if (address === undefined || isUp || this.#places.get(address)?.port === 0) {
         this.#downSinceMs.delete(name)
         return []
       }
       const sinceMs = this.#downSinceMs.get(name) ?? nowMs
       this.#downSinceMs.set(name, sinceMs)
-      if (nowMs - sinceMs >= this.#parts.config.grpcAbsentBrokerMs) return []
+      if (nowMs - sinceMs >= config.grpcAbsentBrokerMs) return []
       // Its own port serves gRPC too.
       const { host, port } = parseAddress(address)
       return { ...NO_PORT, name, host, port, ...countsOf(data), isAbsent: true }
@@ -171,16 +214,15 @@ export class GrpcRoutes {
   }
 
   /** As for remoting clients, a new topic has the route of the brokers that would create it. */
-  async #creators(isHashed: boolean): Promise<BrokerQueues[] | undefined> {
-    if (!this.#parts.config.autoCreateTopicEnable) return undefined
-    const [found, down] = await Promise.all([
-      this.#brokersOf(AUTO_CREATE_TOPIC),
-      isHashed ? this.#downShards(AUTO_CREATE_TOPIC) : [],
-    ])
-    if (found === undefined) return undefined
-    const live = found.map(({ queues }) => queues)
-    return union(live, down).map((queues) => ({
+  async #creators(): Promise<TopicBroker[]> {
+    if (!this.#parts.config.autoCreateTopicEnable) return []
+    const brokers = (await this.#placedBrokers(AUTO_CREATE_TOPIC, UNKNOWN_KIND)) ?? []
+    // Separate brokers create it one by one, and each would move its message groups.
+    const routesGroups = brokers.every((one) => this.#isShard(one))
+    return brokers.map((queues) => ({
       ...queues,
+      type: undefined,
+      routesGroups,
       readQueueCount: Math.min(queues.readQueueCount, NEW_TOPIC_QUEUES),
       writeQueueCount: Math.min(queues.writeQueueCount, NEW_TOPIC_QUEUES),
     }))
@@ -189,53 +231,61 @@ export class GrpcRoutes {
   /** Undefined when no broker has the topic. A master knows its own queues before name servers. */
   async #brokersOf(topic: string): Promise<FoundBroker[] | undefined> {
     const { config, isLeading, topics } = this.#parts
-    const { brokerDatas = [], queueDatas = [] } =
-      (await this.#queues.route(topic, TIMEOUT_MS)) ?? {}
-    const others = queueDatas.filter((one) => !isLeading() || one.brokerName !== config.brokerName)
-    const own = isLeading() ? topics.find(topic)?.config : undefined
+    const route = await this.#queues.route(topic, TIMEOUT_MS)
+    if (route === undefined) this.#ports.delete(topic)
+    const listed = route?.queueDatas ?? []
+    const isOwn = ({ brokerName }: QueueData) => isLeading() && brokerName === config.brokerName
+    const others = listed.filter((one) => !isOwn(one))
+    const own = isLeading() ? topics.find(topic) : undefined
     if (own === undefined && others.length === 0) return undefined
-    const found = await Promise.all(
-      others.map((queues) => {
-        const group = brokerDatas.find(({ brokerName }) => brokerName === queues.brokerName)
-        return this.#otherBroker(queues, group?.brokerAddrs ?? new Map())
-      }),
-    )
+    const found = await Promise.all(others.map((data) => this.#otherBroker(topic, data, route!)))
     if (own === undefined) return found.flat()
-    const counts = countsOf({ ...own, perm: own.perm & config.brokerPermission })
-    const ports = { port: this.#own.port, brokerPort: config.listenPort }
-    const self = { name: config.brokerName, host: config.brokerIP1, ...ports }
-    const advertised = config.grpcAdvertisedAddresses
-    const replicas = this.#own.replicas?.list() ?? []
-    const queues = { ...self, ...counts, advertised, replicas, isAbsent: false }
+    // Only the name servers know of `wipeWritePerm`.
+    const { perm: listedPerm } = listed.find(isOwn) ?? own.config
+    const perm = own.config.perm & config.brokerPermission & listedPerm
+    const self = { name: config.brokerName, ...this.#ownPlace(), ...kindOf(own), isAbsent: false }
+    const queues = { ...self, ...countsOf({ ...own.config, perm }) }
     return [...found.flat(), { queues, address: undefined }]
+  }
+
+  #ownPlace(): Place & Pick<Port, 'replicas'> {
+    const { brokerIP1: host, grpcAdvertisedAddresses: advertised, listenPort } = this.#parts.config
+    const replicas = this.#own.replicas?.list() ?? []
+    return { host, port: this.#own.port, brokerPort: listenPort, advertised, replicas }
   }
 
   /** A group stays in the route during an election. */
   async #otherBroker(
+    topic: string,
     data: QueueData,
-    addresses: ReadonlyMap<number, string>,
+    route: TopicRouteData,
   ): Promise<FoundBroker[]> {
-    const [address] = addresses.has(MASTER_ID) ? [addresses.get(MASTER_ID)] : addresses.values()
+    const address = addressOf(route, data.brokerName)
     if (address === undefined) return []
-    const told = await this.#portOf(address)
-    if (told.port === 0 || (!addresses.has(MASTER_ID) && told.replicas.length === 0)) return []
+    const told = await this.#portOf(topic, address)
+    const hasMaster = route.brokerDatas.some((one) => one.brokerAddrs.get(MASTER_ID) === address)
+    if (told.port === 0 || (!hasMaster && told.replicas.length === 0)) return []
     const place = { name: data.brokerName, host: parseAddress(address).host, ...told }
     return [{ queues: { ...place, ...countsOf(data), isAbsent: false }, address }]
   }
 
-  #portOf(address: string): Promise<Port> {
-    const known = this.#ports.get(address)
+  #portOf(topic: string, address: string): Promise<Port> {
+    const ports = this.#ports.get(topic) ?? new Map<string, KnownPort>()
+    const known = ports.get(address)
     const askedMs = performance.now()
-    if (known !== undefined && askedMs - known.askedMs < PORT_VALID_MS) return known.port
-    const port = this.#askForPort(address, known?.port)
-    this.#ports.set(address, { askedMs, port })
+    const config = this.#parts.topics.find(topic)?.config
+    const isValid = known !== undefined && askedMs - known.askedMs < PORT_VALID_MS
+    if (isValid && known.config === config) return known.port
+    const port = this.#askForPort(topic, address, known?.port)
+    this.#ports.set(topic, ports.set(address, { askedMs, config, port }))
     return port
   }
 
   /** A slow broker keeps its last port: leaving it out would move message groups to other ones. */
-  async #askForPort(address: string, last: Promise<Port> | undefined): Promise<Port> {
+  async #askForPort(topic: string, address: string, last?: Promise<Port>): Promise<Port> {
     try {
-      const request = createRequest(RequestCode.GET_GRPC_PORT)
+      const asked = encodeHeaderFields(GetGrpcPortRequestHeader, { topic })
+      const request = createRequest(RequestCode.GET_GRPC_PORT, { extFields: asked })
       const { code, extFields, body } = await this.#parts.client.invoke(
         address,
         request,
@@ -243,22 +293,32 @@ export class GrpcRoutes {
       )
       const isServed = code === ResponseCode.SUCCESS
       const told = isServed ? decodeHeader(GetGrpcPortResponseHeader, extFields) : undefined
-      if (told !== undefined && told.port !== 0) {
-        const replicas = body.length === 0 ? [] : decodeBody(GrpcReplicaList, body).replicas
-        return { ...told, advertised: told.advertised.split(';'), replicas }
-      }
-      this.#log.warn(address, `${address} has no gRPC port: routes leave it out`)
-      return NO_PORT
+      const replicas = told && body.length > 0 ? decodeBody(GrpcReplicaList, body).replicas : []
+      const port = told ? { ...told, advertised: told.advertised.split(';'), replicas } : NO_PORT
+      if (port.port === 0)
+        this.#log.warn(address, `${address} has no gRPC port: routes leave it out`)
+      this.#places.set(address, { ...port, host: parseAddress(address).host })
+      return port
     } catch (error) {
       this.#log.warn(address, `no gRPC port of ${address}: ${describeError(error)}`)
       // The next route asks again.
-      if (last === undefined) this.#ports.delete(address)
+      if (last === undefined) this.#ports.get(topic)?.delete(address)
       return last ?? NO_PORT
     }
   }
 }
 
-function union(known: BrokerQueues[], more: readonly BrokerQueues[]): BrokerQueues[] {
+function hasGroups(kind: TopicKind): boolean {
+  return acceptedTypesOf(kind).includes('FIFO')
+}
+
+/** Of its master, or else of a slave. */
+function addressOf(route: TopicRouteData | undefined, name: string): string | undefined {
+  const addresses = route?.brokerDatas.find(({ brokerName }) => brokerName === name)?.brokerAddrs
+  return addresses?.get(MASTER_ID) ?? addresses?.values().next().value
+}
+
+function union(known: TopicBroker[], more: readonly TopicBroker[]): TopicBroker[] {
   return [...known, ...more.filter(({ name }) => !known.some((one) => one.name === name))]
 }
 

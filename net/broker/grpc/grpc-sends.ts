@@ -26,11 +26,12 @@ import { type Obstacle, Send, type SendWaiter } from '../send/send.ts'
 import type { SendOperation } from '../send/send-operation.ts'
 import { sendingForbidden } from '../topics/permission.ts'
 import type { Topic } from '../topics/topic.ts'
-import { MIXED_TYPES } from '../topics/topic-attributes.ts'
+import { MIXED_TYPES, withGroupRouting } from '../topics/topic-attributes.ts'
 import { checkTopic, notLeading, statusOf, topicNotFound } from './failures.ts'
 import type { GatewayParts } from './gateway-parts.ts'
 import type { GrpcCaller } from './grpc-caller.ts'
 import { NEW_TOPIC_QUEUES } from './message-types.ts'
+import type { Placements } from './placements.ts'
 import { SendTopic, SendTopics } from './send-topics.ts'
 
 /** A request on its way into the log. */
@@ -48,13 +49,15 @@ interface Progress {
 
 export class GrpcSends {
   readonly #parts: GatewayParts
+  readonly #placements: Placements
   readonly #topics = new SendTopics()
   readonly #send = new Send()
   /** The requests of each peer whose first one has met an obstacle, in their order. */
   readonly #held = new WeakMap<Peer, Progress[]>()
 
-  constructor(parts: GatewayParts) {
+  constructor(parts: GatewayParts, placements: Placements) {
     this.#parts = parts
+    this.#placements = placements
   }
 
   /**
@@ -121,7 +124,9 @@ export class GrpcSends {
       queueNums: NEW_TOPIC_QUEUES,
       remoteAddress,
       isUnit: false,
-      attributes: MIXED_TYPES,
+      attributes: this.#placements.routesGroups(topic)
+        ? withGroupRouting(MIXED_TYPES)
+        : MIXED_TYPES,
     })
     if (made === undefined) throw topicNotFound(topic)
     return made
@@ -152,11 +157,14 @@ export class GrpcSends {
     for (; progress.next < request.messages.length; progress.next += 1) {
       const message = request.messages[progress.next]!
       const { groupHash } = message
-      send.queueId = groupHash === undefined ? progress.queueId : topic.queueIdOfGroup(groupHash)
       setMessage(send, message)
       operation.stampProperties(send)
       const waiter = new MessageWaiter(listener, progress.next)
       try {
+        send.queueId =
+          groupHash === undefined
+            ? progress.queueId
+            : this.#placements.queueIdOf(topic.config, groupHash)
         operation.checkDurability()
         const obstacle = operation.append(send, topic.target, caller.connection, waiter)
         if (obstacle !== undefined) return obstacle

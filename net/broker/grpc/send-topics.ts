@@ -1,36 +1,32 @@
 import { BytesMap } from '../../../engine/base/bytes-map.ts'
 import type { MessageTypeName } from '../../grpc/protocol/messages.ts'
 import type { SendRequest } from '../../grpc/protocol/send-request.ts'
+import type { TopicConfig } from '../../protocol/topic-config.ts'
 import { type Need, needToSend } from '../base/permissions.ts'
 import type { SendTarget } from '../send/send-target.ts'
 import type { Topic } from '../topics/topic.ts'
-import { jumpHash } from './jump-hash.ts'
-import { acceptedTypesOf } from './message-types.ts'
+import { acceptedTypesOf, kindOf } from './message-types.ts'
 
 /** A topic that has passed all checks, for as long as its target is current. */
 export class SendTopic {
   readonly target: SendTarget
   readonly needs: readonly Need[]
   readonly acceptedTypes: readonly MessageTypeName[]
-  readonly #queueCount: number
+  readonly config: TopicConfig
   #turn = -1
 
   constructor(topic: Topic, target: SendTarget) {
     this.target = target
     this.needs = [needToSend(topic.name)]
-    this.acceptedTypes = acceptedTypesOf(topic)
-    this.#queueCount = topic.config.writeQueueNums
+    this.acceptedTypes = acceptedTypesOf(kindOf(topic))
+    this.config = topic.config
   }
 
   /** The queue for the messages of a request that have no group: the one it has, or the next. */
   queueIdOfRequest(chosen: number | undefined): number {
-    if (chosen !== undefined && chosen < this.#queueCount) return chosen
-    this.#turn = (this.#turn + 1) % this.#queueCount
+    if (chosen !== undefined && chosen < this.config.writeQueueNums) return chosen
+    this.#turn = (this.#turn + 1) % this.config.writeQueueNums
     return this.#turn
-  }
-
-  queueIdOfGroup(groupHash: number): number {
-    return jumpHash(groupHash, this.#queueCount)
   }
 }
 

@@ -21,7 +21,7 @@ export interface PopOperations {
   /**
    * Announces a consumer, with each heartbeat. In a broadcasting group, it gets the messages that
    * are stored from its first call on. Other groups ignore it.
-   * @param isElsewhere it has registered at another shard, and counts here until it is silent
+   * @param isElsewhere it has registered at another broker, and counts here until it is silent
    */
   join(group: string, topics: readonly string[], clientId: string, isElsewhere?: boolean): void
 

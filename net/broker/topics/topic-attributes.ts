@@ -19,6 +19,8 @@ const QUEUE_TYPE = 'queue.type'
 const BATCH_QUEUE = 'BatchCQ'
 const CLEANUP_POLICY = 'cleanup.policy'
 const MESSAGE_TYPE = 'message.type'
+/** Only Agena has it: who chooses the broker of a message group. */
+export const GROUP_ROUTING = 'message.group.routing'
 
 /** Values of `message.type` (TopicMessageType). */
 const MESSAGE_TYPES = [
@@ -42,6 +44,7 @@ export const TOPIC_ATTRIBUTES: AttributeRules = new Map([
   [QUEUE_TYPE, wordAttribute(['SimpleCQ', BATCH_QUEUE], false)],
   [CLEANUP_POLICY, wordAttribute(['DELETE', 'COMPACTION'], false)],
   [MESSAGE_TYPE, wordAttribute(MESSAGE_TYPES)],
+  [GROUP_ROUTING, wordAttribute(['client', 'server'])],
   [RESERVE_TIME, RESERVE_TIME_RULE],
   ['lite.topic.expiration', numberAttribute(NONE, LITE_EXPIRATION_MINUTES_MAX)],
 ])
@@ -75,6 +78,22 @@ export const MIXED_TYPES: ReadonlyMap<string, string> = new Map([[MESSAGE_TYPE, 
 /** The type of messages that a topic accepts over gRPC (TopicConfig.getTopicMessageType). */
 export function acceptedMessageType({ attributes }: Pick<TopicConfig, 'attributes'>): string {
   return attributes.get(MESSAGE_TYPE) ?? 'NORMAL'
+}
+
+/** Whether brokers choose the queue of a message group among those of all brokers. */
+export function routesGroups({ attributes }: Pick<TopicConfig, 'attributes'>): boolean {
+  return attributes.get(GROUP_ROUTING) === 'server'
+}
+
+/** Turns {@link routesGroups} on for a topic that begins to accept FIFO messages: it has none. */
+export function withGroupRouting(
+  attributes: ReadonlyMap<string, string>,
+  before?: ReadonlyMap<string, string>,
+): Map<string, string> {
+  const hasGroups = (some: typeof before) =>
+    ['FIFO', 'MIXED'].includes(some?.get(MESSAGE_TYPE) ?? '')
+  const isOpen = hasGroups(attributes) && !hasGroups(before) && !attributes.has(GROUP_ROUTING)
+  return isOpen ? new Map(attributes).set(GROUP_ROUTING, 'server') : new Map(attributes)
 }
 
 const MIXED = `${MESSAGE_TYPE}=MIXED`

@@ -23,7 +23,12 @@ import type { Capability } from '../base/capability.ts'
 import { rethrowForResponse } from '../base/store-failure.ts'
 import { pageOf } from '../base/table-page.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
-import { checkTopicFeatures, TOPIC_ATTRIBUTES, wantsWholeBatches } from './topic-attributes.ts'
+import {
+  checkTopicFeatures,
+  TOPIC_ATTRIBUTES,
+  wantsWholeBatches,
+  withGroupRouting,
+} from './topic-attributes.ts'
 import type { TopicConfigs } from './topic-configs.ts'
 import type { TopicDeletions } from './topic-deletions.ts'
 import { type RetryOwnerParts, removeTopicWithRetries } from './topic-removal.ts'
@@ -130,7 +135,7 @@ function changedConfig(parts: TopicRouteParts, { config, changes }: AskedTopic):
   checkTopicFeatures(changes, current, parts.config)
   const attributes = changedAttributes(TOPIC_ATTRIBUTES, current, changes, parts.isShard)
   topics.claim(config.topicName)
-  return { ...config, attributes }
+  return { ...config, attributes: withGroupRouting(attributes, current) }
 }
 
 async function deleteTopic(

@@ -31,14 +31,27 @@ export function endpointsOf(broker: BrokerQueues, route: Route, asker: Asker): E
     advertisedBy(place).find(({ endpointHost }) => hosts.includes(endpointHost))
   const addressOf = (place: Place): Address => advertisedFor(place) ?? directAddress(place, asker)
   const listed = listOf(broker.replicas.map(addressOf), asker)
-  // The client's own address works also behind a mapped port, or a name for all replicas.
-  const isEndpoint = route.isBalanced || broker.name === route.brokerAtEndpoint
-  const isOwn = isEndpoint && advertisedFor(broker) === undefined
+  const isOwn = advertisedFor(broker) === undefined && isAtEndpoint(broker, route, asker)
   if (isOwn && !(listed !== undefined && isListed(addresses[0]!, listed, asker)))
     return asker.given!
   if (listed !== undefined) return asker.language === NODE_LANGUAGE ? forNode(listed) : listed
   const { host, port } = addressOf(broker)
   return { scheme: schemeOf(host), addresses: [{ host, port }] }
+}
+
+/**
+ * Brokers forward calls, so a client's only endpoint serves for all of them, be it a mapped port or
+ * a load balancer. A client that is configured with a broker's own address gets those of the others
+ * too: its calls take no detour, and it outlasts that broker.
+ */
+function isAtEndpoint(broker: BrokerQueues, route: Route, asker: Asker): boolean {
+  const [endpoint, second] = asker.given?.addresses ?? []
+  if (endpoint === undefined || second !== undefined) return false
+  const isNamed = ({ host, port, brokerPort }: Place) =>
+    [port, brokerPort].includes(endpoint.port) &&
+    numericHost(endpoint.host, asker) === (isLoopback(host) ? asker.address.localHost : host)
+  if ([broker, ...broker.replicas].some(isNamed)) return true
+  return !route.needsOwnAddresses && !route.places.some(isNamed)
 }
 
 /**

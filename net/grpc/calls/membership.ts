@@ -1,7 +1,9 @@
 /** Telemetry, Heartbeat and NotifyClientTermination. */
 import { performance } from '../../../engine/base/real-timers.ts'
 import { reject } from '../admission.ts'
+import { membershipOf } from '../clients/client-settings.ts'
 import { TelemetryStream } from '../clients/telemetry-stream.ts'
+import { noteOf } from '../forwarding/links.ts'
 import type { Verification } from '../operations.ts'
 import { nameOf, type Resource, type Settings } from '../protocol/messages.ts'
 import { resolveSettings } from '../protocol/namespaces.ts'
@@ -36,7 +38,13 @@ export function telemetry(parts: ServiceParts, context: CallContext): void {
     if (settings === null) return
     try {
       resolveSettings(parts.broker.namespaces, call.namespace, settings)
-      await stream.register(clientId, credentials, settings, heapBytes)
+      const { subscription } = settings
+      if (subscription !== null && noteOf(call) !== undefined) {
+        parts.broker.announce(context.caller, membershipOf(clientId, settings))
+        return
+      }
+      const announce = () => parts.spread.notifyAll(context, subscription!, { settings })
+      await stream.register(clientId, credentials, settings, heapBytes, announce)
       if (!call.isOpen) return
       parts.clients.admit(context).attach(stream)
       parts.spread.noteSettings(stream, context, settings)
@@ -84,7 +92,8 @@ export async function notifyClientTermination(
 ): Promise<object> {
   broker.checkMember(context.caller, nameOf(group))
   clients.remove(context)
-  await spread.passTermination(context, { group })
+  // A broker that misses it keeps the client's messages hidden for 30 s, and counts them as failed.
+  await spread.notifyAll(context, { group }, { group })
   return { status: OK }
 }
 

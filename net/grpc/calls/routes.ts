@@ -44,7 +44,7 @@ interface Entry {
 }
 
 export async function queryRoute(
-  { broker, clients }: ServiceParts,
+  { broker, clients, spread }: ServiceParts,
   context: CallContext,
   query: RouteQuery,
 ): Promise<object> {
@@ -56,13 +56,11 @@ export async function queryRoute(
   const listOf = ({ queues, reached, types }: Entry): QueueList => {
     const count = Math.max(1, queues.readQueueCount, queues.writeQueueCount)
     const endpoints = endpointsOf(reached, route, asker)
-    // A load balancer would spread a message group over brokers. The client fails such a send.
-    const keepsOrder = !route.isBalanced || endpoints !== asker.given
-    const accepted = typesFor(asker, types).filter((type) => keepsOrder || type !== 'FIFO')
+    if (endpoints === asker.given) spread.noteAtEndpoint(context, reached.name)
     const first = {
       topic: query.topic,
       broker: { name: queues.name, endpoints },
-      acceptMessageTypes: accepted.map((name) => MessageType[name]),
+      acceptMessageTypes: typesFor(asker, types).map((name) => MessageType[name]),
     }
     return { count, first, permissionAt: (id) => permissionOf(queues, id) }
   }
@@ -134,12 +132,12 @@ function permissionOf({ readQueueCount, writeQueueCount }: BrokerQueues, id: num
 
 /**
  * A simple consumer takes the readable queues in turn, and waits at each for messages of its
- * broker. So the brokers alternate. But a producer finds the broker of a message group by its place
- * among the writable queues, which must never change. So such topics list their queues twice.
+ * broker. So the brokers alternate. But where a producer chooses the broker of a message group, it
+ * does so by a place among the writable queues, which must never change. So those are listed apart.
  */
 function sectionsOf(route: Route, asker: Asker): Entry[][] {
   const entries = entriesOf(route, asker)
-  if (!route.messageTypes.includes('FIFO')) return [entries]
+  if (!route.needsOwnAddresses) return [entries]
   const without = (count: 'readQueueCount' | 'writeQueueCount') =>
     entries
       .map((entry) => ({ ...entry, queues: { ...entry.queues, [count]: 0 } }))
@@ -177,11 +175,5 @@ function askerOf({ endpoints }: RouteQuery, { address, call }: CallContext): Ask
 
 function requestOf(query: RouteQuery, group: string | undefined): RouteRequest {
   const plainTopic = query.topic?.name ?? ''
-  return { topic: nameOf(query.topic), plainTopic, group, endpoint: onlyEndpointOf(query) }
-}
-
-/** Of several addresses, it is not known which one the client has used. */
-function onlyEndpointOf({ endpoints }: RouteQuery): string | undefined {
-  const [first, second] = endpoints?.addresses ?? []
-  return first === undefined || second !== undefined ? undefined : `${first.host}:${first.port}`
+  return { topic: nameOf(query.topic), plainTopic, group }
 }

@@ -90,6 +90,7 @@ export class TelemetryStream {
   /**
    * Registers the client, and responds with its settings.
    * @param ownBytes the heap that the decoded settings take
+   * @param announce tells other brokers of a broadcasting consumer, before its start ends
    * @throws {StatusError}
    */
   async register(
@@ -97,6 +98,7 @@ export class TelemetryStream {
     credentials: Credentials | undefined,
     own: Settings,
     ownBytes: number,
+    announce: () => Promise<void>,
   ): Promise<void> {
     const given = membershipOf(clientId, own)
     const membership = withTopics(given, this.#registration?.membership.producedTopics ?? [])
@@ -109,6 +111,7 @@ export class TelemetryStream {
       throw error
     })
     this.#registration = { own, membership, group }
+    if (group?.isBroadcast === true) await announce()
     this.#sendSettings()
   }
 

@@ -16,20 +16,19 @@ import {
   type ReceiveMessageRequest,
 } from '../delivery/requests.ts'
 import { ackResponse } from '../delivery/responses.ts'
-import type { Cluster } from '../operations.ts'
 import { brokerOfReceipt, parseTransactionId } from '../protocol/broker-names.ts'
 import { nameOf, type Resource } from '../protocol/messages.ts'
 import { resolved, resolveNames } from '../protocol/namespaces.ts'
 import { type SendRequest, topicNameOf } from '../protocol/send-request.ts'
 import { Code, type Status, StatusError } from '../protocol/status.ts'
 import { Wait } from '../wait.ts'
-import { framed, noteOf, notForwarded } from './links.ts'
+import { type AnySend, brokerOfSend, forwardSend } from './forwarded-sends.ts'
+import { framed, NO_GRPC, noteOf, notForwarded } from './links.ts'
 
 /** The owner of acknowledgements for more than one broker. No name has a blank. */
 const SEVERAL = 'several brokers'
 /** Bounds the calls that one request causes. */
 const OWNERS_MAX = 256
-const NO_GRPC = 'it serves no gRPC'
 
 /** The fields that this step reads. Each method has some of them. */
 interface Request extends AckRequest, Pick<ReceiveMessageRequest, 'messageQueue'> {
@@ -39,10 +38,22 @@ interface Request extends AckRequest, Pick<ReceiveMessageRequest, 'messageQueue'
   readonly messages?: readonly { readonly topic: Resource | null }[]
 }
 
-/** The broker to which a request has to go; undefined when this one serves it. */
-export function ownerOf(cluster: Cluster, method: string, request: object): string | undefined {
+/**
+ * The broker to which a request has to go; undefined when this one serves it. After a promise, ask
+ * again.
+ */
+export function ownerOf(
+  parts: ServiceParts,
+  context: CallContext,
+  request: object,
+): string | Promise<void> | undefined {
+  const { cluster } = parts.broker
   const { ownName } = cluster
-  const name = nameIn(method, request as Request, ownName)
+  const method = context.call.method.name
+  const name =
+    method === 'SendMessage'
+      ? brokerOfSend(parts, context, request as AnySend)
+      : nameIn(method, request as Request, ownName)
   if (name !== '' && name !== ownName) return name
   return cluster.isLeading() ? undefined : ownName
 }
@@ -50,8 +61,6 @@ export function ownerOf(cluster: Cluster, method: string, request: object): stri
 /** @returns empty for the master of any name; undefined when a slave can serve it too */
 function nameIn(method: string, request: Request, ownName: string): string | undefined {
   switch (method) {
-    case 'SendMessage':
-      return ''
     case 'AckMessage':
       return ownerOfAll(request.entries, ownName)
     case 'ReceiveMessage':
@@ -97,6 +106,9 @@ export async function forward(
   if (noteOf(call) !== undefined) throw notForwarded(owner, 'its master has moved')
   authorize(parts, context, request as Request)
   if (owner === SEVERAL) return forwardAcks(parts, context, request as Request).then(() => true)
+  if (call.method.name === 'SendMessage') {
+    return forwardSend(parts, context, owner, request as AnySend, bytes).then(() => true)
+  }
   const wait = new Wait()
   if (call.method.name === 'ReceiveMessage') {
     if (!call.connection.account.mayRead) throw new StatusError(UNREAD.code, UNREAD.message)

@@ -42,6 +42,7 @@ const SESSION_MEMORY_MAX = 1024
 const REASON_CHARS_MAX = 1024
 /** Notices outlast their calls, so the budget of a connection does not bound them. */
 const NOTICE_COUNT_MAX = 4096
+export const NO_GRPC = 'it serves no gRPC'
 
 interface Link {
   /** Undefined for a broker that serves no gRPC. */

@@ -6,6 +6,7 @@
  *     heartbeat elsewhere   goes to all brokers, with the name of the one that lacks a stream
  *     heartbeat at home     goes to those that lack one, as far as the home knows of them
  *     termination           goes to all brokers
+ *     broadcasting consumer its settings go to all brokers
  *     producer              its home opens a stream to each of those, and passes their checks on
  *
  * So the heartbeats of a client with a stream to each broker are not forwarded.
@@ -45,6 +46,8 @@ interface Home {
   /** Of the telemetry stream. */
   readonly context: CallContext
   settings: Settings
+  /** The topics of its forwarded transactions, which its settings need not have. */
+  readonly topics: Set<string>
   /** The brokers that may lack a stream, each with the end of the one that was opened for it. */
   readonly brokers: Map<string, AbortController | undefined>
 }
@@ -56,6 +59,7 @@ interface Command {
 export class SpreadClients {
   readonly #parts: Parts
   readonly #homes = new WeakMap<TelemetryStream, Home>()
+  readonly #atEndpoint = new WeakMap<Call['connection'], Set<string>>()
 
   constructor(parts: Parts) {
     this.#parts = parts
@@ -64,12 +68,32 @@ export class SpreadClients {
   noteSettings(stream: TelemetryStream, context: CallContext, settings: Settings): void {
     if (noteOf(context.call) !== undefined) return
     const known = this.#homes.get(stream)
-    const home = known ?? { context, settings, brokers: new Map() }
+    const home = known ?? { context, settings, topics: new Set<string>(), brokers: new Map() }
     this.#homes.set(stream, home)
     if (known === undefined) context.call.onClose(() => endStreams(home))
     // The next heartbeat opens them again.
     if (!isDeepStrictEqual(settings, home.settings)) endStreams(home)
     home.settings = settings
+  }
+
+  /** A route has named the client's endpoint for this broker. */
+  noteAtEndpoint({ call }: CallContext, brokerName: string): void {
+    if (brokerName === this.#parts.broker.cluster.ownName) return
+    this.#atEndpoint.set(call.connection, (this.atEndpoint(call) ?? new Set()).add(brokerName))
+  }
+
+  /** The other brokers whose calls come on this connection; undefined if it never had any. */
+  atEndpoint({ connection }: Call): Set<string> | undefined {
+    return this.#atEndpoint.get(connection)
+  }
+
+  /** Another broker has stored a half message, and may have to ask the producer about it. */
+  noteTransaction(context: CallContext, brokerName: string, topic: string): void {
+    const home = this.#homeOf(context)
+    if (home === undefined) return
+    add(home, brokerName)
+    if (!home.topics.has(topic)) endStreams(home)
+    home.topics.add(topic)
   }
 
   /** The client uses another broker through this one. */
@@ -89,6 +113,7 @@ export class SpreadClients {
     }
     if (sender === undefined) {
       if (!cluster.isLeading()) add(home, cluster.ownName)
+      for (const name of this.atEndpoint(context.call) ?? []) add(home, name)
       const names = [...home.brokers.keys()]
       await Promise.all(names.map((name) => this.#passFromHome(home, name, context, request)))
     } else if (sender !== '') {
@@ -98,12 +123,9 @@ export class SpreadClients {
     return false
   }
 
-  /**
-   * A broker that misses it keeps the client's messages hidden for 30 s, and then counts them as
-   * failed. So a slow one still gets it after the client has its response.
-   */
-  async passTermination(context: CallContext, request: OfMember): Promise<void> {
-    const names = await this.#otherMasters(context, request)
+  /** A slow broker still gets the request after the client has its response. */
+  async notifyAll(context: CallContext, member: OfMember, request: object): Promise<void> {
+    const names = await this.#otherMasters(context, member)
     const notices = names.map((name) => this.#parts.links.notify(name, context.call, request))
     const deadlineMs = performance.now() + TIMEOUT_MS
     await Promise.all(notices.map((notice) => settledBefore(deadlineMs, notice)))
@@ -152,7 +174,9 @@ export class SpreadClients {
     try {
       const stream = await this.#parts.links.open(name, call, ending.signal)
       if (stream === undefined) return
-      stream.write(encodeRequest(call, { settings }))
+      const used = [...home.topics].map((topic) => ({ name: topic }))
+      const publishing = { topics: [...(settings.publishing?.topics ?? []), ...used] }
+      stream.write(encodeRequest(call, { settings: { ...settings, publishing } }))
       for await (const command of responsesIn(stream)) this.#passCheck(context, command)
     } catch (error) {
       const what = `transaction checks of another broker do not reach client ${call.clientId}`

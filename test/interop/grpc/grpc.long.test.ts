@@ -3,7 +3,6 @@ import { describe } from 'vitest'
 import { describeWithJava } from '../lane.ts'
 import { GrpcSuite } from './grpc-suite.ts'
 import { quickStart } from './scenarios/connecting.ts'
-import { broadcast, fifo } from './scenarios/consuming.ts'
 import { longScenarios, quickScenarios, shardScenarios } from './scenarios/index.ts'
 import { load } from './scenarios/restarts.ts'
 import {
@@ -27,8 +26,6 @@ describeWithJava('gRPC clients', () => {
 
   describe('one at a time', () => {
     suite.test([quickStart], [control, proxiedAgena])
-    // By now, the shards have noticed their load balancer.
-    suite.test([fifo, broadcast], balancedShards)
     suite.testRestart('lose no message when Agena is killed under load', agena, load)
   })
 })

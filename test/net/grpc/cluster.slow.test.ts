@@ -13,7 +13,10 @@ import { RunningStandalone } from '../../helpers/running-standalone.ts'
 import { temporaryFolder } from '../../helpers/temporary-folder.ts'
 import { CLUSTER, RunningShards } from '../cli/shards/running-shards.ts'
 import { createTopic } from './broker-setup.ts'
-import { bodiesOf, consumerSettings, type Decoded, GrpcClient } from './grpc-client.ts'
+import { bodiesOf, type Decoded, GrpcClient } from './grpc-client.ts'
+
+/** The type of a topic in which clients choose the brokers of message groups. */
+const CLIENT_FIFO = 'FIFO,+message.group.routing=client'
 
 function connect({ grpcPort }: Broker): GrpcClient {
   return new GrpcClient(`127.0.0.1:${grpcPort}`)
@@ -51,9 +54,9 @@ test('readable queues alternate between brokers, and message groups keep theirs'
   await using first = await RunningStandalone.start({ brokerName: 'a' })
   const namesrvAddresses = [first.server.nameServerAddress]
   await using second = await RunningStandalone.start({ brokerName: 'b', namesrvAddresses })
-  for (const topic of ['NORMAL', 'FIFO']) {
-    await createTopic(first, topic, { topic })
-    await createTopic(second, topic, { topic, readQueueNums: 2, writeQueueNums: 2 })
+  for (const [topic, type] of Object.entries({ NORMAL: 'NORMAL', FIFO: CLIENT_FIFO })) {
+    await createTopic(first, type, { topic })
+    await createTopic(second, type, { topic, readQueueNums: 2, writeQueueNums: 2 })
   }
   using client = connect(first.server.broker)
   const queuesFor = async (language: string, name: string, use: string) => {
@@ -81,22 +84,17 @@ function askerAt(host: string, port: number) {
   }
 }
 
-test("an assignment has the client's endpoint only for the broker that it leads to", async () => {
+test("a client with a broker's own address gets the others', also when it is down", async () => {
   await using first = await RunningStandalone.start({ brokerName: 'a' })
-  await createTopic(first, 'NORMAL', { topic: 'All' })
-  using toFirst = connect(first.server.broker)
-  const mapped = askerAt('gateway', 1)
-  // As after a restart: the client has its route already.
-  expect(await mapped.assignment(toFirst)).toEqual(['a gateway:1'])
-
   const namesrvAddresses = [first.server.nameServerAddress]
   await using second = await RunningStandalone.start({ brokerName: 'b', namesrvAddresses })
-  await createTopic(second, 'NORMAL', { topic: 'All' })
-  using toSecond = connect(second.server.broker)
-  const ofSecond = `b gateway:${second.server.broker.grpcPort}`
-  await expect.poll(() => mapped.route(toFirst)).toEqual(['a gateway:1', ofSecond])
-  expect(await mapped.assignment(toSecond)).toContain(ofSecond)
-  expect(await mapped.assignment(toFirst)).toEqual(['a gateway:1', ofSecond])
+  for (const broker of [first, second]) await createTopic(broker, 'NORMAL', { topic: 'All' })
+  using toFirst = connect(first.server.broker)
+  const ofSecond = askerAt('127.0.0.1', second.server.broker.grpcPort)
+  const both = [`a ${first.server.grpcAddress}`, `b ${second.server.grpcAddress}`]
+  await expect.poll(() => ofSecond.assignment(toFirst)).toEqual(both)
+  await second.server.broker.close()
+  await expect.poll(() => ofSecond.assignment(toFirst)).toEqual([both[0]])
 })
 
 test("the host of a client's endpoint selects the advertised addresses", async () => {
@@ -158,22 +156,23 @@ test('a shard keeps its place even if it is down before the first route', async 
   await using nameServer = await NameServer.start({ port: 0 })
   const namesrv = ['--set', `namesrvAddr=${nameServer.address}`]
   await using shards = await RunningShards.start(folder.path, 2, ...namesrv)
-  const fifo = ['-r', '4', '-w', '4', '-a', '+message.type=FIFO']
+  const fifo = ['-r', '4', '-w', '4', '-a', `+message.type=${CLIENT_FIFO}`]
   await shards.admin('updateTopic', ...CLUSTER, '-t', 'Steps', ...fifo)
   using client = new GrpcClient(shards.brokers[0])
   const usesOf = async (topic: string) =>
     (await client.route(topic)).messageQueues.map((one: Decoded) => one.permission)
   const uses = ['READ_WRITE', 'WRITE'].flatMap((use) => new Array(4).fill(use))
   await shards.whileKeptDown(1, async () => {
-    await expect.poll(() => Promise.all(['Steps', 'New'].map(usesOf))).toEqual([uses, uses])
+    await expect.poll(() => usesOf('Steps')).toEqual(uses)
   })
+  await shards.server.printed(/topic Steps .* \+message.group.routing=server/)
 })
 
 test('a broker that is down keeps its place among the queues of message groups', async () => {
   await using live = await RunningStandalone.start({ brokerName: 'b' })
   const namesrvAddresses = [live.server.nameServerAddress]
   await using other = await RunningStandalone.start({ brokerName: 'a', namesrvAddresses })
-  const types = { Ordered: 'FIFO', Left: 'FIFO', Plain: 'NORMAL' }
+  const types = { Ordered: CLIENT_FIFO, Left: CLIENT_FIFO, Plain: 'NORMAL' }
   using client = connect(live.server.broker)
   const both = [`a ${other.server.grpcAddress}`, `b ${live.server.grpcAddress}`]
   const placesOf = async (topic: string) => placesIn(await client.route(topic))
@@ -205,67 +204,4 @@ test('a broker that is down keeps its place among the queues of message groups',
 
   await live.server.broker.configure({ grpcAbsentBrokerMs: 1 })
   await expect.poll(() => placesOf('Ordered')).toEqual([both[1]])
-})
-
-test('a load balancer is the address of all shards, except for message groups', async () => {
-  using folder = temporaryFolder('balanced')
-  await using shards = await RunningShards.start(folder.path, 2)
-  for (const type of ['NORMAL', 'FIFO']) {
-    await shards.admin('updateTopic', ...shards.at(0), '-t', type, '-a', `+message.type=${type}`)
-  }
-  await shards.admin(
-    'updateSubGroup',
-    ...shards.at(0),
-    '-g',
-    'all',
-    '--attributes',
-    '+broadcast=true',
-  )
-  const endpoints = { scheme: 'IPv4', addresses: [{ host: '127.0.0.1', port: 1 }] }
-  const balanced = ['127.0.0.1:1', '127.0.0.1:1']
-  const askAt = async (index: number, method: string, name: string) => {
-    using client = new GrpcClient(shards.brokers[index])
-    return await client.ask(method, { topic: { name }, group: { name: 'all' }, endpoints })
-  }
-  const addressesIn = (route: Decoded) => placesIn(route).map((place) => place.split(' ')[1])
-  const routeAt = async (index: number, topic: string) => {
-    return addressesIn(await askAt(index, 'QueryRoute', topic))
-  }
-  const assignmentAt = async (index: number) => {
-    const { assignments } = await askAt(index, 'QueryAssignment', 'NORMAL')
-    return addressesIn({ messageQueues: assignments.map((one: Decoded) => one.messageQueue) })
-  }
-  const mapped = [balanced[0], shards.brokers[1]]
-  await expect.poll(() => routeAt(0, 'NORMAL')).toEqual(mapped)
-  await expect.poll(() => assignmentAt(1)).toEqual(mapped)
-  for (const index of [1, 0]) {
-    await expect.poll(() => routeAt(index, 'NORMAL')).toEqual(balanced)
-    await expect.poll(() => routeAt(index, 'FIFO')).toEqual(shards.brokers)
-  }
-  await shards.server.printed(/leads to several shards/)
-
-  const mixed = await askAt(0, 'QueryRoute', 'New')
-  const typesIn = ({ messageQueues }: Decoded) =>
-    messageQueues.flatMap((one: Decoded) => one.acceptMessageTypes)
-  expect(addressesIn(mixed)).toEqual(balanced)
-  expect(typesIn(mixed)).not.toContain('FIFO')
-  using direct = new GrpcClient(shards.brokers[0])
-  expect(addressesIn(await direct.route('New'))).toEqual(shards.brokers)
-  expect(typesIn(await direct.route('New'))).toContain('FIFO')
-
-  await shards.admin('updateSubGroup', ...shards.at(0), '-g', 'orderly', '-o', 'true')
-  await direct.send('New', 'first', { messageType: 'FIFO', messageGroup: 'one' })
-  await direct.receive('orderly', 'New')
-  for (const index of [0, 1]) await expect.poll(() => routeAt(index, 'New')).toEqual(shards.brokers)
-  expect(typesIn(await askAt(0, 'QueryRoute', 'New'))).toContain('FIFO')
-
-  await shards.whileDown(1, async () => undefined)
-  await expect.poll(() => assignmentAt(1)).toEqual(balanced)
-
-  await direct.introduce(consumerSettings('all', 'NORMAL')).next('settings')
-  // The other shard gets this change after the news of the member.
-  await shards.admin('updateTopic', ...shards.at(0), '-t', 'Later')
-  using other = new GrpcClient(shards.brokers[1], { clientId: direct.clientId })
-  await other.send('NORMAL', 'first')
-  expect(bodiesOf(await other.receive('all', 'NORMAL'))).toEqual(['first'])
 })

@@ -63,5 +63,5 @@ export const balancedScenarios: readonly Scenario[] = [fifo, transactions, large
 
 /** Those that hold when any call may reach any shard. */
 export const shardScenarios = quickScenarios.filter((scenario) => {
-  return ![fifo, broadcast, mappedPort, rateLimits, priorities].includes(scenario)
+  return ![mappedPort, rateLimits, priorities].includes(scenario)
 })

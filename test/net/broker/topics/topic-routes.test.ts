@@ -194,7 +194,10 @@ describe('a request for a topic', () => {
     config.enableMixedMessageType = true
     const answer = await create('orders', { attributes: '+message.type=MIXED' })
     expect(answer.code).toBe(ResponseCode.SUCCESS)
-    expect(attributesOf('orders')).toEqual({ 'message.type': 'MIXED' })
+    expect(attributesOf('orders')).toEqual({
+      'message.type': 'MIXED',
+      'message.group.routing': 'server',
+    })
   })
 
   test('may repeat a type that the topic has, although no other topic may get it', async () => {
@@ -210,9 +213,9 @@ describe('a request for a topic', () => {
 
 describe('attributes', () => {
   test('are set, changed and taken away one by one', async () => {
-    await create('orders', { attributes: '+message.type=FIFO,+lite.topic.expiration=30' })
+    await create('orders', { attributes: '+message.type=DELAY,+lite.topic.expiration=30' })
     expect(attributesOf('orders')).toEqual({
-      'message.type': 'FIFO',
+      'message.type': 'DELAY',
       'lite.topic.expiration': '30',
     })
     await create('orders', { attributes: '+message.type=NORMAL,-lite.topic.expiration' })
@@ -251,7 +254,12 @@ describe('a request for several topics', () => {
     expect(answer.code).toBe(ResponseCode.SUCCESS)
     const saved = savedTopics().topicConfigTable
     expect(saved.get('plain')).toEqual(topicConfig('plain', 4))
-    expect(saved.get('fifo')?.attributes).toEqual(new Map([['message.type', 'FIFO']]))
+    expect(saved.get('fifo')?.attributes).toEqual(
+      new Map([
+        ['message.type', 'FIFO'],
+        ['message.group.routing', 'server'],
+      ]),
+    )
   })
 
   test('makes none of them when one cannot be', async () => {

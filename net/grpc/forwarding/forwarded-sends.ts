@@ -1,0 +1,91 @@
+/**
+ * A send names no broker. One with a message group goes to the broker of that group. The others
+ * stay where they arrive, unless that broker cannot store them, or the client's route has this
+ * endpoint for several brokers: then those take turns, as the client has meant them to.
+ */
+import { javaHash } from '../../../engine/format/java-hash.ts'
+import type { CallContext, ServiceParts } from '../calls/call-context.ts'
+import type { SendSummary } from '../operations.ts'
+import { nameOf, type SentMessage } from '../protocol/messages.ts'
+import { usedTopic } from '../protocol/namespaces.ts'
+import { MESSAGE_COUNT_MAX } from '../protocol/send-limits.ts'
+import { type NewMessage, type SendRequest, topicNameOf } from '../protocol/send-request.ts'
+import { Code, type Status } from '../protocol/status.ts'
+import { decodeResponse, framed, NO_GRPC, noteOf, notForwarded } from './links.ts'
+
+/** From the scanner, or from protobufjs. */
+export type AnySend = SendRequest | { readonly messages: readonly SentMessage[] }
+
+interface Response {
+  readonly status: Status
+  readonly entries: readonly { readonly transactionId: string }[]
+}
+
+/** @returns empty for this broker's name, or a promise after which to ask again */
+export function brokerOfSend(
+  parts: ServiceParts,
+  context: CallContext,
+  request: AnySend,
+): string | Promise<void> {
+  const { call, caller } = context
+  const { cluster, placement } = parts.broker
+  const among = parts.spread.atEndpoint(call)
+  if (among === undefined && 'isScanned' in request) {
+    const { messages, topic, topicStart, topicEnd } = request
+    if (placement.isLocal(topic, topicStart, topicEnd, messages.some(hasGroup))) return ''
+  }
+  // The handler rejects it.
+  if (request.messages.length === 0 || request.messages.length > MESSAGE_COUNT_MAX) return ''
+  const send = summaryOf(parts, context, request)
+  const hasGroups = send.groupHashes.length > 0
+  if (among === undefined && !('isScanned' in request)) {
+    const topic = Buffer.from(send.topic)
+    if (placement.isLocal(topic, 0, topic.length, hasGroups)) return ''
+  }
+  cluster.authorize(caller, call.method.name, [send.topic])
+  const isPlaced = !hasGroups && noteOf(call) !== undefined
+  return (
+    placement.whenKnown(send.topic) ?? (isPlaced ? '' : (placement.brokerOf(send, among) ?? ''))
+  )
+}
+
+/** Ends a call with the owner's response. One that fails loses its turn until the next route. */
+export async function forwardSend(
+  parts: ServiceParts,
+  context: CallContext,
+  owner: string,
+  request: AnySend,
+  bytes: Buffer,
+): Promise<void> {
+  const { call } = context
+  const { topic } = summaryOf(parts, context, request)
+  let isWorking = false
+  try {
+    const responses = await parts.links.exchange(owner, call, framed(bytes))
+    if (responses === undefined) throw notForwarded(owner, NO_GRPC)
+    const { entries, status } = decodeResponse(call, Buffer.concat(responses)) as Response
+    isWorking = status.code < Code.INTERNAL_SERVER_ERROR && status.code !== Code.FORBIDDEN
+    const isHalf = entries.some(({ transactionId }) => transactionId !== '')
+    if (isHalf) parts.spread.noteTransaction(context, owner, topic)
+    call.endFramed(responses)
+  } finally {
+    if (!isWorking) parts.spread.atEndpoint(call)?.delete(owner)
+  }
+}
+
+function hasGroup({ groupHash }: NewMessage): boolean {
+  return groupHash !== undefined
+}
+
+function summaryOf({ broker }: ServiceParts, { call }: CallContext, request: AnySend): SendSummary {
+  if ('isScanned' in request) {
+    const groupHashes = request.messages.filter(hasGroup).map(({ groupHash }) => groupHash!)
+    return { topic: topicNameOf(request), groupHashes }
+  }
+  const topic = request.messages[0]?.topic
+  const groups = request.messages.flatMap((one) => one.systemProperties?.messageGroup || [])
+  return {
+    topic: nameOf(topic && usedTopic(broker.namespaces, call.namespace, topic)),
+    groupHashes: groups.map((group) => javaHash(group)),
+  }
+}
