@@ -5,7 +5,7 @@
 import { randomBytes } from 'node:crypto'
 import type { Closable } from '../../engine/base/lifecycle.ts'
 import type { Logger } from '../../engine/base/logger.ts'
-import { setTimeout, systemClock } from '../../engine/base/real-timers.ts'
+import { performance, setTimeout } from '../../engine/base/real-timers.ts'
 import { isError } from '../../engine/base/realms.ts'
 import { ClientError } from '../client/admin/index.ts'
 import { ResponseCode } from '../protocol/response-code.ts'
@@ -40,7 +40,9 @@ export class Sessions implements Closable {
 
   workspaceOf(request: Pick<WebRequest, 'headers'>): Workspace {
     const session = this.#sessions.get(tokenIn(request))
-    return session !== undefined && session.endMs > systemClock() ? session.workspace : this.#shared
+    return session !== undefined && session.endMs > performance.now()
+      ? session.workspace
+      : this.#shared
   }
 
   /** Whether brokers refuse requests of this workspace because they have no user. */
@@ -73,7 +75,7 @@ export class Sessions implements Closable {
     }
     await this.#forgetOld()
     const token = randomBytes(TOKEN_BYTES).toString('base64url')
-    this.#sessions.set(token, { workspace, endMs: systemClock() + SESSION_SECONDS * 1000 })
+    this.#sessions.set(token, { workspace, endMs: performance.now() + SESSION_SECONDS * 1000 })
     return cookie(request, token, SESSION_SECONDS)
   }
 
@@ -94,7 +96,7 @@ export class Sessions implements Closable {
 
   async #forgetOld(): Promise<void> {
     for (const [token, { endMs, workspace }] of this.#sessions) {
-      if (endMs > systemClock() && this.#sessions.size < SESSIONS_MAX) continue
+      if (endMs > performance.now() && this.#sessions.size < SESSIONS_MAX) continue
       this.#sessions.delete(token)
       await workspace.close()
     }

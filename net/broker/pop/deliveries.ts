@@ -112,6 +112,14 @@ export class Deliveries {
     this.#write(row, delivery)
   }
 
+  /** Adds a time, which may be negative, to each due time. */
+  shiftDue(shiftMsOf: (delivery: Delivery) => number): void {
+    for (let row = this.next(); row !== NO_ROW; row = this.next(row + 1)) {
+      this.#rows[row * ROW_LENGTH + DUE_TIME]! += shiftMsOf(this.at(row))
+      this.#noteDue(row, this.#get(row, DUE_TIME))
+    }
+  }
+
   #uncount(row: number): void {
     if ((this.#get(row, STATE) & POSTPONED) !== 0) this.postponedCount -= 1
   }

@@ -71,7 +71,7 @@ function hasMessagesIn(
   const queue = queues.find(source)
   if (isOrderly === true && queue !== undefined && queue.inFlightCount > 0) {
     queue.isAwaited = true
-    return !queue.isLocked(attemptId, store.log.clock())
+    return !queue.isLocked(attemptId, queues.clock())
   }
   const queueOffset = queues.nextOffsetOf(source)
   const tail = store.tail(storedTopic, queueId)

@@ -79,7 +79,7 @@ export class PopAttempt implements PopResult {
   ) {
     this.#parts = parts
     this.#request = request
-    this.popTimeMs = parts.store.log.clock()
+    this.popTimeMs = parts.queues.clock()
     const { messageCountMax } = request
     const { bytesMax } = parts.store.reads.limits.inMemory
     const bytesAllowed = Math.min(bytesMax, allowance?.bytesMax ?? bytesMax)

@@ -199,6 +199,13 @@ export class PopQueue implements PopProgress, QueueName {
     return true
   }
 
+  /** Keeps the remaining invisible times after the clock was set. */
+  followStep(stepMs: number): void {
+    this.#deliveries.shiftDue(() => stepMs)
+    this.checkMs = 0
+    this.#changed(0)
+  }
+
   /** Reserves a message for a copy elsewhere. Follow it with {@link end} or {@link cancelMove}. */
   startMove(id: DeliveryId): Delivery | undefined {
     const row = this.#rowOf(id)

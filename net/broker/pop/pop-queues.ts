@@ -3,6 +3,7 @@
  * save and replicate it, and discard it when an offset is reset or deleted.
  */
 import type { Logger } from '../../../engine/base/logger.ts'
+import { type Clock, performance, systemClock } from '../../../engine/base/real-timers.ts'
 import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import {
   poppedTopicOf,
@@ -26,7 +27,11 @@ import type { PopRequest } from './pop-operations.ts'
 import { PopQueue, type QueueName, type QueueOwner } from './pop-queue.ts'
 import { decodeProgress, type QueueProgress } from './progress-format.ts'
 
+/** A smaller change of the time of day against monotonic time may be an error of measurement. */
+const STEP_MS_MIN = 500
+
 export interface PopQueuesParts {
+  readonly clock: Clock
   readonly store: FirstMessageStore & Pick<ThreadedStore, 'maxQueueOffset'>
   readonly offsets: ConsumerOffsets
   readonly groupTopics: Pick<GroupTopics, 'startOf'>
@@ -49,9 +54,27 @@ export class PopQueues implements QueueOwner {
   /** By reader, stored topic and queue id. */
   readonly #queues = new Map<string, Map<string, Map<number, PopQueue>>>()
   #isChanged = false
+  /** The time of day less monotonic time, as of the last step. */
+  #originMs: number | undefined
 
   constructor(parts: PopQueuesParts) {
     this.#parts = parts
+  }
+
+  /**
+   * The time for pop times and due times. Clients, slaves and the next start read those, so it is
+   * the time of day. But an invisible time is a duration: when the clock is set, due times follow.
+   */
+  readonly clock: Clock = () => {
+    const nowMs = this.#parts.clock()
+    // A clock that a program has injected moves on purpose.
+    if (this.#parts.clock !== systemClock) return nowMs
+    const originMs = Math.round(nowMs - performance.now())
+    const stepMs = originMs - (this.#originMs ??= originMs)
+    if (Math.abs(stepMs) < STEP_MS_MIN) return nowMs
+    this.#originMs = originMs
+    for (const queue of this.active) queue.followStep(stepMs)
+    return nowMs
   }
 
   /** Resumes saved deliveries. Call it before the first append, which may reuse lost offsets. */
@@ -68,7 +91,7 @@ export class PopQueues implements QueueOwner {
         continue
       }
       const endOffset = store.maxQueueOffset(storedTopic, queueId)
-      const progress = decodeProgress(text, { startOffset, endOffset })
+      const progress = this.#decode(text, { startOffset, endOffset })
       if (progress === undefined) {
         const consequence = `messages from offset ${startOffset} on are delivered again`
         logger.warn(`the POP state of ${key} queue ${queueId} is unreadable: ${consequence}`)
@@ -84,7 +107,7 @@ export class PopQueues implements QueueOwner {
       const [topic, group] = topicAndGroup(key)
       const name = { group, member: memberIn(key), topic, retryKind: RetryKind.NONE, queueId }
       const endOffset = store.maxQueueOffset(topic, queueId)
-      const progress = decodeProgress(text, { startOffset: 0, endOffset })
+      const progress = this.#decode(text, { startOffset: 0, endOffset })
       if (progress === undefined) {
         const consequence = "it continues at its group's offset"
         logger.warn(`the POP state of ${key} queue ${queueId} is unreadable: ${consequence}`)
@@ -200,6 +223,19 @@ export class PopQueues implements QueueOwner {
       const offset = hasFirstMessage(store, topic, queueId) ? 0 : last
       offsets.commit(group, topic, queueId, offset, 'the broker')
     }
+  }
+
+  /**
+   * A pop time in the future shows a step back that no master has seen, or another host's clock:
+   * the invisible time begins again. A due time before its pop time has followed the step already.
+   */
+  #decode(...saved: Parameters<typeof decodeProgress>): QueueProgress | undefined {
+    const progress = decodeProgress(...saved)
+    const nowMs = this.clock()
+    progress?.deliveries.shiftDue(({ dueMs, popTimeMs }) => {
+      return dueMs < popTimeMs ? 0 : Math.min(0, nowMs - popTimeMs)
+    })
+    return progress
   }
 
   #add(name: QueueName, progress: QueueProgress): PopQueue {

@@ -98,10 +98,14 @@ export class PopService implements PopOperations, Capability {
 
   constructor(parts: PopServiceParts) {
     const { config, groups, groupTopics, polls, retention, store, stats } = parts
-    const queues = new PopQueues({ ...parts, onActive: () => this.#redelivery.start() })
+    const queues = new PopQueues({
+      ...parts,
+      clock: store.log.clock,
+      onActive: () => this.#redelivery.start(),
+    })
     const reader = new QueueReader(store, (storedTopic, name) => polls.wakePops(storedTopic, name))
     const copier = new RetryCopier({ ...parts, queues })
-    const suspects = new Suspects(store.log.clock, (queue) => this.#wake(queue))
+    const suspects = new Suspects(queues.clock, (queue) => this.#wake(queue))
     this.#parts = { config, groups, groupTopics, retention, store, stats, queues, reader, suspects }
     this.#orderWarnings = new OrderWarnings(parts)
     this.#polls = polls
@@ -110,7 +114,7 @@ export class PopService implements PopOperations, Capability {
       ...parts,
       queues,
       copier,
-      clock: store.log.clock,
+      clock: queues.clock,
       onUnlocked: (queue) => this.#wake(queue),
     })
     this.#reviveLog = new ReviveLog({ ...parts, copier })
@@ -145,7 +149,7 @@ export class PopService implements PopOperations, Capability {
 
   changeInvisibleTime(handle: PopHandle, change: InvisibleTimeChange): number | undefined {
     checkInvisibleTime(change.invisibleMs)
-    const dueMs = this.#parts.store.log.clock() + change.invisibleMs
+    const dueMs = this.#parts.queues.clock() + change.invisibleMs
     const queue = this.#parts.queues.find(handle)
     if (queue?.hide(handle, dueMs, change) !== true) return undefined
     this.#parts.suspects.noteOutcome(queue)
@@ -231,7 +235,7 @@ export class PopService implements PopOperations, Capability {
    * else renews that, and its messages would be consumed twice at the same time.
    */
   #prolongPrefetched(queue: PopQueue): void {
-    const nowMs = this.#parts.store.log.clock()
+    const nowMs = this.#parts.queues.clock()
     // Suspended deliveries wait for the next receive: the consumer does not have them.
     const isWithConsumer = ({ isPrefetched, isSuspended }: Delivery) => isPrefetched && !isSuspended
     const [first] = queue.oldest(1)

@@ -109,7 +109,9 @@ export class TopicLifetimes {
     await Promise.resolve()
     const nowMs = this.#parts.store.log.clock()
     for (const [topic, schedule] of this.#schedules) {
-      if (schedule.dueMs > nowMs || this.#isClosed) continue
+      // A longer wait shows that the clock was set back.
+      const waitMs = schedule.dueMs - nowMs
+      if ((waitMs > 0 && waitMs <= SWEEP_GAP_MS_MAX) || this.#isClosed) continue
       try {
         await this.#sweepTopic(topic, schedule)
       } catch (error) {

@@ -7,6 +7,7 @@ import type { Closable } from '../../../engine/base/lifecycle.ts'
 import {
   clearInterval,
   clearTimeout,
+  performance,
   setInterval,
   setTimeout,
   systemClock,
@@ -66,7 +67,7 @@ export class ClusterWatch implements Closable {
   /** The rows of all groups in the newest look. */
   #rows: readonly GroupRow[] = []
   #loop: Promise<void> | undefined
-  #lastViewerAtMs = 0
+  #lastViewerAtMs = Number.NEGATIVE_INFINITY
   #isClosed = false
 
   /** @param lateMs how far behind a group needs attention */
@@ -127,7 +128,7 @@ export class ClusterWatch implements Closable {
   /** The newest look, after the first two when the watch begins: one about groups, one about
    *  brokers. */
   async start(): Promise<NowWithHistory> {
-    this.#lastViewerAtMs = systemClock()
+    this.#lastViewerAtMs = performance.now()
     if (this.#loop === undefined) {
       this.#now = undefined
       this.#loop = this.#run()
@@ -146,7 +147,7 @@ export class ClusterWatch implements Closable {
     this.#listeners.add(listener)
     signal.addEventListener('abort', () => {
       this.#listeners.delete(listener)
-      this.#lastViewerAtMs = systemClock()
+      this.#lastViewerAtMs = performance.now()
     })
   }
 
@@ -173,24 +174,24 @@ export class ClusterWatch implements Closable {
     this.#groupsDueMs = 0
     await this.#lookAtBrokers()
     while (!this.#isClosed && this.#isWatched()) {
-      const startedMs = systemClock()
+      const startedMs = performance.now()
       await this.#look(startedMs)
-      const restMs = Math.max(0, LOOK_MS - (systemClock() - startedMs))
+      const restMs = Math.max(0, LOOK_MS - (performance.now() - startedMs))
       await new Promise((resolve) => setTimeout(resolve, restMs))
     }
     this.#loop = undefined
   }
 
   #isWatched(): boolean {
-    if (this.#listeners.size > 0) this.#lastViewerAtMs = systemClock()
-    return systemClock() - this.#lastViewerAtMs < LINGER_MS
+    if (this.#listeners.size > 0) this.#lastViewerAtMs = performance.now()
+    return performance.now() - this.#lastViewerAtMs < LINGER_MS
   }
 
   async #look(atMs: number): Promise<void> {
     if (this.#isGroupsTurn && atMs >= this.#groupsDueMs) {
       await this.#lookAtGroups()
-      const restMs = Math.min((systemClock() - atMs) * REST_PER_WORK, GROUPS_EVERY_MS_MAX)
-      this.#groupsDueMs = systemClock() + restMs
+      const restMs = Math.min((performance.now() - atMs) * REST_PER_WORK, GROUPS_EVERY_MS_MAX)
+      this.#groupsDueMs = performance.now() + restMs
       this.#isGroupsTurn = false
     } else {
       await this.#lookAtBrokers()

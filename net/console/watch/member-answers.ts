@@ -1,4 +1,4 @@
-import { systemClock } from '../../../engine/base/real-timers.ts'
+import { performance } from '../../../engine/base/real-timers.ts'
 import type { GroupMembers } from './group-members.ts'
 
 interface Asked {
@@ -15,7 +15,7 @@ export class MemberAnswers {
 
   /** @param ask is called when the last answers are old, or failed */
   of(group: string, ask: () => Promise<GroupMembers>): Promise<GroupMembers> {
-    const atMs = systemClock()
+    const atMs = performance.now()
     for (const [name, asked] of this.#asked) {
       if (atMs - asked.atMs > GOOD_FOR_MS) this.#asked.delete(name)
     }
