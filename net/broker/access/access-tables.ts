@@ -7,11 +7,13 @@ import { join } from 'node:path'
 import { pathExists } from '../../../engine/base/path-exists.ts'
 import { replaceStoreFile } from '../../../engine/file/store-writes.ts'
 import {
+  boolean,
   decodeFile,
   encodeBody,
   type JsonShape,
   list,
   object,
+  optional,
   text,
 } from '../../protocol/json-shape.ts'
 import type { Credentials } from '../../protocol/request-signature.ts'
@@ -38,17 +40,20 @@ interface SavedPolicies extends Policies {
 export interface SavedAccess {
   readonly users: readonly AccessUser[]
   readonly policies: readonly SavedPolicies[]
+  /** Only for slaves, and without users: see {@link AccessTables.wasUsed}. */
+  readonly wasUsed?: boolean | undefined
 }
 
 const entries = list(
   object({ resource: text, actions: list(text), sourceIps: list(text), decision: text }),
 ) as JsonShape<readonly PolicyEntry[]>
 
-export const SavedAccess: JsonShape<SavedAccess> = object({
+export const SavedAccess: JsonShape<SavedAccess> = object<SavedAccess>({
   users: list(
     object({ name: text, password: text, type: text, status: text }) as JsonShape<AccessUser>,
   ),
   policies: list(object({ subject: text, custom: entries, defaults: entries })),
+  wasUsed: optional(boolean),
 })
 
 /** @param userName the user whose account or policies have changed */
@@ -65,11 +70,14 @@ export class AccessTables {
   readonly journal = new TableJournal()
   /** Changes with every change of a user or policy. */
   version = 0
+  /** Whether the store has ever had a user. If it has none now, they were deleted. */
+  wasUsed: boolean
 
   /** @throws {ConfigFileError} `BROKER_TABLE_UNREADABLE` */
   constructor(workDirectory: string) {
     this.#path = join(workDirectory, 'access.json')
-    if (pathExists(this.#path)) this.#take(this.#read())
+    this.wasUsed = pathExists(this.#path)
+    if (this.wasUsed) this.#take(this.#read())
   }
 
   /** Sorted by name, as RocketMQ shows them. */
@@ -106,6 +114,7 @@ export class AccessTables {
   }
 
   putUser(user: AccessUser): void {
+    this.wasUsed = true
     this.#users.set(user.name, user)
     this.#changed(user.name, [subjectOf(user.name)])
   }

@@ -50,10 +50,14 @@ export function userTable(parts: UserTableParts, addFirstUsers: () => void): Key
     replicas: {
       shape: SavedAccess,
       // Slaves of all releases take every snapshot for the whole table.
-      pack: () => access.saved,
+      pack: () => ({
+        ...access.saved,
+        wasUsed: access.users.length === 0 ? access.wasUsed : undefined,
+      }),
       unpack: entriesIn,
-      // A master without users would end all access here, so only its deletions count.
-      replacedKeys: ({ users }, keys) => (users.length === 0 ? (keys ?? []) : undefined),
+      // A master that has never had users would end all access here.
+      replacedKeys: ({ users, wasUsed }, keys) =>
+        users.length === 0 && !wasUsed ? (keys ?? []) : undefined,
     },
     shards: {
       format: (entry, key) => JSON.stringify(entry, isUser(key) ? USER_MEMBERS : ACL_MEMBERS),

@@ -41,6 +41,22 @@ const COPIES: Record<string, (from: KeyedTable, to: KeyedTable, key: string) => 
   },
 }
 
+test('a slave that has missed the deletion of the last user learns of it', async () => {
+  const [master, slave] = [openUsers(), openUsers()]
+  slave.access.putUser(ALICE)
+  slave.table.adopt(master.table.snapshot(undefined), undefined)
+  expect(slave.access.users).toEqual([ALICE])
+  master.access.putUser(ALICE)
+  master.access.removeUser('alice')
+  await master.access.save()
+  const restarted = openUsers()
+  for (const { table } of [master, restarted]) {
+    slave.access.putUser(ALICE)
+    slave.table.adopt(table.snapshot(undefined), undefined)
+    expect(slave.access.users).toEqual([])
+  }
+})
+
 describe.each(Object.entries(COPIES))('a %s', (_name, copy) => {
   test('deletes the last user', () => {
     const [source, target] = [openUsers(), openUsers()]
