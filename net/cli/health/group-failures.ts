@@ -20,7 +20,7 @@ export interface GroupHealth {
   readonly checks: readonly HealthCheck[]
 }
 
-interface Witness extends Pick<Health, 'expected' | 'readOnlyBrokers'> {
+interface Witness extends Pick<Health, 'brokerName' | 'expected' | 'readOnlyBrokers'> {
   readonly registered?: RegisteredBrokers
 }
 
@@ -43,12 +43,33 @@ export function groupFailures(
   return [...expected].flatMap(([brokerName, count]) => {
     const views = lists.flatMap((list) => list.get(brokerName)?.brokerAddrs ?? [])
     const checks = memberFailures(views, count)
+    checks.push(...shardFailures(brokerName, servers, expected))
     if (readOnly.has(brokerName)) {
       const text = 'has no write permission in the routes of a name server'
       checks.push(unready('permission', 'NO_WRITE_PERMISSION', text))
     }
     return checks.length === 0 ? [] : [{ brokerName, checks }]
   })
+}
+
+/**
+ * A slave replicates one shard, but every topic has queues on all of them.
+ * @param counts the expected members of each group
+ */
+function shardFailures(
+  name: string,
+  servers: readonly Witness[],
+  counts: ReadonlyMap<string, number>,
+): HealthCheck[] {
+  const hasSlave = (brokerName: string) =>
+    counts.get(brokerName)! > 1 ||
+    servers.some(({ registered }) => (registered?.get(brokerName)?.brokerAddrs.size ?? 0) > 1)
+  // A broker expects itself and the other shards of its command.
+  const shards = servers.find(({ brokerName }) => brokerName === name)?.expected ?? []
+  const replicated = shards.find(({ brokerName }) => hasSlave(brokerName))
+  if (replicated === undefined || hasSlave(name)) return []
+  const text = `has no slave, unlike shard ${replicated.brokerName}: its messages have no replica`
+  return [degraded('brokers', 'SHARD_NOT_REPLICATED', text)]
 }
 
 /** @param views the members at each name server that has some */

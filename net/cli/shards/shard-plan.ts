@@ -29,14 +29,20 @@ export const SHARD_OWN_KEYS: ReadonlySet<string> = new Set(ADDRESS_OPTIONS)
 
 /**
  * The settings of `count` shards. With a port of 0, each gets a free one.
- * @throws {BrokerOptionError} `BROKER_OPTION_INVALID` for a slave, and when there are not enough
- * ports
+ * @throws {BrokerOptionError} `BROKER_OPTION_INVALID` for a slave, a member of an elected group,
+ * and when there are not enough ports
  */
 export function planShards(
   config: BrokerConfig,
   count: number,
   isConverted = false,
 ): BrokerConfig[] {
+  if (config.enableControllerMode) {
+    const message =
+      'controllers do not elect shards: with enableControllerMode, leave --shards out, and start ' +
+      'several groups instead, each with its own brokerName'
+    throw new BrokerOptionError('BROKER_OPTION_INVALID', message)
+  }
   if (config.brokerRole === 'SLAVE') {
     const message =
       'a SLAVE replicates a single broker: start one slave for each shard of the master'

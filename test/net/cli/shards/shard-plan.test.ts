@@ -69,3 +69,8 @@ test('ports that there are not are refused', () => {
     }),
   )
 })
+
+test('a member of an elected group is told why it cannot have shards', () => {
+  const config = configOf('enableControllerMode=true', 'controllerAddr=127.0.0.1:1')
+  expect(() => planShards(config, 2)).toThrow('controllers do not elect shards')
+})
