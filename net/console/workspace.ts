@@ -1,6 +1,12 @@
 import type { Closable } from '../../engine/base/lifecycle.ts'
 import type { Logger } from '../../engine/base/logger.ts'
-import { AdminClient, type ClientOptions, type Credentials } from '../client/admin/index.ts'
+import {
+  AdminClient,
+  type ClientOptions,
+  type ClusterBroker,
+  type Credentials,
+} from '../client/admin/index.ts'
+import { changeEvery } from '../client/admin/missing-brokers.ts'
 import { DeadLetterSender } from '../client/producer/dead-letter.ts'
 import { Producer } from '../client/producer/producer.ts'
 import { MovedPositions } from './actions/moved-positions.ts'
@@ -59,4 +65,14 @@ export class Workspace implements Closable {
     await this.#deadLetterSender?.[Symbol.asyncDispose]()
     await this.admin.close()
   }
+}
+
+/** Changes the tables of all masters. @throws {ClientError} afterwards, if one is not registered */
+export async function changeMasters(
+  admin: AdminClient,
+  change: (broker: ClusterBroker) => Promise<unknown>,
+): Promise<void> {
+  const missing = await admin.brokers.missing('tables')
+  await changeEvery(await admin.masters(), change, missing)
+  if (missing !== undefined) throw missing
 }

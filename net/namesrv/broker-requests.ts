@@ -80,6 +80,7 @@ export const registerBroker: NameServerHandler = (context, request, connection) 
   })
   const kept = request.extFields.get(SEEN_BROKERS)
   seen.note(brokerName, table.group(brokerName)?.size ?? 0)
+  seen.noteCluster(brokerName, registration.clusterName)
   // Later registrations would bring back what an operator has just removed.
   if (kept !== undefined && outcome.isNew) seen.restore(kept)
   if (kept !== undefined) extFields.set(SEEN_BROKERS, seen.text)

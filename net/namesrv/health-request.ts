@@ -2,6 +2,7 @@ import { describeError } from '../../engine/base/errors.ts'
 import { AGENA_VERSION } from '../../engine/base/version.ts'
 import {
   ForgetMissingBrokersRequestHeader,
+  IncompleteGroups,
   parseExpectedGroup,
 } from '../protocol/expected-brokers.ts'
 import { decodeHeader } from '../protocol/header-table.ts'
@@ -9,6 +10,7 @@ import {
   certificateChecks,
   connectionChecks,
   degraded,
+  type ExpectedGroup,
   Health,
   type HealthCheck,
   NO_DETAILS,
@@ -22,21 +24,41 @@ import type { NameServerContext, NameServerHandler } from './name-server-context
 
 /** GET_HEALTH. */
 export const getHealth: NameServerHandler = async (context, request) => {
-  const { checkEtcd, seen, settings, table } = context
+  const { checkEtcd, settings, table } = context
   const checks = localChecks(context)
   if (checkEtcd !== undefined) checks.push(await controllerCheck(checkEtcd))
-  const { expectedBrokers, hasOwnBrokers } = settings.current
-  const listed = expectedBrokers.flatMap((entry) => parseExpectedGroup(entry) ?? [])
+  const { hasOwnBrokers } = settings.current
   const masters = table.groups().filter(({ hasMaster }) => hasMaster)
   const body = encodeBody(Health, {
     ...NO_DETAILS,
     version: AGENA_VERSION,
     checks,
-    expected: listed.length > 0 ? listed : seen.groups,
+    expected: expectedGroups(context),
     readOnlyBrokers: table.topics.readOnlyAmong(masters.map(({ brokerName }) => brokerName)),
     hasOwnBrokers,
   })
   return createResponse(request, ResponseCode.SUCCESS, { body })
+}
+
+function expectedGroups({ seen, settings }: NameServerContext): ExpectedGroup[] {
+  const listed = settings.current.expectedBrokers.flatMap(
+    (entry) => parseExpectedGroup(entry) ?? [],
+  )
+  return listed.length > 0 ? listed : seen.groups
+}
+
+/** The JSON of {@link IncompleteGroups}. */
+export function incompleteGroups(context: NameServerContext): string {
+  const { seen, table } = context
+  const shards = table.groups().flatMap(({ master }) => master?.shardSet?.shards ?? [])
+  const shardNames = new Set(shards.map(({ brokerName }) => brokerName))
+  const groups = expectedGroups(context).flatMap(({ brokerName, count }) => {
+    const group = table.group(brokerName)
+    if (group?.hasMaster === true && group.size >= count) return []
+    const hasRunningShard = shardNames.has(brokerName)
+    return { brokerName, clusterName: seen.clusterOf(brokerName), hasRunningShard }
+  })
+  return encodeBody(IncompleteGroups, groups).toString()
 }
 
 /** FORGET_MISSING_BROKERS: those of one name were removed on purpose. */

@@ -6,6 +6,7 @@ import {
   ClusterInfo,
   GetBrokerMemberGroupRequestHeader,
 } from '../protocol/cluster-info.ts'
+import { INCOMPLETE_GROUPS } from '../protocol/expected-brokers.ts'
 import { parseBoolean } from '../protocol/field-value.ts'
 import { decodeHeader } from '../protocol/header-table.ts'
 import { encodeBody } from '../protocol/json-shape.ts'
@@ -14,6 +15,7 @@ import { ResponseCode } from '../protocol/response-code.ts'
 import { GetRouteInfoRequestHeader, TopicRouteData } from '../protocol/topic-route.ts'
 import { ZONE_MODE, ZONE_NAME } from '../protocol/zone.ts'
 import { createResponse } from '../remoting/remoting-command.ts'
+import { incompleteGroups } from './health-request.ts'
 import type { NameServerHandler } from './name-server-context.ts'
 import { addressesFor } from './name-server-context.ts'
 import { addressesOf, brokerDataOf, routeOf, withAbsentShards, withinZone } from './route-answer.ts'
@@ -57,7 +59,9 @@ export const getBrokerClusterInfo: NameServerHandler = (context, request, connec
     ),
     clusterAddrTable: new Map(clusters.map(([cluster, names]) => [cluster, [...names]])),
   })
-  return createResponse(request, ResponseCode.SUCCESS, { body })
+  const isAsked = request.extFields.has(INCOMPLETE_GROUPS)
+  const extFields = new Map(isAsked ? [[INCOMPLETE_GROUPS, incompleteGroups(context)]] : [])
+  return createResponse(request, ResponseCode.SUCCESS, { body, extFields })
 }
 
 /**

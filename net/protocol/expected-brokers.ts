@@ -1,6 +1,6 @@
 import { required } from './header-table.ts'
 import type { ExpectedGroup } from './health.ts'
-import { int32, list, object, type ShapeOf, text } from './json-shape.ts'
+import { boolean, int32, list, object, optional, type ShapeOf, text } from './json-shape.ts'
 
 /** Agena's field in REGISTER_BROKER and its response: the brokers that a name server has seen. */
 export const SEEN_BROKERS = 'seenBrokers'
@@ -15,6 +15,20 @@ export const ShardSet = object({
   disputedTopics: list(text),
 })
 export type ShardSet = ShapeOf<typeof ShardSet>
+
+/** Agena's field in GET_BROKER_CLUSTER_INFO. The response has {@link IncompleteGroups}. */
+export const INCOMPLETE_GROUPS = 'incompleteGroups'
+
+/** The groups that lack their master or an expected slave. */
+export const IncompleteGroups = list(
+  object({
+    brokerName: text,
+    /** Undefined for a broker that has never registered. */
+    clusterName: optional(text),
+    /** Whether it is a shard, and one of its command is registered. */
+    hasRunningShard: boolean,
+  }),
+)
 
 export const ForgetMissingBrokersRequestHeader = { brokerName: required('string') } as const
 

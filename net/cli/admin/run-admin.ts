@@ -62,6 +62,7 @@ async function execute(
   const context: AdminContext = {
     cluster,
     isJson,
+    hasFailed: () => reported.size > 0,
     report: (error) => {
       process.exitCode = EXIT_FAILURE
       const advised = withAdvice(error, subcommand)

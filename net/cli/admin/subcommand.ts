@@ -46,6 +46,8 @@ export interface AdminContext {
   readonly isJson: boolean
   /** Reports a failure that does not stop the command. Its exit code is 1 then. */
   readonly report: (error: unknown) => void
+  /** Whether a failure has been reported. */
+  readonly hasFailed: () => boolean
 }
 
 /** One subcommand of `agena admin`. */

@@ -1,5 +1,9 @@
 /** The options `-b` and `-c`, with which most subcommands choose brokers. */
+
+import process from 'node:process'
 import type { AdminClient, BrokerTarget } from '../../client/admin/index.ts'
+import type { Reach } from '../../client/admin/missing-brokers.ts'
+import { withoutFailures } from './reported.ts'
 import { type AdminContext, optional } from './subcommand.ts'
 import { BROKER_ADDRESS, CLUSTER } from './value-kinds.ts'
 
@@ -19,15 +23,20 @@ export interface Target {
 }
 
 /**
- * The brokers that the options choose.
+ * The brokers that the options choose. Reports those that are missing.
  * @param which whether a cluster means its masters only
+ * @param reach those that must not be missing
  */
 export async function targetsOf(
   admin: AdminClient,
   { broker, cluster }: Target,
+  { report }: AdminContext,
   which: 'masters' | 'all',
+  reach: Reach = 'tables',
 ): Promise<readonly BrokerTarget[]> {
   if (broker !== undefined) return [broker]
+  const missing = await admin.brokers.missing(reach, cluster)
+  if (missing !== undefined) report(missing)
   const brokers = await (cluster === undefined
     ? admin.brokers.list()
     : admin.brokers.inCluster(cluster))
@@ -63,7 +72,38 @@ export async function changeAll(
   context: AdminContext,
   change: (broker: BrokerTarget) => Promise<void>,
 ): Promise<readonly string[]> {
-  return changeEach(await targetsOf(admin, target, 'all'), context, change)
+  return changeEach(await targetsOf(admin, target, context, 'all'), context, change)
+}
+
+/**
+ * Reads a table from each master that the options choose, and warns of the entries that differ.
+ * @param describe the name of an entry, and lines that are the same for equal ones, in any order
+ */
+export async function comparedTables<T>(
+  admin: AdminClient,
+  target: Target,
+  context: AdminContext,
+  read: (broker: BrokerTarget) => Promise<readonly (T | undefined)[]>,
+  describe: (entry: T) => readonly [name: string, lines: readonly string[]],
+): Promise<readonly { readonly broker: string; readonly entries: readonly T[] }[]> {
+  const masters = await targetsOf(admin, target, context, 'masters')
+  const tables = await withoutFailures(masters, context, async (master) => {
+    const entries = (await read(master)).filter((entry) => entry !== undefined)
+    return { broker: addressOf(master), entries, described: new Map(entries.map(describe)) }
+  })
+  for (const name of new Set(tables.flatMap(({ described }) => [...described.keys()]))) {
+    const variants = new Map<string | undefined, string[]>()
+    for (const { broker, described } of tables) {
+      const text = described.get(name)?.toSorted().join('\n')
+      variants.set(text, [...(variants.get(text) ?? []), broker])
+    }
+    if (variants.size === 1) continue
+    const places = [...variants].map(([text, brokers]) => {
+      return `${text === undefined ? 'missing' : 'one version'} on ${brokers.join(', ')}`
+    })
+    process.stderr.write(`warning: brokers disagree on ${name}: ${places.join('; ')}\n`)
+  }
+  return tables
 }
 
 /** Calls `find` for each item, one after the other, and leaves out what is undefined. */

@@ -10,6 +10,7 @@ import { KVTable } from '../../protocol/runtime-info.ts'
 import { requestFields, settingsBody } from '../instance/request-content.ts'
 import type { AdminCalls, BrokerTarget } from './admin-calls.ts'
 import { brokersOfCluster, type ClusterBroker, listBrokers } from './cluster-brokers.ts'
+import { missingBrokers, type Reach } from './missing-brokers.ts'
 
 /** Shorter than for other requests, since people ask for the state when a broker may hang. */
 const STATE_TIMEOUT_MS = 10_000
@@ -30,6 +31,11 @@ export class BrokerAdmin {
   /** The masters and replicas of a cluster. @throws {ClientError} `CLIENT_BROKER_NOT_FOUND` */
   inCluster(clusterName: string): Promise<readonly ClusterBroker[]> {
     return brokersOfCluster(this.#calls, clusterName)
+  }
+
+  /** @internal See {@link missingBrokers}. */
+  missing(reach: Reach, clusterName?: string): Promise<Error | undefined> {
+    return missingBrokers(this.#calls, reach, clusterName === undefined ? undefined : [clusterName])
   }
 
   /** The state of a broker: version, rates, disk, queues. All values are texts, as Java's. */

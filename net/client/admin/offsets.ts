@@ -18,7 +18,8 @@ import type { MessageQueue } from '../message/message-queue.ts'
 import { type AdminCalls, type BrokerTarget, isRefusal } from './admin-calls.ts'
 import { isMaster } from './cluster-brokers.ts'
 import { committedOffsetOf, GroupAdmin, type QueueProgress } from './groups.ts'
-import { brokersOfTopic } from './topic-brokers.ts'
+import { changeEvery, missingBrokers } from './missing-brokers.ts'
+import { brokersOfTopic, routeOf } from './topic-brokers.ts'
 import { TopicAdmin } from './topics.ts'
 
 /** The time from which a group consumes a topic again. */
@@ -76,22 +77,30 @@ export class OffsetAdmin {
     return this.#queues.atTime(queue, timestampMs)
   }
 
-  /** Resets the offsets of a group in all queues of a topic. */
+  /**
+   * Resets the offsets of a group in all queues of a topic.
+   * @throws {ClientError} `CLIENT_BROKER_NOT_FOUND` afterwards, if its cluster lacks a master
+   */
   async reset(reset: OffsetReset): Promise<readonly ResetQueue[]> {
     requireOptions(reset)
     const timestamp = checkedInteger('timestampMs', reset.timestampMs, -1)
     const { group, isForced: isForce = true, place, topic } = reset
+    const missing = await this.#missingMasters(place ?? topic)
     const brokers = await brokersOfTopic(this.#calls, place ?? topic)
+    let queues: readonly ResetQueue[] = []
+    const resetAt = async (broker: BrokerAddress) => {
+      const moved = await this.#askToReset(broker, { topic, group, timestamp, isForce })
+      queues = [...queues, ...moved].sort(compareQueues)
+    }
     try {
-      const queues: ResetQueue[] = []
-      const header = { topic, group, timestamp, isForce }
-      for (const broker of brokers) queues.push(...(await this.#askToReset(broker, header)))
-      return queues.sort(compareQueues)
+      await changeEvery(brokers, resetAt, missing)
     } catch (error) {
       // Some brokers only tell the consumers to reset their offsets.
       if (!isRefusal(error, ResponseCode.CONSUMER_NOT_ONLINE)) throw error
-      return this.#resetQueues(brokers, reset)
+      queues = await this.#resetQueues(brokers, reset)
     }
+    if (missing !== undefined) throw missing
+    return queues
   }
 
   /**
@@ -122,12 +131,13 @@ export class OffsetAdmin {
     }
   }
 
-  /** Sets the offsets of `targetGroup` in a topic to those of `sourceGroup`. */
+  /** Sets the offsets of `targetGroup` in a topic to those of `sourceGroup`. Fails as `reset`. */
   async clone(
     sourceGroup: string,
     targetGroup: string,
     topic: string,
   ): Promise<readonly QueueProgress[]> {
+    const missing = await this.#missingMasters(topic)
     const brokers = await brokersOfTopic(this.#calls, topic)
     // A slave takes these commits for a consumer's, and its master keeps only those that advance.
     const slave = brokers.find((broker) => !isMaster(broker))
@@ -140,7 +150,14 @@ export class OffsetAdmin {
       const broker = brokers.find(({ brokerName }) => brokerName === queue.brokerName)
       if (broker !== undefined) await this.#commit(broker, targetGroup, queue, queue.consumerOffset)
     }
+    if (missing !== undefined) throw missing
     return cloned
+  }
+
+  /** Name servers forget the topics of a broker that is down, so any of the cluster may have it. */
+  async #missingMasters(topic: string): Promise<ClientError | undefined> {
+    const clusters = (await routeOf(this.#calls, topic)).brokerDatas.map(({ cluster }) => cluster)
+    return missingBrokers(this.#calls, 'masters', clusters)
   }
 
   /** Brokers commit any offset. */

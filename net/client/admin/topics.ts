@@ -23,6 +23,7 @@ import type { MessageQueue } from '../message/message-queue.ts'
 import { type AdminCalls, type BrokerTarget, isRefusal } from './admin-calls.ts'
 import { brokersOfCluster, isMaster } from './cluster-brokers.ts'
 import { answersOfAny, inParallel } from './in-parallel.ts'
+import { changeEvery, missingBrokers } from './missing-brokers.ts'
 import { brokersOfTopic, routeOf } from './topic-brokers.ts'
 
 /** Offsets of a queue. */
@@ -148,14 +149,19 @@ export class TopicAdmin {
     await this.#calls.broker(broker, RequestCode.DELETE_TOPIC_IN_BROKER, { extFields })
   }
 
-  /** Deletes a topic with its messages from all masters of a cluster, and its route. */
+  /**
+   * Deletes a topic with its messages from all masters of a cluster, and its route.
+   * @throws {ClientError} `CLIENT_BROKER_NOT_FOUND` afterwards, if a master is not registered
+   */
   async delete(topic: string, clusterName: string): Promise<void> {
+    const missing = await missingBrokers(this.#calls, 'tables', [clusterName])
     const brokers = await brokersOfCluster(this.#calls, clusterName)
-    for (const broker of brokers.filter(isMaster)) await this.deleteOn(broker, topic)
+    await changeEvery(brokers.filter(isMaster), (broker) => this.deleteOn(broker, topic), missing)
     const extFields = requestFields(DeleteTopicFromNamesrvRequestHeader, {
       topic,
       clusterName,
     })
     await this.#calls.allNameServers(RequestCode.DELETE_TOPIC_IN_NAMESRV, { extFields })
+    if (missing !== undefined) throw missing
   }
 }

@@ -1,10 +1,9 @@
 /** Users and their permissions. All masters get the same changes. */
-import { inParallel } from '../../client/admin/in-parallel.ts'
 import type { PolicyEntry, UserRow } from '../action-answers.ts'
 import type { Actions, Questions } from '../api.ts'
 import type { Input } from '../input.ts'
 import { invalid, notFound } from '../refusals.ts'
-import type { Workspace } from '../workspace.ts'
+import { changeMasters, type Workspace } from '../workspace.ts'
 
 const SUPER = 'Super'
 const ENABLED = 'enable'
@@ -49,13 +48,13 @@ async function users({ admin, watch }: Workspace): Promise<readonly UserRow[]> {
   return rows.sort((left, right) => (left.name < right.name ? -1 : 1))
 }
 
-async function saveUser({ admin, watch }: Workspace, input: Input): Promise<object> {
+async function saveUser({ admin }: Workspace, input: Input): Promise<object> {
   const username = input.text('name')
   const password = input.optionalText('password')
   const userType = input.flag('isSuper') ? SUPER : 'Normal'
   const userStatus = input.flag('isDisabled') ? 'disable' : ENABLED
   const user = { username, password, userType, userStatus }
-  await inParallel(watch.masters, async (broker) => {
+  await changeMasters(admin, async (broker) => {
     const known = await admin.access.user(broker, username)
     if (known !== undefined) await admin.access.updateUser(broker, user)
     else if (password === undefined) throw invalid('A new user needs a password.')
@@ -64,19 +63,19 @@ async function saveUser({ admin, watch }: Workspace, input: Input): Promise<obje
   return {}
 }
 
-async function deleteUser({ admin, watch }: Workspace, input: Input): Promise<object> {
+async function deleteUser({ admin }: Workspace, input: Input): Promise<object> {
   const username = input.text('name')
-  await inParallel(watch.masters, (broker) => admin.access.deleteUser(broker, username))
+  await changeMasters(admin, (broker) => admin.access.deleteUser(broker, username))
   return {}
 }
 
-async function permit({ admin, watch }: Workspace, input: Input): Promise<object> {
+async function permit({ admin }: Workspace, input: Input): Promise<object> {
   const subject = SUBJECT_PREFIX + input.text('name')
   const resource = resourceIn(input)
   const decision = input.flag('isDenied') ? 'Deny' : ALLOW
   const entry = { resource, actions: [...input.texts('actions')], sourceIps: undefined, decision }
   const policies = [{ policyType: undefined, entries: [entry] }]
-  await inParallel(watch.masters, async (broker) => {
+  await changeMasters(admin, async (broker) => {
     const known = await admin.access.acl(broker, subject)
     const isNew = known === undefined
     if (isNew) await admin.access.createAcl(broker, { subject, policies })
@@ -85,10 +84,10 @@ async function permit({ admin, watch }: Workspace, input: Input): Promise<object
   return {}
 }
 
-async function forbid({ admin, watch }: Workspace, input: Input): Promise<object> {
+async function forbid({ admin }: Workspace, input: Input): Promise<object> {
   const subject = SUBJECT_PREFIX + input.text('name')
   const resource = resourceIn(input)
-  await inParallel(watch.masters, (broker) => admin.access.deleteAcl(broker, subject, resource))
+  await changeMasters(admin, (broker) => admin.access.deleteAcl(broker, subject, resource))
   return {}
 }
 

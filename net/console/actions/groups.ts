@@ -6,7 +6,7 @@ import type { Actions } from '../api.ts'
 import type { Input } from '../input.ts'
 import { messageAt } from '../questions/messages.ts'
 import { invalid, notFound } from '../refusals.ts'
-import type { Workspace } from '../workspace.ts'
+import { changeMasters, type Workspace } from '../workspace.ts'
 
 const SUCCESSES: ReadonlySet<string> = new Set(['CR_SUCCESS', 'CR_COMMIT'])
 
@@ -16,9 +16,9 @@ export const groupActions: Actions = {
   consume: (workspace, input) => consume(workspace, input),
 }
 
-async function enable({ admin, watch }: Workspace, input: Input): Promise<object> {
+async function enable({ admin }: Workspace, input: Input): Promise<object> {
   const group = input.text('group')
-  await inParallel(watch.masters, async (broker) => {
+  await changeMasters(admin, async (broker) => {
     const config = await groupConfig(admin, broker, group)
     if (config === undefined || config.consumeEnable) return
     const { attributes: _, ...settings } = config
@@ -37,7 +37,7 @@ async function remove({ admin, watch }: Workspace, input: Input): Promise<object
       group,
     })
   }
-  await inParallel(watch.masters, (broker) => admin.groups.deleteOn(broker, group, true))
+  await changeMasters(admin, (broker) => admin.groups.deleteOn(broker, group, true))
   return {}
 }
 

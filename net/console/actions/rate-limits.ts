@@ -9,7 +9,7 @@ import type { RateLimitRow } from '../action-answers.ts'
 import type { Actions, Questions } from '../api.ts'
 import type { Input } from '../input.ts'
 import { invalid, notFound } from '../refusals.ts'
-import type { Workspace } from '../workspace.ts'
+import { changeMasters, type Workspace } from '../workspace.ts'
 
 export const rateLimitQuestions: Questions = {
   '/api/rate-limits': (workspace) => list(workspace),
@@ -53,14 +53,14 @@ async function save(workspace: Workspace, input: Input): Promise<object> {
     throw invalid('Sends to a retry topic are never limited.')
   }
   const { rateLimits } = workspace.admin
-  await inParallel(await mastersOf(workspace), (broker) => rateLimits.save(broker, limit))
+  await changeMasters(workspace.admin, (broker) => rateLimits.save(broker, limit))
   return {}
 }
 
 async function remove(workspace: Workspace, input: Input): Promise<object> {
   const name = nameIn(input)
   const { rateLimits } = workspace.admin
-  await inParallel(await mastersOf(workspace), (broker) => rateLimits.delete(broker, name))
+  await changeMasters(workspace.admin, (broker) => rateLimits.delete(broker, name))
   return {}
 }
 

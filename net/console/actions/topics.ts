@@ -1,11 +1,10 @@
 /** Creates, changes and deletes topics. */
-import { inParallel } from '../../client/admin/in-parallel.ts'
 import { parseReserveTime, RESERVE_TIME } from '../../protocol/reserve-time.ts'
 import { PERMISSION } from '../../protocol/topic-route.ts'
 import type { Actions } from '../api.ts'
 import type { Input } from '../input.ts'
 import { invalid } from '../refusals.ts'
-import type { Workspace } from '../workspace.ts'
+import { changeMasters, type Workspace } from '../workspace.ts'
 
 const QUEUES_MAX = 1024
 const TYPES: ReadonlySet<string> = new Set(['NORMAL', 'FIFO', 'DELAY', 'TRANSACTION', 'MIXED'])
@@ -34,7 +33,7 @@ async function save({ admin, watch }: Workspace, input: Input): Promise<object> 
   ]
   const attributeChanges = changes.filter((change) => change !== undefined).join(',') || undefined
   await watch.start()
-  await inParallel(watch.masters, async (broker) => {
+  await changeMasters(admin, async (broker) => {
     const known = await admin.topics.config(broker, topicName)
     const { attributes: _, ...before } = known ?? {
       attributes: undefined,

@@ -2,7 +2,7 @@ import { readdir, readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { PlainAclFile } from '../../../client/admin/plain-acl.ts'
 import { flag, required, subcommand } from '../subcommand.ts'
-import { addressOf, TARGET_NAMES, TARGET_OPTIONS, targetsOf } from '../targets.ts'
+import { addressOf, changeAll, TARGET_NAMES, TARGET_OPTIONS } from '../targets.ts'
 import { UsageError } from '../usage-error.ts'
 import { PATH } from '../value-kinds.ts'
 
@@ -18,14 +18,14 @@ export const aclImportCommands = [
       isDryRun: flag('', 'dry-run', 'only show what would be created'),
     },
     oneOf: TARGET_NAMES,
-    ask: async (admin, { isDryRun, path, ...target }) => {
+    ask: async (admin, { isDryRun, path, ...target }, context) => {
       const { importPlainAcl } = await import('../../../client/admin/import-plain-acl.ts')
       const files = await accessFiles(path)
-      const results = []
-      for (const broker of await targetsOf(admin, target, 'all')) {
+      const results: (Awaited<ReturnType<typeof importPlainAcl>> & { broker: string })[] = []
+      await changeAll(admin, target, context, async (broker) => {
         const result = await importPlainAcl(admin, broker, { files, isDryRun })
         results.push({ broker: addressOf(broker), ...result })
-      }
+      })
       return results
     },
     text: (results, { isDryRun }) => [

@@ -5,7 +5,7 @@ import { encodeHeaderFields } from '../../../protocol/header-table.ts'
 import { formatJavaProperties } from '../../../protocol/java-properties.ts'
 import { RequestCode } from '../../../protocol/request-code.ts'
 import { localTime, prettyJson } from '../java-format.ts'
-import { required, subcommand } from '../subcommand.ts'
+import { type AdminContext, required, subcommand } from '../subcommand.ts'
 import {
   addressOf,
   changeEach,
@@ -54,8 +54,8 @@ export const brokerFeatureCommands = [
       mode: required('m', 'commitLogReadAheadMode', '0 to read ahead, 1 not to', oneOf('0', '1')),
     },
     someOf: TARGET_NAMES,
-    ask: (admin, { mode, ...target }) =>
-      askEach(admin, target, async (broker) => {
+    ask: (admin, { mode, ...target }, context) =>
+      askEach(admin, target, context, async (broker) => {
         const extFields = new Map([[READ_AHEAD_FIELD, mode]])
         const answer = await admin.ask(broker, RequestCode.SET_COMMITLOG_READ_MODE, { extFields })
         return answer.remark
@@ -71,8 +71,8 @@ export const brokerFeatureCommands = [
     about: 'Shows the groups that are throttled for reading cold data.',
     options: TARGET_OPTIONS,
     someOf: TARGET_NAMES,
-    ask: (admin, target) =>
-      askEach(admin, target, async (broker) => {
+    ask: (admin, target, context) =>
+      askEach(admin, target, context, async (broker) => {
         const { body } = await admin.ask(broker, RequestCode.GET_COLD_DATA_FLOW_CTR_INFO)
         return body.length === 0 ? undefined : body.toString('utf8')
       }),
@@ -96,9 +96,13 @@ export const brokerFeatureCommands = [
     ask: async (admin, { group, threshold, ...target }, context) => {
       const body = Buffer.from(formatJavaProperties([[group, threshold]]))
       const code = RequestCode.UPDATE_COLD_DATA_FLOW_CTR_CONFIG
-      return changeEach(await targetsOf(admin, target, 'masters'), context, async (broker) => {
-        await admin.ask(broker, code, { body })
-      })
+      return changeEach(
+        await targetsOf(admin, target, context, 'masters'),
+        context,
+        async (broker) => {
+          await admin.ask(broker, code, { body })
+        },
+      )
     },
     text: (brokers) =>
       brokers.map((broker) => `updateColdDataFlowCtrGroupConfig success, ${broker}`),
@@ -111,9 +115,13 @@ export const brokerFeatureCommands = [
     javaFeature: 'flow control of cold data',
     ask: async (admin, { group, ...target }, context) => {
       const code = RequestCode.REMOVE_COLD_DATA_FLOW_CTR_CONFIG
-      return changeEach(await targetsOf(admin, target, 'masters'), context, async (broker) => {
-        await admin.ask(broker, code, { body: Buffer.from(group) })
-      })
+      return changeEach(
+        await targetsOf(admin, target, context, 'masters'),
+        context,
+        async (broker) => {
+          await admin.ask(broker, code, { body: Buffer.from(group) })
+        },
+      )
     },
     text: (brokers) =>
       brokers.map((broker) => `remove broker cold read threshold success, ${broker}`),
@@ -128,9 +136,13 @@ export const brokerFeatureCommands = [
     oneOf: TARGET_NAMES,
     ask: async (admin, { engine, ...target }, context) => {
       const extFields = new Map([[TIMER_ENGINE_FIELD, engine]])
-      return changeEach(await targetsOf(admin, target, 'masters'), context, async (broker) => {
-        await admin.ask(broker, RequestCode.SWITCH_TIMER_ENGINE, { extFields })
-      })
+      return changeEach(
+        await targetsOf(admin, target, context, 'masters'),
+        context,
+        async (broker) => {
+          await admin.ask(broker, RequestCode.SWITCH_TIMER_ENGINE, { extFields })
+        },
+      )
     },
     text: (brokers, { engine }) =>
       brokers.map((broker) => `switchTimerEngine to ${TIMER_ENGINES[engine]} success, ${broker}`),
@@ -176,9 +188,10 @@ export const brokerFeatureCommands = [
 async function askEach(
   admin: AdminClient,
   target: Target,
+  context: AdminContext,
   ask: (broker: BrokerTarget) => Promise<string | undefined>,
 ): Promise<readonly Answer[]> {
-  const brokers = await targetsOf(admin, target, 'all')
+  const brokers = await targetsOf(admin, target, context, 'all')
   const masters = new Map(brokers.filter(isClusterMaster).map((one) => [one.brokerName, one]))
   const answers: Answer[] = []
   for (const broker of brokers) {

@@ -31,7 +31,8 @@ export const brokerCommands = [
     about: 'Shows the state of brokers: version, throughput, queues, disk.',
     options: TARGET_OPTIONS,
     oneOf: TARGET_NAMES,
-    ask: (admin, target) => textsOf(admin, target, (broker) => admin.brokers.runtime(broker)),
+    ask: (admin, target, context) =>
+      textsOf(admin, target, context, (broker) => admin.brokers.runtime(broker)),
     text: (brokers, { broker }) =>
       brokers.flatMap(({ address, values }) =>
         sorted(values).map(([name, value]) => {
@@ -45,7 +46,8 @@ export const brokerCommands = [
     about: 'Shows the settings of brokers.',
     options: TARGET_OPTIONS,
     oneOf: TARGET_NAMES,
-    ask: (admin, target) => textsOf(admin, target, (broker) => admin.brokers.config(broker)),
+    ask: (admin, target, context) =>
+      textsOf(admin, target, context, (broker) => admin.brokers.config(broker)),
     text: (brokers, { broker }) =>
       brokers.flatMap(({ address, master, values }) => {
         const rows = sorted(values).map(([name, value]) => format('%-50s=  %s', name, value))
@@ -69,7 +71,13 @@ export const brokerCommands = [
     someOf: TARGET_NAMES,
     ask: async (admin, { key, value, withReplicas, ...target }, context) => {
       const which = withReplicas === undefined ? 'masters' : 'all'
-      const brokers = await targetsOf(admin, target, which)
+      const brokers = await targetsOf(
+        admin,
+        target,
+        context,
+        which,
+        which === 'all' ? 'all' : 'tables',
+      )
       const settings = new Map([[key, value]])
       return changeEach(brokers, context, (broker) => admin.brokers.updateConfig(broker, settings))
     },
@@ -105,9 +113,10 @@ export const brokerCommands = [
 async function textsOf(
   admin: AdminClient,
   target: Target,
+  context: AdminContext,
   read: (broker: BrokerTarget) => Promise<ReadonlyMap<string, string>>,
 ): Promise<readonly BrokerTexts[]> {
-  const brokers = await targetsOf(admin, target, 'all')
+  const brokers = await targetsOf(admin, target, context, 'all')
   const masterOf = (broker: BrokerTarget): string | undefined => {
     if (typeof broker === 'string' || broker.brokerId === 0) return undefined
     const group = brokers.filter((other) => typeof other !== 'string')
@@ -131,5 +140,5 @@ async function clean(
   context: AdminContext,
   change: (broker: BrokerTarget) => Promise<void>,
 ): Promise<readonly string[]> {
-  return changeEach(await targetsOf(admin, target, 'all'), context, change)
+  return changeEach(await targetsOf(admin, target, context, 'all', 'all'), context, change)
 }

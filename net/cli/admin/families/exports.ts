@@ -55,9 +55,9 @@ export const exportCommands = [
       withSpecial: flag('s', 'specialTopic', 'topics for retries and dead letters, too'),
     },
     someOf: TARGET_NAMES,
-    ask: async (admin, options) => {
+    ask: async (admin, options, context) => {
       const { folder, isGroupsOnly, isTopicsOnly, withSpecial, ...target } = options
-      const brokers = await targetsOf(admin, target, 'masters')
+      const brokers = await targetsOf(admin, target, context, 'masters')
       const topics = isTopicsOnly || !isGroupsOnly
       const groups = isGroupsOnly || !isTopicsOnly
       const tables = {

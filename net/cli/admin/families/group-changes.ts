@@ -13,7 +13,7 @@ import {
 import { deadLetterTopicOf, retryTopicOf } from '../../../protocol/system-topics.ts'
 import { groupConfigText } from '../group-text.ts'
 import { optional, required, subcommand, type ValueKind } from '../subcommand.ts'
-import { addressOf, changeEach, TARGET_NAMES, TARGET_OPTIONS, targetsOf } from '../targets.ts'
+import { changeEach, TARGET_NAMES, TARGET_OPTIONS, targetsOf } from '../targets.ts'
 import { UsageError } from '../usage-error.ts'
 import { GROUP, integer, oneOf, PATH, TEXT, TOPIC, TRUE_OR_FALSE } from '../value-kinds.ts'
 
@@ -97,7 +97,7 @@ export const groupChangeCommands = [
     oneOf: TARGET_NAMES,
     ask: async (admin, { broker, cluster, ...given }, context) => {
       const settings = settingsOf(given)
-      const targets = await targetsOf(admin, { broker, cluster }, 'masters')
+      const targets = await targetsOf(admin, { broker, cluster }, context, 'masters')
       const brokers = await changeEach(targets, context, (one) => admin.groups.save(one, settings))
       return { settings, brokers }
     },
@@ -112,11 +112,10 @@ export const groupChangeCommands = [
       'Creates or changes the groups in a file: a JSON list, as subscriptionGroup.json has them.',
     options: { ...TARGET_OPTIONS, path: required('f', 'filename', 'the file', PATH) },
     oneOf: TARGET_NAMES,
-    ask: async (admin, { path, ...target }) => {
+    ask: async (admin, { path, ...target }, context) => {
       const groups = decodeFile(list(SubscriptionGroupConfig), await readFile(path))
-      const brokers = await targetsOf(admin, target, 'masters')
-      for (const broker of brokers) await admin.groups.saveAll(broker, groups)
-      return brokers.map(addressOf)
+      const brokers = await targetsOf(admin, target, context, 'masters')
+      return changeEach(brokers, context, (broker) => admin.groups.saveAll(broker, groups))
     },
     text: (brokers, { cluster }) =>
       brokers.map((broker) => {
@@ -133,16 +132,17 @@ export const groupChangeCommands = [
       withOffsets: optional('r', 'removeOffset', 'whether to delete its offsets', TRUE_OR_FALSE),
     },
     oneOf: TARGET_NAMES,
-    ask: async (admin, { group, withOffsets, ...target }) => {
-      const brokers = await targetsOf(admin, target, 'masters')
-      for (const broker of brokers) {
-        await admin.groups.deleteOn(broker, group, withOffsets === true)
+    ask: async (admin, { group, withOffsets, ...target }, context) => {
+      const brokers = await targetsOf(admin, target, context, 'masters')
+      const changed = await changeEach(brokers, context, (broker) => {
+        return admin.groups.deleteOn(broker, group, withOffsets === true)
+      })
+      // A broker that has kept the group still needs them.
+      if (target.cluster === undefined || changed.length < brokers.length) return changed
+      for (const topic of [retryTopicOf(group), deadLetterTopicOf(group)]) {
+        await admin.topics.delete(topic, target.cluster).catch(context.report)
       }
-      if (target.cluster !== undefined) {
-        await admin.topics.delete(retryTopicOf(group), target.cluster)
-        await admin.topics.delete(deadLetterTopicOf(group), target.cluster)
-      }
-      return brokers.map(addressOf)
+      return changed
     },
     text: (brokers, { cluster, group }) => {
       const end = cluster === undefined ? 'success.' : `in cluster [${cluster}] success.`
@@ -162,9 +162,13 @@ export const groupChangeCommands = [
     oneOf: TARGET_NAMES,
     ask: async (admin, { group, topic, ...target }, context) => {
       const extFields = encodeHeaderFields(DeleteSubscriptionRequestHeader, { group, topic })
-      return changeEach(await targetsOf(admin, target, 'masters'), context, async (broker) => {
-        await admin.ask(broker, RequestCode.DELETE_SUBSCRIPTION, { extFields })
-      })
+      return changeEach(
+        await targetsOf(admin, target, context, 'masters'),
+        context,
+        async (broker) => {
+          await admin.ask(broker, RequestCode.DELETE_SUBSCRIPTION, { extFields })
+        },
+      )
     },
     text: (brokers, { group, topic }) =>
       brokers.map((broker) => `group ${group} no longer reads ${topic} on ${broker}`),
@@ -187,7 +191,7 @@ export const groupChangeCommands = [
     oneOf: TARGET_NAMES,
     ask: async (admin, { broker, cluster, popShareQueueNum = 0, ...given }, context) => {
       const mode = { ...given, popShareQueueNum }
-      const targets = await targetsOf(admin, { broker, cluster }, 'masters')
+      const targets = await targetsOf(admin, { broker, cluster }, context, 'masters')
       const brokers = await changeEach(targets, context, (one) => {
         return admin.groups.setRequestMode(one, mode)
       })

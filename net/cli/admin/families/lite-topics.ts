@@ -56,8 +56,8 @@ export const liteTopicCommands = [
     },
     oneOf: TARGET_NAMES,
     javaFeature,
-    ask: async (admin, { withDetails: _, ...target }) => {
-      const brokers = await targetsOf(admin, target, 'masters')
+    ask: async (admin, { withDetails: _, ...target }, context) => {
+      const brokers = await targetsOf(admin, target, context, 'masters')
       return Promise.all(
         brokers.map(async (broker) => {
           const { body } = await admin.ask(broker, RequestCode.GET_BROKER_LITE_INFO)

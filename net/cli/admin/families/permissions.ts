@@ -1,7 +1,8 @@
+import type { BrokerTarget } from '../../../client/admin/index.ts'
 import type { AclInfo } from '../../../protocol/access.ts'
 import { format, shown } from '../java-format.ts'
 import { optional, required, subcommand } from '../subcommand.ts'
-import { changeAll, found, TARGET_NAMES, TARGET_OPTIONS, targetsOf } from '../targets.ts'
+import { changeAll, comparedTables, found, TARGET_NAMES, TARGET_OPTIONS } from '../targets.ts'
 import { BROKER_ADDRESS, NAMES, TEXT, wordLike } from '../value-kinds.ts'
 
 const ROW = '%-16s  %-10s  %-22s  %-20s  %-24s  %-10s'
@@ -71,10 +72,11 @@ export const permissionCommands = [
     about: 'Shows the ACL of a user.',
     options: { ...TARGET_OPTIONS, subject: SUBJECT },
     oneOf: TARGET_NAMES,
-    ask: async (admin, { subject, ...target }) =>
-      found(await targetsOf(admin, target, 'masters'), (broker) => {
-        return admin.access.acl(broker, subject)
-      }),
+    ask: async (admin, { subject, ...target }, context) => {
+      const read = async (broker: BrokerTarget) => [await admin.access.acl(broker, subject)]
+      const tables = await comparedTables(admin, target, context, read, describeAcl)
+      return tables.flatMap(({ entries }) => entries)
+    },
     text: (acls) => acls.flatMap((acl) => [HEAD, ...aclRows(acl)]),
   }),
   subcommand({
@@ -86,9 +88,10 @@ export const permissionCommands = [
       resource: optional('r', 'resource', 'only resources with this part', TEXT),
     },
     oneOf: TARGET_NAMES,
-    ask: async (admin, { resource, subject, ...target }) => {
-      const brokers = await targetsOf(admin, target, 'masters')
-      return found(brokers, (broker) => admin.access.acls(broker, { resource, subject }))
+    ask: async (admin, { resource, subject, ...target }, context) => {
+      const read = (broker: BrokerTarget) => admin.access.acls(broker, { resource, subject })
+      const tables = await comparedTables(admin, target, context, read, describeAcl)
+      return tables.map(({ entries }) => entries)
     },
     text: (brokers) =>
       brokers.flatMap((acls) => (acls.length === 0 ? [] : [HEAD, ...acls.flatMap(aclRows)])),
@@ -132,6 +135,10 @@ function aclOf(policy: {
     return { resource, actions: [...actions], sourceIps: sourceIps && [...sourceIps], decision }
   })
   return { subject, policies: [{ policyType: undefined, entries }] }
+}
+
+function describeAcl(acl: AclInfo) {
+  return [`the ACL of ${acl.subject}`, aclRows(acl)] as const
 }
 
 function aclRows({ policies, subject }: AclInfo): readonly string[] {

@@ -42,7 +42,7 @@ export const rateLimitCommands = [
     oneOf: TARGET_NAMES,
     someOf: [['messagesPerSecond', 'bytesPerSecond']],
     ask: async (admin, { broker, cluster, ...limit }, context) => {
-      const masters = await targetsOf(admin, { broker, cluster }, 'masters')
+      const masters = await targetsOf(admin, { broker, cluster }, context, 'masters')
       return changeEach(masters, context, (master) => admin.rateLimits.save(master, limit))
     },
     text: (brokers) => brokers.map((broker) => `update rate limit to ${broker} success.`),
@@ -53,7 +53,7 @@ export const rateLimitCommands = [
     options: NAME_OPTIONS,
     oneOf: TARGET_NAMES,
     ask: async (admin, { broker, cluster, ...name }, context) => {
-      const masters = await targetsOf(admin, { broker, cluster }, 'masters')
+      const masters = await targetsOf(admin, { broker, cluster }, context, 'masters')
       return changeEach(masters, context, (master) => admin.rateLimits.delete(master, name))
     },
     text: (brokers) => brokers.map((broker) => `delete rate limit to ${broker} success.`),
@@ -62,14 +62,14 @@ export const rateLimitCommands = [
     name: 'listRateLimit',
     about: 'Lists rate limits, with the traffic of the last second. Only Agena has this command.',
     options: TARGET_OPTIONS,
-    ask: async (admin, target, { report }) => {
+    ask: async (admin, target, context) => {
       const rows: BrokerLimit[] = []
-      for (const master of await targetsOf(admin, target, 'masters')) {
+      for (const master of await targetsOf(admin, target, context, 'masters')) {
         try {
           const limits = await admin.rateLimits.list(master)
           rows.push(...limits.map((limit) => ({ broker: addressOf(master), ...limit })))
         } catch (error) {
-          report(error)
+          context.report(error)
         }
       }
       return rows

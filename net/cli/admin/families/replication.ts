@@ -3,7 +3,7 @@ import type { EpochList, ReplicaIdentity, ReplicasInfo } from '../../../protocol
 import type { HaStatus } from '../../../protocol/ha-status.ts'
 import { format, localTimeMs } from '../java-format.ts'
 import { repeated } from '../repeated.ts'
-import { optional, required, subcommand } from '../subcommand.ts'
+import { type AdminContext, optional, required, subcommand } from '../subcommand.ts'
 import { addressOf, TARGET_NAMES, TARGET_OPTIONS, type Target, targetsOf } from '../targets.ts'
 import { ADDRESSES, BROKER, CLUSTER, integer } from '../value-kinds.ts'
 
@@ -34,8 +34,10 @@ export const replicationCommands = [
     about: 'Shows the replication status and replica lag.',
     options: { ...TARGET_OPTIONS, interval: INTERVAL },
     someOf: TARGET_NAMES,
-    ask: (admin, { interval, ...target }) =>
-      repeated(interval, () => askEach(admin, target, (broker) => admin.brokers.haStatus(broker))),
+    ask: (admin, { interval, ...target }, context) =>
+      repeated(interval, () =>
+        askEach(admin, target, context, (broker) => admin.brokers.haStatus(broker)),
+      ),
     text: (answers) =>
       answers.flatMap(({ address, state }) => {
         return state.master ? masterLines(address, state) : replicaLines(state)
@@ -84,9 +86,10 @@ export const replicationCommands = [
 async function askEach<T>(
   admin: AdminClient,
   target: Target,
+  context: AdminContext,
   ask: (broker: BrokerTarget) => Promise<T>,
 ): Promise<readonly Answer<T>[]> {
-  const brokers = await targetsOf(admin, target, 'masters')
+  const brokers = await targetsOf(admin, target, context, 'masters')
   return Promise.all(
     brokers.map(async (broker) => ({ address: addressOf(broker), state: await ask(broker) })),
   )

@@ -38,10 +38,10 @@ export const rocksdbCommands = [
       file: optional('e', 'exportFile', 'not supported: file to write', PATH),
       isJson: optional('j', 'jsonEnable', 'not supported: whether to print JSON', TRUE_OR_FALSE),
     },
-    ask: async (admin, { broker, cluster, table = TABLES }) => {
+    ask: async (admin, { broker, cluster, table = TABLES }, context) => {
       if (broker === undefined && cluster === undefined) throw noFiles()
       const extFields = encodeHeaderFields(ExportRocksdbConfigHeader, { configType: table })
-      const brokers = await targetsOf(admin, { broker, cluster }, 'masters')
+      const brokers = await targetsOf(admin, { broker, cluster }, context, 'masters')
       for (const one of brokers) {
         await admin.ask(one, RequestCode.EXPORT_ROCKSDB_CONFIG_TO_JSON, { extFields })
       }
@@ -107,9 +107,9 @@ export const rocksdbCommands = [
     },
     someOf: TARGET_NAMES,
     javaFeature: 'POP records in RocksDB',
-    ask: async (admin, { isDry = false, ...target }) => {
+    ask: async (admin, { isDry = false, ...target }, context) => {
       const names = new Map<string, string>()
-      for (const broker of await targetsOf(admin, target, 'all')) {
+      for (const broker of await targetsOf(admin, target, context, 'all')) {
         const settings = await admin.brokers.config(broker)
         if (!isDry) await admin.ask(broker, RequestCode.POP_ROLLBACK)
         names.set(addressOf(broker), settings.get('brokerName') ?? '')

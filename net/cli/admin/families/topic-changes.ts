@@ -3,8 +3,15 @@ import type { AdminClient, TopicSettings } from '../../../client/admin/index.ts'
 import { decodeFile, list } from '../../../protocol/json-shape.ts'
 import { NAMESPACE_ORDER_TOPIC_CONFIG as namespace } from '../../../protocol/kv-config.ts'
 import { TopicConfig } from '../../../protocol/topic-config.ts'
-import { optional, required, subcommand } from '../subcommand.ts'
-import { addressOf, TARGET_NAMES, TARGET_OPTIONS, type Target, targetsOf } from '../targets.ts'
+import { type AdminContext, optional, required, subcommand } from '../subcommand.ts'
+import {
+  addressOf,
+  changeEach,
+  TARGET_NAMES,
+  TARGET_OPTIONS,
+  type Target,
+  targetsOf,
+} from '../targets.ts'
 import { topicSettingsText } from '../topic-text.ts'
 import { UsageError } from '../usage-error.ts'
 import { CLUSTER, integer, oneOf, PATH, TEXT, TOPIC, TRUE_OR_FALSE } from '../value-kinds.ts'
@@ -47,8 +54,8 @@ export const topicChangeCommands = [
       hasUnitSubscription: optional('s', 'hasUnitSub', 'whether units read it', TRUE_OR_FALSE),
     },
     oneOf: TARGET_NAMES,
-    ask: (admin, options) =>
-      saveTopic(admin, options, {
+    ask: (admin, options, context) =>
+      saveTopic(admin, options, context, {
         topicName: options.topicName,
         readQueueNums: options.readQueues ?? QUEUE_COUNT_DEFAULT,
         writeQueueNums: options.writeQueues ?? QUEUE_COUNT_DEFAULT,
@@ -61,6 +68,7 @@ export const topicChangeCommands = [
         attributeChanges: options.attributes,
       }),
     text: ({ brokers, orderConf, settings }, { broker }) => {
+      if (brokers.length === 0) return []
       const scope = broker === undefined ? 'cluster' : 'broker'
       const created = brokers.map((address) => `create topic to ${address} success.`)
       const order = `set ${scope} orderConf. isOrder=true, orderConf=[${orderConf}]`
@@ -72,11 +80,10 @@ export const topicChangeCommands = [
     about: 'Creates or changes the topics in a file: a JSON list of settings, as in topics.json.',
     options: { ...TARGET_OPTIONS, path: required('f', 'filename', 'the file', PATH) },
     oneOf: TARGET_NAMES,
-    ask: async (admin, { path, ...target }) => {
+    ask: async (admin, { path, ...target }, context) => {
       const topics = decodeFile(list(TopicConfig), await readFile(path))
-      const brokers = await targetsOf(admin, target, 'masters')
-      for (const broker of brokers) await admin.topics.saveAll(broker, topics)
-      return brokers.map(addressOf)
+      const brokers = await targetsOf(admin, target, context, 'masters')
+      return changeEach(brokers, context, (broker) => admin.topics.saveAll(broker, topics))
     },
     text: (brokers) =>
       brokers.map((broker) => {
@@ -92,8 +99,8 @@ export const topicChangeCommands = [
       permission: required('p', 'perm', '2 to write, 4 to read, 6 for both', PERMISSION_KIND),
     },
     someOf: TARGET_NAMES,
-    ask: (admin, { permission, topicName, ...target }) =>
-      changePermission(admin, target, topicName, permission),
+    ask: (admin, { permission, topicName, ...target }, context) =>
+      changePermission(admin, target, context, topicName, permission),
     text: (changes, { broker: only }) =>
       changes.flatMap(({ before, broker, settings }) => {
         if (before === settings.perm) return ['new perm equals to the old one!']
@@ -139,17 +146,19 @@ export const topicChangeCommands = [
 async function saveTopic(
   admin: AdminClient,
   target: Target,
+  context: AdminContext,
   settings: TopicSettings,
 ): Promise<SavedTopic> {
-  const targets = await targetsOf(admin, target, 'masters')
-  for (const broker of targets) await admin.topics.save(broker, settings)
-  const brokers = targets.map(addressOf)
-  if (!settings.order) return { settings, brokers }
+  const targets = await targetsOf(admin, target, context, 'masters')
+  const brokers = await changeEach(targets, context, (one) => admin.topics.save(one, settings))
+  if (!settings.order || brokers.length === 0) return { settings, brokers }
   const known = (await admin.brokers.list()).filter(({ address }) => brokers.includes(address))
   const added = known.map(({ brokerName }) => `${brokerName}:${settings.writeQueueNums}`)
   const orderConf = added.join(';')
   const key = settings.topicName
-  const before = target.broker === undefined ? '' : await orderConfOf(admin, key)
+  // Brokers that were not reached keep their queues, or sharding keys would move.
+  const before =
+    target.broker === undefined && !context.hasFailed() ? '' : await orderConfOf(admin, key)
   const kept = (before ?? '').split(';').filter((part) => {
     return part !== '' && !known.some(({ brokerName }) => part.startsWith(`${brokerName}:`))
   })
@@ -160,17 +169,18 @@ async function saveTopic(
 async function changePermission(
   admin: AdminClient,
   target: Target,
+  context: AdminContext,
   topic: string,
   perm: number,
 ): Promise<readonly ChangedPermission[]> {
   const changes: ChangedPermission[] = []
-  for (const broker of await targetsOf(admin, target, 'masters')) {
+  await changeEach(await targetsOf(admin, target, context, 'masters'), context, async (broker) => {
     const config = await admin.topics.config(broker, topic)
-    if (config === undefined) continue
+    if (config === undefined) return
     const { attributes: _, ...settings } = { ...config, perm }
     if (config.perm !== perm) await admin.topics.save(broker, settings)
     changes.push({ broker: addressOf(broker), before: config.perm, settings })
-  }
+  })
   // Says so when no broker has the topic.
   if (changes.length === 0) await admin.topics.route(topic)
   return changes

@@ -1,7 +1,8 @@
+import type { BrokerTarget } from '../../../client/admin/index.ts'
 import type { UserInfo } from '../../../protocol/access.ts'
 import { format } from '../java-format.ts'
 import { optional, required, subcommand } from '../subcommand.ts'
-import { addressOf, changeAll, found, TARGET_NAMES, TARGET_OPTIONS, targetsOf } from '../targets.ts'
+import { changeAll, comparedTables, found, TARGET_NAMES, TARGET_OPTIONS } from '../targets.ts'
 import { BROKER_ADDRESS, NAMES, TEXT, wordLike } from '../value-kinds.ts'
 
 const ROW = '%-16s  %-22s  %-22s  %-22s'
@@ -55,12 +56,10 @@ export const userCommands = [
     about: 'Shows a user.',
     options: { ...TARGET_OPTIONS, username: USERNAME },
     oneOf: TARGET_NAMES,
-    ask: async (admin, { username, ...target }) => {
-      for (const broker of await targetsOf(admin, target, 'masters')) {
-        const user = await admin.access.user(broker, username)
-        if (user !== undefined) return user
-      }
-      return undefined
+    ask: async (admin, { username, ...target }, context) => {
+      const read = async (broker: BrokerTarget) => [await admin.access.user(broker, username)]
+      const tables = await comparedTables(admin, target, context, read, describeUser)
+      return tables.flatMap(({ entries }) => entries)[0]
     },
     text: (user) => (user === undefined ? [] : [HEAD, userRow(user)]),
   }),
@@ -72,12 +71,11 @@ export const userCommands = [
       filter: optional('f', 'filter', 'only names with this part', TEXT),
     },
     oneOf: TARGET_NAMES,
-    ask: async (admin, { filter, ...target }) => {
-      for (const broker of await targetsOf(admin, target, 'masters')) {
-        const users = await admin.access.users(broker, filter)
-        if (users.length > 0) return { broker: addressOf(broker), users }
-      }
-      return { broker: undefined, users: [] }
+    ask: async (admin, { filter, ...target }, context) => {
+      const read = (broker: BrokerTarget) => admin.access.users(broker, filter)
+      const tables = await comparedTables(admin, target, context, read, describeUser)
+      const first = tables.find(({ entries }) => entries.length > 0)
+      return { broker: first?.broker, users: first?.entries ?? [] }
     },
     text: ({ broker, users }, { cluster }) => {
       if (users.length === 0) return []
@@ -108,6 +106,10 @@ export const userCommands = [
       usernames.map((username) => `copy user of ${username} from ${from} to ${to} success.`),
   }),
 ]
+
+function describeUser(user: UserInfo) {
+  return [`the user ${user.username}`, [userRow(user)]] as const
+}
 
 function userRow({ password, username, userStatus, userType }: UserInfo): string {
   return format(ROW, username, password, userType, userStatus)
