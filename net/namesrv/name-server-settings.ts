@@ -9,6 +9,7 @@ import { SECURITY_DEMANDS } from '../remoting/security-settings.ts'
 import { checkTlsOptions } from '../remoting/tls/tls-options.ts'
 import { TLS_SETTINGS } from '../remoting/tls/tls-settings.ts'
 import { type Environment, readVariables } from '../settings/environment.ts'
+import { isJavaDefault } from '../settings/java-defaults.ts'
 import { settingsIn } from '../settings/rows.ts'
 import { SettingTable, type Values } from '../settings/setting-table.ts'
 import { NameServerError } from './errors.ts'
@@ -66,6 +67,7 @@ export function readNameServerProperties(
   const place = path === undefined ? 'line' : `${path} line`
   for (const property of properties) {
     if (SETTINGS.gather(options, property, `${place} ${property.line}`)) continue
+    if (isJavaDefault(property, properties)) continue
     const isKnown = JAVA_ONLY_KEYS.has(property.key)
     const hint = isKnown ? (HINTS.get(property.key) ?? '') : didYouMean(property.key, JAVA_KEYS)
     ignored.push({ ...property, isKnown, hint })

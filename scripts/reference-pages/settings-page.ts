@@ -1,5 +1,4 @@
 import { dirname } from 'node:path'
-import { JAVA_KEYS } from '../../net/broker/options/java-keys.ts'
 import { SETTINGS } from '../../net/broker/options/settings-table.ts'
 import { DATA_FORM_KEYS, MEANINGLESS_KEYS } from '../../net/broker/options/unsupported-keys.ts'
 import { brokerSources } from '../../net/cli/broker-arguments.ts'
@@ -8,6 +7,7 @@ import { SETTINGS as NAME_SERVER_SETTINGS } from '../../net/namesrv/name-server-
 import { SECURITY_DEMANDS } from '../../net/remoting/security-settings.ts'
 import { TLS_SETTINGS } from '../../net/remoting/tls/tls-settings.ts'
 import { variableOf } from '../../net/settings/environment.ts'
+import { JAVA_KEYS } from '../../net/settings/java-keys.ts'
 import type { SettingTable } from '../../net/settings/setting-table.ts'
 import { markdownTable } from '../markdown-table.ts'
 import { type DocText, type RowDoc, readExports, readRows } from './exported-docs.ts'

@@ -6,11 +6,12 @@ import { shownValue } from '../../protocol/secrets.ts'
 import { checkTlsOptions } from '../../remoting/tls/tls-options.ts'
 import { TLS_SETTINGS } from '../../remoting/tls/tls-settings.ts'
 import { readVariables } from '../../settings/environment.ts'
+import { isJavaDefault } from '../../settings/java-defaults.ts'
+import { JAVA_KEYS } from '../../settings/java-keys.ts'
 import { defaultsOf, type ValuesOf } from '../../settings/rows.ts'
 import type { Values } from '../../settings/setting-table.ts'
 import type { BrokerConfig, BrokerOptions } from './broker-options.ts'
 import { BROKER_ROWS } from './broker-rows.ts'
-import { JAVA_KEYS } from './java-keys.ts'
 import { isHeardOn, reachableAddress } from './local-address.ts'
 import { AUTO, checkOptions, invalid, optionsOf, SETTINGS, whyNot } from './settings-table.ts'
 import { DATA_FORM_KEYS, MEANINGLESS_KEYS } from './unsupported-keys.ts'
@@ -58,12 +59,8 @@ const BROKER_NAME_DEFAULT = 'DEFAULT_BROKER'
 export function parseBrokerConfig(sources: BrokerConfigSources = {}): ParsedBrokerConfig {
   const { defaults = {} } = sources
   const values: Values = { ...checkOptions(defaults), tls: { ...defaults.tls } }
-  const warnings: string[] = []
-  for (const { key, value, line } of sources.file?.properties ?? []) {
-    const where = `${sources.file?.path} line ${line}`
-    if (gather(values, key, value, where)) continue
-    warnings.push(`${where}: ${key} has no effect: ${whyNot(key)}`)
-  }
+  const { file } = sources
+  const warnings = file?.properties.flatMap((one) => gatherLine(values, one, file) ?? []) ?? []
   warnings.push(...gatherVariables(values, sources))
   for (const override of sources.overrides ?? []) {
     const [, key = '', value = ''] = OVERRIDE.exec(override) ?? []
@@ -96,6 +93,23 @@ export function parseBrokerConfig(sources: BrokerConfigSources = {}): ParsedBrok
   if (mismatch !== undefined && given.listenHost === undefined) throw invalid(mismatch)
   if (mismatch !== undefined) warnings.push(mismatch)
   return { config, warnings }
+}
+
+/**
+ * @internal Adds a line of a file to `values`, and returns its warning.
+ * @throws {BrokerOptionError} `BROKER_OPTION_INVALID`
+ */
+export function gatherLine(
+  values: Values,
+  property: JavaProperty,
+  { path, properties }: BrokerConfigFile,
+): string | undefined {
+  const { key, value, line } = property
+  const where = `${path} line ${line}`
+  // RocketMQ saves it like this when it is not set.
+  if (key === 'metricsPromExporterHost' && value.trim() === '') return undefined
+  if (gather(values, key, value, where) || isJavaDefault(property, properties)) return undefined
+  return `${where}: ${key} has no effect: ${whyNot(key)}`
 }
 
 /** Adds a property to `values`; false for a key that has no effect. */

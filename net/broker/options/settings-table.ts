@@ -2,6 +2,8 @@
 import { didYouMean } from '../../../engine/base/closest-name.ts'
 import { parseStoreOptions, type StoreOptions } from '../../../engine/store/store-options.ts'
 import { TLS_SETTINGS } from '../../remoting/tls/tls-settings.ts'
+import { JAVA_4_KEYS } from '../../settings/java-defaults.ts'
+import { JAVA_KEYS } from '../../settings/java-keys.ts'
 import type { Kind } from '../../settings/kinds.ts'
 import { settingsIn } from '../../settings/rows.ts'
 import {
@@ -13,7 +15,6 @@ import {
 import { BrokerOptionError } from './broker-option-error.ts'
 import type { BrokerConfig, BrokerOptions } from './broker-options.ts'
 import { BROKER_ROWS } from './broker-rows.ts'
-import { JAVA_KEYS } from './java-keys.ts'
 import { STORE_SETTINGS } from './store-settings.ts'
 import { MEANINGLESS_KEYS } from './unsupported-keys.ts'
 
@@ -87,7 +88,8 @@ export function whyNot(key: string): string {
   if (why !== undefined) return `it has no meaning for Agena: ${why}`
   if (TLS_SETTINGS.has(key)) return 'it is read at start only'
   if (JAVA_KEYS.has(key)) return 'RocketMQ has this setting, Agena does not support it yet'
-  const known = [...SETTINGS.byKey.keys(), ...TLS_SETTINGS.keys(), ...JAVA_KEYS]
+  if (JAVA_4_KEYS.has(key)) return 'only RocketMQ 4 has this setting'
+  const known = [...SETTINGS.byKey.keys(), ...TLS_SETTINGS.keys(), ...JAVA_KEYS.keys()]
   return `there is no such setting${didYouMean(key, known)}`
 }
 

@@ -33,7 +33,7 @@ export const DATA_FORM_KEYS: ReadonlyMap<string, SoleValue> = new Map(
 const IN_ROOT = 'this file is always in storePathRootDir; an elected broker asks to move it there'
 const TURN_OFF = 'turn it off before RocketMQ opens this store, or it discards the new messages'
 const ALL_ADDRESSES = 'a DNS name always stands for all its addresses'
-const ACCESS_FILE = 'users and policies are always in agena/access.json'
+const ACCESS_FILE = 'users and policies are always in agena/access.json; keep it for a rollback'
 
 /** Settings of RocketMQ that have no effect here, with the reason. */
 export const MEANINGLESS_KEYS: ReadonlyMap<string, string> = new Map([
@@ -46,6 +46,7 @@ export const MEANINGLESS_KEYS: ReadonlyMap<string, string> = new Map([
   ['timerPrecisionMs', 'Agena delivers to the millisecond; RocketMQ needs 1000 for this store'],
   ['forceVerifyPropCRC', `Agena writes no checksum into the properties: ${TURN_OFF}`],
   ['duplicationEnable', `Agena assigns queue offsets and replicates by itself: ${TURN_OFF}`],
+  ['haSlaveFallbehindMax', 'as in RocketMQ 5, set haMaxGapNotInSync'],
   ['fetchNameSrvAddrByDnsLookup', ALL_ADDRESSES],
   ['fetchControllerAddrByDnsLookup', ALL_ADDRESSES],
   ['fetchNamesrvAddrByAddressServer', "put the address server's URL into namesrvAddr"],
