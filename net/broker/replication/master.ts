@@ -30,6 +30,9 @@ export interface LogRange {
   readonly endOffset: number
 }
 
+/** @internal The master is older than the request. */
+export class UnknownRequest extends ReplicationError {}
+
 /** The master of a slave: where it is, and what it answers. */
 export class Master {
   readonly #config: Pick<BrokerConfig, 'slaveOf' | 'haMasterAddress'>
@@ -151,6 +154,7 @@ export class Master {
   refusal(request: RemotingCommand, { code, remark }: RemotingCommand): ReplicationError {
     const reason = remark ?? `code ${code}`
     const message = `the master ${this.address} rejects request ${request.code}: ${reason}`
-    return new ReplicationError('REPLICATION_REFUSED', message)
+    const isUnknown = code === ResponseCode.REQUEST_CODE_NOT_SUPPORTED
+    return new (isUnknown ? UnknownRequest : ReplicationError)('REPLICATION_REFUSED', message)
   }
 }

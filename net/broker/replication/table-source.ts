@@ -7,7 +7,7 @@ import { ResponseCode } from '../../protocol/response-code.ts'
 import { decodeTableSync, type KnownTable, TableSyncRequest } from '../../protocol/table-sync.ts'
 import { createRequest, type RemotingCommand } from '../../remoting/remoting-command.ts'
 import type { ReplicatedTable, TableKeys, TableRound } from '../base/table.ts'
-import type { Master } from './master.ts'
+import { type Master, UnknownRequest } from './master.ts'
 
 /**
  * Time between two polls. Large tables are polled less often, so that they cost the master little.
@@ -120,6 +120,8 @@ function knownOf({ journal }: ReplicatedTable): KnownTable {
 class PolledTables implements TableSource {
   readonly isPolled = true
   readonly #master: Master
+  /** Tables that the master does not have. They stay as they are here. */
+  readonly #unknown = new Set<ReplicatedTable>()
   #polledBytes = 0
 
   constructor(master: Master) {
@@ -135,7 +137,7 @@ class PolledTables implements TableSource {
     const updates: TableUpdate[] = []
     for (const table of tables) {
       const coveredCount = table.journal.count
-      const snapshot = await table.poll?.(this.#master)
+      const snapshot = await this.#poll(table)
       if (snapshot === undefined) continue
       this.#polledBytes += snapshot.length
       const version = createHash('sha256').update(snapshot).digest('base64')
@@ -148,5 +150,16 @@ class PolledTables implements TableSource {
 
   acknowledge(): void {
     // RocketMQ has no request for that.
+  }
+
+  async #poll(table: ReplicatedTable): Promise<Buffer | undefined> {
+    if (this.#unknown.has(table)) return undefined
+    try {
+      return await table.poll?.(this.#master)
+    } catch (error) {
+      if (!(error instanceof UnknownRequest)) throw error
+      this.#unknown.add(table)
+      return undefined
+    }
   }
 }
