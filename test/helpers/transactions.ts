@@ -75,7 +75,13 @@ export async function answeringProducer(
 /** The queue offsets of the half messages that op messages name. */
 export async function decidedOffsets(running: RunningStandalone): Promise<number[]> {
   const bodies = (await readQueue(running, OP_TOPIC)).map(({ body }) => body.toString())
-  return bodies.join('').split(',').filter(Boolean).map(Number)
+  // A stop repeats some of them singly.
+  return bodies
+    .filter((body) => body.endsWith(','))
+    .join('')
+    .split(',')
+    .filter(Boolean)
+    .map(Number)
 }
 
 /** All messages of a queue, with those that were acknowledged just before. */

@@ -58,6 +58,12 @@ export class OpMessage {
     source.bornTimestampMs = systemClock()
     return index
   }
+
+  /** Fills {@link source} with one offset and no comma, the only form that RocketMQ 4 reads. */
+  takeSingle(offset: number): void {
+    this.take([offset], 0)
+    this.source.bodyEnd -= 1
+  }
 }
 
 /** The offsets in the body of an op message. Whatever is no number is left out. */

@@ -37,12 +37,14 @@ import { type EndDurability, EndWaiters } from './end-waiters.ts'
 import { type FinalMessage, movedHalf } from './final-message.ts'
 import type { HalfProperties } from './half-properties.ts'
 import { type HalfRecords, noteLoss } from './half-records.ts'
-import type { HalfTable } from './half-table.ts'
+import { HalfState, type HalfTable } from './half-table.ts'
 import { OpMessage } from './op-messages.ts'
 import { OpProgress } from './op-progress.ts'
 
 /** Time until a producer is asked about a decision that could not be stored, in milliseconds. */
 const RETRY_MS = 1000
+/** Bounds the time and the space that a stop spends for RocketMQ 4: about 15 MB. */
+export const REPEATED_MAX = 100_000
 
 /** What becomes of a half message. */
 export const HalfEnd = {
@@ -188,6 +190,23 @@ export class TransactionEnds implements StoreListener {
     this.#offsets = offsets.slice(done).concat(this.#offsets)
     this.#ends = ends.slice(done).concat(this.#ends)
     this.#nameEnded()
+  }
+
+  /**
+   * Names the decided half messages after the oldest undecided one again, each in its own op
+   * message. RocketMQ 4 cannot read lists, and would check and deliver them a second time.
+   * @returns false when there are too many, or the log has no room
+   */
+  repeatSingly(): boolean {
+    const { store, table } = this.#parts
+    if (table.end - table.start - table.undecidedCount > REPEATED_MAX) return false
+    for (let offset = table.start; offset < table.end; offset += 1) {
+      if (table.state(offset) !== HalfState.ENDED) continue
+      this.#opMessage.takeSingle(offset)
+      const outcome = store.append(this.#opMessage.source, this.#opTail)
+      if (outcome !== AppendOutcome.APPENDED) return false
+    }
+    return true
   }
 
   #queue(offset: number, end: HalfEnd): void {

@@ -241,6 +241,11 @@ export class Transactions implements Capability {
     if (!this.#isRestored || log.refusal !== undefined) return
     try {
       await progress.whenWritten(log.appendedOffset)
+      // RocketMQ 4 has no controller mode.
+      if (!this.#parts.config.enableControllerMode && !this.#ends.repeatSingly()) {
+        this.#parts.logger.info('RocketMQ 4 would repeat transactions of this store: some are open')
+      }
+      await progress.whenWritten(log.appendedOffset)
       await this.#progress.finish(this.#offsets())
     } catch (error) {
       // The next start reads from the offsets that were saved before.
