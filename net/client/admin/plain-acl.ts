@@ -35,12 +35,17 @@ export interface PlainAcl {
 type Entry = AclInfo['policies'][number]['entries'][number]
 type Fields = Readonly<Record<string, unknown>>
 
+/** `Get` shows offsets and lag. It also looks up messages, so `PUB` must not include it. */
 const ACTIONS: ReadonlyMap<string, readonly string[]> = new Map([
   ['PUB', ['Pub']],
-  ['SUB', ['Sub']],
-  ['PUB|SUB', ['Pub', 'Sub']],
-  ['SUB|PUB', ['Pub', 'Sub']],
+  ['SUB', ['Sub', 'Get']],
+  ['PUB|SUB', ['Pub', 'Sub', 'Get']],
+  ['SUB|PUB', ['Pub', 'Sub', 'Get']],
 ])
+
+const UNCHECKED_REQUESTS =
+  'every account could read all statistics and reset offsets. Now it has Get only where it has ' +
+  'SUB: grant Get on other topics and on the cluster, and Update for resets'
 
 /** A broker adds `dataVersion` when it saves the file. */
 const FILE_KEYS = ['accounts', 'globalWhiteRemoteAddresses', 'dataVersion']
@@ -75,6 +80,7 @@ export async function readPlainAcl(files: readonly PlainAclFile[]): Promise<Plai
       else accounts.set(name, accountOf(file, fields, losses))
     }
   }
+  if ([...accounts.values()].some(({ acl }) => acl !== undefined)) losses.push(UNCHECKED_REQUESTS)
   return { accounts: [...accounts.values()], losses }
 }
 

@@ -44,19 +44,22 @@ function usersOf(names: readonly string[]): string {
   return `${names.length === 1 ? 'the user' : `${names.length} users:`} ${names.join(', ')}`
 }
 
-/** The files that a broker of RocketMQ 4 reads: `plain_acl.yml`, and all below `acl`. */
-async function accessFiles(path: string): Promise<readonly PlainAclFile[]> {
+/** The files that a broker of RocketMQ 4 reads, in its order: `acl/*`, then `plain_acl.yml`. */
+export async function accessFiles(path: string): Promise<readonly PlainAclFile[]> {
   const paths = (await stat(path)).isDirectory() ? await filesBelow(path) : [path]
   if (paths.length === 0) throw new UsageError(`${path} has neither plain_acl.yml nor acl/*.yml`)
-  return Promise.all(
+  const files = await Promise.all(
     paths.map(async (file) => ({ path: file, text: await readFile(file, 'utf8') })),
   )
+  // RocketMQ creates an empty plain_acl.yml beside the folder acl.
+  return files.filter((file) => file.path === path || file.text.trim() !== '')
 }
 
-async function filesBelow(folder: string): Promise<readonly string[]> {
+export async function filesBelow(folder: string): Promise<readonly string[]> {
   const names = await readdir(folder, { recursive: true })
   return names
     .filter((name) => name === 'plain_acl.yml' || (name.startsWith('acl/') && YAML_FILE.test(name)))
-    .sort((left, right) => Number(left.startsWith('acl/')) - Number(right.startsWith('acl/')))
+    .filter((name) => name !== 'acl/tools.yml')
+    .sort()
     .map((name) => join(folder, name))
 }

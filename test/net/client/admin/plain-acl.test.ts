@@ -8,6 +8,7 @@ import { importPlainAcl } from '../../../../net/client/admin/import-plain-acl.ts
 import { AdminClient } from '../../../../net/client/admin/index.ts'
 import { readPlainAcl } from '../../../../net/client/admin/plain-acl.ts'
 import { networksOf } from '../../../../net/client/admin/plain-acl-address.ts'
+import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { ResponseCode } from '../../../../net/protocol/response-code.ts'
 import { RunningStandalone } from '../../../helpers/running-standalone.ts'
 import { ROOT, SecuredBroker } from '../../../helpers/secured-broker.ts'
@@ -60,12 +61,12 @@ test('the accounts become users, with their permissions', async () => {
   expect(shown).toEqual([
     [
       'Custom Deny Topic:topicA All',
-      'Custom Allow Topic:topicB Pub Sub',
+      'Custom Allow Topic:topicB Pub Sub Get',
       'Custom Deny Topic:topicC All',
-      'Custom Allow Group:groupA Sub',
+      'Custom Allow Group:groupA Sub Get',
       'Custom Allow Topic:RMQ_SYS_TRACE_TOPIC Pub',
       'Default Deny Topic:* All',
-      'Default Allow Group:* Sub',
+      'Default Allow Group:* Sub Get',
     ],
     undefined,
     [
@@ -78,6 +79,7 @@ test('the accounts become users, with their permissions', async () => {
     'clients at 10.10.103.* needed no user, and now need one',
     'RocketMQ: pub on Topic:topicC is no permission, and denied as before',
     'reader needed no password at 192.168.1.*, and now needs it there, too',
+    expect.stringContaining('Now it has Get only where it has SUB'),
   ])
 })
 
@@ -119,7 +121,7 @@ test.each([
 })
 
 test.each([
-  ['SUB', 'Allow', ['Pub', 'Sub']],
+  ['SUB', 'Allow', ['Pub', 'Sub', 'Get']],
   ['DENY', 'Deny', ['All']],
 ])('the trace topic with %s keeps that entry', async (perm, decision, actions) => {
   const perms = `topicPerms: [RMQ_SYS_TRACE_TOPIC=${perm}]`
@@ -168,4 +170,7 @@ test('a listed permission replaces the default, and has no wildcards', async () 
   expect((await user.send('Pay', 'two')).code).toBe(ResponseCode.NO_PERMISSION)
   expect((await user.pull('Orders')).code).toBe(ResponseCode.NO_PERMISSION)
   await expect.poll(async () => (await user.pull('Pay')).code).toBe(ResponseCode.SUCCESS)
+  const status = (topic: string) => user.ask(RequestCode.GET_TOPIC_STATS_INFO, { topic })
+  expect((await status('Pay')).code).toBe(ResponseCode.SUCCESS)
+  expect((await status('Orders')).code).toBe(ResponseCode.NO_PERMISSION)
 })
