@@ -7,6 +7,11 @@ export function versionName(version: number): string {
   return NAMES[version] ?? NAMES.at(-1)!
 }
 
+/** Whether a version is that of RocketMQ 4. */
+export function isVersion4(version: number): boolean {
+  return versionName(version).startsWith('V4_')
+}
+
 function versionNames(): readonly string[] {
   const names = ['V3_0_0_SNAPSHOT', 'V3_0_0_ALPHA1']
   for (let beta = 1; beta <= 9; beta += 1) {

@@ -5,6 +5,7 @@ import { dead, type ExpectedGroup, Health, NO_DETAILS, unready } from '../../pro
 import { decodeBody } from '../../protocol/json-shape.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
+import { isVersion4 } from '../../protocol/version-name.ts'
 import { formatAddress } from '../../remoting/address.ts'
 import { RemotingError } from '../../remoting/errors.ts'
 import type { RemotingClient } from '../../remoting/remoting-client.ts'
@@ -119,14 +120,16 @@ class Asker {
 
   nameServer(address: string): Promise<ServerHealth> {
     return responseOf('name server', address, async () => {
-      const [health, { code, body }] = await Promise.all([
-        this.#health(address),
-        this.#invoke(address, RequestCode.GET_BROKER_CLUSTER_INFO),
-      ])
+      const { code, body, version } = await this.#invoke(
+        address,
+        RequestCode.GET_BROKER_CLUSTER_INFO,
+      )
       if (code !== ResponseCode.SUCCESS) {
         const text = `does not list its brokers (code ${code}): if it is a broker, use --broker`
         return { checks: [dead('answer', 'SERVER_UNREACHABLE', text)] }
       }
+      // The name server of RocketMQ 4 never responds to a request that it does not know.
+      const health = isVersion4(version) ? {} : await this.#health(address)
       return { ...health, registered: decodeBody(ClusterInfo, body).brokerAddrTable }
     })
   }
