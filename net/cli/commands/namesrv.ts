@@ -1,3 +1,6 @@
+import { existsSync } from 'node:fs'
+import { homedir } from 'node:os'
+import { join } from 'node:path'
 import process from 'node:process'
 import { Command, Option } from 'commander'
 import { stderrLogger } from '../../../engine/base/logger.ts'
@@ -138,5 +141,12 @@ async function readOptions(given: NameServerArguments): Promise<NameServerOption
     configFile,
     logger: stderrLogger,
   }
-  return withOverrides(named, given.set)
+  const complete = withOverrides(named, given.set)
+  const javaTable = join(homedir(), 'namesrv', 'kvConfig.json')
+  if (complete.kvConfigPath === undefined && existsSync(javaTable)) {
+    stderrLogger.warn(
+      `RocketMQ's table of ordered topics is not read: set kvConfigPath=${javaTable}`,
+    )
+  }
+  return complete
 }
