@@ -24,6 +24,10 @@ interface Table {
 
 /** A binary header has 15 bits for a request code. */
 const OWN_REQUESTS = `
+  // Since RocketMQ 5.5.1.
+  DELETE_TOPIC_IN_BROKER_LIST: 5002,
+  DELETE_SUBSCRIPTION_GROUP_LIST: 5003,
+
   // Agena's own requests. RocketMQ answers them with REQUEST_CODE_NOT_SUPPORTED.
   LIST_WAITING_MESSAGES: 30001,
   CANCEL_WAITING_MESSAGE: 30002,

@@ -101,5 +101,8 @@ export const DeleteSubscriptionGroupRequestHeader = {
   cleanOffset: withDefault('boolean', false),
 } as const
 
+/** @internal Java: DeleteSubscriptionGroupListRequestBody. */
+export const DeletedGroups = object({ groupNameList: list(text), cleanOffset: boolean })
+
 /** Java: GetSubscriptionGroupConfigRequestHeader. */
 export const GetSubscriptionGroupConfigRequestHeader = { group: required('string') } as const

@@ -9,9 +9,11 @@ import {
 } from '../../protocol/heartbeat.ts'
 import { decodeBody } from '../../protocol/json-shape.ts'
 import { LockBatchRequestBody } from '../../protocol/lock.ts'
+import { TopicList } from '../../protocol/name-server-topic.ts'
 import { BatchAckRequestBody } from '../../protocol/pop/batch-ack.ts'
 import { poppedTopicOf } from '../../protocol/pop/retry-topics.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
+import { DeletedGroups } from '../../protocol/subscription-group.ts'
 import {
   RETRY_PREFIX,
   REVIVE_TOPIC_PREFIX,
@@ -123,6 +125,8 @@ const PERMISSIONS = {
 
   [RequestCode.UPDATE_AND_CREATE_TOPIC]: onTopic('topic', ['Create']),
   [RequestCode.DELETE_TOPIC_IN_BROKER]: onTopic('topic', ['Delete']),
+  [RequestCode.DELETE_TOPIC_IN_BROKER_LIST]: ({ body }) =>
+    decodeBody(TopicList, body).topicList.map((topic: string) => topicNeed(topic, ['Delete'])),
   [RequestCode.GET_TOPIC_CONFIG]: seeTopic,
   [RequestCode.GET_TOPIC_STATS_INFO]: seeTopic,
   [RequestCode.QUERY_TOPIC_CONSUME_BY_WHO]: seeTopic,
@@ -134,6 +138,10 @@ const PERMISSIONS = {
   ),
 
   [RequestCode.DELETE_SUBSCRIPTIONGROUP]: onGroup('groupName', ['Delete']),
+  [RequestCode.DELETE_SUBSCRIPTION_GROUP_LIST]: ({ body }) =>
+    decodeBody(DeletedGroups, body).groupNameList.map((name: string): Need => {
+      return { type: 'Group', name, actions: ['Delete'] }
+    }),
   [RequestCode.DELETE_SUBSCRIPTION]: onGroup('group', ['Delete']),
   [RequestCode.GET_SUBSCRIPTIONGROUP_CONFIG]: onGroup('group', ['Get']),
   [RequestCode.UPDATE_AND_GET_GROUP_FORBIDDEN]: both(

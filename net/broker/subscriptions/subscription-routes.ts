@@ -6,6 +6,7 @@ import { decodeBody, encodeBody } from '../../protocol/json-shape.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import {
+  DeletedGroups,
   DeleteSubscriptionGroupRequestHeader,
   GetAllSubscriptionGroupRequestHeader,
   GetSubscriptionGroupConfigRequestHeader,
@@ -53,6 +54,7 @@ export function subscriptionRoutes(given: SubscriptionRouteParts): Capability {
         (request) => putGroups(parts, request),
       ],
       [RequestCode.DELETE_SUBSCRIPTIONGROUP, (request) => deleteGroup(parts, request)],
+      [RequestCode.DELETE_SUBSCRIPTION_GROUP_LIST, (request) => deleteGroups(parts, request)],
       [RequestCode.UPDATE_AND_GET_GROUP_FORBIDDEN, (request) => permitRead(groups, request)],
     ],
     routes: [
@@ -94,17 +96,37 @@ function changedConfig(
 }
 
 async function deleteGroup(
-  { groups, stats, cleanings, cleanOffsets }: GroupTableParts,
+  parts: GroupTableParts,
   request: RemotingCommand,
 ): Promise<RemotingCommand> {
   const header = decodeHeader(DeleteSubscriptionGroupRequestHeader, request.extFields)
-  groups.remove(header.groupName)
-  stats.forgetGroup(header.groupName)
-  if (header.cleanOffset) {
-    cleanings.note(header.groupName)
-    await cleanOffsets(header.groupName)
-  }
+  await removeGroup(parts, header.groupName, header.cleanOffset)
   return createResponse(request, ResponseCode.SUCCESS)
+}
+
+async function deleteGroups(
+  parts: GroupTableParts,
+  request: RemotingCommand,
+): Promise<RemotingCommand> {
+  const { groupNameList, cleanOffset } = decodeBody(DeletedGroups, request.body)
+  const names = [...new Set<string>(groupNameList)]
+  if (names.length === 0 || names.some((name) => name.trim() === '')) {
+    throw new BrokerError(ResponseCode.INVALID_PARAMETER, 'a group name is missing or empty')
+  }
+  await Promise.all(names.map((name) => removeGroup(parts, name, cleanOffset)))
+  return createResponse(request, ResponseCode.SUCCESS)
+}
+
+async function removeGroup(
+  { groups, stats, cleanings, cleanOffsets }: GroupTableParts,
+  name: string,
+  withOffsets: boolean,
+): Promise<void> {
+  groups.remove(name)
+  stats.forgetGroup(name)
+  if (!withOffsets) return
+  cleanings.note(name)
+  await cleanOffsets(name)
 }
 
 function allGroups(groups: SubscriptionGroups, request: RemotingCommand): RemotingCommand {

@@ -53,6 +53,10 @@ export function topicRoutes(parts: TopicRouteParts): Capability {
       [RequestCode.UPDATE_AND_CREATE_TOPIC, (request) => createTopic(parts, request)],
       [RequestCode.UPDATE_AND_CREATE_TOPIC_LIST, (request) => createTopics(parts, request)],
       [RequestCode.DELETE_TOPIC_IN_BROKER, (request) => deleteTopic(parts, request)],
+      [
+        RequestCode.DELETE_TOPIC_IN_BROKER_LIST,
+        (request) => deleteTopics(parts, request, decodeBody(TopicList, request.body).topicList),
+      ],
     ],
     routes: [
       [RequestCode.GET_ALL_TOPIC_CONFIG, (request) => allTopics(topics, request)],
@@ -143,9 +147,22 @@ async function deleteTopic(
   request: RemotingCommand,
 ): Promise<RemotingCommand> {
   const { topic } = decodeHeader(DeleteTopicRequestHeader, request.extFields)
-  if (topic.trim() === '') throw invalid('the topic name is empty')
-  checkNotSystem(parts.topics, topic)
-  await removeTopicWithRetries(parts, topic).catch(rethrowForResponse)
+  return deleteTopics(parts, request, [topic])
+}
+
+/** Deletes all topics, or none if one of the names is invalid. */
+async function deleteTopics(
+  parts: TopicRouteParts,
+  request: RemotingCommand,
+  names: readonly string[],
+): Promise<RemotingCommand> {
+  if (names.length === 0) throw invalid('the request names no topic')
+  for (const topic of names) {
+    if (topic.trim() === '') throw invalid('the topic name is empty')
+    checkNotSystem(parts.topics, topic)
+  }
+  const removals = [...new Set(names)].map((topic) => removeTopicWithRetries(parts, topic))
+  await Promise.all(removals).catch(rethrowForResponse)
   return createResponse(request, ResponseCode.SUCCESS)
 }
 
