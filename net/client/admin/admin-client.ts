@@ -56,7 +56,7 @@ export class AdminClient implements AsyncDisposable {
   /** @throws {ClientError} `CLIENT_OPTION_INVALID` */
   constructor(options: ClientOptions) {
     const config = parseClientOptions(options, CLIENT_DEFAULTS)
-    this.#instance = new ClientInstance(config, { producerGroups: [] })
+    this.#instance = new ClientInstance(config, { producerGroups: [], acceptsStaticTopics: true })
     this.#calls = new AdminCalls(this.#instance)
     this.brokers = new BrokerAdmin(this.#calls)
     this.topics = new TopicAdmin(this.#calls)

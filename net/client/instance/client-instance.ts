@@ -28,6 +28,7 @@ import { NameServerClient } from './name-server-client.ts'
 import { PeriodicTask } from './periodic-task.ts'
 import { toClientError } from './remote-failure.ts'
 import { type BrokerAddress, type NewMaster, RouteCache } from './route-cache.ts'
+import { assertNotStatic } from './topic-queues.ts'
 
 /** The groups of a producer or consumer, and its part in what a {@link ClientInstance} does. */
 export interface ClientRole {
@@ -39,6 +40,8 @@ export interface ClientRole {
   readonly joinsAllBrokers?: boolean
   /** Whether closing abandons pending requests, such as long polls. @default false */
   readonly abandonsRequests?: boolean
+  /** @internal Whether it uses routes only to find brokers. @default false */
+  readonly acceptsStaticTopics?: boolean
   /** Consumer groups with their current subscriptions. @default none */
   consumers?(): readonly ConsumerData[]
   /** Called when the route of `topic` has changed. */
@@ -57,6 +60,7 @@ export interface ClientRole {
 const TOPIC_FAILURES: ReadonlySet<ClientErrorCode> = new Set([
   'CLIENT_REQUEST_REFUSED',
   'CLIENT_RESPONSE_INVALID',
+  'CLIENT_TOPIC_UNSUPPORTED',
 ])
 /** Shortest time between two refreshes of the routes. */
 const ROUTE_SPACING_MS = 1_000
@@ -102,7 +106,11 @@ export class ClientInstance extends Lifecycle {
       log: this.log,
     })
     this.routes = new RouteCache({
-      fetch: (topic) => this.#nameServer.route(topic),
+      fetch: async (topic) => {
+        const route = await this.#nameServer.route(topic)
+        if (role.acceptsStaticTopics !== true) assertNotStatic(topic, route)
+        return route
+      },
       onChange: (topic) => {
         role.onRouteChange?.(topic)
         this.masterSearch.wake()

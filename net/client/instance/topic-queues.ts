@@ -9,6 +9,7 @@ import {
   type QueueData,
   type TopicRouteData,
 } from '../../protocol/topic-route.ts'
+import { ClientError } from '../message/client-error.ts'
 import { compareText, type MessageQueue } from '../message/message-queue.ts'
 
 /**
@@ -30,6 +31,16 @@ export function writeQueuesOf(topic: string, route: TopicRouteData): readonly Me
   return (writable.length > 0 ? writable : route.queueDatas.filter(mayGetMaster))
     .sort((left, right) => compareText(left.brokerName, right.brokerName))
     .flatMap((data) => queuesOf(topic, data.brokerName, data.writeQueueNums))
+}
+
+/**
+ * The route of a static topic counts physical queues, but its brokers expect logical ids.
+ * @throws {ClientError} `CLIENT_TOPIC_UNSUPPORTED`
+ */
+export function assertNotStatic(topic: string, route: TopicRouteData | undefined): void {
+  if ((route?.topicQueueMappingByBroker?.size ?? 0) === 0) return
+  const message = `${topic} is a static topic, which this client does not support`
+  throw new ClientError('CLIENT_TOPIC_UNSUPPORTED', message)
 }
 
 /** The queues that the consumers of a group share. */

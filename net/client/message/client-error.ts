@@ -20,6 +20,9 @@ export type ClientErrorCode =
    *  let brokers do so (`autoCreateTopicEnable`); with `CLIENT_BROKER_NOT_FOUND` as its `cause`,
    *  start a broker. */
   | 'CLIENT_TOPIC_NOT_FOUND'
+  /** The topic is a static topic of RocketMQ, whose logical queues this client cannot address. Use
+   *  RocketMQ's Java client for it, or an ordinary topic. */
+  | 'CLIENT_TOPIC_UNSUPPORTED'
   /** The broker of a queue has no registered address, or no master. Check that it runs and
    *  registers with these name servers. */
   | 'CLIENT_BROKER_NOT_FOUND'
