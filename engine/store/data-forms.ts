@@ -150,7 +150,7 @@ const TAKEOVER_FORMS: readonly DataForm[] = [
   {
     data: 'the queue mappings of static topics',
     setting: 'mqadmin updateStaticTopic',
-    solution: 'let RocketMQ serve it until they are consumed, then delete these topics',
+    solution: 'let RocketMQ serve it until they are consumed, then move the file away',
     find: findText('config/topicQueueMapping.json', 'hostedQueues'),
   },
   {

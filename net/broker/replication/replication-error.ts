@@ -13,8 +13,8 @@ export type ReplicationErrorCode =
    */
   | 'REPLICATION_REFUSED'
   /**
-   * The master's data does not continue this log. Check that it is the right master; then move the
-   * slave's store away, and start it empty.
+   * The master's data does not continue this log. Keep the slave's store, which may have the only
+   * copy of messages, and check that this is the right master and that its disk is mounted.
    */
   | 'REPLICATION_LOG_DIFFERS'
   /**
