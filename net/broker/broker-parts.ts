@@ -256,7 +256,9 @@ export class BrokerParts implements Closable {
       { routes: engineRoutes(context) },
       reportTier(context.store),
       this.health,
-      ...(member === undefined ? [] : [{ routes: member.routes }]),
+      ...(member === undefined
+        ? []
+        : [{ routes: member.routes, healthChecks: () => member.healthChecks() }]),
       new AccessControl({ ...context, isReplicated: () => isShard || this.#role.isReplicated }),
       ...(isShard ? [sharing] : []),
       context.threads ?? {},

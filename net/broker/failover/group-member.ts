@@ -20,6 +20,7 @@ import {
   newView,
 } from '../../controller/replica-rules.ts'
 import { EpochList } from '../../protocol/controller.ts'
+import { degraded, type HealthCheck } from '../../protocol/health.ts'
 import { encodeBody } from '../../protocol/json-shape.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
@@ -43,6 +44,8 @@ import { isSameCache, mayLackMessages, noteCache, setLostEnd } from './lost-tail
 const BEAT_MS = 250
 /** Time between two questions about the group, in case that a notice got lost. */
 const REFRESH_MS = 1_000
+/** Controllers may elect their own leader for this many questions without failing health. */
+const FAILED_REFRESHES_MAX = 3
 const RETRY_MS = 200
 /** The saved confirmed offset lags by this much, at least. Every replica flushes sooner. */
 const MARK_MS = 10_000
@@ -93,6 +96,7 @@ export class GroupMember extends Lifecycle implements ElectedGroup {
   #lackingEpoch = 0
   readonly #savingMarks: Periodic[] = []
   #requestCount = 0
+  #failedRefreshes = { count: 0, why: '' }
   readonly #timers: NodeJS.Timeout[] = []
 
   /**
@@ -247,10 +251,27 @@ export class GroupMember extends Lifecycle implements ElectedGroup {
   /** Asks how the group is. */
   async refresh(): Promise<void> {
     try {
-      this.#hear(await this.#controllers.groupReport())
+      const { epoch } = this.#view
+      const report = await this.#controllers.groupReport()
+      this.#hear(report)
+      const known = report.news.epoch
+      if (known >= epoch) this.#failedRefreshes = { count: 0, why: '' }
+      else this.#refreshFailed(`the controller has epoch ${known}, and this broker ${epoch}`)
     } catch (error) {
-      if (this.status === 'open') this.#log.warn('refresh', describeError(error))
+      this.#refreshFailed(describeError(error))
     }
+  }
+
+  #refreshFailed(why: string): void {
+    this.#failedRefreshes = { count: this.#failedRefreshes.count + 1, why }
+    if (this.status === 'open') this.#log.warn('refresh', why)
+  }
+
+  /** @internal Only a failing one. The group works without a controller, until its master fails. */
+  healthChecks(): HealthCheck[] {
+    const { count, why } = this.#failedRefreshes
+    if (count < FAILED_REFRESHES_MAX) return []
+    return [degraded('controller', 'NO_FAILOVER', `has no controller for a failover: ${why}`)]
   }
 
   /** Lets another member of the set lead. @param slaves ids of the candidates, the best first */

@@ -20,6 +20,7 @@ const BY_CODE = new Map(
     MASTER_CHANGING: '正在进行主从切换。请稍候。',
     NOT_REPLICATING: '从节点未在复制。请检查主节点、复制端口和从节点的日志。',
     NOT_IN_SYNC: '从节点尚未追上主节点。若持续如此，请检查它的磁盘和网络。',
+    NO_FAILOVER: '主节点故障时无法自动切换。请检查 Controller、etcd 和从节点。',
     NOT_REGISTERED: '没有 NameServer 接受注册。请检查 namesrvAddr、网络和凭据。',
     REGISTRATION_INCOMPLETE: '只有部分 NameServer 接受了注册。请检查其余的 NameServer。',
     CERTIFICATE_NOT_YET_VALID: 'TLS 证书尚未生效。请检查系统时间，或更换证书文件。',
