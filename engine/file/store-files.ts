@@ -476,6 +476,11 @@ export const STORE_FILES = {
     ifLost: '`confirmed-offset` counts',
     isVolatile: true,
   },
+  'agena/in-sync-set': {
+    kind: 'local',
+    content: 'the last in-sync set that the member has heard of',
+    ifLost: 'a new controller may need `electMaster`',
+  },
   'agena/hold.json': {
     kind: 'local',
     content: 'why the broker keeps its oldest segment, for `store inspect`',

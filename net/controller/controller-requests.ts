@@ -30,6 +30,7 @@ import type { RemotingCommand } from '../remoting/remoting-command.ts'
 import { createResponse } from '../remoting/remoting-command.ts'
 import type { Controller } from './controller.ts'
 import {
+  adoptMember,
   alterSet,
   applyBrokerId,
   type Candidates,
@@ -39,7 +40,7 @@ import {
   registerBroker,
   removeBrokers,
 } from './group-rules.ts'
-import { FIRST_BROKER_ID, type GroupState } from './group-state.ts'
+import { FIRST_BROKER_ID, FormerSet, type GroupState } from './group-state.ts'
 import { addressOf, masterFields, setBody } from './role-answers.ts'
 
 /** Java: controllerDLegerSelfId. */
@@ -95,13 +96,16 @@ const electMaster: ControllerHandler = async (controller, request) => {
   )
 }
 
-/** CONTROLLER_REGISTER_BROKER (1003). */
+/** CONTROLLER_REGISTER_BROKER (1003). Only Agena's brokers send a body. */
 const register: ControllerHandler = async (controller, request) => {
   const header = decodeHeader(RegisterBrokerToControllerRequestHeader, request.extFields)
   const { clusterName, brokerName, brokerId, brokerAddress: address, maxOffset = Infinity } = header
   const registration = { brokerId, address, inSyncMin: header.minInSyncReplicas }
   const isShort = maxOffset < controller.confirmedOffset(brokerName)
-  const result = await controller.change(brokerName, (state, live) => {
+  const former = request.body.length === 0 ? undefined : decodeBody(FormerSet, request.body)
+  const member = { cluster: clusterName, brokerId, address }
+  const result = await controller.change(brokerName, (stored, live) => {
+    const state = former === undefined ? stored : adoptMember(stored, member, former)
     // A member of the set has every confirmed message, unless its store was restored or repaired.
     const hasLost = isShort && state?.set.includes(brokerId) === true
     const mayLackMessages = header.mayLackMessages || hasLost

@@ -11,6 +11,7 @@ import {
   type Candidates,
   deposeLacking,
   hasLiveMaster,
+  isAdopting,
   Refusal,
   replaceMaster,
 } from './group-rules.ts'
@@ -155,7 +156,8 @@ export class Controller extends Lifecycle {
 
   #isLeaderless(brokerName: string, state: GroupState): boolean {
     const live = this.#brokers.of(brokerName)
-    if (live.size === 0 || state.epoch === 0 || hasLiveMaster(state, live)) return false
+    if (live.size === 0 || hasLiveMaster(state, live)) return false
+    if (state.epoch === 0) return isAdopting(state)
     const isNew = performance.now() - this.#startedMs < FIRST_HEARTBEAT_MS
     return !isNew || state.master === undefined || this.#brokers.wasHeard(brokerName, state.master)
   }

@@ -10,10 +10,12 @@
  */
 import { MIB } from '../../engine/base/units.ts'
 import { ResponseCode } from '../protocol/response-code.ts'
-import { FIRST_BROKER_ID, type GroupState } from './group-state.ts'
+import { FIRST_BROKER_ID, type FormerSet, type GroupState } from './group-state.ts'
 
 /** A replica builds this much of its log within a fraction of a second. */
 const BACKLOG_STEP_BYTES = 64 * MIB
+/** New members of an adopted group skip this many ids, which absent members may have. */
+const ABSENT_IDS_MAX = 100
 
 /** A change that the rules do not allow. */
 export class Refusal {
@@ -94,6 +96,68 @@ export interface Registration {
   readonly mayLackMessages: boolean
 }
 
+/**
+ * @internal Admits a member that has its id from an earlier controller, if this one does not know
+ * the group or has adopted it. After the election, its log must not be newer than the adopted one.
+ */
+export function adoptMember(
+  state: GroupState | undefined,
+  { cluster, brokerId, address }: Omit<IdApplication, 'checkCode'>,
+  former: FormerSet,
+): GroupState | undefined {
+  const group = state ?? { ...emptyGroup(cluster), adopted: former }
+  const { adopted } = group
+  if (adopted === undefined) return state
+  const isOpen = isAdopting(group)
+  if (!isOpen && (group.brokers.has(brokerId) || former.epoch > adopted.epoch)) return state
+  return {
+    ...group,
+    adopted: isOpen ? newerOf(adopted, former) : adopted,
+    brokers: new Map(group.brokers).set(brokerId, { address, code: '' }),
+    next: Math.max(group.next, Math.max(brokerId, ...former.set) + ABSENT_IDS_MAX),
+  }
+}
+
+/** Records of the same set differ by the members that its master was about to add. */
+function newerOf(left: FormerSet, right: FormerSet): FormerSet {
+  const order = left.epoch - right.epoch || left.setEpoch - right.setEpoch
+  if (order !== 0) return order > 0 ? left : right
+  return { ...left, set: [...new Set([...left.set, ...right.set])] }
+}
+
+/** @internal Whether the group comes from an earlier controller, and has had no master here. */
+export function isAdopting({ adopted, epoch }: GroupState): boolean {
+  return adopted !== undefined && epoch === 0
+}
+
+/**
+ * Elects the first master of an adopted group, when all members of the newest known set are alive.
+ * Only one of them could have led a later set, so there was none.
+ * @param named by an administrator, who gives up the absent members
+ */
+function electAdopted(state: GroupState, live: Candidates, named?: number): GroupState | Refusal {
+  const { epoch, set } = state.adopted!
+  const refused = (why: string) => new Refusal(ResponseCode.CONTROLLER_ELECT_MASTER_FAILED, why)
+  const present = [...state.brokers.keys()].filter((id) => live.has(id))
+  const absent = set.filter((id) => !present.includes(id))
+  const master = named ?? (absent.length === 0 ? bestOf(set, live) : undefined)
+  if (master === undefined) {
+    const why =
+      set.length === 0
+        ? 'its last in-sync set is unknown'
+        : `waits for broker ${absent.join(', ')} of its last in-sync set`
+    const advice = 'see "Moving to a new controller" in the manual'
+    return refused(`the group comes from another controller, and ${why}: ${advice}`)
+  }
+  if (!present.includes(master)) return refused(`broker ${master} is not alive`)
+  const best = bestOf(present, live)!
+  const [own, longest] = [live.get(master)!, live.get(best)!]
+  if (named !== undefined && (longest.epoch > own.epoch || longest.maxOffset > own.maxOffset)) {
+    return refused(`broker ${best} has messages that broker ${master} lacks`)
+  }
+  return ledBy({ ...state, epoch }, master, [master])
+}
+
 /** Registers a broker that has an id. */
 export function registerBroker(
   state: GroupState | undefined,
@@ -159,6 +223,7 @@ export function removeBrokers(
   live: Candidates,
 ): GroupState | Refusal {
   if (state === undefined) return invalidRemoval('no broker of this name has registered')
+  if (isAdopting(state)) return invalidRemoval('the group needs a master first (electMaster)')
   const removed = ids ?? [...state.brokers.keys()]
   const living = removed.find((id) => live.has(id))
   if (living !== undefined && !evenLiving) return invalidRemoval(`broker ${living} is still alive`)
@@ -168,7 +233,9 @@ export function removeBrokers(
   const master = state.master !== undefined && set.includes(state.master) ? state.master : undefined
   const next = brokers.size === 0 ? FIRST_BROKER_ID : state.next
   const { epoch, setEpoch } = state
-  const rest = { ...state, brokers, set, master, next, epoch: epoch + 1, setEpoch: setEpoch + 1 }
+  // A removed broker must not be adopted again.
+  const { adopted: _, ...kept } = state
+  const rest = { ...kept, brokers, set, master, next, epoch: epoch + 1, setEpoch: setEpoch + 1 }
   return complete.length > 0 ? rest : { ...rest, forcedEpoch: rest.epoch }
 }
 
@@ -200,6 +267,7 @@ export function hasLiveMaster({ master, epoch }: GroupState, live: Candidates): 
 
 /** Replaces a lost master by the best live member of the set. */
 export function replaceMaster(state: GroupState, live: Candidates): GroupState | Refusal {
+  if (isAdopting(state)) return electAdopted(state, live)
   const { master } = state
   const successor = bestOf(
     state.set.filter((id) => id !== master),
@@ -240,6 +308,7 @@ export function elect(
     const why = 'no broker of this name has registered'
     return new Refusal(ResponseCode.CONTROLLER_BROKER_NEED_TO_BE_REGISTERED, why)
   }
+  if (isAdopting(state)) return electAdopted(state, live, isNamed ? brokerId : undefined)
   if (isNamed) return handOver(state, brokerId, live, leaving)
   if (state.set.length === 0) return electFirst(state, brokerId)
   // Its first heartbeat may still be under way.

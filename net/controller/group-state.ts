@@ -16,6 +16,8 @@ export interface GroupState {
   readonly setEpoch: number
   /** @internal The last epoch in which a removal filled `set` with brokers that may lag. */
   readonly forcedEpoch?: number | undefined
+  /** @internal The newest set that members have brought from an earlier controller. */
+  readonly adopted?: FormerSet | undefined
   /** Copies that an acknowledged message must have (`minInSyncReplicas`). */
   readonly min: number
   /** The id for the next new broker. */
@@ -23,6 +25,16 @@ export interface GroupState {
   /** All brokers by id. */
   readonly brokers: ReadonlyMap<number, GroupMember>
 }
+
+/** @internal The last in-sync set that a member has heard of. Empty if it has no record of it. */
+export type FormerSet = Pick<GroupState, 'epoch' | 'set' | 'setEpoch'>
+
+/** @internal */
+export const FormerSet: JsonShape<FormerSet> = object({
+  epoch: int32,
+  set: list(int64),
+  setEpoch: int32,
+})
 
 /** A broker of a group. */
 export interface GroupMember {
@@ -41,6 +53,7 @@ export const GroupState: JsonShape<GroupState> = object({
   set: list(int64),
   setEpoch: int32,
   forcedEpoch: optional(int32),
+  adopted: optional(FormerSet),
   min: int32,
   next: int64,
   brokers: numberMap(GroupMember),

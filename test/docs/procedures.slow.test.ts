@@ -264,7 +264,7 @@ test(
       places: ['replication.md: Automatic failover', 'replication.md: Moving to a new controller'],
       programs: ['etcd'],
     },
-    async (host, [etcd, nameServer, broker], setAside) => {
+    async (host, [etcd, nameServer, broker], elect) => {
       const startController = async (folder: string) => {
         const url = 'http://0.0.0.0:2379'
         const env = { ETCD_LISTEN_CLIENT_URLS: url, ETCD_ADVERTISE_CLIENT_URLS: url }
@@ -288,11 +288,15 @@ test(
       for (const server of [members[slave - 1]!, members[master - 1]!, ...oldController])
         await server.stop()
       await startController('new-etcd')
-      for (const number of [master, slave, 1]) {
-        host.placeholders = { STORE: `store-${number}` }
-        await host.run(setAside)
-        await start(number)
+      // The controller would wait for the slave.
+      host.placeholders = {
+        HOST: '10.0.0.1',
+        CLUSTER: 'DefaultCluster',
+        NAME: 'orders',
+        ID: `${master}`,
       }
+      await Promise.all([start(master), expectOutput(host, elect[0]!).toContain('MasterAddr')])
+      for (const number of [slave, 1]) await start(number)
       await allInSync()
       await expectOutput(host, SEND).toContain('SEND_OK')
       await expectOutput(host, 'agena admin printMsg -t Orders').toMatch(

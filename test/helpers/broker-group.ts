@@ -21,7 +21,7 @@ const CALM = [
 /** A group with elections, all in this process: its controller needs no etcd. */
 export class BrokerGroup extends LocalGroup {
   readonly #control: Control & { controller?: string }
-  readonly #store = new MemoryGroupStore()
+  #store = new MemoryGroupStore()
   #live: LiveController | undefined
 
   /** Resolves when these members are in sync. Their ids follow the order of their names. */
@@ -112,6 +112,12 @@ export class BrokerGroup extends LocalGroup {
 
   async stopController(): Promise<void> {
     await this.#live?.[Symbol.asyncDispose]()
+  }
+
+  /** Starts a controller that knows nothing, for brokers that start later. */
+  replaceController(): Promise<void> {
+    this.#store = new MemoryGroupStore()
+    return this.restartController()
   }
 
   /** Starts another controller on the same state, for brokers that start later. */

@@ -1,6 +1,7 @@
 /** The controllers of a broker's group, as the broker asks them (BrokerOuterAPI). */
 import { describeError } from '../../../engine/base/errors.ts'
 import type { SetChange } from '../../controller/group-rules.ts'
+import { FormerSet } from '../../controller/group-state.ts'
 import type { GroupNews } from '../../controller/replica-rules.ts'
 import {
   AlterSyncStateSetRequestHeader,
@@ -88,10 +89,12 @@ export class Controllers {
   /** Registers this broker at its start (CONTROLLER_REGISTER_BROKER). @throws as {@link ask} */
   async register(
     broker: Omit<HeaderInput<typeof RegisterBrokerToControllerRequestHeader>, keyof GroupName>,
+    former?: Pick<GroupNews, 'epoch' | 'set' | 'setEpoch'>,
   ): Promise<GroupReport & { readonly completeFromEpoch: number | undefined }> {
     const header = { ...this.#group, ...broker }
     const extFields = encodeHeaderFields(RegisterBrokerToControllerRequestHeader, header)
-    const request = createRequest(RequestCode.CONTROLLER_REGISTER_BROKER, { extFields })
+    const body = former && encodeBody(FormerSet, former)
+    const request = createRequest(RequestCode.CONTROLLER_REGISTER_BROKER, { extFields, body })
     try {
       const response = await this.ask(request)
       const fields = decodeHeader(RegisterBrokerToControllerResponseHeader, response.extFields)

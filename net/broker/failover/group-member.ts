@@ -27,6 +27,7 @@ import { ResponseCode } from '../../protocol/response-code.ts'
 import { formatAddress } from '../../remoting/address.ts'
 import { RemotingClient } from '../../remoting/remoting-client.ts'
 import { createResponse, type RemotingCommand } from '../../remoting/remoting-command.ts'
+import { settledBefore } from '../../remoting/settled-before.ts'
 import { loadTls } from '../../remoting/tls/load-tls.ts'
 import type { OpenTls } from '../../remoting/tls/server-tls.ts'
 import { type Periodic, startPeriodic } from '../base/periodic.ts'
@@ -38,6 +39,7 @@ import { brokerIdOf } from './broker-identity.ts'
 import { ConfirmedMark } from './confirmed-mark.ts'
 import { ControllerRefusal, Controllers, type GroupReport, reportOf } from './controllers.ts'
 import { EpochFile } from './epoch-file.ts'
+import { LastSet } from './last-set.ts'
 import { isSameCache, mayLackMessages, noteCache, setLostEnd } from './lost-tail.ts'
 
 /** Time between two heartbeats. A broker counts as dead when three are missing. */
@@ -57,6 +59,8 @@ const HAND_OVER_MS_MAX = 2_000
 /** Longest wait until slaves have the last messages of a master that stops. */
 const SETTLE_MS_MAX = 300
 const SETTLE_POLL_MS = 5
+/** A master with a hanging disk must still get a successor. */
+const SAVE_SET_MS_MAX = 500
 
 /** The part of the open broker that its group needs. */
 export interface MemberLog {
@@ -88,6 +92,7 @@ export class GroupMember extends Lifecycle implements ElectedGroup {
   readonly #controllers: Controllers
   readonly #mayLackMessages: boolean
   readonly #hadEpochs: boolean
+  readonly #lastSet: LastSet
   #view: GroupView
   #masterAddress = ''
   #isRegistered = false
@@ -135,6 +140,7 @@ export class GroupMember extends Lifecycle implements ElectedGroup {
     this.#logger = logger
     this.#log = new LimitedLogger(logger)
     this.#controllers = parts.controllers
+    this.#lastSet = new LastSet(config.storeDirectory, this.#log)
     this.attach(parts.tls)
     this.attach(parts.client)
     this.#mayLackMessages = mayLackMessages(config)
@@ -236,6 +242,9 @@ export class GroupMember extends Lifecycle implements ElectedGroup {
     const { epoch, setEpoch, asked } = this.#view
     const set = asked.get(request)
     if (set === undefined) return
+    if (set.some((id) => !this.#view.set.includes(id))) {
+      await settledBefore(performance.now() + SAVE_SET_MS_MAX, this.#lastSet.saved)
+    }
     try {
       const news = await this.#controllers.alterSet({ master: this.id, epoch, setEpoch, set })
       this.#hear({ news, masterAddress: this.#masterAddress })
@@ -327,6 +336,7 @@ export class GroupMember extends Lifecycle implements ElectedGroup {
   protected override async abort(): Promise<void> {
     for (const timer of this.#timers) clearInterval(timer)
     await Promise.all(this.#savingMarks.map((periodic) => periodic.stop()))
+    await this.#lastSet.saved
   }
 
   async #register(): Promise<void> {
@@ -339,14 +349,16 @@ export class GroupMember extends Lifecycle implements ElectedGroup {
     }
     // Earlier releases saved no mark.
     const isEmptied = !this.confirmed.isSaved && maxOffset === 0 && this.#hadEpochs
-    const report = await this.#controllers.register({
+    const broker = {
       brokerId: this.id,
       brokerAddress: formatAddress(brokerIP1, listenPort),
       minInSyncReplicas,
       mayLackMessages: this.#mayLackMessages || isShort || isEmptied,
       maxOffset,
-    })
-    const isComplete = newestEpoch(this.epochs.epochs) >= (report.completeFromEpoch ?? Infinity)
+    }
+    const logEpoch = newestEpoch(this.epochs.epochs)
+    const report = await this.#controllers.register(broker, this.#lastSet.read(logEpoch))
+    const isComplete = logEpoch >= (report.completeFromEpoch ?? Infinity)
     if (!isComplete && maxOffset > 0) setLostEnd(this.#config.storeDirectory, true, this.#logger)
     this.#isRegistered = true
     try {
@@ -434,6 +446,7 @@ export class GroupMember extends Lifecycle implements ElectedGroup {
     if (next.epoch > 0) assert(logEpoch <= next.epoch, 'the log has no future epoch')
     if (!isMaster(next)) assert(next.asked.size === 0, 'only a master waits for a set')
     this.#view = next
+    if (this.status === 'open') this.#lastSet.note(next)
     const isElection = next.master !== undefined && next.master !== before.master
     if (before.epoch > 0 && isElection) this.electionCount += 1
     if (next.epoch !== before.epoch) {

@@ -1,9 +1,11 @@
 /** The refusals have the codes of RocketMQ's controller. */
 import { describe, expect, it } from 'vitest'
 import {
+  adoptMember,
   alterSet,
   applyBrokerId,
   type Candidate,
+  elect,
   electFirst,
   handOver,
   hasLiveMaster,
@@ -217,5 +219,40 @@ describe('brokers that are lost for good', () => {
     expect(codeOf(remove([1], ALL))).toBe(refusal)
     expect(remove([1], ALL, true)).toMatchObject({ set: [2] })
     expect(codeOf(removeBrokers(undefined, { ids: [1], evenLiving: true }, ALL))).toBe(refusal)
+  })
+})
+
+describe('a group of an earlier controller', () => {
+  const FAILED = ResponseCode.CONTROLLER_ELECT_MASTER_FAILED
+  const adopt = (state: GroupState | undefined, brokerId: number, epoch: number, set: number[]) =>
+    adoptMember(state, { cluster: 'c', brokerId, address: 'h:1' }, { epoch, setEpoch: 1, set })!
+
+  it('waits for the newest set that a member knows, and elects its longest log', () => {
+    const two = adopt(adopt(undefined, 1, 2, [1, 2]), 2, 3, [2, 3])
+    expect(codeOf(elect(two, { brokerId: 1, isNamed: false }, ALL))).toBe(FAILED)
+    const longer = live([2, {}], [3, { maxOffset: 101 }])
+    expect(replaceMaster(adopt(two, 3, 3, [2, 3]), longer)).toMatchObject({
+      master: 3,
+      set: [3],
+      epoch: 4,
+    })
+  })
+
+  it('needs an administrator without a record, who cannot name a shorter log', () => {
+    const group = adopt(adopt(undefined, 1, 3, []), 2, 3, [])
+    const both = live([1, {}], [2, { maxOffset: 101 }])
+    expect(codeOf(replaceMaster(group, both))).toBe(FAILED)
+    expect(codeOf(elect(group, { brokerId: 1, isNamed: true }, both))).toBe(FAILED)
+    expect(elect(group, { brokerId: 2, isNamed: true }, both)).toMatchObject({ master: 2 })
+  })
+
+  it('admits a late member outside the set, unless it is newer or was removed', () => {
+    const led = replaceMaster(adopt(undefined, 1, 3, [1]), ALL) as GroupState
+    const joined = adopt(led, 2, 2, [1, 2])
+    expect([joined.brokers.has(2), joined.set, led.next > 3]).toEqual([true, [1], true])
+    expect(adopt(led, 2, 4, [2])).toBe(led)
+    const removed = removeBrokers(joined, { ids: [2], evenLiving: true }, ALL) as GroupState
+    expect(adopt(removed, 2, 2, [1, 2])).toBe(removed)
+    expect(adopt(GROUP, 4, 1, [4])).toBe(GROUP)
   })
 })
