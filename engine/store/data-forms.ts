@@ -157,8 +157,8 @@ const TAKEOVER_FORMS: readonly DataForm[] = [
     data: 'users or ACLs in RocksDB',
     setting: 'authenticationMetadataProvider',
     solution:
-      'copy them to another broker with "agena admin copyUser" and "copyAcl", ' +
-      'move config/users and config/acls away, and copy them back after the start',
+      'copy them with "agena migrate users" while RocketMQ serves it, ' +
+      'then move config/users and config/acls away',
     find: findRocksDbData('config/users', 'config/acls'),
   },
   {

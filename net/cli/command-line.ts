@@ -10,6 +10,7 @@ import { consoleCommand } from './commands/console.ts'
 import { consumeCommand } from './commands/consume.ts'
 import { dlqCommand } from './commands/dlq.ts'
 import { healthCommand } from './commands/health.ts'
+import { migrateCommand } from './commands/migrate.ts'
 import { namesrvCommand } from './commands/namesrv.ts'
 import { produceCommand } from './commands/produce.ts'
 import { standaloneCommand } from './commands/standalone.ts'
@@ -48,6 +49,7 @@ const COMMANDS = [
   transactionCommand,
   benchCommand,
   storeCommand,
+  migrateCommand,
   completionCommand,
 ]
 

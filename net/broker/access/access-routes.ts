@@ -160,7 +160,7 @@ function putPolicies(tables: AccessTables, request: RemotingCommand): void {
   })
 }
 
-function merged(
+export function merged(
   present: readonly PolicyEntry[],
   given: readonly PolicyEntry[],
 ): readonly PolicyEntry[] {

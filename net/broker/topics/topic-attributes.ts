@@ -55,6 +55,13 @@ const UNSUPPORTED: ReadonlyMap<string, string> = new Map([
   [`${MESSAGE_TYPE}=LITE`, 'message.type LITE is not supported yet'],
 ])
 
+/** @internal Why this broker cannot serve a topic of RocketMQ; undefined if it can. */
+export function missingFeatureOf({
+  attributes,
+}: Pick<TopicConfig, 'attributes'>): string | undefined {
+  return [...attributes].flatMap(([name, value]) => UNSUPPORTED.get(`${name}=${value}`) ?? [])[0]
+}
+
 /** The attributes of a topic that keeps batches whole. */
 export const WHOLE_BATCHES: ReadonlyMap<string, string> = new Map([[QUEUE_TYPE, BATCH_QUEUE]])
 

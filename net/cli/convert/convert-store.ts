@@ -92,6 +92,8 @@ function writeState(source: Source, { layout }: TargetFolder, { endOffset }: Con
     workDirectory: layout.work,
   }
   files.makeDirectory(layout.work)
+  const users = join(store.layout.work, 'access.json')
+  if (files.exists(users)) cpSync(users, join(layout.work, 'access.json'))
   for (const queue of queues.expired) createEmptyQueue(files, place, queue)
   if (queues.deletions.length > 0) new DeletedTopics(files, layout.work).add(queues.deletions)
   const { segmentBytes } = store.listing

@@ -62,7 +62,7 @@ export function inspectStore(directory: string, folders?: LogFolderOptions): Sto
 }
 
 /** The error of a start that would not find the store's log. */
-function missingLog(files: FileSystem, layout: StoreLayout): string[] {
+export function missingLog(files: FileSystem, layout: StoreLayout): string[] {
   try {
     assertOwnLog({ files, layout })
     assertLogIsThere({ files, layout })

@@ -11,6 +11,8 @@ export type TransferErrorCode =
   | 'TRANSFER_INTERRUPTED'
   /** The store has no such topic or queue. List them with `agena store inspect`. */
   | 'TRANSFER_TOPIC_UNKNOWN'
+  /** The source has no users, so the copy would remove all of the target. Check the source. */
+  | 'TRANSFER_USERS_MISSING'
   /** The target of an import has a tier. Send the messages to its broker with `agena produce`. */
   | 'TRANSFER_STORE_TIERED'
   /**

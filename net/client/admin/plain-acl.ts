@@ -84,6 +84,12 @@ export async function readPlainAcl(files: readonly PlainAclFile[]): Promise<Plai
   return { accounts: [...accounts.values()], losses }
 }
 
+/** @internal The addresses from which RocketMQ 4 admits clients without an account. */
+export async function openAddressesIn(file: PlainAclFile): Promise<string[]> {
+  const key = 'globalWhiteRemoteAddresses'
+  return listOf(file, key, (await fieldsIn(file))[key]).map(text)
+}
+
 /** A key or value that was skipped could be a denial. */
 function checkKeys(file: PlainAclFile, owner: string, fields: Fields, known: string[]): void {
   for (const [key, value] of Object.entries(fields)) {

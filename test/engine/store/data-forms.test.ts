@@ -26,8 +26,8 @@ test.each([
   ['config/lmqConsumerOffset.json', 'enableLmq=true', 'rename it to consumerOffset.json'],
   ['consumequeue/%LMQ%$Chat$room/0/00000000000000000000', 'enableLmq=true', 'consumed'],
   ['config/topicQueueMapping.json', 'updateStaticTopic', 'consumed'],
-  ['config/users/000004.log', 'authenticationMetadataProvider', 'copyUser'],
-  ['config/acls/000008.sst', 'authenticationMetadataProvider', 'copyAcl'],
+  ['config/users/000004.log', 'authenticationMetadataProvider', 'migrate users'],
+  ['config/acls/000008.sst', 'authenticationMetadataProvider', 'migrate users'],
 ])('a store with %s is refused before anything is changed', async (path, setting, wayOver) => {
   using folder = temporaryFolder()
   put(folder.path, path, '{"hostedQueues":{}}')

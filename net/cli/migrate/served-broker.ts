@@ -1,0 +1,118 @@
+/** A running broker of either product, asked only with requests that change nothing. */
+
+import { TRANSACTION_GROUP } from '../../broker/transaction/transaction-progress.ts'
+import { isRefusal } from '../../client/admin/admin-calls.ts'
+import type { AdminClient } from '../../client/admin/index.ts'
+import { ConsumerOffsetTable } from '../../protocol/consumer-offset.ts'
+import { DelayOffsetTable } from '../../protocol/delay-offset.ts'
+import { decodeBody, type JsonShape } from '../../protocol/json-shape.ts'
+import { RequestCode } from '../../protocol/request-code.ts'
+import { ResponseCode } from '../../protocol/response-code.ts'
+import {
+  isSystemTopic,
+  REVIVE_TOPIC_PREFIX,
+  SCHEDULE_TOPIC,
+  TOOLS_GROUP,
+  TRANSACTION_HALF_TOPIC,
+} from '../../protocol/system-topics.ts'
+import { TimerMetricsTable } from '../../protocol/timer-metrics.ts'
+import { TopicStatsTable } from '../../protocol/topic-stats.ts'
+
+type Offsets = ReadonlyMap<number, number>
+
+export class ServedBroker {
+  readonly admin: AdminClient
+  readonly address: string
+  readonly settings: ReadonlyMap<string, string>
+
+  /** @throws {ClientError} as any request */
+  static async at(admin: AdminClient, address: string): Promise<ServedBroker> {
+    return new ServedBroker(admin, address, await admin.brokers.config(address))
+  }
+
+  private constructor(admin: AdminClient, address: string, settings: ReadonlyMap<string, string>) {
+    this.admin = admin
+    this.address = address
+    this.settings = settings
+  }
+
+  get isAgena(): boolean {
+    return !this.settings.has('rocketmqHome')
+  }
+
+  /** RocketMQ 5 fails all requests about ACLs unless it has a place for them. */
+  get keepsAcls(): boolean {
+    return this.isAgena || Boolean(this.settings.get('authorizationMetadataProvider'))
+  }
+
+  /** Messages at a delay level, which include the retries of consumers. */
+  async delayedCount(): Promise<number> {
+    const { offsetTable } = await this.#body(RequestCode.GET_ALL_DELAY_OFFSET, DelayOffsetTable)
+    const byQueue = new Map([...offsetTable].map(([level, offset]) => [level - 1, offset]))
+    return this.#countAfter(SCHEDULE_TOPIC, byQueue)
+  }
+
+  /** Messages with a delivery time. */
+  async scheduledCount(): Promise<number> {
+    if (this.settings.get('timerWheelEnable') !== 'true') return 0
+    try {
+      const { timingCount } = await this.#body(RequestCode.GET_TIMER_METRICS, TimerMetricsTable)
+      return [...timingCount.values()].reduce((sum, { count }) => sum + Math.max(0, count), 0)
+    } catch (error) {
+      // RocketMQ 4 also lists the lines of its file that it does not know.
+      if (isRefusal(error, ResponseCode.REQUEST_CODE_NOT_SUPPORTED)) return 0
+      throw error
+    }
+  }
+
+  /** Half messages from the oldest one on that the broker has not yet recorded as decided. */
+  async transactionCount(): Promise<number> {
+    const topic = TRANSACTION_HALF_TOPIC
+    const passed = (await this.#offsets()).get(`${topic}@${TRANSACTION_GROUP}`)?.get(0) ?? 0
+    // RocketMQ 4 has no statistics of this topic before its first check.
+    const extFields = new Map([
+      ['topic', topic],
+      ['queueId', '0'],
+    ])
+    const end = await this.admin.ask(this.address, RequestCode.GET_MAX_OFFSET, { extFields })
+    return Math.max(0, Number(end.extFields.get('offset')) - passed)
+  }
+
+  /** Unconsumed messages by `TOPIC@GROUP`, or by `TOPIC` if no group has an offset in it. */
+  async lags(): Promise<Map<string, number>> {
+    const offsets = [...(await this.#offsets())].filter(([key]) => !key.endsWith(`@${TOOLS_GROUP}`))
+    const lags = new Map<string, number>()
+    for (const topic of (await this.admin.topics.configs(this.address)).keys()) {
+      // The revive topic has the popped messages in flight.
+      if (isSystemTopic(topic) && !topic.startsWith(REVIVE_TOPIC_PREFIX)) continue
+      const readers = offsets.filter(([key]) => key.startsWith(`${topic}@`))
+      if (readers.length === 0) lags.set(topic, await this.#countAfter(topic, new Map()))
+      for (const [key, read] of readers) lags.set(key, await this.#countAfter(topic, read))
+    }
+    return new Map([...lags].filter(([, count]) => count > 0))
+  }
+
+  async #offsets(): Promise<ReadonlyMap<string, Offsets>> {
+    return (await this.#body(RequestCode.GET_ALL_CONSUMER_OFFSET, ConsumerOffsetTable)).offsetTable
+  }
+
+  async #countAfter(topic: string, offsets: Offsets): Promise<number> {
+    const { offsetTable } = await this.#body(RequestCode.GET_TOPIC_STATS_INFO, TopicStatsTable, {
+      topic,
+    })
+    let count = 0
+    for (const [{ queueId }, { minOffset, maxOffset }] of offsetTable) {
+      count += Math.max(0, maxOffset - Math.max(minOffset, offsets.get(queueId) ?? 0))
+    }
+    return count
+  }
+
+  async #body<T>(
+    code: RequestCode,
+    shape: JsonShape<T>,
+    fields: Record<string, string> = {},
+  ): Promise<T> {
+    const extFields = new Map(Object.entries(fields))
+    return decodeBody(shape, (await this.admin.ask(this.address, code, { extFields })).body)
+  }
+}
