@@ -213,7 +213,8 @@ function shortLived(
   ]
 }
 
-function commandLine(toolchain: JavaToolchain, program: JavaProgram): string[] {
+/** The arguments of `java`. */
+export function commandLine(toolchain: JavaToolchain, program: JavaProgram): string[] {
   const properties = {
     'user.home': program.scratch,
     'rocketmq.namesrv.domain': NO_ADDRESS_SERVER,

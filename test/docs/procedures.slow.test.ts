@@ -9,6 +9,7 @@ import { packageRoot } from '../../scripts/package-root.ts'
 import { findProgram } from '../helpers/server-program.ts'
 import { readExpectedStore } from '../helpers/store-fixtures.ts'
 import { unpackFolder } from '../helpers/unpack-folder.ts'
+import { WITH_ROCKETMQ } from '../interop/migration/guide.ts'
 import { hasNamespaces, OperatorHost } from './operator-host.ts'
 import { blocksIn } from './snippets.ts'
 
@@ -30,6 +31,9 @@ const NOT_RUN = {
   'kubernetes.md: Install': 'needs Kubernetes; deploy/pods runs the commands of the chart',
   'kubernetes.md: Rejected upgrades': 'needs Kubernetes',
   'migration.md: RocksDB': "has only commands of RocketMQ's distribution",
+  ...Object.fromEntries(
+    WITH_ROCKETMQ.map((heading) => [`migration.md: ${heading}`, 'interop/migration runs it']),
+  ),
   'object-storage.md: Credentials': 'needs the registry',
 }
 /** Their commands run the tests themselves. */
@@ -215,7 +219,9 @@ test(
     host.write('broker.conf', `${sizes}\n${group}`)
     host.placeholders = { '/data/agena': host.path('converted') }
     const env = { AGENA_MAPPED_FILE_SIZE_COMMIT_LOG: '' }
-    await host.run(convert, env)
+    host.write('conf/plain_acl.yml', 'accounts: [{ accessKey: shop, secretKey: secret }]')
+    await host.run(['agena migrate users store --from conf', ...convert], env)
+    expect(await host.run('cat /data/agena/agena/access.json')).toContain('shop')
     await host.serve('etcd', {}, ETCD_READY)
     await host.serve('agena namesrv --controller http://127.0.0.1:2379')
     await host.serve('agena broker --host 0.0.0.0 -c /data/agena/broker.conf', env)
@@ -406,6 +412,23 @@ test(
       await restarted.stop()
       await host.run([...variables, fetch!])
       expect(await host.run('agena store export before Orders')).toContain('hello')
+    },
+  ),
+)
+
+test(
+  'a backup starts with the copy of its tier, after the original has gone on',
+  procedure(
+    { places: ['operating.md: Rollback with a tier'] },
+    async (host, [backup, copy, rollback]) => {
+      for (const commands of [[backup!, copy!], []]) {
+        const broker = await host.serve('agena standalone --tier ~/archive')
+        await host.run(SEND)
+        await broker.stop()
+        await host.run(commands)
+      }
+      await host.serve(rollback!)
+      expect(await host.run([RECEIVE, SEND, 'agena health --wait 30s'])).toContain('hello')
     },
   ),
 )
