@@ -396,6 +396,7 @@ export class BrokerParts implements Closable {
 
   async close(): Promise<void> {
     this.isComplete = false
+    await this.#transactions?.prepareStop()
     this.#context.durability.close()
     await this.#all.close()
     if (this.master === undefined) return

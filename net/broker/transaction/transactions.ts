@@ -231,6 +231,25 @@ export class Transactions implements Capability {
     writer.value(this.#ends.abandonedCount)
   }
 
+  /**
+   * @internal Writes the decisions in the form that RocketMQ 4 reads, for a rollback. Slaves must
+   * still copy the log: one that is promoted without these records would reject this broker.
+   */
+  async prepareStop(): Promise<void> {
+    const { config, logger, store } = this.#parts
+    // RocketMQ 4 has no controller mode.
+    if (config.enableControllerMode || !this.#isRestored || store.log.refusal !== undefined) return
+    const risk = 'RocketMQ 4 would repeat transactions of this store'
+    try {
+      this.#ends.flush()
+      await store.progress.whenWritten(store.log.appendedOffset)
+      if (!this.#ends.repeatSingly()) logger.info(`${risk}: some are open`)
+      await store.progress.whenWritten(store.log.appendedOffset)
+    } catch (error) {
+      logger.warn(`${risk}: ${describeError(error)}`)
+    }
+  }
+
   /** Writes all decisions, and saves from where the next start has to read. */
   async close(): Promise<void> {
     this.#isClosed = true
@@ -240,11 +259,6 @@ export class Transactions implements Capability {
     const { log, progress } = this.#parts.store
     if (!this.#isRestored || log.refusal !== undefined) return
     try {
-      await progress.whenWritten(log.appendedOffset)
-      // RocketMQ 4 has no controller mode.
-      if (!this.#parts.config.enableControllerMode && !this.#ends.repeatSingly()) {
-        this.#parts.logger.info('RocketMQ 4 would repeat transactions of this store: some are open')
-      }
       await progress.whenWritten(log.appendedOffset)
       await this.#progress.finish(this.#offsets())
     } catch (error) {
