@@ -1,5 +1,4 @@
 /** The options `-b` and `-c`, with which most subcommands choose brokers. */
-
 import process from 'node:process'
 import type { AdminClient, BrokerTarget } from '../../client/admin/index.ts'
 import type { Reach } from '../../client/admin/missing-brokers.ts'
@@ -87,10 +86,14 @@ export async function comparedTables<T>(
   describe: (entry: T) => readonly [name: string, lines: readonly string[]],
 ): Promise<readonly { readonly broker: string; readonly entries: readonly T[] }[]> {
   const masters = await targetsOf(admin, target, context, 'masters')
-  const tables = await withoutFailures(masters, context, async (master) => {
+  const tableOf = async (master: BrokerTarget) => {
     const entries = (await read(master)).filter((entry) => entry !== undefined)
     return { broker: addressOf(master), entries, described: new Map(entries.map(describe)) }
-  })
+  }
+  // The failure of the only master leaves nothing to show, not an empty table.
+  const tables = await (masters.length === 1
+    ? Promise.all(masters.map(tableOf))
+    : withoutFailures(masters, context, tableOf))
   for (const name of new Set(tables.flatMap(({ described }) => [...described.keys()]))) {
     const variants = new Map<string | undefined, string[]>()
     for (const { broker, described } of tables) {
