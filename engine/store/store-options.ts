@@ -264,6 +264,17 @@ export interface StoreOptions {
    */
   readonly tierAddressing?: 'auto' | 'path' | 'host' | undefined
   /**
+   * Server-side encryption that uploads request: `AES256` or `aws:kms`. With `none`, the bucket's
+   * default applies.
+   * @default 'none'
+   */
+  readonly tierEncryption?: 'none' | 'AES256' | 'aws:kms' | undefined
+  /**
+   * Id or ARN of the key for `aws:kms`. If empty, the server chooses it.
+   * @default ''
+   */
+  readonly tierKmsKeyId?: string | undefined
+  /**
    * How long a first start, a restore or a stop repeats requests that fail, in milliseconds.
    * @default 20_000
    */
@@ -373,6 +384,8 @@ export const STORE_DEFAULTS = Object.freeze({
   tierSecretKey: '',
   tierCredentials: 'keys',
   tierAddressing: 'auto',
+  tierEncryption: 'none',
+  tierKmsKeyId: '',
   tierTimeoutMs: 20_000,
   tierReservedMs: 90 * DAY_MS,
   tierGraceMs: DAY_MS,
@@ -465,10 +478,18 @@ const CHOICES = {
   onCorruption: ['refuse', 'cut'],
   tierCredentials: ['keys', 'aws'],
   tierAddressing: ['auto', 'path', 'host'],
+  tierEncryption: ['none', 'AES256', 'aws:kms'],
 } as const
 
 const FLAGS = ['index', 'expire', 'cleanFileForcibly', 'tierTakeOver', 'tierReadOnly'] as const
-const TEXTS = ['tier', 'tierEndpoint', 'tierRegion', 'tierAccessKey', 'tierSecretKey'] as const
+const TEXTS = [
+  'tier',
+  'tierEndpoint',
+  'tierRegion',
+  'tierAccessKey',
+  'tierSecretKey',
+  'tierKmsKeyId',
+] as const
 
 /**
  * Checks the options and adds the defaults.

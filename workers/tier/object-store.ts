@@ -10,6 +10,8 @@ export interface TierAccess {
   readonly tierSecretKey: string
   readonly tierCredentials: 'keys' | 'aws'
   readonly tierAddressing: 'auto' | 'path' | 'host'
+  readonly tierEncryption?: 'none' | 'AES256' | 'aws:kms'
+  readonly tierKmsKeyId?: string
   /** The least time for which the requests of a multipart upload are repeated. */
   readonly tierTimeoutMs: number
 }
@@ -37,7 +39,8 @@ export interface ObjectContent {
 /**
  * An object appears whole or not at all, and is durable when its call resolves. Every call settles:
  * it rejects with `STORE_TIER_UNAVAILABLE`, and a message that names the place but no secret.
- * Writes reject with `STORE_TIER_UNSUPPORTED` on a server that honours no conditional write.
+ * Writes reject with `STORE_TIER_UNSUPPORTED` on a server without conditional writes or multipart
+ * uploads.
  */
 export interface ObjectStore {
   /** @returns undefined when there is no such object; a missing bucket is an error */

@@ -71,6 +71,8 @@ const STORE_KEYS: StoreKeys = {
   tierSecretKey: ['objectStoreSecretKey', hidden],
   tierCredentials: ['tierCredentials', oneOf('keys', 'aws')],
   tierAddressing: ['tierAddressing', oneOf('auto', 'path', 'host')],
+  tierEncryption: ['tierEncryption', oneOf('none', 'AES256', 'aws:kms')],
+  tierKmsKeyId: ['tierKmsKeyId', textOrEmpty],
   tierTimeoutMs: ['tierTimeoutMs'],
   tierReservedMs: ['tieredStoreFileReservedTime', hours],
   tierGraceMs: ['tierGraceMs'],

@@ -94,6 +94,8 @@ const ROWS: { readonly [Name in keyof StoreOptions]: readonly Change[] } = {
   tierRegion: [{ options: { tierRegion: 'eu-west-1' } }],
   tierCredentials: [{ options: { tierCredentials: 'aws' } }],
   tierAddressing: [{ options: { tierAddressing: 'host' } }],
+  tierEncryption: [{ options: { tierEncryption: 'AES256' } }],
+  tierKmsKeyId: [{ options: { tierKmsKeyId: 'key' } }],
 }
 
 const STOPS = ['clean', 'killed'] as const

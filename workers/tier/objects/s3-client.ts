@@ -14,7 +14,7 @@ import {
 import { corrected, redirectOf, regionIn, type S3Location, s3LocationOf } from './s3-location.ts'
 import { encode, encodePath, type Fields, type Signable, sign } from './s3-signature.ts'
 import { elementsOf, errorCodeOf } from './s3-xml.ts'
-import { CLOSED, unavailable } from './unavailable.ts'
+import { CLOSED, invalid, unavailable } from './unavailable.ts'
 
 const PAUSE_MS_MIN = 50
 const PAUSE_MS_MAX = 2000
@@ -25,8 +25,8 @@ const CORRECTIONS_MAX = 5
 const TRANSIENT_ERRORS =
   /^(ECONN(RESET|REFUSED|ABORTED)|EPIPE|ETIMEDOUT|E(HOST|NET)(UNREACH|DOWN)|EAI_AGAIN|ENOTFOUND)$/
 const TRANSIENT_CODES = /^(SlowDown|RequestTimeout|ConditionalRequestConflict|OperationAborted)$/
-const CREDENTIAL_CODES =
-  /^((Expired|Invalid)Token(Id)?|TokenRefreshRequired|InvalidAccessKeyId|SignatureDoesNotMatch)$/
+/** Amazon S3 rejects these keys with status 400. Vendors differ in the codes of 401 and 403. */
+const TOKEN_CODES = /^((Expired|Invalid)Token(Id)?|TokenRefreshRequired)$/
 
 export interface S3Request extends HttpRequest, Omit<Signable, 'method'> {
   readonly key: string
@@ -52,6 +52,19 @@ export interface ObjectsOptions {
   readonly retryMs?: number
 }
 
+/** The server has responded with an error. */
+export class Rejection extends StoreError {
+  /** The status and the error code. */
+  readonly reasons: readonly (number | string)[]
+
+  constructor(action: string, response: HttpResponse) {
+    const region = regionIn(response)
+    const hint = region === undefined ? '' : ` (the bucket is in ${region})`
+    super('STORE_TIER_UNAVAILABLE', `${action} failed: ${statusOf(response)}${hint}`)
+    this.reasons = [response.status, errorCodeOf(response)]
+  }
+}
+
 /** Signs, sends and retries requests. Outages beyond `retryMs` are left to the caller. */
 export class S3Client {
   #location: S3Location
@@ -64,6 +77,7 @@ export class S3Client {
   readonly closed: AbortSignal = this.#closing.signal
   readonly prefix: string
   readonly hostname: string
+  readonly #encryption: Fields
 
   /** @throws {StoreError} `STORE_OPTION_INVALID` */
   constructor(access: TierAccess, { silenceMs = 10_000, retryMs = 250 }: ObjectsOptions = {}) {
@@ -76,14 +90,16 @@ export class S3Client {
     this.#transport = new HttpTransport(url, silenceMs, this.closed)
     this.prefix = this.#location.prefix
     this.hostname = url.hostname
+    this.#encryption = encryptionOf(access)
     setMaxListeners(0, this.closed)
   }
 
   /** @param parse makes the result, and throws for a malformed response. A `StoreError` is kept. */
   async send<T>(request: S3Request, parse: (response: HttpResponse) => T): Promise<T> {
+    const headers = { ...request.headers, ...(beginsObject(request) && this.#encryption) }
     try {
-      const response = await this.#sendWithRetries(request)
-      checkResponse(request, response)
+      const response = await this.#sendWithRetries({ ...request, headers })
+      if (!isResult(request, response)) throw new Rejection(this.describe(request), response)
       return parse(response)
     } catch (error) {
       if (error instanceof StoreError) throw error
@@ -93,6 +109,11 @@ export class S3Client {
 
   describe({ method, key }: S3Request): string {
     return `${method} s3://${this.#location.bucket}/${this.prefix}${key}`
+  }
+
+  /** Whether writes ask for server-side encryption. */
+  get isEncrypting(): boolean {
+    return Object.keys(this.#encryption).length > 0
   }
 
   renew(access: TierAccess): void {
@@ -153,7 +174,8 @@ export class S3Client {
   }
 
   async #hasRenewed(used: Credentials, response: HttpResponse): Promise<boolean> {
-    if (!CREDENTIAL_CODES.test(errorCodeOf(response))) return false
+    const isDenied = response.status === 401 || response.status === 403
+    if (!isDenied && !TOKEN_CODES.test(errorCodeOf(response))) return false
     this.#credentials.reload?.()
     return !areSame(used, await this.#currentCredentials())
   }
@@ -173,6 +195,22 @@ export class S3Client {
     })
     return Promise.race([found, silence]).finally(abort)
   }
+}
+
+function encryptionOf({ tierEncryption = 'none', tierKmsKeyId = '' }: TierAccess): Fields {
+  if (tierKmsKeyId !== '' && tierEncryption !== 'aws:kms') {
+    throw invalid('tierKmsKeyId needs tierEncryption=aws:kms')
+  }
+  if (/[^!-~]/.test(tierKmsKeyId)) throw invalid('tierKmsKeyId must be the id or the ARN of a key')
+  return {
+    ...(tierEncryption !== 'none' && { 'x-amz-server-side-encryption': tierEncryption }),
+    ...(tierKmsKeyId !== '' && { 'x-amz-server-side-encryption-aws-kms-key-id': tierKmsKeyId }),
+  }
+}
+
+/** The parts of a multipart upload inherit its encryption, and must not repeat the headers. */
+function beginsObject({ method, query = {} }: S3Request): boolean {
+  return (method === 'PUT' || method === 'POST') && !('uploadId' in query)
 }
 
 function urlOf(
@@ -197,14 +235,11 @@ function isLateError({ method }: S3Request, { status, body }: HttpResponse): boo
   return method === 'POST' && isSuccess(status) && elementsOf(body.toString(), 'Error').length > 0
 }
 
-function checkResponse(request: S3Request, response: HttpResponse): void {
-  if (isSuccess(response.status) && !isLateError(request, response)) return
+function isResult(request: S3Request, response: HttpResponse): boolean {
+  if (isSuccess(response.status) && !isLateError(request, response)) return true
   const { accepts = [] } = request
   const isAccepted = accepts.includes(response.status) || accepts.includes(errorCodeOf(response))
-  if (isAccepted && !isTransient(request, response)) return
-  const region = regionIn(response)
-  const hint = region === undefined ? '' : ` (the bucket is in ${region})`
-  throw new Error(statusOf(response) + hint)
+  return isAccepted && !isTransient(request, response)
 }
 
 /** The rest of the body may quote the access key, the token and the signature. */

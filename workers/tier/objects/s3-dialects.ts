@@ -4,7 +4,7 @@ import { crc32 } from 'node:zlib'
 import { StoreError } from '../../../engine/base/errors.ts'
 import type { Part } from './content-reader.ts'
 import { isSuccess } from './http-exchange.ts'
-import { type S3Client, type S3Request, statusOf } from './s3-client.ts'
+import { Rejection, type S3Client, type S3Request, statusOf } from './s3-client.ts'
 import type { Fields } from './s3-signature.ts'
 import { errorCodeOf } from './s3-xml.ts'
 
@@ -46,15 +46,53 @@ export const UNKNOWN_HEADER: readonly (number | string)[] = [
   'InvalidArgument',
   'InvalidRequest',
 ]
+/** Those for a multipart upload, or a checksum of its parts, that the server does not know. */
+const UNKNOWN_PARTS = [...UNKNOWN_HEADER, 405, 'MalformedXML', 'InvalidPart', 'BadDigest']
 export const PROBE_KEY = 'probe'
-const PROBE = Buffer.from('Agena tests with this object that the server does not overwrite it.\n')
+export const PROBE = Buffer.from(
+  'Agena tests with this object that the server does not overwrite it.\n',
+)
+
+type UploadInParts = (dialect: Dialect) => Promise<void>
+
+/**
+ * Finds a dialect in which the server accepts each kind of write that a tier needs.
+ * @param uploadInParts writes {@link PROBE} again, as a multipart upload
+ * @throws {StoreError} `STORE_TIER_UNSUPPORTED`, `STORE_TIER_UNAVAILABLE`
+ */
+export async function probeDialect(
+  client: S3Client,
+  uploadInParts: UploadInParts,
+): Promise<Dialect> {
+  const dialect = await probeCondition(client).catch((error: unknown) => {
+    if (!(error instanceof Rejection && error.reasons.includes('AccessDenied'))) throw error
+    const advice = 'check the permissions, and tierEncryption if the bucket demands encryption'
+    throw new StoreError(error.code, `${error.message}: ${advice}`)
+  })
+  return probeParts(dialect, uploadInParts)
+}
+
+/** Otherwise the first full segment would show that the bucket is of no use. */
+async function probeParts(dialect: Dialect, uploadInParts: UploadInParts): Promise<Dialect> {
+  try {
+    await uploadInParts(dialect)
+    return dialect
+  } catch (error) {
+    if (!(error instanceof Rejection)) throw error
+    const isUnknown = error.reasons.some((one) => UNKNOWN_PARTS.includes(one))
+    if (isUnknown && dialect.checksum === 'crc32') {
+      return probeParts({ ...dialect, checksum: 'md5' }, uploadInParts)
+    }
+    const message = `segments need multipart uploads, but ${error.message}`
+    throw new StoreError(isUnknown ? 'STORE_TIER_UNSUPPORTED' : error.code, message)
+  }
+}
 
 /**
  * Writes one object until the server reports a conflict. Nobody deletes it, so a conflict is proof
  * whoever has written it, also an attempt whose response was lost. Later probes take one request.
- * @throws {StoreError} `STORE_TIER_UNSUPPORTED`, `STORE_TIER_UNAVAILABLE`
  */
-export async function probeDialect(client: S3Client): Promise<Dialect> {
+async function probeCondition(client: S3Client): Promise<Dialect> {
   const expected = DIALECTS.filter(({ hosts }) => hosts?.test(client.hostname))
   const findings = new Map<string, string>()
   let isWritten = false
@@ -75,11 +113,12 @@ export async function probeDialect(client: S3Client): Promise<Dialect> {
     findings.set(dialect.condition[0], isSuccess(response.status) ? 'ignored' : statusOf(response))
   }
   const list = [...findings].map(([name, finding]) => `${name}: ${finding}`).join('; ')
-  throw new StoreError(
-    'STORE_TIER_UNSUPPORTED',
-    `${client.hostname} honours no conditional write, so one broker could overwrite the data of ` +
-      `another (${list}). With OSS and COS, use a bucket that has never had versioning`,
-  )
+  const message =
+    client.isEncrypting && !isWritten
+      ? `${client.hostname} accepts no write with this tierEncryption (${list})`
+      : `${client.hostname} honours no conditional write, so one broker could overwrite the data ` +
+        `of another (${list}). With OSS and COS, use a bucket that has never had versioning`
+  throw new StoreError('STORE_TIER_UNSUPPORTED', message)
 }
 
 /** A PUT that takes a conflict for a result. */

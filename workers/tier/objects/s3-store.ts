@@ -14,6 +14,7 @@ import { etagOf, type S3Client } from './s3-client.ts'
 import {
   createRequest,
   type Dialect,
+  PROBE,
   PROBE_KEY,
   probeDialect,
   putRequest,
@@ -21,7 +22,7 @@ import {
 } from './s3-dialects.ts'
 import { entriesOf, OBJECTS, UPLOADS } from './s3-listing.ts'
 import { readRange } from './s3-range.ts'
-import { abortUpload, uploadObject } from './s3-upload.ts'
+import { abortUpload, uploadInParts, uploadObject } from './s3-upload.ts'
 import { textOf } from './s3-xml.ts'
 import { unavailable } from './unavailable.ts'
 
@@ -55,12 +56,9 @@ export class S3Store implements ObjectStore {
   }
 
   async put(key: string, content: Buffer | ObjectContent): Promise<number> {
-    const client = this.#client
-    const action = client.describe({ method: 'PUT', key })
     const dialect = await this.#probe()
-    this.#buffers ??= new PartBuffers()
-    using reader = new ContentReader(content, action, client.closed, this.#buffers)
-    await uploadObject(client, dialect, key, reader)
+    using reader = this.#readerOf(key, content)
+    await uploadObject(this.#client, dialect, key, reader)
     return reader.crc
   }
 
@@ -117,9 +115,19 @@ export class S3Store implements ObjectStore {
     this.#client.close()
   }
 
+  #readerOf(key: string, content: Buffer | ObjectContent): ContentReader {
+    const action = this.#client.describe({ method: 'PUT', key })
+    this.#buffers ??= new PartBuffers()
+    return new ContentReader(content, action, this.#client.closed, this.#buffers)
+  }
+
   /** Precedes the first write. An outage says nothing about the server, so it is not kept. */
   #probe(): Promise<Dialect> {
-    this.#dialect ??= probeDialect(this.#client).catch((error: unknown) => {
+    const inParts = async (dialect: Dialect): Promise<void> => {
+      using reader = this.#readerOf(PROBE_KEY, PROBE)
+      await uploadInParts(this.#client, dialect, PROBE_KEY, reader)
+    }
+    this.#dialect ??= probeDialect(this.#client, inParts).catch((error: unknown) => {
       if (systemErrorCode(error) !== 'STORE_TIER_UNSUPPORTED') this.#dialect = undefined
       throw error
     })

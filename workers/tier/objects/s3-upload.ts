@@ -25,6 +25,15 @@ export async function uploadObject(
     await client.send(putRequest(dialect, key, await reader.next(PART_BYTES)), etagOf)
     return
   }
+  await uploadInParts(client, dialect, key, reader)
+}
+
+export async function uploadInParts(
+  client: S3Client,
+  dialect: Dialect,
+  key: string,
+  reader: ContentReader,
+): Promise<void> {
   const sizeBytes = reader.remainingBytes
   const upload = await createUpload(client, dialect, key)
   try {

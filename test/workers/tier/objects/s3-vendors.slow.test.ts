@@ -90,12 +90,59 @@ describe.skipIf(S3_MISSING !== '')(`mocks in front of S3${S3_MISSING}`, () => {
 })
 
 function testProbe(): void {
-  test('takes two writes in a new place, and one afterwards', async () => {
+  test('takes two writes in a new place, one afterwards, and a multipart upload', async () => {
     const store = open()
+    const inParts = ['POST probe', 'PUT probe', 'POST probe']
     await Promise.all([store.create('a', ONE), store.put('a', ONE)])
-    expect(takeCalls().filter((line) => line === 'PUT probe')).toHaveLength(2)
+    expect(takeCalls().slice(0, 6)).toEqual(['PUT probe', 'PUT probe', ...inParts, 'PUT a'])
     await open().create('b', ONE)
-    expect(takeCalls()).toEqual(['PUT probe', 'PUT b'])
+    expect(takeCalls()).toEqual(['PUT probe', ...inParts, 'PUT b'])
+  })
+
+  test.each([
+    [501, 'NotImplemented', 'STORE_TIER_UNSUPPORTED'],
+    [403, 'AccessDenied', 'STORE_TIER_UNAVAILABLE'],
+  ])('reports %i %s for multipart uploads before any real write', async (status, name, code) => {
+    mock.rule = (call, forward) =>
+      call.method === 'POST' ? rejection(status, name) : forward(call)
+    const message = expect.stringMatching(`multipart uploads.*${name}`)
+    await expect(open().create('k', ONE)).rejects.toMatchObject({ code, message })
+    expect(takeCalls()).not.toContain('PUT k')
+  })
+
+  test('uses MD5 where only multipart uploads lack CRC-32', async () => {
+    mock.rule = (call, forward) =>
+      call.body.includes('<ChecksumCRC32>') ? rejection(400, 'MalformedXML') : forward(call)
+    await open().put('k', Buffer.alloc(9 * MIB))
+    expect(mock.calls.at(-2)!.headers).toHaveProperty('content-md5')
+  })
+
+  test.each([
+    { tierEncryption: 'AES256' },
+    { tierEncryption: 'aws:kms', tierKmsKeyId: 'arn:aws:kms:eu-west-1:1:key/k' },
+  ] as const)('satisfies a bucket that demands $tierEncryption', async (settings) => {
+    const names = ['x-amz-server-side-encryption', 'x-amz-server-side-encryption-aws-kms-key-id']
+    mock.rule = (call, forward) => {
+      const given = names.flatMap((name) => call.headers[name] ?? []).join()
+      const isNew = call.method.startsWith('P') && !call.url.searchParams.has('uploadId')
+      if (!isNew && given !== '') return rejection(400, 'InvalidArgument')
+      if (isNew && given !== Object.values(settings).join()) return rejection(403, 'AccessDenied')
+      return forward(without(call, ...names))
+    }
+    await expect(open().create('k', ONE)).rejects.toThrow(/AccessDenied.*tierEncryption/)
+    const store = open(settings)
+    expect(await store.create('k', ONE)).toBe(true)
+    await store.replace('k', TWO, (await store.versionOf('k'))!)
+    await store.put('large', Buffer.alloc(9 * MIB))
+    expect((await store.get('k'))?.bytes).toEqual(TWO)
+  })
+
+  test('names an encryption that the server lacks, and rejects a key without aws:kms', async () => {
+    const message = expect.stringContaining('tierEncryption')
+    const written = open({ tierEncryption: 'AES256' }).create('k', ONE)
+    await expect(written).rejects.toMatchObject({ code: 'STORE_TIER_UNSUPPORTED', message })
+    expect(() => open({ tierKmsKeyId: 'k' })).toThrow('tierEncryption=aws:kms')
+    expect(() => open({ tierEncryption: 'aws:kms', tierKmsKeyId: 'a\nb' })).toThrow('ARN')
   })
 
   test('rejects a server that ignores all conditions, before any real write', async () => {
@@ -238,9 +285,9 @@ function testCorrections(): void {
 
 function testCredentials(): void {
   const onlyFor =
-    (key: string): Rule =>
+    (key: string, denial = rejection(400, 'ExpiredToken')): Rule =>
     (call, forward) =>
-      keyOf(call) === key ? forward(call) : rejection(400, 'ExpiredToken')
+      keyOf(call) === key ? forward(call) : denial
 
   test('takes changed keys, and keeps the former ones instead of invalid ones', async () => {
     mock.rule = onlyFor('new')
@@ -252,7 +299,11 @@ function testCredentials(): void {
     expect(mock.calls.map(keyOf)).toEqual(['old', 'new'])
   })
 
-  test("reads AWS's file again after a rejection", async () => {
+  test.each([
+    [400, 'ExpiredToken'],
+    [401, 'Unauthorized'],
+    [403, 'SecurityTokenExpired'],
+  ])("reads AWS's file again after %i %s", async (status, code) => {
     const path = confineAws()
     const write = (key: string): void => {
       const keys = `aws_access_key_id=${key}\naws_secret_access_key=${server.secretKey}`
@@ -262,7 +313,7 @@ function testCredentials(): void {
     await expect(store.get('k')).rejects.toMatchObject(UNAVAILABLE)
     for (const key of ['old', 'new']) {
       write(key)
-      mock.rule = onlyFor(key)
+      mock.rule = onlyFor(key, rejection(status, code))
       await store.get('k')
     }
     expect(mock.calls.map(keyOf)).toEqual(['old', 'old', 'new'])
