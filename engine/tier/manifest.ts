@@ -5,7 +5,7 @@
  *   manifests/00000000000000000042      gzip of JSON, with a CRC-32 of the text before `,"crc"`
  *   log/00000000001073741824.7-12       a sealed segment, byte for byte
  *   queues/00000000001073741824.7-12    its units, see queue-object.ts
- *   tail/00000000002147483648.7-15      a part of the unfinished segment
+ *   tail/00000000002147483648.7-15      a part of a segment that is not in log/ yet
  *   tables/decisions.7-13               topics, groups and users, see saved-tables.ts
  *   tables/progress.7-14                offsets, and how far the timer has come
  *   lease/7                             exists while the writer runs

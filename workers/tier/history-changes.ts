@@ -1,5 +1,5 @@
 /** What a history becomes when it loses messages. */
-import type { History, TierQueue } from '../../engine/tier/manifest.ts'
+import { type History, queueKeyOf, type TierQueue } from '../../engine/tier/manifest.ts'
 import type { HistoryIndex } from './history-index.ts'
 
 /** Without the segments before an offset. */
@@ -38,6 +38,22 @@ export async function endingAt(index: HistoryIndex, endOffset: number): Promise<
   }
   const segments = history.segments.filter((segment) => segment.endOffset <= endOffset)
   return { ...history, queues, segments }
+}
+
+/**
+ * With the last segment of `grown`, whose other content is that of an earlier `history`. Messages
+ * that have left that meanwhile stay away.
+ */
+export function withLastSegment(history: History, grown: History): History {
+  const segment = grown.segments.at(-1)!
+  const known = new Map(history.queues.map((queue) => [queueKeyOf(queue), queue]))
+  const queues = grown.queues.map((queue) => {
+    const now = known.get(queueKeyOf(queue))
+    const hasMoved = now?.sinceOffset === queue.sinceOffset && now.minOffset > queue.minOffset
+    return hasMoved ? { ...queue, minOffset: now.minOffset } : queue
+  })
+  const clockSteps = grown.clockSteps.filter((step) => step > history.startOffset)
+  return { ...history, segments: [...history.segments, segment], queues, clockSteps }
 }
 
 /** Without the queues of deleted topics. It is the same object if that changes nothing. */

@@ -29,6 +29,7 @@ const FINAL_PIECE_BYTES = 4 * MIB
 const MS_PER_SECOND = 1_000
 /** How far uploads may run ahead of their limit, or catch up with it. */
 const BURST_MS = 20
+const TURN_MS = 50
 
 export class LogUploads {
   readonly #objects: ObjectStore
@@ -81,7 +82,7 @@ export class LogUploads {
   }
 
   /**
-   * Uploads what is new in the unfinished segment. A piece swallows earlier ones that are not much
+   * Uploads what is new in the log. A piece swallows earlier ones of its segment that are not much
    * larger, so a quiet store has a logarithmic number of them.
    * @returns the tail with it
    */
@@ -90,17 +91,26 @@ export class LogUploads {
     { endOffset, lastRecordOffset }: Pick<Snapshot, 'endOffset' | 'lastRecordOffset'>,
     nextId: () => string,
   ): Promise<readonly LogPiece[]> {
+    const { segmentBytes } = this.#setup
     let startOffset = endOf(manifest)
     if (endOffset <= startOffset) return manifest.tail
-    const newest = { startOffset: Math.max(startOffset, lastRecordOffset), endOffset }
+    const segmentStart = alignDown(startOffset, segmentBytes)
+    const segmentEnd = segmentStart + segmentBytes
+    const isSealed = segmentEnd <= endOffset
+    const newest = isSealed
+      ? { startOffset, endOffset: segmentEnd }
+      : { startOffset: Math.max(startOffset, lastRecordOffset), endOffset }
     const { lastOffset } = surveyRecords(this.#local, newest)
     const kept = [...manifest.tail]
     for (let last = kept.at(-1); last !== undefined; last = kept.at(-1)) {
       const lengthBytes = last.endOffset - last.startOffset
+      if (isSealed || last.startOffset < segmentStart) break
       if (lengthBytes >= Math.min(FINAL_PIECE_BYTES, 2 * (endOffset - startOffset))) break
       startOffset = kept.pop()!.startOffset
     }
-    return [...kept, await this.#put('tail', { id: nextId(), startOffset, endOffset }, lastOffset)]
+    const piece = { id: nextId(), startOffset, endOffset: newest.endOffset }
+    const tail = [...kept, await this.#put('tail', piece, lastOffset)]
+    return this.tail({ ...manifest, tail }, { endOffset, lastRecordOffset }, nextId)
   }
 
   async #unitsUntil(history: History, endOffset: number): Promise<SegmentUnits> {
@@ -141,15 +151,16 @@ export class LogUploads {
     }
   }
 
+  /** Uploads that run at the same time take turns, so the tail does not wait for a segment. */
   async #throttle(lengthBytes: number): Promise<void> {
-    const { rate } = this.#setup
-    const limit = Atomics.load(rate, 0)
-    if (limit === 0n) return
-    const fromMs = Math.max(this.#dueMs, performance.now() - BURST_MS)
-    this.#dueMs = fromMs + (lengthBytes * MS_PER_SECOND) / Number(limit)
-    while (this.#dueMs - performance.now() > BURST_MS) {
-      await sleep(BURST_MS)
-      if (Atomics.load(rate, 0) !== limit) this.#dueMs = 0
+    for (let restBytes = lengthBytes; restBytes > 0; ) {
+      const bytesPerMs = Number(Atomics.load(this.#setup.rate, 0)) / MS_PER_SECOND
+      if (bytesPerMs === 0) return
+      const turnBytes = Math.min(restBytes, Math.ceil(TURN_MS * bytesPerMs))
+      restBytes -= turnBytes
+      this.#dueMs = Math.max(this.#dueMs, performance.now() - BURST_MS) + turnBytes / bytesPerMs
+      const waitMs = this.#dueMs - performance.now()
+      if (waitMs > BURST_MS) await sleep(waitMs)
     }
   }
 }

@@ -164,7 +164,8 @@ function chooseStart(files: FileSystem, restore: Restore, hasStreams: boolean): 
   const { segmentBytes } = history
   const sealedEnd = sealedEndOf(history)
   const roomBytes = restore.layout.newLogFolders.length * leastRoom(files, restore.layout)
-  const fittingStart = sealedEnd + segmentBytes - alignDown(roomBytes, segmentBytes)
+  const fittingStart =
+    lastStartOf(restore.manifest) + segmentBytes - alignDown(roomBytes, segmentBytes)
   const neededOffset = progress?.neededOffset ?? 0
   const asked = restore.detachedFrom ?? Math.max(neededOffset, fittingStart)
   const wanted = Math.max(
@@ -172,6 +173,11 @@ function chooseStart(files: FileSystem, restore: Restore, hasStreams: boolean): 
     restore.floorOffset ?? 0,
   )
   return Math.max(history.startOffset, Math.min(alignDown(wanted, segmentBytes), sealedEnd))
+}
+
+/** The tail may reach beyond a sealed segment whose own upload was not complete. */
+function lastStartOf(manifest: Manifest): number {
+  return alignDown(endOf(manifest), manifest.history.segmentBytes)
 }
 
 function leastRoom(files: FileSystem, { newLogFolders }: StoreLayout): number {
@@ -186,7 +192,7 @@ async function restoreLog(files: FileSystem, restore: Restore, startOffset: numb
   const pieces = piecesOf(manifest)
   let doneBytes = 0
   // The tail first: a running writer soon replaces its pieces.
-  for (let start = sealedEndOf(manifest.history); start >= startOffset; start -= segmentBytes) {
+  for (let start = lastStartOf(manifest); start >= startOffset; start -= segmentBytes) {
     const path = segmentPath(newLogFolders[(start / segmentBytes) % newLogFolders.length]!, start)
     const segment = { path, sizeBytes: segmentBytes, workDirectory, durable: true }
     prepareFile(files, { ...segment, preparation: 'allocate' })

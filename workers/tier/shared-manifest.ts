@@ -29,6 +29,16 @@ import type { ObjectStore } from './object-store.ts'
 /** A reader that is further behind lists the manifests. */
 const STEP_COUNT_MAX = 8
 
+/** More objects than a writer adds during the upload of one segment. */
+const RESERVED_DISTANCE = 10_000_000
+
+/** The id of an object that is uploaded while other manifests are added. */
+export interface ReservedId {
+  readonly id: string
+  readonly term: number
+  readonly serial: number
+}
+
 /** A manifest that the tier still has. */
 export interface TierState {
   readonly number: number
@@ -56,6 +66,25 @@ export class SharedManifest {
   nextId(): string {
     this.serial += 1
     return `${this.value!.writer.term}-${this.serial}`
+  }
+
+  /**
+   * An id far ahead of the others, so that no sweep takes its object for the rest of a failure.
+   * Call {@link pass} before the commit that names it, and when its upload has failed.
+   */
+  reserveId(): ReservedId {
+    const { term } = this.value!.writer
+    const serial = this.serial + RESERVED_DISTANCE
+    return { id: `${term}-${serial}`, term, serial }
+  }
+
+  /** Whether a manifest may still name its object. */
+  isReserved({ term, serial }: ReservedId): boolean {
+    return term === this.value?.writer.term && serial > this.serial
+  }
+
+  pass({ serial }: ReservedId): void {
+    this.serial = Math.max(this.serial, serial)
   }
 
   /**

@@ -5,9 +5,9 @@
  *   claim      make sure that this store is the writer; a slave only reads the manifest
  *   upkeep     now and then: look for missing objects, and delete what no recent state needs
  *   snapshot   read the progress, note the end of the log, read the decisions
+ *   tail       upload what is new up to that end, and publish the progress
+ *   segments   upload each sealed one as a whole, once it is built; later rounds go on beside that
  *   repair     upload again what is missing
- *   segments   upload each sealed one before that end, once it is flushed and built
- *   tail       upload the rest up to that end, and publish the progress
  *   expire     drop the oldest segments
  *
  * A replica builds only what its group has confirmed, so no election takes an upload back.
@@ -84,6 +84,8 @@ export class Tier implements Holder, StoreTier {
   #view: Omit<TierView, 'history' | 'warnings'> = NO_VIEW
   /** What the tier has lost, and this store cannot upload again. */
   #loss: StoreError | undefined
+  /** The upload of a sealed segment, until a round has taken its result. */
+  #sealing: Promise<[PromiseSettledResult<void>]> | undefined
   #isStopping = false
   #leader: TierLeader | undefined
   /** Whether the store is the writer without an election, even before it has a leader. */
@@ -230,8 +232,10 @@ export class Tier implements Holder, StoreTier {
   async upload(): Promise<void> {
     if (this.#store.config.tierReadOnly) throw readOnly()
     const { writtenOffset } = this.#store.log
+    const isBehind = (): boolean =>
+      (this.#view.progress?.endOffset ?? -1) < writtenOffset || this.#nextSealedEnd <= writtenOffset
     do await this.#rounds.next()
-    while ((this.#view.progress?.endOffset ?? -1) < writtenOffset && this.status.isWriter)
+    while (isBehind() && this.status.isWriter)
   }
 
   async trim(offset: number): Promise<void> {
@@ -307,9 +311,8 @@ export class Tier implements Holder, StoreTier {
       await this.#uploader.call('claim', epoch, this.#range)
       await this.#keepUp()
       if (leader === undefined) return
-      const snapshot = await this.#snapshot(leader)
+      await this.#uploadUntil(await this.#snapshot(leader), () => leader.epoch() === epoch)
       await this.#repair()
-      await this.#uploadUntil(snapshot, () => leader.epoch() === epoch)
       if (!this.#isStopping) await this.#expire()
     } finally {
       await this.#adopt()
@@ -349,18 +352,51 @@ export class Tier implements Holder, StoreTier {
     return snapshot
   }
 
+  get #nextSealedEnd(): number {
+    return sealedEndOf(this.#downloads.history) + this.#store.log.segments.segmentBytes
+  }
+
+  /**
+   * The tier's log has no gaps. So the tail goes first only if it lacks little of the sealed
+   * segments: otherwise their own upload is the shorter way to the newest messages.
+   */
+  get #isTailDue(): boolean {
+    const { writtenOffset, segments } = this.#store.log
+    const { segmentBytes } = segments
+    return alignDown(writtenOffset, segmentBytes) - this.#view.endOffset <= segmentBytes / 2
+  }
+
   async #uploadUntil({ endOffset, takenMs }: Snapshot, isLeading: () => boolean): Promise<void> {
-    const { log, building } = this.#store
-    const nextEnd = () => sealedEndOf(this.#downloads.history) + log.segments.segmentBytes
-    while (nextEnd() <= endOffset) {
-      if (!(await this.#isFinal(nextEnd(), true)) || !isLeading()) return
+    const { building } = this.#store
+    for (let hasTail = false; ; ) {
+      if (!hasTail && this.#isTailDue) {
+        hasTail = true
+        if ((await this.#isFinal(endOffset, building.isLimited)) && isLeading()) {
+          await this.#put('putTail')
+          this.#coveredMs = takenMs
+        }
+      }
+      if (this.#nextSealedEnd > endOffset) return hasTail ? undefined : this.#rounds.wake()
+      if (!(await this.#isFinal(this.#nextSealedEnd, true)) || !isLeading()) return
+      if (!(await this.#hasPreparedSegment(hasTail)) || !isLeading()) return
       await this.#put('putSegment')
+      this.#rounds.noteProgress()
     }
-    // Its segment was sealed meanwhile, and the next round uploads that instead.
-    if (nextEnd() <= log.writtenOffset) return this.#rounds.wake()
-    if (!(await this.#isFinal(endOffset, building.isLimited)) || !isLeading()) return
-    await this.#put('putTail')
-    this.#coveredMs = takenMs
+  }
+
+  /** @param isBrief whether a long upload goes on beside the next rounds */
+  async #hasPreparedSegment(isBrief: boolean): Promise<boolean> {
+    this.#sealing ??= Promise.allSettled([this.#uploader.call('prepareSegment')])
+    const sealing = this.#sealing
+    const waitMs = Math.min(this.#store.config.tierIntervalMs, STEP_WAIT_MS)
+    const [end] = (await (isBrief ? within(waitMs, sealing) : sealing)) ?? []
+    if (end === undefined) {
+      void sealing.then(() => this.#rounds.wake())
+      return false
+    }
+    this.#sealing = undefined
+    if (end.status === 'rejected') throw end.reason
+    return true
   }
 
   async #put(step: 'putSegment' | 'putTail'): Promise<void> {
@@ -368,7 +404,6 @@ export class Tier implements Holder, StoreTier {
     await this.#uploader.call(step)
     await this.#adopt()
     this.#uploadedBytes += this.#view.endOffset - before
-    this.#rounds.noteProgress()
   }
 
   /** Waits a while until the log is flushed up to an offset. */

@@ -1,6 +1,7 @@
 /**
  * The steps by which a store changes its tier, one at a time. Each uploads its objects first, and
- * adds a manifest last. So a kill at any point leaves at most objects that nothing names.
+ * adds a manifest last. So a kill at any point leaves at most objects that nothing names. Only the
+ * objects of a sealed segment, which may take minutes, are uploaded beside other steps.
  */
 import { createHash } from 'node:crypto'
 import { gzipSync } from 'node:zlib'
@@ -32,12 +33,19 @@ import {
   PROGRESS_FILES,
   packTables,
 } from '../../engine/tier/saved-tables.ts'
-import { endingAt, startingAt, withDeletions, withoutSpent } from './history-changes.ts'
+import {
+  endingAt,
+  startingAt,
+  withDeletions,
+  withLastSegment,
+  withoutSpent,
+} from './history-changes.ts'
 import { HistoryIndex } from './history-index.ts'
 import { LogUploads } from './log-uploads.ts'
 import { Membership } from './membership.ts'
 import { findMissing } from './missing-objects.ts'
 import type { ObjectStore } from './object-store.ts'
+import type { ReservedId } from './shared-manifest.ts'
 import { sweep } from './sweep.ts'
 import type { Snapshot, TierSetup, TierView } from './tier-setup.ts'
 
@@ -61,6 +69,8 @@ export class Uploader {
   #newest: Taken | undefined
   /** An older snapshot whose progress still waits for its part of the log. */
   #waiting: Taken | undefined
+  /** Ends with a segment that is uploaded, and in no manifest yet. */
+  #prepared: { readonly reserved: ReservedId; readonly history: History } | undefined
 
   constructor(objects: ObjectStore, files: FileSystem, setup: TierSetup) {
     const { layout, segmentBytes } = setup
@@ -195,12 +205,39 @@ export class Uploader {
     this.#waiting ??= this.#newest
   }
 
+  /**
+   * Uploads the objects of the next segment, which is flushed and built. Call it between two steps.
+   * It may go on beside later ones, except for {@link putSegment}.
+   */
+  async prepareSegment(): Promise<void> {
+    const { shared } = this.#membership
+    const manifest = shared.value
+    if (manifest === undefined) throw restarted()
+    const known = this.#prepared
+    const isNext = known?.history.segments.at(-1)?.startOffset === sealedEndOf(manifest.history)
+    if (isNext && shared.isReserved(known.reserved)) return
+    const reserved = shared.reserveId()
+    const before = withDeletions(manifest.history, this.#deletions(endOf(manifest)))
+    try {
+      this.#prepared = { reserved, history: await this.#log.segment(before, reserved.id) }
+    } catch (error) {
+      shared.pass(reserved)
+      throw error
+    }
+  }
+
+  /** The next segment replaces its pieces in the tail. */
   putSegment(): Promise<void> {
     return this.#publish(
-      ({ history }) => sealedEndOf(history) + history.segmentBytes,
+      (manifest) =>
+        Math.max(endOf(manifest), sealedEndOf(manifest.history) + manifest.history.segmentBytes),
       async (manifest) => {
-        const before = withDeletions(manifest.history, this.#deletions(endOf(manifest)))
-        return { ...manifest, history: await this.#log.segment(before, this.#nextId()), tail: [] }
+        await this.prepareSegment()
+        const { reserved, history: grown } = this.#prepared!
+        this.#membership.shared.pass(reserved)
+        const history = withLastSegment(manifest.history, grown)
+        const tail = manifest.tail.filter(({ startOffset }) => startOffset >= sealedEndOf(history))
+        return { ...manifest, history, tail }
       },
     )
   }

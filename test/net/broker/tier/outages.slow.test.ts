@@ -97,6 +97,29 @@ describe.skipIf(S3_MISSING !== '')(`while the bucket is away${S3_MISSING}`, () =
     expect([uploads.length, tiered.tier().status.failedUploadCount]).toEqual([1, 2])
   })
 
+  test.each(['hang', 'refuse'] as const)(
+    'new messages survive the disk while the upload of a segment meets %s',
+    async (mode) => {
+      await using proxy = await FaultyProxy.start(server.endpoint)
+      const access = server.access(newName(), proxy.endpoint)
+      await using tiered = await tieredBroker({ ...access, tierGraceMs: 0 })
+      const { running, tier } = tiered
+      const reader = await running.subscribe()
+      proxy.mode = (line) => (/^PUT .*\/log\//.test(line) ? mode : 'pass')
+      for (const body of bodies(13)) {
+        await reader.send([body])
+        await until(() => tier().status.lagBytes === 0)
+      }
+      expect(tier().status).toMatchObject({ segmentCount: 0, localOffset: 0 })
+      await running.broker.close()
+      rmSync(running.folder.path, { recursive: true })
+      proxy.mode = 'pass'
+      await running.open()
+      await tiered.evict()
+      expect(textsOf(await tiered.pullAll(reader))).toEqual(bodies(13))
+    },
+  )
+
   test('an idle broker writes nothing, and failing listings fail no upload', async () => {
     await using proxy = await FaultyProxy.start(server.endpoint)
     const access = server.access(newName(), proxy.endpoint)
