@@ -32,8 +32,10 @@ export interface TieredStore {
 
 /** The program that appends to the store. */
 export interface TierLeader {
-  /** Of its election, or 0 without one; undefined once it is deposed. */
+  /** Of its election, or 0 without one; undefined once it is deposed, unless it is retiring. */
   epoch(): number | undefined
+  /** Whether it stops and has handed over. It uploads until its successor has claimed the tier. */
+  isRetiring(): boolean
   /** Writes its tables to their files. */
   save(): Promise<void>
   needs(): {

@@ -13,7 +13,7 @@
  * A replica builds only what its group has confirmed, so no election takes an upload back.
  */
 import { assert } from '../../engine/base/assert.ts'
-import { describeError, StoreError } from '../../engine/base/errors.ts'
+import { describeError, StoreError, systemErrorCode } from '../../engine/base/errors.ts'
 import type { Logger } from '../../engine/base/logger.ts'
 import { pathExists } from '../../engine/base/path-exists.ts'
 import { performance, sleep, systemClock } from '../../engine/base/real-timers.ts'
@@ -48,6 +48,7 @@ const FINAL_CODES = /^STORE_(TIER_(FENCED|FOREIGN|UNSUPPORTED)|FORM_UNSUPPORTED)
 const STEP_WAIT_MS = 2_000
 const STATISTICS_WAIT_MS = 1_000
 const POLL_MS = 10
+const SUCCESSOR_POLL_MS = 250
 
 export interface TierParts {
   readonly store: TieredStore
@@ -58,6 +59,7 @@ export interface TierParts {
 
 const SOLE_LEADER: TierLeader = {
   epoch: () => 0,
+  isRetiring: () => false,
   save: () => Promise.resolve(),
   needs: () => ({ isLocalLogNeeded: false, isReplicated: false, spentOffsets: new Map() }),
 }
@@ -87,6 +89,8 @@ export class Tier implements Holder, StoreTier {
   /** The upload of a sealed segment, until a round has taken its result. */
   #sealing: Promise<[PromiseSettledResult<void>]> | undefined
   #isStopping = false
+  /** Whether the successor of a retiring leader has claimed the tier. */
+  #isRelieved = false
   #leader: TierLeader | undefined
   /** Whether the store is the writer without an election, even before it has a leader. */
   #isOwner = false
@@ -137,7 +141,8 @@ export class Tier implements Holder, StoreTier {
     const { config, log } = this.#store
     const { endOffset, progress } = this.#view
     const { history, totalBytes, failedCount, problem } = this.#downloads
-    const isWriter = !config.tierReadOnly && this.#leader?.epoch() !== undefined
+    const isLeading = !this.#isRelieved && this.#leader?.epoch() !== undefined
+    const isWriter = isLeading && !config.tierReadOnly
     const coveredMs = Math.max(this.#coveredMs, progress?.takenMs ?? 0)
     return {
       location: config.tier,
@@ -257,7 +262,7 @@ export class Tier implements Holder, StoreTier {
     const uploaded = isClean && isWriter ? this.#uploadRest() : undefined
     const failure = await uploaded?.catch((error: StoreError) => error)
     // A lease also ends by itself.
-    if (isClean && (isWriter || this.#isOwner)) {
+    if (isClean && (isWriter || this.#isOwner || this.#isRelieved)) {
       await within(BRIEF_WAIT_MS, Promise.allSettled([this.#uploader.call('release')]))
     }
     await Promise.all([this.#rounds.stop(), this.#uploader.close(), this.#downloads.close()])
@@ -270,18 +275,12 @@ export class Tier implements Holder, StoreTier {
     const endMs = performance.now() + tierTimeoutMs
     this.#isStopping = true
     this.#audits.makeDue()
-    const rounds = this.#rounds.insist(endMs, ({ code }) => !FINAL_CODES.test(code))
-    const ended = Promise.allSettled([rounds])
-    const isUploaded = async (): Promise<boolean> => {
-      await this.#leader?.save()
-      const hasAll = await this.#uploader.call('isUploaded', this.#store.log.writtenOffset)
-      return hasAll && this.#repairable.length === 0 && this.problem?.code !== 'STORE_TIER_CORRUPT'
-    }
+    const ended = Promise.allSettled([this.#lastRounds(endMs)])
     // It waits long for a tier that is away only if it has something to upload.
     const briefMs = Math.min(this.problem === undefined ? BRIEF_WAIT_MS : 0, tierTimeoutMs)
-    if ((await within(briefMs, ended)) === undefined && (await isUploaded())) return undefined
+    if ((await within(briefMs, ended)) === undefined && (await this.#isUploaded())) return undefined
     const [end] = (await within(endMs - performance.now(), ended)) ?? []
-    if (await isUploaded()) return undefined
+    if (await this.#isUploaded()) return undefined
     const { lagBytes, problem } = this.status
     const what = lagBytes > 0 ? `${lagBytes} bytes of the log` : 'some of the store'
     const isUnconfirmed = end?.status === 'fulfilled' && this.#store.building.isLimited
@@ -294,12 +293,32 @@ export class Tier implements Holder, StoreTier {
     )
   }
 
+  /** A retiring leader may be unable to upload its last messages, and then needs its successor. */
+  async #lastRounds(endMs: number): Promise<void> {
+    for (;;) {
+      await this.#rounds.insist(endMs, ({ code }) => !FINAL_CODES.test(code))
+      const mayWait =
+        this.#leader?.isRetiring() === true && performance.now() < endMs - STEP_WAIT_MS
+      if (!mayWait || (await this.#isUploaded())) return
+      await sleep(SUCCESSOR_POLL_MS)
+    }
+  }
+
+  /** Whether a stop leaves nothing undone. */
+  async #isUploaded(): Promise<boolean> {
+    if (this.#isRelieved) return true
+    await this.#leader?.save()
+    const hasAll = await this.#uploader.call('isUploaded', this.#store.log.writtenOffset)
+    return hasAll && this.#repairable.length === 0 && this.problem?.code !== 'STORE_TIER_CORRUPT'
+  }
+
   get #range(): LocalRange {
     const { segments, writtenOffset } = this.#store.log
     return { startOffset: segments.startOffset, endOffset: writtenOffset }
   }
 
   async #round(): Promise<void> {
+    if (this.#isRelieved) return
     const leader = this.#leader
     const epoch = this.#isOwner ? 0 : leader?.epoch()
     try {
@@ -314,6 +333,10 @@ export class Tier implements Holder, StoreTier {
       await this.#uploadUntil(await this.#snapshot(leader), () => leader.epoch() === epoch)
       await this.#repair()
       if (!this.#isStopping) await this.#expire()
+    } catch (error) {
+      const isRejected = leader?.isRetiring() && FINAL_CODES.test(systemErrorCode(error) ?? '')
+      this.#isRelieved = isRejected === true && (await this.#uploader.call('hasSuccessor', epoch!))
+      if (!this.#isRelieved) throw error
     } finally {
       await this.#adopt()
     }

@@ -6,7 +6,7 @@
 import { createHash } from 'node:crypto'
 import { gzipSync } from 'node:zlib'
 import { assert } from '../../engine/base/assert.ts'
-import { StoreError } from '../../engine/base/errors.ts'
+import { StoreError, systemErrorCode } from '../../engine/base/errors.ts'
 import type { FileSystem } from '../../engine/file/file-system.ts'
 import { DeletedTopics } from '../../engine/queue/deleted-topics.ts'
 import type { StoreConfig } from '../../engine/store/store-options.ts'
@@ -114,8 +114,27 @@ export class Uploader {
     await (isKnown ? this.ping() : this.follow(range))
   }
 
-  claim(epoch: number, range: LocalRange): Promise<void> {
-    return this.#membership.claim(epoch, range, () => this.#log.firstHistory(range.startOffset))
+  async claim(epoch: number, range: LocalRange): Promise<void> {
+    const { shared } = this.#membership
+    for (;;) {
+      const known = shared.value?.number
+      try {
+        return await this.#membership.claim(epoch, range, () =>
+          this.#log.firstHistory(range.startOffset),
+        )
+      } catch (error) {
+        if (epoch === 0 || systemErrorCode(error) !== 'STORE_TIER_FENCED') throw error
+        // The last upload of a retiring master may have come between.
+        const found = await shared.load()
+        const isFormer = found !== undefined && found.writer.epoch > 0 && found.writer.epoch < epoch
+        if (!isFormer || found.number === known) throw error
+      }
+    }
+  }
+
+  /** Whether the master of a later epoch is the writer. */
+  async hasSuccessor(epoch: number): Promise<boolean> {
+    return ((await this.#membership.shared.load())?.writer.epoch ?? 0) > epoch
   }
 
   release(): Promise<void> {

@@ -80,6 +80,10 @@ export class GroupMember extends Lifecycle implements ElectedGroup {
   readonly confirmed: ConfirmedMark
   /** Number of elections that this broker has heard of. The loss of a master is not one. */
   electionCount = 0
+  /** @internal The last epoch in which this process was the master. */
+  lastLedEpoch: number | undefined
+  /** @internal Whether the broker stops, as opposed to opening again in another role. */
+  isStopping = false
   /** The notice of a controller that there is a new master. */
   readonly routes: readonly Route[]
   /** Called when the group has changed. */
@@ -446,6 +450,7 @@ export class GroupMember extends Lifecycle implements ElectedGroup {
     if (next.epoch > 0) assert(logEpoch <= next.epoch, 'the log has no future epoch')
     if (!isMaster(next)) assert(next.asked.size === 0, 'only a master waits for a set')
     this.#view = next
+    if (isMaster(next)) this.lastLedEpoch = next.epoch
     if (this.status === 'open') this.#lastSet.note(next)
     const isElection = next.master !== undefined && next.master !== before.master
     if (before.epoch > 0 && isElection) this.electionCount += 1

@@ -133,6 +133,7 @@ export class RoleMachine<T extends Instance> {
   /** Hands the group over, if there is one, and closes the broker. */
   async close(): Promise<void> {
     this.#isClosing = true
+    if (this.#member !== undefined) this.#member.isStopping = true
     await this.#member?.handOver(this.#instance?.successors ?? [])
     await this.#settle()
     try {

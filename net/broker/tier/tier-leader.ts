@@ -21,11 +21,13 @@ export function leadTier({ store, member, timer, role, saveTables }: TierLeaderP
   if (tier === undefined) return {}
   let isClosed = false
   let isReplicated = false
+  const isRetiring = () => member?.isStopping === true && !isMaster(member.view)
   tier.lead({
     epoch: () => {
       if (member === undefined) return 0
-      return isMaster(member.view) ? member.view.epoch : undefined
+      return isMaster(member.view) || isRetiring() ? member.lastLedEpoch : undefined
     },
+    isRetiring,
     save: () => (isClosed ? Promise.resolve() : saveTables()),
     needs: () => {
       const { writtenOffset, segments } = store.log

@@ -144,6 +144,29 @@ describe('with a controller', () => {
     }
   })
 
+  it('a master that hands over at its stop uploads what no successor has', async () => {
+    using tier = folderTier('g')
+    await using group = await BrokerGroup.start([...tier.settings, 'tierIntervalMs=600000'], TWO)
+    const one = on(group, 'one')
+    await one.tier().upload()
+    await one.send('a')
+    const { writtenOffset } = one.store().log
+    await Promise.all(TWO.names.map((name) => group.stop(name)))
+    expect(endOf(tier.manifest())).toBeGreaterThanOrEqual(writtenOffset)
+  })
+
+  it('its stop fails while the tier is away, although it has a successor', async () => {
+    using tier = folderTier('g')
+    await using group = await BrokerGroup.start([...tier.settings, 'tierTimeoutMs=300'], TWO)
+    await on(group, 'one').tier().upload()
+    tier.unmount()
+    await on(group, 'one').send('a')
+    await expect(group.stop('one')).rejects.toThrow('the tier lacks')
+    await until(() => group.leaders.includes('two'))
+    tier.mount()
+    await group.bringBack('one')
+  })
+
   it('fails over while the tier is away, and uploads afterwards', async () => {
     using tier = folderTier('g')
     await using group = await BrokerGroup.start(tier.settings, TWO)
