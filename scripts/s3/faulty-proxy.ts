@@ -19,6 +19,8 @@ export type ProxyMode =
   /** Never responds, also after a change of mode. */
   | 'hang'
   | '503'
+  /** Status 403 with `AccessDenied`. */
+  | 'deny'
   /** Status 200 with an error document. */
   | 'error-body'
   /** The server executes the request; then the connection is reset. */
@@ -86,6 +88,9 @@ export class FaultyProxy implements AsyncDisposable {
     if (this.latencyMs > 0) await sleep(this.latencyMs)
     if (mode === 'refuse') {
       incoming.socket.resetAndDestroy()
+    } else if (mode === 'deny') {
+      await finished(incoming.resume())
+      response.writeHead(403).end('<Error><Code>AccessDenied</Code></Error>')
     } else if (mode === '503' || mode === 'error-body') {
       await finished(incoming.resume())
       response.writeHead(mode === '503' ? 503 : 200).end('<Error><Code>SlowDown</Code></Error>')

@@ -330,9 +330,11 @@ export class Tier implements Holder, StoreTier {
       await this.#uploader.call('claim', epoch, this.#range)
       await this.#keepUp()
       if (leader === undefined) return
-      await this.#uploadUntil(await this.#snapshot(leader), () => leader.epoch() === epoch)
-      await this.#repair()
-      if (!this.#isStopping) await this.#expire()
+      await this.#runAll(epoch, [
+        async () => this.#uploadUntil(await this.#snapshot(leader), () => leader.epoch() === epoch),
+        () => this.#repair(),
+        () => this.#expire(),
+      ])
     } catch (error) {
       const isRejected = leader?.isRetiring() && FINAL_CODES.test(systemErrorCode(error) ?? '')
       this.#isRelieved = isRejected === true && (await this.#uploader.call('hasSuccessor', epoch!))
@@ -340,6 +342,21 @@ export class Tier implements Holder, StoreTier {
     } finally {
       await this.#adopt()
     }
+  }
+
+  /** A step that fails stops no other, while the claim holds. @throws the first failure */
+  async #runAll(epoch: number, steps: readonly (() => Promise<void>)[]): Promise<void> {
+    const failures: unknown[] = []
+    for (const step of steps) {
+      const [end] = await Promise.allSettled([step()])
+      if (end.status === 'fulfilled') continue
+      failures.push(end.reason)
+      // This settles a manifest whose write has failed.
+      const [claim] = await Promise.allSettled([this.#uploader.call('claim', epoch, this.#range)])
+      if (claim.status === 'rejected') break
+      await this.#adopt()
+    }
+    if (failures.length > 0) throw failures[0]
   }
 
   async #keepUp(): Promise<void> {
@@ -449,6 +466,7 @@ export class Tier implements Holder, StoreTier {
   }
 
   async #expire(): Promise<void> {
+    if (this.#isStopping) return
     const store = this.#store
     // What was moved out of a segment before its local deletion is uploaded up to here.
     const limit = Math.min(this.#view.progress?.localOffset ?? 0, store.log.segments.startOffset)

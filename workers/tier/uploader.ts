@@ -150,7 +150,8 @@ export class Uploader {
   async sweep(): Promise<void> {
     const { value, serial } = this.#membership.shared
     if (value?.times === undefined) throw restarted()
-    const sinceMs = (await this.#membership.readClock()) - value.times.tierGraceMs
+    const { tierGraceMs } = value.times
+    const sinceMs = async () => (await this.#membership.readClock()) - tierGraceMs
     const job = { objects: this.#objects, manifest: value, serial, sinceMs }
     this.#horizon = await sweep({ ...job, lastHorizon: this.#horizon })
   }

@@ -97,7 +97,7 @@ describe.skipIf(S3_MISSING !== '')(`while the bucket is away${S3_MISSING}`, () =
     expect([uploads.length, tiered.tier().status.failedUploadCount]).toEqual([1, 2])
   })
 
-  test.each(['hang', 'refuse'] as const)(
+  test.each(['hang', 'deny'] as const)(
     'new messages survive the disk while the upload of a segment meets %s',
     async (mode) => {
       await using proxy = await FaultyProxy.start(server.endpoint)
@@ -142,6 +142,29 @@ describe.skipIf(S3_MISSING !== '')(`while the bucket is away${S3_MISSING}`, () =
     await tiered.evict()
     expect(tiered.tier().status.failedUploadCount).toBe(0)
   })
+
+  test.each([/^DELETE .*\/manifests\//, /^DELETE .*\/tail\//, /^GET .*uploads=/])(
+    'a failing %s stops no other deletion',
+    async (pattern) => {
+      await using proxy = await FaultyProxy.start(server.endpoint)
+      const access = server.access(newName(), proxy.endpoint)
+      await using tiered = await tieredBroker({ ...access, tierGraceMs: 0 })
+      const reader = await tiered.running.subscribe()
+      let [isFailing, isSwept] = [false, false]
+      proxy.mode = (line) => {
+        isSwept ||= isFailing && /^DELETE .*\/tables\//.test(line)
+        isFailing ||= pattern.test(line)
+        return pattern.test(line) ? 'deny' : 'pass'
+      }
+      await until(async () => {
+        await reader.send(['x'])
+        await commit(reader, tiered.running.broker.store.maxQueueOffset(reader.topic, 0))
+        await tiered.tier().upload()
+        return isSwept
+      })
+      await expect.poll(() => tiered.tier().status.problem?.message).toContain('AccessDenied')
+    },
+  )
 
   test('new keys are used without a restart', async () => {
     await using tiered = await tieredBroker(server.access(newName()))
