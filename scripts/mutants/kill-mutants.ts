@@ -85,14 +85,14 @@ export const KILL_MUTANTS: readonly Mutant[] = [
   mutant(
     'transaction-ends-not-restored',
     `${TRANSACTION}/transactions.ts`,
-    'if (this.#table.start < this.#table.end) await this.#restore.readOps(opOffset)',
-    'if (this.#table.start > this.#table.end) await this.#restore.readOps(opOffset)',
+    'const opOffset = table.start < table.end ?',
+    'const opOffset = table.start > table.end ?',
   ),
   mutant(
     'transaction-halves-not-restored',
     `${TRANSACTION}/restore-transactions.ts`,
-    'table.open(offset, properties.describe(queue.bytes, queue.view))',
-    'table.ended(offset)',
+    'table.open(next, half)',
+    'table.ended(next)',
   ),
   mutant(
     'transaction-rollback-delivered',

@@ -45,6 +45,8 @@ export class Membership {
   readonly shared: SharedManifest
   /** For the log. The next view takes them. */
   readonly warnings: string[] = []
+  /** Whether a claim has asked for another writer's lease, and has not seen it end. */
+  isContested = false
   readonly #objects: ObjectStore
   readonly #local: LocalLog
   readonly #setup: TierSetup
@@ -246,7 +248,9 @@ export class Membership {
     if (decision === 'foreign' || commonEnd === undefined) throw this.#foreign(manifest, range)
     if (decision === 'fenced' && !config.tierTakeOver) throw this.#fenced(manifest)
     if (decision === 'behind' && !config.tierTakeOver) throw this.#behind(manifest, commonEnd)
-    if (decision !== 'claim') await outwaitLease(this.#objects, writer, config.tier)
+    this.isContested = decision !== 'claim'
+    if (this.isContested) await outwaitLease(this.#objects, writer, config.tier)
+    this.isContested = false
     let kept = history
     if (commonEnd < endOf(manifest)) {
       const part = `between the offsets ${commonEnd} and ${endOf(manifest)}`

@@ -215,17 +215,25 @@ export class Tier implements Holder, StoreTier {
     this.#isOwner = role === 'owner' && !tierReadOnly
     const isNew = !pathExists(manifestCopyPath(this.#store.layout))
     const round = this.#rounds.start()
-    // Once the tier responds, a claim may still have to wait for the lease of another writer.
-    const reached = within(BRIEF_WAIT_MS, Promise.allSettled([this.#uploader.call('ping')]))
-    if ((await reached) !== undefined || (this.#isOwner && isNew)) await round
+    const ping = Promise.allSettled([this.#uploader.call('ping')])
+    const isReached = (await within(BRIEF_WAIT_MS, ping)) !== undefined
+    const hasEnded = round.then(() => true)
+    if (this.#isOwner && isNew) await round
+    // Only the question whether another writer is running keeps a start waiting for longer.
+    for (let mayWait = isReached; mayWait && !(await within(BRIEF_WAIT_MS, hasEnded)); ) {
+      mayWait = await this.#uploader.call('isContested')
+    }
     const { problem } = this
     if (this.#isOwner && problem !== undefined) {
       if (!isPassing(problem)) throw problem
       if (isNew) await this.#rounds.insist(endMs, isPassing)
     }
     if (tierReadOnly) this.#logger.warn('the tier is read-only: nothing is uploaded')
-    this.#isStarted = true
-    this.#store.retention.checkSoon()
+    // The first round finds the lost objects, whose segments must stay on the disk.
+    void (isReached ? round : Promise.resolve()).then(() => {
+      this.#isStarted = true
+      this.#store.retention.checkSoon()
+    })
   }
 
   lead(leader = SOLE_LEADER): void {

@@ -132,6 +132,10 @@ export class Uploader {
     }
   }
 
+  isContested(): boolean {
+    return this.#membership.isContested
+  }
+
   /** Whether the master of a later epoch is the writer. */
   async hasSuccessor(epoch: number): Promise<boolean> {
     return ((await this.#membership.shared.load())?.writer.epoch ?? 0) > epoch

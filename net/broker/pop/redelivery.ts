@@ -50,6 +50,8 @@ export class Redelivery {
   readonly #log: LimitedLogger
   #timer: NodeJS.Timeout | undefined
   #copying: Promise<void> | undefined
+  /** These copies wait for a tier, and the others do not wait for them. */
+  #copyingHistory = Promise.resolve()
   #settling: Promise<void> | undefined
   /** Messages whose copies are written. */
   readonly #copied: Move[] = []
@@ -89,6 +91,7 @@ export class Redelivery {
     this.#isClosed = true
     this.#stop()
     await this.#copying
+    await this.#copyingHistory
     await this.#settle()
   }
 
@@ -117,6 +120,10 @@ export class Redelivery {
       let bytes = 0
       for (const move of due) {
         try {
+          if (this.#parts.copier.isInHistory(move.queue, move.delivery)) {
+            this.#copyingHistory = this.#copyingHistory.then(() => this.#copyFromHistory(move))
+            continue
+          }
           const copy = await this.#startCopy(move, false)
           writes.push(this.#noteWritten(move, copy))
           bytes += copy?.bytes ?? 0
@@ -128,6 +135,15 @@ export class Redelivery {
         bytes = 0
       }
       await Promise.all([...writes, nextTurn()])
+    }
+  }
+
+  async #copyFromHistory(move: Move): Promise<void> {
+    if (this.#isClosed) return move.queue.cancelMove(move.delivery, move.delivery.dueMs)
+    try {
+      await this.#noteWritten(move, await this.#startCopy(move, false))
+    } catch (error) {
+      this.#postpone(move, error)
     }
   }
 

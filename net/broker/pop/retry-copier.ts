@@ -36,7 +36,7 @@ import type { Topic } from '../topics/topic.ts'
 import type { TopicConfigs } from '../topics/topic-configs.ts'
 import { historyAfter } from './attempts.ts'
 import type { Delivery } from './deliveries.ts'
-import type { QueueName } from './pop-queue.ts'
+import type { PopQueue, QueueName } from './pop-queue.ts'
 import type { PopQueues } from './pop-queues.ts'
 
 /** A dead letter that is too long loses these, the least useful first. */
@@ -98,6 +98,13 @@ export class RetryCopier {
   constructor(parts: RetryCopierParts) {
     this.#parts = parts
     this.#log = new LimitedLogger(parts.logger)
+  }
+
+  /** Whether the message has to be downloaded from a tier. */
+  isInHistory({ storedTopic, queueId }: PopQueue, { queueOffset }: Delivery): boolean {
+    const { store } = this.#parts
+    if (store.tier === undefined) return false
+    return store.reads.isInHistory(store.readableQueue(storedTopic, queueId), queueOffset)
   }
 
   /**

@@ -30,6 +30,13 @@ export class OpProgress {
     if (this.#firsts.length > GROUPS_MAX) this.#joinNeighbours()
   }
 
+  /** Op messages from an offset on were read after later ones. They form one group. */
+  noteLate(opOffset: number, latestHalf: number): void {
+    const at = this.#firsts.findLastIndex((first) => first < opOffset) + 1
+    this.#firsts.splice(at, 0, opOffset)
+    this.#latestHalves.splice(at, 0, latestHalf)
+  }
+
   /** Forgets the op messages from an offset on, because the log took them back. */
   truncate(opEnd: number): void {
     while (this.#firsts.length > 0 && this.#firsts.at(-1)! >= opEnd) {

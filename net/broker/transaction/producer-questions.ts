@@ -7,6 +7,7 @@
  * `keepUnconsumedMessages` it does not expire under them.
  */
 import { describeError } from '../../../engine/base/errors.ts'
+import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { nextTurn, performance } from '../../../engine/base/real-timers.ts'
 import { offsetMessageIdOf } from '../../../engine/format/message-id.ts'
@@ -82,12 +83,14 @@ interface Askable {
 export class ProducerQuestions {
   readonly #parts: ProducerQuestionsParts
   readonly #view = createRecordView()
+  readonly #log: LimitedLogger
   readonly #startedMs: number
   #turn = 0
   #isAsking = false
 
   constructor(parts: ProducerQuestionsParts) {
     this.#parts = parts
+    this.#log = new LimitedLogger(parts.logger)
     this.#startedMs = parts.store.log.clock()
   }
 
@@ -102,11 +105,14 @@ export class ProducerQuestions {
         // The table may have become shorter meanwhile.
         const end = Math.min(first + MESSAGES_PER_TICK, pass.end, table.end)
         const due = this.#due(first, end, pass)
-        for (const offset of due) await this.#askAbout(offset, pass.askable)
+        for (const offset of due) {
+          if (this.#isInHistory(offset)) this.#askAside(offset, pass.askable)
+          else await this.#askAbout(offset, pass.askable)
+        }
         await nextTurn()
       }
     } catch (error) {
-      this.#parts.logger.error(`transaction check failed: ${describeError(error)}`)
+      this.#report(error)
     } finally {
       this.#isAsking = false
     }
@@ -203,6 +209,23 @@ export class ProducerQuestions {
     if (known.members.length === 0 || known.count >= GROUP_QUESTIONS_MAX) return false
     known.count += 1
     return true
+  }
+
+  #isInHistory(offset: number): boolean {
+    const { store, table } = this.#parts
+    const isOpen = table.state(offset) === HalfState.OPEN
+    return isOpen && table.physicalOffsetOf(offset) < store.reads.unitsOffset
+  }
+
+  /** The tier may be slow or away, which must not delay the checks of other messages. */
+  #askAside(offset: number, askable: Map<number, Askable>): void {
+    const { config, table } = this.#parts
+    table.postpone(offset, performance.now() + config.transactionCheckIntervalMs)
+    this.#askAbout(offset, askable).catch((error: unknown) => this.#report(error))
+  }
+
+  #report(error: unknown): void {
+    this.#log.error('check', `transaction check failed: ${describeError(error)}`)
   }
 
   async #askAbout(offset: number, askable: Map<number, Askable>): Promise<void> {

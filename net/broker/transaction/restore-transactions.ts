@@ -1,7 +1,8 @@
 /**
  * Finds out at start which half messages are undecided, from the two topics of transactions. First
  * come the op messages, because decisions of producers have to wait for them; then the half
- * messages, in the background.
+ * messages, in the background. The local part of both topics comes before their history in a tier,
+ * which may be away: every decision about a local half message is local too.
  */
 import type { Logger } from '../../../engine/base/logger.ts'
 import { nextTurn, sleep } from '../../../engine/base/real-timers.ts'
@@ -36,6 +37,9 @@ interface QueuePart {
 type ReadNext = (queue: InternalQueue, offset: number) => QueueStep
 
 export class TransactionRestore {
+  /** Queue offset of the first half message that was on the local disk at the start. */
+  readonly localHalfOffset: number
+  readonly #localOpOffset: number
   readonly #parts: RestoreParts
   readonly #start: number
   /** Decided half messages from before the table's start. */
@@ -45,57 +49,86 @@ export class TransactionRestore {
   constructor(parts: RestoreParts) {
     this.#parts = parts
     this.#start = parts.table.start
+    const { store } = parts
+    const localOffsetOf = (topic: string): number =>
+      store.tier === undefined ? 0 : store.reads.localQueueOffset(store.readableQueue(topic, 0))
+    this.localHalfOffset = localOffsetOf(TRANSACTION_HALF_TOPIC)
+    this.#localOpOffset = localOffsetOf(TRANSACTION_OP_TOPIC)
   }
 
   stop(): void {
     this.#isStopped = true
   }
 
-  /** Marks the half messages that are decided. */
-  async readOps(offset: number): Promise<void> {
-    const end = this.#parts.store.maxQueueOffset(TRANSACTION_OP_TOPIC, 0)
+  /** Marks the half messages that the local op messages from an offset on have decided. */
+  async readLocalOps(offset: number): Promise<void> {
+    const { ends, store } = this.#parts
+    const end = store.maxQueueOffset(TRANSACTION_OP_TOPIC, 0)
+    await this.#readOps(Math.max(offset, this.#localOpOffset), end, (opOffset, latest) =>
+      ends.progress.note(opOffset, latest),
+    )
+  }
+
+  /** The same for those before them. */
+  async readEarlierOps(offset: number): Promise<void> {
+    let latestHalf = -1
+    await this.#readOps(offset, this.#localOpOffset, (_, latest) => {
+      latestHalf = Math.max(latestHalf, latest)
+    })
+    if (latestHalf >= 0) this.#parts.ends.progress.noteLate(offset, latestHalf)
+  }
+
+  /**
+   * Reads the undecided half messages up to `end`, which was the end of their queue.
+   * @param isLocal leaves out those in history, and copies, which depend on their first message
+   */
+  async readHalves(end: number, isLocal: boolean): Promise<void> {
+    const { properties, table } = this.#parts
+    const offset = Math.max(this.#start, isLocal ? this.localHalfOffset : 0)
+    const part = { name: 'the half messages', topic: TRANSACTION_HALF_TOPIC, offset, end }
+    await this.#readAll(part, (queue, next) => {
+      if (table.state(next) === HalfState.UNREAD) {
+        const step = queue.read()
+        if (step === QueueStep.SKIPPED) this.#skip(next, queue.finishedOffset)
+        if (step !== QueueStep.READY) return step
+        const half = properties.describe(queue.bytes, queue.view)
+        if (!isLocal || Number.isNaN(properties.firstOffset)) {
+          table.open(next, half)
+          this.#compareWithFirst(next, properties.firstOffset)
+        }
+      }
+      queue.advance()
+      return QueueStep.READY
+    })
+    if (!isLocal) this.#earlier.clear()
+  }
+
+  async #readOps(
+    offset: number,
+    end: number,
+    onRead: (opOffset: number, latestHalf: number) => void,
+  ): Promise<void> {
     const part = { name: 'the op messages', topic: TRANSACTION_OP_TOPIC, offset, end }
     await this.#readAll(part, (queue, opOffset) => {
       const step = queue.read()
       if (step !== QueueStep.READY) return step
-      this.#takeOp(opOffset, offsetsIn(queue.bytes, queue.view.bodyStart, queue.view.bodyEnd))
+      const { bytes, view } = queue
+      onRead(opOffset, this.#takeOp(offsetsIn(bytes, view.bodyStart, view.bodyEnd)))
       queue.advance()
       return step
     })
   }
 
-  /** Reads the undecided half messages up to `end`, which was the end of their queue. */
-  async readHalves(end: number): Promise<void> {
-    const { properties, table } = this.#parts
-    const part = {
-      name: 'the half messages',
-      topic: TRANSACTION_HALF_TOPIC,
-      offset: this.#start,
-      end,
-    }
-    await this.#readAll(part, (queue, offset) => {
-      if (table.state(offset) === HalfState.UNREAD) {
-        const step = queue.read()
-        if (step === QueueStep.SKIPPED) this.#skip(offset, queue.finishedOffset)
-        if (step !== QueueStep.READY) return step
-        table.open(offset, properties.describe(queue.bytes, queue.view))
-        this.#compareWithFirst(offset, properties.firstOffset)
-      }
-      queue.advance()
-      return QueueStep.READY
-    })
-    this.#earlier.clear()
-  }
-
-  #takeOp(opOffset: number, halves: readonly number[]): void {
-    const { ends, table } = this.#parts
+  /** @returns the latest of them */
+  #takeOp(halves: readonly number[]): number {
+    const { table } = this.#parts
     let latest = 0
     for (const half of halves) {
       latest = Math.max(latest, half)
       if (half < this.#start) this.#earlier.add(half)
       else if (half < table.end) table.ended(half)
     }
-    ends.progress.note(opOffset, latest)
+    return latest
   }
 
   /** Half messages that expired or are damaged wait for nothing. */

@@ -86,9 +86,12 @@ export class Transactions implements Capability {
   readonly #check: DecisionCheck
   readonly #progress: TransactionProgress
   readonly #restore: TransactionRestore
+  /** Resolves when the earlier decisions about local half messages are known. */
+  readonly #locallyRestored: Promise<void>
   /** Resolves when all earlier decisions are known. */
   readonly #restored: Promise<void>
   readonly #endHold: () => void
+  #isLocallyRestored = false
   #isRestored = false
   /** Whether the half messages from before the start are in the table. */
   #isRead = false
@@ -136,7 +139,10 @@ export class Transactions implements Capability {
       },
     })
     this.#restore = new TransactionRestore({ store, table, ends, properties, logger })
-    this.#restored = this.#restoreOps(known?.opOffset ?? start.op)
+    // Without half messages there is nothing to know about them.
+    const opOffset = table.start < table.end ? (known?.opOffset ?? start.op) : undefined
+    this.#locallyRestored = this.#restoreLocalOps(opOffset)
+    this.#restored = this.#restoreEarlierOps(opOffset)
     const read = this.#restoreHalves(halfEnd)
     this.open = new OpenTransactions({
       ...parts,
@@ -165,7 +171,8 @@ export class Transactions implements Capability {
    * @throws {BrokerError} with RocketMQ's code and remark
    */
   end(header: EndTransactionRequestHeader): Promise<void> | undefined {
-    const span = this.#isRestored ? this.#records.spanInMemory(header.commitLogOffset) : undefined
+    const isKnown = this.#isRestored || (this.#isLocallyRestored && this.#isLocal(header))
+    const span = isKnown ? this.#records.spanInMemory(header.commitLogOffset) : undefined
     if (span === undefined) return this.#endLater(header)
     this.#end(span.memory.bytes, span.start, header)
     return undefined
@@ -210,9 +217,8 @@ export class Transactions implements Capability {
   everySecond(): void {
     // After a failed write, some decisions are still to be written.
     if (this.#ends.pendingCount > 0) this.#ends.flush()
-    if (!this.#isRestored) return
-    this.#progress.note(this.#offsets())
-    void this.#questions.ask()
+    if (this.#isRestored) this.#progress.note(this.#offsets())
+    if (this.#isLocallyRestored) void this.#questions.ask()
   }
 
   onTopicChange(topic: string): void {
@@ -275,7 +281,8 @@ export class Transactions implements Capability {
 
   async #endLater(header: EndTransactionRequestHeader): Promise<void> {
     // A decision that is rejected on a full disk is asked for again by the next check.
-    if (!this.#isRestored) await this.#parts.store.progress.unlessPaused(() => this.#restored)
+    const restored = this.#isLocal(header) ? this.#locallyRestored : this.#restored
+    if (!this.#isRestored) await this.#parts.store.progress.unlessPaused(() => restored)
     const record = await this.#parts.store.readRecord(header.commitLogOffset)
     if (record === undefined) throw halfMissing()
     this.#end(record, 0, header)
@@ -294,16 +301,31 @@ export class Transactions implements Capability {
     this.#ends.add(offset, isCommit ? HalfEnd.COMMIT : HalfEnd.ROLLBACK)
   }
 
-  async #restoreOps(opOffset: number): Promise<void> {
-    // Without half messages there is nothing to know about them.
-    if (this.#table.start < this.#table.end) await this.#restore.readOps(opOffset)
+  #isLocal({ tranStateTableOffset }: EndTransactionRequestHeader): boolean {
+    return tranStateTableOffset >= this.#restore.localHalfOffset
+  }
+
+  async #restoreLocalOps(opOffset: number | undefined): Promise<void> {
+    if (opOffset !== undefined) await this.#restore.readLocalOps(opOffset)
+    this.#isLocallyRestored = true
+  }
+
+  async #restoreEarlierOps(opOffset: number | undefined): Promise<void> {
+    if (opOffset !== undefined) {
+      await this.#locallyRestored
+      await this.#restore.readEarlierOps(opOffset)
+    }
     this.#isRestored = true
   }
 
   async #restoreHalves(end: number): Promise<void> {
     try {
-      await this.#restored
-      await this.#restore.readHalves(end)
+      const hasHistory = this.#table.start < this.#restore.localHalfOffset
+      const local = this.#locallyRestored.then(() =>
+        hasHistory ? this.#restore.readHalves(end, true) : undefined,
+      )
+      await Promise.all([local, this.#restored])
+      await this.#restore.readHalves(end, false)
     } catch (error) {
       if (this.#isClosed) return
       this.#parts.logger.error(`open transactions cannot be read: ${describeError(error)}`)

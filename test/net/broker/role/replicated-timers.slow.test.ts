@@ -100,7 +100,7 @@ test('a slave has read the decisions after the oldest open transaction', async (
       ends.map(() => Number(body.slice(5)) + 1),
     )
   }
-  using reads = vi.spyOn(TransactionRestore.prototype, 'readOps')
+  using reads = vi.spyOn(TransactionRestore.prototype, 'readLocalOps')
   await until(() =>
     trio.slaves.every((name) => {
       const { store } = trio.broker(name)

@@ -7,9 +7,11 @@ import { FaultyProxy } from '../../../../scripts/s3/faulty-proxy.ts'
 import { S3_MISSING, type S3Server, startS3Server } from '../../../../scripts/s3/s3-server.ts'
 import { newName, sendFields } from '../../../helpers/running-standalone.ts'
 import { SmallDisk } from '../../../helpers/small-disk.ts'
+import { COMMIT } from '../../../helpers/transactions.ts'
 import { until } from '../../../helpers/until.ts'
+import { numbered } from '../pop/pop-broker.ts'
 import { commit, minOffsetOf } from '../retention/losses.ts'
-import { bodies, textsOf, tieredBroker } from './tiered-broker.ts'
+import { bodies, sendHalf, textsOf, tieredBroker } from './tiered-broker.ts'
 
 describe.skipIf(S3_MISSING !== '')(`while the bucket is away${S3_MISSING}`, () => {
   let server: S3Server
@@ -46,6 +48,49 @@ describe.skipIf(S3_MISSING !== '')(`while the bucket is away${S3_MISSING}`, () =
     expect(textsOf(await reader.take(47))).toEqual([...bodies(25).slice(3), ...bodies(25, 'later')])
     for (const key of [server.accessKey, server.secretKey])
       expect(running.log.join()).not.toContain(key)
+  })
+
+  test('a start does not wait for writes that hang', async () => {
+    await using proxy = await FaultyProxy.start(server.endpoint)
+    await using tiered = await tieredBroker(server.access(newName(), proxy.endpoint))
+    await tiered.running.broker.close()
+    proxy.mode = (line) => (line.startsWith('PUT') ? 'hang' : 'pass')
+    await tiered.running.open()
+    expect(tiered.tier().status.failedUploadCount).toBe(0)
+    proxy.mode = 'pass'
+    proxy.dropConnections()
+  })
+
+  test('local transactions and redeliveries do not wait for those in history', async () => {
+    await using proxy = await FaultyProxy.start(server.endpoint)
+    await using tiered = await tieredBroker(server.access(newName(), proxy.endpoint))
+    const { running } = tiered
+    const [reader, old, local] = await Promise.all([1, 2, 3].map(() => running.subscribe()))
+    const [open, decided] = [await sendHalf(reader!, 'open'), await sendHalf(reader!, 'decided')]
+    await decided(COMMIT)
+    for (const group of [old!, local!]) await commit(group, 0)
+    await old!.send(numbered(100))
+    await old!.take(100, { invisibleTime: 60_000 })
+    await tiered.evict()
+    await local!.send(['local'])
+    await local!.take(1, { invisibleTime: 60_000 })
+    const [before, twice] = [await sendHalf(reader!, 'before'), await sendHalf(reader!, 'twice')]
+    await twice(COMMIT)
+    await running.broker.close()
+    proxy.mode = '503'
+    await running.open()
+
+    for (const end of [twice, before, await sendHalf(reader!, 'after')]) await end(COMMIT)
+    await until(() => running.broker.store.maxQueueOffset(reader!.topic, 0) === 4)
+    running.nowMs += 61_000
+    expect(textsOf(await local!.take(1))).toEqual(['local'])
+
+    proxy.mode = 'pass'
+    for (const end of [decided, open]) await end(COMMIT)
+    await until(() => running.broker.store.maxQueueOffset(reader!.topic, 0) >= 5)
+    const all = ['decided', 'twice', 'before', 'after', 'open']
+    expect(textsOf(await tiered.pullAll(reader!))).toEqual(all)
+    expect(await old!.take(100)).toHaveLength(100)
   })
 
   test('a first start, a stop and a restore outlast it', async () => {

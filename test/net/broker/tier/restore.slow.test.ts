@@ -3,42 +3,21 @@ import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { nodeFileSystem } from '../../../../engine/file/node-file-system.ts'
-import { encodeProperties } from '../../../../engine/format/properties-codec.ts'
 import { beginNewLog } from '../../../../engine/store/new-log.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { TIMER_TOPIC } from '../../../../net/protocol/system-topics.ts'
 import { RemotingClient } from '../../../../net/remoting/remoting-client.ts'
 import { startStandalone } from '../../../../net/standalone/standalone.ts'
 import { requestOf } from '../../../helpers/request-of.ts'
-import { SMALL_STORE, sendFields } from '../../../helpers/running-standalone.ts'
+import { SMALL_STORE } from '../../../helpers/running-standalone.ts'
 import { temporaryFolder } from '../../../helpers/temporary-folder.ts'
-import { COMMIT, PRODUCER_GROUP, ROLLBACK } from '../../../helpers/transactions.ts'
+import { COMMIT, ROLLBACK } from '../../../helpers/transactions.ts'
 import { uncataloguedFiles } from '../../../helpers/uncatalogued-files.ts'
 import { until } from '../../../helpers/until.ts'
-import type { Subscription } from '../pop/pop-broker.ts'
 import { commit } from '../retention/losses.ts'
-import { bodies, textsOf, tieredBroker } from './tiered-broker.ts'
+import { bodies, sendHalf, textsOf, tieredBroker } from './tiered-broker.ts'
 
 const HOUR_MS = 3_600_000
-
-/** @returns a function that ends the transaction */
-async function sendHalf({ ask, topic }: Subscription, body: string) {
-  const properties = { TRAN_MSG: 'true', PGROUP: PRODUCER_GROUP, UNIQ_KEY: body }
-  const i = encodeProperties(new Map(Object.entries(properties))).toString()
-  const sent = await ask(
-    RequestCode.SEND_MESSAGE_V2,
-    sendFields(topic, { f: 4, i }),
-    Buffer.from(body),
-  )
-  const half = {
-    producerGroup: PRODUCER_GROUP,
-    msgId: body,
-    tranStateTableOffset: sent.extFields.get('queueOffset')!,
-    commitLogOffset: Number.parseInt(sent.extFields.get('msgId')!.slice(-16), 16),
-  }
-  return (commitOrRollback: number) =>
-    ask(RequestCode.END_TRANSACTION, { ...half, commitOrRollback })
-}
 
 test('topics, groups, users and offsets, and every other table', async () => {
   await using tiered = await tieredBroker()

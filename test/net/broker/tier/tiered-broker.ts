@@ -1,13 +1,15 @@
 /** A broker with small segments, which leave its disk as soon as they are in its tier. */
 import { cpSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { encodeProperties } from '../../../../engine/format/properties-codec.ts'
 import { messagesIn } from '../../../../engine/format/stored-message.ts'
 import type { StoreOptions } from '../../../../engine/store/store-options.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import type { ThreadedStore } from '../../../../workers/store/threaded-store.ts'
 import type { Fields } from '../../../helpers/request-of.ts'
-import { pullFields } from '../../../helpers/running-standalone.ts'
+import { pullFields, sendFields } from '../../../helpers/running-standalone.ts'
 import { temporaryFolder } from '../../../helpers/temporary-folder.ts'
+import { PRODUCER_GROUP } from '../../../helpers/transactions.ts'
 import { until, whenBuilt } from '../../../helpers/until.ts'
 import { PopBroker, Subscription } from '../pop/pop-broker.ts'
 
@@ -75,6 +77,25 @@ export async function tieredBroker(more: StoreOptions = {}) {
       folder[Symbol.dispose]()
     },
   }
+}
+
+/** @returns a function that ends the transaction */
+export async function sendHalf({ ask, topic }: Subscription, body: string) {
+  const properties = { TRAN_MSG: 'true', PGROUP: PRODUCER_GROUP, UNIQ_KEY: body }
+  const i = encodeProperties(new Map(Object.entries(properties))).toString()
+  const sent = await ask(
+    RequestCode.SEND_MESSAGE_V2,
+    sendFields(topic, { f: 4, i }),
+    Buffer.from(body),
+  )
+  const half = {
+    producerGroup: PRODUCER_GROUP,
+    msgId: body,
+    tranStateTableOffset: sent.extFields.get('queueOffset')!,
+    commitLogOffset: Number.parseInt(sent.extFields.get('msgId')!.slice(-16), 16),
+  }
+  return (commitOrRollback: number) =>
+    ask(RequestCode.END_TRANSACTION, { ...half, commitOrRollback })
 }
 
 /** About ten of them fill a segment. */
