@@ -26,6 +26,8 @@ export interface HistoryPage {
 export interface ResidentHistory {
   /** Offset of the oldest message that it has of a queue; infinite for none. */
   minOffsetOf(queue: QueueKey): number
+  /** Whether an offset lies in a segment whose loss is accepted. Its units are blank. */
+  isLost(physicalOffset: number): boolean
   /** The page with a message, if that is in memory. Otherwise its load is noted. */
   pageOf(queue: QueueKey, queueOffset: number, missing: Missing): HistoryPage | undefined
 }

@@ -138,7 +138,7 @@ export class ResidentReader {
   /**
    * A range of the log. The caller must check that a record starts there.
    * @param lengthBytes undefined for the length in the first word
-   * @returns undefined outside of the log, and when it is missing
+   * @returns undefined outside of the log, in a lost segment, and when it is missing
    */
   span(
     physicalOffset: number,
@@ -152,7 +152,9 @@ export class ResidentReader {
     if (physicalOffset < this.#source.startOffset) return undefined
     if (!this.#fits(physicalOffset, lengthBytes)) return undefined
     const span = this.#source.find(physicalOffset, lengthBytes, performance.now())
-    if (span === undefined) missing.addLog(physicalOffset, lengthBytes)
+    if (span === undefined && this.#source.history?.isLost(physicalOffset) !== true) {
+      missing.addLog(physicalOffset, lengthBytes)
+    }
     return span
   }
 

@@ -48,6 +48,8 @@ export interface TierSegment extends LogPiece {
   /** The two parts of its queue object. */
   readonly unitBytes: number
   readonly tableBytes: number
+  /** A salvage has accepted the loss of one of its objects, so readers skip its messages. */
+  readonly isLost?: boolean | undefined
 }
 
 /** A queue's messages in the sealed segments. The row outlives them, to tell the queue's end. */
@@ -118,7 +120,7 @@ export interface Manifest {
   readonly serial: number
   /** Undefined in format 1. */
   readonly times?: TierTimes | undefined
-  /** In a store's copy: it lacks what the tier's manifest of this number names, but has lost. */
+  /** In a store's copy: it is the tier's manifest of this number, with the losses of a salvage. */
   readonly isSalvaged?: boolean | undefined
   /** Of the store that began the tier. Its replicas and restored copies inherit the tier. */
   readonly storeId: string
@@ -213,6 +215,12 @@ export function objectsOf(manifest: ManifestDraft): Map<string, number | undefin
   if (decisions !== undefined) objects.set(tablesKey('decisions', decisions), undefined)
   if (progress !== undefined) objects.set(tablesKey('progress', progress), undefined)
   return objects
+}
+
+/** The keys of the segments whose loss is accepted. Their rest stays until they expire. */
+export function lostKeysOf({ segments }: History): Set<string> {
+  const lost = segments.filter(({ isLost }) => isLost)
+  return new Set(lost.flatMap((one) => [pieceKey('log', one), pieceKey('queues', one)]))
 }
 
 export function encodeManifest(manifest: Manifest): Buffer {

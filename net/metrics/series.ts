@@ -326,6 +326,7 @@ export const TIER: Table = {
     counter('agena_tier_downloaded_bytes_total', 'Bytes downloaded for reads of history.'),
     counter('agena_tier_upload_failures_total', 'Failed uploads, or manifest reads of a slave.'),
     counter('agena_tier_read_failures_total', 'Failed reads of history.'),
+    counter('agena_tier_skipped_messages_total', 'Lost messages that readers have skipped.'),
   ],
 }
 

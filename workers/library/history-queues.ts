@@ -1,10 +1,11 @@
 /** Reads pages of a queue whose units have left the local files for the tier. */
 
+import { isPreBlankUnit } from '../../engine/format/consume-queue-format.ts'
 import { readUnits } from '../read/unit-pages.ts'
 import type { ThreadedStore } from '../store/threaded-store.ts'
 import type { LazyRecord } from './log-record.ts'
 import type { QueuePart } from './log-source.ts'
-import type { QueueFiles } from './queue-files.ts'
+import { pageRangeOf, type QueueFiles } from './queue-files.ts'
 
 /** See `LogSource.readQueue`. A page lies either in history or in the local files. */
 export async function readWithHistory(
@@ -16,8 +17,12 @@ export async function readWithHistory(
   const queue = store.readableQueue(part.topic, part.queueId)
   const localOffset = reader.localQueueOffset(queue)
   if ((part.reverse ? part.to - 1 : part.from) < localOffset) {
-    const to = Math.min(part.to, localOffset)
-    return local.files.read({ ...part, to }, (from, end) => readUnits(store, queue, from, end))
+    const [from, to] = pageRangeOf({ ...part, to: Math.min(part.to, localOffset) })
+    const all = await readUnits(store, queue, from, to)
+    const units = all.filter((unit) => !isPreBlankUnit(unit))
+    if (units.length > 0 || all.length === 0) return local.files.read({ ...part, from, to }, units)
+    const rest = part.reverse ? { ...part, to: from } : { ...part, from: to }
+    return rest.from < rest.to ? readWithHistory(store, rest, local) : []
   }
   try {
     return await local.read({ ...part, from: Math.max(part.from, localOffset) })

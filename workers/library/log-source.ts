@@ -75,9 +75,9 @@ export interface LogSource {
   nextOffset(target: ScanTarget): Promise<number>
   /** The steps in the part that can be read now. */
   clockSteps(): Promise<ClockSteps>
-  /** Reads at least one record of a readable part, in ascending order. */
+  /** Reads at least one record of a readable part, in ascending order; none if all are lost. */
   readQueue(part: QueuePart): Promise<LazyRecord[]>
-  /** Like {@link readQueue}. */
+  /** Like {@link readQueue}. No record of a stream is lost. */
   readStream(part: StreamPart): Promise<LazyRecord[]>
   /** The streams of a topic that have had a message. */
   listStreams(topic: string): AsyncGenerator<StreamRange[], void, undefined>

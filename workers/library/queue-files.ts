@@ -28,7 +28,11 @@ interface Units extends Places {
   readonly queueOffsets: readonly number[]
 }
 
-type ReadUnits = (from: number, to: number) => Promise<readonly QueueUnit[]>
+/** The queue offsets of the units that a read of a part looks at. */
+export function pageRangeOf(part: QueuePart): [from: number, to: number] {
+  const from = part.reverse ? Math.max(part.from, part.to - PAGE_COUNT_MAX) : part.from
+  return [from, Math.min(part.to, from + PAGE_COUNT_MAX)]
+}
 
 export class QueueFiles {
   readonly #files: FileSystem
@@ -53,10 +57,10 @@ export class QueueFiles {
 
   /**
    * See `LogSource.readQueue`.
-   * @param elsewhere reads units that the files no longer have
+   * @param elsewhere the units of the page, which the files no longer have
    * @throws {StoreError} `STORE_RECORD_CORRUPT` or `STORE_FILE_INVALID` also for missing units
    */
-  async read(part: QueuePart, elsewhere?: ReadUnits): Promise<LazyRecord[]> {
+  async read(part: QueuePart, elsewhere?: readonly QueueUnit[]): Promise<LazyRecord[]> {
     const location = this.locate(part)
     const units = this.#pageOf(await this.#readUnits(location, part, elsewhere), part.reverse)
     const records =
@@ -72,12 +76,10 @@ export class QueueFiles {
   async #readUnits(
     location: ConsumeQueueLocation,
     part: QueuePart,
-    elsewhere?: ReadUnits,
+    units?: readonly QueueUnit[],
   ): Promise<Units> {
-    const from = part.reverse ? Math.max(part.from, part.to - PAGE_COUNT_MAX) : part.from
-    const to = Math.min(part.to, from + PAGE_COUNT_MAX)
-    if (elsewhere !== undefined) {
-      const units = await elsewhere(from, to)
+    const [from, to] = pageRangeOf(part)
+    if (units !== undefined) {
       return {
         queueOffsets: units.map(({ queueOffset }) => queueOffset),
         physicalOffsets: units.map(({ physicalOffset }) => physicalOffset),

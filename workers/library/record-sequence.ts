@@ -32,6 +32,7 @@ export interface RecordSequence {
 type ReadStream = StreamName & Pick<ScanTarget, 'durable'>
 
 const PROBE_BYTES = 4 * KIB
+const LAST = { physicalOffset: Number.MAX_SAFE_INTEGER, storeTimestampMs: Number.MAX_SAFE_INTEGER }
 
 export function sequenceOf(
   source: LogSource,
@@ -58,12 +59,12 @@ class QueueSequence implements RecordSequence {
 
   async after(from: number, { maxOffset: to }: LogRange): Promise<Page> {
     const records = await this.#source.readQueue({ ...this.#queue, from, to, reverse: false })
-    return { records, nextOffset: records.at(-1)!.nextQueueOffset }
+    return { records, nextOffset: records.at(-1)?.nextQueueOffset ?? to }
   }
 
   async before(to: number, { minOffset: from }: LogRange): Promise<Page> {
     const records = await this.#source.readQueue({ ...this.#queue, from, to, reverse: true })
-    return { records, nextOffset: records[0]!.queueOffset }
+    return { records, nextOffset: records[0]?.queueOffset ?? from }
   }
 
   findTime(query: TimeQuery, range: LogRange): Promise<number> {
@@ -101,7 +102,7 @@ class StreamSequence implements RecordSequence {
   }
 }
 
-/** For a sequence in which every offset has a record. */
+/** For a sequence in which every offset has a record, unless that is lost. */
 function searchRecords(
   sequence: RecordSequence,
   query: TimeQuery,
@@ -109,7 +110,7 @@ function searchRecords(
 ): Promise<number> {
   return runSearchAsync(searchTime(minOffset, maxOffset, query), async (offset) => {
     const { records } = await sequence.after(offset, { minOffset, maxOffset: offset + 1 })
-    return records[0]!
+    return records[0] ?? (await sequence.after(offset, { minOffset, maxOffset })).records[0] ?? LAST
   })
 }
 
@@ -169,8 +170,12 @@ class LogSequence implements RecordSequence {
     const [low, high] = [Math.floor(from / segmentBytes) + 1, Math.ceil(to / segmentBytes)]
     const search = searchTime(low, high, { ...query, steps: [] })
     const later = await runSearchAsync(search, async (index) => {
-      const { records } = await segments.readRun(index * segmentBytes, maxOffset, PROBE_BYTES)
-      return records[0] ?? { physicalOffset: index * segmentBytes, storeTimestampMs: 0 }
+      // A lost segment has no records.
+      for (let offset = index * segmentBytes; offset < maxOffset; offset += segmentBytes) {
+        const { records } = await segments.readRun(offset, maxOffset, PROBE_BYTES)
+        if (records[0] !== undefined) return records[0]
+      }
+      return LAST
     })
     return (later - 1) * segmentBytes
   }

@@ -48,21 +48,26 @@ export interface Span {
   lengthBytes: number
 }
 
-/** Copies spans of one segment, unless that is on the local disk. */
-export type CopyElsewhere = (spans: readonly Span[], target: Buffer) => Promise<void> | undefined
+/** The segments that have left the local disk. */
+interface Elsewhere {
+  /** Copies spans of one segment, unless that is local. */
+  copy(spans: readonly Span[], target: Buffer): Promise<void> | undefined
+  /** Whether the loss of the segment with an offset is accepted. It has no records then. */
+  isLost(offset: number): boolean
+}
 
 export class SegmentFiles {
   readonly segmentBytes: number
   readonly #files: FileSystem
   readonly #log: LogLocation
-  readonly #copyElsewhere: CopyElsewhere | undefined
+  readonly #elsewhere: Elsewhere | undefined
   readonly #view = createRecordView()
 
-  constructor(files: FileSystem, log: LogLocation, copyElsewhere?: CopyElsewhere) {
+  constructor(files: FileSystem, log: LogLocation, elsewhere?: Elsewhere) {
     this.segmentBytes = log.segmentBytes
     this.#files = files
     this.#log = log
-    this.#copyElsewhere = copyElsewhere
+    this.#elsewhere = elsewhere
   }
 
   startOf(offset: number): number {
@@ -133,6 +138,7 @@ export class SegmentFiles {
   ): Promise<number> {
     const { offset, endOffset, wantedBytes } = run
     const segmentEnd = this.startOf(offset) + this.segmentBytes
+    if (this.#elsewhere?.isLost(offset) === true) return segmentEnd
     const restBytes = Math.min(endOffset, segmentEnd) - offset
     const lengthBytes = Math.min(wantedBytes, restBytes)
     const bytes = await this.#readSpans([{ offset, at: 0, lengthBytes }], lengthBytes)
@@ -167,7 +173,7 @@ export class SegmentFiles {
 
   async #readSpans(spans: readonly Span[], totalBytes: number): Promise<Buffer> {
     const bytes = Buffer.allocUnsafeSlow(Math.max(totalBytes, BUFFER_BYTES_MIN))
-    await (this.#copyElsewhere?.(spans, bytes) ?? this.#copy(spans, bytes))
+    await (this.#elsewhere?.copy(spans, bytes) ?? this.#copy(spans, bytes))
     return bytes
   }
 

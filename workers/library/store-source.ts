@@ -48,9 +48,11 @@ export class StoreSource implements LogSource {
     const files = nodeFileSystem()
     const { segmentBytes } = store.log.segments
     const location = { directory: store.layout.logFolders, segmentBytes }
-    this.segments = new SegmentFiles(files, location, (spans, target) =>
-      spans[0]!.offset < store.log.segments.startOffset ? copy(store, spans, target) : undefined,
-    )
+    this.segments = new SegmentFiles(files, location, {
+      copy: (spans, target) =>
+        spans[0]!.offset < store.log.segments.startOffset ? copy(store, spans, target) : undefined,
+      isLost: (offset) => store.reads.history?.isLost(offset) === true,
+    })
     this.patience = store.reads.patience
     this.clock = store.log.clock
     this.#store = store

@@ -4,7 +4,12 @@ import { LimitedLogger } from '../../engine/base/limited-logger.ts'
 import type { Logger } from '../../engine/base/logger.ts'
 import { performance } from '../../engine/base/real-timers.ts'
 import type { StoreConfig } from '../../engine/store/store-options.ts'
-import type { History } from '../../engine/tier/manifest.ts'
+import {
+  type History,
+  queueKeyOf,
+  type TierQueue,
+  type TierSegment,
+} from '../../engine/tier/manifest.ts'
 import type { HistoryIndex } from './history-index.ts'
 import { type ResultOf, TierThread, type ValuesOf } from './tier-thread.ts'
 
@@ -15,7 +20,11 @@ export class Downloads {
   /** Of the log, since the store was opened. */
   totalBytes = 0
   failedCount = 0
+  /** Lost messages that readers have skipped. Each counts once. */
+  skippedCount = 0
   history: History
+  /** By queue and end of a range of lost messages, the first one that is counted. */
+  readonly #skipped = new Map<string, number>()
   readonly #log: LimitedLogger
   readonly #thread: TierThread<HistoryIndex>
   /** The one that the thread has. */
@@ -67,6 +76,22 @@ export class Downloads {
     this.#failure = { error, atMs: performance.now() }
     // The store's reader logs the failures that it repeats.
     if (error.code === 'STORE_TIER_CORRUPT') this.#log.error(error.message, error.message)
+  }
+
+  noteSkipped(queue: TierQueue, fromOffset: number, endOffset: number): void {
+    const key = `${endOffset} ${queue.sinceOffset} ${queueKeyOf(queue)}`
+    const countedOffset = this.#skipped.get(key) ?? endOffset
+    if (fromOffset >= countedOffset) return
+    this.#skipped.set(key, fromOffset)
+    this.skippedCount += countedOffset - fromOffset
+    const messages = `the messages ${fromOffset} to ${endOffset - 1} of queue ${queue.queueId}`
+    this.#log.warn(key, `${messages} of ${queue.topic} are skipped: the tier has lost them`)
+  }
+
+  /** For a reader of the log itself, which cannot tell the number of messages. */
+  noteSkippedSegment({ id, startOffset, endOffset }: TierSegment): void {
+    const part = `the log between the offsets ${startOffset} and ${endOffset}`
+    this.#log.warn(id, `${part} is skipped: the tier has lost it`)
   }
 
   close(): Promise<void> {

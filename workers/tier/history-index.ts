@@ -49,6 +49,17 @@ interface PagePlace {
   readonly next: PageEntry | undefined
 }
 
+/** Messages of segments whose loss is accepted. */
+interface Gap {
+  readonly segment: TierSegment
+  readonly lostEndOffset: number
+}
+
+export interface IndexPage extends HistoryPage {
+  /** For the blank units of lost messages: the queue offset after the last one. */
+  readonly lostEndOffset?: number
+}
+
 export class HistoryIndex {
   history: History
   readonly #objects: ObjectStore
@@ -132,8 +143,10 @@ export class HistoryIndex {
     if (table !== undefined) return Math.max(minOffset, table.get(key)?.firstOffset ?? 0)
     const segment = this.#segmentAt(startOffset - 1)
     const before = await this.intactTableOf(segment)
-    if (before === undefined) throw this.#lossOf(segment)
-    return Math.max(minOffset, before.get(key)?.endOffset ?? 0)
+    if (before !== undefined) return Math.max(minOffset, before.get(key)?.endOffset ?? 0)
+    const { isLost, endOffset: nextStart } = this.#segmentAt(startOffset)
+    if (isLost === true) return this.offsetAt(queue, nextStart)
+    throw this.#lossOf(segment)
   }
 
   /** {@link offsetAt} for all queues, by `queueKeyOf`. */
@@ -145,10 +158,14 @@ export class HistoryIndex {
     return offsets
   }
 
-  /** The page with a message. Offsets that the queue has skipped get blank units. */
-  async pageOf(queue: TierQueue, queueOffset: number): Promise<HistoryPage> {
+  /** The page with a message. Offsets that the queue has skipped or lost get blank units. */
+  async pageOf(queue: TierQueue, queueOffset: number): Promise<IndexPage> {
     if (queueOffset >= queue.endOffset) return blankPage(queueOffset, queueOffset + 1)
-    const { segment, page } = await this.#locate(queue, queueOffset)
+    const place = await this.#locate(queue, queueOffset)
+    if ('lostEndOffset' in place) {
+      return { ...blankPage(queueOffset, place.lostEndOffset), lostEndOffset: place.lostEndOffset }
+    }
+    const { segment, page } = place
     const { firstOffset, endOffset, position, lengthBytes } = page
     if (queueOffset < firstOffset) return blankPage(queueOffset, firstOffset)
     const key = pieceKey('queues', segment)
@@ -184,7 +201,11 @@ export class HistoryIndex {
     const low = await within(firstLater?.startOffset ?? Number.POSITIVE_INFINITY)
     const high = Math.max(low, await within(lastEarlier?.endOffset ?? 0))
     const stampAt = async (queueOffset: number): Promise<TimeStamp> => {
-      const { segment, page, next } = await this.#locate(queue, queueOffset)
+      const place = await this.#locate(queue, queueOffset)
+      if ('lostEndOffset' in place) {
+        return { physicalOffset: place.segment.startOffset, storeTimestampMs: place.segment.maxMs }
+      }
+      const { segment, page, next } = place
       const pageEnd = next?.physicalOffset ?? segment.endOffset
       const isSteady = !steps.some((step) => step > page.physicalOffset && step <= pageEnd)
       const isEarlier = (next?.storeTimestampMs ?? segment.maxMs) < timestampMs
@@ -198,7 +219,7 @@ export class HistoryIndex {
   }
 
   /** A binary search over segments, which begins where the queue was read last. */
-  async #locate(queue: TierQueue, queueOffset: number): Promise<PagePlace> {
+  async #locate(queue: TierQueue, queueOffset: number): Promise<PagePlace | Gap> {
     const { segmentBytes, startOffset } = this.history
     const key = queueKeyOf(queue)
     let low = Math.max(queue.sinceOffset, startOffset)
@@ -210,12 +231,13 @@ export class HistoryIndex {
       const guesses = [hint, hint + segmentBytes, middle]
       let guess = guesses.find((one) => one >= low && one <= high && !corrupt.has(one)) ?? low
       while (corrupt.has(guess)) guess += segmentBytes
-      if (guess > high) throw this.#lossOf(this.#segmentAt(low))
+      if (guess > high) return this.#gapOf(queue, low, high)
       const segment = this.#segmentAt(guess)
       const entry = (await this.intactTableOf(segment))?.get(key)
       if (entry === undefined) corrupt.add(guess)
       else if (queueOffset < entry.firstOffset) high = segment.startOffset - segmentBytes
       else if (queueOffset >= entry.endOffset) low = segment.endOffset
+      else if (segment.isLost === true) return { segment, lostEndOffset: entry.endOffset }
       else {
         this.#hints.set(key, segment.startOffset, 1)
         const at = entry.pages.findIndex(({ endOffset }) => endOffset > queueOffset)
@@ -223,6 +245,16 @@ export class HistoryIndex {
       }
     }
     throw notInTier(`message ${queueOffset} of queue ${queue.queueId} of ${queue.topic}`)
+  }
+
+  /** The segments with these starts, and those between them, have lost their queue objects. */
+  async #gapOf(queue: TierQueue, low: number, high: number): Promise<Gap> {
+    const unaccepted = this.history.segments.find(
+      ({ startOffset, isLost }) => startOffset >= low && startOffset <= high && isLost !== true,
+    )
+    if (unaccepted !== undefined) throw this.#lossOf(unaccepted)
+    const segment = this.#segmentAt(high)
+    return { segment, lostEndOffset: await this.offsetAt(queue, segment.endOffset) }
   }
 
   #lossOf(segment: TierSegment): Error {

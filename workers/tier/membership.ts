@@ -108,7 +108,7 @@ export class Membership {
     const isNew = this.#own === undefined
     const isKin = isNew ? adjoins(range, manifest) : this.#own?.storeId === manifest.storeId
     const commonEnd = this.#commonEnd(range, manifest, isKin)
-    if (commonEnd !== undefined) return this.#adopt(manifest, commonEnd)
+    if (commonEnd !== undefined) return this.#adopt(this.#orSalvaged(manifest), commonEnd)
     const { history } = manifest
     const isEmpty = range.endOffset === range.startOffset
     // A new replica reads the history on trust, until it has copied a record to compare.
@@ -231,11 +231,17 @@ export class Membership {
     }
   }
 
+  /** The losses that a salvage has accepted reach the tier with the next claim. */
+  #orSalvaged(found: Manifest): Manifest {
+    const own = this.#own
+    const isSalvaged = own?.isSalvaged === true && own.number === found.number
+    return isSalvaged && own.writer.token === found.writer.token ? own : found
+  }
+
   /** The part of another writer's manifest that this store continues. */
   async #inherit(found: Manifest, claimant: Claimant, range: LocalRange): Promise<Manifest> {
     const own = this.#own
-    const isSalvaged = own?.isSalvaged === true && own.number === found.number
-    const manifest = isSalvaged && own.writer.token === found.writer.token ? own : found
+    const manifest = this.#orSalvaged(found)
     const { config, segmentBytes } = this.#setup
     const { storeId, writer, history } = manifest
     const isKin =

@@ -32,6 +32,7 @@ import {
   type Manifest,
   objectsOf,
   sealedEndOf,
+  type TierSegment,
 } from '../../engine/tier/manifest.ts'
 import { STREAM_ENDS_FILE, TABLE_FILES } from '../../engine/tier/saved-tables.ts'
 import { endingAt } from './history-changes.ts'
@@ -57,6 +58,8 @@ export interface Restore {
   readonly detachedFrom?: number | undefined
   /** The local log begins no earlier. */
   readonly floorOffset?: number | undefined
+  /** The starts of segments that have lost an object. Readers skip those that are not local. */
+  readonly lostOffsets?: readonly number[] | undefined
   /** @default those of the manifest */
   readonly tables?: TableIds | undefined
   readonly onProgress?: ((doneBytes: number, totalBytes: number) => void) | undefined
@@ -102,7 +105,10 @@ export async function restoreStore(restore: Restore): Promise<RestoredRange> {
     const isDetached = detachedFrom !== undefined
     saveIdentity(files, layout.work, nextIdentity(isDetached ? undefined : manifest.writer))
     if (isDetached) await rm(manifestCopyPath(layout), { force: true })
-    else await replaceFile(manifestCopyPath(layout), encodeManifest(manifest), PRIVATE_MODE)
+    else {
+      const copy = encodeManifest(withLosses(restore, startOffset))
+      await replaceFile(manifestCopyPath(layout), copy, PRIVATE_MODE)
+    }
     markLostEnd(files, layout)
     markOpen(files, layout)
     await rm(restoringPath(layout))
@@ -129,6 +135,16 @@ export async function restoreLatest(restore: Restore, attempt = 1): Promise<Rest
     const message = `the writer keeps deleting objects before their download: ${advice}`
     throw new StoreError('STORE_TIER_UNAVAILABLE', message)
   }
+}
+
+/** A local segment is not lost: its store uploads it again. */
+function withLosses({ manifest, lostOffsets = [] }: Restore, localOffset: number): Manifest {
+  const { history } = manifest
+  const isNew = ({ startOffset, isLost }: TierSegment): boolean =>
+    isLost !== true && startOffset < localOffset && lostOffsets.includes(startOffset)
+  if (!history.segments.some(isNew)) return manifest
+  const segments = history.segments.map((one) => (isNew(one) ? { ...one, isLost: true } : one))
+  return { ...manifest, history: { ...history, segments }, isSalvaged: true }
 }
 
 export function isRestorable(files: FileSystem, layout: StoreLayout): boolean {
@@ -168,7 +184,9 @@ function chooseStart(files: FileSystem, restore: Restore, hasStreams: boolean): 
     lastStartOf(restore.manifest) + segmentBytes - alignDown(roomBytes, segmentBytes)
   const neededOffset = progress?.neededOffset ?? 0
   const asked = restore.detachedFrom ?? Math.max(neededOffset, fittingStart)
+  const lostEnd = history.segments.findLast(({ isLost }) => isLost)?.endOffset ?? 0
   const wanted = Math.max(
+    restore.detachedFrom === undefined ? lostEnd : 0,
     hasStreams ? Math.min(asked, neededOffset) : asked,
     restore.floorOffset ?? 0,
   )

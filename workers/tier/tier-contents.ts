@@ -21,9 +21,12 @@ export interface NamedPiece extends LogPiece {
   readonly key: string
 }
 
-export type TableIds = {
-  readonly [Kind in 'progress' | 'decisions']?: Pick<SavedTables, 'id'> | undefined
+interface TablesId extends Pick<SavedTables, 'id'> {
+  /** Files of the object that are left out. */
+  readonly omitted?: readonly string[]
 }
+
+export type TableIds = { readonly [Kind in 'progress' | 'decisions']?: TablesId | undefined }
 
 /** {@link ObjectStore.read}, whose error has the key of a missing object. */
 export async function readObject(
@@ -89,7 +92,9 @@ export async function loadTables(
     const key = tablesKey(kind, saved)
     const found = await objects.get(key)
     if (found === undefined) throw new LostObject(key, 'missing')
-    for (const [name, content] of unpackTables(key, found.bytes)) tables.set(name, content)
+    for (const [name, content] of unpackTables(key, found.bytes)) {
+      if (saved.omitted?.includes(name) !== true) tables.set(name, content)
+    }
   }
   return tables
 }

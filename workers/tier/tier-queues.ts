@@ -4,9 +4,16 @@ import type { QueueKey } from '../../engine/queue/built-counts.ts'
 import type { ClockSteps } from '../../engine/queue/clock-steps.ts'
 import type { HistoryPage } from '../../engine/read/history-units.ts'
 import type { Missing } from '../../engine/read/log-span.ts'
-import { notInTier, queueKeyOf, sealedEndOf, type TierQueue } from '../../engine/tier/manifest.ts'
+import {
+  notInTier,
+  queueKeyOf,
+  sealedEndOf,
+  segmentAt,
+  type TierQueue,
+} from '../../engine/tier/manifest.ts'
 import type { HistorySearch, QueueHistory } from '../read/segment-source.ts'
 import type { Downloads } from './downloads.ts'
+import type { IndexPage } from './history-index.ts'
 import { Recent, SharedLoads } from './recent.ts'
 import type { TieredStore } from './store-tier.ts'
 
@@ -15,7 +22,7 @@ const CACHED_BYTES_MAX = 16 * MIB
 const CACHED_PAGES_MAX = 16
 const PAGE_OVERHEAD_BYTES = 512
 
-interface CachedPage extends HistoryPage {
+interface CachedPage extends IndexPage {
   /** Whether the page after it was requested. */
   isFollowed: boolean
 }
@@ -72,9 +79,19 @@ export class TierQueues implements QueueHistory {
     return isThere ? Math.max(physicalOffset, queue.sinceOffset) : Number.POSITIVE_INFINITY
   }
 
+  isLost(physicalOffset: number): boolean {
+    const isLocal = physicalOffset >= this.#store.log.segments.startOffset
+    const segment = isLocal ? undefined : segmentAt(this.#downloads.history, physicalOffset)
+    if (segment?.isLost === true) this.#downloads.noteSkippedSegment(segment)
+    return segment?.isLost === true
+  }
+
   pageOf(name: QueueKey, queueOffset: number, missing: Missing): HistoryPage | undefined {
     const queue = this.#reaching(name, queueOffset + 1)
     const page = this.#cached(queue, queueOffset)
+    if (page?.lostEndOffset !== undefined) {
+      this.#downloads.noteSkipped(queue, queueOffset, page.lostEndOffset)
+    }
     if (page === undefined) missing.others.push(() => this.#load(queue, queueOffset))
     else if (!page.isFollowed && page.endOffset < queue.endOffset) {
       page.isFollowed = true

@@ -14,6 +14,8 @@ export class TierSource implements SegmentSource {
   readonly #local: SegmentSource
   readonly #downloads: Downloads
   readonly #blocks: TierBlocks
+  /** Of the segments whose loss is accepted. */
+  #lostStarts: readonly number[] = []
 
   constructor(store: TieredStore, local: SegmentSource, downloads: Downloads) {
     this.verified = local.verified
@@ -43,7 +45,11 @@ export class TierSource implements SegmentSource {
 
   adopt(history: History): void {
     const last = this.#downloads.history.segments.at(-1)
-    const isContinued = last === undefined || segmentAt(history, last.startOffset)?.id === last.id
+    const lostStarts = history.segments.flatMap((one) => (one.isLost ? one.startOffset : []))
+    const hasNewLoss = lostStarts.some((start) => !this.#lostStarts.includes(start))
+    this.#lostStarts = lostStarts
+    const isContinued =
+      last === undefined || (segmentAt(history, last.startOffset)?.id === last.id && !hasNewLoss)
     if (!isContinued) this.#blocks.clear()
     this.#downloads.history = history
     this.history.adopt(isContinued)
@@ -55,7 +61,7 @@ export class TierSource implements SegmentSource {
     const span = this.#blocks.find(physicalOffset, lengthBytes)
     if (span === undefined) return undefined
     // Here, so that filters that match nothing and slaves that catch up get read-ahead too.
-    this.#blocks.noteRead(span, this.#local.startOffset)
+    this.#blocks.noteRead(span, this.#readableEndAfter(physicalOffset))
     // A copy from several blocks is verified each time: any of them may be a new download.
     if (span.memory.bytes.length === lengthBytes) this.verified?.clear(physicalOffset, 1)
     return span
@@ -90,6 +96,14 @@ export class TierSource implements SegmentSource {
   forget(): void {
     this.#blocks.clear()
     this.#local.forget?.()
+  }
+
+  /** Read-ahead ends before a lost segment, and before the local ones. */
+  #readableEndAfter(physicalOffset: number): number {
+    return Math.min(
+      this.#lostStarts.find((start) => start > physicalOffset) ?? Infinity,
+      this.#local.startOffset,
+    )
   }
 
   #isLocal({ physicalOffset }: LogRange): boolean {

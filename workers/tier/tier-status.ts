@@ -22,6 +22,8 @@ export interface TierStatus {
   readonly downloadedBytes: number
   readonly failedUploadCount: number
   readonly failedReadCount: number
+  /** Messages of salvaged segments that readers have skipped. Each counts once. */
+  readonly skippedCount: number
   /** Why uploads or reads fail at present. */
   readonly problem: StoreError | undefined
 }

@@ -140,7 +140,7 @@ export class Tier implements Holder, StoreTier {
   get status(): TierStatus {
     const { config, log } = this.#store
     const { endOffset, progress } = this.#view
-    const { history, totalBytes, failedCount, problem } = this.#downloads
+    const { history, totalBytes, failedCount, skippedCount, problem } = this.#downloads
     const isLeading = !this.#isRelieved && this.#leader?.epoch() !== undefined
     const isWriter = isLeading && !config.tierReadOnly
     const coveredMs = Math.max(this.#coveredMs, progress?.takenMs ?? 0)
@@ -157,6 +157,7 @@ export class Tier implements Holder, StoreTier {
       downloadedBytes: totalBytes,
       failedUploadCount: this.#rounds.failedCount,
       failedReadCount: failedCount,
+      skippedCount,
       problem: this.#rounds.problem ?? (isWriter ? this.#writerProblem : undefined) ?? problem,
     }
   }

@@ -17,6 +17,7 @@ import {
   FORMAT_KEY,
   FORMAT_MARK,
   type History,
+  lostKeysOf,
   type Manifest,
   manifestKey,
   objectsOf,
@@ -169,6 +170,7 @@ export class Uploader {
     const missing = await findMissing(objects, manifest)
     // The manifest may be outdated, or its folder unmounted.
     if ((await objects.versionOf(manifestKey(manifest.number))) === undefined) return
+    for (const key of lostKeysOf(manifest.history)) missing.delete(key)
     this.#missing = missing
     if (mark?.bytes.equals(FORMAT_MARK) !== true) await objects.put(FORMAT_KEY, FORMAT_MARK)
   }

@@ -4,6 +4,7 @@ import { StoreError } from '../../engine/base/errors.ts'
 import {
   corruptObject,
   LostObject,
+  lostKeysOf,
   type Manifest,
   OBJECT_FOLDERS,
   objectsOf,
@@ -153,7 +154,8 @@ function checksOf(objects: ObjectStore, manifest: Manifest): ObjectCheck[] {
     ...whole(pieceKey('queues', segment), (key, bytes) => checkQueues(key, bytes, segment)),
     sizeBytes: segment.unitBytes + segment.tableBytes,
   }))
-  return [...tables, ...pieces.reverse(), ...queues]
+  const lost = lostKeysOf(manifest.history)
+  return [...tables, ...pieces.reverse(), ...queues].filter(({ key }) => !lost.has(key))
 }
 
 function checkQueues(key: string, bytes: Buffer, { unitBytes }: TierSegment): void {

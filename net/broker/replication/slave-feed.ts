@@ -127,7 +127,12 @@ export class SlaveFeed {
         return
       }
       if (span === undefined) {
-        this.close(`the log here begins at ${this.#reader.startOffset} by now`)
+        const { startOffset } = this.#reader
+        this.close(
+          this.#nextOffset < startOffset
+            ? `the log here begins at ${startOffset} by now`
+            : `the tier has lost offset ${this.#nextOffset}: start the slave with an empty folder`,
+        )
         return
       }
       this.#send(span)

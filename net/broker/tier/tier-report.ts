@@ -52,6 +52,7 @@ function rowsOf(status: TierStatus): RuntimeRows {
     ['tierDownloadedBytes', status.downloadedBytes],
     ['tierUploadFailures', status.failedUploadCount],
     ['tierReadFailures', status.failedReadCount],
+    ['tierSkippedMessages', status.skippedCount],
   ]
 }
 
@@ -66,4 +67,5 @@ function writeStatus(writer: SnapshotWriter, status: TierStatus): void {
   writer.value(status.downloadedBytes)
   writer.value(status.failedUploadCount)
   writer.value(status.failedReadCount)
+  writer.value(status.skippedCount)
 }

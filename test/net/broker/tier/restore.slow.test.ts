@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { nodeFileSystem } from '../../../../engine/file/node-file-system.ts'
 import { beginNewLog } from '../../../../engine/store/new-log.ts'
+import { pieceKey, segmentAt } from '../../../../engine/tier/manifest.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { TIMER_TOPIC } from '../../../../net/protocol/system-topics.ts'
 import { RemotingClient } from '../../../../net/remoting/remoting-client.ts'
@@ -142,6 +143,60 @@ test('open transactions, also after their segment has left the disk', async () =
   await tiered.loseDisk()
   for (const end of [committed, rolledBack, slow, open]) await end!(COMMIT)
   expect(textsOf(await tiered.pullAll(reader))).toEqual(['committed', 'slow', 'open'])
+})
+
+test.each([['log'], ['log', 'queues']] as const)(
+  'after a salvage without %s %s, every reader skips the lost messages',
+  async (...folders) => {
+    await using tiered = await tieredBroker()
+    const { running } = tiered
+    const [reader, delayed] = [await running.subscribe(), await running.subscribe()]
+    await commit(reader, 0)
+    await reader.send(['first'])
+    await tiered.evict()
+    for (const _ of [1, 2]) {
+      await reader.send(['lost'])
+      await delayed.send(['lost'], { DELAY: 4 })
+      await tiered.evict()
+    }
+    await reader.send(['last'])
+    const lost = (await tiered.pullAll(reader)).slice(1, 3)
+    await tiered.salvage(({ history }) =>
+      lost.flatMap(({ physicalOffset }) =>
+        folders.map((folder) => pieceKey(folder, segmentAt(history, physicalOffset)!)),
+      ),
+    )
+    await delayed.send(['new'], { DELAY: 4 })
+    running.nowMs += 60_000
+    await until(() => running.broker.store.maxQueueOffset(delayed.topic, 0) > 0)
+    expect(textsOf(await tiered.pullAll(delayed))).toEqual(['new'])
+    expect(textsOf(await reader.take(2))).toEqual(['first', 'last'])
+    expect(tiered.tier().status).toMatchObject({ skippedCount: 4, problem: undefined })
+    await tiered.loseDisk()
+    expect(textsOf(await tiered.pullAll(reader))).toEqual(['first', 'last'])
+  },
+)
+
+test('a salvage that cuts the log repeats the deliveries that it has lost', async () => {
+  await using tiered = await tieredBroker({ tierIntervalMs: HOUR_MS })
+  const { running } = tiered
+  const [reader, popper] = [await running.subscribe(), await running.subscribe()]
+  const hasBoth = () => running.broker.store.maxQueueOffset(reader.topic, 0) >= 2
+  await commit(popper, 0)
+  await popper.send(['popped'])
+  await (await running.subscribe()).send(bodies(6))
+  await reader.send(['timer'], { TIMER_DELAY_SEC: 30, UNIQ_KEY: 'a' })
+  await reader.send(['level'], { DELAY: 4 })
+  await popper.take(1, { invisibleTime: 30_000 })
+  await tiered.tier().upload()
+  running.nowMs += 60_000
+  await popper.ack(...(await popper.take(1)))
+  await until(hasBoth)
+  await tiered.salvage(({ tail }) => [pieceKey('tail', tail.at(-1)!)])
+  running.nowMs += 60_000
+  await until(hasBoth)
+  expect(textsOf(await tiered.pullAll(reader)).sort()).toEqual(['level', 'timer'])
+  expect(textsOf(await popper.take(1))).toEqual(['popped'])
 })
 
 test('a topic that a writing trial deletes keeps its history in the original', async () => {

@@ -1,16 +1,21 @@
 /** A broker with small segments, which leave its disk as soon as they are in its tier. */
 import { cpSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { storeLayout } from '../../../../engine/file/store-layout.ts'
 import { encodeProperties } from '../../../../engine/format/properties-codec.ts'
 import { messagesIn } from '../../../../engine/format/stored-message.ts'
 import type { StoreOptions } from '../../../../engine/store/store-options.ts'
+import type { Manifest } from '../../../../engine/tier/manifest.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import type { ThreadedStore } from '../../../../workers/store/threaded-store.ts'
+import { FolderStore } from '../../../../workers/tier/objects/folder-store.ts'
+import { salvageStore } from '../../../../workers/tier/salvage.ts'
 import type { Fields } from '../../../helpers/request-of.ts'
 import { pullFields, sendFields } from '../../../helpers/running-standalone.ts'
 import { temporaryFolder } from '../../../helpers/temporary-folder.ts'
 import { PRODUCER_GROUP } from '../../../helpers/transactions.ts'
 import { until, whenBuilt } from '../../../helpers/until.ts'
+import { newestManifest } from '../../../workers/tier/tiered-store.ts'
 import { PopBroker, Subscription } from '../pop/pop-broker.ts'
 
 export const SEGMENT_BYTES = 32_768
@@ -46,6 +51,7 @@ export async function tieredBroker(more: StoreOptions = {}) {
       await running.broker.configure({ store: { tierLocalBytesMax: 1 } })
       await until(() => tier().status.localOffset >= writtenOffset)
     },
+    salvage: (keysOf: KeysOf) => salvage(running, path, keysOf),
     /** Starts from the tier as it is after an upload, without what a clean stop adds. */
     async loseDisk() {
       await running.broker.configure({ store: { tierIntervalMs: 3_600_000 } })
@@ -77,6 +83,20 @@ export async function tieredBroker(more: StoreOptions = {}) {
       folder[Symbol.dispose]()
     },
   }
+}
+
+type KeysOf = (manifest: Manifest) => string[]
+
+/** Stops, loses the disk and some objects, and starts from what is left. */
+async function salvage(running: PopBroker, path: string, keysOf: KeysOf): Promise<void> {
+  await running.broker.close()
+  const place = join(path, 'broker-a')
+  const manifest = newestManifest(place)
+  for (const key of keysOf(manifest)) rmSync(join(place, key))
+  rmSync(running.folder.path, { recursive: true })
+  const layout = storeLayout(running.folder.path)
+  await salvageStore({ objects: new FolderStore(place), manifest, layout })
+  await running.open()
 }
 
 /** @returns a function that ends the transaction */

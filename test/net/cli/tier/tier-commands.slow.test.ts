@@ -181,7 +181,10 @@ test('a salvage names what is lost, and its store continues the tier', async () 
   expect(losses).toEqual([
     { key: keys[0], effect: expect.stringMatching(/offsets 16384 to 32768, .* are lost/) },
     { key: keys[1], effect: expect.stringContaining('topics, groups and users are as of') },
-    { key: keys[2], effect: `the log ends at offset ${tail[0]!.endOffset}` },
+    {
+      key: keys[2],
+      effect: expect.stringContaining(`the log ends at offset ${tail[0]!.endOffset};`),
+    },
   ])
   {
     await using store = await place.open()
@@ -190,6 +193,14 @@ test('a salvage names what is lost, and its store continues the tier', async () 
   }
   await using again = await place.open({}, 'again')
   expect(await numbersOf(again.scan({ topic: 'T', from: 32 }))).toEqual(numbers(32, 90))
+  const kept = [...numbers(0, 16), ...numbers(32, 90)]
+  for (const target of [{ topic: 'T' }, {}]) {
+    expect(await numbersOf(again.scan(target))).toEqual(kept)
+    expect(await numbersOf(again.scan({ ...target, reverse: true }))).toEqual(kept.toReversed())
+    expect(await numbersOf(again.scan({ ...target, from: new Date(1) }))).toEqual(kept)
+  }
+  expect(again.tier).toMatchObject({ skippedCount: 16, problem: undefined })
+  await json('verify', place.tier)
 
   const later = await tier('fetch', place.tier, join(place.path, 'later'), '--detach', '--salvage')
   expect(later.stdout).toMatch(/--to 16384 fetches those before.*from offset 32768 /s)
