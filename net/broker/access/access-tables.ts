@@ -60,7 +60,8 @@ export const SavedAccess: JsonShape<SavedAccess> = object<SavedAccess>({
 type AccessListener = (userName: string) => void
 
 export class AccessTables {
-  readonly #path: string
+  /** @internal */
+  readonly path: string
   readonly #users = new Map<string, AccessUser>()
   /** By subject, such as `User:alice`. */
   readonly #policies = new Map<string, Policies>()
@@ -75,8 +76,8 @@ export class AccessTables {
 
   /** @throws {ConfigFileError} `BROKER_TABLE_UNREADABLE` */
   constructor(workDirectory: string) {
-    this.#path = join(workDirectory, 'access.json')
-    this.wasUsed = pathExists(this.#path)
+    this.path = join(workDirectory, 'access.json')
+    this.wasUsed = pathExists(this.path)
     if (this.wasUsed) this.#take(this.#read())
   }
 
@@ -145,7 +146,7 @@ export class AccessTables {
     const saved = this.#saving.then(async () => {
       if (this.#isSaved) return
       this.#isSaved = true
-      await replaceStoreFile(this.#path, encodeAccess(this.saved), FILE_MODE)
+      await replaceStoreFile(this.path, encodeAccess(this.saved), FILE_MODE)
     })
     // The caller gets the error. The next save tries again.
     this.#saving = saved.catch(() => {
@@ -161,9 +162,9 @@ export class AccessTables {
 
   #read(): SavedAccess {
     try {
-      return decodeFile(SavedAccess, readFileSync(this.#path))
+      return decodeFile(SavedAccess, readFileSync(this.path))
     } catch (cause) {
-      const message = `${this.#path} cannot be read, and no user can authenticate without it`
+      const message = `${this.path} cannot be read, and no user can authenticate without it`
       throw new ConfigFileError('BROKER_TABLE_UNREADABLE', message, { cause })
     }
   }

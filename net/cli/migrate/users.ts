@@ -1,11 +1,13 @@
 /** The work of `agena migrate users`: makes the users of a store and of RocketMQ the same. */
-import { copyFile, mkdir, readFile, rename } from 'node:fs/promises'
+import type { Stats } from 'node:fs'
+import { copyFile, lchown, mkdir, readFile, rename, stat } from 'node:fs/promises'
 import { join } from 'node:path'
+import process from 'node:process'
 import { isDeepStrictEqual } from 'node:util'
 import { StoreError } from '../../../engine/base/errors.ts'
 import { pathExists } from '../../../engine/base/path-exists.ts'
 import { systemClock } from '../../../engine/base/real-timers.ts'
-import { replaceFile } from '../../../engine/base/replace-file.ts'
+import { BACKUP_SUFFIX, replaceFile } from '../../../engine/base/replace-file.ts'
 import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
 import { type StoreLayout, storeLayout } from '../../../engine/file/store-layout.ts'
 import { listDLedgerFolders } from '../../../engine/store/data-forms.ts'
@@ -15,17 +17,23 @@ import { merged } from '../../broker/access/access-routes.ts'
 import { AccessTables, type AccessUser, subjectOf } from '../../broker/access/access-tables.ts'
 import { NO_POLICIES, type Policies } from '../../broker/access/decision.ts'
 import { AdminClient } from '../../client/admin/index.ts'
-import { openAddressesIn, type PlainAccount, readPlainAcl } from '../../client/admin/plain-acl.ts'
+import {
+  openAddressesIn,
+  type PlainAccount,
+  type PlainAclFile,
+  readPlainAcl,
+} from '../../client/admin/plain-acl.ts'
 import { importExternal } from '../../client/message/external-package.ts'
 import { decodeFile, type JsonShape } from '../../protocol/json-shape.ts'
 import { SubscriptionGroupTable } from '../../protocol/subscription-group.ts'
 import { TopicConfigTable } from '../../protocol/topic-config.ts'
 import { isAddress } from '../../remoting/address.ts'
 import { accessFiles, filesBelow } from '../admin/families/acl-import.ts'
+import { UsageError } from '../admin/usage-error.ts'
 import { clusterOptions, givenCredentials } from '../cluster-options.ts'
 import { findLockHolder } from '../inspect/lock-holder.ts'
 import { printLine } from '../print-message.ts'
-import { TransferError } from '../transfer/transfer-error.ts'
+import { TransferError, withFiles } from '../transfer/transfer-error.ts'
 import { type KnownNames, plainAccountsOf } from './plain-accounts.ts'
 import { ServedBroker } from './served-broker.ts'
 
@@ -40,27 +48,33 @@ type Users = ReadonlyMap<string, { readonly user: AccessUser; readonly policies:
 type Place = ServedBroker | string
 
 const OWNER_ONLY = 0o600
+const PERMISSION_BITS = 0o777
 
-/** @throws {AgenaError} `TRANSFER_USERS_MISSING`, `STORE_LOCKED`; as any request */
-export async function copyUsers(
-  directory: string,
-  { from, to = '' }: UsersArguments,
-): Promise<void> {
+/**
+ * @throws {AgenaError} `TRANSFER_USERS_MISSING`, `TRANSFER_FILE_UNUSABLE`, `STORE_LOCKED`; as any
+ * request
+ */
+export async function copyUsers(directory: string, places: UsersArguments): Promise<void> {
+  const { from = directory, to = directory } = places
+  const notes = await withFiles(`copy the users of ${from} to ${to}`, copy(directory, places))
+  for (const note of notes) await printLine(note)
+}
+
+async function copy(directory: string, { from, to = '' }: UsersArguments): Promise<string[]> {
   const files = nodeFileSystem()
   const isDLedger = listDLedgerFolders(files, directory).length > 0
   const layout = isDLedger ? storeLayout(directory) : findStore(files, directory)
   const name = from ?? to
   await using admin = isAddress(name) ? new AdminClient(clusterOptions(name)) : undefined
   const place = admin === undefined ? name : await ServedBroker.at(admin, name)
-  const notes = await (from === undefined ? copyOut(layout, place) : copyIn(layout, place))
-  for (const note of notes) await printLine(note)
+  return await (from === undefined ? copyOut(layout, place) : copyIn(layout, place))
 }
 
 /** The users of RocketMQ, and a sentence for each thing that they lose in Agena. */
 export async function usersAt(place: Place): Promise<{ users: Users; losses: readonly string[] }> {
   const { accounts, losses } =
     typeof place === 'string'
-      ? await readPlainAcl(await accessFiles(place))
+      ? await readPlainAcl(await accessFilesAt(place))
       : { accounts: await accountsAt(place), losses: [] }
   const users = accounts.map(({ user, acl }) => {
     return {
@@ -69,6 +83,15 @@ export async function usersAt(place: Place): Promise<{ users: Users; losses: rea
     }
   })
   return { users: new Map(users.map((one) => [one.user.name, one])), losses }
+}
+
+async function accessFilesAt(path: string): Promise<readonly PlainAclFile[]> {
+  try {
+    return await accessFiles(path)
+  } catch (error) {
+    if (!(error instanceof UsageError)) throw error
+    throw new TransferError('TRANSFER_USERS_MISSING', error.message)
+  }
 }
 
 /** Of several entries for a resource, the last one counts, as in both versions of RocketMQ. */
@@ -106,13 +129,21 @@ async function copyIn(layout: StoreLayout, place: Place): Promise<string[]> {
     tables.putUser(user)
     tables.putPolicies(subjectOf(name), policies)
   }
+  const owner = await stat([layout.work, layout.config].find(pathExists) ?? layout.root)
   await mkdir(layout.work, { recursive: true })
   await tables.save()
+  await giveTo(owner, [layout.work, tables.path, tables.path + BACKUP_SUFFIX])
   return [
     `users in ${layout.root}: ${users.size}`,
     ...removed.map((name) => `removed ${name}`),
     ...losses,
   ]
+}
+
+/** Otherwise only root could read what root has written, and not the broker's user. */
+async function giveTo({ uid, gid }: Stats, paths: readonly string[]): Promise<void> {
+  if (process.getuid?.() !== 0) return
+  for (const path of paths.filter(pathExists)) await lchown(path, uid, gid)
 }
 
 function copyOut(layout: StoreLayout, place: Place): Promise<string[]> {
@@ -159,7 +190,7 @@ async function writeFiles(
   folder: string,
 ): Promise<string[]> {
   const { accounts, losses } = plainAccountsOf(tables, await namesIn(layout))
-  const former = (await filesBelow(folder)).length === 0 ? [] : await accessFiles(folder)
+  const former = await formerFiles(folder)
   // The slaves of RocketMQ 4 cannot sign their requests, and depend on these.
   const open = [...new Set((await Promise.all(former.map(openAddressesIn))).flat())]
   const { stringify } = await importExternal('yaml')
@@ -171,14 +202,29 @@ async function writeFiles(
   const text = stringify({ globalWhiteRemoteAddresses: open, accounts }, style)
   const target = join(folder, 'plain_acl.yml')
   const suffix = `.replaced-${systemClock()}`
-  for (const { path } of former) await (path === target ? copyFile : rename)(path, path + suffix)
-  await replaceFile(target, text, OWNER_ONLY)
+  const model = former.at(-1)?.path
+  const owner = await stat(model ?? folder)
+  const mode = model === undefined ? OWNER_ONLY : owner.mode & PERMISSION_BITS
+  if (model === target) await copyFile(target, target + suffix)
+  await replaceFile(target, text, mode)
+  await giveTo(owner, [target, target + BACKUP_SUFFIX])
+  // Last, so that a command that has failed can be repeated with all open addresses.
+  for (const { path } of former) if (path !== target) await rename(path, path + suffix)
   return [
     `accounts in ${target}: ${accounts.length}`,
     ...former.map(({ path }) => `kept the old file as ${path}${suffix}`),
     ...open.map((address) => `clients at ${address} need no account (globalWhiteRemoteAddresses)`),
     ...losses,
   ]
+}
+
+async function formerFiles(folder: string): Promise<readonly PlainAclFile[]> {
+  if ((await filesBelow(folder)).length > 0) return accessFiles(folder)
+  // RocketMQ would not read a file in its home folder, and go on with the old accounts.
+  const conf = join(folder, 'conf')
+  if (!pathExists(conf) || (await filesBelow(conf)).length === 0) return []
+  const message = `RocketMQ reads its accounts from ${conf}: name that folder. Nothing was changed`
+  throw new TransferError('TRANSFER_FILE_UNUSABLE', message)
 }
 
 async function namesIn({ config }: StoreLayout): Promise<KnownNames> {

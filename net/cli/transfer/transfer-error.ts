@@ -1,4 +1,4 @@
-import { AgenaError } from '../../../engine/base/errors.ts'
+import { AgenaError, systemErrorCode } from '../../../engine/base/errors.ts'
 
 /** Codes of {@link TransferError}. */
 export type TransferErrorCode =
@@ -13,6 +13,11 @@ export type TransferErrorCode =
   | 'TRANSFER_TOPIC_UNKNOWN'
   /** The source has no users, so the copy would remove all of the target. Check the source. */
   | 'TRANSFER_USERS_MISSING'
+  /**
+   * A file or folder of a migration cannot be read or written, or is the wrong one. Check its path,
+   * its permissions and the free space, and repeat the command.
+   */
+  | 'TRANSFER_FILE_UNUSABLE'
   /** The target of an import has a tier. Send the messages to its broker with `agena produce`. */
   | 'TRANSFER_STORE_TIERED'
   /**
@@ -24,4 +29,17 @@ export type TransferErrorCode =
 /** The failure of an export or import. */
 export class TransferError extends AgenaError<TransferErrorCode> {
   override readonly name = 'TransferError'
+}
+
+/**
+ * Names the purpose of file operations in their error, which may not even have the path.
+ * @throws {TransferError} `TRANSFER_FILE_UNUSABLE`
+ */
+export async function withFiles<T>(purpose: string, work: Promise<T>): Promise<T> {
+  try {
+    return await work
+  } catch (cause) {
+    if (cause instanceof AgenaError || systemErrorCode(cause) === undefined) throw cause
+    throw new TransferError('TRANSFER_FILE_UNUSABLE', `cannot ${purpose}`, { cause })
+  }
 }

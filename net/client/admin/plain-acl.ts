@@ -47,6 +47,9 @@ const UNCHECKED_REQUESTS =
   'every account could read all statistics and reset offsets. Now it has Get only where it has ' +
   'SUB: grant Get on other topics and on the cluster, and Update for resets'
 
+/** Stands for bytes that are not UTF-8. */
+const UNDECODED = '\ufffd'
+
 /** A broker adds `dataVersion` when it saves the file. */
 const FILE_KEYS = ['accounts', 'globalWhiteRemoteAddresses', 'dataVersion']
 const TEXT_KEYS = [
@@ -66,6 +69,9 @@ export async function readPlainAcl(files: readonly PlainAclFile[]): Promise<Plai
   for (const file of files) {
     const content = await fieldsIn(file)
     checkKeys(file, 'it', content, FILE_KEYS)
+    if (JSON.stringify(content).includes(UNDECODED)) {
+      throw invalid(file, 'a name or password is in an unknown encoding: save it as UTF-8')
+    }
     const { accounts: given, globalWhiteRemoteAddresses: open } = content
     for (const address of listOf(file, 'globalWhiteRemoteAddresses', open)) {
       losses.push(`clients at ${text(address)} needed no user, and now need one`)

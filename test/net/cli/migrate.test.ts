@@ -1,6 +1,15 @@
 /** The ways with RocketMQ's own servers are in interop/migration. */
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import {
+  chmodSync,
+  chownSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs'
 import { dirname, join } from 'node:path'
+import process from 'node:process'
 import { expect, test } from 'vitest'
 import { parse } from 'yaml'
 import type { Finding } from '../../../net/cli/migrate/checks.ts'
@@ -15,7 +24,7 @@ function migrate(...words: string[]) {
   return callAgena(['migrate', ...words], { env })
 }
 
-function write(folder: string, name: string, text: string): string {
+function write(folder: string, name: string, text: string | Buffer): string {
   const path = join(folder, name)
   mkdirSync(dirname(path), { recursive: true })
   writeFileSync(path, text)
@@ -133,4 +142,69 @@ test('as in RocketMQ 4, an account below acl wins over one in plain_acl.yml', as
   write(store.path, 'conf/acl/a.yml', 'accounts: [{ accessKey: a, secretKey: first }]')
   await migrate('users', store.path, '--from', join(store.path, 'conf'))
   expect(readFileSync(join(store.path, 'agena/access.json'), 'utf8')).toContain('first')
+})
+
+const ACCOUNT = 'accounts: [{ accessKey: shop-app, secretKey: größe-secret }]'
+
+/** A store with the user of {@link ACCOUNT}, which is in its folder `conf`. */
+async function fillStore(root: string): Promise<string> {
+  mkdirSync(join(root, 'commitlog'))
+  const conf = dirname(write(root, 'conf/plain_acl.yml', ACCOUNT))
+  expect((await migrate('users', root, '--from', conf)).exitCode).toBe(0)
+  return conf
+}
+
+test('access files are read in their encoding, and one with only comments is skipped', async () => {
+  using store = temporaryFolder('store')
+  const conf = await fillStore(store.path)
+  write(conf, 'plain_acl.yml', '# Licensed to the ASF\r\n\r\n#accounts:\r\n')
+  write(conf, 'acl/a.yml', Buffer.from(`\ufeff${ACCOUNT.replace('secret ', 'new ')}`, 'utf16le'))
+  expect((await migrate('users', store.path, '--from', conf)).stderr).toBe('')
+  expect(readFileSync(join(store.path, 'agena/access.json'), 'utf8')).toContain('größe-new')
+
+  write(conf, 'acl/a.yml', Buffer.from(ACCOUNT, 'latin1'))
+  expect((await migrate('users', store.path, '--from', conf)).stderr).toMatch(
+    /a.yml.*save it as UTF-8.*CLIENT_OPTION_INVALID/,
+  )
+})
+
+test('a wrong path is named, with a code', async () => {
+  using store = temporaryFolder('store')
+  const conf = await fillStore(store.path)
+  for (const [words, error] of [
+    [
+      ['users', store.path, '--from', join(store.path, 'commitlog')],
+      /commitlog has neither.*USERS_MISSING/,
+    ],
+    [['users', store.path, '--from', join(conf, 'typo')], /typo.*TRANSFER_FILE_UNUSABLE/],
+    [['users', store.path, '--to', join(conf, 'plain_acl.yml')], /yml.*TRANSFER_FILE_UNUSABLE/],
+    [['users', store.path, '--to', store.path], /reads its accounts from .*conf.*FILE_UNUSABLE/],
+    [['check', '-c', conf], /conf.*TRANSFER_FILE_UNUSABLE/],
+  ] as const) {
+    expect.soft((await migrate(...words)).stderr).toMatch(error)
+  }
+})
+
+test('the accounts of RocketMQ 4 stay in place when the new file cannot be written', async () => {
+  using store = temporaryFolder('store')
+  const conf = await fillStore(store.path)
+  write(conf, 'acl/a.yml', ACCOUNT)
+  mkdirSync(join(conf, 'plain_acl.yml.tmp'))
+  expect((await migrate('users', store.path, '--to', conf)).exitCode).toBe(1)
+  expect(readdirSync(join(conf, 'acl'))).toEqual(['a.yml'])
+})
+
+test.runIf(process.getuid?.() === 0)('root leaves files that the broker can read', async () => {
+  using store = temporaryFolder('store')
+  const owner = { uid: 1234, gid: 2345 }
+  chownSync(store.path, owner.uid, owner.gid)
+  const conf = await fillStore(store.path)
+  for (const name of ['agena', 'agena/access.json']) {
+    expect.soft(statSync(join(store.path, name))).toMatchObject(owner)
+  }
+  const file = join(conf, 'plain_acl.yml')
+  chownSync(file, 0, owner.gid)
+  chmodSync(file, 0o640)
+  await migrate('users', store.path, '--to', conf)
+  expect(statSync(file)).toMatchObject({ uid: 0, gid: owner.gid, mode: 0o100640 })
 })

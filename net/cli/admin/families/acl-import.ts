@@ -1,12 +1,15 @@
 import { readdir, readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
+import { failureAt } from '../../../../engine/base/errors.ts'
 import type { PlainAclFile } from '../../../client/admin/plain-acl.ts'
+import { decodeText } from '../../../protocol/text-encoding.ts'
 import { flag, required, subcommand } from '../subcommand.ts'
 import { addressOf, changeAll, TARGET_NAMES, TARGET_OPTIONS } from '../targets.ts'
 import { UsageError } from '../usage-error.ts'
 import { PATH } from '../value-kinds.ts'
 
 const YAML_FILE = /\.ya?ml$/
+const CONTENT_LINE = /^\s*[^\s#]/m
 
 export const aclImportCommands = [
   subcommand({
@@ -48,11 +51,19 @@ function usersOf(names: readonly string[]): string {
 export async function accessFiles(path: string): Promise<readonly PlainAclFile[]> {
   const paths = (await stat(path)).isDirectory() ? await filesBelow(path) : [path]
   if (paths.length === 0) throw new UsageError(`${path} has neither plain_acl.yml nor acl/*.yml`)
-  const files = await Promise.all(
-    paths.map(async (file) => ({ path: file, text: await readFile(file, 'utf8') })),
-  )
+  const files = await Promise.all(paths.map(readAccessFile))
   // RocketMQ creates an empty plain_acl.yml beside the folder acl.
-  return files.filter((file) => file.path === path || file.text.trim() !== '')
+  return files.filter((file) => file.path === path || CONTENT_LINE.test(file.text))
+}
+
+async function readAccessFile(path: string): Promise<PlainAclFile> {
+  const bytes = await readFile(path)
+  try {
+    // An unknown encoding does no harm in comments, and is rejected in values.
+    return { path, text: decodeText(bytes) ?? bytes.toString() }
+  } catch (error) {
+    throw failureAt(path, error)
+  }
 }
 
 export async function filesBelow(folder: string): Promise<readonly string[]> {
