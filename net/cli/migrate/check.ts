@@ -1,6 +1,9 @@
 /** The work of `agena migrate check`: gathers the facts, runs the checks, and prints findings. */
+import { resolve } from 'node:path'
 import process from 'node:process'
 import { AgenaError, describeError, systemErrorCode } from '../../../engine/base/errors.ts'
+import { pathExists } from '../../../engine/base/path-exists.ts'
+import { storeLayout } from '../../../engine/file/store-layout.ts'
 import { gatherLine, parseBrokerConfig } from '../../broker/options/broker-config.ts'
 import { BrokerOptionError } from '../../broker/options/broker-option-error.ts'
 import { AdminClient } from '../../client/admin/index.ts'
@@ -9,7 +12,9 @@ import { type ConfigFile, readConfigFile } from '../../protocol/properties-file.
 import { formatAddress } from '../../remoting/address.ts'
 import { clusterOptions, credentialsAdvice } from '../cluster-options.ts'
 import { EXIT_FAILURE } from '../exit-codes.ts'
+import { tlsAdvice } from '../given-tls.ts'
 import { printLine } from '../print-message.ts'
+import { withFiles } from '../transfer/transfer-error.ts'
 import {
   BACK_TO_4,
   BACK_TO_5,
@@ -50,7 +55,7 @@ export async function runCheck(options: CheckArguments): Promise<void> {
 }
 
 async function findAll(options: CheckArguments): Promise<Finding[]> {
-  const file = await readConfigFile(options.config)
+  const file = await withFiles(`read ${options.config}`, readConfigFile(options.config))
   const { config, problems } = readSettings(file)
   const checks = options.retire
     ? RETIREMENT
@@ -62,10 +67,14 @@ async function findAll(options: CheckArguments): Promise<Finding[]> {
   const cluster = clusterOptions(config.namesrvAddresses.join(';') || address)
   await using admin = new AdminClient({ ...cluster, requestTimeoutMs: REQUEST_TIMEOUT_MS })
   const broker = await ServedBroker.at(admin, address).catch((error: unknown) => {
-    findings.push(unchecked('the running broker', error))
+    findings.push(
+      unchecked('the running broker', error, 'start it, or give its address with --broker'),
+    )
     return undefined
   })
   const root = options.data ?? broker?.settings.get('storePathRootDir') ?? config.storeDirectory
+  const mistake = options.retire ? undefined : (wrongDirection(options, broker) ?? wrongStore(root))
+  if (mistake !== undefined) return [...findings, mistake]
   const facts = { file: propertiesToMap(file.properties), config, root, broker }
   for (const [subject, check] of Object.entries(checks)) {
     try {
@@ -75,6 +84,29 @@ async function findAll(options: CheckArguments): Promise<Finding[]> {
     }
   }
   return findings
+}
+
+/** The steps of the other direction would replace the present users by outdated ones. */
+function wrongDirection({ back }: CheckArguments, broker?: ServedBroker): Finding | undefined {
+  if (broker === undefined || broker.isAgena === (back !== undefined)) return undefined
+  const remedy = broker.isAgena
+    ? 'Agena: add --back to check a rollback'
+    : 'RocketMQ: leave out --back'
+  return blocker('WRONG_DIRECTION', `${broker.address} is served by ${remedy}`)
+}
+
+/**
+ * The folder may be a default, or relative to the broker's working directory. Remedies with it
+ * would start a broker without its messages.
+ */
+function wrongStore(root: string): Finding | undefined {
+  const { commitLog, config, consumeQueue } = storeLayout(root)
+  try {
+    if ([commitLog, config, consumeQueue].some(pathExists)) return undefined
+  } catch (error) {
+    return unchecked('the store', error)
+  }
+  return blocker('NOT_CHECKED', `there is no store in ${resolve(root)}: name it with --data`)
 }
 
 /** Reads the file as a start does, but goes on after a line that would prevent the start. */
@@ -96,10 +128,17 @@ function readSettings(file: ConfigFile) {
   return { config, problems }
 }
 
-/** A check that cannot be made does not count as passed. */
-function unchecked(subject: string, error: unknown): Finding {
+/**
+ * A check that cannot be made does not count as passed.
+ * @param remedy for a failure that is neither one of credentials nor of TLS
+ */
+function unchecked(subject: string, error: unknown, remedy?: string): Finding {
   if (!(error instanceof AgenaError) && systemErrorCode(error) === undefined) throw error
   const why = describeError(error)
-  const parts = [`cannot check ${subject}`, why, credentialsAdvice(why) ?? []]
+  const parts = [
+    `cannot check ${subject}`,
+    why,
+    credentialsAdvice(why) ?? tlsAdvice(error) ?? remedy ?? [],
+  ]
   return blocker('NOT_CHECKED', parts.flat().join(': '))
 }

@@ -13,7 +13,9 @@ import { AUTO, SETTINGS } from '../../broker/options/settings-table.ts'
 import { isWritablePermission } from '../../broker/topics/permission.ts'
 import { missingFeatureOf, wantsWholeBatches } from '../../broker/topics/topic-attributes.ts'
 import { REPEATED_MAX } from '../../broker/transaction/transaction-ends.ts'
+import { NO_TLS } from '../../client/instance/client-tls.ts'
 import { JAVA_KEYS } from '../../settings/java-keys.ts'
+import { givenTls } from '../given-tls.ts'
 import { missingLog } from '../inspect/inspect-store.ts'
 import { plainAccountsOf } from './plain-accounts.ts'
 import type { ServedBroker } from './served-broker.ts'
@@ -45,6 +47,7 @@ type Checks = Readonly<Record<string, (facts: Facts) => Findings>>
 
 export const FORWARD: Checks = {
   defaults: changedDefaults,
+  file: unsuitableFile,
   store: unreadableData,
   users: uncopiedUsers,
   topics: unsupportedTopics,
@@ -109,7 +112,8 @@ export function change(code: string, text: string): Finding {
 }
 
 async function* changedDefaults({ file, config, root, broker }: Facts): Findings {
-  if (!file.has('storePathRootDir')) yield step('START_OPTION', `start Agena with --data ${root}`)
+  if (!file.has('storePathRootDir'))
+    yield step('START_OPTION', `start Agena with --data ${resolve(root)}`)
   if (!file.has('bindAddress')) yield step('START_OPTION', 'start Agena with --host 0.0.0.0')
   for (const [key, own] of settingsOf(config)) {
     const theirs = broker?.settings.get(key) || own
@@ -118,6 +122,41 @@ async function* changedDefaults({ file, config, root, broker }: Facts): Findings
     const level = IDENTITY_KEYS.includes(key) ? blocker : change
     yield level('DEFAULT_DIFFERS', `${key} becomes "${own}": to keep it, set ${key}=${theirs}`)
   }
+}
+
+/** The file may have been edited since RocketMQ read it, or be that of another broker. */
+async function* unsuitableFile({ file, config, broker }: Facts): Findings {
+  for (const key of ['brokerClusterName', 'brokerName']) {
+    const [own, theirs] = [file, broker?.settings].map((settings) => settings?.get(key)?.trim())
+    if (!own || !theirs || own === theirs) continue
+    yield blocker('SETTING_DIFFERS', `the broker has ${key}=${theirs}: give its own file`)
+  }
+  const isEnforced = config.accessControl === 'enforce'
+  const hasAcls = isEnforced && config.authorizationEnabled
+  const guards = {
+    aclEnable: hasAcls,
+    authenticationEnabled: isEnforced,
+    authorizationEnabled: hasAcls,
+  }
+  for (const [key, isKept] of Object.entries(guards)) {
+    if (isKept || broker?.settings.get(key) !== 'true' || isTrue(file.get(key))) continue
+    yield blocker(
+      'ACCESS_OPEN',
+      `Agena would not control access as the broker does: set ${key}=true`,
+    )
+  }
+  // RocketMQ has its certificate from system properties, and does not show them.
+  if (givenTls() !== NO_TLS && config.tls.serverCertPath === undefined) {
+    yield blocker(
+      'TLS',
+      'Agena would not accept TLS: copy tls.server.certPath and the rest of tls.properties into the file',
+    )
+  }
+}
+
+/** Java reads "true " as false. */
+function isTrue(value: string | undefined): boolean {
+  return value?.toLowerCase() === 'true'
 }
 
 async function* unreadableData({ config, root }: Facts): Findings {
@@ -138,7 +177,7 @@ function moveUsersAway(root: string): Finding {
 }
 
 async function* uncopiedUsers({ file, config, root, broker }: Facts): Findings {
-  if (config.accessControl === 'off' || broker === undefined || broker.isAgena) return
+  if (config.accessControl === 'off' || broker === undefined) return
   if (config.brokerRole === 'SLAVE' && !file.get('innerClientAuthenticationCredentials')) {
     const remedy = 'set innerClientAuthenticationCredentials to an administrator of its master'
     yield blocker('SETTING_MISSING', `a slave of Agena signs its requests: ${remedy}`)
@@ -220,14 +259,15 @@ async function* settingsForJava({ file, config, root, broker }: Facts): Findings
 }
 
 async function* lostFeatures({ file, root, broker }: Facts): Findings {
-  if ([...file.keys()].some((key) => key.startsWith('tls.'))) {
+  const isInFile = [...file.keys()].some((key) => key.startsWith('tls.'))
+  if (isInFile || broker?.settings.get('tls.server.certPath')) {
     yield step('TLS', 'RocketMQ reads tls.* only from system properties: pass them with -D')
   }
   if (pathExists(manifestCopyPath(storeLayout(root)))) {
     const remedy = 'let consumers finish the history, or get it with "agena store tier fetch"'
     yield change('FEATURE_LOST', `RocketMQ reads only the local log, and not the tier: ${remedy}`)
   }
-  if (broker?.isAgena && (await broker.admin.rateLimits.list(broker.address)).length > 0) {
+  if (broker !== undefined && (await broker.admin.rateLimits.list(broker.address)).length > 0) {
     yield change('FEATURE_LOST', 'RocketMQ has no rate limits')
   }
 }
@@ -238,8 +278,7 @@ function isGuarded({ config, broker }: Facts): boolean {
 
 function* missingGuards({ file }: Facts, ...keys: string[]): Generator<Finding> {
   for (const key of keys) {
-    // Java reads "true " as false.
-    if (file.get(key)?.toLowerCase() === 'true') continue
+    if (isTrue(file.get(key))) continue
     yield blocker('ACCESS_OPEN', `RocketMQ would not control access: set ${key}=true`)
   }
 }
@@ -267,8 +306,12 @@ async function* usersFor4(facts: Facts): Findings {
   if (!isGuarded(facts)) return
   yield* missingGuards(facts, 'aclEnable')
   const tables = new AccessTables(storeLayout(facts.root).work)
-  const { losses } = plainAccountsOf(tables, { Topic: [], Group: [] })
-  for (const loss of losses) yield change('PERMISSION_DIFFERS', loss)
+  const { losses, lockouts } = plainAccountsOf(tables, { Topic: [], Group: [] })
+  for (const loss of losses) {
+    yield lockouts.includes(loss)
+      ? blocker('PERMISSION_DIFFERS', `${loss}: replace or disable this user`)
+      : change('PERMISSION_DIFFERS', loss)
+  }
   const command = `agena migrate users ${facts.root} --to $ROCKETMQ_HOME/conf`
   yield step('USERS_DIFFER', `before RocketMQ starts, run "${command}"`)
 }

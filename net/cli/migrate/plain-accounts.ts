@@ -17,15 +17,20 @@ export interface PlainAccounts {
   readonly accounts: readonly object[]
   /** A sentence for each user that gets less. */
   readonly losses: readonly string[]
+  /** Those of the losses that leave an application without any access. */
+  readonly lockouts: readonly string[]
 }
 
 export function plainAccountsOf(tables: AccessTables, known: KnownNames): PlainAccounts {
   const accounts: object[] = []
   const losses: string[] = []
+  const lockouts: string[] = []
   for (const { name, password, type, status } of tables.users) {
     if (status !== 'enable') continue
     if (Math.min(name.length, password.length) < KEY_LENGTH_MIN) {
-      losses.push(`${name} is left out: name and password need ${KEY_LENGTH_MIN} characters`)
+      const loss = `${name} is left out: name and password need ${KEY_LENGTH_MIN} characters`
+      losses.push(loss)
+      if (type !== 'Super') lockouts.push(loss)
       continue
     }
     const account = { accessKey: name, secretKey: password, admin: type === 'Super' }
@@ -46,7 +51,7 @@ export function plainAccountsOf(tables: AccessTables, known: KnownNames): PlainA
       }
     }
   }
-  return { accounts, losses }
+  return { accounts, losses, lockouts }
 }
 
 function fromAnywhere(entries: readonly PolicyEntry[]): PolicyEntry[] {
