@@ -149,7 +149,7 @@ async function* unsuitableFile({ file, config, broker }: Facts): Findings {
   if (givenTls() !== NO_TLS && config.tls.serverCertPath === undefined) {
     yield blocker(
       'TLS',
-      'Agena would not accept TLS: copy tls.server.certPath and the rest of tls.properties into the file',
+      'Agena would not accept TLS: copy tls.server.certPath and all other tls.* into the file',
     )
   }
 }

@@ -1,4 +1,4 @@
-/** `agena migrate check` with a broker that has RocketMQ's settings, and with mistakes of its user. */
+/** `agena migrate check` with the settings of RocketMQ, and with mistakes of its user. */
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
