@@ -9,6 +9,7 @@
  */
 import { basename, dirname, join } from 'node:path'
 import { crc32 } from 'node:zlib'
+import { isDiskFull } from '../file/disk-reserve.ts'
 import { makeDurableDirectory } from '../file/durable-directory.ts'
 import { type FileSystem, readFully, writeFully } from '../file/file-system.ts'
 import type { Steps } from './stream-steps.ts'
@@ -87,7 +88,13 @@ export function* replaceBlockFile(
     // On a full disk, the part that was written has taken the last space.
     if (!isComplete) files.unlink(unfinished)
   }
-  yield { kind: 'rename', from: unfinished, to: path }
+  try {
+    yield { kind: 'rename', from: unfinished, to: path }
+  } catch (error) {
+    if (!isDiskFull(error)) throw error
+    // The driver does not know the reserve that `files` may use.
+    files.rename(unfinished, path)
+  }
   yield { kind: 'sync-folder', path: dirname(path) }
   return file.position
 }

@@ -15,7 +15,7 @@ const EXEMPT = [
   'workers/read/cold-reader.ts',
   'workers/read/segment-loader.ts',
   'workers/threads/task-thread.ts',
-  // Streams have a reserve of their own.
+  // It syncs, renames and deletes for the engine, which adds the reserve and the error code.
   'workers/streams/stream-steps.ts',
 ]
 

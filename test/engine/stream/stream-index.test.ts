@@ -1,12 +1,14 @@
 import { describe, expect, it } from 'vitest'
+import { DiskReserve } from '../../../engine/file/disk-reserve.ts'
 import { MemoryDisk } from '../../../engine/file/memory-file-system.ts'
 import { BlockFile } from '../../../engine/stream/checked-blocks.ts'
 import { ChainWalk, isMilestone, skipLinkOf } from '../../../engine/stream/stream-chain.ts'
+import { streamEndsPath } from '../../../engine/stream/stream-ends.ts'
 import type { Steps } from '../../../engine/stream/stream-steps.ts'
 import { createStreamState, PAGE_ROWS, StreamTable } from '../../../engine/stream/stream-table.ts'
 import { loadTable, TableSnapshot } from '../../../engine/stream/table-file.ts'
 import { createUnit, UnitLog } from '../../../engine/stream/unit-log.ts'
-import { SteppedStreams } from './stepped-streams.ts'
+import { failing, SIZES, SteppedStreams, WORK } from './stepped-streams.ts'
 
 function finish<Result>(steps: Steps<Result>): Result {
   for (;;) {
@@ -84,6 +86,20 @@ describe('the units of a stream', () => {
       expect(walk.physicalOffsets).toEqual([units.baseOffset + 100 * from])
       expect(readCount).toBeLessThan(70)
     }
+  })
+})
+
+describe('the ends of streams', () => {
+  it('use the reserve when a full disk rejects their new name', () => {
+    const disk = new MemoryDisk()
+    const isFull = () => disk.list(`${WORK}/reserve`).length === reserveCount
+    const files = failing(disk, (call) => (call === 'rename' && isFull() ? 'ENOSPC' : undefined))
+    const store = new SteppedStreams(disk, files)
+    new DiskReserve(disk, WORK).fill(SIZES.segmentBytes)
+    const reserveCount = disk.list(`${WORK}/reserve`).length
+    store.prepare()
+    expect(disk.exists(streamEndsPath(WORK))).toBe(true)
+    expect(isFull()).toBe(false)
   })
 })
 
