@@ -11,6 +11,8 @@ import type { RemotingCommand } from './remoting-command.ts'
 
 /** The caller of a request. Neither method may throw. */
 export interface ResponseWaiter {
+  /** @internal The end of its time limit by `performance.now`, which saves reading the clock. */
+  readonly deadlineMs?: number | undefined
   /** `response` is valid only during the call. */
   resolve(response: ReceivedCommand): void
   reject(error: Error): void
@@ -68,7 +70,7 @@ export class PendingRequests {
   /** `waiter` waits at most `timeoutMs` for the response to `request`, which carries its opaque. */
   add(request: RemotingCommand, timeoutMs: number, waiter: ResponseWaiter): void {
     const { code, opaque } = request
-    const deadlineMs = performance.now() + timeoutMs
+    const deadlineMs = waiter.deadlineMs ?? performance.now() + timeoutMs
     const slot = this.#slotOf(opaque)
     assert(this.#slots[slot] === undefined, 'an opaque that was taken has its slot')
     this.#slots[slot] = { opaque, waiter, code, timeoutMs, deadlineMs }

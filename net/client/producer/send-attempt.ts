@@ -37,6 +37,8 @@ export interface AttemptListener {
   readonly plan: { readonly isOneway?: boolean }
   /** The context in which hooks run; undefined when there are none. */
   readonly scope: AsyncScope | undefined
+  /** The end of the attempt's time limit, if it is known before the request is made. */
+  readonly attemptDeadlineMs: number | undefined
   /** The `receipt` of a batch has all its ids, joined by commas. A one-way send has none. */
   stored(receipt: SendResult | undefined): void
   failed(error: Error): void
@@ -345,6 +347,10 @@ class SendAttempt extends PromptCall {
     this.queue = queue
     this.message = message
     this.startedMs = startedMs
+  }
+
+  get deadlineMs(): number | undefined {
+    return this.listener.attemptDeadlineMs
   }
 
   protected override answered(response: ReceivedCommand): void {

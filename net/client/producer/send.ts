@@ -103,6 +103,12 @@ export class Send implements AttemptListener {
     return this.deadlineMs - performance.now()
   }
 
+  /** With hooks, the time limit of an attempt begins after them. */
+  get attemptDeadlineMs(): number | undefined {
+    const isShared = this.scope === undefined && this.#owner.config.attemptTimeoutMs === 0
+    return isShared ? this.deadlineMs : undefined
+  }
+
   /** Tries one of `queues` after the other. `leftMs` saves a reading of the clock. */
   tryAny(queues: readonly MessageQueue[], roundRobin: RoundRobin, leftMs?: number): void {
     this.#queues = queues
