@@ -16,11 +16,13 @@ export type QueueChoice = MessageQueue | ((queues: readonly MessageQueue[]) => M
 export type BrokerPreference = (brokerName: string) => boolean
 
 const NO_PREFERENCES: readonly BrokerPreference[] = []
+/** A larger index would need floating-point division. */
+const INDEX_MASK = 0x3fff_ffff
 
 /** Goes round the queues of a topic. */
 export class RoundRobin {
   /** Begins at random, so that producers that start together use different queues. */
-  #index = Math.floor(Math.random() * 0x7fff_ffff)
+  #index = Math.floor(Math.random() * INDEX_MASK)
 
   /** The next queue whose broker meets the first of `preferences`, or else the second, and so
    *  on; the next queue when no broker meets any. */
@@ -36,7 +38,7 @@ export class RoundRobin {
   }
 
   #advance(queues: readonly MessageQueue[]): MessageQueue {
-    this.#index = (this.#index + 1) % Number.MAX_SAFE_INTEGER
+    this.#index = (this.#index + 1) & INDEX_MASK
     return queues[this.#index % queues.length]!
   }
 }
