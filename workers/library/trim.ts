@@ -195,10 +195,12 @@ function oldestKept(
 ): { readonly offset: number; readonly holder: QueueName | undefined } {
   const { segmentBytes } = store.log.segments
   const { startOffset, unitsOffset, history } = store.reads
-  const firstKept = (queue: QueueName): number => {
+  const releasedOf = (queue: QueueName): number => {
     const name = nameOf(queue)
-    const unsaved = name === nameOf(own.queue) ? own.released : 0
-    const offset = Math.max(startOffset, positions.get(name) ?? 0, unsaved)
+    return Math.max(positions.get(name) ?? 0, name === nameOf(own.queue) ? own.released : 0)
+  }
+  const firstKept = (queue: QueueName): number => {
+    const offset = Math.max(startOffset, releasedOf(queue))
     const inHistory = history?.firstRecordFrom(queue, offset) ?? unitsOffset
     return inHistory < unitsOffset ? inHistory : firstRecordFrom(store, queue, offset)
   }
@@ -211,7 +213,8 @@ function oldestKept(
     oldest = Math.min(oldest, first)
     if (isFutile()) break
   }
-  return { offset: oldest, holder }
+  const keepsReleased = alignDown(oldest, segmentBytes) < releasedOf(own.queue)
+  return { offset: oldest, holder: keepsReleased ? holder : undefined }
 }
 
 /** Physical offset of a queue's first built record from an offset on; infinite for none. */

@@ -62,6 +62,17 @@ describe('a trim of a queue', () => {
     expect(warnings).toEqual([expect.stringContaining('queue 2 of audit holds the log from 0 on')])
   })
 
+  test('names no queue that holds only later segments', async () => {
+    using folder = temporaryFolder('trim')
+    const warnings: string[] = []
+    const logger = { ...silentLogger, warn: (line: string) => void warnings.push(line) }
+    await using store = await openStore(folder.path, { ...OPTIONS, logger })
+    await store.appendBatch(messagesOf('log', 16))
+    await store.appendBatch(messagesOf('other', 100))
+    expect(await store.trim({ topic: 'log', before: Infinity })).toBe(16)
+    expect(warnings).toEqual([])
+  })
+
   test('follows the slowest consumer, and waits for one that has no position', async () => {
     using folder = temporaryFolder('trim')
     await using store = await openStore(folder.path, OPTIONS)
