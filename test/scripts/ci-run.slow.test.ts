@@ -172,9 +172,9 @@ test.runIf(process.getuid?.() === 0)('names the packages before it installs them
   expect(await readFile(join(folder, 'installed'), 'utf8')).toMatch(/^install .* iproute2\n$/)
 })
 
-test.each(['test', '--fail', 'check pack', ''])('rejects the suite "%s"', (name) => {
+test.each(['test', '--fail', 'check pack', ''])('rejects the word "%s"', (name) => {
   const { code, lines, stderr } = runLanes({}, 'slow', name)
-  expect(stderr).toContain(`unknown suite: ${name}`)
+  expect(stderr).toContain(`unknown ${name.startsWith('-') ? 'option' : 'suite'}: ${name}`)
   expect([code, lines]).toEqual([2, ['']])
 })
 
