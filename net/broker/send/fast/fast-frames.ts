@@ -14,7 +14,8 @@ import {
 /** Frames outside of the memory are copied there, this many bytes or one frame at a time. */
 const COPY_BYTES = 64 * KIB
 
-const head = { buffer: Buffer.alloc(0) as Buffer, headerStart: 0, headerEnd: 0, serializeType: 0 }
+const NO_BYTES: Buffer = Buffer.alloc(0)
+const head = { buffer: NO_BYTES, headerStart: 0, headerEnd: 0, serializeType: 0 }
 
 /**
  * The end of the bytes in `buffer[start, end)` to offer to the fast path: `start` when the first
@@ -34,6 +35,8 @@ export function fastFramesEnd(
   head.headerEnd = frameEnd
   head.serializeType = buffer[start + HEADER_WORD_AT]!
   const code = peekRequestCode(head)
+  // It would keep the whole memory of a closed store.
+  head.buffer = NO_BYTES
   const isSend = code === CODE_SEND || code === CODE_SEND_BATCH || code === CODE_SEND_LONG_NAMES
   if (!isSend && code !== CODE_END_TRANSACTION && code !== CODE_UNKNOWN) return start
   if (memory.positionOf(buffer) >= 0) return end
