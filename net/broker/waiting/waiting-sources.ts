@@ -75,8 +75,11 @@ export class LevelSource implements WaitingSource {
   async #next(): Promise<WaitingMessage | undefined> {
     const { budget, filter, stored } = this.#parts
     while (!budget.isSpent) {
-      const message = this.#messages[this.#index] ?? (await this.#read())
-      if (message === undefined) return undefined
+      const message = this.#messages[this.#index]
+      if (message === undefined) {
+        if (await this.#read()) continue
+        return undefined
+      }
       const described = stored.describe(message)
       if (described.deliverTimestamp > filter.endTimestamp) return undefined
       this.#index += 1
@@ -87,12 +90,18 @@ export class LevelSource implements WaitingSource {
     return undefined
   }
 
-  async #read(): Promise<StoredMessage | undefined> {
+  /** @returns false at the end. A read also finds nothing where messages are lost or expired */
+  async #read(): Promise<boolean> {
+    const { budget, store } = this.#parts
     const request = { queueOffset: this.#offset, messageCountMax: LEVEL_MESSAGES }
-    const { records } = await this.#parts.store.read(SCHEDULE_TOPIC, this.#level - 1, request)
+    const { records, nextBeginOffset } = await store.read(SCHEDULE_TOPIC, this.#level - 1, request)
     this.#messages = [...messagesIn(records)]
     this.#index = 0
-    return this.#messages[0]
+    if (this.#messages.length > 0) return true
+    if (nextBeginOffset <= this.#offset) return false
+    this.#offset = nextBeginOffset
+    await budget.spendMessage(0)
+    return true
   }
 }
 

@@ -5,8 +5,10 @@ import { expect, test } from 'vitest'
 import { nodeFileSystem } from '../../../../engine/file/node-file-system.ts'
 import { beginNewLog } from '../../../../engine/store/new-log.ts'
 import { pieceKey, segmentAt } from '../../../../engine/tier/manifest.ts'
+import { decodeBody } from '../../../../net/protocol/json-shape.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { TIMER_TOPIC } from '../../../../net/protocol/system-topics.ts'
+import { WaitingMessages } from '../../../../net/protocol/waiting-message.ts'
 import { RemotingClient } from '../../../../net/remoting/remoting-client.ts'
 import { startStandalone } from '../../../../net/standalone/standalone.ts'
 import { requestOf } from '../../../helpers/request-of.ts'
@@ -14,7 +16,7 @@ import { SMALL_STORE } from '../../../helpers/running-standalone.ts'
 import { temporaryFolder } from '../../../helpers/temporary-folder.ts'
 import { COMMIT, ROLLBACK } from '../../../helpers/transactions.ts'
 import { uncataloguedFiles } from '../../../helpers/uncatalogued-files.ts'
-import { until } from '../../../helpers/until.ts'
+import { until, whenBuilt } from '../../../helpers/until.ts'
 import { commit } from '../retention/losses.ts'
 import { bodies, sendHalf, textsOf, tieredBroker } from './tiered-broker.ts'
 
@@ -145,9 +147,9 @@ test('open transactions, also after their segment has left the disk', async () =
   expect(textsOf(await tiered.pullAll(reader))).toEqual(['committed', 'slow', 'open'])
 })
 
-test.each([['log'], ['log', 'queues']] as const)(
-  'after a salvage without %s %s, every reader skips the lost messages',
-  async (...folders) => {
+test.each([{ folders: ['log'] }, { folders: ['log', 'queues'] }] as const)(
+  'after a salvage without $folders, every reader skips the lost messages',
+  async ({ folders }) => {
     await using tiered = await tieredBroker()
     const { running } = tiered
     const [reader, delayed] = [await running.subscribe(), await running.subscribe()]
@@ -167,6 +169,9 @@ test.each([['log'], ['log', 'queues']] as const)(
       ),
     )
     await delayed.send(['new'], { DELAY: 4 })
+    await whenBuilt(running.broker.store)
+    const waiting = await running.ask(RequestCode.LIST_WAITING_MESSAGES, {})
+    expect(decodeBody(WaitingMessages, waiting.body).messages).toHaveLength(1)
     running.nowMs += 60_000
     await until(() => running.broker.store.maxQueueOffset(delayed.topic, 0) > 0)
     expect(textsOf(await tiered.pullAll(delayed))).toEqual(['new'])
