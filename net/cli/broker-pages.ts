@@ -2,6 +2,7 @@ import process from 'node:process'
 import type { AdminClient } from '../client/admin/admin-client.ts'
 import { ClientError } from '../client/index.ts'
 import type { BrokerAddress } from '../client/instance/route-cache.ts'
+import { reportMissingMasters } from './missing-masters.ts'
 
 /** Items of one request. */
 export const PAGE_COUNT = 250
@@ -27,6 +28,7 @@ export async function* brokerPages<Item>(
   after: string | undefined,
   read: (broker: BrokerAddress, position: string | undefined) => Promise<Page<Item>>,
 ): AsyncGenerator<BrokerPage<Item>, void, undefined> {
+  await reportMissingMasters(admin)
   const masters = await admin.masters()
   const [, brokerName, place] = /^(.*)\/(.*)$/.exec(after ?? '') ?? []
   const first = masters.findIndex((broker) => broker.brokerName === brokerName)

@@ -11,6 +11,7 @@ import {
 import { DeadLetterSender, originOf } from '../client/producer/dead-letter.ts'
 import { DEAD_LETTER_PREFIX } from '../protocol/system-topics.ts'
 import { clusterOptions } from './cluster-options.ts'
+import { reportMissingMasters } from './missing-masters.ts'
 import { printLine, printMessage, printRow } from './print-message.ts'
 
 /** Options of `agena dlq list` and `read`. */
@@ -110,6 +111,7 @@ async function* deadLettersOf(
   namesrv: string,
 ): AsyncGenerator<ReceivedMessage, void, undefined> {
   await using admin = new AdminClient(clusterOptions(namesrv))
+  await reportMissingMasters(admin)
   for (const queue of await queuesOf(admin, DEAD_LETTER_PREFIX + group)) {
     let offset = queue.minOffset
     while (offset < queue.maxOffset) {

@@ -9,6 +9,7 @@ import type { BrokerAddress } from '../client/instance/route-cache.ts'
 import { DecisionOutcome, type OpenTransaction } from '../protocol/open-transaction.ts'
 import { printList } from './broker-pages.ts'
 import { clusterOptions } from './cluster-options.ts'
+import { reportMissingMasters } from './missing-masters.ts'
 import { printLine, printRow } from './print-message.ts'
 
 /** Options of `agena transaction list`. */
@@ -44,6 +45,7 @@ export async function decideTransactions(
   { namesrv }: { readonly namesrv: string },
 ): Promise<void> {
   await using admin = new AdminClient(clusterOptions(namesrv))
+  await reportMissingMasters(admin)
   const brokers = await admin.masters()
   const unknown: string[] = []
   for (const msgId of ids) {

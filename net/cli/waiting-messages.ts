@@ -9,6 +9,7 @@ import type { BrokerAddress } from '../client/instance/route-cache.ts'
 import { CancelOutcome, type WaitingMessage } from '../protocol/waiting-message.ts'
 import { brokerPages, PAGE_COUNT, type Page, printList } from './broker-pages.ts'
 import { clusterOptions } from './cluster-options.ts'
+import { reportMissingMasters } from './missing-masters.ts'
 import { printLine, printRow } from './print-message.ts'
 
 /** Options that select messages. */
@@ -65,6 +66,7 @@ async function cancelEach(
   ids: readonly string[],
   topic: string | undefined,
 ): Promise<void> {
+  await reportMissingMasters(admin)
   const brokers = await admin.masters()
   const failures: string[] = []
   for (const msgId of ids) {

@@ -8,6 +8,7 @@ import type {
 import type { ConsumerConnection } from '../../../protocol/connections.ts'
 import { groupOfRetryTopic } from '../../../protocol/system-topics.ts'
 import { versionName } from '../../../protocol/version-name.ts'
+import { warnOfMissingMasters } from '../../missing-masters.ts'
 import { groupFields } from '../group-text.ts'
 import { format, localTime } from '../java-format.ts'
 import { NotFoundError } from '../not-found-error.ts'
@@ -72,10 +73,12 @@ export const groupCommands = [
     ask: async (
       admin,
       { group, topic, withClients },
-    ): Promise<ShownProgress | readonly GroupSummary[]> =>
-      group === undefined
+    ): Promise<ShownProgress | readonly GroupSummary[]> => {
+      await warnOfMissingMasters(admin)
+      return group === undefined
         ? listGroups(admin)
-        : progressOf(admin, group, topic, withClients === true),
+        : progressOf(admin, group, topic, withClients === true)
+    },
     text: (value, { withClients }) =>
       'queues' in value
         ? progressLines(value, withClients === true)

@@ -2,6 +2,7 @@ import { doubleText } from '../../../broker/base/java-text.ts'
 import type { AdminClient, MessageQueue } from '../../../client/admin/index.ts'
 import { allocateAveragely } from '../../../client/allocation/averagely.ts'
 import { TopicRouteData } from '../../../protocol/topic-route.ts'
+import { warnOfMissingMasters } from '../../missing-masters.ts'
 import { format, localTimeMs, prettyJson } from '../java-format.ts'
 import { withoutFailures } from '../reported.ts'
 import { type AdminContext, flag, optional, required, subcommand } from '../subcommand.ts'
@@ -53,7 +54,10 @@ export const topicCommands = [
       topic: TOPIC_OPTION,
       place: optional('c', 'cluster', 'topic or cluster whose brokers are asked', TOPIC),
     },
-    ask: (admin, { place, topic }) => admin.topics.status(topic, place),
+    ask: async (admin, { place, topic }) => {
+      await warnOfMissingMasters(admin)
+      return admin.topics.status(topic, place)
+    },
     text: ({ putTps, queues }) => [
       STATUS_HEAD,
       ...queues.map(({ brokerName, lastUpdateTimestampMs, maxOffset, minOffset, queueId }) => {

@@ -111,6 +111,26 @@ test.for([...CHANGES, ...JAVA_CHANGES])('%s names the master that is down', asyn
   expect(exitCode).toBe(1)
 })
 
+test.for([
+  'dlq resend G --all',
+  'timer list',
+  'timer cancel --all',
+  'timer cancel 7F000001',
+  'transaction list',
+  'transaction commit 7F000001',
+])('so does agena %s', async (line) => {
+  const words = [...line.split(' '), '-n', up.server.nameServerAddress]
+  const { exitCode, stderr } = await callAgena(words)
+  expect(stderr).toContain('not reached: down.')
+  expect(exitCode).toBe(1)
+})
+
+test.for(['topicStatus -t Ordered', 'consumerProgress'])('%s warns of it', async (line) => {
+  const { exitCode, stderr } = await admin(line)
+  expect(stderr).toMatch(/^warning: .*not reached: down\./)
+  expect(exitCode).toBe(0)
+})
+
 test('so does a change in the console', async () => {
   await expect(changeMasters(client, async () => undefined)).rejects.toThrow('not reached: down.')
 })
