@@ -1,5 +1,4 @@
 import { existsSync } from 'node:fs'
-import { homedir } from 'node:os'
 import { join } from 'node:path'
 import process from 'node:process'
 import { Command, Option } from 'commander'
@@ -142,8 +141,10 @@ async function readOptions(given: NameServerArguments): Promise<NameServerOption
     logger: stderrLogger,
   }
   const complete = withOverrides(named, given.set)
-  const javaTable = join(homedir(), 'namesrv', 'kvConfig.json')
-  if (complete.kvConfigPath === undefined && existsSync(javaTable)) {
+  // `homedir` throws for a user without a home, as in many containers.
+  const home = process.env['HOME']
+  const javaTable = home && join(home, 'namesrv', 'kvConfig.json')
+  if (complete.kvConfigPath === undefined && javaTable && existsSync(javaTable)) {
     stderrLogger.warn(
       `RocketMQ's table of ordered topics is not read: set kvConfigPath=${javaTable}`,
     )
