@@ -54,7 +54,7 @@ test('a master with too few replicas stores nothing, on the fast path either', a
   await until(async () => (await send()).code !== ResponseCode.FLUSH_SLAVE_TIMEOUT)
   const { appendedOffset } = broker.store.log
   expect((await send()).remark).toContain('in-sync replicas not enough')
-  expect(problemCodes(broker.healthChecks())).toEqual(['REPLICAS_TOO_FEW'])
+  expect(problemCodes(broker.healthChecks())).toEqual(['NO_FAILOVER', 'REPLICAS_TOO_FEW'])
   expect(broker.store.log.appendedOffset).toBe(appendedOffset)
 })
 
