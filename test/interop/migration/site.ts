@@ -23,12 +23,13 @@ maxHashSlotNum=1000
 maxIndexNum=40000
 diskMaxUsedSpaceRatio=95
 waitTimeMillsInSendQueue=10000
-transactionCheckInterval=2000
 transactionCheckMax=1000
 innerClientAuthenticationCredentials={"accessKey":"operator","secretKey":"operator-password"}`
 const SETTINGS_OF = {
-  '4.9': 'aclEnable=true',
-  5: `mappedFileSizeTimerLog=1048576
+  '4.9': 'aclEnable=true\ntransactionCheckInterval=2000',
+  // It records a decision up to 3 s late. Each earlier check commits one more copy.
+  5: `transactionCheckInterval=5000
+mappedFileSizeTimerLog=1048576
 authenticationEnabled=true
 authorizationEnabled=true
 initAuthenticationUser={"username":"operator","password":"operator-password"}
