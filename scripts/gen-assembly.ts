@@ -12,6 +12,7 @@ import { existsSync } from 'node:fs'
 import { cp, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import process from 'node:process'
+import { pathToFileURL } from 'node:url'
 import { type GeneratedFile, writeGenerated } from './generated-files.ts'
 import { packageRoot } from './package-root.ts'
 
@@ -38,9 +39,16 @@ const MODULES = [
 ]
 const LINE_CHARACTERS = 92
 
+interface Compiler {
+  main(words: string[], streams: { stderr: NodeJS.WriteStream }): Promise<{ error: Error | null }>
+}
+
 const names = process.argv.includes('--names') ? ['--debug'] : []
 const scratch = join(packageRoot, 'node_modules/.cache/agena/assembly-compiler')
 await installCompiler()
+// One process for all modules: to load and warm up the compiler takes longer than to compile one.
+const entry = pathToFileURL(join(scratch, 'node_modules/assemblyscript/dist/asc.js'))
+const compiler = (await import(entry.href)) as Compiler
 const files: GeneratedFile[] = []
 for (const module of MODULES) {
   const lines = (await compile(module)).match(new RegExp(`.{1,${LINE_CHARACTERS}}`, 'g')) ?? []
@@ -66,8 +74,9 @@ async function installCompiler(): Promise<void> {
 async function compile(module: string): Promise<string> {
   const source = module.replace(/[\w-]+\.ts$/, 'assembly/index.ts')
   const output = join(scratch, 'module.wasm')
-  const asc = join(scratch, 'node_modules/assemblyscript/bin/asc.js')
-  run(process.execPath, [asc, source, '--outFile', output, ...FLAGS, ...names], packageRoot)
+  const words = [source, '--baseDir', packageRoot, '--outFile', output, ...FLAGS, ...names]
+  const { error } = await compiler.main(words, { stderr: process.stderr })
+  if (error !== null) throw error
   return (await readFile(output)).toString('base64')
 }
 
