@@ -37,11 +37,14 @@ const CHEAP_COLLECTIONS = [
 const LATE_OPTIMIZATION = process.versions.v8.startsWith('11.') ? ['--interrupt-budget=400000'] : []
 
 /** Small files with long tests. Without the times of an earlier run, small files start last. */
-const STARTING_FIRST = /interop\/(conformance\/|grpc\/|our-client\/|acting|pop-store|store-exch)/
+const STARTING_FIRST = [
+  /interop\/(conformance\/|grpc\/|our-client\/|acting|pop-store|store-exch)/,
+  /crash\/(cluster\/(whole-cluster|single-broker)|faults\/sweep)/,
+]
 
 class LongFilesFirst extends BaseSequencer {
   async sort(files) {
-    const rank = ({ moduleId }) => (STARTING_FIRST.test(moduleId) ? 0 : 1)
+    const rank = ({ moduleId }) => (STARTING_FIRST.some((files) => files.test(moduleId)) ? 0 : 1)
     return (await super.sort(files)).toSorted((left, right) => rank(left) - rank(right))
   }
 }
