@@ -3,7 +3,7 @@
  * production dependencies in an empty folder, and runs, type-checks and imports it there.
  * Prints one line for each check, then `pack: N passed, N failed`. Arguments select the checks
  * whose names contain one of them. `--also-node=PATH/node` runs the installed package with that
- * Node too.
+ * Node too. `--usual` leaves out the rare ways to use it, which take longest.
  */
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -37,18 +37,20 @@ const RUNTIME_CHECKS: readonly Check[] = [
   ['a broker under Jest', checkJest],
   ['the guides with vitest, node:test and prom-client', checkGuides],
 ]
-const CHECKS: readonly Check[] = [
+const USUAL_CHECKS: readonly Check[] = [
   ['agena --version', checkCommand],
   ['an installation without koffi', checkWithoutKoffi],
   ['links between its pages', checkLinks],
   ['references between its modules', checkModules],
   ...RUNTIME_CHECKS,
+]
+const RARE_CHECKS: readonly Check[] = [
   ['CommonJS project with TypeScript 5', checkOlderProject],
   ['installation from the repository', checkGitInstall],
 ]
 
 const { values, positionals: parts } = parseArgs({
-  options: { 'also-node': { type: 'string' } },
+  options: { 'also-node': { type: 'string' }, usual: { type: 'boolean' } },
   allowPositionals: true,
 })
 
@@ -64,7 +66,8 @@ async function tryPackage(root: string): Promise<boolean> {
     console.log('pack: 0 passed, 1 failed')
     return false
   }
-  const outcomes = [true, ...(await checkWith(process.execPath, CHECKS, root))]
+  const checks = values.usual === true ? USUAL_CHECKS : [...USUAL_CHECKS, ...RARE_CHECKS]
+  const outcomes = [true, ...(await checkWith(process.execPath, checks, root))]
   const other = values['also-node']
   if (other !== undefined) outcomes.push(...(await checkWith(resolve(other), RUNTIME_CHECKS, root)))
   const failedCount = outcomes.filter((isPassed) => !isPassed).length

@@ -35,7 +35,8 @@ const words = process.argv.slice(2)
 const script = words.find((word) => !word.startsWith('-') && word !== 'run')
 const file = words.filter((word) => word.endsWith('.test.js') && !word.startsWith('-'))
 const second = words.some((word) => word.startsWith('--also-node=')) ? ['with a second Node'] : []
-const name = [script + (process.env.PLACE ?? ''), ...file, ...second].join(' ')
+const usual = words.filter((word) => word === '--usual')
+const name = [script + (process.env.PLACE ?? ''), ...file, ...second, ...usual].join(' ')
 const act = JSON.parse(process.env.ACTS)[name] ?? { print: '1 passed, 0 failed' }
 if (script === 'install' && !act.exitCode) {
   const bin = words[2] + '/node_modules/' + words.at(-1).split('@')[0] + '/bin'
@@ -183,6 +184,7 @@ test('repeats only the failed files and suites, until they pass', () => {
   const acts = {
     'test:slow': { report: report([3, 0, 0], [4, 2, 0]), exitCode: 1 },
     'test:slow dist/test/1.test.js': { report: report([6, 0, 0]) },
+    'check:pack --usual': { exitCode: 1 },
     'check:pack': { exitCode: 1 },
   }
   runLanes(acts, 'tests', 'slow', 'pack')
