@@ -91,7 +91,7 @@ export const BROKER_ROWS = {
   /** Threads that serve the sockets and TLS of clients. `auto` takes half of the usable cores, up
    *  to 8, and keeps the first 8 connections on the event loop; it takes none below four cores, for
    *  shards and for temporary brokers. A number moves all connections to threads. */
-  networkThreads: fixed(threadCount, 0),
+  networkThreads: fixed(threadCount, 'auto'),
   /** Heartbeat timeout of clients, in milliseconds. */
   clientExpiryMs: fixed(milliseconds, 120_000, 'channelExpiredTimeout'),
   /** Settings that no request may change, by their names in RocketMQ. */

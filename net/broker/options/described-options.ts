@@ -45,7 +45,7 @@ export interface DescribedBrokerOptions extends Options {
    *  @default 120000 */
   readonly idleMs?: Options['idleMs']
   /** Threads that serve the sockets and TLS of clients. `auto` takes half of the usable cores, up to 8, and keeps the first 8 connections on the event loop; it takes none below four cores, for shards and for temporary brokers. A number moves all connections to threads.
-   *  @default 0 */
+   *  @default 'auto' */
   readonly networkThreads?: Options['networkThreads']
   /** Heartbeat timeout of clients, in milliseconds.
    *  @default 120000 */
