@@ -18,9 +18,6 @@ import {
 import { type Adoption, type Command, Report, type ThreadSetup, type TlsStart } from './records.ts'
 import { ServedSocket, type SocketServer } from './served-socket.ts'
 
-/** A handshake takes about a millisecond, and connected clients wait meanwhile. */
-const ADOPTIONS_PER_TURN = 16
-
 class NetworkWorker implements SocketServer, RecordSink<Command> {
   readonly output = new SharedOutput()
   readonly record = new ChannelRecord<Report>()
@@ -28,7 +25,6 @@ class NetworkWorker implements SocketServer, RecordSink<Command> {
   readonly #commands: ChannelReader<Command>
   readonly #batch = Buffer.allocUnsafeSlow(BATCH_BYTES)
   readonly #sockets = new Map<number, ServedSocket>()
-  readonly #adoptions: Adoption[] = []
   readonly #handshakes = new Map<TlsStart['protocol'], Handshakes>()
   readonly #byPlainSocket = new WeakMap<object, ServedSocket>()
   /** Every socket reads into this buffer. */
@@ -42,7 +38,7 @@ class NetworkWorker implements SocketServer, RecordSink<Command> {
     this.#commands = new ChannelReader(setup.commands, this)
     port.on('message', (adoption: Adoption | null) => {
       if (adoption === null) this.onMore()
-      else if (this.#adoptions.push(adoption) === 1) setImmediate(this.#adoptSome)
+      else this.#adopt(adoption)
     })
   }
 
@@ -90,11 +86,6 @@ class NetworkWorker implements SocketServer, RecordSink<Command> {
     if (!this.#isPublishing) return
     this.#isPublishing = false
     this.#reports.publish()
-  }
-
-  readonly #adoptSome = (): void => {
-    for (const adoption of this.#adoptions.splice(0, ADOPTIONS_PER_TURN)) this.#adopt(adoption)
-    if (this.#adoptions.length > 0) setImmediate(this.#adoptSome)
   }
 
   #adopt({ id, descriptor, tls }: Adoption): void {

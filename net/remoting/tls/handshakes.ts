@@ -3,11 +3,14 @@ import { randomBytes } from 'node:crypto'
 import type { Socket } from 'node:net'
 import type { SecureContextOptions, Server, TLSSocket } from 'node:tls'
 import { describeError } from '../../../engine/base/errors.ts'
+import { setImmediate } from '../../../engine/base/real-timers.ts'
 import { REMOTING_HANDSHAKE_MS } from './handshake-limit.ts'
 import { createTlsServer, flawOfPeer } from './secure-server.ts'
 import type { ServerTls } from './server-tls.ts'
 
 const TICKET_KEYS_BYTES = 48
+/** A handshake takes milliseconds, in which heartbeats and connected clients wait. */
+const HANDSHAKES_PER_TURN = 8
 const PROTOCOL_OPTIONS = {
   remoting: { handshakeTimeout: REMOTING_HANDSHAKE_MS },
   h2: { ALPNProtocols: ['h2'] },
@@ -56,9 +59,21 @@ export class Handshakes {
     })
   }
 
-  /** @param firstBytes all that the socket has read; they are copied */
+  /**
+   * Begins a handshake in one of the next turns. The socket is not read until then.
+   * @param firstBytes all that the socket has read; they are copied
+   */
   begin(socket: Socket, firstBytes: Uint8Array): void {
-    socket.unshift(Buffer.from(firstBytes))
-    this.#server.emit('connection', socket)
+    socket.pause().unshift(Buffer.from(firstBytes))
+    if (waiting.push({ server: this.#server, socket }) === 1) setImmediate(beginSome)
   }
+}
+
+/** Of all ports of this thread, since they share its event loop. */
+const waiting: { readonly server: Server; readonly socket: Socket }[] = []
+
+function beginSome(): void {
+  const next = waiting.splice(0, HANDSHAKES_PER_TURN)
+  if (waiting.length > 0) setImmediate(beginSome)
+  for (const { server, socket } of next) if (!socket.destroyed) server.emit('connection', socket)
 }
