@@ -44,7 +44,7 @@ const STARTING_FIRST = [
 
 class LongFilesFirst extends BaseSequencer {
   async sort(files) {
-    const rank = ({ moduleId }) => (STARTING_FIRST.some((files) => files.test(moduleId)) ? 0 : 1)
+    const rank = ({ moduleId }) => (STARTING_FIRST.some((path) => path.test(moduleId)) ? 0 : 1)
     return (await super.sort(files)).toSorted((left, right) => rank(left) - rank(right))
   }
 }
