@@ -4,7 +4,7 @@
 // Prints one line for each step, and a step's output only when the step fails. A failed step does
 // not stop the others.
 
-import { spawnSync } from 'node:child_process'
+import { execFile } from 'node:child_process'
 import { dirname } from 'node:path'
 import process from 'node:process'
 import { fileURLToPath } from 'node:url'
@@ -47,20 +47,33 @@ const STEPS = [
 const mode = process.argv[2] === '--fix' ? 'fix' : 'check'
 let passed = 0
 let failed = 0
-for (const { name, [mode]: command } of STEPS) {
-  if (command === undefined) continue
-  const startedMs = performance.now()
-  const child = spawnSync(process.execPath, command.split(' '), {
-    cwd: root,
-    encoding: 'utf8',
-    maxBuffer: OUTPUT_BYTES_MAX,
+
+function run(command) {
+  const options = { cwd: root, maxBuffer: OUTPUT_BYTES_MAX }
+  return new Promise((resolve) => {
+    execFile(process.execPath, command.split(' '), options, (error, stdout, stderr) => {
+      resolve(error === null ? undefined : stdout + stderr || error.message)
+    })
   })
-  const seconds = ((performance.now() - startedMs) / 1000).toFixed(1)
-  const isOk = child.status === 0
-  if (isOk) passed += 1
-  else failed += 1
-  process.stdout.write(`${isOk ? 'ok    ' : 'FAILED'} ${name} (${seconds} s)\n`)
-  if (!isOk) process.stdout.write(`${child.error?.message ?? child.stdout + child.stderr}\n`)
 }
+
+async function runSteps(steps) {
+  for (const { name, [mode]: command } of steps) {
+    if (command === undefined) continue
+    const startedMs = performance.now()
+    const failure = await run(command)
+    const seconds = ((performance.now() - startedMs) / 1000).toFixed(1)
+    const isOk = failure === undefined
+    if (isOk) passed += 1
+    else failed += 1
+    process.stdout.write(`${isOk ? 'ok    ' : 'FAILED'} ${name} (${seconds} s)\n`)
+    if (!isOk) process.stdout.write(`${failure}\n`)
+  }
+}
+
+// The first step builds the scripts of the others. Checks run two at a time, corrections in order.
+await runSteps(STEPS.slice(0, 1))
+const rest = STEPS.slice(1).values()
+await Promise.all(mode === 'fix' ? [runSteps(rest)] : [runSteps(rest), runSteps(rest)])
 process.stdout.write(`${mode}: ${passed} passed, ${failed} failed\n`)
 process.exitCode = failed > 0 ? 1 : 0
