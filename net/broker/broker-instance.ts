@@ -447,10 +447,11 @@ export class BrokerInstance extends Lifecycle implements Instance {
   /** Looks for the capabilities at each request, because they are made after the port is known. */
   #routes(): RequestRoutes {
     const routes: RequestRoutes = {
-      route: (code) => this.#parts?.routes.get(code),
-      hot: (frame, connection) => this.#parts?.hot(frame, connection) ?? HotOutcome.DECLINED,
+      route: (code) => this.#parts?.requests.routes.get(code),
+      hot: (frame, connection) =>
+        this.#parts?.requests.hot(frame, connection) ?? HotOutcome.DECLINED,
       burst: (buffer, start, end, connection) =>
-        this.#parts?.burst(buffer, start, end, connection) ?? start,
+        this.#parts?.requests.burst(buffer, start, end, connection) ?? start,
       reservedCodes: CLUSTER_REQUESTS,
       nameOf: (connection) => this.#parts?.nameOf(connection),
       onClose: (connection) => this.#parts?.connectionClosed(connection),

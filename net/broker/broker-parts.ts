@@ -10,10 +10,7 @@ import { keepCopiedPositions, keepPositions } from '../../workers/retention/posi
 import type { CopiedTopic } from '../../workers/store/log-copier.ts'
 import type { GroupView } from '../controller/replica-rules.ts'
 import { connectionChecks } from '../protocol/health.ts'
-import type { Connection } from '../remoting/connection.ts'
-import type { RawFrame } from '../remoting/frame-splitter.ts'
 import type { Peer } from '../remoting/peer.ts'
-import type { HoldingHandler, HotOutcome } from '../remoting/request-routes.ts'
 import { Transport } from '../remoting/transport.ts'
 import { AccessControl } from './access/access-control.ts'
 import { ActingMaster } from './acting/acting-master.ts'
@@ -102,6 +99,8 @@ export class BrokerParts implements Closable {
   slave: SlaveRole | undefined
   /** Only a master has it. */
   pops: PopService | undefined
+  /** The handlers of the current role. */
+  requests!: RequestPipeline
   /** False between two roles and during the stop, when nobody knows which messages are needed. */
   isComplete = true
   readonly #context: BrokerContext
@@ -122,7 +121,6 @@ export class BrokerParts implements Closable {
   /** The capabilities of the role, and all. */
   #own!: Capabilities
   #all: Capabilities
-  #requests!: RequestPipeline
 
   constructor(surroundings: BrokerSurroundings) {
     const context = openContext(surroundings, (group, topic) => {
@@ -348,7 +346,7 @@ export class BrokerParts implements Closable {
     this.#own = new Capabilities([role, ...own])
     assert(!this.#own.tables.some(isReplicated), 'replicated tables exist in all roles')
     this.#all = new Capabilities(capabilities)
-    this.#requests = new RequestPipeline(capabilities, (handler, table) => {
+    this.requests = new RequestPipeline(capabilities, (handler, table) => {
       const sharing = table && this.#context.sharing
       return role.decide(sharing?.inTurn(handler) ?? handler, table)
     })
@@ -357,21 +355,6 @@ export class BrokerParts implements Closable {
   /** A name server has responded with the addresses of the master. */
   noteMaster(addresses: MasterAddresses): void {
     this.slave?.slave.noteMaster(addresses)
-  }
-
-  /** By request code. */
-  get routes(): ReadonlyMap<number, HoldingHandler> {
-    return this.#requests.routes
-  }
-
-  /** Offers a frame to the handler of pulls, which reads it in place. */
-  hot(frame: RawFrame, connection: Connection): HotOutcome {
-    return this.#requests.hot(frame, connection)
-  }
-
-  /** Offers received bytes to the handler of many sends. */
-  burst(buffer: Buffer, start: number, end: number, connection: Connection): number {
-    return this.#requests.burst(buffer, start, end, connection)
   }
 
   /** The clients of a connection and their groups, for the log. */

@@ -54,7 +54,7 @@ async function brokerCodes(): Promise<ReadonlySet<number>> {
       registrationCheck: () => registrationCheck([]),
     })
     await parts.close()
-    return new Set([...parts.routes.keys(), ...CODES_OF_MEMBERS])
+    return new Set([...parts.requests.routes.keys(), ...CODES_OF_MEMBERS])
   } finally {
     await rm(folder, { recursive: true, force: true })
   }

@@ -56,8 +56,8 @@ export class DrivenBroker implements AsyncDisposable {
     const server = await RemotingServer.listen(
       { frameBytesMax: 5 * MIB, closeMs: 200, logger: extras.logger, ...extras.connections },
       {
-        route: (code) => parts.routes.get(code),
-        hot: (frame, connection) => parts.hot(frame, connection) ?? HotOutcome.DECLINED,
+        route: (code) => parts.requests.routes.get(code),
+        hot: (frame, connection) => parts.requests.hot(frame, connection) ?? HotOutcome.DECLINED,
         nameOf: (connection) => parts.nameOf(connection),
         onClose: (connection) => parts.connectionClosed(connection),
       },

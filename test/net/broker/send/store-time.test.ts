@@ -16,12 +16,12 @@ const REQUESTS = {
   'a send on the fast path': ({ connection, memory, parts }: WiredBroker) => {
     const start = memory.allotAt(2 * FRAME.length)
     const end = start + FRAME.copy(memory.bytes, start)
-    expect(parts.burst(memory.bytes, start, end, connection)).toBe(end)
+    expect(parts.requests.burst(memory.bytes, start, end, connection)).toBe(end)
   },
   'a send on the slow path': (broker: WiredBroker) => broker.decode(FRAME),
   'a retry': ({ connection, parts }: WiredBroker) => {
     const request = requestOf(SEND_BACK, { offset: 0, group: 'billing', delayLevel: 18 })
-    return parts.routes.get(SEND_BACK)!(request, connection)
+    return parts.requests.routes.get(SEND_BACK)!(request, connection)
   },
 }
 

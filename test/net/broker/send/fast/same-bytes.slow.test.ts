@@ -96,10 +96,10 @@ async function receive(broker: WiredBroker, frames: readonly Buffer[], random: S
   const start = placeAtEnd(memory, whole, random.bytes(16))
   const end = start + whole.length
   const unfinished = start + random.below(frames[0]!.length)
-  expect(parts.burst(memory.bytes, start, unfinished, connection)).toBe(start)
+  expect(parts.requests.burst(memory.bytes, start, unfinished, connection)).toBe(start)
   let declined = 0
   for (let at = start; at < end; ) {
-    at = parts.burst(memory.bytes, at, end, connection)
+    at = parts.requests.burst(memory.bytes, at, end, connection)
     if (at === end) break
     const frame = memory.bytes.subarray(at, at + 4 + memory.bytes.readInt32BE(at))
     await broker.decode(frame)

@@ -52,7 +52,7 @@ export class WiredBroker implements AsyncDisposable {
       registered: () => Promise.resolve(),
       registrationCheck: () => registrationCheck([]),
     })
-    const routes = { route: (code: number) => this.parts.routes.get(code) }
+    const routes = { route: (code: number) => this.parts.requests.routes.get(code) }
     const inflight = new InflightBytes(2 ** 30, 2 ** 30)
     this.#dispatcher = new RequestDispatcher(routes, inflight, new LimitedLogger(silentLogger))
     let reserved = Buffer.alloc(0)
