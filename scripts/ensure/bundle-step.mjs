@@ -8,9 +8,10 @@ import { step } from './progress.mjs'
 /** Sources with which threads start; each becomes one file. Paths here have no extension. */
 const THREAD_SCRIPT =
   /^(workers\/[a-z]+|net\/grpc\/delivery|net\/broker\/network)\/[a-z]+-(worker|task)$/
+const COMMAND_LINE_FOLDER = 'net/cli/bundle'
 /** Sources that share chunks, which are loaded on first use, by the folder of their bundles. */
 const GROUPS = {
-  'net/cli/bundle': [
+  [COMMAND_LINE_FOLDER]: [
     'net/cli/command-line',
     'net/cli/shards/shard-main',
     'net/cli/bench/generator/generator-main',
@@ -34,6 +35,28 @@ export const EXPORTS = {
   broker: 'net/standalone/index',
 }
 const EXPORTS_FOLDER = 'net/bundle'
+/** The parts of the command line whose start time counts. */
+const PROGRAMS = {
+  cli: 'net/cli/command-line',
+  broker: 'net/broker/broker',
+  store: 'workers/index',
+  namesrv: 'net/namesrv/index',
+  client: 'net/client/index',
+  admin: 'net/cli/admin/run-admin',
+  health: 'net/cli/health/run-health',
+  probes: 'net/cli/health/probes',
+  console: 'net/cli/console',
+}
+
+/** The chunks that the bundler makes before it splits the other modules by its own rules. */
+function chunksOf(dist, folder) {
+  if (folder === COMMAND_LINE_FOLDER) return [programChunks(dist)]
+  if (folder !== EXPORTS_FOLDER) return []
+  return [
+    sharedChunk(dist, 'base', [EXPORTS.client, EXPORTS.admin]),
+    sharedChunk(dist, 'engine', [EXPORTS.broker]),
+  ]
+}
 
 /**
  * A chunk with the modules that the library and one of `others` both load at once. Loading a
@@ -53,6 +76,23 @@ function sharedChunk(dist, chunkName, others) {
     return shared.has(path) ? chunkName : null
   }
   return { name }
+}
+
+/**
+ * A chunk for the modules that the same two or more {@link PROGRAMS} load at once. With a chunk for
+ * each combination of commands, a broker would load 200 files, and start a quarter later.
+ */
+function programChunks(dist) {
+  let imports
+  const name = (path, graph) => {
+    imports ??= Object.entries(PROGRAMS).map(([program, source]) => {
+      return { program, paths: staticImportsOf(join(dist, `${source}.js`), graph) }
+    })
+    const programs = imports.filter(({ paths }) => paths.has(path)).map(({ program }) => program)
+    return programs.length < 2 ? null : `of-${programs.join('-')}`
+  }
+  // A module's imports belong to at least its own programs, so they have their chunks.
+  return { name, includeDependenciesRecursively: false }
 }
 
 function staticImportsOf(entry, graph) {
@@ -122,6 +162,7 @@ function optionsOf(dist, { folder, entries }, bundleByModule) {
       compiledModules(dir, bundleByModule),
       ...(folder === EXPORTS_FOLDER ? [plainBuiltins()] : []),
     ],
+    ...(folder === COMMAND_LINE_FOLDER && { preserveEntrySignatures: 'allow-extension' }),
     checks: { pluginTimings: false },
     output: {
       dir,
@@ -130,14 +171,7 @@ function optionsOf(dist, { folder, entries }, bundleByModule) {
       minifyInternalExports: false,
       // Annotations tell an application's bundler which imports to leave alone.
       comments: { annotation: true, jsdoc: false, legal: false },
-      ...(folder === EXPORTS_FOLDER && {
-        codeSplitting: {
-          groups: [
-            sharedChunk(dist, 'base', [EXPORTS.client, EXPORTS.admin]),
-            sharedChunk(dist, 'engine', [EXPORTS.broker]),
-          ],
-        },
-      }),
+      codeSplitting: { groups: chunksOf(dist, folder) },
       sourcemap: true,
       sourcemapExcludeSources: true,
     },
