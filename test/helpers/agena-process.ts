@@ -39,7 +39,8 @@ export class AgenaProcess implements AsyncDisposable {
     const [program = '', ...rest] = [...under, process.execPath, module, ...words]
     const child = spawn(program, rest, {
       cwd,
-      env: { ...process.env, NO_COLOR: '1', ...env },
+      // With extra certificates, Node parses all built-in ones at its start.
+      env: { ...process.env, NO_COLOR: '1', NODE_EXTRA_CA_CERTS: '', ...env },
     })
     this.child = child
     this.#waitMs = options.waitMs ?? READY_MS_MAX
