@@ -165,24 +165,24 @@ test(
       programs: ['jq'],
     },
     async (host, keep, perTopic, withTier) => {
-      const expectTopic = async (name: string, queues: number, attributes: object) => {
+      const expectTopic = async (name: string, queues: number[], attributes: object) => {
         const query = `.topicConfigTable.${name} | [.readQueueNums, .writeQueueNums, .attributes]`
         const saved = await host.run(`jq '${query}' agena-data/config/topics.json`)
-        expect(JSON.parse(saved)).toEqual([queues, queues, attributes])
+        expect(JSON.parse(saved)).toEqual([...queues, attributes])
       }
       await host.serve('agena standalone --tier ~/archive')
-      await host.run('agena admin updateTopic -c DefaultCluster -t Quotes -r 3 -w 3')
-      await host.run('agena admin updateTopic -c DefaultCluster -t Audit -r 16 -w 16')
+      await host.run('agena admin updateTopic -c DefaultCluster -t Quotes -r 5 -w 3')
+      await host.run('agena admin updateTopic -c DefaultCluster -t Audit -r 16 -w 12')
       await expectOutput(host, 'agena admin topicList').toContain('Audit')
       await host.run(keep)
       const settings = await host.run('agena admin getBrokerConfig -c DefaultCluster')
       expect(settings).toMatch(/keepUnconsumedMessages\s*=\s*true/)
       await host.run(perTopic.slice(0, -1))
-      await expectTopic('Quotes', 3, { 'reserve.time': '30m' })
+      await expectTopic('Quotes', [5, 3], { 'reserve.time': '30m' })
       await host.run(perTopic)
-      await expectTopic('Quotes', 3, {})
+      await expectTopic('Quotes', [5, 3], {})
       await host.run(withTier)
-      await expectTopic('Audit', 16, { 'reserve.time': '365d' })
+      await expectTopic('Audit', [16, 12], { 'reserve.time': '365d' })
     },
   ),
 )
