@@ -16,7 +16,7 @@ const EXPORT_LIST = /^export (?:type )?\{.*\}/gm
 const CLASS =
   /^(?:\/\*\*(?:(?!\*\/).)*\*\/\r?\n)?(?:export )?declare (?:abstract )?class (\w+).*?^\}/gms
 /** The start of a class or of a member, with the end of its comment. */
-const DECLARATION_START = /(\*\/\r?\n)?^( {4}|)(?=[\w[])/gm
+const DECLARATION_START = /(\*\/\r?\n)?^( {4}|)([\w[])/gm
 /** Base classes of exported ones, and the type of a setting. */
 const SUPPORTED_CLASSES = ['Lifecycle', 'BackgroundLifecycle', 'DelayLevels']
 const DEPRECATED = '@deprecated Internal. It stays for programs that use it already.'
@@ -56,8 +56,8 @@ function published(declarations) {
 
 /** Programs cannot name such a class, so editors show the mark only at its members. */
 function deprecated(declaration) {
-  return declaration.replace(DECLARATION_START, (_, commentEnd, indent) => {
-    return `${commentEnd === undefined ? `${indent}/** ` : ''}${DEPRECATED} */\n${indent}`
+  return declaration.replace(DECLARATION_START, (_, commentEnd, indent, first) => {
+    return `${commentEnd === undefined ? `${indent}/** ` : ''}${DEPRECATED} */\n${indent}${first}`
   })
 }
 

@@ -26,6 +26,10 @@ test.each(['EpochFile', 'LinearMemory', 'RetentionLoop', 'ThreadedStore', 'Clien
   },
 )
 
+test('no declaration has the mark twice', () => {
+  expect(declarations).not.toMatch(/@deprecated.*\n *\/\*\* @deprecated/)
+})
+
 test.each(['Producer', 'LogStore', 'TopicAdmin', 'Lifecycle', 'StoreError'])(
   '%s is not',
   (name) => {
