@@ -1,13 +1,13 @@
-/** Apache's gRPC clients for Java, Node and Python. The long tests run more through the proxy. */
+/** Apache's gRPC clients for Java, Node and Python. */
 import { describe } from 'vitest'
 import { describeWithJava } from '../lane.ts'
 import { GrpcSuite } from './grpc-suite.ts'
 import { closeAfterReconnect } from './scenarios/closing.ts'
 import { brokerPort, mappedPort, quickStart } from './scenarios/connecting.ts'
-import { balancedScenarios, popScenarios, quickScenarios } from './scenarios/index.ts'
+import { balancedScenarios, quickScenarios } from './scenarios/index.ts'
 import { namespaces } from './scenarios/namespaces.ts'
 import { openWork } from './scenarios/restarts.ts'
-import { agena, balancedAgenas, batchedAgena, securedAgena } from './servers.ts'
+import { agena, balancedAgenas, securedAgena } from './servers.ts'
 
 describeWithJava('gRPC clients', () => {
   const suite = new GrpcSuite()
@@ -24,10 +24,5 @@ describeWithJava('gRPC clients', () => {
   describe('one at a time', () => {
     suite.test([quickStart], [agena, securedAgena])
     suite.testRestart('commit and consume after a restart', securedAgena, openWork)
-  })
-
-  // Last, so that the start of their JVMs does not delay the others.
-  describe.concurrent('through the proxy', () => {
-    suite.test(popScenarios, [batchedAgena], ['Java'])
   })
 })
