@@ -7,7 +7,7 @@ import type { RemotingCommand } from '../../net/remoting/remoting-command.ts'
 import { createRequest, createResponse } from '../../net/remoting/remoting-command.ts'
 import { RemotingServer } from '../../net/remoting/remoting-server.ts'
 import type { RequestHandler } from '../../net/remoting/request-routes.ts'
-import { whenPortIsFree } from './until.ts'
+import { freePort } from '../../scripts/java/free-ports.ts'
 
 /** Server whose responses a test defines. It records all requests. */
 export class FakePeer {
@@ -29,10 +29,10 @@ export class FakePeer {
     return this.#server.connections
   }
 
-  /** @param port for a server that comes back. @default a free one */
-  async listen(port = 0): Promise<void> {
+  /** @param port for a server that comes back. @default one that stays unused after a stop */
+  async listen(port?: number): Promise<void> {
     const routes = { route: (code: number) => this.#route(code) }
-    this.#server = await whenPortIsFree(() => RemotingServer.listen({ port }, routes))
+    this.#server = await RemotingServer.listen({ port: port ?? (await freePort()) }, routes)
   }
 
   on(code: number, handler: RequestHandler): this {

@@ -1,4 +1,3 @@
-import { RemotingError } from '../../net/remoting/errors.ts'
 import { realNowMs } from './test-clock.ts'
 
 const POLL_MS = 5
@@ -23,21 +22,4 @@ interface BuiltStore {
 /** Waits until queues and index have all appended messages, including those not written yet. */
 export function whenBuilt(store: BuiltStore): Promise<void> {
   return until(() => store.reputOffset === store.log.appendedOffset)
-}
-
-/**
- * Listens on a port that was used before, and tries again while another program has it.
- * @param listen fails with `REMOTING_LISTEN_FAILED` in that case
- */
-export async function whenPortIsFree<T>(listen: () => Promise<T>): Promise<T> {
-  const deadlineMs = realNowMs() + WAIT_MS_MAX
-  for (;;) {
-    try {
-      return await listen()
-    } catch (error) {
-      const isTaken = error instanceof RemotingError && error.code === 'REMOTING_LISTEN_FAILED'
-      if (!isTaken || realNowMs() > deadlineMs) throw error
-      await new Promise((resolve) => setTimeout(resolve, POLL_MS))
-    }
-  }
 }

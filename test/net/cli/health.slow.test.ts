@@ -18,7 +18,6 @@ import { callAgena } from '../../helpers/called-agena.ts'
 import { probe } from '../../helpers/problem-codes.ts'
 import { RunningStandalone, SMALL_STORE } from '../../helpers/running-standalone.ts'
 import { temporaryFolder } from '../../helpers/temporary-folder.ts'
-import { whenPortIsFree } from '../../helpers/until.ts'
 
 const WAIT = { timeout: 20_000 }
 
@@ -65,7 +64,7 @@ test('the name server of a standalone is not healthy before its broker', async (
 
 test('a broker that has left is missed, also after a restart of the name server', async () => {
   using folder = temporaryFolder('health')
-  await using first = await NameServer.start({ port: 0 })
+  await using first = await NameServer.start({ port: await freePort() })
   const { address, port } = first
   const start = (brokerName: string) => {
     const storeDirectory = join(folder.path, brokerName)
@@ -86,7 +85,7 @@ test('a broker that has left is missed, also after a restart of the name server'
   expect(await health('--liveness')).toMatch(/^0 healthy/)
 
   await first.close()
-  await using second = await whenPortIsFree(() => NameServer.start({ port }))
+  await using second = await NameServer.start({ port })
   await expect.poll(health, WAIT).toBe(missing)
   expect(await health('--forget', 'logs', '--wait', '20s')).toMatch(/^0 healthy.* accepts messages/)
 

@@ -21,11 +21,12 @@ import {
 } from '../../../net/client/index.ts'
 import { queueKey } from '../../../net/client/message/message-queue.ts'
 import { startStandalone } from '../../../net/standalone/index.ts'
+import { freeBrokerPort, freePort } from '../../../scripts/java/free-ports.ts'
 import { firstSeed } from '../../helpers/rotation.ts'
 import { RunningStandalone, SMALL_STORE } from '../../helpers/running-standalone.ts'
 import { SeededRandom } from '../../helpers/seeded-random.ts'
 import { temporaryFolder } from '../../helpers/temporary-folder.ts'
-import { until, whenPortIsFree } from '../../helpers/until.ts'
+import { until } from '../../helpers/until.ts'
 
 const KINDS = ['concurrently', 'orderly', 'lite', 'pop'] as const
 const TOPICS = ['A', 'B']
@@ -174,14 +175,11 @@ test.each(KINDS)(
     const model = new Model()
     using folder = temporaryFolder('client-model')
     const broker = { store: SMALL_STORE, waitTimeInSendQueueMs: 10_000, grpcServerEnable: false }
-    const start = (namesrvPort = 0, brokerPort = 0) =>
-      startStandalone({ dataDirectory: folder.path, namesrvPort, brokerPort, broker })
+    const ports = { namesrvPort: await freePort(), brokerPort: await freeBrokerPort() }
+    const start = () => startStandalone({ dataDirectory: folder.path, ...ports, broker })
     let server = await start()
     await using _server = { [Symbol.asyncDispose]: () => server.close() }
     const nameServers = [server.nameServerAddress]
-    const ports = [server.nameServerAddress, server.brokerAddress].map((text) =>
-      Number(text.split(':')[1]),
-    )
     await using producer = await Producer.start({
       nameServers,
       group: 'writers',
@@ -202,7 +200,7 @@ test.each(KINDS)(
       if (random.below(8) === 0) await sleep(random.below(10))
       if (random.below(25) === 0) togglePause(model, consumer, random.pick(TOPICS))
       if (step === stopAt) await server.close()
-      if (step === stopAt + 30) server = await whenPortIsFree(() => start(...ports))
+      if (step === stopAt + 30) server = await start()
       if (step !== replaceAt) continue
       await consumer.close()
       model.paused.clear()

@@ -20,7 +20,6 @@ import type { RemotingCommand } from '../../../net/remoting/remoting-command.ts'
 import { createRequest } from '../../../net/remoting/remoting-command.ts'
 import { REQUEST_TIMEOUT_MS } from '../../helpers/request-of.ts'
 import { realNowMs } from '../../helpers/test-clock.ts'
-import { whenPortIsFree } from '../../helpers/until.ts'
 import { topicConfig, VERSION_1 } from './registrations.ts'
 
 const WAIT_MS_MAX = 15_000
@@ -41,8 +40,7 @@ export class LiveNameServer implements AsyncDisposable {
   readonly #peer: RemotingClient
 
   static async start(options: NameServerOptions = {}): Promise<LiveNameServer> {
-    const start = () => NameServer.start({ port: 0, ...options })
-    return new LiveNameServer(await whenPortIsFree(start))
+    return new LiveNameServer(await NameServer.start({ port: 0, ...options }))
   }
 
   private constructor(server: NameServer) {

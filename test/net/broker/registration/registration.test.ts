@@ -15,6 +15,7 @@ import { Registration } from '../../../../net/broker/registration/registration.t
 import type { DataVersion } from '../../../../net/protocol/data-version.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { RemotingClient } from '../../../../net/remoting/remoting-client.ts'
+import { freePort } from '../../../../scripts/java/free-ports.ts'
 import { TestClock } from '../../../helpers/test-clock.ts'
 import { LiveNameServer, until } from '../../namesrv/live-name-server.ts'
 import { topicConfig } from '../../namesrv/registrations.ts'
@@ -129,15 +130,6 @@ async function silentServer(): Promise<{ address: string; hangUp: () => void }> 
 
 /** Where nothing listens: a port that only the system gives away. */
 const GONE = '127.0.0.1:1'
-
-/** An address where nothing listens yet. */
-async function freeAddress(): Promise<string> {
-  const server = createServer()
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
-  const { port } = server.address() as AddressInfo
-  await new Promise((resolve) => server.close(resolve))
-  return `127.0.0.1:${port}`
-}
 
 test.each([[false], [true]])(
   'when it has started, every name server has all topics (compressed: %s)',
@@ -341,9 +333,9 @@ test('one name server that is gone or says nothing delays none of the others', a
 
 test('a name server that comes later, or comes back, is told everything', async () => {
   using clock = new TestClock()
-  const address = await freeAddress()
+  const port = await freePort()
+  const address = `127.0.0.1:${port}`
   const { topics, log } = await register([address])
-  const port = Number(address.split(':')[1])
   const known = async (live: LiveNameServer, topic: string) => {
     const route = await until(
       () => live.route(topic),
