@@ -7,7 +7,7 @@ const KEPT_MAX = 16
 /** Fields of a record, in this order: queue offset, physical offset, length. */
 const FIELDS = 3
 
-/** Remembers where a queue's newest records are, for readers that do not wait for reput. */
+/** Remembers where a queue's newest records are, for the readers that keep up with it. */
 export class RecentRecords {
   /** Each record is stored in the slot of its queue offset. */
   readonly #records = new Float64Array(FIELDS * KEPT_MAX).fill(-1)

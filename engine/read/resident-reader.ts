@@ -27,9 +27,9 @@ import { HistoryUnits } from './history-units.ts'
 import type { LogSpan, Missing } from './log-span.ts'
 import type { MessageFilter } from './message-filter.ts'
 import type { QueueRecords, ReadStatus } from './queue-records.ts'
+import { RecentUnits } from './recent-units.ts'
 import { flawOf, isRecordOf } from './record-check.ts'
 import type { ResidentLog } from './resident-log.ts'
-import { UnbuiltUnits } from './unbuilt-units.ts'
 
 /** Units that a filtered read checks, unless it asks for more (`maxFilterMessageSize`). */
 const SCANNED_UNITS_MAX = 16_000 / CONSUME_QUEUE_UNIT_BYTES
@@ -75,7 +75,7 @@ export class ResidentReader {
   readonly #limits: () => AnswerLimits
   readonly #log: CommitLog
   readonly #built: BuiltUnits
-  readonly #unbuilt: UnbuiltUnits
+  readonly #recent: RecentUnits
   readonly #batches: BatchUnits
   readonly #unit = createConsumeQueueUnit()
   /** Taken once for all records of the current read. */
@@ -87,9 +87,9 @@ export class ResidentReader {
   /** The limits for the place of that record. */
   #bounds: AnswerBounds
   #isHot = true
-  /** Number of units in the current read, and whether they are still to be built. */
+  /** Number of units in the current read, and whether they come from the queue's tail. */
   #unitCount = 0
-  #isUnbuilt = false
+  #isRecent = false
   /** Queue offset of the current record's first message, and the number of its messages. */
   #queueOffset = 0
   #messageCount = 1
@@ -100,7 +100,7 @@ export class ResidentReader {
     this.#bounds = limits().inMemory
     this.#log = log
     this.#built = new BuiltUnits(UNITS_MAX, reputOffset)
-    this.#unbuilt = new UnbuiltUnits(log, reputOffset, delayLevels)
+    this.#recent = new RecentUnits(log, reputOffset, delayLevels)
     this.#batches = new BatchUnits(UNITS_MAX, reputOffset)
   }
 
@@ -235,8 +235,8 @@ export class ResidentReader {
       if (this.#unitCount < 0) missing.files.push(this.#batches.coldRange)
       return this.#batches
     }
-    this.#unitCount = this.#unbuilt.read(tail, queueOffset, wanted)
-    if (this.#unitCount > 0) return this.#unbuilt
+    this.#unitCount = this.#recent.read(tail, queueOffset, wanted, filter !== undefined)
+    if (this.#unitCount > 0) return this.#recent
     this.#unitCount = this.#built.read(queue, queueOffset, wanted)
     if (this.#unitCount < 0) missing.files.push(this.#built.range(queue, queueOffset, wanted))
     return this.#built
@@ -252,7 +252,7 @@ export class ResidentReader {
     const source = this.#source
     const { startOffset } = source
     const unit = this.#unit
-    this.#isUnbuilt = units === this.#unbuilt
+    this.#isRecent = units === this.#recent
     const isPlain = units === this.#built && request.filter === undefined
     // A fraction would be boxed for each record.
     this.#nowMs = Math.floor(performance.now())
@@ -269,7 +269,7 @@ export class ResidentReader {
       if (result.messageCount >= AWAITED_COUNT_MAX && !missing.isEmpty) break
       nextOffset = this.#queueOffset + this.#messageCount
       if (isPreBlankUnit(unit)) continue
-      if (!this.#isUnbuilt && request.filter?.matchesTagsCode(unit.tagsCode) === false) continue
+      if (!this.#isRecent && request.filter?.matchesTagsCode(unit.tagsCode) === false) continue
       if (unit.physicalOffset < startOffset) {
         if (result.totalBytes === 0) result.status = GetStatus.MESSAGE_WAS_REMOVING
         continue
@@ -287,8 +287,8 @@ export class ResidentReader {
       nextOffset += count
     }
     result.nextBeginOffset = nextOffset
-    // Records without a unit were written a moment ago.
-    if (this.#isUnbuilt || !missing.isEmpty) return
+    // A reader at the end of its queue needs no read-ahead.
+    if (this.#isRecent || !missing.isEmpty) return
     source.noteRead?.(result.spans, result.totalBytes, this.#nowMs)
   }
 
@@ -375,8 +375,7 @@ export class ResidentReader {
 
   /** The part of a filter that needs the record. */
   #matches({ topic }: ReadableQueue, filter: MessageFilter, span: LogSpan): boolean {
-    if (this.#isUnbuilt && !filter.matchesTagsCode(this.#unbuilt.tagsCode(span, topic)))
-      return false
+    if (this.#isRecent && !filter.matchesTagsCode(this.#recent.tagsCode(span, topic))) return false
     const { memory, start, lengthBytes } = span
     return filter.matchesRecord?.(memory.bytes, start, start + lengthBytes) !== false
   }

@@ -11,8 +11,8 @@ import type { LogSpan } from './log-span.ts'
 
 const STRUCTURE = { checkCrc: false }
 
-/** Computes the units of a queue's newest records before reput has built them. */
-export class UnbuiltUnits {
+/** Computes the units of a queue's newest records: before reput has built them, and without a read. */
+export class RecentUnits {
   readonly #log: CommitLog
   readonly #reputOffset: () => number
   readonly #delayLevels: DelayLevels
@@ -29,14 +29,15 @@ export class UnbuiltUnits {
   }
 
   /**
-   * Finds up to `count` units from `queueOffset` on. Returns 0 unless that message is written but
-   * has no unit yet.
+   * Finds up to `count` units from `queueOffset` on. Returns 0 unless that message is written,
+   * and one of the newest.
+   * @param isFiltered a filter takes built units if there are any, since they have the tag's code
    * @returns the number of units
    */
-  read(tail: QueueTail, queueOffset: number, count: number): number {
+  read(tail: QueueTail, queueOffset: number, count: number, isFiltered: boolean): number {
     const { recent } = tail
     if (recent?.has(queueOffset) !== true) return 0
-    if (recent.physicalOffset(queueOffset) < this.#reputOffset()) return 0
+    if (isFiltered && recent.physicalOffset(queueOffset) < this.#reputOffset()) return 0
     this.#tail = tail
     this.#firstOffset = queueOffset
     const wanted = Math.min(count, tail.nextQueueOffset - queueOffset)
