@@ -78,6 +78,8 @@ export class CommitLog {
   #messageBytesMax: number
   readonly #listener: CommitLogListener & Partial<UrgencyListener>
   #staging: Buffer
+  /** Its position in {@link memory}; -1 when it is elsewhere. */
+  #stagingAt: number
   #encoder: RecordEncoder
   #segment: LogSegment
   #next: LogSegment | undefined
@@ -115,6 +117,7 @@ export class CommitLog {
     this.memory = LinearMemory.reserve(stagingBytes + APPENDER_BYTES)
     const staging = new ChecksumBuffer(stagingBytes, this.memory)
     this.#staging = staging.bytes
+    this.#stagingAt = this.memory?.positionOf(staging.bytes) ?? -1
     this.#encoder = new RecordEncoder(staging)
   }
 
@@ -160,6 +163,7 @@ export class CommitLog {
     this.commitStaged()
     const staging = new ChecksumBuffer(stagingBytes)
     this.#staging = staging.bytes
+    this.#stagingAt = -1
     this.#encoder = new RecordEncoder(staging)
   }
 
@@ -300,7 +304,7 @@ export class CommitLog {
    * @returns false when the log takes no messages or has no such memory
    */
   findRoom(room: StagingRoom): boolean {
-    const base = this.memory?.positionOf(this.#staging) ?? -1
+    const base = this.#stagingAt
     if (base < 0 || this.#refusal !== undefined || this.#shortage !== undefined) return false
     const segmentBytes = this.#segment.endOffset - this.#stagedStart
     const bytesMax = Math.min(this.#staging.length - PAGE_BYTES, segmentBytes) - BLANK_RECORD_BYTES
