@@ -58,6 +58,7 @@ function bind(koffi: Koffi) {
     preadv2: unlessMissing(() => call('intptr_t preadv2(int fd, uintptr_t, int, int64_t, int)')),
     lseek: call('int64_t lseek(int fd, int64_t offset, int whence)'),
     statvfs: call('int statvfs(const char *path, void *fields)'),
+    fstatfs: call('int fstatfs(int fd, void *fields)'),
     syncfs: call('int syncfs(int fd)'),
     syncRange: call('int sync_file_range(int fd, int64_t offset, int64_t length, unsigned int)'),
     flock: call('int flock(int fd, int operation)'),

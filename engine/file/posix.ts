@@ -5,7 +5,7 @@
 import { closeSync, fstatSync } from 'node:fs'
 import { constants } from 'node:os'
 import { assert } from '../base/assert.ts'
-import { alignDown, alignUp } from '../base/units.ts'
+import { alignDown, alignUp, KIB } from '../base/units.ts'
 import { isDiskFull } from './disk-reserve.ts'
 import { fileAccess } from './file-access.ts'
 import { isUnsupported, lastError, libc, SEND_FLAGS } from './libc.ts'
@@ -28,6 +28,11 @@ const FALLOC_FL_ZERO_RANGE = 0x10
 const PUNCH_HOLE = FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE
 const SYNC_FILE_RANGE_WRITE = 0x2
 const POSIX_FADV_RANDOM = 1
+const POSIX_FADV_WILLNEED = 3
+/** The kernel may ignore what goes beyond its default read-ahead. */
+const ADVISED_BYTES_MAX = 128 * KIB
+/** The types of ext4 and XFS. */
+const EXTENT_FILE_SYSTEMS = [0xef53n, 0x5846_5342n]
 const RWF_NOWAIT = 0x8
 const F_DUPFD_CLOEXEC = 1030
 /** libuv never closes the descriptors of the standard streams. */
@@ -213,6 +218,21 @@ function tryFallocate(fd: number, operation: number, start: number, lengthBytes:
 export function disableReadAhead(fd: number): void {
   // This is only advice. Reading also works without it.
   if (fileAccess() === 'native') libc().fadvise(fd, 0, 0, POSIX_FADV_RANDOM)
+}
+
+/**
+ * Advice to allocate the page cache for reserved blocks that are not written yet.
+ * @returns false, without advice, unless the file system is known to read nothing for them
+ */
+export function allocatePages(fd: number, start: number, lengthBytes: number): boolean {
+  // Room for struct statfs, which begins with f_type.
+  const fields = new BigUint64Array(32)
+  if (fileAccess() === 'portable' || libc().fstatfs(fd, fields) !== 0) return false
+  if (!EXTENT_FILE_SYSTEMS.includes(fields[0]!)) return false
+  for (let at = start, end = start + lengthBytes; at < end; at += ADVISED_BYTES_MAX) {
+    libc().fadvise(fd, at, Math.min(end - at, ADVISED_BYTES_MAX), POSIX_FADV_WILLNEED)
+  }
+  return true
 }
 
 /** Receives a byte per page from mincore. One buffer for all calls, because there are many. */

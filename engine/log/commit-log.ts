@@ -12,7 +12,7 @@
  *
  * Earlier or smaller writes lower the throughput. A write stalls for memory (the lock of the
  * address space, new pages of the page cache), not for the disk, so O_DIRECT or a writer thread
- * would not help. Touching a new segment's pages ahead costs three times what it saves.
+ * would not help. Allocating the pages ahead needs a spare core, see `LogFlusher.prepareStep`.
  */
 
 import { assert } from '../base/assert.ts'

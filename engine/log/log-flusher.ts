@@ -8,6 +8,8 @@ import type { FileSystem } from '../file/file-system.ts'
 
 /** The step of {@link LogFlusher.writeBackStep}. It takes a core for well under 1 ms. */
 export const WRITE_BACK_BYTES = MIB
+/** Several steps, so that the writer does not catch up during a short flush. */
+const PREPARED_BYTES = 4 * MIB
 
 export class LogFlusher {
   readonly #files: FileSystem
@@ -16,6 +18,7 @@ export class LogFlusher {
   readonly #descriptorOf: (segmentStart: number) => number
   #flushedOffset: number
   #writeBackOffset = 0
+  #preparedOffset = 0
 
   constructor(
     files: FileSystem,
@@ -70,5 +73,29 @@ export class LogFlusher {
       offset = end
     }
     this.#writeBackOffset = offset
+  }
+
+  /**
+   * @internal Has the pages after the end of the log allocated, within its segment.
+   * @param allocate returns false for a file in which that is not possible
+   */
+  prepareStep(
+    writtenOffset: number,
+    allocate: (fd: number, start: number, lengthBytes: number) => boolean,
+  ): void {
+    const segmentStart = alignDown(writtenOffset, this.#segmentBytes)
+    // A full segment may have no successor yet.
+    if (segmentStart === writtenOffset) return
+    const offset = Math.max(this.#preparedOffset, writtenOffset)
+    const wantedEnd = alignDown(writtenOffset, WRITE_BACK_BYTES) + PREPARED_BYTES
+    const segmentEnd = segmentStart + this.#segmentBytes
+    const end = Math.min(wantedEnd, segmentEnd)
+    if (offset >= end) return
+    const isPossible = allocate(
+      this.#descriptorOf(segmentStart),
+      offset - segmentStart,
+      end - offset,
+    )
+    this.#preparedOffset = isPossible ? end : segmentEnd
   }
 }

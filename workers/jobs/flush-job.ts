@@ -14,7 +14,7 @@ import { MIB, PAGE_BYTES } from '../../engine/base/units.ts'
 import type { FileSystem } from '../../engine/file/file-system.ts'
 import { nodeFileSystem } from '../../engine/file/node-file-system.ts'
 import { syncInPool } from '../../engine/file/pool-syncs.ts'
-import { startWriteBack } from '../../engine/file/posix.ts'
+import { allocatePages, startWriteBack } from '../../engine/file/posix.ts'
 import { storeLayout } from '../../engine/file/store-layout.ts'
 import { LogFlusher } from '../../engine/log/log-flusher.ts'
 import { DurableMarkWriter } from '../../engine/store/durable-mark.ts'
@@ -101,6 +101,7 @@ class FlushLoop {
         if (this.#hasReaders) this.#writeMark(offset)
         state.publishFlushed(offset, timestampMs)
       } else if (!this.#isOnEventLoop) {
+        if (state.preparesPages) flusher.prepareStep(offset, allocatePages)
         flusher.writeBackStep(offset, startWriteBack)
       }
       // Read the flushed offset first and the requested one second; a sender does it the other way

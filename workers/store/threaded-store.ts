@@ -378,6 +378,14 @@ export class ThreadedStore extends Lifecycle {
   }
 
   /**
+   * @internal From now on, the flush thread allocates the log's next pages of the page cache. Writes
+   * then take less time, and all threads together up to a tenth more: it is for spare cores.
+   */
+  preparePages(): void {
+    this.#state.preparePages()
+  }
+
+  /**
    * Deletes the queues of a topic; its records stay in the log until they expire. New messages for
    * the topic continue the old offsets until this resolves, and start at 0 afterwards.
    * @param untilOffset see {@link TopicDeletions.delete}. @default the end of the log

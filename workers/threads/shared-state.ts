@@ -22,6 +22,7 @@
  *   FLUSH_REQUESTS     event loop    count             changes of FLUSH_WANTED
  *   STOP               event loop    StopStage         the threads that should finish and end
  *   SETTINGS           event loop    count             settings sent to the flush worker
+ *   PREPARES_PAGES     event loop    0 or 1            the flush worker allocates the next pages
  *   SEGMENT_FDS[n]     event loop    descriptor        of a segment whose number is n modulo 256
  *
  * Write the data (file contents) first, then the offset word, then the tick, and then notify. A
@@ -58,6 +59,7 @@ const Words = {
   FLUSH_REQUESTS: 6,
   STOP: 7,
   SETTINGS: 8,
+  PREPARES_PAGES: 9,
 } as const
 const SEGMENT_FDS = Object.keys(Words).length
 /** Larger than the number of segments that can wait for their last flush at the same time. */
@@ -140,6 +142,16 @@ export class SharedState {
 
   get flushRequests(): number {
     return Atomics.load(this.#words, Words.FLUSH_REQUESTS)
+  }
+
+  /** @internal */
+  get preparesPages(): boolean {
+    return Atomics.load(this.#words, Words.PREPARES_PAGES) === 1
+  }
+
+  /** @internal For the event loop. */
+  preparePages(): void {
+    Atomics.store(this.#words, Words.PREPARES_PAGES, 1)
   }
 
   get isReputIdle(): boolean {

@@ -24,6 +24,23 @@ test('write-back covers each whole step once, in the file that has it', () => {
   expect(calls).toEqual(['0: 0.25 to 1', '0: 1 to 2.5', '1: 0 to 2.5', '2: 0 to 1'])
 })
 
+test('the next pages are prepared once, in a segment that is written and allows it', () => {
+  const segmentBytes = 10 * MIB
+  const flusher = new LogFlusher(
+    {} as FileSystem,
+    { segmentBytes, flushedOffset: 0 },
+    (at) => at / segmentBytes,
+  )
+  const calls: string[] = []
+  for (const writtenAt of [0, 0.5, 0.75, 1.5, 7, 8, 10, 10.5, 12]) {
+    flusher.prepareStep(writtenAt * MIB, (fd, start, lengthBytes) => {
+      calls.push(`${fd}: ${start / MIB} to ${(start + lengthBytes) / MIB}`)
+      return fd === 0
+    })
+  }
+  expect(calls).toEqual(['0: 0.5 to 4', '0: 4 to 5', '0: 7 to 10', '1: 0.5 to 4'])
+})
+
 test('write-back replaces no sync', () => {
   const { flusher, writeBack, calls } = openFlusher(0)
   writeBack(3)
