@@ -50,49 +50,32 @@ const PROGRAMS = {
 
 /** The chunks that the bundler makes before it splits the other modules by its own rules. */
 function chunksOf(dist, folder) {
-  if (folder === COMMAND_LINE_FOLDER) return [programChunks(dist)]
+  if (folder === COMMAND_LINE_FOLDER) {
+    // With a chunk for each combination of commands, a broker would load 200 files, and start a
+    // quarter later. A module's imports have at least its own programs, and so their own chunks.
+    const chunkOf = (programs) => (programs.length < 2 ? null : `of-${programs.join('-')}`)
+    return [{ name: namerOf(dist, PROGRAMS, chunkOf), includeDependenciesRecursively: false }]
+  }
   if (folder !== EXPORTS_FOLDER) return []
-  return [
-    sharedChunk(dist, 'base', [EXPORTS.client, EXPORTS.admin]),
-    sharedChunk(dist, 'engine', [EXPORTS.broker]),
-  ]
+  // Loading a further file takes the library longer than parsing what it shares with the others.
+  return Object.entries({ base: ['client', 'admin'], engine: ['broker'] }).map(
+    ([chunk, others]) => {
+      const isShared = (users) =>
+        users.includes('store') && others.some((one) => users.includes(one))
+      return { name: namerOf(dist, EXPORTS, (users) => (isShared(users) ? chunk : null)) }
+    },
+  )
 }
 
-/**
- * A chunk with the modules that the library and one of `others` both load at once. Loading a
- * further file takes longer than parsing them, and code that is loaded on first use would
- * split them.
- */
-function sharedChunk(dist, chunkName, others) {
-  let shared
-  const name = (path, graph) => {
-    if (shared === undefined) {
-      const importsOf = (source) => staticImportsOf(join(dist, `${source}.js`), graph)
-      const library = importsOf(EXPORTS.store)
-      shared = new Set(
-        others.flatMap((other) => [...importsOf(other)]).filter((one) => library.has(one)),
-      )
-    }
-    return shared.has(path) ? chunkName : null
-  }
-  return { name }
-}
-
-/**
- * A chunk for the modules that the same two or more {@link PROGRAMS} load at once. With a chunk for
- * each combination of commands, a broker would load 200 files, and start a quarter later.
- */
-function programChunks(dist) {
+/** Names the chunk of a module. @param chunkOf gets the names of the `users` that load it at once */
+function namerOf(dist, users, chunkOf) {
   let imports
-  const name = (path, graph) => {
-    imports ??= Object.entries(PROGRAMS).map(([program, source]) => {
-      return { program, paths: staticImportsOf(join(dist, `${source}.js`), graph) }
+  return (path, graph) => {
+    imports ??= Object.entries(users).map(([user, source]) => {
+      return { user, paths: staticImportsOf(join(dist, `${source}.js`), graph) }
     })
-    const programs = imports.filter(({ paths }) => paths.has(path)).map(({ program }) => program)
-    return programs.length < 2 ? null : `of-${programs.join('-')}`
+    return chunkOf(imports.filter(({ paths }) => paths.has(path)).map(({ user }) => user))
   }
-  // A module's imports belong to at least its own programs, so they have their chunks.
-  return { name, includeDependenciesRecursively: false }
 }
 
 function staticImportsOf(entry, graph) {

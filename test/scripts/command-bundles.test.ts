@@ -6,6 +6,7 @@ import { KIB } from '../../engine/base/units.ts'
 import { packageRoot } from '../../scripts/package-root.ts'
 
 const STATIC_IMPORT = /^(?:import|export|\}) ?(?:.*from )?"\.\/(.+)";$/gm
+const STORE_CODE = /\b(CommitLog|ConsumeQueue|ThreadedStore) = class\b/g
 
 /** The code of a chunk, and of all that it imports at once. */
 function loadedBy(chunk: string): string[] {
@@ -26,5 +27,8 @@ test('a broker and a name server load fewer than 100 files', () => {
 })
 
 test.each(['command-line', 'run-health', 'probes'])('%s loads no code of a store', (chunk) => {
-  expect(loadedBy(chunk).join().length).toBeLessThan(256 * KIB)
+  const code = loadedBy(chunk).join()
+  expect(loadedBy('standalone').join().match(STORE_CODE)).not.toBeNull()
+  expect(code.match(STORE_CODE)).toBeNull()
+  expect(code.length).toBeLessThan(256 * KIB)
 })
