@@ -4,6 +4,7 @@ import type { Peer } from '../../remoting/peer.ts'
 import type { BurstHandler, HoldingHandler } from '../../remoting/request-routes.ts'
 import type { FrameCheck, HotRoute, RequestCheck, Route } from './routes.ts'
 import type { RuntimeRows } from './runtime-rows.ts'
+import type { SendTaker } from './send-taker.ts'
 import type { Table, TableRound } from './table.ts'
 
 /**
@@ -25,11 +26,13 @@ export interface Capability {
   readonly hotRoutes?: readonly HotRoute[]
   /** Handles several frames in one step, before {@link hotRoutes} see them. */
   readonly takeBurst?: BurstHandler
+  /** The same for the sends of many connections. */
+  readonly sendTaker?: SendTaker | undefined
   /** Refuses requests of all capabilities, after they were decoded. */
   readonly checkRequest?: RequestCheck
   /** Lets frames pass to {@link hotRoutes}. Without it, {@link checkRequest} gets all requests. */
   readonly checkFrame?: FrameCheck
-  /** Whether `takeBurst` keeps the rules of {@link checkRequest}. Otherwise it gets no requests. */
+  /** Whether bursts and takers keep the rules of {@link checkRequest}. Otherwise they get nothing. */
   readonly guardsBursts?: boolean
   /**
    * Saved every `flushConsumerOffsetIntervalMs` and at the end, and replicated as their kinds say.

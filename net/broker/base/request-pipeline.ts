@@ -20,6 +20,7 @@ import {
 import type { Capability } from './capability.ts'
 import { isKeyed, type KeyedTable } from './keyed-table.ts'
 import type { FrameCheck, RequestCheck } from './routes.ts'
+import type { SendTaker } from './send-taker.ts'
 
 type RequestRows = Pick<
   Capability,
@@ -28,6 +29,7 @@ type RequestRows = Pick<
   | 'tables'
   | 'hotRoutes'
   | 'takeBurst'
+  | 'sendTaker'
   | 'checkRequest'
   | 'checkFrame'
   | 'guardsBursts'
@@ -40,6 +42,7 @@ export class RequestPipeline {
   readonly #frameChecks: readonly FrameCheck[]
   /** Takes nothing when a check does not hold in bursts. */
   readonly burst: BurstHandler
+  readonly sendTaker: SendTaker | undefined
 
   /** @param decide wraps the handlers of {@link Capability.decisionRoutes} */
   constructor(
@@ -62,6 +65,7 @@ export class RequestPipeline {
     const canCheckBursts = checking.every(({ guardsBursts }) => guardsBursts === true)
     const taker = canCheckBursts ? capabilities.find(({ takeBurst }) => takeBurst) : undefined
     this.burst = taker?.takeBurst?.bind(taker) ?? ((_buffer, start) => start)
+    this.sendTaker = taker?.sendTaker
   }
 
   /** Offers a frame to the handler that reads it in place. */

@@ -12,6 +12,7 @@ import { createResponse, type RemotingCommand } from '../../remoting/remoting-co
 import { connectionState } from '../base/connection-state.ts'
 import type { Durability, LateAnswer } from '../base/durability.ts'
 import type { LatencyCounter } from '../base/put-hooks.ts'
+import type { Senders } from '../base/send-taker.ts'
 import type { BrokerStats } from '../stats/broker-stats.ts'
 import type { PreparedRange, PreparedResponses } from './fast/prepared-responses.ts'
 import type { SendWaiter } from './send.ts'
@@ -24,16 +25,21 @@ export interface SendAcksParts {
   readonly responses: PreparedResponses | undefined
 }
 
+/** Of the responses that one call of the fast path has prepared. */
+export type Recipient = Connection | Senders
+
 /** One send, or all of one call of the fast path. The objects are reused. */
 export class PendingAck implements OffsetWaiter, PreparedRange {
   untilOffset = 0
-  /** Of the fast path, which has prepared the responses. */
+  /** One of the two, for the fast path. */
   connection: Connection | undefined
+  senders: Senders | undefined
   /** Of all other sends. */
   waiter: SendWaiter | undefined
   preparedStart = 0
   preparedBytes = 0
   sendCount = 0
+  waitsForSafety = false
   /** The start of the wait and its end, by `performance.now()`. */
   parkedAtMs = 0
   deadlineMs = 0
@@ -44,6 +50,10 @@ export class PendingAck implements OffsetWaiter, PreparedRange {
   queueCount = 0
   readonly latencies: LatencyCounter[] = []
   readonly sendCounts: number[] = []
+
+  get recipient(): Recipient | undefined {
+    return this.connection ?? this.senders
+  }
 
   /** Names a queue that gets the latency of some of the sends. */
   countLatency(latency: LatencyCounter, sendCount: number): void {
@@ -68,10 +78,11 @@ export class SendAcks {
   #nowMs = 0
   readonly #acknowledge = (ack: PendingAck): void => {
     this.#countLatencies(ack)
-    const { connection, waiter } = ack
+    const { connection, senders, waiter } = ack
     this.#release(ack)
-    if (connection === undefined) waiter?.onStored()
-    else this.#parts.responses?.send(connection, ack)
+    if (connection !== undefined) this.#parts.responses?.send(connection, ack)
+    else if (senders !== undefined) this.#parts.responses?.sendEach(senders, ack)
+    else waiter?.onStored()
   }
 
   constructor(parts: SendAcksParts) {
@@ -91,15 +102,20 @@ export class SendAcks {
 
   /** Adds the sends that the fast path appended last. It adds their responses and queues. */
   add(
-    connection: Connection,
+    recipient: Recipient,
     waitsForSafety: boolean,
     sendCount: number,
     messageCount: number,
     byteCount: number,
   ): PendingAck {
-    const ack = this.#add(connection, waitsForSafety, sendCount, messageCount, byteCount)
-    ack.connection = connection
-    connection.deferResponse()
+    const ack = this.#add(waitsForSafety, sendCount, messageCount)
+    if ('sendFrames' in recipient) {
+      ack.senders = recipient
+      return ack
+    }
+    this.#notePeer(ack, recipient, byteCount)
+    ack.connection = recipient
+    recipient.deferResponse()
     return ack
   }
 
@@ -111,7 +127,8 @@ export class SendAcks {
     messageCount: number,
     byteCount: number,
   ): PendingAck {
-    const ack = this.#add(peer, waitsForSafety, 1, messageCount, byteCount)
+    const ack = this.#add(waitsForSafety, 1, messageCount)
+    this.#notePeer(ack, peer, byteCount)
     ack.waiter = waiter
     return ack
   }
@@ -155,11 +172,11 @@ export class SendAcks {
   fail(fromOffset: number, code: number, remark: string): void {
     const reject = (ack: PendingAck) => {
       this.#parts.stats.storedSendsFailed(code, ack.sendCount)
-      const { connection, waiter } = ack
+      const { waiter, recipient } = ack
       this.#release(ack)
       waiter?.onFailed(code, remark)
       for (const response of this.#takeResponses(ack)) {
-        connection?.send(createResponse(response, code, { remark }))
+        recipient?.send(createResponse(response, code, { remark }))
       }
     }
     this.#unwrittenCount = 0
@@ -167,41 +184,40 @@ export class SendAcks {
     this.#safe.releaseBeyond(fromOffset, reject)
   }
 
-  #add(
-    peer: Peer,
-    waitsForSafety: boolean,
-    sendCount: number,
-    messageCount: number,
-    byteCount: number,
-  ): PendingAck {
+  #add(waitsForSafety: boolean, sendCount: number, messageCount: number): PendingAck {
     if (this.#unwrittenCount === 0) this.#firstAppendMs = performance.now()
     this.#unwrittenCount += messageCount
     this.#parts.stats.storedSendCount += sendCount
-    const state = connectionState(peer)
-    state.heldSinceMs = 0
     const ack = (waitsForSafety ? this.#safe : this.#written).add(this.#parts.log.appendedOffset)
     ack.sendCount = sendCount
+    ack.waitsForSafety = waitsForSafety
     ack.queueCount = 0
     ack.parkedAtMs = this.#firstAppendMs
     if (!waitsForSafety) return ack
-    ack.peer = peer
     ack.parkedAtMs = performance.now()
     ack.deadlineMs = ack.parkedAtMs + this.#parts.durability.timeoutMs
-    ack.waitingBytes = byteCount
-    state.waitingBytes += byteCount
     this.waiterCount += sendCount
     return ack
+  }
+
+  #notePeer(ack: PendingAck, peer: Peer, byteCount: number): void {
+    const state = connectionState(peer)
+    state.heldSinceMs = 0
+    if (!ack.waitsForSafety) return
+    ack.peer = peer
+    ack.waitingBytes = byteCount
+    state.waitingBytes += byteCount
   }
 
   #respondUpTo(offset: number, answer: LateAnswer): void {
     const { code, remark } = answer
     this.#safe.releaseUpTo(offset, (ack) => {
       this.#countLatencies(ack)
-      const { connection, waiter } = ack
+      const { waiter, recipient } = ack
       this.#release(ack)
       waiter?.onLate(answer)
       for (const response of this.#takeResponses(ack)) {
-        connection?.send({ ...response, code, remark })
+        recipient?.send({ ...response, code, remark })
       }
     })
   }
@@ -220,11 +236,12 @@ export class SendAcks {
   #release(ack: PendingAck): void {
     const { connection, peer } = ack
     ack.connection = undefined
+    ack.senders = undefined
     ack.waiter = undefined
+    if (ack.waitsForSafety) this.waiterCount -= ack.sendCount
     connection?.completeResponse()
     if (peer === undefined) return
     ack.peer = undefined
     connectionState(peer).waitingBytes -= ack.waitingBytes
-    this.waiterCount -= ack.sendCount
   }
 }

@@ -44,16 +44,17 @@ export class SendBacklog {
    *
    * If sends only wait for the write, none does: then the page cache limits the unflushed bytes, as
    * in Java.
+   * @param addedCount sends that are being appended, with `addedBytes`
    */
-  isFull(waitingBytes: number): boolean {
+  isFull(waitingBytes: number, addedCount = 0, addedBytes = 0): boolean {
     const { store, config, acks, durability } = this.#parts
     if (!durability.isWaitedFor) return false
     const { sendBytesWaitingMax: bytesMax } = config
-    if (acks.waiterCount >= config.sendThreadPoolQueueCapacity) return true
+    if (acks.waiterCount + addedCount >= config.sendThreadPoolQueueCapacity) return true
     if (waitingBytes > bytesMax * CONNECTION_SHARE) return true
-    if (!this.#isFlushSync || this.bytes <= bytesMax) return false
+    if (!this.#isFlushSync || this.bytes + addedBytes <= bytesMax) return false
     this.#flushedSeen = store.flushedOffset
-    return this.bytes > bytesMax
+    return this.bytes + addedBytes > bytesMax
   }
 
   /** Asks for an event when everything that is written now is flushed. */

@@ -18,11 +18,13 @@ import { connectionState, currentSigner } from '../base/connection-state.ts'
 import type { Durability } from '../base/durability.ts'
 import type { Route } from '../base/routes.ts'
 import { type RuntimeRows, requestQueueRows } from '../base/runtime-rows.ts'
+import type { SendTaker } from '../base/send-taker.ts'
 import type { Allowance } from '../limits/allowance.ts'
 import type { Limiter } from '../limits/limiter.ts'
 import type { RateLimits } from '../limits/rate-limits.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import type { FastSends } from './fast/fast-sends.ts'
+import { GatheredSends } from './fast/gathered-sends.ts'
 import { OnewayQueues, type OnewaySend } from './oneway-queues.ts'
 import type { SendAppender } from './send-appender.ts'
 import type { SendBacklog } from './send-backlog.ts'
@@ -56,18 +58,21 @@ export class SendHandler implements Capability {
   ])
   /** For the sends of other protocols. */
   readonly operation: SendOperation
+  readonly sendTaker: SendTaker | undefined
   readonly #parts: SendParts
   readonly #oneways: OnewayQueues
 
   constructor(parts: SendParts) {
     this.operation = parts.operation
     this.#parts = parts
+    const { fast } = parts
+    this.sendTaker = fast && new GatheredSends({ ...parts, fast, isOpen: () => this.#isFastOpen })
     this.#oneways = new OnewayQueues({
       limits: parts.limits,
       append: (send, allowance) => this.#appendWaiting(send, allowance),
     })
     parts.limits.table.onChange((names) => {
-      if (names.some(({ direction }) => direction === 'send')) parts.fast?.renewLimits()
+      if (names.some(({ direction }) => direction === 'send')) fast?.renewLimits()
     })
   }
 
@@ -100,9 +105,7 @@ export class SendHandler implements Capability {
   /** Offers the requests at the start of received bytes to the fast path. */
   takeBurst(buffer: Buffer, start: number, end: number, connection: Connection): number {
     const { backlog, fast, durability } = this.#parts
-    if (fast === undefined || (durability.isWaitedFor && durability.refusal !== undefined))
-      return start
-    if (this.#oneways.stalledCount > 0) return start
+    if (fast === undefined || !this.#isFastOpen) return start
     const state = connectionState(connection)
     let at = start
     for (let lookups = 0; lookups < LOOKUPS_MAX && !backlog.isFull(state.waitingBytes); ) {
@@ -130,6 +133,12 @@ export class SendHandler implements Capability {
   close(): void {
     this.#oneways.close()
     this.operation.waits.close()
+  }
+
+  get #isFastOpen(): boolean {
+    const { durability } = this.#parts
+    const isRejecting = durability.isWaitedFor && durability.refusal !== undefined
+    return !isRejecting && this.#oneways.stalledCount === 0
   }
 
   get #fastCount(): number {

@@ -45,15 +45,20 @@ export class RequestScanner {
   readonly requestsAt: number
   /** `scanRequest(at, end, request)` of assembly/index.ts. */
   readonly scanRequest: Call
+  /** These take scans from one thread to another, see assembly/packing.ts. */
+  readonly pack: Call
+  readonly offerScans: Call
   readonly #frames: Buffer
 
   constructor(memory: LinearMemory) {
     this.memory = memory
     const names = new NameTable(memory, NAMES_BYTES)
     for (const [name, field] of KNOWN_NAMES) names.add(name, [field, 0])
-    const { place, scanRequest } = memory.load<'place' | 'scanRequest'>(CODE)
-    place(names.at, memory.allotAt(Scanned.SCANNED_BYTES_MAX + OVERRUN_BYTES))
-    this.scanRequest = scanRequest
+    const code = memory.load<'offerScans' | 'pack' | 'place' | 'scanRequest'>(CODE)
+    code.place(names.at, memory.allotAt(Scanned.SCANNED_BYTES_MAX + OVERRUN_BYTES))
+    this.scanRequest = code.scanRequest
+    this.pack = code.pack
+    this.offerScans = code.offerScans
     this.requestsAt = memory.allotAt(Scanned.REQUEST_COUNT * Scanned.REQUEST_BYTES)
     this.#frames = memory.allot(FRAME_BYTES_MAX)
   }

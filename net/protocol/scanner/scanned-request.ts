@@ -17,11 +17,18 @@ export const REQUEST_OPAQUE = 20
 export const REQUEST_FIELD_COUNT = 24
 /** Only validated. */
 export const REQUEST_VERSION = 28
+/** Length of the texts in use. */
+export const REQUEST_TEXTS_BYTES = 32
+/** Only a network thread sets these two: the checksum of the body, and the `SigningKey` that fits. */
+export const REQUEST_BODY_CRC = 36
+export const REQUEST_KEY = 40
+export const CRC_UNKNOWN = -1
+export const KEY_UNKNOWN = 0
 /** A byte for each `FIELD_…`: the number of that field, or 0 when it is missing. */
-export const REQUEST_NUMBERS = 32
+export const REQUEST_NUMBERS = 48
 export const NUMBERS_BYTES = 48
 /** Field 0 is empty. The others are in the order of the header; unknown names may repeat. */
-export const REQUEST_FIELDS = 80
+export const REQUEST_FIELDS = 96
 export const FIELD_COUNT_MAX = 32
 export const REQUEST_TEXTS = 640
 /** Longer headers are declined. */

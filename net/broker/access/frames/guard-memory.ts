@@ -1,4 +1,4 @@
-/** The memory that `FrameGuard` shares with its WebAssembly code (assembly/). Offsets in bytes. */
+/** The memory that `KeyTable` shares with its WebAssembly code (assembly/). Offsets in bytes. */
 import {
   FIELD_COUNT_MAX,
   REQUEST_COUNT,
@@ -16,9 +16,10 @@ export const GUARD_SUBJECT = 0
 export const SUBJECT_BYTES_MAX = 1024
 /** Length of that subject if the last check did not know it, else 0. */
 export const GUARD_UNKNOWN_BYTES = 1152
-/** The peer's address. */
-export const GUARD_ADDRESS_BYTES = 1156
-export const GUARD_ADDRESS = 1168
+/** The number of the `SigningKey` of the last subject that was known. */
+export const GUARD_KEY = 1156
+/** Room for the peer's host, as records store it. */
+export const GUARD_HOST = 1168
 
 /** Words, states and hashes of SHA-1, with a lane for each request. See `addBlocks`. */
 const VECTOR_BYTES = 16
@@ -38,5 +39,8 @@ export const GUARD_TEXTS = GUARD_ORDER + FIELD_COUNT_MAX * 8
 export const TEXT_BYTES = SCANNED_BYTES_MAX + 320
 export const GUARD_BYTES = GUARD_TEXTS + REQUEST_COUNT * TEXT_BYTES
 
-/** The items of a permitted subject: the states of SHA-1 after the inner and the outer pad. */
+/**
+ * The items of a name in the table: the states of SHA-1 after the inner and the outer pad. Its
+ * values are the numbers of its key in `KeyedHashes`, and as a `SigningKey`.
+ */
 export const STATE_WORDS = 5

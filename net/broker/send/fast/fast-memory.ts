@@ -16,10 +16,7 @@ export const CALL_DELAY_MAX = 32
 export const CALL_BODY_BYTES_MAX = 40
 /** 1 when sends wait for a flush or a replica, unless they ask not to. */
 export const CALL_MAY_WAIT = 44
-/** The bits of `sysFlag` for IPv6 hosts. */
-export const CALL_HOST_FLAGS = 48
-/** Born host, store time and store host, as in a record. */
-export const CALL_HOSTS_BYTES = 52
+/** Born host, store time and store host, as in a record. The code writes them. */
 export const CALL_HOSTS = 56
 
 /** Results of a call. A batch is one send. */
@@ -84,8 +81,10 @@ export const TEXT_HOST = 9
 /** The parts of a recall handle before and after the topic. */
 export const TEXT_HANDLE_VERSION = 10
 export const TEXT_HANDLE_BROKER = 11
+/** As in a record. */
+export const TEXT_STORE_HOST = 12
 /** The `PART_…` of a response in JSON, then those of a binary one. */
-export const TEXT_RESPONSES = 12
+export const TEXT_RESPONSES = 13
 /** What stands before each value of a response, and at its end. */
 export const PART_MESSAGE_ID = 0
 export const PART_QUEUE_ID = 1
@@ -123,6 +122,8 @@ export const CONSTANTS_BYTES_MAX = 2048
 /** Upper bound of what hooks add to a record, and of a response with one message id. */
 export const ADDED_BYTES_MAX = 1024
 export const RESPONSE_BYTES_MAX = 6144
+/** Room for the host of a connection. */
+export const BORN_HOST = 992
 /** Room to put a recall handle together. */
 export const HANDLE = 1024
 

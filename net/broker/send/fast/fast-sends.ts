@@ -14,9 +14,9 @@
  */
 import { assert } from '../../../../engine/base/assert.ts'
 import { I32_BYTES, KIB } from '../../../../engine/base/units.ts'
-import { withHostBits, writeHosts } from '../../../../engine/format/record-head.ts'
 import { SECOND_MS } from '../../../../engine/format/timer-format.ts'
 import type { CommitLog, StagingRoom } from '../../../../engine/log/commit-log.ts'
+import { copyBytes } from '../../../../engine/simd/copy-bytes.ts'
 import type { Call, LinearMemory } from '../../../../engine/simd/linear-memory.ts'
 import { NameTable } from '../../../../engine/simd/name-table.ts'
 import { OVERRUN_BYTES } from '../../../../engine/simd/overrun.ts'
@@ -29,7 +29,7 @@ import { newRecordBytesMax } from '../../base/stored-again.ts'
 import type { RateLimits } from '../../limits/rate-limits.ts'
 import type { BrokerConfig } from '../../options/broker-options.ts'
 import { ScannedEnd } from '../../transaction/scanned-ends.ts'
-import type { SendAcks } from '../send-acks.ts'
+import type { Recipient, SendAcks } from '../send-acks.ts'
 import type { SendAdmission } from '../send-admission.ts'
 import { CODE } from './fast-code.ts'
 import { fastFramesEnd } from './fast-frames.ts'
@@ -72,7 +72,7 @@ export class FastSends {
   /** Position of the memory of fast-memory.ts, and a view that starts there. */
   readonly #stateAt: number
   readonly #state: DataView
-  readonly #takeRequests: Call
+  readonly #code: Readonly<Record<'beginCall' | 'endCall' | 'place' | 'takeRequests', Call>>
   readonly #queues: FastQueues
   readonly #limits: FastLimits
   readonly #room: StagingRoom = { start: 0, end: 0, physicalOffset: 0, storeTimestampMs: 0 }
@@ -115,10 +115,9 @@ export class FastSends {
       checkRequests: frameGuard?.checkRequests ?? (() => 0),
       endTransaction: end.reader(() => hooks.takeEnd(end, this.#connection!)),
     }
-    const { place, takeRequests } = memory.load<'place' | 'takeRequests'>(CODE, { others })
+    this.#code = memory.load(CODE, { others })
     const isGuarded = Number(frameGuard !== undefined)
-    place(this.#stateAt, scanner.requestsAt, this.#queues.topics.at, names.at, isGuarded)
-    this.#takeRequests = takeRequests
+    this.#code.place(this.#stateAt, scanner.requestsAt, this.#queues.topics.at, names.at, isGuarded)
     this.renewLimits()
   }
 
@@ -134,21 +133,43 @@ export class FastSends {
     connection: Connection,
     mayWait: boolean,
   ): number {
-    const { log, scanner, frameGuard } = this.#parts
-    this.#state.setInt32(Fast.CALL_STOP, Fast.STOP_END, true)
     this.#connection = undefined
     const framesEnd = fastFramesEnd(buffer, start, end, this.#memory)
     if (framesEnd === start) return start
-    log.renewTimestamp()
-    if (!log.findRoom(this.#room)) return start
-    const at = scanner.locate(buffer, start, framesEnd)
-    if (at < 0) return start
+    const at = this.#parts.scanner.locate(buffer, start, framesEnd)
+    if (at < 0 || !this.begin(mayWait)) return start
+    const { bornHost } = connectionState(connection)
+    const host = this.#stateAt + Fast.BORN_HOST
+    copyBytes(bornHost, 0, bornHost.length, this.#memory.bytes, host)
     this.#connection = connection
-    frameGuard?.begin(connection)
-    this.#setArguments(connectionState(connection).bornHost, mayWait)
-    const taken = this.#takeRequests(at, at + framesEnd - start) - at
-    if (this.#int(Fast.CALL_SEND_COUNT) > 0) this.#settle(connection)
+    const taken = this.add(at, at + framesEnd - start, host, bornHost.length) - at
+    this.end(connection)
     return start + taken
+  }
+
+  /**
+   * The steps of {@link take}, for the sends of several connections. Nothing else may append until
+   * the {@link end}.
+   * @returns false when the log takes no messages
+   */
+  begin(mayWait: boolean): boolean {
+    const { log, frameGuard } = this.#parts
+    log.renewTimestamp()
+    if (!log.findRoom(this.#room)) return false
+    frameGuard?.begin()
+    this.#setArguments(mayWait)
+    this.#code.beginCall()
+    return true
+  }
+
+  /** All are positions in the memory. @returns that of the first frame that it has not taken */
+  add(at: number, end: number, bornHost: number, bornHostBytes: number): number {
+    return this.#code.takeRequests(at, end, bornHost, bornHostBytes)
+  }
+
+  end(recipient: Recipient): void {
+    this.#code.endCall()
+    if (this.#int(Fast.CALL_SEND_COUNT) > 0) this.#settle(recipient)
   }
 
   /**
@@ -195,8 +216,8 @@ export class FastSends {
     }
   }
 
-  #setArguments(bornHost: Buffer, mayWait: boolean): void {
-    const { config, log, responses, storeHost } = this.#parts
+  #setArguments(mayWait: boolean): void {
+    const { config, log, responses } = this.#parts
     const { start, end, physicalOffset, storeTimestampMs } = this.#room
     const state = this.#state
     state.setInt32(Fast.CALL_RECORD_AT, start, true)
@@ -209,13 +230,10 @@ export class FastSends {
     state.setFloat64(Fast.CALL_DELAY_MAX, delayMaxMs, true)
     state.setInt32(Fast.CALL_BODY_BYTES_MAX, log.messageBytesMax, true)
     state.setInt32(Fast.CALL_MAY_WAIT, Number(mayWait), true)
-    state.setInt32(Fast.CALL_HOST_FLAGS, withHostBits(0, bornHost, storeHost), true)
-    const hostsEnd = writeHosts(state, Fast.CALL_HOSTS, bornHost, storeTimestampMs, storeHost)
-    state.setInt32(Fast.CALL_HOSTS_BYTES, hostsEnd - Fast.CALL_HOSTS, true)
   }
 
   /** Tells limits, log, counters, acknowledgements and hooks what the call has stored. */
-  #settle(connection: Connection): void {
+  #settle(recipient: Recipient): void {
     const { acks, log, responses } = this.#parts
     const room = this.#room
     const logShift = room.physicalOffset - room.start
@@ -223,7 +241,7 @@ export class FastSends {
     this.#limits.settle()
     log.takeRecords(room, recordsEnd)
     const ack = acks.add(
-      connection,
+      recipient,
       this.#int(Fast.CALL_WAITS) === 1,
       this.#int(Fast.CALL_SEND_COUNT),
       this.#int(Fast.CALL_MESSAGE_COUNT),

@@ -63,6 +63,7 @@ export function fastTexts(constants: FastConstants, storeHost: Buffer): readonly
     `${RECALL_HANDLE_VERSION} `,
     ` ${constants.brokerName} `,
   ].map((text) => Buffer.from(text))
+  texts.push(Buffer.from(storeHost))
   assert(texts.length === Fast.TEXT_RESPONSES, 'the parts of responses follow the other texts')
   return [...texts, ...responseParts(constants, 'JSON'), ...responseParts(constants, 'ROCKETMQ')]
 }

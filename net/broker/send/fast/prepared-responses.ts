@@ -5,6 +5,7 @@ import type { Connection } from '../../../remoting/connection.ts'
 import { HEADER_AT, HEADER_WORD_AT, serializeTypeOf } from '../../../remoting/frame-format.ts'
 import type { RemotingCommand } from '../../../remoting/remoting-command.ts'
 import { OUTPUT_CHUNK_BYTES } from '../../../remoting/shared-output.ts'
+import type { Senders } from '../../base/send-taker.ts'
 
 /** Room for about as many responses as may wait (`sendThreadPoolQueueCapacity`). */
 const HALF_BYTES = 2 * MIB
@@ -63,6 +64,11 @@ export class PreparedResponses {
       const { buffer, at } = connection.reserve(length)
       connection.commit(this.#bytes.copy(buffer, at, start, start + length))
     }
+    this.#free(range)
+  }
+
+  sendEach(senders: Senders, range: PreparedRange): void {
+    senders.sendFrames(this.#bytes, range.preparedStart, range.preparedStart + range.preparedBytes)
     this.#free(range)
   }
 

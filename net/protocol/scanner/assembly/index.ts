@@ -15,15 +15,24 @@ import {
   SERIALIZE_TYPE_SHIFT,
 } from '../../../remoting/frame-offsets.ts'
 import {
+  CRC_UNKNOWN,
+  KEY_UNKNOWN,
   REQUEST_BODY,
+  REQUEST_BODY_CRC,
   REQUEST_FRAME_END,
+  REQUEST_KEY,
   REQUEST_SERIALIZE_TYPE,
   REQUEST_TEXTS,
+  REQUEST_TEXTS_BYTES,
   SCANNED_BYTES_MAX,
 } from '../scanned-request.ts'
 import { readBinaryHeader } from './binary-header.ts'
 import { clearFields, placeNames } from './fields.ts'
 import { readJsonHeader } from './json-header.ts'
+import { textEnd } from './json-text.ts'
+import { offerScans, pack, unpack } from './packing.ts'
+
+export { offerScans, pack }
 
 let jsonCopy: usize = 0
 
@@ -46,17 +55,27 @@ export function scanRequest(at: usize, end: usize, request: usize): bool {
   if (headerBytes > <usize>SCANNED_BYTES_MAX) return false
   const header = at + FRAME_PREFIX_BYTES
   const serializeType = word >>> SERIALIZE_TYPE_SHIFT
+  if (!unpack(at, request) && !readHeader(request, serializeType, header, headerBytes)) return false
   store<usize>(request, at + HEADER_WORD_AT + length, REQUEST_FRAME_END)
   store<usize>(request, header + headerBytes, REQUEST_BODY)
   store<i32>(request, serializeType, REQUEST_SERIALIZE_TYPE)
+  return true
+}
+
+function readHeader(request: usize, serializeType: i32, header: usize, headerBytes: usize): bool {
+  store<i32>(request, CRC_UNKNOWN, REQUEST_BODY_CRC)
+  store<i32>(request, KEY_UNKNOWN, REQUEST_KEY)
   clearFields(request)
+  const texts = request + REQUEST_TEXTS
   if (serializeType === SERIALIZE_TYPE_ROCKETMQ) {
-    const texts = request + REQUEST_TEXTS
+    store<usize>(request, headerBytes, REQUEST_TEXTS_BYTES)
     return readBinaryHeader(request, texts, copyExactly(texts, header, headerBytes))
   }
   if (serializeType !== SERIALIZE_TYPE_JSON) return false
   const copyEnd = copyExactly(jsonCopy, header, headerBytes)
   // No JSON contains a zero, so it ends every loop, and none needs to compare positions.
   v128.store(copyEnd, i32x4.splat(0))
-  return readJsonHeader(request, jsonCopy, copyEnd)
+  if (!readJsonHeader(request, jsonCopy, copyEnd)) return false
+  store<usize>(request, textEnd - texts, REQUEST_TEXTS_BYTES)
+  return true
 }

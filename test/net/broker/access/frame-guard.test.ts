@@ -122,6 +122,8 @@ it('a signature counts for a text of any length', () => {
 })
 
 it('requests that are checked together pass up to the first altered one (seeded)', () => {
+  const host = scanner.memory.allot(8)
+  host.set([10, 0, 0, 7])
   const random = new SeededRandom()
   for (let round = 0; round < 100; round += 1) {
     const altered = random.below(REQUEST_COUNT + 1)
@@ -137,7 +139,12 @@ it('requests that are checked together pass up to the first altered one (seeded)
       frame.copy(scanner.memory.bytes, at)
       scanner.scanRequest(at, at + frame.length, scanner.requestsAt + lane * REQUEST_BYTES)
     }
-    const passed = frameGuard.checkRequests(scanner.requestsAt, REQUEST_COUNT)
+    const passed = frameGuard.checkRequests(
+      scanner.requestsAt,
+      REQUEST_COUNT,
+      host.byteOffset,
+      host.length,
+    )
     expect(passed, `seed ${random.seed}, round ${round}`).toBe(altered)
   }
 })

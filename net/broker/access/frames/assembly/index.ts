@@ -3,6 +3,7 @@ import { I32_BYTES } from '../../../../../engine/base/units.ts'
 import { writeBase64 } from '../../../../../engine/simd/assembly/base64.ts'
 import { copy } from '../../../../../engine/simd/assembly/bytes.ts'
 import { findName } from '../../../../../engine/simd/assembly/names.ts'
+import { NAME_SECOND_VALUE } from '../../../../../engine/simd/name-table-memory.ts'
 import { hasField, valueAt, valueLength } from '../../../../protocol/scanner/assembly/request.ts'
 import {
   FIELD_ACCESS_KEY,
@@ -15,11 +16,11 @@ import {
   REQUEST_BYTES,
   REQUEST_CODE,
   REQUEST_FRAME_END,
+  REQUEST_KEY,
 } from '../../../../protocol/scanner/scanned-request.ts'
 import {
-  GUARD_ADDRESS,
-  GUARD_ADDRESS_BYTES,
   GUARD_BASE64,
+  GUARD_KEY,
   GUARD_ORDER,
   GUARD_SUBJECT,
   GUARD_UNKNOWN_BYTES,
@@ -43,34 +44,58 @@ export { writeState }
 const SIGNATURE_BYTES: usize = 28
 
 let guard: usize = 0
-let permitted: usize = 0
+let table: usize = 0
 
-/** @param permittedAt the table of subjects that have the permission */
-export function place(guardAt: usize, permittedAt: usize, isHashDirect: bool): void {
+/** @param tableAt has the permitted subjects, or in a network thread the names of users */
+export function place(guardAt: usize, tableAt: usize, isHashDirect: bool): void {
   guard = guardAt
-  permitted = permittedAt
+  table = tableAt
   placeHashes(guardAt, isHashDirect)
 }
 
-/** @returns how many of the first `count` requests pass, up to the first one that does not */
-export function checkRequests(requests: usize, count: i32): i32 {
+/**
+ * @param host of their sender, with its port
+ * @returns how many of the first `count` requests pass, up to the first one that does not
+ */
+export function checkRequests(requests: usize, count: i32, host: usize, hostBytes: usize): i32 {
   store<i32>(guard, 0, GUARD_UNKNOWN_BYTES)
   beginTexts(count)
+  // A bit for each lane whose signature a network thread has verified with the present key.
+  let verified = 0
   let lane = 0
-  while (lane < count && prepare(requests + lane * REQUEST_BYTES, lane)) lane += 1
+  for (; lane < count; lane += 1) {
+    const request = requests + lane * REQUEST_BYTES
+    const entry = findSubject(request, host, hostBytes - I32_BYTES)
+    if (entry === 0) break
+    const key = load<i32>(entry, NAME_SECOND_VALUE)
+    store<i32>(guard, key, GUARD_KEY)
+    if (load<i32>(request, REQUEST_KEY) === key) verified |= 1 << lane
+    else if (!addSignedText(request, lane, entry)) break
+  }
   hashTexts()
-  let passed = 0
-  while (passed < lane && hasSignature(requests + passed * REQUEST_BYTES, passed)) passed += 1
-  return passed
+  for (let passed = 0; passed < lane; passed += 1) {
+    if ((verified & (1 << passed)) !== 0) continue
+    if (!hasSignature(requests + passed * REQUEST_BYTES, passed)) return passed
+  }
+  return lane
 }
 
-/** @returns false when the request is unusual, or its permission is not known */
-function prepare(request: usize, lane: i32): bool {
+/** Notes in a request the key of its user, if that has signed it. */
+export function verifySignature(request: usize): void {
+  const user = valueAt(request, FIELD_ACCESS_KEY)
+  const entry = findName(table, user, valueLength(request, FIELD_ACCESS_KEY))
+  beginTexts(1)
+  if (entry === 0 || !addSignedText(request, 0, entry)) return
+  hashTexts()
+  if (hasSignature(request, 0))
+    store<i32>(request, load<i32>(entry, NAME_SECOND_VALUE), REQUEST_KEY)
+}
+
+/** @returns false when the request is unusual */
+function addSignedText(request: usize, lane: i32, entry: usize): bool {
   if (valueLength(request, FIELD_SIGNATURE) !== SIGNATURE_BYTES) return false
   // Whether it is signed depends on the client's version.
   if (hasField(request, FIELD_UNSIGNED_BEFORE)) return false
-  const entry = findSubject(request)
-  if (entry === 0) return false
   const valuesEnd = writeSignedValues(textAt(lane), request, guard + GUARD_ORDER)
   if (valuesEnd === 0) return false
   const body = load<usize>(request, REQUEST_BODY)
@@ -79,17 +104,17 @@ function prepare(request: usize, lane: i32): bool {
 }
 
 /** The entry of a request's subject among the permitted ones; 0 for none. */
-function findSubject(request: usize): usize {
+function findSubject(request: usize, address: usize, addressBytes: usize): usize {
+  if (!hasField(request, FIELD_SIGNATURE)) return 0
   const subject = guard + GUARD_SUBJECT
   store<i32>(subject, load<i32>(request, REQUEST_CODE))
-  const addressBytes = load<usize>(guard, GUARD_ADDRESS_BYTES)
-  let end = addPart(subject + I32_BYTES, guard + GUARD_ADDRESS, addressBytes)
+  let end = addPart(subject + I32_BYTES, address, addressBytes)
   end = addValue(end, request, FIELD_ACCESS_KEY)
   end = addValue(end, request, FIELD_TOPIC)
   end = addValue(end, request, LONG_NAMES + FIELD_TOPIC)
   end = addValue(end, request, FIELD_CONSUMER_GROUP)
   if (end - subject > <usize>SUBJECT_BYTES_MAX) return 0
-  const entry = findName(permitted, subject, end - subject)
+  const entry = findName(table, subject, end - subject)
   if (entry === 0) store<usize>(guard, end - subject, GUARD_UNKNOWN_BYTES)
   return entry
 }

@@ -5,7 +5,6 @@
  *
  * Of a frame, only the scanner and the copies and checksums of its body read anything, all exactly.
  */
-import { setHosts } from '../../../../../engine/format/assembly/record.ts'
 import { isInt32, NO_NUMBER } from '../../../../../engine/simd/assembly/bytes.ts'
 import { itemOf } from '../../../../../engine/simd/assembly/names.ts'
 import {
@@ -23,6 +22,7 @@ import {
   FIELD_MESSAGE_ID,
   LONG_NAMES,
   REQUEST_BODY,
+  REQUEST_BODY_CRC,
   REQUEST_BYTES,
   REQUEST_CODE,
   REQUEST_COUNT,
@@ -32,8 +32,6 @@ import {
 import { FLAG_ONEWAY, FLAG_RESPONSE } from '../../../../remoting/frame-offsets.ts'
 import {
   CALL_BODY_BYTES_MAX,
-  CALL_HOSTS,
-  CALL_HOSTS_BYTES,
   CALL_MAY_WAIT,
   CALL_SEND_COUNT,
   CALL_STOP,
@@ -54,7 +52,7 @@ import { placeProperties } from './properties.ts'
 import { openQueue, releaseTouches } from './queues.ts'
 import { storeBatch, storeMessage } from './records.ts'
 import { commitResponse, openResponse } from './response.ts'
-import { asksToWait, isBatch, queueId, readSend, topic, wantQueue } from './send.ts'
+import { asksToWait, isBatch, queueId, readSend, setSender, topic, wantQueue } from './send.ts'
 import { placeState, state, stop, want } from './state.ts'
 
 let requests: usize = 0
@@ -76,21 +74,31 @@ export function place(
   isGuarded = isAccessControlled
 }
 
-/** @returns the start of the first frame in `[at, end)` that it has not taken */
-export function takeRequests(at: usize, end: usize): usize {
-  setHosts(state + CALL_HOSTS, load<usize>(state, CALL_HOSTS_BYTES))
+/** Begins a call, which may take the requests of several connections. */
+export function beginCall(): void {
   // The four counts.
   v128.store(state, i32x4.splat(0), CALL_SEND_COUNT)
+}
+
+export function endCall(): void {
+  releaseTouches()
+}
+
+/**
+ * @param host of their sender, as records store it
+ * @returns the start of the first frame in `[at, end)` that it has not taken
+ */
+export function takeRequests(at: usize, end: usize, host: usize, hostBytes: usize): usize {
+  setSender(host, hostBytes)
   store<i32>(state, STOP_END, CALL_STOP)
   const groupSize = isGuarded ? REQUEST_COUNT : 1
   for (let taken = groupSize; taken === groupSize; ) {
     let count = scanGroup(at, end, groupSize)
-    if (isGuarded && count > 0) count = checkRequests(requests, count)
+    if (isGuarded && count > 0) count = checkRequests(requests, count, host, hostBytes)
     for (taken = 0; taken < count && take(requests + taken * REQUEST_BYTES); taken += 1) {
       at = load<usize>(requests + taken * REQUEST_BYTES, REQUEST_FRAME_END)
     }
   }
-  releaseTouches()
   return at
 }
 
@@ -131,7 +139,8 @@ function takeSend(request: usize): bool {
   if (load<i32>(state, CALL_SEND_COUNT) === 0) store<i32>(state, waits, CALL_WAITS)
   if (load<i32>(state, CALL_WAITS) !== waits) return stop(STOP_FULL)
   if (!openQueue(queue) || !openResponse(request)) return stop(STOP_FULL)
-  if (!(isBatch ? storeBatch(body, end) : storeMessage(body, end))) return false
+  const bodyCrc = load<i32>(request, REQUEST_BODY_CRC)
+  if (!(isBatch ? storeBatch(body, end) : storeMessage(body, end, bodyCrc))) return false
   if (!isOneway) commitResponse(request)
   return true
 }

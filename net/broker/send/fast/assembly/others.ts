@@ -3,7 +3,12 @@
 export declare function scanRequest(at: usize, end: usize, request: usize): bool
 
 /** @returns how many of the first `count` requests pass access control */
-export declare function checkRequests(requests: usize, count: i32): i32
+export declare function checkRequests(
+  requests: usize,
+  count: i32,
+  host: usize,
+  hostBytes: usize,
+): i32
 
 /** @returns false when the request is left to the slow path. See `ScannedEnd`. */
 export declare function endTransaction(

@@ -24,6 +24,7 @@ import {
 } from '../../../../../engine/simd/assembly/bytes.ts'
 import { crc } from '../../../../../engine/simd/assembly/crc.ts'
 import { OVERRUN_BYTES } from '../../../../../engine/simd/overrun.ts'
+import { CRC_UNKNOWN } from '../../../../protocol/scanner/scanned-request.ts'
 import {
   ADDED_BYTES_MAX,
   CALL_LOG_SHIFT,
@@ -52,8 +53,8 @@ import {
 } from './send.ts'
 import { state, stop, textAt, textLength, writeText } from './state.ts'
 
-/** Stores a single message, whose body is `[body, end)`. */
-export function storeMessage(body: usize, end: usize): bool {
+/** Stores a single message, whose body is `[body, end)`. @param bodyCrc may be unknown */
+export function storeMessage(body: usize, end: usize, bodyCrc: i32): bool {
   const record = load<usize>(state, CALL_RECORD_AT)
   const addedBytes = textLength(TEXT_STAMP) + (hook === HOOK_NONE ? 1 : ADDED_BYTES_MAX)
   if (!hasRoom(record, end - body + propertiesLength + addedBytes)) return stop(STOP_FULL)
@@ -62,6 +63,7 @@ export function storeMessage(body: usize, end: usize): bool {
     hook === HOOK_NONE
       ? writeBody(record, body, end, topicAt, topicLength)
       : writeBody(record, body, end, textAt(topicText), textLength(topicText))
+  write32(record + BODY_CRC_AT, bodyCrc === CRC_UNKNOWN ? crc(body, end) : bodyCrc)
   let to = inline.always(copy(start, properties, propertiesLength))
   if (load<u8>(to - 1) !== PROPERTY_SEPARATOR) to = endProperty(to)
   to = inline.always(writeText(to, TEXT_STAMP))
@@ -87,6 +89,7 @@ export function storeBatch(at: usize, end: usize): bool {
     if (!hasRoom(record, bodyBytes + length)) return stop(STOP_FULL)
 
     const start = writeBody(record, at + BATCH_BODY_AT, bodyEnd, topicAt, topicLength)
+    write32(record + BODY_CRC_AT, crc(at + BATCH_BODY_AT, bodyEnd))
     const to = copyExactly(start, bodyEnd + I16_BYTES, length)
     scanProperties(start, to, true)
     if (hasAny(HOOKED | (1 << PROPERTY_UNUSUAL))) return false
@@ -105,10 +108,9 @@ function hasRoom(record: usize, variableBytes: usize): bool {
   return record + recordBytes + OVERRUN_BYTES <= load<usize>(state, CALL_RECORD_LIMIT)
 }
 
-/** Writes body, checksum and topic. @returns the start of the properties */
+/** Writes body and topic. @returns the start of the properties */
 function writeBody(record: usize, body: usize, end: usize, name: usize, length: usize): usize {
   const bodyEnd = copyExactly(record + headBytes, body, end - body)
-  write32(record + BODY_CRC_AT, crc(body, end))
   store<u8>(bodyEnd, <u8>length)
   return inline.always(copy(bodyEnd + I8_BYTES, name, length)) + I16_BYTES
 }

@@ -1,12 +1,20 @@
 /** The send that is being stored. Its rules are those of `SendAppender`. */
-import { setHead } from '../../../../../engine/format/assembly/record.ts'
+import { I64_BYTES } from '../../../../../engine/base/units.ts'
+import { setHead, setHosts } from '../../../../../engine/format/assembly/record.ts'
+import { HOST_V6_BYTES } from '../../../../../engine/format/record-offsets.ts'
 import {
   BORN_HOST_V6_FLAG,
   INNER_BATCH_FLAG,
   STORE_HOST_V6_FLAG,
   TRANSACTION_MASK,
 } from '../../../../../engine/format/sys-flag-bits.ts'
-import { isInt32, NO_NUMBER, readWord } from '../../../../../engine/simd/assembly/bytes.ts'
+import {
+  copyExactly,
+  isInt32,
+  NO_NUMBER,
+  readWord,
+  write64,
+} from '../../../../../engine/simd/assembly/bytes.ts'
 import { findName } from '../../../../../engine/simd/assembly/names.ts'
 import {
   NAME_FIRST_VALUE,
@@ -38,7 +46,8 @@ import {
 } from '../../../../protocol/scanner/scanned-request.ts'
 import {
   ADDED_BYTES_MAX,
-  CALL_HOST_FLAGS,
+  CALL_HOSTS,
+  CALL_STORE_TIMESTAMP,
   CODE_SEND_BATCH,
   CODE_SEND_LONG_NAMES,
   KEY_BYTES_MAX,
@@ -55,6 +64,7 @@ import {
   PROPERTY_WAIT,
   STOP_UNKNOWN_QUEUE,
   TEXT_STAMP,
+  TEXT_STORE_HOST,
   TOPIC_KEEPS_BATCHES,
 } from '../fast-memory.ts'
 import { findLimits } from './limits.ts'
@@ -68,7 +78,7 @@ import {
   scanProperties,
   startOf,
 } from './properties.ts'
-import { state, textLength, want } from './state.ts'
+import { state, textAt, textLength, want } from './state.ts'
 
 export const TIMES =
   (1 << PROPERTY_DELAY_SECONDS) | (1 << PROPERTY_DELAY_MS) | (1 << PROPERTY_DELIVER_MS)
@@ -94,6 +104,19 @@ let flag: i32 = 0
 let sysFlag: i32 = 0
 let bornTimestampMs: i64 = 0
 let reconsumeTimes: i32 = 0
+/** The bits of `sysFlag` for IPv6 hosts. */
+let hostFlags: i32 = 0
+
+/** Sets the hosts of the next records. */
+export function setSender(host: usize, hostBytes: usize): void {
+  const hosts = state + CALL_HOSTS
+  const time = copyExactly(hosts, host, hostBytes)
+  write64(time, <i64>load<f64>(state, CALL_STORE_TIMESTAMP))
+  const storeHostBytes = textLength(TEXT_STORE_HOST)
+  setHosts(hosts, copyExactly(time + I64_BYTES, textAt(TEXT_STORE_HOST), storeHostBytes) - hosts)
+  hostFlags = hostBytes === HOST_V6_BYTES ? BORN_HOST_V6_FLAG : 0
+  if (storeHostBytes === HOST_V6_BYTES) hostFlags |= STORE_HOST_V6_FLAG
+}
 
 /** @returns false for an unusual or invalid send, a used-up limit, or an unknown topic */
 export function readSend(request: usize, topics: usize): bool {
@@ -116,7 +139,7 @@ export function readSend(request: usize, topics: usize): bool {
   const topicFlags = load<i32>(topic, NAME_FIRST_VALUE)
   if (isBatch && ((topicFlags & TOPIC_KEEPS_BATCHES) !== 0 || hasAny(HOOKED))) return false
   sysFlag &= ~(TRANSACTION_MASK | BORN_HOST_V6_FLAG | STORE_HOST_V6_FLAG)
-  sysFlag |= (topicFlags & ~TOPIC_KEEPS_BATCHES) | load<i32>(state, CALL_HOST_FLAGS)
+  sysFlag |= (topicFlags & ~TOPIC_KEEPS_BATCHES) | hostFlags
   setFlag(flag)
   return queueId < load<i32>(topic, NAME_ITEM_COUNT) && (!has(PROPERTY_PRIORITY) || obeyPriority())
 }
