@@ -64,6 +64,7 @@ function bind(koffi: Koffi) {
     flock: call('int flock(int fd, int operation)'),
     fcntl: library.func('fcntl', 'int', ['int', 'int', koffi.pointer(range)]) as Call,
     fcntlInt: call('int fcntl(int fd, int command, int value)'),
+    pipe: call('int pipe2(void *descriptors, int flags)'),
     prctl: call('int prctl(int option, const char *text)'),
     getxattr: call('intptr_t getxattr(const char *path, const char *name, void *value, size_t)'),
     setxattr: call('int setxattr(const char *path, const char *name, void *value, size_t, int)'),

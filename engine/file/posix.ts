@@ -37,6 +37,8 @@ const RWF_NOWAIT = 0x8
 const F_DUPFD_CLOEXEC = 1030
 /** libuv never closes the descriptors of the standard streams. */
 const FIRST_OWN_DESCRIPTOR = 3
+/** O_CLOEXEC and O_NONBLOCK. */
+const PIPE_FLAGS = 0x80000 | 0x800
 const PR_SET_NAME = 15
 const F_OFD_SETLK = 37
 const F_RDLCK = 0
@@ -80,6 +82,13 @@ export function duplicate(fd: number): number {
   const copy = Number(libc().fcntlInt(fd, F_DUPFD_CLOEXEC, FIRST_OWN_DESCRIPTOR))
   if (copy < 0) throw lastError('fcntl')
   return copy
+}
+
+/** A pipe that never blocks, and that child processes do not inherit. @throws such as `EMFILE` */
+export function openPipe(): { readonly readFd: number; readonly writeFd: number } {
+  const descriptors = new Int32Array(2)
+  if (libc().pipe(descriptors, PIPE_FLAGS) !== 0) throw lastError('pipe2')
+  return { readFd: descriptors[0]!, writeFd: descriptors[1]! }
 }
 
 /** Names the calling thread for `top -H` and `perf`, with up to 15 characters. */

@@ -147,7 +147,12 @@ export class BrokerInstance extends Lifecycle implements Instance {
     this.#nameServers = nameServersOf(this.config, logger)
     this.#web = this.attach(new BrokerWeb(logger))
     this.#transport = new Transport(store.log.memory?.allot(BATCH_BYTES))
-    const network = { transport: this.#transport, logger, isShard: extras.shardLink !== undefined }
+    const network = {
+      transport: this.#transport,
+      logger,
+      isShard: extras.shardLink !== undefined,
+      onStart: () => store.preparePages(),
+    }
     this.#threads = this.attach(NetworkThreads.of(this.config.networkThreads, network))
     // Requests may change settings as soon as the broker listens, which is before it is open.
     settings.onChange(() => this.#registration?.changed())

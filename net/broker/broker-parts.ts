@@ -161,6 +161,8 @@ export class BrokerParts implements Closable {
     decisions.watch(this.#tables)
     if (config.brokerRole === 'SLAVE') this.#openSlave()
     else this.#openMaster()
+    const { scanner, frameGuard, threads } = context
+    if (scanner) threads?.useScans({ scanner, frameGuard }, () => this.requests.sendTaker)
     settings.onChange((fields) => this.#all.onSettingsChange(fields))
     settings.onChange(() => this.#all.onAccessChange(undefined))
     context.access.onChange((userName) => this.#all.onAccessChange(userName))

@@ -2,6 +2,7 @@
 import type { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { formatAddress, normaliseHost } from './address.ts'
+import type { Peer } from './peer.ts'
 import type { Piece } from './shared-output.ts'
 import type { HandshakeRules } from './tls/handshakes.ts'
 
@@ -34,6 +35,14 @@ export interface MovedSocket extends ClientSocket {
   readonly takesOutput: boolean
   /** Gives all input to `handler`, while the stream is not paused. */
   readInto(handler: InputHandler): void
+  /** Lets its thread scan the input as frames of remoting. */
+  expectFrames(): void
+  /**
+   * Lets sends be stored and answered without the handler, until it gets other input, the stream
+   * pauses or ends, or {@link closeShortcut}.
+   */
+  openShortcut(peer: Peer): void
+  closeShortcut(): void
   /**
    * Sends a list of pieces. Leased and large ones must stay as they are until `onWritten`, or the
    * event `close`.

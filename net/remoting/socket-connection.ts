@@ -7,7 +7,13 @@ import { isError } from '../../engine/base/realms.ts'
 import { KIB } from '../../engine/base/units.ts'
 import { acceptPriority, type YieldingConnection } from './accept-priority.ts'
 import { formatAddress, normaliseHost } from './address.ts'
-import type { ClientSocket, InputHandler, Receiver } from './client-socket.ts'
+import {
+  type ClientSocket,
+  type InputHandler,
+  isMoved,
+  type MovedSocket,
+  type Receiver,
+} from './client-socket.ts'
 import { writeFrameHead } from './command-codec.ts'
 import type { ReceivedCommand } from './command-reader.ts'
 import type { ConnectionHost } from './connection-host.ts'
@@ -67,6 +73,8 @@ export class SocketConnection
 
   readonly #host: ConnectionHost
   readonly #socket: ClientSocket
+  /** The same, if a network thread serves it. */
+  readonly #moved: MovedSocket | undefined
   readonly #splitter: FrameSplitter
   readonly #output: ConnectionOutput
   readonly #pending: PendingRequests
@@ -76,6 +84,8 @@ export class SocketConnection
   #discarding = false
   /** The peer has ended the connection behind frames that are still held. */
   #isEndHeld = false
+  /** Whether the burst handler has taken the end of the last input. */
+  #isBursting = false
   #bufferedBytes = 0
   /** Unsent bytes as the host counted them last. */
   #countedBytes = 0
@@ -94,6 +104,8 @@ export class SocketConnection
     this.localPort = socket.localPort ?? 0
     this.#host = host
     this.#socket = socket
+    this.#moved = isMoved(socket) ? socket : undefined
+    this.#moved?.expectFrames()
     const trustedBytes = host.side === 'client' ? CLIENT_TRUSTED_BYTES : 0
     this.#splitter = new FrameSplitter(
       this,
@@ -160,6 +172,7 @@ export class SocketConnection
 
   onInput(buffer: Buffer, start: number, end: number): void {
     this.#watch.noteActivity()
+    this.#isBursting = false
     if (this.#discarding) return
     const { output, loneClient } = this.#host
     loneClient?.onRead(this)
@@ -272,6 +285,7 @@ export class SocketConnection
     if (burst === undefined || this.#paused !== 0 || this.#discarding || this.#isGuest) return start
     const taken = burst(buffer, start, end, this)
     if (taken > start) this.#frameCount += 1
+    this.#isBursting = taken === end
     return taken
   }
 
@@ -311,6 +325,8 @@ export class SocketConnection
   /** Disconnects an idle or stalled peer. The host calls it every `sweepMs`. */
   sweep(sweepMs: number): void {
     const { idleMs, outputStallMs } = this.#host.config
+    // Its next send shows the watch that it is active.
+    this.#moved?.closeShortcut()
     const verdict = this.#watch.check(sweepMs, {
       unsentBytes: this.#output.unsentBytes,
       progressMark: this.#output.checkProgress(),
@@ -362,6 +378,12 @@ export class SocketConnection
 
   get #isGuest(): boolean {
     return this.#host.limit?.isGuest(this.#socket) === true
+  }
+
+  /** Whether its last request was a usual send, and nothing of it is left in either direction. */
+  get #isBetweenSends(): boolean {
+    if (!this.#isBursting || this.#paused !== 0 || this.#discarding) return false
+    return this.#deferredCount === 0 && this.#output.unsentBytes === 0
   }
 
   #admitGuest(frame: RawFrame): boolean {
@@ -436,6 +458,7 @@ export class SocketConnection
 
   #noteProgress(): void {
     this.#countUnsent()
+    if (this.#moved !== undefined && this.#isBetweenSends) this.#moved.openShortcut(this)
     if ((this.#paused & PAUSED_BY_OUTPUT) === 0) return
     if (this.#output.unsentBytes > this.#outputBytesHigh * RESUME_SHARE) return
     this.#resume(PAUSED_BY_OUTPUT)

@@ -33,6 +33,9 @@ const COUNT_AT = 16
 const ADDRESS_AT = 24
 const HEADER_BYTES = 32
 
+/** The kind of a record that its reader has dropped. */
+const DROPPED = -1
+
 const NO_BYTES: Buffer = Buffer.alloc(0)
 
 /** Both sides reuse these objects. A reader's payload is valid until the end of its batch. */
@@ -67,6 +70,49 @@ export class ChannelRecord<Kind extends number> {
     const payload = Buffer.from(this.bytes.subarray(this.start, this.end))
     const copy = new ChannelRecord<Kind>().as(this.kind, this.id, this.count, this.address)
     return copy.carrying(payload, 0, payload.length)
+  }
+}
+
+/** The records of one read of a channel, one after the other. */
+export class RecordBatch<Kind extends number> extends ChannelRecord<Kind> {
+  #view = new DataView(NO_BYTES.buffer)
+  #lengthBytes = 0
+  #nextAt = 0
+
+  open(buffer: Buffer, lengthBytes: number): this {
+    if (this.bytes !== buffer) this.#view = new DataView(buffer.buffer, buffer.byteOffset)
+    this.bytes = buffer
+    this.#lengthBytes = lengthBytes
+    this.rewind()
+    return this
+  }
+
+  /** Becomes the next record. @returns false after the last one */
+  next(): boolean {
+    const view = this.#view
+    while (this.#nextAt < this.#lengthBytes) {
+      const at = this.#nextAt
+      const payloadBytes = view.getInt32(at + PAYLOAD_BYTES_AT, true)
+      this.#nextAt += sizeOf(payloadBytes)
+      this.kind = view.getInt32(at + KIND_AT, true) as Kind
+      if (this.kind === DROPPED) continue
+      this.id = view.getFloat64(at + ID_AT, true)
+      this.count = view.getFloat64(at + COUNT_AT, true)
+      this.address = view.getFloat64(at + ADDRESS_AT, true)
+      this.start = at + HEADER_BYTES
+      this.end = this.start + payloadBytes
+      return true
+    }
+    return false
+  }
+
+  /** The present record does not come again after a {@link rewind}. */
+  drop(): void {
+    this.#view.setInt32(this.start - HEADER_BYTES + KIND_AT, DROPPED, true)
+  }
+
+  rewind(): void {
+    this.#nextAt = 0
   }
 }
 
@@ -138,7 +184,7 @@ export class ChannelWriter<Kind extends number> {
 }
 
 export interface RecordSink<Kind extends number> {
-  onRecord(record: ChannelRecord<Kind>): void
+  onBatch(batch: RecordBatch<Kind>): void
   /** Further records have arrived without a wake-up: read another batch in the next turn. */
   onMore(): void
 }
@@ -147,9 +193,7 @@ export class ChannelReader<Kind extends number> implements InputSource {
   readonly #words: Int32Array
   readonly #bytes: Buffer
   readonly #sink: RecordSink<Kind>
-  readonly #record = new ChannelRecord<Kind>()
-  /** Of the record's bytes. */
-  #view = new DataView(NO_BYTES.buffer)
+  readonly #batch = new RecordBatch<Kind>()
   #at = RING_AT
 
   constructor(memory: SharedArrayBuffer, sink: RecordSink<Kind>) {
@@ -160,20 +204,8 @@ export class ChannelReader<Kind extends number> implements InputSource {
 
   /** The reader stays awake until its caller has returned to the event loop. */
   readBatch(buffer: Buffer): void {
-    const record = this.#record
-    if (record.bytes !== buffer) this.#view = new DataView(buffer.buffer, buffer.byteOffset)
-    const view = this.#view
-    record.bytes = buffer
     nextTick(this.#sleep)
-    for (let at = 0, end = this.#take(buffer); at < end; at += sizeOf(record.end - record.start)) {
-      record.kind = view.getInt32(at + KIND_AT, true) as Kind
-      record.id = view.getFloat64(at + ID_AT, true)
-      record.count = view.getFloat64(at + COUNT_AT, true)
-      record.address = view.getFloat64(at + ADDRESS_AT, true)
-      record.start = at + HEADER_BYTES
-      record.end = record.start + view.getInt32(at + PAYLOAD_BYTES_AT, true)
-      this.#sink.onRecord(record)
-    }
+    this.#sink.onBatch(this.#batch.open(buffer, this.#take(buffer)))
   }
 
   /**

@@ -5,37 +5,71 @@ import { deferred } from '../../../engine/base/deferred.ts'
 import { describeError } from '../../../engine/base/errors.ts'
 import { nextTick, setTimeout } from '../../../engine/base/real-timers.ts'
 import { startThread } from '../../../engine/base/supervised-thread.ts'
+import { openPipe } from '../../../engine/file/posix.ts'
 import { storeThreadOptions } from '../../../workers/threads/thread-script.ts'
+import type { RequestScanner } from '../../protocol/scanner/request-scanner.ts'
 import type { HandshakeRules } from '../../remoting/tls/handshakes.ts'
 import type { Transport } from '../../remoting/transport.ts'
+import type { FrameGuard } from '../access/frames/frame-guard.ts'
+import type { SigningKey } from '../access/frames/key-table.ts'
 import {
   ChannelReader,
   ChannelRecord,
   ChannelWriter,
   createChannel,
+  type RecordBatch,
   type RecordSink,
 } from './channel.ts'
-import { type Adoption, type Command, Report, type ThreadSetup, type TlsStart } from './records.ts'
+import {
+  type Adoption,
+  type Command,
+  isInput,
+  type KeyUpdate,
+  Report,
+  type ThreadSetup,
+  type TlsStart,
+} from './records.ts'
+import type { Shortcuts } from './shortcuts.ts'
 import { type Commander, ThreadSocket } from './thread-socket.ts'
+import { closePipe, listenTo, type WakePipe, wake } from './wake-pipe.ts'
 
 const SCRIPT = new URL('./network-worker.js', import.meta.url)
 /** Commands that found the channel full are offered again after this time. */
 const RETRY_MS = 1
+const EXITED = 'its network thread has exited'
+
+/** The parts of a broker that use the scans of its threads. */
+export interface ScanUsers {
+  readonly scanner: RequestScanner
+  /** Undefined while access is open to all. */
+  readonly frameGuard: Pick<FrameGuard, 'keys'> | undefined
+  readonly shortcuts: Shortcuts
+}
+
+/** What the threads of a broker have in common. */
+export interface ThreadHost {
+  readonly transport: Transport
+  /** Undefined until the broker has its parts, and where WebAssembly cannot run. */
+  readonly scanUsers: ScanUsers | undefined
+}
 
 export class NetworkThread implements Commander, RecordSink<Report> {
   readonly record = new ChannelRecord<Command>()
-  /** Whether it has got as far as to report anything. */
+  /** Whether it has loaded its code. */
   hasStarted = false
   readonly onMore: () => void
+  readonly #host: ThreadHost
   readonly #worker: Worker
+  readonly #pipes: WakePipe[] = []
+  readonly #listener: Socket | undefined
   readonly #commands: ChannelWriter<Command>
   /** The limits of unsent output bound them. */
   readonly #waiting: ChannelRecord<Command>[] = []
-  /** Ids are never reused, so a late command cannot reach another client. */
   readonly #sockets = new Map<number, ThreadSocket>()
   readonly #postedRules = new Map<TlsStart['protocol'], HandshakeRules>()
   readonly #loaded = deferred<void>()
-  #lastId = 0
+  #postedKeys: readonly SigningKey[] | undefined
+  #postedKeyCount = 0
   /** Active time that was taken, or was a wait. */
   #countedMs = 0
   #isPublishing = false
@@ -45,29 +79,41 @@ export class NetworkThread implements Commander, RecordSink<Report> {
    * @param onExit is called before its sockets are closed
    * @throws when the process may not start a thread
    */
-  constructor(name: string, transport: Transport, onExit: (reason: string) => void) {
-    const setup: ThreadSetup = { name, commands: createChannel(), reports: createChannel() }
-    const options = { ...storeThreadOptions(name), workerData: setup }
-    const worker = startThread(SCRIPT, options, (failure) => {
-      this.#hasExited = true
-      this.#loaded.resolve()
-      onExit(describeError(failure ?? 'exit code 0'))
-      for (const socket of this.#sockets.values()) socket.onClosed('its network thread has exited')
-      this.#sockets.clear()
-    })
-    const reports = new ChannelReader(setup.reports, this)
-    this.#worker = worker
-    this.#commands = new ChannelWriter(setup.commands, () => worker.postMessage(null))
-    worker.once('message', () => {
+  constructor(name: string, host: ThreadHost, onExit: (reason: string) => void) {
+    const channels = { commands: createChannel(), reports: createChannel() }
+    const reports = new ChannelReader(channels.reports, this)
+    this.#host = host
+    this.onMore = () => host.transport.addSource(reports)
+    try {
+      const [commandPipe, reportPipe] = [this.#openPipe(), this.#openPipe()]
+      const setup: ThreadSetup = { name, ...channels, commandPipe, reportPipe }
+      const options = { ...storeThreadOptions(name), workerData: setup }
+      this.#listener = listenTo(reportPipe, this.onMore)
+      this.#commands = new ChannelWriter(setup.commands, () => {
+        if (!this.#hasExited) wake(commandPipe)
+      })
+      this.#worker = startThread(SCRIPT, options, (failure) => {
+        this.#release()
+        onExit(describeError(failure ?? 'exit code 0'))
+        for (const socket of this.#sockets.values()) socket.onClosed(EXITED)
+        this.#sockets.clear()
+      })
+    } catch (error) {
+      this.#release()
+      throw error
+    }
+    this.#worker.once('message', () => {
       this.hasStarted = true
       this.#loaded.resolve()
     })
-    this.onMore = () => transport.addSource(reports)
-    worker.on('message', this.onMore)
   }
 
   get socketCount(): number {
     return this.#sockets.size
+  }
+
+  get shortcuts(): Shortcuts | undefined {
+    return this.#host.scanUsers?.shortcuts
   }
 
   /** Time in which it has worked since the last call. A wait for the event loop does not count. */
@@ -79,9 +125,7 @@ export class NetworkThread implements Commander, RecordSink<Report> {
   }
 
   /** @param rules undefined for a plain socket */
-  adopt(accepted: Socket, firstBytes: Buffer, rules: HandshakeRules | undefined): ThreadSocket {
-    this.#lastId += 1
-    const id = this.#lastId
+  adopt(id: number, accepted: Socket, firstBytes: Buffer, rules?: HandshakeRules): ThreadSocket {
     const socket = new ThreadSocket(id, accepted, rules !== undefined, this)
     this.#sockets.set(id, socket)
     if (rules === undefined) socket.push(Buffer.from(firstBytes))
@@ -97,17 +141,56 @@ export class NetworkThread implements Commander, RecordSink<Report> {
     nextTick(this.#publish)
   }
 
-  onRecord(report: ChannelRecord<Report>): void {
-    const socket = this.#sockets.get(report.id)
-    if (report.kind === Report.CLOSED) this.#sockets.delete(report.id)
-    else if (report.kind === Report.WAITED) this.#countedMs += report.count
-    socket?.onReport(report)
+  onBatch(reports: RecordBatch<Report>): void {
+    const { scanner, frameGuard, shortcuts } = this.#host.scanUsers ?? {}
+    const at = scanner?.memory.positionOf(reports.bytes) ?? 0
+    try {
+      shortcuts?.takeSends(reports, this)
+      while (reports.next()) {
+        const { kind, count, start, end } = reports
+        if (isInput(kind)) scanner?.offerScans(at + start, at + start + count, at + end)
+        this.#deliver(reports)
+      }
+    } finally {
+      // Other input will lie at the same place.
+      scanner?.offerScans(0, 0, 0)
+    }
+    if (frameGuard !== undefined) this.#postKeys(frameGuard.keys)
   }
 
   /** To terminate a thread that is loading its code can abort the process. */
   async close(): Promise<void> {
     await this.#loaded.promise
     await this.#worker.terminate()
+  }
+
+  #openPipe(): WakePipe {
+    const pipe = openPipe()
+    this.#pipes.push(pipe)
+    return pipe
+  }
+
+  #release(): void {
+    this.#hasExited = true
+    this.#loaded.resolve()
+    this.#listener?.destroy()
+    for (const pipe of this.#pipes) closePipe(pipe)
+  }
+
+  #deliver(report: ChannelRecord<Report>): void {
+    const socket = this.#sockets.get(report.id)
+    if (report.kind === Report.CLOSED) this.#sockets.delete(report.id)
+    else if (report.kind === Report.WAITED) this.#countedMs += report.count
+    socket?.onReport(report)
+  }
+
+  #postKeys(keys: readonly SigningKey[]): void {
+    const isFresh = keys !== this.#postedKeys
+    if (!isFresh && keys.length === this.#postedKeyCount) return
+    const update: KeyUpdate = { keys: keys.slice(isFresh ? 0 : this.#postedKeyCount), isFresh }
+    this.#postedKeys = keys
+    this.#postedKeyCount = keys.length
+    this.#worker.postMessage(update)
   }
 
   readonly #publish = (): void => {

@@ -12,8 +12,10 @@ import type { HandshakeRules } from '../../remoting/tls/handshakes.ts'
 import type { Transport } from '../../remoting/transport.ts'
 import type { Capability } from '../base/capability.ts'
 import type { RuntimeRows } from '../base/runtime-rows.ts'
+import type { SendTaker } from '../base/send-taker.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
-import { NetworkThread } from './network-thread.ts'
+import { NetworkThread, type ScanUsers, type ThreadHost } from './network-thread.ts'
+import { Shortcuts } from './shortcuts.ts'
 
 /** With fewer cores, the event loop and the store's threads need them all. */
 const AUTO_CORES_MIN = 4
@@ -42,6 +44,8 @@ export interface ThreadsParts {
   readonly logger: Logger
   /** A shard has one core for itself. @default false */
   readonly isShard?: boolean
+  /** Called when a thread starts: the event loop is busy, and the host has cores to spare. */
+  readonly onStart?: () => void
 }
 
 /** The place of a thread. It starts for its first socket, also after an exit. */
@@ -53,11 +57,15 @@ interface Slot {
   exitCount: number
 }
 
-export class NetworkThreads implements SocketMover, Capability {
+export class NetworkThreads implements SocketMover, Capability, ThreadHost {
+  readonly transport: Transport
+  scanUsers: ScanUsers | undefined
   readonly #slots: readonly Slot[]
-  readonly #transport: Transport
   readonly #logger: Logger
+  readonly #onStart: (() => void) | undefined
   #localRoom: number
+  /** Ids are never reused, so a late command cannot reach another client. */
+  #lastId = 0
   #pausedUntilMs = 0
   #isClosed = false
   #loop = performance.eventLoopUtilization()
@@ -74,13 +82,20 @@ export class NetworkThreads implements SocketMover, Capability {
     return new NetworkThreads({ count: 0, localCount: 0 }, parts)
   }
 
-  constructor({ count, localCount }: ThreadPlan, { transport, logger }: ThreadsParts) {
-    this.#transport = transport
+  constructor({ count, localCount }: ThreadPlan, { transport, logger, onStart }: ThreadsParts) {
+    this.transport = transport
     this.#slots = Array.from({ length: count }, (_, index) => {
       return { name: `network-${index}`, thread: undefined, busyMs: 0, exitCount: 0 }
     })
     this.#localRoom = localCount
     this.#logger = logger
+    this.#onStart = onStart
+  }
+
+  /** @param taker undefined while the broker stores no sends */
+  useScans(users: Omit<ScanUsers, 'shortcuts'>, taker: () => SendTaker | undefined): void {
+    if (this.#slots.length === 0) return
+    this.scanUsers = { ...users, shortcuts: new Shortcuts(users.scanner, taker) }
   }
 
   move(socket: Socket, firstBytes: Buffer, rules?: HandshakeRules): MovedSocket | undefined {
@@ -97,7 +112,8 @@ export class NetworkThreads implements SocketMover, Capability {
     const [slot] = usable.sort((one, other) => socketCountOf(one) - socketCountOf(other))
     if (slot === undefined) return undefined
     slot.thread ??= this.#start(slot)
-    return slot.thread?.adopt(socket, firstBytes, rules)
+    this.#lastId += 1
+    return slot.thread?.adopt(this.#lastId, socket, firstBytes, rules)
   }
 
   everySecond(): void {
@@ -140,7 +156,8 @@ export class NetworkThreads implements SocketMover, Capability {
 
   #start(slot: Slot): NetworkThread | undefined {
     try {
-      return new NetworkThread(slot.name, this.#transport, (reason) => this.#onExit(slot, reason))
+      this.#onStart?.()
+      return new NetworkThread(slot.name, this, (reason) => this.#onExit(slot, reason))
     } catch (error) {
       this.#onExit(slot, describeError(error))
       return undefined

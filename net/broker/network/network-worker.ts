@@ -1,4 +1,4 @@
-/** A network thread. It reads, decrypts, encrypts and writes its sockets, and decides nothing. */
+/** A network thread. It reads, decrypts, scans, encrypts and writes, and decides nothing. */
 import { Socket, type SocketConstructorOpts } from 'node:net'
 import { type MessagePort, parentPort, workerData } from 'node:worker_threads'
 import { describeError } from '../../../engine/base/errors.ts'
@@ -13,14 +13,25 @@ import {
   ChannelRecord,
   ChannelWriter,
   PAYLOAD_BYTES_MAX,
+  type RecordBatch,
   type RecordSink,
 } from './channel.ts'
-import { type Adoption, type Command, Report, type ThreadSetup, type TlsStart } from './records.ts'
+import { FrameScans } from './frame-scans.ts'
+import {
+  type Adoption,
+  type Command,
+  Report,
+  type ThreadMessage,
+  type ThreadSetup,
+  type TlsStart,
+} from './records.ts'
 import { ServedSocket, type SocketServer } from './served-socket.ts'
+import { listenTo, wake } from './wake-pipe.ts'
 
 class NetworkWorker implements SocketServer, RecordSink<Command> {
   readonly output = new SharedOutput()
   readonly record = new ChannelRecord<Report>()
+  readonly scans = FrameScans.open()
   readonly #reports: ChannelWriter<Report>
   readonly #commands: ChannelReader<Command>
   readonly #batch = Buffer.allocUnsafeSlow(BATCH_BYTES)
@@ -28,26 +39,30 @@ class NetworkWorker implements SocketServer, RecordSink<Command> {
   readonly #handshakes = new Map<TlsStart['protocol'], Handshakes>()
   readonly #byPlainSocket = new WeakMap<object, ServedSocket>()
   /** Every socket reads into this buffer. */
-  readonly #buffer = Buffer.allocUnsafeSlow(PAYLOAD_BYTES_MAX)
-  /** The socket of the last command. Its output is written when those of another one begin. */
-  #addressed: ServedSocket | undefined
+  readonly #buffer = this.scans?.readBuffer ?? Buffer.allocUnsafeSlow(PAYLOAD_BYTES_MAX)
   #isPublishing = false
 
   constructor(setup: ThreadSetup, port: MessagePort) {
-    this.#reports = new ChannelWriter(setup.reports, () => port.postMessage(null))
+    this.#reports = new ChannelWriter(setup.reports, () => wake(setup.reportPipe))
     this.#commands = new ChannelReader(setup.commands, this)
-    port.on('message', (adoption: Adoption | null) => {
-      if (adoption === null) this.onMore()
-      else this.#adopt(adoption)
+    port.on('message', (message: ThreadMessage) => {
+      if ('keys' in message) this.scans?.updateKeys(message)
+      else this.#adopt(message)
     })
+    listenTo(setup.commandPipe, () => this.onMore())
+    port.postMessage(null)
   }
 
-  onRecord(command: ChannelRecord<Command>): void {
-    if (this.#addressed?.id !== command.id) {
-      this.#addressed?.flush()
-      this.#addressed = this.#sockets.get(command.id)
+  /** The output of a socket is written when the commands for another one begin. */
+  onBatch(commands: RecordBatch<Command>): void {
+    let addressed: ServedSocket | undefined
+    while (commands.next()) {
+      if (addressed?.id !== commands.id) {
+        addressed?.flush()
+        addressed = this.#sockets.get(commands.id)
+      }
+      addressed?.execute(commands)
     }
-    this.#addressed?.execute(command)
   }
 
   onMore(): void {
@@ -79,7 +94,6 @@ class NetworkWorker implements SocketServer, RecordSink<Command> {
     this.output.isHeld = true
     this.#commands.readBatch(this.#batch)
     this.output.flush()
-    this.#addressed = undefined
   }
 
   readonly #publish = (): void => {

@@ -1,9 +1,16 @@
 /** What the event loop and a network thread tell each other. The README has the rules. */
 import { KIB } from '../../../engine/base/units.ts'
 import type { HandshakeRules } from '../../remoting/tls/handshakes.ts'
+import type { SigningKey } from '../access/frames/key-table.ts'
+import type { WakePipe } from './wake-pipe.ts'
 
 /** A thread stops reading a socket when the event loop has not consumed this much of its input. */
 export const INPUT_WINDOW_BYTES = 256 * KIB
+/**
+ * This much copied output counts as sent without a confirmation, as in the kernel's buffer. Most
+ * acknowledgements then need no report.
+ */
+export const UNCONFIRMED_BYTES_MAX = 16 * KIB
 
 /** To the thread. */
 export const Command = Object.freeze({
@@ -20,6 +27,10 @@ export const Command = Object.freeze({
   /** End the output, and confirm that. */
   END: 5,
   CLOSE: 6,
+  /** The input consists of remoting's frames. */
+  EXPECT_FRAMES: 7,
+  /** Send the payload, which responds to a `SEND` of `count` bytes. Those are consumed. */
+  RESPOND: 8,
 } as const)
 export type Command = (typeof Command)[keyof typeof Command]
 
@@ -29,7 +40,7 @@ export const Report = Object.freeze({
   ADOPTED: 0,
   /** The TLS handshake, if any, has succeeded. */
   READY: 1,
-  /** The payload is input. */
+  /** The first `count` bytes of the payload are input. The scans of some frames may follow. */
   RECEIVED: 2,
   CONFIRMED: 3,
   /** `count` changes when the peer takes output. */
@@ -40,16 +51,34 @@ export const Report = Object.freeze({
   CLOSED: 6,
   /** The thread has waited `count` ms for room in the channel. */
   WAITED: 7,
+  /** Like `RECEIVED`, for one send that expects a response, from a peer that reads those. */
+  SEND: 8,
 } as const)
 export type Report = (typeof Report)[keyof typeof Report]
+
+export function isInput(kind: Report): boolean {
+  return kind === Report.RECEIVED || kind === Report.SEND
+}
 
 export interface ThreadSetup {
   readonly name: string
   readonly commands: SharedArrayBuffer
   readonly reports: SharedArrayBuffer
+  readonly commandPipe: WakePipe
+  readonly reportPipe: WakePipe
 }
 
-/** A message that gives a socket to the thread. A message without a value wakes it. */
+/** To the thread. It posts only one message itself, when it has started. */
+export type ThreadMessage = Adoption | KeyUpdate
+
+/** For the verification of signatures. */
+export interface KeyUpdate {
+  readonly keys: readonly SigningKey[]
+  /** Whether they replace all earlier ones. */
+  readonly isFresh: boolean
+}
+
+/** Gives a socket to the thread. */
 export interface Adoption {
   readonly id: number
   /** The event loop keeps it open until the first report. */

@@ -4,14 +4,16 @@ import { describeError } from '../../../engine/base/errors.ts'
 import { GIB } from '../../../engine/base/units.ts'
 import { memoryAt } from '../../../engine/file/posix.ts'
 import { sendRanges } from '../../../engine/file/send-ranges.ts'
-import { ConnectionOutput } from '../../remoting/connection-output.ts'
+import { COPIED_PART_BYTES_MAX, ConnectionOutput } from '../../remoting/connection-output.ts'
 import type { SharedOutput } from '../../remoting/shared-output.ts'
 import type { ChannelRecord } from './channel.ts'
-import { Command, INPUT_WINDOW_BYTES, Report } from './records.ts'
+import type { FrameScans } from './frame-scans.ts'
+import { Command, INPUT_WINDOW_BYTES, Report, UNCONFIRMED_BYTES_MAX } from './records.ts'
 
 /** The thread, as its sockets see it. */
 export interface SocketServer {
   readonly output: SharedOutput
+  readonly scans: FrameScans | undefined
   /** For the next report. */
   readonly record: ChannelRecord<Report>
   report(record: ChannelRecord<Report>): void
@@ -25,6 +27,8 @@ export class ServedSocket {
   /** The encrypted one, after a handshake. */
   #socket: Socket
   #output: ConnectionOutput | undefined
+  /** For a socket of remoting. */
+  #scans: FrameScans | undefined
   #unconsumedBytes = 0
   /** All output so far, and the sizes of it at which the event loop wants a confirmation. */
   #outputBytes = 0
@@ -65,7 +69,11 @@ export class ServedSocket {
 
   receive(buffer: Buffer, length: number): void {
     const server = this.#server
-    server.report(server.record.as(Report.RECEIVED, this.id).carrying(buffer, 0, length))
+    const report = server.record.as(Report.RECEIVED, this.id, length).carrying(buffer, 0, length)
+    this.#scans?.describe(report)
+    // Only the connection counts responses against the limits of unsent output.
+    if (this.#output!.unsentBytes > UNCONFIRMED_BYTES_MAX) report.kind = Report.RECEIVED
+    server.report(report)
     this.#unconsumedBytes += length
     if (this.#unconsumedBytes >= INPUT_WINDOW_BYTES) this.#socket.pause()
   }
@@ -81,8 +89,15 @@ export class ServedSocket {
         this.#confirmations.push(this.#outputBytes)
         return this.#confirm()
       case Command.CONSUMED:
-        this.#unconsumedBytes -= count
-        if (this.#unconsumedBytes < INPUT_WINDOW_BYTES) this.#socket.resume()
+        return this.#consume(count)
+      case Command.RESPOND:
+        // A larger range would have to stay as it is after the flush.
+        for (let at = start; at < end; at += COPIED_PART_BYTES_MAX) {
+          this.#send(bytes, at, Math.min(end - at, COPIED_PART_BYTES_MAX))
+        }
+        return this.#consume(count)
+      case Command.EXPECT_FRAMES:
+        this.#scans = this.#server.scans
         return
       case Command.PROBE:
         return this.#report(Report.PROGRESS, this.#output!.checkProgress())
@@ -98,6 +113,12 @@ export class ServedSocket {
 
   flush(): void {
     this.#output?.flush()
+  }
+
+  #consume(lengthBytes: number): void {
+    const wasFull = this.#unconsumedBytes >= INPUT_WINDOW_BYTES
+    this.#unconsumedBytes -= lengthBytes
+    if (wasFull && this.#unconsumedBytes < INPUT_WINDOW_BYTES) this.#socket.resume()
   }
 
   #send(buffer: Buffer, start: number, lengthBytes: number): void {

@@ -2,24 +2,21 @@
 import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
 import { clearTimeout, setImmediate, setTimeout } from '../../../engine/base/real-timers.ts'
-import { KIB } from '../../../engine/base/units.ts'
 import { sentAddress } from '../../../engine/file/send-ranges.ts'
 import type { InputHandler, MovedSocket } from '../../remoting/client-socket.ts'
 import { COPIED_PART_BYTES_MAX } from '../../remoting/connection-output.ts'
 import { RemotingError } from '../../remoting/errors.ts'
+import type { Peer } from '../../remoting/peer.ts'
 import type { Piece } from '../../remoting/shared-output.ts'
 import { type DetachedHandle, detachHandle } from '../../remoting/socket-handle.ts'
+import { connectionState } from '../base/connection-state.ts'
 import type { ChannelRecord } from './channel.ts'
-import { Command, INPUT_WINDOW_BYTES, Report } from './records.ts'
-
-/**
- * This much copied output counts as sent without a confirmation, as in the kernel's buffer. Most
- * acknowledgements then need no report.
- */
-const UNCONFIRMED_BYTES_MAX = 16 * KIB
+import { Command, INPUT_WINDOW_BYTES, isInput, Report, UNCONFIRMED_BYTES_MAX } from './records.ts'
+import type { Shortcuts } from './shortcuts.ts'
 
 /** The thread, as its sockets on the event loop see it. */
 export interface Commander {
+  readonly shortcuts: Shortcuts | undefined
   /** For the next command. */
   readonly record: ChannelRecord<Command>
   command(record: ChannelRecord<Command>): void
@@ -43,6 +40,8 @@ export class ThreadSocket extends Duplex implements MovedSocket {
   #handler: InputHandler | undefined
   /** Whether the stream is known to be flowing and empty, so that input may pass it by. */
   #isDirect = false
+  /** False when it is known to be closed. */
+  #mayHaveShortcut = false
   #isDestroyed = false
   /** Input that the thread still counts against its window. */
   #receivedBytes = 0
@@ -74,7 +73,23 @@ export class ThreadSocket extends Duplex implements MovedSocket {
     this.on('data', (chunk: Buffer) => handler.onInput(chunk, 0, chunk.length)).resume()
   }
 
+  expectFrames(): void {
+    this.#command(Command.EXPECT_FRAMES)
+  }
+
+  openShortcut(peer: Peer): void {
+    if (!this.#isDirect || !this.takesOutput) return
+    this.#mayHaveShortcut = true
+    this.#thread.shortcuts?.open(this.#id, connectionState(peer).bornHost)
+  }
+
+  closeShortcut(): void {
+    if (this.#mayHaveShortcut) this.#thread.shortcuts?.close(this.#id)
+    this.#mayHaveShortcut = false
+  }
+
   override pause(): this {
+    this.closeShortcut()
     this.#isDirect = false
     return super.pause()
   }
@@ -101,7 +116,7 @@ export class ThreadSocket extends Duplex implements MovedSocket {
     if (kind === Report.CLOSED) this.onClosed(bytes.toString('utf8', start, end))
     else if (kind === Report.ADOPTED) this.#onAdopted()
     else if (this.#isDestroyed) return
-    else if (kind === Report.RECEIVED) this.#receive(bytes, start, end)
+    else if (isInput(kind)) this.#receive(bytes, start, start + count)
     else if (kind === Report.CONFIRMED) this.#onConfirmed()
     else if (kind === Report.PROGRESS) this.#progressMark = count
     else if (kind === Report.READY) this.emit('ready')
@@ -134,13 +149,16 @@ export class ThreadSocket extends Duplex implements MovedSocket {
   override _final(callback: Callback): void {
     this.takesOutput = false
     this.#unconfirmed.push(callback)
-    this.#command(Command.END)
+    this.closeShortcut()
+    const end = (): void => this.#command(Command.END)
+    if (this.#thread.shortcuts?.delayUntilAnswered(this.#id, end) !== true) end()
   }
 
   /** Leases end with the event `close`, so that waits for the thread. */
   override _destroy(error: Error | null, callback: Callback): void {
     this.#isDestroyed = true
     this.takesOutput = false
+    this.closeShortcut()
     clearTimeout(this.#idleTimer)
     this.#onClosed = () => callback(error)
     if (this.#isClosed) this.#onClosed()
@@ -158,6 +176,7 @@ export class ThreadSocket extends Duplex implements MovedSocket {
   }
 
   #receive(bytes: Buffer, start: number, end: number): void {
+    this.closeShortcut()
     this.#receivedBytes += end - start
     this.#isDirect ||= this.#handler !== undefined && !this.isPaused() && this.readableLength === 0
     if (this.#isDirect) {

@@ -20,7 +20,9 @@ function open() {
   const events: string[] = []
   const writer = new ChannelWriter(memory, () => events.push('wake'))
   const reader = new ChannelReader(memory, {
-    onRecord: (record) => read.push(record.copy()),
+    onBatch: (records) => {
+      while (records.next()) read.push(records.copy())
+    },
     onMore: () => events.push('more'),
   })
   const batch = Buffer.alloc(BATCH_BYTES)

@@ -1,0 +1,185 @@
+/**
+ * Takes the sends of a batch past their connections: the fast path stores all of them in one call,
+ * and their responses go straight to the thread. The objects of a connection fill about twenty lines
+ * of the processor's cache, and with hundreds of connections each send would have to load them.
+ *
+ * A connection opens its shortcut while it has nothing to do for a send, see `SocketConnection`. Any
+ * other input closes it, so no send overtakes an earlier request. A send that is not taken goes to
+ * its connection, which alone rejects, holds and waits.
+ */
+import { assert } from '../../../engine/base/assert.ts'
+import { copyBytes } from '../../../engine/simd/copy-bytes.ts'
+import type { LinearMemory } from '../../../engine/simd/linear-memory.ts'
+import type { RequestScanner } from '../../protocol/scanner/request-scanner.ts'
+import { acceptPriority } from '../../remoting/accept-priority.ts'
+import { readUint32 } from '../../remoting/big-endian.ts'
+import { encodeFrame } from '../../remoting/command-codec.ts'
+import { HEADER_WORD_AT } from '../../remoting/frame-format.ts'
+import type { RemotingCommand } from '../../remoting/remoting-command.ts'
+import type { OfferedSend, Senders, SendTaker } from '../base/send-taker.ts'
+import type { ChannelRecord, RecordBatch } from './channel.ts'
+import { Command, INPUT_WINDOW_BYTES, isInput, Report } from './records.ts'
+
+/** Sockets whose ids have the same remainder share a row, and use it in turns. */
+export const ROW_COUNT = 16_384
+/** A row: the id of a socket, its bytes that wait for a response, and its host while it is open. */
+const ROW_ID = 0
+const ROW_WAITING_BYTES = 8
+const ROW_HOST_BYTES = 12
+const ROW_HOST = 16
+const ROW_BYTES = 40
+/** Waiting sends count against the thread's window. They must not fill it. */
+const WAITING_BYTES_MAX = INPUT_WINDOW_BYTES / 4
+
+/** The thread of a batch. */
+export interface Responder {
+  /** For the next command. */
+  readonly record: ChannelRecord<Command>
+  command(record: ChannelRecord<Command>): void
+}
+
+export class Shortcuts {
+  readonly #scanner: RequestScanner
+  readonly #memory: LinearMemory
+  readonly #rowsAt: number
+  readonly #taker: () => SendTaker | undefined
+  readonly #send: OfferedSend = { at: 0, end: 0, bornHostAt: 0, bornHostBytes: 0, waitingBytes: 0 }
+  /** By the id of a socket. */
+  readonly #delayed = new Map<number, () => void>()
+
+  /** @param taker undefined while the broker stores no sends */
+  constructor(scanner: RequestScanner, taker: () => SendTaker | undefined) {
+    this.#scanner = scanner
+    this.#memory = scanner.memory
+    this.#rowsAt = scanner.memory.allotAt(ROW_COUNT * ROW_BYTES)
+    this.#taker = taker
+  }
+
+  open(id: number, bornHost: Buffer): void {
+    const { bytes, view } = this.#memory
+    const row = this.#rowOf(id)
+    if (view.getInt32(row + ROW_WAITING_BYTES, true) > 0) return
+    view.setFloat64(row + ROW_ID, id, true)
+    view.setInt32(row + ROW_HOST_BYTES, bornHost.length, true)
+    copyBytes(bornHost, 0, bornHost.length, bytes, row + ROW_HOST)
+  }
+
+  close(id: number): void {
+    if (this.#hasRow(id)) this.#memory.view.setInt32(this.#rowOf(id) + ROW_HOST_BYTES, 0, true)
+  }
+
+  /** Calls `then` when the sends of a socket have their responses. @returns false without any */
+  delayUntilAnswered(id: number, then: () => void): boolean {
+    const waitingBytes = this.#memory.view.getInt32(this.#rowOf(id) + ROW_WAITING_BYTES, true)
+    if (!this.#hasRow(id) || waitingBytes === 0) return false
+    this.#delayed.set(id, then)
+    return true
+  }
+
+  /** Stores the sends that have a shortcut, and drops them from the batch. */
+  takeSends(batch: RecordBatch<Report>, thread: Responder): void {
+    const taker = this.#taker()
+    // While clients wait to be accepted, connections pause after each read.
+    if (taker === undefined || acceptPriority.isActive || !taker.begin()) return
+    const batchAt = this.#memory.positionOf(batch.bytes)
+    const senders = new TakenSends(this, thread)
+    while (batch.next()) {
+      const { kind, id } = batch
+      if (kind === Report.SEND && this.#take(batch, batchAt, taker)) {
+        senders.add(id, batch.count)
+        batch.drop()
+      } else if (isInput(kind)) {
+        this.close(id)
+      }
+    }
+    taker.end(senders)
+    batch.rewind()
+  }
+
+  /** A send of this length has its response. */
+  noteAnswered(id: number, frameBytes: number): void {
+    const waitingBytes = this.#addWaiting(id, -frameBytes)
+    if (waitingBytes > 0 || this.#delayed.size === 0) return
+    this.#delayed.get(id)?.()
+    this.#delayed.delete(id)
+  }
+
+  #take(
+    { id, count, start, end }: ChannelRecord<Report>,
+    batchAt: number,
+    taker: SendTaker,
+  ): boolean {
+    const { view } = this.#memory
+    const row = this.#rowOf(id)
+    const send = this.#send
+    send.at = batchAt + start
+    send.end = send.at + count
+    send.bornHostAt = row + ROW_HOST
+    send.bornHostBytes = view.getInt32(row + ROW_HOST_BYTES, true)
+    send.waitingBytes = view.getInt32(row + ROW_WAITING_BYTES, true)
+    if (!this.#hasRow(id) || send.bornHostBytes === 0) return false
+    if (send.waitingBytes + count > WAITING_BYTES_MAX) return false
+    this.#scanner.offerScans(send.at, send.end, batchAt + end)
+    if (!taker.take(send)) return false
+    this.#addWaiting(id, count)
+    return true
+  }
+
+  #addWaiting(id: number, deltaBytes: number): number {
+    const { view } = this.#memory
+    const at = this.#rowOf(id) + ROW_WAITING_BYTES
+    const waitingBytes = view.getInt32(at, true) + deltaBytes
+    view.setInt32(at, waitingBytes, true)
+    return waitingBytes
+  }
+
+  #hasRow(id: number): boolean {
+    return this.#memory.view.getFloat64(this.#rowOf(id) + ROW_ID, true) === id
+  }
+
+  #rowOf(id: number): number {
+    return this.#rowsAt + (id & (ROW_COUNT - 1)) * ROW_BYTES
+  }
+}
+
+/** The sends of one batch, until they have their responses. */
+class TakenSends implements Senders {
+  readonly #shortcuts: Shortcuts
+  readonly #thread: Responder
+  readonly #ids: number[] = []
+  readonly #lengths: number[] = []
+  #answeredCount = 0
+
+  constructor(shortcuts: Shortcuts, thread: Responder) {
+    this.#shortcuts = shortcuts
+    this.#thread = thread
+  }
+
+  add(id: number, frameBytes: number): void {
+    this.#ids.push(id)
+    this.#lengths.push(frameBytes)
+  }
+
+  send(response: RemotingCommand): void {
+    const frame = encodeFrame(response)
+    this.#respond(frame, 0, frame.length)
+  }
+
+  sendFrames(bytes: Buffer, start: number, end: number): void {
+    for (let at = start; at < end; ) {
+      const frameEnd = at + HEADER_WORD_AT + readUint32(bytes, at)
+      this.#respond(bytes, at, frameEnd)
+      at = frameEnd
+    }
+    assert(this.#answeredCount === this.#ids.length, 'each send has one response')
+  }
+
+  #respond(bytes: Buffer, start: number, end: number): void {
+    const id = this.#ids[this.#answeredCount]!
+    const frameBytes = this.#lengths[this.#answeredCount]!
+    this.#answeredCount += 1
+    const thread = this.#thread
+    thread.command(thread.record.as(Command.RESPOND, id, frameBytes).carrying(bytes, start, end))
+    this.#shortcuts.noteAnswered(id, frameBytes)
+  }
+}
