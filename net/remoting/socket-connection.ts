@@ -82,7 +82,7 @@ export class SocketConnection
   readonly #socketClosed = deferred<void>()
   #paused = 0
   #discarding = false
-  /** The peer has ended the connection behind frames that are still held. */
+  /** The peer has ended the connection behind held frames, or before a deferred response. */
   #isEndHeld = false
   /** Whether the burst handler has taken the end of the last input. */
   #isBursting = false
@@ -257,6 +257,7 @@ export class SocketConnection
 
   completeResponse(): void {
     this.#deferredCount -= 1
+    if (this.#isEndHeld && this.#deferredCount === 0) setImmediate(() => this.#peerEnded())
     this.#noteIdle()
   }
 
@@ -487,8 +488,8 @@ export class SocketConnection
     this.#host.transport?.deliverReads()
     this.#endReason ??= lost(this.remoteAddress, undefined)
     this.#pending.failAll(this.#endReason)
-    // TLS, threads and batches read ahead. One-way requests before the end must not be dropped.
-    this.#isEndHeld = this.#splitter.held && !this.#discarding
+    // TLS, threads and batches read ahead. Sends before the end are still stored and answered.
+    this.#isEndHeld = (this.#splitter.held || this.#deferredCount > 0) && !this.#discarding
     if (this.#isEndHeld) return
     this.#output.flush()
     this.#socket.end()
