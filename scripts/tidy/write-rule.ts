@@ -17,6 +17,8 @@ const EXEMPT = [
   'workers/threads/task-thread.ts',
   // It syncs, renames and deletes for the engine, which adds the reserve and the error code.
   'workers/streams/stream-steps.ts',
+  // It writes to a pipe.
+  'net/broker/network/wake-pipe.ts',
 ]
 
 /** The exports of `node:fs` that change no file. */
