@@ -11,7 +11,7 @@ import type { LogSpan } from './log-span.ts'
 
 const STRUCTURE = { checkCrc: false }
 
-/** Computes the units of a queue's newest records: before reput has built them, and without a read. */
+/** Computes the units of a queue's newest records, without reput and without a read. */
 export class RecentUnits {
   readonly #log: CommitLog
   readonly #reputOffset: () => number

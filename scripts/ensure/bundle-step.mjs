@@ -67,7 +67,7 @@ function chunksOf(dist, folder) {
   )
 }
 
-/** Names the chunk of a module. @param chunkOf gets the names of the `users` that load it at once */
+/** Names a module's chunk. @param chunkOf gets the names of the `users` that load it at once */
 function namerOf(dist, users, chunkOf) {
   let imports
   return (path, graph) => {

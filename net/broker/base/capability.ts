@@ -32,7 +32,7 @@ export interface Capability {
   readonly checkRequest?: RequestCheck
   /** Lets frames pass to {@link hotRoutes}. Without it, {@link checkRequest} gets all requests. */
   readonly checkFrame?: FrameCheck
-  /** Whether bursts and takers keep the rules of {@link checkRequest}. Otherwise they get nothing. */
+  /** Whether `takeBurst` and `sendTaker` obey {@link checkRequest}. If not, they get nothing. */
   readonly guardsBursts?: boolean
   /**
    * Saved every `flushConsumerOffsetIntervalMs` and at the end, and replicated as their kinds say.

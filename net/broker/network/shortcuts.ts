@@ -1,11 +1,11 @@
 /**
  * Takes the sends of a batch past their connections: the fast path stores all of them in one call,
- * and their responses go straight to the thread. The objects of a connection fill about twenty lines
- * of the processor's cache, and with hundreds of connections each send would have to load them.
+ * and their responses go straight to the thread. A connection has many objects, and with hundreds
+ * of connections each send would find them gone from the processor's cache.
  *
- * A connection opens its shortcut while it has nothing to do for a send, see `SocketConnection`. Any
- * other input closes it, so no send overtakes an earlier request. A send that is not taken goes to
- * its connection, which alone rejects, holds and waits.
+ * A connection opens its shortcut while it has nothing to do for a send, see `SocketConnection`.
+ * Any other input closes it, so no send overtakes an earlier request. A send that is not taken goes
+ * to its connection, which alone rejects, holds and waits.
  */
 import { assert } from '../../../engine/base/assert.ts'
 import { copyBytes } from '../../../engine/simd/copy-bytes.ts'

@@ -19,7 +19,7 @@ export const REQUEST_FIELD_COUNT = 24
 export const REQUEST_VERSION = 28
 /** Length of the texts in use. */
 export const REQUEST_TEXTS_BYTES = 32
-/** Only a network thread sets these two: the checksum of the body, and the `SigningKey` that fits. */
+/** Only a network thread sets these: the body's checksum, and the `SigningKey` that fits. */
 export const REQUEST_BODY_CRC = 36
 export const REQUEST_KEY = 40
 export const CRC_UNKNOWN = -1

@@ -1,4 +1,4 @@
-/** Goal: the event loop gets from a thread's scan what its own would give, and only for that frame. */
+/** Goal: a thread's scan gives the event loop what its own would, and only for that frame. */
 import { crc32 } from 'node:zlib'
 import { expect, test } from 'vitest'
 import { KIB } from '../../../../engine/base/units.ts'

@@ -203,7 +203,7 @@ describe.skipIf(fileAccess() === 'portable')('a send by the shortcut', () => {
     for (const peer of peers) expect(await peer.receive(1)).toMatchObject([{ code: SUCCESS }])
   })
 
-  test('does not stop the reads of its connection while many wait, and keeps their order', async () => {
+  test('does not stop the reads while many wait, and keeps their order', async () => {
     const { broker, join, store } = await start({ store: SYNC })
     const peer = await join()
     broker.store.isFlushStuck = true
