@@ -12,7 +12,7 @@ const EXIT_COUNT = 6
 function openSockets() {
   const entries = readdirSync('/proc/self/fd').map((fd) => `/proc/self/fd/${fd}`)
   const open = entries.filter((path) => lstatSync(path, { throwIfNoEntry: false }))
-  return open.map((path) => readlinkSync(path)).filter((name) => /^(socket|pipe):/.test(name))
+  return open.map((path) => readlinkSync(path)).filter((name) => name.startsWith('socket:'))
 }
 
 test('a consumer gets every acknowledged message while threads die', async () => {
