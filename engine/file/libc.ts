@@ -69,6 +69,7 @@ function bind(koffi: Koffi) {
     getxattr: call('intptr_t getxattr(const char *path, const char *name, void *value, size_t)'),
     setxattr: call('int setxattr(const char *path, const char *name, void *value, size_t, int)'),
     socket: call('int socket(int domain, int type, int protocol)'),
+    shutdown: call('int shutdown(int fd, int how)'),
     bind: call('int bind(int fd, void *address, uint32_t length)'),
     sendmsg: call('intptr_t sendmsg(int fd, uintptr_t message, int flags)'),
     sendto: call('intptr_t sendto(int fd, void *text, size_t, int flags, void *to, uint32_t)'),

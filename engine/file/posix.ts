@@ -50,6 +50,7 @@ const ATTRIBUTE_BYTES_MAX = 8192
 const SEEK_SET = 0
 const SEEK_DATA = 3
 const SEEK_HOLE = 4
+const SHUT_RDWR = 2
 const AF_UNIX = 1
 /** SOCK_DGRAM and SOCK_CLOEXEC. */
 const DATAGRAM = 0x2 | 0x80000
@@ -82,6 +83,11 @@ export function duplicate(fd: number): number {
   const copy = Number(libc().fcntlInt(fd, F_DUPFD_CLOEXEC, FIRST_OWN_DESCRIPTOR))
   if (copy < 0) throw lastError('fcntl')
   return copy
+}
+
+/** Ends a connection, also for other descriptors of its socket. It may have ended already. */
+export function disconnect(fd: number): void {
+  libc().shutdown(fd, SHUT_RDWR)
 }
 
 /** A pipe that never blocks, and that child processes do not inherit. @throws such as `EMFILE` */

@@ -55,7 +55,7 @@ export interface ThreadHost {
 
 export class NetworkThread implements Commander, RecordSink<Report> {
   readonly record = new ChannelRecord<Command>()
-  /** Whether it has loaded its code. */
+  /** Whether it has got as far as to report anything. */
   hasStarted = false
   readonly onMore: () => void
   readonly #host: ThreadHost
@@ -88,7 +88,7 @@ export class NetworkThread implements Commander, RecordSink<Report> {
       const [commandPipe, reportPipe] = [this.#openPipe(), this.#openPipe()]
       const setup: ThreadSetup = { name, ...channels, commandPipe, reportPipe }
       const options = { ...storeThreadOptions(name), workerData: setup }
-      this.#listener = listenTo(reportPipe, this.onMore)
+      this.#listener = listenTo(reportPipe, () => this.#onWake())
       this.#commands = new ChannelWriter(setup.commands, () => {
         if (!this.#hasExited) wake(commandPipe)
       })
@@ -102,10 +102,6 @@ export class NetworkThread implements Commander, RecordSink<Report> {
       this.#release()
       throw error
     }
-    this.#worker.once('message', () => {
-      this.hasStarted = true
-      this.#loaded.resolve()
-    })
   }
 
   get socketCount(): number {
@@ -162,6 +158,12 @@ export class NetworkThread implements Commander, RecordSink<Report> {
   async close(): Promise<void> {
     await this.#loaded.promise
     await this.#worker.terminate()
+  }
+
+  #onWake(): void {
+    if (!this.hasStarted) this.#loaded.resolve()
+    this.hasStarted = true
+    this.onMore()
   }
 
   #openPipe(): WakePipe {

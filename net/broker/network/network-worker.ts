@@ -50,7 +50,6 @@ class NetworkWorker implements SocketServer, RecordSink<Command> {
       else this.#adopt(message)
     })
     listenTo(setup.commandPipe, () => this.onMore())
-    port.postMessage(null)
   }
 
   /** The output of a socket is written when the commands for another one begin. */

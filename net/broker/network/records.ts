@@ -68,7 +68,7 @@ export interface ThreadSetup {
   readonly reportPipe: WakePipe
 }
 
-/** To the thread. It posts only one message itself, when it has started. */
+/** To the thread, for what does not fit into a record. */
 export type ThreadMessage = Adoption | KeyUpdate
 
 /** For the verification of signatures. */

@@ -2,6 +2,7 @@
 import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
 import { clearTimeout, setImmediate, setTimeout } from '../../../engine/base/real-timers.ts'
+import { disconnect } from '../../../engine/file/posix.ts'
 import { sentAddress } from '../../../engine/file/send-ranges.ts'
 import type { InputHandler, MovedSocket } from '../../remoting/client-socket.ts'
 import { COPIED_PART_BYTES_MAX } from '../../remoting/connection-output.ts'
@@ -127,6 +128,8 @@ export class ThreadSocket extends Duplex implements MovedSocket {
   /** The thread no longer uses the socket or lent memory. @param failure empty without one */
   onClosed(failure: string): void {
     this.#isClosed = true
+    // A thread that has died just after it duplicated the descriptor has not closed that.
+    if (this.#handle !== undefined) disconnect(this.descriptor)
     this.#closeHandle()
     this.#unconfirmed.length = 0
     if (this.destroyed) this.#onClosed?.()

@@ -3,14 +3,18 @@
  * All other tests of servers run with threads when AGENA_NETWORK_THREADS is set.
  */
 import { once } from 'node:events'
+import { closeSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { connect } from 'node:tls'
+import { Worker } from 'node:worker_threads'
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import { silentLogger } from '../../../../engine/base/logger.ts'
 import { MIB } from '../../../../engine/base/units.ts'
 import { fileAccess } from '../../../../engine/file/file-access.ts'
+import { duplicate } from '../../../../engine/file/posix.ts'
 import { NetworkThread } from '../../../../net/broker/network/network-thread.ts'
 import { NetworkThreads, threadPlanOf } from '../../../../net/broker/network/network-threads.ts'
+import type { ThreadSocket } from '../../../../net/broker/network/thread-socket.ts'
 import { encodeFrame } from '../../../../net/remoting/command-codec.ts'
 import { createRequest, createResponse } from '../../../../net/remoting/remoting-command.ts'
 import type { RemotingServerOptions } from '../../../../net/remoting/remoting-options.ts'
@@ -167,6 +171,20 @@ describe.skipIf(fileAccess() === 'portable')('network threads', () => {
     expect(errors).toEqual([expect.stringContaining('network-0 has exited')])
     expect([kept.isClosed, (await join()).isClosed]).toEqual([false, false])
     expect([new Set(adopters).size, server.connections.size]).toEqual([3, 2])
+  })
+
+  test('disconnect a client whose thread has died with a descriptor of it', async () => {
+    const { server, adopters, join } = await serve(1)
+    await join()
+    const moves = vi.spyOn(NetworkThreads.prototype, 'move')
+    vi.spyOn(Worker.prototype, 'postMessage').mockReturnValue()
+    const peer = closeAfterTest(await RawPeer.connect(server.port))
+    peer.send(createRequest(ECHO))
+    await until(() => adopters.length === 2)
+    const left = duplicate((moves.mock.results[0]!.value as ThreadSocket).descriptor)
+    closeAfterTest({ close: async () => closeSync(left) })
+    await adopters[0]!.close()
+    await expect.poll(() => peer.isClosed).toBe(true)
   })
 
   test('leave the clients to the event loop when none starts', async () => {
