@@ -18,8 +18,8 @@ export interface FeedProtocol {
   readonly greeting: SlaveGreeting | undefined
   /** The master's epoch when it answered the greeting; 0 without one. */
   readonly epoch: number
-  /** Takes bytes of the slave. @returns its newest report, if they complete one */
-  read(bytes: Buffer): number | undefined
+  /** Takes the start of `bytes`. @returns the slave's newest report, if that completes one */
+  read(bytes: Buffer, lengthBytes: number): number | undefined
   writeHead(target: Buffer, at: number, physicalOffset: number, lengthBytes: number): void
   /** The latest end of a frame that begins at `physicalOffset`. */
   frameEnd(physicalOffset: number): number
@@ -33,8 +33,8 @@ export class PlainFeedProtocol implements FeedProtocol {
   readonly writeHead = writeFrameHead
   readonly #reports = new ReportReader()
 
-  read(bytes: Buffer): number | undefined {
-    return this.#reports.read(bytes)
+  read(bytes: Buffer, lengthBytes: number): number | undefined {
+    return this.#reports.read(bytes, lengthBytes)
   }
 
   frameEnd(): number {
@@ -66,9 +66,9 @@ export class EpochFeedProtocol implements FeedProtocol {
     this.#reply = reply
   }
 
-  read(bytes: Buffer): number | undefined {
-    if (this.greeting !== undefined) return this.#reports.read(bytes)
-    this.#received = Buffer.concat([this.#received, bytes])
+  read(bytes: Buffer, lengthBytes: number): number | undefined {
+    if (this.greeting !== undefined) return this.#reports.read(bytes, lengthBytes)
+    this.#received = Buffer.concat([this.#received, bytes.subarray(0, lengthBytes)])
     if (this.#received.length < GREETING_BYTES) return undefined
     this.greeting = decodeSlaveGreeting(this.#received)
     this.epoch = this.#master.epoch

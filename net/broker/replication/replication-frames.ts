@@ -22,7 +22,6 @@ import { readInt32, readInt64, writeInt32, writeInt64 } from '../../../engine/fo
 export const REPORT_BYTES = I64_BYTES
 export const FRAME_HEAD_BYTES = I64_BYTES + I32_BYTES
 
-const NOTHING = Buffer.alloc(0)
 
 export function encodeReport(endOffset: number): Buffer {
   const report = Buffer.alloc(REPORT_BYTES)
@@ -60,20 +59,24 @@ export const PLAIN_HEAD: HeadFormat<FrameHead> = {
 
 /** Reads the reports of a slave, of which only the newest counts. */
 export class ReportReader {
-  readonly #reportBytes: number
-  #rest: Buffer = NOTHING
+  readonly #report: Buffer
+  #lengthBytes = 0
 
   /** @param reportBytes length of a report, which ends with the offset */
   constructor(reportBytes: number = REPORT_BYTES) {
-    this.#reportBytes = reportBytes
+    this.#report = Buffer.alloc(reportBytes)
   }
 
-  /** @returns the newest report that these bytes complete, if any */
-  read(bytes: Buffer): number | undefined {
-    const all = Buffer.concat([this.#rest, bytes])
-    const end = all.length - (all.length % this.#reportBytes)
-    this.#rest = all.subarray(end)
-    return end === 0 ? undefined : readInt64(all, end - I64_BYTES)
+  /** @returns the newest report that the first `lengthBytes` complete, if any */
+  read(bytes: Buffer, lengthBytes: number = bytes.length): number | undefined {
+    const report = this.#report
+    let offset: number | undefined
+    for (let at = 0; at < lengthBytes; at += 1) {
+      report[this.#lengthBytes] = bytes[at]!
+      this.#lengthBytes = (this.#lengthBytes + 1) % report.length
+      if (this.#lengthBytes === 0) offset = readInt64(report, report.length - I64_BYTES)
+    }
+    return offset
   }
 }
 

@@ -3,14 +3,16 @@ import { assert } from '../../../engine/base/assert.ts'
 import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { performance, setTimeout } from '../../../engine/base/real-timers.ts'
-import { MIB } from '../../../engine/base/units.ts'
+import { KIB, MIB } from '../../../engine/base/units.ts'
 import { sendRanges } from '../../../engine/file/send-ranges.ts'
 import type { LogSpan } from '../../../engine/read/log-span.ts'
 import { type StoreReader } from '../../../workers/read/store-reader.ts'
 import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { formatAddress, normaliseHost } from '../../remoting/address.ts'
+import type { Receiver } from '../../remoting/client-socket.ts'
 import { ConnectionOutput } from '../../remoting/connection-output.ts'
 import type { SharedOutput } from '../../remoting/shared-output.ts'
+import { receiveThrough } from '../../remoting/socket-handle.ts'
 import { appendSpans } from '../base/lent-records.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import type { FeedProtocol } from './feed-protocol.ts'
@@ -20,6 +22,7 @@ import { TransferRate } from './transfer-rate.ts'
 const BODY_BYTES_MAX = MIB
 /** A slave that takes no more than this is not sent more. */
 const UNSENT_BYTES_MAX = 4 * MIB
+const RECEIVE_BYTES = 4 * KIB
 const RETRY_MS = 1_000
 
 export interface SlaveFeedParts {
@@ -34,7 +37,7 @@ export interface SlaveFeedParts {
 }
 
 /** The master's end of the connection to one slave: sends the log from the slave's end on. */
-export class SlaveFeed {
+export class SlaveFeed implements Receiver {
   readonly host: string
   readonly address: string
   readonly rate = new TransferRate()
@@ -68,7 +71,7 @@ export class SlaveFeed {
       },
     })
     this.#protocol = parts.protocol((bytes) => this.#reply(bytes))
-    socket.on('data', (bytes: Buffer) => this.#receive(bytes))
+    receiveThrough(socket, this, Buffer.alloc(RECEIVE_BYTES))
     socket.on('error', (error) => parts.logger.warn(`slave ${this.address}: ${error.message}`))
     socket.on('close', () => {
       this.#output.release()
@@ -164,9 +167,9 @@ export class SlaveFeed {
     this.#socket.destroy()
   }
 
-  #receive(bytes: Buffer): void {
+  receive(buffer: Buffer, length: number): void {
     this.#lastHeardMs = performance.now()
-    const offset = this.#protocol.read(bytes)
+    const offset = this.#protocol.read(buffer, length)
     if (offset === undefined || this.#socket.destroyed) return
     const isFirst = !this.hasReported
     if (isFirst) {
