@@ -19,10 +19,14 @@ const GATHERED_READ_BYTES_MAX = 16 * KIB
 export interface InputSource {
   /** Gives its input to the handlers, through a buffer of {@link BATCH_BYTES}. */
   readBatch(buffer: Buffer): void
+  /** Hands over the output of the tick. @returns whether more input has come without a wake-up */
+  endTick(): boolean
 }
 
 export class Transport {
   readonly output = new SharedOutput()
+  /** Each tick reads all of them. */
+  readonly sources = new Set<InputSource>()
   /** The sockets of the event loop read into it. It is the start of the batch's buffer. */
   readonly receiveBuffer: Buffer
   /** Calls {@link deliverInput}, and flushes the output. @returns whether work is left */
@@ -37,7 +41,6 @@ export class Transport {
   readonly #ends: number[] = []
   #count = 0
   #end = READ_BYTES
-  readonly #sources: InputSource[] = []
   #isScheduled = false
 
   /** @param buffer of {@link BATCH_BYTES}, in the memory in which the handlers read fastest */
@@ -61,10 +64,11 @@ export class Transport {
     this.#count += 1
   }
 
-  /** Reads a source once, in the next tick. */
-  addSource(source: InputSource): void {
-    this.#sources.push(source)
-    this.schedule()
+  /** A source has input. It is a batch already, so the tick does not wait for other sockets. */
+  wake(): void {
+    if (this.#isScheduled) return
+    this.#isScheduled = true
+    this.#runTick()
   }
 
   /** Runs a tick when all readable sockets were read. Does nothing during one. */
@@ -76,7 +80,7 @@ export class Transport {
 
   deliverInput(): void {
     this.deliverReads()
-    while (this.#sources.length > 0) this.#sources.pop()!.readBatch(this.#buffer)
+    for (const source of this.sources) source.readBatch(this.#buffer)
   }
 
   /** May be called before the tick, since the end of a connection must not overtake its input. */
@@ -97,6 +101,7 @@ export class Transport {
       hasWorkLeft = this.tick()
     } finally {
       this.#isScheduled = false
+      for (const source of this.sources) if (source.endTick()) hasWorkLeft = true
     }
     if (hasWorkLeft) this.schedule()
   }

@@ -8,10 +8,9 @@
  * bytes on ARM. The writer wakes the reader only if that has declared itself asleep.
  */
 import { assert } from '../../../engine/base/assert.ts'
-import { nextTick } from '../../../engine/base/real-timers.ts'
 import { KIB } from '../../../engine/base/units.ts'
 import { addressOf, memoryAt } from '../../../engine/file/posix.ts'
-import { BATCH_BYTES, type InputSource } from '../../remoting/transport.ts'
+import { BATCH_BYTES } from '../../remoting/transport.ts'
 
 /** Most bytes that one record carries. */
 export const PAYLOAD_BYTES_MAX = 128 * KIB
@@ -162,6 +161,7 @@ export class ChannelWriter<Kind extends number> {
   }
 
   publish(): void {
+    if (this.#words[WRITTEN] === this.#at) return
     Atomics.store(this.#words, WRITTEN, this.#at)
     if (Atomics.exchange(this.#words, IS_AWAKE, 1) === 0) this.#wake()
   }
@@ -183,51 +183,41 @@ export class ChannelWriter<Kind extends number> {
   }
 }
 
-export interface RecordSink<Kind extends number> {
-  onBatch(batch: RecordBatch<Kind>): void
-  /** Further records have arrived without a wake-up: read another batch in the next turn. */
-  onMore(): void
-}
-
-export class ChannelReader<Kind extends number> implements InputSource {
+export class ChannelReader<Kind extends number> {
   readonly #words: Int32Array
   readonly #bytes: Buffer
-  readonly #sink: RecordSink<Kind>
   readonly #batch = new RecordBatch<Kind>()
   #at = RING_AT
 
-  constructor(memory: SharedArrayBuffer, sink: RecordSink<Kind>) {
+  constructor(memory: SharedArrayBuffer) {
     this.#words = new Int32Array(memory)
     this.#bytes = plainViewOf(memory)
-    this.#sink = sink
-  }
-
-  /** The reader stays awake until its caller has returned to the event loop. */
-  readBatch(buffer: Buffer): void {
-    nextTick(this.#sleep)
-    this.#sink.onBatch(this.#batch.open(buffer, this.#take(buffer)))
   }
 
   /**
-   * Empties the ring. One long copy out of another core's cache is faster than many short reads.
-   * @returns the length of the records
+   * Empties the ring into `buffer`: one long copy out of another core's cache is faster than many
+   * short reads. The writer sends no wake-up from now until {@link sleep}.
+   * @returns undefined without records
    */
-  #take(buffer: Buffer): number {
+  read(buffer: Buffer): RecordBatch<Kind> | undefined {
     const words = this.#words
+    Atomics.store(words, IS_AWAKE, 1)
     const end = Atomics.load(words, WRITTEN)
+    if (end === this.#at) return undefined
     const isWrapped = end < this.#at
     let length = this.#bytes.copy(buffer, 0, this.#at, isWrapped ? words[WRAPPED] : end)
     if (isWrapped) length += this.#bytes.copy(buffer, length, RING_AT, end)
     this.#at = end
     Atomics.store(words, READ, end)
     Atomics.notify(words, READ)
-    return length
+    return this.#batch.open(buffer, length)
   }
 
-  readonly #sleep = (): void => {
+  /** @returns false when records have arrived for which no wake-up comes: read them next */
+  sleep(): boolean {
     Atomics.store(this.#words, IS_AWAKE, 0)
-    if (Atomics.load(this.#words, WRITTEN) === this.#at) return
-    if (Atomics.exchange(this.#words, IS_AWAKE, 1) === 0) this.#sink.onMore()
+    if (Atomics.load(this.#words, WRITTEN) === this.#at) return true
+    return Atomics.exchange(this.#words, IS_AWAKE, 1) === 1
   }
 }
 

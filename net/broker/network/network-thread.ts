@@ -9,17 +9,10 @@ import { openPipe } from '../../../engine/file/posix.ts'
 import { storeThreadOptions } from '../../../workers/threads/thread-script.ts'
 import type { RequestScanner } from '../../protocol/scanner/request-scanner.ts'
 import type { HandshakeRules } from '../../remoting/tls/handshakes.ts'
-import type { Transport } from '../../remoting/transport.ts'
+import type { InputSource, Transport } from '../../remoting/transport.ts'
 import type { FrameGuard } from '../access/frames/frame-guard.ts'
 import type { SigningKey } from '../access/frames/key-table.ts'
-import {
-  ChannelReader,
-  ChannelRecord,
-  ChannelWriter,
-  createChannel,
-  type RecordBatch,
-  type RecordSink,
-} from './channel.ts'
+import { ChannelReader, ChannelRecord, ChannelWriter, createChannel } from './channel.ts'
 import {
   type Adoption,
   type Command,
@@ -53,15 +46,15 @@ export interface ThreadHost {
   readonly scanUsers: ScanUsers | undefined
 }
 
-export class NetworkThread implements Commander, RecordSink<Report> {
+export class NetworkThread implements Commander, InputSource {
   readonly record = new ChannelRecord<Command>()
   /** Whether it has got as far as to report anything. */
   hasStarted = false
-  readonly onMore: () => void
   readonly #host: ThreadHost
   readonly #worker: Worker
   readonly #pipes: WakePipe[] = []
   readonly #listener: Socket | undefined
+  readonly #reports: ChannelReader<Report>
   readonly #commands: ChannelWriter<Command>
   /** The limits of unsent output bound them. */
   readonly #waiting: ChannelRecord<Command>[] = []
@@ -72,7 +65,9 @@ export class NetworkThread implements Commander, RecordSink<Report> {
   #postedKeyCount = 0
   /** Active time that was taken, or was a wait. */
   #countedMs = 0
+  /** Whether the next command needs no call of its own to be published. */
   #isPublishing = false
+  #retryTimer: NodeJS.Timeout | undefined
   #hasExited = false
 
   /**
@@ -81,14 +76,13 @@ export class NetworkThread implements Commander, RecordSink<Report> {
    */
   constructor(name: string, host: ThreadHost, onExit: (reason: string) => void) {
     const channels = { commands: createChannel(), reports: createChannel() }
-    const reports = new ChannelReader(channels.reports, this)
+    this.#reports = new ChannelReader(channels.reports)
     this.#host = host
-    this.onMore = () => host.transport.addSource(reports)
     try {
       const [commandPipe, reportPipe] = [this.#openPipe(), this.#openPipe()]
       const setup: ThreadSetup = { name, ...channels, commandPipe, reportPipe }
       const options = { ...storeThreadOptions(name), workerData: setup }
-      this.#listener = listenTo(reportPipe, () => this.#onWake())
+      this.#listener = listenTo(reportPipe, () => host.transport.wake())
       this.#commands = new ChannelWriter(setup.commands, () => {
         if (!this.#hasExited) wake(commandPipe)
       })
@@ -102,6 +96,7 @@ export class NetworkThread implements Commander, RecordSink<Report> {
       this.#release()
       throw error
     }
+    host.transport.sources.add(this)
   }
 
   get socketCount(): number {
@@ -137,7 +132,12 @@ export class NetworkThread implements Commander, RecordSink<Report> {
     nextTick(this.#publish)
   }
 
-  onBatch(reports: RecordBatch<Report>): void {
+  readBatch(buffer: Buffer): void {
+    this.#isPublishing = true
+    const reports = this.#reports.read(buffer)
+    if (reports === undefined) return
+    if (!this.hasStarted) this.#loaded.resolve()
+    this.hasStarted = true
     const { scanner, frameGuard, shortcuts } = this.#host.scanUsers ?? {}
     const at = scanner?.memory.positionOf(reports.bytes) ?? 0
     try {
@@ -154,16 +154,15 @@ export class NetworkThread implements Commander, RecordSink<Report> {
     if (frameGuard !== undefined) this.#postKeys(frameGuard.keys)
   }
 
+  endTick(): boolean {
+    this.#publish()
+    return !this.#reports.sleep()
+  }
+
   /** To terminate a thread that is loading its code can abort the process. */
   async close(): Promise<void> {
     await this.#loaded.promise
     await this.#worker.terminate()
-  }
-
-  #onWake(): void {
-    if (!this.hasStarted) this.#loaded.resolve()
-    this.hasStarted = true
-    this.onMore()
   }
 
   #openPipe(): WakePipe {
@@ -174,6 +173,7 @@ export class NetworkThread implements Commander, RecordSink<Report> {
 
   #release(): void {
     this.#hasExited = true
+    this.#host.transport.sources.delete(this)
     this.#loaded.resolve()
     this.#listener?.destroy()
     for (const pipe of this.#pipes) closePipe(pipe)
@@ -201,8 +201,9 @@ export class NetworkThread implements Commander, RecordSink<Report> {
     while (count < waiting.length && this.#commands.write(waiting[count]!)) count += 1
     if (count > 0) waiting.splice(0, count)
     this.#commands.publish()
-    this.#isPublishing = waiting.length > 0 && !this.#hasExited
-    if (this.#isPublishing) setTimeout(this.#publish, RETRY_MS)
+    this.#isPublishing = false
+    if (waiting.length === 0 || this.#hasExited) return
+    this.#retryTimer = this.#retryTimer?.refresh() ?? setTimeout(this.#publish, RETRY_MS)
   }
 
   #tlsStart(firstBytes: Buffer, rules: HandshakeRules): TlsStart {

@@ -8,14 +8,7 @@ import { SharedOutput } from '../../remoting/shared-output.ts'
 import { plainSocketOf, receiveThrough } from '../../remoting/socket-handle.ts'
 import { Handshakes } from '../../remoting/tls/handshakes.ts'
 import { BATCH_BYTES } from '../../remoting/transport.ts'
-import {
-  ChannelReader,
-  ChannelRecord,
-  ChannelWriter,
-  PAYLOAD_BYTES_MAX,
-  type RecordBatch,
-  type RecordSink,
-} from './channel.ts'
+import { ChannelReader, ChannelRecord, ChannelWriter, PAYLOAD_BYTES_MAX } from './channel.ts'
 import { FrameScans } from './frame-scans.ts'
 import {
   type Adoption,
@@ -28,7 +21,7 @@ import {
 import { ServedSocket, type SocketServer } from './served-socket.ts'
 import { listenTo, wake } from './wake-pipe.ts'
 
-class NetworkWorker implements SocketServer, RecordSink<Command> {
+class NetworkWorker implements SocketServer {
   readonly output = new SharedOutput()
   readonly record = new ChannelRecord<Report>()
   readonly scans = FrameScans.open()
@@ -44,28 +37,12 @@ class NetworkWorker implements SocketServer, RecordSink<Command> {
 
   constructor(setup: ThreadSetup, port: MessagePort) {
     this.#reports = new ChannelWriter(setup.reports, () => wake(setup.reportPipe))
-    this.#commands = new ChannelReader(setup.commands, this)
+    this.#commands = new ChannelReader(setup.commands)
     port.on('message', (message: ThreadMessage) => {
       if ('keys' in message) this.scans?.updateKeys(message)
       else this.#adopt(message)
     })
-    listenTo(setup.commandPipe, () => this.onMore())
-  }
-
-  /** The output of a socket is written when the commands for another one begin. */
-  onBatch(commands: RecordBatch<Command>): void {
-    let addressed: ServedSocket | undefined
-    while (commands.next()) {
-      if (addressed?.id !== commands.id) {
-        addressed?.flush()
-        addressed = this.#sockets.get(commands.id)
-      }
-      addressed?.execute(commands)
-    }
-  }
-
-  onMore(): void {
-    setImmediate(this.#execute)
+    listenTo(setup.commandPipe, () => setImmediate(this.#execute))
   }
 
   /** The reports of one turn are one batch. The event loop never waits, so this thread may. */
@@ -87,16 +64,25 @@ class NetworkWorker implements SocketServer, RecordSink<Command> {
     this.report(this.record.as(Report.CLOSED, id).carrying(text, 0, text.length))
   }
 
+  /** The output of a socket is written when the commands for another one begin. */
   readonly #execute = (): void => {
     // The event loop can work on the input of this turn meanwhile.
-    this.#publish()
+    this.#reports.publish()
     this.output.isHeld = true
-    this.#commands.readBatch(this.#batch)
+    const commands = this.#commands.read(this.#batch)
+    let addressed: ServedSocket | undefined
+    while (commands?.next() === true) {
+      if (addressed?.id !== commands.id) {
+        addressed?.flush()
+        addressed = this.#sockets.get(commands.id)
+      }
+      addressed?.execute(commands)
+    }
     this.output.flush()
+    if (!this.#commands.sleep()) setImmediate(this.#execute)
   }
 
   readonly #publish = (): void => {
-    if (!this.#isPublishing) return
     this.#isPublishing = false
     this.#reports.publish()
   }

@@ -12,26 +12,27 @@ import { BATCH_BYTES } from '../../../../net/remoting/transport.ts'
 import { SeededRandom } from '../../../helpers/seeded-random.ts'
 
 const isPortable = fileAccess() === 'portable'
-const nextTurn = () => new Promise((resolve) => setImmediate(resolve))
 
 function open() {
   const memory = createChannel()
-  const read: ChannelRecord<number>[] = []
-  const events: string[] = []
-  const writer = new ChannelWriter(memory, () => events.push('wake'))
-  const reader = new ChannelReader(memory, {
-    onBatch: (records) => {
-      while (records.next()) read.push(records.copy())
-    },
-    onMore: () => events.push('more'),
+  const wakeUps = { count: 0 }
+  const writer = new ChannelWriter(memory, () => {
+    wakeUps.count += 1
   })
-  const batch = Buffer.alloc(BATCH_BYTES)
-  return { writer, read, events, readBatch: () => reader.readBatch(batch) }
+  const reader = new ChannelReader(memory)
+  const buffer = Buffer.alloc(BATCH_BYTES)
+  const readBatch = () => {
+    const batch = reader.read(buffer)
+    const records: ChannelRecord<number>[] = []
+    while (batch?.next()) records.push(batch.copy())
+    return records
+  }
+  return { writer, reader, wakeUps, readBatch }
 }
 
 test.skipIf(isPortable).each([1, 2, 3])('delivers the published records, seed %i', (seed) => {
   const random = new SeededRandom(seed)
-  const { writer, read, readBatch } = open()
+  const { writer, readBatch } = open()
   const bytes = random.bytes(2 * PAYLOAD_BYTES_MAX)
   const written: ChannelRecord<number>[] = []
   let [publishedCount, fullCount] = [0, 0]
@@ -46,28 +47,34 @@ test.skipIf(isPortable).each([1, 2, 3])('delivers the published records, seed %i
       publishedCount = written.length
     }
     if (random.below(20) > 0) continue
-    readBatch()
-    expect(read.splice(0)).toEqual(written.splice(0, publishedCount))
+    expect(readBatch()).toEqual(written.splice(0, publishedCount))
     publishedCount = 0
   }
   expect(fullCount).toBeGreaterThan(0)
   expect(fullCount).toBeLessThan(750)
 })
 
-test.skipIf(isPortable)('wakes only a reader that sleeps, and loses no wake-up', async () => {
-  const { writer, events, readBatch } = open()
+test.skipIf(isPortable)('wakes only a reader that sleeps, and loses no wake-up', () => {
+  const { writer, reader, wakeUps, readBatch } = open()
   const send = () => {
     writer.write(new ChannelRecord())
     writer.publish()
   }
+  writer.publish()
+  expect(wakeUps.count).toBe(0)
   send()
   send()
-  readBatch()
+  expect(readBatch()).toHaveLength(2)
   send()
-  await nextTurn()
-  expect(events).toEqual(['wake', 'more'])
-  readBatch()
-  await nextTurn()
+  expect([reader.sleep(), wakeUps.count]).toEqual([false, 1])
+  expect(readBatch()).toHaveLength(1)
+  expect(reader.sleep()).toBe(true)
+  // A reader that another thread has woken looks at this channel too.
+  expect(readBatch()).toEqual([])
   send()
-  expect(events).toEqual(['wake', 'more', 'wake'])
+  expect([reader.sleep(), wakeUps.count]).toEqual([false, 1])
+  expect(readBatch()).toHaveLength(1)
+  expect(reader.sleep()).toBe(true)
+  send()
+  expect(wakeUps.count).toBe(2)
 })

@@ -17,9 +17,7 @@ import {
   ChannelRecord,
   ChannelWriter,
   createChannel,
-  type RecordBatch,
 } from '../../../../net/broker/network/channel.ts'
-import { NetworkThread } from '../../../../net/broker/network/network-thread.ts'
 import { type Command, Report } from '../../../../net/broker/network/records.ts'
 import { ROW_COUNT, Shortcuts } from '../../../../net/broker/network/shortcuts.ts'
 import type { BrokerOptions } from '../../../../net/broker/options/broker-config.ts'
@@ -139,7 +137,7 @@ describe.skipIf(fileAccess() === 'portable')('a send by the shortcut', () => {
     const peer = await join()
     for (let round = 0; round < 10; round += 1) {
       const requests = [sendOf('x', `New${round}`), sendOf()]
-      const reads = vi.spyOn(NetworkThread.prototype, 'onBatch').mockClear()
+      const reads = vi.spyOn(Shortcuts.prototype, 'takeSends').mockClear()
       peer.send(requests[0]!)
       while (reads.mock.calls.length === 0) await new Promise(setImmediate)
       peer.send(requests[1]!)
@@ -315,18 +313,16 @@ describe.skipIf(fileAccess() === 'portable')('of a batch', () => {
     const channel = createChannel()
     const writer = new ChannelWriter<Report>(channel, () => undefined)
     const buffer = memory.allot(BATCH_BYTES)
-    const left: number[] = []
-    const onBatch = (batch: RecordBatch<Report>) => {
-      shortcuts.takeSends(batch, thread)
-      while (batch.next()) left.push(batch.id)
-    }
-    const reader = new ChannelReader(channel, { onBatch, onMore: () => undefined })
+    const reader = new ChannelReader<Report>(channel)
     /** @returns the ids of the reports that are left to their connections */
     const leftOf = (...reports: (readonly [Report, id: number, bytes: number])[]) => {
       for (const report of reports) writer.write(new ChannelRecord<Report>().as(...report))
       writer.publish()
-      reader.readBatch(buffer)
-      return left.splice(0)
+      const batch = reader.read(buffer)!
+      shortcuts.takeSends(batch, thread)
+      const left: number[] = []
+      while (batch.next()) left.push(batch.id)
+      return left
     }
     return { shortcuts, leftOf, waiting }
   }
