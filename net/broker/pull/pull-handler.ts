@@ -196,7 +196,7 @@ export class PullHandler implements PullServer, StoreListener, Capability {
     return { ...createQueueRecords(), status, nextBeginOffset, minOffset, maxOffset }
   }
 
-  /** Reads once, and then answers, waits for the store or parks the pull. */
+  /** Reads at most once, and then answers, waits for the store or parks the pull. */
   #serveOrPark(pull: Pull): void {
     const { store, advice, limits, polls } = this.#parts
     if (pull.turn?.isWaiting === true) return
@@ -205,6 +205,10 @@ export class PullHandler implements PullServer, StoreListener, Capability {
     for (;;) {
       const { reputOffset } = store
       const { offset } = pull
+      if (this.#waitsAtEnd(pull)) {
+        this.#park(pull, pull.suspendMs, reputOffset)
+        return
+      }
       const result = this.#read(pull, allowance)
       if (result instanceof Promise) {
         void this.#serveAfter(pull, result)
@@ -227,6 +231,13 @@ export class PullHandler implements PullServer, StoreListener, Capability {
       }
       if (this.#park(pull, waitMs, reputOffset)) return
     }
+  }
+
+  /** Whether a read would find nothing, and the pull may wait for the next message. */
+  #waitsAtEnd({ isDue, offset, queueId, suspendMs, topic }: Pull): boolean {
+    const { advice, store } = this.#parts
+    if (isDue || suspendMs <= 0 || advice.isSendingBack) return false
+    return offset === store.tail(topic, queueId).nextQueueOffset
   }
 
   /** The groups that wait for the same new messages get the result of one read. */

@@ -1,4 +1,4 @@
-/** Pulls that one write wakes share a read only if they ask for the same. */
+/** Pulls wait without a read. Those that one write wakes share one if they ask for the same. */
 import { expect, test, vi } from 'vitest'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { DrivenBroker } from '../../../helpers/driven-broker.ts'
@@ -36,16 +36,17 @@ test('each of the pulls that wait together gets what it has asked for', async ()
     const own = { ...WAITING, consumerGroup: `group${index}`, ...fields }
     return { ...requestOf(PULL_MESSAGE, pullFields('T', own)), opaque: 100 + index }
   })
-  peer.send(...pulls, requestOf(GET_MAX_OFFSET, { topic: 'T', queueId: 0 }))
-  await peer.receive(3)
   const { reads } = broker.store
   const read = reads.queue.bind(reads)
   let foundCount = 0
-  vi.spyOn(reads, 'queue').mockImplementation((...values) => {
+  const reading = vi.spyOn(reads, 'queue').mockImplementation((...values) => {
     const result = read(...values)
     if ('status' in result && result.status === 'FOUND') foundCount += 1
     return result
   })
+  peer.send(...pulls, requestOf(GET_MAX_OFFSET, { topic: 'T', queueId: 0 }))
+  await peer.receive(3)
+  expect(reading).not.toHaveBeenCalled()
   peer.send(sendOf(0, 'a', '<1>'), sendOf(0, 'b', '<2>'), sendOf(1, 'a', '<3>'))
   const responses = await peer.receive(6 + pulls.length)
   const bodies = pulls.map(({ opaque }) => {
