@@ -23,7 +23,7 @@ import {
   type TlsStart,
 } from './records.ts'
 import type { Shortcuts } from './shortcuts.ts'
-import { type Commander, ThreadSocket } from './thread-socket.ts'
+import { type SocketThread, ThreadSocket } from './thread-socket.ts'
 import { closePipe, listenTo, type WakePipe, wake } from './wake-pipe.ts'
 
 const SCRIPT = new URL('./network-worker.js', import.meta.url)
@@ -46,7 +46,7 @@ export interface ThreadHost {
   readonly scanUsers: ScanUsers | undefined
 }
 
-export class NetworkThread implements Commander, InputSource {
+export class NetworkThread implements SocketThread, InputSource {
   readonly record = new ChannelRecord<Command>()
   /** Whether it has got as far as to report anything. */
   hasStarted = false

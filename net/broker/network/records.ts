@@ -2,6 +2,7 @@
 import { KIB } from '../../../engine/base/units.ts'
 import type { HandshakeRules } from '../../remoting/tls/handshakes.ts'
 import type { SigningKey } from '../access/frames/key-table.ts'
+import type { ChannelRecord } from './channel.ts'
 import type { WakePipe } from './wake-pipe.ts'
 
 /** A thread stops reading a socket when the event loop has not consumed this much of its input. */
@@ -33,6 +34,13 @@ export const Command = Object.freeze({
   RESPOND: 8,
 } as const)
 export type Command = (typeof Command)[keyof typeof Command]
+
+/** A thread, as the senders of its commands see it. */
+export interface Commander {
+  /** For the next command. */
+  readonly record: ChannelRecord<Command>
+  command(record: ChannelRecord<Command>): void
+}
 
 /** To the event loop. */
 export const Report = Object.freeze({

@@ -18,7 +18,7 @@ import { HEADER_WORD_AT } from '../../remoting/frame-format.ts'
 import type { RemotingCommand } from '../../remoting/remoting-command.ts'
 import type { OfferedSend, Senders, SendTaker } from '../base/send-taker.ts'
 import type { ChannelRecord, RecordBatch } from './channel.ts'
-import { Command, INPUT_WINDOW_BYTES, isInput, Report } from './records.ts'
+import { Command, type Commander, INPUT_WINDOW_BYTES, isInput, Report } from './records.ts'
 
 /** Sockets whose ids have the same remainder share a row, and use it in turns. */
 export const ROW_COUNT = 16_384
@@ -30,13 +30,6 @@ const ROW_HOST = 16
 const ROW_BYTES = 40
 /** Waiting sends count against the thread's window. They must not fill it. */
 const WAITING_BYTES_MAX = INPUT_WINDOW_BYTES / 4
-
-/** The thread of a batch. */
-export interface Responder {
-  /** For the next command. */
-  readonly record: ChannelRecord<Command>
-  command(record: ChannelRecord<Command>): void
-}
 
 export class Shortcuts {
   readonly #scanner: RequestScanner
@@ -77,7 +70,7 @@ export class Shortcuts {
   }
 
   /** Stores the sends that have a shortcut, and drops them from the batch. */
-  takeSends(batch: RecordBatch<Report>, thread: Responder): void {
+  takeSends(batch: RecordBatch<Report>, thread: Commander): void {
     const taker = this.#taker()
     // While clients wait to be accepted, connections pause after each read.
     if (taker === undefined || acceptPriority.isActive || !taker.begin()) return
@@ -145,12 +138,12 @@ export class Shortcuts {
 /** The sends of one batch, until they have their responses. */
 class TakenSends implements Senders {
   readonly #shortcuts: Shortcuts
-  readonly #thread: Responder
+  readonly #thread: Commander
   readonly #ids: number[] = []
   readonly #lengths: number[] = []
   #answeredCount = 0
 
-  constructor(shortcuts: Shortcuts, thread: Responder) {
+  constructor(shortcuts: Shortcuts, thread: Commander) {
     this.#shortcuts = shortcuts
     this.#thread = thread
   }

@@ -12,15 +12,19 @@ import type { Piece } from '../../remoting/shared-output.ts'
 import { type DetachedHandle, detachHandle } from '../../remoting/socket-handle.ts'
 import { connectionState } from '../base/connection-state.ts'
 import type { ChannelRecord } from './channel.ts'
-import { Command, INPUT_WINDOW_BYTES, isInput, Report, UNCONFIRMED_BYTES_MAX } from './records.ts'
+import {
+  Command,
+  type Commander,
+  INPUT_WINDOW_BYTES,
+  isInput,
+  Report,
+  UNCONFIRMED_BYTES_MAX,
+} from './records.ts'
 import type { Shortcuts } from './shortcuts.ts'
 
 /** The thread, as its sockets on the event loop see it. */
-export interface Commander {
+export interface SocketThread extends Commander {
   readonly shortcuts: Shortcuts | undefined
-  /** For the next command. */
-  readonly record: ChannelRecord<Command>
-  command(record: ChannelRecord<Command>): void
 }
 
 type Callback = (error?: Error | null) => void
@@ -34,7 +38,7 @@ export class ThreadSocket extends Duplex implements MovedSocket {
   /** Valid until the thread's first report. */
   readonly descriptor: number
   readonly #id: number
-  readonly #thread: Commander
+  readonly #thread: SocketThread
   /** Until the thread has its own descriptor. */
   #handle: DetachedHandle | undefined
   takesOutput = true
@@ -56,7 +60,7 @@ export class ThreadSocket extends Duplex implements MovedSocket {
   #onClosed: (() => void) | undefined
 
   /** Takes the connection of `socket`, which is destroyed. */
-  constructor(id: number, socket: Socket, isEncrypted: boolean, thread: Commander) {
+  constructor(id: number, socket: Socket, isEncrypted: boolean, thread: SocketThread) {
     super({ allowHalfOpen: false })
     this.remoteAddress = socket.remoteAddress
     this.remotePort = socket.remotePort

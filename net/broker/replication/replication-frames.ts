@@ -22,7 +22,6 @@ import { readInt32, readInt64, writeInt32, writeInt64 } from '../../../engine/fo
 export const REPORT_BYTES = I64_BYTES
 export const FRAME_HEAD_BYTES = I64_BYTES + I32_BYTES
 
-
 export function encodeReport(endOffset: number): Buffer {
   const report = Buffer.alloc(REPORT_BYTES)
   writeInt64(report, 0, endOffset)
