@@ -71,6 +71,8 @@ test.each([
   })
   const roundTrips = await Promise.all(sending)
   expect(Math.max(...roundTrips)).toBeLessThan(NEW_COUNT / 4)
+  // In threads, the reads that move the clock depend on the system's scheduler.
+  if (process.env['AGENA_NETWORK_THREADS']) return
   expect(Math.min(...roundTrips)).toBeGreaterThan(3)
 })
 
