@@ -68,6 +68,14 @@ export class ConsumerPositions {
     this.#isStoreNew = parts.store.log.writtenOffset === 0 && parts.config.brokerRole !== 'SLAVE'
   }
 
+  /** Whether a reset waits for this consumer. */
+  isReset({ connection, group, topic, queueId }: ConsumerPosition): boolean {
+    const { offsets } = this.#parts
+    if (!offsets.hasResets(topic)) return false
+    const readers = [this.#readerOf(group, connection), group]
+    return readers.some((reader) => offsets.isReset(reader, topic, queueId))
+  }
+
   /**
    * The offset from which a consumer has to pull after a reset. Undefined when there was no reset,
    * or the consumer already pulls from there. One that chooses its offsets is told only once, as by

@@ -58,7 +58,7 @@ export interface PullParts {
   readonly config: BrokerConfig
   readonly admission: PullAdmission
   readonly offsets: ConsumerOffsets
-  readonly positions: Pick<ConsumerPositions, 'resetOf' | 'correctedStart'>
+  readonly positions: Pick<ConsumerPositions, 'isReset' | 'resetOf' | 'correctedStart'>
   readonly reused: Pick<ReusedOffsets, 'isWatching' | 'placeOf' | 'noteDelivered' | 'limitCommit'>
   readonly stats: BrokerStats
   readonly retention: Pick<Retention, 'noteMissed'>
@@ -158,10 +158,11 @@ export class PullHandler implements PullServer, StoreListener, Capability {
    * @param found the messages that it has waited for
    */
   serve(pull: Pull, found?: QueueRecords): void {
-    const { admission } = this.#parts
+    const { admission, advice, positions } = this.#parts
     try {
       if (pull.admittedVersion !== admission.version) admission.admit(pull)
-      const place = this.#parts.positions.resetOf(pull) ?? this.#placeAfterLoss(pull)
+      if (advice.isSendingBack && positions.isReset(pull)) return this.#sendBack(pull)
+      const place = positions.resetOf(pull) ?? this.#placeAfterLoss(pull)
       if (place !== undefined) this.#sendElsewhere(pull, place)
       else if (found !== undefined) this.#answer(pull, found)
       else if (!pull.isReading) this.#serveOrPark(pull)
@@ -178,13 +179,21 @@ export class PullHandler implements PullServer, StoreListener, Capability {
     return isAhead ? undefined : reused.placeOf(pull)
   }
 
-  /** Tells the consumer to continue at another offset. */
+  /** A slave learns late that a reset has ended, and would move the consumer a second time. */
+  #sendBack(pull: Pull): void {
+    this.forget(pull)
+    const result = this.#noRecords(pull, GetStatus.OFFSET_OVERFLOW_ONE, pull.askedOffset)
+    const brokerId = this.#parts.advice.keeperId
+    this.#responder.answer(pull, result, { code: ResponseCode.PULL_RETRY_IMMEDIATELY, brokerId })
+  }
+
+  /** Tells the consumer another offset. It is told again until the keeper gets a pull from there. */
   #sendElsewhere(pull: Pull, nextBeginOffset: number): void {
     const { group, topic, queueId } = pull
     this.forget(pull)
     this.#responder.answer(pull, this.#noRecords(pull, GetStatus.OFFSET_RESET, nextBeginOffset), {
       code: ResponseCode.PULL_OFFSET_MOVED,
-      brokerId: this.#parts.advice.brokerFor(group, false),
+      brokerId: this.#parts.advice.keeperId,
     })
     this.#parts.stats.pulledTo(group, topic, queueId, nextBeginOffset)
   }

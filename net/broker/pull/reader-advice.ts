@@ -9,13 +9,16 @@ export interface ReaderAdvice {
   readonly isSendingBack: boolean
   /** Readers may rightly ask for messages that are not here yet. */
   readonly isBehind: boolean
-  /** The id of that broker, 0 for the master. @param isFarBehind see `GetResult` */
+  /** The id of the broker that keeps the readers' positions: the master, unless that is away. */
+  readonly keeperId: number
+  /** The id of the broker to read from next. @param isFarBehind see `GetResult` */
   brokerFor(group: string, isFarBehind: boolean): number
 }
 
 /** A master keeps its readers, or lets slaves serve what is not in memory (`slaveReadEnable`). */
 export class MasterAdvice implements ReaderAdvice {
   readonly isSendingBack = false
+  readonly keeperId = MASTER_ID
   readonly #config: Pick<BrokerConfig, 'slaveReadEnable'>
   readonly #groups: SubscriptionGroups
   readonly #mayLackMessages: () => boolean
@@ -56,8 +59,12 @@ export class SlaveAdvice implements ReaderAdvice {
     return this.#master.isConnected
   }
 
+  get keeperId(): number {
+    return this.#master.isConnected ? MASTER_ID : this.#brokerId
+  }
+
   brokerFor(_group: string, isFarBehind: boolean): number {
-    return this.#master.isConnected && !isFarBehind ? MASTER_ID : this.#brokerId
+    return isFarBehind ? this.#brokerId : this.keeperId
   }
 }
 
@@ -75,6 +82,10 @@ export class RoleAdvice implements ReaderAdvice {
 
   get isBehind(): boolean {
     return this.#role?.isBehind === true
+  }
+
+  get keeperId(): number {
+    return this.#role?.keeperId ?? MASTER_ID
   }
 
   brokerFor(group: string, isFarBehind: boolean): number {

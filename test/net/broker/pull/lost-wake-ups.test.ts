@@ -171,8 +171,12 @@ class Interleaving {
         noteDelivered: () => undefined,
         limitCommit: (_, offset) => offset,
       },
-      positions: { resetOf: () => undefined, correctedStart: () => undefined },
-      advice: { isSendingBack: false, isBehind: false, brokerFor: () => 0 },
+      positions: {
+        isReset: () => false,
+        resetOf: () => undefined,
+        correctedStart: () => undefined,
+      },
+      advice: { isSendingBack: false, isBehind: false, keeperId: 0, brokerFor: () => 0 },
       stats: new BrokerStats({ clusterName: 'c', isSystemTopic: () => false }),
     })
   }
