@@ -125,7 +125,7 @@ export interface RowDescription {
 /** Row of the comparison. */
 export interface Row
   extends RowDescription,
-    Pick<SideShape, 'protection' | 'copies' | 'hasMetrics'> {
+    Pick<SideShape, 'protection' | 'copies' | 'hasMetrics' | 'yieldsToLoad'> {
   readonly work: Work
   readonly contenders: readonly Contender[]
   /** The shortest run that has this row. */

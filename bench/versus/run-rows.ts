@@ -63,7 +63,7 @@ export async function* runRows(
 
 /** The server of a contender. Controls with another load run on the broker that they control. */
 export function planOf(
-  { level, protection, copies, hasMetrics, store, work }: Row,
+  { level, protection, copies, hasMetrics, yieldsToLoad, store, work }: Row,
   contender: Contender,
 ): ServerPlan {
   if (contender === 'Redis' || contender === 'Kafka') return { name: contender }
@@ -80,6 +80,7 @@ export function planOf(
     ...(protection && { protection }),
     ...(copies && { copies }),
     ...(hasMetrics === true && { hasMetrics }),
+    ...(yieldsToLoad === true && { yieldsToLoad }),
   }
 }
 

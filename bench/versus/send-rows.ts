@@ -98,8 +98,10 @@ const GRPC_PRODUCERS = { ...AWAITING, connections: 200, isEncrypted: true }
 
 /** Loads of many connections, without network threads and with two. */
 export const threadRows: readonly Row[] = [
-  productionRow,
-  producersRow,
+  ...[productionRow, producersRow].flatMap((row) => [
+    { ...row, id: `${row.id}-first`, title: `${row.title}, generator first`, yieldsToLoad: true },
+    row,
+  ]),
   createRow(
     'grpc',
     'gRPC send from 200 producers, TLS',

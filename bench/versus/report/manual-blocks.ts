@@ -100,6 +100,8 @@ const MAIN_LOADS: Labels = {
   'grpc-receive': 'gRPC receive and ack',
 }
 const THREAD_LOADS: Labels = {
+  'threads-production-first': 'production, generator first',
+  'threads-producers-256-first': '256 producers, generator first',
   'threads-production': 'production',
   'threads-producers-256': '256 producers',
   'threads-grpc': '200 gRPC producers, TLS',
@@ -187,15 +189,24 @@ export function networkBlocks(results: Results): Blocks {
       const of = (...names: MetricName[]): string => figures.of(id, side, ...names)
       const loopUs = figureOf(figures.row(id), side, 'loopCpuUs')?.median
       const ceiling = loopUs === undefined ? '' : `${Math.round(1000 / loopUs)} k/s`
-      const cpu = [of('cpuUs'), of('loopCpuUs'), of('busiestNetworkCpuUs', 'idlestNetworkCpuUs')]
+      const loop = [of('loopCpuUs'), index === 0 ? '' : loopShareOf(figures.row(id))]
+      const cpu = [of('cpuUs'), ...loop, of('busiestNetworkCpuUs', 'idlestNetworkCpuUs')]
       return [id, index === 0 ? label : 'with two threads', of('ratePerSecond'), ...cpu, ceiling]
     }),
   )
-  const head = ['throughput', 'all threads', 'event loop', 'network threads', 'calculated ceiling']
+  const cpuHead = ['all threads', 'event loop', 'of that without', 'network threads']
   return {
-    threads: figures.table(['1 KiB', ...head], lines),
+    threads: figures.table(['1 KiB', 'throughput', ...cpuHead, 'calculated ceiling'], lines),
     large: againstRocketMq(figures, '16 producers', LARGE),
   }
+}
+
+/** The event loop's time with threads as a share of that without, and its range over the rounds. */
+function loopShareOf(row: RowOutcome | undefined): string {
+  const [without, withThreads] = BY_THREADS.map((side) => valuesOf(row, side, 'loopCpuUs'))
+  const share = pageRatio(withThreads!, without!)
+  if (share === undefined) return ''
+  return `${share.median.toFixed(2)} (${share.min.toFixed(2)}-${share.max.toFixed(2)})`
 }
 
 /**

@@ -4,6 +4,9 @@ import { AgenaProgram } from '../../agena-program.ts'
 import { groupOf } from './paused-processes.ts'
 import { brokerSettings, type Side, type SideOptions } from './side.ts'
 
+/** An option of Node. Threads inherit the priority. */
+const LOWEST_PRIORITY = '--import=data:text/javascript,(await import("node:os")).setPriority(19)'
+
 /** Starts a name server and a broker of Agena, each in a process of its own. */
 export async function startAgena(options: SideOptions, ownSettings: object = {}): Promise<Side> {
   const { dataDirectory, scratch, protection, networkThreads } = options
@@ -25,14 +28,20 @@ export async function startAgena(options: SideOptions, ownSettings: object = {})
   // Slaves need a fixed port beside the one for clients.
   const port = options.copies === undefined ? 0 : await freeBrokerPort()
   const place = ['-n', nameServer, '--data', dataDirectory, '--broker-port', String(port)]
+  const nodeOptions = options.yieldsToLoad === true ? [LOWEST_PRIORITY] : []
   const startMs = performance.now()
-  const broker = await AgenaProgram.start(['broker', ...place, ...setWords(all)], scratch)
+  const broker = await AgenaProgram.start(
+    ['broker', ...place, ...setWords(all)],
+    scratch,
+    nodeOptions,
+  )
   const readyMs = performance.now() - startMs
   const slave = ['broker', '--slave-of', broker.fact('broker'), '--data', join(scratch, 'slave')]
   const slaves = options.copies && [
     await AgenaProgram.start(
       [...slave, '--broker-port', '0', ...setWords(protection?.settings)],
       scratch,
+      nodeOptions,
     ),
   ]
   return {

@@ -42,6 +42,11 @@ export interface SideShape {
   readonly hasMetrics?: boolean
   /** Only for Agena. @default the broker's */
   readonly networkThreads?: number
+  /**
+   * Only for Agena: the brokers have the lowest priority. Otherwise their threads interrupt a load
+   * generator on the same cores after single requests, and it becomes the limit. @default false
+   */
+  readonly yieldsToLoad?: boolean
   /** @default none */
   readonly protection?: ProtectionName
 }
