@@ -64,13 +64,6 @@ export class Transport {
     this.#count += 1
   }
 
-  /** A source has input. It is a batch already, so the tick does not wait for other sockets. */
-  wake(): void {
-    if (this.#isScheduled) return
-    this.#isScheduled = true
-    this.#runTick()
-  }
-
   /** Runs a tick when all readable sockets were read. Does nothing during one. */
   readonly schedule = (): void => {
     if (this.#isScheduled) return

@@ -82,7 +82,7 @@ export class NetworkThread implements SocketThread, InputSource {
       const [commandPipe, reportPipe] = [this.#openPipe(), this.#openPipe()]
       const setup: ThreadSetup = { name, ...channels, commandPipe, reportPipe }
       const options = { ...storeThreadOptions(name), workerData: setup }
-      this.#listener = listenTo(reportPipe, () => host.transport.wake())
+      this.#listener = listenTo(reportPipe, host.transport.schedule)
       this.#commands = new ChannelWriter(setup.commands, () => {
         if (!this.#hasExited) wake(commandPipe)
       })
