@@ -187,7 +187,7 @@ export class PullHandler implements PullServer, StoreListener, Capability {
     this.#responder.answer(pull, result, { code: ResponseCode.PULL_RETRY_IMMEDIATELY, brokerId })
   }
 
-  /** Tells the consumer another offset. It is told again until the keeper gets a pull from there. */
+  /** Tells the consumer another offset, which holds until the keeper gets a pull from there. */
   #sendElsewhere(pull: Pull, nextBeginOffset: number): void {
     const { group, topic, queueId } = pull
     this.forget(pull)
