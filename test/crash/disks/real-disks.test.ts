@@ -3,7 +3,7 @@
  * Method: disk images are cut, failed, filled and stalled under a store.
  */
 import { execFileSync } from 'node:child_process'
-import { rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { describe, expect, test } from 'vitest'
@@ -51,6 +51,13 @@ async function expectIntact(path: string, count: number): Promise<void> {
   expect(await faultsOf(path)).toEqual([])
 }
 
+async function stopAllThreads({ child }: AgenaProcess): Promise<void> {
+  const threads = `/proc/${child.pid}/task`
+  const isStopped = (id: string) => /\) T /.test(readFileSync(join(threads, id, 'stat'), 'latin1'))
+  child.kill('SIGSTOP')
+  await expect.poll(() => readdirSync(threads).every(isStopped)).toBe(true)
+}
+
 /** On XFS and btrfs, the copy shares its blocks with the store. */
 function shareBlocks(path: string, more: readonly string[] = []): void {
   const parts = ['index', 'consumequeue', ...more].map((name) => join(path, name))
@@ -68,7 +75,11 @@ for (const format of FORMATS) {
         waitMs: 120_000,
       })
       await appender.printed(/^250$/m)
+      // A flush that is in progress during the cut can report success without its data, and no
+      // process would see that after a power loss.
+      if (fault === 'cut') await stopAllThreads(appender)
       disk[fault]()
+      appender.child.kill('SIGCONT')
       const { stdout, exitCode } = await appender.ended
       expect(exitCode).not.toBe(0)
       disk.remount()
