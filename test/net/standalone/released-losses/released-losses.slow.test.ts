@@ -1,7 +1,7 @@
 /**
- * Goal: numbered manifests, recorded subscriptions and reused offsets of release 0.3.0 keep their
- * meaning.
- * Method: this version opens test/fixtures/store-agena/0.3.0-losses.
+ * Goal: numbered manifests, recorded subscriptions, reused offsets, salvaged segments and group
+ * routing of earlier releases keep their meaning.
+ * Method: this version opens test/fixtures/store-agena/VERSION-losses.
  */
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
@@ -18,36 +18,63 @@ import { unpackFolder } from '../../../helpers/unpack-folder.ts'
 import {
   BOOKS,
   BOOKS_OFFSET,
-  FIXTURE,
+  fixtureOf,
   KEPT_COUNT,
   LOST_COUNT,
   ORDERS,
+  ROUTINGS,
+  SALVAGED_SCANS,
   startBroker,
 } from './fixture.ts'
 
-describe.each(['stopped', 'killed'])('a %s broker', (end) => {
-  test.each(['disk', 'tier'])(
-    'knows its messages, readers and loss, from its %s',
-    async (source) => {
-      using folder = temporaryFolder('released-losses')
-      await unpackFolder(join(FIXTURE, end), folder.path)
-      if (source === 'tier') rmSync(join(folder.path, 'data'), { recursive: true })
-      await using running = await startBroker(folder.path)
-      await using member = new RawMember(running.brokers[0]!, 'one')
+async function consume(namesrv: string, topic: string, count: number): Promise<string[]> {
+  const words = ['-t', topic, '-g', 'new', '--from', 'first', '--count', `${count}`]
+  const { stdout } = await callAgena(['consume', '-n', namesrv, ...words])
+  return stdout.trimEnd().split('\n').sort()
+}
 
-      const readers = await member.ask(RequestCode.QUERY_TOPIC_CONSUME_BY_WHO, { topic: 'Orders' })
-      expect(decodeBody(GroupList, readers.body).groupList).toEqual(['books'])
-      const committed = await member.ask(RequestCode.QUERY_CONSUMER_OFFSET, BOOKS)
-      expect(committed.extFields.get('offset')).toBe(`${BOOKS_OFFSET}`)
+describe.each([
+  ['stopped', 'disk'],
+  ['stopped', 'tier'],
+  ['killed', 'disk'],
+  ['killed', 'tier'],
+])('a %s broker, from its %s', (end, source) => {
+  async function start(version: string, folder: string) {
+    await unpackFolder(join(fixtureOf(version), end), folder)
+    if (source === 'tier') rmSync(join(folder, 'data'), { recursive: true })
+    return startBroker(folder)
+  }
 
-      const stale = pullFields('Orders', { ...BOOKS, queueOffset: KEPT_COUNT + LOST_COUNT })
-      const { code, extFields } = await member.ask(RequestCode.PULL_MESSAGE, stale)
-      expect(code).toBe(ResponseCode.PULL_OFFSET_MOVED)
-      expect(extFields.get('nextBeginOffset')).toBe(`${KEPT_COUNT}`)
+  test.each(['0.3.0', '0.4.0'])('knows the messages, readers and loss of %s', async (version) => {
+    using folder = temporaryFolder('released-losses')
+    await using running = await start(version, folder.path)
+    await using member = new RawMember(running.brokers[0]!, 'one')
 
-      const words = ['-t', 'Orders', '-g', 'new', '--from', 'first', '--count', `${ORDERS.length}`]
-      const { stdout } = await callAgena(['consume', '-n', running.namesrv, ...words])
-      expect(stdout.trimEnd().split('\n').sort()).toEqual(ORDERS.toSorted())
-    },
-  )
+    const readers = await member.ask(RequestCode.QUERY_TOPIC_CONSUME_BY_WHO, { topic: 'Orders' })
+    expect(decodeBody(GroupList, readers.body).groupList).toEqual(['books'])
+    const committed = await member.ask(RequestCode.QUERY_CONSUMER_OFFSET, BOOKS)
+    expect(committed.extFields.get('offset')).toBe(`${BOOKS_OFFSET}`)
+
+    const stale = pullFields('Orders', { ...BOOKS, queueOffset: KEPT_COUNT + LOST_COUNT })
+    const { code, extFields } = await member.ask(RequestCode.PULL_MESSAGE, stale)
+    expect(code).toBe(ResponseCode.PULL_OFFSET_MOVED)
+    expect(extFields.get('nextBeginOffset')).toBe(`${KEPT_COUNT}`)
+
+    expect(await consume(running.namesrv, 'Orders', ORDERS.length)).toEqual(ORDERS.toSorted())
+  })
+
+  test('knows the salvaged segment and the group routing of 0.4.0', async () => {
+    using folder = temporaryFolder('released-losses')
+    await using running = await start('0.4.0', folder.path)
+    await using member = new RawMember(running.brokers[0]!, 'one')
+
+    expect(await consume(running.namesrv, 'Scans', SALVAGED_SCANS.length)).toEqual(SALVAGED_SCANS)
+    for (const [topic, routing] of Object.entries(ROUTINGS)) {
+      const { body } = await member.ask(RequestCode.GET_TOPIC_CONFIG, { topic })
+      expect(JSON.parse(Buffer.from(body).toString()).attributes).toEqual({
+        'message.type': 'FIFO',
+        'message.group.routing': routing,
+      })
+    }
+  })
 })
