@@ -8,6 +8,7 @@ const PACKAGES = {
     'strace',
     'gcc',
     'libc6-dev',
+    'libfuse3-dev',
     'libjemalloc2',
     'iproute2',
     'etcd-server',

@@ -1,0 +1,106 @@
+/**
+ * A disk with the latency of a cloud volume, for tests and benchmarks:
+ *
+ *     ext4 ── loop device ── slow-file.c (FUSE) ── sparse image
+ *
+ * Up to 64 requests overlap. Unlike a cloud volume, it limits neither requests nor bytes per second,
+ * and takes CPU time of this machine.
+ */
+import { execFileSync, spawn, spawnSync } from 'node:child_process'
+import { once } from 'node:events'
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { basename, join } from 'node:path'
+import { packageRoot } from '../package-root.ts'
+
+const SOURCE = join(packageRoot, 'scripts/slow-disk/slow-file.c')
+const FUSE_HEADERS = '/usr/include/fuse3'
+/** The unit of the kernel's statistics, on any device. */
+const SECTOR_BYTES = 512
+
+export interface SlowDiskOptions {
+  /** Added to each read, write and flush. @default 1 */
+  readonly latencyMs?: number
+  /** @default 16 */
+  readonly gibibytes?: number
+  /** Where the image is kept. On a tmpfs, no real disk adds latency. @default the temporary folder */
+  readonly parent?: string
+}
+
+const run = (command: string, ...words: string[]): string =>
+  execFileSync(command, words, { encoding: 'utf8', stdio: 'pipe' }).trim()
+
+/** Why tests with this disk are skipped, for their name; empty if they can run. */
+export function whyNoSlowDisk(): string {
+  const canCompile = existsSync(FUSE_HEADERS) && spawnSync('cc', ['--version']).status === 0
+  if (!canCompile) return ' (skipped without gcc and libfuse3-dev)'
+  const hasDevices = existsSync('/dev/fuse') && spawnSync('losetup', ['--find']).status === 0
+  return hasDevices && process.getuid?.() === 0
+    ? ''
+    : ' (skipped without the right to mount images)'
+}
+
+export class SlowDisk implements Disposable {
+  /** Where it is mounted. */
+  readonly path: string
+  readonly #folder: string
+  readonly #device: string
+
+  constructor({ latencyMs = 1, gibibytes = 16, parent = tmpdir() }: SlowDiskOptions = {}) {
+    this.#folder = mkdtempSync(join(parent, 'agena-slow-disk-'))
+    this.path = join(this.#folder, 'disk')
+    try {
+      run('truncate', '-s', `${gibibytes}G`, imageOf(this.path))
+      run('mkfs.ext4', '-q', '-m0', '-b4096', imageOf(this.path))
+      this.#device = this.#mount(latencyMs)
+    } catch (error) {
+      this[Symbol.dispose]()
+      throw error
+    }
+  }
+
+  /** The reads that the device has completed. Only the difference of two calls has a meaning. */
+  reads(): { readonly requests: number; readonly bytes: number } {
+    const statistics = readFileSync(`/sys/block/${basename(this.#device)}/stat`, 'latin1')
+    const [requests, , sectors] = statistics.trim().split(/\s+/)
+    return { requests: Number(requests), bytes: Number(sectors) * SECTOR_BYTES }
+  }
+
+  [Symbol.dispose](): void {
+    spawnSync('umount', ['--lazy', this.path])
+    rmSync(this.#folder, { recursive: true, force: true })
+  }
+
+  /** Each layer is detached at once, so that the kernel removes it with the one above it. */
+  #mount(latencyMs: number): string {
+    const program = join(this.#folder, 'slow-file')
+    const file = join(this.#folder, 'slow-image')
+    run('cc', '-O2', `-I${FUSE_HEADERS}`, '-o', program, SOURCE, '-lfuse3')
+    writeFileSync(file, '')
+    mkdirSync(this.path)
+    run(program, imageOf(this.path), file, `${Math.round(latencyMs * 1_000)}`)
+    using _file = { [Symbol.dispose]: () => run('umount', '--lazy', file) }
+    // Without direct I/O, a loop device makes one request at a time.
+    const device = run('losetup', '--direct-io=on', '--find', '--show', file)
+    using _device = { [Symbol.dispose]: () => run('losetup', '--detach', device) }
+    run('mount', '-o', 'noinit_itable', device, this.path)
+    return device
+  }
+}
+
+/** Flushes of the disk at this path hang, until the result is disposed of or this process ends. */
+export async function stallFlushes(path: string): Promise<AsyncDisposable> {
+  const holder = spawn('flock', [imageOf(path), 'sh', '-c', 'echo; read _'])
+  const ended = once(holder, 'exit')
+  await once(holder.stdout, 'data')
+  return {
+    async [Symbol.asyncDispose]() {
+      holder.stdin.end()
+      await ended
+    },
+  }
+}
+
+function imageOf(path: string): string {
+  return `${path}.image`
+}
