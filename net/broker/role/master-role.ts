@@ -117,16 +117,20 @@ export class MasterRole implements Role {
 
   /** Hands over when the disk is full, has failed or hangs. */
   everySecond(): void {
-    const { store, member, logger } = this.#parts
+    const { config, store, member, logger } = this.#parts
     const { obstacle } = store
     if (this.#blockedChecks === 0) this.#blockedOffset = store.log.writtenOffset
     this.#blockedChecks = obstacle === undefined ? 0 : this.#blockedChecks + 1
     if (member === undefined || this.#blockedChecks < BLOCKED_CHECKS_MAX) return
+    const inSync = this.successors.filter((id) => member.view.set.includes(id))
+    const isOnlySlow = store.log.obstacle === undefined
+    // A demoted master confirms nothing until its flush ends, so the others must do without it.
+    if (isOnlySlow && inSync.length < config.minInSyncReplicas) return
     // Disks often stall together. A slave that has overtaken the overdue flush has a better one.
-    const flushedMin = store.log.obstacle === undefined ? this.#blockedOffset : 0
-    const successors = this.successors
-      .filter((id) => member.view.set.includes(id))
-      .filter((id) => (this.slaves.tableReplicas.get(id)?.flushedOffset ?? 0) >= flushedMin)
+    const flushedMin = isOnlySlow ? this.#blockedOffset : 0
+    const successors = inSync.filter(
+      (id) => (this.slaves.tableReplicas.get(id)?.flushedOffset ?? 0) >= flushedMin,
+    )
     if (successors.length === 0 || this.#handingOver !== undefined) return
     logger.warn(`this master cannot write, and hands over: ${describeError(obstacle)}`)
     this.#handingOver = member.handOver(successors).finally(() => {

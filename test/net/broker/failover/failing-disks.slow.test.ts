@@ -1,4 +1,5 @@
 /** Goal: a member whose disk is full or slow keeps running, and the best member leads. */
+
 import { mkdirSync, rmSync, symlinkSync, truncateSync } from 'node:fs'
 import { expect, test, vi } from 'vitest'
 import { deferred } from '../../../../engine/base/deferred.ts'
@@ -6,6 +7,7 @@ import { StoreError } from '../../../../engine/base/errors.ts'
 import { DiskReserve } from '../../../../engine/file/disk-reserve.ts'
 import { nodeFileSystem } from '../../../../engine/file/node-file-system.ts'
 import { EpochFile } from '../../../../net/broker/failover/epoch-file.ts'
+import { MasterRole } from '../../../../net/broker/role/master-role.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import type { ThreadedStore } from '../../../../workers/store/threaded-store.ts'
 import { BrokerGroup } from '../../../helpers/broker-group.ts'
@@ -123,4 +125,21 @@ test('an overdue flush causes a handover only to a member that has flushed more'
   await progress.whenFlushed(log.writtenOffset)
   await until(() => group.stored.master !== 1)
   expect(group.stored.master).toBe(3)
+})
+
+test('an overdue flush causes no handover until the others can acknowledge alone', async () => {
+  await using group = await BrokerGroup.start(['minInSyncReplicas=2'])
+  await group.stop('three')
+  await expectSend(group, 'one')
+  const { progress, log } = group.broker('two').store
+  await progress.whenFlushed(log.writtenOffset)
+  using _ = vi
+    .spyOn(group.broker('one').store as ThreadedStore, 'obstacle', 'get')
+    .mockReturnValue(new StoreError('STORE_NOT_READY', 'overdue'))
+  using checks = vi.spyOn(MasterRole.prototype, 'everySecond')
+  await until(() => checks.mock.calls.length >= 4)
+  expect(group.log.filter((line) => line.includes('hands over'))).toEqual([])
+  await expectSend(group, 'one')
+  await group.startBroker('three')
+  await until(() => group.stored.master !== 1)
 })
