@@ -15,3 +15,9 @@ export const ConsumerSendMsgBackRequestHeader = {
   maxReconsumeTimes: optional('int32'),
   bname: optional('string'),
 } as const
+
+/**
+ * A field that only Agena has. In an error response, it names a copy that is stored but not flushed
+ * yet. A request that repeats it waits for that copy, instead of storing another one.
+ */
+export const PENDING_COPY = 'pendingCopy'

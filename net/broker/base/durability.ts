@@ -85,6 +85,11 @@ export function assertDurable(late: LateAnswer | undefined): void {
   if (late !== undefined) throw new BrokerError(late.code, late.remark ?? 'the flush timed out')
 }
 
+/** Whether a longer wait for the flush may still succeed. */
+export function isFlushPending(late: LateAnswer | undefined): boolean {
+  return late === NOT_SETTLED || late?.code === ResponseCode.FLUSH_DISK_TIMEOUT
+}
+
 /** Resolves once everything that is written now is flushed; with false when that is impossible. */
 export function whenAllFlushed({ progress, log }: ThreadedStore): Promise<boolean> {
   return progress.whenFlushed(log.writtenOffset).then(

@@ -2,6 +2,7 @@
  * CONSUMER_SEND_MSG_BACK (36): stores a message again that a group failed to consume, for that
  * group alone: delayed, or as a dead letter (AbstractSendMessageProcessor.consumerSendMsgBack).
  */
+import { randomUUID } from 'node:crypto'
 import { describeError } from '../../../engine/base/errors.ts'
 import { PropertyName } from '../../../engine/format/message-const.ts'
 import { encodeProperties } from '../../../engine/format/properties-codec.ts'
@@ -12,13 +13,18 @@ import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { decodeHeader } from '../../protocol/header-table.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
-import { ConsumerSendMsgBackRequestHeader } from '../../protocol/send-message-back.ts'
+import { ConsumerSendMsgBackRequestHeader, PENDING_COPY } from '../../protocol/send-message-back.ts'
 import { deadLetterTopicOf } from '../../protocol/system-topics.ts'
 import type { Connection } from '../../remoting/connection.ts'
 import { createResponse, type RemotingCommand } from '../../remoting/remoting-command.ts'
 import type { AccessGuard } from '../access/access-guard.ts'
 import { BrokerError } from '../base/broker-error.ts'
-import { assertDurable, type Durability } from '../base/durability.ts'
+import {
+  assertDurable,
+  type Durability,
+  isFlushPending,
+  type LateAnswer,
+} from '../base/durability.ts'
 import { setProperties, setQueue, sourceOfRecord } from '../base/message-source.ts'
 import type { MessageWriter } from '../base/message-writer.ts'
 import type { PutCounter, PutHook } from '../base/put-hooks.ts'
@@ -46,21 +52,30 @@ export interface SendBackParts {
   readonly stats: BrokerStats
   readonly putHooks: readonly PutHook[]
   readonly writer: MessageWriter
-  readonly durability: Pick<Durability, 'whenCopySettled'>
+  readonly durability: Pick<Durability, 'whenDurable' | 'whenCopySettled'>
   readonly guard: Pick<AccessGuard, 'readable'>
 }
 
+/** A stored copy, and why it is not durable. */
+interface Copy {
+  readonly endOffset: number
+  readonly late: LateAnswer | undefined
+}
+
 export function retryRoutes(parts: SendBackParts): readonly Route[] {
+  // After a restart or a failover, other records may be at the offset of a pending copy.
+  const logId = randomUUID()
   return [
     [
       RequestCode.CONSUMER_SEND_MSG_BACK,
-      (request, connection) => takeBack(parts, request, connection),
+      (request, connection) => takeBack(parts, logId, request, connection),
     ],
   ]
 }
 
 async function takeBack(
   parts: SendBackParts,
+  logId: string,
   request: RemotingCommand,
   connection: Connection,
 ): Promise<RemotingCommand> {
@@ -82,14 +97,22 @@ async function takeBack(
   }
   const isOfClient = request.version >= VERSION_WITH_MAX_TIMES
   const asked = isOfClient ? header.maxReconsumeTimes : undefined
+  const retry: Retry = {
+    group: header.group,
+    topic,
+    queueNums: group.retryQueueNums,
+    delayLevel: header.delayLevel,
+    reconsumeTimesMax: asked ?? group.retryMaxTimes,
+  }
   try {
-    await storeAgain(parts, record, {
-      group: header.group,
-      topic,
-      queueNums: group.retryQueueNums,
-      delayLevel: header.delayLevel,
-      reconsumeTimesMax: asked ?? group.retryMaxTimes,
-    })
+    const copy = await (pendingCopy(parts, logId, request) ?? storeAgain(parts, record, retry))
+    const late = await whenSettled(parts, copy)
+    if (isFlushPending(late)) {
+      const remark = 'the copy of the message is stored, but not flushed yet (syncFlushTimeout)'
+      const extFields = new Map([[PENDING_COPY, `${logId} ${copy.endOffset}`]])
+      return createResponse(request, ResponseCode.SYSTEM_ERROR, { remark, extFields })
+    }
+    assertDurable(late)
   } catch (error) {
     // As in Java, whatever the reason: the client then sends the message itself.
     throw new BrokerError(ResponseCode.SYSTEM_ERROR, describeError(error))
@@ -103,6 +126,29 @@ async function takeBack(
   return createResponse(request, ResponseCode.SUCCESS)
 }
 
+/** The copy that an earlier response has named, if it is in this log. */
+function pendingCopy(
+  { durability, store }: SendBackParts,
+  logId: string,
+  request: RemotingCommand,
+): Promise<Copy> | undefined {
+  const [id, offset] = request.extFields.get(PENDING_COPY)?.split(' ') ?? []
+  const endOffset = Number(offset)
+  const isWritten =
+    Number.isInteger(endOffset) && endOffset > 0 && endOffset <= store.log.writtenOffset
+  if (id !== logId || !isWritten) return undefined
+  return durability.whenDurable(endOffset).then((late) => ({ endOffset, late }))
+}
+
+async function whenSettled(
+  { durability }: SendBackParts,
+  { endOffset, late }: Copy,
+): Promise<LateAnswer | undefined> {
+  // Without any slave, an error would only make the consumer store further copies here.
+  if (late !== undefined && late.code !== ResponseCode.SLAVE_NOT_AVAILABLE) return late
+  return durability.whenCopySettled(endOffset)
+}
+
 interface Retry {
   readonly group: string
   readonly topic: Topic
@@ -112,8 +158,8 @@ interface Retry {
   readonly reconsumeTimesMax: number
 }
 
-async function storeAgain(parts: SendBackParts, record: Buffer, retry: Retry): Promise<void> {
-  const { durability, putHooks, stats, store, writer } = parts
+async function storeAgain(parts: SendBackParts, record: Buffer, retry: Retry): Promise<Copy> {
+  const { putHooks, stats, store, writer } = parts
   const view = createRecordView()
   readRecord(record, 0, record.length, view, { checkCrc: false })
   if ((view.sysFlag & INNER_BATCH_FLAG) !== 0) {
@@ -141,9 +187,7 @@ async function storeAgain(parts: SendBackParts, record: Buffer, retry: Retry): P
   counter?.count(1, bytes)
   const origin = message.properties.get(PropertyName.RETRY_TOPIC) ?? message.topic
   stats.sentBack(retry.group, origin, bytes)
-  // Without any slave, an error would only make the consumer store further copies here.
-  if (late?.code !== ResponseCode.SLAVE_NOT_AVAILABLE) assertDurable(late)
-  assertDurable(await durability.whenCopySettled(physicalOffset + bytes))
+  return { endOffset: physicalOffset + bytes, late }
 }
 
 /** The original topic and message id are kept over all retries. */

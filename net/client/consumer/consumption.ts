@@ -7,6 +7,7 @@ import {
   setTimeout,
 } from '../../../engine/base/real-timers.ts'
 import { ClientCounters } from '../instance/client-stats.ts'
+import { Fifo } from '../instance/fifo.ts'
 import { settledWithin } from '../instance/settled-within.ts'
 import { WorkInProgress } from '../instance/work-in-progress.ts'
 import { ClientError } from '../message/client-error.ts'
@@ -46,6 +47,14 @@ interface Call extends ListenerCall {
   index: number
 }
 
+/** The messages that wait to be handed back to one broker. */
+interface Returns {
+  readonly waiting: Fifo<() => Promise<void>>
+  activeCount: number
+}
+
+/** Send-backs in flight to a broker, or `consumeConcurrency` if higher. They share its flushes. */
+const RETURN_COUNT_MAX = 64
 /** Delay before the listener gets a message again that no broker took back, in milliseconds
  *  (Java: ConsumeMessageConcurrentlyService.submitConsumeRequestLater). */
 const RETRY_HERE_MS = 5_000
@@ -74,8 +83,10 @@ export class Consumption implements MessageTarget {
   readonly #dispatcher: Dispatcher
   /** Calls in the listener, in any order. */
   readonly #calls: Call[] = []
-  /** A call keeps its slot until its failed messages are handed back. */
   readonly #slots = new WorkInProgress()
+  /** By broker. They take no slots, so a slow flush does not stop the listener. */
+  readonly #returns = new Map<string, Returns>()
+  readonly #returning = new WorkInProgress()
   /** Orderly queues with a call, perhaps of an earlier source, and the callbacks for its end. */
   readonly #busy = new Map<string, (() => void)[]>()
   readonly #lateTimer: NodeJS.Timeout
@@ -115,12 +126,13 @@ export class Consumption implements MessageTarget {
     return waiters && new Promise((resolve) => waiters.push(resolve))
   }
 
-  /** Starts no more calls. Resolves when all calls have ended, or after `timeoutMs`. */
+  /** Starts no more calls. Resolves when calls and send-backs have ended, or after `timeoutMs`. */
   async end(timeoutMs: number): Promise<void> {
     this.#isEnding = true
     const reason = new ClientError('CLIENT_CLOSED', 'the consumer is closing')
     for (const { context } of this.#calls) context.abort(reason)
-    await settledWithin([this.#slots.ended()], timeoutMs)
+    await settledWithin([this.#slots.ended().then(() => this.#returning.ended())], timeoutMs)
+    for (const { waiting } of this.#returns.values()) while (waiting.size > 0) waiting.shift()
     clearInterval(this.#lateTimer)
   }
 
@@ -150,8 +162,10 @@ export class Consumption implements MessageTarget {
       }
       const lane = this.#dispatcher.next(this.#nowMs)
       if (lane === undefined) break
-      if (this.#options.pauses.has(lane.topic)) void this.#postpone(lane)
-      else if (!this.#isOrderly || this.#acquire(lane)) this.#start(lane)
+      if (this.#options.pauses.has(lane.topic)) {
+        const taken = lane.take(1)
+        void this.#returnInTurn(lane.source, () => this.#postpone(lane, taken))
+      } else if (!this.#isOrderly || this.#acquire(lane)) this.#start(lane)
     }
     this.#isPumping = false
   }
@@ -190,18 +204,33 @@ export class Consumption implements MessageTarget {
     if (call.index >= 0 && this.#slots.count < this.#concurrency) this.#nowMs = performance.now()
   }
 
-  async #postpone(lane: Lane): Promise<void> {
-    const { source } = lane
-    const taken = lane.take(1)
-    this.#slots.begin()
+  /** The messages count for their queue's limits meanwhile, which bounds the backlog. */
+  async #returnInTurn(
+    { queue, processQueue }: ConsumeSource,
+    send: () => Promise<void>,
+  ): Promise<void> {
+    const returns: Returns = this.#returns.get(queue.brokerName) ?? {
+      waiting: new Fifo(),
+      activeCount: 0,
+    }
+    this.#returns.set(queue.brokerName, returns)
+    returns.waiting.push(async () => (processQueue.isDropped ? undefined : send()))
+    if (returns.activeCount >= Math.max(RETURN_COUNT_MAX, this.#concurrency)) return
+    returns.activeCount += 1
+    this.#returning.begin()
+    while (returns.waiting.size > 0) await returns.waiting.shift()!()
+    returns.activeCount -= 1
+    this.#returning.end()
+  }
+
+  async #postpone({ source, topic }: Lane, taken: readonly PulledMessage[]): Promise<void> {
     try {
       await this.#options.postpone!(taken[0]!)
       if (!source.processQueue.isDropped) source.complete(taken)
     } catch (error) {
-      this.#log.warn('paused', `a retry of ${lane.topic} is kept here: ${describeError(error)}`)
+      this.#log.warn('paused', `a retry of ${topic} is kept here: ${describeError(error)}`)
       setTimeout(() => this.add(source, taken), RETRY_HERE_MS).unref()
     }
-    this.#release(lane, performance.now())
   }
 
   #endLateCalls(): void {
@@ -236,9 +265,11 @@ export class Consumption implements MessageTarget {
     } else if (isSuccess && !isManual) {
       lane.source.complete(messages, endedMs)
       this.#release(lane, endedMs)
+    } else if (this.#isOrderly) {
+      void this.#settleInOrder(call, outcome).finally(() => this.#release(lane, performance.now()))
     } else {
-      const settling = this.#isOrderly ? this.#settleInOrder(call, outcome) : this.#handBack(call)
-      void settling.finally(() => this.#release(lane, performance.now()))
+      void this.#returnInTurn(lane.source, () => this.#handBack(call))
+      this.#release(lane, endedMs)
     }
   }
 

@@ -328,7 +328,8 @@ export class PushConsumer extends BackgroundLifecycle {
     const { group, logger, messageModel } = this.#config
     if (messageModel === 'broadcasting') return new DropFailed(logger)
     const reconsumeTimesMax = reconsumeTimesMaxOf(this.#config)
-    return new SendBack(this.#member.instance, { group, reconsumeTimesMax })
+    const isClosed = () => this.status === 'closed'
+    return new SendBack(this.#member.instance, { group, reconsumeTimesMax, isClosed })
   }
 
   #openQueue(queue: MessageQueue, startOffset: number): QueueBuffer {

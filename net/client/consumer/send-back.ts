@@ -5,14 +5,17 @@
 
 import { describeError } from '../../../engine/base/errors.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
+import { sleep } from '../../../engine/base/real-timers.ts'
 import { PropertyName } from '../../../engine/format/message-const.ts'
 import { propertiesToString } from '../../../engine/format/properties-codec.ts'
 import { encodeHeaderFields } from '../../protocol/header-table.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
-import { ConsumerSendMsgBackRequestHeader } from '../../protocol/send-message-back.ts'
+import { ResponseCode } from '../../protocol/response-code.ts'
+import { ConsumerSendMsgBackRequestHeader, PENDING_COPY } from '../../protocol/send-message-back.ts'
 import { createRequest } from '../../remoting/remoting-command.ts'
 import { masterAddressOf } from '../instance/broker-choice.ts'
 import type { ClientInstance } from '../instance/client-instance.ts'
+import { refusal } from '../instance/remote-failure.ts'
 import { ClientError } from '../message/client-error.ts'
 import type { ReceivedMessage } from '../message/message.ts'
 import type { PulledMessage } from '../message/pulled-messages.ts'
@@ -24,7 +27,11 @@ import { SendPipeline } from '../producer/send-pipeline.ts'
 /** Producer group of messages to retry topics (Java: MixAll.CLIENT_INNER_PRODUCER_GROUP). */
 export const INNER_PRODUCER_GROUP = 'CLIENT_INNER_PRODUCER'
 
-const SEND_BACK_TIMEOUT_MS = 5_000
+/** Longer than a broker's default wait for its flush, so that its response arrives. */
+const SEND_BACK_TIMEOUT_MS = 10_000
+const SEND_COPY_TIMEOUT_MS = 5_000
+/** Pause between two requests for a copy that is not flushed yet. */
+const PENDING_PAUSE_MS = 100
 /** Delay level of the first retry, 10 s by default. Each further one has the next level. */
 const FIRST_DELAY_LEVEL = 3
 
@@ -32,6 +39,8 @@ const FIRST_DELAY_LEVEL = 3
 export interface SendBackOptions {
   readonly group: string
   readonly reconsumeTimesMax: number
+  /** Ends the waits for a broker's flush. */
+  readonly isClosed: () => boolean
 }
 
 export class SendBack {
@@ -57,9 +66,16 @@ export class SendBack {
    */
   async send(pulled: PulledMessage, delayLevel: number): Promise<void> {
     try {
-      await this.#sendPlace(pulled.message, delayLevel)
+      let pendingCopy = await this.#sendPlace(pulled.message, delayLevel)
+      while (pendingCopy !== undefined) {
+        this.#log.warn('pending', `retries wait for a flush of ${pulled.message.queue.brokerName}`)
+        await sleep(PENDING_PAUSE_MS)
+        if (this.#options.isClosed())
+          throw new ClientError('CLIENT_CLOSED', 'the consumer is closed')
+        pendingCopy = await this.#sendPlace(pulled.message, delayLevel, pendingCopy)
+      }
     } catch (error) {
-      if (!(error instanceof ClientError)) throw error
+      if (!(error instanceof ClientError) || this.#options.isClosed()) throw error
       this.#log.warn(error.code, `sent to the retry topic instead: ${describeError(error)}`)
       await this.sendAsNew(pulled)
     }
@@ -88,7 +104,12 @@ export class SendBack {
     await this.#sendCopy(pulled, FIRST_DELAY_LEVEL, tries)
   }
 
-  async #sendPlace(message: ReceivedMessage, delayLevel: number): Promise<void> {
+  /** @returns the {@link PENDING_COPY}; undefined when the broker has taken the message back */
+  async #sendPlace(
+    message: ReceivedMessage,
+    delayLevel: number,
+    pendingCopy?: string,
+  ): Promise<string | undefined> {
     const { brokerName } = message.queue
     const address = masterAddressOf(this.#instance.routes, brokerName)
     const extFields = encodeHeaderFields(ConsumerSendMsgBackRequestHeader, {
@@ -101,8 +122,12 @@ export class SendBack {
       maxReconsumeTimes: this.#options.reconsumeTimesMax,
       bname: brokerName,
     })
+    if (pendingCopy !== undefined) extFields.set(PENDING_COPY, pendingCopy)
     const request = createRequest(RequestCode.CONSUMER_SEND_MSG_BACK, { extFields })
-    await this.#instance.brokers.invokeChecked(address, request, SEND_BACK_TIMEOUT_MS)
+    const response = await this.#instance.brokers.invoke(address, request, SEND_BACK_TIMEOUT_MS)
+    if (response.code === ResponseCode.SUCCESS) return undefined
+    if (!response.extFields.has(PENDING_COPY)) throw refusal(response, `broker ${address}`)
+    return response.extFields.get(PENDING_COPY)
   }
 
   async #sendCopy(
@@ -127,6 +152,6 @@ export class SendBack {
       isBatch: false,
       ...tries,
     }
-    await this.#pipeline.send(outgoing, { timeoutMs: SEND_BACK_TIMEOUT_MS })
+    await this.#pipeline.send(outgoing, { timeoutMs: SEND_COPY_TIMEOUT_MS })
   }
 }

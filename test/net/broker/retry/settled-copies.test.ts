@@ -65,6 +65,31 @@ test('a late flush is an error, so that the consumer keeps the original', async 
   expect(responses.map(([code]) => code)).toEqual([SYSTEM_ERROR, SYSTEM_ERROR])
 })
 
+test.each(['ASYNC_FLUSH', 'SYNC_FLUSH'])(
+  '%s: a repeat waits for the pending copy',
+  async (mode) => {
+    await using broker = await start('syncFlushTimeout=1', `flushDiskType=${mode}`)
+    const sendBack = (more: Fields) =>
+      broker.pair.ask('master', CONSUMER_SEND_MSG_BACK, {
+        offset: 0,
+        group: 'readers',
+        delayLevel: -1,
+        ...more,
+      })
+    const copyCount = () => broker.store.maxQueueOffset('%DLQ%readers', 0)
+    using stall = vi.spyOn(broker.store, 'flushedOffset', 'get').mockReturnValue(0)
+    const pendingCopy = (await sendBack({})).extFields.get('pendingCopy')!
+    expect((await sendBack({ pendingCopy })).code).toBe(SYSTEM_ERROR)
+    stall.mockRestore()
+    await expect.poll(async () => (await sendBack({ pendingCopy })).code).toBe(SUCCESS)
+    expect(copyCount()).toBe(1)
+    // Of another log, and beyond the end of this one.
+    for (const other of [`0${pendingCopy}`, `${pendingCopy}000`])
+      await sendBack({ pendingCopy: other })
+    expect(copyCount()).toBe(3)
+  },
+)
+
 test('a master flushes the messages that an acting master forwards', async () => {
   await using broker = await start()
   const { client, master, masterAddress: address } = broker.pair

@@ -153,3 +153,31 @@ test('a message from the retry topic has its first topic and id', async () => {
     queue: { topic: RETRY, brokerName: 'broker-a', queueId: 0 },
   })
 })
+
+test('while copies wait for a flush, the listener continues and no copy is repeated', async () => {
+  const stored: string[] = []
+  const disk = { isFlushed: false, repeatCount: 0 }
+  place.peer.on(RequestCode.CONSUMER_SEND_MSG_BACK, (request) => {
+    const offset = request.extFields.get('offset')!
+    if (request.extFields.get('pendingCopy') === offset) disk.repeatCount += 1
+    else stored.push(offset)
+    if (disk.isFlushed) return createResponse(request, 0)
+    return createResponse(request, 1, { extFields: new Map([['pendingCopy', offset]]) })
+  })
+  for (let count = 0; count < 100; count++) place.append('bad', 'good')
+  let callCount = 0
+  await place.start({
+    persistIntervalMs: 10,
+    onMessage: async ([message]) => {
+      callCount += 1
+      return message!.body.toString() === 'bad' ? 'later' : 'success'
+    },
+  })
+  await expect.poll(() => callCount === 200 && disk.repeatCount >= 128).toBe(true)
+  expect(stored).toHaveLength(64)
+  await expect.poll(place.committed).toBe(0)
+  disk.isFlushed = true
+  await expect.poll(place.committed).toBe(200)
+  expect(stored).toHaveLength(100)
+  expect(place.peer.requestsOf(RequestCode.SEND_MESSAGE_V2)).toEqual([])
+})
