@@ -107,6 +107,7 @@ podSecurityContext:
   # Otherwise every start visits all files of the store.
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile: { type: RuntimeDefault }
+# Keep it above the brokers' shutdownTimeoutMs (28 s).
 terminationGracePeriodSeconds: 30
 clusterDomain: cluster.local
 # elected: how long DNS caches keep a pod's previous address. A new pod is not ready before that.

@@ -31,12 +31,17 @@ export function addFolders(unsynced: UnsyncedFiles, path: string, root: string):
  */
 export function syncFiles(files: FileSystem, unsynced: UnsyncedFiles, root: string): void {
   const { paths, folders } = unsynced
-  if (paths.length + folders.size >= SYNC_ALL_FROM_COUNT && canSyncAtOnce(files)) {
+  if (takesOneSync(files, unsynced)) {
     files.syncAll(root)
     return
   }
   for (const path of paths) unlessGone(() => syncFile(files, path))
   for (const folder of folders) unlessGone(() => files.syncDirectory(folder))
+}
+
+/** Whether {@link syncFiles} syncs the whole file system instead of each file. */
+export function takesOneSync(files: FileSystem, { paths, folders }: UnsyncedFiles): boolean {
+  return paths.length + folders.size >= SYNC_ALL_FROM_COUNT && canSyncAtOnce(files)
 }
 
 /** Makes a folder durable with all that is in it, one file after the other. */

@@ -8,13 +8,15 @@
  *
  * With a settings file, SIGHUP makes the server read it again, unless its terminal closes.
  */
+
 import process from 'node:process'
 import { describeError } from '../../engine/base/errors.ts'
 import type { Closable, Lifecycle } from '../../engine/base/lifecycle.ts'
 import { isLogJson, stderrLogger } from '../../engine/base/logger.ts'
 import { clearTimeout, performance, setTimeout } from '../../engine/base/real-timers.ts'
 import { AGENA_VERSION } from '../../engine/base/version.ts'
-import { STORE_DEFAULTS, type StoreOptions } from '../../engine/store/store-options.ts'
+import { STORE_DEFAULTS } from '../../engine/store/store-options.ts'
+import type { BrokerConfig } from '../broker/options/broker-options.ts'
 import { type HealthCheck, STARTING, STOPPING } from '../protocol/health.ts'
 import { EXIT_FAILURE, EXIT_INTERRUPTED } from './exit-codes.ts'
 import { reportFailure } from './failure.ts'
@@ -40,8 +42,8 @@ export interface ServerProcess {
   /** Opens a client of the server after the ready line, which must not wait for it.
    *  @default nothing */
   readonly openBeside?: () => Promise<Beside | undefined>
-  /** Its stop takes longer with a tier. */
-  readonly store?: StoreOptions
+  /** The settings of its brokers, which limit the time of a stop. @default it has no store */
+  readonly config?: Pick<BrokerConfig, 'shutdownTimeoutMs' | 'store'>
 }
 
 export interface CheckedServer {
@@ -60,10 +62,11 @@ export interface ServerArguments extends LogArguments, ProbeArguments {
 }
 
 const LOOPBACK = '127.0.0.1'
-/** Longest wait for work in progress. */
+/** Longest wait for requests in progress. A store is flushed in any case. */
 const DRAIN_MS_MAX = 3500
-/** Longest time to stop: after it, the process ends at once, which a store survives. */
-const STOP_MS_MAX = 4700
+/** Longest stop of a server without a store. */
+const STORELESS_STOP_MS = 5000
+const TIMER_MS_MAX = 2 ** 31 - 1
 
 /**
  * Starts a server, prints the ready line, and stops the server at a signal.
@@ -164,25 +167,36 @@ function endedByItself(reason: Error | undefined): never {
   throw reason ?? new Error('the server ended by itself')
 }
 
-/** Lets work in progress finish, but not for long, and ends the process. */
+function stopLimitOf(config: ServerProcess['config']): { ms: number; source: string } {
+  if (config === undefined) return { ms: STORELESS_STOP_MS, source: '' }
+  const { shutdownTimeoutMs: ms, store } = config
+  if (!store.tier) return { ms, source: ' (shutdownTimeoutMs)' }
+  const uploadMs = store.tierTimeoutMs ?? STORE_DEFAULTS.tierTimeoutMs
+  return {
+    ms: Math.min(ms + uploadMs, TIMER_MS_MAX),
+    source: ' (shutdownTimeoutMs + tierTimeoutMs)',
+  }
+}
+
+/** Closes the server and ends the process: at the time limit at once, which a store survives. */
 export async function stopServer(
-  { server, store = {} }: Pick<ServerProcess, 'server' | 'store'>,
+  { server, config }: Pick<ServerProcess, 'server' | 'config'>,
   beside?: Closable,
   report: (error: unknown) => Promise<void> | void = reportFailure,
 ): Promise<void> {
-  const uploadMs = store.tier ? (store.tierTimeoutMs ?? STORE_DEFAULTS.tierTimeoutMs) : 0
-  const drainMs = DRAIN_MS_MAX + uploadMs
-  const stopMs = STOP_MS_MAX + uploadMs
+  const limit = stopLimitOf(config)
   const drainTimer = setTimeout(() => {
+    // Brokers limit their waits for clients themselves.
+    if (config !== undefined && server.status !== 'open') return
     // It ends as the call of `close` does.
     void Promise.allSettled([
-      server.destroy(new Error(`work in progress took longer than ${drainMs} ms`)),
+      server.destroy(new Error(`work in progress took longer than ${DRAIN_MS_MAX} ms`)),
     ])
-  }, drainMs)
+  }, DRAIN_MS_MAX)
   const endTimer = setTimeout(() => {
-    tell(`the stop took longer than ${stopMs} ms, ending it`)
+    tell(`the stop took longer than ${limit.ms} ms${limit.source}, ending it`)
     process.exit(EXIT_FAILURE)
-  }, stopMs)
+  }, limit.ms)
   try {
     await beside?.close()
     await server.close()

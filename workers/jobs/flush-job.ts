@@ -13,7 +13,6 @@ import { performance } from '../../engine/base/real-timers.ts'
 import { MIB, PAGE_BYTES } from '../../engine/base/units.ts'
 import type { FileSystem } from '../../engine/file/file-system.ts'
 import { nodeFileSystem } from '../../engine/file/node-file-system.ts'
-import { syncInPool } from '../../engine/file/pool-syncs.ts'
 import { allocatePages, startWriteBack } from '../../engine/file/posix.ts'
 import { storeLayout } from '../../engine/file/store-layout.ts'
 import { LogFlusher } from '../../engine/log/log-flusher.ts'
@@ -24,6 +23,7 @@ import type { FromWorker, NewSettings, WorkerSetup } from '../threads/messages.t
 import { SharedState, StopStage } from '../threads/shared-state.ts'
 import { reportFailure } from '../threads/worker-failure.ts'
 import { FlushGroup } from './flush-group.ts'
+import { syncInPool } from './pool-syncs.ts'
 
 /**
  * Flush at the latest after this many bytes, so that the writer never hits the kernel's limit of

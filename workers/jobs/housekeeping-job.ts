@@ -3,6 +3,7 @@
  * creates the next segment, flushes the files that the reput thread wrote, updates the checkpoint,
  * deletes segments, and keeps the reserve of disk space.
  */
+
 import { type MessagePort, receiveMessageOnPort } from 'node:worker_threads'
 import { unreachable } from '../../engine/base/assert.ts'
 import { describeError, StoreError } from '../../engine/base/errors.ts'
@@ -18,6 +19,7 @@ import {
   segmentPath,
   storeLayout,
 } from '../../engine/file/store-layout.ts'
+import { takesOneSync } from '../../engine/file/sync-files.ts'
 import { storeErrorOf } from '../../engine/file/system-failure.ts'
 import { BuiltCounts } from '../../engine/queue/built-counts.ts'
 import { type BuiltFiles, CheckpointKeeper } from '../../engine/store/checkpoint-keeper.ts'
@@ -28,7 +30,8 @@ import type { StoreConfig } from '../../engine/store/store-options.ts'
 import type { Chore, HousekeepingSetup, Reason, Report } from '../threads/messages.ts'
 import { SharedState, StopStage } from '../threads/shared-state.ts'
 import { reportFailure } from '../threads/worker-failure.ts'
-import { outlastFaults } from './outlast-faults.ts'
+import { isFailedSync, outlastFaults } from './outlast-faults.ts'
+import { syncFilesInPool } from './pool-syncs.ts'
 import { shortageOf } from './retry-when-full.ts'
 
 /** Time between two attempts while the disk is full, or no descriptor is free. */
@@ -80,6 +83,8 @@ export class Housekeeping {
   #areEndsSaved = false
   #hasEndsWarning = false
   #roomTimer: NodeJS.Timeout | undefined
+  /** The flushes since a stop has begun. */
+  #lastSyncs: Promise<void> | undefined
   #hasEnded = false
 
   constructor(setup: HousekeepingSetup, port: MessagePort) {
@@ -106,7 +111,7 @@ export class Housekeeping {
 
   receive(message: Chore): void {
     if (this.#state.stopStage === StopStage.ABORT) this.end()
-    if (!this.#hasEnded) this.#guarded(() => this.#handle(message), TASKS[message.kind])
+    this.#guarded(() => this.#handle(message), TASKS[message.kind])
   }
 
   /** @returns why messages have to be rejected */
@@ -131,7 +136,7 @@ export class Housekeeping {
 
   /** Moves the checkpoint over files that the caller has synced. */
   noteSynced(built: BuiltFiles): void {
-    if (!this.#hasEnded) this.#guarded(() => this.#keeper.noteSynced(built), TASKS['sync-queues'])
+    this.#guarded(() => this.#keeper.noteSynced(built), TASKS['sync-queues'])
   }
 
   end(): void {
@@ -147,8 +152,8 @@ export class Housekeeping {
         this.#prepareSegment(message.startOffset, message.isUrgent === true)
         break
       case 'sync-queues':
-        this.#unsynced.push(message.built)
-        this.#syncAll()
+        if (this.#state.stopStage < StopStage.REPUT) this.#syncInOrder(message.built)
+        else this.#lastSyncs = this.#syncForStop(message.built)
         break
       case 'check-disk':
         if (message.isPaused || this.#isWaitingForRoom) this.#syncWithoutRoom(message.startOffset)
@@ -166,6 +171,28 @@ export class Housekeeping {
         break
       default:
         unreachable(message)
+    }
+  }
+
+  #syncInOrder(built: BuiltFiles): void {
+    this.#unsynced.push(built)
+    this.#guarded(() => this.#syncAll(), TASKS['sync-queues'])
+  }
+
+  /** Syncs in parallel. While the store runs, that would compete with the flushes of the log. */
+  async #syncForStop(built: BuiltFiles): Promise<void> {
+    await this.#lastSyncs
+    if (this.#hasEnded) return
+    if (this.#unsynced.length > 0 || takesOneSync(this.#files, built.unsynced)) {
+      return this.#syncInOrder(built)
+    }
+    try {
+      await syncFilesInPool(this.#files, built.unsynced)
+      if (!this.#hasEnded) this.#keeper.noteSynced(built)
+    } catch (error) {
+      // The serial path copes with shortages and short faults.
+      if (isFailedSync(error)) this.#fail(TASKS['sync-queues'], error)
+      else this.#syncInOrder(built)
     }
   }
 
@@ -284,8 +311,12 @@ export class Housekeeping {
       if (received === undefined) break
       this.#handle(received.message)
     }
-    this.#keeper.save()
-    this.end()
+    const finish = (): void => {
+      this.#guarded(() => this.#keeper.save(), TASKS.stop)
+      this.end()
+    }
+    if (this.#lastSyncs === undefined) finish()
+    else void this.#lastSyncs.then(finish)
   }
 
   /**
@@ -329,12 +360,17 @@ export class Housekeeping {
   }
 
   #guarded(act: () => void, task: string): void {
+    if (this.#hasEnded) return
     try {
       act()
     } catch (error) {
-      reportFailure(this.#port, task, error)
-      this.end()
+      this.#fail(task, error)
     }
+  }
+
+  #fail(task: string, error: unknown): void {
+    reportFailure(this.#port, task, error)
+    this.end()
   }
 
   #post(message: Report): void {

@@ -52,7 +52,11 @@ export function outlastFaults(
   })
 }
 
+/** Whether an error reports a lost write. The kernel does that only once. */
+export function isFailedSync(error: unknown): boolean {
+  return isError(error) && 'syscall' in error && String(error.syscall).includes('sync')
+}
+
 function mayPass(error: unknown): boolean {
-  const call = isError(error) && 'syscall' in error ? String(error.syscall) : ''
-  return !call.includes('sync') && MAY_PASS.has(systemErrorCode(error) ?? '')
+  return !isFailedSync(error) && MAY_PASS.has(systemErrorCode(error) ?? '')
 }

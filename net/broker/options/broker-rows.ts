@@ -101,6 +101,11 @@ export const BROKER_ROWS = {
   /** Format of the log's lines. With `json`, each is an object with `time`, `level` and
    *  `message`. */
   logFormat: live(logFormat, 'text'),
+  /**
+   * Time limit of a command's graceful shutdown, in milliseconds. With a tier, `tierTimeoutMs` is
+   * added. After it, the process exits with 1, and the next start recovers the store.
+   */
+  shutdownTimeoutMs: fixed(milliseconds, 28_000),
 
   // ## Replication
   /** A slave replicates its master. A `SYNC_MASTER` acknowledges a message when enough slaves have

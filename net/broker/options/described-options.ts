@@ -59,6 +59,9 @@ export interface DescribedBrokerOptions extends Options {
   /** Format of the log's lines. With `json`, each is an object with `time`, `level` and `message`.
    *  @default 'text' */
   readonly logFormat?: Options['logFormat']
+  /** Time limit of a command's graceful shutdown, in milliseconds. With a tier, `tierTimeoutMs` is added. After it, the process exits with 1, and the next start recovers the store.
+   *  @default 28000 */
+  readonly shutdownTimeoutMs?: Options['shutdownTimeoutMs']
   /** A slave replicates its master. A `SYNC_MASTER` acknowledges a message when enough slaves have it.
    *  @default 'ASYNC_MASTER', SLAVE with `slaveOf` */
   readonly brokerRole?: Options['brokerRole']

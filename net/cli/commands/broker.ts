@@ -69,7 +69,7 @@ async function start(
   const read = async () => (await readSettings(options)).config
   return {
     ...started,
-    store: config.store,
+    config,
     healthChecks: () => started.server.healthChecks(),
     reload: brokerReload({ started: config, read, running, server: started.server }),
     hints: [

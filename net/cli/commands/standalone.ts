@@ -157,7 +157,7 @@ async function start(options: StandaloneArguments): Promise<ServerWithWeb> {
     serveWeb,
     tls: config.tls,
     facts: { namesrv: nameServerAddress, ...facts },
-    store: config.store,
+    config,
     healthChecks: () => server.healthChecks(),
     hints: hintsOf(nameServerAddress),
     reload: brokerReload({

@@ -60,7 +60,7 @@ async function run(given: ShardSettings | undefined): Promise<void> {
   await tell({ kind: 'ready', listenAddress, address, port })
   await stopped.promise
   const { stopServer } = await import('../server-process.ts')
-  await stopServer({ server: broker, store: given.config.store }, undefined, tellFailure)
+  await stopServer({ server: broker, config: given.config }, undefined, tellFailure)
 }
 
 function reportHealth(): void {

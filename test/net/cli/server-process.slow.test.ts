@@ -101,11 +101,13 @@ test('a second signal ends a server at once', async () => {
 })
 
 test('a server that cannot stop is ended', async () => {
-  await using server = new AgenaProcess([], { module: STUBBORN_SERVER })
+  await using server = new AgenaProcess(['100'], { module: STUBBORN_SERVER })
   await server.ready()
   const { exitCode, stderr } = await server.stop()
   expect(exitCode).toBe(1)
-  expect(stderr).toContain('agena: the stop took longer than 4700 ms, ending it\n')
+  expect(stderr).toContain(
+    'agena: the stop took longer than 100 ms (shutdownTimeoutMs), ending it\n',
+  )
 })
 
 test('a second process on the same directory is refused, and the first goes on', async () => {

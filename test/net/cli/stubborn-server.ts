@@ -19,5 +19,6 @@ await runServer(async () => ({
   server: new StubbornServer(),
   facts: { stubborn: 'yes' },
   hints: [],
+  config: { shutdownTimeoutMs: Number(process.argv[2] ?? 60_000), store: {} },
   reload: async () => ({ changed: [], needRestart: [] }),
 }))
