@@ -25,7 +25,6 @@ import { RateLimits } from './limits/rate-limits.ts'
 import type { NetworkThreads } from './network/network-threads.ts'
 import { ConsumerOffsets } from './offsets/consumer-offsets.ts'
 import { GroupTopics } from './offsets/group-topics.ts'
-import { ReusedOffsets } from './offsets/reused-offsets.ts'
 import type { BrokerConfig } from './options/broker-options.ts'
 import type { BrokerSettings } from './options/broker-settings.ts'
 import { nameServersOf } from './registration/name-servers.ts'
@@ -86,8 +85,6 @@ export interface BrokerContext extends BrokerSurroundings {
   readonly offsets: ConsumerOffsets
   /** Which group reads which topic. */
   readonly groupTopics: GroupTopics
-  /** Checks the offsets of consumers after the log has lost its end. */
-  readonly reused: ReusedOffsets
   /** The SQL92 filters of consumer groups. */
   readonly filters: ConsumerFilters
   /** The connected producers and consumers. */
@@ -184,6 +181,5 @@ export function openContext(
     clients,
     stats,
     retention,
-    reused: new ReusedOffsets({ store, offsets, deletions, clients, logger }),
   }
 }

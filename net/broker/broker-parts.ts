@@ -42,6 +42,7 @@ import { declareNeededMessages, WaitingMessagesHold } from './needed-messages.ts
 import { ConsumerPositions } from './offsets/consumer-positions.ts'
 import { offsetRoutes } from './offsets/offset-routes.ts'
 import { ReplicatedOffsets } from './offsets/replicated-offsets.ts'
+import { ReusedOffsets } from './offsets/reused-offsets.ts'
 import { SlaveCommits } from './offsets/slave-commits.ts'
 import { topicGroupRoutes } from './offsets/topic-group-routes.ts'
 import { configRoutes } from './options/config-routes.ts'
@@ -211,7 +212,8 @@ export class BrokerParts implements Closable {
   #openShared(context: BrokerContext): readonly Capability[] {
     const { topics, deletions, filters, clients, stats, member, sharing } = context
     const isShard = sharing !== undefined
-    const positions = new ConsumerPositions(context)
+    const reused = new ReusedOffsets(context)
+    const positions = new ConsumerPositions({ ...context, reused })
     const pulls = openPulls({ ...context, positions, advice: this.#advice, polls: this.#polls })
     return [
       clients,
@@ -223,16 +225,16 @@ export class BrokerParts implements Closable {
       this.#polls,
       pulls,
       revokedClients(context),
-      { routes: queryRoutes(context) },
+      { routes: queryRoutes({ ...context, positions }) },
       { routes: offsetRoutes({ ...context, positions }) },
       // At a promotion, it looks at the deletions as they were adopted.
       new ReplicatedOffsets(context),
-      context.reused,
+      reused,
       context.groupTopics,
       context.retention,
       new HoldReport(context),
       topicGroupRoutes(context),
-      resetRoutes({ ...context, pulls: this.#polls }),
+      resetRoutes({ ...context, positions, pulls: this.#polls }),
       assignmentRoutes(context),
       rateLimitRoutes(context),
       subscriptionRoutes({

@@ -19,7 +19,6 @@ import { type ConsumerOffsets, OFFSET_UNKNOWN } from './consumer-offsets.ts'
 import type { ConsumerPositions } from './consumer-positions.ts'
 import { hasFirstMessage } from './first-message.ts'
 import type { GroupTopics } from './group-topics.ts'
-import type { ReusedOffsets } from './reused-offsets.ts'
 
 export interface OffsetRouteParts {
   readonly offsets: ConsumerOffsets
@@ -27,8 +26,7 @@ export interface OffsetRouteParts {
   readonly groups: SubscriptionGroups
   readonly topics: TopicConfigs
   readonly store: ThreadedStore
-  readonly positions: Pick<ConsumerPositions, 'mayCommit'>
-  readonly reused: Pick<ReusedOffsets, 'limitCommit'>
+  readonly positions: Pick<ConsumerPositions, 'commit'>
 }
 
 export function offsetRoutes(parts: OffsetRouteParts): readonly Route[] {
@@ -87,7 +85,7 @@ function startOf(
 }
 
 function updateOffset(
-  { offsets, groups, topics, positions, reused }: OffsetRouteParts,
+  { groups, topics, positions }: OffsetRouteParts,
   request: RemotingCommand,
   connection: Connection,
 ): RemotingCommand {
@@ -97,25 +95,11 @@ function updateOffset(
     const remark = `group ${consumerGroup} does not exist`
     throw new BrokerError(ResponseCode.SUBSCRIPTION_GROUP_NOT_EXIST, remark)
   }
-  const found = topics.find(topic)
-  if (found === undefined) {
+  if (topics.find(topic) === undefined) {
     throw new BrokerError(ResponseCode.TOPIC_NOT_EXIST, `topic ${topic} does not exist`)
   }
-  if (offsets.isReset(consumerGroup, topic, queueId)) {
-    const remark = 'the commit is ignored: an offset reset is pending'
-    return createResponse(request, ResponseCode.SUCCESS, { remark })
-  }
   const position = { connection, group: consumerGroup, topic, queueId, offset: commitOffset }
-  // The store makes every queue that it is asked for.
-  const offset = found.hasQueue(queueId) ? reused.limitCommit(position, commitOffset) : commitOffset
-  if (!positions.mayCommit({ ...position, offset })) {
-    const remark = `Offset ${commitOffset} is of messages that this queue does not have`
-    return createResponse(request, ResponseCode.SUCCESS, { remark })
-  }
-  offsets.commit(consumerGroup, topic, queueId, offset, connection.remoteAddress)
-  if (offset === commitOffset) return createResponse(request, ResponseCode.SUCCESS)
-  const remark = `offset ${commitOffset} may belong to messages that were lost: ${offset} counts`
-  return createResponse(request, ResponseCode.SUCCESS, { remark })
+  return createResponse(request, ResponseCode.SUCCESS, { remark: positions.commit(position) })
 }
 
 function allOffsets(offsets: ConsumerOffsets, request: RemotingCommand): RemotingCommand {

@@ -10,7 +10,6 @@ import {
 import type { GetRequest } from '../../../engine/read/resident-reader.ts'
 import type { NowOrLater, StoreReader } from '../../../workers/read/store-reader.ts'
 import type { StoreListener, ThreadedStore } from '../../../workers/store/threaded-store.ts'
-import { PULL_SYS_FLAG } from '../../protocol/pull-message.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import type { RequestScanner } from '../../protocol/scanner/request-scanner.ts'
@@ -26,9 +25,7 @@ import { storeFailure } from '../base/store-failure.ts'
 import type { Allowance } from '../limits/allowance.ts'
 import type { Limiter } from '../limits/limiter.ts'
 import type { RateLimits } from '../limits/rate-limits.ts'
-import type { ConsumerOffsets } from '../offsets/consumer-offsets.ts'
 import type { ConsumerPositions } from '../offsets/consumer-positions.ts'
-import type { ReusedOffsets } from '../offsets/reused-offsets.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import type { LongPolls } from '../polling/long-polls.ts'
 import { deadlineAfter } from '../polling/poll.ts'
@@ -57,9 +54,7 @@ export interface PullParts {
   readonly store: ThreadedStore
   readonly config: BrokerConfig
   readonly admission: PullAdmission
-  readonly offsets: ConsumerOffsets
-  readonly positions: Pick<ConsumerPositions, 'isReset' | 'resetOf' | 'correctedStart'>
-  readonly reused: Pick<ReusedOffsets, 'isWatching' | 'placeOf' | 'noteDelivered' | 'limitCommit'>
+  readonly positions: Pick<ConsumerPositions, 'accept' | 'isReset' | 'placeOf' | 'noteDelivered'>
   readonly stats: BrokerStats
   readonly retention: Pick<Retention, 'noteMissed'>
   readonly advice: ReaderAdvice
@@ -133,16 +128,12 @@ export class PullHandler implements PullServer, StoreListener, Capability {
   }
 
   #accept(fields: PullFields, connection: Connection): void {
-    const { config, admission, offsets, positions, reused } = this.#parts
+    const { config, admission, positions } = this.#parts
     const pull = new Pull(fields, connection, config, this)
     let start: number | undefined
     try {
       admission.admit(pull)
-      start = positions.correctedStart(pull, fields)
-      if (start === undefined && (fields.sysFlag & PULL_SYS_FLAG.COMMIT_OFFSET) !== 0) {
-        const offset = reused.limitCommit(pull, fields.commitOffset)
-        offsets.commitBy(fields.names, pull.queueId, offset, connection.remoteAddress)
-      }
+      start = positions.accept(pull, fields)
     } catch (error) {
       this.refuse(pull, error)
       return
@@ -162,21 +153,13 @@ export class PullHandler implements PullServer, StoreListener, Capability {
     try {
       if (pull.admittedVersion !== admission.version) admission.admit(pull)
       if (advice.isSendingBack && positions.isReset(pull)) return this.#sendBack(pull)
-      const place = positions.resetOf(pull) ?? this.#placeAfterLoss(pull)
+      const place = positions.placeOf(pull, advice)
       if (place !== undefined) this.#sendElsewhere(pull, place)
       else if (found !== undefined) this.#answer(pull, found)
       else if (!pull.isReading) this.#serveOrPark(pull)
     } catch (error) {
       this.refuse(pull, error)
     }
-  }
-
-  #placeAfterLoss(pull: Pull): number | undefined {
-    const { advice, reused, store } = this.#parts
-    if (!reused.isWatching) return undefined
-    // It gets nothing here yet, and another replica may have its messages.
-    const isAhead = advice.isBehind && pull.offset > store.maxQueueOffset(pull.topic, pull.queueId)
-    return isAhead ? undefined : reused.placeOf(pull)
   }
 
   /** A slave learns late that a reset has ended, and would move the consumer a second time. */
@@ -330,7 +313,7 @@ export class PullHandler implements PullServer, StoreListener, Capability {
     this.#responder.answer(pull, result, { code, brokerId })
     const stats = this.#parts.stats.pullStats(group, topic)
     stats.pullOffsets[queueId] = result.nextBeginOffset
-    this.#parts.reused.noteDelivered(pull, result.nextBeginOffset)
+    this.#parts.positions.noteDelivered(pull, result.nextBeginOffset)
     if (code === ResponseCode.SUCCESS) {
       stats.count(result.messageCount, result.totalBytes)
       this.#parts.limits.toConsume(pull)?.charge(result.messageCount, result.totalBytes)

@@ -36,7 +36,7 @@ import { BrokerError } from '../base/broker-error.ts'
 import { readLiveRecord } from '../base/messages-by-key.ts'
 import { whenCaughtUp } from '../base/reput-wait.ts'
 import type { Route } from '../base/routes.ts'
-import type { ReusedOffsets } from '../offsets/reused-offsets.ts'
+import type { ConsumerPositions } from '../offsets/consumer-positions.ts'
 import { offsetAtTime } from './offset-at-time.ts'
 import { type QueueUnitParts, queryQueueUnits } from './queue-unit-query.ts'
 
@@ -49,7 +49,7 @@ const NOT_FOUND = -1
 
 export interface QueryRouteParts extends QueueUnitParts {
   readonly guard: Pick<AccessGuard, 'readable'>
-  readonly reused: Pick<ReusedOffsets, 'noteTold'>
+  readonly positions: Pick<ConsumerPositions, 'noteTold'>
 }
 
 export function queryRoutes(parts: QueryRouteParts): readonly Route[] {
@@ -172,7 +172,7 @@ async function searchOffset(
   if (!hasQueue(parts, topic, queueId)) return offsetResponse(request, 0)
   const boundary = header.boundaryType?.toLowerCase() === 'upper' ? 'upper' : 'lower'
   const offset = await offsetAtTime(parts.store, { topic, queueId }, timestamp, boundary)
-  parts.reused.noteTold(connection, topic, queueId, offset)
+  parts.positions.noteTold(connection, topic, queueId, offset)
   return offsetResponse(request, offset)
 }
 
@@ -184,7 +184,7 @@ function maxOffset(
   const { topic, queueId } = decodeHeader(GetMaxOffsetRequestHeader, request.extFields)
   if (!hasQueue(parts, topic, queueId)) return offsetResponse(request, 0)
   const offset = parts.store.maxQueueOffset(topic, queueId)
-  parts.reused.noteTold(connection, topic, queueId, offset)
+  parts.positions.noteTold(connection, topic, queueId, offset)
   return offsetResponse(request, offset)
 }
 

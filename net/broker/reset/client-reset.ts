@@ -44,7 +44,7 @@ export async function resetInClients(
   const body = isForC ? bodyForC(targets) : encodeBody(ResetOffsetBody, { offsetTable: targets })
   for (const { channel, clientId, connection } of members) {
     for (const [{ queueId }, offset] of targets) {
-      parts.reused.noteTold(connection, topic, queueId, offset)
+      parts.positions.noteTold(connection, topic, queueId, offset)
     }
     const extFields = encodeHeaderFields(ResetOffsetRequestHeader, header)
     const push = createRequest(RequestCode.RESET_CONSUMER_CLIENT_OFFSET, { extFields, body })

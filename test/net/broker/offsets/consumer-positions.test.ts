@@ -170,3 +170,14 @@ test('a broadcasting consumer that cannot follow a reset is served from there', 
   expect(await pull(3, one)).toEqual([ResponseCode.SUCCESS, '1'])
   expect(await pull(3, one)).toEqual(SERVED)
 })
+
+test.each([
+  ['a member', true],
+  ['a consumer before its heartbeat', false],
+])('a pull of %s commits nothing beyond the end of the queue', async (_, isMember) => {
+  await using stranger = new RawMember(running.server.brokerAddress, 'two')
+  for (const commitOffset of [4, 5]) {
+    await pull(4, { sysFlag: COMMIT, commitOffset }, isMember ? member : stranger)
+    expect(await committed()).toBe('4')
+  }
+})

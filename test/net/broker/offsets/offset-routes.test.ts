@@ -4,6 +4,7 @@
  * nothing in the store.
  * Method: a server on loopback with the capability's routes over a real store.
  */
+
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest'
 import { silentLogger } from '../../../../engine/base/logger.ts'
@@ -11,8 +12,11 @@ import { MIB } from '../../../../engine/base/units.ts'
 import { hostOf } from '../../../../engine/format/host.ts'
 import { createRecordSource } from '../../../../engine/format/record-encoder.ts'
 import { AppendOutcome } from '../../../../engine/log/append-outcome.ts'
+import type { ClientRegistry } from '../../../../net/broker/clients/client-registry.ts'
 import { ConsumerOffsets } from '../../../../net/broker/offsets/consumer-offsets.ts'
+import { ConsumerPositions } from '../../../../net/broker/offsets/consumer-positions.ts'
 import { offsetRoutes } from '../../../../net/broker/offsets/offset-routes.ts'
+import { ReusedOffsets } from '../../../../net/broker/offsets/reused-offsets.ts'
 import { SubscriptionGroups } from '../../../../net/broker/subscriptions/subscription-groups.ts'
 import { topicConfig } from '../../../../net/broker/topics/first-topics.ts'
 import { TopicConfigs } from '../../../../net/broker/topics/topic-configs.ts'
@@ -66,11 +70,19 @@ beforeEach(async () => {
   groups = new SubscriptionGroups(tables.path, () => true, silentLogger)
   groups.find(GROUP)
   offsets = new ConsumerOffsets(tables.path, silentLogger)
-  const positions = { mayCommit: () => true, noteStart: () => undefined }
-  const reused = { limitCommit: (_: unknown, offset: number) => offset }
+  const parts = {
+    store,
+    topics,
+    offsets,
+    config: { brokerRole: 'ASYNC_MASTER' } as const,
+    deletions: { isPending: () => false },
+    clients: { consumerGroup: () => undefined } as unknown as ClientRegistry,
+    logger: silentLogger,
+  }
+  const positions = new ConsumerPositions({ ...parts, reused: new ReusedOffsets(parts) })
   const groupTopics = { neededOffset: () => -1 }
   live = await LiveRoutes.start(
-    offsetRoutes({ groupTopics, offsets, groups, topics, store, positions, reused }),
+    offsetRoutes({ groupTopics, offsets, groups, topics, store, positions }),
   )
   peer = live.peer()
 })

@@ -9,7 +9,6 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { describeError } from '../../../../engine/base/errors.ts'
 import { tagFilter } from '../../../../net/broker/filter/filter-expression.ts'
-import type { ConsumerOffsets } from '../../../../net/broker/offsets/consumer-offsets.ts'
 import type { BrokerConfig } from '../../../../net/broker/options/broker-options.ts'
 import { LongPolls } from '../../../../net/broker/polling/long-polls.ts'
 import type { PullAdmission } from '../../../../net/broker/pull/pull-admission.ts'
@@ -164,17 +163,11 @@ class Interleaving {
       scanner: undefined,
       limits: { toConsume: () => undefined },
       retention: { noteMissed: () => undefined },
-      offsets: {} as ConsumerOffsets,
-      reused: {
-        isWatching: false,
-        placeOf: () => undefined,
-        noteDelivered: () => undefined,
-        limitCommit: (_, offset) => offset,
-      },
       positions: {
         isReset: () => false,
-        resetOf: () => undefined,
-        correctedStart: () => undefined,
+        placeOf: () => undefined,
+        accept: () => undefined,
+        noteDelivered: () => undefined,
       },
       advice: { isSendingBack: false, isBehind: false, keeperId: 0, brokerFor: () => 0 },
       stats: new BrokerStats({ clusterName: 'c', isSystemTopic: () => false }),
