@@ -58,6 +58,7 @@ import type { MasterAddresses } from './registration/registration-requests.ts'
 import { replyRoutes } from './reply/reply-routes.ts'
 import { resetRoutes } from './reset/reset-routes.ts'
 import { HoldReport } from './retention/hold-report.ts'
+import { UnsupportedTopics } from './retention/unsupported-topics.ts'
 import { DeadLetters } from './retry/dead-letters.ts'
 import { retryRoutes } from './retry/send-back.ts'
 import { MasterRole } from './role/master-role.ts'
@@ -232,6 +233,7 @@ export class BrokerParts implements Closable {
       reused,
       context.groupTopics,
       context.retention,
+      new UnsupportedTopics(context),
       new HoldReport(context),
       topicGroupRoutes(context),
       resetRoutes({ ...context, positions, pulls: this.#polls }),

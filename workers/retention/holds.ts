@@ -26,6 +26,7 @@ const OWNERS = {
   backup: { needs: ANY_COPY },
   uploads: { needs: ANY_COPY },
   streams: { needs: ['spare'] },
+  'unsupported topics': { needs: LAST_COPY },
   groups: { needs: LAST_COPY },
   'waiting messages': { needs: LAST_COPY },
   listeners: { needs: ANY_COPY },

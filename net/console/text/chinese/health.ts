@@ -14,6 +14,8 @@ const BY_CODE = new Map(
     SEGMENT_NOT_READY: '新的段文件未能及时创建。请检查磁盘的负载和剩余空间。',
     NO_WRITE_PERMISSION: 'Broker 被禁止写入。如需恢复，请将 brokerPermission 设为 6。',
     NO_READ_PERMISSION: 'Broker 被禁止读取。如需恢复，请将 brokerPermission 设为 6。',
+    TOPIC_UNSUPPORTED:
+      '某个主题需要尚不支持的功能，Broker 因此不再删除消息。请根据日志迁走并删除该主题。',
     REPLICAS_TOO_FEW: '处于同步状态的副本不足。请启动缺失的从节点，并检查主从之间的网络。',
     REPLICAS_STALLED: '副本未能及时确认消息。请检查从节点的磁盘和主从之间的网络。',
     NO_MASTER: '副本组没有主节点。请启动处于同步状态的副本，并检查 Controller。',
