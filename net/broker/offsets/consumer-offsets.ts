@@ -2,12 +2,14 @@
  * The offsets that consumer groups have committed, in `config/consumerOffset.json`
  * (ConsumerOffsetManager).
  */
+
 import { join } from 'node:path'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { ConsumerOffsetTable } from '../../protocol/consumer-offset.ts'
 import { DataVersion } from '../../protocol/data-version.ts'
 import { decodeBody, encodeBody } from '../../protocol/json-shape.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
+import type { Peer } from '../../remoting/peer.ts'
 import { createRequest } from '../../remoting/remoting-command.ts'
 import { ConfigFile } from '../base/config-file.ts'
 import {
@@ -26,6 +28,29 @@ export { topicAndGroup }
 
 /** The answer for a queue that a group has never committed. */
 export const OFFSET_UNKNOWN = -1
+
+/** The offset in a queue that a consumer pulls from or commits. */
+export interface ConsumerPosition {
+  readonly connection: Peer
+  readonly group: string
+  readonly topic: string
+  readonly queueId: number
+  readonly offset: number
+}
+
+/** The fields of a pull that tell the kind of its consumer. */
+export interface PullKind {
+  /** Bits of `PULL_SYS_FLAG`. */
+  readonly sysFlag: number
+  readonly subVersion: number
+}
+
+export interface MovablePull extends ConsumerPosition, PullKind {
+  /** @internal The offset before a filter has passed over messages. */
+  readonly askedOffset: number
+  /** Makes it a pull from another offset. */
+  moveTo(offset: number): void
+}
 
 export class ConsumerOffsets implements ReplicatedTable {
   readonly kind = 'progress'

@@ -17,7 +17,13 @@ import type { ClientRegistry } from '../clients/client-registry.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import type { TopicConfigs } from '../topics/topic-configs.ts'
 import type { TopicDeletions } from '../topics/topic-deletions.ts'
-import { type ConsumerOffsets, offsetKeyOf } from './consumer-offsets.ts'
+import {
+  type ConsumerOffsets,
+  type ConsumerPosition,
+  type MovablePull,
+  offsetKeyOf,
+  type PullKind,
+} from './consumer-offsets.ts'
 import type { OffsetReset } from './offset-resets.ts'
 import type { ReusedOffsets } from './reused-offsets.ts'
 
@@ -38,29 +44,6 @@ export interface ConsumerPositionsParts {
   >
   readonly clients: ClientRegistry
   readonly config: Pick<BrokerConfig, 'brokerRole'>
-}
-
-/** The offset in a queue that a consumer pulls from or commits. */
-export interface ConsumerPosition {
-  readonly connection: Peer
-  readonly group: string
-  readonly topic: string
-  readonly queueId: number
-  readonly offset: number
-}
-
-/** The fields of a pull that tell the kind of its consumer. */
-export interface PullKind {
-  /** Bits of {@link PULL_SYS_FLAG}. */
-  readonly sysFlag: number
-  readonly subVersion: number
-}
-
-export interface MovablePull extends ConsumerPosition, PullKind {
-  /** @internal The offset before a filter has passed over messages. */
-  readonly askedOffset: number
-  /** Makes it a pull from another offset. */
-  moveTo(offset: number): void
 }
 
 /** An offset to commit, with the names under which it is saved. */

@@ -58,8 +58,8 @@ import { TableJournal } from '../base/table-journal.ts'
 import type { ClientRegistry } from '../clients/client-registry.ts'
 import { isSystemGroup } from '../subscriptions/subscription-groups.ts'
 import type { TopicDeletions } from '../topics/topic-deletions.ts'
+import type { ConsumerPosition, MovablePull } from './consumer-offsets.ts'
 import { type ConsumerOffsets, offsetKeyOf } from './consumer-offsets.ts'
-import type { ConsumerPosition, MovablePull } from './consumer-positions.ts'
 import { topicAndGroup } from './offset-table.ts'
 
 /** Hours of operation as a master for which consumers may return with an old offset. */
