@@ -16,6 +16,7 @@ import { ProtocolError } from '../../protocol/errors.ts'
 import { decodeBody, type ShapeOf } from '../../protocol/json-shape.ts'
 import { poppedTopicOf, RetryKind, retryKindOf } from '../../protocol/pop/retry-topics.ts'
 import {
+  CHECKPOINT_TAG,
   REVIVE_GROUP,
   ReviveAck,
   ReviveCheckpoint,
@@ -212,7 +213,7 @@ export class ReviveLog {
 function merge(queue: ReviveQueue, { body, properties, queueOffset }: StoredMessage): void {
   const scheduledMs = Number(properties.get(PropertyName.TIMER_DELIVER_MS) ?? 0)
   if (scheduledMs > queue.readUntilMs) queue.readUntilMs = scheduledMs
-  if (properties.get(PropertyName.TAGS) === 'ck') {
+  if (properties.get(PropertyName.TAGS) === CHECKPOINT_TAG) {
     const checkpoint = decodeBody(ReviveCheckpoint, body)
     const key = keyOf(checkpoint)
     const unacked = new Set(unackedOffsetsOf(checkpoint))

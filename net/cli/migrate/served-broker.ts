@@ -6,6 +6,7 @@ import type { AdminClient } from '../../client/admin/index.ts'
 import { ConsumerOffsetTable } from '../../protocol/consumer-offset.ts'
 import { DelayOffsetTable } from '../../protocol/delay-offset.ts'
 import { decodeBody, type JsonShape } from '../../protocol/json-shape.ts'
+import { CHECKPOINT_TAG, REVIVE_GROUP } from '../../protocol/pop/revive-records.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import {
@@ -83,8 +84,12 @@ export class ServedBroker {
     const offsets = [...(await this.#offsets())].filter(([key]) => !key.endsWith(`@${TOOLS_GROUP}`))
     const lags = new Map<string, number>()
     for (const topic of (await this.admin.topics.configs(this.address)).keys()) {
-      // The revive topic has the popped messages in flight.
-      if (isSystemTopic(topic) && !topic.startsWith(REVIVE_TOPIC_PREFIX)) continue
+      if (topic.startsWith(REVIVE_TOPIC_PREFIX)) {
+        const key = `${topic}@${REVIVE_GROUP}`
+        lags.set(key, await this.#reviveLag(topic, new Map(offsets).get(key)))
+        continue
+      }
+      if (isSystemTopic(topic)) continue
       const readers = offsets.filter(([key]) => key.startsWith(`${topic}@`))
       if (readers.length === 0) lags.set(topic, await this.#countAfter(topic, new Map()))
       for (const [key, read] of readers) lags.set(key, await this.#countAfter(topic, read))
@@ -96,12 +101,39 @@ export class ServedBroker {
     return (await this.#body(RequestCode.GET_ALL_CONSUMER_OFFSET, ConsumerOffsetTable)).offsetTable
   }
 
-  async #countAfter(topic: string, offsets: Offsets): Promise<number> {
-    const { offsetTable } = await this.#body(RequestCode.GET_TOPIC_STATS_INFO, TopicStatsTable, {
-      topic,
-    })
+  /**
+   * The records of popped messages, from the first open checkpoint on. RocketMQ commits the last
+   * checkpoint that is done, so that one and its acknowledgements never count as consumed.
+   */
+  async #reviveLag(topic: string, done: Offsets | undefined): Promise<number> {
     let count = 0
-    for (const [{ queueId }, { minOffset, maxOffset }] of offsetTable) {
+    for (const [queue, { minOffset, maxOffset }] of await this.#queuesOf(topic)) {
+      let offset = Math.max(minOffset, (done?.get(queue.queueId) ?? -1) + 1)
+      while (offset < maxOffset) {
+        const wanted = { offset, countMax: 1, tags: CHECKPOINT_TAG }
+        const { messages, nextOffset } = await this.admin.messages.pullFrom(
+          this.address,
+          queue,
+          wanted,
+        )
+        if (messages.length > 0 || nextOffset <= offset) {
+          count += Math.max(1, maxOffset - (messages[0]?.queueOffset ?? offset))
+          break
+        }
+        offset = nextOffset
+      }
+    }
+    return count
+  }
+
+  async #queuesOf(topic: string) {
+    return (await this.#body(RequestCode.GET_TOPIC_STATS_INFO, TopicStatsTable, { topic }))
+      .offsetTable
+  }
+
+  async #countAfter(topic: string, offsets: Offsets): Promise<number> {
+    let count = 0
+    for (const [{ queueId }, { minOffset, maxOffset }] of await this.#queuesOf(topic)) {
       count += Math.max(0, maxOffset - Math.max(minOffset, offsets.get(queueId) ?? 0))
     }
     return count

@@ -228,6 +228,11 @@ export class MessageAdmin {
 
   async #pull(queue: MessageQueue, wanted: PullRange): Promise<QueuePage> {
     const { address } = await brokerFor(this.#instance.routes, queue, MASTER_ID)
+    return this.pullFrom(address, queue, wanted)
+  }
+
+  /** @internal One pull, without a name server. */
+  async pullFrom(address: string, queue: MessageQueue, wanted: PullRange): Promise<QueuePage> {
     const peer = `broker ${queue.brokerName} at ${address}`
     const request = pullRequest(queue, wanted)
     const response = await this.#instance.askServer(peer, address, request, TIMEOUT_MS)

@@ -5,6 +5,8 @@ import { POP_MESSAGE_COUNT_MAX } from './pop-headers.ts'
 
 /** The group whose offsets say how far the topic is worked off. */
 export const REVIVE_GROUP = 'CID_RMQ_SYS_REVIVE_GROUP'
+/** The tag of checkpoints. All other records are acknowledgements. */
+export const CHECKPOINT_TAG = 'ck'
 
 /** Group, stored topic, queue id, start offset and pop time name a popped batch. */
 const BATCH = { c: text, t: text, q: int32, so: int64, pt: int64 }

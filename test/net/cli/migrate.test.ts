@@ -1,4 +1,5 @@
 /** The ways with RocketMQ's own servers are in interop/migration. */
+
 import {
   chmodSync,
   chownSync,
@@ -13,6 +14,8 @@ import process from 'node:process'
 import { expect, test } from 'vitest'
 import { parse } from 'yaml'
 import type { Finding } from '../../../net/cli/migrate/checks.ts'
+import { ServedBroker } from '../../../net/cli/migrate/served-broker.ts'
+import type { AdminClient } from '../../../net/client/admin/index.ts'
 import { RequestCode } from '../../../net/protocol/request-code.ts'
 import { callAgena } from '../../helpers/called-agena.ts'
 import { ROOT, SecuredBroker } from '../../helpers/secured-broker.ts'
@@ -208,3 +211,37 @@ test.runIf(process.getuid?.() === 0)('root leaves files that the broker can read
   await migrate('users', store.path, '--to', conf)
   expect(statSync(file)).toMatchObject({ uid: 0, gid: owner.gid, mode: 0o100640 })
 })
+
+test.each([
+  [undefined, [4]],
+  [0, [2]],
+  [2, []],
+])(
+  'two checkpoints with acknowledgements, done up to %s, leave the lags %j',
+  async (done, lags) => {
+    const topic = 'rmq_sys_REVIVE_LOG_shop'
+    const key = `${topic}@CID_RMQ_SYS_REVIVE_GROUP`
+    const offsets = done === undefined ? '' : `"${key}":{0:${done}}`
+    const queue = `{"brokerName":"a","queueId":0,"topic":"${topic}"}:{"maxOffset":4,"minOffset":0}`
+    const admin = {
+      brokers: { config: async () => new Map() },
+      topics: { configs: async () => new Map([[topic, {}]]) },
+      messages: {
+        pullFrom: async (
+          _address: string,
+          _queue: unknown,
+          { offset, tags }: { offset: number; tags: string },
+        ) => ({
+          messages: ['ck', 'ack', 'ck', 'ack'][offset] === tags ? [{ queueOffset: offset }] : [],
+          nextOffset: offset + 1,
+        }),
+      },
+      ask: async (_: string, code: number) => {
+        const table = code === RequestCode.GET_ALL_CONSUMER_OFFSET ? offsets : queue
+        return { body: Buffer.from(`{"offsetTable":{${table}}}`) }
+      },
+    }
+    const broker = await ServedBroker.at(admin as unknown as AdminClient, 'a')
+    expect([...(await broker.lags())]).toEqual(lags.map((lag) => [key, lag]))
+  },
+)
