@@ -29,7 +29,7 @@ export abstract class BackgroundLifecycle extends Lifecycle {
     return super.close()
   }
 
-  override destroy(reason: Error): Promise<void> {
+  override destroy(reason?: Error): Promise<void> {
     this.#holdUntilClosed()
     return super.destroy(reason)
   }

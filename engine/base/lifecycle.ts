@@ -1,4 +1,5 @@
 import { assert } from './assert.ts'
+import { toError } from './realms.ts'
 
 /** State of an object that opens and closes. */
 export type LifecycleStatus = 'opening' | 'open' | 'closing' | 'closed'
@@ -44,9 +45,11 @@ export abstract class Lifecycle implements Closable, AsyncDisposable {
   }
 
   /** Stops at once. Pending work fails with `reason`, or with an error whose `cause` it is. */
-  destroy(reason: Error): Promise<void> {
-    this.#reason ??= reason
-    this.#closing ??= this.#shutDown(() => this.abort(reason))
+  destroy(reason?: Error): Promise<void> {
+    const error = toError(reason ?? 'destroyed')
+    this.interrupt?.(error)
+    this.#reason ??= error
+    this.#closing ??= this.#shutDown(() => this.abort(error))
     return this.#closing
   }
 
@@ -73,6 +76,9 @@ export abstract class Lifecycle implements Closable, AsyncDisposable {
 
   /** The work that `close()` has to finish. */
   protected abstract drain(): Promise<void>
+
+  /** @internal Ends what a close in progress may wait for. Each `destroy()` calls it first. */
+  protected interrupt?(reason: Error): void
 
   /** The work of `destroy()`, by default the same. */
   protected async abort(_reason: Error): Promise<void> {

@@ -9,6 +9,7 @@ import { encodeHeaderFields } from '../protocol/header-table.ts'
 import { type HealthCheck, STOPPING } from '../protocol/health.ts'
 import { NotifyMinBrokerIdChangeRequestHeader } from '../protocol/min-broker-id.ts'
 import { RequestCode } from '../protocol/request-code.ts'
+import { SeenBrokers } from './seen-brokers.ts'
 import { exposureWarnings, isMutualTls } from '../remoting/exposure.ts'
 import { RemotingClient } from '../remoting/remoting-client.ts'
 import { createRequest, type RemotingCommand } from '../remoting/remoting-command.ts'
@@ -26,7 +27,6 @@ import type { OpenEtcd } from './open-etcd.ts'
 import { nameServerHandlers } from './request-table.ts'
 import type { BrokerDeparture, MinBrokerIdChange } from './route-table.ts'
 import { RouteTable } from './route-table.ts'
-import { SeenBrokers } from './seen-brokers.ts'
 
 const CONTROLLER_GROUP_DEFAULT = 'agena'
 
@@ -144,10 +144,10 @@ export class NameServer extends Lifecycle {
     await this.#finish()
   }
 
-  override destroy(reason: Error): Promise<void> {
+  /** @internal */
+  protected override interrupt(reason: Error): void {
     // A close in progress waits for the server: without it the close ends too.
     for (const server of this.#servers) void server.destroy(reason)
-    return super.destroy(reason)
   }
 
   /** The controller would take a master for dead when this server closes its connection. */

@@ -111,10 +111,10 @@ export class RemotingClient extends Lifecycle {
     await this.#group.destroyAll(reason)
   }
 
-  override destroy(reason: Error): Promise<void> {
+  /** @internal */
+  protected override interrupt(reason: Error): void {
     // A close in progress waits for the connections: without them it ends too.
     void this.#group.destroyAll(reason)
-    return super.destroy(reason)
   }
 
   /** The connection to `address`, or a failure within the connect timeout. */

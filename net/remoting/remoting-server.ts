@@ -130,10 +130,10 @@ export class RemotingServer extends Lifecycle {
     await closed
   }
 
-  override destroy(reason: Error): Promise<void> {
+  /** @internal */
+  protected override interrupt(reason: Error): void {
     // A close in progress waits for the connections: without them it ends too.
     void this.#group.destroyAll(reason)
-    return super.destroy(reason)
   }
 
   async #listen(): Promise<void> {

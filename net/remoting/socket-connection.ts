@@ -273,12 +273,12 @@ export class SocketConnection
     this.#noteIdle()
   }
 
-  override destroy(reason: Error): Promise<void> {
+  /** @internal */
+  protected override interrupt(reason: Error): void {
     this.#endReason ??= reason
     this.#discarding = true
     this.#pending.failAll(reason)
     this.#socket.destroy()
-    return super.destroy(reason)
   }
 
   onBurst(buffer: Buffer, start: number, end: number): number {
