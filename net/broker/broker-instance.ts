@@ -143,7 +143,8 @@ export class BrokerInstance extends Lifecycle implements Instance {
     this.store = this.attach(store)
     this.#tls = this.attach(tls)
     this.#logger = logger
-    this.#client = this.attach(new BrokerClient({ ...users, logger, tls: tls.client }))
+    const routes: RequestRoutes = { route: (code) => this.#registration?.route(code) }
+    this.#client = this.attach(new BrokerClient({ ...users, logger, tls: tls.client }, routes))
     this.#nameServers = nameServersOf(this.config, logger)
     this.#web = this.attach(new BrokerWeb(logger))
     this.#transport = new Transport(store.log.memory?.allot(BATCH_BYTES))

@@ -24,6 +24,7 @@ import {
 import { bodyCrc32, decodeRegisterBrokerBody } from '../protocol/register-broker-body.ts'
 import { ResponseCode } from '../protocol/response-code.ts'
 import { KVTable } from '../protocol/runtime-info.ts'
+import { SeenBrokers } from '../protocol/seen-brokers.ts'
 import { ZONE_NAME } from '../protocol/zone.ts'
 import type { Connection } from '../remoting/connection.ts'
 import type { RemotingCommand } from '../remoting/remoting-command.ts'
@@ -81,9 +82,13 @@ export const registerBroker: NameServerHandler = (context, request, connection) 
   const kept = request.extFields.get(SEEN_BROKERS)
   seen.note(brokerName, table.group(brokerName)?.size ?? 0)
   seen.noteCluster(brokerName, registration.clusterName)
-  // Later registrations would bring back what an operator has just removed.
-  if (kept !== undefined && outcome.isNew) seen.restore(kept)
-  if (kept !== undefined) extFields.set(SEEN_BROKERS, seen.text)
+  if (kept !== undefined) {
+    const list = SeenBrokers.parse(kept)
+    seen.adoptRemovals(list, (name) => table.group(name)?.size ?? 0)
+    if (outcome.isNew) seen.restore(list)
+    extFields.set(SEEN_BROKERS, seen.text)
+    context.seenKeepers.add(connection)
+  }
   return createResponse(request, ResponseCode.SUCCESS, { extFields, body: orderedTopics(context) })
 }
 

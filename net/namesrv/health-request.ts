@@ -1,9 +1,11 @@
 import { describeError } from '../../engine/base/errors.ts'
+import { systemClock } from '../../engine/base/real-timers.ts'
 import { AGENA_VERSION } from '../../engine/base/version.ts'
 import {
   ForgetMissingBrokersRequestHeader,
   IncompleteGroups,
   parseExpectedGroup,
+  SEEN_BROKERS,
 } from '../protocol/expected-brokers.ts'
 import { decodeHeader } from '../protocol/header-table.ts'
 import {
@@ -18,9 +20,12 @@ import {
   unready,
 } from '../protocol/health.ts'
 import { encodeBody } from '../protocol/json-shape.ts'
+import { RequestCode } from '../protocol/request-code.ts'
 import { ResponseCode } from '../protocol/response-code.ts'
-import { createResponse } from '../remoting/remoting-command.ts'
+import { createRequest, createResponse } from '../remoting/remoting-command.ts'
 import type { NameServerContext, NameServerHandler } from './name-server-context.ts'
+
+const TELL_BROKERS_MS = 1_000
 
 /** GET_HEALTH. */
 export const getHealth: NameServerHandler = async (context, request) => {
@@ -62,9 +67,19 @@ export function incompleteGroups(context: NameServerContext): string {
 }
 
 /** FORGET_MISSING_BROKERS: those of one name were removed on purpose. */
-export const forgetMissingBrokers: NameServerHandler = ({ seen, table }, request) => {
+export const forgetMissingBrokers: NameServerHandler = async (context, request) => {
+  const { seen, seenKeepers, table } = context
   const { brokerName } = decodeHeader(ForgetMissingBrokersRequestHeader, request.extFields)
-  seen.forget(brokerName, table.group(brokerName)?.size ?? 0)
+  seen.forget(brokerName, table.group(brokerName)?.size ?? 0, systemClock())
+  const { text } = seen
+  const tell = () =>
+    createRequest(RequestCode.FORGET_MISSING_BROKERS, {
+      extFields: new Map([[SEEN_BROKERS, text]]),
+    })
+  // A broker that misses this gets the list with its next registration.
+  await Promise.allSettled(
+    [...seenKeepers].map(async (keeper) => keeper.invoke(tell(), TELL_BROKERS_MS)),
+  )
   return createResponse(request, ResponseCode.SUCCESS)
 }
 

@@ -1,5 +1,6 @@
 import type { Controller } from '../controller/controller.ts'
 import type { LimitedPort } from '../protocol/health.ts'
+import type { SeenBrokers } from '../protocol/seen-brokers.ts'
 import type { Connection } from '../remoting/connection.ts'
 import type { RemotingCommand } from '../remoting/remoting-command.ts'
 import type { OpenTls } from '../remoting/tls/server-tls.ts'
@@ -7,7 +8,6 @@ import type { KvConfigs } from './kv-configs.ts'
 import type { NameServerSettings } from './name-server-settings.ts'
 import type { AddressFor } from './route-answer.ts'
 import type { BrokerDeparture, MinBrokerIdChange, RouteTable } from './route-table.ts'
-import type { SeenBrokers } from './seen-brokers.ts'
 
 /** The state of one name server, for the handlers of its requests. */
 export interface NameServerContext {
@@ -15,6 +15,8 @@ export interface NameServerContext {
   readonly tls: Pick<OpenTls, 'expiry'>
   readonly table: RouteTable
   readonly seen: SeenBrokers
+  /** The connections of the brokers that keep a copy of `seen`. */
+  readonly seenKeepers: Set<Connection>
   /** Names of the listeners, by their ports. */
   readonly listenerNames: ReadonlyMap<number, string>
   readonly kvConfigs: KvConfigs

@@ -9,7 +9,7 @@ import { encodeHeaderFields } from '../protocol/header-table.ts'
 import { type HealthCheck, STOPPING } from '../protocol/health.ts'
 import { NotifyMinBrokerIdChangeRequestHeader } from '../protocol/min-broker-id.ts'
 import { RequestCode } from '../protocol/request-code.ts'
-import { SeenBrokers } from './seen-brokers.ts'
+import { SeenBrokers } from '../protocol/seen-brokers.ts'
 import { exposureWarnings, isMutualTls } from '../remoting/exposure.ts'
 import { RemotingClient } from '../remoting/remoting-client.ts'
 import { createRequest, type RemotingCommand } from '../remoting/remoting-command.ts'
@@ -81,6 +81,7 @@ export class NameServer extends Lifecycle {
       tls,
       table: new RouteTable(() => performance.now()),
       seen: new SeenBrokers(),
+      seenKeepers: new Set(),
       listenerNames: this.#listenerNames,
       kvConfigs,
       controller: etcd && this.#controllerFor(config, etcd),
@@ -169,6 +170,7 @@ export class NameServer extends Lifecycle {
       reservedCodes: CLUSTER_REQUESTS,
       onClose: (connection) => {
         this.#context.controller?.connectionClosed(connection)
+        this.#context.seenKeepers.delete(connection)
         const departures = this.#context.table.ownerGone(connection)
         for (const departure of departures) this.#departed(departure, 'its connection is gone')
       },

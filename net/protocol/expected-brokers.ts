@@ -2,7 +2,10 @@ import { required } from './header-table.ts'
 import type { ExpectedGroup } from './health.ts'
 import { boolean, int32, list, object, optional, type ShapeOf, text } from './json-shape.ts'
 
-/** Agena's field in REGISTER_BROKER and its response: the brokers that a name server has seen. */
+/**
+ * Agena's field with the brokers that a name server has seen: in REGISTER_BROKER and its response,
+ * and in the FORGET_MISSING_BROKERS that a name server passes on to its brokers.
+ */
 export const SEEN_BROKERS = 'seenBrokers'
 
 /** Agena's field in REGISTER_BROKER of a shard, with a {@link ShardSet}. */

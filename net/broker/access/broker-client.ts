@@ -4,6 +4,7 @@ import { ResponseCode } from '../../protocol/response-code.ts'
 import { RemotingClient } from '../../remoting/remoting-client.ts'
 import type { RemotingCommand } from '../../remoting/remoting-command.ts'
 import type { RemotingClientOptions } from '../../remoting/remoting-options.ts'
+import type { RequestRoutes } from '../../remoting/request-routes.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import type { AccessTables } from './access-tables.ts'
 
@@ -23,16 +24,21 @@ export class BrokerClient extends RemotingClient {
   /** The passwords of repeated requests. */
   readonly #repeated: WeakMap<object, string>
 
-  constructor(parts: BrokerClientParts) {
+  constructor(parts: BrokerClientParts, routes?: RequestRoutes) {
     const { config, access: _, ...options } = parts
     const repeated = new WeakMap<object, string>()
-    super({
-      ...options,
-      sign: (request) => {
-        const declared = config.innerClientCredentials
-        signerOf({ ...declared, secretKey: repeated.get(request) ?? declared.secretKey })?.(request)
+    super(
+      {
+        ...options,
+        sign: (request) => {
+          const declared = config.innerClientCredentials
+          signerOf({ ...declared, secretKey: repeated.get(request) ?? declared.secretKey })?.(
+            request,
+          )
+        },
       },
-    })
+      routes,
+    )
     this.#parts = parts
     this.#repeated = repeated
   }

@@ -1,7 +1,6 @@
 import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { clearTimeout, performance, setTimeout } from '../../../engine/base/real-timers.ts'
-import { SEEN_BROKERS } from '../../protocol/expected-brokers.ts'
 import { decodeHeader } from '../../protocol/header-table.ts'
 import { decodeBody } from '../../protocol/json-shape.ts'
 import {
@@ -238,7 +237,7 @@ export class NameServerLink {
 
   #succeeded({ body, extFields }: RemotingCommand): void {
     const { logger, requests, topics, onMaster } = this.#parts
-    requests.seenBrokers = extFields.get(SEEN_BROKERS) ?? requests.seenBrokers
+    requests.keepSeen({ extFields })
     onMaster?.(decodeHeader(RegisterBrokerResponseHeader, extFields))
     // The answer lists topics that are configured as ordered at the name server (Java:
     // updateOrderTopicConfig).

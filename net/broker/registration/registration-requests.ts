@@ -11,6 +11,7 @@ import {
 } from '../../protocol/register-broker.ts'
 import { bodyCrc32, encodeRegisterBrokerBody } from '../../protocol/register-broker-body.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
+import { SeenBrokers } from '../../protocol/seen-brokers.ts'
 import type { TopicConfig } from '../../protocol/topic-config.ts'
 import { formatAddress, parseAddress } from '../../remoting/address.ts'
 import type { RemotingCommand } from '../../remoting/remoting-command.ts'
@@ -55,12 +56,21 @@ interface RegisteredBody extends Pick<BrokerConfig, 'brokerPermission' | 'compre
 /** Builds the broker's requests to name servers (Java: BrokerOuterAPI). */
 export class RegistrationRequests {
   /** The brokers that a name server has seen, to remind one that has restarted. */
-  seenBrokers = ''
+  #seen = new SeenBrokers()
   readonly #source: RegistrationSource
   #last: RegisteredBody | undefined
 
   constructor(source: RegistrationSource) {
     this.#source = source
+  }
+
+  /** Keeps a name server's list of brokers, and the removals that only others know. */
+  keepSeen({ extFields }: Pick<RemotingCommand, 'extFields'>): void {
+    const text = extFields.get(SEEN_BROKERS)
+    if (text === undefined) return
+    const seen = SeenBrokers.parse(text)
+    seen.adoptRemovals(this.#seen)
+    this.#seen = seen
   }
 
   /** REGISTER_BROKER (103) with all topics. */
@@ -80,7 +90,7 @@ export class RegistrationRequests {
     })
     const advertised = config.advertisedAddresses.join(';')
     if (advertised !== '') extFields.set(ADVERTISED_ADDRESSES, advertised)
-    extFields.set(SEEN_BROKERS, this.seenBrokers)
+    extFields.set(SEEN_BROKERS, this.#seen.text)
     if (shardSet) extFields.set(SHARD_SET, encodeBody(ShardSet, shardSet()).toString())
     return createRequest(RequestCode.REGISTER_BROKER, { extFields, body })
   }

@@ -1,8 +1,12 @@
 import { Lifecycle } from '../../../engine/base/lifecycle.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { nextTurn, performance } from '../../../engine/base/real-timers.ts'
+import { RequestCode } from '../../protocol/request-code.ts'
+import { ResponseCode } from '../../protocol/response-code.ts'
 import { MASTER_ID } from '../../protocol/topic-route.ts'
 import type { RemotingClient } from '../../remoting/remoting-client.ts'
+import { createResponse } from '../../remoting/remoting-command.ts'
+import type { RequestHandler } from '../../remoting/request-routes.ts'
 import type { ServerList } from '../../remoting/server-list.ts'
 import { settledBefore } from '../../remoting/settled-before.ts'
 import { type Periodic, startPeriodic } from '../base/periodic.ts'
@@ -75,6 +79,15 @@ export class Registration extends Lifecycle {
   get failures(): readonly string[] {
     const ofLinks = [...this.#links.values()].map(({ failure }) => failure)
     return [...ofLinks, ...this.#nameServers.failures]
+  }
+
+  /** Handles the requests that name servers send over the broker's own connections. */
+  route(code: number): RequestHandler | undefined {
+    if (code !== RequestCode.FORGET_MISSING_BROKERS) return undefined
+    return (request) => {
+      this.#parts.requests.keepSeen(request)
+      return createResponse(request, ResponseCode.SUCCESS)
+    }
   }
 
   /**

@@ -1,21 +1,18 @@
 /** The work of `agena health`: asks servers how they are, and sums it up. */
+
 import process from 'node:process'
+import { describeError } from '../../../engine/base/errors.ts'
 import { performance, sleep } from '../../../engine/base/real-timers.ts'
 import { connectionTls } from '../../client/instance/client-tls.ts'
 import { failuresOf, type HealthCheck } from '../../protocol/health.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { RemotingClient } from '../../remoting/remoting-client.ts'
 import { createRequest } from '../../remoting/remoting-command.ts'
+import { ServerList } from '../../remoting/server-list.ts'
 import { EXIT_FAILURE } from '../exit-codes.ts'
 import { givenTls } from '../given-tls.ts'
 import { printLine } from '../print-message.ts'
-import {
-  nameServerAddresses,
-  type ServerHealth,
-  type Survey,
-  type SurveyOptions,
-  survey,
-} from './survey.ts'
+import { type ServerHealth, type Survey, type SurveyOptions, survey } from './survey.ts'
 
 export interface HealthArguments extends SurveyOptions {
   readonly forget?: string
@@ -59,10 +56,20 @@ function clientFor({ timeout }: HealthArguments): RemotingClient {
 async function forget(brokerName: string, options: HealthArguments): Promise<void> {
   await using client = clientFor(options)
   const extFields = new Map([['brokerName', brokerName]])
-  for (const address of await nameServerAddresses(options.namesrv)) {
+  const tell = async (address: string): Promise<void> => {
     const request = createRequest(RequestCode.FORGET_MISSING_BROKERS, { extFields })
-    await client.invoke(address, request, options.timeout)
+    try {
+      await client.invoke(address, request, options.timeout)
+    } catch (error) {
+      process.stderr.write(
+        `name server ${address} has not forgotten ${brokerName}: ${describeError(error)}\n`,
+      )
+      process.exitCode = EXIT_FAILURE
+    }
   }
+  // The survey reports names that do not resolve.
+  const addresses = await new ServerList(() => options.namesrv.split(';')).resolve()
+  await Promise.all(addresses.map(tell))
 }
 
 function failureTexts({ servers, groups }: Survey, { liveness }: HealthArguments): string[] {

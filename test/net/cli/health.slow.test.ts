@@ -85,9 +85,18 @@ test('a broker that has left is missed, also after a restart of the name server'
   expect(await health('--liveness')).toMatch(/^0 healthy/)
 
   await first.close()
-  await using second = await NameServer.start({ port })
+  await using restarted = await NameServer.start({ port })
   await expect.poll(health, WAIT).toBe(missing)
-  expect(await health('--forget', 'logs', '--wait', '20s')).toMatch(/^0 healthy.* accepts messages/)
+  const absent = `127.0.0.1:${await freePort()}`
+  expect(
+    await callAgena(['health', '-n', `${absent};${address}`, '--forget', 'logs']),
+  ).toMatchObject({
+    exitCode: 1,
+    stderr: expect.stringContaining(`${absent} has not forgotten logs`),
+  })
+  await restarted.close()
+  await using second = await NameServer.start({ port })
+  await expect.poll(health, WAIT).toMatch(/^0 healthy.* accepts messages/)
 
   const few = '1 unhealthy: broker orders has only 1 of 2 replicas registered (BROKER_MISSING)'
   expect(await health('--expect', 'orders:2')).toBe(few)

@@ -8,7 +8,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { SUBCOMMANDS } from '../../../../net/cli/admin/subcommands.ts'
 import { AdminClient } from '../../../../net/client/admin/index.ts'
 import { changeMasters } from '../../../../net/console/workspace.ts'
-import { SeenBrokers } from '../../../../net/namesrv/seen-brokers.ts'
+import { SeenBrokers } from '../../../../net/protocol/seen-brokers.ts'
 import { BrokerPair } from '../../../helpers/broker-pair.ts'
 import { callAgena } from '../../../helpers/called-agena.ts'
 import { RunningStandalone } from '../../../helpers/running-standalone.ts'
@@ -176,6 +176,6 @@ test("a restarted name server gets a missing broker's cluster back", () => {
   const [before, after] = [new SeenBrokers(), new SeenBrokers()]
   before.note('down', 2)
   before.noteCluster('down', 'Two')
-  after.restore(before.text)
+  after.restore(SeenBrokers.parse(before.text))
   expect([after.groups, after.clusterOf('down')]).toEqual([before.groups, 'Two'])
 })
