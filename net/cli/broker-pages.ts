@@ -2,7 +2,7 @@ import process from 'node:process'
 import type { AdminClient } from '../client/admin/admin-client.ts'
 import { ClientError } from '../client/index.ts'
 import type { BrokerAddress } from '../client/instance/route-cache.ts'
-import { reportMissingMasters } from './missing-masters.ts'
+import { type ClusterScope, mastersIn } from './missing-masters.ts'
 
 /** Items of one request. */
 export const PAGE_COUNT = 250
@@ -18,18 +18,21 @@ export interface BrokerPage<Item> extends Page<Item> {
   readonly broker: BrokerAddress
 }
 
+interface ListScope extends ClusterScope {
+  /** `next` of a page of an earlier command. */
+  readonly after?: string
+}
+
 /**
  * Reads a list that all brokers have a part of, one broker after the other. The `next` of a page
  * says where a later command goes on, and is undefined at the end of the whole list.
- * @param after `next` of a page of an earlier command
  */
 export async function* brokerPages<Item>(
   admin: AdminClient,
-  after: string | undefined,
+  { after, ...scope }: ListScope,
   read: (broker: BrokerAddress, position: string | undefined) => Promise<Page<Item>>,
 ): AsyncGenerator<BrokerPage<Item>, void, undefined> {
-  await reportMissingMasters(admin)
-  const masters = await admin.masters()
+  const masters = await mastersIn(admin, scope)
   const [, brokerName, place] = /^(.*)\/(.*)$/.exec(after ?? '') ?? []
   const first = masters.findIndex((broker) => broker.brokerName === brokerName)
   if (after !== undefined && first < 0) {
@@ -64,12 +67,12 @@ export interface PrintedList<Item> {
 /** Prints the first `count` items of a list, and how to see more. */
 export async function printList<Item>(
   admin: AdminClient,
-  { after, count }: { readonly after?: string; readonly count: number },
+  { count, ...scope }: ListScope & { readonly count: number },
   { nothing, print, read }: PrintedList<Item>,
 ): Promise<void> {
   let leftCount = count
   let next: string | undefined
-  const pages = brokerPages(admin, after, (broker, position) => {
+  const pages = brokerPages(admin, scope, (broker, position) => {
     return read(broker, position, Math.min(PAGE_COUNT, leftCount))
   })
   for await (const page of pages) {

@@ -111,7 +111,7 @@ async function* deadLettersOf(
   namesrv: string,
 ): AsyncGenerator<ReceivedMessage, void, undefined> {
   await using admin = new AdminClient(clusterOptions(namesrv))
-  await reportMissingMasters(admin)
+  await reportMissingMasters(admin, { topic: DEAD_LETTER_PREFIX + group })
   for (const queue of await queuesOf(admin, DEAD_LETTER_PREFIX + group)) {
     let offset = queue.minOffset
     while (offset < queue.maxOffset) {

@@ -9,13 +9,12 @@ import type { BrokerAddress } from '../client/instance/route-cache.ts'
 import { DecisionOutcome, type OpenTransaction } from '../protocol/open-transaction.ts'
 import { printList } from './broker-pages.ts'
 import { clusterOptions } from './cluster-options.ts'
-import { reportMissingMasters } from './missing-masters.ts'
+import { type ClusterScope, mastersIn } from './missing-masters.ts'
 import { printLine, printRow } from './print-message.ts'
 
 /** Options of `agena transaction list`. */
-export interface OpenTransactionArguments {
+export interface OpenTransactionArguments extends ClusterScope {
   readonly namesrv: string
-  readonly topic?: string
   readonly group?: string
   readonly count: number
   readonly after?: string
@@ -42,11 +41,10 @@ export async function listTransactions(options: OpenTransactionArguments): Promi
 export async function decideTransactions(
   ids: readonly string[],
   isCommit: boolean,
-  { namesrv }: { readonly namesrv: string },
+  { cluster, namesrv }: Pick<OpenTransactionArguments, 'cluster' | 'namesrv'>,
 ): Promise<void> {
   await using admin = new AdminClient(clusterOptions(namesrv))
-  await reportMissingMasters(admin)
-  const brokers = await admin.masters()
+  const brokers = await mastersIn(admin, { cluster })
   const unknown: string[] = []
   for (const msgId of ids) {
     const outcomes = new Set<string>()

@@ -9,13 +9,12 @@ import type { BrokerAddress } from '../client/instance/route-cache.ts'
 import { CancelOutcome, type WaitingMessage } from '../protocol/waiting-message.ts'
 import { brokerPages, PAGE_COUNT, type Page, printList } from './broker-pages.ts'
 import { clusterOptions } from './cluster-options.ts'
-import { reportMissingMasters } from './missing-masters.ts'
+import { type ClusterScope, mastersIn } from './missing-masters.ts'
 import { printLine, printRow } from './print-message.ts'
 
 /** Options that select messages. */
-interface Selection {
+interface Selection extends ClusterScope {
   readonly namesrv: string
-  readonly topic?: string
   readonly key?: string
   readonly from?: number
   readonly until?: number
@@ -56,7 +55,7 @@ export async function cancelWaiting(
   const isSelection = [all, from, key, until].some((option) => option !== undefined)
   if (ids.length > 0 && isSelection) throw usageError('with ids, only --topic selects messages')
   await using admin = adminOf(options)
-  if (ids.length > 0) await cancelEach(admin, ids, options.topic)
+  if (ids.length > 0) await cancelEach(admin, ids, options)
   else if (all === true) await cancelAll(admin, options)
   else await countOnly(admin, options)
 }
@@ -64,10 +63,9 @@ export async function cancelWaiting(
 async function cancelEach(
   admin: AdminClient,
   ids: readonly string[],
-  topic: string | undefined,
+  { cluster, topic }: ClusterScope,
 ): Promise<void> {
-  await reportMissingMasters(admin)
-  const brokers = await admin.masters()
+  const brokers = await mastersIn(admin, { cluster, topic })
   const failures: string[] = []
   for (const msgId of ids) {
     const outcomes = new Set<string>()
@@ -88,7 +86,7 @@ async function cancelEach(
 async function cancelAll(admin: AdminClient, options: Selection): Promise<void> {
   let cancelledCount = 0
   let deliveredCount = 0
-  for await (const { broker, items } of brokerPages(admin, undefined, readerOf(admin, options))) {
+  for await (const { broker, items } of brokerPages(admin, options, readerOf(admin, options))) {
     for (let first = 0; first < items.length; first += CANCELLING_MAX) {
       const some = items.slice(first, first + CANCELLING_MAX)
       const results = await Promise.all(
@@ -106,7 +104,7 @@ async function cancelAll(admin: AdminClient, options: Selection): Promise<void> 
 
 async function countOnly(admin: AdminClient, options: Selection): Promise<void> {
   let count = 0
-  for await (const { items } of brokerPages(admin, undefined, readerOf(admin, options))) {
+  for await (const { items } of brokerPages(admin, options, readerOf(admin, options))) {
     count += items.length
   }
   if (count === 0) process.stderr.write(`${NOTHING}\n`)

@@ -57,6 +57,7 @@ function waitingCommand(name: string, description: string): Command {
   return new Command(name)
     .description(description)
     .addOption(nameServersOption())
+    .option('--cluster <name>', 'only on the brokers of this cluster')
     .option('--topic <topic>', 'only for this topic')
     .option('--key <key>', 'only with this key')
     .addOption(dueOption('--from <time>', 'only due then or later: 10m, 12:30, 2030-01-31'))

@@ -33,6 +33,7 @@ export function transactionCommand(): Command {
       new Command('list')
         .description('List open transactions, the oldest first.')
         .addOption(nameServersOption())
+        .option('--cluster <name>', 'only on the brokers of this cluster')
         .option('--topic <topic>', 'only for this topic')
         .option('--group <group>', 'only of this producer group')
         .option('--count <n>', 'stop after this number', integerArgument(1), COUNT_DEFAULT)
@@ -56,9 +57,15 @@ function decisionCommand(name: 'commit' | 'rollback', description: string): Comm
     .description(description)
     .argument('<id...>', 'message ids')
     .addOption(nameServersOption())
+    .option('--cluster <name>', 'only on the brokers of this cluster')
     .addHelpText('after', DECISION_HELP)
-    .action(async (ids: readonly string[], options: { readonly namesrv: string }) => {
-      const { decideTransactions } = await import('../open-transactions.ts')
-      await decideTransactions(ids, name === 'commit', options)
-    })
+    .action(
+      async (
+        ids: readonly string[],
+        options: Pick<OpenTransactionArguments, 'cluster' | 'namesrv'>,
+      ) => {
+        const { decideTransactions } = await import('../open-transactions.ts')
+        await decideTransactions(ids, name === 'commit', options)
+      },
+    )
 }

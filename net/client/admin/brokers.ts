@@ -34,8 +34,8 @@ export class BrokerAdmin {
   }
 
   /** @internal See {@link missingBrokers}. */
-  missing(reach: Reach, clusterName?: string): Promise<Error | undefined> {
-    return missingBrokers(this.#calls, reach, clusterName === undefined ? undefined : [clusterName])
+  missing(reach: Reach, clusters?: string | readonly string[]): Promise<Error | undefined> {
+    return missingBrokers(this.#calls, reach, typeof clusters === 'string' ? [clusters] : clusters)
   }
 
   /** The state of a broker: version, rates, disk, queues. All values are texts, as Java's. */

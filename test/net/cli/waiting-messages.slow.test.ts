@@ -11,7 +11,7 @@ import { RequestCode } from '../../../net/protocol/request-code.ts'
 import { createResponse } from '../../../net/remoting/remoting-command.ts'
 import { callAgena } from '../../helpers/called-agena.ts'
 import { FakeCluster, routeOf } from '../../helpers/fake-cluster.ts'
-import { RunningStandalone } from '../../helpers/running-standalone.ts'
+import { RunningStandalone, sendFields } from '../../helpers/running-standalone.ts'
 
 /** 1 h and 2 h. */
 const DELAY_LEVELS = [17, 18]
@@ -111,4 +111,28 @@ test('a broker of RocketMQ does not support it, and the command says so', async 
   expect(listed.stderr).toContain(
     'does not support LIST_WAITING_MESSAGES (30001), which only Agena has',
   )
+})
+
+test('a missing master fails only the commands that concern its cluster', async () => {
+  await using own = await RunningStandalone.start({ clusterName: 'shop' })
+  const address = own.server.nameServerAddress
+  const exitOf = async (words: string) =>
+    (await callAgena([...words.split(' '), '-n', address])).exitCode
+  const leave = async (clusterName: string) => {
+    await using _ = await RunningStandalone.start({
+      clusterName,
+      brokerName: `of-${clusterName}`,
+      namesrvAddresses: [address],
+    })
+  }
+  await own.ask(RequestCode.SEND_MESSAGE_V2, sendFields('Orders'), Buffer.from('x'))
+  await expect.poll(() => exitOf('admin topicRoute -t Orders')).toBe(0)
+  const commands = ['timer list', 'timer cancel', 'transaction list']
+  const scoped = commands.flatMap((words) => [`${words} --topic Orders`, `${words} --cluster shop`])
+  await leave('logs')
+  for (const words of scoped) expect(await exitOf(words), words).toBe(0)
+  for (const words of ['timer list', 'timer list --cluster none'])
+    expect(await exitOf(words), words).toBe(1)
+  await leave('shop')
+  for (const words of scoped) expect(await exitOf(words), words).toBe(1)
 })
