@@ -2,6 +2,7 @@ import { join } from 'node:path'
 import process from 'node:process'
 import { Lifecycle } from '../../../engine/base/lifecycle.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
+import { performance, sleep } from '../../../engine/base/real-timers.ts'
 import type { BrokerConfig, BrokerOptions } from '../../broker/options/broker-options.ts'
 import type { NameServer } from '../../namesrv/index.ts'
 import type { HealthCheck } from '../../protocol/health.ts'
@@ -15,6 +16,20 @@ import { Shard } from '../shards/shard.ts'
 import { commonOptions, shardOptions } from '../shards/shard-plan.ts'
 import { LocalEtcd } from './local-etcd.ts'
 import { planCluster, planReplicas, type StartPlan } from './replica-plan.ts'
+
+/** Failures of the readiness probe that end by themselves while a group forms. */
+const FORMING: ReadonlySet<string> = new Set([
+  'SERVER_STARTING',
+  'NOT_REGISTERED',
+  'NO_MASTER',
+  'MASTER_CHANGING',
+  'NOT_REPLICATING',
+  'NOT_IN_SYNC',
+  'REPLICAS_TOO_FEW',
+])
+/** A new slave may have a long log to copy, and the settings may demand more slaves than run. */
+const FORMING_MS_MAX = 15_000
+const POLL_MS = 20
 
 export interface ReplicatedStandaloneOptions {
   /** The settings of the first broker, from which the others get theirs: see `replica-plan.ts`. */
@@ -85,6 +100,7 @@ export class ReplicatedStandalone extends Lifecycle {
       const stores = plan.flat().map(({ config }) => config)
       await keepKvConfigsIn(stores, nameServer, logger)
       started.markOpen()
+      await started.#whenFormed(logger)
       return started
     } catch (error) {
       await (standalone ?? etcd)?.close()
@@ -140,6 +156,17 @@ export class ReplicatedStandalone extends Lifecycle {
     await Promise.all(others.map((broker) => broker.stop()))
     await first?.stop()
     process.off('exit', this.#killAll)
+  }
+
+  async #whenFormed(logger: Logger): Promise<void> {
+    const endMs = performance.now() + FORMING_MS_MAX
+    while (this.status === 'open') {
+      const check = this.healthChecks().find(({ code }) => FORMING.has(code))
+      if (check === undefined) return
+      if (performance.now() > endMs)
+        return logger.warn(`the group is not complete yet: ${check.text} (${check.code})`)
+      await sleep(POLL_MS)
+    }
   }
 
   async #startBroker({ name, config }: StartPlan[number][number], logger: Logger): Promise<void> {

@@ -1,8 +1,10 @@
 /** Commands that start slaves: real processes and signals, stores in temporary folders. */
+
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { AgenaProcess, runAgena } from '../../../helpers/agena-process.ts'
 import { ETCD_MISSING } from '../../../helpers/etcd-server.ts'
+import { probe } from '../../../helpers/problem-codes.ts'
 import { type TemporaryFolder, temporaryFolder } from '../../../helpers/temporary-folder.ts'
 
 const SMALL = ['--set', 'mappedFileSizeCommitLog=1048576', '--set', 'maxIndexNum=1000']
@@ -20,11 +22,12 @@ async function send(namesrv: string, body: string): Promise<void> {
 }
 
 test('--replicas starts a master, which comes back after a kill, and a slave', async () => {
-  const free = ['--namesrv-port', '0', '--broker-port', '0']
+  const free = ['--namesrv-port', '0', '--broker-port', '0', '--health-port', '0']
   const sync = ['--set', 'brokerRole=SYNC_MASTER', '--set', 'slaveTimeout=10000']
   const words = ['standalone', '--replicas', '1', '--data', 'data', ...free, ...sync, ...SMALL]
   await using server = new AgenaProcess(words, { cwd: folder.path })
   const { namesrv = '', ...facts } = await server.ready()
+  expect(await probe(facts['health']!, 'ready')).toEqual([200])
   await send(namesrv, 'first')
   process.kill(Number(facts['broker-pid']), 'SIGKILL')
   await server.printed(/master is ready again/)
@@ -40,10 +43,11 @@ test('--replicas starts a master, which comes back after a kill, and a slave', a
 })
 
 test.skipIf(ETCD_MISSING !== '')(`--cluster replaces a killed master${ETCD_MISSING}`, async () => {
-  const free = ['--namesrv-port', '0', '--broker-port', '0']
+  const free = ['--namesrv-port', '0', '--broker-port', '0', '--health-port', '0']
   const words = ['standalone', '--cluster', '3', '--data', 'data', ...free, ...SMALL]
   await using server = new AgenaProcess(words, { cwd: folder.path })
   const { namesrv = '', ...facts } = await server.ready()
+  expect(await probe(facts['health']!, 'ready')).toEqual([200])
   await send(namesrv, 'first')
   const [, master = ''] = await server.printed(/broker \d \(([^)]+)\) is the master in epoch 1/)
   const place = facts['brokers']!.split(',').indexOf(master)
