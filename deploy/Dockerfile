@@ -7,16 +7,24 @@
 FROM node:24-bookworm-slim AS build
 WORKDIR /src
 COPY . .
+# `npm install` of the package would ignore the lock file, and take the newest dependencies.
 RUN npm ci --ignore-scripts --no-audit --no-fund \
-  && npm run build \
-  && npm pack --pack-destination /tmp \
-  && npm install --global --prefix /agena --ignore-scripts --no-audit --no-fund /tmp/agena-*.tgz
+  && npm pack \
+  && mkdir -p /agena/bin /agena/lib/node_modules/agena \
+  && cd /agena/lib/node_modules/agena \
+  && tar -xzf /src/agena-*.tgz --strip-components 1 \
+  && cp /src/package-lock.json . \
+  && npm ci --omit dev --omit peer --ignore-scripts --no-audit --no-fund \
+  && chmod +x dist/net/cli/main.js \
+  && chmod -R a+rX . \
+  && ln -s ../lib/node_modules/agena/dist/net/cli/main.js /agena/bin/agena
 
 # For compose.yaml, whose controllers keep their state in etcd.
 FROM debian:bookworm-slim AS etcd
 RUN apt-get update \
   && apt-get install -y --no-install-recommends etcd-server \
   && usermod --non-unique --uid 100 etcd \
+  && chmod 1777 /var/lib/etcd \
   && rm -rf /var/lib/apt/lists/*
 USER 100
 WORKDIR /var/lib/etcd
@@ -30,7 +38,12 @@ RUN apt-get update \
   && rm -rf /var/lib/apt/lists/*
 COPY --from=build /usr/local/bin/node /usr/local/bin/node
 COPY --from=build /agena /usr/local
-RUN useradd --uid 10911 --user-group --home-dir /var/lib/agena --create-home agena
+# Any other user works too: a new volume gets this mode, and HOME needs no entry in /etc/passwd.
+RUN useradd --uid 10911 --user-group --home-dir /var/lib/agena --create-home agena \
+  && chmod 1777 /var/lib/agena
+ENV HOME=/var/lib/agena
+# Tells the health check the ports. This folder is writable also with a read-only root.
+ENV AGENA_ADDRESS_FILE=/dev/shm/agena-addresses
 # Kubernetes can verify runAsNonRoot only for a number.
 USER 10911
 # The store is the folder agena-data here.

@@ -5,15 +5,20 @@
  *     first connection ──▶ stop listening ──▶ start the thread on the same port ──▶ forward
  *
  * So a server that nobody looks at starts as fast, and needs as little memory, as one without.
+ * A console for other machines starts at once: forwarding would hide a visitor's address.
  */
+
 import { connect, createServer, type Server, type Socket } from 'node:net'
 import { describeError, systemErrorCode } from '../../engine/base/errors.ts'
 import type { Logger } from '../../engine/base/logger.ts'
 import type { BesideServerOptions } from '../console/console-routes.ts'
 import { acceptPriority } from '../remoting/accept-priority.ts'
+import { formatAddress } from '../remoting/address.ts'
+import { isLoopback } from '../remoting/exposure.ts'
 import type { TlsOptions } from '../remoting/tls/tls-options.ts'
 import type { ThreadServerOptions } from '../web/thread-messages.ts'
 import type { WebThread } from '../web/web-thread.ts'
+import { reachable } from './health/local-servers.ts'
 import type { Beside } from './server-process.ts'
 
 export const CONSOLE_PORT = 8082
@@ -31,6 +36,10 @@ export interface ConsoleDoorOptions {
   readonly serverTls: TlsOptions
   /** Names of the console behind a reverse proxy. @default none */
   readonly hostNames?: readonly string[] | undefined
+  /** @default 127.0.0.1 */
+  readonly host?: string | undefined
+  /** @default false */
+  readonly isReadOnly?: boolean | undefined
   readonly firstPort: number
   readonly logger: Logger
   /** Opens the console's server in a thread. @default in a thread of its own */
@@ -38,9 +47,8 @@ export interface ConsoleDoorOptions {
 }
 
 export class ConsoleDoor implements Beside {
-  readonly #nameServers: readonly string[]
-  readonly #serverTls: TlsOptions
-  readonly #hostNames: readonly string[] | undefined
+  readonly #options: ConsoleDoorOptions
+  readonly #host: string
   readonly #logger: Logger
   readonly #serve: ServeWeb
   readonly #server: Server
@@ -50,22 +58,26 @@ export class ConsoleDoor implements Beside {
   #thread: WebThread | undefined
   #port = 0
 
-  private constructor({ hostNames, logger, nameServers, serve, serverTls }: ConsoleDoorOptions) {
-    this.#nameServers = nameServers
-    this.#serverTls = serverTls
-    this.#hostNames = hostNames
+  private constructor(options: ConsoleDoorOptions) {
+    const { host = HOST, logger, serve } = options
+    this.#options = options
+    this.#host = host
     this.#logger = logger
-    this.#serve = serve ?? ((options) => this.#serveAlone(options))
+    this.#serve = serve ?? ((server) => this.#serveAlone(server))
     this.#server = createServer({ allowHalfOpen: true }, (socket) => this.#accept(socket))
     this.#server.on('connection', acceptPriority.noteAccepted)
     // The server beside it decides when the process ends.
     this.#server.unref()
   }
 
-  /** Undefined when all ports are taken, since the server beside it works without a console. */
+  /**
+   * Undefined when all ports are taken, since the server beside it works without a console.
+   * @throws {AgenaError} `CONSOLE_EXPOSED`, `WEB_LISTEN_FAILED`, for a host other than loopback
+   */
   static async open(options: ConsoleDoorOptions): Promise<ConsoleDoor | undefined> {
     const { firstPort, logger } = options
     const door = new ConsoleDoor(options)
+    if (!isLoopback(door.#host)) return door.#publish(firstPort)
     for (let port = firstPort; port <= firstPort + PORT_TRY_COUNT; port += 1) {
       try {
         await door.#listen(port)
@@ -81,7 +93,7 @@ export class ConsoleDoor implements Beside {
   }
 
   get hint(): string {
-    return `console http://${HOST}:${this.#port}`
+    return `console http://${reachable(formatAddress(this.#host, this.#port))}`
   }
 
   async close(): Promise<void> {
@@ -91,10 +103,24 @@ export class ConsoleDoor implements Beside {
     await this.#thread?.close()
   }
 
+  /** It takes no other port, which nobody would have published. */
+  async #publish(port: number): Promise<this> {
+    const { guardBeside } = await import('../console/console-routes.ts')
+    await guardBeside(await this.#consoleOptions(), this.#host, port, this.#logger)
+    this.#port = port
+    try {
+      await this.#start()
+    } catch (error) {
+      await this.close()
+      throw error
+    }
+    return this
+  }
+
   #listen(port: number): Promise<void> {
     return new Promise((resolve, reject) => {
       this.#server.once('error', reject)
-      this.#server.listen(port, HOST, () => {
+      this.#server.listen(port, this.#host, () => {
         this.#server.off('error', reject)
         this.#port = port
         resolve()
@@ -120,7 +146,7 @@ export class ConsoleDoor implements Beside {
       this.#started ??= this.#start()
       await this.#started
       if (socket.destroyed) return
-      const inner = connect({ host: HOST, port: this.#port, allowHalfOpen: true })
+      const inner = connect({ host: this.#host, port: this.#port, allowHalfOpen: true })
       inner.on('error', () => socket.destroy())
       socket.once('close', () => inner.destroy())
       socket.pipe(inner).pipe(socket)
@@ -133,17 +159,18 @@ export class ConsoleDoor implements Beside {
 
   async #start(): Promise<void> {
     this.#server.close()
+    const module = new URL('../console/console-routes.js', import.meta.url).href
+    const routeSets = [{ module, options: await this.#consoleOptions() }]
+    const { hostNames } = this.#options
+    await this.#serve({ host: this.#host, port: this.#port, hostNames, routeSets })
+  }
+
+  async #consoleOptions(): Promise<BesideServerOptions> {
     const { givenTls } = await import('./given-tls.ts')
     const { NO_TLS } = await import('../client/instance/client-tls.ts')
     const tls = givenTls()
-    const options: BesideServerOptions = {
-      nameServers: this.#nameServers,
-      serverTls: this.#serverTls,
-      ...(tls === NO_TLS ? {} : { tls }),
-    }
-    const module = new URL('../console/console-routes.js', import.meta.url).href
-    const routeSets = [{ module, options }]
-    await this.#serve({ host: HOST, port: this.#port, hostNames: this.#hostNames, routeSets })
+    const { isReadOnly, nameServers, serverTls } = this.#options
+    return { isReadOnly, nameServers, serverTls, ...(tls === NO_TLS ? {} : { tls }) }
   }
 
   async #serveAlone(options: ThreadServerOptions): Promise<void> {

@@ -11,7 +11,7 @@ export interface EnvironmentArguments {
 
 /** Variables of the commands that connect to a cluster, and of `deploy/compose.yaml`. */
 const OTHER_VARIABLE =
-  /^AGENA_(ACCESS_KEY|SECRET_KEY|DEBUG|HOST|TLS(_CA|_CERT|_KEY|_KEY_PASSWORD|_SERVER_NAME)?)$/
+  /^AGENA_(ACCESS_KEY|SECRET_KEY|ADDRESS_FILE|DEBUG|HOST|TLS(_CA|_CERT|_KEY|_KEY_PASSWORD|_SERVER_NAME)?)$/
 
 /**
  * Adds {@link EnvironmentArguments} to the options of a command.

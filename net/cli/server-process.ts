@@ -21,6 +21,7 @@ import { type HealthCheck, STARTING, STOPPING } from '../protocol/health.ts'
 import { EXIT_FAILURE, EXIT_INTERRUPTED } from './exit-codes.ts'
 import { reportFailure } from './failure.ts'
 import { HangUps } from './hang-ups.ts'
+import { noteLocalServers } from './health/local-servers.ts'
 import type { ProbeArguments } from './health/probe-arguments.ts'
 import type { Probes } from './health/probes.ts'
 import { beginLog, type LogArguments } from './log-arguments.ts'
@@ -90,6 +91,7 @@ export async function runServer(
   checks = healthChecks
   probes?.report()
   stderrLogger.info(`Agena ${AGENA_VERSION} runs on Node.js ${process.versions.node}`)
+  noteLocalServers(facts, stderrLogger)
   const manager = await openServiceManager()
   manager?.ready(factsText(facts))
   process.stdout.write(`${readyLine(facts)}\n`)

@@ -25,6 +25,7 @@ import { sendActions } from './actions/send.ts'
 import { settingActions, settingQuestions } from './actions/settings.ts'
 import { topicActions } from './actions/topics.ts'
 import type { Actions, Questions } from './api.ts'
+import { checkExposed, warnOfPlainHttp } from './exposure.ts'
 import { Input } from './input.ts'
 import { liveAnswer } from './live-events.ts'
 import { groupQuestions } from './questions/groups.ts'
@@ -76,11 +77,33 @@ export interface BesideServerOptions extends ConsoleOptions {
 
 /** For the thread beside a broker, with which the console ends. */
 export const openRoutes: OpenRoutes<BesideServerOptions> = async (given, { logger }) => {
-  const { serverTls, ...rest } = given
+  const options = await withOwnTls(given, logger)
+  return consoleRoutes(options, new Sessions(options, logger), logger)
+}
+
+/** Call it before a console beside a broker listens. @throws {ConsoleError} `CONSOLE_EXPOSED` */
+export async function guardBeside(
+  given: BesideServerOptions,
+  host: string,
+  port: number,
+  logger: Logger,
+): Promise<void> {
+  const sessions = new Sessions(await withOwnTls(given, logger), logger)
+  try {
+    await checkExposed({ ...given, host }, sessions, '--console-read-only')
+  } finally {
+    await sessions.close()
+  }
+  warnOfPlainHttp(host, port, logger)
+}
+
+async function withOwnTls(
+  { serverTls, ...rest }: BesideServerOptions,
+  logger: Logger,
+): Promise<ConsoleOptions> {
   const ownTls = await loadTls(serverTls, logger)
   await ownTls.close()
-  const options = { ...rest, tls: rest.tls ?? ownTls.client?.() }
-  return consoleRoutes(options, new Sessions(options, logger), logger)
+  return { ...rest, tls: rest.tls ?? ownTls.client?.() }
 }
 
 export async function consoleRoutes(

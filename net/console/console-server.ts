@@ -1,9 +1,8 @@
 import { Lifecycle } from '../../engine/base/lifecycle.ts'
 import type { Logger } from '../../engine/base/logger.ts'
-import { exposureWarnings, isLoopback } from '../remoting/exposure.ts'
 import { startWebServer, type WebServer } from '../web/web-server.ts'
 import { type ConsoleOptions, consoleRoutes } from './console-routes.ts'
-import { ConsoleError } from './errors.ts'
+import { checkExposed, warnOfPlainHttp } from './exposure.ts'
 import { Sessions } from './sessions.ts'
 
 export interface ConsoleServerOptions extends ConsoleOptions {
@@ -33,12 +32,10 @@ export class ConsoleServer extends Lifecycle {
     const { host, hostNames, logger, port, portTryCount } = options
     const sessions = new Sessions(options, logger)
     try {
-      if (!isLoopback(host) && options.isReadOnly !== true) await checkExposed(options, sessions)
+      await checkExposed(options, sessions)
       const routes = await consoleRoutes(options, sessions, logger)
       const web = await startWebServer({ host, hostNames, port, portTryCount, routes, logger })
-      for (const warning of exposureWarnings([{ ...PLAIN_HTTP, host, port: web.port }])) {
-        logger.warn(warning)
-      }
+      warnOfPlainHttp(host, web.port, logger)
       return new ConsoleServer(web, sessions)
     } catch (error) {
       await sessions.close()
@@ -53,21 +50,4 @@ export class ConsoleServer extends Lifecycle {
   protected override async drain(): Promise<void> {
     await this.#web.close()
   }
-}
-
-const PLAIN_HTTP = {
-  name: 'the console',
-  risk: 'sign in over plain HTTP, and read messages if it asks for no user',
-  remedy: 'put it behind a reverse proxy with TLS',
-}
-
-/** Whoever reaches a console may act, unless the brokers ask for a user. */
-async function checkExposed({ credentials, host }: ConsoleServerOptions, sessions: Sessions) {
-  const isOpen = credentials !== undefined || !(await sessions.needsUser())
-  if (!isOpen) return
-  const who = credentials === undefined ? 'without a password' : `as ${credentials.accessKey}`
-  const message =
-    `anyone who can reach ${host} could change the cluster ${who}: use --read-only, ` +
-    'or enable access control and let each user sign in'
-  throw new ConsoleError('CONSOLE_EXPOSED', message)
 }

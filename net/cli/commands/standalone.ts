@@ -20,6 +20,7 @@ import {
   withBrokerOptions,
 } from '../broker-arguments.ts'
 import type { ServeWeb } from '../console-door.ts'
+import { reachable } from '../health/local-servers.ts'
 import { hostNameOption, listenerOption } from '../repeated-options.ts'
 import { createScanProgress } from '../scan-progress.ts'
 import type { CheckedServer, ServerProcess } from '../server-process.ts'
@@ -63,6 +64,8 @@ interface StandaloneArguments extends BrokerArguments {
   readonly namesrvPort?: number
   readonly listener: readonly string[]
   readonly autoAddress?: boolean
+  readonly consoleHost?: string
+  readonly consoleReadOnly?: boolean
   readonly consolePort?: number
   readonly consoleHostName: readonly string[]
   readonly replicas?: number
@@ -78,6 +81,17 @@ export function standaloneCommand(): Command {
     .option('--auto-address', 'makes auto the default of brokerIP1')
     .addOption(
       portOption('console', 'port of the console, 0 for none (default: 8082, or the next)'),
+    )
+    .addOption(
+      new Option(
+        '--console-host <address>',
+        'its address; others than loopback need access control or --console-read-only',
+      ).env('AGENA_CONSOLE_HOST'),
+    )
+    .addOption(
+      new Option('--console-read-only', 'the console rejects every change').env(
+        'AGENA_CONSOLE_READ_ONLY',
+      ),
     )
     .addOption(hostNameOption('--console-host-name').env('AGENA_CONSOLE_HOST_NAMES'))
   return withBrokerOptions(command)
@@ -111,10 +125,10 @@ interface ServerWithWeb extends ServerProcess {
 }
 
 /** Adds a console, which is loaded when somebody opens it. */
-function withConsole(
+async function withConsole(
   { serveWeb, tls: serverTls, ...started }: ServerWithWeb,
-  { consoleHostName, consolePort }: StandaloneArguments,
-): ServerProcess {
+  { consoleHost, consoleHostName, consolePort, consoleReadOnly }: StandaloneArguments,
+): Promise<ServerProcess> {
   if (consolePort === 0) return started
   const openBeside = async () => {
     const { CONSOLE_PORT, ConsoleDoor } = await import('../console-door.ts')
@@ -122,13 +136,23 @@ function withConsole(
     return ConsoleDoor.open({
       nameServers,
       serverTls,
+      host: consoleHost,
+      isReadOnly: consoleReadOnly,
       hostNames: consoleHostName,
       firstPort: consolePort ?? CONSOLE_PORT,
       logger: stderrLogger,
       serve: serveWeb,
     })
   }
-  return { ...started, openBeside }
+  if (consoleHost === undefined) return { ...started, openBeside }
+  // Its guards may end the start, so the ready line waits for them.
+  try {
+    const beside = await openBeside()
+    return { ...started, openBeside: async () => beside }
+  } catch (error) {
+    await started.server.close()
+    throw error
+  }
 }
 
 async function start(options: StandaloneArguments): Promise<ServerWithWeb> {
@@ -294,10 +318,4 @@ function hintsOf(nameServerAddress: string): string[] {
     `  ${agena} consume ${names} -t Greetings -g readers --from first`,
     'Ctrl+C stops it.',
   ]
-}
-
-/** The address of a server for clients on this machine. */
-function reachable(address: string): string {
-  const { host, port } = parseAddress(address)
-  return host === '0.0.0.0' ? `127.0.0.1:${port}` : address
 }

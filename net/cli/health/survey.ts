@@ -1,4 +1,5 @@
 /** Asks the servers that the options of `agena health` name. */
+
 import { describeError } from '../../../engine/base/errors.ts'
 import { ClusterInfo } from '../../protocol/cluster-info.ts'
 import { dead, type ExpectedGroup, Health, NO_DETAILS, unready } from '../../protocol/health.ts'
@@ -6,12 +7,13 @@ import { decodeBody } from '../../protocol/json-shape.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { isVersion4 } from '../../protocol/version-name.ts'
-import { formatAddress } from '../../remoting/address.ts'
+import { formatAddress, parseAddress } from '../../remoting/address.ts'
 import { RemotingError } from '../../remoting/errors.ts'
 import type { RemotingClient } from '../../remoting/remoting-client.ts'
 import { createRequest } from '../../remoting/remoting-command.ts'
 import { ServerList } from '../../remoting/server-list.ts'
 import { type GroupHealth, groupFailures, type RegisteredBrokers } from './group-failures.ts'
+import { localServers } from './local-servers.ts'
 
 export interface SurveyOptions {
   readonly namesrv: string
@@ -36,9 +38,6 @@ export interface Survey {
   readonly groups: readonly GroupHealth[]
 }
 
-const LOCAL_HOST = '127.0.0.1'
-const LOCAL_NAME_SERVER = formatAddress(LOCAL_HOST, 9876)
-const LOCAL_BROKER_PORT = 10911
 const NO_OWN_BROKER: GroupHealth = {
   brokerName: '',
   checks: [unready('brokers', 'BROKER_MISSING', 'is not registered: it is starting, or gone')],
@@ -53,7 +52,7 @@ export async function survey(client: RemotingClient, options: SurveyOptions): Pr
 }
 
 /** @throws {RemotingError} `REMOTING_CONNECT_FAILED` when a lookup fails */
-export async function nameServerAddresses(namesrv: string): Promise<readonly string[]> {
+async function nameServerAddresses(namesrv: string): Promise<readonly string[]> {
   const list = new ServerList(() => namesrv.split(';'))
   const addresses = await list.resolve()
   const [failure] = list.failures
@@ -72,17 +71,21 @@ async function surveyCluster(asker: Asker, options: SurveyOptions): Promise<Surv
 
 /** Brokers elsewhere do not count, or the probes of all name servers would fail with one. */
 async function surveyLocal(asker: Asker): Promise<Survey> {
-  const both = await Promise.all([
-    asker.nameServer(LOCAL_NAME_SERVER),
-    asker.broker(formatAddress(LOCAL_HOST, LOCAL_BROKER_PORT)),
+  const { nameServers, brokers } = localServers()
+  const asked = await Promise.all([
+    ...nameServers.map((address) => asker.nameServer(address)),
+    ...brokers.map((address) => asker.broker(address)),
   ])
-  const [nameServer, broker] = both
-  const present = both.filter(({ isAbsent }) => !isAbsent)
-  if (present.length === 0) return { servers: both, groups: [] }
-  const ports = broker.shardPorts.filter((port) => port !== LOCAL_BROKER_PORT)
-  const shards = await asker.brokers(ports.map((port) => formatAddress(LOCAL_HOST, port)))
+  const present = asked.filter(({ isAbsent }) => !isAbsent)
+  if (present.length === 0) return { servers: asked, groups: [] }
+  const shards = await asker.brokers(present.flatMap(otherShardsOf))
   const servers = [...present, ...shards.map(asShard)]
-  return { servers, groups: nameServer.hasOwnBrokers ? groupsOf(servers) : [] }
+  return { servers, groups: present.some((one) => one.hasOwnBrokers) ? groupsOf(servers) : [] }
+}
+
+function otherShardsOf({ address, shardPorts }: ServerHealth): string[] {
+  const { host, port: own } = parseAddress(address)
+  return shardPorts.filter((port) => port !== own).map((port) => formatAddress(host, port))
 }
 
 /** The name server of `agena standalone` responds before its broker has recovered. */

@@ -1,0 +1,39 @@
+/** The guards of a console that other machines can reach, alone or beside a broker. */
+import type { Logger } from '../../engine/base/logger.ts'
+import { exposureWarnings, isLoopback } from '../remoting/exposure.ts'
+import { ConsoleError } from './errors.ts'
+import type { Sessions } from './sessions.ts'
+import type { ClusterOptions } from './workspace.ts'
+
+interface Exposure extends Pick<ClusterOptions, 'credentials'> {
+  readonly host: string
+  readonly isReadOnly?: boolean | undefined
+}
+
+const PLAIN_HTTP = {
+  name: 'the console',
+  risk: 'sign in over plain HTTP, and read messages if it asks for no user',
+  remedy: 'put it behind a reverse proxy with TLS',
+}
+
+/**
+ * Whoever reaches a console may act, unless the brokers ask for a user.
+ * @throws {ConsoleError} `CONSOLE_EXPOSED`
+ */
+export async function checkExposed(
+  { credentials, host, isReadOnly }: Exposure,
+  sessions: Sessions,
+  readOnlyFlag = '--read-only',
+): Promise<void> {
+  if (isLoopback(host) || isReadOnly === true) return
+  if (credentials === undefined && (await sessions.needsUser())) return
+  const who = credentials === undefined ? 'without a password' : `as ${credentials.accessKey}`
+  const message =
+    `anyone who can reach ${host} could change the cluster ${who}: use ${readOnlyFlag}, ` +
+    'or enable access control and let each user sign in'
+  throw new ConsoleError('CONSOLE_EXPOSED', message)
+}
+
+export function warnOfPlainHttp(host: string, port: number, logger: Logger): void {
+  for (const warning of exposureWarnings([{ ...PLAIN_HTTP, host, port }])) logger.warn(warning)
+}
