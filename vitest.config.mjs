@@ -92,7 +92,7 @@ const RUNTIME_TESTS = [
   'workers/threads/reused-threads',
   'workers/store/failures',
   'workers/read/query-pool',
-  'workers/read/load-thread',
+  'workers/read/loader',
   'net/web',
   // Compression
   'net/client/message/zstd',

@@ -152,3 +152,14 @@ export function readWholeFile(files: FileSystem, path: string): Buffer | undefin
     files.close(fd)
   }
 }
+
+/** Reads a whole range if that needs no wait for the disk. The portable mode always reads it. */
+export function readIfCached(
+  files: FileSystem,
+  fd: number,
+  target: Buffer,
+  range: { readonly start: number; readonly lengthBytes: number; readonly position: number },
+): boolean {
+  const { start, lengthBytes, position } = range
+  return files.readCached(fd, target, start, lengthBytes, position) === lengthBytes
+}

@@ -29,6 +29,7 @@ const PUNCH_HOLE = FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE
 const SYNC_FILE_RANGE_WRITE = 0x2
 const POSIX_FADV_RANDOM = 1
 const POSIX_FADV_WILLNEED = 3
+const POSIX_FADV_DONTNEED = 4
 /** The kernel may ignore what goes beyond its default read-ahead. */
 const ADVISED_BYTES_MAX = 128 * KIB
 /** The types of ext4 and XFS. */
@@ -134,12 +135,16 @@ export function mapZerosAt(
 /** Advice to bring mapped bytes into memory, as a read of them would, but without its SIGBUS. */
 export function populate(mapped: Uint8Array): void {
   if (fileAccess() === 'portable') return
-  const { madvise, pageBytes } = libc()
-  const address = addressOf(mapped)
-  const start = alignDown(address, pageBytes)
-  if (madvise(start, address + mapped.length - start, MADV_POPULATE_READ) === 0) return
+  if (tryPopulate(addressOf(mapped), mapped.length)) return
   // Linux has this advice since 5.14. Before, only a copy does it.
   if (lastError('madvise').code === 'EINVAL') Buffer.from(mapped)
+}
+
+/** Waits until a mapped range is in memory and in the page table. @returns false after an error */
+export function tryPopulate(address: number, lengthBytes: number): boolean {
+  const { madvise, pageBytes } = libc()
+  const start = alignDown(address, pageBytes)
+  return madvise(start, address + lengthBytes - start, MADV_POPULATE_READ) === 0
 }
 
 /** Advice to empty the page table of a shared mapping of a file. Other memory would be zeroed. */
@@ -235,6 +240,11 @@ export function disableReadAhead(fd: number): void {
   if (fileAccess() === 'native') libc().fadvise(fd, 0, 0, POSIX_FADV_RANDOM)
 }
 
+/** Advice to drop the pages of a file that are neither dirty nor mapped. */
+export function dropCachedPages(fd: number): void {
+  if (fileAccess() === 'native') libc().fadvise(fd, 0, 0, POSIX_FADV_DONTNEED)
+}
+
 /**
  * Advice to allocate the page cache for reserved blocks that are not written yet.
  * @returns false, without advice, unless the file system is known to read nothing for them
@@ -244,10 +254,17 @@ export function allocatePages(fd: number, start: number, lengthBytes: number): b
   const fields = new BigUint64Array(32)
   if (fileAccess() === 'portable' || libc().fstatfs(fd, fields) !== 0) return false
   if (!EXTENT_FILE_SYSTEMS.includes(fields[0]!)) return false
-  for (let at = start, end = start + lengthBytes; at < end; at += ADVISED_BYTES_MAX) {
-    libc().fadvise(fd, at, Math.min(end - at, ADVISED_BYTES_MAX), POSIX_FADV_WILLNEED)
-  }
+  announceRead(fd, start, lengthBytes)
   return true
+}
+
+/** Advice to start reading a range into the page cache. It does not wait for the result. */
+export function announceRead(fd: number, start: number, lengthBytes: number): void {
+  const { fadvise, pageBytes } = libc()
+  const end = start + lengthBytes
+  for (let at = alignDown(start, pageBytes); at < end; at += ADVISED_BYTES_MAX) {
+    fadvise(fd, at, Math.min(end - at, ADVISED_BYTES_MAX), POSIX_FADV_WILLNEED)
+  }
 }
 
 /** Receives a byte per page from mincore. One buffer for all calls, because there are many. */

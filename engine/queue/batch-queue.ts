@@ -54,8 +54,17 @@ export class BatchQueue {
    * The oldest unit whose record is still in the log. Without one, the position of the next unit.
    */
   oldest(logStartOffset: number): BatchPlace {
+    return this.#oldestIn(this.#files, logStartOffset)
+  }
+
+  /** @internal {@link minQueueOffset}, through another view of the same files. */
+  minOffsetIn(files: FileSystem, logStartOffset: number): number {
+    return this.#oldestIn(files, logStartOffset).queueOffset
+  }
+
+  #oldestIn(files: FileSystem, logStartOffset: number): BatchPlace {
     if (this.#oldestLogStart !== logStartOffset) {
-      const found = this.#findFrom(logStartOffset)
+      const found = this.#findFrom(files, logStartOffset)
       if (found === undefined) return { unitIndex: 0, queueOffset: 0 }
       this.#oldest = found
       this.#oldestLogStart = logStartOffset
@@ -100,18 +109,28 @@ export class BatchQueue {
    * a queue without files.
    */
   findByPhysicalOffset(physicalOffset: number): number | undefined {
-    return this.#findFrom(physicalOffset)?.queueOffset
+    return this.searchIn(this.#files, physicalOffset)
   }
 
-  #findFrom(physicalOffset: number): BatchPlace | undefined {
+  /** @internal Whether {@link minQueueOffset} needs no search. */
+  knowsMinOffset(logStartOffset: number): boolean {
+    return this.#oldestLogStart === logStartOffset || this.builtCount() === 0
+  }
+
+  /** @internal {@link findByPhysicalOffset}, through another view of the same files. */
+  searchIn(files: FileSystem, physicalOffset: number): number | undefined {
+    return this.#findFrom(files, physicalOffset)?.queueOffset
+  }
+
+  #findFrom(files: FileSystem, physicalOffset: number): BatchPlace | undefined {
     const unitEnd = this.builtCount() ?? Number.POSITIVE_INFINITY
     if (unitEnd === 0) return undefined
     const isBefore = (unit: BatchQueueUnit) => unit.physicalOffset < physicalOffset
-    const unitIndex = findBatch(this.#files, this.location, isBefore, unitEnd)
+    const unitIndex = findBatch(files, this.location, isBefore, unitEnd)
     if (unitIndex === undefined) return undefined
-    const unit = unitIndex < unitEnd ? readBatch(this.#files, this.location, unitIndex) : undefined
+    const unit = unitIndex < unitEnd ? readBatch(files, this.location, unitIndex) : undefined
     if (unit !== undefined) return { unitIndex, queueOffset: unit.firstOffset }
-    const last = readBatch(this.#files, this.location, unitIndex - 1)
+    const last = readBatch(files, this.location, unitIndex - 1)
     return { unitIndex, queueOffset: last === undefined ? 0 : last.firstOffset + last.messageCount }
   }
 }

@@ -113,13 +113,23 @@ export class ConsumeQueue {
    * Queue offset of the oldest unit whose record is still in the log; 0 for a queue without files.
    */
   minQueueOffset(logStartOffset: number): number {
+    return this.minOffsetIn(this.#files, logStartOffset)
+  }
+
+  /** @internal {@link minQueueOffset}, through another view of the same files. */
+  minOffsetIn(files: FileSystem, logStartOffset: number): number {
     if (this.#minLogStartOffset !== logStartOffset) {
-      const found = this.findByPhysicalOffset(logStartOffset)
+      const found = this.searchIn(files, logStartOffset)
       if (found === undefined) return 0
       this.#minQueueOffset = found
       this.#minLogStartOffset = logStartOffset
     }
     return this.#minQueueOffset
+  }
+
+  /** @internal Whether {@link minQueueOffset} needs no search. */
+  knowsMinOffset(logStartOffset: number): boolean {
+    return this.#minLogStartOffset === logStartOffset || this.builtCount() === 0
   }
 
   /** Queue offset of the oldest unit in the files; undefined without files. */
@@ -133,6 +143,11 @@ export class ConsumeQueue {
    * a queue without units.
    */
   findByPhysicalOffset(physicalOffset: number): number | undefined {
+    return this.searchIn(this.#files, physicalOffset)
+  }
+
+  /** @internal {@link findByPhysicalOffset}, through another view of the same files. */
+  searchIn(files: FileSystem, physicalOffset: number): number | undefined {
     const unitEnd = this.builtCount()
     if (unitEnd === 0) return undefined
     const unit = createConsumeQueueUnit()
@@ -141,6 +156,6 @@ export class ConsumeQueue {
       // The log had already lost the messages of pre-blank units when the queue was built.
       return unit.recordBytes > 0 && (isPreBlankUnit(unit) || unit.physicalOffset < physicalOffset)
     }
-    return findUnit(this.#files, this.location, isBefore, unitEnd)
+    return findUnit(files, this.location, isBefore, unitEnd)
   }
 }

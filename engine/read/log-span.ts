@@ -25,7 +25,9 @@ export class Missing {
   /** Ranges of other files, such as units of a queue. */
   readonly files: ColdRange[] = []
   /** Loads of anything else, such as units in a tier. */
-  readonly others: (() => Promise<void>)[] = []
+  readonly others: (() => Promise<unknown>)[] = []
+
+  #lastPending: Promise<unknown> | undefined
 
   get isEmpty(): boolean {
     return this.log.length === 0 && this.files.length === 0 && this.others.length === 0
@@ -41,8 +43,15 @@ export class Missing {
     }
   }
 
+  /** Waits for a load that is in progress. */
+  addPending(load: Promise<unknown>): void {
+    if (load !== this.#lastPending) this.others.push(() => load)
+    this.#lastPending = load
+  }
+
   clear(): void {
     if (this.isEmpty) return
+    this.#lastPending = undefined
     this.log.length = 0
     this.files.length = 0
     this.others.length = 0

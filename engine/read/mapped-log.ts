@@ -1,12 +1,11 @@
 /** The segments on the local disk, read through their mappings. */
 import { assert } from '../base/assert.ts'
 import { memoryLimit } from '../base/memory-limit.ts'
-import { alignUp, MIB } from '../base/units.ts'
+import { MIB } from '../base/units.ts'
 import type { ColdRange } from '../file/cold-range.ts'
 import { populate } from '../file/posix.ts'
 import type { CommitLog } from '../log/commit-log.ts'
 import type { LogRange, LogSpan } from './log-span.ts'
-import { LOAD_BYTES, ReadAhead } from './read-ahead.ts'
 import { ResidentBlocks } from './resident-blocks.ts'
 import type { ResidentLog } from './resident-log.ts'
 import { VerifiedRecords } from './verified-records.ts'
@@ -21,7 +20,6 @@ const LOAD_REACH_BYTES = 64 * MIB
 
 export class MappedLog implements ResidentLog {
   readonly verified = new VerifiedRecords()
-  readonly readAhead: ReadAhead
   readonly #log: CommitLog
   readonly #resident = new ResidentBlocks()
   /** Everything before it was written by an earlier process, or may have left memory. */
@@ -29,7 +27,6 @@ export class MappedLog implements ResidentLog {
 
   constructor(log: CommitLog) {
     this.#log = log
-    this.readAhead = new ReadAhead(log.segments, this.verified)
     this.#diskOffset = log.writtenOffset
   }
 
@@ -42,7 +39,6 @@ export class MappedLog implements ResidentLog {
   }
 
   find(physicalOffset: number, lengthBytes: number, nowMs: number): LogSpan | undefined {
-    if (this.readAhead.isLoading(physicalOffset)) return undefined
     const { segments, writtenOffset } = this.#log
     const segment = segments.find(physicalOffset)
     assert(segment !== undefined, 'only ranges of the log are looked for')
@@ -50,23 +46,28 @@ export class MappedLog implements ResidentLog {
     if (this.#resident.has(segment, start, lengthBytes, writtenOffset, nowMs)) {
       return { physicalOffset, lengthBytes, memory: segment.region, start }
     }
-    const reachBytes = lengthBytes + LOAD_REACH_BYTES
-    this.#diskOffset = Math.max(this.#diskOffset, physicalOffset + reachBytes)
-    this.verified.forget(physicalOffset, reachBytes)
+    this.distrust(physicalOffset, lengthBytes + LOAD_REACH_BYTES)
     return undefined
+  }
+
+  findLoaded(physicalOffset: number, lengthBytes: number): LogSpan | undefined {
+    const segment = this.#log.segments.find(physicalOffset)
+    if (segment === undefined) return undefined
+    const start = physicalOffset - segment.startOffset
+    return { physicalOffset, lengthBytes, memory: segment.region, start }
+  }
+
+  /** A range may come from the disk again, so earlier checks do not hold for it. */
+  distrust(physicalOffset: number, lengthBytes: number): void {
+    this.#diskOffset = Math.max(this.#diskOffset, physicalOffset + lengthBytes)
+    this.verified.forget(physicalOffset, lengthBytes)
   }
 
   reachOf({ physicalOffset, start }: LogSpan, nowMs: number): number {
     const { segments, writtenOffset } = this.#log
     const segment = segments.find(physicalOffset)!
     const residentEnd = segment.startOffset + this.#resident.knownEnd(segment, start, nowMs)
-    // The next block may be loading.
-    return Math.min(residentEnd, alignUp(physicalOffset + 1, LOAD_BYTES), writtenOffset)
-  }
-
-  noteRead(spans: readonly LogSpan[], totalBytes: number, nowMs: number): void {
-    const endOffset = Math.min(this.trustedOffset, this.#log.writtenOffset)
-    this.readAhead.note(spans, totalBytes, endOffset, nowMs)
+    return Math.min(residentEnd, writtenOffset)
   }
 
   /**

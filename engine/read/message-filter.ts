@@ -1,5 +1,7 @@
 import { isExtendedAddress } from '../format/consume-queue-format.ts'
 import type { ExtendedUnit } from '../format/extended-unit-format.ts'
+import { BatchQueue } from '../queue/batch-queue.ts'
+import type { ReadableQueue } from '../queue/readable-queue.ts'
 
 /** Selects the messages for a consumer at the broker (MessageFilter). */
 export interface MessageFilter {
@@ -30,4 +32,15 @@ export class TagsFilter implements MessageFilter {
   matchesTagsCode(tagsCode: number): boolean {
     return this.#codes.has(tagsCode | 0) || isExtendedAddress(tagsCode)
   }
+}
+
+/** Whether the extended unit already shows that the filter rejects the message. */
+export function isRuledOut(
+  queue: ReadableQueue,
+  queueOffset: number,
+  filter?: MessageFilter,
+): boolean {
+  if (filter?.matchesExtendedUnit === undefined || queue instanceof BatchQueue) return false
+  const unit = queue.extendedUnit(queueOffset)
+  return unit !== undefined && !filter.matchesExtendedUnit(unit)
 }

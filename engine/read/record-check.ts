@@ -5,7 +5,12 @@
 import { equalBytes } from '../base/equal-bytes.ts'
 import { I8_BYTES, I16_BYTES, I64_BYTES } from '../base/units.ts'
 import { readInt8, readInt16, readInt32, readInt64 } from '../format/big-endian.ts'
-import { createRecordView, RecordVerdict, readRecord } from '../format/record-decoder.ts'
+import {
+  createRecordView,
+  RecordVerdict,
+  type RecordView,
+  readRecord,
+} from '../format/record-decoder.ts'
 import {
   BODY_AFTER_STORE_HOST,
   BODY_LENGTH_AFTER_STORE_HOST,
@@ -15,19 +20,25 @@ import {
   PHYSICAL_OFFSET_AT,
   QUEUE_ID_AT,
   QUEUE_OFFSET_AT,
+  RECORD_MAGIC_V1,
   RECORD_MAGIC_V2,
+  RECORD_MIN_BYTES,
   RECORD_SIZE_AT,
   SYS_FLAG_AT,
 } from '../format/record-format.ts'
 import { BORN_HOST_V6_FLAG, STORE_HOST_V6_FLAG } from '../format/sys-flag.ts'
 import type { ReadableQueue } from '../queue/readable-queue.ts'
+import type { ChecksumBuffer } from '../simd/checksum-buffer.ts'
 import type { LogSpan } from './log-span.ts'
 
 const ALL = { checkCrc: true }
+const STRUCTURE = { checkCrc: false }
 const view = createRecordView()
 
+type RecordBytes = Pick<LogSpan, 'start' | 'lengthBytes'> & { memory: { readonly bytes: Buffer } }
+
 /** Why the record is corrupt in itself; undefined when its structure and checksum are right. */
-export function flawOf({ memory, start, lengthBytes }: LogSpan): string | undefined {
+export function flawOf({ memory, start, lengthBytes }: RecordBytes): string | undefined {
   const verdict = readRecord(memory.bytes, start, start + lengthBytes, view, ALL)
   return verdict === RecordVerdict.WHOLE ? undefined : verdict
 }
@@ -46,6 +57,26 @@ export function isRecordOf(
     readInt32(log, start + QUEUE_ID_AT) === queueId &&
     hasTopic(log, start, topicBytes)
   )
+}
+
+export function isIntact(buffer: ChecksumBuffer, start: number, end: number): boolean {
+  const verdict = readRecord(buffer.bytes, start, end, view, STRUCTURE)
+  return verdict === RecordVerdict.WHOLE && matchesChecksum(buffer, view)
+}
+
+/** For a whole record in `buffer`. As in Java, the checksum of an empty body is not checked. */
+export function matchesChecksum(buffer: ChecksumBuffer, record: RecordView): boolean {
+  const { bodyStart, bodyEnd, bodyCrc } = record
+  return bodyStart === bodyEnd || buffer.bodyCrc(bodyStart, bodyEnd) === bodyCrc
+}
+
+/** Size of the record at `bytes[at]`; 0 unless there is one that names this physical offset. */
+export function recordBytesAt(bytes: Buffer, at: number, physicalOffset: number): number {
+  const magic = readInt32(bytes, at + MAGIC_AT)
+  if (magic !== RECORD_MAGIC_V1 && magic !== RECORD_MAGIC_V2) return 0
+  if (readInt64(bytes, at + PHYSICAL_OFFSET_AT) !== physicalOffset) return 0
+  const recordBytes = readInt32(bytes, at + RECORD_SIZE_AT)
+  return recordBytes < RECORD_MIN_BYTES ? 0 : recordBytes
 }
 
 function hasTopic(log: Buffer, start: number, topic: Buffer): boolean {

@@ -18,6 +18,8 @@ export interface ResidentLog {
    * @returns undefined when reading it would wait
    */
   find(physicalOffset: number, lengthBytes: number, nowMs: number): LogSpan | undefined
+  /** Like {@link find}, for a record that was just loaded and verified: nothing is asked. */
+  findLoaded?(physicalOffset: number, lengthBytes: number): LogSpan | undefined
   /**
    * How far the memory of a span that was just found continues: the physical offset up to which
    * {@link find} would succeed in this call of the reader. @default the span's end
@@ -25,6 +27,4 @@ export interface ResidentLog {
   reachOf?(span: LogSpan, nowMs: number): number
   /** A record is corrupt. A source that has copied it should fetch it again for the next read. */
   noteCorrupt?(range: LogRange): void
-  /** Is told of what a consumer got, and can read ahead of it. */
-  noteRead?(spans: readonly LogSpan[], totalBytes: number, nowMs: number): void
 }

@@ -25,10 +25,12 @@ import { BuiltUnits } from './built-units.ts'
 import { GetStatus } from './get-status.ts'
 import { HistoryUnits } from './history-units.ts'
 import type { LogSpan, Missing } from './log-span.ts'
-import type { MessageFilter } from './message-filter.ts'
+import { isRuledOut, type MessageFilter } from './message-filter.ts'
 import type { QueueRecords, ReadStatus } from './queue-records.ts'
+import { type Load, type ReadWindows, RecordList } from './read-windows.ts'
 import { RecentUnits } from './recent-units.ts'
 import { flawOf, isRecordOf } from './record-check.ts'
+import { fitsLog, RecordsAhead } from './records-ahead.ts'
 import type { ResidentLog } from './resident-log.ts'
 
 /** Units that a filtered read checks, unless it asks for more (`maxFilterMessageSize`). */
@@ -40,6 +42,7 @@ const UNITS_MAX = 4096
  * take a seek. It takes further ones if they are in memory.
  */
 const AWAITED_COUNT_MAX = 32
+const NOT_AWAITED = 'it is not in memory'
 /** Java's estimate of what is still in memory (`accessMessageInMemoryMaxRatio`, 40 %). */
 const HOT_BYTES = totalmem() * 0.4
 
@@ -77,6 +80,8 @@ export class ResidentReader {
   readonly #built: BuiltUnits
   readonly #recent: RecentUnits
   readonly #batches: BatchUnits
+  readonly #windows: ReadWindows | undefined
+  readonly #ahead: RecordsAhead
   readonly #unit = createConsumeQueueUnit()
   /** Taken once for all records of the current read. */
   #nowMs = 0
@@ -84,6 +89,13 @@ export class ResidentReader {
   /** The last record that was looked for, and how far its memory reaches. Others follow in it. */
   #anchor: LogSpan | undefined
   #reachOffset = 0
+  /** Whether the loader has verified the records within that reach. */
+  #isVerified = false
+  /** The last load that the current read has met, and the records that it needs a new one for. */
+  #load: Load | undefined
+  #wanted: RecordList | undefined
+  /** Whether the filter of the current read has looked at a record. */
+  #hasExamined = false
   /** The limits for the place of that record. */
   #bounds: AnswerBounds
   #isHot = true
@@ -94,7 +106,11 @@ export class ResidentReader {
   #queueOffset = 0
   #messageCount = 1
 
-  constructor({ log, source, reputOffset, delayLevels, limits }: ResidentReaderParts) {
+  /** @param windows load the records of the local segments. @default the caller does */
+  constructor(parts: ResidentReaderParts, windows?: ReadWindows) {
+    const { log, source, reputOffset, delayLevels, limits } = parts
+    this.#windows = windows
+    this.#ahead = new RecordsAhead(log, source, reputOffset)
     this.#source = source
     this.#limits = limits
     this.#bounds = limits().inMemory
@@ -131,7 +147,9 @@ export class ResidentReader {
       finish(result, GetStatus.OFFSET_OVERFLOW_ONE, queueOffset)
       if (queueOffset === result.maxOffset) return
       const units = this.#findUnits(queue, tail, request, missing)
-      if (this.#unitCount > 0) this.#collect(queue, units, request, result, missing)
+      if (this.#unitCount <= 0) return
+      this.#collect(queue, units, request, result, missing)
+      if (this.#load !== undefined) this.#readAhead(this.#load, queue, request)
     }
   }
 
@@ -150,7 +168,7 @@ export class ResidentReader {
       return word && this.span(physicalOffset, readInt32(word.memory.bytes, word.start), missing)
     }
     if (physicalOffset < this.#source.startOffset) return undefined
-    if (!this.#fits(physicalOffset, lengthBytes)) return undefined
+    if (!fitsLog(this.#log, physicalOffset, lengthBytes)) return undefined
     const span = this.#source.find(physicalOffset, lengthBytes, performance.now())
     if (span === undefined && this.#source.history?.isLost(physicalOffset) !== true) {
       missing.addLog(physicalOffset, lengthBytes)
@@ -257,7 +275,8 @@ export class ResidentReader {
     // A fraction would be boxed for each record.
     this.#nowMs = Math.floor(performance.now())
     this.#trustedOffset = source.trustedOffset
-    this.#anchor = undefined
+    this.#anchor = this.#load = this.#wanted = undefined
+    this.#hasExamined = false
     result.status = GetStatus.NO_MATCHED_MESSAGE
     let nextOffset = request.queueOffset
     for (let index = 0; index < this.#unitCount; index += 1) {
@@ -274,10 +293,10 @@ export class ResidentReader {
         if (result.totalBytes === 0) result.status = GetStatus.MESSAGE_WAS_REMOVING
         continue
       }
-      const flaw = this.#take(queue, request.filter, result, missing)
+      const flaw = this.#take(queue, request, result, missing)
       if (flaw !== undefined) {
         // Return the records before this one. Fail only when it is the first.
-        if (result.messageCount === 0) throw this.#corrupt(queue, flaw)
+        if (flaw !== NOT_AWAITED && result.messageCount === 0) throw this.#corrupt(queue, flaw)
         nextOffset = this.#queueOffset
         break
       }
@@ -287,9 +306,14 @@ export class ResidentReader {
       nextOffset += count
     }
     result.nextBeginOffset = nextOffset
-    // A reader at the end of its queue needs no read-ahead.
-    if (this.#isRecent || !missing.isEmpty) return
-    source.noteRead?.(result.spans, result.totalBytes, this.#nowMs)
+  }
+
+  #readAhead(load: Load, queue: ReadableQueue, { queueOffset, filter }: GetRequest): void {
+    // A read with records of its own to load replaces the window.
+    if (this.#wanted !== undefined) return
+    this.#windows?.advance(load, queueOffset, (fromOffset, bytesMax) =>
+      this.#ahead.list(queue, { fromOffset, bytesMax, filter, unitsOffset: this.unitsOffset }),
+    )
   }
 
   /**
@@ -298,20 +322,29 @@ export class ResidentReader {
    */
   #take(
     queue: ReadableQueue,
-    filter: MessageFilter | undefined,
+    request: GetRequest,
     result: QueueRecords,
     missing: Missing,
   ): string | undefined {
     const { physicalOffset, recordBytes } = this.#unit
+    const { filter } = request
     let span = this.#nearAnchor(physicalOffset, recordBytes)
+    let load: Load | undefined
     if (span === undefined) {
-      if (!this.#fits(physicalOffset, recordBytes)) return 'no record fits there'
-      span = this.#find(physicalOffset, recordBytes)
+      if (!fitsLog(this.#log, physicalOffset, recordBytes)) return 'no record fits there'
+      // After one miss, handing the others over costs less than asking for each.
+      if (this.#wanted === undefined) {
+        load = this.#windows?.find(queue, physicalOffset, this.#nowMs)
+        span = this.#find(physicalOffset, recordBytes, load)
+      }
     }
     if (span === undefined) {
       if (isRuledOut(queue, this.#queueOffset, filter)) return undefined
-      if (result.messageCount >= AWAITED_COUNT_MAX) return 'it is not in memory'
-      missing.addLog(physicalOffset, recordBytes)
+      // A read that waits is repeated, so a filter returns its progress instead.
+      const hasProgress = this.#hasExamined && missing.isEmpty
+      if (hasProgress || result.messageCount >= AWAITED_COUNT_MAX) return NOT_AWAITED
+      if (load?.pending === undefined) this.#want(queue, request, missing)
+      else missing.addPending(load.pending)
     } else {
       const flaw = physicalOffset < this.#trustedOffset ? this.#flawOf(queue, span) : undefined
       if (flaw !== undefined) return flaw
@@ -323,6 +356,24 @@ export class ResidentReader {
     result.totalBytes += recordBytes
     if (!this.#isHot) result.isFarBehind = true
     return undefined
+  }
+
+  /** Notes the current record as missing. Those of one read become one load. */
+  #want(queue: ReadableQueue, request: GetRequest, missing: Missing): void {
+    const { physicalOffset, recordBytes } = this.#unit
+    const windows = this.#windows
+    if (windows === undefined || physicalOffset < this.#log.segments.startOffset) {
+      missing.addLog(physicalOffset, recordBytes)
+      return
+    }
+    if (this.#wanted === undefined) {
+      const list = new RecordList(request.filter === undefined)
+      const read = { startOffset: request.queueOffset, reachCount: this.#unitCount }
+      missing.others.push(() => windows.open(queue, list, read))
+      this.#wanted = list
+    }
+    this.#wanted.add(physicalOffset, recordBytes)
+    this.#wanted.endOffset = this.#queueOffset + this.#messageCount
   }
 
   /**
@@ -363,11 +414,22 @@ export class ResidentReader {
     return { physicalOffset, lengthBytes, memory: anchor.memory, start: anchor.start + distance }
   }
 
-  /** Asks the source for a record, which becomes the anchor. */
-  #find(physicalOffset: number, lengthBytes: number): LogSpan | undefined {
-    const span = this.#source.find(physicalOffset, lengthBytes, this.#nowMs)
+  /** Asks the source for a record, which becomes the anchor. @param load has the record */
+  #find(physicalOffset: number, lengthBytes: number, load: Load | undefined): LogSpan | undefined {
+    const source = this.#source
+    const isFresh = load !== undefined && this.#nowMs < load.residentUntilMs
+    let span = isFresh ? source.findLoaded?.(physicalOffset, lengthBytes) : undefined
+    this.#isVerified = span !== undefined
+    if (span !== undefined) {
+      const { isUnfiltered, physicalEnd } = load!.list
+      const memoryEnd = physicalOffset - span.start + span.memory.bytes.length
+      this.#reachOffset = isUnfiltered ? Math.min(physicalEnd, memoryEnd) : 0
+    } else if (load?.pending === undefined) {
+      span = source.find(physicalOffset, lengthBytes, this.#nowMs)
+      this.#reachOffset = (span && source.reachOf?.(span, this.#nowMs)) ?? 0
+    }
     this.#anchor = span
-    this.#reachOffset = (span && this.#source.reachOf?.(span, this.#nowMs)) ?? 0
+    this.#load = load ?? this.#load
     this.#isHot = this.isCountedAsHot(physicalOffset)
     this.#bounds = this.#isHot ? this.#limits().inMemory : this.#limits().onDisk
     return span
@@ -377,26 +439,19 @@ export class ResidentReader {
   #matches({ topic }: ReadableQueue, filter: MessageFilter, span: LogSpan): boolean {
     if (this.#isRecent && !filter.matchesTagsCode(this.#recent.tagsCode(span, topic))) return false
     const { memory, start, lengthBytes } = span
+    this.#hasExamined = filter.matchesRecord !== undefined
     return filter.matchesRecord?.(memory.bytes, start, start + lengthBytes) !== false
   }
 
   /** A checksum is verified once for all consumers, but every read compares record and unit. */
   #flawOf(queue: ReadableQueue, span: LogSpan): string | undefined {
     const { verified } = this.#source
-    if (verified?.has(span.physicalOffset, this.#nowMs) !== true) {
+    if (!this.#isVerified && verified?.has(span.physicalOffset, this.#nowMs) !== true) {
       const flaw = flawOf(span)
       if (flaw !== undefined) return flaw
       verified?.add(span.physicalOffset, this.#nowMs)
     }
     return isRecordOf(span, queue, this.#queueOffset) ? undefined : 'there is a different record'
-  }
-
-  /** Whether a range is written, and within one segment. */
-  #fits(physicalOffset: number, lengthBytes: number): boolean {
-    const { segments, writtenOffset } = this.#log
-    const { segmentBytes } = segments
-    const segmentEnd = (Math.floor(physicalOffset / segmentBytes) + 1) * segmentBytes
-    return lengthBytes > 0 && physicalOffset + lengthBytes <= Math.min(segmentEnd, writtenOffset)
   }
 
   /**
@@ -436,11 +491,4 @@ function append(spans: LogSpan[], span: LogSpan): void {
 function finish(result: QueueRecords, status: ReadStatus, nextBeginOffset: number): void {
   result.status = status
   result.nextBeginOffset = nextBeginOffset
-}
-
-/** Whether the extended unit already shows that the filter rejects the message. */
-function isRuledOut(queue: ReadableQueue, queueOffset: number, filter?: MessageFilter): boolean {
-  if (filter?.matchesExtendedUnit === undefined || queue instanceof BatchQueue) return false
-  const unit = queue.extendedUnit(queueOffset)
-  return unit !== undefined && !filter.matchesExtendedUnit(unit)
 }

@@ -48,11 +48,6 @@ export class VerifiedRecords {
     block.cells[byteOf(cell)]! |= bitOf(cell)
   }
 
-  /** False when no record of the block around a physical offset is remembered. */
-  hasAnyNear(physicalOffset: number): boolean {
-    return this.#blocks.has(blockOf(physicalOffset))
-  }
-
   /** Forgets the records that start in a range, and at most a few around it. */
   clear(physicalOffset: number, lengthBytes: number): void {
     const endOffset = physicalOffset + lengthBytes
@@ -66,6 +61,7 @@ export class VerifiedRecords {
 
   /** Forgets all records in the blocks that a range touches. */
   forget(physicalOffset: number, lengthBytes: number): void {
+    if (this.#blocks.size === 0) return
     this.#latest = undefined
     const last = blockOf(physicalOffset + lengthBytes - 1)
     for (let number = blockOf(physicalOffset); number <= last; number += 1) {

@@ -19,8 +19,6 @@ const UNTIL = {
     'open transactions hold the oldest segment until their producers end them',
 } as const
 
-type EndOf = (queue: ReadableQueue) => number
-
 /**
  * With `keepUnconsumedMessages`, a message that waits for its delay level or its commit is
  * unconsumed too. It goes by the saved progress, which slaves copy. Scheduled messages need no such
@@ -29,8 +27,9 @@ type EndOf = (queue: ReadableQueue) => number
 export class WaitingMessagesHold implements Holder {
   readonly #context: Pick<BrokerContext, 'store' | 'offsets' | 'config'>
   readonly #delays: DelayTables
-  /** The look-up in a tier of where the queues leave a segment. */
-  #lookUp: { readonly endOffset: number; result?: PromiseSettledResult<EndOf> } | undefined
+  /** The look-ups on the disk or in a tier of where the queues leave the segment at `#endOffset`. */
+  readonly #lookUps = new Map<ReadableQueue, { result?: PromiseSettledResult<number> }>()
+  #endOffset = -1
 
   constructor(context: Pick<BrokerContext, 'store' | 'offsets' | 'config'>, delays: DelayTables) {
     this.#context = context
@@ -43,14 +42,14 @@ export class WaitingMessagesHold implements Holder {
     try {
       for (const [topic, queueId, offset] of this.#progress()) {
         if (offset >= store.maxQueueOffset(topic, queueId)) continue
-        const end = this.#endsAt(endOffset)?.(store.readableQueue(topic, queueId))
+        const end = this.#endOf(store.readableQueue(topic, queueId), endOffset)
         if (end === undefined) return true
         if (Math.max(offset, store.minQueueOffset(topic, queueId)) >= end) continue
         return `${UNTIL[topic]}: wait for that, or set keepUnconsumedMessages=false`
       }
       return false
     } catch (error) {
-      this.#lookUp = undefined
+      this.#lookUps.clear()
       return `cannot look for waiting messages (keepUnconsumedMessages): ${describeError(error)}`
     }
   }
@@ -64,16 +63,23 @@ export class WaitingMessagesHold implements Holder {
     yield [TRANSACTION_HALF_TOPIC, 0, Math.max(0, half)]
   }
 
-  /** Undefined while a tier is asked. @throws why that has failed */
-  #endsAt(endOffset: number): EndOf | undefined {
-    if (this.#lookUp?.endOffset !== endOffset) {
-      const found = this.#context.store.reads.offsetsAt(endOffset)
+  /** Undefined while the disk or a tier is read. @throws why that has failed */
+  #endOf(queue: ReadableQueue, endOffset: number): number | undefined {
+    if (endOffset !== this.#endOffset) this.#lookUps.clear()
+    this.#endOffset = endOffset
+    const { reads, retention } = this.#context.store
+    const lookUp = this.#lookUps.get(queue) ?? {}
+    if (!this.#lookUps.has(queue)) {
+      const endOf = reads.offsetsAt(endOffset)
+      const found = endOf instanceof Promise ? endOf.then((known) => known(queue)) : endOf(queue)
       if (!(found instanceof Promise)) return found
-      const lookUp = { endOffset }
-      this.#lookUp = lookUp
-      void Promise.allSettled([found]).then(([result]) => Object.assign(lookUp, { result }))
+      this.#lookUps.set(queue, lookUp)
+      void Promise.allSettled([found]).then(([result]) => {
+        lookUp.result = result
+        if (result.status === 'fulfilled') retention.checkSoon()
+      })
     }
-    const { result } = this.#lookUp
+    const { result } = lookUp
     if (result?.status === 'rejected') throw result.reason
     return result?.value
   }

@@ -13,6 +13,8 @@ import {
   type StoreConfig,
   type StoreOptions,
 } from '../../engine/store/store-options.ts'
+import type { FileRanges } from '../../workers/read/load-plan.ts'
+import type { LoadFiles } from '../../workers/read/loader.ts'
 import { type ReadResult, StoreReader } from '../../workers/read/store-reader.ts'
 import { Holds } from '../../workers/retention/holds.ts'
 import type { StoreListener, ThreadedStore } from '../../workers/store/threaded-store.ts'
@@ -56,7 +58,8 @@ export class DrivenStore {
       onWritten: (offset, _timestampMs, queues) => this.#onWritten(offset, queues),
       onFirstStaged: () => void setImmediate(() => this.log.commitStaged()),
     })
-    this.reads = new StoreReader(this.stepped.store, (ranges) => this.warm(ranges), logger)
+    const load: LoadFiles = (wanted) => this.warm(wanted.flatMap(rangesOf)).then(() => false)
+    this.reads = new StoreReader(this.stepped.store, load, logger)
   }
 
   get asThreaded(): ThreadedStore {
@@ -191,4 +194,10 @@ function withColdRegions(files: FileSystem, isCold: (start: number) => boolean):
       return typeof member === 'function' ? member.bind(target) : member
     },
   })
+}
+
+export function rangesOf({ path, ranges }: FileRanges): ColdRange[] {
+  return ranges.flatMap((position, at) =>
+    at % 2 === 0 ? { path, position, lengthBytes: ranges[at + 1]! } : [],
+  )
 }

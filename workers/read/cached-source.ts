@@ -4,17 +4,16 @@
  * messages. Records that lie far apart are read one by one, if the loader has them at hand: whole
  * blocks would mostly contain those of other queues.
  */
-import { alignDown, alignUp, KIB, MIB } from '../../engine/base/units.ts'
+import { alignDown, alignUp, KIB, MIB, PAGE_BYTES } from '../../engine/base/units.ts'
 import type { CommitLog } from '../../engine/log/commit-log.ts'
 import { BlockCache } from '../../engine/read/block-cache.ts'
 import { Block, BlockBudget } from '../../engine/read/block-memory.ts'
 import type { LogRange, LogSpan } from '../../engine/read/log-span.ts'
 import { VerifiedRecords } from '../../engine/read/verified-records.ts'
-import { blockBytesFor, GAP_BYTES_MAX } from './load-sizes.ts'
+import { EXTENT_BYTES_MAX, GAP_BYTES_MAX } from './load-plan.ts'
 import type { SegmentSource } from './segment-source.ts'
 
 const WRITTEN_BLOCK_BYTES = 256 * KIB
-const LOADED_BYTES_MIN = 16 * KIB
 const SINGLES_BLOCK_BYTES = 256 * KIB
 /** A reader whose next record is this near gets a block of the following size. */
 const NEAR_BYTES = 8 * KIB
@@ -178,7 +177,7 @@ export class CachedSource implements SegmentSource {
     return this.#singles
   }
 
-  /** Aligned blocks of several times the wanted size, which other readers are likely to share. */
+  /** The pages of a short run. A long one takes aligned blocks, which other queues will share. */
   #blocksAround(ranges: readonly LogRange[]): LogRange[] {
     const { segments, writtenOffset } = this.#log
     const { segmentBytes } = segments
@@ -187,9 +186,10 @@ export class CachedSource implements SegmentSource {
       if (start < this.startOffset) continue
       const base = alignDown(start, segmentBytes)
       const limit = Math.min(base + segmentBytes, writtenOffset)
-      const size = Math.max(LOADED_BYTES_MIN, blockBytesFor(end - start))
-      for (let at = base + alignDown(start - base, size); at < end; at += size) {
-        blocks.push({ physicalOffset: at, lengthBytes: Math.min(size, limit - at) })
+      const unit = end - start <= GAP_BYTES_MAX ? PAGE_BYTES : EXTENT_BYTES_MAX
+      const until = Math.min(limit, base + alignUp(end - base, unit))
+      for (let at = base + alignDown(start - base, unit); at < until; at += EXTENT_BYTES_MAX) {
+        blocks.push({ physicalOffset: at, lengthBytes: Math.min(EXTENT_BYTES_MAX, until - at) })
       }
     }
     return blocks
@@ -199,7 +199,7 @@ export class CachedSource implements SegmentSource {
     const key = `${range.physicalOffset}+${range.lengthBytes}`
     let load = this.#loads.get(key)
     if (load === undefined) {
-      const roomBytes = alignUp(range.lengthBytes, LOADED_BYTES_MIN)
+      const roomBytes = alignUp(range.lengthBytes, PAGE_BYTES)
       load = this.#fetch(range, roomBytes).finally(() => this.#loads.delete(key))
       this.#loads.set(key, load)
     }

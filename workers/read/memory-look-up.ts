@@ -3,6 +3,7 @@
  * quicker than a thread, which takes a tenth of a second to start.
  */
 import { assert } from '../../engine/base/assert.ts'
+import { StoreError, systemErrorCode } from '../../engine/base/errors.ts'
 import { PAGE_BYTES } from '../../engine/base/units.ts'
 import type { ColdRange } from '../../engine/file/cold-range.ts'
 import type { FileSystem } from '../../engine/file/file-system.ts'
@@ -12,6 +13,8 @@ import type { FileSystem } from '../../engine/file/file-system.ts'
  * longest queue takes a hundred.
  */
 const READS_MAX = 500
+/** A look-up that needs more ranges than this from the disk counts as long. */
+const COLD_RANGES_MAX = 64
 
 /**
  * The end of a look-up: it found the answer, needs a range from the disk, or takes too many reads.
@@ -45,6 +48,27 @@ export function lookUpInMemory<Found>(
 }
 
 /**
+ * Repeats a look-up in memory, and loads what it misses.
+ * @returns undefined for a long one
+ */
+export async function lookUpWithLoads<Found>(
+  attempt: () => LookUpEnd<Found> | Promise<LookUpEnd<Found>>,
+  load: (ranges: readonly ColdRange[]) => Promise<unknown>,
+): Promise<{ readonly found: Found } | undefined> {
+  for (let count = 0; count <= COLD_RANGES_MAX; count += 1) {
+    const end = await attempt()
+    if (end.kind !== 'cold') return end.kind === 'found' ? end : undefined
+    await load([end.range]).catch(unlessExpired)
+  }
+  return undefined
+}
+
+/** A file that is gone has expired, and the next look-up does without it. */
+export function unlessExpired(error: unknown): void {
+  if (!(error instanceof StoreError && systemErrorCode(error.cause) === 'ENOENT')) throw error
+}
+
+/**
  * Reads go through this buffer, because V8 may move the memory of a small buffer while the kernel
  * writes to it.
  */
@@ -54,8 +78,7 @@ const scratch = Buffer.allocUnsafeSlow(PAGE_BYTES)
 function memoryOnly(files: FileSystem): FileSystem {
   const paths = new Map<number, string>()
   let readCount = 0
-  return {
-    ...files,
+  const own: Pick<FileSystem, 'open' | 'read'> = {
     open: (path, intent) => {
       const fd = files.open(path, intent)
       paths.set(fd, path)
@@ -76,4 +99,11 @@ function memoryOnly(files: FileSystem): FileSystem {
       return count
     },
   }
+  // A copy would lack the methods of a class.
+  return new Proxy(files, {
+    get(_, name) {
+      const member: unknown = Reflect.get(name in own ? own : files, name)
+      return typeof member === 'function' ? member.bind(files) : member
+    },
+  })
 }

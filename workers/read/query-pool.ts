@@ -12,13 +12,11 @@ import type { ReadFailures } from '../../engine/read/read-failures.ts'
 import type { StoreConfig } from '../../engine/store/store-options.ts'
 import { TaskThread } from '../threads/task-thread.ts'
 import { threadScript } from '../threads/thread-script.ts'
-import { lookUpInMemory } from './memory-look-up.ts'
+import { lookUpInMemory, lookUpWithLoads } from './memory-look-up.ts'
 import { isPassing, type PatientReads } from './patient-reads.ts'
 import { lookUp, type QueryAnswer, type QueryTask } from './query-task.ts'
 
 const IDLE_MS = 10_000
-/** A look-up that needs more ranges than this from the disk runs in a thread. */
-const COLD_RANGES_MAX = 64
 
 /** A search in a queue that reput may be writing. Its count is not part of the public type. */
 export type BuiltTimeQuery = Parameters<QueryPool['findByTime']>[0] &
@@ -126,20 +124,12 @@ export class QueryPool {
 
   async #find(task: QueryTask): Promise<QueryAnswer> {
     const { files, warm } = this.#parts
-    for (let coldRanges = 0; coldRanges <= COLD_RANGES_MAX; coldRanges += 1) {
+    const end = await lookUpWithLoads(async () => {
       // Run one look-up in each tick: a request may start one for each queue of a topic, and would
       // block the event loop.
       await nextTurn()
-      const end = lookUpInMemory(files, (inMemory) => lookUp(inMemory, task))
-      if (end.kind === 'found') return end.found
-      if (end.kind === 'long') break
-      await warm([end.range]).catch(unlessExpired)
-    }
-    return this.#thread.run(task)
+      return lookUpInMemory(files, (inMemory) => lookUp(inMemory, task))
+    }, warm)
+    return end === undefined ? this.#thread.run(task) : end.found
   }
-}
-
-/** A file that is gone has expired, and the next look-up does without it. */
-function unlessExpired(error: unknown): void {
-  if (!(error instanceof StoreError && systemErrorCode(error.cause) === 'ENOENT')) throw error
 }

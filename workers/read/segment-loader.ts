@@ -1,24 +1,20 @@
 /**
  * Reads the local segments. Node cannot ask what is in the page cache, so this tries: it reads on
- * the event loop until reads are slow, and then in Node's thread pool for a while.
+ * the event loop until reads are slow, and then through the loader for a while.
  *
  * A file is open for one load or one tick, so no descriptor is closed during another read or stays
  * open after its file was deleted.
  */
 
-import { closeSync, openSync, read, readSync } from 'node:fs'
-import { promisify } from 'node:util'
+import { closeSync, openSync, readSync } from 'node:fs'
 import { StoreError } from '../../engine/base/errors.ts'
 import { performance, setImmediate } from '../../engine/base/real-timers.ts'
 import type { LogSegment } from '../../engine/log/log-segment.ts'
 import type { LogSegments } from '../../engine/log/log-segments.ts'
 import type { LogRange } from '../../engine/read/log-span.ts'
 import type { ReadFailures } from '../../engine/read/read-failures.ts'
-import { Turns } from '../threads/turns.ts'
 import type { BlockLoader } from './cached-source.ts'
-
-/** Half of Node's four file threads. */
-const READS_MAX = 2
+import { loader, unreadable } from './loader.ts'
 
 /** A read that takes longer than this has probably waited for the disk. */
 const QUICK_MS = 0.25
@@ -31,12 +27,9 @@ const SCORE_MAX = 2 * SLOW_SCORE
 /** Beyond that, the event loop reads nothing for this many times as long as the read took. */
 const PAUSE_FACTOR = 20
 
-const readAt = promisify(read)
-
 export class SegmentLoader implements BlockLoader {
   readonly #segments: LogSegments
   readonly #failures: ReadFailures
-  readonly #turns = new Turns(READS_MAX)
   #pausedUntilMs = 0
   #score = 0
   /** The file that the event loop has read last in this tick. */
@@ -55,8 +48,19 @@ export class SegmentLoader implements BlockLoader {
     return performance.now() >= this.#pausedUntilMs
   }
 
-  load(range: LogRange, room: () => Buffer): Promise<void> {
-    return this.#turns.run(() => this.#read(range, room()))
+  async load({ physicalOffset, lengthBytes }: LogRange, room: () => Buffer): Promise<void> {
+    const segment = this.#segments.find(physicalOffset)
+    if (segment === undefined) {
+      throw new StoreError('STORE_IO_FAILED', `the segment with offset ${physicalOffset} is gone`)
+    }
+    const position = physicalOffset - segment.startOffset
+    const range = { path: segment.path, position, lengthBytes }
+    try {
+      const isWhole = await loader.copy(range, () => room().subarray(0, lengthBytes))
+      if (!isWhole) throw unreadable(range, new Error('the file is too short'))
+    } catch (error) {
+      throw this.#failures.report(error)
+    }
   }
 
   readNow({ physicalOffset, lengthBytes }: LogRange, target: Buffer, start: number): boolean {
@@ -89,32 +93,5 @@ export class SegmentLoader implements BlockLoader {
     const fd = this.#open?.fd
     this.#open = undefined
     if (fd !== undefined) closeSync(fd)
-  }
-
-  async #read({ physicalOffset, lengthBytes }: LogRange, target: Buffer): Promise<void> {
-    const segment = this.#segments.find(physicalOffset)
-    if (segment === undefined) {
-      throw new StoreError('STORE_IO_FAILED', `the segment with offset ${physicalOffset} is gone`)
-    }
-    const position = physicalOffset - segment.startOffset
-    try {
-      await readWhole(segment.path, target.subarray(0, lengthBytes), position)
-    } catch (cause) {
-      const message = `cannot read ${segment.path} at ${position}`
-      throw this.#failures.report(new StoreError('STORE_IO_FAILED', message, { cause }))
-    }
-  }
-}
-
-async function readWhole(path: string, target: Buffer, position: number): Promise<void> {
-  const fd = openSync(path, 'r')
-  try {
-    for (let done = 0; done < target.length; ) {
-      const { bytesRead } = await readAt(fd, target, done, target.length - done, position + done)
-      if (bytesRead === 0) throw new Error('the file is too short')
-      done += bytesRead
-    }
-  } finally {
-    closeSync(fd)
   }
 }

@@ -1,5 +1,8 @@
 /** Where the bytes of the log come from. No reader of the store knows which source it has. */
-import type { ColdRange } from '../../engine/file/cold-range.ts'
+import { isSharedArrayBuffer } from 'node:util/types'
+import type { MappedRegion } from '../../engine/file/mapped-region.ts'
+import type { LogSegment } from '../../engine/log/log-segment.ts'
+import type { LogSegments } from '../../engine/log/log-segments.ts'
 import type { QueueKey } from '../../engine/queue/built-counts.ts'
 import type { ClockSteps } from '../../engine/queue/clock-steps.ts'
 import type { TimeEdge } from '../../engine/queue/time-search.ts'
@@ -7,6 +10,8 @@ import type { ResidentHistory } from '../../engine/read/history-units.ts'
 import type { LogRange, LogSpan } from '../../engine/read/log-span.ts'
 import type { MappedLog } from '../../engine/read/mapped-log.ts'
 import type { ResidentLog } from '../../engine/read/resident-log.ts'
+import { BLOCK_BYTES, type FileRanges } from './load-plan.ts'
+import type { LoadFiles } from './loader.ts'
 
 /**
  * Memory that `find` has returned stays as it is until the end of the tick, and while it is
@@ -20,6 +25,11 @@ export interface SegmentSource extends ResidentLog {
    * @throws a {@link StoreError} `STORE_IO_FAILED`, or an error of the system
    */
   load(ranges: readonly LogRange[]): Promise<void>
+  /**
+   * Like {@link load}, for single records of the local segments.
+   * @returns whether all are intact, and `findLoaded` may be used for them
+   */
+  loadRecords?(records: readonly LogRange[]): Promise<boolean>
   /** Drops what it has copied, because the log was cut or the store closes. */
   forget?(): void
 }
@@ -48,18 +58,21 @@ export interface QueueHistory extends ResidentHistory {
   storeTimeOf(queue: QueueKey, queueOffset: number): Promise<number>
 }
 
-/** Brings ranges of local files into the page cache. */
-export type LoadFiles = (ranges: readonly ColdRange[]) => Promise<void>
+export function loadRecords(source: SegmentSource, records: readonly LogRange[]): Promise<boolean> {
+  return source.loadRecords?.(records) ?? source.load(records).then(() => false)
+}
 
 /** The mapped segments on the local disk. */
 export class MappedSource implements SegmentSource {
   readonly verified: MappedLog['verified']
   readonly #log: MappedLog
+  readonly #segments: LogSegments
   readonly #loadFiles: LoadFiles
 
-  constructor(log: MappedLog, loadFiles: LoadFiles) {
+  constructor(log: MappedLog, segments: LogSegments, loadFiles: LoadFiles) {
     this.verified = log.verified
     this.#log = log
+    this.#segments = segments
     this.#loadFiles = loadFiles
   }
 
@@ -79,12 +92,52 @@ export class MappedSource implements SegmentSource {
     return this.#log.reachOf(span, nowMs)
   }
 
-  noteRead(spans: readonly LogSpan[], totalBytes: number, nowMs: number): void {
-    this.#log.noteRead(spans, totalBytes, nowMs)
+  findLoaded(physicalOffset: number, lengthBytes: number): LogSpan | undefined {
+    return this.#log.findLoaded(physicalOffset, lengthBytes)
   }
 
   async load(ranges: readonly LogRange[]): Promise<void> {
-    await this.#loadFiles(this.#log.inFiles(ranges))
+    await this.#load(ranges, false)
     this.#log.settle(ranges)
+  }
+
+  loadRecords(records: readonly LogRange[]): Promise<boolean> {
+    return this.#load(records, true)
+  }
+
+  /** Ranges that have expired are left out. */
+  async #load(ranges: readonly LogRange[], areRecords: boolean): Promise<boolean> {
+    const files: FileRanges[] = []
+    const retained: MappedRegion[] = []
+    let segment: LogSegment | undefined
+    try {
+      for (const { physicalOffset: offset, lengthBytes } of ranges) {
+        if (segment === undefined || offset < segment.startOffset || offset >= segment.endOffset) {
+          segment = this.#segments.find(offset)
+          if (segment === undefined) continue
+          const { path, region } = segment
+          region.retain()
+          retained.push(region)
+          const mapped = isSharedArrayBuffer(region.bytes.buffer) ? region.bytes : undefined
+          files.push({ path, ranges: [], mapped, areRecords })
+        }
+        files[files.length - 1]!.ranges.push(offset - segment.startOffset, lengthBytes)
+      }
+      this.#distrust(ranges)
+      return await this.#loadFiles(files)
+    } finally {
+      for (const region of retained) region.release()
+    }
+  }
+
+  /** The loader may read the whole block around a range. */
+  #distrust(ranges: readonly LogRange[]): void {
+    let [from, to] = [0, 0]
+    for (const { physicalOffset, lengthBytes } of ranges) {
+      if (physicalOffset >= from && physicalOffset + lengthBytes <= to) continue
+      from = physicalOffset
+      to = physicalOffset + lengthBytes + BLOCK_BYTES
+      this.#log.distrust(from - BLOCK_BYTES, to - from + 2 * BLOCK_BYTES)
+    }
   }
 }

@@ -12,28 +12,38 @@
  */
 
 import type { Logger } from '../../engine/base/logger.ts'
+import { alignDown, MIB, PAGE_BYTES } from '../../engine/base/units.ts'
+import type { ColdRange } from '../../engine/file/cold-range.ts'
 import { canMap } from '../../engine/file/disk-abilities.ts'
+import type { FileSystem } from '../../engine/file/file-system.ts'
 import { createRecordView, RecordVerdict, readRecord } from '../../engine/format/record-decoder.ts'
 import type { ReadableQueue } from '../../engine/queue/readable-queue.ts'
 import { timestampIn } from '../../engine/queue/record-time.ts'
 import type { AnswerLimits } from '../../engine/read/answer-limits.ts'
 import { GetStatus } from '../../engine/read/get-status.ts'
 import type { HistoryUnits } from '../../engine/read/history-units.ts'
-import { copyOf, type LogSpan, Missing } from '../../engine/read/log-span.ts'
+import { copyOf, type LogRange, type LogSpan, Missing } from '../../engine/read/log-span.ts'
 import { createQueueRecords, type QueueRecords } from '../../engine/read/queue-records.ts'
+import { ReadWindows } from '../../engine/read/read-windows.ts'
 import { type GetRequest, ResidentReader } from '../../engine/read/resident-reader.ts'
 import { type MessageStore } from '../../engine/store/message-store.ts'
 import { CachedSource } from './cached-source.ts'
 import { Leases } from './leases.ts'
+import { byFile } from './load-plan.ts'
+import type { LoadFiles } from './loader.ts'
+import { lookUpInMemory, lookUpWithLoads } from './memory-look-up.ts'
 import { isPassing, PatientReads } from './patient-reads.ts'
 import { SegmentLoader } from './segment-loader.ts'
 import {
-  type LoadFiles,
+  loadRecords,
   MappedSource,
   type QueueHistory,
   type SegmentSource,
 } from './segment-source.ts'
 import { type ReadStep, WaitingReads } from './waiting-reads.ts'
+
+/** How far the log is read ahead of somebody who copies all of it. */
+const SEQUENCE_BYTES = 4 * MIB
 
 /** The result of a read. */
 export interface ReadResult {
@@ -95,6 +105,8 @@ export class StoreReader {
   readonly #store: MessageStore
   readonly #loadFiles: LoadFiles
   readonly #waiting: WaitingReads
+  readonly #windows = new ReadWindows((records) => this.#track(loadRecords(this.#source, records)))
+  readonly #loads = new Set<Promise<unknown>>()
   readonly #view = createRecordView()
   #source: SegmentSource
   #resident: ResidentReader
@@ -106,7 +118,7 @@ export class StoreReader {
     this.patience = new PatientReads(logger)
     this.#waiting = new WaitingReads((missing) => this.#load(missing), this.patience)
     this.#source = localSource(store, loadFiles)
-    this.#resident = new ResidentReader({ ...store.reader.parts, source: this.#source })
+    this.#resident = this.#createResident()
   }
 
   get source(): SegmentSource {
@@ -116,7 +128,8 @@ export class StoreReader {
   /** Replaces the source, usually by one that falls back on it. */
   set source(source: SegmentSource) {
     this.#source = source
-    this.#resident = new ResidentReader({ ...this.#store.reader.parts, source })
+    this.#windows.clear()
+    this.#resident = this.#createResident()
   }
 
   /**
@@ -161,11 +174,17 @@ export class StoreReader {
   }
 
   /** Tells each queue's first message from the start of a segment on. */
-  offsetsAt(startOffset: number): NowOrLater<(queue: ReadableQueue) => number> {
+  offsetsAt(startOffset: number): NowOrLater<(queue: ReadableQueue) => NowOrLater<number>> {
     const { history } = this
     if (history !== undefined && startOffset < this.unitsOffset)
       return history.offsetsAt(startOffset)
-    return (queue) => queue.findByPhysicalOffset(startOffset) ?? 0
+    return (queue) => this.#search((files) => queue.searchIn(files, startOffset) ?? 0)
+  }
+
+  /** Afterwards {@link minQueueOffset} reads no file, until the log's start moves. */
+  findMinOffset(queue: ReadableQueue): NowOrLater<unknown> {
+    if (queue.knowsMinOffset(this.unitsOffset)) return undefined
+    return this.#search((files) => queue.minOffsetIn(files, this.unitsOffset))
   }
 
   /** Store time of the oldest record; undefined for an empty log. It never waits for a tier. */
@@ -236,6 +255,21 @@ export class StoreReader {
     )
   }
 
+  /** Like {@link span}, for a reader that continues after the range. */
+  spanInSequence(physicalOffset: number, lengthBytes: number): NowOrLater<LogSpan | undefined> {
+    const span = this.span(physicalOffset, lengthBytes)
+    if (span instanceof Promise) void this.#preload([physicalOffset + lengthBytes], SEQUENCE_BYTES)
+    return span
+  }
+
+  /** Loads the beginnings of records together, before they are read one by one. Never rejects. */
+  preloadRecords(physicalOffsets: readonly number[]): NowOrLater<unknown> {
+    return this.#preload(
+      physicalOffsets.toSorted((left, right) => left - right),
+      PAGE_BYTES,
+    )
+  }
+
   /** Like {@link span}, but undefined when that would wait. */
   spanInMemory(physicalOffset: number, lengthBytes?: number): LogSpan | undefined {
     try {
@@ -295,10 +329,65 @@ export class StoreReader {
     return `byte ${position} of ${path}`
   }
 
+  /** Brings ranges of the store's files into the page cache. @throws as {@link LoadFiles} */
+  async loadFiles(ranges: readonly ColdRange[]): Promise<void> {
+    await this.#track(this.#loadFiles(byFile(ranges)))
+  }
+
+  /** Drops all that is known about the log's contents, because it was cut. */
+  forget(): void {
+    this.#windows.clear()
+    this.#source.forget?.()
+  }
+
   /** Ends the reads that wait. */
   close(): void {
     this.patience.close()
-    this.#source.forget?.()
+    this.forget()
+  }
+
+  /** Waits for the loads in progress: their open files would keep a volume busy. */
+  async settled(): Promise<void> {
+    await Promise.allSettled(this.#loads)
+  }
+
+  /** Only in the local segments. The reads that follow meet a failure again, and report it. */
+  #preload(physicalOffsets: readonly number[], bytesMax: number): NowOrLater<unknown> {
+    const { segments, writtenOffset } = this.#store.log
+    const { segmentBytes, startOffset } = segments
+    const cold = physicalOffsets.flatMap((physicalOffset): LogRange[] => {
+      const end = Math.min(alignDown(physicalOffset, segmentBytes) + segmentBytes, writtenOffset)
+      const lengthBytes = Math.min(bytesMax, end - physicalOffset)
+      if (physicalOffset < startOffset || lengthBytes <= 0) return []
+      return this.spanInMemory(physicalOffset, lengthBytes) ? [] : [{ physicalOffset, lengthBytes }]
+    })
+    return cold.length > 0 && Promise.allSettled([this.#track(this.#source.load(cold))])
+  }
+
+  /** Searches the files of a queue, which may be on the disk. */
+  #search(search: (files: FileSystem) => number): NowOrLater<number> {
+    const { files } = this.#store
+    const attempt = () => {
+      this.patience.assertOpen()
+      return lookUpInMemory(files, search)
+    }
+    const end = attempt()
+    if (end.kind === 'found') return end.found
+    const loading = lookUpWithLoads(attempt, (ranges) => this.loadFiles(ranges))
+    return this.#track(loading.then((loaded) => loaded?.found ?? search(files)))
+  }
+
+  #createResident(): ResidentReader {
+    const parts = { ...this.#store.reader.parts, source: this.#source }
+    return new ResidentReader(parts, this.#windows)
+  }
+
+  /** The result need not be awaited: failed loads are logged where they happen. */
+  #track<Result>(load: Promise<Result>): Promise<Result> {
+    const end = (): boolean => this.#loads.delete(load)
+    this.#loads.add(load)
+    load.then(end, end)
+    return load
   }
 
   #queue(
@@ -312,6 +401,11 @@ export class StoreReader {
     try {
       const queue = store.readableQueue(topic, queueId)
       const tail = store.tails.tail(topic, queueId)
+      const searching = tail.nextQueueOffset > 0 && this.findMinOffset(queue)
+      if (searching instanceof Promise) {
+        missing.addPending(searching)
+        return result
+      }
       const hiddenCount = this.expiry?.minOffsetOf(queue) ?? 0
       const isSkipping = hiddenCount > 0 && request.skipsHidden && request.queueOffset < hiddenCount
       const asked = isSkipping ? movedTo(hiddenCount, request) : request
@@ -352,16 +446,17 @@ export class StoreReader {
 
   async #load({ log, files, others }: Missing): Promise<void> {
     await Promise.all([
-      log.length > 0 ? this.#source.load([...log]) : undefined,
-      files.length > 0 ? this.#loadFiles([...files]) : undefined,
+      log.length > 0 ? this.#track(this.#source.load([...log])) : undefined,
+      files.length > 0 ? this.loadFiles(files) : undefined,
       ...others.map((load) => load()),
     ])
   }
 }
 
 function localSource(store: MessageStore, loadFiles: LoadFiles): SegmentSource {
-  if (canMap(store.files)) return new MappedSource(store.reader.parts.source, loadFiles)
-  return new CachedSource(store.log, new SegmentLoader(store.log.segments, store.failures))
+  const { segments } = store.log
+  if (canMap(store.files)) return new MappedSource(store.reader.parts.source, segments, loadFiles)
+  return new CachedSource(store.log, new SegmentLoader(segments, store.failures))
 }
 
 function movedTo(queueOffset: number, request: GetRequest): GetRequest {

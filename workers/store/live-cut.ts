@@ -105,7 +105,7 @@ export class LiveCuts {
   #cut(plan: TruncationPlan, steps: CutSteps): void {
     const { engine, logger, listeners } = this.#parts
     const onCut = (): void => {
-      this.#store.reads.source.forget?.()
+      this.#store.reads.forget()
       void this.#store.streams?.cut(plan.offset)
       steps.onCut(plan)
       listeners.onWritten(engine.log.writtenOffset, [])

@@ -16,7 +16,7 @@ import { entersConsumeQueue, INNER_BATCH_FLAG } from '../../engine/format/sys-fl
 import { AppendOutcome } from '../../engine/log/append-outcome.ts'
 import type { QueueTail } from '../../engine/log/queue-tail.ts'
 import { TopicEntries } from '../../engine/queue/topic-entries.ts'
-import { matchesChecksum } from '../../engine/read/block-verifier.ts'
+import { matchesChecksum } from '../../engine/read/record-check.ts'
 import { ChecksumBuffer } from '../../engine/simd/checksum-buffer.ts'
 import type { ThreadedStore } from './threaded-store.ts'
 

@@ -29,7 +29,8 @@ import { ReputListener } from '../jobs/reput-signals.ts'
 import { SegmentAllocator } from '../jobs/segment-allocator.ts'
 import type { StoreJobs } from '../jobs/store-threads.ts'
 import { TopicDeletions } from '../jobs/topic-deletions.ts'
-import { ColdReader } from '../read/cold-reader.ts'
+import type { FileRanges } from '../read/load-plan.ts'
+import { loader } from '../read/loader.ts'
 import { QueryPool } from '../read/query-pool.ts'
 import { type ReadResult, StoreReader } from '../read/store-reader.ts'
 import { type BackgroundScrub, startScrub } from '../recovery/background-scrub.ts'
@@ -83,7 +84,6 @@ export class ThreadedStore extends Lifecycle {
   readonly #listeners = new StoreListeners(this.progress)
   readonly #logger: Logger
   readonly #queries: QueryPool
-  readonly #cold: ColdReader
   readonly #scrub: BackgroundScrub
   #flushWokenAt = 0
   /** Whether a thread has died, possibly while the store was being closed. */
@@ -163,9 +163,6 @@ export class ThreadedStore extends Lifecycle {
       },
     })
     const { recovered, layout, failures } = this.#store
-    const isShared = start.threads === 'shared'
-    const { readAhead } = this.#store.reader.parts.source
-    this.#cold = new ColdReader(failures, isShared ? undefined : readAhead)
     const { endOffset, redoFromOffset, cutOffset, restartOffsets, wasAborted } = recovered
     const { segmentBytes } = this.log.segments
     this.building = new ReputListener(this.#state, endOffset)
@@ -174,7 +171,7 @@ export class ThreadedStore extends Lifecycle {
     this.#state.start(writable, recovered)
     if (start.isBuildingLimited) this.building.limit(0)
     const warm = this.warm.bind(this)
-    this.reads = new StoreReader(this.#store, warm, logger)
+    this.reads = new StoreReader(this.#store, (wanted) => this.#load(wanted), logger)
     this.reads.stream = (request) => readStream(this.useStreams(), request)
     const { patience } = this.reads
     const queryParts = { files, layout, config, segmentBytes, warm, failures, patience }
@@ -357,8 +354,7 @@ export class ThreadedStore extends Lifecycle {
 
   /** Loads ranges from the disk into memory without blocking the event loop. */
   warm(ranges: readonly ColdRange[]): Promise<void> {
-    this.#scrub.giveWay()
-    return this.#cold.warm(ranges)
+    return this.reads.loadFiles(ranges)
   }
 
   /**
@@ -449,12 +445,22 @@ export class ThreadedStore extends Lifecycle {
     this.reads.close()
     const notUploaded = await this.tier?.close(isClean)
     await this.streams?.close(isClean)
-    await Promise.all([this.#queries.close(), this.#scrub.close(), this.#cold.close()])
+    await Promise.all([this.#queries.close(), this.#scrub.close(), this.reads.settled()])
     const isBuilt = this.reputOffset >= this.log.writtenOffset
     const isLastKnown = isBuilt && this.lastRecordOffset >= 0
     const lastRecordOffset = isLastKnown ? this.lastRecordOffset : this.building.lastBuiltOffset
     this.#store.close({ isClean, lastRecordOffset, isBuilt })
     if (notUploaded !== undefined) throw notUploaded
+  }
+
+  async #load(files: readonly FileRanges[]): Promise<boolean> {
+    const { failures } = this.#store
+    this.#scrub.giveWay()
+    try {
+      return await loader.load(files, (failure) => failures.report(failure))
+    } catch (error) {
+      throw failures.report(error)
+    }
   }
 
   #commitStaged(): void {

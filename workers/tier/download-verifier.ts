@@ -1,7 +1,7 @@
 /** Verifies downloaded records on the reading thread. The event loop checks all that it omits. */
 import { KIB } from '../../engine/base/units.ts'
 import { RECORD_MIN_BYTES } from '../../engine/format/record-format.ts'
-import { isIntact, recordBytesAt } from '../../engine/read/block-verifier.ts'
+import { isIntact, recordBytesAt } from '../../engine/read/record-check.ts'
 import { ChecksumBuffer } from '../../engine/simd/checksum-buffer.ts'
 import { BLOCK_BYTES } from './tier-blocks.ts'
 

@@ -2,7 +2,7 @@
 import { performance } from '../../engine/base/real-timers.ts'
 import type { LogRange, LogSpan } from '../../engine/read/log-span.ts'
 import { corruptObject, type History, pieceKey, segmentAt } from '../../engine/tier/manifest.ts'
-import type { SegmentSource } from '../read/segment-source.ts'
+import { loadRecords, type SegmentSource } from '../read/segment-source.ts'
 import type { Downloads } from './downloads.ts'
 import type { TieredStore } from './store-tier.ts'
 import { TierBlocks } from './tier-blocks.ts'
@@ -72,11 +72,8 @@ export class TierSource implements SegmentSource {
     return span.physicalOffset - span.start + span.memory.bytes.length
   }
 
-  noteRead(spans: readonly LogSpan[], totalBytes: number, nowMs: number): void {
-    const [first] = spans
-    if (first === undefined || this.#isLocal(first)) {
-      this.#local.noteRead?.(spans, totalBytes, nowMs)
-    }
+  findLoaded(physicalOffset: number, lengthBytes: number): LogSpan | undefined {
+    return this.#local.findLoaded?.(physicalOffset, lengthBytes)
   }
 
   noteCorrupt(range: LogRange): void {
@@ -91,6 +88,10 @@ export class TierSource implements SegmentSource {
     const remote = ranges.filter((range) => !this.#isLocal(range))
     if (local.length > 0) await this.#local.load(local)
     if (remote.length > 0) await this.#blocks.load(remote)
+  }
+
+  loadRecords(records: readonly LogRange[]): Promise<boolean> {
+    return loadRecords(this.#local, records)
   }
 
   forget(): void {

@@ -17,6 +17,10 @@ import type { GroupQueue } from './lost-messages.ts'
 
 /** Longest time for which a search of all offsets keeps the event loop from requests. */
 const SLICE_MS = 2
+/** Queues whose files are loaded at the same time. */
+const LOADING_COUNT_MAX = 64
+
+type EndOf = (queue: ReadableQueue) => NowOrLater<number>
 
 /** A range of a queue in which a group was behind when it was found. */
 export interface Backlog extends GroupQueue {
@@ -54,24 +58,27 @@ export class Backlogs {
     return endOf instanceof Promise ? endOf.then((found) => this.#until(found)) : this.#until(endOf)
   }
 
-  #until(endOf: (queue: ReadableQueue) => number): NowOrLater<Backlog[]> {
+  #until(endOf: EndOf): NowOrLater<Backlog[]> {
     const slices = this.#search(endOf)
     const resume = (): NowOrLater<Backlog[]> => {
       const step = slices.next()
       if (step.done === true) return step.value
-      return nextTurn().then(() => (this.#parts.store.status === 'open' ? resume() : []))
+      return step.value.then(() => (this.#parts.store.status === 'open' ? resume() : []))
     }
     return resume()
   }
 
-  *#search(endOf: (queue: ReadableQueue) => number): Generator<void, Backlog[]> {
+  *#search(endOf: EndOf): Generator<Promise<unknown>, Backlog[]> {
     const { groupTopics, store } = this.#parts
-    const ends = new Map<object, number>()
+    const ends = new Map<object, NowOrLater<number>>()
     const found: Backlog[] = []
+    const loading: Promise<void>[] = []
+    const failures: unknown[] = []
     let sliceEndMs = performance.now() + SLICE_MS
     for (const key of groupTopics.pairs()) {
-      if (performance.now() >= sliceEndMs) {
-        yield
+      const isFull = loading.length >= LOADING_COUNT_MAX
+      if (isFull || performance.now() >= sliceEndMs) {
+        yield Promise.all(isFull ? loading.splice(0) : []).then(() => nextTurn())
         sliceEndMs = performance.now() + SLICE_MS
       }
       const [topic, group] = topicAndGroup(key)
@@ -80,14 +87,20 @@ export class Backlogs {
         const offset = groupTopics.neededOffset(group, topic, queueId)
         if (offset === OFFSET_UNKNOWN || offset >= store.maxQueueOffset(topic, queueId)) continue
         const queue = store.readableQueue(topic, queueId)
-        const endOffset = ends.get(queue) ?? endOf(queue)
-        ends.set(queue, endOffset)
-        if (offset >= endOffset) continue
-        // The store remembers it, so that counting the backlog later reads no file.
-        store.minQueueOffset(topic, queueId)
-        found.push({ group, topic, queueId, endOffset })
+        const end = ends.get(queue) ?? endOf(queue)
+        ends.set(queue, end)
+        const note = (endOffset: number): NowOrLater<unknown> => {
+          if (offset >= endOffset) return undefined
+          found.push({ group, topic, queueId, endOffset })
+          // So that counting the backlog later reads no file.
+          return store.reads.findMinOffset(queue)
+        }
+        const noted = end instanceof Promise ? end.then(note) : note(end)
+        if (noted instanceof Promise) loading.push(noted.catch((error) => failures.push(error)))
       }
     }
+    if (loading.length > 0) yield Promise.all(loading)
+    if (failures.length > 0) throw failures[0]
     return found
   }
 

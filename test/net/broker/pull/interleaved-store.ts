@@ -141,7 +141,7 @@ export class InterleavedStore {
 
   /** Now and then what is asked for is not in memory. */
   #interleaveReads(): void {
-    const reader = new StoreReader(this.#shared.stepped.store, async () => undefined, silentLogger)
+    const reader = new StoreReader(this.#shared.stepped.store, async () => false, silentLogger)
     Object.assign(this, { reads: reader })
     const queue = reader.queue.bind(reader)
     const readNow: StoreReader['queue'] = (...values) => {

@@ -78,7 +78,7 @@ function open() {
   const properties = new HalfProperties(groups, config)
   const table = new HalfTable(0, 0)
   const final = new FinalMessage(new OriginalMessage({ tail, stats: () => stats }))
-  const records = new StoreReader(stepped.store, async () => undefined, silentLogger)
+  const records = new StoreReader(stepped.store, async () => false, silentLogger)
   const parts = { store, storeHost: HOST, table, records, properties, final, logger: silentLogger }
   const durability = { isWaitedFor: false, whenDurable: async () => undefined }
   const ends = new TransactionEnds({ ...parts, durability })

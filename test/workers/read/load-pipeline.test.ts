@@ -1,0 +1,111 @@
+/** The requests that the loader's thread makes, and their order. */
+import { expect, it } from 'vitest'
+import { KIB, MIB } from '../../../engine/base/units.ts'
+import {
+  IN_FLIGHT_BYTES_MAX,
+  IN_FLIGHT_COUNT_MAX,
+  LoadPipeline,
+  type LoadReport,
+} from '../../../workers/read/load-pipeline.ts'
+import {
+  BLOCK_BYTES,
+  EXTENT_BYTES_MAX,
+  extentsOf,
+  type FileRanges,
+} from '../../../workers/read/load-plan.ts'
+import { SeededRandom } from '../../helpers/seeded-random.ts'
+
+function spread(count: number, stride: number, first = 0, path = 'log'): FileRanges {
+  const ranges = Array.from({ length: count }, (_, at) => [first + at * stride, KIB]).flat()
+  return { path, ranges }
+}
+
+function run(loads: readonly FileRanges[], badPosition = -1) {
+  const seen = { announced: [] as number[], reports: [] as LoadReport[], depth: 0, opens: 0 }
+  let [waitedCount, closes] = [0, 0]
+  const pipeline = new LoadPipeline(
+    {
+      open(path) {
+        if (path === 'gone') throw Object.assign(new Error('no such file'), { code: 'ENOENT' })
+        return ++seen.opens
+      },
+      close: () => void ++closes,
+      announce: (_fd, _position, lengthBytes) => void seen.announced.push(lengthBytes),
+      wait(_fd, { position }) {
+        seen.depth = Math.max(seen.depth, seen.announced.length - waitedCount++)
+        if (position === badPosition) throw Object.assign(new Error('bad'), { code: 'EIO' })
+        return true
+      },
+    },
+    (report) => seen.reports.push(report),
+  )
+  for (const [id, file] of loads.entries()) pipeline.add({ id, files: [file] })
+  while (pipeline.step());
+  expect(closes).toBe(seen.opens)
+  return seen
+}
+
+it('keeps many distant records in flight, reads nothing else, and reports once', () => {
+  expect(run([spread(500, 50 * KIB)])).toEqual({
+    announced: Array(500).fill(KIB),
+    reports: [{ id: 0, isVerified: false }],
+    depth: IN_FLIGHT_COUNT_MAX,
+    opens: 1,
+  })
+})
+
+it('bounds the bytes that a flush finds ahead of it', () => {
+  const { depth } = run([{ path: 'log', ranges: [0, 64 * MIB] }])
+  expect(depth * EXTENT_BYTES_MAX).toBe(IN_FLIGHT_BYTES_MAX)
+})
+
+it('serves look-ups and pulls before long loads have ended', () => {
+  const counts = [1000, 1000, 32, 1]
+  const { reports } = run(counts.map((count, at) => spread(count, MIB, 0, `file ${at}`)))
+  expect(reports.map(({ id }) => id)).toEqual([3, 2, 0, 1])
+})
+
+it('does not let look-ups starve a long load', () => {
+  const lookUps = Array.from({ length: 100 }, (_, at) => spread(1, 0, at * MIB))
+  const { reports } = run([spread(64, MIB), ...lookUps])
+  expect(reports.findIndex(({ id }) => id === 0)).toBeLessThan(3)
+})
+
+it('reads blocks whole for many queues, but not for many groups of one queue', () => {
+  const blockCount = (distance: number): number => {
+    const loads = Array.from({ length: 100 }, (_, at) => spread(8, BLOCK_BYTES, at * distance))
+    return run(loads).announced.filter((bytes) => bytes === BLOCK_BYTES).length
+  }
+  expect([blockCount(5 * KIB), blockCount(0)]).toEqual([8, 0])
+})
+
+it('fails only the loads with a bad sector or a missing file', () => {
+  const loads = [spread(9, MIB), spread(9, MIB, 0, 'gone'), spread(9, MIB, 100 * KIB), spread(0, 0)]
+  const reports = run(loads, 3 * MIB).reports.sort((left, right) => left.id - right.id)
+  expect(reports.map(({ failure }) => failure && [failure.code, failure.position])).toEqual([
+    ['EIO', 3 * MIB],
+    ['ENOENT', 0],
+    undefined,
+    undefined,
+  ])
+})
+
+it('covers ranges of any order and size before it counts them as read (seeded)', () => {
+  const random = new SeededRandom()
+  expect(extentsOf([spread(32, 8 * KIB)])).toHaveLength(1)
+  for (let round = 0; round < 200; round += 1) {
+    const pairOf = () => [random.below(600), 1 + random.below(2 ** random.below(10))]
+    const kib = Array.from({ length: 12 }, pairOf).flat()
+    const read = new Uint8Array(2048)
+    let index = 0
+    for (const extent of extentsOf([{ path: 'log', ranges: kib.map((count) => count * KIB) }])) {
+      expect(extent.lengthBytes).toBeLessThanOrEqual(EXTENT_BYTES_MAX)
+      read.fill(1, extent.position / KIB, (extent.position + extent.lengthBytes) / KIB)
+      for (; index < extent.rangesEnd; index += 2) {
+        const own = read.subarray(kib[index], kib[index]! + kib[index + 1]!)
+        expect(own.includes(0), `seed ${random.seed}`).toBe(false)
+      }
+    }
+    expect(index).toBe(kib.length)
+  }
+})

@@ -1,0 +1,84 @@
+/** The loader with real files, in Node's pool and in its thread. */
+import { truncateSync } from 'node:fs'
+import { join } from 'node:path'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
+import type { StoreError } from '../../../engine/base/errors.ts'
+import { KIB, MIB } from '../../../engine/base/units.ts'
+import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
+import { dropFromCache } from '../../../net/cli/bench/host/page-cache.ts'
+import { Loader } from '../../../workers/read/loader.ts'
+import { isPortableRun } from '../../helpers/portable-run.ts'
+import { SteppedStore } from '../../helpers/stepped-store.ts'
+import { temporaryFolder } from '../../helpers/temporary-folder.ts'
+
+const OPTIONS = {
+  segmentBytes: 8 * MIB,
+  messageBytesMax: MIB,
+  consumeQueueFileBytes: 20 * 100,
+  indexSlotCount: 16,
+  indexEntryCount: 1000,
+}
+const COUNTS = [
+  ['in the pool', 10],
+  ['in the thread', 150],
+] as const
+
+/** Records that lie far apart, in a segment that is not in memory if its file system allows that. */
+function coldSegment(count: number) {
+  const folder = temporaryFolder('loader')
+  const stepped = new SteppedStore(nodeFileSystem(), folder.path, OPTIONS)
+  onTestFinished(() => {
+    stepped.kill()
+    folder[Symbol.dispose]()
+  })
+  const { log } = stepped.store
+  const records = Array.from({ length: count }, (_, index) => {
+    stepped.append({ body: 'o'.repeat(40 * KIB) })
+    return [stepped.append({ body: '文'.repeat(100 + index) }), log.lastRecordBytes] as const
+  })
+  if (!isPortableRun) dropFromCache(folder.path)
+  const segment = log.segments.first!
+  const file = { path: segment.path, ranges: records.flat(), areRecords: true }
+  const isResident = () => records.every((record) => segment.region.isResident(...record))
+  return { folder: folder.path, segment, records, file, isResident }
+}
+
+it.each(COUNTS)('rejects the load of a missing file, and serves others: %s', async (_, count) => {
+  const { folder, file } = coldSegment(count)
+  const loader = new Loader()
+  const missing = { ...file, path: join(folder, 'missing') }
+  expect(await Promise.allSettled([loader.load([missing]), loader.load([file])])).toMatchObject([
+    { reason: { code: 'STORE_IO_FAILED', cause: { code: 'ENOENT' } } },
+    { value: false },
+  ])
+})
+
+describe.skipIf(isPortableRun)('with mappings', () => {
+  it.each(COUNTS)('brings records into memory: %s', async (_, count) => {
+    const { file, isResident } = coldSegment(count)
+    await new Loader().load([file])
+    expect(isResident()).toBe(true)
+  })
+
+  it('verifies records, and survives pages whose mapping would raise SIGBUS', async () => {
+    const { segment, records, file } = coldSegment(150)
+    const loader = new Loader()
+    const mapped = segment.region.bytes
+    const load = () => loader.load([{ ...file, mapped }])
+    expect(await load()).toBe(true)
+    mapped[records[149]![0] + 200]! ^= 1
+    expect(await load()).toBe(false)
+    truncateSync(file.path, MIB)
+    expect(await load()).toBe(false)
+  })
+
+  it('leaves the loads to the pool when its thread fails, and says so', async () => {
+    const { file, isResident } = coldSegment(150)
+    const loader = new Loader(new URL('data:text/javascript,throw new Error("no memory")'))
+    const onFailure = vi.fn<(failure: StoreError) => void>()
+    await loader.load([file], onFailure)
+    expect(isResident()).toBe(true)
+    await loader.load([file], onFailure)
+    expect(onFailure.mock.calls).toMatchObject([[{ cause: { message: 'no memory' } }]])
+  })
+})
