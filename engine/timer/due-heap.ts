@@ -103,6 +103,20 @@ export class DueHeap {
     return true
   }
 
+  /** The messages after the next one, in order, each in the same object. Change nothing meanwhile. */
+  *following(): Generator<DueMessage, void, undefined> {
+    const message = createDueMessage()
+    /** The children of those that were visited, the earliest last. */
+    const front: number[] = []
+    for (let index: number | undefined = 0; index !== undefined; index = front.pop()) {
+      if (index > 0 && this.get(index, message)) yield message
+      for (let child = 2 * index + 1; child < Math.min(2 * index + 3, this.#count); child += 1) {
+        const [dueMs, offset] = [this.#due(child), this.#offset(child)]
+        front.splice(front.findLastIndex((one) => this.#isAfter(one, dueMs, offset)) + 1, 0, child)
+      }
+    }
+  }
+
   /** Removes the next message. */
   pop(): void {
     assert(this.#count > 0, 'there is a message')

@@ -240,6 +240,11 @@ export class TimerSlots {
     return this.#heap.get(index, message)
   }
 
+  /** See {@link DueHeap.following}. */
+  following(): Iterable<DueMessage> {
+    return this.#heap.following()
+  }
+
   /** Whether a message of the commit log is loaded and not delivered. */
   has(physicalOffset: number): boolean {
     return this.#heap.has(physicalOffset)

@@ -16,7 +16,7 @@ import type { ReadStep } from './waiting-reads.ts'
 /** Pause after a read that has failed. */
 export const READ_RETRY_MS = 500
 /** Limits for the later records that are loaded together with one. */
-const FOLLOWING_COUNT_MAX = 63
+const FOLLOWING_COUNT_MAX = 255
 const FOLLOWING_BYTES_MAX = MIB
 
 export const RecordStep = {

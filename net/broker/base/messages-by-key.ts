@@ -37,6 +37,7 @@ export async function messagesByKey(
     endTimestampMs: Number.MAX_SAFE_INTEGER,
     countMax,
   })
+  await store.reads.preloadRecords(physicalOffsets)
   const messages: StoredMessage[] = []
   for (const physicalOffset of physicalOffsets.sort((left, right) => right - left)) {
     const record = await store.readRecord(physicalOffset)

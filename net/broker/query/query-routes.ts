@@ -114,6 +114,7 @@ async function queryMessage(
     endTimestampMs: endTimestamp,
     countMax: Math.max(0, countWanted),
   })
+  await store.reads.preloadRecords(matches.physicalOffsets)
   const records: Buffer[] = []
   let byteCount = 0
   // The newest first, as many as fit into a frame.

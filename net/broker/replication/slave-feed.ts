@@ -124,7 +124,7 @@ export class SlaveFeed implements Receiver {
         this.#protocol.frameEnd(this.#nextOffset) - this.#nextOffset,
       )
       assert(lengthBytes > 0, 'only a heartbeat is an empty frame')
-      const span = this.#reader.span(this.#nextOffset, lengthBytes)
+      const span = this.#reader.spanInSequence(this.#nextOffset, lengthBytes)
       if (span instanceof Promise) {
         void this.#pushAfter(span)
         return

@@ -15,7 +15,7 @@ import type { Missing } from '../../../engine/read/log-span.ts'
 import { createDueMessage, DueKind } from '../../../engine/timer/due-heap.ts'
 import { LoadStep, type TimerSlots } from '../../../engine/timer/timer-slots.ts'
 import { secondOf } from '../../../engine/timer/timer-wheel.ts'
-import { RecordCursor, type RecordPlace, RecordStep } from '../../../workers/read/record-cursor.ts'
+import { RecordCursor, RecordStep } from '../../../workers/read/record-cursor.ts'
 import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { TIMER_TOPIC } from '../../protocol/system-topics.ts'
 import {
@@ -78,7 +78,7 @@ export class DueMessages implements DeliverySource {
     this.#parts = parts
     this.#records = new RecordCursor(parts.store.reads, {
       onResume: (afterMs) => (afterMs > 0 ? this.#waitFor(afterMs) : this.wake()),
-      following: () => this.#following(),
+      following: () => parts.slots.following(),
     })
     this.#view = this.#records.view
   }
@@ -271,10 +271,5 @@ export class DueMessages implements DeliverySource {
     const timerMs = Math.min(Math.max(1, Math.ceil(afterMs)), TIMER_MS_MAX)
     this.#timer = setTimeout(() => this.wake(), timerMs).unref()
     return DeliverOutcome.IDLE
-  }
-
-  *#following(): Generator<RecordPlace, void, undefined> {
-    const later = createDueMessage()
-    for (let index = 1; this.#parts.slots.get(index, later); index += 1) yield later
   }
 }

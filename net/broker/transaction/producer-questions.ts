@@ -99,12 +99,13 @@ export class ProducerQuestions {
     if (this.#isAsking) return
     this.#isAsking = true
     try {
-      const { table } = this.#parts
+      const { store, table } = this.#parts
       const pass = this.#startPass()
       for (let first = table.start; first < pass.end; first += MESSAGES_PER_TICK) {
         // The table may have become shorter meanwhile.
         const end = Math.min(first + MESSAGES_PER_TICK, pass.end, table.end)
         const due = this.#due(first, end, pass)
+        await store.reads.preloadRecords(due.map((offset) => table.physicalOffsetOf(offset)))
         for (const offset of due) {
           if (this.#isInHistory(offset)) this.#askAside(offset, pass.askable)
           else await this.#askAbout(offset, pass.askable)

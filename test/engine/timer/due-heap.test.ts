@@ -43,3 +43,17 @@ test('returns messages by time and then by offset, whatever their order was', ()
   while (expected.length > 0) takeNext()
   takeNext()
 })
+
+test('lists the following messages in the order of their delivery', () => {
+  const random = new SeededRandom()
+  const heap = new DueHeap()
+  const message = createDueMessage()
+  expect([...heap.following()]).toEqual([])
+  for (let physicalOffset = 0; physicalOffset < 500; physicalOffset += 1) {
+    heap.push({ ...message, dueMs: random.below(50), physicalOffset })
+  }
+  const listed = Array.from(heap.following(), ({ physicalOffset }) => physicalOffset)
+  const delivered: number[] = []
+  for (heap.pop(); heap.get(0, message); heap.pop()) delivered.push(message.physicalOffset)
+  expect(listed, `seed ${random.seed}`).toEqual(delivered)
+})
