@@ -9,6 +9,7 @@
  *
  * A seek takes O(log n) reads. An append reads nothing, except two units for every 32 events.
  */
+import type { ColdRange } from '../file/cold-range.ts'
 import type { StreamState } from './stream-table.ts'
 import { createUnit, type UnitLog } from './unit-log.ts'
 
@@ -62,6 +63,8 @@ export class ChainWalk {
   /** The next unit to read, and its event. */
   #number: number
   #offset: number
+  /** The last unit that was on the disk. It is read in any case next, so the walk gets on. */
+  #coldNumber = -1
 
   constructor(units: UnitLog, id: number, state: StreamState, from: number, to: number) {
     this.from = from
@@ -76,16 +79,22 @@ export class ChainWalk {
 
   /**
    * Continues up to the next read that may have waited for the disk.
+   * @param cold gets the range to load before the next step. @default this one waits for it
    * @returns whether the walk is complete
    * @throws as {@link UnitLog.read}
    */
-  step(): boolean {
+  step(cold?: ColdRange[]): boolean {
     const units = this.#units
     const { readCount } = units.files
     const { from } = this
     while (this.#offset >= from && units.files.readCount === readCount) {
       const offset = this.#offset
-      units.read(this.#number, this.#id, offset, unit)
+      const number = this.#number
+      const mayMiss = number !== this.#coldNumber
+      if (!units.tryRead(number, this.#id, offset, unit, mayMiss ? cold : undefined)) {
+        this.#coldNumber = number
+        return false
+      }
       if (offset <= this.#last) {
         this.physicalOffsets[offset - from] = unit.physicalOffset
         this.sizes[offset - from] = unit.recordBytes

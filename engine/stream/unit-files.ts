@@ -8,12 +8,14 @@ import { dataViewOf } from '../base/data-view.ts'
 import { StoreError } from '../base/errors.ts'
 import { openFilesMax } from '../base/open-files-limit.ts'
 import { alignDown } from '../base/units.ts'
+import type { ColdRange } from '../file/cold-range.ts'
 import { DescriptorCache } from '../file/descriptor-cache.ts'
 import { canMap } from '../file/disk-abilities.ts'
 import {
   type FileSystem,
   openIfExists,
   readFully,
+  readIfCached,
   rewriteRange,
   writeFully,
 } from '../file/file-system.ts'
@@ -85,9 +87,10 @@ export class UnitFiles {
 
   /**
    * @param end the files have the units before this one
-   * @returns the position of a unit in {@link view}
+   * @param cold gets the range to load, instead of a wait for the disk
+   * @returns the position of a unit in {@link view}; -1 after adding to `cold`
    */
-  find(unit: number, end: number): number {
+  find(unit: number, end: number, cold?: ColdRange[]): number {
     const { unitsPerFile } = this.#place
     const number = Math.floor(unit / unitsPerFile)
     const at = (unit - number * unitsPerFile) * UNIT_BYTES
@@ -100,7 +103,8 @@ export class UnitFiles {
         return at
       }
     }
-    if (unit < this.#windowStart || unit >= this.#windowEnd) this.#fill(file.path, unit, end)
+    const isInWindow = unit >= this.#windowStart && unit < this.#windowEnd
+    if (!isInWindow && !this.#fill(file.path, unit, end, cold)) return -1
     this.view = this.#windowView
     return (unit - this.#windowStart) * UNIT_BYTES
   }
@@ -220,7 +224,7 @@ export class UnitFiles {
     }
   }
 
-  #fill(path: string, unit: number, end: number): void {
+  #fill(path: string, unit: number, end: number, cold: ColdRange[] | undefined): boolean {
     const { files, unitsPerFile } = this.#place
     const fileStart = alignDown(unit, unitsPerFile)
     const isBefore = unit < this.#windowStart && unit >= this.#windowStart - NEAR_UNITS
@@ -233,10 +237,18 @@ export class UnitFiles {
     const range = { start: 0, lengthBytes, position: (start - fileStart) * UNIT_BYTES }
     this.#windowEnd = this.#windowStart
     this.readCount += 1
-    if (readFully(files, fd, this.#window, range) < lengthBytes) {
-      throw new CorruptStreamFile(path, 'is too short')
+    if (cold === undefined) {
+      const count = readFully(files, fd, this.#window, range)
+      if (count < lengthBytes) throw new CorruptStreamFile(path, 'is too short')
+    } else if (!readIfCached(files, fd, this.#window, range)) {
+      // A chain leads backwards.
+      const from = Math.max(fileStart, unit + 1 - WINDOW_UNITS)
+      const position = (from - fileStart) * UNIT_BYTES
+      cold.push({ path, position, lengthBytes: (until - from) * UNIT_BYTES })
+      return false
     }
     this.#windowStart = start
     this.#windowEnd = until
+    return true
   }
 }

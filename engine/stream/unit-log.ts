@@ -16,6 +16,7 @@
 import { assert } from '../base/assert.ts'
 import { dataViewOf } from '../base/data-view.ts'
 import { alignDown, HIGH_WORD } from '../base/units.ts'
+import type { ColdRange } from '../file/cold-range.ts'
 import { CorruptStreamFile, UNIT_BYTES, UnitFiles, type UnitPlace } from './unit-files.ts'
 
 const ID_AT = 0
@@ -116,7 +117,17 @@ export class UnitLog {
 
   /** Reads the unit of an event. @throws {CorruptStreamFile} when it is any other */
   read(number: number, id: number, offset: number, unit: Unit): Unit {
-    const at = this.#find(number)
+    return this.#decode(this.#find(number), number, id, offset, unit)
+  }
+
+  /** Like {@link read}. @returns false when the unit is on the disk, and its range is in `cold` */
+  tryRead(number: number, id: number, offset: number, unit: Unit, cold?: ColdRange[]): boolean {
+    const at = this.#find(number, cold)
+    if (at >= 0) this.#decode(at, number, id, offset, unit)
+    return at >= 0
+  }
+
+  #decode(at: number, number: number, id: number, offset: number, unit: Unit): Unit {
     const { view } = this.files
     const isIntact = view.getUint16(at + CHECK_AT, true) === this.#checksum(view, at, offset)
     if (!isIntact || view.getUint32(at + ID_AT, true) !== id) throw this.corrupt(number)
@@ -160,9 +171,9 @@ export class UnitLog {
   }
 
   /** @returns the position of a unit in `files.view` */
-  #find(number: number): number {
+  #find(number: number, cold?: ColdRange[]): number {
     if (number <= 0 || number >= this.end) throw this.corrupt(Math.max(number, 0))
-    if (number < this.#savedEnd) return this.files.find(number, this.#savedEnd)
+    if (number < this.#savedEnd) return this.files.find(number, this.#savedEnd, cold)
     const index = number - this.#blocksStart
     this.files.view = this.#blocks[Math.floor(index / BLOCK_UNITS)]!.view
     return (index % BLOCK_UNITS) * UNIT_BYTES

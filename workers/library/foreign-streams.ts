@@ -26,13 +26,13 @@ export class ForeignStreams {
   }
 
   /** Runs a step when the view has reached the log's present end. */
-  use<T>(step: (view: StreamView, log: LogRange) => T): Promise<T> {
+  use<T>(step: (view: StreamView, log: LogRange) => T | Promise<T>): Promise<T> {
     const run = async (): Promise<T> => {
       for (let attempt = 1; ; attempt += 1) {
         const log = this.#logRange()
         try {
           await this.#view.catchUp(log.minOffset, log.maxOffset)
-          return step(this.#view, log)
+          return await step(this.#view, log)
         } catch (error) {
           const isReplaced = systemErrorCode(error) === 'STORE_FILE_INVALID'
           const isTrimmed = this.#logRange().minOffset > log.minOffset

@@ -28,6 +28,7 @@ export interface KeyQuery {
 const COUNT_DEFAULT = 32
 /** Factor by which a look-up grows when too few of its candidates match. */
 const GROWTH = 4
+const PRELOADED_COUNT = 256
 
 /** @throws {StoreError} `STORE_ARGUMENT_INVALID` */
 export function checkQuery(topic: string, key: string, range: QueryRange): KeyQuery {
@@ -54,7 +55,10 @@ export async function queryByKey(store: ThreadedStore, query: KeyQuery): Promise
   const view = createRecordView()
   for (let count = countMax; found.length < countMax; count *= GROWTH) {
     const { physicalOffsets } = await store.queries.findByKey({ ...wanted, countMax: count })
-    for (const offset of physicalOffsets) {
+    for (const [index, offset] of physicalOffsets.entries()) {
+      if (index % PRELOADED_COUNT === 0 && found.length < countMax) {
+        await store.reads.preloadRecords(physicalOffsets.slice(index, index + PRELOADED_COUNT))
+      }
       const isDeleted = offset < store.deletions.untilOffsetOf(topic)
       if (isDeleted || seen.has(offset) || found.length === countMax) continue
       seen.add(offset)

@@ -1,8 +1,5 @@
 /** Reads pages of a queue by its consume queue files. */
-import { open } from 'node:fs/promises'
 import { StoreError } from '../../engine/base/errors.ts'
-import { KIB } from '../../engine/base/units.ts'
-import type { ColdRange } from '../../engine/file/cold-range.ts'
 import type { FileSystem } from '../../engine/file/file-system.ts'
 import { storeErrorOf } from '../../engine/file/system-failure.ts'
 import {
@@ -12,7 +9,9 @@ import {
 } from '../../engine/queue/consume-queue-files.ts'
 import { listConsumeQueues } from '../../engine/queue/consume-queue-store.ts'
 import { unitsOf } from '../../engine/queue/queue-units.ts'
-import { lookUpInMemory } from '../read/memory-look-up.ts'
+import { byFile } from '../read/load-plan.ts'
+import { loader } from '../read/loader.ts'
+import { lookUpInMemory, lookUpWithLoads } from '../read/memory-look-up.ts'
 import type { QueueUnit } from '../read/unit-pages.ts'
 import { POSITIONS_TOPIC } from '../retention/kept-positions.ts'
 import type { QueueName } from './arguments.ts'
@@ -21,8 +20,6 @@ import type { QueuePart } from './log-source.ts'
 import { type Places, pagePart, type SegmentFiles } from './segment-files.ts'
 
 const PAGE_COUNT_MAX = 1000
-/** Covers the units of a page. */
-const WARM_BYTES = 32 * KIB
 
 interface Units extends Places {
   readonly queueOffsets: readonly number[]
@@ -98,10 +95,11 @@ export class QueueFiles {
       return { queueOffsets, physicalOffsets, sizes }
     }
     try {
-      const end = lookUpInMemory(this.#files, read)
-      if (end.kind === 'found') return end.found
-      if (end.kind === 'cold') await warm(end.range)
-      return read(this.#files)
+      const end = await lookUpWithLoads(
+        () => lookUpInMemory(this.#files, read),
+        (ranges) => loader.load(byFile(ranges)),
+      )
+      return end?.found ?? read(this.#files)
     } catch (error) {
       throw error instanceof StoreError ? error : storeErrorOf(error, 'read', location.directory)
     }
@@ -127,14 +125,4 @@ export function listedQueues(names: readonly QueueName[], wanted?: string): Queu
       if (left.topic === right.topic) return left.queueId - right.queueId
       return left.topic < right.topic ? -1 : 1
     })
-}
-
-/** Loads a range into the page cache without blocking the event loop. */
-async function warm({ path, position }: ColdRange): Promise<void> {
-  const file = await open(path)
-  try {
-    await file.read(Buffer.allocUnsafe(WARM_BYTES), 0, WARM_BYTES, position)
-  } finally {
-    await file.close()
-  }
 }

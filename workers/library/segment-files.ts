@@ -1,12 +1,13 @@
 /**
  * Reads pages of records from the segment files. Data in the page cache is read at once, and other
- * data in libuv's threads. Records are copied: a view of a mapping would change when it is closed.
+ * data after the loader. Records are copied: a view of a mapping would change when it is closed.
  */
-import { read } from 'node:fs'
-import { promisify } from 'node:util'
+
 import { StoreError } from '../../engine/base/errors.ts'
+import { performance } from '../../engine/base/real-timers.ts'
 import { alignDown, KIB } from '../../engine/base/units.ts'
-import type { FileSystem } from '../../engine/file/file-system.ts'
+import { canMap } from '../../engine/file/disk-abilities.ts'
+import { type FileSystem, readFully, readIfCached } from '../../engine/file/file-system.ts'
 import { findSegment } from '../../engine/file/store-layout.ts'
 import { storeErrorOf } from '../../engine/file/system-failure.ts'
 import {
@@ -19,6 +20,7 @@ import { BLANK_MAGIC, RECORD_MIN_BYTES } from '../../engine/format/record-format
 import { RepeatedText } from '../../engine/format/repeated-text.ts'
 import { isOffset } from '../../engine/format/segment-name.ts'
 import type { LogLocation } from '../../engine/log/log-scanner.ts'
+import { loader } from '../read/loader.ts'
 import { LazyRecord } from './log-record.ts'
 
 /** The usual size of a page. It has at least one record. */
@@ -27,10 +29,11 @@ const PAGE_BYTES = 256 * KIB
 const GAP_BYTES_MAX = 2 * KIB
 /** V8 may move a smaller buffer while the kernel writes to it. */
 const BUFFER_BYTES_MIN = 128
+/** The portable mode cannot ask what is in memory. A page that takes this long is not. */
+const PORTABLE_MS_MAX = 4
 
 const WITH_CRC = { checkCrc: true }
 const WITHOUT_CRC = { checkCrc: false }
-const readAsync = promisify(read)
 
 /** Records of one queue in one segment, in ascending order. */
 export interface Places {
@@ -182,20 +185,27 @@ export class SegmentFiles {
     const files = this.#files
     const start = this.startOf(spans[0]!.offset)
     const path = findSegment(files, this.#log.directory, start)
+    const rangeOf = ({ offset, at, lengthBytes }: Span) => {
+      return { start: at, lengthBytes, position: offset - start }
+    }
     let fd = -1
     try {
       fd = files.open(path, 'read')
-      for (const { offset, at, lengthBytes } of spans) {
-        for (let done = 0; done < lengthBytes; ) {
-          const range = [at + done, lengthBytes - done, offset - start + done] as const
-          let count = files.readCached(fd, bytes, ...range)
-          if (count <= 0) count = (await readAsync(fd, bytes, ...range)).bytesRead
-          if (count === 0) throw new Error('the file is too short')
-          done += count
+      const endMs = canMap(files) ? undefined : performance.now() + PORTABLE_MS_MAX
+      const firstCold = spans.findIndex((span) => {
+        const isLate = endMs !== undefined && performance.now() > endMs
+        return isLate || !readIfCached(files, fd, bytes, rangeOf(span))
+      })
+      if (firstCold < 0) return
+      const cold = spans.slice(firstCold).map(rangeOf)
+      await loader.load([{ path, ranges: cold.flatMap((one) => [one.position, one.lengthBytes]) }])
+      for (const range of cold) {
+        if (readFully(files, fd, bytes, range) < range.lengthBytes) {
+          throw new Error('the file is too short')
         }
       }
     } catch (error) {
-      throw storeErrorOf(error, 'read', path)
+      throw error instanceof StoreError ? error : storeErrorOf(error, 'read', path)
     } finally {
       if (fd !== -1) files.close(fd)
     }

@@ -18,6 +18,7 @@ import { streamsFolder } from '../../engine/stream/stream-index.ts'
 import { StreamKeeper } from '../../engine/stream/stream-keeper.ts'
 import type { Steps } from '../../engine/stream/stream-steps.ts'
 import { CorruptStreamFile } from '../../engine/stream/unit-files.ts'
+import { unlessExpired } from '../read/memory-look-up.ts'
 import { isPassing } from '../read/patient-reads.ts'
 import { type NowOrLater, type StoreReader } from '../read/store-reader.ts'
 import type { ToReput } from '../threads/messages.ts'
@@ -212,7 +213,10 @@ export class StoreStreams extends LiveStreams {
     let isRebuilt = false
     return this.#store.reads.patience.repeat(async () => {
       for (;;) {
-        await (this.isReady ? nextTurn() : this.whenReady())
+        if (read !== undefined && read.cold.length > 0 && version === this.#version) {
+          await this.#store.reads.loadFiles(read.cold).catch(unlessExpired)
+          read.cold.length = 0
+        } else await (this.isReady ? nextTurn() : this.whenReady())
         this.#assertOpen()
         if (!this.isReady) continue
         if (version !== this.#version) read = undefined

@@ -1,16 +1,17 @@
 /**
- * Copies the records of a stream, which lie far apart. They are read with `pread` on the event
- * loop, in slices: most are in the page cache, and a trip to another thread takes twenty times as
- * long as such a read. A mapping is faster still, but only for pages that it has touched before,
- * which then count as memory of the process. So only a busy reader uses it.
+ * Copies the records of a stream, which lie far apart. Those in the page cache are read with `pread`
+ * on the event loop, in slices, and the others after the loader has brought them there. A mapping is
+ * faster still, but only for pages that it has touched before, which then count as memory of the
+ * process. So only a busy reader uses it.
  */
 import { StoreError } from '../../engine/base/errors.ts'
 import { openFilesMax } from '../../engine/base/open-files-limit.ts'
 import { performance } from '../../engine/base/real-timers.ts'
 import { KIB } from '../../engine/base/units.ts'
+import type { ColdRange } from '../../engine/file/cold-range.ts'
 import { DescriptorCache } from '../../engine/file/descriptor-cache.ts'
 import { canMap } from '../../engine/file/disk-abilities.ts'
-import { type FileSystem, readFully } from '../../engine/file/file-system.ts'
+import { type FileSystem, readFully, readIfCached } from '../../engine/file/file-system.ts'
 import { readInt32, readInt64 } from '../../engine/format/big-endian.ts'
 import { PHYSICAL_OFFSET_AT, RECORD_SIZE_AT } from '../../engine/format/record-format.ts'
 import type { CommitLog } from '../../engine/log/commit-log.ts'
@@ -38,12 +39,12 @@ export interface StreamPage {
 
 /** The log, for the reads of all pages. */
 export class PageSource {
+  readonly canMap: boolean
   readonly #files: FileSystem
   readonly #log: CommitLog
   readonly #segments: CommitLog['segments']
   readonly #resident = new ResidentBlocks(SCATTERED_CACHED_MS)
   readonly #descriptors: DescriptorCache
-  readonly #canMap: boolean
   #periodEndMs = 0
   #rangeCount = 0
   #busyUntilMs = 0
@@ -52,7 +53,7 @@ export class PageSource {
     this.#files = files
     this.#log = log
     this.#segments = log.segments
-    this.#canMap = canMap(files)
+    this.canMap = canMap(files)
     const countMax = openFilesMax('queue-readers')
     this.#descriptors = new DescriptorCache(files, { intent: 'read', countMax })
   }
@@ -64,13 +65,13 @@ export class PageSource {
       this.#periodEndMs = nowMs + BUSY_PERIOD_MS
       this.#rangeCount = 0
     }
-    return this.#canMap && nowMs < this.#busyUntilMs
+    return this.canMap && nowMs < this.#busyUntilMs
   }
 
   /** The mapping of a range's segment, if the reader is busy and the range is in memory. */
   mapped(offset: number, lengthBytes: number, nowMs: number): Buffer | undefined {
     this.#rangeCount += 1
-    if (!this.#canMap || nowMs >= this.#busyUntilMs || lengthBytes > MAPPED_BYTES_MAX) {
+    if (!this.canMap || nowMs >= this.#busyUntilMs || lengthBytes > MAPPED_BYTES_MAX) {
       return undefined
     }
     const segment = this.#segments.find(offset)!
@@ -83,13 +84,19 @@ export class PageSource {
     return offset - this.#segments.find(offset)!.startOffset
   }
 
-  read(offset: number, lengthBytes: number, target: Buffer, start: number): void {
+  inFile(offset: number, lengthBytes: number): ColdRange {
     const { path, startOffset } = this.#segments.find(offset)!
+    return { path, position: offset - startOffset, lengthBytes }
+  }
+
+  /** @returns false when the range is on the disk, unless `mayWait` */
+  read(wanted: ColdRange, target: Buffer, start: number, mayWait: boolean): boolean {
+    const { path, position, lengthBytes } = wanted
     const fd = this.#descriptors.get(path)
-    const range = { start, lengthBytes, position: offset - startOffset }
-    if (fd === undefined || readFully(this.#files, fd, target, range) < lengthBytes) {
-      throw new StoreError('STORE_IO_FAILED', `cannot read ${path}: it is missing or too short`)
-    }
+    const range = { start, lengthBytes, position }
+    if (fd !== undefined && !mayWait) return readIfCached(this.#files, fd, target, range)
+    if (fd !== undefined && readFully(this.#files, fd, target, range) === lengthBytes) return true
+    throw new StoreError('STORE_IO_FAILED', `cannot read ${path}: it is missing or too short`)
   }
 
   /** Whether a range is within one segment of the log. */
@@ -112,11 +119,15 @@ export class PageSource {
 
 /** The read of one page, which can be continued in a later turn of the event loop. */
 export class PageRead {
+  /** The ranges to load, and to remove from here, before the next {@link advance}. */
+  readonly cold: ColdRange[] = []
   readonly #source: PageSource
   readonly #walk: ChainWalk
   readonly #isReverse: boolean
   #page: (StreamPage & { readonly starts: number[] }) | undefined
   #copiedCount = 0
+  /** Whether the remaining records were handed to the loader. That happens once. */
+  #isLoaded = false
 
   /** @param isReverse a page that is too large keeps its last records, not its first */
   constructor(source: PageSource, walk: ChainWalk, isReverse: boolean) {
@@ -127,14 +138,16 @@ export class PageRead {
 
   /**
    * @param nowMs monotonic
-   * @returns undefined when the slice has ended first
+   * @returns undefined when the slice has ended first, or {@link cold} has ranges
    * @throws {StoreError} `STORE_RECORD_CORRUPT`; as {@link ChainWalk.step}; errors of the system
    */
   advance(nowMs: number): StreamPage | undefined {
     const source = this.#source
     const walk = this.#walk
     const endMs = nowMs + SLICE_MS
-    while (!walk.step()) if (performance.now() > endMs) return undefined
+    while (!walk.step(this.cold)) {
+      if (this.cold.length > 0 || performance.now() > endMs) return undefined
+    }
     this.#page ??= this.#plan()
     const { firstOffset, bytes, starts } = this.#page
     while (this.#copiedCount < starts.length - 1) {
@@ -144,15 +157,29 @@ export class PageRead {
       const at = starts[this.#copiedCount]!
       const lengthBytes = starts[this.#copiedCount + count]! - at
       const mapped = source.mapped(offset, lengthBytes, nowMs)
-      if (mapped === undefined) source.read(offset, lengthBytes, bytes, at)
-      else {
+      if (mapped !== undefined) {
         const start = mapped.byteOffset + source.positionOf(offset)
         bytes.set(new Uint8Array(mapped.buffer, start, lengthBytes), at)
+      } else if (!source.read(source.inFile(offset, lengthBytes), bytes, at, this.#isLoaded)) {
+        return this.#loadRest()
       }
       for (let done = 0; done < count; done += 1) this.#check(index + done)
-      if (mapped === undefined && performance.now() > endMs) return undefined
+      // The portable mode knows a cold page only by its time.
+      if (mapped === undefined && performance.now() > endMs) {
+        return source.canMap || this.#isLoaded ? undefined : this.#loadRest()
+      }
     }
     return this.#page
+  }
+
+  #loadRest(): undefined {
+    const { firstOffset, starts } = this.#page!
+    const { from, physicalOffsets, sizes } = this.#walk
+    this.#isLoaded = true
+    for (let count = this.#copiedCount; count < starts.length - 1; count += 1) {
+      const index = firstOffset - from + count
+      this.cold.push(this.#source.inFile(physicalOffsets[index]!, sizes[index]!))
+    }
   }
 
   /** The number of records from an index on that follow each other in the log. */

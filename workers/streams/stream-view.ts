@@ -2,9 +2,11 @@
  * The streams of a store that another process may be writing. It loads the saved table, keeps the
  * units of later records in memory, and changes no file.
  */
+
 import { StoreError } from '../../engine/base/errors.ts'
 import { silentLogger } from '../../engine/base/logger.ts'
 import { SerialTasks } from '../../engine/base/serial-tasks.ts'
+import type { ColdRange } from '../../engine/file/cold-range.ts'
 import { nodeFileSystem } from '../../engine/file/node-file-system.ts'
 import type { StoreLayout } from '../../engine/file/store-layout.ts'
 import { withStoreCode } from '../../engine/file/system-failure.ts'
@@ -14,6 +16,9 @@ import { StreamIndex, type StreamPlace } from '../../engine/stream/stream-index.
 import { type LogBounds, StreamRecovery } from '../../engine/stream/stream-recovery.ts'
 import type { Steps } from '../../engine/stream/stream-steps.ts'
 import { CorruptStreamFile } from '../../engine/stream/unit-files.ts'
+import { byFile } from '../read/load-plan.ts'
+import { loader } from '../read/loader.ts'
+import { unlessExpired } from '../read/memory-look-up.ts'
 import { runSteps } from './stream-steps.ts'
 
 /** After this many more units in memory, the writer has saved a newer table. */
@@ -102,10 +107,12 @@ export class StreamView {
    * The first events of a range that exist, or with `reverse` the last ones.
    * @throws {StoreError} `STORE_FILE_INVALID` when units are gone or corrupt: catch up again
    */
-  places(id: number, from: number, to: number, reverse: boolean): StreamPlaces {
+  async places(id: number, from: number, to: number, reverse: boolean): Promise<StreamPlaces> {
     const walk = this.#index.walk(id, from, to, reverse)
     try {
-      while (!walk.step());
+      for (const cold: ColdRange[] = []; !walk.step(cold); ) {
+        if (cold.length > 0) await loader.load(byFile(cold.splice(0))).catch(unlessExpired)
+      }
     } catch (error) {
       this.#noteFailure(error)
       throw withStoreCode(error, 'read the streams in', this.#place.work)

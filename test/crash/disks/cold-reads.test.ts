@@ -1,0 +1,83 @@
+/** On a disk with latency, the loader makes the reads of the library, and wastes none. */
+import { execFileSync } from 'node:child_process'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { KIB, MIB } from '../../../engine/base/units.ts'
+import { SlowDisk, whyNoSlowDisk } from '../../../scripts/slow-disk/slow-disk.ts'
+import { openReader, openStore } from '../../../workers/index.ts'
+import { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+
+const COUNT = 1000
+const BODIES = Array.from({ length: COUNT }, (_, index) => `${index} `.padEnd(KIB, 'x'))
+const OPTIONS = { segmentBytes: 16 * MIB, blockHashBytesPerSecond: 0 }
+const why = whyNoSlowDisk()
+
+describe.skipIf(why !== '')(`a topic with 2 % of the log${why}`, () => {
+  let disk: SlowDisk
+  let path: string
+
+  beforeAll(async () => {
+    disk = new SlowDisk()
+    path = join(disk.path, 'store')
+    await using store = await openStore(path, OPTIONS)
+    for (const body of BODIES) {
+      await store.append({ topic: 'rare', stream: 'one', keys: ['key'], body })
+      await store.append({ topic: 'bulk', body: Buffer.alloc(50 * KIB) })
+    }
+  })
+  afterAll(() => disk[Symbol.dispose]())
+
+  /** Evicts the store, and reads all messages. */
+  async function costOf(read: () => Promise<readonly string[]>) {
+    const drop = ['dd', 'if={}', 'iflag=nocache', 'count=0', 'status=none']
+    const folders = ['commitlog', 'consumequeue', 'index', 'agena/streams']
+    execFileSync('find', [...folders, '-type', 'f', '-exec', ...drop, ';'], { cwd: path })
+    const ownBytes = () =>
+      Number(/read_bytes: (\d+)/.exec(readFileSync('/proc/thread-self/io', 'latin1'))![1])
+    const before = { all: disk.reads().bytes, own: ownBytes() }
+    expect(await read()).toEqual(BODIES)
+    const bytes = disk.reads().bytes - before.all
+    expect(bytes / COUNT).toBeGreaterThan(4 * KIB)
+    // Asking whether a page is in memory starts its read, which counts for the event loop.
+    expect((ownBytes() - before.own) / bytes).toBeLessThan(0.25)
+    return bytes / COUNT
+  }
+
+  async function bodiesOf(records: AsyncIterable<{ readonly body: Buffer }>): Promise<string[]> {
+    const bodies: string[] = []
+    for await (const { body } of records) bodies.push(body.toString())
+    return bodies
+  }
+
+  test.each([{}, { stream: 'one' }])('a scan of %o, in the store and a reader', async (part) => {
+    await using store = await openStore(path, OPTIONS)
+    await using reader = await openReader(path)
+    for (const source of [store, reader]) {
+      const scan = () => bodiesOf(source.scan({ topic: 'rare', ...part }))
+      await scan()
+      expect(await costOf(scan)).toBeLessThan(8 * KIB)
+    }
+  })
+
+  test('a query by key', async () => {
+    await using store = await openStore(path, OPTIONS)
+    const query = async () =>
+      (await store.query('rare', 'key', { countMax: COUNT })).map(({ body }) => body.toString())
+    expect(await costOf(query)).toBeLessThan(10 * KIB)
+  })
+
+  test('pulls', async () => {
+    await using store = await ThreadedStore.open(path, OPTIONS)
+    const pullAll = async (): Promise<string[]> => {
+      const bodies: string[] = []
+      while (bodies.length < COUNT) {
+        const request = { queueOffset: bodies.length, messageCountMax: 32 }
+        const { records } = await store.read('rare', 0, request)
+        bodies.push(...records.toString('latin1').match(/\d+ x{1000,}/g)!)
+      }
+      return bodies
+    }
+    expect(await costOf(pullAll)).toBeLessThan(8 * KIB)
+  })
+})
