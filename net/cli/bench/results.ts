@@ -99,6 +99,8 @@ export interface Measurement {
   readonly loopCpuUs?: number | undefined
   /** Growth of the brokers' commit logs. */
   readonly logBytesPerSecond?: number | undefined
+  /** Of a catch-up. The requests are those of the whole disk, and 0 where it has no statistics. */
+  readonly diskReads?: { readonly requestsPerMessage: number; readonly bytesPerMessage: number }
   readonly usage: Usage
   readonly seconds: readonly Second[]
 }

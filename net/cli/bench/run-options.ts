@@ -1,7 +1,15 @@
 import type { MessageOptions } from '../load/bench-options.ts'
 
 /** The parts of a run without a workload file, for `--only`. */
-export const PART_NAMES = ['limits', 'send', 'sync', 'latency', 'sweep', 'library'] as const
+export const PART_NAMES = [
+  'limits',
+  'send',
+  'sync',
+  'latency',
+  'sweep',
+  'catch-up',
+  'library',
+] as const
 export type PartName = (typeof PART_NAMES)[number]
 
 /** The figures that `agena bench compare` can check, for `--metrics`. */

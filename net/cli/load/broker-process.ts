@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { systemErrorCode } from '../../../engine/base/errors.ts'
 import { KIB } from '../../../engine/base/units.ts'
 import { LoadError } from './errors.ts'
@@ -41,6 +41,12 @@ export class BrokerProcess {
   /** Anonymous memory: heaps and stacks, but no mapped files. */
   rssAnonBytes(): number {
     return Number(/^RssAnon:\s*(\d+) kB$/m.exec(this.#read('status'))?.[1]) * KIB
+  }
+
+  /** The bytes that it has had read from a disk so far; 0 where the kernel does not count them. */
+  readBytes(): number {
+    if (!existsSync('/proc/self/io')) return 0
+    return Number(/^read_bytes: (\d+)$/m.exec(this.#read('io'))?.[1])
   }
 
   #usOf(stat: string): number {

@@ -46,6 +46,14 @@ export class DiskAccount {
   }
 }
 
+/** The reads of a folder's whole disk so far; none where the kernel counts nothing. */
+export function diskReadsOf(directory: string): { requests: number; bytes: number } {
+  const path = statPathOf(directory)
+  if (path === undefined) return { requests: 0, bytes: 0 }
+  const [requests, , sectors] = readFileSync(path, 'latin1').trim().split(/\s+/)
+  return { requests: Number(requests), bytes: Number(sectors) * SECTOR_BYTES }
+}
+
 /** Only the disk itself counts flushes, not the partition on it. */
 function statPathOf(directory: string): string | undefined {
   const { dev } = statSync(directory, { bigint: true })

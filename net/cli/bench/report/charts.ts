@@ -66,7 +66,7 @@ export function timelineCharts({ scenarios, sweep }: RunResults): Chart[] {
     .sort((left, right) => left.atSeconds - right.atSeconds)
   // Drains alternate with the sends, inside their band.
   const bands = loads
-    .filter(({ id }) => id !== 'drain')
+    .filter(({ id }) => !id.startsWith('drain'))
     .map(({ id, rounds }) => ({ label: id.replace(/.*-serial/, 'serial'), ...spanOf(rounds) }))
     .sort((left, right) => left.from - right.from)
   const chart = (title: string, y: Axis, lines: Record<string, keyof Second>): Chart => {

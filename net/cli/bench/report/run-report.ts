@@ -102,6 +102,15 @@ function scenarioHighlights({ id, title, kind, rounds }: Scenario): Labelled[] {
   const median = (unit: Unit, read: (round: Measurement) => number | undefined): string =>
     formatValue(unit, medianOf(rounds.flatMap((round) => read(round) ?? [])))
   const rate = `${median('rate', (round) => round.ratePerSecond)} msg/s`
+  if (rounds[0]?.diskReads !== undefined) {
+    const requests = medianOf(rounds.map(({ diskReads }) => diskReads!.requestsPerMessage))
+    const bytes = median('bytes', ({ diskReads }) => diskReads?.bytesPerMessage)
+    const reads = requests > 0 ? `${bytes} in ${requests.toFixed(2)} requests` : bytes
+    return [
+      [title, rate],
+      ['read from the disk per message', reads],
+    ]
+  }
   if (kind !== 'paced')
     return /^(send(-sync|-\d+-(shards|threads))?|catch-up)$/.test(id) ? [[title, rate]] : []
   const p99: Labelled = [`p99, ${title}`, median('us', ({ latency }) => latency?.p99Us)]

@@ -5,6 +5,7 @@ import { assertStampable, mixShapeOf } from '../../load/mix/mix-options.ts'
 import { formatValue } from '../page/chart.ts'
 import type { ScenarioDescription } from '../results.ts'
 import type { PartName, RunOptions } from '../run-options.ts'
+import { measureCatchUp } from './catch-up.ts'
 import { measureLibrary } from './library.ts'
 import {
   connect,
@@ -69,6 +70,7 @@ export async function runStandardSuite(run: Run): Promise<void> {
   if (has('sync') && !hasSyncedSends) {
     await measureBrokers(run, mix, ['send'], ['flushDiskType=SYNC_FLUSH'])
   }
+  if (has('catch-up')) await measureCatchUp(run, timesOf(options))
   if (has('library')) await measureLibrary(run, mix, timesOf(options))
 }
 
