@@ -53,7 +53,8 @@ const metrics = {
   rssAnonBytes: { heading: 'RssAnon MiB', better: 'less', format: formatMib },
   addedBytes: { heading: 'of it added', format: formatMib },
   readyMs: { heading: 'ready', better: 'less', format: (ms) => formatTime(ms * THOUSAND) },
-  diskReadBytes: { heading: 'disk MiB', format: formatMib },
+  readsPerMessage: { heading: 'disk reads/msg', ...FRACTION },
+  readKibPerMessage: { heading: 'KiB read/msg', format: (kib) => kib.toFixed(1) },
   generatorUs: { heading: 'generator µs', ...FRACTION },
   generatorCores: { heading: 'its cores', ...FRACTION },
   // When other programs keep more cores busy, a measurement says little.

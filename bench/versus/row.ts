@@ -14,6 +14,10 @@ export type Contender =
   | 'Agena, index off'
   | 'Agena, no threads'
   | 'Agena, 2 threads'
+  | BacklogControl
+
+/** The same backlog from the page cache, shorter, not at all, or without a broker. */
+type BacklogControl = 'Agena, in memory' | 'Agena, a tenth' | 'Agena, no catch-up' | 'bare reads'
 
 export const BROKERS: readonly Contender[] = ['Agena', 'RocketMQ']
 export const BY_THREADS = ['Agena, no threads', 'Agena, 2 threads'] as const
@@ -49,6 +53,15 @@ export interface SendShape {
 /** 128 B, 256 in flight. */
 export const USUAL_SEND: SendShape = { bodyBytes: 128, batch: 1, connections: 16, inFlight: 16 }
 
+/** Messages of 1 KiB in topics of four queues, among those of another topic. */
+export interface BacklogLayout {
+  readonly name: string
+  readonly topicCount: number
+  readonly messageCount: number
+  /** Their part of the log. */
+  readonly share: number
+}
+
 /** Work that a row measures. `words` are arguments of `agena bench`. */
 export type Work =
   | { readonly kind: 'send'; readonly shape: SendShape; readonly words: readonly string[] }
@@ -63,7 +76,14 @@ export type Work =
   /** The highest end-to-end rate whose p99 latency stays within a limit. */
   | { readonly kind: 'sweep'; readonly p99LimitMs: number }
   /** Reads of messages that are only on the disk. */
-  | { readonly kind: 'cold'; readonly bodyBytes: number; readonly messageCount: number }
+  | {
+      readonly kind: 'backlog'
+      readonly disk: NonNullable<SideShape['backlogDisk']>
+      readonly layout: BacklogLayout
+      /** `live` measures other messages, beside pulls at half their top speed. */
+      readonly use: 'pulls' | 'grpc' | 'timers' | 'live'
+      readonly groupCount?: number
+    }
   /** Pops without acks, and the redelivery of other messages meanwhile. */
   | { readonly kind: 'in flight'; readonly messageCount: number }
   /** Appends to the store as a library. */

@@ -1,4 +1,5 @@
 import { KIB } from '../../engine/base/units.ts'
+import { backlogRows } from './backlog/backlog-rows.ts'
 import { grpcRows, inFlightRow, popRow } from './pop-rows.ts'
 import {
   BROKERS,
@@ -29,7 +30,6 @@ import {
 
 const SIZES = [128, KIB]
 const PULLS = { level: 'read', inFlight: '16', batch: 32 } as const
-const COLD = { kind: 'cold', bodyBytes: KIB, messageCount: 250_000 } as const
 const PULLED_COUNT = 400_000
 const BACKLOG_COUNT = 1_000_000
 const ROUTES = { kind: 'routes', connections: 16, inFlight: 4 } as const
@@ -75,7 +75,7 @@ const allRows: readonly Row[] = [
   ...grpcRows(false),
   ...[1, 32].map(consumerRow),
   ...SIZES.flatMap((bytes) => [256, KIB].map((inFlight) => producerRow(bytes, inFlight))),
-  createRow('cold-1k', 'pull from disk', COLD, { ...PULLS, size: sizeText(KIB) }),
+  ...backlogRows,
   ...plainRows('sync'),
   ...grpcRows(true),
   inFlightRow,

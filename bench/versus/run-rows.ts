@@ -2,11 +2,11 @@
 import { assert } from '../../engine/base/assert.ts'
 import { openFilesMax } from '../../engine/base/open-files-limit.ts'
 import { BrokerProcess } from '../../net/cli/load/broker-process.ts'
+import { measureBacklog } from './backlog/backlog-load.ts'
 import { measureAppend } from './loads/append-load.ts'
 import { fillTopics, type LoadTimes, runBoth, runLoad } from './loads/bench-command.ts'
 import { runPeer } from './loads/child-report.ts'
 import { measureClient } from './loads/client-load.ts'
-import { runColdRow } from './loads/cold-load.ts'
 import type { IdleRequest } from './loads/idle-peer.ts'
 import { measureInFlight } from './loads/in-flight-load.ts'
 import type { PushRequest } from './loads/push-peer.ts'
@@ -32,7 +32,7 @@ import { warmUp, warmUpMsOf, withNewSide } from './sides/start-side.ts'
 import { threadsMsOf, warmUpUntilSteady } from './steady-warm-up.ts'
 
 /** These rows start processes of their own. */
-const UNSHARED_KINDS = new Set(['cold', 'append', 'start', 'in flight'])
+const UNSHARED_KINDS = new Set(['append', 'start', 'in flight'])
 /** At a fixed rate, the load generator's own compiler would add to the latency before that. */
 const PACED_WARM_UP_SHARE = 0.15
 
@@ -77,6 +77,7 @@ export function planOf(
     ...(contender === 'Agena, no threads' && { networkThreads: 0 }),
     ...(contender === 'Agena, 2 threads' && { networkThreads: 2 }),
     ...(work.kind === 'grpc' && { hasGrpc: true }),
+    ...(work.kind === 'backlog' && { backlogDisk: work.disk, hasGrpc: work.use === 'grpc' }),
     ...(protection && { protection }),
     ...(copies && { copies }),
     ...(hasMetrics === true && { hasMetrics }),
@@ -96,7 +97,6 @@ function plansOf(row: Row): readonly ServerPlan[] {
 
 function runRow(row: Row, servers: ServerSet, options: VersusOptions): Promise<RowOutcome> {
   const { work } = row
-  if (work.kind === 'cold') return runColdRow(row, work, options)
   if (work.kind === 'append') useFreeMemory(options.directory)
   const rounds = Math.min(options.rounds, row.roundsMax ?? options.rounds)
   return runRounds(row, { ...options, rounds }, (contender, earlier) => {
@@ -142,6 +142,7 @@ async function measureShared(
     await fillTopics(side, fill)
   }
   if (work.kind === 'client') return measureClient(contender, work, side, options)
+  if (work.kind === 'backlog') return measureBacklog(work, contender, side, options)
   if (work.kind === 'sweep') return measureSweep(side, work, earlier.at(-1), options)
   const isPaced = work.kind === 'send' && work.shape.rate !== undefined
   const warmupMs = Math.max(

@@ -6,6 +6,15 @@ import { MessageSource } from '../../../net/cli/load/mix/message-source.ts'
 import type { TopicNames } from '../../../net/cli/load/topic-names.ts'
 import { ClientType, Encoding, MessageType, timeOf } from '../../../net/grpc/protocol/messages.ts'
 import { Code } from '../../../net/grpc/protocol/status.ts'
+import { encodeBody } from '../../../net/protocol/json-shape.ts'
+import { RequestCode } from '../../../net/protocol/request-code.ts'
+import { ResponseCode } from '../../../net/protocol/response-code.ts'
+import {
+  defaultSubscriptionGroup,
+  SubscriptionGroupConfig,
+} from '../../../net/protocol/subscription-group.ts'
+import { RemotingClient } from '../../../net/remoting/remoting-client.ts'
+import { createRequest } from '../../../net/remoting/remoting-command.ts'
 import {
   encodeRequest,
   type GrpcConnection,
@@ -22,6 +31,7 @@ export interface GrpcCalls {
 }
 
 export const QUEUE_COUNT = 8
+const TIMEOUT_MS = 10_000
 const ALL_TAGS = { type: 1, expression: '*' }
 const REQUEST_TIMEOUT = { seconds: 3 }
 /** The shortest that Apache's proxy accepts. */
@@ -70,6 +80,17 @@ export function sendCalls(topics: TopicNames, bodyBytes: number): GrpcCalls {
       return 1
     },
   }
+}
+
+/** A new group starts at the first message of its topics. @returns its name */
+export async function createGroup(broker: string): Promise<string> {
+  await using client = new RemotingClient()
+  const group = `versus-${Date.now().toString(36)}`
+  const body = encodeBody(SubscriptionGroupConfig, defaultSubscriptionGroup(group))
+  const request = createRequest(RequestCode.UPDATE_AND_CREATE_SUBSCRIPTIONGROUP, { body })
+  const { code, remark } = await client.invoke(broker, request, TIMEOUT_MS)
+  if (code !== ResponseCode.SUCCESS) throw new Error(`cannot create the group: ${remark}`)
+  return group
 }
 
 /** Receives from the topics in turn, and acknowledges each message with a call of its own. */

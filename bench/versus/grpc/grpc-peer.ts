@@ -3,21 +3,13 @@ import { BrokerControl } from '../../../net/cli/load/broker-control.ts'
 import { waitUntilCaughtUp } from '../../../net/cli/load/catch-up.ts'
 import { topicsOf } from '../../../net/cli/load/mix/mix-options.ts'
 import { TopicNames } from '../../../net/cli/load/topic-names.ts'
-import { encodeBody } from '../../../net/protocol/json-shape.ts'
-import { RequestCode } from '../../../net/protocol/request-code.ts'
-import { ResponseCode } from '../../../net/protocol/response-code.ts'
-import {
-  defaultSubscriptionGroup,
-  SubscriptionGroupConfig,
-} from '../../../net/protocol/subscription-group.ts'
 import { RemotingClient } from '../../../net/remoting/remoting-client.ts'
-import { createRequest } from '../../../net/remoting/remoting-command.ts'
 import { answerAsPeer } from '../loads/child-report.ts'
 import { type Lane, measureLanes } from '../loads/lanes.ts'
 import type { Sample } from '../metrics.ts'
 import { POPPED } from '../row.ts'
 import { brokerName } from '../sides/side.ts'
-import { QUEUE_COUNT, receiveCalls, sendCalls } from './grpc-calls.ts'
+import { createGroup, QUEUE_COUNT, receiveCalls, sendCalls } from './grpc-calls.ts'
 import { GrpcConnection } from './grpc-connection.ts'
 import {
   type GrpcRequest,
@@ -26,7 +18,6 @@ import {
   openNodeClient,
 } from './official-clients.ts'
 
-const TIMEOUT_MS = 10_000
 /** This process starts anew in each round. V8 has optimized its code after so many calls. */
 const WARM_UP_COUNT_MIN = 5000
 
@@ -61,11 +52,7 @@ async function prepare({ broker, work }: GrpcRequest, client: RemotingClient): P
     for (const topic of topics) await control.createTopic(topic, QUEUE_COUNT)
     return { topics, group: '' }
   }
-  const group = `versus-${Date.now().toString(36)}`
-  const body = encodeBody(SubscriptionGroupConfig, defaultSubscriptionGroup(group))
-  const request = createRequest(RequestCode.UPDATE_AND_CREATE_SUBSCRIPTIONGROUP, { body })
-  const { code, remark } = await client.invoke(broker, request, TIMEOUT_MS)
-  if (code !== ResponseCode.SUCCESS) throw new Error(`cannot create the group: ${remark}`)
+  const group = await createGroup(broker)
   return { topics: new TopicNames(POPPED.topic, POPPED.count), group }
 }
 

@@ -42,7 +42,6 @@ const SIZING: Labels = {
   'send-1k-256-sync': 'send 1 KiB, pipelined, sync flush',
   'copied-sync-1k': 'send 1 KiB, pipelined, synchronous replica',
   'pull-1k': 'pull 1 KiB from memory',
-  'cold-1k': 'pull 1 KiB from disk',
   'grpc-send-tls': 'gRPC send 128 B, TLS',
   'grpc-receive-tls': 'gRPC receive and ack 128 B, TLS',
 }

@@ -33,8 +33,19 @@ const TARGETS: readonly Target[] = [
   ['pull-128', 'ratePerSecond', 'Agena', 'RocketMQ', ['≥', 3]],
   ['pull-128', 'cpuUs', 'Agena', 'minimal server', ['≤', 1.1]],
   ['pull-1k', 'ratePerSecond', 'Agena', 'RocketMQ', ['≥', 3]],
-  ['cold-1k', 'ratePerSecond', 'Agena', 'RocketMQ', ['≥', 1.5]],
-  ['cold-1k', 'p99Us', 'Agena', 'RocketMQ', ['≤', 1]],
+  ...['backlog-local', 'backlog-slow'].flatMap((disk): Target[] => {
+    const each = (ids: readonly string[], metric: MetricName, divisor: Contender, bound: Bound) =>
+      ids.map((id): Target => [`${disk}-${id}`, metric, 'Agena', divisor, bound])
+    const shares = ['100', '10', '0.1', 'topics']
+    return [
+      ...each(['2'], 'ratePerSecond', 'RocketMQ', ['≥', 2]),
+      ...each(['2'], 'cpuUs', 'RocketMQ', ['≤', 0.5]),
+      ...each([...shares, 'grpc', 'timers'], 'ratePerSecond', 'RocketMQ', ['≥', 1.2]),
+      ...each(['2', ...shares], 'loopCpuUs', 'Agena, in memory', ['≤', 3]),
+      ...each(['long', 'readers'], 'ratePerSecond', 'Agena, a tenth', ['≥', 1]),
+      ...each(['live', 'synced'], 'p99Us', 'Agena, no catch-up', ['≤', 2]),
+    ]
+  }),
   ['pop-128', 'ratePerSecond', 'Agena', 'RocketMQ', ['≥', 5]],
   ['grpc-send', 'cpuUs', 'Agena', 'Agena, plain send', ['≤', 3]],
   ['grpc-send', 'ratePerSecond', 'Agena', 'RocketMQ', ['≥', 8]],
@@ -64,6 +75,8 @@ const LIMITS: readonly Limit[] = [
   ...MEMORY_ROWS.map((id): Limit => [id, 'rssAnonBytes', MIB, 150]),
   ['sustained-1k-40k', 'typicalP99Us', 'p50Us', 8],
   ['sustained-1k-40k', 'worstP99Us', 'typicalP99Us', 4],
+  ['backlog-local-2', 'readKibPerMessage', 1, 8],
+  ['backlog-slow-2', 'readKibPerMessage', 1, 8],
   ['producers-5000', 'rssAnonBytes', MIB, 250],
   ['idle-metrics', 'wakeUpsPerSecond', 1, 15],
   ['client-consume-128-1', 'cpuUs', 1, 4],

@@ -19,6 +19,7 @@ export async function startAgena(options: SideOptions, ownSettings: object = {})
     ...ownSettings,
     ...protection?.settings,
     ...(networkThreads !== undefined && { networkThreads }),
+    ...(options.backlogDisk !== undefined && { blockHashBytesPerSecond: 0 }),
     ...(grpcServerPort !== undefined && { grpcServerPort }),
     ...(metricsPort !== undefined && {
       metricsExporterType: 'PROM',

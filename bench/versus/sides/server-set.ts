@@ -78,10 +78,12 @@ export class ServerSet {
 
   /** Kills all other servers, and those whose stores have grown large, and removes their stores. */
   async keepOnly(plans: readonly ServerPlan[]): Promise<void> {
-    const keys = new Set(plans.map(keyOf))
+    const byKey = new Map(plans.map((plan) => [keyOf(plan), plan]))
     for (const [key, { directory, server }] of this.#started) {
       const isRunning = !(server instanceof Error)
-      if (isRunning && keys.has(key) && !isLarge(server)) continue
+      const plan = byKey.get(key)
+      // Later rows read the same backlog.
+      if (isRunning && plan !== undefined && ('backlogDisk' in plan || !isLarge(server))) continue
       if (isRunning) await server.kill()
       rmSync(directory, { recursive: true, force: true })
       this.#started.delete(key)

@@ -32,6 +32,8 @@ export interface SideShape {
   readonly flush: 'async' | 'sync'
   /** Size of the commit log's files. @default 1 GiB */
   readonly segmentBytes?: number | undefined
+  /** For backlogs. `slow` has 1 ms of latency. Agena hashes no segments, which would load them. */
+  readonly backlogDisk?: 'local' | 'slow'
   /** Whether messages can be looked up by key. @default true */
   readonly isIndexed?: boolean
   /** RocketMQ's broker then runs in Apache's proxy (local mode). @default false */

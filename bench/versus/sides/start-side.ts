@@ -7,6 +7,7 @@ import { signerOf } from '../../../net/protocol/request-signature.ts'
 import { RemotingClient } from '../../../net/remoting/remoting-client.ts'
 import { createRequest } from '../../../net/remoting/remoting-command.ts'
 import { waitUpTo } from '../../../scripts/replicas/elections.ts'
+import { SlowDisk, whyNoSlowDisk } from '../../../scripts/slow-disk/slow-disk.ts'
 import { fillTopics, runLoad } from '../loads/bench-command.ts'
 import type { Sample } from '../metrics.ts'
 import type { VersusOptions } from '../options.ts'
@@ -14,7 +15,7 @@ import type { Fill } from '../row.ts'
 import { startAgena } from './agena.ts'
 import { startJava } from './java.ts'
 import { createProtection, type Protection } from './protection.ts'
-import type { ServerName } from './server.ts'
+import { NotInstalledError, type ServerName } from './server.ts'
 import type { Side, SideName, SideShape } from './side.ts'
 
 /** The loads of a warm-up, in which the brokers compile their code. */
@@ -38,11 +39,23 @@ export async function startSide(
   log(`${name} starts with ${JSON.stringify(shape)}`)
   const scratch = join(directory, name)
   const protection = shape.protection && createProtection(shape.protection, scratch)
-  const options = { ...shape, protection, dataDirectory: join(scratch, 'store'), scratch }
+  const disk = shape.backlogDisk === 'slow' ? mountSlowDisk() : undefined
+  const dataDirectory = join(disk?.path ?? scratch, 'store')
+  const options = { ...shape, protection, dataDirectory, scratch }
   const side = await (name === 'RocketMQ' ? startJava(options, javaHeap) : startAgena(options))
   const copied = shape.copies && { whenCopied: () => whenCopied(side.broker, protection?.admin) }
   await copied?.whenCopied()
-  return { ...side, ...copied, environment: protection?.admit(side.broker) }
+  const kill = () => side.kill().finally(() => disk?.[Symbol.dispose]())
+  return { ...side, ...copied, kill, environment: protection?.admit(side.broker) }
+}
+
+/** Its image is in memory, so that the real disk adds nothing to the latency. */
+function mountSlowDisk(): SlowDisk {
+  const why = whyNoSlowDisk()
+  if (why !== '') throw new NotInstalledError(`no disk with latency${why}`)
+  const disk = new SlowDisk({ gibibytes: 64, parent: '/dev/shm' })
+  process.once('exit', () => disk[Symbol.dispose]())
+  return disk
 }
 
 /** Waits until a master sends its log to a slave that is near its end. */

@@ -61,7 +61,7 @@ test('the usual run fills all tables, and has a row for each target', () => {
     return outcomeOf(id, Object.fromEntries(contenders.map((name) => [name, [sample]])))
   })
   expect(Object.values(blocksOf(usual)).join()).not.toContain('Not measured')
-  expect(formatTargets(usual).match(/\b(met|MISSED)\b/g)).toHaveLength(50)
+  expect(formatTargets(usual).match(/\b(met|MISSED)\b/g)).toHaveLength(56)
 })
 
 test('a table leaves out a row until it has figures', () => {
@@ -116,7 +116,7 @@ test('the manual has the row with the most memory, whichever it is', () => {
       Agena: [{ ratePerSecond, rssAnonBytes: mib * 2 ** 20 }],
       RocketMQ: [{ ratePerSecond: 100 }],
     })
-  const rows = [rowOf('cold-1k', 120, 90), rowOf('pop-128', 300, 170), rowOf('e2e-10k', 100, 60)]
+  const rows = [rowOf('pull-1k', 120, 90), rowOf('pop-128', 300, 170), rowOf('e2e-10k', 100, 60)]
   expect(blocksOf([sends, ...rows])['footprint']).toMatch(/most memory .*\(pop, .*\| 170 MiB/)
 })
 
