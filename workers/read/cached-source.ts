@@ -10,7 +10,9 @@ import { BlockCache } from '../../engine/read/block-cache.ts'
 import { Block, BlockBudget } from '../../engine/read/block-memory.ts'
 import type { LogRange, LogSpan } from '../../engine/read/log-span.ts'
 import { VerifiedRecords } from '../../engine/read/verified-records.ts'
+import { Turns } from '../threads/turns.ts'
 import { EXTENT_BYTES_MAX, GAP_BYTES_MAX } from './load-plan.ts'
+import { POOL_READS_MAX } from './loader.ts'
 import type { SegmentSource } from './segment-source.ts'
 
 const WRITTEN_BLOCK_BYTES = 256 * KIB
@@ -98,11 +100,16 @@ export class CachedSource implements SegmentSource {
       if (!blocks.has(block)) block.retain()
       blocks.add(block)
     }
-    const loads = this.#blocksAround(ranges).map(async (range) => {
-      const { physicalOffset, lengthBytes } = range
-      const known = this.#cache.blockWith(physicalOffset, physicalOffset + lengthBytes)
-      hold(known ?? (await this.#loadOnce(range)))
-    })
+    // A load queues only a few blocks at a time, so concurrent loads take turns.
+    const turns = new Turns(POOL_READS_MAX)
+    const loads = this.#blocksAround(ranges).map((range) =>
+      turns.run(async () => {
+        const { physicalOffset, lengthBytes } = range
+        if (generation !== this.#generation) return
+        const known = this.#cache.blockWith(physicalOffset, physicalOffset + lengthBytes)
+        hold(known ?? (await this.#loadOnce(range)))
+      }),
+    )
     await Promise.allSettled(loads)
     if (generation === this.#generation) this.#cache.add([...blocks])
     for (const block of blocks) block.release()

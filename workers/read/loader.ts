@@ -22,7 +22,7 @@ import type { LoadReport, LoadRequest } from './load-pipeline.ts'
 import { EXTENT_BYTES_MAX, type Extent, extentsOf, type FileRanges } from './load-plan.ts'
 
 /** One thread of the pool stays free for flushes and name look-ups. */
-const POOL_READS_MAX = Math.max(1, (Number(process.env['UV_THREADPOOL_SIZE']) || 4) - 1)
+export const POOL_READS_MAX = Math.max(1, (Number(process.env['UV_THREADPOOL_SIZE']) || 4) - 1)
 /** The thread starts when the pool gets more than this within the period. */
 const POOL_COUNT_MAX = 128
 const POOL_BYTES_MAX = 4 * MIB

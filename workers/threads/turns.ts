@@ -7,10 +7,6 @@ export class Turns {
     this.#freeCount = countMax
   }
 
-  get waitingCount(): number {
-    return this.#waiting.length
-  }
-
   async run(task: () => Promise<void>): Promise<void> {
     if (this.#freeCount > 0) this.#freeCount -= 1
     else await new Promise<void>((resolve) => this.#waiting.push(resolve))
