@@ -103,7 +103,7 @@ export class DueHeap {
     return true
   }
 
-  /** The messages after the next one, in order, each in the same object. Change nothing meanwhile. */
+  /** The messages after the next, in order, in one reused object. Change nothing meanwhile. */
   *following(): Generator<DueMessage, void, undefined> {
     const message = createDueMessage()
     /** The children of those that were visited, the earliest last. */

@@ -27,7 +27,7 @@ const UNTIL = {
 export class WaitingMessagesHold implements Holder {
   readonly #context: Pick<BrokerContext, 'store' | 'offsets' | 'config'>
   readonly #delays: DelayTables
-  /** The look-ups on the disk or in a tier of where the queues leave the segment at `#endOffset`. */
+  /** Look-ups, on the disk or in a tier, of where the queues cross `#endOffset`. */
   readonly #lookUps = new Map<ReadableQueue, { result?: PromiseSettledResult<number> }>()
   #endOffset = -1
 

@@ -1,8 +1,8 @@
 /**
- * Copies the records of a stream, which lie far apart. Those in the page cache are read with `pread`
- * on the event loop, in slices, and the others after the loader has brought them there. A mapping is
- * faster still, but only for pages that it has touched before, which then count as memory of the
- * process. So only a busy reader uses it.
+ * Copies the records of a stream, which lie far apart. Those in the page cache are read with
+ * `pread` on the event loop, in slices, and the others after the loader has brought them there. A
+ * mapping is faster still, but only for pages that it has touched before, which then count as
+ * memory of the process. So only a busy reader uses it.
  */
 import { StoreError } from '../../engine/base/errors.ts'
 import { openFilesMax } from '../../engine/base/open-files-limit.ts'

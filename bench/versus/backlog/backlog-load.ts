@@ -133,7 +133,7 @@ async function measureTimers(side: Side, layout: BacklogLayout): Promise<Sample>
     while ((await deliveredCount()) < end) await sleep(POLL_MS)
     return end - first
   }
-  return measurePasses(side, rest, 0, 'as it is')
+  return await measurePasses(side, rest, 0, 'as it is')
 }
 
 async function measurePasses(
@@ -193,7 +193,7 @@ function threadsUsOf(pid: number): Map<number, number> {
 
 /** Keeps one pull in flight for each queue and group, as push consumers do. */
 async function pullAll(side: Side, layout: BacklogLayout, pulls: Pulls): Promise<number> {
-  const { groupCount = 1, ratePerSecond = Number.POSITIVE_INFINITY, isOver } = pulls
+  const { groupCount = 1, ratePerSecond = Number.POSITIVE_INFINITY, isOver = () => false } = pulls
   const queues = queuesOf(layout)
   const readerCount = queues.length * groupCount
   const partCount = layout.messageCount / readerCount
@@ -216,7 +216,7 @@ async function pullAll(side: Side, layout: BacklogLayout, pulls: Pulls): Promise
     const reading = { consumerGroup: `backlog_${group}`, messageCountMax: PULL_COUNT }
     const frames = pullFrames(reading, { brokerName, topic }, queueId)
     let offset = group * partCount
-    while (offset < (group + 1) * partCount && isOver?.() !== true) {
+    while (offset < (group + 1) * partCount && !isOver()) {
       const earlyMs = startMs + (requestedCount * 1000) / ratePerSecond - performance.now()
       requestedCount += PULL_COUNT
       if (earlyMs > 0) await sleep(earlyMs)

@@ -1,6 +1,7 @@
 /** Consumers of a backlog: the store's reader and the loader's pipeline, on a simulated disk. */
 import { setImmediate as nextTick } from 'node:timers/promises'
 import { expect, it, onTestFinished, vi } from 'vitest'
+import { assert } from '../../../engine/base/assert.ts'
 import { StoreError } from '../../../engine/base/errors.ts'
 import { silentLogger } from '../../../engine/base/logger.ts'
 import { KIB, MIB, PAGE_BYTES } from '../../../engine/base/units.ts'
@@ -114,7 +115,8 @@ class Backlog {
     const result = await this.reader.queue('T', 0, { queueOffset, messageCountMax, filter })
     for (const { physicalOffset, lengthBytes } of result.spans) {
       // Otherwise the event loop would wait for the disk, or die of a bad sector.
-      expect(pagesOf(physicalOffset, lengthBytes).every((page) => this.pages.has(page))).toBe(true)
+      const isLoaded = pagesOf(physicalOffset, lengthBytes).every((page) => this.pages.has(page))
+      assert(isLoaded, 'only records in memory are served')
       found.push(this.offsets.indexOf(physicalOffset))
     }
     return result.nextBeginOffset
@@ -239,7 +241,7 @@ it('fails only the read that needs a bad sector', async () => {
   expect(found).toEqual([...ALL.slice(0, 224), 225])
 })
 
-it('serves groups with different filters and speeds, while pages are evicted (seeded)', async () => {
+it('serves groups with different filters and speeds, across evictions (seeded)', async () => {
   const random = new SeededRandom()
   const backlog = new Backlog()
   const read = async (tag: string): Promise<void> => {

@@ -23,7 +23,7 @@ const COUNTS = [
   ['in the thread', 150],
 ] as const
 
-/** Records that lie far apart, in a segment that is not in memory if its file system allows that. */
+/** Records that lie far apart, in a segment that is evicted if its file system allows that. */
 function coldSegment(count: number) {
   const folder = temporaryFolder('loader')
   const stepped = new SteppedStore(nodeFileSystem(), folder.path, OPTIONS)

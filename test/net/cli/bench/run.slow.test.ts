@@ -62,7 +62,8 @@ describe('a run with a temporary broker', { timeout: TIMEOUT_MS }, () => {
       scenarios.map(({ id, rounds }) => [id, rounds[0]!.messageCount]),
     )
     expect(Object.keys(counts).join()).toBe(
-      'send,drain,send-producers,send-serial,end-to-end,send-sync,send-sync-serial,drain-disk,library',
+      'send,drain,send-producers,send-serial,end-to-end,send-sync,send-sync-serial,' +
+        'drain-disk,library',
     )
     expect(Math.min(...Object.values(counts))).toBeGreaterThan(0)
     expect(verifiedCount).toBeGreaterThan(counts['send']! + counts['send-sync']!)
