@@ -242,7 +242,7 @@ export const ALERTS: readonly Alert[] = [
     duration: '2m',
     severity: 'warning',
     summary: `the event loop delay p99 of ${BROKER} is {{ $value | humanizeDuration }}`,
-    action: 'Check for CPU contention, or add shards.',
+    action: 'Check for a slow disk and CPU contention, then add network threads or shards.',
   },
   {
     name: 'DeadLetters',

@@ -1,6 +1,6 @@
 /** Prometheus' text format, version 0.0.4. */
 import { type Column, TABLES, type Table } from './series.ts'
-import type { Snapshot } from './snapshot-reader.ts'
+import { rowsOf, type Snapshot } from './snapshot-reader.ts'
 
 export const TEXT_TYPE = 'text/plain; version=0.0.4; charset=utf-8'
 
@@ -17,16 +17,10 @@ const METRICS: ReadonlyMap<Table, readonly Metric[]> = new Map(
 /** @param common labels of all series */
 export function metricsText(snapshot: Snapshot, common: ReadonlyMap<string, string>): string {
   const { numbers } = snapshot
-  const rows = new Map<Table, number[]>(TABLES.map((table) => [table, []]))
-  for (let at = 0; at < numbers.length; ) {
-    const table = TABLES[numbers[at]!]!
-    rows.get(table)!.push(at + 1)
-    at += 1 + table.labels.length + table.columns.length
-  }
   const escaped = snapshot.names.map(escapeLabel)
   const commonText = [...common].map(([name, value]) => `${name}="${escapeLabel(value)}"`).join()
   let text = ''
-  for (const [table, starts] of rows) {
+  for (const [table, starts] of rowsOf(snapshot)) {
     const labels = starts.map((start) => labelsAt(table, numbers, start, escaped) + commonText)
     const valuesAt = table.labels.length
     for (const { head, columns } of METRICS.get(table)!) {

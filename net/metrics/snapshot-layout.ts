@@ -2,6 +2,7 @@
  * The shared memory through which the broker's event loop gives its numbers to other threads:
  *
  *   started | published      Int32: the snapshot in progress, and the last finished one
+ *   heartbeat                Int64: when the event loop last ran, by `hrtime`; 0 once it stops
  *   page 0, page 1           Snapshots use them by turns, so a reader has a second to copy one
  *
  * Each page:
@@ -41,6 +42,10 @@ export function allocateMetrics(): MetricsMemory {
 
 export function controlOf(memory: MetricsMemory): Int32Array {
   return new Int32Array(memory, 0, 2)
+}
+
+export function heartbeatOf(memory: MetricsMemory): BigInt64Array {
+  return new BigInt64Array(memory, controlOf(memory).byteLength, 1)
 }
 
 export function pagesOf(memory: MetricsMemory): readonly SnapshotPage[] {

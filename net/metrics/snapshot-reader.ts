@@ -1,5 +1,9 @@
+import { hrtime } from '../../engine/base/real-timers.ts'
+import { type HealthCheck, STOPPING, stallChecks } from '../protocol/health.ts'
+import { HEALTH, HEALTH_PROBLEMS, TABLES, type Table } from './series.ts'
 import {
   controlOf,
+  heartbeatOf,
   type MetricsMemory,
   PUBLISHED,
   pagesOf,
@@ -17,10 +21,12 @@ export interface Snapshot {
 
 const LENGTH_BYTES = Uint16Array.BYTES_PER_ELEMENT
 const TRIES_MAX = 10
+const NS_PER_MS = 1e6
 
 /** Copies snapshots out of shared memory. */
 export class SnapshotReader {
   readonly #control: Int32Array
+  readonly #heartbeat: BigInt64Array
   readonly #pages: readonly SnapshotPage[]
   #generation = 0
   #names: string[] = []
@@ -29,11 +35,20 @@ export class SnapshotReader {
 
   constructor(memory: MetricsMemory) {
     this.#control = controlOf(memory)
+    this.#heartbeat = heartbeatOf(memory)
     this.#pages = pagesOf(memory)
   }
 
-  /** The last snapshot; undefined before the first one. */
+  /** The last snapshot; undefined before the first one. A stale one shows a failed check. */
   read(): Snapshot | undefined {
+    const snapshot = this.#copy()
+    const beatNs = Atomics.load(this.#heartbeat, 0)
+    const silentMs = Number(hrtime.bigint() - beatNs) / NS_PER_MS
+    const [failure] = beatNs === 0n ? [STOPPING] : stallChecks(silentMs)
+    return snapshot && failure ? withFailure(snapshot, failure) : snapshot
+  }
+
+  #copy(): Snapshot | undefined {
     for (let tries = 0; tries < TRIES_MAX; tries += 1) {
       const published = Atomics.load(this.#control, PUBLISHED)
       if (published === 0) return undefined
@@ -61,4 +76,28 @@ export class SnapshotReader {
       at = end
     }
   }
+}
+
+/** Where the labels and values of each row begin. */
+export function rowsOf({ numbers }: Snapshot): Map<Table, number[]> {
+  const rows = new Map<Table, number[]>(TABLES.map((table) => [table, []]))
+  for (let at = 0; at < numbers.length; ) {
+    const table = TABLES[numbers[at]!]!
+    rows.get(table)!.push(at + 1)
+    at += 1 + table.labels.length + table.columns.length
+  }
+  return rows
+}
+
+function withFailure(snapshot: Snapshot, { name, code }: HealthCheck): Snapshot {
+  const { names } = snapshot
+  const rows = rowsOf(snapshot)
+  const isListed = rows
+    .get(HEALTH_PROBLEMS)!
+    .some((at) => names[snapshot.numbers[at + 1]!] === code)
+  if (isListed) return snapshot
+  const added = [TABLES.indexOf(HEALTH_PROBLEMS), names.length, names.length + 1, 1]
+  const numbers = Float64Array.from([...snapshot.numbers, ...added])
+  for (const at of rows.get(HEALTH)!) numbers.fill(0, at, at + HEALTH.columns.length)
+  return { numbers, names: [...names, name, code] }
 }

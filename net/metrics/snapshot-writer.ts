@@ -1,7 +1,9 @@
 import { assert } from '../../engine/base/assert.ts'
+import { hrtime } from '../../engine/base/real-timers.ts'
 import { TABLES, type Table } from './series.ts'
 import {
   controlOf,
+  heartbeatOf,
   type MetricsMemory,
   PUBLISHED,
   pagesOf,
@@ -28,6 +30,7 @@ interface PageNames {
 /** Writes snapshots: `begin`, for each row `row`, its labels and values, and `publish`. */
 export class SnapshotWriter {
   readonly #control: Int32Array
+  readonly #heartbeat: BigInt64Array
   readonly #pages: readonly SnapshotPage[]
   readonly #pageNames: readonly PageNames[]
   readonly #tables = new Map(TABLES.map((table, place) => [table, place]))
@@ -44,6 +47,8 @@ export class SnapshotWriter {
 
   constructor(memory: MetricsMemory) {
     this.#control = controlOf(memory)
+    this.#heartbeat = heartbeatOf(memory)
+    this.beat()
     this.#pages = pagesOf(memory)
     this.#pageNames = this.#pages.map(() => ({ generation: 0, count: 0, bytes: 0 }))
   }
@@ -51,6 +56,16 @@ export class SnapshotWriter {
   /** Whether rows were left out because they did not fit. */
   get isFull(): boolean {
     return this.#isFull
+  }
+
+  /** Tells readers that the event loop runs. Snapshots are too rare for that. */
+  beat(): void {
+    Atomics.store(this.#heartbeat, 0, hrtime.bigint())
+  }
+
+  /** Tells readers that no snapshot will follow. */
+  close(): void {
+    Atomics.store(this.#heartbeat, 0, 0n)
   }
 
   begin(): void {

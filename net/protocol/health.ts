@@ -84,6 +84,23 @@ export function dead(name: string, code: string, predicate: string): HealthCheck
 export const STARTING = unready('server', 'SERVER_STARTING', 'is starting, or recovering its store')
 export const STOPPING = unready('server', 'SERVER_STOPPING', 'is stopping')
 
+/** Silence after which clients have timed out, and after which only a restart is left. */
+const UNREADY_AFTER_MS = 3_000
+const DEAD_AFTER_MS = 15_000
+const SECOND_MS = 1_000
+
+/**
+ * Only a failing one, for threads that serve the last report of an event loop.
+ * @param silentMs since that loop was last heard
+ * @internal
+ */
+export function stallChecks(silentMs: number): HealthCheck[] {
+  if (silentMs < UNREADY_AFTER_MS) return []
+  const failing = silentMs < DEAD_AFTER_MS ? unready : dead
+  const predicate = `has had a blocked event loop for ${Math.floor(silentMs / SECOND_MS)} s`
+  return [failing('event loop', 'EVENT_LOOP_BLOCKED', predicate)]
+}
+
 /**
  * Only a failing one. The server stays ready: open connections and clients that do not verify it
  * still work, and its replicas usually have the same certificate.

@@ -33,7 +33,7 @@ const NO_MESSAGE = { offset: -1, storedMs: Number.NaN }
 export class BrokerRows {
   readonly #parts: BrokerRowsParts
   readonly #log: LimitedLogger
-  readonly #loop = new EventLoopWatch()
+  readonly #loop: EventLoopWatch
   readonly #pausedSeconds = { answers: 0, sends: 0, requests: 0 }
   #sampledMs = performance.now()
   #disks: ReadonlyMap<string, DiskUsage> = new Map()
@@ -42,7 +42,9 @@ export class BrokerRows {
   /** Start of the log, and the time of the message there. */
   #oldest = NO_MESSAGE
 
-  constructor(parts: BrokerRowsParts) {
+  /** @param onBeat called several times a second while the event loop runs */
+  constructor(parts: BrokerRowsParts, onBeat: () => void) {
+    this.#loop = new EventLoopWatch(onBeat)
     this.#parts = parts
     this.#log = new LimitedLogger(parts.logger)
   }

@@ -22,6 +22,11 @@ export class EventLoopWatch {
   ]
   #turnedMs = performance.now()
   #timer = this.#await(1)
+  readonly #onSample: () => void
+
+  constructor(onSample: () => void) {
+    this.#onSample = onSample
+  }
 
   /** Time in which the event loop was busy since the start of the process. */
   get busySeconds(): number {
@@ -53,11 +58,16 @@ export class EventLoopWatch {
     const before = performance.eventLoopUtilization()
     const dueMs = performance.now() + stepCount * STEP_MS
     const onDue = (): void => {
-      const lateUs = Math.round(Math.max(0, performance.now() - dueMs) * US_PER_MS)
+      const lateMs = Math.max(0, performance.now() - dueMs)
+      // A stall counts by its duration: each sample that it has prevented would have waited too.
+      const lateCount = 1 + Math.floor(Math.min(lateMs, 2 * WINDOW_MS) / STEP_MS)
       for (const window of this.#windows) {
         for (let step = 1; step < stepCount; step += 1) window.record(PUNCTUAL_US)
-        window.record(PUNCTUAL_US + lateUs)
+        for (let step = 0; step < lateCount; step += 1) {
+          window.record(PUNCTUAL_US + Math.round((lateMs - step * STEP_MS) * US_PER_MS))
+        }
       }
+      this.#onSample()
       const isBusy = performance.eventLoopUtilization(before).utilization >= BUSY_SHARE
       this.#timer = this.#await(isBusy ? 1 : IDLE_STEP_COUNT)
     }

@@ -50,7 +50,7 @@ export class MetricsCollector {
   constructor(parts: MetricsCollectorParts) {
     this.#parts = parts
     this.#log = new LimitedLogger(parts.logger)
-    this.#broker = new BrokerRows(parts)
+    this.#broker = new BrokerRows(parts, () => this.#writer.beat())
     this.#progress = new ProgressRows(parts)
     this.#consumers = new ConsumerReports(parts)
   }
@@ -76,6 +76,7 @@ export class MetricsCollector {
     clearImmediate(this.#next)
     this.#steps = undefined
     this.#broker.close()
+    this.#writer.close()
     this.#first.resolve()
   }
 

@@ -8,10 +8,11 @@ import {
   APPEND_BOUNDS_SECONDS,
   APPENDS,
   DELIVERIES,
+  HEALTH,
   REQUEST_QUEUES,
   TOPICS,
 } from '../../../net/metrics/series.ts'
-import { allocateMetrics } from '../../../net/metrics/snapshot-layout.ts'
+import { allocateMetrics, heartbeatOf } from '../../../net/metrics/snapshot-layout.ts'
 import { SnapshotReader } from '../../../net/metrics/snapshot-reader.ts'
 import { SnapshotWriter } from '../../../net/metrics/snapshot-writer.ts'
 
@@ -20,7 +21,10 @@ const CLUSTER = String.raw`cluster="c \"1\""`
 
 function open() {
   const memory = allocateMetrics()
-  return { writer: new SnapshotWriter(memory), reader: new SnapshotReader(memory) }
+  const writer = new SnapshotWriter(memory)
+  // However long a test takes, its snapshots are not stale.
+  const heartbeat = heartbeatOf(memory).fill(2n ** 62n)
+  return { heartbeat, writer, reader: new SnapshotReader(memory) }
 }
 
 function writeTopic(writer: SnapshotWriter, topic: string, count: number) {
@@ -34,6 +38,21 @@ test('there is no text before the first snapshot', () => {
   expect(reader.read()).toBeUndefined()
   writer.begin()
   expect(reader.read()).toBeUndefined()
+})
+
+test('a stale snapshot shows no healthy broker', () => {
+  const { heartbeat, writer, reader } = open()
+  writer.begin()
+  writer.row(HEALTH)
+  for (const value of [1, 1]) writer.value(value)
+  writer.publish()
+  const shown = () => metricsText(reader.read()!, COMMON).match(/(?<=code=")\w+|(?<=} )\d$/gm)
+  heartbeat.fill(process.hrtime.bigint() - 3_000_000_000n)
+  expect(shown()).toEqual(['0', '0', 'EVENT_LOOP_BLOCKED', '1'])
+  writer.beat()
+  expect(shown()).toEqual(['1', '1'])
+  writer.close()
+  expect(shown()).toEqual(['0', '0', 'SERVER_STOPPING', '1'])
 })
 
 test('numbers become the lines of their metrics, with all labels', () => {
