@@ -70,7 +70,11 @@ export class Entrance {
       return connection !== undefined
     }
     const socket = readIntoBuffer(accepted, { buffer: receiveBuffer, callback })
-    if (socket === undefined) return undefined
+    // After a reset the system no longer tells the address. The socket keeps it from this call on.
+    if (socket?.remoteAddress === undefined) {
+      socket?.destroy()
+      return undefined
+    }
     if ((this.#config.tls ?? this.#config.onHttp2) === undefined) {
       const moved = this.#move(socket, Buffer.alloc(0))
       if (moved === undefined) connection = this.#group.add(socket)

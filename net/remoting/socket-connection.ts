@@ -28,6 +28,7 @@ import { markOneway } from './remoting-command.ts'
 import type { Requester } from './request-dispatcher.ts'
 import { HotOutcome } from './request-routes.ts'
 import { settledBefore } from './settled-before.ts'
+import { plainSocketOf } from './socket-handle.ts'
 import { TrafficWatch } from './traffic-watch.ts'
 
 /**
@@ -97,8 +98,9 @@ export class SocketConnection
   /** @param socket is connected; its owner gives the bytes it reads to {@link receive} */
   constructor(socket: ClientSocket, host: ConnectionHost) {
     super()
-    this.remoteHost = normaliseHost(socket.remoteAddress ?? '')
-    this.remotePort = socket.remotePort ?? 0
+    const { remoteAddress = '', remotePort = 0 } = plainSocketOf(socket)
+    this.remoteHost = normaliseHost(remoteAddress)
+    this.remotePort = remotePort
     this.remoteAddress = formatAddress(this.remoteHost, this.remotePort)
     this.localHost = normaliseHost(socket.localAddress ?? '')
     this.localPort = socket.localPort ?? 0

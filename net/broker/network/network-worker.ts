@@ -98,7 +98,7 @@ class NetworkWorker implements SocketServer {
     }
     const buffer = this.#buffer
     const onread = { buffer, callback: (length: number) => served.receive(buffer, length) }
-    const socket = new Socket({ fd, allowHalfOpen: true, onread } as SocketConstructorOpts)
+    const socket = new Socket({ fd, onread } as SocketConstructorOpts)
     const served: ServedSocket = new ServedSocket(id, socket, this)
     this.#sockets.set(id, served)
     this.#byPlainSocket.set(socket, served)

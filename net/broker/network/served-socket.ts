@@ -50,6 +50,8 @@ export class ServedSocket {
   /** @param socket carries the protocol; its owner gives the bytes it reads to {@link receive} */
   begin(socket: Socket): void {
     this.#socket = socket
+    // Until here, the peer's end closes the socket. From now on, the event loop decides that.
+    socket.allowHalfOpen = true
     this.#output = new ConnectionOutput(socket, this.#server.output, {
       sendRanges,
       earlyBytes: Number.POSITIVE_INFINITY,
