@@ -3,7 +3,7 @@
  * given by its folder in `proc`, and `root` is the folder that has `proc` and `sys`.
  */
 import { existsSync, readFileSync } from 'node:fs'
-import { availableParallelism } from 'node:os'
+import { availableParallelism, totalmem } from 'node:os'
 import { dirname, join } from 'node:path'
 
 /** The control group with the lowest limit above a process, and that limit. */
@@ -25,6 +25,12 @@ export function usableCores(root = '/'): number {
   const [, quota] = cpuQuotaOf(folder, root)
   // The affinity may list processors that are offline.
   return Math.min(cpuCount, quota, root === '/' ? availableParallelism() : cpuCount)
+}
+
+/** The memory of this process in bytes: the machine's, or the limit of its control groups. */
+export function usableMemory(root = '/'): number {
+  const [, limit] = memoryLimitOf(join(root, 'proc/self'), root)
+  return Math.min(limit, totalmem())
 }
 
 /** In cores; infinite without a quota. */

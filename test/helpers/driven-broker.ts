@@ -120,6 +120,6 @@ export class DrivenBroker implements AsyncDisposable {
 
 function networkOf({ log }: DrivenStore) {
   const transport = new Transport(log.memory?.allot(BATCH_BYTES))
-  const plan = { count: 1, localCount: 0 }
+  const plan = { count: 1, localCount: 0, sharedCount: 0 }
   return { transport, threads: new NetworkThreads(plan, { transport, logger: silentLogger }) }
 }

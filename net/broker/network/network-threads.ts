@@ -1,9 +1,10 @@
 /** Decides which thread serves a client's socket, and reports how busy the threads are. */
 import type { Socket } from 'node:net'
-import { usableCores } from '../../../engine/base/control-groups.ts'
+import { usableCores, usableMemory } from '../../../engine/base/control-groups.ts'
 import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { performance } from '../../../engine/base/real-timers.ts'
+import { MIB } from '../../../engine/base/units.ts'
 import { fileAccess } from '../../../engine/file/file-access.ts'
 import { NETWORK_THREADS } from '../../metrics/series.ts'
 import type { SnapshotWriter } from '../../metrics/snapshot-writer.ts'
@@ -20,6 +21,13 @@ import { Shortcuts } from './shortcuts.ts'
 /** With fewer cores, the event loop and the store's threads need them all. */
 const AUTO_CORES_MIN = 4
 const AUTO_COUNT_MAX = 8
+/** A thread takes 10 to 20 MiB, so all of them stay below a tenth of the memory. */
+const AUTO_BYTES_PER_THREAD = 256 * MIB
+const AUTO_BYTES_MIN = 2 * AUTO_BYTES_PER_THREAD
+/** Sockets stay in their thread, and may get busy later. So their number starts threads too. */
+const AUTO_SHARED_COUNT = 16
+/** Beyond this utilization, a thread gets a new socket only if no other can start. */
+const BUSY_SHARE = 0.5
 /** A hop to a thread and back adds latency, and a few clients do not fill the event loop. */
 const AUTO_LOCAL_COUNT = 8
 /** The event loop serves new clients for this long after a thread has failed to start. */
@@ -31,12 +39,20 @@ export interface ThreadPlan {
   readonly count: number
   /** Connections that stay on the event loop. */
   readonly localCount: number
+  /** With N threads that are not busy, each takes N times so many sockets before the next starts. */
+  readonly sharedCount: number
 }
 
-export function threadPlanOf(setting: BrokerConfig['networkThreads'], cores: number): ThreadPlan {
-  if (setting !== 'auto') return { count: setting, localCount: 0 }
-  const count = cores < AUTO_CORES_MIN ? 0 : Math.min(Math.floor(cores / 2), AUTO_COUNT_MAX)
-  return { count, localCount: AUTO_LOCAL_COUNT }
+export function threadPlanOf(
+  setting: BrokerConfig['networkThreads'],
+  cores: number,
+  memoryBytes: number,
+): ThreadPlan {
+  if (setting !== 'auto') return { count: setting, localCount: 0, sharedCount: 0 }
+  const isSmall = cores < AUTO_CORES_MIN || memoryBytes < AUTO_BYTES_MIN
+  const room = Math.min(cores / 2, memoryBytes / AUTO_BYTES_PER_THREAD, AUTO_COUNT_MAX)
+  const count = isSmall ? 0 : Math.floor(room)
+  return { count, localCount: AUTO_LOCAL_COUNT, sharedCount: AUTO_SHARED_COUNT }
 }
 
 export interface ThreadsParts {
@@ -55,6 +71,8 @@ interface Slot {
   /** Of all its threads so far. */
   busyMs: number
   exitCount: number
+  /** In the last second. */
+  isBusy: boolean
 }
 
 export class NetworkThreads implements SocketMover, Capability, ThreadHost {
@@ -63,6 +81,7 @@ export class NetworkThreads implements SocketMover, Capability, ThreadHost {
   readonly #slots: readonly Slot[]
   readonly #logger: Logger
   readonly #onStart: (() => void) | undefined
+  readonly #sharedCount: number
   #localRoom: number
   /** Ids are never reused, so a late command cannot reach another client. */
   #lastId = 0
@@ -74,20 +93,24 @@ export class NetworkThreads implements SocketMover, Capability, ThreadHost {
   static of(setting: BrokerConfig['networkThreads'], parts: ThreadsParts): NetworkThreads {
     if (fileAccess() !== 'portable') {
       const cores = setting === 'auto' && parts.isShard !== true ? usableCores() : 1
-      return new NetworkThreads(threadPlanOf(setting, cores), parts)
+      return new NetworkThreads(threadPlanOf(setting, cores, cores > 1 ? usableMemory() : 0), parts)
     }
     if (setting !== 'auto' && setting > 0) {
       parts.logger.warn(`networkThreads=${setting} has no effect in the portable mode`)
     }
-    return new NetworkThreads({ count: 0, localCount: 0 }, parts)
+    return new NetworkThreads({ count: 0, localCount: 0, sharedCount: 0 }, parts)
   }
 
-  constructor({ count, localCount }: ThreadPlan, { transport, logger, onStart }: ThreadsParts) {
+  constructor(
+    { count, localCount, sharedCount }: ThreadPlan,
+    { transport, logger, onStart }: ThreadsParts,
+  ) {
     this.transport = transport
     this.#slots = Array.from({ length: count }, (_, index) => {
-      return { name: `network-${index}`, thread: undefined, busyMs: 0, exitCount: 0 }
+      return { name: `network-${index}`, thread: undefined, busyMs: 0, exitCount: 0, isBusy: false }
     })
     this.#localRoom = localCount
+    this.#sharedCount = sharedCount
     this.#logger = logger
     this.#onStart = onStart
   }
@@ -107,9 +130,7 @@ export class NetworkThreads implements SocketMover, Capability, ThreadHost {
       })
       return undefined
     }
-    const mayStart = performance.now() >= this.#pausedUntilMs
-    const usable = this.#slots.filter(({ thread }) => mayStart || thread !== undefined)
-    const [slot] = usable.sort((one, other) => socketCountOf(one) - socketCountOf(other))
+    const slot = this.#nextSlot()
     if (slot === undefined) return undefined
     slot.thread ??= this.#start(slot)
     this.#lastId += 1
@@ -124,6 +145,7 @@ export class NetworkThreads implements SocketMover, Capability, ThreadHost {
     for (const slot of this.#slots) {
       const busyMs = slot.thread?.takeBusyMs() ?? 0
       slot.busyMs += busyMs
+      slot.isBusy = busyMs > BUSY_SHARE * (active + idle)
       if (busyMs > busiest.busyMs) busiest = { name: slot.name, busyMs }
     }
     const utilization = Math.min(1, busiest.busyMs / Math.max(1, active + idle))
@@ -152,6 +174,16 @@ export class NetworkThreads implements SocketMover, Capability, ThreadHost {
   async close(): Promise<void> {
     this.#isClosed = true
     await Promise.all(this.#slots.map(async ({ thread }) => thread?.close()))
+  }
+
+  /** That of the thread with the fewest sockets, or a free one if that thread has enough work. */
+  #nextSlot(): Slot | undefined {
+    const running = this.#slots.filter(({ thread }) => thread !== undefined)
+    const [least] = running.sort((one, other) => socketCountOf(one) - socketCountOf(other))
+    const countMax = Math.max(1, running.length * this.#sharedCount)
+    const hasRoom = least !== undefined && !least.isBusy && socketCountOf(least) < countMax
+    if (hasRoom || performance.now() < this.#pausedUntilMs) return least
+    return this.#slots.find(({ thread }) => thread === undefined) ?? least
   }
 
   #start(slot: Slot): NetworkThread | undefined {

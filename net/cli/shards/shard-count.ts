@@ -1,8 +1,7 @@
 /** The shards that exist, and their number for `--shards auto`. */
 import { existsSync } from 'node:fs'
-import { totalmem } from 'node:os'
-import { dirname, join, resolve } from 'node:path'
-import { memoryLimitOf, usableCores } from '../../../engine/base/control-groups.ts'
+import { dirname, resolve } from 'node:path'
+import { usableCores, usableMemory } from '../../../engine/base/control-groups.ts'
 import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { GIB, MIB } from '../../../engine/base/units.ts'
@@ -118,8 +117,7 @@ async function tieredShards(
 
 /** @param root the folder that has `proc` and `sys` */
 export function usableResources(root = '/'): Pick<ShardResources, 'cores' | 'memoryBytes'> {
-  const [, memoryLimit] = memoryLimitOf(join(root, 'proc/self'), root)
-  return { cores: usableCores(root), memoryBytes: Math.min(memoryLimit, totalmem()) }
+  return { cores: usableCores(root), memoryBytes: usableMemory(root) }
 }
 
 /** Never fewer than there are, since their messages would be out of reach. */

@@ -5,11 +5,13 @@
 import { once } from 'node:events'
 import { closeSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
+import { connect as dial } from 'node:net'
+import { Duplex } from 'node:stream'
 import { connect } from 'node:tls'
 import { Worker } from 'node:worker_threads'
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import { silentLogger } from '../../../../engine/base/logger.ts'
-import { MIB } from '../../../../engine/base/units.ts'
+import { GIB, MIB } from '../../../../engine/base/units.ts'
 import { fileAccess } from '../../../../engine/file/file-access.ts'
 import { duplicate } from '../../../../engine/file/posix.ts'
 import { NetworkThread } from '../../../../net/broker/network/network-thread.ts'
@@ -43,12 +45,14 @@ async function serve(
   count: number,
   localCount = 0,
   other = echo,
-  more: RemotingServerOptions = {},
+  { sharedCount = 0, ...more }: RemotingServerOptions & { sharedCount?: number } = {},
 ) {
   const errors: string[] = []
   const logger = { ...silentLogger, error: (text: string) => void errors.push(text) }
   const transport = new Transport()
-  const threads = closeAfterTest(new NetworkThreads({ count, localCount }, { transport, logger }))
+  const threads = closeAfterTest(
+    new NetworkThreads({ count, localCount, sharedCount }, { transport, logger }),
+  )
   const routes = { route: (code: number) => (code === ECHO ? echo : other) }
   const server = await RemotingServer.listen({ closeMs: 300, transport, threads, ...more }, routes)
   closeAfterTest(server)
@@ -59,7 +63,7 @@ async function serve(
     await until(() => peer.isClosed || peer.commands.pop() !== undefined)
     return peer
   }
-  return { server, errors, adopters, join }
+  return { server, threads, errors, adopters, join }
 }
 
 async function serveSecurely(localCount: number, other = echo) {
@@ -72,10 +76,15 @@ async function serveSecurely(localCount: number, other = echo) {
 }
 
 test('auto takes half of four cores or more, and a number moves every connection', () => {
-  const counts = [1, 3.5, 4, 8, 64].map((cores) => threadPlanOf('auto', cores).count)
+  const counts = [1, 3.5, 4, 8, 64].map((cores) => threadPlanOf('auto', cores, 16 * GIB).count)
   expect(counts).toEqual([0, 0, 2, 4, 8])
-  expect(threadPlanOf('auto', 8).localCount).toBe(8)
-  expect(threadPlanOf(3, 1)).toEqual({ count: 3, localCount: 0 })
+  expect(threadPlanOf('auto', 8, GIB).localCount).toBe(8)
+  expect(threadPlanOf(3, 1, MIB)).toEqual({ count: 3, localCount: 0, sharedCount: 0 })
+})
+
+test('auto stays within the memory', () => {
+  const counts = [192, 511, 512, 1024, 4096].map((mib) => threadPlanOf('auto', 32, mib * MIB).count)
+  expect(counts).toEqual([0, 0, 2, 4, 8])
 })
 
 describe.skipIf(fileAccess() === 'portable')('network threads', () => {
@@ -90,6 +99,45 @@ describe.skipIf(fileAccess() === 'portable')('network threads', () => {
     await join()
     expect(adopters).toHaveLength(4)
   })
+
+  test('start only when the running ones have many connections, or are busy', async () => {
+    const { threads, adopters, join } = await serve(4, 0, echo, { sharedCount: 2 })
+    const countAfterJoin = () => join().then(() => new Set(adopters).size)
+    for (const count of [1, 1, 2, 2, 2]) expect(await countAfterJoin()).toBe(count)
+    vi.spyOn(NetworkThread.prototype, 'takeBusyMs').mockReturnValue(Number.MAX_SAFE_INTEGER)
+    threads.everySecond()
+    for (const count of [3, 3]) expect(await countAfterJoin()).toBe(count)
+  })
+
+  test('close a connection whose client gives up its TLS handshake', async () => {
+    const { options } = await serveSecurely(0)
+    const moves = vi.spyOn(NetworkThreads.prototype, 'move')
+    const hello = await new Promise<Buffer>((write) => {
+      connect({ socket: new Duplex({ read: () => undefined, write }) })
+    })
+    const socket = dial(options.port, options.host)
+    socket.write(hello)
+    await once(socket, 'data')
+    socket.end()
+    // At the end of the handshake's time, it would fail instead.
+    await expect(once(moves.mock.results[0]!.value as ThreadSocket, 'close')).resolves.toEqual([])
+  })
+
+  test.each([0, 1])(
+    'handle no request without its address, with %i on the event loop',
+    async (local) => {
+      const hosts: string[] = []
+      const note: HoldingHandler = (_request, { remoteHost }) => void hosts.push(remoteHost)
+      const { server, join } = await serve(1, local, note, { onHttp2: (one) => void one.destroy() })
+      const { socket } = await RawPeer.connect(server.port)
+      // The server has accepted the first one when it responds to a later one.
+      await (await join()).close()
+      await until(() => server.connections.size === 0)
+      socket.write(encodeFrame(createRequest(OTHER)))
+      socket.resetAndDestroy()
+      await expect.poll(() => hosts).toEqual(['127.0.0.1'])
+    },
+  )
 
   test('keep the bytes and the order of each connection through full channels', async () => {
     const { join } = await serve(1, 2)
