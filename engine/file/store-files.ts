@@ -372,6 +372,14 @@ export const STORE_FILES = {
     reserve: 'opening',
     isInTier: false,
   },
+  // A copy may serve another cluster, and must not lead its clients to this one.
+  'agena/topic-layouts.json': {
+    ...TABLE,
+    kind: 'decision',
+    content: 'the other brokers of topics with message groups',
+    isInBackup: false,
+    isInTier: false,
+  },
   'agena/master.properties': {
     kind: 'decision',
     content: "names and segment size of a slave's master",

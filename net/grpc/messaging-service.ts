@@ -5,6 +5,7 @@ import { LimitedLogger } from '../../engine/base/limited-logger.ts'
 import type { Logger } from '../../engine/base/logger.ts'
 import { clearInterval, performance, setInterval } from '../../engine/base/real-timers.ts'
 import { isPromise } from '../../engine/base/realms.ts'
+import { BrokerEndpoints } from './calls/broker-endpoints.ts'
 import type { CallContext, ServiceParts } from './calls/call-context.ts'
 import { heartbeat, notifyClientTermination, telemetry } from './calls/membership.ts'
 import {
@@ -83,6 +84,7 @@ export class MessagingService implements ServiceParts {
   readonly log: LimitedLogger
   readonly clients: Clients
   readonly unpacker: Unpacker
+  readonly brokerEndpoints: BrokerEndpoints
   readonly links: Links
   readonly spread: SpreadClients = new SpreadClients(this)
   readonly missed = new MissedResponses()
@@ -103,6 +105,7 @@ export class MessagingService implements ServiceParts {
     this.#callers = new Callers(broker)
     this.#health = new HealthService(broker)
     this.unpacker = new Unpacker(this.log)
+    this.brokerEndpoints = new BrokerEndpoints(logger)
     this.links = new Links(broker.cluster, this.log)
     this.clients = new Clients(this)
     this.#server = new GrpcServer(this, (call) => this.#begin(call))

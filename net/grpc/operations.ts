@@ -146,6 +146,8 @@ export interface RouteRequest {
 }
 
 export interface Route {
+  /** The setting `grpcRoutes`. `literal` is `auto` in an older store. */
+  readonly mode: 'literal' | 'resolve' | 'direct' | 'forwarded'
   /** Those that have the topic and serve gRPC, in the order of their names. Not all are absent. */
   readonly brokers: readonly BrokerQueues[]
   readonly messageTypes: readonly MessageTypeName[]

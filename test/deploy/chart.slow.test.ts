@@ -65,6 +65,13 @@ describe.skipIf(HELM_MISSING !== '')(`the chart${HELM_MISSING}`, () => {
     )
   })
 
+  test("forwards gRPC calls, except for clients with the full name of the shards' Service", () => {
+    const { env } = containerOf(VALUES.shards, 'agena-broker')
+    expect(env).toContainEqual({ name: 'AGENA_GRPC_ROUTES', value: 'forwarded' })
+    const value = expect.stringMatching(/^mq\.example\.com=.*;(agena\..*)=\1:8081$/)
+    expect(env).toContainEqual({ name: 'AGENA_GRPC_ADVERTISED_ADDRESSES', value })
+  })
+
   test('passes settings in the form that the server reads, and lets env replace a variable', () => {
     const settings = { maxMessageSize: 1_073_741_824, traceOn: false, deleteWhen: '04;16' }
     const own = { name: 'AGENA_BROKER_NAME', valueFrom: { secretKeyRef: { name: 'a', key: 'b' } } }

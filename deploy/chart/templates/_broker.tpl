@@ -2,6 +2,7 @@
 {{- define "agena.brokerEnv" -}}
 AGENA_BROKER_NAME: {{ quote .Values.broker.name }}
 AGENA_STORE_PATH_ROOT_DIR: /var/lib/agena/agena-data
+AGENA_GRPC_ROUTES: forwarded
 {{- if .Values.metrics.enabled }}
 AGENA_METRICS_EXPORTER_TYPE: PROM
 {{- end }}
@@ -20,12 +21,19 @@ AGENA_BROKER_IP1: {{ include "agena.name" . }}.{{ include "agena.domain" . }}
 AGENA_HA_LISTEN_ENABLE: "false"
 {{- /* Clients from 127.0.0.1 run in the pod, or use `kubectl port-forward`. A sidecar brings all others from 127.0.0.6. */}}
 AGENA_ADVERTISED_ADDRESSES: "{{ if $external.enabled }}external={{ $address }};{{ end }}127.0.0.1/32=127.0.0.1:10911"
+{{- $grpc := list }}
 {{- if $external.enabled }}
 AGENA_LISTENERS: external:9877
-AGENA_GRPC_ADVERTISED_ADDRESSES: {{ printf "%s=%s" $external.host $address | quote }}
+{{- $grpc = append $grpc (printf "%s=%s" $external.host $address) }}
 {{- end }}
 {{- with .Values.broker.shards }}
 AGENA_SHARDS: {{ quote . }}
+{{- /* gRPC clients with the Service's full name connect to each shard. */}}
+{{- $host := printf "%s.%s" (include "agena.name" $) (include "agena.domain" $) }}
+{{- $grpc = append $grpc (printf "%s=%s:8081" $host $host) }}
+{{- end }}
+{{- with $grpc }}
+AGENA_GRPC_ADVERTISED_ADDRESSES: {{ join ";" . | quote }}
 {{- end }}
 {{- end }}
 

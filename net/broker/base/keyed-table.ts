@@ -41,7 +41,7 @@ export interface TableDeclaration<Entry, Snapshot>
     /** The same for a deletion. */
     readonly remove?: (key: string) => void
     /** What the ledger has for this table beside its entries. */
-    readonly extra?: SharedTable
+    readonly extras?: readonly SharedTable[]
   }
 }
 
@@ -51,7 +51,7 @@ export interface KeyedTable extends ReplicatedTable {
 
 export function keyedTable<Entry, Snapshot>(table: TableDeclaration<Entry, Snapshot>): KeyedTable {
   const { file, keys: allKeys, get, set, replicas, shards, ...replicated } = table
-  const { format, parse, put = set, extra, ...rules } = shards
+  const { format, parse, put = set, extras = [], ...rules } = shards
   const name = STORE_FILES[file].table
   const shared: SharedTable = {
     name,
@@ -69,7 +69,7 @@ export function keyedTable<Entry, Snapshot>(table: TableDeclaration<Entry, Snaps
     ...replicated,
     kind: 'decisions',
     name,
-    shared: extra === undefined ? [shared] : [shared, extra],
+    shared: [shared, ...extras],
     snapshot(keys) {
       const entries = new Map<string, Entry>()
       for (const key of keys ?? allKeys()) {

@@ -24,6 +24,7 @@ const MASTER_FAILURES: readonly string[] = ['NO_MASTER', 'NOT_REPLICATING', 'NOT
 
 export class Gateway {
   readonly service: MessagingService
+  readonly routes: GrpcRoutes
   /** Undefined unless a controller elects the master. */
   readonly relay: Relay | undefined
   readonly #parts: GatewayParts
@@ -31,7 +32,8 @@ export class Gateway {
 
   constructor(parts: GatewayParts, own: OwnPort) {
     this.relay = own.replicas && new Relay(parts, own.replicas, own.tickets)
-    const operations = operationsOf(parts, own, this.relay, this.#peers)
+    this.routes = new GrpcRoutes(parts, own, new GrpcNamespaces(parts))
+    const operations = operationsOf(parts, own, this, this.#peers)
     this.#parts = parts
     this.service = new MessagingService(operations, settingsOf(parts), parts.logger)
     parts.tls.server?.files.onChange(() => this.configure())
@@ -50,17 +52,15 @@ export class Gateway {
 function operationsOf(
   parts: GatewayParts,
   own: OwnPort,
-  relay: Relay | undefined,
+  { relay, routes }: Pick<Gateway, 'relay' | 'routes'>,
   peers: Set<GrpcPeer>,
 ): Operations {
   const log = new LimitedLogger(parts.logger)
-  const namespaces = new GrpcNamespaces(parts)
-  const routes = new GrpcRoutes(parts, own, namespaces)
   const placement = new Placements(parts, routes)
   const sends = new GrpcSends(parts, placement)
   const receives = new GrpcReceives(parts)
   return {
-    namespaces,
+    namespaces: routes.namespaces,
     cluster: new GrpcCluster(parts, own.tickets),
     placement,
     threads: parts.threads,

@@ -1,4 +1,4 @@
-/** The gRPC port of a broker. All other code for gRPC is loaded when the first client connects. */
+/** The gRPC port of a broker. The service is loaded for the first client, or the first layout. */
 import { once } from 'node:events'
 import { type AddressInfo, createServer, type Socket } from 'node:net'
 import { describeError } from '../../../engine/base/errors.ts'
@@ -11,11 +11,14 @@ import { formatAddress } from '../../remoting/address.ts'
 import { createResponse, type RemotingCommand } from '../../remoting/remoting-command.ts'
 import type { Capability } from '../base/capability.ts'
 import type { Route } from '../base/routes.ts'
+import type { Table } from '../base/table.ts'
 import type { Gateway } from './gateway.ts'
 import type { GatewayParts } from './gateway-parts.ts'
 import { GrpcReplicas } from './grpc-replicas.ts'
+import { LayoutReviews } from './layout-reviews.ts'
 import { kindOf } from './message-types.ts'
 import { Tickets } from './tickets.ts'
+import { TopicLayouts } from './topic-layouts.ts'
 
 export class GrpcEndpoint implements Capability {
   /** 0 while it does not listen. */
@@ -24,6 +27,9 @@ export class GrpcEndpoint implements Capability {
   /** Undefined unless a controller elects the master. */
   readonly replicas: GrpcReplicas | undefined
   readonly tickets: Tickets
+  readonly layouts: TopicLayouts
+  readonly tables: readonly Table[]
+  readonly #reviews: LayoutReviews
   readonly #parts: GatewayParts
   readonly #server = createServer(
     { pauseOnConnect: true, noDelay: true },
@@ -36,6 +42,9 @@ export class GrpcEndpoint implements Capability {
     this.#parts = parts
     this.replicas = parts.member && new GrpcReplicas(parts, parts.member, this)
     this.tickets = new Tickets(parts, this)
+    this.layouts = new TopicLayouts(parts)
+    this.tables = [this.layouts]
+    this.#reviews = new LayoutReviews(parts, this.layouts, (topic) => this.#lookUp(topic))
     this.routes = [
       [RequestCode.GET_GRPC_PORT, (request) => this.#tell(request)],
       [RequestCode.FORWARD_GRPC_RECALL, (request) => this.#recall(request)],
@@ -80,7 +89,13 @@ export class GrpcEndpoint implements Capability {
     this.replicas?.introduce()
   }
 
+  onTopicChange(topic: string): void {
+    this.layouts.onTopicChange(topic)
+    this.#reviews.onTopicChange(topic)
+  }
+
   everySecond(nowMs: number): void {
+    if (this.port !== 0) this.#reviews.everySecond(nowMs)
     this.tickets.everySecond(nowMs)
     this.replicas?.everySecond(nowMs)
     this.#gateway?.relay?.everySecond()
@@ -100,6 +115,7 @@ export class GrpcEndpoint implements Capability {
     // The connections that waited for it have logged a failure.
     await this.#loading?.catch(() => undefined)
     await this.#gateway?.service.close()
+    await this.layouts.close()
   }
 
   async #listenOn(port: number): Promise<boolean> {
@@ -121,6 +137,12 @@ export class GrpcEndpoint implements Capability {
     return this.#gateway
   }
 
+  async #lookUp(topic: string): Promise<void> {
+    this.#loading ??= this.#load()
+    const { routes } = await this.#loading
+    if (this.port !== 0) await routes.layoutOf(topic)
+  }
+
   async #recall(request: RemotingCommand): Promise<RemotingCommand> {
     const { recallForwarded } = await import('./grpc-recalls.ts')
     return recallForwarded(this.#parts, request)
@@ -129,6 +151,7 @@ export class GrpcEndpoint implements Capability {
   #tell(request: RemotingCommand): RemotingCommand {
     const { config, topics } = this.#parts
     const { topic = '' } = decodeHeader(GetGrpcPortRequestHeader, request.extFields)
+    this.#reviews.onAsked(topic)
     const advertised = config.grpcAdvertisedAddresses.join(';')
     const kind = kindOf(topics.find(topic))
     const header = { port: this.port, brokerPort: config.listenPort, advertised, ...kind }

@@ -22,7 +22,7 @@ export class GrpcNamespaces implements Namespaces {
   separates(namespace: string): boolean {
     const { config, logger, topics } = this.#parts
     if (config.grpcNamespaces !== 'auto') return config.grpcNamespaces === 'separate'
-    if (topics.separatesNamespaces) return true
+    if (topics.marks.separatesNamespaces) return true
     if (!this.#hasWarned) {
       logger.warn(
         `gRPC namespaces, such as ${JSON.stringify(namespace.slice(0, NAMESPACE_CHARS_LOGGED))}, ` +

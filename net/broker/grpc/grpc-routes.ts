@@ -22,7 +22,6 @@ import { TopicQueues } from '../assignment/topic-queues.ts'
 import { needsToConsume } from '../base/permissions.ts'
 import { isReadablePermission, isWritablePermission } from '../topics/permission.ts'
 import { GROUP_ROUTING } from '../topics/topic-attributes.ts'
-import { AbsentBrokers, type FoundBroker, type TopicBroker } from './absent-brokers.ts'
 import { checkGroup, checkTopic, topicNotFound } from './failures.ts'
 import type { GatewayParts } from './gateway-parts.ts'
 import type { GrpcCaller } from './grpc-caller.ts'
@@ -30,12 +29,14 @@ import type { GrpcNamespaces } from './grpc-namespaces.ts'
 import type { GrpcReplicas } from './grpc-replicas.ts'
 import {
   acceptedTypesOf,
+  hasGroups,
   kindOf,
   NEW_TOPIC_QUEUES,
   type TopicKind,
   UNKNOWN_KIND,
 } from './message-types.ts'
 import type { Tickets } from './tickets.ts'
+import type { FoundBroker, TopicBroker, TopicLayouts } from './topic-layouts.ts'
 
 /** For each server that is asked. Clients wait 3 s in all. */
 const TIMEOUT_MS = 1000
@@ -58,20 +59,22 @@ export interface Layout extends TopicKind, Pick<Route, 'needsOwnAddresses'> {
   /** In the order of their names. Empty for a topic that nobody has or would create. */
   readonly brokers: readonly BrokerQueues[]
   readonly isNew: boolean
+  /** What is down and may hide more of its brokers. Message groups have no place meanwhile. */
+  readonly awaited: readonly string[]
 }
 
 /** This broker's gRPC port. */
 export interface OwnPort {
   readonly port: number
   readonly tickets: Tickets
+  readonly layouts: TopicLayouts
   readonly replicas: GrpcReplicas | undefined
 }
 
 export class GrpcRoutes {
+  readonly namespaces: GrpcNamespaces
   readonly #parts: GatewayParts
   readonly #own: OwnPort
-  readonly #namespaces: GrpcNamespaces
-  readonly #absent: AbsentBrokers
   readonly #queues: TopicQueues
   readonly #allQueues: TopicQueues
   /** When each broker was first found to be down, by `performance.now()`. */
@@ -86,8 +89,7 @@ export class GrpcRoutes {
   constructor(parts: GatewayParts, own: OwnPort, namespaces: GrpcNamespaces) {
     this.#parts = parts
     this.#own = own
-    this.#namespaces = namespaces
-    this.#absent = new AbsentBrokers(parts)
+    this.namespaces = namespaces
     this.#queues = new TopicQueues(parts)
     this.#allQueues = new TopicQueues(parts, { hasDownShards: true })
     this.#log = new LimitedLogger(parts.logger)
@@ -95,7 +97,7 @@ export class GrpcRoutes {
 
   async find(caller: GrpcCaller, request: RouteRequest): Promise<Route> {
     const { topic, plainTopic, group } = request
-    const { groups } = this.#parts
+    const { config, groups, topics } = this.#parts
     checkTopic(topic)
     if (group === undefined) {
       const need = { type: 'Topic', name: topic, actions: ['Pub', 'Sub', 'Get'] } as const
@@ -107,7 +109,7 @@ export class GrpcRoutes {
     const layout = await this.layoutOf(topic)
     const { brokers, isNew, needsOwnAddresses } = layout
     if (isNew && plainTopic !== topic && (await this.#brokersOf(plainTopic)) !== undefined) {
-      throw this.#namespaces.hidden(plainTopic, topic)
+      throw this.namespaces.hidden(plainTopic, topic)
     }
     if (isNew && brokers.length === 0) throw topicNotFound(topic)
     const live = brokers.filter(({ isAbsent }) => !isAbsent)
@@ -116,7 +118,9 @@ export class GrpcRoutes {
     }
     if (needsOwnAddresses && !isNew) this.#warnOfClientRouting(topic)
     const places = [this.#ownPlace(), ...this.#places.values()]
+    const ofStore = topics.marks.resolvesEndpoints ? 'resolve' : 'literal'
     return {
+      mode: config.grpcRoutes === 'auto' ? ofStore : config.grpcRoutes,
       brokers: needsOwnAddresses ? brokers : live,
       messageTypes: acceptedTypesOf(layout),
       isFifo: group !== undefined && groups.get(group)?.consumeMessageOrderly === true,
@@ -127,7 +131,7 @@ export class GrpcRoutes {
 
   async layoutOf(topic: string): Promise<Layout> {
     const existing = await this.#placedBrokers(topic, kindOf(this.#parts.topics.find(topic)))
-    const brokers = existing ?? (await this.#creators())
+    const brokers = existing?.brokers ?? (await this.#creators())
     brokers.sort((left, right) => (left.name < right.name ? -1 : 1))
     const kinds = brokers.filter(({ isAbsent, type }) => !isAbsent || type !== undefined)
     const own = kindOf(this.#parts.topics.find(topic))
@@ -136,7 +140,13 @@ export class GrpcRoutes {
       routesGroups: kinds.length > 0 && kinds.every(({ routesGroups }) => routesGroups),
     }
     const needsOwnAddresses = brokers.length > 1 && hasGroups(kind) && !kind.routesGroups
-    return { ...kind, brokers, isNew: existing === undefined, needsOwnAddresses }
+    return {
+      ...kind,
+      brokers,
+      isNew: existing === undefined,
+      needsOwnAddresses,
+      awaited: existing?.awaited ?? [],
+    }
   }
 
   #warnOfClientRouting(topic: string): void {
@@ -150,17 +160,28 @@ export class GrpcRoutes {
   }
 
   /** If the topic may have message groups, brokers that are down keep their place. */
-  async #placedBrokers(topic: string, own: TopicKind): Promise<TopicBroker[] | undefined> {
+  async #placedBrokers(topic: string, own: TopicKind) {
+    if (!hasGroups(own)) {
+      const brokers = (await this.#brokersOf(topic))?.map(({ queues }) => queues)
+      return brokers && { brokers, awaited: [] }
+    }
+    const look = () => this.#look(topic)
+    const { exists, live, unreached, kept, awaited } =
+      topic === AUTO_CREATE_TOPIC
+        ? { ...(await look()), kept: [], awaited: [] }
+        : await this.#own.layouts.update(topic, look)
+    if (!exists && kept.length === 0) return undefined
+    return { brokers: this.#withShards(topic, union([...live, ...kept], unreached)), awaited }
+  }
+
+  async #look(topic: string) {
     const [found, listed] = await Promise.all([
       this.#brokersOf(topic),
-      hasGroups(own) ? this.#allQueues.route(topic, TIMEOUT_MS) : undefined,
+      this.#allQueues.route(topic, TIMEOUT_MS),
     ])
-    const live = found?.map(({ queues }) => queues)
-    if (!hasGroups(own)) return live
-    const missing = topic === AUTO_CREATE_TOPIC ? [] : await this.#missing(topic, found ?? [])
-    if (live === undefined && missing.length === 0) return undefined
-    const seen = [...(live ?? []), ...missing]
-    return this.#withShards(topic, union(seen, this.#unreached(listed, live ?? [])))
+    const live = found?.map(({ queues }) => queues) ?? []
+    const unreached = this.#unreached(listed, live)
+    return { exists: found !== undefined, found: found ?? [], live, unreached }
   }
 
   /** Shards share a topic, also before the name servers have heard that from all of them. */
@@ -183,12 +204,6 @@ export class GrpcRoutes {
 
   #isShard({ name }: BrokerQueues): boolean {
     return this.#parts.shardPlaces?.some(({ brokerName }) => brokerName === name) === true
-  }
-
-  async #missing(topic: string, found: readonly FoundBroker[]): Promise<TopicBroker[]> {
-    const { config, isLeading } = this.#parts
-    const missing = await this.#absent.missingFrom(topic, found)
-    return missing.filter(({ name }) => !isLeading() || name !== config.brokerName)
   }
 
   /** Name servers know these even if this broker has never seen them in a route. */
@@ -216,7 +231,7 @@ export class GrpcRoutes {
   /** As for remoting clients, a new topic has the route of the brokers that would create it. */
   async #creators(): Promise<TopicBroker[]> {
     if (!this.#parts.config.autoCreateTopicEnable) return []
-    const brokers = (await this.#placedBrokers(AUTO_CREATE_TOPIC, UNKNOWN_KIND)) ?? []
+    const brokers = (await this.#placedBrokers(AUTO_CREATE_TOPIC, UNKNOWN_KIND))?.brokers ?? []
     // Separate brokers create it one by one, and each would move its message groups.
     const routesGroups = brokers.every((one) => this.#isShard(one))
     return brokers.map((queues) => ({
@@ -306,10 +321,6 @@ export class GrpcRoutes {
       return last ?? NO_PORT
     }
   }
-}
-
-function hasGroups(kind: TopicKind): boolean {
-  return acceptedTypesOf(kind).includes('FIFO')
 }
 
 /** Of its master, or else of a slave. */

@@ -27,3 +27,7 @@ export function acceptedTypesOf({ type }: TopicKind): readonly MessageTypeName[]
   if (type === undefined) return ALL
   return type === 'MIXED' ? MIXED : [ALL.find((name) => name === type) ?? 'UNSPECIFIED']
 }
+
+export function hasGroups(kind: TopicKind): boolean {
+  return acceptedTypesOf(kind).includes('FIFO')
+}

@@ -82,6 +82,7 @@ export class Placements implements SendPlacement {
     // Separate brokers each create such a topic for their first message.
     const isCreatedHere = autoCreateTopicEnable && !layout.routesGroups && layout.type === 'MIXED'
     if (isCreatedHere && among === undefined) return undefined
+    if (groupHashes.length > 0 && layout.awaited.length > 0) throw unknownLayout(topic, layout)
     if (groupHashes.length > 0) return brokerOfAll(writable, groupHashes)
     const live = writable.filter(({ isAbsent, name }) => !isAbsent || name === brokerName)
     const preferred = live.filter(({ name }) => name === brokerName || among?.has(name))
@@ -122,6 +123,12 @@ export class Placements implements SendPlacement {
     renewal.catch(() => undefined)
     return renewal
   }
+}
+
+function unknownLayout(topic: string, { awaited }: Layout): StatusError {
+  const fact = `the queues of topic ${topic} are unknown without ${awaited.join(', ')}`
+  const end = 'its message groups move only after grpcAbsentBrokerMs'
+  return new StatusError(Code.HA_NOT_AVAILABLE, `${fact}: ${end}`)
 }
 
 function brokerOfAll(writable: readonly BrokerQueues[], groupHashes: readonly number[]): string {

@@ -80,6 +80,10 @@ export const BROKER_ROWS = {
   /** Addresses for gRPC clients that cannot reach `brokerIP1`: `endpointHost=host:port` applies to
    *  those whose configured endpoint has that host. The first match applies. */
   grpcAdvertisedAddresses: fixed(advertisedGrpc, []),
+  /** Whether gRPC routes name each broker (`direct`) or the client's endpoint (`forwarded`).
+   *  `resolve` is direct if the endpoint resolves to a broker. `auto` is the same, but resolves no
+   *  host names in a store from RocketMQ, or from 0.4.0 or earlier. */
+  grpcRoutes: live(oneOf('auto', 'resolve', 'direct', 'forwarded'), 'auto'),
   /** How long a broker that is down stays in the gRPC routes of topics with FIFO messages, in
    *  milliseconds. Sends to its message groups fail meanwhile; afterwards the groups move. */
   grpcAbsentBrokerMs: live(milliseconds, 3_600_000),
@@ -88,9 +92,9 @@ export const BROKER_ROWS = {
   grpcNamespaces: fixed(oneOf('auto', 'separate', 'ignore'), 'auto'),
   /** Closes a connection after this time without traffic, in milliseconds. */
   idleMs: fixed(seconds, 120_000, 'serverChannelMaxIdleTimeSeconds'),
-  /** Threads that serve the sockets and TLS of clients. `auto` takes half of the usable cores, up
-   *  to 8, and keeps the first 8 connections on the event loop; it takes none below four cores, for
-   *  shards and for temporary brokers. A number moves all connections to threads. */
+  /** Threads that serve the sockets and TLS of clients. `auto` starts them as needed, up to half of
+   *  the usable cores, one per 256 MiB of memory, and 8; it takes none below four cores or 512 MiB,
+   *  for shards and for temporary brokers. A number moves all connections to threads. */
   networkThreads: fixed(threadCount, 'auto'),
   /** Heartbeat timeout of clients, in milliseconds. */
   clientExpiryMs: fixed(milliseconds, 120_000, 'channelExpiredTimeout'),

@@ -35,6 +35,9 @@ export interface DescribedBrokerOptions extends Options {
   /** Addresses for gRPC clients that cannot reach `brokerIP1`: `endpointHost=host:port` applies to those whose configured endpoint has that host. The first match applies.
    *  @default [] */
   readonly grpcAdvertisedAddresses?: Options['grpcAdvertisedAddresses']
+  /** Whether gRPC routes name each broker (`direct`) or the client's endpoint (`forwarded`). `resolve` is direct if the endpoint resolves to a broker. `auto` is the same, but resolves no host names in a store from RocketMQ, or from 0.4.0 or earlier.
+   *  @default 'auto' */
+  readonly grpcRoutes?: Options['grpcRoutes']
   /** How long a broker that is down stays in the gRPC routes of topics with FIFO messages, in milliseconds. Sends to its message groups fail meanwhile; afterwards the groups move.
    *  @default 3600000 */
   readonly grpcAbsentBrokerMs?: Options['grpcAbsentBrokerMs']
@@ -44,7 +47,7 @@ export interface DescribedBrokerOptions extends Options {
   /** Closes a connection after this time without traffic, in milliseconds.
    *  @default 120000 */
   readonly idleMs?: Options['idleMs']
-  /** Threads that serve the sockets and TLS of clients. `auto` takes half of the usable cores, up to 8, and keeps the first 8 connections on the event loop; it takes none below four cores, for shards and for temporary brokers. A number moves all connections to threads.
+  /** Threads that serve the sockets and TLS of clients. `auto` starts them as needed, up to half of the usable cores, one per 256 MiB of memory, and 8; it takes none below four cores or 512 MiB, for shards and for temporary brokers. A number moves all connections to threads.
    *  @default 'auto' */
   readonly networkThreads?: Options['networkThreads']
   /** Heartbeat timeout of clients, in milliseconds.

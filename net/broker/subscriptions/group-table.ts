@@ -79,7 +79,7 @@ export function groupTable(parts: GroupTableParts): KeyedTable {
         return encodeBody(GroupEntry, { config, forbidden: sortedByKey(forbidden) }).toString()
       },
       parse: (text) => decodeBody(GroupEntry, Buffer.from(text)),
-      extra: offsetCleanings(parts),
+      extras: [offsetCleanings(parts)],
     },
   })
 }

@@ -1,5 +1,6 @@
 /** The topics of this broker, in `config/topics.json` (TopicConfigManager). */
 import { join } from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
 import { BytesMap } from '../../../engine/base/bytes-map.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { DataVersion } from '../../protocol/data-version.ts'
@@ -39,13 +40,20 @@ const DEAD_LETTER_QUEUE_NUMS = 1
 const UNIT_FLAG = 1 << 0
 const UNIT_SUB_FLAG = 1 << 1
 
-/** {@link TopicConfigTable} in the file and for slaves. RocketMQ skips the additional member. */
+/** {@link TopicConfigTable} in the file and for slaves. RocketMQ skips the additional members. */
 export const SavedTopics = object({
   dataVersion: optional(DataVersion),
+  resolvesEndpoints: optional(boolean),
   separatesNamespaces: optional(boolean),
   topicConfigTable: namedMap(TopicConfig, 'topicName'),
 })
 export type SavedTopics = ShapeOf<typeof SavedTopics>
+
+/**
+ * What `auto` means for `grpcRoutes` and `grpcNamespaces`. A new store has both marks. A broker that
+ * lacks such a behaviour drops its mark when it writes the table.
+ */
+export type StoreMarks = Pick<SavedTopics, 'resolvesEndpoints' | 'separatesNamespaces'>
 
 export interface TopicForSend {
   readonly topic: string
@@ -74,7 +82,7 @@ export class TopicConfigs implements Capability {
   readonly #madeListeners: ((config: TopicConfig) => void)[] = []
   /** Whether there was a saved table at the start. */
   readonly hadTable: boolean
-  #separatesNamespaces: true | undefined
+  #marks: StoreMarks
 
   /**
    * Reads the table, and adds missing system topics.
@@ -90,7 +98,7 @@ export class TopicConfigs implements Capability {
     this.#file = new ConfigFile({
       path: join(configDirectory, 'topics.json'),
       shape: SavedTopics,
-      content: () => ({ ...this.table(), separatesNamespaces: this.#separatesNamespaces }),
+      content: () => ({ ...this.table(), ...this.#marks }),
       additions: (names) => ({
         version: this.dataVersion,
         entries: names.map((name) => [name, encodeBody(TopicConfig, this.existing(name).config)]),
@@ -108,7 +116,7 @@ export class TopicConfigs implements Capability {
     for (const config of saved?.topicConfigTable.values() ?? []) this.#set(config)
     storable.adopt([...SYSTEM_TOPICS, TIMER_TOPIC, ...this.#topics.keys()])
     this.hadTable = saved !== undefined
-    this.#separatesNamespaces = saved === undefined || saved.separatesNamespaces || undefined
+    this.#marks = marksOf(saved ?? { resolvesEndpoints: true, separatesNamespaces: true })
     this.#version.restore(saved?.dataVersion)
   }
 
@@ -116,14 +124,13 @@ export class TopicConfigs implements Capability {
     return this.#version.value
   }
 
-  /** False if a broker that ignores the namespaces of gRPC clients has written the table. */
-  get separatesNamespaces(): boolean {
-    return this.#separatesNamespaces === true
+  get marks(): StoreMarks {
+    return this.#marks
   }
 
-  separateNamespaces(separates: boolean): void {
-    if (separates === this.separatesNamespaces) return
-    this.#separatesNamespaces = separates || undefined
+  setMarks(marks: StoreMarks): void {
+    if (isDeepStrictEqual(marksOf(marks), this.#marks)) return
+    this.#marks = marksOf(marks)
     this.#noteChange()
   }
 
@@ -195,13 +202,13 @@ export class TopicConfigs implements Capability {
   /** The given topics with the state of the whole table, for slaves. */
   pack(topicConfigTable: Map<string, TopicConfig>): SavedTopics {
     const { dataVersion } = this
-    return { dataVersion, topicConfigTable, separatesNamespaces: this.#separatesNamespaces }
+    return { dataVersion, topicConfigTable, ...this.#marks }
   }
 
   /** Takes over that state from a master. */
-  adoptState({ dataVersion, separatesNamespaces }: SavedTopics): void {
-    this.separateNamespaces(separatesNamespaces === true)
-    this.#version.restore(dataVersion)
+  adoptState(saved: SavedTopics): void {
+    this.setMarks(saved)
+    this.#version.restore(saved.dataVersion)
   }
 
   /** The next version of the table comes from the master of a new epoch (`stateVersion`). */
@@ -321,6 +328,13 @@ export class TopicConfigs implements Capability {
 
   #announce(topic: string): void {
     for (const listener of this.#listeners) listener(topic)
+  }
+}
+
+function marksOf({ resolvesEndpoints, separatesNamespaces }: StoreMarks): StoreMarks {
+  return {
+    resolvesEndpoints: resolvesEndpoints || undefined,
+    separatesNamespaces: separatesNamespaces || undefined,
   }
 }
 

@@ -9,7 +9,7 @@ import { TableJournal } from '../base/table-journal.ts'
 import { pollVersioned } from '../base/table-version.ts'
 import { type SystemTopicOptions, systemTopics } from './first-topics.ts'
 import { isFifoTopic, wantsWholeBatches } from './topic-attributes.ts'
-import { SavedTopics, type TopicConfigs } from './topic-configs.ts'
+import { SavedTopics, type StoreMarks, type TopicConfigs } from './topic-configs.ts'
 import type { TopicDeletions } from './topic-deletions.ts'
 import { type RetryOwnerParts, removeTopicWithRetries } from './topic-removal.ts'
 
@@ -68,7 +68,10 @@ export function topicTable(parts: TopicTableParts): KeyedTable {
         const { config } = topics.existing(name)
         return !config.order && !isFifoTopic(config)
       },
-      extra: sharedNamespaces(topics),
+      extras: [
+        sharedMark(topics, 'separatesNamespaces', 'namespaces', 'separate'),
+        sharedMark(topics, 'resolvesEndpoints', 'endpoints', 'resolve'),
+      ],
     },
   })
 }
@@ -86,14 +89,20 @@ async function putBatchTopic(parts: TopicTableParts, config: TopicConfig): Promi
   topics.put(config)
 }
 
-/** A new shard beside older ones has to treat the namespaces of gRPC clients as they do. */
-function sharedNamespaces(topics: TopicConfigs): SharedTable {
+/** A new shard beside older ones has to treat gRPC clients as they do. */
+function sharedMark(
+  topics: TopicConfigs,
+  mark: keyof StoreMarks,
+  name: string,
+  key: string,
+): SharedTable {
+  const set = (isSet: boolean) => topics.setMarks({ ...topics.marks, [mark]: isSet })
   return {
-    name: 'namespaces',
+    name,
     journal: new TableJournal(),
-    keys: () => ['separate'],
-    read: () => String(topics.separatesNamespaces),
-    write: (_key, value) => topics.separateNamespaces(value === 'true'),
-    remove: () => topics.separateNamespaces(false),
+    keys: () => [key],
+    read: () => String(topics.marks[mark] === true),
+    write: (_key, value) => set(value === 'true'),
+    remove: () => set(false),
   }
 }

@@ -1,9 +1,12 @@
 /** Chooses the addresses at which a client reaches a broker, or its replicas. */
 import { isIPv4, isIPv6 } from 'node:net'
+import { hostname } from 'node:os'
+import type { Logger } from '../../../engine/base/logger.ts'
 import { type AdvertisedGrpcAddress, parseAdvertisedGrpcAddress } from '../../protocol/grpc-port.ts'
 import { isLoopback } from '../../remoting/exposure.ts'
 import type { BrokerQueues, PeerAddress, Place, Route } from '../operations.ts'
 import type { Endpoints } from '../protocol/messages.ts'
+import { HostNames } from './host-names.ts'
 
 const Scheme = { IPV4: 1, IPV6: 2, DOMAIN_NAME: 3 } as const
 
@@ -24,16 +27,97 @@ export const NODE_LANGUAGE = 'HTTP'
 /** These join the addresses to a gRPC target as they are, without its scheme. */
 const NODE_VERSIONS = /^1\.0\.[0-8]$/
 
-export function endpointsOf(broker: BrokerQueues, route: Route, asker: Asker): Endpoints {
+/** This client blocks all its calls while it dials a dead address. */
+const GO_LANGUAGES: readonly string[] = ['GO', 'GOLANG']
+
+export class BrokerEndpoints {
+  readonly #names = new HostNames()
+  readonly #logger: Logger
+  #hasWarned = false
+
+  constructor(logger: Logger) {
+    this.#logger = logger
+  }
+
+  /** @returns what gives the endpoints of each broker: `asker.given` itself for the client's own */
+  async of(route: Route, asker: Asker): Promise<(broker: BrokerQueues) => Endpoints> {
+    const named = await this.#namedPlaces(route, asker)
+    return (broker) => endpointsOf(broker, route, asker, named)
+  }
+
+  /** The places that a client's only endpoint stands for. */
+  async #namedPlaces(route: Route, asker: Asker): Promise<Place[]> {
+    const [endpoint, second] = asker.given?.addresses ?? []
+    if (endpoint === undefined || second !== undefined) return []
+    if (route.mode === 'forwarded' && !route.needsOwnAddresses) return []
+    const places = [...route.places, ...route.brokers.flatMap((one) => [one, ...one.replicas])]
+    const atPort = places.filter(({ port, brokerPort }) =>
+      [port, brokerPort].includes(endpoint.port),
+    )
+    const literal = atPort.filter((one) => hostOf(one, asker) === numericHost(endpoint.host, asker))
+    const isAlone = places.every((one) => isSamePlace(one, places[0]!))
+    if (literal.length > 0 || atPort.length === 0 || isAlone) return literal
+    if (route.mode !== 'direct' && !takesOwnAddresses(route, asker)) return []
+    const resolving = this.#resolvedPlaces(endpoint.host, atPort, asker)
+    if (route.mode !== 'literal') return resolving
+    if ((await resolving).length > 0 && !route.needsOwnAddresses) this.#warnOfName(endpoint.host)
+    return []
+  }
+
+  /** A name with several addresses outlasts each of them, and counts as a load balancer. */
+  async #resolvedPlaces(name: string, places: readonly Place[], asker: Asker): Promise<Place[]> {
+    const hosts = [name, ...places.map((one) => hostOf(one, asker))]
+    const [ofName = [], ...ofPlaces] = await Promise.all(
+      hosts.map(async (host) => {
+        const addresses = await this.#names.addressesOf(host)
+        // Debian's /etc/hosts has a loopback address for the machine's own name.
+        const isOwn = addresses.some(isLoopback) && isMachineName(host)
+        return isOwn ? [asker.address.localHost] : addresses
+      }),
+    )
+    return ofName.length === 1 ? places.filter((_, at) => ofPlaces[at]!.includes(ofName[0]!)) : []
+  }
+
+  #warnOfName(host: string): void {
+    if (this.#hasWarned) return
+    this.#hasWarned = true
+    this.#logger.warn(
+      `gRPC clients with the endpoint ${JSON.stringify(host)} lose all brokers when that one is ` +
+        'down, because the store is from RocketMQ or an earlier release: set grpcRoutes=resolve ' +
+        'if clients can reach each broker, or else grpcRoutes=forwarded',
+    )
+  }
+}
+
+/**
+ * Whether a client gains by the brokers' own addresses. Their certificates may cover only its
+ * endpoint, and a single address of an elected group would not outlast a failover.
+ */
+function takesOwnAddresses({ brokers }: Route, asker: Asker): boolean {
+  if (GO_LANGUAGES.includes(asker.language)) return false
+  if (asker.address.isEncrypted === true && asker.language !== 'JAVA') return false
+  return brokers.every(({ replicas }) => {
+    const addresses = replicas.map((one) => directAddress(one, asker))
+    return replicas.length < 2 || listOf(addresses, asker) !== undefined
+  })
+}
+
+function endpointsOf(
+  broker: BrokerQueues,
+  route: Route,
+  asker: Asker,
+  named: readonly Place[],
+): Endpoints {
   const addresses = asker.given?.addresses ?? []
   const hosts = endpointHostsOf(addresses, route)
   const advertisedFor = (place: Place) =>
     advertisedBy(place).find(({ endpointHost }) => hosts.includes(endpointHost))
   const addressOf = (place: Place): Address => advertisedFor(place) ?? directAddress(place, asker)
   const listed = listOf(broker.replicas.map(addressOf), asker)
-  const isOwn = advertisedFor(broker) === undefined && isAtEndpoint(broker, route, asker)
-  if (isOwn && !(listed !== undefined && isListed(addresses[0]!, listed, asker)))
-    return asker.given!
+  const isNamed = (place: Place) => named.some((one) => isSamePlace(one, place))
+  const isOwn = [broker, ...broker.replicas].some(isNamed) || isForwarded(route, asker, named)
+  const isListed = listed !== undefined && broker.replicas.some(isNamed)
+  if (isOwn && !isListed && advertisedFor(broker) === undefined) return asker.given!
   if (listed !== undefined) return asker.language === NODE_LANGUAGE ? forNode(listed) : listed
   const { host, port } = addressOf(broker)
   return { scheme: schemeOf(host), addresses: [{ host, port }] }
@@ -44,14 +128,22 @@ export function endpointsOf(broker: BrokerQueues, route: Route, asker: Asker): E
  * a load balancer. A client that is configured with a broker's own address gets those of the others
  * too: its calls take no detour, and it outlasts that broker.
  */
-function isAtEndpoint(broker: BrokerQueues, route: Route, asker: Asker): boolean {
-  const [endpoint, second] = asker.given?.addresses ?? []
-  if (endpoint === undefined || second !== undefined) return false
-  const isNamed = ({ host, port, brokerPort }: Place) =>
-    [port, brokerPort].includes(endpoint.port) &&
-    numericHost(endpoint.host, asker) === (isLoopback(host) ? asker.address.localHost : host)
-  if ([broker, ...broker.replicas].some(isNamed)) return true
-  return !route.needsOwnAddresses && !route.places.some(isNamed)
+function isForwarded(route: Route, { given }: Asker, named: readonly Place[]): boolean {
+  if (route.mode === 'direct' || route.needsOwnAddresses) return false
+  return given?.addresses.length === 1 && named.length === 0
+}
+
+function isSamePlace(one: Place, other: Place): boolean {
+  return one.host === other.host && one.port === other.port
+}
+
+function hostOf({ host }: Place, { address }: Asker): string {
+  return isLoopback(host) ? address.localHost : host
+}
+
+function isMachineName(host: string): boolean {
+  const [label, own] = [host, hostname()].map((name) => name.toLowerCase().split('.')[0])
+  return label === own && label !== 'localhost'
 }
 
 /**
@@ -81,10 +173,6 @@ function takesList(scheme: number, { language, version, address }: Asker): boole
   if (language === 'JAVA' || language === '') return true
   if (scheme !== Scheme.IPV4 || address.isEncrypted === true) return false
   return language === 'PYTHON' || (language === NODE_LANGUAGE && NODE_VERSIONS.test(version))
-}
-
-function isListed({ host, port }: Address, { addresses }: Endpoints, asker: Asker): boolean {
-  return addresses.some((one) => one.host === numericHost(host, asker) && one.port === port)
 }
 
 /** Only numeric addresses can be listed. */

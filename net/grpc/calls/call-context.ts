@@ -6,8 +6,10 @@ import type { SpreadClients } from '../forwarding/spread-clients.ts'
 import type { Credentials } from '../operations.ts'
 import type { Call } from '../transport/call.ts'
 import type { Wait } from '../wait.ts'
+import type { BrokerEndpoints } from './broker-endpoints.ts'
 
 export interface ServiceParts extends TelemetryParts {
+  readonly brokerEndpoints: BrokerEndpoints
   readonly clients: Clients
   readonly links: Links
   readonly spread: SpreadClients

@@ -8,7 +8,7 @@ import {
   type Resource,
 } from '../protocol/messages.ts'
 import { Code, StatusError } from '../protocol/status.ts'
-import { type Asker, endpointsOf, NODE_LANGUAGE } from './broker-endpoints.ts'
+import { type Asker, NODE_LANGUAGE } from './broker-endpoints.ts'
 import type { CallContext, ServiceParts } from './call-context.ts'
 import { type QueueList, type Section, writeQueueLists } from './queue-lists.ts'
 
@@ -44,18 +44,19 @@ interface Entry {
 }
 
 export async function queryRoute(
-  { broker, clients, spread }: ServiceParts,
+  { broker, brokerEndpoints, clients, spread }: ServiceParts,
   context: CallContext,
   query: RouteQuery,
 ): Promise<object> {
   checkTexts(query)
   const request = requestOf(query, undefined)
   const route = await broker.route(context.caller, request)
-  if (!context.call.isOpen) return []
   const asker = askerOf(query, context)
+  const endpointsOf = await brokerEndpoints.of(route, asker)
+  if (!context.call.isOpen) return []
   const listOf = ({ queues, reached, types }: Entry): QueueList => {
     const count = Math.max(1, queues.readQueueCount, queues.writeQueueCount)
-    const endpoints = endpointsOf(reached, route, asker)
+    const endpoints = endpointsOf(reached)
     if (endpoints === asker.given) spread.noteAtEndpoint(context, reached.name)
     const first = {
       topic: query.topic,
@@ -72,7 +73,7 @@ export async function queryRoute(
 
 /** Consumers share all queues. Those of a FIFO group get an entry for each, to work in parallel. */
 export async function queryAssignment(
-  { broker }: ServiceParts,
+  { broker, brokerEndpoints }: ServiceParts,
   context: CallContext,
   query: RouteQuery & { readonly group: Resource | null },
 ): Promise<object> {
@@ -80,13 +81,14 @@ export async function queryAssignment(
   const topic = nameOf(query.topic)
   const request = requestOf(query, nameOf(query.group))
   const route = await broker.route(context.caller, request)
+  const endpointsOf = await brokerEndpoints.of(route, askerOf(query, context))
   if (!context.call.isOpen) return []
   const readable = route.brokers.filter((one) => one.readQueueCount > 0 && !one.isAbsent)
   if (readable.length === 0) throw new StatusError(Code.FORBIDDEN, `${topic} is not readable`)
   const lists = readable.map((queues): QueueList => {
     const first = {
       topic: query.topic,
-      broker: { name: queues.name, endpoints: endpointsOf(queues, route, askerOf(query, context)) },
+      broker: { name: queues.name, endpoints: endpointsOf(queues) },
       ...(route.isFifo ? {} : { id: ALL_QUEUES }),
     }
     const count = route.isFifo ? queues.readQueueCount : 1

@@ -2,12 +2,16 @@
  * Goal: any broker leads clients to the masters, through restarts and role changes.
  * Method: brokers in this process, and raw gRPC calls.
  */
+import { mkdirSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { expect, test } from 'vitest'
+import { silentLogger } from '../../../engine/base/logger.ts'
 import type { Broker } from '../../../net/broker/broker.ts'
 import { NameServer } from '../../../net/namesrv/index.ts'
 import { RequestCode } from '../../../net/protocol/request-code.ts'
 import { RemotingClient } from '../../../net/remoting/remoting-client.ts'
 import { BrokerPair } from '../../helpers/broker-pair.ts'
+import { fakeDns } from '../../helpers/fake-dns.ts'
 import { requestOf } from '../../helpers/request-of.ts'
 import { RunningStandalone } from '../../helpers/running-standalone.ts'
 import { temporaryFolder } from '../../helpers/temporary-folder.ts'
@@ -95,6 +99,34 @@ test("a client with a broker's own address gets the others', also when it is dow
   await expect.poll(() => ofSecond.assignment(toFirst)).toEqual(both)
   await second.server.broker.close()
   await expect.poll(() => ofSecond.assignment(toFirst)).toEqual([both[0]])
+})
+
+test('a host name counts as its address, in an older store only with the setting', async () => {
+  fakeDns({ 'mq.example': ['127.0.0.1'] })
+  using folder = temporaryFolder()
+  mkdirSync(join(folder.path, 'config'))
+  writeFileSync(join(folder.path, 'config/topics.json'), '{"separatesNamespaces":true}')
+  const warnings: string[] = []
+  const logger = { ...silentLogger, warn: (line: string) => void warnings.push(line) }
+  await using old = await RunningStandalone.start(
+    { brokerName: 'a' },
+    { dataDirectory: folder.path, logger },
+  )
+  const namesrvAddresses = [old.server.nameServerAddress]
+  await using fresh = await RunningStandalone.start({ brokerName: 'b', namesrvAddresses })
+  const [a, b] = [old.server.broker, fresh.server.broker]
+  await b.configure({ namesrvAddresses })
+  for (const broker of [old, fresh]) await createTopic(broker, 'NORMAL', { topic: 'All' })
+  const portsAt = async (broker: Broker) => {
+    using client = connect(broker)
+    const places = await askerAt('mq.example', broker.grpcPort).route(client)
+    return places.map((place) => Number(place.split(':')[1]))
+  }
+  await expect.poll(() => portsAt(b)).toEqual([a.grpcPort, b.grpcPort])
+  expect(await portsAt(a)).toEqual([a.grpcPort, a.grpcPort])
+  expect(warnings).toContainEqual(expect.stringContaining('set grpcRoutes=resolve'))
+  await a.configure({ grpcRoutes: 'resolve' })
+  expect(await portsAt(a)).toEqual([a.grpcPort, b.grpcPort])
 })
 
 test("the host of a client's endpoint selects the advertised addresses", async () => {

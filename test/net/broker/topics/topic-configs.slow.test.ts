@@ -109,18 +109,19 @@ describe('the file', () => {
     expect(topics.dataVersion).toEqual(saved.dataVersion)
   })
 
-  test('separates namespaces if it is new, and on a slave if that of the master does', async () => {
+  test('has the marks of a new store, and on a slave those of the master', async () => {
     await using java = await unpackStoreFixture('broker')
     const taken = open({}, join(java.directory, 'config'))
     const old = taken.pack(new Map())
     await open().save()
     const slave = open()
     const separating = slave.pack(new Map())
-    expect([taken.separatesNamespaces, slave.separatesNamespaces]).toEqual([false, true])
+    const marks = { resolvesEndpoints: true, separatesNamespaces: true }
+    expect([taken.marks, slave.marks]).toEqual([{}, marks])
     for (const snapshot of [old, separating]) {
       slave.adoptState(snapshot)
       await slave.save()
-      expect(open().separatesNamespaces).toBe(snapshot === separating)
+      expect(open().marks).toEqual(snapshot === separating ? marks : {})
     }
   })
 

@@ -251,7 +251,7 @@ test('shards that never shared their tables lose nothing, and widen no right', a
   expect(await queueCounts(shards, 'Different')).toEqual([2, 4, undefined])
   expect(await userNames(shards)).toEqual(['alice', '', ''])
   const newTable = readFileSync(join(folder.path, 'data/shard-2/config/topics.json'), 'utf8')
-  expect(newTable).not.toContain('separatesNamespaces')
+  expect(newTable).not.toMatch(/separatesNamespaces|resolvesEndpoints/)
   await shards.whileKeptDown(2, async () => {
     const nameServers = [nameServer.address]
     await using admin = new AdminClient({ nameServers })

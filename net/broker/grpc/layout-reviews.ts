@@ -1,0 +1,82 @@
+/**
+ * Updates the layouts of topics that no client of this broker uses: their clients may come here
+ * only when another broker is already down. A topic whose groups the brokers route is looked up
+ *
+ *     at the start         if its layout is unknown
+ *     after its change     which has probably reached the other brokers too
+ *     for another broker   that asks about it, and may be new to it
+ *     in rotation          so that absences begin and end
+ */
+import { describeError } from '../../../engine/base/errors.ts'
+import { performance } from '../../../engine/base/real-timers.ts'
+import type { GatewayParts } from './gateway-parts.ts'
+import { routesGroupsHere, type TopicLayouts } from './topic-layouts.ts'
+
+/** So many topics are looked up at a time, and in one step of the rotation. */
+const BATCH_COUNT = 32
+const ROTATION_MS = 15_000
+
+export class LayoutReviews {
+  readonly #parts: GatewayParts
+  readonly #lookUp: (topic: string) => Promise<unknown>
+  /** In the order of the rotation. */
+  readonly #topics = new Set<string>()
+  readonly #due = new Set<string>()
+  #rotatedMs = performance.now()
+  #isRunning = false
+
+  constructor(
+    parts: GatewayParts,
+    layouts: TopicLayouts,
+    lookUp: (topic: string) => Promise<unknown>,
+  ) {
+    this.#parts = parts
+    this.#lookUp = lookUp
+    for (const { name } of parts.topics.values()) {
+      this.onTopicChange(name)
+      if (layouts.isComplete(name)) this.#due.delete(name)
+    }
+  }
+
+  onTopicChange(topic: string): void {
+    const isRouted = routesGroupsHere(this.#parts, topic)
+    for (const topics of [this.#topics, this.#due]) {
+      if (isRouted) topics.add(topic)
+      else topics.delete(topic)
+    }
+  }
+
+  /** This makes the other broker look too, but it then has this one's response in its cache. */
+  onAsked(topic: string): void {
+    if (this.#topics.has(topic)) this.#due.add(topic)
+  }
+
+  everySecond(nowMs: number): void {
+    if (nowMs - this.#rotatedMs >= ROTATION_MS) {
+      this.#rotatedMs = nowMs
+      for (const topic of takeBatch(this.#topics)) {
+        this.#topics.add(topic)
+        this.#due.add(topic)
+      }
+    }
+    if (this.#due.size > 0 && !this.#isRunning) void this.#run()
+  }
+
+  async #run(): Promise<void> {
+    const topics = new Set(this.#due)
+    this.#due.clear()
+    this.#isRunning = true
+    try {
+      while (topics.size > 0) await Promise.all(takeBatch(topics).map(this.#lookUp))
+    } catch (error) {
+      this.#parts.logger.warn(`the layouts of topics are not updated: ${describeError(error)}`)
+    }
+    this.#isRunning = false
+  }
+}
+
+function takeBatch(topics: Set<string>): string[] {
+  const batch = [...topics].slice(0, BATCH_COUNT)
+  for (const topic of batch) topics.delete(topic)
+  return batch
+}

@@ -1,0 +1,90 @@
+/** Goal: the addresses in a route, by endpoint, client and `grpcRoutes`. */
+import { promises as dns } from 'node:dns'
+import { expect, test, vi } from 'vitest'
+import { deferred } from '../../../engine/base/deferred.ts'
+import { silentLogger } from '../../../engine/base/logger.ts'
+import { BrokerEndpoints } from '../../../net/grpc/calls/broker-endpoints.ts'
+import { HostNames } from '../../../net/grpc/calls/host-names.ts'
+import type { Route } from '../../../net/grpc/operations.ts'
+import { parseAddress } from '../../../net/remoting/address.ts'
+import { fakeDns } from '../../helpers/fake-dns.ts'
+
+const [A, B] = ['192.0.2.1', '192.0.2.2']
+const RECORDS = { 'a.test': [A], 'b.test': [B], 'all.test': [A, B], 'lb.test': ['192.0.2.9'] }
+const placeOf = (host: string) => ({ host, port: 8081, brokerPort: 10_911, advertised: [] })
+const QUEUES = { isAbsent: false, readQueueCount: 4, writeQueueCount: 4, replicas: [] }
+const brokerAt = (host: string) => ({ ...QUEUES, ...placeOf(host), name: host })
+const CLUSTERS = {
+  masters: [A, B].map(brokerAt),
+  named: ['a.test', 'b.test'].map(brokerAt),
+  shards: [8081, 8091].map((port) => ({ ...brokerAt('127.0.0.1'), port })),
+  elected: [{ ...brokerAt(B), replicas: [A, B].map(placeOf) }],
+}
+
+/** The result has `=` for the client's endpoint. */
+test.each<[Route['mode'], keyof typeof CLUSTERS, string, string, string]>([
+  ['resolve', 'masters', 'JAVA', `${A}:8081`, `= ${B}`],
+  ['resolve', 'masters', 'JAVA', 'a.test:8081', `= ${B}`],
+  ['resolve', 'masters', 'JAVA TLS', 'a.test:8081', `= ${B}`],
+  ['resolve', 'masters', 'PYTHON', 'b.test:8081', `${A} =`],
+  ['resolve', 'masters', 'PYTHON TLS', 'a.test:8081', '= ='],
+  ['resolve', 'masters', 'GO', 'a.test:8081', '= ='],
+  ['resolve', 'masters', 'JAVA', 'a.test:18081', '= ='],
+  ['resolve', 'masters', 'JAVA', 'all.test:8081', '= ='],
+  ['resolve', 'masters', 'JAVA', 'lb.test:8081', '= ='],
+  ['resolve', 'masters', 'JAVA', 'unknown.test:8081', '= ='],
+  ['resolve', 'named', 'JAVA', `${A}:8081`, '= b.test'],
+  ['resolve', 'shards', 'JAVA', 'a.test:8081', '= a.test'],
+  ['resolve', 'elected', 'JAVA', 'a.test:8081', `${A},${B}`],
+  ['resolve', 'elected', 'DOTNET', 'a.test:8081', '='],
+  ['literal', 'masters', 'JAVA', 'a.test:8081', '= ='],
+  ['literal', 'masters', 'JAVA', `${A}:8081`, `= ${B}`],
+  ['forwarded', 'masters', 'JAVA', `${A}:8081`, '= ='],
+  ['forwarded', 'elected', 'JAVA', `${A}:8081`, '='],
+  ['direct', 'masters', 'GO', 'lb.test:8081', `${A} ${B}`],
+])('%s, %s: %s at %s gets %s', async (mode, cluster, client, endpoint, expected) => {
+  fakeDns(RECORDS)
+  const brokers = CLUSTERS[cluster]
+  const route = {
+    mode,
+    brokers,
+    places: [],
+    messageTypes: [],
+    isFifo: false,
+    needsOwnAddresses: false,
+  }
+  const [language = '', tls] = client.split(' ')
+  const given = { scheme: 3, addresses: [parseAddress(endpoint)] }
+  const address = {
+    localHost: A,
+    localPort: 8081,
+    remoteHost: '192.0.2.7',
+    remotePort: 1,
+    isEncrypted: tls !== undefined,
+  }
+  const endpointsOf = await new BrokerEndpoints(silentLogger).of(route, {
+    given,
+    address,
+    language,
+    version: '',
+  })
+  const shown = brokers
+    .map(endpointsOf)
+    .map((one) => (one === given ? '=' : one.addresses.map(({ host }) => host).join()))
+  expect(shown.join(' ')).toBe(expected)
+})
+
+test('a resolver that hangs gets one lookup, and holds up no route', async () => {
+  fakeDns(RECORDS)
+  const names = new HostNames()
+  await names.addressesOf('a.test')
+  const hanging = deferred<never>()
+  const lookups = vi.mocked(dns.lookup).mockClear().mockReturnValue(hanging.promise)
+  const found = await Promise.all(
+    ['x.test', 'y.test', 'a.test'].map((one) => names.addressesOf(one)),
+  )
+  expect(found).toEqual([[], [], [A]])
+  expect(lookups).toHaveBeenCalledOnce()
+  hanging.reject(new Error('timed out'))
+  await expect.poll(() => lookups.mock.calls).toHaveLength(2)
+})
