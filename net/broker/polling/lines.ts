@@ -6,6 +6,7 @@ import { ALL_QUEUES } from '../../protocol/pop/pop-headers.ts'
 import { RetryKind, storedTopicOf } from '../../protocol/pop/retry-topics.ts'
 import { isMemberName, readerNameOf } from '../subscriptions/reader-name.ts'
 import { FanOut } from './fan-out.ts'
+import type { NewMessages } from './new-messages.ts'
 import { type Line, type Poll, wake } from './poll.ts'
 
 /** The group of the lines that the pulls of all groups share. */
@@ -23,6 +24,12 @@ export class Lines {
   readonly #fanOut = new FanOut()
   #writeCount = 0
   #isWaking = false
+  readonly #messages: NewMessages
+  readonly #offerToPull = (pull: Poll): boolean => pull.skips(this.#messages) || pull.look()
+
+  constructor(messages: NewMessages) {
+    this.#messages = messages
+  }
 
   /** The number of the write whose readers are being woken; undefined at any other time. */
   get wakingWrite(): number | undefined {
@@ -60,17 +67,19 @@ export class Lines {
     }
   }
 
-  /** Wakes each line that reads one of the written queues, once. */
+  /** Wakes the requests that may want the new messages of these queues, once. */
   wakeReaders(tails: readonly QueueTail[]): void {
     this.#writeCount += 1
     this.#isWaking = true
-    for (const { topic: storedTopic, queueId } of tails) {
+    for (const tail of tails) {
+      const { topic: storedTopic, queueId } = tail
       const groups = this.#topics.get(storedTopic)
       if (groups === undefined) continue
+      this.#messages.turnTo(tail)
       for (const { topic, byQueue } of groups.values()) {
         if (topic === storedTopic) {
-          this.#wakeOnce(byQueue.get(queueId))
-          this.#wakeOnce(byQueue.get(ALL_QUEUES))
+          this.#offer(byQueue.get(queueId))
+          this.#offer(byQueue.get(ALL_QUEUES))
         } else for (const line of byQueue.values()) this.#wakeOnce(line)
       }
     }
@@ -101,8 +110,18 @@ export class Lines {
     return lines
   }
 
-  #wakeOnce(line: Line | undefined): void {
-    if (line === undefined || line.lastWrite === this.#writeCount) return
+  /** The pops of a line share their offsets. Members may be thousands, and look in their turns. */
+  #offer(line: Line | undefined): void {
+    const first = line?.polls.first
+    if (line === undefined || first === undefined || line.lastWrite === this.#writeCount) return
+    if (first.isPop) {
+      if (line.isOfMember || !first.skips(this.#messages)) this.#wakeOnce(line)
+    } else if (line.polls.size === 1) first.look()
+    else line.polls.every(this.#offerToPull)
+  }
+
+  #wakeOnce(line: Line): void {
+    if (line.lastWrite === this.#writeCount) return
     line.lastWrite = this.#writeCount
     this.wake(line)
   }

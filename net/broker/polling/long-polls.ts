@@ -20,6 +20,7 @@ import { needsToConsume } from '../base/permissions.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import type { SubscriptionGroups } from '../subscriptions/subscription-groups.ts'
 import { Lines, PULLS } from './lines.ts'
+import { NewMessages, type PolledStore } from './new-messages.ts'
 import type { Line, Poll } from './poll.ts'
 
 /** So many requests expire or look again in one tick. Then other requests have their turn. */
@@ -28,7 +29,7 @@ const BYTES_MAX = getHeapStatistics().heap_size_limit / 4
 
 export interface LongPollsParts {
   readonly config: Pick<BrokerConfig, 'waitingPullsPerConnectionMax' | 'popPollingSize'>
-  readonly store: { listen(listener: QueueListener): unknown }
+  readonly store: PolledStore & { listen(listener: QueueListener): unknown }
   readonly groups: Pick<SubscriptionGroups, 'get' | 'onChange'>
   readonly guard: Pick<AccessGuard, 'recheck'>
 }
@@ -37,7 +38,8 @@ export class LongPolls implements Capability, QueueListener {
   /** Number of waiting requests. */
   count = 0
   readonly #parts: LongPollsParts
-  readonly lines = new Lines()
+  readonly lines: Lines
+  readonly #messages: NewMessages
   /** Lines that were empty at some time in this second. */
   readonly #emptied = new Set<Line>()
   readonly #byConnection = new WeakMap<Peer, LinkedList<Poll>>()
@@ -51,6 +53,8 @@ export class LongPolls implements Capability, QueueListener {
 
   constructor(parts: LongPollsParts) {
     this.#parts = parts
+    this.#messages = new NewMessages(parts.store)
+    this.lines = new Lines(this.#messages)
     parts.store.listen(this)
     parts.groups.onChange((groups) => this.#onGroupsChange(groups))
   }
@@ -113,6 +117,14 @@ export class LongPolls implements Capability, QueueListener {
   /** Wakes the requests that wait for queues with new messages. */
   serve(tails: readonly QueueTail[]): void {
     if (this.count > 0) this.lines.wakeReaders(tails)
+  }
+
+  onReput(): void {
+    const { unbuilt } = this.#messages
+    if (unbuilt.size === 0) return
+    const tails = [...unbuilt]
+    unbuilt.clear()
+    this.serve(tails)
   }
 
   /** A pull may wait at an offset that its queue no longer has. */

@@ -3,6 +3,7 @@ import { performance } from '../../../engine/base/real-timers.ts'
 import type { Peer } from '../../remoting/peer.ts'
 import { currentSigner, type Sender, type Signer } from '../base/connection-state.ts'
 import { type Limiter, Turn } from '../limits/limiter.ts'
+import type { NewMessages } from './new-messages.ts'
 
 /** Waits that end within the same step share a deadline. */
 const STEP_MS = 100
@@ -68,6 +69,8 @@ export abstract class Poll<From extends Peer = Peer> implements Sender {
    * @returns false when the requests behind it in its line need not look
    */
   abstract look(): boolean
+  /** Moves past new messages if it wants none of them. @returns false when it has to look */
+  abstract skips(messages: NewMessages): boolean
   /** Its time is over. Like {@link fail}, this is called after its removal. */
   abstract expire(): void
   abstract fail(error: unknown): void

@@ -18,6 +18,7 @@ import type { Broadcasts } from './broadcast/broadcasts.ts'
 import { OwnRetries } from './own-retries.ts'
 import type { PopSelection } from './pop-operations.ts'
 import type { QueueName } from './pop-queue.ts'
+import type { PopQueues } from './pop-queues.ts'
 
 /** RocketMQ's timer holds nothing longer. */
 const INVISIBLE_MS_MAX = 3 * 24 * 60 * 60 * 1000
@@ -42,11 +43,13 @@ export interface Source extends QueueName {
 export class PopAdmission {
   readonly #parts: PopAdmissionParts
   readonly #broadcasts: Broadcasts
+  readonly #queues: PopQueues
   readonly #filters = new ExpressionFilters()
 
-  constructor(parts: PopAdmissionParts, broadcasts: Broadcasts) {
+  constructor(parts: PopAdmissionParts, broadcasts: Broadcasts, queues: PopQueues) {
     this.#parts = parts
     this.#broadcasts = broadcasts
+    this.#queues = queues
   }
 
   /**
@@ -63,14 +66,33 @@ export class PopAdmission {
     const asked = selection.filter
     const filter = asked && this.#filters.get(asked.type, asked.expression, enablePropertyFilter)
     const member = this.#broadcasts.enter(selection)
-    const own = sourcesOf(selection, RetryKind.NONE, topic, filter, member)
+    const own = this.#sourcesOf(selection, RetryKind.NONE, topic, filter, member)
     const retries = (member === undefined ? RETRY_KINDS : []).flatMap((kind) => {
       const found = this.#retryTopic(selection, kind)
-      return found ? sourcesOf(selection, kind, found, new OwnRetries(selection.group, filter)) : []
+      return found
+        ? this.#sourcesOf(selection, kind, found, new OwnRetries(selection.group, filter))
+        : []
     })
     const isByPriority = selection.isOrderly !== true && readsByPriority(topic, group)
     if (isByPriority) return this.#byPriority(topic, own.map(ranked), retries.map(ranked))
     return joined(rotated(own), rotated(retries), this.#parts.config.popFromRetryProbability)
+  }
+
+  /** A request for one queue also reads all retry queues, which nobody is assigned to. */
+  #sourcesOf(
+    { group, topic, queueId: askedId }: PopSelection,
+    retryKind: RetryKind,
+    { name: storedTopic, config: { readQueueNums } }: Topic,
+    filter: MessageFilter | undefined,
+    member?: string,
+  ): Source[] {
+    const isOne = retryKind === RetryKind.NONE && askedId > ALL_QUEUES
+    const ids = isOne
+      ? [askedId]
+      : this.#queues.undrainedIds({ group, member }, storedTopic, readQueueNums)
+    // One drained queue stands for all: a request that finds nothing still uses the topic.
+    if (ids.length === 0 && readQueueNums > 0) ids.push(0)
+    return ids.map((queueId) => ({ group, member, topic, retryKind, queueId, storedTopic, filter }))
   }
 
   #byPriority(topic: Topic, own: Source[], retries: Source[]): Source[] {
@@ -130,24 +152,6 @@ export function checkMessageCount(count: number): void {
 export function checkInvisibleTime(invisibleMs: number): void {
   if (Number.isInteger(invisibleMs) && invisibleMs >= 0 && invisibleMs <= INVISIBLE_MS_MAX) return
   throw invalid(`the invisible time is 0 to ${INVISIBLE_MS_MAX} ms, not ${invisibleMs}`)
-}
-
-/** A request for one queue also reads all retry queues, which nobody is assigned to. */
-function sourcesOf(
-  { group, topic, queueId: askedId }: PopSelection,
-  retryKind: RetryKind,
-  { name: storedTopic, config }: Topic,
-  filter: MessageFilter | undefined,
-  member?: string,
-): Source[] {
-  if (retryKind === RetryKind.NONE && askedId > ALL_QUEUES) {
-    return [{ group, member, topic, retryKind, queueId: askedId, storedTopic, filter }]
-  }
-  const sources: Source[] = []
-  for (let queueId = 0; queueId < config.readQueueNums; queueId += 1) {
-    sources.push({ group, member, topic, retryKind, queueId, storedTopic, filter })
-  }
-  return sources
 }
 
 function ranked(source: Source): Source {

@@ -10,6 +10,7 @@ import type { Allowance } from '../limits/allowance.ts'
 import { offsetKeyOf } from '../offsets/consumer-offsets.ts'
 import type { GroupTopics } from '../offsets/group-topics.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
+import type { NewMessages } from '../polling/new-messages.ts'
 import type { Retention } from '../retention/retention.ts'
 import type { BrokerStats } from '../stats/broker-stats.ts'
 import type { SubscriptionGroups } from '../subscriptions/subscription-groups.ts'
@@ -63,6 +64,8 @@ export class PopAttempt implements PopResult {
   isHeldBack = false
   readonly #parts: PopAttemptParts
   readonly #request: PopRequest
+  /** Of the topic's own queues. */
+  readonly #filter: MessageFilter | undefined
   readonly #messageCountMax: number
   #bytesLeft: number
   /** See `PopRequest.shareOf`. */
@@ -79,6 +82,7 @@ export class PopAttempt implements PopResult {
   ) {
     this.#parts = parts
     this.#request = request
+    this.#filter = sources.find(({ retryKind }) => retryKind === RetryKind.NONE)?.filter
     this.popTimeMs = parts.queues.clock()
     const { messageCountMax } = request
     const { bytesMax } = parts.store.reads.limits.inMemory
@@ -109,6 +113,28 @@ export class PopAttempt implements PopResult {
     if (this.messages.length > 0) {
       allowance?.charge(this.messages.length, bytesAllowed - this.#bytesLeft)
     } else if (failure !== undefined) throw failure
+  }
+
+  /** After a pass without messages: moves the group past new ones that do not match. */
+  skips(messages: NewMessages): boolean {
+    if (this.#filter === undefined || this.isHeldBack) return false
+    const { queues, reader, stats } = this.#parts
+    const { group, topic, isOrderly = false } = this.#request
+    const { queueId } = messages.tail
+    const queue = queues.find({
+      group,
+      member: undefined,
+      topic,
+      retryKind: RetryKind.NONE,
+      queueId,
+    })
+    if (queue?.isOrderly !== isOrderly || reader.isLoading(queue)) return false
+    if (isOrderly && queue.inFlightCount > 0) return false
+    const offset = messages.skip(queue.nextOffset, this.#filter)
+    if (offset === undefined) return false
+    if (offset > queue.nextOffset) queue.advance(offset, NO_DELIVERIES)
+    stats.pulledTo(group, topic, queueId, offset)
+    return true
   }
 
   get #hasRoom(): boolean {

@@ -3,6 +3,7 @@ import { ALL_QUEUES } from '../../protocol/pop/pop-headers.ts'
 import type { Allowance } from '../limits/allowance.ts'
 import type { Tenant } from '../limits/rate-limits.ts'
 import type { LongPolls } from '../polling/long-polls.ts'
+import type { NewMessages } from '../polling/new-messages.ts'
 import { deadlineAfter, FILTER_CHARACTER_BYTES, Poll } from '../polling/poll.ts'
 import type { PopSelection, Receiver } from './pop-operations.ts'
 
@@ -23,6 +24,8 @@ export interface Search<Request, Result> {
   isDrained(result: Result): boolean
   /** Whether a queue has messages that can be read in a moment. */
   isReading(result: Result): boolean
+  /** See {@link Poll.skips}. */
+  skips(result: Result, messages: NewMessages): boolean
 }
 
 /** A pop or notification, which looks for messages until it finds some, or its time is over. */
@@ -87,6 +90,10 @@ export class PopPoll<Request extends PopSelection, Result> extends Poll {
       this.fail(error)
     }
     return true
+  }
+
+  skips(messages: NewMessages): boolean {
+    return this.turn?.isWaiting !== true && this.search.skips(this.latest, messages)
   }
 
   override isCongested(): boolean {

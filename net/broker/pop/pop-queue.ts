@@ -113,6 +113,11 @@ export class PopQueue implements PopProgress, QueueName {
     return hiddenUntilMs === NEVER || (hiddenUntilMs !== undefined && !this.isRepeat(attemptId))
   }
 
+  /** Whether no request can get anything, while the queue ends at this offset. */
+  isDrainedAt(endOffset: number): boolean {
+    return this.#nextOffset === endOffset && (this.isCopiedWhenDue || this.inFlightCount === 0)
+  }
+
   /** Whether a request repeats the one that has the messages in flight. */
   isRepeat(attemptId: string | undefined): boolean {
     return attemptId !== undefined && attemptId === this.#attemptId && this.inFlightCount > 0

@@ -32,7 +32,7 @@ const STEP_MS_MIN = 500
 
 export interface PopQueuesParts {
   readonly clock: Clock
-  readonly store: FirstMessageStore & Pick<ThreadedStore, 'maxQueueOffset'>
+  readonly store: FirstMessageStore & Pick<ThreadedStore, 'maxQueueOffset' | 'tail'>
   readonly offsets: ConsumerOffsets
   readonly groupTopics: Pick<GroupTopics, 'startOf'>
   readonly topics: Pick<TopicConfigs, 'find'>
@@ -127,6 +127,18 @@ export class PopQueues implements QueueOwner {
   /** The open queues of a group or member in one topic. */
   of(reader: Reader, storedTopic: string): Iterable<PopQueue> {
     return this.#queues.get(readerNameOf(reader))?.get(storedTopic)?.values() ?? []
+  }
+
+  /** The ids of the queues that may have something for a reader, or that it has yet to open. */
+  undrainedIds(reader: Reader, storedTopic: string, queueCount: number): number[] {
+    const { store } = this.#parts
+    const queues = this.#queues.get(readerNameOf(reader))?.get(storedTopic)
+    const ids: number[] = []
+    for (let id = 0; id < queueCount; id += 1) {
+      const isDrained = queues?.get(id)?.isDrainedAt(store.tail(storedTopic, id).nextQueueOffset)
+      if (isDrained !== true) ids.push(id)
+    }
+    return ids
   }
 
   /** Ends the deliveries of a member in a queue, and makes it continue at an offset. */

@@ -85,6 +85,7 @@ export class PopService implements PopOperations, Capability {
     isFound: ({ messages }) => messages.length > 0,
     isDrained: ({ isHeldBack }) => !isHeldBack,
     isReading: ({ isReading }) => isReading,
+    skips: (attempt, messages) => attempt.skips(messages),
   }
   readonly #notifying: Search<PopSelection, boolean | undefined> = {
     code: RequestCode.NOTIFICATION,
@@ -94,6 +95,7 @@ export class PopService implements PopOperations, Capability {
     isFound: (hasAny) => hasAny === true,
     isDrained: () => false,
     isReading: (hasAny) => hasAny === undefined,
+    skips: () => false,
   }
 
   constructor(parts: PopServiceParts) {
@@ -120,7 +122,7 @@ export class PopService implements PopOperations, Capability {
     this.#reviveLog = new ReviveLog({ ...parts, copier })
     queues.restore()
     this.#broadcasts = new Broadcasts({ ...parts, queues })
-    this.#admission = new PopAdmission(parts, this.#broadcasts)
+    this.#admission = new PopAdmission(parts, this.#broadcasts, queues)
     this.#unlisten = store.listen({ onReput: () => reader.onReput() })
   }
 

@@ -151,7 +151,7 @@ export class PullHandler implements PullServer, StoreListener, Capability {
   serve(pull: Pull, found?: QueueRecords): void {
     const { admission, advice, positions } = this.#parts
     try {
-      if (pull.admittedVersion !== admission.version) admission.admit(pull)
+      if (!this.isAdmitted(pull)) admission.admit(pull)
       if (advice.isSendingBack && positions.isReset(pull)) return this.#sendBack(pull)
       const place = positions.placeOf(pull, advice)
       if (place !== undefined) this.#sendElsewhere(pull, place)
@@ -346,6 +346,10 @@ export class PullHandler implements PullServer, StoreListener, Capability {
       const code = isBusy ? ResponseCode.SYSTEM_BUSY : ResponseCode.SYSTEM_ERROR
       this.#answerError(pull, code, describeError(error))
     }
+  }
+
+  isAdmitted(pull: Pull): boolean {
+    return pull.admittedVersion === this.#parts.admission.version
   }
 
   forget(pull: Pull): void {

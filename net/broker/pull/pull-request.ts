@@ -4,6 +4,7 @@ import { ResponseCode } from '../../protocol/response-code.ts'
 import type { Connection } from '../../remoting/connection.ts'
 import { BrokerError } from '../base/broker-error.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
+import type { NewMessages } from '../polling/new-messages.ts'
 import { FILTER_CHARACTER_BYTES, Poll } from '../polling/poll.ts'
 import type { PullFields } from './pull-fields.ts'
 import { MAX_MSG_BYTES_UNSET } from './pull-memory.ts'
@@ -15,6 +16,8 @@ const PULL_BYTES = 512
 
 /** What a waiting pull calls, see {@link Poll}. */
 export interface PullServer {
+  /** Whether nothing has changed since its checks. */
+  isAdmitted(pull: Pull): boolean
   serve(pull: Pull): void
   refuse(pull: Pull, error: unknown): void
   forget(pull: Pull): void
@@ -127,6 +130,17 @@ export class Pull extends Poll<Connection> {
   look(): boolean {
     this.#server.serve(this)
     return true
+  }
+
+  /** A filter by properties needs a read of its own, so that one may as well look. */
+  skips(messages: NewMessages): boolean {
+    const { filter } = this
+    if (filter === undefined || filter.matchesRecord !== undefined) return false
+    const isIdle = this.suspendMs > 0 && !this.isReading && this.turn?.isWaiting !== true
+    if (!isIdle || !this.#server.isAdmitted(this)) return false
+    const offset = messages.skip(this.offset, filter)
+    this.offset = offset ?? this.offset
+    return offset !== undefined
   }
 
   expire(): void {

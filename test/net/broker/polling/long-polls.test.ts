@@ -22,7 +22,7 @@ beforeEach(() => {
   events = []
   polls = new LongPolls({
     config: { waitingPullsPerConnectionMax: 50_000, popPollingSize: 2 },
-    store: { listen: () => undefined },
+    store: { listen: () => undefined } as never,
     groups: { get: () => undefined, onChange: () => () => undefined },
     guard: { recheck: () => undefined },
   })
@@ -50,6 +50,7 @@ function park(name: string, more: Partial<Poll> = {}, waitMs = 15_000): Poll {
     deadlineLink: undefined,
     turn: undefined,
     awaitTurn: () => undefined,
+    skips: () => false,
     isCongested: () => false,
     look() {
       events.push(name)
