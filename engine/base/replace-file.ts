@@ -1,5 +1,5 @@
 import { constants } from 'node:fs'
-import { copyFile, mkdir, open, rename } from 'node:fs/promises'
+import { copyFile, type FileHandle, mkdir, open, rename } from 'node:fs/promises'
 import { dirname, resolve } from 'node:path'
 import { systemErrorCode } from './errors.ts'
 import { FOLDER_SYNC_FLAGS, isFolderSyncMissing, outlastUse } from './windows-files.ts'
@@ -17,7 +17,7 @@ export const BACKUP_SUFFIX = '.bak'
  */
 export async function replaceFile(
   path: string,
-  contents: string | Uint8Array,
+  contents: string | Uint8Array | Uint8Array[],
   mode?: number,
 ): Promise<void> {
   const temporary = `${path}${TEMPORARY_SUFFIX}`
@@ -32,18 +32,25 @@ export async function replaceFile(
 
 async function writeSynced(
   path: string,
-  contents: string | Uint8Array,
+  contents: string | Uint8Array | Uint8Array[],
   mode?: number,
 ): Promise<void> {
   const file = await open(path, 'w', mode)
   try {
     // A file that a crash has left keeps its mode when it is opened.
     if (mode !== undefined) await file.chmod(mode)
-    await file.writeFile(contents)
+    await (Array.isArray(contents) ? writePieces(file, contents) : file.writeFile(contents))
     await file.sync()
   } finally {
     await file.close()
   }
+}
+
+/** A short write has no error, as on a full disk. The write of the rest gets it. */
+async function writePieces(file: FileHandle, pieces: Uint8Array[]): Promise<void> {
+  const { bytesWritten } = await file.writev(pieces)
+  if (bytesWritten === pieces.reduce((sum, { length }) => sum + length, 0)) return
+  await file.writeFile(Buffer.concat(pieces).subarray(bytesWritten))
 }
 
 async function keepBackup(path: string): Promise<void> {

@@ -25,7 +25,7 @@ export function storeDisk(work: string, use: ReserveUse = 'progress'): FileSyste
  */
 export function replaceStoreFile(
   path: string,
-  contents: string | Uint8Array,
+  contents: string | Uint8Array | Uint8Array[],
   mode?: number,
   work?: string,
 ): Promise<void> {

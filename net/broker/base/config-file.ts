@@ -19,8 +19,8 @@ const BROKEN_SUFFIX = '.broken'
 export interface ConfigFileParts<T> {
   readonly path: string
   readonly shape: JsonShape<T>
-  /** The present table, or its JSON. */
-  readonly content: () => T | Buffer
+  /** The present table, or its JSON. Only one in pieces gets room for {@link additions}. */
+  readonly content: () => T | Buffer | Buffer[]
   /**
    * The present version and these entries of the table's last member, which may have thousands.
    * @default the file is replaced for every change
@@ -138,8 +138,10 @@ export class ConfigFile<T> {
   async #replace(): Promise<void> {
     const { path, shape, content, additions } = this.#parts
     const present = content()
-    const table = Buffer.isBuffer(present) ? present : encodeBody(shape, present)
-    const made = additions === undefined ? undefined : TableRoom.make(path, table)
+    const table =
+      Buffer.isBuffer(present) || isPieces(present) ? present : encodeBody(shape, present)
+    const made =
+      additions !== undefined && isPieces(table) ? TableRoom.make(path, table) : undefined
     this.#room = undefined
     await replaceStoreFile(path, made?.contents ?? table)
     this.#room = made?.room
@@ -158,6 +160,10 @@ export class ConfigFile<T> {
       return { problem: `cannot read ${path}: ${describeError(error)}` }
     }
   }
+}
+
+function isPieces(content: unknown): content is Buffer[] {
+  return Array.isArray(content) && Buffer.isBuffer(content[0])
 }
 
 /** A failed read does not show that the file is broken, and its backup lacks the last change. */

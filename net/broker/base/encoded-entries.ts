@@ -2,6 +2,7 @@
  * The JSON of a large table, kept between saves. Only entries that have changed are encoded again,
  * and only the blocks that have them are joined again.
  */
+import { assert } from '../../../engine/base/assert.ts'
 
 const ENTRIES_PER_BLOCK = 64
 const OPEN = Buffer.from('{')
@@ -23,6 +24,7 @@ export class EncodedEntries {
   readonly #blockOf = new Map<string, Block>()
   /** New entries go here, until it is full. */
   #newest: Block | undefined
+  #sortedKeys: readonly string[] | undefined
 
   /** @param encode returns the JSON of an entry's value, or undefined to leave it out */
   constructor(encode: (key: string) => string | undefined) {
@@ -36,8 +38,7 @@ export class EncodedEntries {
 
   /** The pieces of a JSON object with all entries; undefined when there are none. */
   pieces(): Buffer[] | undefined {
-    for (const key of this.#changed) this.#renew(key)
-    this.#changed.clear()
+    this.#renewChanged()
     if (this.#blocks.size === 0) return undefined
     const pieces: Buffer[] = []
     for (const block of this.#blocks) {
@@ -45,6 +46,33 @@ export class EncodedEntries {
       pieces.push(pieces.length === 0 ? OPEN : COMMA, block.bytes)
     }
     return [...pieces, CLOSE]
+  }
+
+  get sortedKeys(): readonly string[] {
+    this.#renewChanged()
+    this.#sortedKeys ??= [...this.#blockOf.keys()].sort()
+    return this.#sortedKeys
+  }
+
+  /**
+   * The pieces of a document, with the entries in one of its members.
+   * @param frame its JSON, in which that member is an empty object
+   * @param keys some of {@link sortedKeys}. @default all
+   */
+  within(frame: Buffer, member: string, keys?: readonly string[]): Buffer[] {
+    const name = `"${member}":`
+    const at = frame.lastIndexOf(`${name}{}`) + name.length
+    assert(at > name.length, 'the frame has the member')
+    const some = keys?.map((key) => this.#blockOf.get(key)!.members.get(key))
+    const pieces = some === undefined ? this.pieces() : [OPEN, Buffer.from(some.join()), CLOSE]
+    if (pieces === undefined) return [frame]
+    return [frame.subarray(0, at), ...pieces, frame.subarray(at + '{}'.length)]
+  }
+
+  #renewChanged(): void {
+    if (this.#changed.size > 0) this.#sortedKeys = undefined
+    for (const key of this.#changed) this.#renew(key)
+    this.#changed.clear()
   }
 
   #renew(key: string): void {

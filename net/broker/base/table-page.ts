@@ -20,28 +20,28 @@ export interface AskedPage {
 }
 
 /**
- * The entries of one page, sorted by name; all entries for older clients. The first page comes
+ * The sorted names of one page; undefined for older clients, which get all. The first page comes
  * again when the table has changed since the previous pages.
  *
  * Java's clients, which ask for the largest pages, stop one entry early
  * (MQClientAPIImpl.getAllTopicConfig). So a page that would leave one entry leaves two.
  * @throws {BrokerError} INVALID_PARAMETER for an impossible page
  */
-export function pageOf<T>(
-  table: ReadonlyMap<string, T>,
+export function pageOf(
+  table: { readonly sortedKeys: readonly string[] },
   version: DataVersion,
   { start, countMax, dataVersion }: AskedPage,
-): ReadonlyMap<string, T> {
-  if (start === undefined && countMax === undefined && dataVersion === undefined) return table
+): readonly string[] | undefined {
+  if (start === undefined && countMax === undefined && dataVersion === undefined) return undefined
   if ((start ?? 0) < 0 || (countMax ?? 1) <= 0) {
     const remark = `there is no page of ${countMax} entries from ${start} on`
     throw new BrokerError(ResponseCode.INVALID_PARAMETER, remark)
   }
   const first = isSame(dataVersion, version) ? (start ?? 0) : 0
   const count = Math.min(countMax ?? PAGE_COUNT_MAX, PAGE_COUNT_MAX)
-  const leavesOne = count === PAGE_COUNT_MAX && first + count === table.size - 1
-  const names = [...table.keys()].sort().slice(first, first + count - (leavesOne ? 1 : 0))
-  return new Map(names.map((name) => [name, table.get(name) as T]))
+  const names = table.sortedKeys
+  const leavesOne = count === PAGE_COUNT_MAX && first + count === names.length - 1
+  return names.slice(first, first + count - (leavesOne ? 1 : 0))
 }
 
 function isSame(dataVersion: string | undefined, version: DataVersion): boolean {

@@ -1,6 +1,6 @@
 /**
  * Room in the file of a large table, so that adding or changing an entry costs one small write. A
- * new file with 12,000 topics costs 20 ms of the event loop and 2.4 MB on the disk.
+ * new file with 12,000 topics has 2.4 MB.
  *
  *   {"dataVersion":{…}   ,"topicConfigTable":{"A":{…},"B":{…}  ,"C":{…}              }}
  *                      ▲                                     ▲ added         ▲
@@ -27,6 +27,8 @@ const END = '}}'
 const TABLE_BYTES_MIN = 256 * 1024
 /** A table has room for this part of its size. Then the file is replaced, and gets new room. */
 const ROOM_PER_TABLE = 1 / 4
+/** The room consists of such pieces. */
+const SPACES = Buffer.alloc(8 * SECTOR_BYTES, ' ')
 
 /** Changes to write into the room of a file. */
 export interface TableAdditions {
@@ -49,23 +51,30 @@ export class TableRoom {
 
   /**
    * Adds room to the contents of a file.
-   * @param table JSON of an object that begins with `dataVersion` and ends with the large table
+   * @param table JSON of an object that ends with the large table. Its first piece begins with
+   *   `dataVersion`, and the last two are the closing braces
    * @returns undefined for a small table
    */
-  static make(path: string, table: Buffer): { contents: Buffer; room: TableRoom } | undefined {
-    if (table.length < TABLE_BYTES_MIN) return undefined
-    const headEnd = table.indexOf('}') + 1
-    const bodyEnd = table.length - END.length
-    assert(table.toString('latin1', 0, HEAD_START.length) === HEAD_START, 'the version is first')
-    assert(table.toString('latin1', bodyEnd) === END, 'the table is last')
-    assert(headEnd <= HEAD_BYTES, 'the version fits')
-    const position = HEAD_BYTES + bodyEnd - headEnd
-    const roomBytes = Math.ceil(table.length * ROOM_PER_TABLE)
-    const contents = Buffer.alloc(position + roomBytes + END.length, ' ')
-    table.copy(contents, 0, 0, headEnd)
-    table.copy(contents, HEAD_BYTES, headEnd, bodyEnd)
-    contents.write(END, position + roomBytes)
-    return { contents, room: new TableRoom(path, contents.length, position) }
+  static make(
+    path: string,
+    table: readonly Buffer[],
+  ): { contents: Buffer[]; room: TableRoom } | undefined {
+    const tableBytes = table.reduce((sum, { length }) => sum + length, 0)
+    if (tableBytes < TABLE_BYTES_MIN) return undefined
+    const first = table[0]!
+    const head = first.toString('latin1', 0, first.indexOf('}') + 1)
+    const end = table.slice(-END.length)
+    assert(head.startsWith(HEAD_START), 'the version is first')
+    assert(end.join('') === END, 'the table is last')
+    assert(head.length <= HEAD_BYTES, 'the version fits')
+    const spaces = new Array<Buffer>(Math.ceil((tableBytes * ROOM_PER_TABLE) / SPACES.length)).fill(
+      SPACES,
+    )
+    const body = [first.subarray(head.length), ...table.slice(1, -END.length)]
+    const contents = [Buffer.from(head.padEnd(HEAD_BYTES)), ...body, ...spaces, ...end]
+    const position = HEAD_BYTES + tableBytes - head.length - END.length
+    const fileBytes = position + spaces.length * SPACES.length + END.length
+    return { contents, room: new TableRoom(path, fileBytes, position) }
   }
 
   /**

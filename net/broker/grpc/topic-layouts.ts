@@ -107,7 +107,7 @@ export class TopicLayouts implements LocalTable {
     this.#file = new ConfigFile({
       path: join(parts.store.layout.work, 'topic-layouts.json'),
       shape: textMap(SavedLayout),
-      content: () => Buffer.concat(this.#encoded.pieces() ?? [Buffer.from('{}')]),
+      content: () => this.#encoded.pieces() ?? new Map(),
       isOptional: true,
       logger: parts.logger,
     })

@@ -16,12 +16,14 @@ import type { TopicConfig } from '../../protocol/topic-config.ts'
 import { formatAddress, parseAddress } from '../../remoting/address.ts'
 import type { RemotingCommand } from '../../remoting/remoting-command.ts'
 import { createRequest } from '../../remoting/remoting-command.ts'
+import type { EncodedEntries } from '../base/encoded-entries.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import { isReadablePermission, isWritablePermission } from '../topics/permission.ts'
 
 /** The part of the broker's topics that name servers need. */
 export interface RegisteredTopics {
   readonly dataVersion: DataVersion
+  readonly encoded: Pick<EncodedEntries, 'within'>
   values(): Iterable<{ readonly config: TopicConfig }>
   find(topic: string): { readonly config: TopicConfig } | undefined
   /** Calls `listener` with the name of every topic that is added, changed or deleted. */
@@ -137,17 +139,21 @@ export class RegistrationRequests {
       last.brokerPermission === brokerPermission &&
       last.compressedRegister === compressedRegister
     if (isSame) return last
+    const isAsSaved = !compressedRegister && isUnrestricted(brokerPermission)
     const topicConfigSerializeWrapper = {
       dataVersion,
       mappingDataVersion: undefined,
-      topicConfigTable: this.#topicTable(),
+      topicConfigTable: isAsSaved ? new Map() : this.#topicTable(),
       topicQueueMappingDetailMap: new Map(),
       topicQueueMappingInfoMap: new Map(),
     }
-    const body = encodeRegisterBrokerBody(
+    const frame = encodeRegisterBrokerBody(
       { filterServerList: [], topicConfigSerializeWrapper },
       compressedRegister,
     )
+    const body = isAsSaved
+      ? Buffer.concat(this.#source.topics.encoded.within(frame, 'topicConfigTable'))
+      : frame
     this.#last = { dataVersion, brokerPermission, compressedRegister, body, crc32: bodyCrc32(body) }
     return this.#last
   }
@@ -166,9 +172,12 @@ export class RegistrationRequests {
    */
   #shown(topic: TopicConfig): TopicConfig {
     const allowed = this.#source.config.brokerPermission
-    const isFree = isReadablePermission(allowed) && isWritablePermission(allowed)
-    return isFree ? topic : { ...topic, perm: topic.perm & allowed }
+    return isUnrestricted(allowed) ? topic : { ...topic, perm: topic.perm & allowed }
   }
+}
+
+function isUnrestricted(permission: number): boolean {
+  return isReadablePermission(permission) && isWritablePermission(permission)
 }
 
 /** `host:port` for slaves. @param brokerAddress the one for clients */

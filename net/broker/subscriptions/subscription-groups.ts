@@ -14,6 +14,7 @@ import {
 } from '../../protocol/subscription-group.ts'
 import { BrokerError } from '../base/broker-error.ts'
 import { ConfigFile } from '../base/config-file.ts'
+import { EncodedEntries } from '../base/encoded-entries.ts'
 import { TableJournal } from '../base/table-journal.ts'
 import { TableVersion } from '../base/table-version.ts'
 import { PERM_READ } from '../topics/permission.ts'
@@ -45,6 +46,10 @@ export function isSystemGroup(group: string): boolean {
 
 export class SubscriptionGroups {
   readonly journal = new TableJournal()
+  readonly encoded = new EncodedEntries((name) => {
+    const config = this.get(name)
+    return config && encodeBody(SubscriptionGroupConfig, config).toString()
+  })
   readonly #file: ConfigFile<SubscriptionGroupTable>
   readonly #mayCreate: () => boolean
   readonly #logger: Logger
@@ -68,7 +73,7 @@ export class SubscriptionGroups {
     this.#file = new ConfigFile({
       path: join(configDirectory, 'subscriptionGroup.json'),
       shape: SubscriptionGroupTable,
-      content: () => this.table(),
+      content: () => this.encode(this.#forbidden),
       additions: (names) => ({
         version: this.dataVersion,
         entries: names.map((name) => [
@@ -84,6 +89,7 @@ export class SubscriptionGroups {
     for (const group of SYSTEM_GROUPS) this.#groups.set(group, defaultSubscriptionGroup(group))
     const saved = this.#file.load()
     for (const [name, config] of saved?.subscriptionGroupTable ?? []) this.#groups.set(name, config)
+    for (const name of this.#groups.keys()) this.encoded.note(name)
     storable.adopt([...this.#groups.keys()].flatMap(topicsOfGroup))
     this.#forbidden = saved?.forbiddenTable ?? new Map()
     this.#version.restore(saved?.dataVersion)
@@ -207,7 +213,23 @@ export class SubscriptionGroups {
     return this.#file.save()
   }
 
-  /** The table as code 201 returns it. */
+  /** The pieces of the table's JSON. @param names @default all groups */
+  encode(
+    forbiddenTable: SubscriptionGroupTable['forbiddenTable'],
+    names?: readonly string[],
+  ): Buffer[] {
+    const frame = {
+      dataVersion: this.dataVersion,
+      forbiddenTable,
+      subscriptionGroupTable: new Map(),
+    }
+    return this.encoded.within(
+      encodeBody(SubscriptionGroupTable, frame),
+      'subscriptionGroupTable',
+      names,
+    )
+  }
+
   table(): SubscriptionGroupTable {
     return {
       dataVersion: this.#version.value,
@@ -228,6 +250,7 @@ export class SubscriptionGroups {
   /** @param entry see {@link ConfigFile.noteChange} */
   #changed(group: string, entry?: string): void {
     this.#version.next()
+    this.encoded.note(group)
     this.#file.noteChange(entry)
     this.journal.note(group)
     void this.save()

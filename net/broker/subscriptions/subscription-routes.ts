@@ -12,7 +12,6 @@ import {
   GetSubscriptionGroupConfigRequestHeader,
   SubscriptionGroupConfig,
   SubscriptionGroupList,
-  SubscriptionGroupTable,
 } from '../../protocol/subscription-group.ts'
 import { createResponse, type RemotingCommand } from '../../remoting/remoting-command.ts'
 import { attributeChangesOf, changedAttributes } from '../base/attributes.ts'
@@ -136,13 +135,11 @@ function allGroups(groups: SubscriptionGroups, request: RemotingCommand): Remoti
   )
   const { forbiddenTable, subscriptionGroupTable } = groups.table()
   const asked = { start: groupSeq, countMax: maxGroupNum, dataVersion }
-  const page = pageOf(subscriptionGroupTable, groups.dataVersion, asked)
+  const page = pageOf(groups.encoded, groups.dataVersion, asked)
   const extFields = new Map([['totalGroupNum', String(groups.size)]])
-  const body = encodeBody(SubscriptionGroupTable, {
-    dataVersion: groups.dataVersion,
-    forbiddenTable: new Map([...forbiddenTable].filter(([group]) => page.has(group))),
-    subscriptionGroupTable: new Map(page),
-  })
+  const listed = page === undefined ? subscriptionGroupTable : new Set(page)
+  const forbidden = new Map([...forbiddenTable].filter(([group]) => listed.has(group)))
+  const body = Buffer.concat(groups.encode(forbidden, page))
   return createResponse(request, ResponseCode.SUCCESS, { extFields, body })
 }
 

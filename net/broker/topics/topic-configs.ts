@@ -22,10 +22,11 @@ import {
   SYSTEM_TOPICS,
   TIMER_TOPIC,
 } from '../../protocol/system-topics.ts'
-import { TopicConfig, type TopicConfigTable } from '../../protocol/topic-config.ts'
+import { TopicConfig } from '../../protocol/topic-config.ts'
 import { BrokerError } from '../base/broker-error.ts'
 import type { Capability } from '../base/capability.ts'
 import { ConfigFile } from '../base/config-file.ts'
+import { EncodedEntries } from '../base/encoded-entries.ts'
 import { TableJournal } from '../base/table-journal.ts'
 import { TableVersion } from '../base/table-version.ts'
 import type { BrokerField } from '../options/settings-table.ts'
@@ -40,7 +41,7 @@ const DEAD_LETTER_QUEUE_NUMS = 1
 const UNIT_FLAG = 1 << 0
 const UNIT_SUB_FLAG = 1 << 1
 
-/** {@link TopicConfigTable} in the file and for slaves. RocketMQ skips the additional members. */
+/** `TopicConfigTable` in the file and for slaves. RocketMQ skips the additional members. */
 export const SavedTopics = object({
   dataVersion: optional(DataVersion),
   resolvesEndpoints: optional(boolean),
@@ -69,12 +70,18 @@ export interface TopicForSend {
 
 export class TopicConfigs implements Capability {
   readonly journal = new TableJournal()
+  /** For the file, registrations and listings. */
+  readonly encoded = new EncodedEntries((name) => {
+    const topic = this.find(name)
+    return topic && encodeBody(TopicConfig, topic.config).toString()
+  })
   readonly #file: ConfigFile<SavedTopics>
   readonly #options: SystemTopicOptions
   readonly #logger: Logger
   readonly #names: StorableNames
   readonly #topics = new Map<string, Topic>()
-  readonly #byBytes = new BytesMap<Topic>()
+  /** The keys of deleted topics stay until they are the majority. */
+  readonly #byBytes = new BytesMap<Topic | undefined>()
   readonly #version = new TableVersion()
   /** System topics of this broker, including those with the cluster's and the broker's names. */
   readonly #systemNames = new Set<string>()
@@ -98,7 +105,8 @@ export class TopicConfigs implements Capability {
     this.#file = new ConfigFile({
       path: join(configDirectory, 'topics.json'),
       shape: SavedTopics,
-      content: () => ({ ...this.table(), ...this.#marks }),
+      content: () =>
+        this.encoded.within(encodeBody(SavedTopics, this.pack(new Map())), 'topicConfigTable'),
       additions: (names) => ({
         version: this.dataVersion,
         entries: names.map((name) => [name, encodeBody(TopicConfig, this.existing(name).config)]),
@@ -193,8 +201,12 @@ export class TopicConfigs implements Capability {
   }
 
   remove(name: string): void {
-    if (!this.#topics.delete(name)) return
-    this.#byBytes.removeWhere((topic) => topic.name === name)
+    const nameBytes = this.find(name)?.nameBytes
+    if (nameBytes === undefined) return
+    this.#topics.delete(name)
+    this.#byBytes.set(nameBytes, 0, nameBytes.length, 0, undefined)
+    if (this.#byBytes.size > 2 * this.size) this.#byBytes.removeWhere((one) => one === undefined)
+    this.encoded.note(name)
     this.#noteChange(name)
     this.#announce(name)
   }
@@ -300,13 +312,8 @@ export class TopicConfigs implements Capability {
     return this.#file.save()
   }
 
-  /** The table as codes 21 and 103 return it. */
-  table(): TopicConfigTable {
-    const configs = [...this.#topics.values()].map(({ name, config }) => [name, config] as const)
-    return { dataVersion: this.#version.value, topicConfigTable: new Map(configs) }
-  }
-
   #set(config: TopicConfig): Topic {
+    this.encoded.note(config.topicName)
     let topic = this.#topics.get(config.topicName)
     if (topic === undefined) {
       topic = new Topic(config)

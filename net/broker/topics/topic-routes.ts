@@ -171,14 +171,14 @@ function allTopics(topics: TopicConfigs, request: RemotingCommand): RemotingComm
     GetAllTopicConfigRequestHeader,
     request.extFields,
   )
-  const table = topics.table()
   const asked = { start: topicSeq, countMax: maxTopicNum, dataVersion }
-  const topicConfigTable = pageOf(table.topicConfigTable, topics.dataVersion, asked)
+  const page = pageOf(topics.encoded, topics.dataVersion, asked)
   const extFields = new Map([['totalTopicNum', String(topics.size)]])
-  const body = encodeBody(TopicConfigTable, {
-    ...table,
-    topicConfigTable: new Map(topicConfigTable),
+  const frame = encodeBody(TopicConfigTable, {
+    dataVersion: topics.dataVersion,
+    topicConfigTable: new Map(),
   })
+  const body = Buffer.concat(topics.encoded.within(frame, 'topicConfigTable', page))
   return createResponse(request, ResponseCode.SUCCESS, { extFields, body })
 }
 

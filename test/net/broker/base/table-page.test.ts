@@ -6,18 +6,16 @@ import type { DataVersion } from '../../../../net/protocol/data-version.ts'
 const VERSION: DataVersion = { counter: 3, stateVersion: 0, timestamp: 1_700_000_000_000 }
 const SAME = JSON.stringify(VERSION)
 
-function tableOf(count: number): Map<string, number> {
-  const numbers = Array.from({ length: count }, (_, at) => count - 1 - at)
-  return new Map(numbers.map((number) => [`t${String(number).padStart(5, '0')}`, number]))
-}
-
 function page(
   count: number,
   start: number | undefined,
   countMax: number | undefined,
   dataVersion: string | undefined,
 ): number[] {
-  return [...pageOf(tableOf(count), VERSION, { start, countMax, dataVersion }).values()]
+  const sortedKeys = Array.from({ length: count }, (_, at) => String(at).padStart(5, '0'))
+  return (pageOf({ sortedKeys }, VERSION, { start, countMax, dataVersion }) ?? sortedKeys).map(
+    Number,
+  )
 }
 
 test.each([

@@ -43,8 +43,9 @@ function nextVersion() {
 }
 
 function makeRoom(): TableRoom {
-  const made = TableRoom.make(path, table(TOPICS))
-  writeFileSync(path, made!.contents)
+  const brace = Buffer.from('}')
+  const made = TableRoom.make(path, [table(TOPICS).subarray(0, -2), brace, brace])
+  writeFileSync(path, Buffer.concat(made!.contents))
   return made!.room
 }
 
@@ -61,7 +62,7 @@ function readTable(contents = readFileSync(path)): TopicConfigTable {
 }
 
 test('a small table gets no room', () => {
-  expect(TableRoom.make(path, table(100))).toBeUndefined()
+  expect(TableRoom.make(path, [table(100)])).toBeUndefined()
 })
 
 test('entries are added and changed in a file of the same length', async () => {

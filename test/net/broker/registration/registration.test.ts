@@ -3,17 +3,20 @@
  * happens to other name servers.
  * Method: live name servers, one that never answers, one that is missing, and a table of topics.
  */
+
 import type { AddressInfo, Socket } from 'node:net'
 import { createServer } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterEach, expect, test, vi } from 'vitest'
 import { silentLogger } from '../../../../engine/base/logger.ts'
+import { EncodedEntries } from '../../../../net/broker/base/encoded-entries.ts'
 import type { BrokerConfig, BrokerOptions } from '../../../../net/broker/options/broker-config.ts'
 import { parseBrokerConfig } from '../../../../net/broker/options/broker-config.ts'
 import { nameServersOf } from '../../../../net/broker/registration/name-servers.ts'
 import { Registration } from '../../../../net/broker/registration/registration.ts'
 import type { DataVersion } from '../../../../net/protocol/data-version.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
+import { TopicConfig } from '../../../../net/protocol/topic-config.ts'
 import { RemotingClient } from '../../../../net/remoting/remoting-client.ts'
 import { freePort } from '../../../../scripts/java/free-ports.ts'
 import { TestClock } from '../../../helpers/test-clock.ts'
@@ -46,6 +49,14 @@ class FakeTopics {
   values() {
     this.onWrite()
     return this.#topics
+  }
+
+  get encoded(): EncodedEntries {
+    const entries = new EncodedEntries((name) =>
+      JSON.stringify(TopicConfig.write(this.find(name)!.config)),
+    )
+    for (const { config } of this.values()) entries.note(config.topicName)
+    return entries
   }
 
   find(name: string) {
