@@ -39,7 +39,7 @@ export interface ThreadPlan {
   readonly count: number
   /** Connections that stay on the event loop. */
   readonly localCount: number
-  /** With N threads that are not busy, each takes N times so many sockets before the next starts. */
+  /** Each of N threads takes N times so many sockets before the next starts, unless it is busy. */
   readonly sharedCount: number
 }
 

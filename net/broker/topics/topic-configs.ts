@@ -51,8 +51,8 @@ export const SavedTopics = object({
 export type SavedTopics = ShapeOf<typeof SavedTopics>
 
 /**
- * What `auto` means for `grpcRoutes` and `grpcNamespaces`. A new store has both marks. A broker that
- * lacks such a behaviour drops its mark when it writes the table.
+ * What `auto` means for `grpcRoutes` and `grpcNamespaces`. A new store has both marks. A broker
+ * that lacks such a behaviour drops its mark when it writes the table.
  */
 export type StoreMarks = Pick<SavedTopics, 'resolvesEndpoints' | 'separatesNamespaces'>
 
