@@ -72,6 +72,9 @@ export class PopAttempt implements PopResult {
   #shareLeft = 1
   /** The response is full, has a message that must be its only one, or must not pass a queue. */
   #isClosed = false
+  /** Kept from the first skip on: a waiting request may pass many messages. */
+  #ownQueues: ReadonlyMap<number, PopQueue> | undefined
+  #pullOffsets: number[] | undefined
 
   /** @throws the error of a queue, unless another queue had messages */
   constructor(
@@ -121,19 +124,15 @@ export class PopAttempt implements PopResult {
     const { queues, reader, stats } = this.#parts
     const { group, topic, isOrderly = false } = this.#request
     const { queueId } = messages.tail
-    const queue = queues.find({
-      group,
-      member: undefined,
-      topic,
-      retryKind: RetryKind.NONE,
-      queueId,
-    })
+    this.#ownQueues ??= queues.byId({ group }, topic)
+    const queue = this.#ownQueues?.get(queueId)
     if (queue?.isOrderly !== isOrderly || reader.isLoading(queue)) return false
     if (isOrderly && queue.inFlightCount > 0) return false
     const offset = messages.skip(queue.nextOffset, this.#filter)
     if (offset === undefined) return false
     if (offset > queue.nextOffset) queue.advance(offset, NO_DELIVERIES)
-    stats.pulledTo(group, topic, queueId, offset)
+    this.#pullOffsets ??= stats.pullStats(group, topic).pullOffsets
+    this.#pullOffsets[queueId] = offset
     return true
   }
 
@@ -168,7 +167,7 @@ export class PopAttempt implements PopResult {
     for (let readCount = 0; queue.readOffset < endOffset; readCount += 1) {
       if (readCount === SKIPPING_READS_MAX) {
         this.isReading = true
-        this.#parts.reader.continueSoon(queue.storedTopic)
+        this.#parts.reader.continueSoon(queue)
         return
       }
       if (!this.#popNext(queue, source)) return

@@ -126,13 +126,18 @@ export class PopQueues implements QueueOwner {
 
   /** The open queues of a group or member in one topic. */
   of(reader: Reader, storedTopic: string): Iterable<PopQueue> {
-    return this.#queues.get(readerNameOf(reader))?.get(storedTopic)?.values() ?? []
+    return this.byId(reader, storedTopic)?.values() ?? []
+  }
+
+  /** The same by id. A queue that is discarded leaves this map. */
+  byId(reader: Reader, storedTopic: string): ReadonlyMap<number, PopQueue> | undefined {
+    return this.#queues.get(readerNameOf(reader))?.get(storedTopic)
   }
 
   /** The ids of the queues that may have something for a reader, or that it has yet to open. */
   undrainedIds(reader: Reader, storedTopic: string, queueCount: number): number[] {
     const { store } = this.#parts
-    const queues = this.#queues.get(readerNameOf(reader))?.get(storedTopic)
+    const queues = this.byId(reader, storedTopic)
     const ids: number[] = []
     for (let id = 0; id < queueCount; id += 1) {
       const isDrained = queues?.get(id)?.isDrainedAt(store.tail(storedTopic, id).nextQueueOffset)

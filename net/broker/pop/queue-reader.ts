@@ -18,6 +18,8 @@ import type { PopQueue } from './pop-queue.ts'
 type QueueName = Pick<PopQueue, 'storedTopic' | 'queueId'> & Reader
 /** @param reader the only one that is concerned. @default all */
 type OnReadable = (storedTopic: string, reader?: string) => void
+/** The names of readers, by stored topic. */
+type Readers = Map<string, Set<string>>
 
 /** The records that match, as copies. There are none when only others were found. */
 export interface QueueRead {
@@ -33,9 +35,9 @@ export class QueueReader {
   readonly #records = createQueueRecords()
   /** Readers with a read in progress. If it has failed, its error for the pops that waited. */
   readonly #reading = new Map<object, Error | undefined>()
-  /** Topics with messages that are not built, or not confirmed by the replicas. */
-  readonly #unbuilt = new Set<string>()
-  readonly #soon = new Set<string>()
+  /** Their next messages are not built, or not confirmed by the replicas. */
+  readonly #unbuilt: Readers = new Map()
+  readonly #soon: Readers = new Map()
 
   constructor(store: ThreadedStore, onReadable: OnReadable) {
     this.#store = store
@@ -64,8 +66,8 @@ export class QueueReader {
       return { records: recordsIn(copyOf(result.spans)), totalBytes, nextOffset }
     }
     // Ask for the event after the read: so no unit built in between is missed.
-    if (this.#store.wantReput(reputOffset)) this.#unbuilt.add(queue.storedTopic)
-    else this.continueSoon(queue.storedTopic)
+    if (this.#store.wantReput(reputOffset)) addReader(this.#unbuilt, queue)
+    else this.continueSoon(queue)
     return undefined
   }
 
@@ -74,20 +76,20 @@ export class QueueReader {
     return this.#reading.has(queue)
   }
 
-  /** Reports a topic in the next tick, after other requests had their turn. */
-  continueSoon(storedTopic: string): void {
+  /** Reports a queue's reader in the next tick, after other requests had their turn. */
+  continueSoon(queue: QueueName): void {
     if (this.#soon.size === 0) setImmediate(() => this.#report(this.#soon))
-    this.#soon.add(storedTopic)
+    addReader(this.#soon, queue)
   }
 
   onReput(): void {
     if (this.#unbuilt.size > 0) this.#report(this.#unbuilt)
   }
 
-  #report(waiting: Set<string>): void {
+  #report(waiting: Readers): void {
     const topics = [...waiting]
     waiting.clear()
-    for (const topic of topics) this.#onReadable(topic)
+    for (const [topic, names] of topics) for (const name of names) this.#onReadable(topic, name)
   }
 
   /** The records are dropped: who gets which of them is decided when the pops try again. */
@@ -106,6 +108,11 @@ export class QueueReader {
     }
     this.#onReadable(queue.storedTopic, concerned)
   }
+}
+
+function addReader(readers: Readers, queue: QueueName): void {
+  const names = readers.get(queue.storedTopic) ?? new Set()
+  readers.set(queue.storedTopic, names.add(readerNameOf(queue)))
 }
 
 function recordsIn(bytes: Buffer): Buffer[] {

@@ -57,3 +57,13 @@ describe.each(['written', 'built'])('messages that are readable once %s', (state
     }
   })
 })
+
+test('a group that skips a backlog is woken by its name', async () => {
+  await using running = await PopBroker.start()
+  const orders = await running.subscribe()
+  for (let count = 0; count < 8; count++) await orders.sendBatch(1000)
+  await orders.send(['last'], { TAGS: 'a' })
+  const { calls } = vi.spyOn(LongPolls.prototype, 'wakePops').mock
+  expect(bodiesOf(await orders.take(1, { expType: 'TAG', exp: 'a' }))).toEqual(['last'])
+  expect(calls).toContainEqual([orders.topic, orders.group])
+})
