@@ -11,7 +11,7 @@ export interface EnvironmentArguments {
 
 /** Variables of the commands that connect to a cluster, and of `deploy/compose.yaml`. */
 const OTHER_VARIABLE =
-  /^AGENA_(ACCESS_KEY|SECRET_KEY|ADDRESS_FILE|DEBUG|HOST|TLS(_CA|_CERT|_KEY|_KEY_PASSWORD|_SERVER_NAME)?)$/
+  /^AGENA_(ACCESS_KEY|SECRET_KEY|DEBUG|HOST|TLS(_CA|_CERT|_KEY|_KEY_PASSWORD|_SERVER_NAME)?)$/
 
 /**
  * Adds {@link EnvironmentArguments} to the options of a command.
@@ -19,7 +19,11 @@ const OTHER_VARIABLE =
  */
 export function withEnvironment(command: Command, ...ownNames: readonly string[]): Command {
   return command.hook('preAction', () => {
-    const taken = new Set([...ownNames, ...command.options.map(({ envVar }) => envVar)])
+    const taken = new Set([
+      'AGENA_ADDRESS_FILE',
+      ...ownNames,
+      ...command.options.map(({ envVar }) => envVar),
+    ])
     const left = Object.entries(process.env).filter(
       ([name]) => !taken.has(name) && !OTHER_VARIABLE.test(name),
     )

@@ -11,7 +11,7 @@ const TRANSLATIONS = /^net\/console\/text\/chinese\//
 const HEALTH_ADVICE = 'net/console/text/chinese/health.ts'
 const SERVER_SOURCE = /^(engine|workers|net(?!\/console\/))\/.*\.ts$/
 /** Their texts are for the log, the terminal and programs. */
-const ENGLISH_FILES = /\/(console-server|console-routes|static-files|main)\.tsx?$/
+const ENGLISH_FILES = /\/(exposure|console-routes|static-files|main)\.tsx?$/
 
 /** Calls whose texts are translated, or logged. */
 const CALLS = /^(t|sentence|filled|counted|invalid|notFound|[\w.#]*logger\.\w+)$/

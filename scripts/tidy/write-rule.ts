@@ -16,6 +16,8 @@ const EXEMPT = [
   'workers/threads/task-thread.ts',
   // It syncs, renames and deletes for the engine, which adds the reserve and the error code.
   'workers/streams/stream-steps.ts',
+  // It opens files only to sync them.
+  'workers/jobs/pool-syncs.ts',
   // It writes to a pipe.
   'net/broker/network/wake-pipe.ts',
 ]

@@ -35,7 +35,7 @@ export function healthCommand(): Command {
     .addOption(
       new Option(
         '--local',
-        'only what runs on this machine: at the ports 9876 and 10911, or those in AGENA_ADDRESS_FILE',
+        'only what runs on this machine: at ports 9876 and 10911, or those in AGENA_ADDRESS_FILE',
       ).conflicts('broker'),
     )
     .addOption(

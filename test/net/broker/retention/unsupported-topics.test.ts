@@ -7,7 +7,7 @@ import { problemCodes } from '../../../helpers/problem-codes.ts'
 import { sendFields } from '../../../helpers/running-standalone.ts'
 import { until } from '../../../helpers/until.ts'
 
-test('a slave keeps its log and fails its health check until a compacted topic is gone', async () => {
+test('a slave keeps its log and is unhealthy until a compacted topic is gone', async () => {
   await using pair = new BrokerPair(undefined, ['fileReservedTime=0', 'cleanResourceInterval=50'])
   await pair.startMaster()
   await pair.startSlave()
