@@ -9,12 +9,13 @@ import { packageRoot } from '../scripts/package-root.ts'
 import { readCostBaseline } from './counts/cost-baseline.ts'
 import { formatCosts } from './counts/costs-table.ts'
 import { LIBRARY_RESULTS, libraryTable } from './library/rows.ts'
+import { REFERENCE_RESULTS, referenceTable } from './reference-report.ts'
 import { TIER_RESULTS, tierTable } from './tier/results.ts'
 import { manualBlocks, networkBlocks, withBlocks } from './versus/report/manual-blocks.ts'
 import { readResults } from './versus/report/results-file.ts'
 
 const PAGES = [
-  ...['', '-details', '-library', '-tier'].map((part) => `docs/benchmarks${part}.md`),
+  ...['', '-details', '-events', '-library', '-tier'].map((part) => `docs/benchmarks${part}.md`),
   ...['README.md', 'README.zh-CN.md', 'bench/README.md'],
 ]
 const COUNTED_ROWS = ['send-1', 'send-256', 'pull-256', 'waiting-pull-1', 'replicated-send-1']
@@ -25,6 +26,7 @@ const blocks = {
   ...networkBlocks(readResults(join(packageRoot, 'bench/results/network.json'))),
   library: libraryTable(JSON.parse(readFileSync(join(packageRoot, LIBRARY_RESULTS), 'utf8'))),
   tier: tierTable(JSON.parse(readFileSync(join(packageRoot, TIER_RESULTS), 'utf8')).rows),
+  reference: referenceTable(JSON.parse(readFileSync(join(packageRoot, REFERENCE_RESULTS), 'utf8'))),
   counts: formatCosts(Object.fromEntries(counted)),
 }
 const files = PAGES.map((name) => {

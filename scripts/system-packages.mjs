@@ -31,6 +31,7 @@ const PACKAGES = {
     'chromium',
   ],
   interop: ['etcd-server', 'prometheus', 'iproute2', 'nginx', 'haproxy'],
+  reference: ['etcd-server', 'iproute2', 'haproxy', 'openssl', 'gcc', 'libc6-dev', 'libfuse3-dev'],
 }
 
 export function missingPackages(suites) {

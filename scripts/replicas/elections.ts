@@ -1,7 +1,12 @@
 /** The controller's view of a replica group, and what an operator can ask it to do. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { AdminClient, type ReplicasInfo } from '../../net/client/admin/index.ts'
-import { ClientError, type Credentials, silentLogger } from '../../net/client/index.ts'
+import {
+  ClientError,
+  type ClientTls,
+  type Credentials,
+  silentLogger,
+} from '../../net/client/index.ts'
 import { BrokerNames, BrokerReplicasInfo } from '../../net/protocol/controller.ts'
 import { decodeBody, encodeBody } from '../../net/protocol/json-shape.ts'
 import { RequestCode } from '../../net/protocol/request-code.ts'
@@ -39,6 +44,7 @@ export interface ElectionsOptions {
   readonly brokerName: string
   readonly clusterName: string
   readonly credentials?: Credentials | undefined
+  readonly tls?: ClientTls
   /** @default gives up after a minute */
   readonly wait?: Wait
 }
@@ -63,9 +69,9 @@ export class Elections<M extends Member> implements AsyncDisposable {
   }
 
   get admin(): AdminClient {
-    const { control, credentials } = this.#options
+    const { control, credentials, tls } = this.#options
     const nameServers = [control.nameServer ?? this.controller]
-    this.#admin ??= new AdminClient({ nameServers, credentials, logger: silentLogger })
+    this.#admin ??= new AdminClient({ nameServers, credentials, tls, logger: silentLogger })
     return this.#admin
   }
 

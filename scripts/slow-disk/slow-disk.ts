@@ -3,11 +3,10 @@
  *
  *     ext4 ── loop device ── slow-file.c (FUSE) ── sparse image
  *
- * Up to 64 requests overlap. Unlike a cloud volume, it limits neither requests nor bytes per second,
- * and takes CPU time of this machine.
+ * Up to 64 requests overlap. Unlike a cloud volume, it limits neither requests nor bytes per
+ * second, and takes CPU time of this machine.
  */
-import { execFileSync, spawn, spawnSync } from 'node:child_process'
-import { once } from 'node:events'
+import { execFileSync, spawnSync } from 'node:child_process'
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
@@ -23,7 +22,7 @@ export interface SlowDiskOptions {
   readonly latencyMs?: number
   /** @default 16 */
   readonly gibibytes?: number
-  /** Where the image is kept. On a tmpfs, no real disk adds latency. @default the temporary folder */
+  /** The image's place. On a tmpfs, no real disk adds latency. @default the temporary folder */
   readonly parent?: string
 }
 
@@ -50,9 +49,10 @@ export class SlowDisk implements Disposable {
     this.#folder = mkdtempSync(join(parent, 'agena-slow-disk-'))
     this.path = join(this.#folder, 'disk')
     try {
-      run('truncate', '-s', `${gibibytes}G`, imageOf(this.path))
-      run('mkfs.ext4', '-q', '-m0', '-b4096', imageOf(this.path))
-      this.#device = this.#mount(latencyMs)
+      const image = join(this.#folder, 'image')
+      run('truncate', '-s', `${gibibytes}G`, image)
+      run('mkfs.ext4', '-q', '-m0', '-b4096', image)
+      this.#device = this.#mount(image, latencyMs)
     } catch (error) {
       this[Symbol.dispose]()
       throw error
@@ -72,13 +72,13 @@ export class SlowDisk implements Disposable {
   }
 
   /** Each layer is detached at once, so that the kernel removes it with the one above it. */
-  #mount(latencyMs: number): string {
+  #mount(image: string, latencyMs: number): string {
     const program = join(this.#folder, 'slow-file')
     const file = join(this.#folder, 'slow-image')
     run('cc', '-O2', `-I${FUSE_HEADERS}`, '-o', program, SOURCE, '-lfuse3')
     writeFileSync(file, '')
     mkdirSync(this.path)
-    run(program, imageOf(this.path), file, `${Math.round(latencyMs * 1_000)}`)
+    run(program, image, file, `${Math.round(latencyMs * 1_000)}`)
     using _file = { [Symbol.dispose]: () => run('umount', '--lazy', file) }
     // Without direct I/O, a loop device makes one request at a time.
     const device = run('losetup', '--direct-io=on', '--find', '--show', file)
@@ -86,21 +86,4 @@ export class SlowDisk implements Disposable {
     run('mount', '-o', 'noinit_itable', device, this.path)
     return device
   }
-}
-
-/** Flushes of the disk at this path hang, until the result is disposed of or this process ends. */
-export async function stallFlushes(path: string): Promise<AsyncDisposable> {
-  const holder = spawn('flock', [imageOf(path), 'sh', '-c', 'echo; read _'])
-  const ended = once(holder, 'exit')
-  await once(holder.stdout, 'data')
-  return {
-    async [Symbol.asyncDispose]() {
-      holder.stdin.end()
-      await ended
-    },
-  }
-}
-
-function imageOf(path: string): string {
-  return `${path}.image`
 }

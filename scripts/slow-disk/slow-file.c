@@ -1,15 +1,13 @@
 // slow-file IMAGE MOUNT MICROSECONDS
 //
-// Shows IMAGE at the file MOUNT, and delays each read, write and flush. Requests overlap. A flush
-// also waits while IMAGE is locked. The program returns when it has mounted, and serves in the
-// background until the mount is gone.
+// Shows IMAGE at the file MOUNT, and delays each read, write and flush. Requests overlap.
+// The program returns when it has mounted, and serves in the background until the mount is gone.
 #define FUSE_USE_VERSION 31
 #include <errno.h>
 #include <fcntl.h>
 #include <fuse.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/file.h>
 #include <unistd.h>
 
 static int image;
@@ -42,8 +40,7 @@ static int on_write(const char *path, const char *bytes, size_t count, off_t at,
 // The image need not survive the machine, so the real disk adds no time of its own.
 static int on_fsync(const char *path, int is_data_only, struct fuse_file_info *file) {
   usleep(latency);
-  if (flock(image, LOCK_SH) < 0) return -errno;
-  return result_of(flock(image, LOCK_UN));
+  return 0;
 }
 
 int main(int count, char **words) {

@@ -67,10 +67,11 @@ export async function startHttp2Proxy(
   name: ProxyProgram,
   targets: readonly string[],
   tlsPaths: readonly string[] = [],
+  host = '127.0.0.1',
 ): Promise<Http2Proxy> {
   const { configuration, ready, words } = PROGRAMS[name]
   const port = await freePort()
-  const address = `127.0.0.1:${port}`
+  const address = `${host}:${port}`
   const folder = temporaryFolder(name)
   const path = join(folder.path, 'proxy.conf')
   writeFileSync(path, configuration(address, targets, tlsPaths.length > 0))

@@ -133,7 +133,7 @@ function suitesOf({ lines }: { lines: string[] }): string[] {
 }
 
 test('runs the suites of a level, or those that are named', () => {
-  const all = 'check crash interop mmap-io newcomer node24 pack portable slow tests'
+  const all = 'check crash interop mmap-io newcomer node24 pack portable reference slow tests'
   expect(suitesOf(runLanes({}, '--full'))).toEqual(all.split(' '))
   expect(suitesOf(runLanes({}))).toEqual('check crash interop pack slow tests'.split(' '))
   expect(suitesOf(runLanes({}, 'slow', 'pack'))).toEqual(['pack', 'slow'])
@@ -225,6 +225,14 @@ test('runs the tests of the runtime and the package check on Node 24 too', () =>
   expect(lines).toContainEqual(expect.stringMatching(/^pack: 7 passed, 0 failed, /))
   expect(lines.at(-1)).toMatch(/^\d+ passed, 1 failed, 0 skipped$/)
   expect(code).toBe(1)
+})
+
+test('says why the reference deployment cannot run', () => {
+  const { code, lines } = runLanes(
+    { 'test:reference': { print: 'no etcd', exitCode: 1 } },
+    'reference',
+  )
+  expect([code, lines[0]]).toEqual([1, 'reference: CANNOT RUN, no etcd'])
 })
 
 test('names Node 24 as skipped when it cannot be installed', () => {

@@ -70,6 +70,12 @@ export async function startJava(
   return new JavaProcess({ classPath: [classes, own].join(delimiter) }, program)
 }
 
+/** Fetches the Java and Node clients, for a program that will run without the machine's network. */
+export async function fetchClients(): Promise<void> {
+  await resolveJars(join(GRPC_SOURCES, 'java/pom.xml'))
+  await installNodeClient()
+}
+
 function installNodeClient(): Promise<string> {
   return installOnce('node/package-lock.json', async (folder) => {
     for (const name of ['package.json', 'package-lock.json']) {

@@ -4,7 +4,6 @@ import { ETCD_MISSING } from '../../helpers/etcd-server.ts'
 import { describeWithJava } from '../lane.ts'
 import { GrpcSuite } from './grpc-suite.ts'
 import { advertised, throughSlave } from './scenarios/replicas.ts'
-import { load } from './scenarios/restarts.ts'
 import { replicatedAgena } from './servers.ts'
 
 describe.skipIf(ETCD_MISSING !== '')(`replicas${ETCD_MISSING}`, () => {
@@ -13,9 +12,6 @@ describe.skipIf(ETCD_MISSING !== '')(`replicas${ETCD_MISSING}`, () => {
 
     describe.concurrent('at the same time', () => suite.test([throughSlave], [replicatedAgena]))
 
-    describe('one at a time', () => {
-      suite.test([advertised], [replicatedAgena])
-      suite.testRestart('lose no message in a failover and failback', replicatedAgena, load)
-    })
+    describe('one at a time', () => suite.test([advertised], [replicatedAgena]))
   })
 })

@@ -9,6 +9,8 @@ export class ServerProcess {
   readonly name: string
   readonly #words: readonly string[]
   readonly logPath: string
+  /** Of each stop by SIGTERM; null if the process had to be killed. */
+  readonly exitCodes: (number | null)[] = []
   readonly #findings: Findings
   readonly #under: readonly string[]
   #process: AgenaProcess | undefined
@@ -31,6 +33,10 @@ export class ServerProcess {
 
   get isRunning(): boolean {
     return this.#process !== undefined
+  }
+
+  protected get processId(): number | undefined {
+    return this.#process?.child.pid
   }
 
   /** Of the running process: its standard output, and then its log. */
@@ -80,6 +86,7 @@ export class ServerProcess {
       return child.exitCode !== null || child.signalCode !== null || `${this.name} does not stop`
     })
     await stopped[Symbol.asyncDispose]()
+    if (signal === 'SIGTERM') this.exitCodes.push(child.exitCode)
   }
 
   signal(signal: 'SIGSTOP' | 'SIGCONT'): void {

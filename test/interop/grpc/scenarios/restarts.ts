@@ -40,7 +40,7 @@ export const openWork: RestartScenario = async (stage, restart) => {
   expect(bodiesOf(await waitFor('committed message', receive))).toEqual(['open'])
 }
 
-/** Two restarts, so that a replica group fails over and back. */
+/** Two kills, so that the second meets a recovered store. */
 export const load: RestartScenario = async (stage, restart) => {
   const topic = await stage.topic()
   const producer = await stage.producer([topic])

@@ -14,7 +14,7 @@ export const ORDERS = Array.from({ length: 100 }, (_, id) => `订单 ${id}`.padE
 export const KEPT_COUNT = 60
 export const LOST_COUNT = 10
 
-/** Since 0.4.0: the messages of `Scans`, three in a segment. A salvage gave up the second segment. */
+/** Since 0.4.0: the messages of `Scans`, three in a segment. A salvage gave up the second. */
 export const SCANS = Array.from({ length: 8 }, (_, id) => `scan ${id}`.padEnd(20_000, '.'))
 export const SALVAGED_SCANS = SCANS.toSpliced(3, 3)
 

@@ -26,6 +26,10 @@ public final class Toolbox {
 
     private final Map<String, Tool> tools = new LinkedHashMap<>();
 
+    Toolbox(Map<String, Tool> others) {
+        tools.putAll(others);
+    }
+
     private Toolbox() throws ReflectiveOperationException {
         ClientInstances clients = new ClientInstances();
         ProducerTools producers = new ProducerTools();
@@ -69,7 +73,7 @@ public final class Toolbox {
         Program.runAndExit(() -> new Toolbox().serve(answers));
     }
 
-    private void serve(PrintStream answers) throws Exception {
+    void serve(PrintStream answers) throws Exception {
         ExecutorService workers = Executors.newCachedThreadPool();
         BufferedReader requests = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
         answers.println("ready");

@@ -1,0 +1,166 @@
+/** The result of `test/reference`: what fails it, and its tables, alone or beside a release's. */
+import { MIB } from '../engine/base/units.ts'
+import type { Host } from '../net/cli/bench/host/host-description.ts'
+import { markdownTable } from '../scripts/markdown-table.ts'
+
+export const REFERENCE_RESULTS = 'bench/results/reference.json'
+
+export interface ClientFigures {
+  readonly sent: number
+  readonly lost: number
+  /** Delivered, although filtered out or rolled back. */
+  readonly unwanted: number
+  readonly reordered: number
+  readonly duplicated: number
+  readonly rejected: number
+  readonly sendPauseMs: number
+  readonly deliveryPauseMs: number
+  /** The longest time from a send to its listener. */
+  readonly delayMs: number
+}
+
+export interface BrokerFigures {
+  readonly cpuUs: number
+  readonly readBytes: number
+  /** Resident memory without the page cache. */
+  readonly peakMib: number
+  readonly errorCount: number
+  readonly exitCodes: readonly (number | null)[]
+}
+
+export interface EventResult {
+  readonly name: string
+  /** Whether it is only traffic, without a fault. */
+  readonly isLoad: boolean
+  readonly clients: Readonly<Record<string, ClientFigures>>
+  readonly brokers: Readonly<Record<string, BrokerFigures>>
+}
+
+export interface RunResult {
+  /** The first is the start of the deployment. */
+  readonly events: readonly EventResult[]
+  /** Servers that have ended by themselves, and waits that have not. */
+  readonly findings: readonly string[]
+}
+
+export interface KeptResult extends RunResult {
+  readonly host: Host
+  readonly commit: string
+  readonly release: string
+}
+
+/** A figure is marked as worse above `factor` times the release's, plus `margin`. */
+interface Column<Figures> {
+  readonly title: string
+  readonly factor: number
+  readonly margin: number
+  /** Undefined where the figure has no meaning. */
+  of(figures: Figures, event: EventResult): number | undefined
+}
+
+const FAILURES = ['lost', 'unwanted', 'reordered'] as const
+const EXACT = { factor: 1, margin: 0 }
+
+const count = (
+  title: keyof ClientFigures,
+  tolerance = { factor: 1.5, margin: 20 },
+): Column<ClientFigures> => ({ title, ...tolerance, of: (figures) => figures[title] })
+
+const seconds = (title: string, key: keyof ClientFigures): Column<ClientFigures> => ({
+  title: `${title} (s)`,
+  factor: 1.5,
+  margin: 2,
+  of: (figures, { name }) => (name === 'start' ? undefined : Math.round(figures[key] / 100) / 10),
+})
+
+const NOTICED = [
+  count('lost', EXACT),
+  count('reordered', EXACT),
+  count('duplicated'),
+  count('rejected'),
+  seconds('send pause', 'sendPauseMs'),
+  seconds('delivery pause', 'deliveryPauseMs'),
+  seconds('longest delay', 'delayMs'),
+]
+const CLIENT_COLUMNS = [count('unwanted', EXACT), ...NOTICED]
+
+const BROKER_COLUMNS: readonly Column<BrokerFigures>[] = [
+  {
+    title: 'CPU per message (µs)',
+    factor: 1.5,
+    margin: 50,
+    of: ({ cpuUs }, event) => (event.isLoad ? Math.round(cpuUs / sentIn(event)) : undefined),
+  },
+  { title: 'memory (MiB)', factor: 1.25, margin: 16, of: ({ peakMib }) => peakMib },
+  {
+    title: 'disk reads (MiB)',
+    factor: 2,
+    margin: 32,
+    of: ({ readBytes }) => Math.round(readBytes / MIB),
+  },
+  { title: 'ERROR lines', factor: 2, margin: 2, of: ({ errorCount }) => errorCount },
+  {
+    title: 'exit code',
+    ...EXACT,
+    // A shell reports 137 for a process that had to be killed.
+    of: ({ exitCodes }) =>
+      exitCodes.length === 0 ? undefined : Math.max(...exitCodes.map((code) => code ?? 137)),
+  },
+]
+
+/** Times and costs are never among them, nor is the order that an older release keeps. */
+export function failuresOf({ events, findings }: RunResult): string[] {
+  const counted = events.flatMap(({ name, clients }) =>
+    Object.entries(clients).flatMap(([client, figures]) =>
+      FAILURES.filter(
+        (key) => figures[key] > 0 && !(name === 'rollback' && key === 'reordered'),
+      ).map((key) => `${name}, ${client}: ${figures[key]} ${key}`),
+    ),
+  )
+  return [...findings, ...counted]
+}
+
+/** With a release, each cell is `OWN / RELEASE'S`, and has a `!` if the first is clearly worse. */
+export function comparison(own: RunResult, release?: RunResult): string {
+  const running = ({ brokers }: EventResult) =>
+    Object.fromEntries(Object.entries(brokers).filter(([, { peakMib }]) => peakMib > 0))
+  return [
+    table('client', ({ clients }) => clients, CLIENT_COLUMNS, own.events, release?.events),
+    table('broker', running, BROKER_COLUMNS, own.events, release?.events),
+  ].join('\n\n')
+}
+
+/** The manual's table of what clients notice. */
+export function referenceTable({ events, host, commit, release }: KeptResult): string {
+  const shown = events.slice(1).filter(({ name }) => !name.startsWith('peak-'))
+  const machine = `${host.cores} cores (${host.processor}) and Node.js ${host.node}`
+  const rows = table('client', ({ clients }) => clients, NOTICED, shown)
+  return `One run of commit ${commit}, with a rollback to ${release}, on ${machine}:\n\n${rows}`
+}
+
+function table<Figures>(
+  subject: string,
+  partsOf: (event: EventResult) => Readonly<Record<string, Figures>>,
+  columns: readonly Column<Figures>[],
+  events: readonly EventResult[],
+  others: readonly EventResult[] = [],
+): string {
+  const rows = events.flatMap((event) => {
+    const other = others.find(({ name }) => name === event.name)
+    return Object.entries(partsOf(event)).map(([name, figures], at) => {
+      const former = other && partsOf(other)[name]
+      const cells = columns.map((column) => {
+        const value = column.of(figures, event)
+        const before = other && former ? column.of(former, other) : undefined
+        if (value === undefined || before === undefined) return `${value ?? ''}`
+        return `${value} / ${before}${value > before * column.factor + column.margin ? ' !' : ''}`
+      })
+      return [at === 0 ? event.name : '', name, ...cells]
+    })
+  })
+  return markdownTable(['event', subject, ...columns.map(({ title }) => title)], rows)
+}
+
+function sentIn({ clients }: EventResult): number {
+  return Object.values(clients).reduce((sum, { sent }) => sum + sent, 0)
+}

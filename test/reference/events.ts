@@ -1,0 +1,121 @@
+/** What happens to the deployment. Each event leaves it as it was, but for its build. */
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { Deployment } from './deployment.ts'
+import type { Broker } from './servers.ts'
+import { type Application, type Backlog, PROFILES } from './traffic.ts'
+
+export interface Scene {
+  readonly deployment: Deployment
+  readonly applications: readonly Application[]
+  readonly backlog: Backlog
+  /** How long a fault lasts. */
+  readonly faultMs: number
+  /** The folders of the two builds that are compared. */
+  readonly builds: { readonly older: string; readonly newer: string }
+}
+
+type Event = (scene: Scene) => Promise<unknown>
+
+/** Without a fault, so that the CPU time per message is comparable. */
+export const LOADS: Readonly<Record<string, Event>> = {
+  steady: ({ faultMs }) => sleep(faultMs),
+  ...Object.fromEntries(
+    Object.keys(PROFILES).map((name, at) => [
+      `peak-${name}`,
+      ({ applications }: Scene) => applications[at]!.peak(),
+    ]),
+  ),
+}
+
+export const EVENTS: Readonly<Record<string, Event>> = {
+  ...LOADS,
+  'rolling-restart': (scene) => restartAll(scene, scene.deployment.site.build),
+  'master-killed': async (scene) => kill(scene, (await scene.deployment.term()).master),
+  'single-killed': (scene) => kill(scene, scene.deployment.single),
+  'stalled-flush': stallFlushWithMemberDown,
+  'etcd-away': async ({ deployment: { etcd }, faultMs }) => {
+    await Promise.all(etcd.urls.map((url) => etcd.kill(url)))
+    await sleep(faultMs)
+    await Promise.all(etcd.urls.map((url) => etcd.start(url)))
+  },
+  'added-and-removed': addAndRemoveBroker,
+  'catch-up': ({ backlog }) => backlog.evict().then(() => backlog.catchUp()),
+  rollback: (scene) => restartAll(scene, scene.builds.older),
+  upgrade: (scene) => restartAll(scene, scene.builds.newer),
+}
+
+/** Gives a master the users, groups and topics of all tenants. */
+export async function provision(
+  scene: Scene,
+  master: () => Promise<Broker> | Broker,
+): Promise<void> {
+  for (const tenant of [...scene.applications, scene.backlog]) {
+    await scene.deployment.site.findings.insist('provisioning', async () => {
+      await tenant.provision(await master())
+      return true
+    })
+  }
+}
+
+/** In the manual's order: slaves, masters, name servers. No group waits for the other. */
+async function restartAll({ deployment, applications }: Scene, build: string): Promise<void> {
+  const { members, single, nameServers, site } = deployment
+  const useQuietTopics = () => Promise.all(applications.map((one) => one.sendToQuietTopic()))
+  await useQuietTopics()
+  site.build = build
+  const { master } = await deployment.term()
+  const start = (broker: Broker) => broker.evictLog().then(() => broker.start())
+  for (const slave of members.filter((one) => one !== master)) {
+    await slave.stop('SIGTERM')
+    await start(slave)
+    await deployment.whenWhole()
+  }
+  await single.stop('SIGTERM')
+  await master.stop('SIGTERM')
+  await (await deployment.routedTerm()).master.whenReady()
+  // The new master has never served these topics together with the one that is down.
+  await useQuietTopics()
+  await Promise.all([master, single].map(start))
+  await deployment.whenWhole()
+  for (const server of nameServers) {
+    await server.stop('SIGTERM')
+    await server.start()
+    await deployment.agena('health')
+  }
+  await useQuietTopics()
+  await Promise.all(applications.map((one) => one.readQuietTopic()))
+}
+
+async function kill({ faultMs }: Scene, broker: Broker): Promise<void> {
+  await broker.stop('SIGKILL')
+  await sleep(faultMs)
+  await broker.start()
+}
+
+async function stallFlushWithMemberDown({ deployment, faultMs }: Scene): Promise<void> {
+  const { master } = await deployment.term()
+  const absent = deployment.members.find((one) => one !== master)!
+  await absent.stop('SIGTERM')
+  {
+    using _stall = (await deployment.whenInSync()).master.stallFlushes()
+    await sleep(faultMs)
+  }
+  await absent.start()
+}
+
+/** The broker becomes read-only, and stops when its messages and their retries are consumed. */
+async function addAndRemoveBroker(scene: Scene): Promise<void> {
+  const { deployment, applications, faultMs } = scene
+  const { added } = deployment
+  await added.start()
+  await provision(scene, () => added)
+  await sleep(2 * faultMs)
+  const readOnly = ['-k', 'brokerPermission', '-v', '4']
+  await deployment.agena('admin', 'updateBrokerConfig', '-b', added.address, ...readOnly)
+  const closedMs = performance.now()
+  for (const one of applications) {
+    await one.whenConsumed(({ stream, sentMs }) => stream.name === 'plain' && sentMs < closedMs)
+  }
+  await added.stop('SIGTERM')
+  await deployment.agena('health', '--forget', added.name)
+}
