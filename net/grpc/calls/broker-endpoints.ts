@@ -30,6 +30,15 @@ const NODE_VERSIONS = /^1\.0\.[0-8]$/
 /** This client blocks all its calls while it dials a dead address. */
 const GO_LANGUAGES: readonly string[] = ['GO', 'GOLANG']
 
+interface NamedPlaces {
+  /** The places that a client's only endpoint stands for. */
+  readonly named: readonly Place[]
+  /** If that was resolved, so are the names of replicas: clients take lists only of addresses. */
+  readonly numeric?: ReadonlyMap<BrokerQueues, BrokerQueues>
+}
+
+const NONE: NamedPlaces = { named: [] }
+
 export class BrokerEndpoints {
   readonly #names = new HostNames()
   readonly #logger: Logger
@@ -41,27 +50,43 @@ export class BrokerEndpoints {
 
   /** @returns what gives the endpoints of each broker: `asker.given` itself for the client's own */
   async of(route: Route, asker: Asker): Promise<(broker: BrokerQueues) => Endpoints> {
-    const named = await this.#namedPlaces(route, asker)
-    return (broker) => endpointsOf(broker, route, asker, named)
+    const { named, numeric } = await this.#namedPlaces(route, asker)
+    return (broker) => endpointsOf(numeric?.get(broker) ?? broker, route, asker, named)
   }
 
-  /** The places that a client's only endpoint stands for. */
-  async #namedPlaces(route: Route, asker: Asker): Promise<Place[]> {
+  async #namedPlaces(route: Route, asker: Asker): Promise<NamedPlaces> {
     const [endpoint, second] = asker.given?.addresses ?? []
-    if (endpoint === undefined || second !== undefined) return []
-    if (route.mode === 'forwarded' && !route.needsOwnAddresses) return []
-    const places = [...route.places, ...route.brokers.flatMap((one) => [one, ...one.replicas])]
-    const atPort = places.filter(({ port, brokerPort }) =>
-      [port, brokerPort].includes(endpoint.port),
-    )
-    const literal = atPort.filter((one) => hostOf(one, asker) === numericHost(endpoint.host, asker))
+    if (endpoint === undefined || second !== undefined) return NONE
+    if (route.mode === 'forwarded' && !route.needsOwnAddresses) return NONE
+    const atPort = ({ port, brokerPort }: Place) => [port, brokerPort].includes(endpoint.port)
+    const placesOf = (brokers: readonly BrokerQueues[]) => [
+      ...route.places,
+      ...brokers.flatMap((one) => [one, ...one.replicas]),
+    ]
+    const places = placesOf(route.brokers)
+    const host = numericHost(endpoint.host, asker)
+    const literal = places.filter((one) => atPort(one) && hostOf(one, asker) === host)
     const isAlone = places.every((one) => isSamePlace(one, places[0]!))
-    if (literal.length > 0 || atPort.length === 0 || isAlone) return literal
-    if (route.mode !== 'direct' && !takesOwnAddresses(route, asker)) return []
-    const resolving = this.#resolvedPlaces(endpoint.host, atPort, asker)
-    if (route.mode !== 'literal') return resolving
-    if ((await resolving).length > 0 && !route.needsOwnAddresses) this.#warnOfName(endpoint.host)
-    return []
+    if (literal.length > 0 || !places.some(atPort) || isAlone) return { named: literal }
+    const brokers = await Promise.all(route.brokers.map((one) => this.#withNumericReplicas(one)))
+    if (route.mode !== 'direct' && !takesOwnAddresses(brokers, asker)) return NONE
+    const named = await this.#resolvedPlaces(endpoint.host, placesOf(brokers).filter(atPort), asker)
+    if (named.length === 0) return NONE
+    if (route.mode !== 'literal') {
+      return { named, numeric: new Map(route.brokers.map((one, at) => [one, brokers[at]!])) }
+    }
+    if (!route.needsOwnAddresses) this.#warnOfName(endpoint.host)
+    return NONE
+  }
+
+  async #withNumericReplicas(broker: BrokerQueues): Promise<BrokerQueues> {
+    const replicas = broker.replicas.map(async (place) => {
+      const [host, other] = await this.#names.addressesOf(place.host)
+      return host === undefined || other !== undefined || isLoopback(host)
+        ? place
+        : { ...place, host }
+    })
+    return { ...broker, replicas: await Promise.all(replicas) }
   }
 
   /** A name with several addresses outlasts each of them, and counts as a load balancer. */
@@ -93,7 +118,7 @@ export class BrokerEndpoints {
  * Whether a client gains by the brokers' own addresses. Their certificates may cover only its
  * endpoint, and a single address of an elected group would not outlast a failover.
  */
-function takesOwnAddresses({ brokers }: Route, asker: Asker): boolean {
+function takesOwnAddresses(brokers: readonly BrokerQueues[], asker: Asker): boolean {
   if (GO_LANGUAGES.includes(asker.language)) return false
   if (asker.address.isEncrypted === true && asker.language !== 'JAVA') return false
   return brokers.every(({ replicas }) => {

@@ -18,6 +18,10 @@ const CLUSTERS = {
   masters: [A, B].map(brokerAt),
   named: ['a.test', 'b.test'].map(brokerAt),
   shards: [8081, 8091].map((port) => ({ ...brokerAt('127.0.0.1'), port })),
+  mixed: [
+    brokerAt('192.0.2.9'),
+    { ...brokerAt('b.test'), replicas: ['a.test', 'b.test'].map(placeOf) },
+  ],
   elected: [{ ...brokerAt(B), replicas: [A, B].map(placeOf) }],
 }
 
@@ -37,6 +41,9 @@ test.each<[Route['mode'], keyof typeof CLUSTERS, string, string, string]>([
   ['resolve', 'shards', 'JAVA', 'a.test:8081', '= a.test'],
   ['resolve', 'elected', 'JAVA', 'a.test:8081', `${A},${B}`],
   ['resolve', 'elected', 'DOTNET', 'a.test:8081', '='],
+  ['resolve', 'mixed', 'JAVA', 'lb.test:8081', `= ${A},${B}`],
+  ['resolve', 'mixed', 'DOTNET', 'lb.test:8081', '= ='],
+  ['literal', 'mixed', 'JAVA', 'lb.test:8081', '= ='],
   ['literal', 'masters', 'JAVA', 'a.test:8081', '= ='],
   ['literal', 'masters', 'JAVA', `${A}:8081`, `= ${B}`],
   ['forwarded', 'masters', 'JAVA', `${A}:8081`, '= ='],
