@@ -7,8 +7,8 @@ export const LOSS_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         path: 'net/broker/retry/send-back.ts',
-        from: 'whenCopySettled(endOffset)',
-        to: 'whenCopySettled(endOffset * 0)',
+        from: 'whenCopySettled(endOffset,',
+        to: 'whenCopySettled(endOffset * 0,',
       },
     ],
     test: 'test settled-copies',

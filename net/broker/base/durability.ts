@@ -78,6 +78,11 @@ const NOT_SETTLED: LateAnswer = {
   code: ResponseCode.SYSTEM_ERROR,
   remark: 'the copy of the message was not flushed or replicated in time',
 }
+/**
+ * Of `syncFlushTimeout`, by default 5 s. Java's client waits 5 s and 3 s for these requests. It
+ * then closes the connection, which stops all its consumers until their next heartbeat.
+ */
+const COPY_WAIT_SHARES = { sendBack: 0.8, send: 0.5 } as const
 const DURABLE = 'durable'
 
 /** @throws {BrokerError} with the code of a late answer */
@@ -208,13 +213,16 @@ export class Durability implements StoreListener {
    * Resolves when a written copy that ends at an offset is settled, or with the error for the
    * sender that holds its original. Concurrent calls share a flush.
    */
-  async whenCopySettled(offset: number): Promise<LateAnswer | undefined> {
+  async whenCopySettled(
+    offset: number,
+    request: keyof typeof COPY_WAIT_SHARES,
+  ): Promise<LateAnswer | undefined> {
     const { store } = this.#parts
     store.wantFlush(offset)
     const outcome = await this.#conditions.until(() => {
       if (Math.min(store.flushedOffset, this.irrevocableOffset) >= offset) return DURABLE
       return this.#storeFailure ?? this.#end
-    }, store.config.syncFlushTimeoutMs)
+    }, COPY_WAIT_SHARES[request] * store.config.syncFlushTimeoutMs)
     return outcome === DURABLE ? undefined : (outcome ?? NOT_SETTLED)
   }
 

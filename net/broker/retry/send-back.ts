@@ -146,7 +146,7 @@ async function whenSettled(
 ): Promise<LateAnswer | undefined> {
   // Without any slave, an error would only make the consumer store further copies here.
   if (late !== undefined && late.code !== ResponseCode.SLAVE_NOT_AVAILABLE) return late
-  return durability.whenCopySettled(endOffset)
+  return durability.whenCopySettled(endOffset, 'sendBack')
 }
 
 interface Retry {

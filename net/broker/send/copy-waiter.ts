@@ -26,7 +26,7 @@ export class CopyWaiter implements SendWaiter {
   }
 
   async #respond(late: LateAnswer | undefined): Promise<void> {
-    const failure = await this.#durability.whenCopySettled(this.#endOffset)
+    const failure = await this.#durability.whenCopySettled(this.#endOffset, 'send')
     if (failure !== undefined) this.onFailed(failure.code, failure.remark ?? '')
     else if (late !== undefined) this.#waiter.onLate(late)
     else this.#waiter.onStored()

@@ -6,6 +6,7 @@ import { expect, test, vi } from 'vitest'
 import { silentLogger } from '../../../../engine/base/logger.ts'
 import { EscapeBridge } from '../../../../net/broker/acting/escape-bridge.ts'
 import { EscapeRoutes } from '../../../../net/broker/acting/escape-routes.ts'
+import { Conditions } from '../../../../net/broker/base/conditions.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { ResponseCode } from '../../../../net/protocol/response-code.ts'
 import type { ServerList } from '../../../../net/remoting/server-list.ts'
@@ -63,6 +64,16 @@ test('a late flush is an error, so that the consumer keeps the original', async 
   const responses = [await broker.sendBack(-1), await broker.send(RETRY)]
   vi.restoreAllMocks()
   expect(responses.map(([code]) => code)).toEqual([SYSTEM_ERROR, SYSTEM_ERROR])
+})
+
+test("the waits for a flush end before those of Java's client", async () => {
+  await using broker = await start('syncFlushTimeout=5000')
+  using until = vi.spyOn(Conditions.prototype, 'until')
+  await broker.sendBack(-1)
+  await broker.send(RETRY)
+  expect(until.mock.calls.map(([, limitMs]) => limitMs)).toEqual(
+    expect.arrayContaining([4000, 2500]),
+  )
 })
 
 test.each(['ASYNC_FLUSH', 'SYNC_FLUSH'])(
