@@ -14,6 +14,8 @@ import { BLOCK_BYTES, DenseBlocks, type Extent, extentsOf, type FileRanges } fro
 /** Also the most that a flush finds ahead of it in the disk's queue. */
 export const IN_FLIGHT_COUNT_MAX = 64
 export const IN_FLIGHT_BYTES_MAX = 2 * MIB
+/** Includes the extents that wait for the request of another one. */
+const WAITING_COUNT_MAX = 512
 /** A turn covers a usual pull. */
 const TURN_COUNT = 32
 const TURN_BYTES = 512 * KIB
@@ -61,7 +63,8 @@ interface Request {
   readonly job: Job
   readonly index: number
   readonly open: { readonly fd: number; requestCount: number }
-  lengthBytes: number
+  /** 0 when an earlier request covers the extent. */
+  readonly lengthBytes: number
 }
 
 export class LoadPipeline {
@@ -73,6 +76,7 @@ export class LoadPipeline {
   readonly #inFlight: Request[] = []
   /** A file is open only while it has requests in flight, so none outlives its deletion. */
   readonly #files = new Map<string, Request['open']>()
+  #inFlightCount = 0
   #inFlightBytes = 0
   #turn: { readonly job: Job; count: number; bytes: number } | undefined
   #wasShort = false
@@ -110,7 +114,8 @@ export class LoadPipeline {
   }
 
   get #hasRoom(): boolean {
-    return this.#inFlight.length < IN_FLIGHT_COUNT_MAX && this.#inFlightBytes < IN_FLIGHT_BYTES_MAX
+    if (this.#inFlight.length >= WAITING_COUNT_MAX) return false
+    return this.#inFlightCount < IN_FLIGHT_COUNT_MAX && this.#inFlightBytes < IN_FLIGHT_BYTES_MAX
   }
 
   #nextTurn(): { job: Job; count: number; bytes: number } | undefined {
@@ -133,14 +138,22 @@ export class LoadPipeline {
       return 0
     }
     if (open.requestCount++ === 0) this.#files.set(path, open)
-    let lengthBytes = extent.lengthBytes + extent.extraBytes
-    const block = this.#dense.take(extent)
-    if (block !== undefined) this.#disk.announce(open.fd, block, BLOCK_BYTES)
-    this.#disk.announce(open.fd, extent.position, lengthBytes)
-    if (block !== undefined) lengthBytes = BLOCK_BYTES
+    const lengthBytes = this.#request(open.fd, extent)
     this.#inFlight.push({ job, index, open, lengthBytes })
+    this.#inFlightCount += Math.sign(lengthBytes)
     this.#inFlightBytes += lengthBytes
     return lengthBytes
+  }
+
+  /** @returns the number of bytes that the disk was asked for */
+  #request(fd: number, extent: Extent): number {
+    const nowMs = performance.now()
+    if (this.#dense.covers(extent, nowMs)) return 0
+    const lengthBytes = extent.lengthBytes + extent.extraBytes
+    const block = this.#dense.take(extent, nowMs)
+    if (block !== undefined) this.#disk.announce(fd, block, BLOCK_BYTES)
+    this.#disk.announce(fd, extent.position, lengthBytes)
+    return block === undefined ? lengthBytes : BLOCK_BYTES
   }
 
   #complete({ job, index, open, lengthBytes }: Request): void {
@@ -152,6 +165,7 @@ export class LoadPipeline {
     } catch (error) {
       fail(job, extent, error)
     }
+    this.#inFlightCount -= Math.sign(lengthBytes)
     this.#inFlightBytes -= lengthBytes
     if (--open.requestCount === 0) {
       this.#files.delete(extent.file.path)

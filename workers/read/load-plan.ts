@@ -4,6 +4,7 @@
  */
 import { alignDown, KIB } from '../../engine/base/units.ts'
 import type { ColdRange } from '../../engine/file/cold-range.ts'
+import { CACHED_MS } from '../../engine/read/resident-blocks.ts'
 
 /** Ranges with at most this gap between them are read together. */
 export const GAP_BYTES_MAX = 16 * KIB
@@ -16,6 +17,8 @@ export const BLOCK_BYTES = 32 * CELL_BYTES
 const DENSE_CELLS = 16
 const BLOCKS_MAX = 16_384
 const BLOCK_MS = 5_000
+/** A later request for a block that was read whole may mean that it was evicted again. */
+export const TAKEN_MS = 2 * CACHED_MS
 
 /** The ranges of a load that are in one file. */
 export interface FileRanges {
@@ -82,8 +85,11 @@ function canJoin(extent: Extent, position: number): boolean {
 interface Block {
   cells: number
   cellCount: number
-  isTaken: boolean
+  /** Infinite until it is taken. */
+  takenMs: number
 }
+
+const newBlock = (): Block => ({ cells: 0, cellCount: 0, takenMs: Number.POSITIVE_INFINITY })
 
 /**
  * Joins neighbours across loads. When many queues catch up together, the records of each lie far
@@ -104,6 +110,7 @@ export class DenseBlocks {
     }
     for (const extent of extents) {
       const block = this.#blockOf(extent)
+      if (nowMs - block.takenMs >= TAKEN_MS) Object.assign(block, newBlock())
       const cell = 1 << Math.floor((extent.position % BLOCK_BYTES) / CELL_BYTES)
       if ((block.cells & cell) === 0) block.cellCount += 1
       block.cells |= cell
@@ -111,11 +118,18 @@ export class DenseBlocks {
   }
 
   /** The position of the block around an extent, if that is dense and was not taken before. */
-  take(extent: Extent): number | undefined {
+  take(extent: Extent, nowMs: number): number | undefined {
     const block = this.#blockOf(extent)
-    if (block.isTaken || block.cellCount < DENSE_CELLS) return undefined
-    block.isTaken = true
+    if (block.takenMs <= nowMs || block.cellCount < DENSE_CELLS) return undefined
+    block.takenMs = nowMs
     return alignDown(extent.position, BLOCK_BYTES)
+  }
+
+  /** Whether an extent lies within a block that was just taken, and so needs no request. */
+  covers(extent: Extent, nowMs: number): boolean {
+    const end = (extent.position % BLOCK_BYTES) + extent.lengthBytes + extent.extraBytes
+    const ageMs = nowMs - this.#blockOf(extent).takenMs
+    return end <= BLOCK_BYTES && ageMs >= 0 && ageMs < TAKEN_MS
   }
 
   #blockOf({ file: { path }, position }: Extent): Block {
@@ -124,7 +138,7 @@ export class DenseBlocks {
     const number = Math.floor(position / BLOCK_BYTES)
     let block = blocks.get(number)
     if (block === undefined) {
-      blocks.set(number, (block = { cells: 0, cellCount: 0, isTaken: false }))
+      blocks.set(number, (block = newBlock()))
       this.#count += 1
     }
     return block

@@ -9,9 +9,11 @@ import {
 } from '../../../workers/read/load-pipeline.ts'
 import {
   BLOCK_BYTES,
+  DenseBlocks,
   EXTENT_BYTES_MAX,
   extentsOf,
   type FileRanges,
+  TAKEN_MS,
 } from '../../../workers/read/load-plan.ts'
 import { SeededRandom } from '../../helpers/seeded-random.ts'
 
@@ -107,5 +109,18 @@ it('covers ranges of any order and size before it counts them as read (seeded)',
       }
     }
     expect(index).toBe(kib.length)
+  }
+})
+
+it('requests nothing within a block that was just taken, and takes it again later', () => {
+  const blocks = new DenseBlocks()
+  const extents = extentsOf([spread(25, 20 * KIB)])
+  const [first, second] = [extents[0]!, extents[1]!]
+  const [across] = extentsOf([spread(1, 0, BLOCK_BYTES - 1)])
+  for (const nowMs of [0, TAKEN_MS]) {
+    expect(blocks.covers(second, nowMs)).toBe(false)
+    blocks.add(extents, nowMs)
+    expect([blocks.take(first, nowMs), blocks.take(second, nowMs)]).toEqual([0, undefined])
+    expect([blocks.covers(second, nowMs), blocks.covers(across!, nowMs)]).toEqual([true, false])
   }
 })
