@@ -11,11 +11,18 @@ import { formatCosts } from './counts/costs-table.ts'
 import { LIBRARY_RESULTS, libraryTable } from './library/rows.ts'
 import { REFERENCE_RESULTS, referenceTable } from './reference-report.ts'
 import { TIER_RESULTS, tierTable } from './tier/results.ts'
-import { manualBlocks, networkBlocks, withBlocks } from './versus/report/manual-blocks.ts'
+import {
+  backlogBlocks,
+  manualBlocks,
+  networkBlocks,
+  withBlocks,
+} from './versus/report/manual-blocks.ts'
 import { readResults } from './versus/report/results-file.ts'
 
 const PAGES = [
-  ...['', '-details', '-events', '-library', '-tier'].map((part) => `docs/benchmarks${part}.md`),
+  ...['', '-backlogs', '-details', '-events', '-library', '-tier'].map(
+    (part) => `docs/benchmarks${part}.md`,
+  ),
   ...['README.md', 'README.zh-CN.md', 'bench/README.md'],
 ]
 const COUNTED_ROWS = ['send-1', 'send-256', 'pull-256', 'waiting-pull-1', 'replicated-send-1']
@@ -24,6 +31,7 @@ const counted = Object.entries(readCostBaseline().rows).filter(([id]) => COUNTED
 const blocks = {
   ...manualBlocks(readResults(join(packageRoot, 'bench/results/versus.json'))),
   ...networkBlocks(readResults(join(packageRoot, 'bench/results/network.json'))),
+  ...backlogBlocks(readResults(join(packageRoot, 'bench/results/backlogs.json'))),
   library: libraryTable(JSON.parse(readFileSync(join(packageRoot, LIBRARY_RESULTS), 'utf8'))),
   tier: tierTable(JSON.parse(readFileSync(join(packageRoot, TIER_RESULTS), 'utf8')).rows),
   reference: referenceTable(JSON.parse(readFileSync(join(packageRoot, REFERENCE_RESULTS), 'utf8'))),

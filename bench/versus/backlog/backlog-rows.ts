@@ -31,7 +31,7 @@ const VARIANTS: readonly Variant[] = [
   ['synced', 'live messages, sync flush', LIVE, { ...BESIDE, level: 'sync' }],
 ]
 
-export const BACKLOG_DISKS = { local: 'local disk', slow: '1 ms of latency' } as const
+const BACKLOG_DISKS = { local: 'local disk', slow: '1 ms of latency' } as const
 
 export const backlogRows: readonly Row[] = (['local', 'slow'] as const).flatMap((disk) =>
   VARIANTS.map(([id, title, use, own]) =>

@@ -2,6 +2,7 @@
 
 import { markdownTable } from '../../../scripts/markdown-table.ts'
 import { pageRatio } from '../../page-ratio.ts'
+import { backlogRows } from '../backlog/backlog-rows.ts'
 import { type MetricName, metricOf } from '../metrics.ts'
 import { figureOf, type RowOutcome, valuesOf } from '../outcome.ts'
 import { BY_THREADS, type Contender } from '../row.ts'
@@ -30,6 +31,7 @@ const UNITS: Partial<Record<MetricName, string>> = {
   brokerCpuUs: ' µs',
   rssAnonBytes: ' MiB',
   addedBytes: ' MiB',
+  readKibPerMessage: ' KiB',
 }
 
 /** The loads by which a broker is sized. The other tables against RocketMQ leave them out. */
@@ -197,6 +199,49 @@ export function networkBlocks(results: Results): Blocks {
   return {
     threads: figures.table(['1 KiB', 'throughput', ...cpuHead, 'calculated ceiling'], lines),
     large: againstRocketMq(figures, '16 producers', LARGE),
+  }
+}
+
+/** The tables of the rows `backlog`, which have a run of their own. */
+export function backlogBlocks(results: Results): Blocks {
+  const figures = new Figures(results)
+  const labelsOf = (contender: Contender, start = 'backlog', before = /^backlog, /): Labels => {
+    const rows = backlogRows.filter((row) => row.contenders.includes(contender))
+    const own = rows.filter(({ id }) => id.startsWith(start))
+    return Object.fromEntries(own.map(({ id, title }) => [id, title.replace(before, '')]))
+  }
+  const ofDisk = (disk: string): string => {
+    const labels = labelsOf('RocketMQ', `backlog-${disk}`, /^.*: /)
+    const speeds = linesOf(labels, (id) => [
+      ...figures.ofBoth(id, ...RATE_AND_CPU),
+      figures.ratio(id, 'ratePerSecond', ...SIDES),
+      figures.of(id, 'bare reads', 'ratePerSecond'),
+    ])
+    const costs = linesOf(labels, (id) => [
+      ...figures.ofBoth(id, 'readsPerMessage', 'readKibPerMessage'),
+      ...(['Agena', 'Agena, in memory'] as const).map((side) => figures.of(id, side, 'loopCpuUs')),
+    ])
+    const costHead = ["Agena's reads", "RocketMQ's reads", 'event loop', 'event loop, from memory']
+    return [
+      figures.table(['backlog', ...SIDES, 'throughput', 'disk alone'], speeds),
+      figures.table(['per message', ...costHead], costs),
+    ].join('\n\n')
+  }
+  const against = (control: Contender, head: readonly string[], metrics: readonly MetricName[]) => {
+    const lines = linesOf(labelsOf(control), (id) => [
+      ...(['Agena', control] as const).map((side) => figures.of(id, side, ...metrics)),
+      figures.ratio(id, metrics[0]!, 'Agena', control),
+    ])
+    return figures.table([...head, 'ratio'], lines)
+  }
+  const larger = ['throughput, memory', 'Agena', 'control']
+  const beside = ['p99, p50', 'with the catch-up', 'without']
+  return {
+    'backlogs, local': ofDisk('local'),
+    'backlogs, slow': ofDisk('slow'),
+    'larger backlogs': against('Agena, a tenth', larger, ['ratePerSecond', 'rssAnonBytes']),
+    'beside a backlog': against('Agena, no catch-up', beside, ['p99Us', 'p50Us']),
+    'backlog machine': `\`\`\`text\n${formatMachine(results.machine)}\n\`\`\``,
   }
 }
 
