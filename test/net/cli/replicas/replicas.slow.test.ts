@@ -1,8 +1,10 @@
 /** Commands that start slaves: real processes and signals, stores in temporary folders. */
 
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { AgenaProcess, runAgena } from '../../../helpers/agena-process.ts'
+import { callAgena } from '../../../helpers/called-agena.ts'
 import { ETCD_MISSING } from '../../../helpers/etcd-server.ts'
 import { probe } from '../../../helpers/problem-codes.ts'
 import { type TemporaryFolder, temporaryFolder } from '../../../helpers/temporary-folder.ts'
@@ -22,12 +24,11 @@ async function send(namesrv: string, body: string): Promise<void> {
 }
 
 test('--replicas starts a master, which comes back after a kill, and a slave', async () => {
-  const free = ['--namesrv-port', '0', '--broker-port', '0', '--health-port', '0']
+  const free = ['--namesrv-port', '0', '--broker-port', '0']
   const sync = ['--set', 'brokerRole=SYNC_MASTER', '--set', 'slaveTimeout=10000']
   const words = ['standalone', '--replicas', '1', '--data', 'data', ...free, ...sync, ...SMALL]
   await using server = new AgenaProcess(words, { cwd: folder.path })
   const { namesrv = '', ...facts } = await server.ready()
-  expect(await probe(facts['health']!, 'ready')).toEqual([200])
   await send(namesrv, 'first')
   process.kill(Number(facts['broker-pid']), 'SIGKILL')
   await server.printed(/master is ready again/)
@@ -40,6 +41,20 @@ test('--replicas starts a master, which comes back after a kill, and a slave', a
     const { stdout } = await runAgena(['store', 'verify', join(folder.path, data)])
     expect(stdout).toMatch(/\b2 records/)
   }
+})
+
+test('--replicas prints ready only when its slave replicates', async () => {
+  const free = ['--namesrv-port', '0', '--broker-port', '0', '--health-port', '0']
+  const closed = ['--set', 'brokerRole=SYNC_MASTER', '--set', 'haAllowedHosts=127.0.0.2']
+  const words = ['standalone', '--replicas', '1', '--data', 'data', ...free, ...closed, ...SMALL]
+  await using server = new AgenaProcess(words, { cwd: folder.path })
+  const [, master = ''] = await server.printed(/\(0\) at (\S+) registered/)
+  await server.printed(/replica-1: registered with name server/)
+  await sleep(1000)
+  expect(server.stdout).not.toContain('agena ready')
+  const admit = ['updateBrokerConfig', '-b', master, '-k', 'haAllowedHosts', '-v', '127.0.0.1']
+  expect(await callAgena(['admin', ...admit])).toMatchObject({ exitCode: 0 })
+  expect(await probe((await server.ready())['health']!, 'ready')).toEqual([200])
 })
 
 test.skipIf(ETCD_MISSING !== '')(`--cluster replaces a killed master${ETCD_MISSING}`, async () => {
