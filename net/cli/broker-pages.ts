@@ -2,7 +2,7 @@ import process from 'node:process'
 import type { AdminClient } from '../client/admin/admin-client.ts'
 import { ClientError } from '../client/index.ts'
 import type { BrokerAddress } from '../client/instance/route-cache.ts'
-import { type ClusterScope, mastersIn } from './missing-masters.ts'
+import { type ClusterScope, isIncomplete, mastersIn, reportIncomplete } from './missing-masters.ts'
 
 /** Items of one request. */
 export const PAGE_COUNT = 250
@@ -25,7 +25,8 @@ interface ListScope extends ClusterScope {
 
 /**
  * Reads a list that all brokers have a part of, one broker after the other. The `next` of a page
- * says where a later command goes on, and is undefined at the end of the whole list.
+ * says where a later command goes on, and is undefined at the end of the whole list. A broker
+ * that fails is reported, and the list goes on with the next one.
  */
 export async function* brokerPages<Item>(
   admin: AdminClient,
@@ -43,12 +44,25 @@ export async function* brokerPages<Item>(
   for (const [index, broker] of brokers.entries()) {
     const following = brokers[index + 1]
     do {
-      const { items, next } = await read(broker, position)
+      const { items, next } = await read(broker, position).catch((error) => skip(broker, error))
       position = next
       const end = following === undefined ? undefined : `${following.brokerName}/`
       yield { broker, items, next: next === undefined ? end : `${broker.brokerName}/${next}` }
     } while (position !== undefined)
   }
+}
+
+function skip({ brokerName }: BrokerAddress, error: unknown): Page<never> {
+  if (!(error instanceof ClientError)) throw error
+  reportIncomplete(
+    new ClientError(error.code, `cannot list the messages of ${brokerName}: ${error.message}`),
+  )
+  return { items: [], next: undefined }
+}
+
+/** Says that a list is empty, as far as the brokers have responded. */
+export function printNothing(nothing: string): void {
+  process.stderr.write(`${nothing}${isIncomplete() ? ' on the other brokers' : ''}\n`)
 }
 
 /** A list that a command prints. */
@@ -81,6 +95,6 @@ export async function printList<Item>(
     next = page.next
     if (leftCount === 0) break
   }
-  if (leftCount === count) process.stderr.write(`${nothing}\n`)
+  if (leftCount === count) printNothing(nothing)
   else if (next !== undefined) process.stderr.write(`more follow: add --after ${next}\n`)
 }

@@ -34,13 +34,22 @@ export async function reportMissingMasters(
   const clusters = await clustersOf(admin, scope)
   const missing = await admin.brokers.missing('masters', clusters)
   if (missing !== undefined) {
-    reportFailure(missing)
-    process.exitCode = EXIT_FAILURE
+    reportIncomplete(missing)
   } else if (clusters !== undefined && scope.cluster === undefined) {
     // A route does not show whether a missing broker of another cluster has the topic too.
     await warnOfMissingMasters(admin)
   }
   return clusters
+}
+
+/** The command goes on without a master, and fails in the end. */
+export function reportIncomplete(error: Error): void {
+  reportFailure(error)
+  process.exitCode = EXIT_FAILURE
+}
+
+export function isIncomplete(): boolean {
+  return process.exitCode === EXIT_FAILURE
 }
 
 async function clustersOf(

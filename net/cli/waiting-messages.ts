@@ -7,7 +7,7 @@ import { cancelWaitingMessage, listWaitingMessages } from '../client/admin/waiti
 import { ClientError } from '../client/index.ts'
 import type { BrokerAddress } from '../client/instance/route-cache.ts'
 import { CancelOutcome, type WaitingMessage } from '../protocol/waiting-message.ts'
-import { brokerPages, PAGE_COUNT, type Page, printList } from './broker-pages.ts'
+import { brokerPages, PAGE_COUNT, type Page, printList, printNothing } from './broker-pages.ts'
 import { clusterOptions } from './cluster-options.ts'
 import { type ClusterScope, mastersIn } from './missing-masters.ts'
 import { printLine, printRow } from './print-message.ts'
@@ -107,7 +107,7 @@ async function countOnly(admin: AdminClient, options: Selection): Promise<void> 
   for await (const { items } of brokerPages(admin, options, readerOf(admin, options))) {
     count += items.length
   }
-  if (count === 0) process.stderr.write(`${NOTHING}\n`)
+  if (count === 0) printNothing(NOTHING)
   else throw usageError(`${count} such messages wait: cancel them with --all, or name ids`)
 }
 

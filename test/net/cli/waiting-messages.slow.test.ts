@@ -9,6 +9,7 @@ import { ClusterInfo } from '../../../net/protocol/cluster-info.ts'
 import { encodeBody } from '../../../net/protocol/json-shape.ts'
 import { RequestCode } from '../../../net/protocol/request-code.ts'
 import { createResponse } from '../../../net/remoting/remoting-command.ts'
+import { freePort } from '../../../scripts/java/free-ports.ts'
 import { callAgena } from '../../helpers/called-agena.ts'
 import { FakeCluster, routeOf } from '../../helpers/fake-cluster.ts'
 import { RunningStandalone, sendFields } from '../../helpers/running-standalone.ts'
@@ -135,4 +136,36 @@ test('a missing master fails only the commands that concern its cluster', async 
     expect(await exitOf(words), words).toBe(1)
   await leave('shop')
   for (const words of scoped) expect(await exitOf(words), words).toBe(1)
+})
+
+test('a list goes on after a master that is registered but down, and names it', async () => {
+  await using own = await RunningStandalone.start({ brokerName: 'up' })
+  const delayed = sendFields('Orders', { i: 'DELAY\u000118\u0002' })
+  await own.ask(RequestCode.SEND_MESSAGE_V2, delayed, Buffer.from('x'))
+  await using cluster = await FakeCluster.start('unused')
+  const { brokerDatas } = routeOf([{ broker: cluster.brokers[0]!, count: 1 }])
+  const addresses = { down: `127.0.0.1:${await freePort()}`, up: own.server.brokerAddress }
+  const brokerAddrTable = new Map(
+    Object.entries(addresses).map(([brokerName, address]) => [
+      brokerName,
+      { ...brokerDatas[0]!, brokerName, brokerAddrs: new Map([[0, address]]) },
+    ]),
+  )
+  const clusterAddrTable = new Map([['DefaultCluster', Object.keys(addresses)]])
+  const body = encodeBody(ClusterInfo, { brokerAddrTable, clusterAddrTable })
+  cluster.nameServer.on(RequestCode.GET_BROKER_CLUSTER_INFO, (request) =>
+    createResponse(request, 0, { body }),
+  )
+  const list = (...words: string[]) =>
+    callAgena(['timer', 'list', '-n', cluster.nameServer.address, ...words])
+  await expect
+    .poll(() => list())
+    .toMatchObject({
+      exitCode: 1,
+      stdout: expect.stringContaining('Orders'),
+      stderr: expect.stringMatching(
+        /cannot list the messages of down: .*CLIENT_BROKER_UNREACHABLE/,
+      ),
+    })
+  expect((await list('--key', 'none')).stderr).toContain('found on the other brokers\n')
 })
