@@ -43,6 +43,9 @@ export class PopQueue implements PopProgress, QueueName {
   #nextOffset: number
   #isOrderly: boolean
   #attemptId: string | undefined
+  /** The first and the last pop time of the requests with that id. They are not saved. */
+  #attemptFirstMs = NEVER
+  #attemptLastMs = 0
   #encoded: string | undefined
 
   constructor(name: QueueName, progress: QueueProgress, owner: QueueOwner) {
@@ -129,6 +132,8 @@ export class PopQueue implements PopProgress, QueueName {
    */
   advance(nextOffset: number, popped: readonly Delivery[], attemptId?: string): void {
     const countBefore = this.inFlightCount
+    if (!this.isRepeat(attemptId)) this.#attemptFirstMs = popped[0]?.popTimeMs ?? NEVER
+    this.#attemptLastMs = popped[0]?.popTimeMs ?? 0
     if (this.#isOrderly) this.#deliveries.clear()
     for (const delivery of popped) this.#deliveries.add(delivery)
     if (popped.length > 0) this.outcomes.notePop(popped[0]!.popTimeMs)
@@ -269,8 +274,12 @@ export class PopQueue implements PopProgress, QueueName {
     this.#deliveries.clear()
   }
 
+  /** A repeat can overtake its original, so the client may have the receipts of either. */
   #rowOf({ queueOffset, popTimeMs }: DeliveryId): number {
-    return this.#deliveries.find(queueOffset, popTimeMs)
+    const row = this.#deliveries.find(queueOffset, popTimeMs)
+    if (row !== NO_ROW || popTimeMs < this.#attemptFirstMs || popTimeMs >= this.#attemptLastMs)
+      return row
+    return this.#deliveries.find(queueOffset, this.#attemptLastMs)
   }
 
   #replace(row: number, delivery: Delivery): void {

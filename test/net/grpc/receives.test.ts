@@ -150,6 +150,23 @@ test('a FIFO queue waits for its first message, which the same attempt gets agai
   expect(bodiesOf(await client.receive(newName('G'), `%DLQ%${group}`))).toEqual(['a'])
 })
 
+test('the receipts of a FIFO receive outlast a late copy of that receive', async () => {
+  const { topic, group } = await filled(['a', 'b'], { consumeMessageOrderly: true })
+  const receive = async (attemptId: string) => {
+    // A receipt has the time of its receive.
+    const beforeMs = Date.now()
+    await expect.poll(() => Date.now()).toBeGreaterThan(beforeMs + 1)
+    return (await client.receive(group, topic, 1, { attemptId }))[0]
+  }
+  const expired = await receive('earlier')
+  await client.settle('ChangeInvisibleDuration', group, expired, { invisibleDuration: {} })
+  const consumed = await receive('twice')
+  await receive('twice')
+  expect(await client.settle('AckMessage', group, expired)).toBe('INVALID_RECEIPT_HANDLE')
+  expect(await client.settle('AckMessage', group, consumed)).toBe('OK')
+  expect(bodiesOf([await receive('next')])).toEqual(['b'])
+})
+
 test('an assignment has one entry for the broker, or one for each queue in order', async () => {
   const topic = { name: await createTopic(broker, 'FIFO') }
   const assigned = async (config: object) => {
