@@ -3,7 +3,7 @@
  * neither in broker nor client.
  */
 import { equalBytes } from '../base/equal-bytes.ts'
-import { I8_BYTES, I16_BYTES, I64_BYTES } from '../base/units.ts'
+import { I8_BYTES, I16_BYTES, I64_BYTES, KIB } from '../base/units.ts'
 import { readInt8, readInt16, readInt32, readInt64 } from '../format/big-endian.ts'
 import {
   createRecordView,
@@ -28,19 +28,34 @@ import {
 } from '../format/record-format.ts'
 import { BORN_HOST_V6_FLAG, STORE_HOST_V6_FLAG } from '../format/sys-flag.ts'
 import type { ReadableQueue } from '../queue/readable-queue.ts'
-import type { ChecksumBuffer } from '../simd/checksum-buffer.ts'
+import { ChecksumBuffer } from '../simd/checksum-buffer.ts'
 import type { LogSpan } from './log-span.ts'
 
 const ALL = { checkCrc: true }
 const STRUCTURE = { checkCrc: false }
 const view = createRecordView()
+/** A copy in linear memory saves time for these sizes. Others are verified where they are. */
+const COPIED_BYTES_MIN = 768
+const COPIED_BYTES_MAX = 16 * KIB
+let copy: ChecksumBuffer | undefined
 
 type RecordBytes = Pick<LogSpan, 'start' | 'lengthBytes'> & { memory: { readonly bytes: Buffer } }
 
 /** Why the record is corrupt in itself; undefined when its structure and checksum are right. */
 export function flawOf({ memory, start, lengthBytes }: RecordBytes): string | undefined {
+  if (hasIntactCopy(memory.bytes, start, lengthBytes)) return undefined
   const verdict = readRecord(memory.bytes, start, start + lengthBytes, view, ALL)
   return verdict === RecordVerdict.WHOLE ? undefined : verdict
+}
+
+function hasIntactCopy(bytes: Buffer, start: number, lengthBytes: number): boolean {
+  if (lengthBytes < COPIED_BYTES_MIN || lengthBytes > COPIED_BYTES_MAX) return false
+  copy ??= new ChecksumBuffer(COPIED_BYTES_MAX + I64_BYTES)
+  const from = bytes.byteOffset + start
+  // V8 copies shared memory byte by byte, unless both sides have the same place in a word.
+  const to = from & (I64_BYTES - 1)
+  copy.bytes.set(new Uint8Array(bytes.buffer, from, lengthBytes), to)
+  return isIntact(copy, to, to + lengthBytes)
 }
 
 /** Whether a record without a flaw is the one that its unit describes. */

@@ -21,6 +21,7 @@ interface Block {
   /** One bit for each cell. */
   readonly cells: Uint8Array
   readonly untilMs: number
+  isEmpty: boolean
 }
 
 export class VerifiedRecords {
@@ -41,11 +42,13 @@ export class VerifiedRecords {
     const number = blockOf(physicalOffset)
     let block = this.#blockAt(number)
     if (block === undefined || block.untilMs <= nowMs) {
-      block = { number, cells: this.#takeCells(number), untilMs: nowMs + REMEMBERED_MS }
+      const cells = this.#takeCells(number)
+      block = { number, cells, untilMs: nowMs + REMEMBERED_MS, isEmpty: true }
       this.#blocks.set(number, block)
     }
     const cell = cellOf(physicalOffset)
     block.cells[byteOf(cell)]! |= bitOf(cell)
+    block.isEmpty = false
   }
 
   /** Forgets the records that start in a range, and at most a few around it. */
@@ -62,10 +65,13 @@ export class VerifiedRecords {
   /** Forgets all records in the blocks that a range touches. */
   forget(physicalOffset: number, lengthBytes: number): void {
     if (this.#blocks.size === 0) return
-    this.#latest = undefined
     const last = blockOf(physicalOffset + lengthBytes - 1)
     for (let number = blockOf(physicalOffset); number <= last; number += 1) {
-      this.#blocks.delete(number)
+      // The block stays: when many queues catch up, nearly every record would need a new one.
+      const block = this.#blocks.get(number)
+      if (block === undefined || block.isEmpty) continue
+      block.cells.fill(0)
+      block.isEmpty = true
     }
   }
 
