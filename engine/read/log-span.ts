@@ -7,6 +7,9 @@ export interface LogRange {
   readonly lengthBytes: number
 }
 
+/** A physical offset and a length for each range. Objects would burden the garbage collector. */
+export type FlatRanges = readonly number[]
+
 /** Memory with a part of the log. Its bytes stay as they are while it is retained. */
 export type LogMemory = Pick<MappedRegion, 'bytes' | 'retain' | 'release'>
 

@@ -14,7 +14,7 @@ import { memoryLimit } from '../base/memory-limit.ts'
 import { performance } from '../base/real-timers.ts'
 import { KIB, MIB, PAGE_BYTES } from '../base/units.ts'
 import type { ReadableQueue } from '../queue/readable-queue.ts'
-import type { LogRange } from './log-span.ts'
+import type { FlatRanges } from './log-span.ts'
 import { CACHED_MS } from './resident-blocks.ts'
 
 /** Nothing is read ahead while all windows together have this much of the page cache. */
@@ -34,7 +34,8 @@ const RESIDENT_MS = 4 * CACHED_MS
 
 /** Records of one queue, in ascending order. */
 export class RecordList {
-  readonly records: LogRange[] = []
+  /** See {@link FlatRanges}. */
+  readonly records: number[] = []
   /** Whether it has every record of the queue between its first and its last. */
   readonly isUnfiltered: boolean
   /** An estimate of the page cache that they take. */
@@ -49,7 +50,7 @@ export class RecordList {
   }
 
   add(physicalOffset: number, lengthBytes: number): void {
-    this.records.push({ physicalOffset, lengthBytes })
+    this.records.push(physicalOffset, lengthBytes)
     this.costBytes +=
       lengthBytes + Math.min(Math.abs(physicalOffset - this.physicalEnd), PAGE_BYTES)
     this.physicalEnd = physicalOffset + lengthBytes
@@ -57,21 +58,19 @@ export class RecordList {
 
   has(physicalOffset: number): boolean {
     const { records } = this
-    if (physicalOffset >= this.physicalEnd || physicalOffset < records[0]!.physicalOffset) {
-      return false
-    }
-    let [low, high] = [0, records.length - 1]
+    if (physicalOffset >= this.physicalEnd || physicalOffset < records[0]!) return false
+    let [low, high] = [0, records.length / 2 - 1]
     while (low < high) {
       const middle = (low + high) >>> 1
-      if (records[middle]!.physicalOffset < physicalOffset) low = middle + 1
+      if (records[2 * middle]! < physicalOffset) low = middle + 1
       else high = middle
     }
-    return records[low]!.physicalOffset === physicalOffset
+    return records[2 * low] === physicalOffset
   }
 }
 
 /** Brings records into memory. @returns whether it has also mapped them, and found all intact */
-export type LoadRecords = (records: readonly LogRange[]) => Promise<boolean>
+export type LoadRecords = (records: FlatRanges) => Promise<boolean>
 
 export interface Load {
   readonly list: RecordList

@@ -98,9 +98,8 @@ export class RecordsAhead {
 
   #isNew({ records }: RecordList): boolean {
     const source = this.#source
-    const last = records.at(-1)
-    if (last === undefined || last.physicalOffset < source.trustedOffset) return false
-    return source.find(last.physicalOffset, last.lengthBytes, performance.now()) !== undefined
+    if (records.length === 0 || records.at(-2)! < source.trustedOffset) return false
+    return source.find(records.at(-2)!, records.at(-1)!, performance.now()) !== undefined
   }
 }
 

@@ -7,7 +7,7 @@ import type { QueueKey } from '../../engine/queue/built-counts.ts'
 import type { ClockSteps } from '../../engine/queue/clock-steps.ts'
 import type { TimeEdge } from '../../engine/queue/time-search.ts'
 import type { ResidentHistory } from '../../engine/read/history-units.ts'
-import type { LogRange, LogSpan } from '../../engine/read/log-span.ts'
+import type { FlatRanges, LogRange, LogSpan } from '../../engine/read/log-span.ts'
 import type { MappedLog } from '../../engine/read/mapped-log.ts'
 import type { ResidentLog } from '../../engine/read/resident-log.ts'
 import { BLOCK_BYTES, type FileRanges } from './load-plan.ts'
@@ -29,7 +29,7 @@ export interface SegmentSource extends ResidentLog {
    * Like {@link load}, for single records of the local segments.
    * @returns whether all are intact, and `findLoaded` may be used for them
    */
-  loadRecords?(records: readonly LogRange[]): Promise<boolean>
+  loadRecords?(records: FlatRanges): Promise<boolean>
   /** Drops what it has copied, because the log was cut or the store closes. */
   forget?(): void
 }
@@ -58,8 +58,13 @@ export interface QueueHistory extends ResidentHistory {
   storeTimeOf(queue: QueueKey, queueOffset: number): Promise<number>
 }
 
-export function loadRecords(source: SegmentSource, records: readonly LogRange[]): Promise<boolean> {
-  return source.loadRecords?.(records) ?? source.load(records).then(() => false)
+export function loadRecords(source: SegmentSource, records: FlatRanges): Promise<boolean> {
+  if (source.loadRecords !== undefined) return source.loadRecords(records)
+  const ranges: LogRange[] = []
+  for (let index = 0; index < records.length; index += 2) {
+    ranges.push({ physicalOffset: records[index]!, lengthBytes: records[index + 1]! })
+  }
+  return source.load(ranges).then(() => false)
 }
 
 /** The mapped segments on the local disk. */
@@ -97,21 +102,23 @@ export class MappedSource implements SegmentSource {
   }
 
   async load(ranges: readonly LogRange[]): Promise<void> {
-    await this.#load(ranges, false)
+    const flat = ranges.flatMap(({ physicalOffset, lengthBytes }) => [physicalOffset, lengthBytes])
+    await this.#load(flat, false)
     this.#log.settle(ranges)
   }
 
-  loadRecords(records: readonly LogRange[]): Promise<boolean> {
+  loadRecords(records: FlatRanges): Promise<boolean> {
     return this.#load(records, true)
   }
 
   /** Ranges that have expired are left out. */
-  async #load(ranges: readonly LogRange[], areRecords: boolean): Promise<boolean> {
+  async #load(ranges: FlatRanges, areRecords: boolean): Promise<boolean> {
     const files: FileRanges[] = []
     const retained: MappedRegion[] = []
     let segment: LogSegment | undefined
     try {
-      for (const { physicalOffset: offset, lengthBytes } of ranges) {
+      for (let index = 0; index < ranges.length; index += 2) {
+        const offset = ranges[index]!
         if (segment === undefined || offset < segment.startOffset || offset >= segment.endOffset) {
           segment = this.#segments.find(offset)
           if (segment === undefined) continue
@@ -121,7 +128,7 @@ export class MappedSource implements SegmentSource {
           const mapped = isSharedArrayBuffer(region.bytes.buffer) ? region.bytes : undefined
           files.push({ path, ranges: [], mapped, areRecords })
         }
-        files[files.length - 1]!.ranges.push(offset - segment.startOffset, lengthBytes)
+        files[files.length - 1]!.ranges.push(offset - segment.startOffset, ranges[index + 1]!)
       }
       this.#distrust(ranges)
       return await this.#loadFiles(files)
@@ -131,12 +138,14 @@ export class MappedSource implements SegmentSource {
   }
 
   /** The loader may read the whole block around a range. */
-  #distrust(ranges: readonly LogRange[]): void {
+  #distrust(ranges: FlatRanges): void {
     let [from, to] = [0, 0]
-    for (const { physicalOffset, lengthBytes } of ranges) {
-      if (physicalOffset >= from && physicalOffset + lengthBytes <= to) continue
-      from = physicalOffset
-      to = physicalOffset + lengthBytes + BLOCK_BYTES
+    for (let index = 0; index < ranges.length; index += 2) {
+      const start = ranges[index]!
+      const end = start + ranges[index + 1]!
+      if (start >= from && end <= to) continue
+      from = start
+      to = end + BLOCK_BYTES
       this.#log.distrust(from - BLOCK_BYTES, to - from + 2 * BLOCK_BYTES)
     }
   }

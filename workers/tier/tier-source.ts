@@ -1,6 +1,6 @@
 /** The segment source of a store with a tier: the local segments, and history before them. */
 import { performance } from '../../engine/base/real-timers.ts'
-import type { LogRange, LogSpan } from '../../engine/read/log-span.ts'
+import type { FlatRanges, LogRange, LogSpan } from '../../engine/read/log-span.ts'
 import { corruptObject, type History, pieceKey, segmentAt } from '../../engine/tier/manifest.ts'
 import { loadRecords, type SegmentSource } from '../read/segment-source.ts'
 import type { Downloads } from './downloads.ts'
@@ -90,7 +90,7 @@ export class TierSource implements SegmentSource {
     if (remote.length > 0) await this.#blocks.load(remote)
   }
 
-  loadRecords(records: readonly LogRange[]): Promise<boolean> {
+  loadRecords(records: FlatRanges): Promise<boolean> {
     return loadRecords(this.#local, records)
   }
 
