@@ -107,6 +107,8 @@ export class StoreReader {
   readonly #waiting: WaitingReads
   readonly #windows = new ReadWindows((records) => this.#track(loadRecords(this.#source, records)))
   readonly #loads = new Set<Promise<unknown>>()
+  readonly #minSearches = new Map<ReadableQueue, Promise<unknown>>()
+  readonly #recentMinOffsets = new WeakMap<ReadableQueue, number>()
   readonly #view = createRecordView()
   #source: SegmentSource
   #resident: ResidentReader
@@ -140,10 +142,29 @@ export class StoreReader {
     return this.#source.startOffset
   }
 
-  /** Offset of the oldest message of a queue that can be read. */
+  /**
+   * Offset of the oldest message of a queue that can be read. After retention has moved the log's
+   * start, it searches the queue's files, and blocks if they are on the disk.
+   */
   minQueueOffset(topic: string, queueId: number): number {
     const queue = this.#store.readableQueue(topic, queueId)
     return Math.max(this.#resident.minQueueOffset(queue), this.expiry?.minOffsetOf(queue) ?? 0)
+  }
+
+  /** Like {@link minQueueOffset}, but leaves the wait to the loader. */
+  async readMinOffset(topic: string, queueId: number): Promise<number> {
+    await this.findMinOffset(this.#store.readableQueue(topic, queueId))
+    return this.minQueueOffset(topic, queueId)
+  }
+
+  /** Like {@link minQueueOffset}, but repeats its last result while the loader is at work. */
+  recentMinOffset(topic: string, queueId: number): number {
+    const queue = this.#store.readableQueue(topic, queueId)
+    const last = this.#recentMinOffsets.get(queue)
+    if (last !== undefined && this.findMinOffset(queue) instanceof Promise) return last
+    const offset = this.minQueueOffset(topic, queueId)
+    if (offset !== last) this.#recentMinOffsets.set(queue, offset)
+    return offset
   }
 
   get history(): QueueHistory | undefined {
@@ -184,7 +205,14 @@ export class StoreReader {
   /** Afterwards {@link minQueueOffset} reads no file, until the log's start moves. */
   findMinOffset(queue: ReadableQueue): NowOrLater<unknown> {
     if (queue.knowsMinOffset(this.unitsOffset)) return undefined
-    return this.#search((files) => queue.minOffsetIn(files, this.unitsOffset))
+    const running = this.#minSearches.get(queue)
+    if (running !== undefined) return running
+    const search = this.#search((files) => queue.minOffsetIn(files, this.unitsOffset))
+    if (!(search instanceof Promise)) return undefined
+    const end = (): boolean => this.#minSearches.delete(queue)
+    this.#minSearches.set(queue, search)
+    search.then(end, end)
+    return search
   }
 
   /** Store time of the oldest record; undefined for an empty log. It never waits for a tier. */
@@ -367,12 +395,12 @@ export class StoreReader {
   /** Searches the files of a queue, which may be on the disk. */
   #search(search: (files: FileSystem) => number): NowOrLater<number> {
     const { files } = this.#store
+    const end = lookUpInMemory(files, search)
+    if (end.kind === 'found') return end.found
     const attempt = () => {
       this.patience.assertOpen()
       return lookUpInMemory(files, search)
     }
-    const end = attempt()
-    if (end.kind === 'found') return end.found
     const loading = lookUpWithLoads(attempt, (ranges) => this.loadFiles(ranges))
     return this.#track(loading.then((loaded) => loaded?.found ?? search(files)))
   }

@@ -136,6 +136,8 @@ export class TopicExpiry implements QueueExpiry {
   async #search(known: ExpiringTopic, queue: ReadableQueue): Promise<void> {
     const store = this.#store
     const { topic, queueId } = queue
+    const searching = store.reads.findMinOffset(queue)
+    if (searching instanceof Promise) await searching
     const { lifetimeMs } = known
     const untilMs = store.log.clock() - lifetimeMs
     const endOffset = store.maxQueueOffset(topic, queueId)

@@ -143,7 +143,7 @@ async function queueProgress(
   const { store, groupTopics, offsets, retention, stats } = parts
   // As in RocketMQ, messages of deleted segments still count as lag.
   const hasLifetime = store.reads.expiry?.concerns(topic) === true
-  const minOffset = hasLifetime ? store.minQueueOffset(topic, queueId) : 0
+  const minOffset = hasLifetime ? await store.reads.readMinOffset(topic, queueId) : 0
   // A group that has left the topic needs nothing, and still shows its offset.
   const committed = offsets.get(group, topic, queueId)
   const offset = committed >= 0 ? committed : groupTopics.neededOffset(group, topic, queueId)

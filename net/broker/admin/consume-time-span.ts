@@ -42,7 +42,7 @@ async function timeSpan(
 ): Promise<QueueTimeSpan> {
   const timeOf = (queueOffset: number) => storeTimeOf(store, topic, queueId, queueOffset)
   const endOffset = store.maxQueueOffset(topic, queueId)
-  const minTimeStamp = await timeOf(store.minQueueOffset(topic, queueId))
+  const minTimeStamp = await timeOf(await store.reads.readMinOffset(topic, queueId))
   return {
     consumeTimeStamp: offset > 0 ? await timeOf(offset - 1) : minTimeStamp,
     delayTime: offset < endOffset ? systemClock() - (await timeOf(offset)) : 0,

@@ -43,8 +43,8 @@ async function topicOffset(
   topic: string,
   queueId: number,
 ): Promise<TopicOffset> {
+  const minOffset = Math.max(0, await store.reads.readMinOffset(topic, queueId))
   const maxOffset = store.maxQueueOffset(topic, queueId)
-  const minOffset = Math.max(0, store.minQueueOffset(topic, queueId))
   const lastUpdateTimestamp =
     maxOffset > 0 ? await storeTimeOf(store, topic, queueId, maxOffset - 1) : 0
   return { lastUpdateTimestamp, maxOffset, minOffset }

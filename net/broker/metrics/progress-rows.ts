@@ -109,7 +109,7 @@ export class ProgressRows {
         committed?.get(queueId) ?? groupTopics.neededOffset(group, topic, queueId)
       if (committedOffset === OFFSET_UNKNOWN) continue
       // Expired messages can no longer be consumed.
-      const offset = Math.max(committedOffset, store.minQueueOffset(topic, queueId))
+      const offset = Math.max(committedOffset, store.reads.recentMinOffset(topic, queueId))
       const endOffset = store.maxQueueOffset(topic, queueId)
       if (offset >= endOffset) {
         if (queues.size > 0) queues.delete(queueId)

@@ -25,7 +25,7 @@ import type { PopHandle, PopOperations } from './pop-operations.ts'
 const BATCH_OFFSETS_MAX = 100_000
 
 export interface AckRouteParts {
-  readonly store: Pick<ThreadedStore, 'minQueueOffset' | 'maxQueueOffset'>
+  readonly store: Pick<ThreadedStore, 'reads' | 'maxQueueOffset'>
   readonly topics: TopicConfigs
   readonly pops: PopOperations
 }
@@ -115,7 +115,7 @@ function checkPosition({ store, topics }: AckRouteParts, header: AckHeader): voi
     const remark = `topic ${topic} has no queue ${queueId}`
     throw new BrokerError(ResponseCode.MESSAGE_ILLEGAL, remark)
   }
-  const first = store.minQueueOffset(topic, queueId)
+  const first = store.reads.recentMinOffset(topic, queueId)
   const end = store.maxQueueOffset(topic, queueId)
   if (offset >= first && offset <= end) return
   const range = `${first} to ${end}`

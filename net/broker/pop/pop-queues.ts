@@ -186,11 +186,20 @@ export class PopQueues implements QueueOwner {
     return Math.max(0, store.minQueueOffset(storedTopic, queueId))
   }
 
-  /** Ends the deliveries of messages that have expired. `Retention` has counted them. */
-  dropExpired(): void {
+  /**
+   * Ends the deliveries of messages that have expired. `Retention` has counted them.
+   * @returns false when it has left out queues whose files are being loaded
+   */
+  dropExpired(): boolean {
+    const { store } = this.#parts
+    let isDone = true
     for (const queue of this.active) {
-      queue.dropBefore(this.#parts.store.minQueueOffset(queue.storedTopic, queue.queueId))
+      const { storedTopic, queueId } = queue
+      const search = store.reads.findMinOffset(store.readableQueue(storedTopic, queueId))
+      if (search instanceof Promise) isDone = false
+      else queue.dropBefore(store.minQueueOffset(storedTopic, queueId))
     }
+    return isDone
   }
 
   /** Saves the offsets if something was popped or acknowledged since the last call. */

@@ -217,8 +217,7 @@ export class PopService implements PopOperations, Capability {
     const { queues, store, suspects } = this.#parts
     const { expiry, startOffset } = store.reads
     const state = `${startOffset} ${expiry?.version}`
-    if (state !== this.#expiredState) queues.dropExpired()
-    this.#expiredState = state
+    if (state !== this.#expiredState && queues.dropExpired()) this.#expiredState = state
     suspects.release()
     this.#broadcasts.everySecond()
     queues.saveChanges()

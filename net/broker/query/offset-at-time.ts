@@ -16,7 +16,7 @@ export async function offsetAtTime(
   const { topic, queueId } = queue
   await whenCaughtUp(store)
   return offsetByTime(store, store.readableQueue(topic, queueId), {
-    minOffset: store.minQueueOffset(topic, queueId),
+    minOffset: await store.reads.readMinOffset(topic, queueId),
     endOffset: store.maxQueueOffset(topic, queueId),
     timestampMs,
     boundary,

@@ -189,13 +189,19 @@ function maxOffset(
   return offsetResponse(request, offset)
 }
 
-function minOffset(parts: QueryRouteParts, request: RemotingCommand): RemotingCommand {
+async function minOffset(
+  parts: QueryRouteParts,
+  request: RemotingCommand,
+): Promise<RemotingCommand> {
   const { topic, queueId } = decodeHeader(GetMinOffsetRequestHeader, request.extFields)
   if (!hasQueue(parts, topic, queueId)) return offsetResponse(request, 0)
   const { store } = parts
   // Java's batch queue has no minimum before its first message (BatchConsumeQueue).
   const isUnused = store.keepsBatches(topic) && store.maxQueueOffset(topic, queueId) === 0
-  return offsetResponse(request, isUnused ? NOT_FOUND : store.minQueueOffset(topic, queueId))
+  return offsetResponse(
+    request,
+    isUnused ? NOT_FOUND : await store.reads.readMinOffset(topic, queueId),
+  )
 }
 
 async function earliestTime(
@@ -215,7 +221,7 @@ async function earliestTimestampMs(
   topic: string,
   queueId: number,
 ): Promise<number> {
-  const queueOffset = store.minQueueOffset(topic, queueId)
+  const queueOffset = await store.reads.readMinOffset(topic, queueId)
   const request: QueueRequest = { queueOffset, messageCountMax: 1, skipsHidden: true }
   const found = await store.read(topic, queueId, request)
   return found.messageCount === 0 ? NOT_FOUND : decodeMessage(found.records).storeTimestampMs

@@ -87,7 +87,7 @@ export class TopicLifetimes {
           .filter(({ offset }) => offset >= 0 && offset < maxOffset)
         if (lagging.length === 0) continue
         const slowest = lagging.reduce((least, { offset }) => Math.min(least, offset), maxOffset)
-        const fromOffset = Math.max(slowest, store.minQueueOffset(topic, queueId))
+        const fromOffset = Math.max(slowest, await store.reads.readMinOffset(topic, queueId))
         if (fromOffset >= maxOffset) continue
         const queue = store.readableQueue(topic, queueId)
         const untilMs = nowMs - (1 - share) * lifetimeMs
