@@ -52,6 +52,8 @@ function bind(koffi: Koffi) {
     mmap: call('intptr_t mmap(uintptr_t at, size_t length, int prot, int flags, int fd, int64_t)'),
     mincore: call('int mincore(uintptr_t address, size_t length, uintptr_t pages)'),
     madvise: call('int madvise(uintptr_t address, size_t length, int advice)'),
+    // For calls that older versions of the library lack.
+    syscall: call('long syscall(long number, long, uintptr_t, long, long, long)'),
     fallocate: call('int fallocate(int fd, int mode, int64_t offset, int64_t length)'),
     fadvise: call('int posix_fadvise(int fd, int64_t offset, int64_t length, int advice)'),
     // musl has it since 1.2.5.

@@ -21,7 +21,7 @@ const MAP_ANONYMOUS = 0x20
 const MAP_NORESERVE = 0x4000
 const MADV_RANDOM = 1
 const MADV_DONTNEED = 4
-const MADV_POPULATE_READ = 22
+export const MADV_POPULATE_READ = 22
 const FALLOC_FL_KEEP_SIZE = 0x01
 const FALLOC_FL_PUNCH_HOLE = 0x02
 const FALLOC_FL_ZERO_RANGE = 0x10
@@ -31,7 +31,7 @@ const POSIX_FADV_RANDOM = 1
 const POSIX_FADV_WILLNEED = 3
 const POSIX_FADV_DONTNEED = 4
 /** The kernel may ignore what goes beyond its default read-ahead. */
-const ADVISED_BYTES_MAX = 128 * KIB
+export const ADVISED_BYTES_MAX = 128 * KIB
 /** The types of ext4 and XFS. */
 const EXTENT_FILE_SYSTEMS = [0xef53n, 0x5846_5342n]
 const RWF_NOWAIT = 0x8

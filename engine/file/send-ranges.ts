@@ -12,11 +12,11 @@ export interface MemoryRanges {
 }
 
 /** Maximum number of ranges per call (IOV_MAX). */
-const SENT_RANGES_MAX = 1024
-const WORDS_PER_VECTOR = 4
+export const VECTORS_MAX = 1024
+export const WORDS_PER_VECTOR = 4
 const WORD_VALUES = 2 ** 32
 /** struct iovec as words: base and length, the low word of each first. */
-const sentWords = new Uint32Array(SENT_RANGES_MAX * WORDS_PER_VECTOR)
+const sentWords = new Uint32Array(VECTORS_MAX * WORDS_PER_VECTOR)
 /** struct msghdr { name, nameLength, vectors, vectorCount, control, controlLength, flags } */
 const message = new BigUint64Array(7)
 const MESSAGE_VECTORS = 2
@@ -37,8 +37,8 @@ export function sendRanges(fd: number, ranges: MemoryRanges): number {
   if (fd < 0 || fileAccess() === 'portable') return 0
   messageAddress ??= prepareMessage()
   let sent = 0
-  for (let first = 0; first < ranges.count; first += SENT_RANGES_MAX) {
-    const count = Math.min(SENT_RANGES_MAX, ranges.count - first)
+  for (let first = 0; first < ranges.count; first += VECTORS_MAX) {
+    const count = Math.min(VECTORS_MAX, ranges.count - first)
     const wanted = setVectors(ranges, first, count)
     message[MESSAGE_VECTOR_COUNT] = BigInt(count)
     const taken = Number(libc().sendmsg(fd, messageAddress, SEND_FLAGS))
@@ -71,15 +71,18 @@ function setVectors(ranges: MemoryRanges, first: number, count: number): number 
       last = buffer
     }
     assert(start >= 0 && length >= 0 && start + length <= bufferBytes, 'range to send')
-    const address = base + start
-    const at = index * WORDS_PER_VECTOR
-    // The array keeps the low word. The operator % is slow for such large numbers.
-    sentWords[at] = address
-    sentWords[at + 1] = address / WORD_VALUES
-    sentWords[at + 2] = length
+    setVector(sentWords, index, base + start, length)
     bytes += length
   }
   return bytes
+}
+
+export function setVector(words: Uint32Array, index: number, address: number, bytes: number): void {
+  const at = index * WORDS_PER_VECTOR
+  // The array keeps the low word. The operator % is slow for such large numbers.
+  words[at] = address
+  words[at + 1] = address / WORD_VALUES
+  words[at + 2] = bytes
 }
 
 /** The address of a buffer, for as long as that is alive. */

@@ -1,6 +1,6 @@
 /**
  * The work of the loader's thread. It announces requests to the kernel, which starts them at once,
- * and then waits for the oldest. So one thread keeps many in flight.
+ * and then waits for a batch of the oldest. So one thread keeps many in flight.
  *
  *     short loads ─┬─ in turns ─▶ announced, in order ─▶ wait, map, verify ─▶ one report per load
  *     long loads ──┘
@@ -16,6 +16,9 @@ export const IN_FLIGHT_COUNT_MAX = 64
 export const IN_FLIGHT_BYTES_MAX = 2 * MIB
 /** Includes the extents that wait for the request of another one. */
 const WAITING_COUNT_MAX = 512
+/** Waiting for each request by itself would cost a thread switch, as much as the request does. */
+const BATCH_COUNT = IN_FLIGHT_COUNT_MAX / 4
+const BATCH_BYTES = IN_FLIGHT_BYTES_MAX / 4
 /** A turn covers a usual pull. */
 const TURN_COUNT = 32
 const TURN_BYTES = 512 * KIB
@@ -42,14 +45,28 @@ export interface LoadReport {
   failure?: LoadFailure
 }
 
-/** Each call may throw an error of the system. */
+export interface DiskRange {
+  readonly fd: number
+  /** See {@link FileRanges}. */
+  readonly mapped: Buffer | undefined
+  readonly position: number
+  readonly lengthBytes: number
+}
+
 export interface Disk {
+  /** @throws an error of the system */
   open(path: string): number
   close(fd: number): void
-  /** Starts to read a range into the page cache. */
-  announce(fd: number, position: number, lengthBytes: number): void
-  /** Returns when an extent is in memory. @returns false if the file ends before its end */
-  wait(fd: number, extent: Extent): boolean
+  /** Starts to read ranges into the page cache. */
+  announce(ranges: readonly DiskRange[]): void
+  /** Returns when ranges are in memory and mapped. @returns false if that has failed for any */
+  map(ranges: readonly DiskRange[]): boolean
+  /**
+   * Returns when a range is in memory.
+   * @returns false if the file ends before it does
+   * @throws an error of the system
+   */
+  read(range: DiskRange): boolean
 }
 
 interface Job {
@@ -59,12 +76,12 @@ interface Job {
   endedCount: number
 }
 
-interface Request {
+interface Request extends DiskRange {
   readonly job: Job
   readonly index: number
   readonly open: { readonly fd: number; requestCount: number }
   /** 0 when an earlier request covers the extent. */
-  readonly lengthBytes: number
+  readonly askedBytes: number
 }
 
 export class LoadPipeline {
@@ -76,6 +93,7 @@ export class LoadPipeline {
   readonly #inFlight: Request[] = []
   /** A file is open only while it has requests in flight, so none outlives its deletion. */
   readonly #files = new Map<string, Request['open']>()
+  #unannounced: DiskRange[] = []
   #inFlightCount = 0
   #inFlightBytes = 0
   #turn: { readonly job: Job; count: number; bytes: number } | undefined
@@ -96,21 +114,41 @@ export class LoadPipeline {
     else this.#long.push(job)
   }
 
-  /** Fills the pipeline, and completes its oldest request. @returns false when there is none */
+  /** Fills the pipeline, and completes its oldest requests. @returns false when there are none */
   step(): boolean {
+    this.#fill(performance.now())
+    const batch = this.#takeBatch()
+    if (batch.length === 0) return false
+    const areMapped = this.#disk.map(batch)
+    for (const request of batch) this.#complete(request, areMapped)
+    return true
+  }
+
+  #fill(nowMs: number): void {
     while (this.#hasRoom && (this.#turn ??= this.#nextTurn()) !== undefined) {
       const turn = this.#turn
       const { job } = turn
-      turn.bytes += this.#announce(job)
+      turn.bytes += this.#start(job, nowMs)
       turn.count += 1
       const isLast = job.announcedCount === job.extents.length
       if (!isLast && turn.count < TURN_COUNT && turn.bytes < TURN_BYTES) continue
       this.#turn = undefined
       if (!isLast) this.#long.push(job)
     }
-    const oldest = this.#inFlight.shift()
-    if (oldest !== undefined) this.#complete(oldest)
-    return oldest !== undefined
+    if (this.#unannounced.length === 0) return
+    this.#disk.announce(this.#unannounced)
+    this.#unannounced = []
+  }
+
+  /** It ends with a load, whose report must not wait for the requests of others. */
+  #takeBatch(): Request[] {
+    let [count, bytes] = [0, 0]
+    for (const { job, index, lengthBytes } of this.#inFlight) {
+      count += 1
+      bytes += lengthBytes
+      if (count === BATCH_COUNT || bytes >= BATCH_BYTES || index === job.extents.length - 1) break
+    }
+    return this.#inFlight.splice(0, count)
   }
 
   get #hasRoom(): boolean {
@@ -124,11 +162,11 @@ export class LoadPipeline {
     return job && { job, count: 0, bytes: 0 }
   }
 
-  /** Announces the next extent of a job. @returns the number of bytes */
-  #announce(job: Job): number {
+  /** Takes the next extent of a job. @returns the number of bytes that the disk is asked for */
+  #start(job: Job, nowMs: number): number {
     const index = job.announcedCount++
     const extent = job.extents[index]!
-    const { path } = extent.file
+    const { path, mapped } = extent.file
     let open = this.#files.get(path)
     try {
       open ??= { fd: this.#disk.open(path), requestCount: 0 }
@@ -138,35 +176,39 @@ export class LoadPipeline {
       return 0
     }
     if (open.requestCount++ === 0) this.#files.set(path, open)
-    const lengthBytes = this.#request(open.fd, extent)
-    this.#inFlight.push({ job, index, open, lengthBytes })
-    this.#inFlightCount += Math.sign(lengthBytes)
-    this.#inFlightBytes += lengthBytes
-    return lengthBytes
+    const { fd } = open
+    const { position, lengthBytes } = extent
+    const askedBytes = this.#ask(fd, extent, nowMs)
+    this.#inFlight.push({ fd, mapped, position, lengthBytes, job, index, open, askedBytes })
+    this.#inFlightCount += Math.sign(askedBytes)
+    this.#inFlightBytes += askedBytes
+    return askedBytes
   }
 
-  /** @returns the number of bytes that the disk was asked for */
-  #request(fd: number, extent: Extent): number {
-    const nowMs = performance.now()
+  #ask(fd: number, extent: Extent, nowMs: number): number {
     if (this.#dense.covers(extent, nowMs)) return 0
+    const { mapped } = extent.file
     const lengthBytes = extent.lengthBytes + extent.extraBytes
     const block = this.#dense.take(extent, nowMs)
-    if (block !== undefined) this.#disk.announce(fd, block, BLOCK_BYTES)
-    this.#disk.announce(fd, extent.position, lengthBytes)
+    if (block !== undefined) {
+      this.#unannounced.push({ fd, mapped, position: block, lengthBytes: BLOCK_BYTES })
+    }
+    this.#unannounced.push({ fd, mapped, position: extent.position, lengthBytes })
     return block === undefined ? lengthBytes : BLOCK_BYTES
   }
 
-  #complete({ job, index, open, lengthBytes }: Request): void {
+  #complete(request: Request, isMapped: boolean): void {
+    const { job, index, open, askedBytes } = request
     const { extents, report } = job
     const extent = extents[index]!
     try {
-      const isWhole = this.#disk.wait(open.fd, extent)
+      const isWhole = isMapped || this.#disk.read(request)
       report.isVerified &&= isWhole && areIntact(extent, extents[index - 1])
     } catch (error) {
       fail(job, extent, error)
     }
-    this.#inFlightCount -= Math.sign(lengthBytes)
-    this.#inFlightBytes -= lengthBytes
+    this.#inFlightCount -= Math.sign(askedBytes)
+    this.#inFlightBytes -= askedBytes
     if (--open.requestCount === 0) {
       this.#files.delete(extent.file.path)
       this.#disk.close(open.fd)

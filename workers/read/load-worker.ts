@@ -1,15 +1,17 @@
 /** Entry of the loader's thread: the pipeline on the real disk. */
 import { parentPort, receiveMessageOnPort } from 'node:worker_threads'
 import { readFully } from '../../engine/file/file-system.ts'
+import { MappedRanges } from '../../engine/file/mapped-ranges.ts'
 import { nodeFileSystem } from '../../engine/file/node-file-system.ts'
 import { announceRead, disableReadAhead, nameThread, tryPopulate } from '../../engine/file/posix.ts'
 import { sentAddress } from '../../engine/file/send-ranges.ts'
-import { type Disk, LoadPipeline, type LoadRequest } from './load-pipeline.ts'
+import { type Disk, type DiskRange, LoadPipeline, type LoadRequest } from './load-pipeline.ts'
 import { EXTENT_BYTES_MAX, type FileRanges } from './load-plan.ts'
 
 const port = parentPort!
 const files = nodeFileSystem()
 const scratch = Buffer.allocUnsafeSlow(EXTENT_BYTES_MAX)
+const together = MappedRanges.create()
 
 const disk: Disk = {
   open(path) {
@@ -18,13 +20,34 @@ const disk: Disk = {
     return fd
   },
   close: (fd) => files.close(fd),
-  announce: announceRead,
-  wait(fd, { file: { mapped }, position, lengthBytes }) {
-    // This copies nothing, and spares the event loop the page faults.
-    if (mapped && tryPopulate(sentAddress(mapped) + position, lengthBytes)) return true
-    // Only a read tells what is wrong.
+  announce(ranges) {
+    if (listed(ranges)?.announce() === true) return
+    for (const { fd, position, lengthBytes } of ranges) announceRead(fd, position, lengthBytes)
+  },
+  map(ranges) {
+    // The newest ends last, so the thread sleeps once.
+    const reversed = ranges.toReversed()
+    return listed(reversed)?.populate() ?? reversed.every(populate)
+  },
+  read(range) {
+    const { fd, position, lengthBytes } = range
+    if (populate(range)) return true
     return readFully(files, fd, scratch, { start: 0, lengthBytes, position }) === lengthBytes
   },
+}
+
+/** This copies nothing, and spares the event loop the page faults. */
+function populate({ mapped, position, lengthBytes }: DiskRange): boolean {
+  return mapped !== undefined && tryPopulate(sentAddress(mapped) + position, lengthBytes)
+}
+
+function listed(ranges: readonly DiskRange[]): MappedRanges | undefined {
+  if (together === undefined || ranges.some(({ mapped }) => mapped === undefined)) return undefined
+  for (const { mapped, position, lengthBytes } of ranges) {
+    // A block may reach beyond the end of its file.
+    together.add(sentAddress(mapped!) + position, Math.min(lengthBytes, mapped!.length - position))
+  }
+  return together
 }
 
 const pipeline = new LoadPipeline(disk, (report) => port.postMessage(report))

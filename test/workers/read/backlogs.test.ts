@@ -141,7 +141,8 @@ class Backlog {
         open: startOf,
         close: () => undefined,
         announce: () => undefined,
-        wait: (start, { position, lengthBytes }) => {
+        map: () => false,
+        read: ({ fd: start, position, lengthBytes }) => {
           for (const page of pagesOf(start + position, lengthBytes)) {
             if (page === Math.floor(this.badOffset / PAGE_BYTES)) throw new Error('a bad sector')
             this.pages.add(page)
@@ -219,6 +220,7 @@ it('leaves no checksum of a loaded record to the event loop', async () => {
 it.each([
   [301, 'bodyEnd'],
   [301, 'topicEnd'],
+  [355, 'bodyEnd'],
   [400, 'bodyEnd'],
 ] as const)('stops at record %i with a wrong %s that was intact before', async (index, part) => {
   const backlog = new Backlog()
@@ -288,6 +290,19 @@ it('searches cold queue files without a blocking read', async () => {
   evict()
   expect(await backlog.consume()).toEqual(ALL)
   expect(disk.blockingCount).toBe(0)
+})
+
+it('finds the start of a cold queue after a deletion, without a blocking read', async () => {
+  const { disk, reader, offsets, stepped } = new Backlog()
+  const queue = stepped.store.readableQueue('T', 0)
+  expect(reader.recentMinOffset('T', 0)).toBe(0)
+  for (const index of ALL) disk.coldPaths.add(queue.fileRange(index, 1).path)
+  stepped.store.log.segments.shift()
+  expect(reader.recentMinOffset('T', 0)).toBe(0)
+  expect(reader.findMinOffset(queue)).toBe(reader.findMinOffset(queue))
+  const first = offsets.findIndex((offset) => offset >= SEGMENT_BYTES)
+  expect(await reader.readMinOffset('T', 0)).toBe(first)
+  expect([reader.recentMinOffset('T', 0), disk.blockingCount]).toEqual([first, 0])
 })
 
 it('bounds what is read ahead of many readers, and frees it when they are gone', async () => {

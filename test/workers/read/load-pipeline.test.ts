@@ -23,7 +23,13 @@ function spread(count: number, stride: number, first = 0, path = 'log'): FileRan
 }
 
 function run(loads: readonly FileRanges[], badPosition = -1) {
-  const seen = { announced: [] as number[], reports: [] as LoadReport[], depth: 0, opens: 0 }
+  const seen = {
+    announced: [] as number[],
+    reports: [] as LoadReport[],
+    depth: 0,
+    opens: 0,
+    waits: 0,
+  }
   let [waitedCount, closes] = [0, 0]
   const pipeline = new LoadPipeline(
     {
@@ -32,9 +38,14 @@ function run(loads: readonly FileRanges[], badPosition = -1) {
         return ++seen.opens
       },
       close: () => void ++closes,
-      announce: (_fd, _position, lengthBytes) => void seen.announced.push(lengthBytes),
-      wait(_fd, { position }) {
-        seen.depth = Math.max(seen.depth, seen.announced.length - waitedCount++)
+      announce: (ranges) => void seen.announced.push(...ranges.map((one) => one.lengthBytes)),
+      map(ranges) {
+        seen.depth = Math.max(seen.depth, seen.announced.length - waitedCount)
+        seen.waits += 1
+        waitedCount += ranges.length
+        return ranges.every(({ position }) => position !== badPosition)
+      },
+      read({ position }) {
         if (position === badPosition) throw Object.assign(new Error('bad'), { code: 'EIO' })
         return true
       },
@@ -53,6 +64,7 @@ it('keeps many distant records in flight, reads nothing else, and reports once',
     reports: [{ id: 0, isVerified: false }],
     depth: IN_FLIGHT_COUNT_MAX,
     opens: 1,
+    waits: 32,
   })
 })
 
