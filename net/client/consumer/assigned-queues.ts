@@ -319,6 +319,9 @@ export class AssignedQueues {
         })
       },
       onPulled: (count, ms) => stats.recordPull(queue.topic, count, ms),
+      onFailed: () => {
+        stats.failedPullCount += 1
+      },
       resumed: () => this.pauses.resumed(queue.topic, queueKey(queue)),
       onUnknownSubscription,
     })

@@ -20,6 +20,8 @@ class TopicCounters {
 
 /** Measures how fast a consumer pulls and consumes each topic. RocketMQ: `ConsumerStatsManager`. */
 export class ConsumeStats {
+  /** Failed pulls and pops of all topics. */
+  failedPullCount = 0
   readonly #topics = new Map<string, TopicCounters>()
   readonly #now: () => number
 

@@ -135,7 +135,7 @@ export class LitePullConsumer
 
   /** Returns the total of polled messages, without a request. */
   stats(): ConsumerStats {
-    return this.#counters.ofConsumer()
+    return this.#counters.ofConsumer(this.#member.stats.failedPullCount)
   }
 
   /** Queues that are assigned to this consumer at the moment. */

@@ -19,6 +19,7 @@ export function popContextOf(member: GroupMember, config: PopConfig, retryMs: nu
     isOrderly: config.consumeMode === 'orderly',
     isFromFirst: config.consumeFrom === 'first',
     requests: new Acknowledger(instance, { group, retryMs }),
+    stats: member.stats,
     subscriptionTo: (topic) => member.subscriptionTo(topic),
     popWith: (topic, pop) => member.popWith(topic, pop),
     isWanted: ({ failure, message }, subscription) => {

@@ -29,6 +29,8 @@ export interface PullResult {
   readonly nextOffset: number
   /** Records of the messages; empty unless `FOUND`. */
   readonly body: Buffer
+  /** Whether a reset of the group's offset is the reason for `OFFSET_ILLEGAL`. */
+  readonly isReset?: boolean
 }
 
 /** Offsets and size of a pull. */
@@ -132,7 +134,12 @@ export class PullClient {
       const header = decodeHeader(PullMessageResponseHeader, response.extFields)
       this.#suggested.set(queueKey(queue), header.suggestWhichBrokerId)
       const body = status === 'FOUND' ? response.body : EMPTY_BODY
-      return { status, nextOffset: header.nextBeginOffset, body }
+      return {
+        status,
+        nextOffset: header.nextBeginOffset,
+        body,
+        isReset: response.remark === 'OFFSET_RESET',
+      }
     } catch (error) {
       throw toClientError(error, peer)
     }

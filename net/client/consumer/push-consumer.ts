@@ -158,7 +158,7 @@ export class PushConsumer extends BackgroundLifecycle {
 
   /** Returns the totals of messages, failures and listener time, without a request. */
   stats(): ConsumerStats {
-    return this.#consumption.counters.ofConsumer()
+    return this.#consumption.counters.ofConsumer(this.#member.stats.failedPullCount)
   }
 
   /** Queues that are assigned to this consumer at the moment, with those of the retry topic. Popped

@@ -22,6 +22,7 @@ export interface QueuePullerOptions {
   readonly decode: (body: Buffer, range: DecodeRange) => Promise<DecodedPull>
   /** Called after a pull that brought `count` messages in `ms` milliseconds. */
   readonly onPulled: (count: number, ms: number) => void
+  readonly onFailed: () => void
   /** Resolves when the queue is not paused. */
   readonly resumed: () => Promise<void>
   /** Called when the broker does not know the subscription. */
@@ -108,13 +109,14 @@ export class QueuePuller {
     const { decode, intervalMs, log, onPulled, pull, queue, sink } = this.#options
     this.#lastPullAtMs = systemClock()
     const startedMs = performance.now()
-    const { status, nextOffset: endOffset, body } = await pull(offset, this.#size.count)
+    const { status, nextOffset: endOffset, body, isReset } = await pull(offset, this.#size.count)
     const range = { offset, unpackedBytesMax: sink.limits.bytesMax * EXCESS_SHARE }
     const { messages, nextOffset = endOffset } = await decode(body, range)
     if (this.#stopping.signal.aborted) return nextOffset
     if (status === 'FOUND') onPulled(messages.length, performance.now() - startedMs)
     if (status === 'OFFSET_ILLEGAL') {
-      const change = `offset ${offset} does not exist, continuing at ${nextOffset}`
+      const why = isReset ? 'was reset' : 'does not exist'
+      const change = `offset ${offset} ${why}, continuing at ${nextOffset}`
       log.warn(status, `${queueKey(queue)}: ${change}`)
     }
     if (status === 'OFFSET_ILLEGAL' && nextOffset < offset) sink.rewind(nextOffset)
@@ -125,9 +127,10 @@ export class QueuePuller {
   }
 
   async #afterFailure(error: unknown): Promise<void> {
-    const { log, onUnknownSubscription, queue } = this.#options
+    const { log, onFailed, onUnknownSubscription, queue } = this.#options
     const responseCode = error instanceof ClientError ? error.responseCode : undefined
     if (responseCode === ResponseCode.FLOW_CONTROL) return this.#pause(FLOW_CONTROL_PAUSE_MS)
+    onFailed()
     const kind = error instanceof AgenaError ? error.code : 'other'
     log.failed(`pull ${kind}`, `pull of ${queueKey(queue)} failed`, error)
     if (responseCode !== undefined && UNKNOWN_CODES.has(responseCode)) await onUnknownSubscription()

@@ -105,7 +105,7 @@ export class SimpleConsumer extends BackgroundLifecycle implements AsyncIterable
 
   /** Returns the total of received messages, without a request. */
   stats(): ConsumerStats {
-    return this.#counters.ofConsumer()
+    return this.#counters.ofConsumer(this.#member.stats.failedPullCount)
   }
 
   /**

@@ -20,6 +20,8 @@ export interface ConsumerStats {
   /** Messages for which the listener has failed or timed out, or whose body was unreadable. Always
    *  0 without a listener. */
   readonly failedCount: number
+  /** Pull and pop requests that have failed, for example because their broker was down. */
+  readonly failedPullCount: number
   /** Duration of each call of the listener, with its hooks. */
   readonly listenerTime: DurationStats
 }
@@ -59,9 +61,14 @@ export class ClientCounters {
     return { sentCount: succeededCount, failedCount, retryCount, latency: this.#durations() }
   }
 
-  ofConsumer(): ConsumerStats {
+  ofConsumer(failedPullCount: number): ConsumerStats {
     const { failedCount, succeededCount } = this
-    return { consumedCount: succeededCount, failedCount, listenerTime: this.#durations() }
+    return {
+      consumedCount: succeededCount,
+      failedCount,
+      failedPullCount,
+      listenerTime: this.#durations(),
+    }
   }
 
   #durations(): DurationStats {

@@ -29,6 +29,7 @@ export interface PopContext {
   /** Whether a new group starts at the first message of a queue. */
   readonly isFromFirst: boolean
   readonly requests: ReceiptRequests
+  readonly stats: { failedPullCount: number }
   /** The current subscription to a topic. */
   readonly subscriptionTo: (topic: string) => SubscriptionData
   /** Runs a pop with that subscription. */
@@ -124,7 +125,8 @@ export class PopSource implements BrokerTopic {
 
   /** Logs a failed request. Returns the pause before the next one, in milliseconds. */
   noteFailure(error: unknown): number {
-    const { instance } = this.#context
+    const { instance, stats } = this.#context
+    stats.failedPullCount += 1
     const kind = error instanceof AgenaError ? error.code : 'other'
     const what = `pop of ${this.topic} from ${this.brokerName} failed`
     instance.log.failed(`pop ${kind}`, what, error)
