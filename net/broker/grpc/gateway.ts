@@ -1,10 +1,12 @@
 /** Joins the gRPC service to the broker: the operations that its calls ask for. */
+import { StoreError } from '../../../engine/base/errors.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import { GrpcPeer } from '../../grpc/grpc-peer.ts'
 import { MessagingService } from '../../grpc/messaging-service.ts'
 import type { Operations } from '../../grpc/operations.ts'
 import { Code, type Status } from '../../grpc/protocol/status.ts'
 import type { ServiceSettings } from '../../grpc/service-settings.ts'
+import { BrokerError } from '../base/broker-error.ts'
 import { statusOf } from './failures.ts'
 import type { GatewayParts } from './gateway-parts.ts'
 import { GrpcCaller } from './grpc-caller.ts'
@@ -108,10 +110,14 @@ function open(parts: GatewayParts, peers: Set<GrpcPeer>, peer: GrpcPeer): GrpcPe
   return peer
 }
 
-function loggedStatusOf(error: unknown, log: LimitedLogger): Status {
+/** gRPC has no code for some deliberate responses, such as those of a handover or shutdown. */
+export function loggedStatusOf(error: unknown, log: LimitedLogger): Status {
   const status = statusOf(error)
-  const isInternal = status.code === Code.INTERNAL_SERVER_ERROR
-  if (isInternal) log.error('call', `a gRPC call failed: ${status.message}`)
+  if (status.code !== Code.INTERNAL_SERVER_ERROR) return status
+  // The store logs its own failures.
+  const isDeliberate = error instanceof BrokerError || error instanceof StoreError
+  if (isDeliberate) log.warn('rejected', `a gRPC call is rejected: ${status.message}`)
+  else log.error('call', `a gRPC call failed: ${status.message}`)
   return status
 }
 

@@ -174,11 +174,13 @@ export class MasterLink implements StoreListener {
   }
 
   async #run(): Promise<void> {
-    const { logger, store, onDiverged } = this.#parts
+    const { logger, member, store, onDiverged } = this.#parts
     try {
       const divergence = await this.#copyLog()
       if (this.#isClosed) return
-      logger.error(describeDivergence(divergence, store.log.writtenOffset))
+      // After a failover, a member usually has a few records that no sender saw acknowledged.
+      const isOrdinary = member !== undefined && divergence.kind !== 'restart'
+      logger[isOrdinary ? 'warn' : 'error'](describeDivergence(divergence, store.log.writtenOffset))
       onDiverged?.(divergence)
     } catch (error) {
       if (this.#isClosed) return
