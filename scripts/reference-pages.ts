@@ -4,6 +4,7 @@
  * descriptions of settings for the console and for editors, and their keys for the chart. With
  * `--check` it only compares, and ends with exit code 1 when one is outdated.
  */
+
 import { join } from 'node:path'
 import { SETTINGS as BROKER } from '../net/broker/options/settings-table.ts'
 import { SETTINGS as NAME_SERVER } from '../net/namesrv/name-server-settings.ts'
@@ -17,6 +18,7 @@ import { clientPage } from './reference-pages/client-page.ts'
 import { commandLinePage } from './reference-pages/command-line-page.ts'
 import { errorsPage } from './reference-pages/errors-page.ts'
 import { migrationPage } from './reference-pages/migration-page.ts'
+import { operatingPage } from './reference-pages/operating-page.ts'
 import { optionTypeFiles } from './reference-pages/option-types.ts'
 import { requestCodesPage } from './reference-pages/request-codes-page.ts'
 import { settingFacts, settingsPage } from './reference-pages/settings-page.ts'
@@ -30,6 +32,7 @@ const pages = {
   'errors.md': errorsPage(),
   'settings.md': settingsPage(),
   'migration.md': migrationPage(),
+  'operating.md': operatingPage(),
   'command-line.md': commandLinePage(),
   'admin-reference.md': adminPage(),
   'admin-client-reference.md': adminClientPage(),

@@ -87,7 +87,7 @@ external:
   loadBalancerSourceRanges: []
 
 metrics:
-  # Serves /metrics on port 5557 of the brokers' pods, and annotates them for Prometheus.
+  # Serves /metrics on brokers (5557) and name servers (5559), and annotates their pods for Prometheus.
   enabled: true
   # For the Prometheus Operator.
   podMonitor: { enabled: false, labels: {} }

@@ -49,6 +49,8 @@ export interface ControllerOptions {
  */
 export class Controller extends Lifecycle {
   readonly name: string
+  /** Masters that this controller has elected; the others only learn of them. */
+  electionCount = 0
   readonly #store: GroupStore
   readonly #logger: Logger
   readonly #log: LimitedLogger
@@ -112,7 +114,10 @@ export class Controller extends Lifecycle {
         next === stored?.state ||
         (await this.#store.replace(brokerName, next, stored?.revision ?? NO_REVISION))
       if (!isWritten) continue
-      if (!(next instanceof Refusal)) this.#learn(brokerName, next)
+      if (next instanceof Refusal) return next
+      const isNewEpoch = next.epoch > (stored?.state.epoch ?? 0)
+      if (isNewEpoch && next.master !== undefined) this.electionCount += 1
+      this.#learn(brokerName, next)
       return next
     }
     throw new ControllerError('CONTROLLER_BUSY', `${brokerName} changed ${TRIES_MAX} times`)

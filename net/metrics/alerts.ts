@@ -1,4 +1,5 @@
 /** The rules that `/metrics/alerts.yml` gives to Prometheus. */
+import { HEALTH_CODES, type HealthCode, remedyOf } from '../protocol/health-codes.ts'
 
 export interface Alert {
   readonly name: string
@@ -15,6 +16,9 @@ export interface Alert {
 const GROUP = '{{ $labels.consumer_group }}'
 const TOPIC = '{{ $labels.topic }}'
 const BROKER = '{{ $labels.node_id }}'
+const INSTANCE = '{{ $labels.instance }}'
+/** A name server has no name. */
+const SERVER = '{{ or $labels.node_id $labels.instance }}'
 
 /** Slaves export the same offsets as their master, so a sum would count each message again. */
 export const ON_MASTERS = 'unless on (job, instance) agena_replication_master == 0'
@@ -27,68 +31,92 @@ function active(name: string): string {
   return `last_over_time(ALERTS{alertname="${name}"}[1d])`
 }
 
-export const ALERTS: readonly Alert[] = [
+/** Only targets that had this series in the last day: this Prometheus may watch others, too. */
+function down(name: string, series: string): string {
+  return `up == 0 and on (job, instance) (last_over_time(${series}[1d]) or ${active(name)})`
+}
+
+type HealthAlert = (typeof HEALTH_CODES)[HealthCode]['alert']
+
+function codesWhere(matches: (alert: HealthAlert) => boolean): HealthCode[] {
+  const codes = Object.keys(HEALTH_CODES) as HealthCode[]
+  return codes.filter((code) => matches(HEALTH_CODES[code].alert))
+}
+
+/** The series of the health codes that name this alert. */
+function problems(name: HealthAlert): string {
+  return `agena_health_problem{code=~"${codesWhere((alert) => alert === name).join('|')}"}`
+}
+
+/** An alert with the remedies of its health codes. It lasts while one code follows another. */
+function ofHealth<Name extends HealthAlert>(
+  name: Name,
+  expression = `max without (check, code) (${problems(name)})`,
+) {
+  const remedies = new Set(codesWhere((alert) => alert === name).map(remedyOf))
+  return { name, expression, action: [...remedies].join(' ') }
+}
+
+/** Matches every code without an alert of its own, so also any error of the store. */
+function notReady(servers: string): string {
+  const others = codesWhere((alert) => !alert.endsWith('NotReady')).join('|')
+  return (
+    `agena_health_problem{${servers}, check!="tier", code!~"${others}"} ` +
+    'and on (job, instance, node_id) agena_ready == 0'
+  )
+}
+
+const RULES = [
   {
-    name: 'BrokerDown',
-    // Only targets that were brokers in the last day: this Prometheus may watch others, too.
-    expression:
-      'up == 0 and on (job, instance) ' +
-      `(last_over_time(rocketmq_broker_permission[1d]) or ${active('BrokerDown')})`,
+    ...ofHealth('BrokerDown', down('BrokerDown', 'rocketmq_broker_permission')),
     duration: '1m',
     severity: 'critical',
     summary: 'the broker at {{ $labels.instance }} is down',
-    action: 'Check its process and its log.',
   },
   {
-    name: 'ShardDown',
-    expression: 'agena_shard_up == 0',
+    ...ofHealth('ShardDown', 'agena_shard_up == 0'),
     duration: '1m',
     severity: 'critical',
     summary: `the shard ${BROKER} is down or hangs`,
-    action: 'Check the log of its command.',
   },
   {
     name: 'BrokerNotReady',
-    // The checks of replication, tier, reads and certificates have their own alerts.
-    expression:
-      'agena_health_problem{check!~"master|replicas|tier|reads|certificate", ' +
-      'code!="REGISTRATION_INCOMPLETE"} and on (job, instance, node_id) agena_ready == 0',
+    expression: notReady('node_type!="namesrv"'),
     duration: '1m',
     severity: 'critical',
-    summary: `${BROKER} at {{ $labels.instance }} is not ready: {{ $labels.code }}`,
+    summary: `${BROKER} at ${INSTANCE} is not ready: {{ $labels.code }}`,
     action: 'agena health gives the reason.',
   },
   {
-    name: 'BrokerServesNoReads',
-    expression: 'max without (check, code) (agena_health_problem{check="reads"})',
+    ...ofHealth('BrokerServesNoReads'),
     duration: '5m',
     severity: 'critical',
     summary: `${BROKER} has no read permission, so its consumers get nothing`,
-    action: 'Set brokerPermission to 6.',
   },
   {
-    name: 'CertificateExpires',
-    expression: 'max without (check, code) (agena_health_problem{check="certificate"})',
+    ...ofHealth('CertificateExpires'),
     duration: '5m',
     severity: 'warning',
-    summary: `a TLS certificate of ${BROKER} expires soon, or has expired`,
+    summary: `a TLS certificate of ${SERVER} expires soon, or has expired`,
     action: 'agena health names the file. Replace it; no restart is needed.',
   },
   {
-    name: 'NoMaster',
-    expression: 'max by (cluster, node_id) (agena_replication_master) == 0',
+    ...ofHealth(
+      'NoMaster',
+      'max by (cluster, node_id) (agena_replication_master) == 0 ' +
+        `or max by (cluster, node_id) (${problems('NoMaster')}) ` +
+        // Service discovery drops the targets of brokers that are gone.
+        'or max by (cluster, node_id) (agena_namesrv_master_registered{cluster!=""}) == 0',
+    ),
     duration: '1m',
     severity: 'critical',
     summary: `${BROKER} has no master, so sends fail`,
-    action: 'Check the master, the controllers and etcd: agena admin getSyncStateSet.',
   },
   {
-    name: 'TooFewInSyncReplicas',
-    expression: 'max without (check, code) (agena_health_problem{check="replicas"})',
+    ...ofHealth('TooFewInSyncReplicas'),
     duration: '1m',
     severity: 'critical',
     summary: `${BROKER} has too few in-sync replicas, so sends fail`,
-    action: 'Start its slaves, or check their logs and disks.',
   },
   {
     name: 'UnderReplicated',
@@ -103,12 +131,26 @@ export const ALERTS: readonly Alert[] = [
     action: 'agena_replica_lag_bytes shows the connected slaves and their lag.',
   },
   {
-    name: 'ReplicationStalled',
-    expression: 'max without (check, code) (agena_health_problem{check="master"})',
+    ...ofHealth('ReplicationStalled'),
     duration: '5m',
     severity: 'warning',
-    summary: `the slave at {{ $labels.instance }} is not replicating from ${BROKER}`,
-    action: 'agena health on that slave shows why.',
+    summary: `the slave at ${INSTANCE} is not replicating from ${BROKER}`,
+  },
+  {
+    ...ofHealth('NoFailover'),
+    duration: '5m',
+    severity: 'critical',
+    summary: `${BROKER} could not fail over, as seen from ${INSTANCE}`,
+  },
+  {
+    ...ofHealth(
+      'ShardNotReplicated',
+      'agena_replication_in_sync_replicas == 1 ' +
+        'and on (job, instance) agena_replication_in_sync_replicas > 1',
+    ),
+    duration: '5m',
+    severity: 'warning',
+    summary: `the shard ${BROKER} has no in-sync slave, unlike other shards`,
   },
   {
     name: 'FrequentElections',
@@ -117,6 +159,80 @@ export const ALERTS: readonly Alert[] = [
     severity: 'warning',
     summary: `the master of ${BROKER} changed {{ $value | printf "%.0f" }} times in 15 minutes`,
     action: 'Check for overloaded hosts, or raise controllerHeartBeatTimeoutMills.',
+  },
+  {
+    name: 'NameServerDown',
+    expression: down('NameServerDown', 'agena_ready{node_type="namesrv"}'),
+    duration: '2m',
+    severity: 'warning',
+    summary: `the name server at ${INSTANCE} is down`,
+    action: remedyOf('SERVER_UNREACHABLE'),
+  },
+  {
+    name: 'NameServerNotReady',
+    expression: notReady('node_type="namesrv"'),
+    duration: '2m',
+    severity: 'warning',
+    summary: `the name server at ${INSTANCE} is not ready: {{ $labels.code }}`,
+    action: 'agena health gives the reason.',
+  },
+  {
+    ...ofHealth('EtcdUnavailable'),
+    duration: '1m',
+    severity: 'warning',
+    summary: `the controller at ${INSTANCE} cannot write to etcd`,
+  },
+  {
+    ...ofHealth('RegistrationIncomplete'),
+    duration: '5m',
+    severity: 'warning',
+    summary: `${BROKER} at ${INSTANCE} is not registered with all name servers`,
+  },
+  {
+    ...ofHealth(
+      'BrokerMissing',
+      'max by (cluster, node_id) (agena_namesrv_registered_brokers) ' +
+        '< max by (cluster, node_id) (agena_namesrv_expected_brokers)',
+    ),
+    duration: '5m',
+    severity: 'warning',
+    summary: `a broker of ${BROKER} is missing (registered: {{ $value }})`,
+  },
+  {
+    name: 'RoutesReadOnly',
+    expression: 'max by (cluster, node_id) (agena_namesrv_read_only) == 1',
+    duration: '5m',
+    severity: 'warning',
+    summary: `the routes of a name server allow no sends to ${BROKER}`,
+    action: remedyOf('NO_WRITE_PERMISSION'),
+  },
+  {
+    ...ofHealth(
+      'ConnectionsRejected',
+      // The check passes again between the attempts of a client.
+      `max without (check, code) (max_over_time(${problems('ConnectionsRejected')}[2m]))`,
+    ),
+    duration: '0m',
+    severity: 'warning',
+    summary: `${SERVER} rejects clients at its limit of connections`,
+  },
+  {
+    ...ofHealth('TopicUnsupported'),
+    duration: '5m',
+    severity: 'warning',
+    summary: `${BROKER} has a topic that needs an unsupported feature`,
+  },
+  {
+    ...ofHealth('DiskStalled'),
+    duration: '1m',
+    severity: 'critical',
+    summary: `the disk of ${BROKER} at ${INSTANCE} does not complete writes`,
+  },
+  {
+    ...ofHealth('QueuesPaused'),
+    duration: '1m',
+    severity: 'critical',
+    summary: `${BROKER} cannot deliver new messages`,
   },
   {
     name: 'DiskFillsUp',
@@ -147,7 +263,7 @@ export const ALERTS: readonly Alert[] = [
     duration: '15m',
     severity: 'warning',
     summary: `the upload lag of ${BROKER} is {{ $value | humanizeDuration }}`,
-    action: 'Check the bandwidth to the tier, and tierUploadBytesPerSecond.',
+    action: remedyOf('TIER_SLOW'),
   },
   {
     name: 'DeliveriesStalled',
@@ -252,7 +368,15 @@ export const ALERTS: readonly Alert[] = [
     summary: `${GROUP} has new dead letters`,
     action: 'List and resend them with agena dlq.',
   },
-]
+] as const satisfies readonly Alert[]
+
+export const ALERTS: readonly Alert[] = RULES
+
+export function alertOf(code: HealthCode): Alert {
+  // This does not compile while a code names an alert without a rule.
+  const wanted: (typeof RULES)[number]['name'] = HEALTH_CODES[code].alert
+  return ALERTS.find(({ name }) => name === wanted)!
+}
 
 /** The rules as a file. Every text is quoted as in JSON, which YAML reads. */
 export function alertRules(alerts: readonly Alert[] = ALERTS): string {

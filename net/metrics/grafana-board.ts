@@ -18,6 +18,8 @@ const USER_TOPICS = '{cluster=~"$cluster", node_id=~"$broker", is_system="false"
 const GROUP_AND_TOPIC = '{{consumer_group}} {{topic}}'
 /** The members of a replica group share their `node_id`. */
 const MEMBER = '{{node_id}} {{instance}}'
+/** Name servers belong to no cluster. */
+const SERVERS = [MINE, '{node_type="namesrv"}']
 
 /** Two panels per row, the most important first. */
 const PANELS: readonly Panel[] = [
@@ -74,15 +76,9 @@ const PANELS: readonly Panel[] = [
       ],
     ],
   },
-  {
-    title: 'Write latency',
-    unit: 's',
-    lines: Object.entries({ p50: 0.5, p99: 0.99, 'p99.9': 0.999 }).map(([legend, quantile]) => [
-      `histogram_quantile(${quantile}, ` +
-        `sum by (le) (rate(agena_append_seconds_bucket${MINE}${RATE})))`,
-      legend,
-    ]),
-  },
+  latency('Write latency', 'agena_append_seconds'),
+  latency('Flush latency', 'agena_flush_seconds'),
+  latency('Disk read latency', 'agena_disk_read_seconds'),
   {
     title: 'Event loop and network thread utilization',
     unit: 'percentunit',
@@ -179,7 +175,58 @@ const PANELS: readonly Panel[] = [
       [`rate(agena_tier_downloaded_bytes_total${MINE}${RATE})`, `${MEMBER} download`],
     ],
   },
+  {
+    title: 'Failed health checks',
+    unit: 'none',
+    lines: SERVERS.map((servers) => [`agena_health_problem${servers}`, `${MEMBER} {{code}}`]),
+  },
+  {
+    title: 'CPU (cores)',
+    unit: 'none',
+    lines: SERVERS.map((servers) => [`rate(process_cpu_seconds_total${servers}${RATE})`, MEMBER]),
+  },
+  {
+    title: 'Resident memory, including mapped files',
+    unit: 'bytes',
+    lines: SERVERS.map((servers) => [`process_resident_memory_bytes${servers}`, MEMBER]),
+  },
+  {
+    title: 'File descriptors in use',
+    unit: 'percentunit',
+    lines: SERVERS.map((servers) => [`process_open_fds${servers} / process_max_fds`, MEMBER]),
+  },
+  {
+    title: 'Brokers at each name server',
+    unit: 'none',
+    lines: [
+      [`sum by (instance) (agena_namesrv_registered_brokers${MINE})`, '{{instance}} registered'],
+      [`sum by (instance) (agena_namesrv_expected_brokers${MINE})`, '{{instance}} expected'],
+    ],
+  },
+  {
+    title: 'Elections by controller in the last 15 minutes',
+    unit: 'none',
+    lines: [['round(increase(agena_controller_elections_total[15m]))', '{{instance}}']],
+  },
+  {
+    title: 'etcd (1 = writable)',
+    unit: 'none',
+    lines: [['agena_controller_etcd_up', '{{instance}}']],
+  },
+  {
+    title: 'etcd latency',
+    unit: 's',
+    lines: [['agena_controller_etcd_check_seconds', '{{instance}}']],
+  },
 ]
+
+function latency(title: string, histogram: string): Panel {
+  const buckets = `sum by (le) (rate(${histogram}_bucket${MINE}${RATE}))`
+  const lines = Object.entries({ p50: 0.5, p99: 0.99, 'p99.9': 0.999 }).map(
+    ([legend, quantile]) => [`histogram_quantile(${quantile}, ${buckets})`, legend] as const,
+  )
+  return { title, unit: 's', lines }
+}
 
 const PANEL_WIDTH = 12
 const PANEL_HEIGHT = 8

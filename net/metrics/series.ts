@@ -1,7 +1,8 @@
 /**
- * All series of a broker. Names that begin with `rocketmq_` are RocketMQ's own names for the same
+ * All series of a server. Names that begin with `rocketmq_` are RocketMQ's own names for the same
  * figures, with its labels and units. Later releases keep all names and labels.
  */
+import { TIME_BOUNDS_SECONDS } from '../../engine/base/time-histogram.ts'
 
 /** One number of a row. */
 export interface Column {
@@ -19,11 +20,6 @@ export interface Table {
   readonly labels: readonly string[]
   readonly columns: readonly Column[]
 }
-
-/** Upper bounds of the buckets of `agena_append_seconds`. */
-export const APPEND_BOUNDS_SECONDS = [
-  0.0001, 0.0002, 0.0005, 0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5,
-] as const
 
 const BUSY = 'agena_event_loop_busy_seconds_total'
 const DELAY = 'agena_event_loop_delay_seconds'
@@ -76,13 +72,22 @@ export const HEALTH_PROBLEMS: Table = {
   columns: [gauge('agena_health_problem', '1 for each health check that fails.')],
 }
 
-export const APPENDS: Table = {
+export const APPENDS = histogram('agena_append_seconds', 'Write latency of the commit log.')
+export const FLUSHES = histogram('agena_flush_seconds', 'Flush latency of the commit log.')
+export const DISK_READS = histogram(
+  'agena_disk_read_seconds',
+  'Latency of the reads that had to wait for the disk or the tier.',
+)
+
+export const PROCESS: Table = {
   labels: [],
-  columns: histogram(
-    'agena_append_seconds',
-    'Write latency of the commit log.',
-    APPEND_BOUNDS_SECONDS,
-  ),
+  columns: [
+    gauge('process_start_time_seconds', 'Start time of the process, since the Unix epoch.'),
+    counter('process_cpu_seconds_total', 'User and system CPU time of all threads.'),
+    gauge('process_resident_memory_bytes', 'Resident memory, including mapped files.'),
+    gauge('process_open_fds', 'Open file descriptors.'),
+    gauge('process_max_fds', 'Limit of open file descriptors.'),
+  ],
 }
 
 /** Requests that wait, by the names of RocketMQ's thread pools. */
@@ -336,6 +341,26 @@ export const SHARD: Table = {
   columns: [gauge('agena_shard_up', '1 if this scrape has the metrics of the shard.')],
 }
 
+/** Of a name server: a row for each broker name, with the labels that those brokers have. */
+export const REGISTRATIONS: Table = {
+  labels: ['cluster', 'node_id'],
+  columns: [
+    gauge('agena_namesrv_registered_brokers', 'Registered brokers of this name.'),
+    gauge('agena_namesrv_expected_brokers', 'Brokers of this name that should be registered.'),
+    gauge('agena_namesrv_master_registered', '1 while their master is registered.'),
+    gauge('agena_namesrv_read_only', '1 while the routes allow no sends to that master.'),
+  ],
+}
+
+export const CONTROLLER: Table = {
+  labels: [],
+  columns: [
+    counter('agena_controller_elections_total', 'Masters that this controller has elected.'),
+    gauge('agena_controller_etcd_up', '1 if the last check could write to etcd.'),
+    gauge('agena_controller_etcd_check_seconds', 'Duration of that check.'),
+  ],
+}
+
 /** In the order of the text. A snapshot refers to a table by its place here. */
 export const TABLES: readonly Table[] = [
   BROKER,
@@ -372,7 +397,19 @@ export const TABLES: readonly Table[] = [
   ELECTIONS,
   REPLICAS,
   TIER,
+  FLUSHES,
+  DISK_READS,
+  PROCESS,
+  REGISTRATIONS,
+  CONTROLLER,
 ]
+
+/** Whether Prometheus accepts this word as the name of one more label on every series. */
+export function isFreeLabel(name: string): boolean {
+  const isUsedBy = ({ labels, columns }: Table): boolean =>
+    labels.includes(name) || columns.some(({ label }) => `,${label}`.includes(`,${name}=`))
+  return !/^(\d|__)/.test(name) && !TABLES.some(isUsedBy)
+}
 
 function gauge(metric: string, help: string, type: Column['type'] = 'gauge'): Column {
   return { metric, type, help, suffix: '', label: '' }
@@ -400,10 +437,11 @@ function meanOf(metric: string, help: string): Column[] {
   ]
 }
 
-function histogram(metric: string, help: string, bounds: readonly number[]): Column[] {
+function histogram(metric: string, help: string): Table {
   const column = gauge(metric, help, 'histogram')
-  const buckets = [...bounds, '+Inf'].map((bound) => {
+  const buckets = [...TIME_BOUNDS_SECONDS, '+Inf'].map((bound) => {
     return { ...column, suffix: '_bucket', label: `le="${bound}"` }
   })
-  return [...buckets, { ...column, suffix: '_sum' }, { ...column, suffix: '_count' }]
+  const totals = ['_sum', '_count'].map((suffix) => ({ ...column, suffix }))
+  return { labels: [], columns: [...buckets, ...totals] }
 }

@@ -1,5 +1,6 @@
 import { assert } from '../../engine/base/assert.ts'
 import { hrtime } from '../../engine/base/real-timers.ts'
+import type { TimeHistogram } from '../../engine/base/time-histogram.ts'
 import { TABLES, type Table } from './series.ts'
 import {
   controlOf,
@@ -110,6 +111,14 @@ export class SnapshotWriter {
   value(value: number): void {
     this.#page.numbers[this.#at] = value
     this.#at += 1
+  }
+
+  /** Writes a whole row. */
+  histogram(table: Table, times: TimeHistogram): void {
+    if (!this.row(table)) return
+    const count = times.cumulate((sum) => this.value(sum))
+    this.value(times.sumSeconds)
+    this.value(count)
   }
 
   /** Lets readers see the snapshot. */

@@ -65,6 +65,12 @@ export interface DescribedNameServerOptions extends Options {
   /** Format of the log's lines. With `json`, each is an object with `time`, `level` and `message`.
    *  @default 'text' */
   readonly logFormat?: Options['logFormat']
+  /** `PROM` serves metrics for Prometheus. The other types of RocketMQ have no effect.
+   *  @default 'DISABLE' */
+  readonly metricsExporterType?: Options['metricsExporterType']
+  /** Port of the metrics, 0 for a free one. They are served on the address of the name server.
+   *  @default 5559 */
+  readonly metricsPromExporterPort?: Options['metricsPromExporterPort']
   /** URLs of etcd. With them, this name server elects the masters of brokers in controller mode, and keeps their groups there.
    *  @default none */
   readonly controllerEtcdUrls?: Options['controllerEtcdUrls']

@@ -11,13 +11,12 @@ import { decodeHeader } from '../protocol/header-table.ts'
 import {
   certificateChecks,
   connectionChecks,
-  degraded,
   type ExpectedGroup,
+  failing,
   Health,
   type HealthCheck,
   NO_DETAILS,
   passing,
-  unready,
 } from '../protocol/health.ts'
 import { encodeBody } from '../protocol/json-shape.ts'
 import { RequestCode } from '../protocol/request-code.ts'
@@ -29,23 +28,27 @@ const TELL_BROKERS_MS = 1_000
 
 /** GET_HEALTH. */
 export const getHealth: NameServerHandler = async (context, request) => {
-  const { checkEtcd, settings, table } = context
+  const { checkEtcd, settings } = context
   const checks = localChecks(context)
   if (checkEtcd !== undefined) checks.push(await controllerCheck(checkEtcd))
   const { hasOwnBrokers } = settings.current
-  const masters = table.groups().filter(({ hasMaster }) => hasMaster)
   const body = encodeBody(Health, {
     ...NO_DETAILS,
     version: AGENA_VERSION,
     checks,
     expected: expectedGroups(context),
-    readOnlyBrokers: table.topics.readOnlyAmong(masters.map(({ brokerName }) => brokerName)),
+    readOnlyBrokers: readOnlyBrokers(context),
     hasOwnBrokers,
   })
   return createResponse(request, ResponseCode.SUCCESS, { body })
 }
 
-function expectedGroups({ seen, settings }: NameServerContext): ExpectedGroup[] {
+export function readOnlyBrokers({ table }: NameServerContext): string[] {
+  const masters = table.groups().filter(({ hasMaster }) => hasMaster)
+  return table.topics.readOnlyAmong(masters.map(({ brokerName }) => brokerName))
+}
+
+export function expectedGroups({ seen, settings }: NameServerContext): ExpectedGroup[] {
   const listed = settings.current.expectedBrokers.flatMap(
     (entry) => parseExpectedGroup(entry) ?? [],
   )
@@ -91,16 +94,16 @@ export function localChecks({ isReady, ports, tls }: NameServerContext): HealthC
 function routesCheck(isReady: boolean): HealthCheck {
   if (isReady) return passing('routes', 'serves routes')
   const text = 'waits for brokers before it serves routes (waitSecondsForService)'
-  return unready('routes', 'ROUTES_NOT_READY', text)
+  return failing('routes', 'ROUTES_NOT_READY', text)
 }
 
 /** Without etcd, the name server still serves routes. */
-async function controllerCheck(checkEtcd: () => Promise<void>): Promise<HealthCheck> {
+export async function controllerCheck(checkEtcd: () => Promise<void>): Promise<HealthCheck> {
   try {
     await checkEtcd()
     return passing('controller', 'elects masters')
   } catch (error) {
     const text = `cannot elect masters: ${describeError(error)}`
-    return degraded('controller', 'ETCD_UNAVAILABLE', text)
+    return failing('controller', 'ETCD_UNAVAILABLE', text)
   }
 }

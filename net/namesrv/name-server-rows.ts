@@ -1,4 +1,4 @@
-import { flag, logFormat, logLevel, port } from '../settings/kinds.ts'
+import { flag, logFormat, logLevel, oneOf, port } from '../settings/kinds.ts'
 import { fixed, live } from '../settings/rows.ts'
 import {
   expectedGroups,
@@ -58,6 +58,10 @@ export const NAME_SERVER_ROWS = {
   /** Format of the log's lines. With `json`, each is an object with `time`, `level` and
    *  `message`. */
   logFormat: live(logFormat, 'text'),
+  /** `PROM` serves metrics for Prometheus. The other types of RocketMQ have no effect. */
+  metricsExporterType: fixed(oneOf('DISABLE', 'PROM', 'OTLP_GRPC', 'LOG'), 'DISABLE'),
+  /** Port of the metrics, 0 for a free one. They are served on the address of the name server. */
+  metricsPromExporterPort: fixed(port, 5559),
   /** URLs of etcd. With them, this name server elects the masters of brokers in controller mode,
    *  and keeps their groups there. */
   controllerEtcdUrls: fixed(urls, undefined),

@@ -61,8 +61,11 @@ export class NameServer extends Lifecycle {
     let etcd: OpenEtcd | undefined
     try {
       etcd = await loadEtcd(config)
+      const isExporting = config.metricsExporterType === 'PROM'
+      const metrics = isExporting ? await import('./name-server-metrics.ts') : undefined
       const server = new NameServer(config, { tls, etcd }, kvConfigs)
       await server.#listen(tls.server)
+      if (metrics !== undefined) server.attach(new metrics.NameServerMetrics(server.#context))
       return server
     } catch (error) {
       await etcd?.close()

@@ -2,7 +2,9 @@
  * The health of a server, as a list of checks. GET_HEALTH, the HTTP probes, the metrics and the
  * console all show this list. Servers answer GET_HEALTH to everybody, also without a signature.
  */
+import type { StoreErrorCode } from '../../engine/base/errors.ts'
 import type { Expiry } from '../remoting/tls/certificate-expiry.ts'
+import { HEALTH_CODES, type HealthCode, listedCodeOf } from './health-codes.ts'
 import { boolean, int32, list, object, type ShapeOf, text, withDefault } from './json-shape.ts'
 
 /** One thing that a server should be able to do. */
@@ -66,23 +68,29 @@ export function passing(name: string, predicate: string): HealthCheck {
   return { name, isHealthy: true, isReady: true, needsRestart: false, code: '', text: predicate }
 }
 
-/** A failure in spite of which the server does its work. */
-export function degraded(name: string, code: string, predicate: string): HealthCheck {
-  return { ...passing(name, predicate), isHealthy: false, code }
+/** @internal A failure with the impact that {@link HEALTH_CODES} gives its code. */
+export function failing(name: string, code: HealthCode, predicate: string): HealthCheck {
+  const { impact } = HEALTH_CODES[code]
+  const probes = { isReady: impact === 'none', needsRestart: impact === 'fatal' }
+  return { name, isHealthy: false, ...probes, code, text: predicate }
 }
 
-/** A failure that keeps the server from its work, and that a restart would not end. */
-export function unready(name: string, code: string, predicate: string): HealthCheck {
-  return { ...degraded(name, code, predicate), isReady: false }
+/** @internal The mild form of a failure, in spite of which the server does its work. */
+export function degraded(name: string, code: HealthCode, predicate: string): HealthCheck {
+  return { ...failing(name, code, predicate), isReady: true }
 }
 
-/** A failure that may last until a restart. */
-export function dead(name: string, code: string, predicate: string): HealthCheck {
-  return { ...unready(name, code, predicate), needsRestart: true }
+/** @internal A failure with the code of an error, which may have no row of its own. */
+export function failingWith(
+  name: 'store' | 'tier',
+  code: StoreErrorCode,
+  predicate: string,
+): HealthCheck {
+  return { ...failing(name, listedCodeOf(name, code) ?? 'STORE_IO_FAILED', predicate), code }
 }
 
-export const STARTING = unready('server', 'SERVER_STARTING', 'is starting, or recovering its store')
-export const STOPPING = unready('server', 'SERVER_STOPPING', 'is stopping')
+export const STARTING = failing('server', 'SERVER_STARTING', 'is starting, or recovering its store')
+export const STOPPING = failing('server', 'SERVER_STOPPING', 'is stopping')
 
 /** Silence after which clients have timed out, and after which only a restart is left. */
 const UNREADY_AFTER_MS = 3_000
@@ -96,9 +104,9 @@ const SECOND_MS = 1_000
  */
 export function stallChecks(silentMs: number): HealthCheck[] {
   if (silentMs < UNREADY_AFTER_MS) return []
-  const failing = silentMs < DEAD_AFTER_MS ? unready : dead
   const predicate = `has had a blocked event loop for ${Math.floor(silentMs / SECOND_MS)} s`
-  return [failing('event loop', 'EVENT_LOOP_BLOCKED', predicate)]
+  const check = failing('event loop', 'EVENT_LOOP_BLOCKED', predicate)
+  return [{ ...check, needsRestart: silentMs >= DEAD_AFTER_MS }]
 }
 
 /**
@@ -107,7 +115,7 @@ export function stallChecks(silentMs: number): HealthCheck[] {
  */
 export function certificateChecks(expiry: Expiry | undefined): HealthCheck[] {
   if (expiry === undefined) return []
-  return [degraded('certificate', expiry.code, `needs new TLS files: ${expiry.text}`)]
+  return [failing('certificate', expiry.code, `needs new TLS files: ${expiry.text}`)]
 }
 
 /** Only a failing one. The server stays ready for the clients that it has. */
@@ -115,7 +123,7 @@ export function connectionChecks(ports: readonly LimitedPort[]): HealthCheck[] {
   const full = ports.find(({ reachedLimit }) => reachedLimit !== undefined)
   if (full === undefined) return []
   const why = `port ${full.port} has its limit of ${full.reachedLimit} connections`
-  return [degraded('connections', 'CONNECTION_LIMIT', `rejects clients: ${why}`)]
+  return [failing('connections', 'CONNECTION_LIMIT', `rejects clients: ${why}`)]
 }
 
 export interface LimitedPort {
@@ -128,17 +136,9 @@ export function failuresOf(checks: readonly HealthCheck[]): HealthCheck[] {
   return checks.filter(({ isHealthy }) => !isHealthy)
 }
 
-const SEND_FAILURES: ReadonlySet<string> = new Set([
-  'STORE_SPACE_SHORT',
-  'STORE_DISK_FULL',
-  'SEGMENT_NOT_READY',
-  'FLUSH_STALLED',
-  'NO_WRITE_PERMISSION',
-  'REPLICAS_TOO_FEW',
-  'REPLICAS_STALLED',
-])
-
 /** Whether the server is ready, except that it may not acknowledge sends. */
-export function servesConsumers({ isReady, needsRestart, code }: HealthCheck): boolean {
-  return isReady || (!needsRestart && SEND_FAILURES.has(code))
+export function servesConsumers({ isReady, needsRestart, name, code }: HealthCheck): boolean {
+  const listed = listedCodeOf(name, code)
+  const stopsOnlySends = listed !== undefined && HEALTH_CODES[listed].impact === 'sends'
+  return isReady || (stopsOnlySends && !needsRestart)
 }

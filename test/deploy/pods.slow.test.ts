@@ -96,6 +96,8 @@ describe.skipIf(MISSING !== '')(`the chart in network namespaces${MISSING}`, () 
     // A scrape has the last snapshot, which can be older than the send.
     const scrape = () => network.scrape(release.pods(master)[0]!)
     await expect.poll(scrape, PATIENT).toContain('topic="Orders"')
+    const ofNameServer = () => network.scrape(release.pods('namesrv-0')[0]!)
+    await expect.poll(ofNameServer, PATIENT).toContain('agena_controller_etcd_up')
     await network.lose(release.pods(node))
     await release.send('second', 'agena-grpc:8081')
     release.pods(`etcd${node}`)[0]!.loseVolume()

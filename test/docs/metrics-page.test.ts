@@ -17,7 +17,9 @@ function namesLike(pattern: RegExp) {
 
 test('the tables have every series', () => {
   const tables = page.slice(page.indexOf('## Series'), page.indexOf('## Dashboards'))
-  const named = [...tables.matchAll(/`((?:agena|rocketmq)_\w+[a-z])`/g)].map(([, name]) => name)
+  const named = [...tables.matchAll(/`((?:agena|rocketmq|process)_\w+[a-z])`/g)].map(
+    ([, name]) => name,
+  )
   const series = TABLES.flatMap(({ columns }) => columns.map(({ metric }) => metric))
   expect(new Set(named)).toEqual(new Set(series))
 })

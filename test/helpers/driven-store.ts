@@ -1,4 +1,5 @@
 import { silentLogger } from '../../engine/base/logger.ts'
+import { TimeHistogram } from '../../engine/base/time-histogram.ts'
 import type { ColdRange } from '../../engine/file/cold-range.ts'
 import type { FileSystem } from '../../engine/file/file-system.ts'
 import type { MappedRegion } from '../../engine/file/mapped-region.ts'
@@ -44,6 +45,7 @@ export class DrivenStore {
   readonly progress = new LogProgress(this)
   readonly #listeners: StoreListener[] = [this.progress]
   readonly #files: FileSystem
+  readonly flushTimes = new TimeHistogram()
   readonly reads: StoreReader
   readonly holds = new Holds()
   #wantedFlushOffset = 0

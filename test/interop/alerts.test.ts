@@ -9,15 +9,13 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { ALERTS, alertRules } from '../../net/metrics/alerts.ts'
 import { RequestCode } from '../../net/protocol/request-code.ts'
-import { freePort } from '../../scripts/java/free-ports.ts'
 import { isLong } from '../helpers/crash-lane.ts'
+import { PROMETHEUS, type Prometheus, startPrometheus } from '../helpers/prometheus.ts'
 import { RawMember } from '../helpers/raw-member.ts'
 import { RunningStandalone, sendFields } from '../helpers/running-standalone.ts'
-import { findProgram, ServerProgram } from '../helpers/server-program.ts'
 import { SmallDisk } from '../helpers/small-disk.ts'
 import { temporaryFolder } from '../helpers/temporary-folder.ts'
 
-const PROMETHEUS = findProgram('prometheus')
 const MISSING = PROMETHEUS === undefined ? ' (skipped: no prometheus here)' : ''
 const SECONDS_PER_MINUTE = 3
 const PENDING_SECONDS_PER_MINUTE = isLong ? SECONDS_PER_MINUTE : 1
@@ -32,27 +30,20 @@ const STANDING = 'standing'
 const GONE = 'gone'
 const WAIT = { timeout: 120_000, interval: 500 }
 const TEST_MS_MAX = 240_000
-/** These need shards, a replica group, TLS, no readers, or a disk that fails or changes records. */
-const NOT_STAGED = new Set([
-  'ShardDown',
-  'NoMaster',
-  'TooFewInSyncReplicas',
-  'UnderReplicated',
-  'ReplicationStalled',
-  'FrequentElections',
-  'DeliveriesStalled',
-  'CorruptMessagesSkipped',
-  'BrokerServesNoReads',
-  'CertificateExpires',
-  'TierFails',
-  'TierFallsBehind',
-])
-
-/** An alert of Prometheus' API. */
-interface FiringAlert {
-  readonly state: string
-  readonly labels: { readonly alertname: string }
-}
+/** The others need more servers, TLS, or a disk that fails. */
+const STAGED = [
+  'BrokerNotReady',
+  'ConsumerFallsBehind',
+  'ConsumerStands',
+  'DeadLetters',
+  'DiskFillsUp',
+  'EventLoopBlocked',
+  'NobodyConsumes',
+  'SendsFail',
+  'UnconsumedMessagesAtRisk',
+  'UnconsumedMessagesLost',
+  'WritesAreSlow',
+]
 
 const quickMinutes = (text: string, secondsPerMinute: number) =>
   text.replaceAll(/\b(\d+)m\b/g, (_, minutes) => `${minutes * secondsPerMinute}s`)
@@ -68,36 +59,10 @@ function quickRules() {
   return alertRules(rules)
 }
 
-async function startPrometheus(folder: string, targetPort: number) {
-  const port = await freePort()
-  const config = {
-    global: { scrape_interval: '1s', evaluation_interval: '1s' },
-    rule_files: ['rules.yml'],
-    scrape_configs: [
-      { job_name: 'agena', static_configs: [{ targets: [`127.0.0.1:${targetPort}`] }] },
-    ],
-  }
-  writeFileSync(join(folder, 'rules.yml'), quickRules())
-  writeFileSync(join(folder, 'prometheus.yml'), JSON.stringify(config))
-  const words = [
-    '--config.file=prometheus.yml',
-    '--storage.tsdb.path=data',
-    `--web.listen-address=127.0.0.1:${port}`,
-  ]
-  const ready = /Server is ready to receive web requests/
-  const program = await ServerProgram.start(PROMETHEUS!, words, {
-    cwd: folder,
-    ready,
-    signal: 'SIGTERM',
-  })
-  const ask = async (path: string) => {
-    const answer = await fetch(`http://127.0.0.1:${port}/api/v1/${path}`)
-    const { data } = (await answer.json()) as { data: unknown }
-    return data
-  }
+function alertsOf(prometheus: Prometheus) {
   const firing = async () => {
-    const { alerts } = (await ask('alerts')) as { alerts: readonly FiringAlert[] }
-    return alerts.filter(({ state }) => state === 'firing').map(({ labels }) => labels.alertname)
+    const alerts = await prometheus.query('ALERTS{alertstate="firing"}')
+    return alerts.map(({ alertname }) => alertname!)
   }
   /** Some alerts end before others begin, so all that ever fired count. */
   const fired = new Set<string>()
@@ -105,7 +70,7 @@ async function startPrometheus(folder: string, targetPort: number) {
     for (const name of await firing()) fired.add(name)
     return [...fired].sort()
   }
-  return { program, ask, firing, namesOfFired }
+  return { firing, namesOfFired }
 }
 
 /** Makes every write wait, as on a busy disk. */
@@ -164,8 +129,8 @@ test.skipIf(MISSING !== '')(
       port: 0,
       routeSets: [],
     })
-    const { program, ask, firing, namesOfFired } = await startPrometheus(folder.path, port)
-    await using _program = program
+    await using prometheus = await startPrometheus(folder.path, quickRules(), [`127.0.0.1:${port}`])
+    const { firing, namesOfFired } = alertsOf(prometheus)
 
     for (let at = 0; at < 3; at += 1) {
       await running.ask(RequestCode.SEND_MESSAGE_V2, sendFields(TOPIC), Buffer.from('x'))
@@ -178,8 +143,8 @@ test.skipIf(MISSING !== '')(
     await using _late = await joinGroup(running, 'late', EXPIRING)
     await using _standing = await joinGroup(running, STANDING)
     const gone = await joinGroup(running, GONE)
-    const seen = `query?query=rocketmq_consumer_connections{consumer_group="${GONE}"}`
-    await expect.poll(() => ask(seen), WAIT).toMatchObject({ result: [{}] })
+    const seen = `rocketmq_consumer_connections{consumer_group="${GONE}"}`
+    await expect.poll(() => prometheus.query(seen), WAIT).toHaveLength(1)
     await gone[Symbol.asyncDispose]()
 
     {
@@ -191,10 +156,7 @@ test.skipIf(MISSING !== '')(
       await running.server.configure({ brokerPermission: 4 })
       // On a busy machine, a scrape that times out may also fire BrokerDown.
       const isStaged = (name: string) => name !== 'BrokerDown'
-      const staged = ALERTS.map(({ name }) => name).filter((name) => !NOT_STAGED.has(name))
-      await expect
-        .poll(async () => (await namesOfFired()).filter(isStaged), WAIT)
-        .toEqual(staged.filter(isStaged).sort())
+      await expect.poll(async () => (await namesOfFired()).filter(isStaged), WAIT).toEqual(STAGED)
     }
     await expect.poll(firing, WAIT).not.toContain('BrokerDown')
     await running.server.close()

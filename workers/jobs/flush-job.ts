@@ -95,9 +95,11 @@ class FlushLoop {
       state.setFlushing(true)
       if (isFlushing) {
         group.take(offset - flusher.flushedOffset)
+        const beganMs = performance.now()
         if (this.#isOnEventLoop) yield* this.#flushInPool(offset)
         else flusher.flushStep(offset)
         this.#lastFlushMs = performance.now()
+        state.flushTimes.record(this.#lastFlushMs - beganMs)
         if (this.#hasReaders) this.#writeMark(offset)
         state.publishFlushed(offset, timestampMs)
       } else if (!this.#isOnEventLoop) {

@@ -7,10 +7,12 @@
  *   is skipped: a client asks again, and so does the broker for its own deliveries.
  * - Every other error, such as a corrupt record, ends the read at once.
  */
+
 import { describeError, StoreError, systemErrorCode } from '../../engine/base/errors.ts'
 import { LimitedLogger } from '../../engine/base/limited-logger.ts'
 import type { Logger } from '../../engine/base/logger.ts'
 import { clearTimeout, performance, setTimeout } from '../../engine/base/real-timers.ts'
+import { TimeHistogram } from '../../engine/base/time-histogram.ts'
 
 /** Less than the 3 s that clients wait for a response. */
 export const PATIENCE_MS = 2_000
@@ -26,6 +28,8 @@ export function isPassing(error: unknown): boolean {
 export class PatientReads {
   /** Attempts that have failed. */
   failedCount = 0
+  /** @internal Durations of the reads that had to wait for the disk or the tier. */
+  readonly waitTimes = new TimeHistogram()
   readonly #log: LimitedLogger
   /** Each ends a pause. */
   readonly #pauses = new Set<() => void>()

@@ -1,5 +1,7 @@
 /** Completes reads that could not be done at once: loads what they miss, and runs them again. */
+
 import { StoreError } from '../../engine/base/errors.ts'
+import { performance } from '../../engine/base/real-timers.ts'
 import type { Missing } from '../../engine/read/log-span.ts'
 import type { PatientReads } from './patient-reads.ts'
 
@@ -30,10 +32,12 @@ export class WaitingReads {
       throw new StoreError('STORE_NOT_READY', message)
     }
     this.#count += 1
+    const beganMs = performance.now()
     try {
       return await this.#patience.repeat(() => this.#attempt(step, missing))
     } finally {
       this.#count -= 1
+      this.#patience.waitTimes.record(performance.now() - beganMs)
     }
   }
 

@@ -7,6 +7,7 @@ import { describeError, StoreError } from '../../engine/base/errors.ts'
 import { Lifecycle } from '../../engine/base/lifecycle.ts'
 import type { Logger } from '../../engine/base/logger.ts'
 import { clearImmediate, setImmediate } from '../../engine/base/real-timers.ts'
+import type { TimeHistogram } from '../../engine/base/time-histogram.ts'
 import type { ColdRange } from '../../engine/file/cold-range.ts'
 import type { RecordSource } from '../../engine/format/record-encoder.ts'
 import type { AppendOutcome } from '../../engine/log/append-outcome.ts'
@@ -239,6 +240,11 @@ export class ThreadedStore extends Lifecycle {
 
   get flushedOffset(): number {
     return this.#state.flushedOffset
+  }
+
+  /** @internal */
+  get flushTimes(): TimeHistogram {
+    return this.#state.flushTimes
   }
 
   get reputOffset(): number {

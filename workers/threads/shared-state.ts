@@ -30,8 +30,10 @@
  * so it never misses a change. Read a timestamp before its offset, so that it is never newer than
  * the offset.
  */
+
 import { assert } from '../../engine/base/assert.ts'
 import { hrtime } from '../../engine/base/real-timers.ts'
+import { HISTOGRAM_BYTES, TimeHistogram } from '../../engine/base/time-histogram.ts'
 import { I64_BYTES } from '../../engine/base/units.ts'
 
 const NS_PER_MS = 1e6
@@ -79,17 +81,21 @@ interface RecoveredOffsets {
 
 export class SharedState {
   readonly buffer: SharedArrayBuffer
+  /** @internal Durations of the log's syncs. The flush worker records them. */
+  readonly flushTimes: TimeHistogram
   readonly #offsets: BigInt64Array
   readonly #words: Int32Array
 
   /** @param buffer the state of another thread; without it, a new one is created */
   constructor(buffer?: SharedArrayBuffer) {
     const offsetBytes = OFFSET_COUNT * I64_BYTES
-    const bytes = offsetBytes + WORD_COUNT * Int32Array.BYTES_PER_ELEMENT
+    const wordsStart = offsetBytes + HISTOGRAM_BYTES
+    const bytes = wordsStart + WORD_COUNT * Int32Array.BYTES_PER_ELEMENT
     this.buffer = buffer ?? new SharedArrayBuffer(bytes)
     assert(this.buffer.byteLength === bytes, 'both threads know the same words')
     this.#offsets = new BigInt64Array(this.buffer, 0, OFFSET_COUNT)
-    this.#words = new Int32Array(this.buffer, offsetBytes, WORD_COUNT)
+    this.flushTimes = new TimeHistogram(this.buffer, offsetBytes)
+    this.#words = new Int32Array(this.buffer, wordsStart, WORD_COUNT)
     if (buffer === undefined) this.limitBuilding(Number.MAX_SAFE_INTEGER)
   }
 

@@ -3,13 +3,19 @@
 {{- $env := include "agena.nameServerEnv" . | fromYaml }}
 {{- $ports := dict "namesrv" 9876 }}
 {{- if .Values.external.enabled }}{{ $_ := set $ports "external" 9877 }}{{ end }}
+{{- $annotations := dict }}
+{{- if .Values.metrics.enabled }}
+{{- $_ := set $ports "metrics" 5559 }}
+{{- $_ := set $env "AGENA_METRICS_EXPORTER_TYPE" "PROM" }}
+{{- $annotations = dict "prometheus.io/scrape" "true" "prometheus.io/port" "5559" }}
+{{- end }}
 {{- $mounts := dict }}
 {{- $secrets := dict "tls" .Values.tls.existingSecret "etcd-user" $etcd.userSecret "etcd-ca" $etcd.caSecret "etcd-client" $etcd.certificateSecret }}
 {{- range $name, $secret := $secrets }}
 {{- if $secret }}{{ $_ := set $mounts $name (include "agena.secretVolume" $secret | fromYaml) }}{{ end }}
 {{- end }}
 {{- $container := include "agena.server" (dict "root" . "values" .Values.nameServer "args" (list "namesrv") "env" $env "ports" $ports) }}
-{{ include "agena.workload" (dict "root" . "component" "namesrv" "replicas" .Values.nameServer.replicas "values" .Values.nameServer "dataPath" "/var/lib/agena" "container" $container "mounts" $mounts "annotations" (dict)) }}
+{{ include "agena.workload" (dict "root" . "component" "namesrv" "replicas" .Values.nameServer.replicas "values" .Values.nameServer "dataPath" "/var/lib/agena" "container" $container "mounts" $mounts "annotations" $annotations) }}
 {{- end }}
 
 {{- define "agena.nameServerEnv" -}}

@@ -1,13 +1,16 @@
 {{- if .Values.metrics.podMonitor.enabled }}
-{{- $metadata := include "agena.metadata" (list . "broker" "broker") | fromYaml }}
+{{- range $component := ternary (list "broker" "namesrv") (list "broker") (eq .Values.mode "elected") }}
+{{- $metadata := include "agena.metadata" (list $ $component $component) | fromYaml }}
+---
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
-  {{- merge $metadata (dict "labels" .Values.metrics.podMonitor.labels) | toYaml | nindent 2 }}
+  {{- merge $metadata (dict "labels" $.Values.metrics.podMonitor.labels) | toYaml | nindent 2 }}
 spec:
   selector:
     matchLabels:
-      {{- include "agena.selector" (list . "broker") | nindent 6 }}
+      {{- include "agena.selector" (list $ $component) | nindent 6 }}
   podMetricsEndpoints:
     - port: metrics
+{{- end }}
 {{- end }}

@@ -2,19 +2,19 @@
 import { describeError } from '../../../engine/base/errors.ts'
 import { AGENA_VERSION } from '../../../engine/base/version.ts'
 import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
-import { BUILD, HEALTH, HEALTH_PROBLEMS } from '../../metrics/series.ts'
+import { writeHealth } from '../../metrics/health-rows.ts'
 import type { SnapshotWriter } from '../../metrics/snapshot-writer.ts'
 import {
   certificateChecks,
-  dead,
   degraded,
+  failing,
+  failingWith,
   failuresOf,
   Health,
   type HealthCheck,
   HealthChecks,
   NO_DETAILS,
   passing,
-  unready,
 } from '../../protocol/health.ts'
 import { encodeBody } from '../../protocol/json-shape.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
@@ -74,21 +74,7 @@ export class BrokerHealth implements Capability {
   }
 
   writeMetrics(writer: SnapshotWriter): void {
-    if (writer.row(BUILD)) {
-      writer.label(AGENA_VERSION)
-      writer.value(1)
-    }
-    const failures = failuresOf(this.checks)
-    if (writer.row(HEALTH)) {
-      writer.value(Number(failures.length === 0))
-      writer.value(Number(failures.every(({ isReady }) => isReady)))
-    }
-    for (const { name, code } of failures) {
-      if (!writer.row(HEALTH_PROBLEMS)) continue
-      writer.label(name)
-      writer.label(code)
-      writer.value(1)
-    }
+    writeHealth(writer, this.checks)
   }
 
   async #respond(request: RemotingCommand): Promise<RemotingCommand> {
@@ -113,11 +99,13 @@ function storeFailure({ isBuilding, isFlushing, log }: ThreadedStore): HealthChe
   const { obstacle, refusal } = log
   if (!isFlushing || !isBuilding) {
     const work = isFlushing ? 'building consume queues' : 'flushing'
-    return dead('store', refusal?.code ?? 'STORE_WORKER_FAILED', `has stopped ${work}: see its log`)
+    const code = refusal?.code ?? 'STORE_WORKER_FAILED'
+    return { ...failingWith('store', code, `has stopped ${work}: see its log`), needsRestart: true }
   }
   if (obstacle === undefined) return undefined
-  const failing = refusal === undefined ? unready : dead
-  return failing('store', obstacle.code, `rejects messages: ${describeError(obstacle)}`)
+  const check = failingWith('store', obstacle.code, `rejects messages: ${describeError(obstacle)}`)
+  // The log retries after any obstacle but a refusal.
+  return { ...check, isReady: false, needsRestart: refusal !== undefined }
 }
 
 /** A send that has timed out may show it already. With an asynchronous flush, sends continue. */
@@ -127,22 +115,22 @@ function flushFailure(
 ): HealthCheck | undefined {
   if (obstacle === undefined || others.some(({ code }) => code === 'FLUSH_STALLED'))
     return undefined
-  const failing = config.flush === 'sync' ? unready : degraded
-  return failing('store', 'FLUSH_STALLED', `waits for its disk: ${obstacle.message}`)
+  const check = config.flush === 'sync' ? failing : degraded
+  return check('store', 'FLUSH_STALLED', `waits for its disk: ${obstacle.message}`)
 }
 
 /** Sends are acknowledged meanwhile, so the broker stays ready. */
 function pauseFailure(store: ThreadedStore): HealthCheck | undefined {
   const pause = store.progress.pause
   if (pause === undefined) return undefined
-  return degraded('store', 'QUEUES_PAUSED', `cannot deliver new messages: ${describeError(pause)}`)
+  return failing('store', 'QUEUES_PAUSED', `cannot deliver new messages: ${describeError(pause)}`)
 }
 
 /** Only a failing one. As with paused queues, the broker stays ready. */
 function readChecks({ brokerPermission }: HealthParts['config']): HealthCheck[] {
   if (isReadablePermission(brokerPermission)) return []
   const text = `has no read permission (brokerPermission=${brokerPermission})`
-  return [degraded('reads', 'NO_READ_PERMISSION', text)]
+  return [failing('reads', 'NO_READ_PERMISSION', text)]
 }
 
 /** The fullest disk. How full is too full, the store decides. */

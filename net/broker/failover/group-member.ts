@@ -20,7 +20,7 @@ import {
   newView,
 } from '../../controller/replica-rules.ts'
 import { EpochList } from '../../protocol/controller.ts'
-import { degraded, type HealthCheck } from '../../protocol/health.ts'
+import { failing, type HealthCheck } from '../../protocol/health.ts'
 import { encodeBody } from '../../protocol/json-shape.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
@@ -284,7 +284,7 @@ export class GroupMember extends Lifecycle implements ElectedGroup {
   healthChecks(): HealthCheck[] {
     const { count, why } = this.#failedRefreshes
     if (count < FAILED_REFRESHES_MAX) return []
-    return [degraded('controller', 'NO_FAILOVER', `has no controller for a failover: ${why}`)]
+    return [failing('controller', 'NO_FAILOVER', `has no controller for a failover: ${why}`)]
   }
 
   /** Lets another member of the set lead. @param slaves ids of the candidates, the best first */

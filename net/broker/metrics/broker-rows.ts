@@ -4,7 +4,7 @@ import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { performance, systemClock } from '../../../engine/base/real-timers.ts'
 import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
-import { APPENDS, BROKER, DISKS, OWN_READS } from '../../metrics/series.ts'
+import { APPENDS, BROKER, DISK_READS, DISKS, FLUSHES, OWN_READS } from '../../metrics/series.ts'
 import type { SnapshotWriter } from '../../metrics/snapshot-writer.ts'
 import type { PausedCounts } from '../../remoting/remoting-server.ts'
 import { type DiskUsage, diskUsage } from '../admin/disk-usage.ts'
@@ -94,7 +94,9 @@ export class BrokerRows {
       requests,
     ]
     if (writer.row(BROKER)) for (const value of values) writer.value(value)
-    if (writer.row(APPENDS)) this.#writeAppends(writer)
+    writer.histogram(APPENDS, stats.putTimes.all)
+    writer.histogram(FLUSHES, store.flushTimes)
+    writer.histogram(DISK_READS, store.reads.patience.waitTimes)
     const { failedCount, corruptCount } = store.reads
     if (writer.row(OWN_READS)) for (const value of [failedCount, corruptCount]) writer.value(value)
     for (const [folder, { availableBytes, usedRatio }] of this.#disks) {
@@ -107,13 +109,6 @@ export class BrokerRows {
 
   close(): void {
     this.#loop.close()
-  }
-
-  #writeAppends(writer: SnapshotWriter): void {
-    const { all } = this.#parts.stats.putTimes
-    const count = all.cumulate((sum) => writer.value(sum))
-    writer.value(all.sumSeconds)
-    writer.value(count)
   }
 
   /** Looks at the file systems of the store, and at the oldest message. */

@@ -2,7 +2,9 @@
  * Metrics of the broker for Prometheus. Once a second, and only after somebody asked for them, the
  * event loop writes the numbers into shared memory. The web thread makes the text.
  */
+import type { Logger } from '../../../engine/base/logger.ts'
 import { performance } from '../../../engine/base/real-timers.ts'
+import { isFreeLabel } from '../../metrics/series.ts'
 import type { RouteSet } from '../../web/routes.ts'
 import type { Capability } from '../base/capability.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
@@ -21,7 +23,7 @@ export class Metrics implements Capability {
   async routeSet(): Promise<RouteSet> {
     this.#collector ??= this.#start()
     const { memory } = await this.#collector
-    const options = { memory, labels: labelsOf(this.#parts.config) }
+    const options = { memory, labels: labelsOf(this.#parts.config, this.#parts.logger) }
     return { module: new URL('../../metrics/metrics-routes.js', import.meta.url).href, options }
   }
 
@@ -48,15 +50,27 @@ export class Metrics implements Capability {
   }
 }
 
-/** The labels of all series: RocketMQ's, and those of the setting `metricsLabel`. */
-export function labelsOf(config: BrokerConfig): ReadonlyMap<string, string> {
-  return new Map([
-    ...config.metricsLabel.split(',').flatMap((label): [string, string][] => {
-      const [name = '', value = ''] = label.split(':')
-      return name === '' ? [] : [[name.trim().replaceAll(/\W/g, '_'), value.trim()]]
-    }),
-    ['cluster', config.clusterName],
-    ['node_type', 'broker'],
-    ['node_id', config.brokerName],
-  ])
+/**
+ * The labels of all series: RocketMQ's, and those of the setting `metricsLabel`. A name for which
+ * Prometheus would reject the scrape gets the prefix that it gives to conflicting labels itself.
+ */
+export function labelsOf(config: BrokerConfig, logger?: Logger): ReadonlyMap<string, string> {
+  const own = { cluster: config.clusterName, node_type: 'broker', node_id: config.brokerName }
+  const added = config.metricsLabel.split(',').flatMap((label): [string, string][] => {
+    const [given = '', value = ''] = label.split(':').map((part) => part.trim())
+    const name = given.replaceAll(/\W/g, '_')
+    if (name === '' || Object.hasOwn(own, name)) return []
+    if (isFreeLabel(name)) return [[name, value]]
+    logger?.warn(`metricsLabel: ${given} is reserved or invalid, and becomes exported_${name}`)
+    return [[`exported_${name}`, value]]
+  })
+  return new Map([...added, ...Object.entries(own)])
+}
+
+/**
+ * Loads the exporter's code. Node never repeats an import that has failed, so call this before
+ * clients can take all descriptors.
+ */
+export async function loadExporter(): Promise<void> {
+  await Promise.all([import('./metrics-collector.ts'), import('../../web/web-thread.ts')])
 }

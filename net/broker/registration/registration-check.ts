@@ -1,4 +1,4 @@
-import { degraded, type HealthCheck, passing, unready } from '../../protocol/health.ts'
+import { failing, type HealthCheck, passing } from '../../protocol/health.ts'
 
 const NAME = 'registration'
 
@@ -12,9 +12,7 @@ export function registrationCheck(failures: readonly string[]): HealthCheck {
   const failed = failures.find((failure) => failure !== '')
   if (failed === undefined) return passing(NAME, `is registered with ${countOf(knownCount)}`)
   const text = `is registered with ${knownCount} of ${countOf(failures.length)}: ${failed}`
-  return knownCount === 0
-    ? unready(NAME, 'NOT_REGISTERED', text)
-    : degraded(NAME, 'REGISTRATION_INCOMPLETE', text)
+  return failing(NAME, knownCount === 0 ? 'NOT_REGISTERED' : 'REGISTRATION_INCOMPLETE', text)
 }
 
 function countOf(count: number): string {

@@ -1,5 +1,6 @@
 import { performance } from '../../../engine/base/real-timers.ts'
-import { type HealthCheck, passing, unready } from '../../protocol/health.ts'
+import { failing, type HealthCheck, passing } from '../../protocol/health.ts'
+import type { HealthCode } from '../../protocol/health-codes.ts'
 import type { RemotingClient } from '../../remoting/remoting-client.ts'
 import type { Capability } from '../base/capability.ts'
 import type { Route } from '../base/routes.ts'
@@ -108,15 +109,15 @@ export class Slave implements Capability {
     const { link } = this
     const view = this.#member?.view
     if (view !== undefined && view.master === undefined) {
-      return unready('master', 'NO_MASTER', 'is not replicating: its group has no master')
+      return failing('master', 'NO_MASTER', 'is not replicating: its group has no master')
     }
     // Without a controller, an idle master is silent for seconds.
     if (!(view === undefined ? link.isConnected : this.isMasterHeard)) {
       const why = link.failure === '' ? '' : `: ${link.failure}`
-      return unready('master', 'NOT_REPLICATING', `is not replicating from its master${why}`)
+      return failing('master', 'NOT_REPLICATING', `is not replicating from its master${why}`)
     }
-    const but = (code: string, text: string) => {
-      return unready('master', code, `replicates from ${link.address}, but ${text}`)
+    const but = (code: HealthCode, text: string) => {
+      return failing('master', code, `replicates from ${link.address}, but ${text}`)
     }
     const { failure } = this.#tables
     if (failure !== '') return but('NOT_REPLICATING', `not its tables: ${failure}`)

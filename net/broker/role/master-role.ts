@@ -1,7 +1,7 @@
 import { describeError } from '../../../engine/base/errors.ts'
 import { compareBacklogs } from '../../controller/group-rules.ts'
 import { type GroupView, isMaster, mustReconnect } from '../../controller/replica-rules.ts'
-import { degraded, type HealthCheck } from '../../protocol/health.ts'
+import { failing, type HealthCheck } from '../../protocol/health.ts'
 import type { RequestHandler } from '../../remoting/request-routes.ts'
 import { assertDurable, DEPOSED, type Durability } from '../base/durability.ts'
 import type { Route } from '../base/routes.ts'
@@ -93,7 +93,7 @@ export class MasterRole implements Role {
     const isGroup = config.totalReplicas > 1 || set.length > 1 || this.slaveIds.length > 0
     if (!isGroup || this.successors.some((id) => set.includes(id))) return []
     const text = 'has no successor: no slave is connected, in sync and able to write'
-    return [degraded('failover', 'NO_FAILOVER', text)]
+    return [failing('failover', 'NO_FAILOVER', text)]
   }
 
   decide(handler: RequestHandler): RequestHandler {

@@ -2,7 +2,7 @@
  * Why a master whose log takes messages does not acknowledge sends. Each check reads the state by
  * which the send path itself decides.
  */
-import { type HealthCheck, unready } from '../../protocol/health.ts'
+import { failing, type HealthCheck } from '../../protocol/health.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { DEPOSED, type Durability } from '../base/durability.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
@@ -26,15 +26,15 @@ export function sendChecks({ config, durability, waits }: SendChecksParts): Heal
 function permissionCheck({ brokerPermission }: SendChecksParts['config']): HealthCheck | undefined {
   if (isWritablePermission(brokerPermission)) return undefined
   const text = `has no write permission (brokerPermission=${brokerPermission})`
-  return unready('permission', 'NO_WRITE_PERMISSION', text)
+  return failing('permission', 'NO_WRITE_PERMISSION', text)
 }
 
 function durabilityCheck(durability: Durability): HealthCheck | undefined {
   const { refusal, shortage, absentIds, overdue } = durability
   if (refusal?.responseCode === DEPOSED.code) {
-    return unready('master', 'MASTER_CHANGING', 'rejects messages: another broker takes over')
+    return failing('master', 'MASTER_CHANGING', 'rejects messages: another broker takes over')
   }
-  const tooFew = (text: string) => unready('replicas', 'REPLICAS_TOO_FEW', text)
+  const tooFew = (text: string) => failing('replicas', 'REPLICAS_TOO_FEW', text)
   if (refusal !== undefined) return tooFew(`rejects messages: ${refusal.message}`)
   if (shortage !== undefined) return tooFew(`${UNACKNOWLEDGED}: they are ${shortage.remark}`)
   if (absentIds.length > 0) {
@@ -42,11 +42,11 @@ function durabilityCheck(durability: Durability): HealthCheck | undefined {
   }
   if (overdue === undefined) return undefined
   return overdue.code === ResponseCode.FLUSH_DISK_TIMEOUT
-    ? unready('flush', 'FLUSH_STALLED', `${UNACKNOWLEDGED}: a flush has timed out, and not ended`)
-    : unready('replicas', 'REPLICAS_STALLED', `${UNACKNOWLEDGED}: they are ${overdue.remark}`)
+    ? failing('flush', 'FLUSH_STALLED', `${UNACKNOWLEDGED}: a flush has timed out, and not ended`)
+    : failing('replicas', 'REPLICAS_STALLED', `${UNACKNOWLEDGED}: they are ${overdue.remark}`)
 }
 
 function segmentCheck({ segmentDelay }: SendChecksParts['waits']): HealthCheck | undefined {
   if (segmentDelay === undefined) return undefined
-  return unready('segment', 'SEGMENT_NOT_READY', `${UNACKNOWLEDGED}: ${segmentDelay}`)
+  return failing('segment', 'SEGMENT_NOT_READY', `${UNACKNOWLEDGED}: ${segmentDelay}`)
 }

@@ -2,8 +2,7 @@
  * Distribution of append times in the last whole minute, in the format of StoreStatsService
  * (`putMessageDistributeTime`, `putLatency99`).
  */
-import { APPEND_BOUNDS_SECONDS } from '../../metrics/series.ts'
-import { TimeHistogram } from './time-histogram.ts'
+import { TimeHistogram } from '../../../engine/base/time-histogram.ts'
 
 /** Name of each range, and the time in milliseconds below which an append belongs to it. */
 const RANGES: readonly (readonly [name: string, belowMs: number])[] = [
@@ -45,7 +44,7 @@ export class PutTimes {
   /** The longest append since the start, in milliseconds. */
   maxMs = 0
   /** All appends since the start, for metrics. */
-  readonly all = new TimeHistogram(APPEND_BOUNDS_SECONDS)
+  readonly all = new TimeHistogram()
   #current = emptyCounts()
   #lastMinute = emptyCounts()
 

@@ -4,7 +4,7 @@ import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import type { TierStatus } from '../../../workers/tier/tier-status.ts'
 import { TIER } from '../../metrics/series.ts'
 import type { SnapshotWriter } from '../../metrics/snapshot-writer.ts'
-import { degraded, type HealthCheck, passing } from '../../protocol/health.ts'
+import { failing, failingWith, type HealthCheck, passing } from '../../protocol/health.ts'
 import type { Capability } from '../base/capability.ts'
 import type { RuntimeRows } from '../base/runtime-rows.ts'
 
@@ -29,11 +29,11 @@ export function tierCheck(
   intervalMs: number,
 ): HealthCheck {
   if (problem !== undefined) {
-    return degraded('tier', problem.code, `cannot use its tier: ${describeError(problem)}`)
+    return failingWith('tier', problem.code, `cannot use its tier: ${describeError(problem)}`)
   }
   if (lagMs > Math.max(SLOW_MS_MIN, SLOW_INTERVAL_COUNT * intervalMs)) {
     const text = `uploads to its tier with a lag of ${Math.round(lagMs / SECOND_MS)} s`
-    return degraded('tier', 'TIER_SLOW', text)
+    return failing('tier', 'TIER_SLOW', text)
   }
   return passing('tier', isWriter ? 'uploads to its tier' : 'reads its tier')
 }

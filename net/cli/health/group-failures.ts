@@ -2,9 +2,9 @@
 import {
   degraded,
   type ExpectedGroup,
+  failing,
   type Health,
   type HealthCheck,
-  unready,
 } from '../../protocol/health.ts'
 import { MASTER_ID } from '../../protocol/topic-route.ts'
 
@@ -46,7 +46,7 @@ export function groupFailures(
     checks.push(...shardFailures(brokerName, servers, expected))
     if (readOnly.has(brokerName)) {
       const text = 'has no write permission in the routes of a name server'
-      checks.push(unready('permission', 'NO_WRITE_PERMISSION', text))
+      checks.push(failing('permission', 'NO_WRITE_PERMISSION', text))
     }
     return checks.length === 0 ? [] : [{ brokerName, checks }]
   })
@@ -69,7 +69,7 @@ function shardFailures(
   const replicated = shards.find(({ brokerName }) => hasSlave(brokerName))
   if (replicated === undefined || hasSlave(name)) return []
   const text = `has no slave, unlike shard ${replicated.brokerName}: its messages have no replica`
-  return [degraded('brokers', 'SHARD_NOT_REPLICATED', text)]
+  return [failing('brokers', 'SHARD_NOT_REPLICATED', text)]
 }
 
 /** @param views the members at each name server that has some */
@@ -78,10 +78,10 @@ function memberFailures(
   expectedCount: number,
 ): HealthCheck[] {
   const count = Math.max(0, ...views.map(({ size }) => size))
-  if (count === 0) return [unready('brokers', 'BROKER_MISSING', 'is missing')]
+  if (count === 0) return [failing('brokers', 'BROKER_MISSING', 'is missing')]
   const checks: HealthCheck[] = []
   if (!views.some((members) => members.has(MASTER_ID))) {
-    checks.push(unready('master', 'NO_MASTER', 'has no master'))
+    checks.push(failing('master', 'NO_MASTER', 'has no master'))
   }
   if (count < expectedCount) {
     const text = `has only ${count} of ${expectedCount} replicas registered`

@@ -2,7 +2,7 @@
 
 import { describeError } from '../../../engine/base/errors.ts'
 import { ClusterInfo } from '../../protocol/cluster-info.ts'
-import { dead, type ExpectedGroup, Health, NO_DETAILS, unready } from '../../protocol/health.ts'
+import { type ExpectedGroup, failing, Health, NO_DETAILS } from '../../protocol/health.ts'
 import { decodeBody } from '../../protocol/json-shape.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
@@ -40,7 +40,7 @@ export interface Survey {
 
 const NO_OWN_BROKER: GroupHealth = {
   brokerName: '',
-  checks: [unready('brokers', 'BROKER_MISSING', 'is not registered: it is starting, or gone')],
+  checks: [failing('brokers', 'BROKER_MISSING', 'is not registered: it is starting, or gone')],
 }
 
 export async function survey(client: RemotingClient, options: SurveyOptions): Promise<Survey> {
@@ -129,7 +129,7 @@ class Asker {
       )
       if (code !== ResponseCode.SUCCESS) {
         const text = `does not list its brokers (code ${code}): if it is a broker, use --broker`
-        return { checks: [dead('answer', 'SERVER_UNREACHABLE', text)] }
+        return { checks: [failing('answer', 'SERVER_UNREACHABLE', text)] }
       }
       // The name server of RocketMQ 4 never responds to a request that it does not know.
       const health = isVersion4(version) ? {} : await this.#health(address)
@@ -158,7 +158,11 @@ async function responseOf(
     return { ...server, ...(await ask()) }
   } catch (error) {
     if (!(error instanceof RemotingError)) throw error
-    const check = dead('answer', 'SERVER_UNREACHABLE', `does not respond: ${describeError(error)}`)
+    const check = failing(
+      'answer',
+      'SERVER_UNREACHABLE',
+      `does not respond: ${describeError(error)}`,
+    )
     return { ...server, checks: [check], isAbsent: error.code === 'REMOTING_CONNECT_FAILED' }
   }
 }

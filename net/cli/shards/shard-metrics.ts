@@ -27,7 +27,7 @@ export class ShardMetrics implements Closable {
 
   constructor(configs: readonly BrokerConfig[], logger: Logger) {
     const memory = new SharedArrayBuffer(configs.length * Int32Array.BYTES_PER_ELEMENT)
-    this.#options = { ports: new Int32Array(memory), labels: configs.map(labelsOf) }
+    this.#options = { ports: new Int32Array(memory), labels: configs.map((one) => labelsOf(one)) }
     this.#logger = logger
     this.#web = new BrokerWeb(logger)
   }

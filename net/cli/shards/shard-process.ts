@@ -6,7 +6,7 @@ import { AgenaError } from '../../../engine/base/errors.ts'
 import { performance } from '../../../engine/base/real-timers.ts'
 import type { Follower } from '../../broker/sharing/shard-link.ts'
 import { SHARD_KEY_VARIABLE } from '../../protocol/grpc-port.ts'
-import { type HealthCheck, unready } from '../../protocol/health.ts'
+import { failing, type HealthCheck } from '../../protocol/health.ts'
 import { ReportedHealth } from '../health/reported-health.ts'
 import { ShardError } from './errors.ts'
 import { RemoteCalls } from './remote-calls.ts'
@@ -83,7 +83,7 @@ export class ShardProcess {
 
   /** The checks of its broker, each with its title. */
   healthChecks(): readonly HealthCheck[] {
-    const down = unready('process', 'SHARD_DOWN', 'has exited, and is restarted')
+    const down = failing('process', 'SHARD_DOWN', 'has exited, and is restarted')
     const checks = this.#child.connected ? this.#health.checks : [down]
     return checks.map((check) => ({ ...check, text: `${this.title} ${check.text}` }))
   }

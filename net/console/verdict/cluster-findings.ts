@@ -1,5 +1,7 @@
 /** Problems of name servers, brokers and replication. */
+
 import { isError } from '../../../engine/base/realms.ts'
+import { listedCodeOf, remedyOf } from '../../protocol/health-codes.ts'
 import type { Finding, Sentence, Step } from '../answers.ts'
 import { chineseHealthAdvice } from '../text/chinese/health.ts'
 import { counted } from '../text/duration.ts'
@@ -120,12 +122,14 @@ function healthProblems({ healthFailures = [], isMaster }: BrokerWatch): Problem
       name === 'tier'
         ? sentence('has a <tiered storage problem> ({code})', { code })
         : sentence('is <degraded> ({code})', { code })
-    const advice = language() === 'en' ? [] : [chineseHealthAdvice(code)]
+    const known = listedCodeOf(name, code)
+    const reason = t('The broker {reason}.', { reason: text })
+    const english = known === undefined ? reason : sentences(reason, remedyOf(known))
     return {
       kind: `health ${code}`,
       isUrgent: isMaster && !isReady,
       says: isReady ? impaired : blocked,
-      detail: sentences(...advice, t('The broker {reason}.', { reason: text })),
+      detail: language() === 'en' ? english : sentences(chineseHealthAdvice(known), reason),
     }
   })
 }

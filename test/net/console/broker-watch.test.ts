@@ -4,7 +4,7 @@ import { calmSentence } from '../../../net/console/verdict/calm-sentence.ts'
 import { clusterFindings } from '../../../net/console/verdict/cluster-findings.ts'
 import { BrokerWatch } from '../../../net/console/watch/broker-watch.ts'
 import { KnownBrokers } from '../../../net/console/watch/known-brokers.ts'
-import { type HealthCheck, unready } from '../../../net/protocol/health.ts'
+import { failing, type HealthCheck } from '../../../net/protocol/health.ts'
 
 const BROKER = { clusterName: 'c', brokerName: 'a', brokerId: 0, address: '192.0.2.1:1' }
 
@@ -69,9 +69,9 @@ test("the verdict is the broker's own, and a guess from the disk only for Rocket
   }
   expect(urgentOf({})).toEqual(['By default, brokers reject sends from 90 % on.'])
   expect(urgentOf({ healthProblems: '[]' })).toEqual([])
-  const failure = unready('permission', 'NO_WRITE_PERMISSION', 'has no write permission')
+  const failure = failing('permission', 'NO_WRITE_PERMISSION', 'has no write permission')
   expect(urgentOf({ healthProblems: JSON.stringify([failure]) })).toEqual([
-    'The broker has no write permission.',
+    expect.stringContaining('The broker has no write permission. Set brokerPermission to 6'),
   ])
 })
 
@@ -84,7 +84,7 @@ test('a held log is reported with its reason, once', () => {
     return clusterFindings(facts).flatMap(({ detail }) => detail)
   }
   expect(detailsOf()).toEqual(['The reason: a group lags.'])
-  expect(detailsOf(unready('store', 'STORE_SPACE_SHORT', 'is full; a group lags'))).toEqual([
-    'The broker is full; a group lags.',
+  expect(detailsOf(failing('store', 'STORE_SPACE_SHORT', 'is full; a group lags'))).toEqual([
+    'The broker is full; a group lags. Free disk space, or shorten the retention.',
   ])
 })

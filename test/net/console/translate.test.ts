@@ -1,4 +1,3 @@
-import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { failureText, invalid } from '../../../net/console/refusals.ts'
 import { inLanguage } from '../../../net/console/request-language.ts'
@@ -11,7 +10,7 @@ import { t } from '../../../net/console/text/translate.ts'
 import { clusterFindings } from '../../../net/console/verdict/cluster-findings.ts'
 import { groupFinding } from '../../../net/console/verdict/group-finding.ts'
 import type { BrokerWatch } from '../../../net/console/watch/broker-watch.ts'
-import { unready } from '../../../net/protocol/health.ts'
+import { failing } from '../../../net/protocol/health.ts'
 import { factsWith, inspectionWith } from './group-facts.ts'
 
 const inChinese = <T>(write: () => T): T => inLanguage('zh-CN', write)
@@ -55,7 +54,7 @@ test('a finding keeps its links and its emphasis in Chinese word order', () => {
 function healthDetailOf(code: string): unknown {
   const watch = {
     broker: { address: '127.0.0.1:10911', brokerName: 'shop' },
-    healthFailures: [unready('store', code, 'has a reason')],
+    healthFailures: [{ ...failing('store', 'STORE_DISK_FULL', 'has a reason'), code }],
     isLive: true,
     isMaster: true,
     rejected: { count: 0 },
@@ -66,15 +65,12 @@ function healthDetailOf(code: string): unknown {
   return clusterFindings(facts)[0]!.detail[0]
 }
 
-test('each health code of a broker has its cause and remedy in Chinese', () => {
-  expect(healthDetailOf('STORE_DISK_FULL')).toBe('The broker has a reason.')
+test('a failed health check has its remedy in both languages', () => {
+  expect(healthDetailOf('STORE_DISK_FULL')).toMatch(/^The broker has a reason. Free disk space/)
   const chinese = (code: string) => inChinese(() => healthDetailOf(code))
   expect(chinese('STORE_DISK_FULL')).toMatch(/^磁盘空间不足。请.+：has a reason。$/)
-  const manual = readFileSync(new URL('../../../../docs/operating.md', import.meta.url), 'utf8')
-  const rows = manual.split('\n').filter((line) => /\| (yes|no) +\| (yes|no) /.test(line))
-  const codes = rows.flatMap((row) => row.split('|')[1]!.match(/[A-Z_]+(?=`)/g) ?? [])
-  const ofOthers = ['SHARD_DOWN', 'ROUTES_NOT_READY', 'ETCD_UNAVAILABLE']
-  expect(codes.filter((code) => chinese(code) === chinese('UNKNOWN'))).toEqual(ofOthers)
+  expect(chinese('STORE_WORKER_FAILED')).toBe(chinese('STORE_IO_FAILED'))
+  expect(healthDetailOf('OF_A_NEWER_RELEASE')).toBe('The broker has a reason.')
 })
 
 test('an error is Chinese for its reader, and English for the log', () => {

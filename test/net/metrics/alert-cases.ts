@@ -291,6 +291,27 @@ export const ALERT_CASES: readonly AlertCase[] = [
     labels: ON_FIRST,
   },
   { name: 'TierFallsBehind', series: { [TIER_LAG]: '120x20' }, at: 18 },
+  {
+    name: 'NameServerDown',
+    series: { 'up{instance="n"}': '1 0x9', 'agena_ready{instance="n", node_type="namesrv"}': '1' },
+    at: 5,
+    summary: 'the name server at n is down',
+    labels: { instance: 'n' },
+  },
+  {
+    name: 'RoutesReadOnly',
+    series: { [`agena_namesrv_read_only${FIRST}`]: '0 1x20' },
+    at: 10,
+    summary: 'the routes of a name server allow no sends to b',
+    labels: ON_BROKER,
+  },
+  {
+    name: 'NoMaster',
+    series: { [`agena_namesrv_master_registered${FIRST}`]: '1 0x20' },
+    at: 5,
+    summary: 'b has no master, so sends fail',
+    labels: ON_BROKER,
+  },
 
   // An alert keeps firing for as long as its fault lasts.
   {

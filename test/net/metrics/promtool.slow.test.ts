@@ -2,16 +2,19 @@
  * Goal: Prometheus accepts the metrics and the rules, and each alert fires for its fault alone.
  * Method: promtool, with a scrape of a running broker and with made-up series.
  */
-import { execFileSync, spawnSync } from 'node:child_process'
+
+import { spawnSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { ALERTS, alertRules } from '../../../net/metrics/alerts.ts'
 import { grafanaBoard } from '../../../net/metrics/grafana-board.ts'
+import { HEALTH_CODES } from '../../../net/protocol/health-codes.ts'
 import { RunningStandalone } from '../../helpers/running-standalone.ts'
 import { findProgram } from '../../helpers/server-program.ts'
 import { temporaryFolder } from '../../helpers/temporary-folder.ts'
 import { ALERT_CASES, type AlertCase } from './alert-cases.ts'
+import { healthScenes, rollingRestart } from './health-scenes.ts'
 
 const PROMTOOL = findProgram('promtool')
 const MISSING = PROMTOOL === undefined ? ' (skipped: no promtool here)' : ''
@@ -42,27 +45,34 @@ function ruleTest({ name, series, at, unit = 'm', summary, labels }: AlertCase) 
   }
 }
 
-test.skipIf(MISSING !== '')(`each alert fires for its fault, and only then${MISSING}`, () => {
+/** What promtool reports about these tests of the shipped rules; empty if they pass. */
+function failuresIn(tests: readonly object[], interval: string): string {
   using folder = temporaryFolder('rules')
-  expect(new Set(ALERT_CASES.map(({ name }) => name))).toEqual(
+  const file = { rule_files: ['agena.yml'], evaluation_interval: interval, tests }
+  writeFileSync(join(folder.path, 'agena.yml'), alertRules())
+  writeFileSync(join(folder.path, 'tests.json'), JSON.stringify(file))
+  const options = { cwd: folder.path, encoding: 'utf8' } as const
+  const { status, stdout, stderr } = spawnSync(PROMTOOL!, ['test', 'rules', 'tests.json'], options)
+  return status === 0 ? stderr : `${status}: ${stdout}${stderr}`
+}
+
+test.skipIf(MISSING !== '')(`each alert fires for its fault, and only then${MISSING}`, () => {
+  const ofHealth = Object.values(HEALTH_CODES).map(({ alert }) => alert)
+  expect(new Set([...ALERT_CASES.map(({ name }) => name), ...ofHealth])).toEqual(
     new Set(ALERTS.map(({ name }) => name)),
   )
-  writeFileSync(join(folder.path, 'agena.yml'), alertRules())
   for (const step of ['m', 'h']) {
     const tests = ALERT_CASES.filter(({ unit = 'm' }) => unit === step).map(ruleTest)
-    const file = { rule_files: ['agena.yml'], evaluation_interval: `1${step}`, tests }
-    writeFileSync(join(folder.path, `${step}.json`), JSON.stringify(file))
+    expect(failuresIn(tests, `1${step}`)).toBe('')
   }
-  const options = { cwd: folder.path, encoding: 'utf8' } as const
-  const checked = execFileSync(PROMTOOL!, ['check', 'rules', 'agena.yml'], options)
-  expect(checked).toContain(`${ALERTS.length} rules`)
-  const { status, stdout, stderr } = spawnSync(
-    PROMTOOL!,
-    ['test', 'rules', 'm.json', 'h.json'],
-    options,
-  )
-  expect(stderr).toBe('')
-  expect({ status, stdout }).toMatchObject({ status: 0 })
+})
+
+test.skipIf(MISSING !== '')(`each health code fires one alert, until it ends${MISSING}`, () => {
+  expect(failuresIn(healthScenes(), '1m')).toBe('')
+})
+
+test.skipIf(MISSING !== '')(`a rolling restart fires no alert${MISSING}`, () => {
+  expect(failuresIn([rollingRestart()], '15s')).toBe('')
 })
 
 test.skipIf(MISSING !== '')(`Prometheus understands the board's expressions${MISSING}`, () => {

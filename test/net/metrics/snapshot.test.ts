@@ -2,16 +2,11 @@
  * Goal: readers get whole snapshots, and the text that Prometheus expects.
  * Method: a writer and a reader on the same memory.
  */
+
 import { expect, test } from 'vitest'
+import { TIME_BOUNDS_SECONDS } from '../../../engine/base/time-histogram.ts'
 import { metricsText } from '../../../net/metrics/metrics-text.ts'
-import {
-  APPEND_BOUNDS_SECONDS,
-  APPENDS,
-  DELIVERIES,
-  HEALTH,
-  REQUEST_QUEUES,
-  TOPICS,
-} from '../../../net/metrics/series.ts'
+import { APPENDS, DELIVERIES, HEALTH, REQUEST_QUEUES, TOPICS } from '../../../net/metrics/series.ts'
 import { allocateMetrics, heartbeatOf } from '../../../net/metrics/snapshot-layout.ts'
 import { SnapshotReader } from '../../../net/metrics/snapshot-reader.ts'
 import { SnapshotWriter } from '../../../net/metrics/snapshot-writer.ts'
@@ -90,7 +85,7 @@ test('a histogram has its buckets, sum and count', () => {
   const { writer, reader } = open()
   writer.begin()
   writer.row(APPENDS)
-  for (let place = 0; place <= APPEND_BOUNDS_SECONDS.length; place += 1) writer.value(place)
+  for (let place = 0; place <= TIME_BOUNDS_SECONDS.length; place += 1) writer.value(place)
   writer.value(0.5)
   writer.value(15)
   writer.publish()

@@ -2,7 +2,9 @@
  * Goal: `/metrics` has what happened in the broker, with RocketMQ's names and labels.
  * Method: raw requests to a running broker, and scrapes of the server in its thread.
  */
+import { existsSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { labelsOf } from '../../../../net/broker/metrics/metrics.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { createResponse } from '../../../../net/remoting/remoting-command.ts'
 import { clockOfFile } from '../../../helpers/clock-of-file.ts'
@@ -123,7 +125,7 @@ describe('the series that RocketMQ has, too', () => {
       if (name === 'rocketmq_send_to_dlq_messages_total') own.push('topic')
       const ofJava = JAVA_SERIES.get(name)
       if (ofJava !== undefined) expect([name, ...own.sort()]).toEqual([name, ...ofJava])
-      else expect(name).toMatch(/^agena_|^rocketmq_(half|commit|rollback)_messages/)
+      else expect(name).toMatch(/^(agena|process)_|^rocketmq_(half|commit|rollback)_messages/)
     }
   })
 })
@@ -188,4 +190,31 @@ test('PROM opens the port, and a broker whose port is taken works without', asyn
     .at(-1)!
   const scraped = await fetch(address)
   expect(await scraped.text()).toContain(`node_id="${free.server.broker.config.brokerName}"`)
+})
+
+test('has the latency of flushes and of waiting reads, and the costs of the process', async () => {
+  const firstOf = async (name: string) => (await valuesOf(name, {}))[0]
+  const { store } = running.server.broker
+  await send(newName('Orders'), 1)
+  store.wantFlush(store.log.writtenOffset)
+  await expect.poll(() => firstOf('agena_flush_seconds_sum')).toBeGreaterThan(0)
+  const readCount = await firstOf('agena_disk_read_seconds_count')
+  const loads = [Promise.resolve()]
+  await store.reads.run((missing) => {
+    for (const load of loads.splice(0)) missing.addPending(load)
+  })
+  await expect.poll(() => firstOf('agena_disk_read_seconds_count')).toBeGreaterThan(readCount!)
+  const { user, system } = process.cpuUsage()
+  expect(await firstOf('process_cpu_seconds_total')).toBeGreaterThanOrEqual((user + system) / 1e6)
+  if (!existsSync('/proc/self/fd')) return
+  expect(await firstOf('process_resident_memory_bytes')).toBeGreaterThan(1e7)
+  expect(await firstOf('process_open_fds')).toBeLessThan((await firstOf('process_max_fds'))!)
+})
+
+test('renames each label of metricsLabel for which Prometheus would reject the scrape', () => {
+  const taken = ['version', 'topic', 'le', 'storage_medium', '__name__', '1st']
+  const metricsLabel = [...taken, 'type', 'cluster'].map((name) => `${name}:x`).join()
+  const labels = labelsOf({ ...running.server.broker.config, metricsLabel })
+  const added = [...labels.keys()].filter((name) => labels.get(name) === 'x')
+  expect(added).toEqual([...taken.map((name) => `exported_${name}`), 'type'])
 })
