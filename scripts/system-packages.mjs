@@ -31,7 +31,16 @@ const PACKAGES = {
     'chromium',
   ],
   interop: ['etcd-server', 'prometheus', 'iproute2', 'nginx', 'haproxy'],
-  reference: ['etcd-server', 'iproute2', 'haproxy', 'openssl', 'gcc', 'libc6-dev', 'libfuse3-dev'],
+  reference: [
+    'etcd-server',
+    'prometheus',
+    'iproute2',
+    'haproxy',
+    'openssl',
+    'gcc',
+    'libc6-dev',
+    'libfuse3-dev',
+  ],
 }
 
 export function missingPackages(suites) {

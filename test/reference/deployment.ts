@@ -1,11 +1,14 @@
 /** The servers of the reference deployment, set up by the production checklist. */
+
 import { readFileSync } from 'node:fs'
+import { alertRules } from '../../net/metrics/alerts.ts'
 import { Elections } from '../../scripts/replicas/elections.ts'
 import { ADMIN, CLUSTER_NAME } from '../crash/cluster/servers/settings.ts'
 import type { TrialNetwork } from '../crash/trials/trial-network.ts'
 import { runAgena } from '../helpers/agena-process.ts'
 import { EtcdCluster } from '../helpers/etcd-cluster.ts'
 import { type Http2Proxy, startHttp2Proxy } from '../helpers/http2-proxy.ts'
+import { type Prometheus, startPrometheus } from '../helpers/prometheus.ts'
 import { Broker, pairsOf, Server, type Settings, type Site } from './servers.ts'
 
 const MEMBERS = ['one', 'two', 'three']
@@ -23,6 +26,10 @@ export const dnsName = (host: string): string => `${host}.mq.test`
 export const grpcEndpoint = (host: string): string => `${dnsName(host)}:8081`
 export const NAME_SERVERS = NAME_SERVER_PORTS.map((port) => `${dnsName(OWN_HOST)}:${port}`)
 
+export const metricsTarget = (host: string, port = 5_557): string => `${dnsName(host)}:${port}`
+const metricsPortOf = (nameServerPort: number): number => nameServerPort + 100
+const BROKER_TARGETS = [...MEMBERS, 'single'].map((host) => metricsTarget(host))
+
 const BROKER_SETTINGS = {
   namesrvAddr: NAME_SERVERS.join(';'),
   accessControl: 'enforce',
@@ -30,6 +37,7 @@ const BROKER_SETTINGS = {
   innerClientAuthenticationCredentials: '{"accessKey":"brokers","secretKey":"brokers-example"}',
   autoCreateTopicEnable: false,
   autoCreateSubscriptionGroup: false,
+  metricsExporterType: 'PROM',
   'tls.ha.enable': true,
 }
 const MEMBER_SETTINGS = {
@@ -52,6 +60,7 @@ export interface Machines {
 interface Services {
   readonly etcd: EtcdCluster
   readonly balancer: Http2Proxy
+  readonly prometheus: Prometheus
   readonly tls: Settings
 }
 
@@ -68,9 +77,10 @@ export class Deployment extends Elections<Broker> {
   readonly caPath: string
   /** The source address of all clients. */
   readonly clientAddress: string
+  readonly #prometheus: Prometheus
   readonly #sampling: NodeJS.Timeout
 
-  /** Starts etcd and the balancer only. */
+  /** Starts etcd, the balancer and Prometheus only. */
   static async create(site: Site, machines: Machines): Promise<Deployment> {
     const { network } = machines
     const etcd = await EtcdCluster.start()
@@ -91,7 +101,11 @@ export class Deployment extends Elections<Broker> {
       'tls.server.keyPath': keyPath,
       'tls.client.trustCertPath': etcd.issuer.caPath,
     }
-    return new Deployment(site, machines, { etcd, balancer, tls })
+    const prometheus = await startPrometheus(site.folder, alertRules(), [
+      ...BROKER_TARGETS,
+      ...NAME_SERVER_PORTS.map((port) => metricsTarget(OWN_HOST, metricsPortOf(port))),
+    ])
+    return new Deployment(site, machines, { etcd, balancer, prometheus, tls })
   }
 
   private constructor(site: Site, machines: Machines, services: Services) {
@@ -107,6 +121,7 @@ export class Deployment extends Elections<Broker> {
     this.site = site
     this.etcd = services.etcd
     this.balancer = services.balancer
+    this.#prometheus = services.prometheus
     this.caPath = caPath
     this.clientAddress = machines.network.hostOf(OWN_HOST)
     this.nameServers = NAME_SERVER_PORTS.map((port) => nameServerAt(port, site, services))
@@ -127,6 +142,15 @@ export class Deployment extends Elections<Broker> {
     // The costs of a member are comparable only if it has the same role in each run.
     await this.handOverTo(this.members[0]!)
     await this.whenWhole()
+    for (const target of BROKER_TARGETS) await this.whenMonitored(`up{instance="${target}"} == 1`)
+  }
+
+  /** Waits until an expression has a result in Prometheus. */
+  async whenMonitored(expression: string): Promise<void> {
+    await this.site.findings.insist('monitoring', async () => {
+      const found = await this.#prometheus.query(expression)
+      return found.length > 0 || `no result for ${expression}`
+    })
   }
 
   async whenWhole(): Promise<void> {
@@ -154,6 +178,7 @@ export class Deployment extends Elections<Broker> {
   override async [Symbol.asyncDispose](): Promise<void> {
     clearInterval(this.#sampling)
     await Promise.all([...this.brokers, ...this.nameServers].map((one) => one.stop('SIGKILL')))
+    await this.#prometheus[Symbol.asyncDispose]()
     await this.balancer[Symbol.asyncDispose]()
     await this.etcd[Symbol.asyncDispose]()
     await super[Symbol.asyncDispose]()
@@ -161,11 +186,17 @@ export class Deployment extends Elections<Broker> {
 }
 
 function nameServerAt(port: number, site: Site, { etcd, tls }: Services): Server {
-  return new Server(site, `namesrv-${port}`, [
+  const words = [
     ...['namesrv', '--host', '0.0.0.0', '--port', `${port}`, '--controller', etcd.urls.join(';')],
     ...Object.entries(etcd.files).flatMap(([name, path]) => [`--etcd-${name}`, path]),
     ...pairsOf(tls).flatMap((pair) => ['--set', pair]),
-  ])
+  ]
+  // An older release ignores variables that it does not know, unlike arguments.
+  const env = [
+    'AGENA_METRICS_EXPORTER_TYPE=PROM',
+    `AGENA_METRICS_PROM_EXPORTER_PORT=${metricsPortOf(port)}`,
+  ]
+  return new Server(site, `namesrv-${port}`, words, ['env', ...env])
 }
 
 /** Members advertise their names, as in the chart; the others their addresses, as by default. */

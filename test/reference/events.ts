@@ -1,6 +1,8 @@
 /** What happens to the deployment. Each event leaves it as it was, but for its build. */
+
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Deployment } from './deployment.ts'
+import { packageRoot } from '../../scripts/package-root.ts'
+import { type Deployment, metricsTarget } from './deployment.ts'
 import type { Broker } from './servers.ts'
 import { type Application, type Backlog, PROFILES } from './traffic.ts'
 
@@ -33,10 +35,12 @@ export const EVENTS: Readonly<Record<string, Event>> = {
   'master-killed': async (scene) => kill(scene, (await scene.deployment.term()).master),
   'single-killed': (scene) => kill(scene, scene.deployment.single),
   'stalled-flush': stallFlushWithMemberDown,
-  'etcd-away': async ({ deployment: { etcd }, faultMs }) => {
+  'etcd-away': async (scene) => {
+    const { etcd } = scene.deployment
     await Promise.all(etcd.urls.map((url) => etcd.kill(url)))
-    await sleep(faultMs)
-    await Promise.all(etcd.urls.map((url) => etcd.start(url)))
+    await endure(scene, [alert('NoFailover'), alert('EtcdUnavailable')], () =>
+      Promise.all(etcd.urls.map((url) => etcd.start(url))),
+    )
   },
   'added-and-removed': addAndRemoveBroker,
   'catch-up': ({ backlog }) => backlog.evict().then(() => backlog.catchUp()),
@@ -86,21 +90,40 @@ async function restartAll({ deployment, applications }: Scene, build: string): P
   await Promise.all(applications.map((one) => one.readQuietTopic()))
 }
 
-async function kill({ faultMs }: Scene, broker: Broker): Promise<void> {
-  await broker.stop('SIGKILL')
-  await sleep(faultMs)
-  await broker.start()
+/** Matches a pending alert too: the faults are shorter than the waiting times of the rules. */
+function alert(name: string, broker?: Broker): string {
+  const place = broker === undefined ? '' : `, instance="${metricsTarget(broker.name)}"`
+  return `ALERTS{alertname="${name}"${place}}`
 }
 
-async function stallFlushWithMemberDown({ deployment, faultMs }: Scene): Promise<void> {
+/** Lets a fault last, and repairs it. Only this checkout must have the series for its rules. */
+async function endure(
+  { deployment, faultMs }: Scene,
+  alerts: readonly string[],
+  repair: () => Promise<unknown>,
+): Promise<void> {
+  const expected = deployment.site.build === packageRoot ? alerts : []
+  await Promise.all([sleep(faultMs), ...expected.map((one) => deployment.whenMonitored(one))])
+  await repair()
+  for (const one of expected) await deployment.whenMonitored(`absent(${one})`)
+}
+
+async function kill(scene: Scene, broker: Broker): Promise<void> {
+  await broker.stop('SIGKILL')
+  await endure(scene, [alert('BrokerDown', broker), alert('BrokerMissing')], () => broker.start())
+}
+
+async function stallFlushWithMemberDown(scene: Scene): Promise<void> {
+  const { deployment } = scene
   const { master } = await deployment.term()
   const absent = deployment.members.find((one) => one !== master)!
   await absent.stop('SIGTERM')
-  {
-    using _stall = (await deployment.whenInSync()).master.stallFlushes()
-    await sleep(faultMs)
-  }
-  await absent.start()
+  const stalled = (await deployment.whenInSync()).master
+  const resumeFlushes = stalled.stallFlushes()
+  await endure(scene, [alert('DiskStalled', stalled), alert('BrokerDown', absent)], () => {
+    resumeFlushes()
+    return absent.start()
+  })
 }
 
 /** The broker becomes read-only, and stops when its messages and their retries are consumed. */

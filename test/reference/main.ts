@@ -85,7 +85,9 @@ function eventsOf({ events, release, quick, keep }: ReturnType<typeof readOption
 }
 
 async function requireTools(): Promise<void> {
-  const programs = ['etcd', 'haproxy', 'openssl'].filter((name) => findProgram(name) === undefined)
+  const programs = ['etcd', 'haproxy', 'openssl', 'prometheus'].filter(
+    (name) => findProgram(name) === undefined,
+  )
   const missing = [...programs, ...(await missingJavaTools())].map((name) => ` (no ${name})`)
   const obstacle = NAMESPACES_MISSING + whyNoSlowDisk() + missing.join('')
   if (obstacle !== '') {

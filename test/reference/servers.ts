@@ -98,10 +98,10 @@ export class Broker extends Server {
     await promisify(execFile)('find', [...files, '-exec', ...drop, ';'])
   }
 
-  /** Its flushes hang until the result is disposed of. */
-  stallFlushes(): Disposable {
+  /** Its flushes hang until the result is called. */
+  stallFlushes(): () => void {
     writeFileSync(this.#stallMark, '')
-    return { [Symbol.dispose]: () => rmSync(this.#stallMark) }
+    return () => rmSync(this.#stallMark)
   }
 
   sample(): void {
