@@ -24,6 +24,7 @@ const PACKAGES = {
     'mariadb-server-core',
     'etcd-server',
     'etcd-client',
+    'haproxy',
     'jq',
     'curl',
     'openssl',

@@ -415,6 +415,7 @@ export class BrokerInstance extends Lifecycle implements Instance {
       sendRanges,
       tls: this.#tls.server,
       threads: this.#threads,
+      proxyHosts: () => this.config.proxyProtocolHosts,
       onHttp2: grpcServerEnable ? onHttp2 : undefined,
       logger: this.#logger,
     }

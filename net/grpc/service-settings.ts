@@ -6,6 +6,8 @@ export interface ServiceSettings {
   readonly bodyBytesMax: number
   /** A connection without traffic, or a request that is unfinished, is ended after this time. */
   readonly idleMs: number
+  /** The addresses and networks that may send a PROXY header. */
+  readonly proxyHosts: readonly string[]
   readonly tls: ConfiguredTls | 'self-signed' | 'disabled'
 }
 

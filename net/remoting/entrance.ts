@@ -4,16 +4,18 @@ import { type ClientSocket, peerOf, whenReady } from './client-socket.ts'
 import type { ConnectionGroup } from './connection-group.ts'
 import { type Opening, openingOf } from './first-bytes.ts'
 import { TLS_HANDSHAKE_BYTE } from './frame-format.ts'
+import { ProxyHeaderReader } from './proxy-protocol.ts'
 import type { RemotingServerConfig } from './remoting-options.ts'
 import type { SocketConnection } from './socket-connection.ts'
-import { plainSocketOf, readIntoBuffer, receiveThrough } from './socket-handle.ts'
+import { plainSocketOf, readIntoBuffer, receiveCopy, receiveThrough } from './socket-handle.ts'
 import type { Handshakes } from './tls/handshakes.ts'
 
-type EntranceConfig = Pick<RemotingServerConfig, 'onHttp2' | 'threads' | 'tls'>
+type EntranceConfig = Pick<RemotingServerConfig, 'onHttp2' | 'proxyHosts' | 'threads' | 'tls'>
 
 /**
  * Turns accepted sockets into connections. On a port with several protocols, the first bytes tell
- * them apart, so a connection is made only after those, and after its TLS handshake.
+ * them apart, so a connection is made only after those, and after its TLS handshake. A PROXY header
+ * may precede them.
  */
 export class Entrance {
   readonly #group: ConnectionGroup
@@ -51,7 +53,7 @@ export class Entrance {
 
   /** @returns the socket that reads it; undefined when the peer is gone already */
   accept(accepted: Socket): ClientSocket | undefined {
-    const { receiveBuffer, config } = this.#group
+    const { receiveBuffer, config, log } = this.#group
     let connection: SocketConnection | undefined
     let earlier: Buffer | undefined
     const callback = (length: number): boolean => {
@@ -59,14 +61,14 @@ export class Entrance {
         connection.receive(receiveBuffer, length)
         return true
       }
-      const read = receiveBuffer.subarray(0, length)
+      const read = proxyHeader.strip(receiveBuffer.subarray(0, length))
+      if (read.length === 0) return true
       const bytes = earlier === undefined ? read : Buffer.concat([earlier, read])
       const opening = openingOf(bytes)
       earlier = opening === 'incomplete' ? Buffer.from(bytes) : undefined
       if (opening === 'incomplete') return true
       connection = this.#arrive(socket!, opening, bytes)
-      // Only TLS has several reads before it is known, and a connection rejects its first byte.
-      connection?.receive(receiveBuffer, bytes === read ? length : bytes.copy(receiveBuffer))
+      if (connection !== undefined) receiveCopy(connection, bytes, receiveBuffer)
       return connection !== undefined
     }
     const socket = readIntoBuffer(accepted, { buffer: receiveBuffer, callback })
@@ -75,7 +77,9 @@ export class Entrance {
       socket?.destroy()
       return undefined
     }
-    if ((this.#config.tls ?? this.#config.onHttp2) === undefined) {
+    const proxyHosts = this.#config.proxyHosts()
+    const proxyHeader = new ProxyHeaderReader(socket, proxyHosts, log)
+    if ((this.#config.tls ?? this.#config.onHttp2) === undefined && proxyHosts.length === 0) {
       const moved = this.#move(socket, Buffer.alloc(0))
       if (moved === undefined) connection = this.#group.add(socket)
       return moved ?? socket

@@ -75,6 +75,8 @@ export interface RemotingServerOptions extends ConnectionOptions {
   readonly tls?: ServerTls | undefined
   /** Takes over the clients that speak HTTP/2, plain or by TLS. @default they are disconnected */
   readonly onHttp2?: Http2Handler | undefined
+  /** @internal The present addresses and networks that may send a PROXY header. @default none */
+  readonly proxyHosts?: (() => readonly string[]) | undefined
   /** @internal Has the receive buffer, and runs the ticks. @default each read is handled at once */
   readonly transport?: Transport | undefined
   /** @internal Takes sockets to network threads. @default all stay on the event loop */
@@ -136,6 +138,7 @@ export const SERVER_DEFAULTS: RemotingServerConfig = Object.freeze({
     return openFilesMax('connections')
   },
   onHttp2: undefined,
+  proxyHosts: () => [],
   threads: undefined,
   transport: undefined,
   tls: undefined,

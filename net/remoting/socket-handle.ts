@@ -4,7 +4,7 @@
  * into one buffer, instead of a new one for each read.
  */
 
-import type { OnReadOpts, SocketConstructorOpts } from 'node:net'
+import type { OnReadOpts, SocketAddress, SocketConstructorOpts } from 'node:net'
 import { Socket } from 'node:net'
 import { assert } from '../../engine/base/assert.ts'
 import { type ClientSocket, type Receiver } from './client-socket.ts'
@@ -20,12 +20,14 @@ interface Handle extends DetachedHandle {
   readonly writeQueueSize?: number
   /** Under the handle of an encrypted socket, that of the plain one. */
   readonly _parent?: Handle
+  getpeername(into: object): number
   readStop(): void
   useUserBuffer?(buffer: Buffer): void
 }
 
 interface SocketWithHandle {
   _handle: Handle | null
+  _peername: object | undefined
 }
 
 interface HandleOptions extends SocketConstructorOpts {
@@ -61,6 +63,18 @@ function takeHandle(socket: Socket): Handle | null {
   return handle
 }
 
+/** Replaces the peer of an open socket, also for all that take over or encrypt its connection. */
+export function setRemoteAddress(socket: Socket, { address, family, port }: SocketAddress): void {
+  const source = socket as unknown as SocketWithHandle
+  assert(source._handle !== null, 'an open socket has a handle')
+  const peer = { address, port, family: family === 'ipv4' ? 'IPv4' : 'IPv6' }
+  source._peername = peer
+  source._handle.getpeername = (into) => {
+    Object.assign(into, peer)
+    return 0
+  }
+}
+
 /** The socket under an encrypted one; any other is its own. */
 export function plainSocketOf(socket: ClientSocket): ClientSocket {
   return (socket as { _parent?: Socket | null })._parent ?? socket
@@ -78,11 +92,14 @@ export function receiveThrough(socket: Socket, receiver: Receiver, buffer: Buffe
     receiver.receive(buffer, length)
     return true
   })
-  socket.on('data', (chunk: Buffer) => {
-    for (let at = 0; at < chunk.length; at += buffer.length) {
-      receiver.receive(buffer, chunk.copy(buffer, 0, at))
-    }
-  })
+  socket.on('data', (chunk: Buffer) => receiveCopy(receiver, chunk, buffer))
+}
+
+/** A receiver expects each read at the start of its `buffer`. */
+export function receiveCopy(receiver: Receiver, bytes: Buffer, buffer: Buffer): void {
+  for (let at = 0; at < bytes.length; at += buffer.length) {
+    receiver.receive(buffer, bytes.copy(buffer, 0, at))
+  }
 }
 
 /**

@@ -1,4 +1,4 @@
-/** nginx or HAProxy in front of gRPC ports. Each call goes to the next port that is open. */
+/** nginx or HAProxy in front of brokers. Each gRPC call goes to the next port that is open. */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { freePort } from '../../scripts/java/free-ports.ts'
@@ -63,18 +63,53 @@ export interface Http2Proxy extends AsyncDisposable {
 }
 
 /** @param tlsPaths a certificate and its key, for TLS on both sides */
-export async function startHttp2Proxy(
+export function startHttp2Proxy(
   name: ProxyProgram,
   targets: readonly string[],
   tlsPaths: readonly string[] = [],
   host = '127.0.0.1',
 ): Promise<Http2Proxy> {
-  const { configuration, ready, words } = PROGRAMS[name]
+  const configure = (address: string) =>
+    PROGRAMS[name].configuration(address, targets, tlsPaths.length > 0)
+  return start(name, host, configure, tlsPaths)
+}
+
+/**
+ * HAProxy in TCP mode, with health checks.
+ * @param keywords of its server line, such as `send-proxy`
+ * @param source the address under which it passes all clients on
+ */
+export function startTcpProxy(
+  target: string,
+  keywords: string,
+  source: string,
+): Promise<Http2Proxy> {
+  const configure = (address: string) => `
+    global
+      maxconn 100
+    listen broker
+      bind ${address}
+      mode tcp
+      timeout connect 30s
+      timeout client 1h
+      timeout server 1h
+      tcp-request connection set-src str(${source})
+      server broker ${target} check inter 30s ${keywords}\n`
+  return start('haproxy', '127.0.0.1', configure, [])
+}
+
+async function start(
+  name: ProxyProgram,
+  host: string,
+  configure: (address: string) => string,
+  tlsPaths: readonly string[],
+): Promise<Http2Proxy> {
+  const { ready, words } = PROGRAMS[name]
   const port = await freePort()
   const address = `${host}:${port}`
   const folder = temporaryFolder(name)
   const path = join(folder.path, 'proxy.conf')
-  writeFileSync(path, configuration(address, targets, tlsPaths.length > 0))
+  writeFileSync(path, configure(address))
   writeFileSync(join(folder.path, 'tls.pem'), tlsPaths.map((one) => readFileSync(one)).join('\n'))
   const options = { cwd: folder.path, ready, signal: 'SIGTERM' } as const
   const program = await ServerProgram.start(findProgram(name) ?? name, [...words, path], options)

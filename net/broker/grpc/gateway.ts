@@ -129,6 +129,7 @@ function settingsOf(parts: GatewayParts): ServiceSettings {
       return store.log.messageBytesMax
     },
     idleMs: config.idleMs,
+    proxyHosts: config.proxyProtocolHosts,
     tls: tlsOf(parts),
   }
 }

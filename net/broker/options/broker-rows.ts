@@ -90,6 +90,9 @@ export const BROKER_ROWS = {
   /** Whether the namespaces of gRPC clients have their own topics and groups (`separate`), or share
    *  them (`ignore`). `auto` ignores them in a store from RocketMQ or an earlier release. */
   grpcNamespaces: fixed(oneOf('auto', 'separate', 'ignore'), 'auto'),
+  /** IP addresses and networks of the load balancers that may name their clients with the PROXY
+   *  protocol. Each can claim any address. */
+  proxyProtocolHosts: live(addressRanges, []),
   /** Closes a connection after this time without traffic, in milliseconds. */
   idleMs: fixed(seconds, 120_000, 'serverChannelMaxIdleTimeSeconds'),
   /** Threads that serve the sockets and TLS of clients. `auto` starts them as needed, up to half of

@@ -44,6 +44,9 @@ export interface DescribedBrokerOptions extends Options {
   /** Whether the namespaces of gRPC clients have their own topics and groups (`separate`), or share them (`ignore`). `auto` ignores them in a store from RocketMQ or an earlier release.
    *  @default 'auto' */
   readonly grpcNamespaces?: Options['grpcNamespaces']
+  /** IP addresses and networks of the load balancers that may name their clients with the PROXY protocol. Each can claim any address.
+   *  @default [] */
+  readonly proxyProtocolHosts?: Options['proxyProtocolHosts']
   /** Closes a connection after this time without traffic, in milliseconds.
    *  @default 120000 */
   readonly idleMs?: Options['idleMs']

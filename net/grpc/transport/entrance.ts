@@ -14,6 +14,7 @@ import {
 } from '../../remoting/client-socket.ts'
 import { ConnectionLimit } from '../../remoting/connection-limit.ts'
 import { TLS_HANDSHAKE_BYTE } from '../../remoting/frame-format.ts'
+import { ProxyHeaderReader } from '../../remoting/proxy-protocol.ts'
 import { readIntoBuffer } from '../../remoting/socket-handle.ts'
 import { Handshakes } from '../../remoting/tls/handshakes.ts'
 import type { Operations } from '../operations.ts'
@@ -68,12 +69,19 @@ export class Entrance {
     socket.on('close', () => this.#sockets.delete(socket))
     // A socket that fails is closed, too.
     socket.on('error', () => undefined)
-    socket.setTimeout(this.#parts.settings.idleMs, () => socket.destroy())
-    socket.once('data', (firstBytes: Buffer) => {
-      socket.setTimeout(0).pause().unshift(firstBytes)
+    const { log, settings } = this.#parts
+    socket.setTimeout(settings.idleMs, () => socket.destroy())
+    // The broker's own port has taken the header. A second one would be the client's.
+    const proxyHeader =
+      readBytes === undefined ? new ProxyHeaderReader(socket, settings.proxyHosts, log) : undefined
+    const onData = (read: Buffer): void => {
+      const firstBytes = proxyHeader?.strip(read) ?? read
+      if (firstBytes.length === 0) return
+      socket.off('data', onData).setTimeout(0).pause().unshift(firstBytes)
       if (firstBytes[0] === TLS_HANDSHAKE_BYTE) void this.#decrypt(socket)
       else this.#admitPlain(socket)
-    })
+    }
+    socket.on('data', onData)
     if (readBytes !== undefined) socket.unshift(readBytes)
     return socket
   }
