@@ -155,6 +155,8 @@ export interface Route {
   readonly isFifo: boolean
   /** Whether clients choose the broker of a message group, which they do by its address. */
   readonly needsOwnAddresses: boolean
+  /** Whether other brokers see the address of a client whose calls this one forwards. */
+  readonly forwardsAddresses: boolean
   /** Of all brokers that this one has met, whatever their topics. */
   readonly places: readonly Place[]
 }
@@ -196,8 +198,8 @@ export interface Membership {
   /** Whether the client calls a listener. Otherwise, the application receives by itself. */
   readonly isPush: boolean
   readonly subscriptions: readonly (Filter & { readonly topic: string })[]
-  /** When the client sent its subscriptions. */
-  readonly subscribedMs: number
+  /** When the client sent its subscriptions. Until then, its group keeps those that it has. */
+  readonly subscribedMs: number | undefined
 }
 
 export interface GroupSettings {

@@ -22,7 +22,7 @@ import { needsToConsume, needToSend } from '../base/permissions.ts'
 import { checkGroup, checkTopic } from './failures.ts'
 import type { GatewayParts } from './gateway-parts.ts'
 import { codeOf, type GrpcCaller } from './grpc-caller.ts'
-import type { Ticket, Tickets } from './tickets.ts'
+import { getsTickets, type Ticket, type Tickets } from './tickets.ts'
 
 /** For each server that is asked. Clients wait 3 s in all. */
 const TIMEOUT_MS = 1000
@@ -105,11 +105,10 @@ export class GrpcCluster implements Cluster {
   }
 
   async connect(master: string, name: string, client: PeerAddress): Promise<Socket | undefined> {
-    const { config, guard, tls } = this.#parts
-    const mayAsk = !guard.isOn || config.innerClientCredentials.accessKey !== ''
+    const { tls } = this.#parts
     const ticket =
       (await this.#tickets.requestAsShard(master, name, client)) ??
-      (mayAsk ? await this.#tickets.request(master, client) : undefined)
+      (getsTickets(this.#parts) ? await this.#tickets.request(master, client) : undefined)
     return connectWith(ticket ?? { port: await this.#portOf(master), preface: '' }, master, tls)
   }
 

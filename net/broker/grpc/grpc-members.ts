@@ -56,7 +56,7 @@ export function join(
     consumerDataSet: group === undefined ? [] : [consumerDataOf(group, membership)],
     producerDataSet: producedTopics.map((groupName) => ({ groupName })),
     heartbeatFingerprint: 0,
-    withoutSub: false,
+    withoutSub: membership.subscribedMs === undefined,
   })
   if (group === undefined) return undefined
   parts.pops()?.join(group, topics, clientId)
@@ -99,7 +99,7 @@ function consumerDataOf(groupName: string, membership: Membership): ConsumerData
       subString: expression,
       tagsSet,
       codeSet: tagsSet.map((tag) => javaHash(tag)),
-      subVersion: membership.subscribedMs,
+      subVersion: membership.subscribedMs ?? 0,
       classFilterMode: false,
     }
   })

@@ -35,7 +35,7 @@ import {
   type TopicKind,
   UNKNOWN_KIND,
 } from './message-types.ts'
-import type { Tickets } from './tickets.ts'
+import { getsTickets, type Tickets } from './tickets.ts'
 import type { FoundBroker, TopicBroker, TopicLayouts } from './topic-layouts.ts'
 
 /** For each server that is asked. Clients wait 3 s in all. */
@@ -125,6 +125,7 @@ export class GrpcRoutes {
       messageTypes: acceptedTypesOf(layout),
       isFifo: group !== undefined && groups.get(group)?.consumeMessageOrderly === true,
       needsOwnAddresses,
+      forwardsAddresses: getsTickets(this.#parts),
       places: places.flatMap((one) => [one, ...one.replicas]),
     }
   }

@@ -149,6 +149,11 @@ export class Tickets {
   }
 }
 
+/** Whether any master issues tickets to this broker, and not only the shards of its command. */
+export function getsTickets({ config, guard }: Pick<GatewayParts, 'config' | 'guard'>): boolean {
+  return !guard.isOn || config.innerClientCredentials.accessKey !== ''
+}
+
 function ticketIn(response: RemotingCommand): Ticket | undefined {
   const { code, extFields, remark = `response code ${code}` } = response
   if (code === ResponseCode.REQUEST_CODE_NOT_SUPPORTED) return undefined

@@ -4,6 +4,7 @@ import { hostname } from 'node:os'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { type AdvertisedGrpcAddress, parseAdvertisedGrpcAddress } from '../../protocol/grpc-port.ts'
 import { isLoopback } from '../../remoting/exposure.ts'
+import type { ClientTraits } from '../clients/client-traits.ts'
 import type { BrokerQueues, PeerAddress, Place, Route } from '../operations.ts'
 import type { Endpoints } from '../protocol/messages.ts'
 import { HostNames } from './host-names.ts'
@@ -15,20 +16,10 @@ export interface Asker {
   /** The endpoints in the client's configuration. */
   readonly given: Endpoints | null
   readonly address: PeerAddress
-  /** As its headers have them. */
-  readonly language: string
-  readonly version: string
+  readonly traits: ClientTraits
 }
 
 type Address = Endpoints['addresses'][number]
-
-/** The client for Node.js names this as its language. */
-export const NODE_LANGUAGE = 'HTTP'
-/** These join the addresses to a gRPC target as they are, without its scheme. */
-const NODE_VERSIONS = /^1\.0\.[0-8]$/
-
-/** This client blocks all its calls while it dials a dead address. */
-const GO_LANGUAGES: readonly string[] = ['GO', 'GOLANG']
 
 interface NamedPlaces {
   /** The places that a client's only endpoint stands for. */
@@ -119,8 +110,7 @@ export class BrokerEndpoints {
  * endpoint, and a single address of an elected group would not outlast a failover.
  */
 function takesOwnAddresses(brokers: readonly BrokerQueues[], asker: Asker): boolean {
-  if (GO_LANGUAGES.includes(asker.language)) return false
-  if (asker.address.isEncrypted === true && asker.language !== 'JAVA') return false
+  if (asker.traits.blocksOnDeadAddress || checksCertificate(asker)) return false
   return brokers.every(({ replicas }) => {
     const addresses = replicas.map((one) => directAddress(one, asker))
     return replicas.length < 2 || listOf(addresses, asker) !== undefined
@@ -143,7 +133,7 @@ function endpointsOf(
   const isOwn = [broker, ...broker.replicas].some(isNamed) || isForwarded(route, asker, named)
   const isListed = listed !== undefined && broker.replicas.some(isNamed)
   if (isOwn && !isListed && advertisedFor(broker) === undefined) return asker.given!
-  if (listed !== undefined) return asker.language === NODE_LANGUAGE ? forNode(listed) : listed
+  if (listed !== undefined) return asker.traits.needsTargetPrefix ? asTarget(listed) : listed
   const { host, port } = addressOf(broker)
   return { scheme: schemeOf(host), addresses: [{ host, port }] }
 }
@@ -153,9 +143,19 @@ function endpointsOf(
  * a load balancer. A client that is configured with a broker's own address gets those of the others
  * too: its calls take no detour, and it outlasts that broker.
  */
-function isForwarded(route: Route, { given }: Asker, named: readonly Place[]): boolean {
+function isForwarded(route: Route, asker: Asker, named: readonly Place[]): boolean {
   if (route.mode === 'direct' || route.needsOwnAddresses) return false
-  return given?.addresses.length === 1 && named.length === 0
+  const addresses = asker.given?.addresses ?? []
+  if (!staysAtEndpoint(route, asker)) return addresses.length === 1 && named.length === 0
+  return addresses.length === 1 || listOf(addresses, asker) !== undefined
+}
+
+/**
+ * A client that blocks on a dead address gets none while its endpoint lives. That must cost it no
+ * permission, and the brokers of an older store may be unable to reach each other.
+ */
+function staysAtEndpoint({ mode, forwardsAddresses }: Route, { traits }: Asker): boolean {
+  return traits.blocksOnDeadAddress && forwardsAddresses && mode !== 'literal'
 }
 
 function isSamePlace(one: Place, other: Place): boolean {
@@ -192,12 +192,14 @@ function listOf(replicas: readonly Address[], asker: Asker): Endpoints | undefin
   return { scheme: scheme!, addresses }
 }
 
-/** The client for C# would use only the first address. Java's alone verifies no certificate. */
-function takesList(scheme: number, { language, version, address }: Asker): boolean {
-  if (scheme === Scheme.DOMAIN_NAME) return false
-  if (language === 'JAVA' || language === '') return true
-  if (scheme !== Scheme.IPV4 || address.isEncrypted === true) return false
-  return language === 'PYTHON' || (language === NODE_LANGUAGE && NODE_VERSIONS.test(version))
+function takesList(scheme: number, asker: Asker): boolean {
+  const { lists } = asker.traits
+  if (lists === 'ip') return scheme !== Scheme.DOMAIN_NAME
+  return lists === 'ipv4' && scheme === Scheme.IPV4 && !checksCertificate(asker)
+}
+
+function checksCertificate({ address, traits }: Asker): boolean {
+  return address.isEncrypted === true && traits.verifiesCertificates
 }
 
 /** Only numeric addresses can be listed. */
@@ -206,7 +208,7 @@ function numericHost(host: string, { address: { localHost } }: Asker): string {
 }
 
 /** Makes the target `ipv4:HOST:PORT,HOST:PORT`. */
-function forNode({ scheme, addresses }: Endpoints): Endpoints {
+function asTarget({ scheme, addresses }: Endpoints): Endpoints {
   const prefixed = addresses.map((one, at) => (at > 0 ? one : { ...one, host: `ipv4:${one.host}` }))
   return { scheme, addresses: prefixed }
 }

@@ -2,10 +2,11 @@
 import { performance } from '../../../engine/base/real-timers.ts'
 import { reject } from '../admission.ts'
 import { membershipOf } from '../clients/client-settings.ts'
+import { languageIn, traitsOf } from '../clients/client-traits.ts'
 import { TelemetryStream } from '../clients/telemetry-stream.ts'
 import { noteOf } from '../forwarding/links.ts'
 import type { Verification } from '../operations.ts'
-import { nameOf, type Resource, type Settings } from '../protocol/messages.ts'
+import { ClientType, nameOf, type Resource, type Settings } from '../protocol/messages.ts'
 import { resolveSettings } from '../protocol/namespaces.ts'
 import { Code, OK, StatusError } from '../protocol/status.ts'
 import { pacer } from '../transport/pacer.ts'
@@ -18,6 +19,11 @@ interface Command {
   readonly verifyMessageResult: { readonly nonce: string } | null
   /** The Node.js client returns the command instead of a result. */
   readonly verifyMessageCommand: { readonly nonce: string } | null
+}
+
+interface Heartbeat {
+  readonly group: Resource | null
+  readonly clientType: number
 }
 
 export function telemetry(parts: ServiceParts, context: CallContext): void {
@@ -59,10 +65,11 @@ export function telemetry(parts: ServiceParts, context: CallContext): void {
 }
 
 export async function heartbeat(
-  { broker, clients, spread }: ServiceParts,
+  parts: ServiceParts,
   context: CallContext,
-  { group }: { readonly group: Resource | null },
+  { group, clientType }: Heartbeat,
 ): Promise<object> {
+  const { broker, clients, spread } = parts
   const client = clients.find(context)
   const stream = client?.streamOn(context.address)
   if (stream === undefined) {
@@ -71,6 +78,7 @@ export async function heartbeat(
       broker.checkMember(context.caller, nameOf(group))
       client.noteCall(context.caller)
     }
+    await joinWithoutStream(parts, context, nameOf(group), clientType)
     if (await spread.passHeartbeat(context, { group })) return { status: OK }
     const message = 'the client has sent no settings on a telemetry stream'
     throw new StatusError(Code.UNRECOGNIZED_CLIENT_TYPE, message)
@@ -83,6 +91,29 @@ export async function heartbeat(
   client?.unconfirmed.noteHeartbeat(performance.now())
   await spread.passHeartbeat(context, { group })
   return { status: OK }
+}
+
+/** Keeps a consumer online that has lost its stream, as in a restart, and goes on without it. */
+async function joinWithoutStream(
+  { broker, clients }: ServiceParts,
+  context: CallContext,
+  group: string,
+  clientType: number,
+): Promise<void> {
+  const { address, call, clientId, credentials } = context
+  if (group === '' || !traitsOf(call.language, call.clientVersion).worksWithoutStream) return
+  if (!clients.hasRoomFor(context)) return
+  broker.checkMember(context.caller, group)
+  const client = clients.admit(context)
+  await broker.join(broker.callerOf(client.standInAt(address), credentials), {
+    clientId,
+    language: languageIn(call.language),
+    producedTopics: [],
+    group,
+    isPush: clientType === ClientType.PUSH_CONSUMER,
+    subscriptions: [],
+    subscribedMs: undefined,
+  })
 }
 
 export async function notifyClientTermination(

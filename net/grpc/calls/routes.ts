@@ -1,4 +1,5 @@
 /** QueryRoute and QueryAssignment. */
+import { traitsOf } from '../clients/client-traits.ts'
 import type { BrokerQueues, Route, RouteRequest } from '../operations.ts'
 import {
   type Endpoints,
@@ -8,7 +9,7 @@ import {
   type Resource,
 } from '../protocol/messages.ts'
 import { Code, StatusError } from '../protocol/status.ts'
-import { type Asker, NODE_LANGUAGE } from './broker-endpoints.ts'
+import type { Asker } from './broker-endpoints.ts'
 import type { CallContext, ServiceParts } from './call-context.ts'
 import { type QueueList, type Section, writeQueueLists } from './queue-lists.ts'
 
@@ -16,17 +17,6 @@ const Permission = { NONE: 1, READ: 2, WRITE: 3, READ_WRITE: 4 } as const
 const ALL_QUEUES = -1
 /** Every client knows these. */
 const FIRST_TYPES: readonly MessageTypeName[] = ['NORMAL', 'FIFO', 'DELAY', 'TRANSACTION']
-/** By language: the first version known to take `PRIORITY`, and whether older ones fail on it. */
-const PRIORITY_SUPPORT: ReadonlyMap<string, { since: readonly number[]; failsBefore: boolean }> =
-  new Map([
-    ['JAVA', { since: [5, 2, 0], failsBefore: true }],
-    ['DOTNET', { since: [5, 2, 1], failsBefore: true }],
-    ['PYTHON', { since: [5, 1, 2], failsBefore: false }],
-    [NODE_LANGUAGE, { since: [1, 0, 8], failsBefore: false }],
-  ])
-/** Their producers use only writable queues, and their consumers only readable ones. */
-const HEED_PERMISSIONS: readonly string[] = ['JAVA', 'PYTHON', 'DOTNET']
-const VERSION = /^(\d+)\.(\d+)\.(\d+)/
 /** Of the texts in a request that the response repeats for every queue. */
 const TEXT_CHARS_MAX = 300
 
@@ -112,19 +102,9 @@ function checkTexts({ topic, endpoints }: RouteQuery): void {
  */
 function typesFor(asker: Asker, types: readonly MessageTypeName[]): MessageTypeName[] {
   return types.filter((type) => {
-    if (type === 'PRIORITY') return knowsPriorities(asker) ?? types.length === 1
+    if (type === 'PRIORITY') return asker.traits.knowsPriorities ?? types.length === 1
     return FIRST_TYPES.includes(type)
   })
-}
-
-/** @returns undefined for an unknown client */
-function knowsPriorities({ language, version }: Asker): boolean | undefined {
-  const support = PRIORITY_SUPPORT.get(language)
-  const numbers = VERSION.exec(version)?.slice(1).map(Number)
-  if (support === undefined || numbers === undefined) return undefined
-  const differences = support.since.map((number, at) => numbers[at]! - number)
-  if ((differences.find((one) => one !== 0) ?? 0) >= 0) return true
-  return support.failsBefore ? false : undefined
 }
 
 function permissionOf({ readQueueCount, writeQueueCount }: BrokerQueues, id: number): number {
@@ -145,7 +125,7 @@ function sectionsOf(route: Route, asker: Asker): Entry[][] {
       .map((entry) => ({ ...entry, queues: { ...entry.queues, [count]: 0 } }))
       .filter(({ queues }) => queues.readQueueCount + queues.writeQueueCount > 0)
   const readable = without('writeQueueCount')
-  const isSplit = readable.length > 1 && HEED_PERMISSIONS.includes(asker.language)
+  const isSplit = readable.length > 1 && asker.traits.heedsPermissions
   if (!isSplit) return entries.map((entry) => [entry])
   return [...without('readQueueCount').map((entry) => [entry]), readable]
 }
@@ -158,12 +138,12 @@ function sectionsOf(route: Route, asker: Asker): Entry[][] {
  * The client for Node.js does start, and would keep that route for good. It gets the dead address,
  * but not as the first one, where it asks for its assignment.
  */
-function entriesOf({ brokers, messageTypes }: Route, { language }: Asker): Entry[] {
+function entriesOf({ brokers, messageTypes }: Route, { traits }: Asker): Entry[] {
   const live = brokers.find(({ isAbsent }) => !isAbsent)!
   const entries = brokers.map((given): Entry => {
     if (!given.isAbsent) return { queues: given, reached: given, types: messageTypes }
     const queues = { ...given, readQueueCount: 0 }
-    if (language === NODE_LANGUAGE) return { queues, reached: given, types: messageTypes }
+    if (traits.keepsFirstRoute) return { queues, reached: given, types: messageTypes }
     return { queues, reached: live, types: messageTypes.filter((type) => type !== 'FIFO') }
   })
   if (!entries[0]!.reached.isAbsent) return entries
@@ -172,7 +152,7 @@ function entriesOf({ brokers, messageTypes }: Route, { language }: Asker): Entry
 }
 
 function askerOf({ endpoints }: RouteQuery, { address, call }: CallContext): Asker {
-  return { given: endpoints, address, language: call.language, version: call.clientVersion }
+  return { given: endpoints, address, traits: traitsOf(call.language, call.clientVersion) }
 }
 
 function requestOf(query: RouteQuery, group: string | undefined): RouteRequest {

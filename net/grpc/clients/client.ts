@@ -1,6 +1,8 @@
 import { describeError } from '../../../engine/base/errors.ts'
 import type { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import { performance } from '../../../engine/base/real-timers.ts'
+import { KIB } from '../../../engine/base/units.ts'
+import type { Peer } from '../../remoting/peer.ts'
 import type { Caller, InvisibleTime, Operations, PeerAddress, Receipts } from '../operations.ts'
 import { Code } from '../protocol/status.ts'
 import type { Wait } from '../wait.ts'
@@ -9,12 +11,14 @@ import { RENEWED_MS, Renewals } from './renewals.ts'
 import type { TelemetryStream } from './telemetry-stream.ts'
 import { UnconfirmedResponses } from './unconfirmed-responses.ts'
 
-/** Clients open a broken telemetry stream again after 1 s, that of Go after 5 s. */
+/** Clients open a broken telemetry stream again after 1 s, or go on with other calls. */
 const RECONNECT_MS = 6000
 /** Longer than the wait of a receive. */
 const SILENCE_MS = 30_000
 /** The messages of a client that has left are delivered again after this time. */
 const RELEASE_MS = 1000
+/** An estimate of the heap that the broker takes for a member without subscriptions. */
+const MEMBER_BYTES = 4 * KIB
 
 export interface ClientParts {
   readonly broker: Operations
@@ -32,12 +36,15 @@ export class Client {
   /** Of its latest authorized call. Renewals are made in its name. */
   #caller: Caller
   #goneMs = 0
+  #standIn: Peer | undefined
   readonly #parts: ClientParts
+  readonly #memory: ClientMemory
 
   constructor(parts: ClientParts, caller: Caller, memory: ClientMemory) {
     this.renewals = new Renewals(memory)
     this.unconfirmed = new UnconfirmedResponses(this.renewals, memory)
     this.#parts = parts
+    this.#memory = memory
     this.#caller = caller
   }
 
@@ -52,10 +59,20 @@ export class Client {
     return streams.findLast(({ address }) => address === connection) ?? streams.at(-1)
   }
 
+  /** The peer as which it is a member of its group until it opens a stream. */
+  standInAt(address: PeerAddress): Peer {
+    if (this.#standIn?.callable === true) return this.#standIn
+    this.#memory.usedBytes += MEMBER_BYTES
+    const onClosed = (): void => void (this.#memory.usedBytes -= MEMBER_BYTES)
+    this.#standIn = this.#parts.broker.open(address, { onClosed })
+    return this.#standIn
+  }
+
   /** A further stream may replace one whose end a proxy has not noticed. */
   attach(stream: TelemetryStream): void {
     if (this.streams.size > 0 && !this.streams.has(stream)) this.unconfirmed.noteInterruption()
     this.streams.add(stream)
+    void this.#standIn?.close()
   }
 
   detach(stream: TelemetryStream): void {
@@ -80,6 +97,7 @@ export class Client {
    */
   end(how: 'left' | 'lost'): void {
     for (const stream of this.streams) stream.unregister()
+    void this.#standIn?.close()
     for (const wait of this.waits) wait.cancel()
     for (const open of this.renewals.takeAll()) this.#hide(open, RELEASE_MS, how === 'left')
   }

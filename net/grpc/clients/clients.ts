@@ -59,7 +59,9 @@ export class Clients {
     if (client === undefined) return
     client.detach(stream)
     const { renewals, streams, waits } = client
-    if (streams.size + waits.size + renewals.count === 0) this.#delete(keyOf(origin))
+    if (streams.size + waits.size + renewals.count > 0) return
+    client.end('left')
+    this.#delete(keyOf(origin))
   }
 
   remove(origin: Origin): void {

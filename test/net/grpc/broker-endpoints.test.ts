@@ -5,6 +5,7 @@ import { deferred } from '../../../engine/base/deferred.ts'
 import { silentLogger } from '../../../engine/base/logger.ts'
 import { BrokerEndpoints } from '../../../net/grpc/calls/broker-endpoints.ts'
 import { HostNames } from '../../../net/grpc/calls/host-names.ts'
+import { traitsOf } from '../../../net/grpc/clients/client-traits.ts'
 import type { Route } from '../../../net/grpc/operations.ts'
 import { parseAddress } from '../../../net/remoting/address.ts'
 import { fakeDns } from '../../helpers/fake-dns.ts'
@@ -25,7 +26,7 @@ const CLUSTERS = {
   elected: [{ ...brokerAt(B), replicas: [A, B].map(placeOf) }],
 }
 
-/** The result has `=` for the client's endpoint. */
+/** The result has `=` for the client's endpoint. With `ACL`, forwarding hides its address. */
 test.each<[Route['mode'], keyof typeof CLUSTERS, string, string, string]>([
   ['resolve', 'masters', 'JAVA', `${A}:8081`, `= ${B}`],
   ['resolve', 'masters', 'JAVA', 'a.test:8081', `= ${B}`],
@@ -49,6 +50,17 @@ test.each<[Route['mode'], keyof typeof CLUSTERS, string, string, string]>([
   ['forwarded', 'masters', 'JAVA', `${A}:8081`, '= ='],
   ['forwarded', 'elected', 'JAVA', `${A}:8081`, '='],
   ['direct', 'masters', 'GO', 'lb.test:8081', `${A} ${B}`],
+  ['direct', 'elected', 'GO 5.1.4 TLS', 'lb.test:8081', `${A},${B}`],
+  ['literal', 'masters', 'GO', `${A}:8081`, `= ${B}`],
+  ['literal', 'elected', 'GO 5.1.4 TLS', `${A}:8081;${B}:8081`, `${A},${B}`],
+  ['resolve', 'masters', 'GO', `${A}:8081`, '= ='],
+  ['resolve', 'masters', 'GO ACL', `${A}:8081`, `= ${B}`],
+  ['resolve', 'shards', 'GO', `${A}:8081`, '= ='],
+  ['resolve', 'masters', 'GO 5.1.4 TLS', `${A}:8081;${B}:8081`, '= ='],
+  ['resolve', 'masters', 'GO 5.1.4 TLS', 'a.test:8081;b.test:8081', `${A} ${B}`],
+  ['resolve', 'masters', 'GO 5.0.1-rc1', `${A}:8081;${B}:8081`, `${A} ${B}`],
+  ['resolve', 'elected', 'GO 5.1.4 TLS', `${A}:8081`, `${A},${B}`],
+  ['resolve', 'elected', 'GO 5.0.1-rc1', `${A}:8081`, '='],
 ])('%s, %s: %s at %s gets %s', async (mode, cluster, client, endpoint, expected) => {
   fakeDns(RECORDS)
   const brokers = CLUSTERS[cluster]
@@ -59,21 +71,21 @@ test.each<[Route['mode'], keyof typeof CLUSTERS, string, string, string]>([
     messageTypes: [],
     isFifo: false,
     needsOwnAddresses: false,
+    forwardsAddresses: !client.includes('ACL'),
   }
-  const [language = '', tls] = client.split(' ')
-  const given = { scheme: 3, addresses: [parseAddress(endpoint)] }
+  const [language = '', version = ''] = client.split(' ')
+  const given = { scheme: 3, addresses: endpoint.split(';').map((one) => parseAddress(one)) }
   const address = {
     localHost: A,
     localPort: 8081,
     remoteHost: '192.0.2.7',
     remotePort: 1,
-    isEncrypted: tls !== undefined,
+    isEncrypted: client.includes('TLS'),
   }
   const endpointsOf = await new BrokerEndpoints(silentLogger).of(route, {
     given,
     address,
-    language,
-    version: '',
+    traits: traitsOf(language, version),
   })
   const shown = brokers
     .map(endpointsOf)

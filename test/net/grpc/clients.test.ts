@@ -81,6 +81,26 @@ test('a consumer is a member of its group until it terminates', async () => {
   await expect.poll(() => membersOf(group)).toEqual([])
 })
 
+test.for(['GO', 'PYTHON'])('a consumer of %s is a member without a stream', async (language) => {
+  using client = connect()
+  using other = connect()
+  const name = newName('G')
+  const request = { group: { name }, clientType: 'PUSH_CONSUMER' }
+  for (const one of [client, client])
+    await one.ask('Heartbeat', request, { 'x-mq-language': language })
+  expect(await membersOf(name)).toMatchObject([{ clientId: client.clientId, language }])
+
+  await client.introduce(consumerSettings(name, 'Orders')).next('settings')
+  await other.ask('Heartbeat', request, { 'x-mq-language': language })
+  expect(await membersOf(name)).toHaveLength(2)
+  const { body } = await broker.ask(RequestCode.GET_CONSUMER_CONNECTION_LIST, {
+    consumerGroup: name,
+  })
+  expect(JSON.parse(body.toString()).subscriptionTable).toHaveProperty('Orders')
+  for (const one of [client, other]) await one.ask('NotifyClientTermination', request)
+  await expect.poll(() => membersOf(name)).toEqual([])
+})
+
 test('only the first stream that a client opens after its termination is ended', async () => {
   using client = connect()
   const name = newName('G')

@@ -17,7 +17,7 @@ test.each([
   const context = { clientId: 'python', address: {}, caller: { name: '' } } as CallContext
   clients.admit(context)
   now.mockReturnValue(20_000)
-  const beat = heartbeat({ ...parts, clients }, context, { group: null })
+  const beat = heartbeat({ ...parts, clients }, context, { group: null, clientType: 0 })
   await expect(beat).rejects.toThrow(failure)
   clients.everySecond(40_000)
   expect(clients.find(context) !== undefined).toBe(isKept)
