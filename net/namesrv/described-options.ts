@@ -68,9 +68,12 @@ export interface DescribedNameServerOptions extends Options {
   /** `PROM` serves metrics for Prometheus. The other types of RocketMQ have no effect.
    *  @default 'DISABLE' */
   readonly metricsExporterType?: Options['metricsExporterType']
-  /** Port of the metrics, 0 for a free one. They are served on the address of the name server.
+  /** Port of the metrics, 0 for a free one.
    *  @default 5559 */
   readonly metricsPromExporterPort?: Options['metricsPromExporterPort']
+  /** Address on which the metrics are served; without it, that of the name server.
+   *  @default none */
+  readonly metricsPromExporterHost?: Options['metricsPromExporterHost']
   /** URLs of etcd. With them, this name server elects the masters of brokers in controller mode, and keeps their groups there.
    *  @default none */
   readonly controllerEtcdUrls?: Options['controllerEtcdUrls']

@@ -7,6 +7,7 @@ import { CONTROLLER, REGISTRATIONS } from '../metrics/series.ts'
 import { allocateMetrics } from '../metrics/snapshot-layout.ts'
 import { SnapshotWriter } from '../metrics/snapshot-writer.ts'
 import type { HealthCheck } from '../protocol/health.ts'
+import { exposureWarnings } from '../remoting/exposure.ts'
 import type { ThreadServerOptions } from '../web/thread-messages.ts'
 import { WebThread } from '../web/web-thread.ts'
 import { controllerCheck, expectedGroups, localChecks, readOnlyBrokers } from './health-request.ts'
@@ -15,6 +16,11 @@ import type { NameServerContext } from './name-server-context.ts'
 const SECOND_MS = 1_000
 /** Each check costs the members of etcd a write to their logs. */
 const ETCD_CHECK_MS = 5_000
+const EXPOSURE = {
+  name: 'the metrics port (metricsPromExporterPort)',
+  risk: 'read the names and states of brokers',
+  remedy: 'restrict it with metricsPromExporterHost or a firewall',
+}
 
 export class NameServerMetrics extends Lifecycle {
   readonly config
@@ -31,8 +37,11 @@ export class NameServerMetrics extends Lifecycle {
 
   constructor(context: NameServerContext) {
     super()
-    const { host, logger, metricsPromExporterPort } = context.settings.current
-    this.config = { metricsPromExporterHost: host, metricsPromExporterPort }
+    const settings = context.settings.current
+    const { logger, metricsPromExporterPort: port } = settings
+    const host = settings.metricsPromExporterHost ?? settings.host
+    this.config = { metricsPromExporterHost: host, metricsPromExporterPort: port }
+    for (const warning of exposureWarnings([{ ...EXPOSURE, host, port }])) logger.warn(warning)
     this.#context = context
     this.#thread = this.attach(new WebThread(logger))
     this.#write()

@@ -60,8 +60,10 @@ export const NAME_SERVER_ROWS = {
   logFormat: live(logFormat, 'text'),
   /** `PROM` serves metrics for Prometheus. The other types of RocketMQ have no effect. */
   metricsExporterType: fixed(oneOf('DISABLE', 'PROM', 'OTLP_GRPC', 'LOG'), 'DISABLE'),
-  /** Port of the metrics, 0 for a free one. They are served on the address of the name server. */
+  /** Port of the metrics, 0 for a free one. */
   metricsPromExporterPort: fixed(port, 5559),
+  /** Address on which the metrics are served; without it, that of the name server. */
+  metricsPromExporterHost: fixed(text, undefined),
   /** URLs of etcd. With them, this name server elects the masters of brokers in controller mode,
    *  and keeps their groups there. */
   controllerEtcdUrls: fixed(urls, undefined),
