@@ -55,6 +55,7 @@ const metrics = {
   readyMs: { heading: 'ready', better: 'less', format: (ms) => formatTime(ms * THOUSAND) },
   readsPerMessage: { heading: 'disk reads/msg', ...FRACTION },
   readKibPerMessage: { heading: 'KiB read/msg', format: (kib) => kib.toFixed(1) },
+  idleCores: { heading: 'idle cores', ...FRACTION },
   generatorUs: { heading: 'generator µs', ...FRACTION },
   generatorCores: { heading: 'its cores', ...FRACTION },
   // When other programs keep more cores busy, a measurement says little.

@@ -143,14 +143,15 @@ async function measurePasses(
   from: 'disk' | 'memory' | 'as it is',
 ): Promise<Sample> {
   const endMs = performance.now() + durationMs
-  const sums = { ms: 0, cpuUs: 0, loopUs: 0, requests: 0, bytes: 0 }
+  const sums = { ms: 0, idleMs: 0, cpuUs: 0, loopUs: 0, requests: 0, bytes: 0 }
   let count = 0
   do {
     if (from === 'disk') await evict(side)
     const [threads, reads] = [threadsUsOf(side.brokerPid), diskReadsOf(side.dataDirectory)]
-    const startMs = performance.now()
+    const [idleMs, startMs] = [hostIdleMs(), performance.now()]
     count += await pass()
     sums.ms += performance.now() - startMs
+    sums.idleMs += hostIdleMs() - idleMs
     for (const [id, us] of threadsUsOf(side.brokerPid)) {
       sums.cpuUs += us - (threads.get(id) ?? 0)
       if (id === side.brokerPid) sums.loopUs += us - threads.get(id)!
@@ -164,6 +165,7 @@ async function measurePasses(
     ratePerSecond: (count * 1000) / sums.ms,
     cpuUs: sums.cpuUs / count,
     loopCpuUs: sums.loopUs / count,
+    idleCores: sums.idleMs / sums.ms,
     readsPerMessage: sums.requests / count,
     readKibPerMessage: sums.bytes / KIB / count,
     rssAnonBytes: new BrokerProcess(side.brokerPid).rssAnonBytes(),
@@ -175,6 +177,12 @@ async function evict(side: Side): Promise<void> {
   const forgotten = sleep(4 * CACHED_MS)
   evictLog(side)
   await forgotten
+}
+
+/** The sum of all cores, including their waits for the disk. */
+function hostIdleMs(): number {
+  const [idle, waiting] = readFileSync('/proc/stat', 'latin1').split(/ +/, 6).slice(4)
+  return (Number(idle) + Number(waiting)) * 10
 }
 
 /** A pass may be shorter than the steps of 10 ms in which `stat` counts. */
