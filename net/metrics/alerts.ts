@@ -235,6 +235,12 @@ const RULES = [
     summary: `${BROKER} cannot deliver new messages`,
   },
   {
+    ...ofHealth('QueueBlocked'),
+    duration: '2m',
+    severity: 'critical',
+    summary: `a corrupt record blocks a queue of ${BROKER} at ${INSTANCE}`,
+  },
+  {
     name: 'DiskFillsUp',
     // From 75 % on, the broker deletes its oldest messages. This fires when that is not enough.
     // From 90 % on, it rejects sends, and the trend is flat.

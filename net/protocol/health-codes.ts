@@ -100,6 +100,12 @@ export const HEALTH_CODES = {
     cause: 'sends are stored, but cannot be delivered until there is room for queues and index',
     remedy: 'Free disk space.',
   },
+  QUEUE_BLOCKED: {
+    impact: 'none',
+    alert: 'QueueBlocked',
+    cause: 'within the last minute, a read of a queue has failed at a corrupt record',
+    remedy: 'Restore the segment that the log names, or move consumers past the record.',
+  },
   NO_WRITE_PERMISSION: {
     impact: 'sends',
     alert: 'BrokerNotReady',

@@ -45,6 +45,7 @@ export class DrivenStore {
   readonly progress = new LogProgress(this)
   readonly #listeners: StoreListener[] = [this.progress]
   readonly #files: FileSystem
+  readonly corruptAtMs = Number.NEGATIVE_INFINITY
   readonly flushTimes = new TimeHistogram()
   readonly reads: StoreReader
   readonly holds = new Holds()

@@ -242,6 +242,11 @@ export class ThreadedStore extends Lifecycle {
     return this.#state.flushedOffset
   }
 
+  /** @internal See `ReadFailures`. */
+  get corruptAtMs(): number {
+    return this.#store.failures.corruptAtMs
+  }
+
   /** @internal */
   get flushTimes(): TimeHistogram {
     return this.#state.flushTimes

@@ -1,5 +1,7 @@
 /** Whether the broker does its work, and why not: for GET_HEALTH, metrics and `brokerStatus`. */
+
 import { describeError } from '../../../engine/base/errors.ts'
+import { performance } from '../../../engine/base/real-timers.ts'
 import { AGENA_VERSION } from '../../../engine/base/version.ts'
 import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { writeHealth } from '../../metrics/health-rows.ts'
@@ -44,6 +46,8 @@ export interface HealthParts {
 }
 
 const PERCENTS = 100
+/** A consumer that is blocked by a corrupt record tries again within this time. */
+const BLOCKED_MS = 60_000
 
 export class BrokerHealth implements Capability {
   readonly routes: readonly Route[] = [
@@ -58,7 +62,12 @@ export class BrokerHealth implements Capability {
   /** The present verdict. It makes no system call. */
   get checks(): readonly [store: HealthCheck, ...others: HealthCheck[]] {
     const { config, store, tls, isLeading, otherChecks } = this.#parts
-    const others = [...otherChecks(), ...readChecks(config), ...certificateChecks(tls.expiry())]
+    const others = [
+      ...otherChecks(),
+      ...readChecks(config),
+      ...recordChecks(store),
+      ...certificateChecks(tls.expiry()),
+    ]
     const isAccepting = isLeading() && others.every(({ isReady }) => isReady)
     const works = passing('store', isAccepting ? 'accepts messages' : 'can write its log')
     const failure = storeFailure(store) ?? flushFailure(store, others) ?? pauseFailure(store)
@@ -131,6 +140,13 @@ function readChecks({ brokerPermission }: HealthParts['config']): HealthCheck[] 
   if (isReadablePermission(brokerPermission)) return []
   const text = `has no read permission (brokerPermission=${brokerPermission})`
   return [failing('reads', 'NO_READ_PERMISSION', text)]
+}
+
+/** Only a failing one. The other queues work, so the broker stays ready. */
+function recordChecks({ corruptAtMs }: ThreadedStore): HealthCheck[] {
+  if (performance.now() - corruptAtMs > BLOCKED_MS) return []
+  const text = 'cannot read a queue beyond a corrupt record: see its log'
+  return [failing('records', 'QUEUE_BLOCKED', text)]
 }
 
 /** The fullest disk. How full is too full, the store decides. */
