@@ -216,6 +216,8 @@ export function backlogBlocks(results: Results): Blocks {
       ...figures.ofBoth(id, ...RATE_AND_CPU),
       figures.ratio(id, 'ratePerSecond', ...SIDES),
       figures.of(id, 'bare reads', 'ratePerSecond'),
+      figures.of(id, 'Agena, in memory', 'ratePerSecond'),
+      figures.of(id, 'Agena', 'idleCores'),
     ])
     const costs = linesOf(labels, (id) => [
       ...figures.ofBoth(id, 'readsPerMessage', 'readKibPerMessage'),
@@ -223,7 +225,10 @@ export function backlogBlocks(results: Results): Blocks {
     ])
     const costHead = ["Agena's reads", "RocketMQ's reads", 'event loop', 'event loop, from memory']
     return [
-      figures.table(['backlog', ...SIDES, 'throughput', 'disk alone'], speeds),
+      figures.table(
+        ['backlog', ...SIDES, 'throughput', 'disk alone', 'from memory', 'idle cores'],
+        speeds,
+      ),
       figures.table(['per message', ...costHead], costs),
     ].join('\n\n')
   }
