@@ -38,7 +38,7 @@ export function migrateCommand(): Command {
 function checkCommand(): Command {
   return new Command('check')
     .description('List what would block a migration or change with it, and the remedies.')
-    .requiredOption('-c, --config <file>', "the broker's broker.conf")
+    .requiredOption('-c, --config <file>', "the broker's broker.conf; an empty file if it has none")
     .option('--data <dir>', 'its store (default: that of the running broker)')
     .option('-b, --broker <address>', 'its address (default: listenPort on this machine)')
     .addOption(

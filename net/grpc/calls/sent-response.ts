@@ -109,7 +109,7 @@ export class SentResponse implements UnconfirmedResponse {
     const isFailed = missCount > 1
     if (isFailed) {
       const what = `message ${suspect.messageId} of topic ${topic} does not reach group ${group}`
-      const why = "the client's limit for responses may be too low"
+      const why = 'the client may be overloaded, or its limit for responses too low'
       this.#parts.log.warn(`missed ${group}`, `${what}: ${why}`)
     }
     const failed = { group, topic, receiptHandles: [suspect.receiptHandle] }
