@@ -3,7 +3,7 @@ import { readdirSync } from 'node:fs'
 import { systemErrorCode } from '../../engine/base/errors.ts'
 import { processLimit } from '../../engine/base/process-limits.ts'
 import { systemClock } from '../../engine/base/real-timers.ts'
-import type { OpenRoutes, WebAnswer, WebRoutes } from '../web/routes.ts'
+import type { OpenRoutes, WebAnswer, WebRequest, WebRoutes } from '../web/routes.ts'
 import { alertRules } from './alerts.ts'
 import { grafanaBoard } from './grafana-board.ts'
 import { metricsText, TEXT_TYPE } from './metrics-text.ts'
@@ -30,8 +30,13 @@ export const openRoutes: OpenRoutes<MetricsRoutesOptions> = ({ memory, labels })
   })
 }
 
-export function metricsRoutes(scrape: () => string | Promise<string>): WebRoutes {
-  const metrics = async () => ({ headers: { 'content-type': TEXT_TYPE }, body: await scrape() })
+export function metricsRoutes(
+  scrape: (request: WebRequest) => string | Promise<string>,
+): WebRoutes {
+  const metrics = async (request: WebRequest) => ({
+    headers: { 'content-type': TEXT_TYPE },
+    body: await scrape(request),
+  })
   return {
     '/metrics': { get: metrics, anyHost: true },
     '/metrics/alerts.yml': { get: () => file('application/yaml', alertRules()), anyHost: true },

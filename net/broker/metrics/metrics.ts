@@ -12,6 +12,7 @@ import type { MetricsCollector, MetricsCollectorParts } from './metrics-collecto
 
 export class Metrics implements Capability {
   readonly #parts: MetricsCollectorParts
+  #labels: ReadonlyMap<string, string> | undefined
   #collector: Promise<MetricsCollector> | undefined
   #started: MetricsCollector | undefined
 
@@ -23,7 +24,8 @@ export class Metrics implements Capability {
   async routeSet(): Promise<RouteSet> {
     this.#collector ??= this.#start()
     const { memory } = await this.#collector
-    const options = { memory, labels: labelsOf(this.#parts.config, this.#parts.logger) }
+    this.#labels ??= labelsOf(this.#parts.config, this.#parts.logger)
+    const options = { memory, labels: this.#labels }
     return { module: new URL('../../metrics/metrics-routes.js', import.meta.url).href, options }
   }
 
