@@ -7,8 +7,9 @@
  *
  * A window opens when a read misses a record, with only the records of that read. It moves ahead
  * once a second read continues the first. Its loads grow whenever the reader has to wait for one,
- * so a slow consumer keeps a small window. Readers have no identity: whoever wants a record of a
- * window uses it. A window only saves time, and may be dropped at any moment.
+ * and shrink when they end long before it needs them. So a slow consumer causes an even trickle of
+ * requests, and no bursts that delay live messages. Readers have no identity: whoever wants a
+ * record of a window uses it. A window only saves time, and may be dropped at any moment.
  */
 import { memoryLimit } from '../base/memory-limit.ts'
 import { performance } from '../base/real-timers.ts'
@@ -24,6 +25,8 @@ const ROOM_SHARE = 1 / 8
 const LOAD_BYTES_MIN = 64 * KIB
 const LOAD_BYTES_MAX = MIB
 const GROWTH = 4
+/** A load is half as large as the one before, if that has ended at least this long ago. */
+const EARLY_MS = 5
 /** The one in use, and two that keep the disk busy. */
 const WINDOW_LOADS_MAX = 3
 const QUEUE_WINDOWS_MAX = 64
@@ -90,6 +93,10 @@ export interface ReadWindow {
   endOffset: number
   /** Size of its next load; 0 while it does not read ahead. */
   aheadBytes: number
+  /** Enough for one read. */
+  readonly aheadBytesMin: number
+  /** When a load has last ended. */
+  loadedMs: number
   usedMs: number
 }
 
@@ -144,7 +151,15 @@ export class ReadWindows {
       this.#close(windows.splice(Math.max(before, 0), 1)[0]!)
     }
     const aheadBytes = before < 0 ? 0 : Math.max(list.costBytes, LOAD_BYTES_MIN)
-    const window = { loads: [], startOffset, endOffset, aheadBytes, usedMs: performance.now() }
+    const window: ReadWindow = {
+      loads: [],
+      startOffset,
+      endOffset,
+      aheadBytes,
+      aheadBytesMin: aheadBytes,
+      loadedMs: 0,
+      usedMs: performance.now(),
+    }
     windows.push(window)
     await this.#start(window, list)
   }
@@ -155,8 +170,8 @@ export class ReadWindows {
     window.usedMs = performance.now()
     // Not those that this read has passed: a read that waits is repeated.
     this.#dropBefore(window, queueOffset)
-    const growth = pending === undefined ? 1 : GROWTH
-    window.aheadBytes = Math.min(window.aheadBytes * growth, LOAD_BYTES_MAX)
+    if (pending !== undefined) resize(window, GROWTH)
+    else if (loads.length < WINDOW_LOADS_MAX) resize(window, isEarly(window) ? 1 / 2 : 1)
     while (loads.length < WINDOW_LOADS_MAX) {
       const roomBytes = (WINDOWS_BYTES_MAX - this.#usedBytes) * ROOM_SHARE
       const bytesMax = Math.min(window.aheadBytes, roomBytes)
@@ -177,7 +192,7 @@ export class ReadWindows {
   #start(window: ReadWindow, list: RecordList): Promise<unknown> {
     const done = this.#load(list.records)
     const end = (isVerified: boolean): void => {
-      window.usedMs = performance.now()
+      window.usedMs = window.loadedMs = performance.now()
       load.pending = undefined
       if (isVerified) load.residentUntilMs = window.usedMs + RESIDENT_MS
     }
@@ -192,8 +207,7 @@ export class ReadWindows {
     this.#sweepMs = nowMs + WINDOW_IDLE_MS / 4
     for (const [queue, windows] of this.#byQueue) {
       for (const window of windows) {
-        const isLoading = window.loads.some(({ pending }) => pending !== undefined)
-        if (!isLoading && window.usedMs + WINDOW_IDLE_MS <= nowMs) this.#close(window)
+        if (!isLoading(window) && window.usedMs + WINDOW_IDLE_MS <= nowMs) this.#close(window)
       }
       const open = windows.filter(({ loads }) => loads.length > 0)
       if (open.length === 0) this.#byQueue.delete(queue)
@@ -210,4 +224,17 @@ export class ReadWindows {
       this.#usedBytes -= loads.shift()!.list.costBytes
     }
   }
+}
+
+function isLoading({ loads }: ReadWindow): boolean {
+  return loads.some(({ pending }) => pending !== undefined)
+}
+
+function isEarly(window: ReadWindow): boolean {
+  return window.usedMs - window.loadedMs >= EARLY_MS && !isLoading(window)
+}
+
+function resize(window: ReadWindow, factor: number): void {
+  const bytes = Math.max(window.aheadBytes * factor, window.aheadBytesMin)
+  window.aheadBytes = Math.min(bytes, LOAD_BYTES_MAX)
 }

@@ -183,6 +183,21 @@ it.each([
   expect(backlog.segmentAt(0).references).toBe(0)
 })
 
+it('returns to small loads when a fast reader has become slow', async () => {
+  const backlog = new Backlog()
+  let offset = 0
+  while (offset < 24) offset = await backlog.pull(offset, [], 8)
+  while (offset < COUNT) {
+    await backlog.reader.settled()
+    backlog.pass(10)
+    offset = await backlog.pull(offset, [], 8)
+  }
+  const sizes = backlog.loads.map(({ length }) => length)
+  expect(backlog.loads.flat()).toEqual(ALL)
+  expect(Math.max(...sizes)).toBeGreaterThan(40)
+  expect(Math.max(...sizes.slice(-5))).toBeLessThan(20)
+})
+
 it('reads nothing ahead of single look-ups, and loads nothing that is in memory', async () => {
   const backlog = new Backlog()
   for (const offset of [100, 7, 300, 100]) await backlog.pull(offset, [], 1)
