@@ -83,6 +83,8 @@ export type Work =
       /** `live` measures other messages, beside pulls at half their top speed. */
       readonly use: 'pulls' | 'grpc' | 'timers' | 'live'
       readonly groupCount?: number
+      /** For `live`: the arguments of `agena bench`. */
+      readonly liveWords?: readonly string[]
     }
   /** Pops without acks, and the redelivery of other messages meanwhile. */
   | { readonly kind: 'in flight'; readonly messageCount: number }

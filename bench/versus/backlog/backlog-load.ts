@@ -33,7 +33,7 @@ import {
 
 const PULL_COUNT = 32
 const CONNECTIONS_MAX = 16
-const LIVE_WORDS = ['e2e', '--size=1KiB', '--rate=1000', '--topic=Live', '--connections=1']
+const LIVE_FLAGS = ['--size=1KiB', '--rate=1000', '--topic=Live']
 /** The time to store and evict timers before they are due. */
 const DUE_IN_MS = 12_000
 const POLL_MS = 10
@@ -77,7 +77,7 @@ export async function measureBacklog(
     case 'Agena, a tenth':
       return measurePasses(side, pullTenth, durationMs, 'disk')
     case 'Agena, no catch-up':
-      return runLoad(side, LIVE_WORDS, options)
+      return measureLive(side, work, options)
     case 'bare reads': {
       const sample = await measurePasses(side, bareReader(side, layout), durationMs, 'disk')
       return { ...sample, cpuUs: undefined, rssAnonBytes: undefined }
@@ -85,32 +85,43 @@ export async function measureBacklog(
     default: {
       if (use !== 'live') return measurePasses(side, drain, durationMs, 'disk')
       const top = await measurePasses(side, pullTenth, durationMs / 2, 'disk')
-      return measureBeside(side, layout, top.ratePerSecond! / 2, options)
+      return measureBeside(side, work, top.ratePerSecond! / 2, options)
     }
   }
 }
 
-/** The latency from a send to its delivery, while the backlog is read at a fixed rate. */
+async function measureLive(
+  side: Side,
+  { liveWords = [] }: WorkOf<'backlog'>,
+  options: VersusOptions,
+): Promise<Sample> {
+  const [idleMs, startMs] = [hostIdleMs(), performance.now()]
+  const { p50Us, p99Us, p999Us } = await runLoad(side, [...liveWords, ...LIVE_FLAGS], options)
+  const idleCores = (hostIdleMs() - idleMs) / (performance.now() - startMs)
+  return { p50Us, p99Us, p999Us, idleCores }
+}
+
+/** The latency of live messages, while the backlog is read at a fixed rate. */
 async function measureBeside(
   side: Side,
-  layout: BacklogLayout,
+  work: WorkOf<'backlog'>,
   ratePerSecond: number,
   options: VersusOptions,
 ): Promise<Sample> {
   await evict(side)
   let isOver = false
-  const live = runLoad(side, LIVE_WORDS, options).finally(() => (isOver = true))
+  const live = measureLive(side, work, options).finally(() => (isOver = true))
   const startMs = performance.now()
   const catchUp = async (): Promise<number> => {
-    const count = await pullAll(side, layout, { ratePerSecond, isOver: () => isOver })
+    const count = await pullAll(side, work.layout, { ratePerSecond, isOver: () => isOver })
     const elapsedMs = performance.now() - startMs
     if (elapsedMs < options.warmupMs + options.durationMs) {
       throw new Error('the catch-up has ended before the live load: lower --duration')
     }
     return (count * 1000) / elapsedMs
   }
-  const [{ p50Us, p99Us, p999Us }, rate] = await Promise.all([live, catchUp()])
-  return { ratePerSecond: rate, p50Us, p99Us, p999Us }
+  const [sample, rate] = await Promise.all([live, catchUp()])
+  return { ...sample, ratePerSecond: rate }
 }
 
 /** From the first delivery to the last, since RocketMQ's timer has a precision of a second. */

@@ -15,7 +15,9 @@ const DUE = { ...RARE, name: 'Due', messageCount: 8192 }
 const WITH_CONTROLS = { contenders: [...BROKERS, 'Agena, in memory', 'bare reads'] } as const
 const SCALED = { contenders: ['Agena', 'Agena, a tenth'], store: 'long' } as const
 const BESIDE = { contenders: ['Agena', 'Agena, no catch-up'], store: 'long' } as const
-const LIVE = { layout: LONG, use: 'live' } as const
+const DELIVERIES = { layout: LONG, use: 'live', liveWords: ['e2e', '--connections=1'] } as const
+/** With stamps, the generator sleeps between its sends. */
+const SENDS = { ...DELIVERIES, liveWords: ['send', '--stamp'] } as const
 
 const VARIANTS: readonly Variant[] = [
   ['2', '2 % of the log', { layout: RARE, use: 'pulls' }, { ...WITH_CONTROLS, run: 'usual' }],
@@ -27,8 +29,10 @@ const VARIANTS: readonly Variant[] = [
   ['grpc', 'gRPC receive and ack, 2 %', { layout: RARE, use: 'grpc' }],
   ['long', 'ten times the backlog', { layout: LONG, use: 'pulls' }, SCALED],
   ['readers', 'and ten times the readers', { layout: LONG, use: 'pulls', groupCount: 10 }, SCALED],
-  ['live', 'live messages, async flush', LIVE, BESIDE],
-  ['synced', 'live messages, sync flush', LIVE, { ...BESIDE, level: 'sync' }],
+  ['live', 'deliveries, async flush', DELIVERIES, BESIDE],
+  ['synced', 'deliveries, sync flush', DELIVERIES, { ...BESIDE, level: 'sync' }],
+  ['sends', 'sends, async flush', SENDS, BESIDE],
+  ['flushes', 'sends, sync flush', SENDS, { ...BESIDE, level: 'sync' }],
 ]
 
 const BACKLOG_DISKS = { local: 'local disk', slow: '1 ms of latency' } as const

@@ -240,12 +240,12 @@ export function backlogBlocks(results: Results): Blocks {
     return figures.table([...head, 'ratio'], lines)
   }
   const larger = ['throughput, memory', 'Agena', 'control']
-  const beside = ['p99, p50', 'with the catch-up', 'without']
+  const beside = ['p99, p50, idle cores', 'with the catch-up', 'without']
   return {
     'backlogs, local': ofDisk('local'),
     'backlogs, slow': ofDisk('slow'),
     'larger backlogs': against('Agena, a tenth', larger, ['ratePerSecond', 'rssAnonBytes']),
-    'beside a backlog': against('Agena, no catch-up', beside, ['p99Us', 'p50Us']),
+    'beside a backlog': against('Agena, no catch-up', beside, ['p99Us', 'p50Us', 'idleCores']),
     'backlog machine': `\`\`\`text\n${formatMachine(results.machine)}\n\`\`\``,
   }
 }

@@ -43,7 +43,7 @@ const TARGETS: readonly Target[] = [
       ...each([...shares, 'grpc', 'timers'], 'ratePerSecond', 'RocketMQ', ['≥', 1.2]),
       ...each(['2', ...shares], 'loopCpuUs', 'Agena, in memory', ['≤', 3]),
       ...each(['long', 'readers'], 'ratePerSecond', 'Agena, a tenth', ['≥', 1]),
-      ...each(['live', 'synced'], 'p99Us', 'Agena, no catch-up', ['≤', 2]),
+      ...each(['live', 'synced', 'sends', 'flushes'], 'p99Us', 'Agena, no catch-up', ['≤', 2]),
     ]
   }),
   ['pop-128', 'ratePerSecond', 'Agena', 'RocketMQ', ['≥', 5]],
