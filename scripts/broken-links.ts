@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { readdir, readFile } from 'node:fs/promises'
 import { join, relative, resolve } from 'node:path'
@@ -5,22 +6,31 @@ import { join, relative, resolve } from 'node:path'
 const LINK = /\]\((?<target>[^)\s]+)\)/g
 const FENCE = /^```.*?^```$/gms
 const HEADING = /^#+ (?<text>.+)$/gm
-const LEFT_OUT = new Set(['node_modules', 'dist', 'fixtures', '.git'])
+const LEFT_OUT = new Set(['node_modules', 'dist', 'fixtures', '.git', '.cache'])
 
 /** Relative links in the pages below a folder whose file or heading does not exist. */
 export async function brokenLinks(root: string): Promise<readonly string[]> {
-  const pages = await pagesIn(root)
+  const pages = await pagesIn(resolve(root), ignoredIn(root))
   if (pages.length === 0) throw new Error(`${root} has no page`)
   const broken = await Promise.all(pages.map((page) => brokenLinksOf(root, page)))
   return broken.flat()
 }
 
-async function pagesIn(folder: string): Promise<string[]> {
+/** The paths that git ignores. An installed package or a source archive has no repository. */
+function ignoredIn(root: string): ReadonlySet<string> {
+  if (!existsSync(join(root, '.git'))) return new Set()
+  const flags = ['ls-files', '--others', '--ignored', '--exclude-standard', '--directory', '-z']
+  const paths = execFileSync('git', flags, { cwd: root, encoding: 'utf8' }).split('\0')
+  return new Set(paths.map((path) => resolve(root, path)))
+}
+
+async function pagesIn(folder: string, ignored: ReadonlySet<string>): Promise<string[]> {
   const pages: string[] = []
   for (const entry of await readdir(folder, { withFileTypes: true })) {
     const path = join(folder, entry.name)
+    if (LEFT_OUT.has(entry.name) || ignored.has(path)) continue
     if (entry.name.endsWith('.md')) pages.push(path)
-    else if (entry.isDirectory() && !LEFT_OUT.has(entry.name)) pages.push(...(await pagesIn(path)))
+    else if (entry.isDirectory()) pages.push(...(await pagesIn(path, ignored)))
   }
   return pages
 }

@@ -1,4 +1,5 @@
-import { writeFileSync } from 'node:fs'
+import { execFileSync } from 'node:child_process'
+import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { brokenLinks } from '../../scripts/broken-links.ts'
@@ -19,4 +20,14 @@ test('finds links to missing files and headings', async () => {
     'page.md: #two',
     'page.md: page.md#two',
   ])
+})
+
+test('skips the folders and pages that git ignores', async () => {
+  using folder = temporaryFolder()
+  execFileSync('git', ['init', '--quiet'], { cwd: folder.path })
+  writeFileSync(join(folder.path, '.gitignore'), '/build-*/\ndraft.md\n')
+  mkdirSync(join(folder.path, 'build-1'))
+  for (const page of ['build-1/page.md', 'draft.md', 'new.md'])
+    writeFileSync(join(folder.path, page), '[a](missing.md)')
+  expect(await brokenLinks(folder.path)).toEqual(['new.md: missing.md'])
 })
