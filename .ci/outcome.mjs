@@ -6,7 +6,8 @@
 // do not account for a bad end, it adds the part of the log that does.
 //
 // A skipped test counts as failed, unless .ci/skips lists it for this suite or for one of the
-// conditions. The condition `any` allows all skips.
+// conditions. The condition `any` allows all skips. Otherwise a suite must pass a test, except with
+// the condition `repeated-files`.
 
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { basename } from 'node:path'
@@ -23,7 +24,8 @@ const allowedSkips = readAllowedSkips()
 const log = readFileSync(`${stem}.log`, 'utf8')
 const { passed, failed, skipped, failures } = existsSync(`${stem}.json`) ? readReport() : readLog()
 
-const isBad = exitCode !== '0' || passed + (allowsAnySkip ? skipped : 0) === 0
+const maySkipAll = allowsAnySkip || conditions.includes('repeated-files')
+const isBad = exitCode !== '0' || passed + (maySkipAll ? skipped : 0) === 0
 // The report leaves out errors outside of tests, such as the death of a worker.
 const unhandledAt = log.indexOf('Unhandled Errors')
 const isAccountedFor = Number(exitCode) <= 1 && unhandledAt < 0 && failures.length > 0

@@ -196,6 +196,16 @@ test('repeats only the failed files and suites, until they pass', () => {
   })
 })
 
+test('a repeated file may skip all its tests, if they are listed', () => {
+  const repeat = (suite: string, script: string) => {
+    runLanes({ [script]: { report: report([0, 1, 0], [3, 0, 0]), exitCode: 1 } }, suite)
+    const acts = { [`${script} dist/test/0.test.js`]: { report: report([0, 0, 1]) } }
+    return runLanes(acts, '--failed').lines.at(-1)
+  }
+  expect(repeat('tests', 'test')).toBe('0 passed, 0 failed, 1 skipped')
+  expect(repeat('slow', 'test:slow')).toBe('0 passed, 1 failed, 0 skipped')
+})
+
 test.each<[string, Act, string[]]>([
   ['without --failed', {}, ['slow']],
   ['after a timeout', { exitCode: 124 }, ['--failed']],
