@@ -6,6 +6,7 @@ import {
   IncompleteGroups,
   parseExpectedGroup,
   SEEN_BROKERS,
+  UNKNOWN_BROKER,
 } from '../protocol/expected-brokers.ts'
 import { decodeHeader } from '../protocol/header-table.ts'
 import {
@@ -73,6 +74,7 @@ export function incompleteGroups(context: NameServerContext): string {
 export const forgetMissingBrokers: NameServerHandler = async (context, request) => {
   const { seen, seenKeepers, table } = context
   const { brokerName } = decodeHeader(ForgetMissingBrokersRequestHeader, request.extFields)
+  const isKnown = seen.groups.some((group) => group.brokerName === brokerName)
   seen.forget(brokerName, table.group(brokerName)?.size ?? 0, systemClock())
   const { text } = seen
   const tell = () =>
@@ -83,7 +85,8 @@ export const forgetMissingBrokers: NameServerHandler = async (context, request) 
   await Promise.allSettled(
     [...seenKeepers].map(async (keeper) => keeper.invoke(tell(), TELL_BROKERS_MS)),
   )
-  return createResponse(request, ResponseCode.SUCCESS)
+  const extFields = new Map(isKnown ? [] : [[UNKNOWN_BROKER, 'true']])
+  return createResponse(request, ResponseCode.SUCCESS, { extFields })
 }
 
 /** The checks that need no request to etcd. */

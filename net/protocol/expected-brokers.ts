@@ -35,6 +35,9 @@ export const IncompleteGroups = list(
 
 export const ForgetMissingBrokersRequestHeader = { brokerName: required('string') } as const
 
+/** A field in its response, only if the name server has not known the name. */
+export const UNKNOWN_BROKER = 'unknownBroker'
+
 /** Reads `NAME`, or `NAME:COUNT` for a master with slaves. Undefined for any other text. */
 export function parseExpectedGroup(entry: string): ExpectedGroup | undefined {
   const [, brokerName, count = '1'] = /^([^\s:;,]+)(?::([1-9]\d{0,2}))?$/.exec(entry) ?? []

@@ -4,10 +4,11 @@ import process from 'node:process'
 import { describeError } from '../../../engine/base/errors.ts'
 import { performance, sleep } from '../../../engine/base/real-timers.ts'
 import { connectionTls } from '../../client/instance/client-tls.ts'
+import { UNKNOWN_BROKER } from '../../protocol/expected-brokers.ts'
 import { failuresOf, type HealthCheck } from '../../protocol/health.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { RemotingClient } from '../../remoting/remoting-client.ts'
-import { createRequest } from '../../remoting/remoting-command.ts'
+import { createRequest, type RemotingCommand } from '../../remoting/remoting-command.ts'
 import { ServerList } from '../../remoting/server-list.ts'
 import { EXIT_FAILURE } from '../exit-codes.ts'
 import { givenTls } from '../given-tls.ts'
@@ -52,14 +53,18 @@ function clientFor({ timeout }: HealthArguments): RemotingClient {
   return new RemotingClient({ connectTimeoutMs: timeout, tls: connectionTls(givenTls()) })
 }
 
-/** A name server that rejects the request remembers no brokers. */
+/**
+ * A name server that rejects the request remembers no brokers. An unknown name is no failure, so
+ * that a script can repeat the command.
+ */
 async function forget(brokerName: string, options: HealthArguments): Promise<void> {
   await using client = clientFor(options)
   const extFields = new Map([['brokerName', brokerName]])
+  const responses: RemotingCommand[] = []
   const tell = async (address: string): Promise<void> => {
     const request = createRequest(RequestCode.FORGET_MISSING_BROKERS, { extFields })
     try {
-      await client.invoke(address, request, options.timeout)
+      responses.push(await client.invoke(address, request, options.timeout))
     } catch (error) {
       process.stderr.write(
         `name server ${address} has not forgotten ${brokerName}: ${describeError(error)}\n`,
@@ -70,6 +75,11 @@ async function forget(brokerName: string, options: HealthArguments): Promise<voi
   // The survey reports names that do not resolve.
   const addresses = await new ServerList(() => options.namesrv.split(';')).resolve()
   await Promise.all(addresses.map(tell))
+  if (responses.length > 0 && responses.every((one) => one.extFields.has(UNKNOWN_BROKER))) {
+    process.stderr.write(
+      `nothing to forget: no broker named ${JSON.stringify(brokerName)} is known\n`,
+    )
+  }
 }
 
 function failureTexts({ servers, groups }: Survey, { liveness }: HealthArguments): string[] {

@@ -87,6 +87,10 @@ test('a broker that has left is missed, also after a restart of the name server'
   await first.close()
   await using restarted = await NameServer.start({ port })
   await expect.poll(health, WAIT).toBe(missing)
+  const forget = async (name: string) =>
+    (await callAgena(['health', '-n', address, '--forget', name])).stderr
+  expect(await forget('log')).toBe('nothing to forget: no broker named "log" is known\n')
+  expect(await forget('orders')).toBe('')
   const absent = `127.0.0.1:${await freePort()}`
   expect(
     await callAgena(['health', '-n', `${absent};${address}`, '--forget', 'logs']),
