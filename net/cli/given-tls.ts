@@ -1,9 +1,9 @@
-import { readFileSync } from 'node:fs'
 import process from 'node:process'
 import { describeError, systemErrorCode } from '../../engine/base/errors.ts'
 import { isError } from '../../engine/base/realms.ts'
 import { type ClientTls, NO_TLS } from '../client/instance/client-tls.ts'
 import { RemotingError } from '../remoting/errors.ts'
+import { readPemFile } from '../remoting/tls/key-material.ts'
 
 /** The environment variables with PEM files, by their options. */
 const FILE_VARIABLES = { ca: 'AGENA_TLS_CA', cert: 'AGENA_TLS_CERT', key: 'AGENA_TLS_KEY' }
@@ -27,7 +27,7 @@ const ADVICE: readonly (readonly [codes: RegExp, advice: string])[] = [
 
 /**
  * The options for TLS in the environment. Each of the variables turns it on.
- * @throws {RemotingError} `REMOTING_TLS_INVALID` for a file that cannot be read
+ * @throws {RemotingError} `REMOTING_TLS_INVALID` for a file that cannot be used
  */
 export function givenTls(): ClientTls {
   const { [SWITCH_VARIABLE]: given = '', [SERVER_NAME_VARIABLE]: servername } = process.env
@@ -58,11 +58,17 @@ function codesOf(error: unknown): string[] {
   return isError(error) ? [systemErrorCode(error) ?? '', ...codesOf(error.cause)] : []
 }
 
-function contentOf(path: string, variable: string): Buffer {
+function contentOf(path: string, variable: string): string {
+  // As an unset variable, it could turn TLS off.
+  if (path === '') throw invalid(`${variable} is empty: set it to a PEM file, or unset it`)
+  if (path.includes('-----BEGIN')) throw invalid(`${variable} needs a file's path, not its content`)
   try {
-    return readFileSync(path)
+    return readPemFile(path, variable === FILE_VARIABLES.key ? 'key' : 'certificate')
   } catch (cause) {
-    const message = `${variable}: ${describeError(cause)}`
-    throw new RemotingError('REMOTING_TLS_INVALID', message, { cause })
+    throw invalid(`${variable}: ${describeError(cause)}`, { cause })
   }
+}
+
+function invalid(message: string, options?: ErrorOptions): RemotingError {
+  return new RemotingError('REMOTING_TLS_INVALID', message, options)
 }

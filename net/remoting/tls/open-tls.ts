@@ -70,7 +70,7 @@ function serverCheck(options: TlsOptions, server: PemFiles | undefined): Connect
   if (own === undefined) return {}
   return {
     checkServerIdentity: (host: string, shown: PeerCertificate) => {
-      const isOwn = new X509Certificate(own as Buffer).raw.equals(shown.raw)
+      const isOwn = new X509Certificate(own as string).raw.equals(shown.raw)
       return isOwn ? undefined : checkServerIdentity(host, shown)
     },
   }

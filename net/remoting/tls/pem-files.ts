@@ -1,11 +1,11 @@
-import { readFileSync, statSync } from 'node:fs'
+import { statSync } from 'node:fs'
 import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls'
 import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { clearInterval, setInterval } from '../../../engine/base/real-timers.ts'
 import { RemotingError } from '../errors.ts'
 import { byEnd, firstExpiry, type Validity, validityOf } from './certificate-expiry.ts'
-import { readCertificates, withCheckedKey } from './key-material.ts'
+import { readCertificates, readPemFile, withCheckedKey } from './key-material.ts'
 
 /** Files of one side of TLS, and what does not change with them. */
 export interface PemPaths {
@@ -96,16 +96,16 @@ export class PemFiles {
   #load(): LoadedFiles {
     const { cert, key, ca, settings } = this.#paths
     try {
-      const issuers = ca === undefined ? undefined : readFileSync(ca)
-      const trusted = validitiesIn(issuers, ca, 'the CA file')
+      const issuers = ca === undefined ? undefined : readPemFile(ca, 'certificate')
+      const trusted = validitiesIn(issuers, ca)
       const options = withCheckedKey({
         ...settings,
-        ...(cert === undefined ? {} : { cert: readFileSync(cert) }),
-        ...(key === undefined ? {} : { key: readFileSync(key) }),
+        ...(cert === undefined ? {} : { cert: readPemFile(cert, 'certificate') }),
+        ...(key === undefined ? {} : { key: readPemFile(key, 'key') }),
         ...(issuers === undefined ? {} : { ca: [...[settings.ca ?? []].flat(), issuers] }),
       })
       const context = createSecureContext(options)
-      const chain = validitiesIn(options.cert as Buffer | undefined, cert, 'the certificate file')
+      const chain = validitiesIn(options.cert as string | undefined, cert)
       // Bundles of issuers keep retired ones, and get new ones early.
       const startMs = Math.min(...trusted.map((one) => one.startMs))
       const last = trusted.sort(byEnd).at(-1)
@@ -135,9 +135,9 @@ export class PemFiles {
   }
 }
 
-function validitiesIn(pem: Buffer | undefined, path: string | undefined, name: string): Validity[] {
+function validitiesIn(pem: string | undefined, path: string | undefined): Validity[] {
   if (pem === undefined || path === undefined) return []
-  return readCertificates(pem, name).map((certificate) => validityOf(certificate, path))
+  return readCertificates(pem, path).map((certificate) => validityOf(certificate, path))
 }
 
 /** A text that changes when the file is replaced, or its permissions change. */

@@ -2,7 +2,7 @@
 import { type ConnectionOptions, connect, type TLSSocket } from 'node:tls'
 import type { Address } from '../address.ts'
 import { lookup } from '../host-lookup.ts'
-import { withCheckedKey } from './key-material.ts'
+import { withCheckedCa, withCheckedKey } from './key-material.ts'
 
 /**
  * Begins to connect. The socket emits `secureConnect` when it can be used.
@@ -13,7 +13,13 @@ export function connectSecurely(
   options: ConnectionOptions,
 ): TLSSocket {
   const { servername = hostName } = options
-  const socket = connect({ lookup, ...withCheckedKey(options), servername, host, port })
+  const socket = connect({
+    lookup,
+    ...withCheckedKey(withCheckedCa(options)),
+    servername,
+    host,
+    port,
+  })
   socket.setNoDelay(true)
   return socket
 }

@@ -4,12 +4,14 @@ import { copyFile, readFile, rm, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { describeError } from '../../../engine/base/errors.ts'
 import { silentLogger } from '../../../engine/base/logger.ts'
 import { RemotingClient } from '../../../net/remoting/remoting-client.ts'
 import { createRequest, createResponse } from '../../../net/remoting/remoting-command.ts'
 import { RemotingServer } from '../../../net/remoting/remoting-server.ts'
 import { loadTls } from '../../../net/remoting/tls/load-tls.ts'
 import type { TlsOptions } from '../../../net/remoting/tls/tls-options.ts'
+import { callAgena } from '../../helpers/called-agena.ts'
 import { Issuer } from '../../helpers/certificates.ts'
 import { until } from '../../helpers/until.ts'
 import { closeAfterTest } from './opened.ts'
@@ -30,6 +32,7 @@ beforeAll(async () => {
   await writeFile(file('reversed.pem'), Buffer.concat([ca, leaf]))
   await writeFile(file('truncated.pem'), Buffer.concat([ca, leaf.subarray(0, 200)]))
   await writeFile(file('empty'), '')
+  await openssl('x509', '-in', issuer.caPath, '-outform', 'DER', '-out', file('ca.der'))
 })
 afterAll(() => issuer[Symbol.asyncDispose]())
 
@@ -88,11 +91,12 @@ test.each([
   ['broker.pem', 'rsa.key', 'ca.pem', 'the private key does not match the first certificate'],
   ['rsa.pem', 'broker.key', 'ca.pem', 'the private key does not match the first certificate'],
   ['reversed.pem', 'broker.key', 'ca.pem', 'the private key does not match the first certificate'],
-  ['broker.key', 'broker.pem', 'ca.pem', 'the key file contains no valid PEM private key'],
-  ['empty', 'broker.key', 'ca.pem', 'the certificate file contains no PEM certificate'],
-  ['broker.pem', 'broker.key', 'empty', 'the CA file contains no PEM certificate'],
-  ['broker.pem', 'broker.key', 'ca.key', 'the CA file contains no PEM certificate'],
-  ['broker.pem', 'broker.key', 'truncated.pem', 'the CA file contains a corrupt certificate'],
+  ['broker.pem', 'rsa.pem', 'ca.pem', 'rsa.pem contains no complete PEM private key'],
+  ['empty', 'broker.key', 'ca.pem', '/empty is empty'],
+  ['broker.pem', 'broker.key', 'empty', '/empty is empty'],
+  ['broker.pem', 'broker.key', 'ca.der', 'ca.der is in a binary format'],
+  ['broker.pem', 'broker.key', 'ca.key', 'ca.key contains no PEM certificate'],
+  ['broker.pem', 'broker.key', 'truncated.pem', 'truncated.pem contains a corrupt certificate'],
 ])('%s with %s and %s is rejected for servers and clients', async (...row) => {
   const [cert, key, ca] = row.map(file)
   const error = { code: 'REMOTING_TLS_INVALID', message: expect.stringContaining(row[3]) }
@@ -102,6 +106,53 @@ test.each([
   await expect(loadTls({ ...client, clientEnable: true }, silentLogger)).rejects.toMatchObject(
     error,
   )
+})
+
+test.each([
+  ['UTF-8 with a mark', (text: string) => Buffer.from(`\ufeff${text}`)],
+  ['UTF-16', (text: string) => Buffer.from(`\ufeff${text.replaceAll('\n', '\r\n')}`, 'utf16le')],
+  ['big-endian UTF-16', (text: string) => Buffer.from(`# 证书\n${text}`, 'utf16le').swap16()],
+])('servers, clients and commands read files in %s', async (_, encode) => {
+  const save = async (...names: string[]) => {
+    const texts = await Promise.all(names.map((name) => readFile(file(name), 'utf8')))
+    const [path, bytes] = [file(`encoded-${names[0]}`), Buffer.concat(texts.map(encode))]
+    await writeFile(path, bytes)
+    return { path, bytes }
+  }
+  const ca = await save('rsa.pem', 'ca.pem')
+  const [cert, key] = [await save('broker.pem'), await save('broker.key')]
+  const own = { serverCertPath: cert.path, serverKeyPath: key.path, serverTrustCertPath: ca.path }
+  const { address } = await serve({ ...own, serverClientAuth: 'require' })
+  const tls = () => ({ ca: ca.bytes, cert: cert.bytes, key: key.bytes, servername: 'broker' })
+  await using client = new RemotingClient({ tls, connectTimeoutMs: 20_000 })
+  expect((await client.invoke(address, createRequest(1), 20_000)).code).toBe(0)
+
+  const files = { AGENA_TLS_CA: ca.path, AGENA_TLS_CERT: cert.path, AGENA_TLS_KEY: key.path }
+  const env = { ...files, AGENA_TLS_SERVER_NAME: 'broker' }
+  const words = ['admin', 'deleteKvConfig', '-s', 'space', '-k', 'key', '-n', address]
+  expect(await callAgena(words, { env })).toMatchObject({ exitCode: 0 })
+})
+
+test('commands and clients name an unusable file instead of blaming the server', async () => {
+  const { address } = await serve({
+    serverCertPath: file('rsa.pem'),
+    serverKeyPath: file('rsa.key'),
+  })
+  for (const [variable, value, cause] of [
+    ['AGENA_TLS_CA', file('empty'), '/empty is empty'],
+    ['AGENA_TLS_CA', file('truncated.pem'), 'truncated.pem contains a corrupt certificate'],
+    ['AGENA_TLS_CA', '', 'is empty: set it'],
+    ['AGENA_TLS_CERT', file('ca.der'), 'ca.der is in a binary format'],
+    ['AGENA_TLS_KEY', file('ca.pem'), 'ca.pem contains no complete PEM private key'],
+    ['AGENA_TLS_KEY', await readFile(file('rsa.key'), 'utf8'), 'not its content'],
+  ] as const) {
+    const env = { [variable]: value }
+    const { stderr } = await callAgena(['admin', 'topicList', '-n', address], { env })
+    expect(stderr).toMatch(new RegExp(`^agena: ${variable}.*${cause}.*REMOTING_TLS_INVALID`))
+  }
+  await using client = new RemotingClient({ tls: () => ({ ca: Buffer.alloc(0) }) })
+  const failure = await client.invoke(address, createRequest(1), 20_000).catch(describeError)
+  expect(failure).toContain('the option ca contains no PEM certificate')
 })
 
 test('a server keeps its key when the file is replaced by a wrong or unreadable one', async () => {
