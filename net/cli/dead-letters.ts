@@ -2,6 +2,7 @@
 
 import process from 'node:process'
 import { CommanderError } from 'commander'
+import { counted } from '../../engine/base/printable.ts'
 import {
   AdminClient,
   ClientError,
@@ -79,7 +80,7 @@ export async function resendDeadLetters(group: string, options: ResendArguments)
     await printRow([message.messageId, queue.topic, offsetMessageId])
     sentCount += 1
   })
-  process.stderr.write(`sent ${sentCount} dead letters of ${group} again\n`)
+  process.stderr.write(`sent ${counted(sentCount, 'dead letter')} of ${group} again\n`)
   if (!isAll) throw missing(group)
 }
 

@@ -4,6 +4,14 @@ import { AgenaError, describeError, systemErrorCode } from '../../engine/base/er
 import { isLogJson, stderrLogger } from '../../engine/base/logger.ts'
 import { printableLine } from '../../engine/base/printable.ts'
 
+/** Remedies by the system's message: of a shard's failure, only the text reaches this process. */
+const LISTEN_ADVICE = Object.entries({
+  'listen EADDRINUSE':
+    'if Agena is already running, use it or stop it; otherwise choose another port (see --help)',
+  'listen EADDRNOTAVAIL': 'choose an address of this machine, or 0.0.0.0 for all',
+  'listen EACCES': 'this user may not open the port, so choose another one above 1023',
+})
+
 /**
  * Prints the error of a command on standard error in one line; with AGENA_DEBUG=1 its stack too.
  */
@@ -16,7 +24,10 @@ export function reportFailure(error: unknown): void {
 /** The error message, with its code for scripts and for the documentation. */
 export function failureLine(error: unknown): string {
   const text = printableLine(describeError(error).replace(/\s*\n\s*/g, ' '))
-  if (error instanceof AgenaError) return `${text} (${error.code})`
+  if (error instanceof AgenaError) {
+    const advice = LISTEN_ADVICE.find(([cause]) => text.includes(cause))?.[1]
+    return `${text}${advice === undefined ? '' : `; ${advice}`} (${error.code})`
+  }
   // The message of a system error contains its code.
   if (systemErrorCode(error) !== undefined) return text
   return `internal error: ${text} (AGENA_DEBUG=1 shows where)`

@@ -5,6 +5,7 @@ import { readFile } from 'node:fs/promises'
 import process from 'node:process'
 import { buffer } from 'node:stream/consumers'
 import { failureAt } from '../../engine/base/errors.ts'
+import { counted } from '../../engine/base/printable.ts'
 import { type Message, Producer, type SendResult } from '../client/index.ts'
 import { clusterOptions } from './cluster-options.ts'
 import { EXIT_INTERRUPTED } from './exit-codes.ts'
@@ -47,7 +48,7 @@ const PERCENT = 100
 export async function produceMessages(options: ProduceArguments): Promise<void> {
   const tally = new SendTally()
   const isInterrupted = await sendAll(options, tally)
-  const sent = `sent ${tally.sentCount} messages to ${options.topic}${tally.warnings()}`
+  const sent = `sent ${counted(tally.sentCount, 'message')} to ${options.topic}${tally.warnings()}`
   const failure = tally.firstFailure
   if (failure !== undefined) {
     process.stderr.write(`${sent}${tally.progress()}\n`)
@@ -63,7 +64,7 @@ async function sendAll(options: ProduceArguments, tally: SendTally): Promise<boo
   const cluster = clusterOptions(options.namesrv)
   await using producer = await Producer.start({ ...cluster, group: options.group })
   const progress = (): string =>
-    `sent ${tally.sentCount} messages to ${options.topic}${inputShare(options)}`
+    `sent ${counted(tally.sentCount, 'message')} to ${options.topic}${inputShare(options)}`
   // With --json, a terminal shows a receipt for each message already.
   const isShown = options.json !== true || !process.stdout.isTTY
   const endProgress = isShown ? showProgress(process.stderr, progress) : undefined

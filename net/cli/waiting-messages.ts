@@ -1,6 +1,7 @@
 /** The work of `agena timer`: lists messages that wait for their delivery, and cancels them. */
 import process from 'node:process'
 import { CommanderError } from 'commander'
+import { counted } from '../../engine/base/printable.ts'
 import { KEY_SEPARATOR } from '../../engine/format/message-const.ts'
 import { AdminClient } from '../client/admin/admin-client.ts'
 import { cancelWaitingMessage, listWaitingMessages } from '../client/admin/waiting-messages.ts'
@@ -99,7 +100,7 @@ async function cancelAll(admin: AdminClient, options: Selection): Promise<void> 
     }
   }
   const rest = deliveredCount === 0 ? '' : `; ${deliveredCount} were delivered meanwhile`
-  process.stderr.write(`cancelled ${cancelledCount} messages${rest}\n`)
+  process.stderr.write(`cancelled ${counted(cancelledCount, 'message')}${rest}\n`)
 }
 
 async function countOnly(admin: AdminClient, options: Selection): Promise<void> {

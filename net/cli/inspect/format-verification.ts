@@ -1,4 +1,5 @@
 import { join } from 'node:path'
+import { counted } from '../../../engine/base/printable.ts'
 import { type DamageReport, describeRange } from '../../../engine/verify/damage-report.ts'
 import type { VerificationReport } from './verification-report.ts'
 
@@ -87,7 +88,8 @@ function summary(report: VerificationReport): string {
   const { segmentCount, hashedSegmentCount, recordCount } = report
   const parts = [`${segmentCount} segments`]
   if (hashedSegmentCount > 0) parts.push(`${hashedSegmentCount} of them by the hashes of all bytes`)
-  if (recordCount > 0 || hashedSegmentCount < segmentCount) parts.push(`${recordCount} records`)
+  if (recordCount > 0 || hashedSegmentCount < segmentCount)
+    parts.push(`${counted(recordCount, 'record')}`)
   if (report.areQueuesVerified) parts.push('their places in the queues')
   if (report.isIndexVerified) parts.push('the index')
   return parts.join(', ')

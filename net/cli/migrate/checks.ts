@@ -2,6 +2,7 @@
 import { homedir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { pathExists } from '../../../engine/base/path-exists.ts'
+import { counted } from '../../../engine/base/printable.ts'
 import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
 import { storeLayout } from '../../../engine/file/store-layout.ts'
 import { describeForeignData } from '../../../engine/store/data-forms.ts'
@@ -356,7 +357,7 @@ async function* unconsumed({ broker }: Facts): Findings {
     yield group === undefined
       ? change(
           'MESSAGES_UNCONSUMED',
-          `no group has an offset in ${topic}, which has ${count} messages`,
+          `no group has an offset in ${topic}, which has ${counted(count, 'message')}`,
         )
       : blocker('MESSAGES_UNCONSUMED', `${group} has a lag of ${count} in ${topic}: let it finish`)
   }

@@ -3,6 +3,7 @@ import { isUtf8 } from 'node:buffer'
 import process from 'node:process'
 import { addAbortSignal, type Readable } from 'node:stream'
 import { describeError, failureAt } from '../../../engine/base/errors.ts'
+import { counted } from '../../../engine/base/printable.ts'
 import { MIB } from '../../../engine/base/units.ts'
 import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
 import { type LogFolderOptions, storeLayout } from '../../../engine/file/store-layout.ts'
@@ -74,10 +75,10 @@ export async function importMessages(
     if (!isInterrupted && !isRefused) throw error
     const count = await appender.finish()
     if (!isInterrupted) {
-      const message = `${describeError(error)}; ${count} messages before it are appended`
+      const message = `${describeError(error)}; ${counted(count, 'message')} appended before it`
       throw new TransferError('TRANSFER_LINE_INVALID', message)
     }
-    const message = `interrupted: ${count} messages are appended, up to line ${appender.lastLine}`
+    const message = `interrupted: ${counted(count, 'message')} appended, up to line ${appender.lastLine}`
     throw new TransferError('TRANSFER_INTERRUPTED', message)
   }
   // The stores close when this function is left.
@@ -132,8 +133,8 @@ class BatchAppender {
         await store.appendBatch(own.map(({ shard: _, ...message }) => message))
       }
     } catch (error) {
-      const place = `the last ${batch.length} messages up to line ${this.lastLine}`
-      throw failureAt(`${this.#count} messages are appended, and of ${place} not all`, error)
+      const place = `the last ${counted(batch.length, 'message')} up to line ${this.lastLine}`
+      throw failureAt(`${counted(this.#count, 'message')} appended, and of ${place} not all`, error)
     }
     this.#count += batch.length
     this.#onAppended?.(this.#count)

@@ -102,7 +102,7 @@ test('resend gives them to the group once more, with the same id and origin', as
   expect(which.stderr).toContain('--id or --all')
   const words = ['dlq', 'resend', GROUP, ...names, '--id', ids[0] ?? '']
   const sent = await callAgena(words)
-  expect(sent).toMatchObject({ exitCode: 0, stderr: `sent 1 dead letters of ${GROUP} again\n` })
+  expect(sent).toMatchObject({ exitCode: 0, stderr: `sent 1 dead letter of ${GROUP} again\n` })
   const [message] = await consume(async () => 'success', 1)
   const origin = first.find(({ messageId }) => messageId === ids[0])
   expect(message).toMatchObject({

@@ -7,6 +7,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { counted } from '../../../engine/base/printable.ts'
 import { decodeRecallHandle } from '../../../net/protocol/recall-message.ts'
 import { type Standalone, startStandalone } from '../../../net/standalone/index.ts'
 import { AgenaProcess, runAgena } from '../../helpers/agena-process.ts'
@@ -172,7 +173,7 @@ test('whole files are messages; one that fails is named, with the number sent', 
   expect(stdout).toContain('\ufeffone\ntwo\n\n')
   const refused = await callAgena([...produce, whole, empty, bytes])
   expect(refused.exitCode).toBe(1)
-  expect(refused.stderr).toMatch(/^sent 1 messages to Files, all up to file .*empty but 2\n/)
+  expect(refused.stderr).toMatch(/^sent 1 message to Files, all up to file .*empty but 2\n/)
   expect(refused.stderr).toMatch(/\nagena: file .*empty: .*\(CLIENT_MESSAGE_ILLEGAL\)\n$/)
 })
 
@@ -184,7 +185,7 @@ test('an interrupted run reports how much was sent', async () => {
   expect(exitCode).toBe(130)
   const count = linesOf(stdout).length
   expect(stderr).toBe(
-    `interrupted: sent ${count} messages to Interrupted, all up to message ${count}\n`,
+    `interrupted: sent ${counted(count, 'message')} to Interrupted, all up to message ${count}\n`,
   )
 })
 
@@ -222,6 +223,6 @@ test('the client commands load nothing native', async () => {
   )
   const words = ['produce', ...names, '-t', 'Native', '--count', '1']
   const { stdout, stderr } = await runAgena(words, { module })
-  expect(stderr).toContain('sent 1 messages')
+  expect(stderr).toContain('sent 1 message')
   expect(stdout).toBe('native: 0')
 })

@@ -129,7 +129,10 @@ test.each(['--namesrv-port', '--broker-port'])('a taken port is named: %s', asyn
   const { exitCode, stderr } = await runAgena([...words, port])
   expect(exitCode).toBe(1)
   expect(stderr).toMatch(
-    new RegExp(`^agena: .*${address}.*EADDRINUSE.*REMOTING_LISTEN_FAILED`, 'm'),
+    new RegExp(
+      `^agena: .*${address}.*EADDRINUSE.*already running.*another port.*REMOTING_LISTEN_FAILED`,
+      'm',
+    ),
   )
   expect(existsSync(join(other, 'commitlog'))).toBe(false)
 })

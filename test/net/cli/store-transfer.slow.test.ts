@@ -122,7 +122,9 @@ test('a failed export or import is explained in one line', async () => {
     const words = ['store', 'import', join(scratch, 'data')]
     const { exitCode, stderr } = await callAgena(words, { input: `${good}\n${bad}\n${good}\n` })
     expect(exitCode, bad).toBe(1)
-    expect(stderr, bad).toMatch(/^agena: line 2: .*; 1 messages before .*TRANSFER_LINE_INVALID\)$/m)
+    expect(stderr, bad).toMatch(
+      /^agena: line 2: .*; 1 message appended before .*TRANSFER_LINE_INVALID\)$/m,
+    )
   }
   const lines = await exported(join(scratch, 'data'), 'T')
   expect(lines.map((line) => JSON.parse(line).keys)).toEqual(['a b', 'a b', 'a b', 'a b'])
@@ -181,7 +183,7 @@ test('an interrupted import keeps the messages it has read, and says how many', 
   const options = { signal: stop.signal, warn: () => setImmediate(() => stop.abort()) }
   await expect(importMessages(input, data, undefined, options)).rejects.toMatchObject({
     code: 'TRANSFER_INTERRUPTED',
-    message: 'interrupted: 3 messages are appended, up to line 4',
+    message: 'interrupted: 3 messages appended, up to line 4',
   })
   expect(await exported(data, 'T')).toHaveLength(3)
 })
@@ -209,7 +211,7 @@ test.each([
   await expect(imported(input)).rejects.toEqual(refusal)
   await expect(imported(input)).rejects.toThrow(/^line 3: /)
   await expect(imported(input)).rejects.toThrow(why)
-  await expect(imported(input)).rejects.toThrow('; 1 messages before it are appended')
+  await expect(imported(input)).rejects.toThrow('; 1 message appended before it')
 })
 
 test('a store that Java wrote takes imported messages, in files of its own sizes', async () => {
@@ -236,7 +238,7 @@ test('nothing is imported into a store that is in use, or whose files tell no si
   expect([locked.exitCode, locked.stdout]).toEqual([1, ''])
   expect(locked.stderr).toMatch(/^agena: another process uses this store: .* \(STORE_LOCKED\)$/m)
   lock.release()
-  expect((await callAgena(words, { input: line })).stdout).toBe('1 messages appended\n')
+  expect((await callAgena(words, { input: line })).stdout).toBe('1 message appended\n')
   const [printed] = await exported(store.directory, 'T')
   expect(JSON.parse(printed!)).toMatchObject({ bodyEncoding: 'utf8', body: 'hello', keys: 'k' })
   appendFileSync(join(store.directory, 'index', '20990101000000000'), 'short')

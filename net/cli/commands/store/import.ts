@@ -1,5 +1,6 @@
 import process from 'node:process'
 import type { Command } from 'commander'
+import { counted } from '../../../../engine/base/printable.ts'
 import type { LogFolderOptions } from '../../../../engine/file/store-layout.ts'
 import {
   createStoreCommand,
@@ -41,7 +42,7 @@ export function importCommand(): Command {
     .action(async (directory: string, { topic, ...log }: ImportArguments) => {
       const folders = await logFoldersOf(log)
       const count = await importInput(directory, topic, folders)
-      process.stdout.write(`${count} messages appended\n`)
+      process.stdout.write(`${counted(count, 'message')} appended\n`)
     })
 }
 
@@ -57,7 +58,7 @@ async function importInput(
   const stop = new AbortController()
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => stop.abort())
   let count = 0
-  const endProgress = showProgress(process.stderr, () => `${count} messages appended`)
+  const endProgress = showProgress(process.stderr, () => `${counted(count, 'message')} appended`)
   const onAppended = (appendedCount: number): void => {
     count = appendedCount
   }

@@ -20,7 +20,7 @@ afterEach(() => folder[Symbol.dispose]())
 async function send(namesrv: string, body: string): Promise<void> {
   const words = ['produce', '-n', namesrv, '-t', 'Copied']
   const { exitCode, stderr } = await runAgena(words, { input: `${body}\n` })
-  expect({ exitCode, stderr }).toEqual({ exitCode: 0, stderr: 'sent 1 messages to Copied\n' })
+  expect({ exitCode, stderr }).toEqual({ exitCode: 0, stderr: 'sent 1 message to Copied\n' })
 }
 
 test('--replicas starts a master, which comes back after a kill, and a slave', async () => {
