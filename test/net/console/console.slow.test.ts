@@ -53,6 +53,11 @@ describe.skipIf(CHROMIUM_MISSING !== '')(`the console${CHROMIUM_MISSING}`, () =>
     await expect.poll(() => page.title()).toMatch(/^● \w+ has a lag of/)
   })
 
+  it('says that its charts begin at the first visit', async () => {
+    await open('/')
+    await expect.poll(() => page.locator('.trends').textContent()).toMatch(/Data since .*\d:\d\d/)
+  })
+
   it('goes everywhere by keyboard', async () => {
     await open('/')
     await page.keyboard.press('/')

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import type { BrokerRow, Finding, Now } from '../../answers.ts'
+import type { BrokerRow, Finding, Now, Rates } from '../../answers.ts'
 import { shortDuration } from '../../text/duration.ts'
 import { sentence, t } from '../../text/translate.ts'
 import { bytes, clock, compact, milliseconds, rate } from '../format.ts'
@@ -18,6 +18,8 @@ const SPANS = [
   { ms: TEN_MINUTES_MS, text: t('Last 10 minutes') },
   { ms: HOUR_MS, text: t('Last hour') },
 ] as const
+/** A complete history may begin a few polls after the start of its span. */
+const UNNOTICED_MS = 10_000
 /** RocketMQ refuses messages from 90 % on, unless it is set otherwise. */
 const DISK_ALARM = 0.85
 /** The lowest bucket of the brokers' latency histogram. */
@@ -65,6 +67,7 @@ export function NowScreen() {
           {SPANS.map(({ ms, text }) => (
             <Choice key={ms} text={text} isChosen={spanMs === ms} choose={() => setSpanMs(ms)} />
           ))}
+          <Coverage history={history} spanMs={spanMs} />
         </p>
       </section>
       {now.groupCount > 0 && <GroupTable now={now} />}
@@ -72,6 +75,15 @@ export function NowScreen() {
       <Disks brokers={now.brokers} />
     </div>
   )
+}
+
+/** Explains charts that begin later than their span. */
+function Coverage({ history, spanMs }: { readonly history: readonly Rates[]; readonly spanMs: number }) {
+  const fromMs = (history.at(-1)?.atMs ?? 0) - spanMs
+  const first = history.find(({ atMs }) => atMs >= fromMs)
+  if (first === undefined || first.atMs - fromMs < UNNOTICED_MS) return null
+  const time = clock(first.atMs)
+  return <span class="faint">{t('Data since {time}: the console records only while a page is open.', { time })}</span>
 }
 
 /** Old news must not look like new ones. */

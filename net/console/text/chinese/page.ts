@@ -267,6 +267,8 @@ export const CHINESE_PAGE = {
   'To find a message id, use the search field at the top.':
     '要按消息 ID 查询，请使用顶部的搜索框。',
 
+  'Data since {time}: the console records only while a page is open.':
+    '数据始于 {time}：控制台仅在有页面打开时记录。',
   'Last 10 minutes': '最近 10 分钟',
   'Last hour': '最近 1 小时',
   'The console is not responding.': '控制台无响应。',
