@@ -33,3 +33,17 @@ jobs:
     with:
       command: .ci/run && npm run test:mutants
       minutes: 150
+
+  # Any advisory fails for the dependencies that users install, and a severe one for the others.
+  audit:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v7
+        with:
+          node-version-file: .nvmrc
+      - run: npm audit --omit=dev
+      - run: npm audit --audit-level=high
