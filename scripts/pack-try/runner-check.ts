@@ -105,7 +105,7 @@ async function projectIn(folder: string): Promise<string> {
     'guide.node.mjs': guideWith(`import { mock, test } from 'node:test'
 const vi = { useFakeTimers: () => mock.timers.enable(), useRealTimers: () => mock.timers.reset() }
 `),
-    'metrics.mjs': `${await programIn(folder, 'consumer.md')}${METRICS}`,
+    'metrics.mjs': `${await programIn(folder, 'client-monitoring.md')}${METRICS}`,
   }
   for (const [name, text] of Object.entries(files)) await writeFile(join(project, name), text)
   await install(['--ignore-scripts', ...PACKAGES], project)

@@ -1,13 +1,20 @@
 import { execFileSync } from 'node:child_process'
-import { mkdirSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { basename, join } from 'node:path'
 import { expect, test } from 'vitest'
 import { brokenLinks } from '../../scripts/broken-links.ts'
 import { packageRoot } from '../../scripts/package-root.ts'
 import { temporaryFolder } from '../helpers/temporary-folder.ts'
+import { PAGES } from './snippets.ts'
 
 test('links between pages lead to existing files and headings', async () => {
   expect(await brokenLinks(packageRoot)).toEqual([])
+})
+
+test("the manual's index lists every page", () => {
+  const index = readFileSync(join(packageRoot, 'docs/README.md'), 'utf8')
+  const names = PAGES.map((page) => basename(page)).filter((name) => !name.startsWith('README'))
+  expect(names.filter((name) => !index.includes(`](${name})`))).toEqual([])
 })
 
 test('finds links to missing files and headings', async () => {

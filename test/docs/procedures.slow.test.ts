@@ -36,12 +36,12 @@ const NOT_RUN = {
   ),
   'object-storage.md: Credentials': 'needs the registry',
 }
-/** Their commands run the tests themselves. */
-const CONTRIBUTOR_PAGES = ['docs/contributing.md']
+/** The commands of the first run the tests themselves, and the second has a test of its own. */
+const OTHER_PAGES = ['docs/contributing.md', 'docs/tutorial.md']
 
 const BLOCKS = ['sh', 'bash', 'zsh', 'fish', 'console']
   .flatMap(blocksIn)
-  .filter(({ page }) => !CONTRIBUTOR_PAGES.includes(page))
+  .filter(({ page }) => !OTHER_PAGES.includes(page))
 const POLL = { timeout: 60_000, interval: 300 }
 const ETCD_READY = /ready to serve client requests/
 const SEND = 'echo hello | agena produce -t Orders --json'

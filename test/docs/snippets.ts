@@ -18,7 +18,16 @@ const SHOWN = /(?:\/\/|#) → (?<text>.*)$/
 
 /** The folder has pictures, too. */
 const PAGE_NAMES = readdirSync(join(packageRoot, 'docs')).filter((name) => name.endsWith('.md'))
-const PAGES = ['README.md', 'README.zh-CN.md', ...PAGE_NAMES.map((name) => `docs/${name}`)]
+export const PAGES = ['README.md', 'README.zh-CN.md', ...PAGE_NAMES.map((name) => `docs/${name}`)]
+
+export const EXAMPLES = join(packageRoot, 'docs/examples')
+
+/** The commands that run the example with this heading. */
+export function exampleCommands(name: string): readonly string[] {
+  const blocks = snippetsIn(readFileSync(join(EXAMPLES, 'README.md'), 'utf8'), 'sh')
+  const { code } = blocks.find(({ heading }) => heading === name)!
+  return code.trim().split('\n')
+}
 
 /** The code blocks of a language in all pages. */
 export function blocksIn(language: string): readonly (Snippet & { readonly page: string })[] {
@@ -53,6 +62,7 @@ export function snippetsIn(markdown: string, language: string): readonly Snippet
   return snippets
 }
 
-function shownBy(line: string): readonly string[] {
+/** The lines of output that a line's `→` comment shows. */
+export function shownBy(line: string): readonly string[] {
   return SHOWN.exec(line)?.groups?.['text']?.split(' | ') ?? []
 }

@@ -14,6 +14,7 @@ import type { LineProcess } from '../request-channel.ts'
 const run = promisify(execFile)
 
 export const GRPC_SOURCES = join(packageRoot, 'test/interop/grpc')
+const PYTHON_LAUNCHER = join(GRPC_SOURCES, 'python/offline.py')
 const CACHE = join(packageRoot, 'node_modules/.cache/agena/grpc-clients')
 const INSTALL_TIMEOUT_MS = 300_000
 
@@ -51,10 +52,16 @@ export async function startClientProcess(
   }
   return new PeerProcess({
     command: python!,
-    arguments: [join(GRPC_SOURCES, 'python/peer.py')],
+    arguments: [PYTHON_LAUNCHER, join(GRPC_SOURCES, 'python/peer.py')],
     env: { ...env, PYTHONPATH: await installPythonClient() },
     ...place,
   })
+}
+
+/** Runs a program with the Python client to its end, and returns its output. */
+export async function runPython(words: string[], home: string, timeoutMs: number): Promise<string> {
+  const env = { HOME: home, PYTHONPATH: await installPythonClient() }
+  return (await run(python!, [PYTHON_LAUNCHER, ...words], { env, timeout: timeoutMs })).stdout
 }
 
 /** The oldest client lacks recalls and priorities, so the program is compiled with the newest. */

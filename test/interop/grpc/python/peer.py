@@ -11,10 +11,6 @@ from concurrent.futures import Future
 from rocketmq import (ClientConfiguration, ConsumeResult, Credentials, FilterExpression, Message,
                       MessageListener, Producer, PushConsumer, SimpleConsumer, TransactionChecker)
 from rocketmq.grpc_protocol import FilterType, TransactionResolution
-from rocketmq.v5.util import Misc
-
-# The client would find its own address by connecting a socket to a public host.
-Misc.get_local_ip = staticmethod(lambda: "127.0.0.1")
 
 RESOLUTIONS = {
     "COMMIT": TransactionResolution.COMMIT,
