@@ -73,12 +73,12 @@ export async function importMessages(
     const isInterrupted = signal?.aborted === true
     const isRefused = error instanceof TransferError || error instanceof TextEncodingError
     if (!isInterrupted && !isRefused) throw error
-    const count = await appender.finish()
+    const appended = `${counted(await appender.finish(), 'message')} appended`
     if (!isInterrupted) {
-      const message = `${describeError(error)}; ${counted(count, 'message')} appended before it`
+      const message = `${describeError(error)}; ${appended} before it`
       throw new TransferError('TRANSFER_LINE_INVALID', message)
     }
-    const message = `interrupted: ${counted(count, 'message')} appended, up to line ${appender.lastLine}`
+    const message = `interrupted: ${appended}, up to line ${appender.lastLine}`
     throw new TransferError('TRANSFER_INTERRUPTED', message)
   }
   // The stores close when this function is left.

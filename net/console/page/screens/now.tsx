@@ -78,12 +78,22 @@ export function NowScreen() {
 }
 
 /** Explains charts that begin later than their span. */
-function Coverage({ history, spanMs }: { readonly history: readonly Rates[]; readonly spanMs: number }) {
+function Coverage({
+  history,
+  spanMs,
+}: {
+  readonly history: readonly Rates[]
+  readonly spanMs: number
+}) {
   const fromMs = (history.at(-1)?.atMs ?? 0) - spanMs
   const first = history.find(({ atMs }) => atMs >= fromMs)
   if (first === undefined || first.atMs - fromMs < UNNOTICED_MS) return null
   const time = clock(first.atMs)
-  return <span class="faint">{t('Data since {time}: the console records only while a page is open.', { time })}</span>
+  return (
+    <span class="faint">
+      {t('Data since {time}: the console records only while a page is open.', { time })}
+    </span>
+  )
 }
 
 /** Old news must not look like new ones. */
