@@ -153,6 +153,8 @@ export interface Route {
   readonly messageTypes: readonly MessageTypeName[]
   /** Whether the group consumes in order. */
   readonly isFifo: boolean
+  /** Whether this broker's certificate covers its `brokerIP1`. It stands for those of all. */
+  readonly isHostCertified: boolean
   /** Whether clients choose the broker of a message group, which they do by its address. */
   readonly needsOwnAddresses: boolean
   /** Whether other brokers see the address of a client whose calls this one forwards. */

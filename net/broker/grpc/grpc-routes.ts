@@ -97,7 +97,7 @@ export class GrpcRoutes {
 
   async find(caller: GrpcCaller, request: RouteRequest): Promise<Route> {
     const { topic, plainTopic, group } = request
-    const { config, groups, topics } = this.#parts
+    const { config, groups, tls, topics } = this.#parts
     checkTopic(topic)
     if (group === undefined) {
       const need = { type: 'Topic', name: topic, actions: ['Pub', 'Sub', 'Get'] } as const
@@ -121,6 +121,7 @@ export class GrpcRoutes {
     const ofStore = topics.marks.resolvesEndpoints ? 'resolve' : 'literal'
     return {
       mode: config.grpcRoutes === 'auto' ? ofStore : config.grpcRoutes,
+      isHostCertified: tls.server?.files.covers(config.brokerIP1) === true,
       brokers: needsOwnAddresses ? brokers : live,
       messageTypes: acceptedTypesOf(layout),
       isFifo: group !== undefined && groups.get(group)?.consumeMessageOrderly === true,

@@ -60,7 +60,7 @@ export class BrokerEndpoints {
     const isAlone = places.every((one) => isSamePlace(one, places[0]!))
     if (literal.length > 0 || !places.some(atPort) || isAlone) return { named: literal }
     const brokers = await Promise.all(route.brokers.map((one) => this.#withNumericReplicas(one)))
-    if (route.mode !== 'direct' && !takesOwnAddresses(brokers, asker)) return NONE
+    if (route.mode !== 'direct' && !takesOwnAddresses(brokers, route, asker)) return NONE
     const named = await this.#resolvedPlaces(endpoint.host, placesOf(brokers).filter(atPort), asker)
     if (named.length === 0) return NONE
     if (route.mode !== 'literal') {
@@ -109,8 +109,9 @@ export class BrokerEndpoints {
  * Whether a client gains by the brokers' own addresses. Their certificates may cover only its
  * endpoint, and a single address of an elected group would not outlast a failover.
  */
-function takesOwnAddresses(brokers: readonly BrokerQueues[], asker: Asker): boolean {
-  if (asker.traits.blocksOnDeadAddress || checksCertificate(asker)) return false
+function takesOwnAddresses(brokers: readonly BrokerQueues[], route: Route, asker: Asker): boolean {
+  if (asker.traits.blocksOnDeadAddress) return false
+  if (checksCertificate(asker) && !route.isHostCertified) return false
   return brokers.every(({ replicas }) => {
     const addresses = replicas.map((one) => directAddress(one, asker))
     return replicas.length < 2 || listOf(addresses, asker) !== undefined

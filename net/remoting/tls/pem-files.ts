@@ -1,4 +1,6 @@
+import type { X509Certificate } from 'node:crypto'
 import { statSync } from 'node:fs'
+import { isIP } from 'node:net'
 import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls'
 import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
@@ -19,6 +21,7 @@ export interface PemPaths {
 interface LoadedFiles {
   readonly options: SecureContextOptions
   readonly context: SecureContext
+  readonly certificate: X509Certificate | undefined
   readonly validities: readonly Validity[]
 }
 
@@ -65,6 +68,14 @@ export class PemFiles {
     return this.#loaded.validities
   }
 
+  /** @internal Whether the own certificate is for this name or IP address. */
+  covers(host: string): boolean {
+    const { certificate } = this.#loaded
+    // A certificate cannot have the zone of an IPv6 address.
+    const isAddress = isIP(host) !== 0 && !host.includes('%')
+    return (isAddress ? certificate?.checkIP(host) : certificate?.checkHost(host)) !== undefined
+  }
+
   /** Calls `listener` when there are new {@link options}. */
   onChange(listener: () => void): void {
     this.#listeners.push(listener)
@@ -105,11 +116,13 @@ export class PemFiles {
         ...(issuers === undefined ? {} : { ca: [...[settings.ca ?? []].flat(), issuers] }),
       })
       const context = createSecureContext(options)
-      const chain = validitiesIn(options.cert as string | undefined, cert)
+      const own = cert === undefined ? [] : readCertificates(options.cert as string, cert)
+      const chain = own.map((certificate) => validityOf(certificate, cert!))
       // Bundles of issuers keep retired ones, and get new ones early.
       const startMs = Math.min(...trusted.map((one) => one.startMs))
       const last = trusted.sort(byEnd).at(-1)
-      return { options, context, validities: last ? [...chain, { ...last, startMs }] : chain }
+      const validities = last ? [...chain, { ...last, startMs }] : chain
+      return { options, context, certificate: own[0], validities }
     } catch (error) {
       const message = `cannot use ${this.#named()} for TLS: ${describeError(error)}`
       throw new RemotingError('REMOTING_TLS_INVALID', message, { cause: error })

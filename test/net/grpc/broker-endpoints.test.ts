@@ -33,6 +33,7 @@ test.each<[Route['mode'], keyof typeof CLUSTERS, string, string, string]>([
   ['resolve', 'masters', 'JAVA TLS', 'a.test:8081', `= ${B}`],
   ['resolve', 'masters', 'PYTHON', 'b.test:8081', `${A} =`],
   ['resolve', 'masters', 'PYTHON TLS', 'a.test:8081', '= ='],
+  ['resolve', 'masters', 'PYTHON TLS CERTIFIED', 'a.test:8081', `= ${B}`],
   ['resolve', 'masters', 'GO', 'a.test:8081', '= ='],
   ['resolve', 'masters', 'JAVA', 'a.test:18081', '= ='],
   ['resolve', 'masters', 'JAVA', 'all.test:8081', '= ='],
@@ -67,6 +68,7 @@ test.each<[Route['mode'], keyof typeof CLUSTERS, string, string, string]>([
   const route = {
     mode,
     brokers,
+    isHostCertified: client.includes('CERTIFIED'),
     places: [],
     messageTypes: [],
     isFifo: false,

@@ -174,3 +174,14 @@ test('a server keeps its key when the file is replaced by a wrong or unreadable 
     expect((await client.invoke(address, createRequest(1), 20_000)).code).toBe(0)
   }
 })
+
+test('a certificate covers only its names and addresses', async () => {
+  const { certPath, keyPath } = await issuer.issue('hosts', {
+    alternative: 'DNS:*.mq.test,IP:192.0.2.1',
+  })
+  const { server } = closeAfterTest(
+    await loadTls({ serverCertPath: certPath, serverKeyPath: keyPath }, silentLogger),
+  )
+  const hosts = ['a.mq.test', '192.0.2.1', 'mq.test', '192.0.2.2', 'fe80::1%eth0']
+  expect(hosts.filter((host) => server!.files.covers(host))).toEqual(hosts.slice(0, 2))
+})
