@@ -1,23 +1,23 @@
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net'
 
-/** Passes connections on to a port of this machine, and cuts them anywhere in the stream. */
+/** Passes connections on to a port, and cuts them anywhere in the stream. */
 export class CuttingProxy implements AsyncDisposable {
   readonly #server: Server
   readonly #sockets = new Set<Socket>()
   #leftBytes = Number.POSITIVE_INFINITY
   #passedBytes = 0
 
-  static async start(targetPort: () => number): Promise<CuttingProxy> {
-    const proxy = new CuttingProxy(targetPort)
+  static async start(targetPort: () => number, host = '127.0.0.1'): Promise<CuttingProxy> {
+    const proxy = new CuttingProxy(targetPort, host)
     proxy.#server.listen(0, '127.0.0.1')
     await once(proxy.#server, 'listening')
     return proxy
   }
 
-  private constructor(targetPort: () => number) {
+  private constructor(targetPort: () => number, host: string) {
     this.#server = createServer({ noDelay: true }, (near) => {
-      const far = connect({ host: '127.0.0.1', port: targetPort(), noDelay: true })
+      const far = connect({ host, port: targetPort(), noDelay: true })
       near.on('data', (bytes) => far.write(bytes))
       far.on('data', (bytes: Buffer) => this.#pass(bytes, near, far))
       for (const [socket, other] of [

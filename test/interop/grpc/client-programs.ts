@@ -95,7 +95,7 @@ function installNodeClient(): Promise<string> {
   })
 }
 
-function installPythonClient(): Promise<string> {
+export function installPythonClient(): Promise<string> {
   const list = 'python/requirements.txt'
   return installOnce(list, async (folder) => {
     const words = [
