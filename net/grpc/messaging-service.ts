@@ -24,7 +24,7 @@ import { scanSend } from './codec/send-scanner.ts'
 import { scanAck, scanChange, scanReceive } from './delivery/requests.ts'
 import { Unpacker } from './delivery/unpacker.ts'
 import { forward, ownerOf } from './forwarding/forwarding.ts'
-import { Links } from './forwarding/links.ts'
+import { Links, notForwarded } from './forwarding/links.ts'
 import { SpreadClients } from './forwarding/spread-clients.ts'
 import { HealthService } from './health-service.ts'
 import type { Operations } from './operations.ts'
@@ -106,9 +106,9 @@ export class MessagingService implements ServiceParts {
     this.#health = new HealthService(broker)
     this.unpacker = new Unpacker(this.log)
     this.brokerEndpoints = new BrokerEndpoints(logger)
-    this.links = new Links(broker.cluster, this.log)
     this.clients = new Clients(this)
     this.#server = new GrpcServer(this, (call) => this.#begin(call))
+    this.links = new Links(broker.cluster, this.#server)
   }
 
   /** The limit of connections, if it has rejected one lately. */
@@ -210,15 +210,22 @@ export class MessagingService implements ServiceParts {
     return handler(this, context, request as never)
   }
 
-  async #forward(
+  #forward(
     handler: Handler,
     context: CallContext,
     request: object,
     owner: string,
     bytes: Buffer,
-  ): Promise<object | undefined> {
-    const isEnded = await forward(this, context, owner, request, bytes)
-    return isEnded || !context.call.isOpen ? undefined : this.#serve(handler, context, request)
+  ): Promise<undefined> | undefined {
+    const { call } = context
+    return forward(this, context, owner, request, bytes, (why) => {
+      if (!call.isOpen) return
+      const response = this.broker.cluster.isUnknown(owner).then((isUnknown) => {
+        if (!isUnknown) throw notForwarded(owner, why)
+        return call.isOpen ? this.#serve(handler, context, request) : undefined
+      })
+      void this.#respondLater(call, request, response)
+    })
   }
 
   async #respondLater(
@@ -247,7 +254,7 @@ export class MessagingService implements ServiceParts {
     try {
       this.#server.everySecond(nowMs)
       this.clients.everySecond(nowMs)
-      this.links.everySecond(nowMs)
+      this.links.everySecond()
       this.#health.everySecond(nowMs)
     } catch (error) {
       this.log.error('sweep', `the upkeep of gRPC clients failed: ${describeError(error)}`)

@@ -59,8 +59,8 @@ export interface Cluster {
   authorize(caller: Caller, method: string, topics: readonly string[], group?: string): void
   /** The brokers of this cluster that this one does not lead, also those that are down. */
   otherNames(): Promise<string[]>
-  /** @returns its address for the remoting protocol */
-  masterOf(brokerName: string): Promise<string | undefined>
+  /** @returns its address for the remoting protocol, without a promise if that is known */
+  masterOf(brokerName: string): string | Promise<string | undefined>
   /** Whether the cluster has no such broker, not even one that is down. */
   isUnknown(brokerName: string): Promise<boolean>
   /**

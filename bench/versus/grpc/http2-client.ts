@@ -32,7 +32,7 @@ export class Http2Client {
   readonly #encoder = new HeaderEncoder()
   readonly #block = Buffer.alloc(PAYLOAD_BYTES_MAX)
   readonly #output = new LaneOutput()
-  readonly #reader = new FrameReader({ onFrame: (frame) => this.#onFrame(frame) })
+  readonly #reader = new FrameReader({ onFrame: (frame) => this.#onFrame(frame) }, 'client')
   #nextId = 1
   #sendWindowBytes = Http2.INITIAL_WINDOW_BYTES
   #receivedBytes = 0
@@ -41,8 +41,6 @@ export class Http2Client {
   private constructor(socket: Socket) {
     this.#socket = socket
     socket.write(PREFACE)
-    // It is the reader of a server, whose peer begins with this.
-    this.#reader.read(PREFACE, 0, PREFACE.length)
     const settings = Buffer.alloc(Http2.SETTING_BYTES)
     settings.writeUInt32BE(WINDOW_BYTES, settings.writeUInt16BE(Http2.Setting.INITIAL_WINDOW_SIZE))
     this.#frame(Type.SETTINGS, 0, 0, settings)

@@ -72,25 +72,9 @@ export class GrpcCluster implements Cluster {
     return [...this.#listedMs.keys()].filter((name) => name !== this.ownName || !this.isLeading())
   }
 
-  /** The first name server that knows it decides: another may be frozen, or have just started. */
-  async masterOf(brokerName: string): Promise<string | undefined> {
-    const { addresses } = this.#parts.nameServers
-    const listed = (validMs: number) =>
-      addresses
-        .flatMap((address) => this.#listings.get(address) ?? [])
-        .filter(({ validUntilMs }) => validUntilMs > validMs)
-        .map(({ masters }) => masters.get(brokerName))
-        .find((master) => master !== undefined)
-    const startMs = performance.now()
-    const known = listed(startMs)
-    if (known !== undefined) return known
-    const found = deferred<void>()
-    const asked = addresses.map(async (address) => {
-      await this.#refresh(address)
-      if (listed(startMs) !== undefined) found.resolve()
-    })
-    await Promise.race([found.promise, Promise.all(asked)])
-    return listed(startMs) ?? listed(0)
+  masterOf(brokerName: string): string | Promise<string | undefined> {
+    const nowMs = performance.now()
+    return this.#listedMaster(brokerName, nowMs) ?? this.#askForMaster(brokerName, nowMs)
   }
 
   async isUnknown(brokerName: string): Promise<boolean> {
@@ -110,6 +94,27 @@ export class GrpcCluster implements Cluster {
       (await this.#tickets.requestAsShard(master, name, client)) ??
       (getsTickets(this.#parts) ? await this.#tickets.request(master, client) : undefined)
     return connectWith(ticket ?? { port: await this.#portOf(master), preface: '' }, master, tls)
+  }
+
+  #listedMaster(brokerName: string, validMs: number): string | undefined {
+    for (const address of this.#parts.nameServers.addresses) {
+      const listing = this.#listings.get(address)
+      if (listing === undefined || listing.validUntilMs <= validMs) continue
+      const master = listing.masters.get(brokerName)
+      if (master !== undefined) return master
+    }
+    return undefined
+  }
+
+  /** The first name server that knows it decides: another may be frozen, or have just started. */
+  async #askForMaster(brokerName: string, startMs: number): Promise<string | undefined> {
+    const found = deferred<void>()
+    const asked = this.#parts.nameServers.addresses.map(async (address) => {
+      await this.#refresh(address)
+      if (this.#listedMaster(brokerName, startMs) !== undefined) found.resolve()
+    })
+    await Promise.race([found.promise, Promise.all(asked)])
+    return this.#listedMaster(brokerName, startMs) ?? this.#listedMaster(brokerName, 0)
   }
 
   async #portOf(master: string): Promise<number> {
@@ -189,7 +194,7 @@ export async function connectWith(
   try {
     const signal = timeoutSignal(TIMEOUT_MS)
     await once(socket, options === undefined ? 'connect' : 'secureConnect', { signal })
-    // `node:http2` must not take over a socket with a write in progress.
+    // A link writes to the descriptor, and would pass a write in progress.
     if (preface !== '') await new Promise((resolve) => socket.write(preface, resolve))
     return socket
   } catch (error) {

@@ -11,21 +11,24 @@ import {
 } from '../protocol/send-request.ts'
 import { sendRequestOf } from '../protocol/sent-message.ts'
 import { overallStatus } from '../protocol/status.ts'
-import { lengthTag, varintTag } from '../protocol/wire.ts'
+import { lengthTag, varintTag, WireReader } from '../protocol/wire.ts'
 import type { Call } from '../transport/call.ts'
+import { PREFIX_BYTES } from '../transport/message-prefix.ts'
 import type { CallContext, ServiceParts } from './call-context.ts'
 
-/** The fields of `SendMessageResponse` and `SendResultEntry`. */
+/** The fields of `SendMessageResponse`, `SendResultEntry` and `Status`. */
 const STATUS = lengthTag(1)
 const ENTRY = lengthTag(2)
 const MESSAGE_ID = lengthTag(2)
 const TRANSACTION_ID = lengthTag(3)
 const OFFSET = varintTag(4)
 const RECALL_HANDLE = lengthTag(5)
+const CODE = varintTag(1)
 
 /** An estimate of the objects of a message that waits. It may have only 20 bytes on the wire. */
 const MESSAGE_BYTES = 512
 
+const reader = new WireReader()
 const writer = new ResponseWriter()
 /** Large bodies are decompressed for one request at a time, which bounds their memory. */
 const unzips = new SerialTasks()
@@ -118,4 +121,24 @@ export function writeSendResponse(
     if (recallHandle !== undefined) response.text(RECALL_HANDLE, recallHandle)
     response.close(entry)
   }
+}
+
+/** Reads another broker's response, with its prefix. `isHalf` says that it has a transaction id. */
+export function scanSendResponse(bytes: Buffer): { code: number; isHalf: boolean } {
+  const result = { code: 0, isHalf: false }
+  reader.begin(bytes, PREFIX_BYTES)
+  while (reader.at < bytes.length) {
+    const outer = reader.tag(bytes.length)
+    if (outer !== STATUS && outer !== ENTRY) {
+      reader.skip(outer, bytes.length)
+      continue
+    }
+    for (const end = reader.enter(bytes.length); reader.at < end; ) {
+      const tag = reader.tag(end)
+      if (outer === STATUS && tag === CODE) result.code = reader.int32(end)
+      else reader.skip(tag, end)
+      result.isHalf ||= outer === ENTRY && tag === TRANSACTION_ID
+    }
+  }
+  return result
 }

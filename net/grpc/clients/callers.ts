@@ -1,13 +1,11 @@
 import type { Peer } from '../../remoting/peer.ts'
 import type { Caller, Credentials, Operations } from '../operations.ts'
 
-interface LastCaller {
-  readonly credentials: Credentials | undefined
-  readonly caller: Caller
-}
-
-/** The last caller of each connection. Clients sign the same text for a second. */
-const lastCallers = new WeakMap<Peer, LastCaller>()
+/**
+ * By their credentials, which belong to one connection, or else by that. Clients sign the same text
+ * for a second, and those behind a proxy or another broker take turns on a connection.
+ */
+const callers = new WeakMap<Credentials | Peer, Caller>()
 
 export class Callers {
   readonly #broker: Pick<Operations, 'callerOf'>
@@ -17,10 +15,10 @@ export class Callers {
   }
 
   find(peer: Peer, credentials: Credentials | undefined): Caller {
-    const last = lastCallers.get(peer)
-    if (last !== undefined && last.credentials === credentials) return last.caller
+    const known = callers.get(credentials ?? peer)
+    if (known !== undefined) return known
     const caller = this.#broker.callerOf(peer, credentials)
-    lastCallers.set(peer, { credentials, caller })
+    callers.set(credentials ?? peer, caller)
     return caller
   }
 }

@@ -5,21 +5,18 @@
  */
 import { javaHash } from '../../../engine/format/java-hash.ts'
 import type { CallContext, ServiceParts } from '../calls/call-context.ts'
+import { scanSendResponse } from '../calls/send-message.ts'
 import type { SendSummary } from '../operations.ts'
 import { nameOf, type SentMessage } from '../protocol/messages.ts'
 import { usedTopic } from '../protocol/namespaces.ts'
 import { MESSAGE_COUNT_MAX } from '../protocol/send-limits.ts'
 import { type NewMessage, type SendRequest, topicNameOf } from '../protocol/send-request.ts'
-import { Code, type Status } from '../protocol/status.ts'
-import { decodeResponse, framed, NO_GRPC, noteOf, notForwarded } from './links.ts'
+import { Code } from '../protocol/status.ts'
+import { noteOf } from './link.ts'
+import { notForwarded } from './links.ts'
 
 /** From the scanner, or from protobufjs. */
 export type AnySend = SendRequest | { readonly messages: readonly SentMessage[] }
-
-interface Response {
-  readonly status: Status
-  readonly entries: readonly { readonly transactionId: string }[]
-}
 
 /** @returns empty for this broker's name, or a promise after which to ask again */
 export function brokerOfSend(
@@ -50,27 +47,30 @@ export function brokerOfSend(
 }
 
 /** Ends a call with the owner's response. One that fails loses its turn until the next route. */
-export async function forwardSend(
-  parts: ServiceParts,
+export function forwardSend(
+  { links, spread }: ServiceParts,
   context: CallContext,
   owner: string,
-  request: AnySend,
+  topics: readonly string[],
   bytes: Buffer,
-): Promise<void> {
+): undefined {
   const { call } = context
-  const { topic } = summaryOf(parts, context, request)
-  let isWorking = false
-  try {
-    const responses = await parts.links.exchange(owner, call, framed(bytes))
-    if (responses === undefined) throw notForwarded(owner, NO_GRPC)
-    const { entries, status } = decodeResponse(call, Buffer.concat(responses)) as Response
-    isWorking = status.code < Code.INTERNAL_SERVER_ERROR && status.code !== Code.FORBIDDEN
-    const isHalf = entries.some(({ transactionId }) => transactionId !== '')
-    if (isHalf) parts.spread.noteTransaction(context, owner, topic)
-    call.endFramed(responses)
-  } finally {
-    if (!isWorking) parts.spread.atEndpoint(call)?.delete(owner)
-  }
+  links.exchange(owner, call, bytes, (outcome) => {
+    if (typeof outcome === 'string') {
+      spread.atEndpoint(call)?.delete(owner)
+      call.end([{ status: notForwarded(owner, outcome).status }])
+      return
+    }
+    const response = outcome.length === 1 ? outcome[0]! : Buffer.concat(outcome)
+    const { code, isHalf } = scanSendResponse(response)
+    if (isFaultOfBroker(code)) spread.atEndpoint(call)?.delete(owner)
+    if (isHalf) for (const topic of topics) spread.noteTransaction(context, owner, topic)
+    call.endFramed(outcome)
+  })
+}
+
+function isFaultOfBroker(code: number): boolean {
+  return code >= Code.INTERNAL_SERVER_ERROR || code === Code.FORBIDDEN
 }
 
 function hasGroup({ groupHash }: NewMessage): boolean {

@@ -23,7 +23,8 @@ import { type SendRequest, topicNameOf } from '../protocol/send-request.ts'
 import { Code, type Status, StatusError } from '../protocol/status.ts'
 import { Wait } from '../wait.ts'
 import { type AnySend, brokerOfSend, forwardSend } from './forwarded-sends.ts'
-import { framed, NO_GRPC, noteOf, notForwarded } from './links.ts'
+import { noteOf } from './link.ts'
+import { NO_GRPC, notForwarded } from './links.ts'
 
 /** The owner of acknowledgements for more than one broker. No name has a blank. */
 const SEVERAL = 'several brokers'
@@ -93,51 +94,54 @@ function ownerOfAll(entries: readonly AckEntry[], ownName: string): string | und
 /**
  * Ends a call with the responses of its owner.
  * @param bytes are copied before it returns
- * @returns false if this broker has to serve it
+ * @param onFailure has to end a call that names its owner, and has got no response
  */
-export async function forward(
+export function forward(
   parts: ServiceParts,
   context: CallContext,
   owner: string,
   request: object,
   bytes: Buffer,
-): Promise<boolean> {
+  onFailure: (why: string) => void,
+): Promise<undefined> | undefined {
   const { call } = context
   if (noteOf(call) !== undefined) throw notForwarded(owner, 'its master has moved')
-  authorize(parts, context, request as Request)
-  if (owner === SEVERAL) return forwardAcks(parts, context, request as Request).then(() => true)
-  if (call.method.name === 'SendMessage') {
-    return forwardSend(parts, context, owner, request as AnySend, bytes).then(() => true)
-  }
-  const wait = new Wait()
-  if (call.method.name === 'ReceiveMessage') {
+  const topics = authorize(parts, context, request as Request)
+  if (owner === SEVERAL) return forwardAcks(parts, context, request as Request)
+  if (call.method.name === 'SendMessage') return forwardSend(parts, context, owner, topics, bytes)
+  const wait = call.method.name === 'ReceiveMessage' ? new Wait() : undefined
+  if (wait !== undefined) {
     if (!call.connection.account.mayRead) throw new StatusError(UNREAD.code, UNREAD.message)
     parts.spread.noteBroker(context, owner)
     parts.waits.add(wait)
   }
-  try {
-    const responses = await parts.links.exchange(owner, call, framed(bytes), { wait })
-    if (responses === undefined) throw notForwarded(owner, NO_GRPC)
-    call.endFramed(responses)
-    return true
-  } catch (error) {
-    if (await parts.broker.cluster.isUnknown(owner)) return false
-    throw error
-  } finally {
-    parts.waits.delete(wait)
-  }
+  const forwarded = parts.links.exchange(owner, call, bytes, (outcome) => {
+    if (wait !== undefined) parts.waits.delete(wait)
+    if (typeof outcome === 'string') onFailure(outcome)
+    else call.endFramed(outcome)
+  })
+  if (wait !== undefined) wait.pending = forwarded
+  return undefined
 }
 
-/** The owner may see this broker's address instead of the client's, so its check is not enough. */
-function authorize({ broker }: ServiceParts, { call, caller }: CallContext, given: Request): void {
+/**
+ * The owner's check is not enough: it may not know the client's address, or be open to all.
+ * @returns the full names of the request's topics
+ */
+function authorize(
+  { broker }: ServiceParts,
+  { call, caller }: CallContext,
+  given: Request,
+): string[] {
   const fullNameOf = (resource: Resource | null | undefined) =>
     nameOf(resource && resolved(broker.namespaces, call.namespace, resource))
-  const topics =
-    'isScanned' in given
-      ? [topicNameOf(given as unknown as SendRequest)]
-      : (given.messages ?? [given.messageQueue ?? given]).map(({ topic }) => fullNameOf(topic))
+  let topics: string[]
+  if ('isScanned' in given) topics = [topicNameOf(given as unknown as SendRequest)]
+  else if (given.messages === undefined) topics = [fullNameOf((given.messageQueue ?? given).topic)]
+  else topics = [...new Set(given.messages.map(({ topic }) => fullNameOf(topic)))]
   const group = given.group === undefined ? undefined : fullNameOf(given.group)
-  broker.cluster.authorize(caller, call.method.name, [...new Set(topics)], group)
+  broker.cluster.authorize(caller, call.method.name, topics, group)
+  return topics
 }
 
 /** Each broker gets its own entries. */

@@ -1,120 +1,117 @@
 /**
- * Repeats a client's calls at other brokers, with the client's id, namespace and signature. Clients
- * of one host share a connection to each master, as they would behind a proxy.
+ * Repeats a client's calls at other brokers, in the order of their arrival. Clients of one host
+ * share a link to each master, as they would behind a proxy.
+ *
+ *     call ─▶ waits for the master's address ─▶ waits for its link ─▶ stream on that link
+ *
+ * Most calls wait for neither: their request is copied from the input to the link's output, and
+ * they need no promise and no timer of their own.
  */
-import {
-  type ClientHttp2Session,
-  type ClientHttp2Stream,
-  connect,
-  type IncomingHttpHeaders,
-  type OutgoingHttpHeaders,
-} from 'node:http2'
-import { finished } from 'node:stream/promises'
-import { deferred } from '../../../engine/base/deferred.ts'
 import { describeError } from '../../../engine/base/errors.ts'
-import type { LimitedLogger } from '../../../engine/base/limited-logger.ts'
-import {
-  clearTimeout,
-  performance,
-  setTimeout,
-  timeoutSignal,
-} from '../../../engine/base/real-timers.ts'
-import { KIB, MIB } from '../../../engine/base/units.ts'
+import { clearTimeout, performance, setTimeout } from '../../../engine/base/real-timers.ts'
+import { KIB } from '../../../engine/base/units.ts'
+import type { Stream } from '../http2/stream.ts'
 import type { Cluster } from '../operations.ts'
-import { loadService, SERVICE } from '../protocol/definitions.ts'
+import { loadService } from '../protocol/definitions.ts'
 import { Code, type Status, StatusError } from '../protocol/status.ts'
-import type { Call } from '../transport/call.ts'
-import { PREFIX_BYTES, writePrefix } from '../transport/message-prefix.ts'
-import type { Wait } from '../wait.ts'
+import { type Call, GrpcStatus } from '../transport/call.ts'
+import { PREFIX_BYTES } from '../transport/message-prefix.ts'
+import { Link, type LinkHost, type LinkRequest } from './link.ts'
 
-/** Replaces the client's `x-mq-language`, which only routes depend on. A note may follow it. */
-const FORWARDED = 'BROKER:'
 /** Longer than the wait of a receive. */
 const TIMEOUT_MS_MAX = 70_000
 /** The client learns of a failure this much before its deadline. */
 const DEADLINE_MARGIN_MS = 100
+/** The least time between two searches for late calls. */
+const EXPIRY_MS = 20
 /** An estimate of the objects of a call to another broker. */
-export const STREAM_BYTES = 4 * KIB
-const IDLE_MS = 30_000
-const WINDOW_BYTES = 4 * MIB
-/** In MB. The port's own budget counts the same bytes, and is the lower limit. */
-const SESSION_MEMORY_MAX = 1024
+export const STREAM_BYTES = KIB
 const REASON_CHARS_MAX = 1024
 /** Notices outlast their calls, so the budget of a connection does not bound them. */
 const NOTICE_COUNT_MAX = 4096
+const NOTICE_MS = 30_000
 export const NO_GRPC = 'it serves no gRPC'
-
-interface Link {
-  /** Undefined for a broker that serves no gRPC. */
-  readonly session: Promise<ClientHttp2Session | undefined>
-  openCount: number
-  /** By `performance.now()`. */
-  usedMs: number
-  isProbed: boolean
-}
+const NO_MASTER = 'the name servers know no master of that name now'
+const CANCELLED = 'the call is cancelled'
+const NOTHING = new Uint8Array(0)
 
 export interface ForwardOptions {
+  /** Without one, the stream of requests stays open. */
   readonly timeoutMs?: number
-  /** For the other broker: see {@link noteOf}. */
   readonly note?: string
-  /** Can cancel the call. */
-  readonly wait?: Wait
 }
 
-/** The note of the broker that has forwarded a call; undefined for a call from a client. */
-export function noteOf({ language }: Call): string | undefined {
-  if (!language.startsWith(FORWARDED)) return undefined
-  return Buffer.from(language.slice(FORWARDED.length), 'base64url').toString()
+export interface ResponseSink {
+  /** A part of the responses with their prefixes, valid until it returns. It may throw. */
+  onData?(bytes: Buffer, start: number, end: number): void
+  /** @param why of a failure, after which the call may still have had its effect */
+  onEnd?(why: string | undefined): void
 }
+
+/** Gets the bytes of all responses, or the reason of a failure. */
+type OnOutcome = (outcome: Buffer[] | string) => void
 
 export class Links {
-  readonly #cluster: Cluster
-  readonly #log: LimitedLogger
-  /** By the master's address and the client's host. */
-  readonly #links = new Map<string, Link>()
+  readonly #cluster: Pick<Cluster, 'connect' | 'masterOf'>
+  readonly #host: LinkHost
+  /** By the name of the broker whose master they wait for. */
+  readonly #lookups = new Map<string, Set<ForwardedCall>>()
+  /** By the master's address and the client's host: the link, or the calls that wait for it. */
+  readonly #current = new Map<string, Link | Set<ForwardedCall>>()
+  /** Also those that only finish their calls. */
+  readonly #links = new Set<Link>()
+  readonly #calls = new Set<ForwardedCall>()
+  #timer: NodeJS.Timeout | undefined
+  /** When the timer is due, by `performance.now()`. */
+  #timerMs = Number.POSITIVE_INFINITY
   #noticeCount = 0
 
-  constructor(cluster: Cluster, log: LimitedLogger) {
+  constructor(cluster: Pick<Cluster, 'connect' | 'masterOf'>, host: LinkHost) {
     this.#cluster = cluster
-    this.#log = log
+    this.#host = host
   }
 
   /**
-   * @param request with its prefix
-   * @returns the bytes of all responses; undefined from a broker that serves no gRPC
-   * @throws {StatusError} HA_NOT_AVAILABLE, also when the call may have had its effect
+   * Starts the same method at a master, and logs a failure. The sink may end before this returns.
+   * @param message without its prefix; it is copied
    */
-  async exchange(
+  start(
     brokerName: string,
     call: Call,
-    request: Buffer,
-    { timeoutMs = TIMEOUT_MS_MAX, note = '', wait }: ForwardOptions = {},
-  ): Promise<Buffer[] | undefined> {
-    const limitMs = Math.max(1, Math.min(timeoutMs, call.timeoutMs - DEADLINE_MARGIN_MS))
-    const untilMs = performance.now() + limitMs
-    const ending = new AbortController()
-    const late = deferred<never>()
-    const timer = setTimeout(() => late.reject(new Error(`no response in ${limitMs} ms`)), limitMs)
-    const cancel = () => late.reject(new Error('the call is cancelled'))
-    if (wait !== undefined) wait.pending = { cancel }
-    call.holdHeap(STREAM_BYTES)
-    call.onClose(cancel)
-    try {
-      const responses = this.open(brokerName, call, ending.signal, { note, untilMs }).then(
-        (stream) => stream && responsesOf(stream.end(request), call),
-      )
-      return await Promise.race([responses, late.promise])
-    } catch (error) {
-      ending.abort()
-      const failure = notForwarded(brokerName, describeError(error))
-      if (call.isOpen && wait?.isCancelled !== true) this.#log.warn('forward', failure.message)
-      throw failure
-    } finally {
-      clearTimeout(timer)
-    }
+    message: Uint8Array,
+    sink: ResponseSink,
+    options: ForwardOptions = {},
+  ): ForwardedCall {
+    const forwarded = new ForwardedCall(this, brokerName, call, message, sink, options)
+    this.#calls.add(forwarded)
+    this.#expireAt(forwarded.untilMs)
+    const master = this.#lookups.get(brokerName) ?? this.#cluster.masterOf(brokerName)
+    if (typeof master === 'string') this.#sendTo(master, forwarded)
+    else if (master instanceof Set) forwarded.waitIn(master)
+    else void this.#lookUp(master, forwarded)
+    return forwarded
   }
 
-  /** Like {@link exchange}, for one decoded response. A failure becomes its status. */
+  /** Like {@link start}, within the deadline and the memory of the client's call. */
+  exchange(
+    brokerName: string,
+    call: Call,
+    message: Uint8Array,
+    onOutcome: OnOutcome,
+    { timeoutMs = TIMEOUT_MS_MAX, note = '' }: ForwardOptions = {},
+  ): ForwardedCall {
+    const limitMs = Math.max(1, Math.min(timeoutMs, call.timeoutMs - DEADLINE_MARGIN_MS))
+    const sink = new Responses(call, onOutcome)
+    const forwarded = this.start(brokerName, call, message, sink, { timeoutMs: limitMs, note })
+    call.holdHeap(STREAM_BYTES)
+    call.onClose(() => forwarded.cancel())
+    return forwarded
+  }
+
+  /**
+   * Like {@link exchange}, for one decoded response. A failure becomes its status.
+   * @returns undefined from a broker that serves no gRPC
+   */
   async ask<More extends object>(
     brokerName: string,
     call: Call,
@@ -122,97 +119,229 @@ export class Links {
     options?: ForwardOptions,
   ): Promise<({ readonly status: Status } & Partial<More>) | undefined> {
     type Response = { readonly status: Status } & Partial<More>
-    try {
-      const pieces = await this.exchange(brokerName, call, encodeRequest(call, request), options)
-      return pieces && (decodeResponse(call, Buffer.concat(pieces)) as Response)
-    } catch (error) {
-      if (!(error instanceof StatusError)) throw error
-      return { status: error.status } as Response
-    }
-  }
-
-  /** Repeats a call whose response does not matter, and goes on after its end. Logs a failure. */
-  async notify(brokerName: string, call: Call, request: object): Promise<void> {
-    this.#noticeCount += 1
-    try {
-      if (this.#noticeCount > NOTICE_COUNT_MAX) throw new Error('too many calls are in progress')
-      const stream = await this.open(brokerName, call, timeoutSignal(IDLE_MS))
-      if (stream !== undefined) await finished(stream.end(encodeRequest(call, request)).resume())
-    } catch (error) {
-      this.#log.warn('forward', notForwarded(brokerName, describeError(error)).message)
-    } finally {
-      this.#noticeCount -= 1
-    }
-  }
-
-  /** Starts the same method at a master. @returns undefined if that serves no gRPC */
-  async open(
-    brokerName: string,
-    call: Call,
-    signal: AbortSignal,
-    { note = '', untilMs }: { readonly note?: string; readonly untilMs?: number } = {},
-  ): Promise<ClientHttp2Stream | undefined> {
-    const master = await this.#cluster.masterOf(brokerName)
-    if (master === undefined) throw new Error('the name servers know no master of that name now')
-    signal.throwIfAborted()
-    const link = this.#linkTo(master, brokerName, call)
-    link.usedMs = performance.now()
-    const session = await link.session
-    signal.throwIfAborted()
-    if (session === undefined) return undefined
-    const stream = session.request(headersOf(call, note, untilMs), { signal })
-    link.openCount += 1
-    // A stream that fails is closed, too.
-    stream.on('error', () => undefined)
-    return stream.once('close', () => {
-      link.openCount -= 1
-      link.usedMs = performance.now()
-      if (signal.aborted) probe(link, session)
+    const outcome = await new Promise<Buffer[] | string>((resolve) => {
+      this.exchange(brokerName, call, encodeRequest(call, request), resolve, options)
     })
+    if (outcome === NO_GRPC) return undefined
+    if (typeof outcome !== 'string') return decodeResponse(call, Buffer.concat(outcome)) as Response
+    return { status: notForwarded(brokerName, outcome).status } as Response
   }
 
-  everySecond(nowMs: number): void {
-    for (const [key, link] of this.#links) {
-      if (link.openCount === 0 && nowMs - link.usedMs >= IDLE_MS) this.#end(key, link)
+  /** Repeats a call whose response does not matter, and goes on after its end. */
+  async notify(brokerName: string, call: Call, request: object): Promise<void> {
+    if (this.#noticeCount >= NOTICE_COUNT_MAX) {
+      this.#warn(brokerName, 'too many calls are in progress')
+      return
     }
+    const message = encodeRequest(call, request)
+    this.#noticeCount += 1
+    await new Promise((onEnd) => {
+      this.start(brokerName, call, message, { onEnd }, { timeoutMs: NOTICE_MS })
+    })
+    this.#noticeCount -= 1
+  }
+
+  onCallEnded(forwarded: ForwardedCall, why: string | undefined): void {
+    this.#calls.delete(forwarded)
+    if (why === undefined || why === CANCELLED || why === NO_GRPC) return
+    this.#warn(forwarded.brokerName, why)
+  }
+
+  everySecond(): void {
+    for (const link of this.#links) link.everySecond()
   }
 
   close(): void {
-    for (const [key, link] of this.#links) this.#end(key, link)
+    clearTimeout(this.#timer)
+    this.#current.clear()
+    for (const forwarded of this.#calls) forwarded.cancel()
+    for (const link of this.#links) link.close()
   }
 
-  #linkTo(master: string, brokerName: string, { peer }: Call): Link {
-    const key = `${master} ${peer.remoteHost}`
-    const known = this.#links.get(key)
-    if (known !== undefined) return known
-    const forget = (): void => {
-      if (this.#links.get(key) === link) this.#links.delete(key)
+  async #lookUp(lookup: Promise<string | undefined>, first: ForwardedCall): Promise<void> {
+    const waiting = first.waitIn(new Set())
+    this.#lookups.set(first.brokerName, waiting)
+    const master = await lookup
+    this.#lookups.delete(first.brokerName)
+    for (const forwarded of waiting) {
+      if (master === undefined) forwarded.onAborted(NO_MASTER)
+      else this.#sendTo(master, forwarded)
     }
-    const session = this.#cluster.connect(master, brokerName, peer).then((socket) => {
-      if (socket === undefined) {
-        forget()
-        return undefined
-      }
-      const opened = connect('http://broker', {
-        createConnection: () => socket,
-        maxSessionMemory: SESSION_MEMORY_MAX,
-        settings: { enablePush: false, initialWindowSize: WINDOW_BYTES },
-      })
-      // Its streams report the error.
-      opened.on('error', forget).on('goaway', forget).on('close', forget)
-      opened.setLocalWindowSize(WINDOW_BYTES)
-      return opened
-    })
-    session.catch(forget)
-    const link = { session, openCount: 0, usedMs: 0, isProbed: false }
-    this.#links.set(key, link)
-    return link
   }
 
-  #end(key: string, { session }: Link): void {
-    this.#links.delete(key)
-    // The calls that waited for it have reported a failure.
-    session.then((opened) => opened?.destroy()).catch(() => undefined)
+  #sendTo(master: string, forwarded: ForwardedCall): void {
+    const key = `${master} ${forwarded.call.peer.remoteHost}`
+    const link = this.#current.get(key)
+    if (link instanceof Set) forwarded.waitIn(link)
+    else if (link?.takesRequests === true) forwarded.sendOn(link)
+    else void this.#connect(key, master, forwarded)
+  }
+
+  async #connect(key: string, master: string, first: ForwardedCall): Promise<void> {
+    const waiting = first.waitIn(new Set())
+    this.#current.set(key, waiting)
+    try {
+      const socket = await this.#cluster.connect(master, first.brokerName, first.call.peer)
+      if (socket === undefined) throw new Error(NO_GRPC)
+      const link = new Link(socket, this.#host)
+      this.#links.add(link)
+      socket.once('close', () => {
+        this.#links.delete(link)
+        this.#forget(key, link)
+      })
+      if (this.#current.get(key) === waiting) this.#current.set(key, link)
+      else link.close()
+      for (const forwarded of waiting) this.#sendTo(master, forwarded)
+    } catch (error) {
+      this.#forget(key, waiting)
+      for (const forwarded of waiting) forwarded.onAborted(describeError(error))
+    }
+  }
+
+  #forget(key: string, entry: Link | Set<ForwardedCall>): void {
+    if (this.#current.get(key) === entry) this.#current.delete(key)
+  }
+
+  /** One timer serves all calls. It stays when they end in time, and then finds none that is late. */
+  #expireAt(untilMs: number): void {
+    if (untilMs + EXPIRY_MS >= this.#timerMs) return
+    const nowMs = performance.now()
+    clearTimeout(this.#timer)
+    this.#timerMs = Math.max(untilMs, nowMs + EXPIRY_MS)
+    this.#timer = setTimeout(() => this.#expire(), Math.ceil(this.#timerMs - nowMs)).unref()
+  }
+
+  #expire(): void {
+    const nowMs = performance.now()
+    let nextMs = Number.POSITIVE_INFINITY
+    this.#timerMs = nextMs
+    for (const forwarded of this.#calls) {
+      if (forwarded.untilMs > nowMs) nextMs = Math.min(nextMs, forwarded.untilMs)
+      else forwarded.onAborted(`no response in ${forwarded.timeoutMs} ms`)
+    }
+    this.#expireAt(nextMs)
+  }
+
+  #warn(brokerName: string, why: string): void {
+    this.#host.log.warn('forward', notForwarded(brokerName, why).message)
+  }
+}
+
+/** A call to another broker. It ends once, and then holds nothing in a queue or on a link. */
+export class ForwardedCall implements LinkRequest {
+  readonly brokerName: string
+  readonly call: Call
+  readonly note: string
+  readonly timeoutMs: number
+  /** By `performance.now()`. */
+  readonly untilMs: number
+  readonly #links: Links
+  /** Borrowed, unless the call has waited. */
+  #message: Uint8Array
+  #sink: ResponseSink | undefined
+  #queue: Set<ForwardedCall> | undefined
+  #link: Link | undefined
+  #stream: Stream | undefined
+
+  constructor(
+    links: Links,
+    brokerName: string,
+    call: Call,
+    message: Uint8Array,
+    sink: ResponseSink,
+    { note = '', timeoutMs = Number.POSITIVE_INFINITY }: ForwardOptions,
+  ) {
+    this.brokerName = brokerName
+    this.call = call
+    this.note = note
+    this.timeoutMs = timeoutMs
+    this.untilMs = performance.now() + timeoutMs
+    this.#links = links
+    this.#message = message
+    this.#sink = sink
+  }
+
+  get isOpen(): boolean {
+    return this.#sink !== undefined
+  }
+
+  waitIn(queue: Set<ForwardedCall>): Set<ForwardedCall> {
+    if (this.#queue === undefined) this.#message = Buffer.from(this.#message)
+    else this.#queue.delete(this)
+    this.#queue = queue
+    return queue.add(this)
+  }
+
+  sendOn(link: Link): void {
+    const hasWaited = this.#queue?.delete(this) === true
+    const leftMs = hasWaited ? Math.floor(this.untilMs - performance.now()) : this.timeoutMs
+    try {
+      this.#stream = link.send(this, this.#message, Math.max(1, leftMs))
+      this.#link = link
+      this.#message = NOTHING
+    } catch (error) {
+      this.#end(describeError(error))
+    }
+  }
+
+  cancel(): void {
+    this.#end(CANCELLED)
+  }
+
+  onData(bytes: Buffer, start: number, end: number): void {
+    try {
+      this.#sink?.onData?.(bytes, start, end)
+    } catch (error) {
+      this.#end(describeError(error))
+    }
+  }
+
+  onEnd(trailers: readonly unknown[]): void {
+    const details = trailers[1]
+    if (trailers[0] === GrpcStatus.OK) this.#end(undefined)
+    else this.#end(typeof details === 'string' ? details : 'the response has no status')
+  }
+
+  onAborted(why: string): void {
+    this.#end(why)
+  }
+
+  #end(why: string | undefined): void {
+    const sink = this.#sink
+    if (sink === undefined) return
+    this.#sink = undefined
+    this.#message = NOTHING
+    this.#queue?.delete(this)
+    this.#link?.http2.cancel(this.#stream!)
+    this.#links.onCallEnded(this, why)
+    sink.onEnd?.(why)
+  }
+}
+
+/** Collects them, so that the client gets either all or a status. Meanwhile, they count as its. */
+class Responses implements ResponseSink {
+  readonly #call: Call
+  readonly #onOutcome: OnOutcome
+  readonly #pieces: Buffer[] = []
+  #heldBytes = 0
+
+  constructor(call: Call, onOutcome: OnOutcome) {
+    this.#call = call
+    this.#onOutcome = onOutcome
+  }
+
+  onData(bytes: Buffer, start: number, end: number): void {
+    const piece = Buffer.allocUnsafe(end - start)
+    this.#heldBytes += bytes.copy(piece, 0, start, end)
+    this.#pieces.push(piece)
+    this.#call.hold(piece.length)
+    // The reset must precede the confirmation of their arrival, so that messages return at once.
+    if (!this.#call.isOpen) throw new Error(CANCELLED)
+  }
+
+  onEnd(why: string | undefined): void {
+    this.#call.hold(-this.#heldBytes)
+    this.#onOutcome(why ?? this.#pieces)
   }
 }
 
@@ -221,71 +350,12 @@ export function notForwarded(brokerName: string, why: string): StatusError {
   return new StatusError(Code.HA_NOT_AVAILABLE, message.slice(0, REASON_CHARS_MAX))
 }
 
-/** A copy of a request behind its prefix. */
-export function framed(request: Uint8Array): Buffer {
-  const bytes = Buffer.allocUnsafe(PREFIX_BYTES + request.length)
-  writePrefix(bytes, 0, request.length)
-  bytes.set(request, PREFIX_BYTES)
-  return bytes
-}
-
-export function encodeRequest({ method }: Call, request: object): Buffer {
-  return framed(loadService().methods[method.name]!.resolvedRequestType!.encode(request).finish())
+export function encodeRequest({ method }: Call, request: object): Uint8Array {
+  return loadService().methods[method.name]!.resolvedRequestType!.encode(request).finish()
 }
 
 /** @param bytes one response with its prefix */
 export function decodeResponse({ method }: Call, bytes: Buffer): object {
   const type = loadService().methods[method.name]!.resolvedResponseType!
   return type.decode(bytes.subarray(PREFIX_BYTES))
-}
-
-/** An abandoned call may be the only sign of a dead connection, which TCP keeps for minutes. */
-function probe(link: Link, session: ClientHttp2Session): void {
-  if (link.isProbed || session.destroyed) return
-  link.isProbed = true
-  const timer = setTimeout(() => session.destroy(), IDLE_MS).unref()
-  session.ping(() => {
-    link.isProbed = false
-    clearTimeout(timer)
-  })
-}
-
-function headersOf(call: Call, note: string, untilMs: number | undefined): OutgoingHttpHeaders {
-  const headers: OutgoingHttpHeaders = {
-    ':method': 'POST',
-    ':path': `/${SERVICE}/${call.method.name}`,
-    'content-type': 'application/grpc',
-    'x-mq-client-id': call.clientId,
-    'x-mq-namespace': call.namespace,
-    'x-mq-language': FORWARDED + Buffer.from(note).toString('base64url'),
-  }
-  if (untilMs !== undefined) {
-    headers['grpc-timeout'] = `${Math.max(1, Math.floor(untilMs - performance.now()))}m`
-  }
-  if (call.credentials === undefined) return headers
-  const { signature, signedText, user } = call.credentials
-  const fields = `Credential=${user}, SignedHeaders=x-mq-date-time, Signature=${signature}`
-  return { ...headers, authorization: `MQv2-HMAC-SHA1 ${fields}`, 'x-mq-date-time': signedText }
-}
-
-/** Collects them, so that the client gets either all or a status. Meanwhile, they count as its. */
-function responsesOf(stream: ClientHttp2Stream, call: Call): Promise<Buffer[]> {
-  const pieces: Buffer[] = []
-  let heldBytes = 0
-  let last: IncomingHttpHeaders = {}
-  let why = 'the connection is closed'
-  for (const event of ['response', 'trailers']) stream.on(event, (headers) => (last = headers))
-  stream.on('error', (error) => (why = describeError(error)))
-  stream.on('data', (piece: Buffer) => {
-    pieces.push(piece)
-    heldBytes += piece.length
-    call.hold(piece.length)
-  })
-  return new Promise((resolve, reject) => {
-    stream.once('close', () => {
-      call.hold(-heldBytes)
-      if (last['grpc-status'] === '0' && stream.readableEnded) resolve(pieces)
-      else reject(new Error(String(last['grpc-message'] ?? why)))
-    })
-  })
 }

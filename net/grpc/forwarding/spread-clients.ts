@@ -13,7 +13,6 @@
  */
 
 import { isDeepStrictEqual } from 'node:util'
-import { describeError } from '../../../engine/base/errors.ts'
 import { performance } from '../../../engine/base/real-timers.ts'
 import { settledBefore } from '../../remoting/settled-before.ts'
 import type { ClientParts } from '../clients/client.ts'
@@ -24,12 +23,14 @@ import { resolved } from '../protocol/namespaces.ts'
 import { Code, type Status } from '../protocol/status.ts'
 import type { Call } from '../transport/call.ts'
 import { LENGTH_AT, PREFIX_BYTES } from '../transport/message-prefix.ts'
+import { noteOf } from './link.ts'
 import {
   decodeResponse,
   encodeRequest,
+  type ForwardedCall,
   type ForwardOptions,
   type Links,
-  noteOf,
+  type ResponseSink,
   STREAM_BYTES,
 } from './links.ts'
 
@@ -48,8 +49,8 @@ interface Home {
   settings: Settings
   /** The topics of its forwarded transactions, which its settings need not have. */
   readonly topics: Set<string>
-  /** The brokers that may lack a stream, each with the end of the one that was opened for it. */
-  readonly brokers: Map<string, AbortController | undefined>
+  /** The brokers that may lack a stream, each with the last one that was opened for it. */
+  readonly brokers: Map<string, ForwardedCall | undefined>
 }
 
 interface Command {
@@ -118,7 +119,7 @@ export class SpreadClients {
       await Promise.all(names.map((name) => this.#passFromHome(home, name, context, request)))
     } else if (sender !== '') {
       add(home, sender)
-      void this.#openStream(home, sender)
+      this.#openStream(home, sender)
     }
     return false
   }
@@ -159,32 +160,21 @@ export class SpreadClients {
   async #passFromHome(home: Home, name: string, { call }: CallContext, request: object) {
     const response = await this.#parts.links.ask(name, call, request, { timeoutMs: TIMEOUT_MS })
     const code = response?.status.code
-    if (code === Code.UNRECOGNIZED_CLIENT_TYPE) void this.#openStream(home, name)
+    if (code === Code.UNRECOGNIZED_CLIENT_TYPE) this.#openStream(home, name)
     // The client has a stream of its own there.
-    else if (code === Code.OK && home.brokers.get(name) === undefined) remove(home, name)
+    else if (code === Code.OK && home.brokers.get(name)?.isOpen !== true) remove(home, name)
   }
 
-  async #openStream(home: Home, name: string): Promise<void> {
+  #openStream(home: Home, name: string): void {
     const { brokers, context, settings } = home
     const { call } = context
-    const isMissing = brokers.has(name) && brokers.get(name) === undefined
+    const isMissing = brokers.has(name) && brokers.get(name)?.isOpen !== true
     if (!isMissing || settings.subscription !== null || !call.isOpen) return
-    const ending = new AbortController()
-    brokers.set(name, ending)
-    try {
-      const stream = await this.#parts.links.open(name, call, ending.signal)
-      if (stream === undefined) return
-      const used = [...home.topics].map((topic) => ({ name: topic }))
-      const publishing = { topics: [...(settings.publishing?.topics ?? []), ...used] }
-      stream.write(encodeRequest(call, { settings: { ...settings, publishing } }))
-      for await (const command of responsesIn(stream)) this.#passCheck(context, command)
-    } catch (error) {
-      const what = `transaction checks of another broker do not reach client ${call.clientId}`
-      if (!ending.signal.aborted) this.#parts.log.warn('checks', `${what}: ${describeError(error)}`)
-    } finally {
-      ending.abort()
-      brokers.set(name, undefined)
-    }
+    const used = [...home.topics].map((topic) => ({ name: topic }))
+    const publishing = { topics: [...(settings.publishing?.topics ?? []), ...used] }
+    const request = encodeRequest(call, { settings: { ...settings, publishing } })
+    const sink = eachResponse((command) => this.#passCheck(context, command))
+    brokers.set(name, this.#parts.links.start(name, call, request, sink))
   }
 
   /** A check for which there is no room is repeated later. */
@@ -209,19 +199,26 @@ function remove({ brokers, context }: Home, name: string): void {
 }
 
 function endStreams({ brokers }: Home): void {
-  for (const ending of brokers.values()) ending?.abort()
+  for (const stream of brokers.values()) stream?.cancel()
 }
 
-/** Each with its prefix. */
-async function* responsesIn(stream: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
-  let rest = Buffer.alloc(0)
-  for await (const piece of stream) {
-    rest = Buffer.concat([rest, piece])
-    while (rest.length >= PREFIX_BYTES) {
-      const end = PREFIX_BYTES + rest.readUInt32BE(LENGTH_AT)
-      if (rest.length < end) break
-      yield rest.subarray(0, end)
-      rest = rest.subarray(end)
-    }
+/** @param onResponse gets each with its prefix */
+function eachResponse(onResponse: (response: Buffer) => void): ResponseSink {
+  let pieces: Buffer[] = []
+  let missingBytes = PREFIX_BYTES
+  const sizeOf = (bytes: Buffer): number =>
+    PREFIX_BYTES + (bytes.length < PREFIX_BYTES ? 0 : bytes.readUInt32BE(LENGTH_AT))
+  return {
+    onData(bytes, start, end) {
+      pieces.push(Buffer.from(bytes.subarray(start, end)))
+      missingBytes -= end - start
+      if (missingBytes > 0) return
+      let rest = Buffer.concat(pieces)
+      for (; rest.length >= sizeOf(rest); rest = rest.subarray(sizeOf(rest))) {
+        onResponse(rest.subarray(0, sizeOf(rest)))
+      }
+      pieces = [Buffer.from(rest)]
+      missingBytes = sizeOf(rest) - rest.length
+    },
   }
 }

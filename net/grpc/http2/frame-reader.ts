@@ -1,4 +1,4 @@
-/** Finds the frames in a client's bytes. It copies only a frame that a read has cut. */
+/** Finds the frames in a peer's bytes. It copies only a frame that a read has cut. */
 import {
   FLAGS_AT,
   HEAD_BYTES,
@@ -7,6 +7,7 @@ import {
   PREFACE,
   payloadBytesAt,
   readUint31,
+  type Side,
   STREAM_AT,
   TYPE_AT,
 } from './frames.ts'
@@ -31,12 +32,14 @@ const NOTHING: Buffer = Buffer.alloc(0)
 export class FrameReader {
   readonly #sink: FrameSink
   readonly #frame: Frame = { type: 0, flags: 0, streamId: 0, bytes: NOTHING, start: 0, end: 0 }
-  #prefaceBytes = 0
+  #prefaceBytes: number
   /** Made for the first frame that is cut. */
   #cut: Buffer | undefined
   #cutBytes = 0
 
-  constructor(sink: FrameSink) {
+  /** @param side the one that reads */
+  constructor(sink: FrameSink, side: Side = 'server') {
+    this.#prefaceBytes = side === 'server' ? 0 : PREFACE.length
     this.#sink = sink
   }
 

@@ -1,4 +1,4 @@
-/** Writes a server's frames to the output of its connection. */
+/** Writes frames to the output of a connection. */
 import { I16_BYTES, I32_BYTES } from '../../../engine/base/units.ts'
 import type { Reservation } from '../../remoting/connection-output.ts'
 import {
@@ -7,12 +7,14 @@ import {
   GOAWAY_BYTES,
   HEAD_BYTES,
   PING_BYTES,
+  PREFACE,
   SETTING_BYTES,
+  type Side,
   writeHead,
 } from './frames.ts'
 import { NO_TABLE } from './header-encoder.ts'
 
-/** The bytes on their way to the client. */
+/** The bytes on their way to the peer. */
 export interface FrameOutput {
   readonly unsentBytes: number
   reserve(bytes: number): Reservation
@@ -24,10 +26,16 @@ const LAST_HEADERS = Flag.END_HEADERS | Flag.END_STREAM
 
 export class FrameWriter {
   readonly #output: FrameOutput
-  #hasWrittenHeaders = false
+  /** A server's first header block gives up the dynamic table. */
+  #mustDropTable: boolean
 
-  constructor(output: FrameOutput) {
+  /** A client's writer begins with the preface. */
+  constructor(output: FrameOutput, side: Side = 'server') {
     this.#output = output
+    this.#mustDropTable = side === 'server'
+    if (side === 'server') return
+    const { buffer, at } = output.reserve(PREFACE.length)
+    output.commit(PREFACE.copy(buffer, at))
   }
 
   /** @param block fits into one frame */
@@ -100,8 +108,8 @@ export class FrameWriter {
   }
 
   #blockOf(fields: Uint8Array): Uint8Array {
-    if (this.#hasWrittenHeaders) return fields
-    this.#hasWrittenHeaders = true
+    if (!this.#mustDropTable) return fields
+    this.#mustDropTable = false
     return Buffer.from([NO_TABLE, ...fields])
   }
 

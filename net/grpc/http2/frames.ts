@@ -14,6 +14,8 @@ export const FLAGS_AT = TYPE_AT + I8_BYTES
 export const STREAM_AT = FLAGS_AT + I8_BYTES
 export const HEAD_BYTES = STREAM_AT + I32_BYTES
 
+export type Side = 'client' | 'server'
+
 /** A client's first bytes. */
 export const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n')
 /** The size that every endpoint accepts. This server neither accepts nor sends more. */

@@ -3,7 +3,7 @@ import type { FieldName, FieldNames } from './field-names.ts'
 import { Http2Error } from './frames.ts'
 
 /** The size of every client's table, since this server announces no other. */
-const TABLE_BYTES_MAX = 4096
+export const TABLE_BYTES_MAX = 4096
 /** A field counts as this much more than its name and value. */
 export const FIELD_OVERHEAD_BYTES = 32
 const ENTRY_COUNT_MAX = TABLE_BYTES_MAX / FIELD_OVERHEAD_BYTES
@@ -21,6 +21,7 @@ const STATIC_FIELDS = `
   strict-transport-security transfer-encoding user-agent vary via www-authenticate`
   .trim()
   .split(/(?<!,)\s+/)
+export const FIRST_DYNAMIC_INDEX = STATIC_FIELDS.length + 1
 
 /** A decoded header field. The object is reused: copy what you keep. */
 export interface Field {

@@ -18,6 +18,7 @@ const HEALTH = `
 
 export interface MethodCodec {
   readonly name: string
+  readonly path: string
   /** Whether it belongs to the health service, which has no credentials and no `Status`. */
   readonly isHealth: boolean
   /**
@@ -80,6 +81,7 @@ function methodsOf(
     const responses = method.resolvedResponseType!
     return {
       name: method.name,
+      path: `/${fullName.slice(1)}/${method.name}`,
       isHealth,
       decode: (bytes, memory) => {
         const reader = new RequestReader(bytes)
@@ -90,5 +92,5 @@ function methodsOf(
       encode: (response) => responses.encode(response).finish() as Buffer,
     }
   })
-  return codecs.map((codec) => [`/${fullName.slice(1)}/${codec.name}`, codec])
+  return codecs.map((codec) => [codec.path, codec])
 }
