@@ -8,6 +8,7 @@ import { writeGenerated } from '../scripts/generated-files.ts'
 import { packageRoot } from '../scripts/package-root.ts'
 import { readCostBaseline } from './counts/cost-baseline.ts'
 import { formatCosts } from './counts/costs-table.ts'
+import { forwardingTable, readForwardingResults } from './forwarding/results.ts'
 import { LIBRARY_RESULTS, libraryTable } from './library/rows.ts'
 import { REFERENCE_RESULTS, referenceTable } from './reference-report.ts'
 import { TIER_RESULTS, tierTable } from './tier/results.ts'
@@ -35,6 +36,7 @@ const blocks = {
   library: libraryTable(JSON.parse(readFileSync(join(packageRoot, LIBRARY_RESULTS), 'utf8'))),
   tier: tierTable(JSON.parse(readFileSync(join(packageRoot, TIER_RESULTS), 'utf8')).rows),
   reference: referenceTable(JSON.parse(readFileSync(join(packageRoot, REFERENCE_RESULTS), 'utf8'))),
+  forwarding: forwardingTable(readForwardingResults()),
   counts: formatCosts(Object.fromEntries(counted)),
 }
 const files = PAGES.map((name) => {

@@ -59,6 +59,6 @@ export async function startAgena(options: SideOptions, ownSettings: object = {})
   }
 }
 
-function setWords(settings: object = {}): string[] {
+export function setWords(settings: object = {}): string[] {
   return Object.entries(settings).flatMap(([key, value]) => ['--set', `${key}=${value}`])
 }

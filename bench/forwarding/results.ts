@@ -1,0 +1,52 @@
+/** The results of `npm run bench:forwarding`, and their table. */
+import { readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { medianOf } from '../../net/cli/bench/statistics.ts'
+import { markdownTable } from '../../scripts/markdown-table.ts'
+import { packageRoot } from '../../scripts/package-root.ts'
+import { pageRatio } from '../page-ratio.ts'
+import { ratioText } from '../versus/report/table.ts'
+
+const PATH = join(packageRoot, 'bench/results/forwarding.json')
+
+/** CPU time per message. */
+export interface Round {
+  readonly directUs: number
+  readonly firstUs: number
+  readonly secondUs: number
+}
+
+export interface RowResult {
+  readonly title: string
+  /** The target for both brokers together, as a multiple of a direct call. */
+  readonly ratioMax?: number | undefined
+  readonly rounds: readonly Round[]
+}
+
+/** By the id of the row. */
+export type Results = Record<string, RowResult>
+
+export function readForwardingResults(): Results {
+  return JSON.parse(readFileSync(PATH, 'utf8')).rows
+}
+
+/** Replaces the saved results of these rows. */
+export function saveResults(measured: Results): void {
+  const rows = { ...readForwardingResults(), ...measured }
+  writeFileSync(PATH, `${JSON.stringify({ date: new Date().toISOString(), rows }, null, 2)}\n`)
+}
+
+export function forwardingTable(rows: Results): string {
+  const lines = Object.values(rows).map(({ ratioMax, rounds, title }) => {
+    const text = (key: keyof Round) => medianOf(rounds.map((one) => one[key])).toFixed(1)
+    const ratio = pageRatio(
+      rounds.map(({ firstUs, secondUs }) => firstUs + secondUs),
+      rounds.map(({ directUs }) => directUs),
+    )!
+    const target = ratioMax && `≤ ${ratioMax} ×: ${ratio.median <= ratioMax ? 'met' : 'missed'}`
+    const forwarded = `${text('firstUs')} + ${text('secondUs')} µs`
+    return [title, `${text('directUs')} µs`, forwarded, ratioText(ratio), target || '']
+  })
+  const head = ['CPU per message', 'direct', 'forwarded: first + second broker', 'ratio', 'target']
+  return markdownTable(head, lines)
+}
