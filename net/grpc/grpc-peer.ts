@@ -9,6 +9,7 @@ import type { PeerAddress, PeerListener } from './operations.ts'
  */
 export class GrpcPeer extends Lifecycle implements Peer {
   readonly remoteHost: string
+  secondHost: string | undefined
   readonly remotePort: number
   readonly remoteAddress: string
   readonly localHost: string
@@ -22,6 +23,7 @@ export class GrpcPeer extends Lifecycle implements Peer {
   constructor(address: PeerAddress, listener: PeerListener) {
     super()
     this.remoteHost = address.remoteHost
+    this.secondHost = address.secondHost
     this.remotePort = address.remotePort
     this.remoteAddress = formatAddress(address.remoteHost, address.remotePort)
     this.localHost = address.localHost

@@ -128,6 +128,8 @@ export interface Credentials {
 /** A connection, or one client on it. */
 export interface PeerAddress {
   readonly remoteHost: string
+  /** See {@link Peer.secondHost}. */
+  secondHost?: string | undefined
   readonly remotePort: number
   readonly localHost: string
   readonly localPort: number
@@ -159,6 +161,8 @@ export interface Route {
   readonly needsOwnAddresses: boolean
   /** Whether other brokers see the address of a client whose calls this one forwards. */
   readonly forwardsAddresses: boolean
+  /** Whether this client would lose a permission, because they do not. */
+  readonly isDeniedIfForwarded: boolean
   /** Of all brokers that this one has met, whatever their topics. */
   readonly places: readonly Place[]
 }

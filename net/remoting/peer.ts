@@ -3,6 +3,11 @@ import type { LifecycleStatus } from '../../engine/base/lifecycle.ts'
 /** The other end of a connection, whatever protocol it speaks. */
 export interface Peer {
   readonly remoteHost: string
+  /**
+   * Of a connection for another host's calls, if that is unproven: policies must allow both hosts.
+   * @internal
+   */
+  secondHost?: string | undefined
   readonly remotePort: number
   /** `host:port` of the peer. */
   readonly remoteAddress: string

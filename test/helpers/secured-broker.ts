@@ -69,11 +69,11 @@ export class SignedClient implements AsyncDisposable {
     return { accessKey: username, secretKey: password }
   }
 
-  /** @param policies such as `Allow Pub,Sub Topic:Orders` */
+  /** @param policies such as `Allow Pub,Sub Topic:Orders`, which source addresses may follow */
   async grant(username: string, ...policies: readonly string[]): Promise<void> {
     const entries = policies.map((policy) => {
-      const [decision, actions = '', resource] = policy.split(' ')
-      return { resource, actions: actions.split(','), decision }
+      const [decision, actions = '', resource, ...sourceIps] = policy.split(' ')
+      return { resource, actions: actions.split(','), sourceIps, decision }
     })
     const subject = `User:${username}`
     await this.demand(RequestCode.AUTH_CREATE_ACL, { subject }, { policies: [{ entries }] })

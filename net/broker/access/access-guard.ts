@@ -28,6 +28,9 @@ import type { BrokerConfig } from '../options/broker-options.ts'
 import { type AccessTables, type AccessUser, subjectOf } from './access-tables.ts'
 import { decidingEntry, type PolicyEntry } from './decision.ts'
 
+const UNPROVEN =
+  'the ACL must also allow a broker that forwards without innerClientAuthenticationCredentials'
+
 /** The parts of a request that permissions depend on. */
 type AskedFor = Pick<RemotingCommand, 'code' | 'extFields' | 'body'>
 
@@ -222,8 +225,21 @@ export class AccessGuard {
   }
 
   /** Whether the user of an authenticated request also has this permission, in any mode. */
-  allows(name: string, code: number, need: Need, connection: Peer): boolean {
+  allows(name: string, code: number, need: Need, connection: Pick<Peer, 'remoteHost'>): boolean {
     return !this.#isLimited(name, code) || this.#denialOf(name, [need], connection) === undefined
+  }
+
+  /**
+   * A subject whose policies name source addresses.
+   * @param userName undefined for any user
+   * @internal
+   */
+  subjectWithSources(userName: string | undefined): string | undefined {
+    const { tables } = this.#parts
+    return (userName === undefined ? tables.subjects : [subjectOf(userName)]).find((subject) => {
+      const { custom, defaults } = tables.policiesOf(subject)
+      return [...custom, ...defaults].some(({ sourceIps }) => sourceIps.length > 0)
+    })
   }
 
   get #isEnforced(): boolean {
@@ -303,8 +319,15 @@ export class AccessGuard {
   #denialOf(
     name: string,
     needs: readonly Need[],
-    { remoteHost: sourceIp }: Peer,
+    { remoteHost, secondHost = remoteHost }: Pick<Peer, 'remoteHost' | 'secondHost'>,
   ): string | undefined {
+    const denial = this.#denialAt(name, needs, remoteHost)
+    if (secondHost === remoteHost) return denial
+    if (denial === undefined) return this.#denialAt(name, needs, secondHost)
+    return this.subjectWithSources(name) === undefined ? denial : `${UNPROVEN}: ${denial}`
+  }
+
+  #denialAt(name: string, needs: readonly Need[], sourceIp: string): string | undefined {
     const { tables, config, retryOwnersOf } = this.#parts
     const policies = tables.policiesOf(subjectOf(name))
     const resolved = needs.flatMap((need) => {

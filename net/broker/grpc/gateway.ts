@@ -10,7 +10,6 @@ import { BrokerError } from '../base/broker-error.ts'
 import { statusOf } from './failures.ts'
 import type { GatewayParts } from './gateway-parts.ts'
 import { GrpcCaller } from './grpc-caller.ts'
-import { GrpcCluster } from './grpc-cluster.ts'
 import { announce, checkMember, join } from './grpc-members.ts'
 import { GrpcNamespaces } from './grpc-namespaces.ts'
 import { recall } from './grpc-recalls.ts'
@@ -63,7 +62,7 @@ function operationsOf(
   const receives = new GrpcReceives(parts)
   return {
     namespaces: routes.namespaces,
-    cluster: new GrpcCluster(parts, own.tickets),
+    cluster: own.cluster,
     placement,
     threads: parts.threads,
     admit: (socket, given, serve) => {

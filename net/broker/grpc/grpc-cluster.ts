@@ -97,10 +97,8 @@ export class GrpcCluster implements Cluster {
   }
 
   #listedMaster(brokerName: string, validMs: number): string | undefined {
-    for (const address of this.#parts.nameServers.addresses) {
-      const listing = this.#listings.get(address)
-      if (listing === undefined || listing.validUntilMs <= validMs) continue
-      const master = listing.masters.get(brokerName)
+    for (const { masters, validUntilMs } of this.#listings.values()) {
+      const master = validUntilMs > validMs ? masters.get(brokerName) : undefined
       if (master !== undefined) return master
     }
     return undefined
@@ -108,8 +106,12 @@ export class GrpcCluster implements Cluster {
 
   /** The first name server that knows it decides: another may be frozen, or have just started. */
   async #askForMaster(brokerName: string, startMs: number): Promise<string | undefined> {
+    const { addresses } = this.#parts.nameServers
+    for (const address of this.#listings.keys()) {
+      if (!addresses.includes(address)) this.#listings.delete(address)
+    }
     const found = deferred<void>()
-    const asked = this.#parts.nameServers.addresses.map(async (address) => {
+    const asked = addresses.map(async (address) => {
       await this.#refresh(address)
       if (this.#listedMaster(brokerName, startMs) !== undefined) found.resolve()
     })

@@ -14,9 +14,11 @@ import type { Route } from '../base/routes.ts'
 import type { Table } from '../base/table.ts'
 import type { Gateway } from './gateway.ts'
 import type { GatewayParts } from './gateway-parts.ts'
+import { GrpcCluster } from './grpc-cluster.ts'
 import { GrpcReplicas } from './grpc-replicas.ts'
 import { LayoutReviews } from './layout-reviews.ts'
 import { kindOf } from './message-types.ts'
+import { SourceAddressWarning } from './source-addresses.ts'
 import { Tickets } from './tickets.ts'
 import { TopicLayouts } from './topic-layouts.ts'
 
@@ -27,9 +29,11 @@ export class GrpcEndpoint implements Capability {
   /** Undefined unless a controller elects the master. */
   readonly replicas: GrpcReplicas | undefined
   readonly tickets: Tickets
+  readonly cluster: GrpcCluster
   readonly layouts: TopicLayouts
   readonly tables: readonly Table[]
   readonly #reviews: LayoutReviews
+  readonly #warning: SourceAddressWarning
   readonly #parts: GatewayParts
   readonly #server = createServer(
     { pauseOnConnect: true, noDelay: true },
@@ -42,6 +46,8 @@ export class GrpcEndpoint implements Capability {
     this.#parts = parts
     this.replicas = parts.member && new GrpcReplicas(parts, parts.member, this)
     this.tickets = new Tickets(parts, this)
+    this.cluster = new GrpcCluster(parts, this.tickets)
+    this.#warning = new SourceAddressWarning(parts, this.cluster)
     this.layouts = new TopicLayouts(parts)
     this.tables = [this.layouts]
     this.#reviews = new LayoutReviews(parts, this.layouts, (topic) => this.#lookUp(topic))
@@ -95,18 +101,24 @@ export class GrpcEndpoint implements Capability {
   }
 
   everySecond(nowMs: number): void {
-    if (this.port !== 0) this.#reviews.everySecond(nowMs)
+    if (this.port !== 0) {
+      this.#reviews.everySecond(nowMs)
+      this.#warning.everySecond(nowMs)
+    }
     this.tickets.everySecond(nowMs)
     this.replicas?.everySecond(nowMs)
     this.#gateway?.relay?.everySecond()
   }
 
-  onSettingsChange(): void {
+  onSettingsChange(fields: ReadonlySet<string>): void {
+    // A busy link would stay without a ticket.
+    if (fields.has('innerClientCredentials')) this.#gateway?.service.links.renew()
     this.#gateway?.configure()
   }
 
   onAccessChange(userName: string | undefined): void {
     if (this.#parts.guard.isOn) this.#gateway?.onAccessChange(userName)
+    if (this.port !== 0) void this.#warning.check(userName)
   }
 
   async close(): Promise<void> {

@@ -2,7 +2,7 @@
 import { describeError } from '../../../engine/base/errors.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import { performance } from '../../../engine/base/real-timers.ts'
-import type { BrokerQueues, Place, Route, RouteRequest } from '../../grpc/operations.ts'
+import type { BrokerQueues, Cluster, Place, Route, RouteRequest } from '../../grpc/operations.ts'
 import { Code, StatusError } from '../../grpc/protocol/status.ts'
 import {
   GetGrpcPortRequestHeader,
@@ -35,6 +35,7 @@ import {
   type TopicKind,
   UNKNOWN_KIND,
 } from './message-types.ts'
+import { isDeniedIfForwarded } from './source-addresses.ts'
 import { getsTickets, type Tickets } from './tickets.ts'
 import type { FoundBroker, TopicBroker, TopicLayouts } from './topic-layouts.ts'
 
@@ -67,6 +68,7 @@ export interface Layout extends TopicKind, Pick<Route, 'needsOwnAddresses'> {
 export interface OwnPort {
   readonly port: number
   readonly tickets: Tickets
+  readonly cluster: Cluster
   readonly layouts: TopicLayouts
   readonly replicas: GrpcReplicas | undefined
 }
@@ -127,6 +129,7 @@ export class GrpcRoutes {
       isFifo: group !== undefined && groups.get(group)?.consumeMessageOrderly === true,
       needsOwnAddresses,
       forwardsAddresses: getsTickets(this.#parts),
+      isDeniedIfForwarded: isDeniedIfForwarded(this.#parts, caller, request, brokers),
       places: places.flatMap((one) => [one, ...one.replicas]),
     }
   }

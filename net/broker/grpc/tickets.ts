@@ -22,12 +22,14 @@ import { decodeHeader, encodeHeaderFields } from '../../protocol/header-table.ts
 import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import type { ClientSocket } from '../../remoting/client-socket.ts'
+import type { Peer } from '../../remoting/peer.ts'
 import {
   createRequest,
   createResponse,
   type RemotingCommand,
 } from '../../remoting/remoting-command.ts'
 import { BrokerError } from '../base/broker-error.ts'
+import { currentSigner } from '../base/connection-state.ts'
 import type { Route } from '../base/routes.ts'
 import type { GatewayParts } from './gateway-parts.ts'
 
@@ -39,7 +41,7 @@ const VALID_MS = 10_000
 const COUNT_MAX = 65_536
 const TIMEOUT_MS = 1000
 
-type TicketParts = Pick<GatewayParts, 'client' | 'config' | 'isLeading' | 'logger'>
+type TicketParts = Pick<GatewayParts, 'client' | 'config' | 'guard' | 'isLeading' | 'logger'>
 export type Serve = (address: PeerAddress) => void
 
 export interface Ticket {
@@ -51,8 +53,8 @@ export interface Ticket {
 
 export class Tickets {
   readonly routes: readonly Route[] = [
-    [RequestCode.OPEN_GRPC_RELAY, (request) => this.#issue(request)],
-    [RequestCode.OPEN_GRPC_SHARD_RELAY, (request) => this.#issue(request)],
+    [RequestCode.OPEN_GRPC_RELAY, (request, sender) => this.#issue(request, sender)],
+    [RequestCode.OPEN_GRPC_SHARD_RELAY, (request, sender) => this.#issue(request, sender)],
   ]
   readonly #parts: TicketParts
   readonly #endpoint: { readonly port: number }
@@ -120,12 +122,16 @@ export class Tickets {
   }
 
   /** Only a master issues tickets, and it relays nothing. So no connection is relayed twice. */
-  #issue(request: RemotingCommand): RemotingCommand {
+  #issue(request: RemotingCommand, sender: Peer): RemotingCommand {
     if (!this.#parts.isLeading()) {
       throw new BrokerError(ResponseCode.SERVICE_NOT_AVAILABLE, 'this broker is not the master')
     }
-    const client = decodeHeader(OpenGrpcRelayRequestHeader, request.extFields)
+    const { guard } = this.#parts
+    const client: PeerAddress = decodeHeader(OpenGrpcRelayRequestHeader, request.extFields)
     if (request.code === RequestCode.OPEN_GRPC_SHARD_RELAY) this.#checkProof(client, request.body)
+    // With `accessControl=report`, anyone gets here, and the connection may outlast that mode.
+    else if (guard.isOn && !guard.isSuper(currentSigner(sender)))
+      client.secondHost = sender.remoteHost
     if (this.#issued.size >= COUNT_MAX) {
       throw new BrokerError(ResponseCode.SYSTEM_BUSY, `${COUNT_MAX} tickets are unused`)
     }

@@ -63,7 +63,7 @@ export class BrokerEndpoints {
     if (route.mode !== 'direct' && !takesOwnAddresses(brokers, route, asker)) return NONE
     const named = await this.#resolvedPlaces(endpoint.host, placesOf(brokers).filter(atPort), asker)
     if (named.length === 0) return NONE
-    if (route.mode !== 'literal') {
+    if (route.mode !== 'literal' || route.isDeniedIfForwarded) {
       return { named, numeric: new Map(route.brokers.map((one, at) => [one, brokers[at]!])) }
     }
     if (!route.needsOwnAddresses) this.#warnOfName(endpoint.host)
@@ -110,8 +110,9 @@ export class BrokerEndpoints {
  * endpoint, and a single address of an elected group would not outlast a failover.
  */
 function takesOwnAddresses(brokers: readonly BrokerQueues[], route: Route, asker: Asker): boolean {
-  if (asker.traits.blocksOnDeadAddress) return false
   if (checksCertificate(asker) && !route.isHostCertified) return false
+  if (route.isDeniedIfForwarded) return true
+  if (asker.traits.blocksOnDeadAddress) return false
   return brokers.every(({ replicas }) => {
     const addresses = replicas.map((one) => directAddress(one, asker))
     return replicas.length < 2 || listOf(addresses, asker) !== undefined

@@ -47,7 +47,8 @@ export async function queryRoute(
   const listOf = ({ queues, reached, types }: Entry): QueueList => {
     const count = Math.max(1, queues.readQueueCount, queues.writeQueueCount)
     const endpoints = endpointsOf(reached)
-    if (endpoints === asker.given) spread.noteAtEndpoint(context, reached.name)
+    const takesTurns = endpoints === asker.given && !route.isDeniedIfForwarded
+    if (takesTurns) spread.noteAtEndpoint(context, reached.name)
     const first = {
       topic: query.topic,
       broker: { name: queues.name, endpoints },

@@ -70,7 +70,7 @@ export function forwardSend(
 }
 
 function isFaultOfBroker(code: number): boolean {
-  return code >= Code.INTERNAL_SERVER_ERROR || code === Code.FORBIDDEN
+  return code >= Code.INTERNAL_SERVER_ERROR || code === Code.FORBIDDEN || code === Code.UNAUTHORIZED
 }
 
 function hasGroup({ groupHash }: NewMessage): boolean {

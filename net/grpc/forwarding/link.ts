@@ -26,6 +26,7 @@ const FORWARDED = 'BROKER:'
 const HEADER_NAMES = [
   ':method',
   ':scheme',
+  ':authority',
   ':path',
   'content-type',
   'grpc-timeout',
@@ -78,7 +79,7 @@ export class Link implements Receiver {
   #silentSeconds = 0
 
   /** @param socket has no write in progress */
-  constructor(socket: Socket, host: LinkHost) {
+  constructor(socket: Socket, clientHost: string, host: LinkHost) {
     if (!socket.writable) throw new Error(CLOSED)
     this.#host = host
     this.#socket = socket
@@ -89,6 +90,7 @@ export class Link implements Receiver {
       onProgress: () => this.#onProgress(),
     })
     this.http2 = new Http2Client(this.#output, TRAILERS)
+    this.http2.writer.clientHost(clientHost)
     // A socket that fails is closed, too.
     socket.on('error', () => undefined)
     socket.on('end', () => socket.destroy())
@@ -155,6 +157,7 @@ export class Link implements Receiver {
     return this.#encoder.encode([
       'POST',
       'http',
+      'broker',
       call.method.path,
       'application/grpc',
       this.#timeout.text,

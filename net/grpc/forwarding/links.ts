@@ -20,7 +20,7 @@ import { Link, type LinkHost, type LinkRequest } from './link.ts'
 
 /** Longer than the wait of a receive. */
 const TIMEOUT_MS_MAX = 70_000
-/** The client learns of a failure this much before its deadline. */
+/** The client learns of a failure this much before its deadline, unless that is very near. */
 const DEADLINE_MARGIN_MS = 100
 /** The least time between two searches for late calls. */
 const EXPIRY_MS = 20
@@ -51,13 +51,16 @@ export interface ResponseSink {
 /** Gets the bytes of all responses, or the reason of a failure. */
 type OnOutcome = (outcome: Buffer[] | string) => void
 
+/** By the client's host: the link for new calls, or the calls that wait for it. */
+type LinksByHost = Map<string, Link | Set<ForwardedCall>>
+
 export class Links {
   readonly #cluster: Pick<Cluster, 'connect' | 'masterOf'>
   readonly #host: LinkHost
   /** By the name of the broker whose master they wait for. */
   readonly #lookups = new Map<string, Set<ForwardedCall>>()
-  /** By the master's address and the client's host: the link, or the calls that wait for it. */
-  readonly #current = new Map<string, Link | Set<ForwardedCall>>()
+  /** By the master's address. */
+  readonly #current = new Map<string, LinksByHost>()
   /** Also those that only finish their calls. */
   readonly #links = new Set<Link>()
   readonly #calls = new Set<ForwardedCall>()
@@ -100,7 +103,9 @@ export class Links {
     onOutcome: OnOutcome,
     { timeoutMs = TIMEOUT_MS_MAX, note = '' }: ForwardOptions = {},
   ): ForwardedCall {
-    const limitMs = Math.max(1, Math.min(timeoutMs, call.timeoutMs - DEADLINE_MARGIN_MS))
+    const { leftMs } = call
+    const marginMs = Math.min(DEADLINE_MARGIN_MS, Math.floor(leftMs / 2))
+    const limitMs = Math.max(1, Math.min(timeoutMs, leftMs - marginMs))
     const sink = new Responses(call, onOutcome)
     const forwarded = this.start(brokerName, call, message, sink, { timeoutMs: limitMs, note })
     call.holdHeap(STREAM_BYTES)
@@ -149,6 +154,12 @@ export class Links {
 
   everySecond(): void {
     for (const link of this.#links) link.everySecond()
+    for (const [master, { size }] of this.#current) if (size === 0) this.#current.delete(master)
+  }
+
+  /** Further calls get new links. */
+  renew(): void {
+    this.#current.clear()
   }
 
   close(): void {
@@ -170,39 +181,38 @@ export class Links {
   }
 
   #sendTo(master: string, forwarded: ForwardedCall): void {
-    const key = `${master} ${forwarded.call.peer.remoteHost}`
-    const link = this.#current.get(key)
+    const link = this.#current.get(master)?.get(forwarded.call.peer.remoteHost)
     if (link instanceof Set) forwarded.waitIn(link)
     else if (link?.takesRequests === true) forwarded.sendOn(link)
-    else void this.#connect(key, master, forwarded)
+    else void this.#connect(master, forwarded)
   }
 
-  async #connect(key: string, master: string, first: ForwardedCall): Promise<void> {
+  async #connect(master: string, first: ForwardedCall): Promise<void> {
+    const { peer } = first.call
+    const { remoteHost } = peer
     const waiting = first.waitIn(new Set())
-    this.#current.set(key, waiting)
+    const byHost: LinksByHost = this.#current.get(master) ?? new Map()
+    this.#current.set(master, byHost.set(remoteHost, waiting))
     try {
-      const socket = await this.#cluster.connect(master, first.brokerName, first.call.peer)
+      const socket = await this.#cluster.connect(master, first.brokerName, peer)
       if (socket === undefined) throw new Error(NO_GRPC)
-      const link = new Link(socket, this.#host)
+      const link = new Link(socket, remoteHost, this.#host)
       this.#links.add(link)
+      byHost.set(remoteHost, link)
       socket.once('close', () => {
         this.#links.delete(link)
-        this.#forget(key, link)
+        if (byHost.get(remoteHost) === link) byHost.delete(remoteHost)
       })
-      if (this.#current.get(key) === waiting) this.#current.set(key, link)
-      else link.close()
+      // All links were renewed or closed meanwhile.
+      if (this.#current.get(master) !== byHost) link.close()
       for (const forwarded of waiting) this.#sendTo(master, forwarded)
     } catch (error) {
-      this.#forget(key, waiting)
+      byHost.delete(remoteHost)
       for (const forwarded of waiting) forwarded.onAborted(describeError(error))
     }
   }
 
-  #forget(key: string, entry: Link | Set<ForwardedCall>): void {
-    if (this.#current.get(key) === entry) this.#current.delete(key)
-  }
-
-  /** One timer serves all calls. It stays when they end in time, and then finds none that is late. */
+  /** One timer serves all calls. It is not cleared when they end in time. */
   #expireAt(untilMs: number): void {
     if (untilMs + EXPIRY_MS >= this.#timerMs) return
     const nowMs = performance.now()

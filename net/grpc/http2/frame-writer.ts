@@ -72,6 +72,10 @@ export class FrameWriter {
     this.#write(FrameType.SETTINGS, 0, 0, payload)
   }
 
+  clientHost(host: string): void {
+    this.#write(FrameType.CLIENT_HOST, 0, 0, Buffer.from(host))
+  }
+
   settingsAck(): void {
     this.#write(FrameType.SETTINGS, Flag.ACK, 0, NOTHING)
   }

@@ -40,6 +40,11 @@ export const FrameType = {
   GOAWAY: 7,
   WINDOW_UPDATE: 8,
   CONTINUATION: 9,
+  /**
+   * Agena's own, before the first request: the IP address, as text, of the clients for which a
+   * broker connects. Earlier releases ignore it, and HTTP/2 proxies drop it, as any unknown type.
+   */
+  CLIENT_HOST: 0xfa,
 } as const
 
 export const Flag = { END_STREAM: 1, ACK: 1, END_HEADERS: 4, PADDED: 8, PRIORITY: 32 } as const

@@ -35,7 +35,7 @@ interface Column {
   readonly numbers: Map<string, number>
 }
 
-/** The blocks of one connection's requests. A repeated field takes a byte, and is read only once. */
+/** The blocks of one connection's requests. A repeated field takes a byte, and is read once. */
 export class RequestEncoder {
   readonly #columns: readonly Column[]
   /** The server's table, the oldest first. */

@@ -35,6 +35,8 @@ export interface RequestHandler {
    * @param values what the schema's readers have returned; the array is reused
    */
   onRequest(stream: Stream, values: readonly unknown[]): void
+  /** The text of a {@link FrameType.CLIENT_HOST}, which anyone can send. */
+  onClientHost?(host: string): void
 }
 
 /** A header block whose CONTINUATION frames are arriving. */
@@ -318,6 +320,9 @@ export class Http2Connection implements FrameSink, SenderHost {
     else if (type === FrameType.PRIORITY) removePriority(frame)
     else if (type === FrameType.PING && !isAck) this.#writer.pingAck(bytes.subarray(start, end))
     else if (type === FrameType.SETTINGS && !isAck) this.#onSettings(frame)
+    else if (type === FrameType.CLIENT_HOST && this.#lastStreamId === 0) {
+      this.#handler.onClientHost?.(bytes.toString('latin1', start, end))
+    }
     // A client's GOAWAY is about pushed streams, and other types are extensions.
   }
 

@@ -10,7 +10,9 @@ export function brokerOfReceipt(handle: string, ownName: string): string {
   for (let index = 0; index < RECEIPT_NAME_INDEX; index += 1) at = handle.indexOf(' ', at) + 1
   // Most acknowledgements need no new string.
   if (handle.length - at === ownName.length && handle.endsWith(ownName)) return ownName
-  return RECEIPT_NUMBERS.test(handle) ? handle.slice(at).split(' ', 1)[0]! : ''
+  if (!RECEIPT_NUMBERS.test(handle)) return ''
+  const end = handle.indexOf(' ', at)
+  return handle.slice(at, end < 0 ? handle.length : end)
 }
 
 /** @param offsetId the offset message id of the half message */

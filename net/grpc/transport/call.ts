@@ -1,5 +1,6 @@
 /** One gRPC call on an HTTP/2 stream. */
 import { describeError } from '../../../engine/base/errors.ts'
+import { performance } from '../../../engine/base/real-timers.ts'
 import type { Reservation } from '../../remoting/connection-output.ts'
 import type { Peer } from '../../remoting/peer.ts'
 import { INITIAL_WINDOW_BYTES, PAYLOAD_BYTES_MAX } from '../http2/frames.ts'
@@ -111,6 +112,11 @@ export class Call implements StreamListener {
 
   get peer(): Peer & PeerAddress {
     return this.connection.peer
+  }
+
+  /** What is left of {@link timeoutMs}, in whole milliseconds. */
+  get leftMs(): number {
+    return this.timeoutMs - Math.floor(performance.now() - this.#startMs)
   }
 
   /** False when the call has ended, or the client has abandoned it. */

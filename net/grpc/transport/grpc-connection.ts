@@ -1,4 +1,5 @@
 /** Joins a socket, HTTP/2 and the calls on it. All responses of a tick leave in one write. */
+import { isIP } from 'node:net'
 import { deferred } from '../../../engine/base/deferred.ts'
 import { describeError } from '../../../engine/base/errors.ts'
 import type { LimitedLogger } from '../../../engine/base/limited-logger.ts'
@@ -147,6 +148,10 @@ export class GrpcConnection implements CallConnection, RequestHandler, YieldingC
       const trailers = trailersOf(GrpcStatus.UNIMPLEMENTED, `no method ${method}`)
       this.http2.sender.end(stream, Buffer.concat([RESPONSE_HEADERS, trailers]))
     } else stream.listener = new OtherRequest(this, stream)
+  }
+
+  onClientHost(host: string): void {
+    if (isIP(host) !== 0) this.peer.secondHost ??= host
   }
 
   keepAlive(): void {

@@ -56,6 +56,12 @@ test.each<[Route['mode'], keyof typeof CLUSTERS, string, string, string]>([
   ['literal', 'elected', 'GO 5.1.4 TLS', `${A}:8081;${B}:8081`, `${A},${B}`],
   ['resolve', 'masters', 'GO', `${A}:8081`, '= ='],
   ['resolve', 'masters', 'GO ACL', `${A}:8081`, `= ${B}`],
+  ['resolve', 'masters', 'GO ACL DENIED', 'a.test:8081', `= ${B}`],
+  ['literal', 'masters', 'JAVA ACL', 'a.test:8081', '= ='],
+  ['literal', 'masters', 'JAVA ACL DENIED', 'a.test:8081', `= ${B}`],
+  ['literal', 'masters', 'JAVA ACL DENIED', 'lb.test:8081', '= ='],
+  ['literal', 'masters', 'PYTHON TLS ACL DENIED', 'a.test:8081', '= ='],
+  ['forwarded', 'masters', 'JAVA ACL DENIED', 'a.test:8081', '= ='],
   ['resolve', 'shards', 'GO', `${A}:8081`, '= ='],
   ['resolve', 'masters', 'GO 5.1.4 TLS', `${A}:8081;${B}:8081`, '= ='],
   ['resolve', 'masters', 'GO 5.1.4 TLS', 'a.test:8081;b.test:8081', `${A} ${B}`],
@@ -74,6 +80,7 @@ test.each<[Route['mode'], keyof typeof CLUSTERS, string, string, string]>([
     isFifo: false,
     needsOwnAddresses: false,
     forwardsAddresses: !client.includes('ACL'),
+    isDeniedIfForwarded: client.includes('DENIED'),
   }
   const [language = '', version = ''] = client.split(' ')
   const given = { scheme: 3, addresses: endpoint.split(';').map((one) => parseAddress(one)) }
