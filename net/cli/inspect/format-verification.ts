@@ -89,7 +89,7 @@ function summary(report: VerificationReport): string {
   const parts = [`${segmentCount} segments`]
   if (hashedSegmentCount > 0) parts.push(`${hashedSegmentCount} of them by the hashes of all bytes`)
   if (recordCount > 0 || hashedSegmentCount < segmentCount)
-    parts.push(`${counted(recordCount, 'record')}`)
+    parts.push(counted(recordCount, 'record'))
   if (report.areQueuesVerified) parts.push('their places in the queues')
   if (report.isIndexVerified) parts.push('the index')
   return parts.join(', ')
