@@ -2,6 +2,7 @@
  * Authenticates requests by their signature, and authorizes them by the policies of their user
  * (AuthenticationEvaluator, AuthorizationEvaluator).
  */
+
 import { assert } from '../../../engine/base/assert.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
@@ -11,6 +12,7 @@ import { poppedTopicOf } from '../../protocol/pop/retry-topics.ts'
 import { ACCESS_KEY, isSignedWith } from '../../protocol/request-signature.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { isSystemTopic } from '../../protocol/system-topics.ts'
+import { isWithin } from '../../remoting/address-ranges.ts'
 import type { Peer } from '../../remoting/peer.ts'
 import type { RemotingCommand } from '../../remoting/remoting-command.ts'
 import { BrokerError } from '../base/broker-error.ts'
@@ -341,7 +343,7 @@ export class AccessGuard {
       if (entry?.decision === 'Allow') continue
       const what = `${need.actions.join(' or ')} to ${need.type}:${need.name || config.clusterName}`
       const all = [...policies.custom, ...policies.defaults]
-      return `${name} may not ${what} from ${sourceIp}: ${reasonOf(need, entry, all)}`
+      return `${name} may not ${what} from ${sourceIp}: ${reasonOf(need, entry, all, sourceIp)}`
     }
     return undefined
   }
@@ -367,10 +369,21 @@ function topicOf(record: Buffer): string {
   return (group === undefined ? undefined : poppedTopicOf(topic, group)) ?? topic
 }
 
-function reasonOf(need: Need, entry: PolicyEntry | undefined, all: readonly PolicyEntry[]): string {
+function reasonOf(
+  need: Need,
+  entry: PolicyEntry | undefined,
+  all: readonly PolicyEntry[],
+  sourceIp: string,
+): string {
   if (entry !== undefined) return `the policy for ${entry.resource} denies it`
   if (all.length === 0) return 'there are no policies for this user'
   if (need.isExact === true) return 'it holds messages of other topics, so no wildcard covers it'
-  const resources = all.map(({ resource }) => resource).join(', ')
+  const resources = all
+    .map(({ resource, sourceIps }) =>
+      sourceIps.length === 0 || isWithin(sourceIp, sourceIps)
+        ? resource
+        : `${resource} from other addresses`,
+    )
+    .join(', ')
   return `none of ${all.length} policies covers it (${resources})`
 }

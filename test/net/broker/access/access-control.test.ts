@@ -60,8 +60,13 @@ const ask = (
   body?: Buffer,
 ) => askAs(standalone, credentials, code, fields, body)
 
-async function allow(resource: string, actions: readonly string[], decision = 'Allow') {
-  const entry = { resource, actions: [...actions], sourceIps: undefined, decision }
+async function allow(
+  resource: string,
+  actions: readonly string[],
+  decision = 'Allow',
+  sourceIps?: string[],
+) {
+  const entry = { resource, actions: [...actions], sourceIps, decision }
   const acl = { subject: undefined, policies: [{ policyType: 'Custom', entries: [entry] }] }
   const header = { subject: `User:${ALICE.accessKey}` }
   const answer = await ask(ROOT, RequestCode.AUTH_CREATE_ACL, header, encodeBody(AclInfo, acl))
@@ -92,6 +97,8 @@ describe('a broker that enforces access control', () => {
     expect((await send(ALICE)).code).toBe(0)
     const pull = () => ask(ALICE, RequestCode.PULL_MESSAGE, pullFields('Orders'))
     expect((await pull()).remark).toContain('none of 1 policies covers it (Topic:Ord*)')
+    await allow('Topic:O*', ['Sub'], 'Allow', ['192.0.2.1'])
+    expect((await pull()).remark).toContain('Topic:O* from other addresses')
     await allow('Topic:Orders', ['Pub', 'Sub'])
     await allow('Group:*', ['All'])
     expect((await pull()).code).not.toBe(ResponseCode.NO_PERMISSION)
