@@ -8,6 +8,7 @@
  * they need no promise and no timer of their own.
  */
 import { describeError } from '../../../engine/base/errors.ts'
+import { LinkedList, type Link as Place, unlink } from '../../../engine/base/linked-list.ts'
 import { clearTimeout, performance, setTimeout } from '../../../engine/base/real-timers.ts'
 import { KIB } from '../../../engine/base/units.ts'
 import type { Stream } from '../http2/stream.ts'
@@ -63,7 +64,7 @@ export class Links {
   readonly #current = new Map<string, LinksByHost>()
   /** Also those that only finish their calls. */
   readonly #links = new Set<Link>()
-  readonly #calls = new Set<ForwardedCall>()
+  readonly #calls = new LinkedList<ForwardedCall>()
   #timer: NodeJS.Timeout | undefined
   /** When the timer is due, by `performance.now()`. */
   #timerMs = Number.POSITIVE_INFINITY
@@ -86,7 +87,7 @@ export class Links {
     options: ForwardOptions = {},
   ): ForwardedCall {
     const forwarded = new ForwardedCall(this, brokerName, call, message, sink, options)
-    this.#calls.add(forwarded)
+    forwarded.place = this.#calls.add(forwarded)
     this.#expireAt(forwarded.untilMs)
     const master = this.#lookups.get(brokerName) ?? this.#cluster.masterOf(brokerName)
     if (typeof master === 'string') this.#sendTo(master, forwarded)
@@ -147,7 +148,7 @@ export class Links {
   }
 
   onCallEnded(forwarded: ForwardedCall, why: string | undefined): void {
-    this.#calls.delete(forwarded)
+    unlink(forwarded.place)
     if (why === undefined || why === CANCELLED || why === NO_GRPC) return
     this.#warn(forwarded.brokerName, why)
   }
@@ -245,6 +246,8 @@ export class ForwardedCall implements LinkRequest {
   readonly timeoutMs: number
   /** By `performance.now()`. */
   readonly untilMs: number
+  /** Among all open calls. */
+  place: Place<ForwardedCall> | undefined
   readonly #links: Links
   /** Borrowed, unless the call has waited. */
   #message: Uint8Array

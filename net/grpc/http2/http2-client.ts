@@ -22,6 +22,7 @@ import { STREAM_COUNT_MAX } from './http2-connection.ts'
 import { NO_CONTENT_LENGTH } from './request-fields.ts'
 import { ResponseSender } from './response-sender.ts'
 import { Stream } from './stream.ts'
+import { StreamTable } from './stream-table.ts'
 
 /** Of the connection, and of each stream. Listeners take all data at once. */
 const WINDOW_BYTES = 4 * MIB
@@ -37,6 +38,7 @@ export interface ResponseListener {
 }
 
 interface Exchange {
+  readonly id: number
   readonly stream: Stream
   readonly listener: ResponseListener
 }
@@ -49,7 +51,7 @@ export class Http2Client implements FrameSink, FieldSink {
   readonly #reader = new FrameReader(this, 'client')
   readonly #decoder: HeaderDecoder
   readonly #values: unknown[]
-  readonly #exchanges = new Map<number, Exchange>()
+  readonly #exchanges = new StreamTable<Exchange>()
   #receiveWindow: number
   /** The text of the server's GOAWAY. */
   #farewell: string | undefined
@@ -83,7 +85,7 @@ export class Http2Client implements FrameSink, FieldSink {
     const stream = new Stream(this.nextStreamId, NO_CONTENT_LENGTH)
     this.nextStreamId += 2
     stream.receiveWindow = WINDOW_BYTES
-    this.#exchanges.set(stream.id, { stream, listener })
+    this.#exchanges.add({ id: stream.id, stream, listener })
     this.sender.headers(stream, headers)
     return stream
   }

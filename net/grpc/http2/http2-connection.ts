@@ -21,6 +21,7 @@ import { BLOCK_BYTES_MAX, HeaderDecoder, type HeaderSchema } from './header-deco
 import { FIELDS_BYTES_MAX, RequestFields } from './request-fields.ts'
 import { ResponseSender, type SenderHost } from './response-sender.ts'
 import { Stream } from './stream.ts'
+import { StreamTable } from './stream-table.ts'
 
 /** A consumer has one waiting call for each queue of a FIFO topic. */
 export const STREAM_COUNT_MAX = 16_384
@@ -57,7 +58,7 @@ export class Http2Connection implements FrameSink, SenderHost {
   readonly #fields: RequestFields
   readonly #confirmations: Confirmations
   readonly #allowance = new Allowance()
-  readonly #streams = new Map<number, Stream>()
+  readonly #streams = new StreamTable<Stream>()
   #block: OpenBlock | undefined
   #frameCount = 0
   #lastStreamId = 0
@@ -82,7 +83,7 @@ export class Http2Connection implements FrameSink, SenderHost {
     this.grantWindow()
   }
 
-  get streams(): ReadonlyMap<number, Stream> {
+  get streams(): Pick<StreamTable<Stream>, 'get' | 'values'> {
     return this.#streams
   }
 
@@ -251,7 +252,7 @@ export class Http2Connection implements FrameSink, SenderHost {
     } else {
       const stream = new Stream(streamId, fields.contentLength)
       stream.isRequestEnded = isLast
-      this.#streams.set(streamId, stream)
+      this.#streams.add(stream)
       this.#handler.onRequest(stream, fields.values)
       if (isLast && !stream.isClosed) stream.listener!.onEnd()
     }
