@@ -13,7 +13,7 @@ import { type Counts, runSoak } from '../soak/soak.ts'
 
 const MAIN = fileURLToPath(new URL('../soak/main.js', import.meta.url))
 const DURATION_MS_MAX = 300_000
-const COUNTS_MIN = { mixed: 1_000, news: 50, topics: 4, queries: 6, members: 3 }
+const COUNTS_MIN = { mixed: 1_000, news: 50, topics: 4, queries: 6, members: 3, clients: 8 }
 const TIMEOUT_MS = 900_000
 
 function tooRare(counts: Counts): string[] {

@@ -12,7 +12,8 @@ import { runSoak } from './soak.ts'
 
 const MINUTES = 10
 const MINUTE_MS = 60_000
-const SAMPLE_EVERY_MS = 5_000
+/** Each one collects the garbage, which a long run should leave to the broker. */
+const SAMPLE_COUNT = 120
 const COLUMNS = 15
 
 const [minutes = String(MINUTES)] = process.argv.slice(2)
@@ -24,7 +25,7 @@ let shownMinutes = 0
 console.log(['', ...FIGURE_NAMES].map((name) => name.padStart(COLUMNS)).join(''))
 const report = await runSoak({
   durationMs,
-  sampleEveryMs: SAMPLE_EVERY_MS,
+  sampleEveryMs: durationMs / SAMPLE_COUNT,
   random,
   folder: folder.path,
   onSample: ({ atMs, broker, clients }) => {

@@ -232,7 +232,7 @@ export class AgeingSegments implements SoakLoad {
   }
 }
 
-function createTopic(place: SoakPlace, topic: string): Promise<Buffer> {
+export function createTopic(place: SoakPlace, topic: string): Promise<Buffer> {
   return ask(place, RequestCode.UPDATE_AND_CREATE_TOPIC, {
     topic,
     defaultTopic: 'TBW102',

@@ -3,7 +3,9 @@ import { join } from 'node:path'
 import process from 'node:process'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { KilledBroker } from '../crash/kills/killed-broker.ts'
+import { Issuer } from '../helpers/certificates.ts'
 import type { SeededRandom } from '../helpers/seeded-random.ts'
+import { ChurningClients } from './churning-clients.ts'
 import { DELAY_SETTING, MixedTraffic } from './mixed-traffic.ts'
 import { outerFigures, type ProcessFigures, type Trend, trendsOf } from './process-figures.ts'
 import { type InnerFigures, innerFigures } from './process-probe.ts'
@@ -44,6 +46,7 @@ export interface SoakReport {
 }
 
 const PROBE = new URL('./process-probe.js', import.meta.url)
+const LARGE_HOST = new URL('../reference/large-host.js', import.meta.url)
 const SETTINGS = [
   DELAY_SETTING,
   ...RETENTION_SETTINGS,
@@ -57,25 +60,33 @@ const POLL_MS = 10
 const PROBE_MS_MAX = 30_000
 
 /**
- * Runs a broker with a mixed load for some minutes. Reports missing messages, and figures of the
+ * Runs a broker with a mixed load, as on a large host. Reports missing messages, and figures of the
  * broker and of this process, which has the clients.
  */
 export async function runSoak(options: SoakOptions): Promise<SoakReport> {
   const { folder, random } = options
   const probePath = join(folder, 'probe.jsonl')
   const data = join(folder, 'data')
-  const env = { NODE_OPTIONS: `--import=${PROBE.href}`, AGENA_PROBE: probePath }
-  const broker = await KilledBroker.start(data, SETTINGS, { env })
+  const env = {
+    NODE_OPTIONS: `--import=${LARGE_HOST.href} --import=${PROBE.href}`,
+    AGENA_PROBE: probePath,
+  }
+  await using issuer = await Issuer.make()
+  const { certPath, keyPath } = await issuer.issue('broker', { alternative: 'IP:127.0.0.1' })
+  const tls = [`tls.server.certPath=${certPath}`, `tls.server.keyPath=${keyPath}`]
+  const broker = await KilledBroker.start(data, [...SETTINGS, ...tls], { env })
   try {
     const place = { broker, random, folder }
     const mixed = new MixedTraffic(place)
     const visited = new VisitedTopics(place)
+    const churn = new ChurningClients(place, readFileSync(issuer.caPath))
     const queries = new KeyQueries(place, mixed)
     const segments = join(data, 'commitlog')
     const loads: SoakLoad[] = [
       mixed,
       new NewsBroadcast(place),
       visited,
+      churn,
       queries,
       new AgeingSegments(segments),
     ]
@@ -88,6 +99,7 @@ export async function runSoak(options: SoakOptions): Promise<SoakReport> {
       ...Object.fromEntries(ledgers.map(({ name, settledCount }) => [name, settledCount])),
       repeats: ledgers.reduce((sum, { repeatCount }) => sum + repeatCount, 0),
       members: mixed.joinedCount,
+      clients: churn.joinedCount,
       topics: visited.topicCount,
       queries: queries.foundCount,
     })
