@@ -1,9 +1,10 @@
 /**
- * Requests about lite topics, which only brokers of Apache RocketMQ have: GET_BROKER_LITE_INFO
+ * Requests about lite topics. For consumers: POP_LITE_MESSAGE (200070), LITE_SUBSCRIPTION_CTL
+ * (200071) and, from the broker, NOTIFY_UNSUBSCRIBE_LITE (200073). For tools: GET_BROKER_LITE_INFO
  * (200074), GET_PARENT_TOPIC_INFO (200075), GET_LITE_TOPIC_INFO (200076), GET_LITE_CLIENT_INFO
  * (200077), GET_LITE_GROUP_INFO (200078), TRIGGER_LITE_DISPATCH (200079).
  */
-import { optional, required } from './header-table.ts'
+import { optional, required, withDefault } from './header-table.ts'
 import {
   boolean,
   int32,
@@ -16,6 +17,69 @@ import {
   textMap,
 } from './json-shape.ts'
 import { OffsetWrapper, TopicOffset } from './topic-stats.ts'
+
+/** Java: PopLiteMessageRequestHeader. */
+export const PopLiteMessageRequestHeader = {
+  clientId: required('string'),
+  consumerGroup: required('string'),
+  /** The parent. */
+  topic: required('string'),
+  maxMsgNum: required('int32'),
+  invisibleTime: required('int64'),
+  pollTime: required('int64'),
+  bornTime: withDefault('int64', 0),
+  attemptId: optional('string'),
+} as const
+
+/**
+ * The body is commit-log records, each with its offset in `INNER_MULTI_QUEUE_OFFSET`.
+ * Java: PopLiteMessageResponseHeader.
+ */
+export const PopLiteMessageResponseHeader = {
+  popTime: required('int64'),
+  invisibleTime: required('int64'),
+  reviveQid: required('int32'),
+  /** The failed attempts of each message: `0;0;1`. */
+  orderCountInfo: optional('string'),
+} as const
+
+/** In the order of their numbers in gRPC. `COMPLETE_ADD` replaces the client's names. */
+export const LITE_ACTIONS = [
+  'PARTIAL_ADD',
+  'PARTIAL_REMOVE',
+  'COMPLETE_ADD',
+  'COMPLETE_REMOVE',
+] as const
+
+/** The values of an {@link OffsetOption} of the type `POLICY`. `LAST` is the group's offset. */
+export const OFFSET_POLICY = Object.freeze({ LAST: 0, MIN: 1, MAX: 2 } as const)
+
+/** Where a subscription starts. Its type is `POLICY`, `OFFSET`, `TAIL_N` or `TIMESTAMP`. */
+const OffsetOption = object({ type: text, value: int64 })
+export type OffsetOption = ShapeOf<typeof OffsetOption>
+
+/** Java: LiteSubscriptionDTO. */
+const LiteSubscriptionChange = object({
+  /** One of {@link LITE_ACTIONS}. */
+  action: text,
+  clientId: text,
+  group: text,
+  liteTopicSet: list(text),
+  /** Only for `PARTIAL_ADD`. */
+  offsetOption: optionalMember(OffsetOption),
+  topic: text,
+})
+export type LiteSubscriptionChange = ShapeOf<typeof LiteSubscriptionChange>
+
+/** Java: LiteSubscriptionCtlRequestBody. */
+export const LiteSubscriptionBody = object({ subscriptionSet: list(LiteSubscriptionChange) })
+
+/** Java: NotifyUnsubscribeLiteRequestHeader. */
+export const NotifyUnsubscribeLiteHeader = {
+  liteTopic: required('string'),
+  consumerGroup: required('string'),
+  clientId: required('string'),
+} as const
 
 /** Java: GetBrokerLiteInfoResponseBody. */
 export const BrokerLiteInfo = object({

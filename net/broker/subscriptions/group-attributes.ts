@@ -12,21 +12,60 @@ const NONE = -1n
 const INT64_MAX = 2n ** 63n - 1n
 const PRIORITY_FACTOR_MAX = 100n
 const LITE_EVENT_COUNT_MIN = 10n
+const LITE_QUOTA_DEFAULT = 2000
+const INT32_MAX = 0x7fff_ffff
 const BROADCAST = 'broadcast'
+const LITE_PARENT = 'lite.bind.topic'
+const LITE_MODEL = 'lite.sub.model'
+const LITE_RESET_AT_EVICTION = 'lite.sub.reset.offset.exclusive'
+const LITE_RESET_AT_REMOVAL = 'lite.sub.reset.offset.unsubscribe'
+const LITE_QUOTA = 'lite.sub.client.quota'
+const LITE_WILDCARD = 'lite.sub.wildcard'
 
 export const GROUP_ATTRIBUTES: AttributeRules = new Map([
   [BROADCAST, flagAttribute],
   ['priority.factor', numberAttribute(0n, PRIORITY_FACTOR_MAX)],
-  ['lite.bind.topic', textAttribute],
-  ['lite.sub.model', wordAttribute(['Shared', 'Exclusive'])],
-  ['lite.sub.reset.offset.exclusive', flagAttribute],
-  ['lite.sub.reset.offset.unsubscribe', flagAttribute],
-  ['lite.sub.client.quota', numberAttribute(NONE, INT64_MAX)],
+  [LITE_PARENT, textAttribute],
+  [LITE_MODEL, wordAttribute(['Shared', 'Exclusive'])],
+  [LITE_RESET_AT_EVICTION, flagAttribute],
+  [LITE_RESET_AT_REMOVAL, flagAttribute],
+  [LITE_QUOTA, numberAttribute(NONE, INT64_MAX)],
   ['lite.sub.client.max.event.cnt', numberAttribute(LITE_EVENT_COUNT_MIN, INT64_MAX)],
-  ['lite.sub.wildcard', textAttribute],
+  [LITE_WILDCARD, textAttribute],
 ])
 
 /** Whether each gRPC consumer gets every message. `consumeBroadcastEnable` only permits pulls. */
 export function isBroadcastGroup({ attributes }: SubscriptionGroupConfig): boolean {
   return attributes.size > 0 && attributes.get(BROADCAST)?.toLowerCase() === 'true'
+}
+
+/** The parent topic whose lite topics a group consumes, on a broker with `enableLmq`. */
+export function boundTopicOf(group: SubscriptionGroupConfig | undefined): string | undefined {
+  return group?.attributes.get(LITE_PARENT)
+}
+
+/** Whether a group consumes all lite topics of its parent. As in RocketMQ, any value counts. */
+export function isWildcardGroup({ attributes }: SubscriptionGroupConfig): boolean {
+  return attributes.has(LITE_WILDCARD)
+}
+
+/** How the clients of a group subscribe to lite topics. */
+export interface LiteRules {
+  /** A new subscriber of a name evicts the earlier one. */
+  readonly isExclusive: boolean
+  /** Whether the group returns to the first message after an eviction, or an unsubscription. */
+  readonly resetsAtEviction: boolean
+  readonly resetsAtRemoval: boolean
+  /** Most names of one client. */
+  readonly quota: number
+}
+
+export function liteRulesOf({ attributes }: SubscriptionGroupConfig): LiteRules {
+  const quota = Number(attributes.get(LITE_QUOTA) ?? LITE_QUOTA_DEFAULT)
+  return {
+    isExclusive: attributes.get(LITE_MODEL) === 'Exclusive',
+    resetsAtEviction: attributes.get(LITE_RESET_AT_EVICTION)?.toLowerCase() === 'true',
+    resetsAtRemoval: attributes.get(LITE_RESET_AT_REMOVAL)?.toLowerCase() === 'true',
+    quota: quota < 0 ? INT32_MAX : Math.min(quota, INT32_MAX),
+  }
 }
