@@ -1,6 +1,6 @@
 /** Runs the rows of the comparison. A shared server runs from its first row to its last. */
 import { assert } from '../../engine/base/assert.ts'
-import { openFilesMax } from '../../engine/base/open-files-limit.ts'
+import { openFilesMax } from '../../engine/base/host.ts'
 import { BrokerProcess } from '../../net/cli/load/broker-process.ts'
 import { measureBacklog } from './backlog/backlog-load.ts'
 import { measureAppend } from './loads/append-load.ts'

@@ -1,10 +1,11 @@
 /**
- * What a process may use, by its affinity and its control groups of version 1 or 2. A process is
+ * Reads the affinity and the control groups, of version 1 or 2, for `host.ts`. A process is
  * given by its folder in `proc`, and `root` is the folder that has `proc` and `sys`.
  */
 import { existsSync, readFileSync } from 'node:fs'
-import { availableParallelism, totalmem } from 'node:os'
 import { dirname, join } from 'node:path'
+
+const HIDDEN: ReadonlySet<unknown> = new Set(['EACCES', 'EPERM', 'ERR_ACCESS_DENIED'])
 
 /** The control group with the lowest limit above a process, and that limit. */
 export type GroupLimit = [group: string, limit: number]
@@ -16,21 +17,6 @@ export function allowedCpus(folder: string): string[] {
     const [first = 0, last = first] = range.split('-').map(Number)
     return Array.from({ length: last - first + 1 }, (_, index) => `cpu${first + index}`)
   })
-}
-
-/** The cores of this process, within its affinity and its quota. */
-export function usableCores(root = '/'): number {
-  const folder = join(root, 'proc/self')
-  const cpuCount = allowedCpus(folder).length || availableParallelism()
-  const [, quota] = cpuQuotaOf(folder, root)
-  // The affinity may list processors that are offline.
-  return Math.min(cpuCount, quota, root === '/' ? availableParallelism() : cpuCount)
-}
-
-/** The memory of this process in bytes: the machine's, or the limit of its control groups. */
-export function usableMemory(root = '/'): number {
-  const [, limit] = memoryLimitOf(join(root, 'proc/self'), root)
-  return Math.min(limit, totalmem())
 }
 
 /** In cores; infinite without a quota. */
@@ -49,10 +35,15 @@ export function memoryLimitOf(folder: string, root: string): GroupLimit {
   })
 }
 
-/** Empty if there is no such file, as for a process that has ended. */
+/** Empty if there is no such file, as for a process that has ended, or if a sandbox hides it. */
 export function textOf(folder: string, name: string): string {
   const path = join(folder, name)
-  return existsSync(path) ? readFileSync(path, 'latin1') : ''
+  try {
+    return existsSync(path) ? readFileSync(path, 'latin1') : ''
+  } catch (error) {
+    if (HIDDEN.has((error as NodeJS.ErrnoException).code)) return ''
+    throw error
+  }
 }
 
 /** @param limitsOf those of one group. What is not a positive number is no limit */

@@ -1,6 +1,6 @@
 import { systemErrorCode } from '../base/errors.ts'
+import { openFilesMax } from '../base/host.ts'
 import { type Link, LinkedList, unlink } from '../base/linked-list.ts'
-import { openFilesMax } from '../base/open-files-limit.ts'
 import { BudgetShare, budgetsOf } from './budgets.ts'
 import type { FileSystem, OpenIntent } from './file-system.ts'
 

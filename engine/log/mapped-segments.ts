@@ -1,4 +1,4 @@
-import { mappedSegmentsMax } from '../base/mappings-limit.ts'
+import { mappedSegmentsMax } from '../base/host.ts'
 import { BudgetShare, type Budgets } from '../file/budgets.ts'
 
 const byBudgets = new WeakMap<Budgets, MappedSegments>()

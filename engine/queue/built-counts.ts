@@ -13,7 +13,7 @@
  * queue without one is as the recovery has left it.
  */
 import { StoreError } from '../base/errors.ts'
-import { processLimit } from '../base/process-limits.ts'
+import { isAddressSpaceLimited } from '../base/host.ts'
 import { alignUp, I16_BYTES, I64_BYTES, MIB, PAGE_BYTES } from '../base/units.ts'
 
 const USED_BYTES_WORD = 0
@@ -127,8 +127,7 @@ export class BuiltCounts {
 }
 
 function createTable(): SharedArrayBuffer {
-  const isLimited = Number.isFinite(processLimit('Max address space'))
-  const maxByteLength = isLimited ? LIMITED_TABLE_BYTES_MAX : TABLE_BYTES_MAX
+  const maxByteLength = isAddressSpaceLimited() ? LIMITED_TABLE_BYTES_MAX : TABLE_BYTES_MAX
   return new SharedArrayBuffer(PAGE_BYTES, { maxByteLength })
 }
 

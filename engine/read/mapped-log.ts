@@ -1,6 +1,6 @@
 /** The segments on the local disk, read through their mappings. */
 import { assert } from '../base/assert.ts'
-import { memoryLimit } from '../base/memory-limit.ts'
+import { usableMemory } from '../base/host.ts'
 import { MIB } from '../base/units.ts'
 import type { ColdRange } from '../file/cold-range.ts'
 import { populate } from '../file/posix.ts'
@@ -14,7 +14,7 @@ import { VerifiedRecords } from './verified-records.ts'
  * Data that this process wrote this recently is still in memory, unless a read finds otherwise, so
  * the disk cannot have damaged it. A sixteenth of the memory that the process may use, or 64 MiB.
  */
-const RECENT_BYTES = Math.max(64 * MIB, memoryLimit() / 16)
+const RECENT_BYTES = Math.max(64 * MIB, usableMemory() / 16)
 /** Loading a range may also read data after it, up to this distance. */
 const LOAD_REACH_BYTES = 64 * MIB
 

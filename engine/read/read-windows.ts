@@ -11,7 +11,7 @@
  * requests, and no bursts that delay live messages. Readers have no identity: whoever wants a
  * record of a window uses it. A window only saves time, and may be dropped at any moment.
  */
-import { memoryLimit } from '../base/memory-limit.ts'
+import { usableMemory } from '../base/host.ts'
 import { performance } from '../base/real-timers.ts'
 import { KIB, MIB, PAGE_BYTES } from '../base/units.ts'
 import type { ReadableQueue } from '../queue/readable-queue.ts'
@@ -19,7 +19,7 @@ import type { FlatRanges } from './log-span.ts'
 import { CACHED_MS } from './resident-blocks.ts'
 
 /** Nothing is read ahead while all windows together have this much of the page cache. */
-export const WINDOWS_BYTES_MAX = Math.min(32 * MIB, memoryLimit() / 8)
+export const WINDOWS_BYTES_MAX = Math.min(32 * MIB, usableMemory() / 8)
 /** A load takes at most this share of what is left, so busy windows converge to the same size. */
 const ROOM_SHARE = 1 / 8
 const LOAD_BYTES_MIN = 64 * KIB

@@ -8,7 +8,7 @@
  *
  * If a page leaves memory while its answer is cached, the next reader waits for the disk once.
  */
-import { memoryLimit } from '../base/memory-limit.ts'
+import { usableMemory } from '../base/host.ts'
 import { GIB, MIB } from '../base/units.ts'
 import type { LogSegment } from '../log/log-segment.ts'
 
@@ -18,7 +18,7 @@ export const BLOCK_BYTES = MIB
 const MEMORY_SHARE = 1 / 64
 const DISK_BYTES_PER_MS = GIB / 1000
 /** How long it is cached that a whole block is in memory, in ms. */
-export const CACHED_MS = Math.min(250, (memoryLimit() * MEMORY_SHARE) / DISK_BYTES_PER_MS)
+export const CACHED_MS = Math.min(250, (usableMemory() * MEMORY_SHARE) / DISK_BYTES_PER_MS)
 
 /**
  * The same for reads that touch each block of a large file only now and then. Asking about all

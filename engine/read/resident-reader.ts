@@ -3,8 +3,9 @@
  * What a read needs that is not in memory is noted in `missing`; its result then means nothing, and
  * the same call gets further once that is loaded. `workers/read/store-reader.ts` does both.
  */
-import { totalmem } from 'node:os'
+
 import { StoreError } from '../base/errors.ts'
+import { usableMemory } from '../base/host.ts'
 import { performance } from '../base/real-timers.ts'
 import { I32_BYTES } from '../base/units.ts'
 import { readInt32 } from '../format/big-endian.ts'
@@ -44,7 +45,7 @@ const UNITS_MAX = 4096
 const AWAITED_COUNT_MAX = 32
 const NOT_AWAITED = 'it is not in memory'
 /** Java's estimate of what is still in memory (`accessMessageInMemoryMaxRatio`, 40 %). */
-const HOT_BYTES = totalmem() * 0.4
+const HOT_BYTES = usableMemory() * 0.4
 
 export interface GetRequest {
   readonly queueOffset: number

@@ -1,5 +1,5 @@
 import { assert } from '../base/assert.ts'
-import { processLimit } from '../base/process-limits.ts'
+import { isAddressSpaceLimited } from '../base/host.ts'
 import { isError } from '../base/realms.ts'
 import { CODE } from './core-code.ts'
 import { crcTables } from './crc.ts'
@@ -69,7 +69,7 @@ export class LinearMemory {
    */
   static reserve(lengthBytes: number): LinearMemory | undefined {
     if (typeof WebAssembly === 'undefined') return undefined
-    if (Number.isFinite(processLimit('Max address space'))) return undefined
+    if (isAddressSpaceLimited()) return undefined
     compiled ??= { module: compile() }
     if (compiled.module === undefined) return undefined
     const pageCount = Math.ceil((CRC_WINDOW_END + lengthBytes + OVERRUN_BYTES) / MEMORY_PAGE_BYTES)

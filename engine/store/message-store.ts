@@ -5,8 +5,8 @@
 
 import { join } from 'node:path'
 import { StoreError } from '../base/errors.ts'
+import { openFilesMax } from '../base/host.ts'
 import type { Logger } from '../base/logger.ts'
-import { openFilesMax } from '../base/open-files-limit.ts'
 import type { Clock } from '../base/real-timers.ts'
 import { DISK_BLOCK_BYTES, I32_BYTES } from '../base/units.ts'
 import { DescriptorCache } from '../file/descriptor-cache.ts'

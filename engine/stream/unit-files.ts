@@ -6,7 +6,7 @@
 import { join } from 'node:path'
 import { dataViewOf } from '../base/data-view.ts'
 import { StoreError } from '../base/errors.ts'
-import { openFilesMax } from '../base/open-files-limit.ts'
+import { openFilesMax } from '../base/host.ts'
 import { alignDown } from '../base/units.ts'
 import type { ColdRange } from '../file/cold-range.ts'
 import { DescriptorCache } from '../file/descriptor-cache.ts'

@@ -1,7 +1,7 @@
 /** `/metrics`, and the files for Prometheus and Grafana. The web thread loads this module. */
 import { readdirSync } from 'node:fs'
 import { systemErrorCode } from '../../engine/base/errors.ts'
-import { processLimit } from '../../engine/base/process-limits.ts'
+import { openFilesLimit } from '../../engine/base/host.ts'
 import { systemClock } from '../../engine/base/real-timers.ts'
 import type { OpenRoutes, WebAnswer, WebRequest, WebRoutes } from '../web/routes.ts'
 import { alertRules } from './alerts.ts'
@@ -58,7 +58,7 @@ function processSnapshot(): Snapshot {
     ifAvailable(() => process.memoryUsage.rss()),
     // One of them is the folder that is being listed.
     ifAvailable(() => readdirSync('/proc/self/fd').length - 1),
-    ifAvailable(() => processLimit('Max open files')),
+    ifAvailable(openFilesLimit),
   )
   return { numbers, names: [] }
 }

@@ -1,4 +1,4 @@
-import { availableParallelism } from 'node:os'
+import { usableCores } from '../../engine/base/host.ts'
 import { performance, setImmediate } from '../../engine/base/real-timers.ts'
 
 /** Longest time between two requests of a client that is waited for. 60 µs miss too many. */
@@ -16,10 +16,9 @@ interface LoopParts {
   readonly coreCount: number
 }
 
-const LOOP: LoopParts = {
+const LOOP: Omit<LoopParts, 'coreCount'> = {
   now: () => performance.now(),
   inNextTurn: (call) => void setImmediate(call),
-  coreCount: availableParallelism(),
 }
 
 /**
@@ -41,7 +40,7 @@ export class LoneClient {
     if (this.#isPolling) this.#loop.inNextTurn(this.#poll)
   }
 
-  constructor(loop = LOOP) {
+  constructor(loop: LoopParts = { ...LOOP, coreCount: usableCores() }) {
     this.#loop = loop
   }
 

@@ -22,7 +22,7 @@ import { KilledBroker } from './kills/killed-broker.ts'
 const TOPICS = isLong ? 10_000 : 1_000
 const QUEUES = 4
 const OPEN_FILES_MAX = 2000
-/** Two fifths of the limit are for writing queues, a fifth for reading (open-files-limit.ts). */
+/** Two fifths of the limit are for writing queues, a fifth for reading (host.ts). */
 const WRITTEN_QUEUES_MAX = OPEN_FILES_MAX * 0.4
 const QUEUE_FILES_MAX = OPEN_FILES_MAX * 0.6
 /** A cache counts as full with this part of its maximum. */

@@ -4,7 +4,7 @@
  * again at what is left, and takes a new end too: messages that were still needed have moved there.
  */
 import { StoreError, systemErrorCode } from '../../engine/base/errors.ts'
-import { openFilesMax } from '../../engine/base/open-files-limit.ts'
+import { openFilesMax } from '../../engine/base/host.ts'
 import { type FileSystem, openIfExists } from '../../engine/file/file-system.ts'
 import { findSegment, type StoreLayout, segmentPath } from '../../engine/file/store-layout.ts'
 import { scanRun } from '../../engine/log/log-run.ts'

@@ -5,7 +5,7 @@
  * memory of the process. So only a busy reader uses it.
  */
 import { StoreError } from '../../engine/base/errors.ts'
-import { openFilesMax } from '../../engine/base/open-files-limit.ts'
+import { openFilesMax } from '../../engine/base/host.ts'
 import { performance } from '../../engine/base/real-timers.ts'
 import { KIB } from '../../engine/base/units.ts'
 import type { ColdRange } from '../../engine/file/cold-range.ts'

@@ -2,7 +2,7 @@
  * Runs threads that share a list of jobs. Each takes the next job until none is left, and then
  * ends.
  */
-import { availableParallelism } from 'node:os'
+import { spareThreadsMax, usableCores } from '../../engine/base/host.ts'
 import { clearInterval, setInterval } from '../../engine/base/real-timers.ts'
 import { runThread } from '../../engine/base/supervised-thread.ts'
 import { MIB } from '../../engine/base/units.ts'
@@ -27,9 +27,9 @@ export interface JobOptions {
   readonly onProgress: ((doneBytes: number, totalBytes: number) => void) | undefined
 }
 
-/** One thread for each core, but at most one for each job. */
+/** One thread for each core and job, as far as the host has room. */
 export function jobThreadCount(jobs: readonly unknown[]): number {
-  return Math.max(1, Math.min(availableParallelism(), jobs.length))
+  return Math.max(1, Math.min(Math.ceil(usableCores()), 1 + spareThreadsMax(), jobs.length))
 }
 
 /**

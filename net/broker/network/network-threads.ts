@@ -1,7 +1,7 @@
 /** Decides which thread serves a client's socket, and reports how busy the threads are. */
 import type { Socket } from 'node:net'
-import { usableCores, usableMemory } from '../../../engine/base/control-groups.ts'
 import { describeError } from '../../../engine/base/errors.ts'
+import { usableCores, usableMemory } from '../../../engine/base/host.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { performance } from '../../../engine/base/real-timers.ts'
 import { MIB } from '../../../engine/base/units.ts'

@@ -1,8 +1,8 @@
 /** The shards that exist, and their number for `--shards auto`. */
 import { existsSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
-import { usableCores, usableMemory } from '../../../engine/base/control-groups.ts'
 import { describeError } from '../../../engine/base/errors.ts'
+import { usableCores, usableMemory } from '../../../engine/base/host.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { GIB, MIB } from '../../../engine/base/units.ts'
 import { diskSpace } from '../../../engine/file/plain-calls.ts'

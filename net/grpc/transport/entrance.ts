@@ -1,9 +1,9 @@
 /** Accepts plain and encrypted connections on one port. The first byte tells them apart. */
 import type { Socket } from 'node:net'
 import { describeError } from '../../../engine/base/errors.ts'
+import { openFilesMax } from '../../../engine/base/host.ts'
 import type { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
-import { openFilesMax } from '../../../engine/base/open-files-limit.ts'
 import { KIB } from '../../../engine/base/units.ts'
 import {
   type ClientSocket,

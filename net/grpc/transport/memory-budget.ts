@@ -9,7 +9,7 @@
  *    most loses unread responses, or the calls of one of its clients. Otherwise it is closed.
  */
 import { getHeapStatistics } from 'node:v8'
-import { memoryLimit } from '../../../engine/base/memory-limit.ts'
+import { usableMemory } from '../../../engine/base/host.ts'
 import { KIB, MIB } from '../../../engine/base/units.ts'
 
 /** The objects of an open call. */
@@ -140,7 +140,7 @@ export class MemoryBudget {
 }
 
 function processMemory(): ProcessMemory {
-  return { totalBytes: memoryLimit(), heapBytes: getHeapStatistics().heap_size_limit }
+  return { totalBytes: usableMemory(), heapBytes: getHeapStatistics().heap_size_limit }
 }
 
 /** The memory of one connection. */

@@ -2,7 +2,7 @@
 import { execFileSync, spawnSync } from 'node:child_process'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
-import { openFilesMax } from '../../../engine/base/open-files-limit.ts'
+import { openFilesMax } from '../../../engine/base/host.ts'
 import { DescriptorCache } from '../../../engine/file/descriptor-cache.ts'
 import { MemoryDisk } from '../../../engine/file/memory-file-system.ts'
 import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'

@@ -34,7 +34,7 @@ test.each([
   const disguise = `fs.existsSync = () => false
     Object.defineProperty(process, 'platform', { value: '${platform}' })`
   const limit = "it.openFilesMax('connections')"
-  expect(evaluate(disguise, 'engine/base/open-files-limit', limit)).toBe(count)
+  expect(evaluate(disguise, 'engine/base/host', limit)).toBe(count)
 })
 
 test.each(['Bun', 'Deno'])('a broker rejects %s by name', (name) => {

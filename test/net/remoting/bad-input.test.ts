@@ -6,7 +6,7 @@
 
 import { execFileSync } from 'node:child_process'
 import { expect, test } from 'vitest'
-import { openFilesMax } from '../../../engine/base/open-files-limit.ts'
+import { openFilesMax } from '../../../engine/base/host.ts'
 import { encodeFrame } from '../../../net/remoting/command-codec.ts'
 import { FRAME_PREFIX_BYTES } from '../../../net/remoting/frame-format.ts'
 import type { RemotingCommand } from '../../../net/remoting/remoting-command.ts'

@@ -1,4 +1,5 @@
 import { readFileSync, realpathSync } from 'node:fs'
+// oxlint-disable-next-line no-restricted-imports -- a report names the machine, not a budget
 import { cpus, release, totalmem } from 'node:os'
 import process from 'node:process'
 import { GIB } from '../../../../engine/base/units.ts'

@@ -1,5 +1,5 @@
 /** The scenarios of a run without a workload file. */
-import { openFilesMax } from '../../../../engine/base/open-files-limit.ts'
+import { openFilesMax } from '../../../../engine/base/host.ts'
 import { type MixShape, topicSuffixesOf } from '../../load/mix/message-mix.ts'
 import { assertStampable, mixShapeOf } from '../../load/mix/mix-options.ts'
 import { formatValue } from '../page/chart.ts'
