@@ -61,16 +61,18 @@ function hasIntactCopy(bytes: Buffer, start: number, lengthBytes: number): boole
 /** Whether a record without a flaw is the one that its unit describes. */
 export function isRecordOf(
   { physicalOffset, lengthBytes, memory, start }: LogSpan,
-  { queueId, topicBytes }: ReadableQueue,
+  queue: ReadableQueue | undefined,
   queueOffset: number,
 ): boolean {
   const log = memory.bytes
+  if (readInt32(log, start + RECORD_SIZE_AT) !== lengthBytes) return false
+  if (readInt64(log, start + PHYSICAL_OFFSET_AT) !== physicalOffset) return false
+  // The units of a listed queue have checksums.
+  if (queue === undefined) return true
   return (
-    readInt32(log, start + RECORD_SIZE_AT) === lengthBytes &&
-    readInt64(log, start + PHYSICAL_OFFSET_AT) === physicalOffset &&
     readInt64(log, start + QUEUE_OFFSET_AT) === queueOffset &&
-    readInt32(log, start + QUEUE_ID_AT) === queueId &&
-    hasTopic(log, start, topicBytes)
+    readInt32(log, start + QUEUE_ID_AT) === queue.queueId &&
+    hasTopic(log, start, queue.topicBytes)
   )
 }
 

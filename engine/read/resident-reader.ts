@@ -65,6 +65,31 @@ interface Units {
   at?: HistoryUnits['at']
 }
 
+/** @internal A queue whose owner has found the units of a read. Its records are of other queues. */
+export interface ListedQueue {
+  readonly name: string
+  readonly minOffset: number
+  readonly maxOffset: number
+  /** The number of readable records from the requested offset on, and their places. */
+  readonly count: number
+  readonly physicalOffsets: readonly number[]
+  readonly sizes: readonly number[]
+  /** Whether an intact record is skipped. */
+  readonly hides: ((span: LogSpan) => boolean) | undefined
+}
+
+class ListedUnits implements Units {
+  queue!: ListedQueue
+
+  get(index: number, unit: ConsumeQueueUnit): void {
+    unit.physicalOffset = this.queue.physicalOffsets[index]!
+    unit.recordBytes = this.queue.sizes[index]!
+  }
+}
+
+/** Undefined in a read of a {@link ListedQueue}. */
+type FiledQueue = ReadableQueue | undefined
+
 export interface ResidentReaderParts {
   readonly log: CommitLog
   readonly source: ResidentLog
@@ -81,6 +106,7 @@ export class ResidentReader {
   readonly #built: BuiltUnits
   readonly #recent: RecentUnits
   readonly #batches: BatchUnits
+  readonly #listed = new ListedUnits()
   readonly #windows: ReadWindows | undefined
   readonly #ahead: RecordsAhead
   readonly #unit = createConsumeQueueUnit()
@@ -100,9 +126,9 @@ export class ResidentReader {
   /** The limits for the place of that record. */
   #bounds: AnswerBounds
   #isHot = true
-  /** Number of units in the current read, and whether they come from the queue's tail. */
+  /** Number of units in the current read, and whether only their records have the tags. */
   #unitCount = 0
-  #isRecent = false
+  #lacksTags = false
   /** Queue offset of the current record's first message, and the number of its messages. */
   #queueOffset = 0
   #messageCount = 1
@@ -134,24 +160,23 @@ export class ResidentReader {
     missing: Missing,
     hiddenCount = 0,
   ): void {
-    this.#reset(queue, tail, result)
-    if (hiddenCount > result.minOffset) result.minOffset = hiddenCount
-    const { queueOffset } = request
-    if (result.maxOffset === 0) {
-      finish(result, GetStatus.NO_MESSAGE_IN_QUEUE, 0)
-    } else if (queueOffset < result.minOffset) {
-      finish(result, GetStatus.OFFSET_TOO_SMALL, result.minOffset)
-    } else if (queueOffset > result.maxOffset) {
-      finish(result, GetStatus.OFFSET_OVERFLOW_BADLY, result.maxOffset)
-    } else {
-      // Without a unit, the next message is not written yet, or waits for reput.
-      finish(result, GetStatus.OFFSET_OVERFLOW_ONE, queueOffset)
-      if (queueOffset === result.maxOffset) return
-      const units = this.#findUnits(queue, tail, request, missing)
-      if (this.#unitCount <= 0) return
-      this.#collect(queue, units, request, result, missing)
-      if (this.#load !== undefined) this.#readAhead(this.#load, queue, request)
-    }
+    const maxOffset = tail.nextQueueOffset
+    // A queue without messages would look for its files each time.
+    const minOffset = maxOffset === 0 ? 0 : this.minQueueOffset(queue)
+    if (!begin(result, request.queueOffset, Math.max(minOffset, hiddenCount), maxOffset)) return
+    const units = this.#findUnits(queue, tail, request, missing)
+    if (this.#unitCount <= 0) return
+    this.#collect(queue, units, request, result, missing)
+    if (this.#load !== undefined) this.#readAhead(this.#load, queue, request)
+  }
+
+  /** @internal Like {@link queue}, for a queue without files of its own. Nothing is read ahead. */
+  listed(queue: ListedQueue, request: GetRequest, result: QueueRecords, missing: Missing): void {
+    const { minOffset, maxOffset, count } = queue
+    if (!begin(result, request.queueOffset, minOffset, maxOffset) || count === 0) return
+    this.#listed.queue = queue
+    this.#unitCount = count
+    this.#collect(undefined, this.#listed, request, result, missing)
   }
 
   /**
@@ -222,18 +247,6 @@ export class ResidentReader {
     return { path, position }
   }
 
-  #reset(queue: ReadableQueue, tail: QueueTail, result: QueueRecords): void {
-    result.maxOffset = tail.nextQueueOffset
-    // A queue without messages would look for its files each time.
-    const isEmpty = result.maxOffset === 0
-    result.minOffset = isEmpty ? 0 : this.minQueueOffset(queue)
-    result.messageCount = 0
-    result.totalBytes = 0
-    // Setting the length would free the array's memory.
-    while (result.spans.length > 0) result.spans.pop()
-    result.isFarBehind = false
-  }
-
   /** Reads the units for a request. The queue's kind decides where they are. */
   #findUnits(
     queue: ReadableQueue,
@@ -262,7 +275,7 @@ export class ResidentReader {
   }
 
   #collect(
-    queue: ReadableQueue,
+    queue: FiledQueue,
     units: Units,
     request: GetRequest,
     result: QueueRecords,
@@ -271,7 +284,7 @@ export class ResidentReader {
     const source = this.#source
     const { startOffset } = source
     const unit = this.#unit
-    this.#isRecent = units === this.#recent
+    this.#lacksTags = units === this.#recent || queue === undefined
     const isPlain = units === this.#built && request.filter === undefined
     // A fraction would be boxed for each record.
     this.#nowMs = Math.floor(performance.now())
@@ -289,7 +302,7 @@ export class ResidentReader {
       if (result.messageCount >= AWAITED_COUNT_MAX && !missing.isEmpty) break
       nextOffset = this.#queueOffset + this.#messageCount
       if (isPreBlankUnit(unit)) continue
-      if (!this.#isRecent && request.filter?.matchesTagsCode(unit.tagsCode) === false) continue
+      if (!this.#lacksTags && request.filter?.matchesTagsCode(unit.tagsCode) === false) continue
       if (unit.physicalOffset < startOffset) {
         if (result.totalBytes === 0) result.status = GetStatus.MESSAGE_WAS_REMOVING
         continue
@@ -322,7 +335,7 @@ export class ResidentReader {
    * @returns why the read ends before it
    */
   #take(
-    queue: ReadableQueue,
+    queue: FiledQueue,
     request: GetRequest,
     result: QueueRecords,
     missing: Missing,
@@ -335,12 +348,12 @@ export class ResidentReader {
       if (!fitsLog(this.#log, physicalOffset, recordBytes)) return 'no record fits there'
       // After one miss, handing the others over costs less than asking for each.
       if (this.#wanted === undefined) {
-        load = this.#windows?.find(queue, physicalOffset, this.#nowMs)
+        load = queue && this.#windows?.find(queue, physicalOffset, this.#nowMs)
         span = this.#find(physicalOffset, recordBytes, load)
       }
     }
     if (span === undefined) {
-      if (isRuledOut(queue, this.#queueOffset, filter)) return undefined
+      if (queue !== undefined && isRuledOut(queue, this.#queueOffset, filter)) return undefined
       // A read that waits is repeated, so a filter returns its progress instead.
       const hasProgress = this.#hasExamined && missing.isEmpty
       if (hasProgress || result.messageCount >= AWAITED_COUNT_MAX) return NOT_AWAITED
@@ -349,7 +362,8 @@ export class ResidentReader {
     } else {
       const flaw = physicalOffset < this.#trustedOffset ? this.#flawOf(queue, span) : undefined
       if (flaw !== undefined) return flaw
-      if (filter !== undefined && !this.#matches(queue, filter, span)) return undefined
+      if (queue === undefined && this.#isSkipped(filter, span)) return undefined
+      if (queue && filter && !this.#matches(queue.topic, filter, span)) return undefined
       append(result.spans, span)
     }
     result.status = GetStatus.FOUND
@@ -360,10 +374,11 @@ export class ResidentReader {
   }
 
   /** Notes the current record as missing. Those of one read become one load. */
-  #want(queue: ReadableQueue, request: GetRequest, missing: Missing): void {
+  #want(queue: FiledQueue, request: GetRequest, missing: Missing): void {
     const { physicalOffset, recordBytes } = this.#unit
     const windows = this.#windows
-    if (windows === undefined || physicalOffset < this.#log.segments.startOffset) {
+    const isLocal = physicalOffset >= this.#log.segments.startOffset
+    if (windows === undefined || queue === undefined || !isLocal) {
       missing.addLog(physicalOffset, recordBytes)
       return
     }
@@ -382,7 +397,7 @@ export class ResidentReader {
    * are within the anchor's reach and the limits. Anything else is left to {@link #take}.
    * @returns their number
    */
-  #takeRun(queue: ReadableQueue, first: number, request: GetRequest, result: QueueRecords): number {
+  #takeRun(queue: FiledQueue, first: number, request: GetRequest, result: QueueRecords): number {
     const countMax = Math.min(request.messageCountMax, this.#bounds.countMax)
     const bytesMax = Math.min(request.bytesMax ?? this.#bounds.bytesMax, this.#bounds.bytesMax)
     const end = Math.min(this.#unitCount, first + countMax - result.messageCount)
@@ -436,16 +451,24 @@ export class ResidentReader {
     return span
   }
 
+  /** For a record of a listed queue, whose unit tells nothing of it. */
+  #isSkipped(filter: MessageFilter | undefined, span: LogSpan): boolean {
+    const { hides, name } = this.#listed.queue
+    const isSkipped = hides?.(span) || (filter !== undefined && !this.#matches(name, filter, span))
+    this.#hasExamined ||= isSkipped
+    return isSkipped
+  }
+
   /** The part of a filter that needs the record. */
-  #matches({ topic }: ReadableQueue, filter: MessageFilter, span: LogSpan): boolean {
-    if (this.#isRecent && !filter.matchesTagsCode(this.#recent.tagsCode(span, topic))) return false
+  #matches(topic: string, filter: MessageFilter, span: LogSpan): boolean {
+    if (this.#lacksTags && !filter.matchesTagsCode(this.#recent.tagsCode(span, topic))) return false
     const { memory, start, lengthBytes } = span
-    this.#hasExamined = filter.matchesRecord !== undefined
+    this.#hasExamined ||= filter.matchesRecord !== undefined
     return filter.matchesRecord?.(memory.bytes, start, start + lengthBytes) !== false
   }
 
   /** A checksum is verified once for all consumers, but every read compares record and unit. */
-  #flawOf(queue: ReadableQueue, span: LogSpan): string | undefined {
+  #flawOf(queue: FiledQueue, span: LogSpan): string | undefined {
     const { verified } = this.#source
     if (!this.#isVerified && verified?.has(span.physicalOffset, this.#nowMs) !== true) {
       const flaw = flawOf(span)
@@ -467,15 +490,17 @@ export class ResidentReader {
     return bytes > bytesMax || result.messageCount >= countMax
   }
 
-  #corrupt({ topic, queueId, location }: ReadableQueue, flaw: string): StoreError {
+  #corrupt(queue: FiledQueue, flaw: string): StoreError {
     const { physicalOffset, recordBytes: lengthBytes } = this.#unit
     this.#source.noteCorrupt?.({ physicalOffset, lengthBytes })
     const { path, position } = this.placeOf(physicalOffset)
     const place = `${path} is corrupt at byte ${position}`
+    const name = queue ? `queue ${queue.queueId} of ${queue.topic}` : this.#listed.queue.name
+    const units = queue?.location.directory ?? name
     const message =
       physicalOffset < this.#log.writtenOffset
-        ? `${place}, to which queue ${queueId} of ${topic} refers: ${flaw}`
-        : `${location.directory} is corrupt: message ${this.#queueOffset} is beyond the log's end`
+        ? `${place}, to which ${name} refers: ${flaw}`
+        : `${units} is corrupt: message ${this.#queueOffset} is beyond the log's end`
     return new StoreError('STORE_RECORD_CORRUPT', message)
   }
 }
@@ -487,6 +512,28 @@ function append(spans: LogSpan[], span: LogSpan): void {
   } else {
     spans.push(span)
   }
+}
+
+/** Empties a result, and sets its status for now. @returns whether the queue has that offset */
+function begin(
+  result: QueueRecords,
+  offset: number,
+  minOffset: number,
+  maxOffset: number,
+): boolean {
+  result.minOffset = minOffset
+  result.maxOffset = maxOffset
+  result.messageCount = 0
+  result.totalBytes = 0
+  // Setting the length would free the array's memory.
+  while (result.spans.length > 0) result.spans.pop()
+  result.isFarBehind = false
+  if (maxOffset === 0) finish(result, GetStatus.NO_MESSAGE_IN_QUEUE, 0)
+  else if (offset < minOffset) finish(result, GetStatus.OFFSET_TOO_SMALL, minOffset)
+  else if (offset > maxOffset) finish(result, GetStatus.OFFSET_OVERFLOW_BADLY, maxOffset)
+  // Without a unit, the next message is not written yet, or waits for reput.
+  else finish(result, GetStatus.OFFSET_OVERFLOW_ONE, offset)
+  return offset >= minOffset && offset < maxOffset
 }
 
 function finish(result: QueueRecords, status: ReadStatus, nextBeginOffset: number): void {

@@ -6,7 +6,11 @@
  *
  * A key counts only in a record of its own topic, so a copy in a retry, dead-letter or system topic
  * enters no stream. In a key, control characters and `$ % , / \` are escaped as in a URL.
+ *
+ * A key without a topic, such as `%LMQ%alarms`, names a stream of {@link LIGHT_TOPIC}. It is not
+ * escaped, and counts in a record of any topic that feeds light queues.
  */
+import { feedsLightQueues, LIGHT_PREFIX, lightNameOf } from '../format/light-names.ts'
 import { PropertyName } from '../format/message-const.ts'
 import {
   NAME_VALUE_CHARACTER,
@@ -24,7 +28,9 @@ export const ESCAPED_NAME_BYTES_MAX = 3 * STREAM_NAME_BYTES_MAX
 /** The most that the two properties take, with a topic of the library. */
 export const STREAM_PROPERTIES_BYTES_MAX = ESCAPED_NAME_BYTES_MAX + 512
 /** A record with more digits enters no stream. */
-const OFFSET_DIGITS_MAX = 14
+export const OFFSET_DIGITS_MAX = 14
+/** Stands for the topic of light queues that have none. No real topic can have this name. */
+export const LIGHT_TOPIC = '/'
 
 const { INNER_MULTI_DISPATCH: KEYS, INNER_MULTI_QUEUE_OFFSET: OFFSETS } = PropertyName
 const BEFORE_OFFSET = Buffer.from(PROPERTY_CHARACTER + OFFSETS + NAME_VALUE_CHARACTER)
@@ -32,6 +38,8 @@ const RESERVED = /[^ -\uffff]|[$%,/\\]/g
 const IS_PLAIN = Uint8Array.from({ length: 0x80 }, (_, code) =>
   String.fromCharCode(code).search(RESERVED) < 0 ? 1 : 0,
 )
+const LIGHT_KEY = Buffer.from(LIGHT_PREFIX)
+const DOLLAR = 0x24
 const COMMA = 0x2c
 const ZERO = 0x30
 
@@ -105,7 +113,10 @@ export class RecordStreams {
   offset = 0
   readonly #finder = new PropertyFinder([KEYS, OFFSETS])
   readonly #topics = new RepeatedText((bytes, start, end) => bytes.toString('utf8', start, end))
-  #prefix = Buffer.from(keyPrefix(''))
+  #recordTopic = ''
+  /** Of the record's own keys. Brokers do not escape a `%` in the topic. */
+  #prefixes: readonly Buffer[] = []
+  #feedsLightQueues = false
   #keyAt = 0
   #offsetAt = 0
 
@@ -119,8 +130,7 @@ export class RecordStreams {
     this.#keyAt = finder.startOf(0)
     this.#offsetAt = finder.startOf(1)
     const topic = this.#topics.read(bytes, view.topicStart, view.topicEnd)
-    if (topic !== this.topic) this.#prefix = Buffer.from(keyPrefix(topic))
-    this.topic = topic
+    if (topic !== this.#recordTopic) this.#turnTo(topic)
     // As in RocketMQ, lists of different lengths count for nothing.
     const keyCount = countItems(bytes, this.#keyAt, finder.endOf(0))
     return keyCount === countItems(bytes, this.#offsetAt, finder.endOf(1))
@@ -132,21 +142,42 @@ export class RecordStreams {
     while (this.#keyAt < keysEnd) {
       const keyStart = this.#keyAt
       const offsetEnd = endOfItem(bytes, this.#offsetAt, this.#finder.endOf(1))
-      this.nameStart = keyStart + this.#prefix.length
       this.nameEnd = endOfItem(bytes, keyStart, keysEnd)
+      this.nameStart = this.#readTopic(bytes, keyStart)
       this.offset = parseOffset(bytes, this.#offsetAt, offsetEnd)
       this.#keyAt = this.nameEnd + 1
       this.#offsetAt = offsetEnd + 1
       const nameBytes = this.nameEnd - this.nameStart
       const isName = nameBytes > 0 && nameBytes <= ESCAPED_NAME_BYTES_MAX
-      if (isName && this.offset >= 0 && startsWith(bytes, keyStart, this.#prefix)) return true
+      if (isName && this.offset >= 0) return true
     }
     return false
+  }
+
+  #turnTo(topic: string): void {
+    const prefixes = new Set([keyPrefix(topic), lightNameOf(topic, '')])
+    this.#recordTopic = topic
+    this.#prefixes = Array.from(prefixes, (prefix) => Buffer.from(prefix))
+    this.#feedsLightQueues = feedsLightQueues(topic)
+  }
+
+  /** Sets {@link topic}. @returns the start of the name; its end for a key that does not count */
+  #readTopic(bytes: Buffer, keyStart: number): number {
+    const { nameEnd } = this
+    this.topic = this.#recordTopic
+    for (const prefix of this.#prefixes) {
+      if (startsWith(bytes, keyStart, prefix)) return keyStart + prefix.length
+    }
+    if (!this.#feedsLightQueues || !startsWith(bytes, keyStart, LIGHT_KEY)) return nameEnd
+    this.topic = LIGHT_TOPIC
+    const start = keyStart + LIGHT_KEY.length
+    const hasTopic = bytes[start] === DOLLAR && bytes.subarray(start + 1, nameEnd).includes(DOLLAR)
+    return hasTopic ? nameEnd : start
   }
 }
 
 function keyPrefix(topic: string): string {
-  return `%LMQ%$${escaped(topic)}$`
+  return lightNameOf(escaped(topic), '')
 }
 
 function escaped(text: string): string {

@@ -4,7 +4,7 @@
  *    pull   pop   timer, levels, transactions   query   slave feed   library
  *      └─────┴──────────────┬─────────────────────┴─────────┴───────────┘
  *                      StoreReader ── loads what is missing, repeats what has failed
- *                           ├─ queue kinds:     plain, batch (`ResidentReader`), named stream
+ *                           ├─ queue kinds:     plain, batch, light (`ResidentReader`)
  *                           └─ segment source:  mapped files, cached blocks, a tier
  *
  * Data in memory costs no promise and no copy. Spans are valid until the end of the tick in which
@@ -16,6 +16,7 @@ import { alignDown, MIB, PAGE_BYTES } from '../../engine/base/units.ts'
 import type { ColdRange } from '../../engine/file/cold-range.ts'
 import { canMap } from '../../engine/file/disk-abilities.ts'
 import type { FileSystem } from '../../engine/file/file-system.ts'
+import { isLightName } from '../../engine/format/light-names.ts'
 import { createRecordView, RecordVerdict, readRecord } from '../../engine/format/record-decoder.ts'
 import type { ReadableQueue } from '../../engine/queue/readable-queue.ts'
 import { timestampIn } from '../../engine/queue/record-time.ts'
@@ -25,7 +26,11 @@ import type { HistoryUnits } from '../../engine/read/history-units.ts'
 import { copyOf, type LogRange, type LogSpan, Missing } from '../../engine/read/log-span.ts'
 import { createQueueRecords, type QueueRecords } from '../../engine/read/queue-records.ts'
 import { ReadWindows } from '../../engine/read/read-windows.ts'
-import { type GetRequest, ResidentReader } from '../../engine/read/resident-reader.ts'
+import {
+  type GetRequest,
+  type ListedQueue,
+  ResidentReader,
+} from '../../engine/read/resident-reader.ts'
 import { type MessageStore } from '../../engine/store/message-store.ts'
 import { CachedSource } from './cached-source.ts'
 import { Leases } from './leases.ts'
@@ -44,6 +49,8 @@ import { type ReadStep, WaitingReads } from './waiting-reads.ts'
 
 /** How far the log is read ahead of somebody who copies all of it. */
 const SEQUENCE_BYTES = 4 * MIB
+/** Messages that a read of a light queue looks at if it skips some. It has to read each record. */
+const LIGHT_SCAN_COUNT = 128
 
 /** The result of a read. */
 export interface ReadResult {
@@ -83,10 +90,11 @@ export interface QueueRequest extends GetRequest {
   readonly skipsHidden?: boolean | undefined
 }
 
-/** A request for events of a named stream. `queueOffset` is an offset in the stream. */
-export interface StreamRequest extends Pick<GetRequest, 'queueOffset' | 'messageCountMax'> {
-  readonly topic: string
-  readonly name: string
+/** @internal See `light-queues.ts`. */
+export interface LightSource {
+  minOffset(name: string): number
+  /** The units from an offset on; undefined when they are missing. */
+  list(name: string, from: number, countMax: number, missing: Missing): ListedQueue | undefined
 }
 
 /**
@@ -100,8 +108,8 @@ export class StoreReader {
   corruptCount = 0
   /** Applies to queues. Reads by physical offset return every record, as replicas need them. */
   expiry: QueueExpiry | undefined
-  /** Like {@link queue}, for a named stream. The store sets it when it opens. */
-  stream!: (request: StreamRequest) => NowOrLater<QueueRecords>
+  /** @internal With it, the name of a light queue is a topic with one queue. */
+  light: LightSource | undefined
   readonly #store: MessageStore
   readonly #loadFiles: LoadFiles
   readonly #waiting: WaitingReads
@@ -147,24 +155,30 @@ export class StoreReader {
    * start, it searches the queue's files, and blocks if they are on the disk.
    */
   minQueueOffset(topic: string, queueId: number): number {
+    if (this.isLight(topic)) return this.light!.minOffset(topic)
     const queue = this.#store.readableQueue(topic, queueId)
     return Math.max(this.#resident.minQueueOffset(queue), this.expiry?.minOffsetOf(queue) ?? 0)
   }
 
   /** Like {@link minQueueOffset}, but leaves the wait to the loader. */
   async readMinOffset(topic: string, queueId: number): Promise<number> {
-    await this.findMinOffset(this.#store.readableQueue(topic, queueId))
+    if (!this.isLight(topic)) await this.findMinOffset(this.#store.readableQueue(topic, queueId))
     return this.minQueueOffset(topic, queueId)
   }
 
   /** Like {@link minQueueOffset}, but repeats its last result while the loader is at work. */
   recentMinOffset(topic: string, queueId: number): number {
+    if (this.isLight(topic)) return this.minQueueOffset(topic, queueId)
     const queue = this.#store.readableQueue(topic, queueId)
     const last = this.#recentMinOffsets.get(queue)
     if (last !== undefined && this.findMinOffset(queue) instanceof Promise) return last
     const offset = this.minQueueOffset(topic, queueId)
     if (offset !== last) this.#recentMinOffsets.set(queue, offset)
     return offset
+  }
+
+  isLight(topic: string): boolean {
+    return this.light !== undefined && isLightName(topic)
   }
 
   get history(): QueueHistory | undefined {
@@ -427,6 +441,7 @@ export class StoreReader {
   ): QueueRecords {
     const store = this.#store
     try {
+      if (this.isLight(topic)) return this.#lightQueue(topic, request, result, missing)
       const queue = store.readableQueue(topic, queueId)
       const tail = store.tails.tail(topic, queueId)
       const searching = tail.nextQueueOffset > 0 && this.findMinOffset(queue)
@@ -445,6 +460,20 @@ export class StoreReader {
     } catch (error) {
       throw isPassing(error) ? error : store.failures.report(error)
     }
+  }
+
+  #lightQueue(
+    name: string,
+    request: GetRequest,
+    result: QueueRecords,
+    missing: Missing,
+    count = Math.min(request.messageCountMax, this.limits.inMemory.countMax),
+  ): QueueRecords {
+    const listed = this.light!.list(name, request.queueOffset, count, missing)
+    if (listed === undefined) return result
+    this.#resident.listed(listed, request, result, missing)
+    if (result.status !== GetStatus.NO_MATCHED_MESSAGE || count >= LIGHT_SCAN_COUNT) return result
+    return this.#lightQueue(name, request, result, missing, LIGHT_SCAN_COUNT)
   }
 
   #queueLater(topic: string, queueId: number, request: GetRequest): Promise<QueueRecords> {

@@ -37,8 +37,8 @@ import { type ReadResult, StoreReader } from '../read/store-reader.ts'
 import { type BackgroundScrub, startScrub } from '../recovery/background-scrub.ts'
 import { Holds } from '../retention/holds.ts'
 import { RetentionLoop } from '../retention/retention-loop.ts'
+import { LightQueues } from '../streams/light-queues.ts'
 import { hasStreams, StoreStreams } from '../streams/store-streams.ts'
-import { readStream } from '../streams/stream-records.ts'
 import { LogProgress } from '../threads/log-progress.ts'
 import type { Report } from '../threads/messages.ts'
 import { orClose } from '../threads/or-close.ts'
@@ -74,6 +74,8 @@ export class ThreadedStore extends Lifecycle {
   tier: StoreTier | undefined
   /** @internal Undefined while the store has never had any, see {@link useStreams}. */
   streams: StoreStreams | undefined
+  /** @internal See {@link openLightQueues}. */
+  light: LightQueues | undefined
   /** @internal Has the appended messages written in this tick. A broker does that in its own. */
   scheduleWrite = (): void => {
     this.#commitImmediate ??= setImmediate(() => this.#commitStaged())
@@ -173,7 +175,6 @@ export class ThreadedStore extends Lifecycle {
     if (start.isBuildingLimited) this.building.limit(0)
     const warm = this.warm.bind(this)
     this.reads = new StoreReader(this.#store, (wanted) => this.#load(wanted), logger)
-    this.reads.stream = (request) => readStream(this.useStreams(), request)
     const { patience } = this.reads
     const queryParts = { files, layout, config, segmentBytes, warm, failures, patience }
     this.#queries = new QueryPool(queryParts)
@@ -285,6 +286,19 @@ export class ThreadedStore extends Lifecycle {
     return this.streams
   }
 
+  /** @internal Makes the streams readable as light queues. @throws why they cannot be loaded */
+  async openLightQueues(): Promise<LightQueues> {
+    const light = new LightQueues(this)
+    await light.streams.whenReady()
+    this.light = this.reads.light = light
+    return light
+  }
+
+  /** @internal A light queue can be read like a topic, but has no {@link tail} and no files. */
+  isLight(topic: string): boolean {
+    return this.reads.isLight(topic)
+  }
+
   /** @returns a function that ends it */
   listen(listener: StoreListener): () => void {
     return this.#listeners.add(listener)
@@ -339,6 +353,7 @@ export class ThreadedStore extends Lifecycle {
 
   /** Queue offset of the next message. */
   maxQueueOffset(topic: string, queueId: number): number {
+    if (this.isLight(topic)) return this.light!.maxOffset(topic)
     return this.tail(topic, queueId).nextQueueOffset
   }
 

@@ -228,13 +228,14 @@ export class StoreStreams extends LiveStreams {
         } catch (error) {
           if (!(error instanceof CorruptStreamFile) || isRebuilt) throw error
           isRebuilt = true
-          this.#rebuild(error)
+          this.rebuild(error)
         }
       }
     })
   }
 
-  #rebuild({ message }: CorruptStreamFile): void {
+  /** Replaces the derived files, of which one is corrupt. */
+  rebuild({ message }: CorruptStreamFile): void {
     this.place.logger.warn(`${message}: the streams are rebuilt from the log`)
     this.#invalidate()
     this.#prepareSoon()
@@ -289,7 +290,7 @@ export class StoreStreams extends LiveStreams {
       this.#saveAfterMs = 0
     } catch (error) {
       this.#saveAfterMs = performance.now() + SAVE_AGAIN_MS
-      if (error instanceof CorruptStreamFile) this.#rebuild(error)
+      if (error instanceof CorruptStreamFile) this.rebuild(error)
       else if ((error as StoreError).code !== 'STORE_CLOSED') {
         this.place.logger.warn(`the table of streams is not saved: ${describeError(error)}`)
       }

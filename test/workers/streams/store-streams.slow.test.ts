@@ -6,6 +6,7 @@ import { silentLogger } from '../../../engine/base/logger.ts'
 import { MIB } from '../../../engine/base/units.ts'
 import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
 import { segmentPath } from '../../../engine/file/store-layout.ts'
+import { lightNameOf } from '../../../engine/format/light-names.ts'
 import { messagesIn } from '../../../engine/format/stored-message.ts'
 import { copyOf } from '../../../engine/read/log-span.ts'
 import { openStore } from '../../../workers/index.ts'
@@ -27,7 +28,9 @@ async function fill(directory: string): Promise<void> {
 }
 
 async function read(store: ThreadedStore, name: string, queueOffset: number) {
-  const found = await store.reads.stream({ topic, name, queueOffset, messageCountMax: 2 })
+  if (store.light === undefined) await store.openLightQueues()
+  const request = { queueOffset, messageCountMax: 2 }
+  const found = await store.reads.queue(lightNameOf(topic, name), 0, request)
   const bodies = [...messagesIn(copyOf(found.spans))].map(({ body }) => body.toString())
   return [found.status, found.nextBeginOffset, ...bodies]
 }
