@@ -1,6 +1,7 @@
 /** The tables and services that all capabilities of a broker share. */
 
 import type { Logger } from '../../engine/base/logger.ts'
+import { countedNameOf } from '../../engine/format/light-names.ts'
 import type { ThreadedStore } from '../../workers/store/threaded-store.ts'
 import type { HealthCheck, LimitedPort } from '../protocol/health.ts'
 import { RequestScanner } from '../protocol/scanner/request-scanner.ts'
@@ -127,7 +128,7 @@ export function openContext(
   const names = store.topicNames
   const topics = new TopicConfigs(directory, config, logger, names)
   const mayCreateGroup = () => config.autoCreateSubscriptionGroup
-  const groups = new SubscriptionGroups(directory, mayCreateGroup, logger, names)
+  const groups = new SubscriptionGroups(directory, mayCreateGroup, logger, names, config.enableLmq)
   const offsets = new ConsumerOffsets(directory, logger, store.layout.work)
   const filters = new ConsumerFilters(directory, logger)
   const clients = openClients({ config, groups, filters, logger }, onSubscriptionChange)
@@ -135,6 +136,7 @@ export function openContext(
     clusterName: config.clusterName,
     isSystemTopic: (topic) => topics.isSystem(topic),
     hasTopic: (topic) => topics.find(topic) !== undefined,
+    nameOf: (name) => (config.enableLmq ? countedNameOf(name) : name),
     hasGroup: (group) => groups.get(group) !== undefined,
   })
   const access = new AccessTables(store.layout.work)

@@ -101,6 +101,10 @@ export class DrivenStore {
     }
   }
 
+  isLight(): boolean {
+    return false
+  }
+
   tail(topic: string, queueId: number): QueueTail {
     return this.stepped.store.tails.tail(topic, queueId)
   }

@@ -226,6 +226,15 @@ export class AccessGuard {
     this.#reject(denial, this.#authorizationLog)
   }
 
+  /**
+   * Checks the resources that the content of an authenticated user's request names.
+   * @throws {AccessError}
+   */
+  checkContent(name: string, code: number, needs: readonly Need[], connection: Peer): void {
+    if (!this.#isLimited(name, code)) return
+    this.#reject(this.#denialOf(name, needs, connection), this.#authorizationLog)
+  }
+
   /** Whether the user of an authenticated request also has this permission, in any mode. */
   allows(name: string, code: number, need: Need, connection: Pick<Peer, 'remoteHost'>): boolean {
     return !this.#isLimited(name, code) || this.#denialOf(name, [need], connection) === undefined

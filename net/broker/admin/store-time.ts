@@ -13,6 +13,8 @@ export async function storeTimeOf(
   queueId: number,
   queueOffset: number,
 ): Promise<number> {
+  if (store.isLight(topic))
+    return (await store.light!.storeTimeAt(topic, queueOffset)) || TIME_UNKNOWN
   const tier = store.tier
   const queue = store.readableQueue(topic, queueId)
   const shownOffset = Math.max(queueOffset, store.reads.expiry?.minOffsetOf(queue) ?? 0)

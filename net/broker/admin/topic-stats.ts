@@ -25,11 +25,11 @@ export async function topicStats(
 ): Promise<TopicStatsTable> {
   const { store, topics, stats } = parts
   const { brokerName } = parts.config
-  const { queueCount } = topics.existing(topic)
+  const { queueCount } = topics.findForReading(topic) ?? topics.existing(topic)
   const offsetTable: TopicStatsTable['offsetTable'] = []
   for (let queueId = 0; queueId < queueCount; queueId += 1) {
     const offset = await topicOffset(store, topic, queueId)
-    if (withHidden) {
+    if (withHidden && !store.isLight(topic)) {
       const queue = store.readableQueue(topic, queueId)
       offset.minOffset = store.reads.localQueueOffset(queue)
     }

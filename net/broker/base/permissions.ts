@@ -2,6 +2,7 @@
  * What each request needs when access is controlled. A route for a code that is missing here does
  * not compile.
  */
+import { liteTopicOf } from '../../../engine/format/light-names.ts'
 import {
   type ConsumerData,
   HeartbeatData,
@@ -324,7 +325,9 @@ function onEach(field: string, separator: string, type: 'Topic' | 'Group'): Need
   }
 }
 
-function topicNeed(topic: string, actions: readonly Action[]): Need {
+/** The policies of a topic cover its lite topics. */
+function topicNeed(name: string, actions: readonly Action[]): Need {
+  const topic = liteTopicOf(name)?.parent || name
   const isCarrier = CARRIER_TOPICS.has(topic) || topic.startsWith(REVIVE_TOPIC_PREFIX)
   const isExact = isCarrier && actions.every((one) => one === 'Pub' || one === 'Sub')
   return { type: 'Topic', name: topic, actions, isExact }

@@ -10,6 +10,7 @@ import { AppendOutcome } from '../../../engine/log/append-outcome.ts'
 import type { CommitLog } from '../../../engine/log/commit-log.ts'
 import type { QueueTail } from '../../../engine/log/queue-tail.ts'
 import type { Holds } from '../../../workers/retention/holds.ts'
+import { type Appender, appendDispatched } from './light-dispatch.ts'
 import { setProperties } from './message-source.ts'
 
 /**
@@ -57,13 +58,8 @@ export function shrinkToFit(source: RecordSource, log: CommitLog, names: readonl
   }
 }
 
-interface Appender {
-  readonly log: CommitLog
-  append(source: RecordSource, tail: QueueTail): AppendOutcome
-}
-
-export function despiteShortage({ log }: Appender): Appender {
-  return { log, append: log.appendDespiteShortage.bind(log) }
+export function despiteShortage({ log, light }: Appender): Appender {
+  return { log, light, append: log.appendDespiteShortage.bind(log) }
 }
 
 /**
@@ -81,7 +77,7 @@ export function appenderFor(
 
 /** Appends a message that was accepted before, even if `maxMessageSize` was lowered since. */
 export function appendAgain(store: Appender, source: RecordSource, tail: QueueTail): AppendOutcome {
-  const outcome = store.append(source, tail)
+  const outcome = appendDispatched(store, source, tail)
   if (outcome !== AppendOutcome.MESSAGE_TOO_LARGE) return outcome
   const { log } = store
   const { appendedOffset, messageBytesMax } = log
@@ -89,7 +85,7 @@ export function appendAgain(store: Appender, source: RecordSource, tail: QueueTa
   try {
     // A larger limit may write what is staged. If that failed, the caller has to start again.
     const isTakenBack = log.appendedOffset !== appendedOffset
-    return isTakenBack ? AppendOutcome.DISK_FULL : store.append(source, tail)
+    return isTakenBack ? AppendOutcome.DISK_FULL : appendDispatched(store, source, tail)
   } finally {
     log.messageBytesMax = messageBytesMax
   }

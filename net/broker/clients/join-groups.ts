@@ -37,7 +37,9 @@ function joinConsumers(
   const config = groups.find(consumer.groupName)
   // A group that may not be created is left out. Its pulls get the reason.
   if (config === undefined) return false
-  topics.createRetryTopic(consumer.groupName, config.retryQueueNums, consumer.unitMode)
+  if (!groups.isLight(consumer.groupName)) {
+    topics.createRetryTopic(consumer.groupName, config.retryQueueNums, consumer.unitMode)
+  }
 
   const known = clients.consumerGroup(consumer.groupName)?.fingerprint
   const subscriptions = data.withoutSub ? undefined : consumer.subscriptionDataSet

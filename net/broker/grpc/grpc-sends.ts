@@ -152,6 +152,7 @@ export class GrpcSends {
     const { caller, listener, request } = progress
     const send = this.#send
     send.isScanned = request.isScanned
+    send.userName = caller.name
     send.allowance = progress.allowance
     progress.queueId = topic.queueIdOfRequest(progress.queueId)
     for (; progress.next < request.messages.length; progress.next += 1) {

@@ -6,7 +6,7 @@ import { acceptedMessageType, routesGroups } from '../topics/topic-attributes.ts
 export const NEW_TOPIC_QUEUES = 4
 /** Priorities need a topic of their own, because they select its queues. */
 const MIXED: readonly MessageTypeName[] = ['NORMAL', 'FIFO', 'DELAY', 'TRANSACTION']
-const ALL: readonly MessageTypeName[] = [...MIXED, 'PRIORITY']
+const ALL: readonly MessageTypeName[] = [...MIXED, 'PRIORITY', 'LITE']
 
 /** What one broker's settings of a topic mean for gRPC. */
 export interface TopicKind {
@@ -28,6 +28,7 @@ export function acceptedTypesOf({ type }: TopicKind): readonly MessageTypeName[]
   return type === 'MIXED' ? MIXED : [ALL.find((name) => name === type) ?? 'UNSPECIFIED']
 }
 
+/** A lite topic is placed like a message group. */
 export function hasGroups(kind: TopicKind): boolean {
-  return acceptedTypesOf(kind).includes('FIFO')
+  return kind.type === 'LITE' || acceptedTypesOf(kind).includes('FIFO')
 }

@@ -142,7 +142,7 @@ export class ConsumerPositions {
     const { offsets, topics } = this.#parts
     if (!offsets.hasResets(topic)) return undefined
     // A reset to 0 is meant for the next topic of that name.
-    if (topics.find(topic) === undefined) return undefined
+    if (topics.findForReading(topic) === undefined) return undefined
     const own = this.#readerOf(group, connection)
     // Tools reset all members of a broadcasting group together.
     const reader = offsets.isReset(own, topic, queueId) ? own : group
@@ -181,10 +181,11 @@ export class ConsumerPositions {
   ): string | undefined {
     const { offsets, reused, store, topics } = this.#parts
     const { connection, group, topic, queueId } = position
+    if (store.isLight(topic)) store.light!.assertReady()
     if (offsets.isReset(group, topic, queueId))
       return 'the commit is ignored: an offset reset is pending'
     // The store makes every queue that it is asked for.
-    const hasQueue = topics.find(topic)?.hasQueue(queueId) === true
+    const hasQueue = topics.findForReading(topic)?.hasQueue(queueId) === true
     const offset = hasQueue ? reused.limitCommit(position, commitOffset) : commitOffset
     if (hasQueue && by === 'consumer' && offset > store.maxQueueOffset(topic, queueId)) {
       return `Offset ${commitOffset} is of messages that this queue does not have`

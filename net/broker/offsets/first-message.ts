@@ -8,5 +8,6 @@ export type FirstMessageStore = Pick<ThreadedStore, 'minQueueOffset' | 'readable
  */
 export function hasFirstMessage(store: FirstMessageStore, topic: string, queueId: number): boolean {
   if (store.minQueueOffset(topic, queueId) > 0) return false
+  if (store.reads.isLight(topic)) return true
   return store.reads.localQueueOffset(store.readableQueue(topic, queueId)) <= 0
 }

@@ -44,6 +44,7 @@ function queryOffset(parts: OffsetRouteParts, request: RemotingCommand): Remotin
   const header = decodeHeader(QueryConsumerOffsetRequestHeader, request.extFields)
   const { consumerGroup, topic, queueId } = header
   const mayStart = header.setZeroIfNotFound !== false
+  if (parts.store.isLight(topic)) parts.store.light!.assertReady()
   const committed = parts.offsets.get(consumerGroup, topic, queueId)
   const offset = committed < 0 ? startOf(parts, consumerGroup, topic, queueId) : committed
   if (offset !== undefined && (committed >= 0 || mayStart)) return offsetResponse(request, offset)
@@ -57,7 +58,8 @@ function queryOffset(parts: OffsetRouteParts, request: RemotingCommand): Remotin
  * The first offset of a group, whether it asks for the start or the end of the queue; undefined
  * when its consumers have to choose.
  *
- * A group that reads the topic starts at the oldest message, if that is unconsumed.
+ * A group that reads the topic starts at the oldest message, if that is unconsumed. In a light
+ * queue, every group does.
  *
  * If a queue still has its first message on the disk, a group starts there. RocketMQ does so only
  * when that message is in memory, but on Java 17 it takes every message for being in memory
@@ -75,8 +77,9 @@ function startOf(
   queueId: number,
 ): number | undefined {
   // The store makes every queue that it is asked for.
-  if (topics.find(topic)?.hasQueue(queueId) !== true) return undefined
+  if (topics.findForReading(topic)?.hasQueue(queueId) !== true) return undefined
   const first = store.minQueueOffset(topic, queueId)
+  if (store.isLight(topic)) return first
   const isEmpty = first >= store.maxQueueOffset(topic, queueId)
   if (isEmpty && topic.startsWith(RETRY_PREFIX)) return undefined
   const start = groupTopics.neededOffset(group, topic, queueId)
@@ -85,18 +88,21 @@ function startOf(
 }
 
 function updateOffset(
-  { groups, topics, positions }: OffsetRouteParts,
+  { groups, topics, positions, store }: OffsetRouteParts,
   request: RemotingCommand,
   connection: Connection,
 ): RemotingCommand {
   const header = decodeHeader(UpdateConsumerOffsetRequestHeader, request.extFields)
   const { consumerGroup, topic, queueId, commitOffset } = header
-  if (groups.get(consumerGroup) === undefined) {
+  if (!groups.has(consumerGroup)) {
     const remark = `group ${consumerGroup} does not exist`
     throw new BrokerError(ResponseCode.SUBSCRIPTION_GROUP_NOT_EXIST, remark)
   }
-  if (topics.find(topic) === undefined) {
+  if (topics.findForReading(topic) === undefined) {
     throw new BrokerError(ResponseCode.TOPIC_NOT_EXIST, `topic ${topic} does not exist`)
+  }
+  if (store.isLight(topic) && queueId !== 0) {
+    throw new BrokerError(ResponseCode.INVALID_PARAMETER, `${topic} has only queue 0`)
   }
   const position = { connection, group: consumerGroup, topic, queueId, offset: commitOffset }
   return createResponse(request, ResponseCode.SUCCESS, { remark: positions.commit(position) })

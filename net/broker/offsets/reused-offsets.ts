@@ -231,7 +231,7 @@ export class ReusedOffsets implements Capability, ReplicatedTable {
 
   /** The broker has named an offset, which a consumer may start at or a tool may commit. */
   noteTold(connection: Peer, topic: string, queueId: number, offset: number): void {
-    if (!this.isWatching) return
+    if (!this.isWatching || this.#parts.store.isLight(topic)) return
     const told = entryOf(this.#told, connection)
     const key = `${queueId} ${topic}`
     const others = told.get(key)?.filter((other) => other !== offset) ?? []
@@ -395,9 +395,10 @@ export class ReusedOffsets implements Capability, ReplicatedTable {
     )
   }
 
-  /** Tools read any offset, and keep none. */
-  #concerns({ group }: ConsumerPosition): boolean {
-    return this.isWatching && group !== TOOLS_GROUP && !isSystemGroup(group)
+  /** Tools read any offset, and keep none. Light queues are too many to note their ends. */
+  #concerns({ group, topic }: ConsumerPosition): boolean {
+    if (!this.isWatching || this.#parts.store.isLight(topic)) return false
+    return group !== TOOLS_GROUP && !isSystemGroup(group)
   }
 
   /** Whether an offset skips no message that its reader has yet to get. */

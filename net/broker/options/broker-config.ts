@@ -81,6 +81,12 @@ export function parseBrokerConfig(sources: BrokerConfigSources = {}): ParsedBrok
         'another host or in a new container will not find it',
     )
   }
+  if (config.store.tier && config.enableLmq) {
+    warnings.push(
+      'light queues (enableLmq) are read only from the local disk: every segment stays there for ' +
+        'fileReservedTime, whatever tierLocalBytesMax says, and a restore downloads all of these',
+    )
+  }
   const { metricsExporterType } = config
   if (metricsExporterType === 'OTLP_GRPC' || metricsExporterType === 'LOG') {
     warnings.push(

@@ -243,6 +243,16 @@ export const BROKER_ROWS = {
   /** Interval at which consumer offsets are saved, in milliseconds. */
   flushConsumerOffsetIntervalMs: fixed(milliseconds, 5_000, 'flushConsumerOffsetInterval'),
 
+  // ## Lite topics and light queues
+  /** Serves lite topics and light queues. Set it on every replica. */
+  enableLmq: fixed(flag, false),
+  /** RocketMQ needs it in addition to `enableLmq`. Here, that setting alone decides. */
+  enableMultiDispatch: fixed(flag, false),
+  /** Rejects messages for new names beyond `maxLmqConsumeQueueNum`. Off in RocketMQ. */
+  enableLmqQuota: live(flag, true),
+  /** Most lite topics and light queues of this broker together. RocketMQ's default is 20,000. */
+  lightQueueCountMax: live(wholeNumber(0), 2_000_000, 'maxLmqConsumeQueueNum'),
+
   // ## Unconsumed messages
   /** Keeps every segment that has messages which a consumer group has not committed. When the disk
    *  fills, sends are rejected instead. A topic's `reserve.time` still applies. */

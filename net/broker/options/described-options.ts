@@ -200,6 +200,18 @@ export interface DescribedBrokerOptions extends Options {
   /** Interval at which consumer offsets are saved, in milliseconds.
    *  @default 5000 */
   readonly flushConsumerOffsetIntervalMs?: Options['flushConsumerOffsetIntervalMs']
+  /** Serves lite topics and light queues. Set it on every replica.
+   *  @default false */
+  readonly enableLmq?: Options['enableLmq']
+  /** RocketMQ needs it in addition to `enableLmq`. Here, that setting alone decides.
+   *  @default false */
+  readonly enableMultiDispatch?: Options['enableMultiDispatch']
+  /** Rejects messages for new names beyond `maxLmqConsumeQueueNum`. Off in RocketMQ.
+   *  @default true */
+  readonly enableLmqQuota?: Options['enableLmqQuota']
+  /** Most lite topics and light queues of this broker together. RocketMQ's default is 20,000.
+   *  @default 2000000 */
+  readonly lightQueueCountMax?: Options['lightQueueCountMax']
   /** Keeps every segment that has messages which a consumer group has not committed. When the disk fills, sends are rejected instead. A topic's `reserve.time` still applies.
    *  @default false */
   readonly keepUnconsumedMessages?: Options['keepUnconsumedMessages']

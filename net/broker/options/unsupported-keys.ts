@@ -25,7 +25,6 @@ export const DATA_FORM_KEYS: ReadonlyMap<string, SoleValue> = new Map(
     timerRocksDBEnable: only('false', NO_ROCKSDB),
     transRocksDBEnable: only('false', NO_ROCKSDB),
     indexRocksDBEnable: only('false', NO_ROCKSDB),
-    enableLmq: only('false', 'Agena has no light message queues or lite topics'),
     messageStorePlugIn: only('', NO_PLUG_IN),
   }),
 )

@@ -86,6 +86,11 @@ export class Lines {
     this.#isWaking = false
   }
 
+  /** Wakes all requests that read a topic. */
+  wakeAll(storedTopic: string): void {
+    if (this.#topics.has(storedTopic)) for (const line of this.reading(storedTopic)) this.wake(line)
+  }
+
   wake(line: Line): void {
     if (line.isOfMember) this.#fanOut.add(line)
     else wake(line)

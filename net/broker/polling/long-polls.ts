@@ -56,6 +56,10 @@ export class LongPolls implements Capability, QueueListener {
     this.#messages = new NewMessages(parts.store)
     this.lines = new Lines(this.#messages)
     parts.store.listen(this)
+    parts.store.light?.listen({
+      onReadable: (name) => this.lines.wakeAll(name),
+      onReset: () => this.onSettingsChange(),
+    })
     parts.groups.onChange((groups) => this.#onGroupsChange(groups))
   }
 
@@ -117,6 +121,7 @@ export class LongPolls implements Capability, QueueListener {
   /** Wakes the requests that wait for queues with new messages. */
   serve(tails: readonly QueueTail[]): void {
     if (this.count > 0) this.lines.wakeReaders(tails)
+    this.#parts.store.light?.announce()
   }
 
   onReput(): void {

@@ -11,7 +11,7 @@ import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 /** A request that is further behind reads by itself. */
 const MESSAGE_COUNT_MAX = 256
 
-export type PolledStore = Pick<ThreadedStore, 'reads' | 'reputOffset' | 'wantReput'>
+export type PolledStore = Pick<ThreadedStore, 'light' | 'reads' | 'reputOffset' | 'wantReput'>
 
 export class NewMessages {
   /** The queue whose readers are being woken. */

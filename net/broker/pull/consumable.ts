@@ -1,4 +1,6 @@
 /** The checks that pulls and pops share. They throw the codes on which consumers branch. */
+
+import { liteTopicOf } from '../../../engine/format/light-names.ts'
 import { poppedTopicOf, RetryKind, retryKindOf } from '../../protocol/pop/retry-topics.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import type { SubscriptionGroupConfig } from '../../protocol/subscription-group.ts'
@@ -39,7 +41,7 @@ export function checkConsumable(
     const remark = `consumption is disabled for group ${groupName} (consumeEnable)`
     throw new PullForbidden(remark, ForbiddenType.GROUP)
   }
-  const topic = topics.find(topicName)
+  const topic = topics.findForReading(topicName)
   if (topic === undefined) {
     const remark = `topic ${topicName} does not exist`
     throw new BrokerError(ResponseCode.TOPIC_NOT_EXIST, remark)
@@ -59,7 +61,7 @@ export function checkConsumable(
 
 /** Checks that an administrator has not forbidden the topic to the group. */
 export function checkNotForbidden(groups: SubscriptionGroups, group: string, topic: string): void {
-  if (groups.mayRead(group, topic)) return
+  if (groups.mayRead(group, liteTopicOf(topic)?.parent ?? topic)) return
   const remark = `group ${group} is barred from reading topic ${topic}`
   throw new PullForbidden(remark, ForbiddenType.SUBSCRIPTION)
 }

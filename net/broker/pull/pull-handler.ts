@@ -1,6 +1,7 @@
 /** PULL_MESSAGE (11) and LITE_PULL_MESSAGE (361), with long polling (PullMessageProcessor). */
 
 import { describeError, systemErrorCode } from '../../../engine/base/errors.ts'
+import { countedNameOf } from '../../../engine/format/light-names.ts'
 import { GetStatus } from '../../../engine/read/get-status.ts'
 import {
   createQueueRecords,
@@ -190,9 +191,9 @@ export class PullHandler implements PullServer, StoreListener, Capability {
 
   /** Reads at most once, and then answers, waits for the store or parks the pull. */
   #serveOrPark(pull: Pull): void {
-    const { store, advice, limits, polls } = this.#parts
+    const { store, advice, polls } = this.#parts
     if (pull.turn?.isWaiting === true) return
-    const allowance = limits.toConsume(pull)
+    const allowance = this.#allowanceOf(pull)
     if (allowance?.blocker !== undefined && this.#throttle(pull, allowance.blocker)) return
     for (;;) {
       const { reputOffset } = store
@@ -225,11 +226,19 @@ export class PullHandler implements PullServer, StoreListener, Capability {
     }
   }
 
+  #allowanceOf(pull: Pull): Allowance | undefined {
+    const { limits, store } = this.#parts
+    const { group, signer, topic } = pull
+    return limits.toConsume(
+      store.isLight(topic) ? { group, signer, topic: countedNameOf(topic) } : pull,
+    )
+  }
+
   /** Whether a read would find nothing, and the pull may wait for the next message. */
   #waitsAtEnd({ isDue, offset, queueId, suspendMs, topic }: Pull): boolean {
     const { advice, store } = this.#parts
     if (isDue || suspendMs <= 0 || advice.isSendingBack) return false
-    return offset === store.tail(topic, queueId).nextQueueOffset
+    return offset === store.maxQueueOffset(topic, queueId)
   }
 
   /** The groups that wait for the same new messages get the result of one read. */
@@ -256,7 +265,7 @@ export class PullHandler implements PullServer, StoreListener, Capability {
   #throttle(pull: Pull, blocker: Limiter): boolean {
     const { polls, store } = this.#parts
     const { offset, queueId, suspendMs, topic } = pull
-    if (offset >= store.tail(topic, queueId).nextQueueOffset) return false
+    if (offset >= store.maxQueueOffset(topic, queueId)) return false
     if (!pull.isDue) {
       const waitMs = Math.max(suspendMs, LIMIT_WAIT_MS)
       polls.park(pull, pull.line === undefined ? deadlineAfter(waitMs) : pull.deadlineMs)
@@ -287,11 +296,13 @@ export class PullHandler implements PullServer, StoreListener, Capability {
   #park(pull: Pull, waitMs: number, seenReputOffset: number): boolean {
     const { polls, store } = this.#parts
     if (pull.endMs === 0) pull.endMs = deadlineAfter(waitMs)
-    const tail = store.tail(pull.topic, pull.queueId)
-    store.follow(tail)
+    const { offset, queueId, topic } = pull
+    const tail = store.isLight(topic) ? undefined : store.tail(topic, queueId)
+    if (tail !== undefined) store.follow(tail)
+    const endOffset = tail?.nextQueueOffset ?? store.maxQueueOffset(topic, queueId)
     polls.park(pull, pull.endMs)
     // The write wakes it. It is answered from the log then, before reput has built the unit.
-    if (pull.offset >= tail.nextQueueOffset || tail.announces(pull.offset)) return true
+    if (offset >= endOffset || tail?.announces(offset) === true) return true
     this.#unbuilt.add(pull)
     return store.wantReput(seenReputOffset)
   }
@@ -312,11 +323,11 @@ export class PullHandler implements PullServer, StoreListener, Capability {
     this.forget(pull)
     this.#responder.answer(pull, result, { code, brokerId })
     const stats = this.#parts.stats.pullStats(group, topic)
-    stats.pullOffsets[queueId] = result.nextBeginOffset
+    if (!this.#parts.store.isLight(topic)) stats.pullOffsets[queueId] = result.nextBeginOffset
     this.#parts.positions.noteDelivered(pull, result.nextBeginOffset)
     if (code === ResponseCode.SUCCESS) {
       stats.count(result.messageCount, result.totalBytes)
-      this.#parts.limits.toConsume(pull)?.charge(result.messageCount, result.totalBytes)
+      this.#allowanceOf(pull)?.charge(result.messageCount, result.totalBytes)
     } else {
       this.#parts.stats.missed()
     }

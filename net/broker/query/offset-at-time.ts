@@ -15,6 +15,10 @@ export async function offsetAtTime(
 ): Promise<number> {
   const { topic, queueId } = queue
   await whenCaughtUp(store)
+  if (store.isLight(topic)) {
+    if (boundary === 'lower') return store.light!.offsetAt(topic, timestampMs)
+    return Math.max(0, (await store.light!.offsetAt(topic, timestampMs + 1)) - 1)
+  }
   return offsetByTime(store, store.readableQueue(topic, queueId), {
     minOffset: await store.reads.readMinOffset(topic, queueId),
     endOffset: store.maxQueueOffset(topic, queueId),

@@ -4,6 +4,7 @@
  */
 import { nextTurn } from '../../../engine/base/real-timers.ts'
 import { indexKeyHash, indexTagHash } from '../../../engine/format/index-format.ts'
+import { lightNameOf } from '../../../engine/format/light-names.ts'
 import { decodeMessage } from '../../../engine/format/stored-message.ts'
 import type { QueueRequest } from '../../../workers/read/store-reader.ts'
 import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
@@ -160,7 +161,7 @@ async function viewMessage(
 
 /** Queues that no topic has are answered like in RocketMQ, but the store makes none for them. */
 function hasQueue({ topics }: QueryRouteParts, topic: string, queueId: number): boolean {
-  return topics.find(topic)?.hasQueue(queueId) === true
+  return topics.findForReading(topic)?.hasQueue(queueId) === true
 }
 
 async function searchOffset(
@@ -169,7 +170,9 @@ async function searchOffset(
   connection: Connection,
 ): Promise<RemotingCommand> {
   const header = decodeHeader(SearchOffsetRequestHeader, request.extFields)
-  const { topic, queueId, timestamp } = header
+  const { liteTopic, timestamp } = header
+  const topic = liteTopic ? lightNameOf(header.topic, liteTopic) : header.topic
+  const queueId = liteTopic ? 0 : header.queueId
   if (!hasQueue(parts, topic, queueId)) return offsetResponse(request, 0)
   const boundary = header.boundaryType?.toLowerCase() === 'upper' ? 'upper' : 'lower'
   const offset = await offsetAtTime(parts.store, { topic, queueId }, timestamp, boundary)
@@ -197,7 +200,8 @@ async function minOffset(
   if (!hasQueue(parts, topic, queueId)) return offsetResponse(request, 0)
   const { store } = parts
   // Java's batch queue has no minimum before its first message (BatchConsumeQueue).
-  const isUnused = store.keepsBatches(topic) && store.maxQueueOffset(topic, queueId) === 0
+  const isUnused =
+    !store.isLight(topic) && store.keepsBatches(topic) && store.maxQueueOffset(topic, queueId) === 0
   return offsetResponse(
     request,
     isUnused ? NOT_FOUND : await store.reads.readMinOffset(topic, queueId),

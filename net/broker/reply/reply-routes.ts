@@ -14,6 +14,7 @@ import type { Connection } from '../../remoting/connection.ts'
 import { createResponse, type RemotingCommand } from '../../remoting/remoting-command.ts'
 import type { AccessGuard } from '../access/access-guard.ts'
 import { connectionState, currentSigner, type Sender } from '../base/connection-state.ts'
+import { LIGHT_PROPERTIES, removeProperties } from '../base/light-dispatch.ts'
 import { setProperties, setQueue } from '../base/message-source.ts'
 import type { MessageWriter, WrittenMessage } from '../base/message-writer.ts'
 import { needToSend } from '../base/permissions.ts'
@@ -30,7 +31,10 @@ import { pushReply, type ReplyPushParts } from './reply-push.ts'
 const NOT_STORED_ID = '0'
 
 export interface ReplyParts extends ReplyPushParts {
-  readonly config: Pick<BrokerConfig, 'regionId' | 'traceOn' | 'storeReplyMessageEnable'>
+  readonly config: Pick<
+    BrokerConfig,
+    'enableLmq' | 'regionId' | 'traceOn' | 'storeReplyMessageEnable'
+  >
   readonly admission: SendAdmission
   readonly writer: MessageWriter
   readonly guard: Pick<AccessGuard, 'recheck'>
@@ -92,7 +96,7 @@ function passesLimits(
 
 /** Stores a reply. A failure is only logged, because the client already has the reply. */
 async function store(
-  { writer, logger }: ReplyParts,
+  { config, writer, logger }: ReplyParts,
   header: SendMessageRequestHeader,
   body: Buffer,
   { target, queueId }: { readonly target: SendTarget; readonly queueId: number },
@@ -105,6 +109,8 @@ async function store(
   source.bornHost = connectionState(sender).bornHost
   source.sysFlag = header.sysFlag & ~INNER_BATCH_FLAG
   try {
+    // Only sends are checked for the permissions and the quota of light queues.
+    if (config.enableLmq) removeProperties(source, LIGHT_PROPERTIES)
     const written = await writer.put(source, () => target.tail(queueId))
     target.stats.count(1, written.bytes)
     return written

@@ -19,11 +19,11 @@ export async function resetInBroker(
 ): Promise<QueueOffsets> {
   const { groups, offsets, topics, pulls } = parts
   const { topic: name, group } = asked
-  const topic = topics.find(name)
+  const topic = topics.findForReading(name)
   if (topic === undefined) {
     throw new BrokerError(ResponseCode.TOPIC_NOT_EXIST, `topic ${name} does not exist`)
   }
-  if (groups.get(group) === undefined) {
+  if (!groups.has(group)) {
     const remark = `group ${group} does not exist`
     throw new BrokerError(ResponseCode.SUBSCRIPTION_GROUP_NOT_EXIST, remark)
   }

@@ -3,12 +3,14 @@ import type { Holder } from '../../../workers/retention/holds.ts'
 import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { degraded, type HealthCheck } from '../../protocol/health.ts'
 import type { Capability } from '../base/capability.ts'
+import type { BrokerConfig } from '../options/broker-options.ts'
 import { missingFeatureOf } from '../topics/topic-attributes.ts'
 import type { TopicConfigs } from '../topics/topic-configs.ts'
 
 const REMEDY = 'move it to a group of RocketMQ brokers, and delete it in this group'
 
 export interface UnsupportedTopicsParts {
+  readonly config: Pick<BrokerConfig, 'enableLmq'>
   readonly store: Pick<ThreadedStore, 'holds'>
   readonly topics: Pick<TopicConfigs, 'find' | 'values'>
   readonly logger: Logger
@@ -31,7 +33,7 @@ export class UnsupportedTopics implements Capability, Holder {
 
   onTopicChange(name: string): void {
     const topic = this.#parts.topics.find(name)
-    const feature = topic && missingFeatureOf(topic.config)
+    const feature = topic && missingFeatureOf(topic.config, this.#parts.config)
     if (feature === undefined) return void this.#reasons.delete(name)
     const reason = `topic ${name} holds the whole log, because ${feature}: ${REMEDY}`
     if (!this.#reasons.has(name)) this.#parts.logger.warn(reason)

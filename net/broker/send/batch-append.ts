@@ -7,9 +7,14 @@ import {
 import { BATCH_MESSAGE_COUNT_MAX } from '../../../engine/format/batch-queue-format.ts'
 import { type RecordSource, recordBytes } from '../../../engine/format/record-encoder.ts'
 import { AppendOutcome } from '../../../engine/log/append-outcome.ts'
-import type { CommitLog } from '../../../engine/log/commit-log.ts'
 import type { QueueTail } from '../../../engine/log/queue-tail.ts'
 import { appendWholeBatch } from '../../../engine/log/whole-batch.ts'
+import {
+  type Appender,
+  appendDispatched,
+  nameLightQueues,
+  offsetsBytesMax,
+} from '../base/light-dispatch.ts'
 import { hasRoomToGrow } from '../base/stored-again.ts'
 import { NUL_IN_PROPERTIES, unsupportedRemark } from './send-failure.ts'
 import { SendProperties } from './send-properties.ts'
@@ -37,14 +42,14 @@ const properties = new SendProperties()
  * (CommitLog.DefaultAppendMessageCallback.doAppend for MessageExtBatch). `source` has the batch's
  * own fields; its body and properties are set to those of each message in turn.
  */
-export function appendBatch(log: CommitLog, source: RecordSource, tail: QueueTail): BatchAppend {
+export function appendBatch(store: Appender, source: RecordSource, tail: QueueTail): BatchAppend {
+  const { log, light } = store
   const { body, bodyStart: start, bodyEnd: end } = source
-  source.properties = body
   const messageCount = countBatchMessages(body, start, end, view)
   if (messageCount <= 0) return faulty(NOT_A_BATCH)
   const fault = faultIn(source, start, end)
   if (fault !== undefined) return faulty(fault)
-  const outcome = measure(log, source, start, end)
+  const outcome = measure(store, source, tail.topic, start, end)
   const queueOffset = tail.nextQueueOffset
   if (outcome !== AppendOutcome.APPENDED) {
     return { outcome, messageCount, fault, queueOffset, physicalOffsets: [] }
@@ -52,7 +57,8 @@ export function appendBatch(log: CommitLog, source: RecordSource, tail: QueueTai
   const physicalOffsets: number[] = []
   for (let at = start; at < end; at += view.totalBytes) {
     take(source, at, end)
-    const appended = log.append(source, tail)
+    if (light !== undefined) nameLightQueues(source, tail.topic)
+    const appended = appendDispatched(store, source, tail)
     // There is room for the whole batch: see measure().
     assert(appended === AppendOutcome.APPENDED, 'a batch is appended as a whole')
     physicalOffsets.push(log.lastPhysicalOffset)
@@ -62,7 +68,7 @@ export function appendBatch(log: CommitLog, source: RecordSource, tail: QueueTai
 
 /** Appends a batch as one record, for a topic that keeps batches whole. */
 export function appendBatchWhole(
-  log: CommitLog,
+  { log }: Appender,
   source: RecordSource,
   tail: QueueTail,
 ): BatchAppend {
@@ -70,7 +76,7 @@ export function appendBatchWhole(
   const messageCount = countBatchMessages(body, start, end, view)
   if (messageCount <= 0) return faulty(NOT_A_BATCH)
   if (messageCount > BATCH_MESSAGE_COUNT_MAX) return faulty(TOO_MANY_MESSAGES)
-  const fault = faultIn({ ...source, properties: body }, start, end)
+  const fault = faultIn({ ...source }, start, end)
   if (fault !== undefined) return faulty(fault)
   const queueOffset = tail.nextQueueOffset
   const outcome = hasRoomToGrow(source, log)
@@ -80,17 +86,38 @@ export function appendBatchWhole(
   return { outcome, messageCount, fault, queueOffset, physicalOffsets }
 }
 
+/** The messages of a batch, in one reused object; none if its append will reject it. */
+export function* messagesOf(batch: RecordSource): Generator<RecordSource> {
+  const { body, bodyStart: start, bodyEnd: end } = batch
+  const message = { ...batch }
+  if (countBatchMessages(body, start, end, view) <= 0 || faultIn(message, start, end)) return
+  for (let at = start; at < end; at += view.totalBytes) {
+    take(message, at, end)
+    yield message
+  }
+}
+
 /** Checks the size of every message, and makes room for all of them together. */
-function measure(log: CommitLog, source: RecordSource, start: number, end: number): AppendOutcome {
+function measure(
+  { log, light }: Appender,
+  source: RecordSource,
+  topic: string,
+  start: number,
+  end: number,
+): AppendOutcome {
   if (end - start > log.messageBytesMax) return AppendOutcome.MESSAGE_TOO_LARGE
   let bytes = 0
+  let offsetsBytes = 0
   for (let at = start; at < end; at += view.totalBytes) {
     take(source, at, end)
+    if (light !== undefined) offsetsBytes += offsetsBytesMax(nameLightQueues(source, topic).length)
     const outcome = log.admit(source)
     if (outcome !== AppendOutcome.APPENDED) return outcome
     if (!hasRoomToGrow(source, log)) return AppendOutcome.SEGMENT_TOO_SMALL
     bytes += recordBytes(source)
   }
+  bytes += offsetsBytes
+  if (offsetsBytes > 0 && bytes > log.writeBytesMax) return AppendOutcome.MESSAGE_TOO_LARGE
   return log.makeRoom(bytes)
 }
 
@@ -112,6 +139,7 @@ function take(source: RecordSource, at: number, end: number): void {
   source.flag = view.flag
   source.bodyStart = view.bodyStart
   source.bodyEnd = view.bodyEnd
+  source.properties = source.body
   source.propertiesStart = view.propertiesStart
   source.propertiesEnd = view.propertiesEnd
 }

@@ -24,6 +24,7 @@ import type { SubscriptionGroups } from '../subscriptions/subscription-groups.ts
 import type { NewTopics } from '../topics/new-topics.ts'
 import { isWritablePermission, sendingForbidden } from '../topics/permission.ts'
 import type { Topic } from '../topics/topic.ts'
+import { isLiteTopic } from '../topics/topic-attributes.ts'
 import type { TopicConfigs } from '../topics/topic-configs.ts'
 import { validateTopicName } from '../topics/topic-validator.ts'
 import type { Send } from './send.ts'
@@ -107,6 +108,10 @@ export class SendAdmission {
       throw new BrokerError(ResponseCode.NO_PERMISSION, remark)
     }
     const topic = find()
+    if (isLiteTopic(topic.config) && !config.enableLmq) {
+      const remark = `topic ${name} has lite topics, which need enableLmq=true`
+      throw new BrokerError(ResponseCode.NO_PERMISSION, remark)
+    }
     const retryGroup = groupOfRetryTopic(name)
     if (retryGroup === undefined && topic.nameBytes.length > TOPIC_MAX_BYTES_V1) {
       const remark = `the topic name is longer than ${TOPIC_MAX_BYTES_V1} bytes`

@@ -6,6 +6,7 @@ import { PropertyName } from '../../../engine/format/message-const.ts'
 import { offsetMessageIdOf, type UniqueMessageIds } from '../../../engine/format/message-id.ts'
 import { propertyToString } from '../../../engine/format/properties-codec.ts'
 import { TRANSACTION_NOT_TYPE, withTransactionType } from '../../../engine/format/sys-flag.ts'
+import { ACCESS_KEY } from '../../protocol/request-signature.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { ESCAPED_FIELD, type SendMessageRequestHeader } from '../../protocol/send-message.ts'
 import type { Connection } from '../../remoting/connection.ts'
@@ -65,6 +66,7 @@ export class SendAppender {
     send.isOneway = isOneway(request)
     send.waitsForSafety &&= !send.isOneway
     send.isEscaped = request.extFields.has(ESCAPED_FIELD)
+    send.userName = request.extFields.get(ACCESS_KEY) ?? ''
     send.allowance = allowance
     const waiter = new RemotingWaiter(connection)
     const obstacle = operation.append(send, target, connection, waiter)

@@ -20,6 +20,7 @@ import type { Peer } from '../../remoting/peer.ts'
 import { BrokerError } from '../base/broker-error.ts'
 import { connectionState } from '../base/connection-state.ts'
 import type { Durability } from '../base/durability.ts'
+import { appendDispatched } from '../base/light-dispatch.ts'
 import { setProperties, setQueue } from '../base/message-source.ts'
 import { type PutHook, type PutMessage, type PutPlace, redirect } from '../base/put-hooks.ts'
 import { outcomeError, storeFailure } from '../base/store-failure.ts'
@@ -28,6 +29,7 @@ import { isDeadLetter, type RetryRules, redirectFailed } from '../retry/dead-let
 import type { BrokerStats } from '../stats/broker-stats.ts'
 import { appendBatch, appendBatchWhole } from './batch-append.ts'
 import { CopyWaiter } from './copy-waiter.ts'
+import { LightAdmission, type LightAdmissionParts } from './light-admission.ts'
 import type { Obstacle, Send, SendWaiter } from './send.ts'
 import type { SendAcks } from './send-acks.ts'
 import type { SendAdmission } from './send-admission.ts'
@@ -37,8 +39,8 @@ import type { SendTarget } from './send-target.ts'
 import type { SendThrottle } from './send-throttle.ts'
 import type { SendWaits } from './send-waits.ts'
 
-export interface SendOperationParts extends RetryRules {
-  readonly config: PropertyStamp
+export interface SendOperationParts extends RetryRules, LightAdmissionParts {
+  readonly config: PropertyStamp & LightAdmissionParts['config']
   readonly store: ThreadedStore
   readonly stats: BrokerStats
   readonly admission: SendAdmission
@@ -63,6 +65,7 @@ export class SendOperation {
   readonly stamp: string
   readonly #parts: SendOperationParts
   readonly #stampBytes: Buffer
+  readonly #light: LightAdmission | undefined
   #stamped: Buffer | undefined
 
   constructor(parts: SendOperationParts) {
@@ -71,6 +74,7 @@ export class SendOperation {
     this.throttle = parts.throttle
     this.stamp = stampOf(parts.config)
     this.#parts = parts
+    this.#light = parts.store.light && new LightAdmission(parts, parts.store.light)
     this.#stampBytes = Buffer.from(this.stamp)
   }
 
@@ -112,6 +116,7 @@ export class SendOperation {
     source.sysFlag |= target.sysFlag
     source.bornHost = bornHost
     source.storeHost = storeHost
+    if (this.#light?.admit(send, target.name, peer) === false) return 'streams'
     const isSingle = send.form === 'single'
     const place =
       (isSingle ? this.#redirect(send, target) : undefined) ?? target.place(send.queueId)
@@ -175,8 +180,9 @@ export class SendOperation {
 
   /** @returns the number of messages; 0 when the next segment is not ready */
   #appendSingle(send: Send, place: PutPlace): number {
-    const { log } = this.#parts.store
-    if (!this.#isAppended(log.append(send.source, place.tail))) return 0
+    const { store } = this.#parts
+    const { log } = store
+    if (!this.#isAppended(appendDispatched(store, send.source, place.tail))) return 0
     send.queueOffset = log.lastQueueOffset
     send.physicalOffset = log.lastPhysicalOffset
     send.physicalOffsets = undefined
@@ -187,7 +193,7 @@ export class SendOperation {
   /** See {@link #appendSingle}. */
   #appendBatch(send: Send, { tail }: PutPlace): number {
     const append = send.form === 'whole' ? appendBatchWhole : appendBatch
-    const batch = append(this.#parts.store.log, send.source, tail)
+    const batch = append(this.#parts.store, send.source, tail)
     if (batch.fault !== undefined) throw illegal(batch.fault)
     if (!this.#isAppended(batch.outcome)) return 0
     send.queueOffset = batch.queueOffset

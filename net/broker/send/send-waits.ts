@@ -134,6 +134,7 @@ export class SendWaits implements StoreListener {
     const { backlog, store } = this.#parts
     if (obstacle === 'flush') return backlog.describe(performance.now())
     if (obstacle === 'topic') return 'the topic is new and not durable yet'
+    if (obstacle === 'streams') return 'light queues are being rebuilt from the log'
     return `the next segment of the log, of ${store.log.segments.segmentBytes} bytes, is not ready`
   }
 

@@ -3,8 +3,8 @@ import { createRecordSource } from '../../../engine/format/record-encoder.ts'
 import type { LateAnswer } from '../base/durability.ts'
 import type { Allowance } from '../limits/allowance.ts'
 
-/** What a send has to wait for: its new topic to be saved, a flush, or the next segment. */
-export type Obstacle = 'topic' | 'flush' | 'segment'
+/** What a send waits for: its new topic, a flush, the next segment, or a rebuild of streams. */
+export type Obstacle = 'topic' | 'flush' | 'segment' | 'streams'
 
 /** Mutable: reuse one for all. The fields after the source repeat what its properties say. */
 export class Send {
@@ -32,6 +32,8 @@ export class Send {
   isEscaped = false
   /** Whether it was read in place, as metrics count it. */
   isScanned = false
+  /** Who has signed its request; empty for nobody. */
+  userName = ''
   /** The rate limits that it has passed, and that are charged for it. */
   allowance: Allowance | undefined
   /** Whether it has no response that a rate limit could delay. */

@@ -21,6 +21,8 @@ const OFFSET_UNKNOWN = -1
 const KEY_SEPARATOR = '@'
 
 export interface BrokerStatsParts {
+  /** The name under which the reads of a group or topic count. @default its own */
+  readonly nameOf?: (name: string) => string
   /** The key of the counters for the whole broker. */
   readonly clusterName: string
   /** Whether the daily totals leave out a topic (Java: TopicValidator.isSystemTopic). */
@@ -59,6 +61,7 @@ export class BrokerStats implements Capability {
   #pops: PopStats | undefined
 
   readonly #clusterName: string
+  readonly #nameOf: (name: string) => string
   readonly #isSystemTopic: (topic: string) => boolean
   readonly #topics = new Map<string, TopicSendStats>()
   /** By group, then by topic. */
@@ -87,6 +90,7 @@ export class BrokerStats implements Capability {
     this.#isSystemTopic = parts.isSystemTopic
     this.sendFailures = new FailureCounts(hasTopic)
     this.pullFailures = new FailureCounts(hasGroup)
+    this.#nameOf = parts.nameOf ?? ((name) => name)
     this.#now = now
     this.bootTimeMs = now()
     this.#today = localDay(this.bootTimeMs)
@@ -125,6 +129,10 @@ export class BrokerStats implements Capability {
 
   /** The counters of what a group pulls from a topic. Keep them until either is deleted. */
   pullStats(group: string, topic: string): PullStats {
+    return this.pullsOf(group, topic) ?? this.#openPulls(this.#nameOf(group), this.#nameOf(topic))
+  }
+
+  #openPulls(group: string, topic: string): PullStats {
     let topics = this.#groups.get(group)
     if (topics === undefined) {
       topics = new Map()
@@ -163,7 +171,7 @@ export class BrokerStats implements Capability {
 
   /** Counts one message of a topic that a group sent back for a retry or as a dead letter. */
   sentBack(group: string, topic: string, byteCount: number): void {
-    const key = topic + KEY_SEPARATOR + group
+    const key = this.#nameOf(topic) + KEY_SEPARATOR + this.#nameOf(group)
     let stats = this.#sendBacks.get(key)
     if (stats === undefined) {
       stats = new TrafficStats(this.#isSystemTopic(topic))
@@ -174,6 +182,7 @@ export class BrokerStats implements Capability {
 
   /** Notes the next offset of a group in a queue, after every pull. */
   pulledTo(group: string, topic: string, queueId: number, nextOffset: number): void {
+    if (this.#nameOf(topic) !== topic) return
     this.pullStats(group, topic).pullOffsets[queueId] = nextOffset
   }
 

@@ -4,6 +4,7 @@
  */
 import { join } from 'node:path'
 import type { Logger } from '../../../engine/base/logger.ts'
+import { flawOfLightName, isLightName } from '../../../engine/format/light-names.ts'
 import type { DataVersion } from '../../protocol/data-version.ts'
 import { encodeBody } from '../../protocol/json-shape.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
@@ -52,6 +53,7 @@ export class SubscriptionGroups {
   })
   readonly #file: ConfigFile<SubscriptionGroupTable>
   readonly #mayCreate: () => boolean
+  readonly #hasLightGroups: boolean
   readonly #logger: Logger
   readonly #names: StorableNames
   readonly #groups = new Map<string, SubscriptionGroupConfig>()
@@ -61,6 +63,7 @@ export class SubscriptionGroups {
 
   /**
    * @param mayCreate whether unknown groups are created when they are first used
+   * @param hasLightGroups see {@link isLight}
    * @throws {ConfigFileError} `BROKER_TABLE_UNREADABLE`
    * @throws {StoreError} `STORE_NAME_UNSUPPORTED`
    */
@@ -69,6 +72,7 @@ export class SubscriptionGroups {
     mayCreate: () => boolean,
     logger: Logger,
     storable = ANY_NAMES,
+    hasLightGroups = false,
   ) {
     this.#file = new ConfigFile({
       path: join(configDirectory, 'subscriptionGroup.json'),
@@ -84,6 +88,7 @@ export class SubscriptionGroups {
       logger,
     })
     this.#mayCreate = mayCreate
+    this.#hasLightGroups = hasLightGroups
     this.#logger = logger
     this.#names = storable
     for (const group of SYSTEM_GROUPS) this.#groups.set(group, defaultSubscriptionGroup(group))
@@ -112,6 +117,17 @@ export class SubscriptionGroups {
     return this.#groups.get(group)
   }
 
+  /** Whether a group exists without an entry, as that of each device does in RocketMQ MQTT. */
+  isLight(group: string): boolean {
+    if (!this.#hasLightGroups || !isLightName(group)) return false
+    return !this.#groups.has(group) && flawOfLightName(group) === undefined
+  }
+
+  /** Whether a group is known or light. */
+  has(group: string): boolean {
+    return this.#groups.has(group) || this.isLight(group)
+  }
+
   /**
    * The settings of a group. An unknown group is created with RocketMQ's defaults, if
    * `autoCreateSubscriptionGroup` allows it or it is a system group, and its name is valid.
@@ -119,6 +135,7 @@ export class SubscriptionGroups {
   find(group: string): SubscriptionGroupConfig | undefined {
     const known = this.#groups.get(group)
     if (known !== undefined) return known
+    if (this.isLight(group)) return defaultSubscriptionGroup(group)
     if (!this.#mayCreate() && !isSystemGroup(group)) return undefined
     if ((flawOfGroupName(group) ?? this.#flawOfTopics(group)) !== undefined) return undefined
     this.#logger.info(`group ${group} is created with the defaults`)
@@ -128,11 +145,12 @@ export class SubscriptionGroups {
   }
 
   /**
-   * As {@link find}.
+   * As {@link find}, but a light group needs a name that its retry topic can have.
    * @throws {BrokerError} SUBSCRIPTION_GROUP_NOT_EXIST
    */
   existing(group: string): SubscriptionGroupConfig {
-    const config = this.find(group)
+    const isUnfit = this.isLight(group) && flawOfGroupName(group) !== undefined
+    const config = isUnfit ? undefined : this.find(group)
     if (config !== undefined) return config
     const flaw = flawOfGroupName(group) === undefined ? this.#flawOfTopics(group) : undefined
     const reason = flaw === undefined ? '' : `, and ${flaw} (STORE_NAME_UNSUPPORTED)`

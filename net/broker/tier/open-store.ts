@@ -3,6 +3,7 @@ import { resolve } from 'node:path'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { storeLayout } from '../../../engine/file/store-layout.ts'
 import { ThreadedStore, type ThreadedStoreOptions } from '../../../workers/store/threaded-store.ts'
+import { orClose } from '../../../workers/threads/or-close.ts'
 import { restoreIfEmpty, startTier } from '../../../workers/tier/open-tier.ts'
 import { byteCountText } from '../base/java-text.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
@@ -34,6 +35,7 @@ export async function openBrokerStore(
   const options = { ...withRetention(config, extras.logger), ...extras, tier }
   const batchTopics = savedBatchTopics(storeLayout(directory).config)
   const store = await ThreadedStore.open(directory, options, batchTopics, false, isOwnerReady)
+  if (config.enableLmq) await orClose(store, () => store.openLightQueues())
   await startTier(store, role)
   extras.logger.info(`the data is in ${resolve(directory)}; ${growthText(store)}`)
   return store

@@ -13,7 +13,7 @@ import { BrokerError } from '../base/broker-error.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 
 const NONE = -1n
-const LITE_EXPIRATION_MINUTES_MAX = 30n
+const LITE_EXPIRATION_MINUTES_MAX = 43_200n
 /** How the queues of a topic store batches (CQType). */
 const QUEUE_TYPE = 'queue.type'
 const BATCH_QUEUE = 'BatchCQ'
@@ -52,14 +52,21 @@ export const TOPIC_ATTRIBUTES: AttributeRules = new Map([
 /** Values of features that this broker does not have. Java refuses them by default, too. */
 const UNSUPPORTED: ReadonlyMap<string, string> = new Map([
   [`${CLEANUP_POLICY}=COMPACTION`, 'cleanup.policy COMPACTION is not supported yet'],
-  [`${MESSAGE_TYPE}=LITE`, 'message.type LITE is not supported yet'],
 ])
 
+type Features = Pick<BrokerConfig, 'enableLmq'>
+
+function missingFor(attribute: string, { enableLmq }: Features): string | undefined {
+  const lacksLite = attribute === `${MESSAGE_TYPE}=LITE` && !enableLmq
+  return lacksLite ? 'message.type LITE needs enableLmq=true' : UNSUPPORTED.get(attribute)
+}
+
 /** @internal Why this broker cannot serve a topic of RocketMQ; undefined if it can. */
-export function missingFeatureOf({
-  attributes,
-}: Pick<TopicConfig, 'attributes'>): string | undefined {
-  return [...attributes].flatMap(([name, value]) => UNSUPPORTED.get(`${name}=${value}`) ?? [])[0]
+export function missingFeatureOf(
+  { attributes }: Pick<TopicConfig, 'attributes'>,
+  config: Features,
+): string | undefined {
+  return [...attributes].flatMap(([name, value]) => missingFor(`${name}=${value}`, config) ?? [])[0]
 }
 
 /** The attributes of a topic that keeps batches whole. */
@@ -79,6 +86,11 @@ export function isFifoTopic({ attributes }: Pick<TopicConfig, 'attributes'>): bo
   return attributes.get(MESSAGE_TYPE) === 'FIFO'
 }
 
+/** Whether a topic is the parent of lite topics. */
+export function isLiteTopic({ attributes }: Pick<TopicConfig, 'attributes'>): boolean {
+  return attributes.get(MESSAGE_TYPE) === 'LITE'
+}
+
 /** The attributes of a topic for messages of all types. */
 export const MIXED_TYPES: ReadonlyMap<string, string> = new Map([[MESSAGE_TYPE, 'MIXED']])
 
@@ -92,13 +104,13 @@ export function routesGroups({ attributes }: Pick<TopicConfig, 'attributes'>): b
   return attributes.get(GROUP_ROUTING) === 'server'
 }
 
-/** Turns {@link routesGroups} on for a topic that begins to accept FIFO messages: it has none. */
+/** Turns {@link routesGroups} on for a topic that begins to accept ordered messages: it has none. */
 export function withGroupRouting(
   attributes: ReadonlyMap<string, string>,
   before?: ReadonlyMap<string, string>,
 ): Map<string, string> {
   const hasGroups = (some: typeof before) =>
-    ['FIFO', 'MIXED'].includes(some?.get(MESSAGE_TYPE) ?? '')
+    ['FIFO', 'LITE', 'MIXED'].includes(some?.get(MESSAGE_TYPE) ?? '')
   const isOpen = hasGroups(attributes) && !hasGroups(before) && !attributes.has(GROUP_ROUTING)
   return isOpen ? new Map(attributes).set(GROUP_ROUTING, 'server') : new Map(attributes)
 }
@@ -115,7 +127,7 @@ const MIXED = `${MESSAGE_TYPE}=MIXED`
 export function checkTopicFeatures(
   changes: readonly AttributeChange[],
   current: ReadonlyMap<string, string> | undefined,
-  config: Pick<BrokerConfig, 'enableMixedMessageType'>,
+  config: Pick<BrokerConfig, 'enableLmq' | 'enableMixedMessageType'>,
 ): void {
   for (const { name, value } of changes) {
     if (value !== undefined && current?.get(name) === value) continue
@@ -123,7 +135,7 @@ export function checkTopicFeatures(
     const isMixed = asked === MIXED && !config.enableMixedMessageType
     const remark = isMixed
       ? 'message.type MIXED needs enableMixedMessageType=true'
-      : UNSUPPORTED.get(asked)
+      : missingFor(asked, config)
     if (remark !== undefined) throw new BrokerError(ResponseCode.INVALID_PARAMETER, remark)
   }
 }

@@ -2,7 +2,14 @@
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { BytesMap } from '../../../engine/base/bytes-map.ts'
+import { StoreError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
+import {
+  flawOfLightName,
+  isLightName,
+  LIGHT_PREFIX,
+  liteTopicOf,
+} from '../../../engine/format/light-names.ts'
 import { DataVersion } from '../../protocol/data-version.ts'
 import {
   boolean,
@@ -68,6 +75,11 @@ export interface TopicForSend {
   readonly attributes?: ReadonlyMap<string, string> | undefined
 }
 
+interface TopicOptions extends SystemTopicOptions {
+  /** @default false */
+  readonly enableLmq?: boolean
+}
+
 export class TopicConfigs implements Capability {
   readonly journal = new TableJournal()
   /** For the file, registrations and listings. */
@@ -76,7 +88,7 @@ export class TopicConfigs implements Capability {
     return topic && encodeBody(TopicConfig, topic.config).toString()
   })
   readonly #file: ConfigFile<SavedTopics>
-  readonly #options: SystemTopicOptions
+  readonly #options: TopicOptions
   readonly #logger: Logger
   readonly #names: StorableNames
   readonly #topics = new Map<string, Topic>()
@@ -98,7 +110,7 @@ export class TopicConfigs implements Capability {
    */
   constructor(
     configDirectory: string,
-    options: SystemTopicOptions,
+    options: TopicOptions,
     logger: Logger,
     storable = ANY_NAMES,
   ) {
@@ -123,6 +135,12 @@ export class TopicConfigs implements Capability {
     const saved = this.#file.load()
     for (const config of saved?.topicConfigTable.values() ?? []) this.#set(config)
     storable.adopt([...SYSTEM_TOPICS, TIMER_TOPIC, ...this.#topics.keys()])
+    const hidden = [...this.#topics.keys()].find((name) => this.#isLight(name))
+    if (hidden !== undefined) {
+      const remedy = 'start without enableLmq, and delete the topic'
+      const message = `topic ${hidden} has the name of a light queue: ${remedy}`
+      throw new StoreError('STORE_NAME_UNSUPPORTED', message)
+    }
     this.hadTable = saved !== undefined
     this.#marks = marksOf(saved ?? { resolvesEndpoints: true, separatesNamespaces: true })
     this.#version.restore(saved?.dataVersion)
@@ -155,6 +173,19 @@ export class TopicConfigs implements Capability {
     return this.#topics.get(topic)
   }
 
+  /**
+   * Like {@link find}, for consumers. To them, a light queue is a topic with one queue that needs no
+   * creation. That of a lite topic needs its parent, and has the parent's permission.
+   */
+  findForReading(name: string): Topic | undefined {
+    if (!this.#isLight(name)) return this.find(name)
+    if (flawOfLightName(name) !== undefined) return undefined
+    const lite = liteTopicOf(name)
+    if (lite === undefined) return new Topic(topicConfig(name, 1))
+    const parent = this.find(lite.parent)
+    return parent && new Topic(topicConfig(name, 1, parent.config.perm))
+  }
+
   /** @throws {BrokerError} TOPIC_NOT_EXIST */
   existing(name: string): Topic {
     const topic = this.find(name)
@@ -181,11 +212,15 @@ export class TopicConfigs implements Capability {
 
   /** Whether the store's file system can have a folder for a topic. */
   isStorable(topic: string): boolean {
-    return this.#names.flawOf(topic) === undefined
+    return this.#names.flawOf(topic) === undefined && !this.#isLight(topic)
   }
 
   /** Reserves that folder. @throws {BrokerError} INVALID_PARAMETER with the reason */
   claim(topic: string): void {
+    if (this.#isLight(topic)) {
+      const remark = `${topic} cannot be a topic: ${LIGHT_PREFIX} names are light queues (enableLmq)`
+      throw new BrokerError(ResponseCode.INVALID_PARAMETER, remark)
+    }
     claimTopics(this.#names, [topic])
   }
 
@@ -310,6 +345,10 @@ export class TopicConfigs implements Capability {
    */
   save(): Promise<boolean> {
     return this.#file.save()
+  }
+
+  #isLight(name: string): boolean {
+    return this.#options.enableLmq === true && isLightName(name)
   }
 
   #set(config: TopicConfig): Topic {

@@ -39,7 +39,7 @@ const QUEUE_NUMS_MAX = 0xffff
 export interface TopicRouteParts extends RetryOwnerParts {
   readonly deletions: Pick<TopicDeletions, 'delete' | 'whenDone'>
   readonly store: Pick<ThreadedStore, 'keepBatches'>
-  readonly config: Pick<BrokerConfig, 'enableMixedMessageType'>
+  readonly config: Pick<BrokerConfig, 'enableLmq' | 'enableMixedMessageType'>
   /** Resolves when the name servers know of all changes, see `Registration.settled`. */
   readonly registered: () => Promise<void>
   /** Whether this broker is a shard. @default false */

@@ -8,7 +8,7 @@ import { type KeyedTable, keyedTable, type SharedTable, sortedByKey } from '../b
 import { TableJournal } from '../base/table-journal.ts'
 import { pollVersioned } from '../base/table-version.ts'
 import { type SystemTopicOptions, systemTopics } from './first-topics.ts'
-import { isFifoTopic, wantsWholeBatches } from './topic-attributes.ts'
+import { isFifoTopic, isLiteTopic, wantsWholeBatches } from './topic-attributes.ts'
 import { SavedTopics, type StoreMarks, type TopicConfigs } from './topic-configs.ts'
 import type { TopicDeletions } from './topic-deletions.ts'
 import { type RetryOwnerParts, removeTopicWithRetries } from './topic-removal.ts'
@@ -66,7 +66,7 @@ export function topicTable(parts: TopicTableParts): KeyedTable {
       // With more queues, its producers would choose others for the same keys.
       maySpread(name) {
         const { config } = topics.existing(name)
-        return !config.order && !isFifoTopic(config)
+        return !config.order && !isFifoTopic(config) && !isLiteTopic(config)
       },
       extras: [
         sharedMark(topics, 'separatesNamespaces', 'namespaces', 'separate'),

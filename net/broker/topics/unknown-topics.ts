@@ -2,11 +2,10 @@ import { join } from 'node:path'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { listTopics } from '../../../engine/file/folder-entries.ts'
 import { storeDisk } from '../../../engine/file/store-writes.ts'
+import { isLightName } from '../../../engine/format/light-names.ts'
 import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import type { TopicConfigs } from './topic-configs.ts'
 
-/** Light queues are not topics of their own (MixAll.isLmq). */
-const LIGHT_QUEUE_PREFIX = '%LMQ%'
 /** A warning names only the first ones. */
 const NAMED_MAX = 5
 
@@ -16,7 +15,7 @@ export function unknownTopics(store: ThreadedStore, topics: TopicConfigs): strin
   const files = storeDisk(store.layout.work)
   const stored = [consumeQueue, batchConsumeQueue].map((root) => listTopics(files, root))
   return [...new Set(stored.flat())].filter((topic) => {
-    const isKept = topics.isSystem(topic) || topic.startsWith(LIGHT_QUEUE_PREFIX)
+    const isKept = topics.isSystem(topic) || isLightName(topic)
     return !isKept && topics.find(topic) === undefined
   })
 }

@@ -198,7 +198,7 @@ async function* uncopiedUsers({ file, config, root, broker }: Facts): Findings {
 
 async function* unsupportedTopics({ broker }: Facts): Findings {
   for (const [name, topic] of (await broker?.admin.topics.configs(broker.address)) ?? []) {
-    const why = missingFeatureOf(topic)
+    const why = missingFeatureOf(topic, { enableLmq: true })
     if (why === undefined) continue
     yield blocker('TOPIC_UNSUPPORTED', `topic ${name}: ${why}: keep it on a broker of RocketMQ`)
   }

@@ -104,6 +104,7 @@ function checkTexts({ topic, endpoints }: RouteQuery): void {
 function typesFor(asker: Asker, types: readonly MessageTypeName[]): MessageTypeName[] {
   return types.filter((type) => {
     if (type === 'PRIORITY') return asker.traits.knowsPriorities ?? types.length === 1
+    if (type === 'LITE') return types.length === 1
     return FIRST_TYPES.includes(type)
   })
 }
@@ -145,7 +146,11 @@ function entriesOf({ brokers, messageTypes }: Route, { traits }: Asker): Entry[]
     if (!given.isAbsent) return { queues: given, reached: given, types: messageTypes }
     const queues = { ...given, readQueueCount: 0 }
     if (traits.keepsFirstRoute) return { queues, reached: given, types: messageTypes }
-    return { queues, reached: live, types: messageTypes.filter((type) => type !== 'FIFO') }
+    return {
+      queues,
+      reached: live,
+      types: messageTypes.filter((type) => type !== 'FIFO' && type !== 'LITE'),
+    }
   })
   if (!entries[0]!.reached.isAbsent) return entries
   const unused = { ...live, readQueueCount: 0, writeQueueCount: 0 }

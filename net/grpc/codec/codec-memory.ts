@@ -20,11 +20,12 @@ export const FIELD_DELIVERY_TIME = 10
 export const FIELD_BORN_TIME = 11
 export const FIELD_PRODUCER_GROUP = 12
 export const FIELD_RECOVERY_TIME = 13
+export const FIELD_LITE_TOPIC = 14
 /** Any of the other ways to ask for a delay. */
-export const FIELD_DELAY = 14
+export const FIELD_DELAY = 15
 /** Any other name that the broker knows. */
-export const FIELD_OTHER = 15
-export const FIELD_COUNT = 16
+export const FIELD_OTHER = 16
+export const FIELD_COUNT = 17
 
 /** The row of a scanned message. Its ranges are a position and an end. */
 export const ROW_ID = 0

@@ -28,6 +28,7 @@ const FIELD_OF_NAME: ReadonlyMap<string, number> = new Map([
   [PropertyName.BORN_TIMESTAMP, layout.FIELD_BORN_TIME],
   [PropertyName.PRODUCER_GROUP, layout.FIELD_PRODUCER_GROUP],
   [PropertyName.CHECK_IMMUNITY_TIME_IN_SECONDS, layout.FIELD_RECOVERY_TIME],
+  [PropertyName.LITE_TOPIC, layout.FIELD_LITE_TOPIC],
 ])
 
 export interface Codec {

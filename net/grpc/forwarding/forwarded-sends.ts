@@ -83,7 +83,9 @@ function summaryOf({ broker }: ServiceParts, { call }: CallContext, request: Any
     return { topic: topicNameOf(request), groupHashes }
   }
   const topic = request.messages[0]?.topic
-  const groups = request.messages.flatMap((one) => one.systemProperties?.messageGroup || [])
+  const groups = request.messages.flatMap(
+    ({ systemProperties: system }) => system?.messageGroup || system?.liteTopic || [],
+  )
   return {
     topic: nameOf(topic && usedTopic(broker.namespaces, call.namespace, topic)),
     groupHashes: groups.map((group) => javaHash(group)),

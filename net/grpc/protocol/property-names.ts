@@ -24,5 +24,6 @@ export function messageTypeOf(properties: ReadonlyMap<string, string>): MessageT
   if (properties.get(PropertyName.TRANSACTION_PREPARED) === 'true') return 'TRANSACTION'
   if (DELAY_NAMES.some((name) => properties.has(name))) return 'DELAY'
   if (properties.has(PropertyName.SHARDING_KEY)) return 'FIFO'
-  return properties.has(PropertyName.PRIORITY) ? 'PRIORITY' : 'NORMAL'
+  if (properties.has(PropertyName.PRIORITY)) return 'PRIORITY'
+  return properties.has(PropertyName.LITE_TOPIC) ? 'LITE' : 'NORMAL'
 }

@@ -4,6 +4,7 @@
  */
 import { systemClock } from '../../../engine/base/real-timers.ts'
 import { javaHash } from '../../../engine/format/java-hash.ts'
+import { flawOfLiteTopic } from '../../../engine/format/light-names.ts'
 import {
   KEY_SEPARATOR,
   PropertyName,
@@ -11,7 +12,14 @@ import {
 } from '../../../engine/format/message-const.ts'
 import { encodeProperties } from '../../../engine/format/properties-codec.ts'
 import { bodyTooLarge } from './gzip-bodies.ts'
-import { MessageType, msOf, nameOf, type SentMessage, type SentProperties } from './messages.ts'
+import {
+  MessageType,
+  type MessageTypeName,
+  msOf,
+  nameOf,
+  type SentMessage,
+  type SentProperties,
+} from './messages.ts'
 import { messageTypeOf } from './property-names.ts'
 import {
   GROUP_BYTES_MAX,
@@ -21,7 +29,7 @@ import {
   RECOVERY_SECONDS_MAX,
 } from './send-limits.ts'
 import { type NewMessage, type SendRequest, withParts } from './send-request.ts'
-import { Code, liteUnsupported, StatusError } from './status.ts'
+import { Code, StatusError } from './status.ts'
 
 const CONTROL_CHARACTER = /\p{Cc}/u
 
@@ -51,7 +59,6 @@ function newMessageOf(sent: SentMessage, body: Buffer, bodyBytesMax: number): Ne
   if (system === null || system.messageId.trim() === '') {
     throw new StatusError(Code.ILLEGAL_MESSAGE_ID, 'the message has no id')
   }
-  if ((system.liteTopic ?? '') !== '') throw liteUnsupported()
   if (body.length === 0) throw new StatusError(Code.MESSAGE_BODY_EMPTY, 'the body is empty')
   if (body.length > bodyBytesMax) throw bodyTooLarge(bodyBytesMax)
   const properties = applicationProperties(sent.userProperties, system)
@@ -64,11 +71,13 @@ function newMessageOf(sent: SentMessage, body: Buffer, bodyBytesMax: number): Ne
   const type = messageTypeOf(properties)
   // As for every send, the priority of a message of another type is void.
   if (type !== 'PRIORITY') properties.delete(PropertyName.PRIORITY)
-  const { deliveryTimestamp, messageGroup, messageId, priority } = system
+  const { deliveryTimestamp, liteTopic, messageGroup, messageId, priority } = system
+  if (liteTopic) checkLiteTopic(liteTopic, type)
+  const group = messageGroup || liteTopic
   const fields = {
     id: messageId,
     type,
-    groupHash: messageGroup === null || messageGroup === '' ? undefined : javaHash(messageGroup),
+    groupHash: group ? javaHash(group) : undefined,
     priority: type === 'PRIORITY' ? (priority ?? undefined) : undefined,
     deliveryMs: deliveryTimestamp === null ? undefined : msOf(deliveryTimestamp),
     bornMs,
@@ -122,6 +131,7 @@ function addFields(properties: Map<string, string>, system: SentProperties): voi
   }
   properties.set(PropertyName.UNIQ_CLIENT_MESSAGE_ID_KEYIDX, messageId)
   if (messageGroup !== '') properties.set(PropertyName.SHARDING_KEY, messageGroup)
+  if (system.liteTopic) properties.set(PropertyName.LITE_TOPIC, system.liteTopic)
   if (bornHost !== '') properties.set(PropertyName.BORN_HOST, bornHost)
   if (traceContext !== '') properties.set(PropertyName.TRACE_CONTEXT, traceContext)
   if (deliveryTimestamp !== null) {
@@ -139,6 +149,14 @@ function addFields(properties: Map<string, string>, system: SentProperties): voi
     throw badRequest(`the recovery time of a transaction is 0 to ${RECOVERY_SECONDS_MAX} s`)
   }
   properties.set(PropertyName.CHECK_IMMUNITY_TIME_IN_SECONDS, String(seconds))
+}
+
+function checkLiteTopic(liteTopic: string, type: MessageTypeName): void {
+  const flaw = flawOfLiteTopic(liteTopic)
+  if (flaw !== undefined) throw new StatusError(Code.ILLEGAL_LITE_TOPIC, flaw)
+  if (type === 'LITE') return
+  const message = `a message of the type ${type} cannot have a lite topic`
+  throw new StatusError(Code.MESSAGE_PROPERTY_CONFLICT_WITH_TYPE, message)
 }
 
 function checkProperty(name: string, value: string): void {

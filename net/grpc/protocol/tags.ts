@@ -65,6 +65,7 @@ export const TYPE_NORMAL = 1
 export const TYPE_FIFO = 2
 export const TYPE_DELAY = 3
 export const TYPE_TRANSACTION = 4
+export const TYPE_LITE = 5
 export const TYPE_PRIORITY = 6
 
 export const ENCODING_IDENTITY = 1

@@ -48,12 +48,14 @@ test('the check lists all blockers of file and store, also without the broker', 
   using store = temporaryFolder('store')
   write(store.path, 'config/topicQueueMapping.json', '{"hostedQueues":{}}')
   const found = await blockersOf(
-    'enableLmq=true\nflushDiskType=no',
+    'timerRocksDBEnable=true\nflushDiskType=no',
     '127.0.0.1:1',
     '--data',
     store.path,
   )
-  expect(found).toMatch(/line 1: enableLmq.*line 2: flushDiskType.*NOT_CHECKED.*static topics/s)
+  expect(found).toMatch(
+    /line 1: timerRocksDBEnable.*line 2: flushDiskType.*NOT_CHECKED.*static topics/s,
+  )
   expect(readdirSync(store.path)).toEqual(['config'])
 })
 

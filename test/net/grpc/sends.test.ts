@@ -145,7 +145,9 @@ test.each<[string, string | Buffer, object]>([
   ['ILLEGAL_DELIVERY_TIME', 'x', { deliveryTimestamp: inSeconds(4 * 86_400) }],
   ['MESSAGE_PROPERTY_CONFLICT_WITH_TYPE', 'x', { priority: 0 }],
   ['BAD_REQUEST', 'x', { priority: -1 }],
-  ['UNSUPPORTED', 'x', { liteTopic: 'session-1' }],
+  ['MESSAGE_PROPERTY_CONFLICT_WITH_TYPE', 'x', { liteTopic: 'session-1' }],
+  ['ILLEGAL_LITE_TOPIC', 'x', { liteTopic: 'session 1' }],
+  ['ILLEGAL_LITE_TOPIC', 'x', { liteTopic: 's'.repeat(65) }],
 ])('an invalid message gets %s (%#)', async (code, body, fields) => {
   expect((await client.send('Rejecting', body, fields)).status.code).toBe(code)
   expect(await storedIn(broker, 'Rejecting')).toEqual([])

@@ -11,6 +11,7 @@ import {
 } from '../../../protocol/system-topics.ts'
 import { encodeFrame } from '../../../remoting/command-codec.ts'
 import { createResponse, type SerializeType } from '../../../remoting/remoting-command.ts'
+import { LIGHT_PROPERTIES } from '../../base/light-dispatch.ts'
 import { MOVED_FROM } from '../../timer/timed-record.ts'
 import { type PropertyStamp, REMOVED_NAMES, stampOf } from '../send-properties.ts'
 import { sendResponseFields } from '../send-response.ts'
@@ -41,6 +42,7 @@ export const PROPERTY_NAMES: ReadonlyMap<string, number> = new Map([
   [PropertyName.TIMER_ROLL_TIMES, Fast.PROPERTY_REDIRECTED],
   [MOVED_FROM, Fast.PROPERTY_REDIRECTED],
   [PropertyName.INNER_NUM, Fast.PROPERTY_UNUSUAL],
+  ...LIGHT_PROPERTIES.map((name): [string, number] => [name, Fast.PROPERTY_UNUSUAL]),
 ])
 
 /** Stands for each value of a response. */

@@ -135,7 +135,8 @@ function typeOfMessage(): i32 {
   if (lengthOf(mark) === 4 && load<u32>(startOf(mark)) === TRUE_WORD) return tags.TYPE_TRANSACTION
   if (has(layout.FIELD_DELIVERY_TIME) || has(layout.FIELD_DELAY)) return tags.TYPE_DELAY
   if (has(layout.FIELD_GROUP)) return tags.TYPE_FIFO
-  return has(layout.FIELD_PRIORITY) ? tags.TYPE_PRIORITY : tags.TYPE_NORMAL
+  if (has(layout.FIELD_PRIORITY)) return tags.TYPE_PRIORITY
+  return has(layout.FIELD_LITE_TOPIC) ? tags.TYPE_LITE : tags.TYPE_NORMAL
 }
 
 /** Where and when the message was created and stored. */

@@ -37,6 +37,7 @@ import {
 import { base, lengthOf, nowMs, rangeOf, startOf } from './state.ts'
 
 const TAG_SEPARATOR: u8 = 0x7c
+const LITE_TOPIC_BYTES_MAX: usize = 64
 const NONE = -1
 
 /** The fields of the message that is being read. A time that it does not have is NaN. */
@@ -46,6 +47,7 @@ let body: u64 = 0
 let id: u64 = 0
 let tag: u64 = 0
 let group: u64 = 0
+let liteTopic: u64 = 0
 let bornHost: u64 = 0
 let trace: u64 = 0
 let keyCount = 0
@@ -96,7 +98,7 @@ function areEqual(one: u64, other: u64): bool {
 }
 
 function readMessage(end: usize): void {
-  topic = namespace = body = id = tag = group = bornHost = trace = 0
+  topic = namespace = body = id = tag = group = liteTopic = bornHost = trace = 0
   keyCount = messageType = 0
   priority = NONE
   bornMs = deliveryMs = recoverySeconds = f64.NaN
@@ -159,11 +161,22 @@ function readOtherField(field: u32, end: usize): void {
     readFirstTime(recoverySeconds, end)
     recoverySeconds = <f64>seconds
   } else if (field === tags.LITE_TOPIC) {
-    if (lengthOf(readBytes(end)) > 0) fail()
+    liteTopic = readBytes(end)
+    if (!isLiteTopic(liteTopic)) fail()
   } else if (field === tags.STORE_HOST || field === tags.RECEIPT_HANDLE) readText(end)
   else if (field === tags.BODY_DIGEST || field === tags.DEAD_LETTER_QUEUE) readTexts(enter(end))
   else if (field === tags.STORE_TIMESTAMP || field === tags.INVISIBLE_DURATION) readTime(end)
   else skip(field, end)
+}
+
+/** See `flawOfLiteTopic`. An empty one stands for none. */
+function isLiteTopic(name: u64): bool {
+  for (let at = startOf(name); at < startOf(name) + lengthOf(name); at += 1) {
+    const code = <u32>load<u8>(at)
+    const isLetter = (code | 0x20) - 0x61 < 26
+    if (!isLetter && code - 0x30 >= 10 && code !== 0x2d && code !== 0x5f) return false
+  }
+  return lengthOf(name) <= LITE_TOPIC_BYTES_MAX
 }
 
 /** A second occurrence would have to be merged into the first. */
@@ -200,7 +213,8 @@ function typeOfMessage(): i32 {
   if (messageType === tags.TYPE_TRANSACTION) return tags.TYPE_TRANSACTION
   if (!isNaN(deliveryMs)) return tags.TYPE_DELAY
   if (lengthOf(group) > 0) return tags.TYPE_FIFO
-  return priority === NONE ? tags.TYPE_NORMAL : tags.TYPE_PRIORITY
+  if (priority !== NONE) return tags.TYPE_PRIORITY
+  return lengthOf(liteTopic) > 0 ? tags.TYPE_LITE : tags.TYPE_NORMAL
 }
 
 /** Adds the properties that stand for the fields. @returns the type of the message */
@@ -212,6 +226,8 @@ function addFields(producerGroup: u64): i32 {
   if (userBytes + lengthOf(tag) > <usize>PROPERTIES_BYTES_MAX) fail()
   addText(layout.FIELD_ID, id)
   addText(layout.FIELD_GROUP, group)
+  if (lengthOf(liteTopic) > 0 && type !== tags.TYPE_LITE) fail()
+  addText(layout.FIELD_LITE_TOPIC, liteTopic)
   addText(layout.FIELD_BORN_HOST, bornHost)
   addText(layout.FIELD_TRACE, trace)
   if (!isNaN(deliveryMs)) addNumber(layout.FIELD_DELIVERY_TIME, <i64>max(deliveryMs, 0))
@@ -227,7 +243,7 @@ function addFields(producerGroup: u64): i32 {
 
 function writeRow(row: usize, type: i32, propertiesStart: usize): void {
   store<u64>(row + layout.ROW_ID, id)
-  store<u64>(row + layout.ROW_GROUP, group)
+  store<u64>(row + layout.ROW_GROUP, type === tags.TYPE_LITE ? liteTopic : group)
   store<u64>(row + layout.ROW_PROPERTIES, rangeOf(propertiesStart, to))
   store<u64>(row + layout.ROW_BODY, body)
   store<i32>(row + layout.ROW_TYPE, type)

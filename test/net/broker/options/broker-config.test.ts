@@ -187,7 +187,6 @@ test.each([
     'false: convert a DLedger store with "agena store convert", and use ' +
       'enableControllerMode=true instead',
   ],
-  ['enableLmq=true', 'false: Agena has no light message queues or lite topics'],
   ['timerRocksDBEnable=true', 'false: Agena keeps nothing in RocksDB'],
   ['transRocksDBEnable=true', 'false: Agena keeps nothing in RocksDB'],
   ['indexRocksDBEnable=true', 'false: Agena keeps nothing in RocksDB'],

@@ -134,6 +134,10 @@ export class InterleavedStore {
     this.#listeners.add(listener)
   }
 
+  isLight(): boolean {
+    return false
+  }
+
   tail(topic: string, queueId: number): QueueTail {
     this.#words.between()
     return this.#shared.stepped.store.tails.tail(topic, queueId)

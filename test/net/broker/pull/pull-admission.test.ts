@@ -40,7 +40,7 @@ function pulled(subVersion: number, filterVersion: number): unknown {
     offsets: { queuesOf: () => new Map() },
     config: { brokerPermission: PERM_READ, enablePropertyFilter: true } as BrokerConfig,
     settings: new BrokerSettings({} as BrokerConfig),
-    topics: { find: () => topic, dataVersion: VERSION } as unknown as TopicConfigs,
+    topics: { findForReading: () => topic, dataVersion: VERSION } as unknown as TopicConfigs,
     groups: GROUPS,
     clients: { version: 0, consumerGroup: () => undefined, subscriptionOf: () => SUBSCRIPTION },
     filters: {

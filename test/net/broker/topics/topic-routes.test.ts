@@ -35,7 +35,7 @@ let peer: LivePeer
 let deleted: string[]
 let batched: string[]
 let registered: Mock<() => Promise<void>>
-const config = { enableMixedMessageType: false }
+const config = { enableLmq: false, enableMixedMessageType: false }
 
 beforeEach(async () => {
   folder = temporaryFolder('topic-routes')
@@ -170,7 +170,7 @@ describe('a request for a topic', () => {
     ['orders', { readQueueNums: '-1' }, 'a topic has 0 to 65535 queues, not -1'],
     ['orders', { writeQueueNums: '65536' }, 'a topic has 0 to 65535 queues, not 65536'],
     ['orders', { attributes: '+cleanup.policy=COMPACTION' }, 'COMPACTION is not supported yet'],
-    ['orders', { attributes: '+message.type=LITE' }, 'message.type LITE is not supported yet'],
+    ['orders', { attributes: '+message.type=LITE' }, 'message.type LITE needs enableLmq=true'],
     ['orders', { attributes: '+message.type=MIXED' }, 'needs enableMixedMessageType=true'],
   ])('%s with %j is refused', async (topic, fields, remark) => {
     const before = topics.find(topic)?.config
@@ -227,8 +227,8 @@ describe('attributes', () => {
   test.each([
     ['+message.typ=NORMAL', 'unknown attribute message.typ'],
     ['+message.type=normal', 'message.type is normal, but must be one of UNSPECIFIED, '],
-    ['+lite.topic.expiration=31', 'must be a whole number from -1 to 30'],
-    ['+lite.topic.expiration=1x', 'must be a whole number from -1 to 30'],
+    ['+lite.topic.expiration=43201', 'must be a whole number from -1 to 43200'],
+    ['+lite.topic.expiration=1x', 'must be a whole number from -1 to 43200'],
     ['-message.type', 'cannot delete attribute message.type: it is not set'],
     ['+queue.type=SimpleCQ', 'attribute queue.type cannot change after creation'],
     ['message.type=NORMAL', 'neither +name=value nor -name'],
