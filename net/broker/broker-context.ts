@@ -18,6 +18,7 @@ import type { ShardPlace } from './admin/broker-health.ts'
 import { Decisions } from './base/decisions.ts'
 import { Durability } from './base/durability.ts'
 import { MessageWriter } from './base/message-writer.ts'
+import type { RequestGate } from './base/request-gate.ts'
 import type { ClientRegistry } from './clients/client-registry.ts'
 import { openClients } from './clients/open-clients.ts'
 import type { GroupMember } from './failover/group-member.ts'
@@ -62,6 +63,8 @@ export interface BrokerSurroundings {
   readonly transport?: Transport | undefined
   /** @default all sockets stay on the event loop */
   readonly threads?: NetworkThreads | undefined
+  /** @default requests are served at once */
+  readonly gate?: RequestGate | undefined
   /** Those of remoting. @default none */
   readonly ports?: readonly LimitedPort[] | undefined
   /** Whether name servers know this broker. */

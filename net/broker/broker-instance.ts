@@ -27,6 +27,7 @@ import { BrokerClient } from './access/broker-client.ts'
 import { takeOverFromSlaves } from './acting/returning-master.ts'
 import type { ShardPlace } from './admin/broker-health.ts'
 import { type Periodic, startPeriodic } from './base/periodic.ts'
+import { RequestGate } from './base/request-gate.ts'
 import { BrokerParts } from './broker-parts.ts'
 import type { MemberLog } from './failover/group-member.ts'
 import { mayHaveLostPower, noteStart } from './failover/lost-tail.ts'
@@ -42,7 +43,6 @@ import { nameServersOf } from './registration/name-servers.ts'
 import { Registration } from './registration/registration.ts'
 import { registrationCheck } from './registration/registration-check.ts'
 import type { Instance, InstanceLinks } from './role/role-machine.ts'
-import { RequestGate } from './sharing/request-gate.ts'
 import type { ShardLink } from './sharing/shard-link.ts'
 import { openBrokerStore } from './tier/open-store.ts'
 import { adoptLibraryTopics } from './topics/library-store.ts'
@@ -360,6 +360,7 @@ export class BrokerInstance extends Lifecycle implements Instance {
       threads: this.#threads,
       transport: this.#transport,
       ports: this.#servers,
+      gate: this.#gate,
       registered: async () => this.#registration?.settled(),
       registrationCheck: () => this.#registrationCheck(),
       shardPlaces: this.#extras.shardPlaces,
@@ -458,8 +459,6 @@ export class BrokerInstance extends Lifecycle implements Instance {
       route: (code) => this.#parts?.requests.routes.get(code),
       hot: (frame, connection) =>
         this.#parts?.requests.hot(frame, connection) ?? HotOutcome.DECLINED,
-      burst: (buffer, start, end, connection) =>
-        this.#parts?.requests.burst(buffer, start, end, connection) ?? start,
       reservedCodes: CLUSTER_REQUESTS,
       nameOf: (connection) => this.#parts?.nameOf(connection),
       onClose: (connection) => this.#parts?.connectionClosed(connection),

@@ -110,6 +110,7 @@ export class BrokerParts implements Closable {
   readonly #advice = new RoleAdvice()
   readonly #polls: LongPolls
   readonly #tick: Tick
+  readonly #accessControl: AccessControl
   readonly #delays: DelayTables
   readonly #timer: TimerService
   /** Only a master has them. */
@@ -157,6 +158,8 @@ export class BrokerParts implements Closable {
     this.#delays = new DelayTables(context)
     context.store.holds.add('waiting messages', new WaitingMessagesHold(context, this.#delays))
     this.#timer = new TimerService(context)
+    const hasReplicas = () => context.sharing !== undefined || this.#role.isReplicated
+    this.#accessControl = new AccessControl({ ...context, isReplicated: hasReplicas })
     this.#shared = this.#openShared(context)
     this.#all = new Capabilities(this.#shared)
     this.#tables = this.#all.tables.filter(isReplicated)
@@ -164,7 +167,7 @@ export class BrokerParts implements Closable {
     if (config.brokerRole === 'SLAVE') this.#openSlave()
     else this.#openMaster()
     const { scanner, frameGuard, threads } = context
-    if (scanner) threads?.useScans({ scanner, frameGuard }, () => this.requests.sendTaker)
+    if (scanner) threads?.useScans({ scanner, frameGuard })
     settings.onChange((fields) => this.#all.onSettingsChange(fields))
     settings.onChange(() => this.#all.onAccessChange(undefined))
     context.access.onChange((userName) => this.#all.onAccessChange(userName))
@@ -263,7 +266,7 @@ export class BrokerParts implements Closable {
       ...(member === undefined
         ? []
         : [{ routes: member.routes, healthChecks: () => member.healthChecks() }]),
-      new AccessControl({ ...context, isReplicated: () => isShard || this.#role.isReplicated }),
+      this.#accessControl,
       ...(isShard ? [sharing] : []),
       context.threads ?? {},
       { healthChecks: () => connectionChecks([...(context.ports ?? []), this.grpc]) },
@@ -323,7 +326,7 @@ export class BrokerParts implements Closable {
     const admission = new SendAdmission(context)
     const sends = openSends({ ...context, admission, locks: this.#locks, putHooks, hooks })
     this.#sends = sends.operation
-    this.#tick.master = { slaves, sends: sends.operation.waits }
+    this.#tick.lead({ slaves, sends: sends.operation.waits, intake: sends.intake })
     this.#take(role, [
       slaves,
       { routes: [masterInfoRoute(context)] },
@@ -352,7 +355,8 @@ export class BrokerParts implements Closable {
     this.#own = new Capabilities([role, ...own])
     assert(!this.#own.tables.some(isReplicated), 'replicated tables exist in all roles')
     this.#all = new Capabilities(capabilities)
-    this.requests = new RequestPipeline(capabilities, (handler, table) => {
+    const { requestGuard } = this.#accessControl
+    this.requests = new RequestPipeline(capabilities, requestGuard, (handler, table) => {
       const sharing = table && this.#context.sharing
       return role.decide(sharing?.inTurn(handler) ?? handler, table)
     })

@@ -1,14 +1,22 @@
 /** The order of a broker's work in one tick of the event loop. */
 import type { QueueTail } from '../../engine/log/queue-tail.ts'
 import type { ThreadedStore } from '../../workers/store/threaded-store.ts'
+import type { SendIntake } from '../remoting/send-intake.ts'
 import type { Transport } from '../remoting/transport.ts'
 import type { LongPolls } from './polling/long-polls.ts'
 import type { Slaves } from './replication/slaves.ts'
 import type { SendWaits } from './send/send-waits.ts'
 
+interface Master {
+  readonly slaves: Slaves
+  readonly sends: SendWaits
+  /** Undefined where the fast path cannot run. */
+  readonly intake: SendIntake | undefined
+}
+
 export class Tick {
   /** Undefined on a slave. */
-  master: { readonly slaves: Slaves; readonly sends: SendWaits } | undefined
+  #master: Master | undefined
   readonly #transport: Transport
   readonly #store: ThreadedStore
   readonly #polls: LongPolls
@@ -29,11 +37,18 @@ export class Tick {
     })
   }
 
+  /** From now on, it also stores sends. */
+  lead(master: Master): void {
+    this.#master = master
+    this.#transport.intake = master.intake
+  }
+
   /** @returns whether it has left work for another tick */
   #run(): boolean {
     const store = this.#store
     const { log } = store
-    // 1. The requests of all connections: sends are appended, and pulls get a response or wait.
+    // 1. The requests of all connections: the intake appends the usual sends, and the routes get
+    //    the rest. Pulls get a response or wait.
     this.#transport.deliverInput()
     const isOpen = store.status === 'open'
     // 2. One write for all messages, also for those that the broker has made itself.
@@ -42,11 +57,11 @@ export class Tick {
     this.#written = undefined
     if (queues !== undefined) {
       // 3. Replicas get the new bytes first, because sends may wait for them.
-      this.master?.slaves.feed(log.writtenOffset)
+      this.#master?.slaves.feed(log.writtenOffset)
       // 4. Waiting consumers get the messages from the log, before their queues are built.
       if (isOpen) this.#polls.serve(queues)
       // 5. Sends are acknowledged, or begin to wait for the disk and the replicas.
-      this.master?.sends.acknowledgeWritten(log.writtenOffset)
+      this.#master?.sends.acknowledgeWritten(log.writtenOffset)
     }
     // 6. One write for each connection, or one batch for each network thread.
     this.#transport.output.flush()

@@ -284,7 +284,7 @@ export class SocketConnection
   }
 
   onBurst(buffer: Buffer, start: number, end: number): number {
-    const { burst } = this.#host.routes
+    const burst = this.#host.transport?.intake?.takeBurst ?? this.#host.routes.burst
     if (burst === undefined || this.#paused !== 0 || this.#discarding || this.#isGuest) return start
     const taken = burst(buffer, start, end, this)
     if (taken > start) this.#frameCount += 1

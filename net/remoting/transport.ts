@@ -7,6 +7,7 @@
 import { setImmediate } from '../../engine/base/real-timers.ts'
 import { KIB, MIB } from '../../engine/base/units.ts'
 import type { InputHandler } from './client-socket.ts'
+import type { SendIntake } from './send-intake.ts'
 import { SharedOutput } from './shared-output.ts'
 
 export const BATCH_BYTES = MIB
@@ -29,6 +30,8 @@ export class Transport {
   readonly sources = new Set<InputSource>()
   /** The sockets of the event loop read into it. It is the start of the batch's buffer. */
   readonly receiveBuffer: Buffer
+  /** Gets all input first. Undefined unless a master has a fast path. */
+  intake: SendIntake | undefined
   /** Calls {@link deliverInput}, and flushes the output. @returns whether work is left */
   tick = (): boolean => {
     this.deliverInput()

@@ -71,7 +71,6 @@ export class DrivenBroker implements AsyncDisposable {
       {
         route: (code) => parts.requests.routes.get(code),
         hot: (frame, connection) => parts.requests.hot(frame, connection) ?? HotOutcome.DECLINED,
-        ...(network && { burst: parts.requests.burst }),
         nameOf: (connection) => parts.nameOf(connection),
         onClose: (connection) => parts.connectionClosed(connection),
       },

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util'
 import type { Logger } from '../../../engine/base/logger.ts'
 import type { Credentials } from '../../protocol/request-signature.ts'
 import type { Capability } from '../base/capability.ts'
-import type { FrameCheck, RequestCheck, Route } from '../base/routes.ts'
+import type { RequestGuard, Route } from '../base/routes.ts'
 import type { RuntimeRows } from '../base/runtime-rows.ts'
 import type { Table } from '../base/table.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
@@ -36,11 +36,8 @@ export class AccessControl implements Capability {
   readonly routes: readonly Route[]
   readonly decisionRoutes: readonly Route[]
   readonly tables: readonly Table[]
-  /** Missing while access is open to all. */
-  readonly checkRequest?: RequestCheck
-  readonly checkFrame?: FrameCheck
-  /** The fast path of sends asks the same {@link FrameGuard}. */
-  readonly guardsBursts?: boolean
+  /** Undefined while access is open to all. The fast path asks the same {@link FrameGuard}. */
+  readonly requestGuard: RequestGuard | undefined
   readonly #parts: AccessControlParts
   /** By field. A shard gets earlier changes again, which must not bring back a deleted user. */
   readonly #declared = new Map<string, Credentials>()
@@ -61,12 +58,13 @@ export class AccessControl implements Capability {
     this.tables = [userTable(parts, addFirstUsers)]
     addFirstUsers()
     if (!guard.isOn) return
-    this.guardsBursts = true
-    this.checkRequest = (request, connection) => {
-      guard.check(request, connection)
-      parts.slaveAccess.noteRequest(request, connection)
+    this.requestGuard = {
+      passes: (frame, connection) => frameGuard?.passes(frame, connection) ?? false,
+      check: (request, connection) => {
+        guard.check(request, connection)
+        parts.slaveAccess.noteRequest(request, connection)
+      },
     }
-    this.checkFrame = (frame, connection) => frameGuard?.passes(frame, connection) ?? false
     this.#warnWithoutAdministrator()
     this.#warnWithoutAccounts()
   }
@@ -85,7 +83,7 @@ export class AccessControl implements Capability {
   }
 
   runtimeRows(): RuntimeRows {
-    if (this.checkRequest === undefined) return []
+    if (this.requestGuard === undefined) return []
     return [['accessRefused', String(this.#parts.guard.refusedCount)]]
   }
 

@@ -1,10 +1,9 @@
 import type { SnapshotWriter } from '../../metrics/snapshot-writer.ts'
 import type { HealthCheck } from '../../protocol/health.ts'
 import type { Peer } from '../../remoting/peer.ts'
-import type { BurstHandler, HoldingHandler } from '../../remoting/request-routes.ts'
-import type { FrameCheck, HotRoute, RequestCheck, Route } from './routes.ts'
+import type { HoldingHandler } from '../../remoting/request-routes.ts'
+import type { HotRoute, Route } from './routes.ts'
 import type { RuntimeRows } from './runtime-rows.ts'
-import type { SendTaker } from './send-taker.ts'
 import type { Table, TableRound } from './table.ts'
 
 /**
@@ -24,16 +23,6 @@ export interface Capability {
   readonly decisionRoutes?: readonly Route[]
   /** For requests that come for every message. What they decline goes to {@link routes}. */
   readonly hotRoutes?: readonly HotRoute[]
-  /** Handles several frames in one step, before {@link hotRoutes} see them. */
-  readonly takeBurst?: BurstHandler
-  /** The same for the sends of many connections. */
-  readonly sendTaker?: SendTaker | undefined
-  /** Refuses requests of all capabilities, after they were decoded. */
-  readonly checkRequest?: RequestCheck
-  /** Lets frames pass to {@link hotRoutes}. Without it, {@link checkRequest} gets all requests. */
-  readonly checkFrame?: FrameCheck
-  /** Whether `takeBurst` and `sendTaker` obey {@link checkRequest}. If not, they get nothing. */
-  readonly guardsBursts?: boolean
   /**
    * Saved every `flushConsumerOffsetIntervalMs` and at the end, and replicated as their kinds say.
    * Only a capability of all roles has replicated tables. With a keyed table, one shard at a time

@@ -1,9 +1,7 @@
 /**
  * The two ways of a request to its handler: as bytes, for requests that come for every message, and
  * decoded, for all others and for what the byte handlers decline.
- *
- * Access control and rate limits belong in front of both: see {@link RequestCheck} and
- * {@link FrameCheck}. Without a check this is two look-ups by code.
+ * One guard stands before both.
  */
 import { assert } from '../../../engine/base/assert.ts'
 import { checkRequestBody } from '../../protocol/body-limits.ts'
@@ -11,7 +9,6 @@ import { peekRequestCode } from '../../protocol/request-code-peek.ts'
 import type { Connection } from '../../remoting/connection.ts'
 import type { RawFrame } from '../../remoting/frame-splitter.ts'
 import {
-  type BurstHandler,
   type HoldingHandler,
   type HotHandler,
   HotOutcome,
@@ -19,39 +16,23 @@ import {
 } from '../../remoting/request-routes.ts'
 import type { Capability } from './capability.ts'
 import { isKeyed, type KeyedTable } from './keyed-table.ts'
-import type { FrameCheck, RequestCheck } from './routes.ts'
-import type { SendTaker } from './send-taker.ts'
+import type { RequestGuard } from './routes.ts'
 
-type RequestRows = Pick<
-  Capability,
-  | 'routes'
-  | 'decisionRoutes'
-  | 'tables'
-  | 'hotRoutes'
-  | 'takeBurst'
-  | 'sendTaker'
-  | 'checkRequest'
-  | 'checkFrame'
-  | 'guardsBursts'
->
+type RequestRows = Pick<Capability, 'routes' | 'decisionRoutes' | 'tables' | 'hotRoutes'>
 
 export class RequestPipeline {
   /** By request code. */
   readonly routes: ReadonlyMap<number, HoldingHandler>
   readonly #hotRoutes: ReadonlyMap<number, HotHandler>
-  readonly #frameChecks: readonly FrameCheck[]
-  /** Takes nothing when a check does not hold in bursts. */
-  readonly burst: BurstHandler
-  readonly sendTaker: SendTaker | undefined
+  readonly #guard: RequestGuard | undefined
 
   /** @param decide wraps the handlers of {@link Capability.decisionRoutes} */
   constructor(
     capabilities: readonly RequestRows[],
+    guard: RequestGuard | undefined,
     decide: (handler: RequestHandler, table: KeyedTable | undefined) => RequestHandler,
   ) {
-    const checking = capabilities.filter(({ checkRequest }) => checkRequest !== undefined)
-    const checks = checking.flatMap(({ checkRequest }) => checkRequest ?? [])
-    this.#frameChecks = checking.flatMap(({ checkFrame }) => checkFrame ?? [])
+    this.#guard = guard
     const routes = capabilities.flatMap(({ routes: plain = [], decisionRoutes, tables = [] }) => [
       ...plain,
       ...(decisionRoutes ?? []).map(([code, handler]) => {
@@ -59,30 +40,23 @@ export class RequestPipeline {
       }),
     ])
     const hotRoutes = capabilities.flatMap((capability) => capability.hotRoutes ?? [])
-    this.routes = tableOf(routes.map(([code, handler]) => [code, checked(handler, checks)]))
-    const canCheckFrames = this.#frameChecks.length === checking.length
-    this.#hotRoutes = tableOf(canCheckFrames ? hotRoutes : [])
-    const canCheckBursts = checking.every(({ guardsBursts }) => guardsBursts === true)
-    const taker = canCheckBursts ? capabilities.find(({ takeBurst }) => takeBurst) : undefined
-    this.burst = taker?.takeBurst?.bind(taker) ?? ((_buffer, start) => start)
-    this.sendTaker = taker?.sendTaker
+    this.routes = tableOf(routes.map(([code, handler]) => [code, checked(handler, guard)]))
+    this.#hotRoutes = tableOf(hotRoutes)
   }
 
   /** Offers a frame to the handler that reads it in place. */
   hot(frame: RawFrame, connection: Connection): HotOutcome {
     const handler = this.#hotRoutes.get(peekRequestCode(frame))
     if (handler === undefined) return HotOutcome.DECLINED
-    for (const check of this.#frameChecks) {
-      if (!check(frame, connection)) return HotOutcome.DECLINED
-    }
+    if (this.#guard?.passes(frame, connection) === false) return HotOutcome.DECLINED
     return handler(frame, connection)
   }
 }
 
-function checked(handler: HoldingHandler, checks: readonly RequestCheck[]): HoldingHandler {
+function checked(handler: HoldingHandler, guard: RequestGuard | undefined): HoldingHandler {
   const handle: HoldingHandler = (request, connection) => {
     checkRequestBody(request)
-    for (const check of checks) check(request, connection)
+    guard?.check(request, connection)
     return handler(request, connection)
   }
   return Object.assign(handle, { borrowsBody: handler.borrowsBody })

@@ -10,14 +10,10 @@ export type Route<Handler = RequestHandler> = readonly [code: GuardedCode, handl
 /** A request code and the handler that sees its frames before they are decoded. */
 export type HotRoute = readonly [code: number, handler: HotHandler]
 
-/**
- * Whether a frame may go to a {@link HotHandler}. Otherwise it is decoded, and the
- * {@link RequestCheck} of the same capability decides.
- */
-export type FrameCheck = (frame: RawFrame, connection: Connection) => boolean
-
-/**
- * Sees every request before its handler does, and throws a `BrokerError` to refuse it. It cannot
- * wait, because later sends of the connection would overtake the request.
- */
-export type RequestCheck = (request: RemotingCommand, connection: Connection) => void
+/** Stands before all routes. It cannot wait, because later sends would overtake the request. */
+export interface RequestGuard {
+  /** Whether a frame may go to a {@link HotHandler}. Otherwise it is decoded and checked. */
+  passes(frame: RawFrame, connection: Connection): boolean
+  /** @throws a `BrokerError` to reject the request */
+  check(request: RemotingCommand, connection: Connection): void
+}

@@ -141,7 +141,8 @@ export class NetworkThread implements SocketThread, InputSource {
     const { scanner, frameGuard, shortcuts } = this.#host.scanUsers ?? {}
     const at = scanner?.memory.positionOf(reports.bytes) ?? 0
     try {
-      shortcuts?.takeSends(reports, this)
+      const { intake } = this.#host.transport
+      if (intake !== undefined) shortcuts?.takeSends(reports, this, intake)
       while (reports.next()) {
         const { kind, count, start, end } = reports
         if (isInput(kind)) scanner?.offerScans(at + start, at + start + count, at + end)

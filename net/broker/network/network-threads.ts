@@ -13,7 +13,6 @@ import type { HandshakeRules } from '../../remoting/tls/handshakes.ts'
 import type { Transport } from '../../remoting/transport.ts'
 import type { Capability } from '../base/capability.ts'
 import type { RuntimeRows } from '../base/runtime-rows.ts'
-import type { SendTaker } from '../base/send-taker.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import { NetworkThread, type ScanUsers, type ThreadHost } from './network-thread.ts'
 import { Shortcuts } from './shortcuts.ts'
@@ -115,10 +114,9 @@ export class NetworkThreads implements SocketMover, Capability, ThreadHost {
     this.#onStart = onStart
   }
 
-  /** @param taker undefined while the broker stores no sends */
-  useScans(users: Omit<ScanUsers, 'shortcuts'>, taker: () => SendTaker | undefined): void {
+  useScans(users: Omit<ScanUsers, 'shortcuts'>): void {
     if (this.#slots.length === 0) return
-    this.scanUsers = { ...users, shortcuts: new Shortcuts(users.scanner, taker) }
+    this.scanUsers = { ...users, shortcuts: new Shortcuts(users.scanner) }
   }
 
   move(socket: Socket, firstBytes: Buffer, rules?: HandshakeRules): MovedSocket | undefined {

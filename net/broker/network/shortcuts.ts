@@ -16,7 +16,7 @@ import { readUint32 } from '../../remoting/big-endian.ts'
 import { encodeFrame } from '../../remoting/command-codec.ts'
 import { HEADER_WORD_AT } from '../../remoting/frame-format.ts'
 import type { RemotingCommand } from '../../remoting/remoting-command.ts'
-import type { OfferedSend, Senders, SendTaker } from '../base/send-taker.ts'
+import type { OfferedSend, Senders, SendIntake } from '../../remoting/send-intake.ts'
 import type { ChannelRecord, RecordBatch } from './channel.ts'
 import { Command, type Commander, INPUT_WINDOW_BYTES, isInput, Report } from './records.ts'
 
@@ -35,17 +35,14 @@ export class Shortcuts {
   readonly #scanner: RequestScanner
   readonly #memory: LinearMemory
   readonly #rowsAt: number
-  readonly #taker: () => SendTaker | undefined
   readonly #send: OfferedSend = { at: 0, end: 0, bornHostAt: 0, bornHostBytes: 0, waitingBytes: 0 }
   /** By the id of a socket. */
   readonly #delayed = new Map<number, () => void>()
 
-  /** @param taker undefined while the broker stores no sends */
-  constructor(scanner: RequestScanner, taker: () => SendTaker | undefined) {
+  constructor(scanner: RequestScanner) {
     this.#scanner = scanner
     this.#memory = scanner.memory
     this.#rowsAt = scanner.memory.allotAt(ROW_COUNT * ROW_BYTES)
-    this.#taker = taker
   }
 
   open(id: number, bornHost: Buffer): void {
@@ -70,22 +67,21 @@ export class Shortcuts {
   }
 
   /** Stores the sends that have a shortcut, and drops them from the batch. */
-  takeSends(batch: RecordBatch<Report>, thread: Commander): void {
-    const taker = this.#taker()
+  takeSends(batch: RecordBatch<Report>, thread: Commander, intake: SendIntake): void {
     // While clients wait to be accepted, connections pause after each read.
-    if (taker === undefined || acceptPriority.isActive || !taker.begin()) return
+    if (acceptPriority.isActive || !intake.begin()) return
     const batchAt = this.#memory.positionOf(batch.bytes)
     const senders = new TakenSends(this, thread)
     while (batch.next()) {
       const { kind, id } = batch
-      if (kind === Report.SEND && this.#take(batch, batchAt, taker)) {
+      if (kind === Report.SEND && this.#take(batch, batchAt, intake)) {
         senders.add(id, batch.count)
         batch.drop()
       } else if (isInput(kind)) {
         this.close(id)
       }
     }
-    taker.end(senders)
+    intake.end(senders)
     batch.rewind()
   }
 
@@ -100,7 +96,7 @@ export class Shortcuts {
   #take(
     { id, count, start, end }: ChannelRecord<Report>,
     batchAt: number,
-    taker: SendTaker,
+    intake: SendIntake,
   ): boolean {
     const { view } = this.#memory
     const row = this.#rowOf(id)
@@ -113,7 +109,7 @@ export class Shortcuts {
     if (!this.#hasRow(id) || send.bornHostBytes === 0) return false
     if (send.waitingBytes + count > WAITING_BYTES_MAX) return false
     this.#scanner.offerScans(send.at, send.end, batchAt + end)
-    if (!taker.take(send)) return false
+    if (!intake.take(send)) return false
     this.#addWaiting(id, count)
     return true
   }

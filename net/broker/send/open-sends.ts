@@ -12,7 +12,7 @@ import { HeldSends } from './held-sends.ts'
 import { SendAcks } from './send-acks.ts'
 import { SendAppender } from './send-appender.ts'
 import { SendBacklog } from './send-backlog.ts'
-import { SendHandler } from './send-handler.ts'
+import { SendHandler, type SendParts } from './send-handler.ts'
 import { SendOperation, type SendOperationParts } from './send-operation.ts'
 import { SendThrottle } from './send-throttle.ts'
 import { SendWaits } from './send-waits.ts'
@@ -22,6 +22,7 @@ const INSTANCE_MAX = 2 ** 32 - 1
 
 export interface SendsParts
   extends Omit<SendOperationParts, 'acks' | 'backlog' | 'config' | 'throttle' | 'waits'>,
+    Pick<SendParts, 'gate'>,
     Pick<FastSendsParts, 'config' | 'frameGuard' | 'hooks'> {
   readonly limits: RateLimits
   readonly logger: Logger

@@ -13,18 +13,18 @@ import { RequestCode } from '../../protocol/request-code.ts'
 import type { Connection } from '../../remoting/connection.ts'
 import { createResponse, isOneway, type RemotingCommand } from '../../remoting/remoting-command.ts'
 import { HELD, type HoldingHandler } from '../../remoting/request-routes.ts'
+import type { SendIntake } from '../../remoting/send-intake.ts'
 import type { Capability } from '../base/capability.ts'
-import { connectionState, currentSigner } from '../base/connection-state.ts'
+import { currentSigner } from '../base/connection-state.ts'
 import type { Durability } from '../base/durability.ts'
 import type { Route } from '../base/routes.ts'
 import { type RuntimeRows, requestQueueRows } from '../base/runtime-rows.ts'
-import type { SendTaker } from '../base/send-taker.ts'
 import type { Allowance } from '../limits/allowance.ts'
 import type { Limiter } from '../limits/limiter.ts'
 import type { RateLimits } from '../limits/rate-limits.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
+import { FastIntake, type FastIntakeParts } from './fast/fast-intake.ts'
 import type { FastSends } from './fast/fast-sends.ts'
-import { GatheredSends } from './fast/gathered-sends.ts'
 import { OnewayQueues, type OnewaySend } from './oneway-queues.ts'
 import type { SendAppender } from './send-appender.ts'
 import type { SendBacklog } from './send-backlog.ts'
@@ -37,10 +37,8 @@ const SEND_CODES = [
   RequestCode.SEND_MESSAGE_V2,
   RequestCode.SEND_BATCH_MESSAGE,
 ]
-/** A request lacks at most its permission and those of the next three, its queue and its hook. */
-const LOOKUPS_MAX = 8
 
-export interface SendParts {
+export interface SendParts extends Pick<FastIntakeParts, 'gate'> {
   readonly config: Pick<BrokerConfig, 'brokerPermission' | 'sendThreadPoolQueueCapacity'>
   readonly operation: SendOperation
   readonly appender: SendAppender
@@ -58,7 +56,7 @@ export class SendHandler implements Capability {
   ])
   /** For the sends of other protocols. */
   readonly operation: SendOperation
-  readonly sendTaker: SendTaker | undefined
+  readonly intake: SendIntake | undefined
   readonly #parts: SendParts
   readonly #oneways: OnewayQueues
 
@@ -66,11 +64,11 @@ export class SendHandler implements Capability {
     this.operation = parts.operation
     this.#parts = parts
     const { fast } = parts
-    this.sendTaker = fast && new GatheredSends({ ...parts, fast, isOpen: () => this.#isFastOpen })
     this.#oneways = new OnewayQueues({
       limits: parts.limits,
       append: (send, allowance) => this.#appendWaiting(send, allowance),
     })
+    this.intake = fast && new FastIntake({ ...parts, fast, oneways: this.#oneways })
     parts.limits.table.onChange((names) => {
       if (names.some(({ direction }) => direction === 'send')) fast?.renewLimits()
     })
@@ -102,22 +100,6 @@ export class SendHandler implements Capability {
     return sendChecks({ config, durability, waits: this.operation.waits })
   }
 
-  /** Offers the requests at the start of received bytes to the fast path. */
-  takeBurst(buffer: Buffer, start: number, end: number, connection: Connection): number {
-    const { backlog, fast, durability } = this.#parts
-    if (fast === undefined || !this.#isFastOpen) return start
-    const state = connectionState(connection)
-    let at = start
-    for (let lookups = 0; lookups < LOOKUPS_MAX && !backlog.isFull(state.waitingBytes); ) {
-      const next = fast.take(buffer, at, end, connection, durability.isWaitedFor)
-      const hasTaken = next > at
-      at = next
-      lookups = hasTaken ? 0 : lookups + 1
-      if (!fast.mayContinue(hasTaken)) break
-    }
-    return at
-  }
-
   /** Forgets all topics, because their checks depend on settings. */
   onSettingsChange(): void {
     this.operation.admission.forget()
@@ -133,12 +115,6 @@ export class SendHandler implements Capability {
   close(): void {
     this.#oneways.close()
     this.operation.waits.close()
-  }
-
-  get #isFastOpen(): boolean {
-    const { durability } = this.#parts
-    const isRejecting = durability.isWaitedFor && durability.refusal !== undefined
-    return !isRejecting && this.#oneways.stalledCount === 0
   }
 
   get #fastCount(): number {

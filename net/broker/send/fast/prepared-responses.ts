@@ -4,8 +4,8 @@ import { decodeFrame } from '../../../remoting/command-codec.ts'
 import type { Connection } from '../../../remoting/connection.ts'
 import { HEADER_AT, HEADER_WORD_AT, serializeTypeOf } from '../../../remoting/frame-format.ts'
 import type { RemotingCommand } from '../../../remoting/remoting-command.ts'
+import type { Senders } from '../../../remoting/send-intake.ts'
 import { OUTPUT_CHUNK_BYTES } from '../../../remoting/shared-output.ts'
-import type { Senders } from '../../base/send-taker.ts'
 
 /** Room for about as many responses as may wait (`sendThreadPoolQueueCapacity`). */
 const HALF_BYTES = 2 * MIB

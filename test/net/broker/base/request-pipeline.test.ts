@@ -5,8 +5,7 @@
 import { expect, test } from 'vitest'
 import { BrokerError } from '../../../../net/broker/base/broker-error.ts'
 import { RequestPipeline } from '../../../../net/broker/base/request-pipeline.ts'
-import type { HotRoute, Route } from '../../../../net/broker/base/routes.ts'
-import type { Connection } from '../../../../net/remoting/connection.ts'
+import type { HotRoute, RequestGuard, Route } from '../../../../net/broker/base/routes.ts'
 import { RemotingClient } from '../../../../net/remoting/remoting-client.ts'
 import {
   createRequest,
@@ -39,8 +38,11 @@ async function ask(pipeline: RequestPipeline, user: string): Promise<RemotingCom
   }
 }
 
-function pipelineOf(capabilities: ConstructorParameters<typeof RequestPipeline>[0]) {
-  return new RequestPipeline(capabilities, (handler) => handler)
+function pipelineOf(
+  capabilities: ConstructorParameters<typeof RequestPipeline>[0],
+  guard?: RequestGuard,
+) {
+  return new RequestPipeline(capabilities, guard, (handler) => handler)
 }
 
 test('a frame goes to the byte handler first, and is decoded when that declines it', async () => {
@@ -59,14 +61,12 @@ test('a frame goes to the byte handler first, and is decoded when that declines 
 
 test('a check sees every request before all handlers, and refuses it with its code', async () => {
   const hotRoute: HotRoute = [CODE, () => expect.unreachable('nobody has checked this')]
-  const pipeline = pipelineOf([
-    { routes: [route], hotRoutes: [hotRoute] },
-    {
-      checkRequest: ({ extFields }) => {
-        if (extFields.get('user') !== 'anna') throw new BrokerError(REFUSED, 'no permission')
-      },
+  const pipeline = pipelineOf([{ routes: [route], hotRoutes: [hotRoute] }], {
+    passes: () => false,
+    check: ({ extFields }) => {
+      if (extFields.get('user') !== 'anna') throw new BrokerError(REFUSED, 'no permission')
     },
-  ])
+  })
   expect(await ask(pipeline, 'anna')).toMatchObject({ code: 0, remark: 'decoded' })
   expect(await ask(pipeline, 'mallory')).toMatchObject({ code: REFUSED, remark: 'no permission' })
 })
@@ -74,15 +74,4 @@ test('a check sees every request before all handlers, and refuses it with its co
 test('a code with two handlers is a mistake', () => {
   const rows = { routes: [route] }
   expect(() => pipelineOf([rows, rows])).toThrow('request code 10 has one handler')
-})
-
-test('bursts reach their handler only when every check holds in them', () => {
-  const takeBurst = (_buffer: Buffer, _start: number, end: number) => end
-  const taken = (...checks: readonly { readonly guardsBursts?: boolean }[]) => {
-    const checking = checks.map((check) => ({ ...check, checkRequest: () => undefined }))
-    const { burst } = pipelineOf([{ takeBurst }, ...checking])
-    return burst(Buffer.alloc(9), 0, 9, {} as Connection)
-  }
-  expect([taken(), taken({ guardsBursts: true })]).toEqual([9, 9])
-  expect([taken({}), taken({ guardsBursts: true }, {})]).toEqual([0, 0])
 })

@@ -11,7 +11,6 @@ import { KIB, MIB } from '../../../../engine/base/units.ts'
 import { fileAccess } from '../../../../engine/file/file-access.ts'
 import { hostOf } from '../../../../engine/format/host.ts'
 import { decodeMessage } from '../../../../engine/format/stored-message.ts'
-import type { OfferedSend, Senders } from '../../../../net/broker/base/send-taker.ts'
 import {
   ChannelReader,
   ChannelRecord,
@@ -21,7 +20,7 @@ import {
 import { type Command, Report } from '../../../../net/broker/network/records.ts'
 import { ROW_COUNT, Shortcuts } from '../../../../net/broker/network/shortcuts.ts'
 import type { BrokerOptions } from '../../../../net/broker/options/broker-config.ts'
-import { GatheredSends } from '../../../../net/broker/send/fast/gathered-sends.ts'
+import { FastIntake } from '../../../../net/broker/send/fast/fast-intake.ts'
 import { AdminClient } from '../../../../net/client/admin/index.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { signRequest } from '../../../../net/protocol/request-signature.ts'
@@ -30,6 +29,7 @@ import { RequestScanner } from '../../../../net/protocol/scanner/request-scanner
 import { encodeFrame } from '../../../../net/remoting/command-codec.ts'
 import type { RemotingCommand } from '../../../../net/remoting/remoting-command.ts'
 import type { ConnectionOptions } from '../../../../net/remoting/remoting-options.ts'
+import type { OfferedSend, Senders } from '../../../../net/remoting/send-intake.ts'
 import type { SocketConnection } from '../../../../net/remoting/socket-connection.ts'
 import { BATCH_BYTES } from '../../../../net/remoting/transport.ts'
 import { DrivenBroker } from '../../../helpers/driven-broker.ts'
@@ -48,12 +48,12 @@ const SYNC = { flush: 'sync', syncFlushTimeoutMs: 60_000 } as const
 /** A sweep closes all shortcuts, once per second. */
 const TRY_COUNT = 50
 
-let offers: MockInstance<GatheredSends['take']>
+let offers: MockInstance<FastIntake['take']>
 let lastOpaque = 0
 const takenCount = () => offers.mock.results.filter(({ value }) => value === true).length
 
 beforeEach(() => {
-  offers = vi.spyOn(GatheredSends.prototype, 'take')
+  offers = vi.spyOn(FastIntake.prototype, 'take')
 })
 afterEach(() => void vi.restoreAllMocks())
 
@@ -308,7 +308,7 @@ describe.skipIf(fileAccess() === 'portable')('of a batch', () => {
     const waiting: Senders[] = []
     const take = ({ at, end }: OfferedSend) => end - at !== 2
     const taker = { begin: () => true, take, end: (senders: Senders) => void waiting.push(senders) }
-    const shortcuts = new Shortcuts(new RequestScanner(memory), () => taker)
+    const shortcuts = new Shortcuts(new RequestScanner(memory))
     const thread = { record: new ChannelRecord<Command>(), command: () => undefined }
     const channel = createChannel()
     const writer = new ChannelWriter<Report>(channel, () => undefined)
@@ -319,7 +319,7 @@ describe.skipIf(fileAccess() === 'portable')('of a batch', () => {
       for (const report of reports) writer.write(new ChannelRecord<Report>().as(...report))
       writer.publish()
       const batch = reader.read(buffer)!
-      shortcuts.takeSends(batch, thread)
+      shortcuts.takeSends(batch, thread, { ...taker, takeBurst: () => 0 })
       const left: number[] = []
       while (batch.next()) left.push(batch.id)
       return left

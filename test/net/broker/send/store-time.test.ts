@@ -13,10 +13,10 @@ const FRAME = javaSendFrame({})
 const SEND_BACK = RequestCode.CONSUMER_SEND_MSG_BACK
 
 const REQUESTS = {
-  'a send on the fast path': ({ connection, memory, parts }: WiredBroker) => {
+  'a send on the fast path': ({ connection, memory, transport }: WiredBroker) => {
     const start = memory.allotAt(2 * FRAME.length)
     const end = start + FRAME.copy(memory.bytes, start)
-    expect(parts.requests.burst(memory.bytes, start, end, connection)).toBe(end)
+    expect(transport.intake!.takeBurst(memory.bytes, start, end, connection)).toBe(end)
   },
   'a send on the slow path': (broker: WiredBroker) => broker.decode(FRAME),
   'a retry': ({ connection, parts }: WiredBroker) => {

@@ -91,15 +91,15 @@ async function expectSameBytes(setup: Setup, random: SeededRandom): Promise<numb
 
 /** Offers frames to the fast path as a connection does. @returns how many it has declined */
 async function receive(broker: WiredBroker, frames: readonly Buffer[], random: SeededRandom) {
-  const { memory, parts, connection } = broker
+  const { memory, transport, connection } = broker
   const whole = Buffer.concat(frames)
   const start = placeAtEnd(memory, whole, random.bytes(16))
   const end = start + whole.length
   const unfinished = start + random.below(frames[0]!.length)
-  expect(parts.requests.burst(memory.bytes, start, unfinished, connection)).toBe(start)
+  expect(transport.intake!.takeBurst(memory.bytes, start, unfinished, connection)).toBe(start)
   let declined = 0
   for (let at = start; at < end; ) {
-    at = parts.requests.burst(memory.bytes, at, end, connection)
+    at = transport.intake!.takeBurst(memory.bytes, at, end, connection)
     if (at === end) break
     const frame = memory.bytes.subarray(at, at + 4 + memory.bytes.readInt32BE(at))
     await broker.decode(frame)

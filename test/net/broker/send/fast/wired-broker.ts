@@ -21,6 +21,7 @@ import {
   type Requester,
 } from '../../../../../net/remoting/request-dispatcher.ts'
 import { NO_TLS } from '../../../../../net/remoting/tls/load-tls.ts'
+import { Transport } from '../../../../../net/remoting/transport.ts'
 import { DrivenStore } from '../../../../helpers/driven-store.ts'
 import { type TemporaryFolder, temporaryFolder } from '../../../../helpers/temporary-folder.ts'
 import { rawFrameOf } from '../../../raw-frame.ts'
@@ -30,6 +31,7 @@ import { rawFrameOf } from '../../../raw-frame.ts'
  * the same requests.
  */
 export class WiredBroker implements AsyncDisposable {
+  readonly transport = new Transport()
   readonly store: DrivenStore
   readonly parts: BrokerParts
   readonly connection: Requester
@@ -42,6 +44,7 @@ export class WiredBroker implements AsyncDisposable {
     const { config } = parseBrokerConfig({ defaults: options })
     this.store = new DrivenStore(nodeFileSystem(), this.#folder.path, config.store)
     this.parts = new BrokerParts({
+      transport: this.transport,
       settings: new BrokerSettings(config),
       store: this.store.asThreaded,
       client: new RemotingClient({}),

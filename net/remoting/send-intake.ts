@@ -1,5 +1,6 @@
-/** Sends that reach the fast path without their connections, see network/shortcuts.ts. */
-import type { RemotingCommand } from '../../remoting/remoting-command.ts'
+/** The entry of a broker's fast path. What it does not take goes to the routes. */
+import type { RemotingCommand } from './remoting-command.ts'
+import type { BurstHandler } from './request-routes.ts'
 
 /** The connections of the sends that were taken together. Each gets one response, in that order. */
 export interface Senders {
@@ -19,8 +20,13 @@ export interface OfferedSend {
   waitingBytes: number
 }
 
-export interface SendTaker {
-  /** @returns false when no send can be taken at the moment */
+export interface SendIntake {
+  /** For the sends of one connection. */
+  readonly takeBurst: BurstHandler
+  /**
+   * These three are for the sends of many, which pass their connections by.
+   * @returns false when no send can be taken at the moment
+   */
   begin(): boolean
   /** @returns false when the send is left to its connection */
   take(send: OfferedSend): boolean

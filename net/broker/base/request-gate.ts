@@ -21,14 +21,12 @@ export class RequestGate {
       this.#held?.add(connection)
       return HELD
     }
-    const { hot, burst } = routes
+    const { hot } = routes
     return {
       ...routes,
       route: (code) => (this.isOpen ? routes.route(code) : hold),
       hot: (frame, connection) =>
         this.isOpen && hot ? hot(frame, connection) : HotOutcome.DECLINED,
-      burst: (buffer, start, end, connection) =>
-        this.isOpen && burst ? burst(buffer, start, end, connection) : start,
       onClose: (connection, reason) => {
         this.#held?.delete(connection)
         routes.onClose?.(connection, reason)
