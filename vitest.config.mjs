@@ -178,17 +178,17 @@ export default defineConfig({
           setupFiles: [...unit.setupFiles, 'dist/test/helpers/stand-in-setup.js'],
         },
       },
-      {
-        // With all sockets in network threads. Runs with the slow tests.
+      ...Object.entries({ threads: '2', moving: 'auto' }).map(([name, setting]) => ({
+        // With all sockets in network threads, or on the move. Runs with the slow tests.
         test: {
           ...unit,
-          name: 'threads',
+          name,
           maxWorkers: WAITING_WORKERS,
           include: SOCKET_TESTS.map(patternOf),
-          env: { ...unit.env, AGENA_NETWORK_THREADS: '2' },
+          env: { ...unit.env, AGENA_NETWORK_THREADS: setting },
           setupFiles: [THREADS_SETUP, ...unit.setupFiles],
         },
-      },
+      })),
       {
         // Tests that start programs of their own, run benchmarks, or take several seconds alone.
         test: {

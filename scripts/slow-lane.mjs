@@ -7,6 +7,6 @@ nameMissingPackages('slow')
 
 const [node, , ...flags] = process.argv
 const runner = new URL('../node_modules/vitest/vitest.mjs', import.meta.url)
-const projects = ['slow', 'stand-in', 'threads'].map((name) => `--project=${name}`)
+const projects = ['slow', 'stand-in', 'threads', 'moving'].map((name) => `--project=${name}`)
 process.argv = [node, runner.pathname, 'run', ...projects, ...flags]
 await import(runner.href)

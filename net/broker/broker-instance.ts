@@ -149,12 +149,14 @@ export class BrokerInstance extends Lifecycle implements Instance {
     this.#nameServers = nameServersOf(this.config, logger)
     this.#web = this.attach(new BrokerWeb(logger))
     this.#transport = new Transport(store.log.memory?.allot(BATCH_BYTES))
+    const withoutCertificate = this.config.grpcServerEnable ? 'possible' : 'none'
     const network = {
       transport: this.#transport,
       logger,
       isShard: extras.shardLink !== undefined,
-      onStart: () => store.preparePages(),
-    }
+      tls: tls.server === undefined ? withoutCertificate : 'configured',
+      onMeasured: (areLoaded: boolean) => store.preparePages(areLoaded),
+    } as const
     this.#threads = this.attach(NetworkThreads.of(this.config.networkThreads, network))
     // Requests may change settings as soon as the broker listens, which is before it is open.
     settings.onChange(() => this.#registration?.changed())
@@ -305,6 +307,7 @@ export class BrokerInstance extends Lifecycle implements Instance {
         logger: this.#logger,
       })
     }
+    await this.#threads.whenStarted()
     const server = await this.#listen(fixedPort)
     this.#server = server
     this.#settings.listensOn(server.port)

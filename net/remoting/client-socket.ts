@@ -11,7 +11,8 @@ export interface Receiver {
   receive(buffer: Buffer, length: number): void
 }
 
-export interface InputHandler {
+/** As a {@link Receiver}, it gets the reads of the event loop that way. */
+export interface InputHandler extends Partial<Receiver> {
   /** Gets a connection's part of a batch. The bytes may be overwritten when this returns. */
   onInput(buffer: Buffer, start: number, end: number): void
   /** Input has arrived for a paused socket, and waits in its `readableLength`. */
@@ -29,10 +30,19 @@ export interface ClientSocket extends Duplex {
   setTimeout(idleMs: number, onIdle: () => void): this
 }
 
-/** It emits `ready` when it can be used, after its TLS handshake. */
+/**
+ * A socket that a network thread may serve, now or later. It emits `ready` when it can be used,
+ * after its TLS handshake.
+ */
 export interface MovedSocket extends ClientSocket {
   /** Like `writable`, from a field: the state of a stream is rarely in the processor's cache. */
   readonly takesOutput: boolean
+  /** Whether output goes through {@link sendPieces}, instead of the descriptor and the stream. */
+  readonly takesPieces: boolean
+  /** For a write of this moment; -1 unless the event loop serves it. */
+  readonly descriptor: number
+  /** Its writer adds the output. */
+  readonly traffic: { byteCount: number }
   /** Gives all input to `handler`, while the stream is not paused. */
   readInto(handler: InputHandler): void
   /** Lets its thread scan the input as frames of remoting. */
@@ -55,9 +65,9 @@ export interface MovedSocket extends ClientSocket {
 
 export interface SocketMover {
   /**
-   * Moves an open socket that has read nothing but `firstBytes`, and destroys the original.
+   * Takes an open socket that has read nothing but `firstBytes`, and destroys the original.
    * @param rules of its TLS handshake; undefined for a plain socket
-   * @returns undefined when it stays on the event loop
+   * @returns undefined when it stays on the event loop for good
    */
   move(socket: Socket, firstBytes: Buffer, rules?: HandshakeRules): MovedSocket | undefined
 }

@@ -67,7 +67,7 @@ export class ConnectionOutput implements Flushable, Reservation {
   #writtenCount = 0
   #released = false
   readonly #socket: ClientSocket
-  /** The same, if a network thread serves it. */
+  /** The same, if a network thread may serve it. */
   readonly #moved: MovedSocket | undefined
   /** Valid while the socket is writable. */
   readonly #descriptor: number
@@ -210,10 +210,12 @@ export class ConnectionOutput implements Flushable, Reservation {
       this.#shared.close()
       return
     }
-    const isWritable = (this.#moved?.takesOutput ?? this.#socket.writable) && !this.#released
-    const isLocal = isWritable && this.#moved === undefined
+    const moved = this.#moved
+    if (moved !== undefined) moved.traffic.byteCount += bytes
+    const isWritable = (moved?.takesOutput ?? this.#socket.writable) && !this.#released
+    const isLocal = isWritable && moved?.takesPieces !== true
     const taken = isLocal && isNext ? this.#offer(first) : 0
-    if (taken === bytes || (isWritable && this.#moved?.sendPieces(first, this.#onWritten))) {
+    if (taken === bytes || (isWritable && !isLocal && moved?.sendPieces(first, this.#onWritten))) {
       this.#clear(first, callListener)
       this.#noteWritten(bytes)
       return
@@ -267,7 +269,7 @@ export class ConnectionOutput implements Flushable, Reservation {
       ranges.add(piece.buffer, piece.start, piece.lengthBytes, piece.isCopied)
     }
     try {
-      return this.#sendRanges(this.#descriptor, ranges)
+      return this.#sendRanges(this.#moved?.descriptor ?? this.#descriptor, ranges)
     } finally {
       ranges.clear()
     }

@@ -114,7 +114,7 @@ export class Entrance {
     return undefined
   }
 
-  /** @returns undefined unless a network thread takes the socket */
+  /** @returns undefined unless a network thread may serve the socket */
   #move(socket: Socket, bytes: Buffer, handshakes?: Handshakes): ClientSocket | undefined {
     const moved = this.#config.threads?.move(socket, bytes, handshakes?.rules)
     if (moved === undefined) return undefined

@@ -74,7 +74,7 @@ export class SocketConnection
 
   readonly #host: ConnectionHost
   readonly #socket: ClientSocket
-  /** The same, if a network thread serves it. */
+  /** The same, if a network thread may serve it. */
   readonly #moved: MovedSocket | undefined
   readonly #splitter: FrameSplitter
   readonly #output: ConnectionOutput

@@ -30,20 +30,17 @@ interface SocketWithHandle {
   _peername: object | undefined
 }
 
-interface HandleOptions extends SocketConstructorOpts {
-  handle: Handle
-  onread: OnReadOpts
-}
-
 /**
  * A socket that takes over the connection of `accepted` (accepted with `pauseOnConnect`) and reads
  * into `onread.buffer`; undefined when the peer is gone already.
  */
 export function readIntoBuffer(accepted: Socket, onread: OnReadOpts): Socket | undefined {
   const handle = takeHandle(accepted)
-  if (handle === null) return undefined
-  const options: HandleOptions = { handle, onread }
-  return new Socket(options)
+  return handle === null ? undefined : attachHandle(handle, { onread })
+}
+
+export function attachHandle(handle: DetachedHandle, options: { onread: OnReadOpts }): Socket {
+  return new Socket({ ...options, handle } as SocketConstructorOpts)
 }
 
 /** Destroys an open socket, and keeps its connection for another thread. */

@@ -48,6 +48,7 @@ export class DrivenBroker implements AsyncDisposable {
     const { config } = parseBrokerConfig({ defaults })
     const store = new DrivenStore(nodeFileSystem(), folder.path, config.store, extras.logger)
     const network = extras.hasThread === true ? networkOf(store) : undefined
+    await network?.threads.whenStarted()
     const parts = new BrokerParts({
       ...network,
       settings: new BrokerSettings(config),
@@ -119,6 +120,6 @@ export class DrivenBroker implements AsyncDisposable {
 
 function networkOf({ log }: DrivenStore) {
   const transport = new Transport(log.memory?.allot(BATCH_BYTES))
-  const plan = { count: 1, localCount: 0, sharedCount: 0 }
+  const plan = { count: 1, followsLoad: false }
   return { transport, threads: new NetworkThreads(plan, { transport, logger: silentLogger }) }
 }

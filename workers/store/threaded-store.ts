@@ -403,8 +403,8 @@ export class ThreadedStore extends Lifecycle {
    * @internal From now on, the flush thread allocates the log's next pages of the page cache.
    * Writes then take less time, and all threads up to a tenth more: it is for spare cores.
    */
-  preparePages(): void {
-    this.#state.preparePages()
+  preparePages(isOn: boolean): void {
+    this.#state.preparePages(isOn)
   }
 
   /**

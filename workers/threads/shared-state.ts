@@ -156,8 +156,8 @@ export class SharedState {
   }
 
   /** @internal For the event loop. */
-  preparePages(): void {
-    Atomics.store(this.#words, Words.PREPARES_PAGES, 1)
+  preparePages(isOn: boolean): void {
+    Atomics.store(this.#words, Words.PREPARES_PAGES, Number(isOn))
   }
 
   get isReputIdle(): boolean {

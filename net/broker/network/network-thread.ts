@@ -1,4 +1,5 @@
 /** One network thread, as the event loop sees it from its start until its exit. */
+import { closeSync } from 'node:fs'
 import type { Socket } from 'node:net'
 import type { Worker } from 'node:worker_threads'
 import { deferred } from '../../../engine/base/deferred.ts'
@@ -9,10 +10,12 @@ import { openPipe } from '../../../engine/file/posix.ts'
 import { storeThreadOptions } from '../../../workers/threads/thread-script.ts'
 import type { RequestScanner } from '../../protocol/scanner/request-scanner.ts'
 import type { HandshakeRules } from '../../remoting/tls/handshakes.ts'
-import type { InputSource, Transport } from '../../remoting/transport.ts'
+import { BATCH_BYTES, type InputSource, type Transport } from '../../remoting/transport.ts'
 import type { FrameGuard } from '../access/frames/frame-guard.ts'
 import type { SigningKey } from '../access/frames/key-table.ts'
 import { ChannelReader, ChannelRecord, ChannelWriter, createChannel } from './channel.ts'
+import type { MovableSocket, SocketThread } from './movable-socket.ts'
+import type { ThreadLoad } from './placement.ts'
 import {
   type Adoption,
   type Command,
@@ -23,13 +26,15 @@ import {
   type TlsStart,
 } from './records.ts'
 import type { Shortcuts } from './shortcuts.ts'
-import { type SocketThread, ThreadSocket } from './thread-socket.ts'
 import { closePipe, listenTo, type WakePipe, wake } from './wake-pipe.ts'
 
 const SCRIPT = new URL('./network-worker.js', import.meta.url)
 /** Commands that found the channel full are offered again after this time. */
 const RETRY_MS = 1
 const EXITED = 'its network thread has exited'
+
+/** Ids are never reused, so a late command cannot reach another client. */
+let lastId = 0
 
 /** The parts of a broker that use the scans of its threads. */
 export interface ScanUsers {
@@ -46,10 +51,12 @@ export interface ThreadHost {
   readonly scanUsers: ScanUsers | undefined
 }
 
-export class NetworkThread implements SocketThread, InputSource {
+export class NetworkThread implements SocketThread, InputSource, ThreadLoad {
   readonly record = new ChannelRecord<Command>()
-  /** Whether it has got as far as to report anything. */
   hasStarted = false
+  hasExited = false
+  busyShare = 0
+  sessionCount = 0
   readonly #host: ThreadHost
   readonly #worker: Worker
   readonly #pipes: WakePipe[] = []
@@ -58,7 +65,7 @@ export class NetworkThread implements SocketThread, InputSource {
   readonly #commands: ChannelWriter<Command>
   /** The limits of unsent output bound them. */
   readonly #waiting: ChannelRecord<Command>[] = []
-  readonly #sockets = new Map<number, ThreadSocket>()
+  readonly #sockets = new Map<number, MovableSocket>()
   readonly #postedRules = new Map<TlsStart['protocol'], HandshakeRules>()
   readonly #loaded = deferred<void>()
   #postedKeys: readonly SigningKey[] | undefined
@@ -68,7 +75,6 @@ export class NetworkThread implements SocketThread, InputSource {
   /** Whether the next command needs no call of its own to be published. */
   #isPublishing = false
   #retryTimer: NodeJS.Timeout | undefined
-  #hasExited = false
 
   /**
    * @param onExit is called before its sockets are closed
@@ -84,10 +90,11 @@ export class NetworkThread implements SocketThread, InputSource {
       const options = { ...storeThreadOptions(name), workerData: setup }
       this.#listener = listenTo(reportPipe, host.transport.schedule)
       this.#commands = new ChannelWriter(setup.commands, () => {
-        if (!this.#hasExited) wake(commandPipe)
+        if (!this.hasExited) wake(commandPipe)
       })
       this.#worker = startThread(SCRIPT, options, (failure) => {
         this.#release()
+        this.#closeReturned()
         onExit(describeError(failure ?? 'exit code 0'))
         for (const socket of this.#sockets.values()) socket.onClosed(EXITED)
         this.#sockets.clear()
@@ -107,22 +114,27 @@ export class NetworkThread implements SocketThread, InputSource {
     return this.#host.scanUsers?.shortcuts
   }
 
-  /** Time in which it has worked since the last call. A wait for the event loop does not count. */
-  takeBusyMs(): number {
+  /** Resolves when it has started or exited. */
+  get loaded(): Promise<void> {
+    return this.#loaded.promise
+  }
+
+  /** Ends a round. Its start and its waits for the event loop do not count as work. */
+  measure(roundMs: number): number {
     const { active } = this.#worker.performance.eventLoopUtilization()
     const busyMs = Math.max(0, active - this.#countedMs)
     this.#countedMs += busyMs
-    return busyMs
+    this.busyShare = this.hasStarted ? Math.min(1, busyMs / roundMs) : 0
+    return this.busyShare
   }
 
-  /** @param rules undefined for a plain socket */
-  adopt(id: number, accepted: Socket, firstBytes: Buffer, rules?: HandshakeRules): ThreadSocket {
-    const socket = new ThreadSocket(id, accepted, rules !== undefined, this)
+  /** @param handshake for an encrypted socket */
+  adopt(socket: MovableSocket, handshake?: { firstBytes: Buffer; rules: HandshakeRules }): void {
+    const id = ++lastId
     this.#sockets.set(id, socket)
-    if (rules === undefined) socket.push(Buffer.from(firstBytes))
-    const tls = rules && this.#tlsStart(firstBytes, rules)
-    this.#worker.postMessage({ id, descriptor: socket.descriptor, tls } satisfies Adoption)
-    return socket
+    if (socket.encrypted) this.sessionCount += 1
+    const tls = handshake && this.#tlsStart(handshake.firstBytes, handshake.rules)
+    this.#worker.postMessage({ id, descriptor: socket.enter(this, id), tls } satisfies Adoption)
   }
 
   command(record: ChannelRecord<Command>): void {
@@ -136,8 +148,6 @@ export class NetworkThread implements SocketThread, InputSource {
     this.#isPublishing = true
     const reports = this.#reports.read(buffer)
     if (reports === undefined) return
-    if (!this.hasStarted) this.#loaded.resolve()
-    this.hasStarted = true
     const { scanner, frameGuard, shortcuts } = this.#host.scanUsers ?? {}
     const at = scanner?.memory.positionOf(reports.bytes) ?? 0
     try {
@@ -173,17 +183,31 @@ export class NetworkThread implements SocketThread, InputSource {
   }
 
   #release(): void {
-    this.#hasExited = true
+    this.hasExited = true
     this.#host.transport.sources.delete(this)
     this.#loaded.resolve()
     this.#listener?.destroy()
     for (const pipe of this.#pipes) closePipe(pipe)
   }
 
+  /** The descriptors in the last reports have no other owner. */
+  #closeReturned(): void {
+    const reports = this.#reports.read(Buffer.allocUnsafeSlow(BATCH_BYTES))
+    while (reports?.next() === true) {
+      if (reports.kind === Report.RETURNED && reports.count >= 0) closeSync(reports.count)
+    }
+  }
+
   #deliver(report: ChannelRecord<Report>): void {
     const socket = this.#sockets.get(report.id)
-    if (report.kind === Report.CLOSED) this.#sockets.delete(report.id)
-    else if (report.kind === Report.WAITED) this.#countedMs += report.count
+    if (report.kind === Report.CLOSED) {
+      this.#sockets.delete(report.id)
+      if (socket?.encrypted === true) this.sessionCount -= 1
+    } else if (report.kind === Report.STARTED) {
+      this.measure(1)
+      this.hasStarted = true
+      this.#loaded.resolve()
+    } else if (report.kind === Report.WAITED) this.#countedMs += report.count
     socket?.onReport(report)
   }
 
@@ -203,7 +227,7 @@ export class NetworkThread implements SocketThread, InputSource {
     if (count > 0) waiting.splice(0, count)
     this.#commands.publish()
     this.#isPublishing = false
-    if (waiting.length === 0 || this.#hasExited) return
+    if (waiting.length === 0 || this.hasExited) return
     this.#retryTimer = this.#retryTimer?.refresh() ?? setTimeout(this.#publish, RETRY_MS)
   }
 

@@ -1,10 +1,9 @@
-/** Decides which thread serves a client's socket, and reports how busy the threads are. */
+/** Starts the threads, moves sockets as `placement.ts` says, and reports how busy all are. */
 import type { Socket } from 'node:net'
 import { describeError } from '../../../engine/base/errors.ts'
-import { usableCores, usableMemory } from '../../../engine/base/host.ts'
+import { spareThreadsMax, usableCores } from '../../../engine/base/host.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
-import { performance } from '../../../engine/base/real-timers.ts'
-import { MIB } from '../../../engine/base/units.ts'
+import { clearTimeout, performance, setTimeout } from '../../../engine/base/real-timers.ts'
 import { fileAccess } from '../../../engine/file/file-access.ts'
 import { NETWORK_THREADS } from '../../metrics/series.ts'
 import type { SnapshotWriter } from '../../metrics/snapshot-writer.ts'
@@ -14,44 +13,35 @@ import type { Transport } from '../../remoting/transport.ts'
 import type { Capability } from '../base/capability.ts'
 import type { RuntimeRows } from '../base/runtime-rows.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
+import { MovableSocket } from './movable-socket.ts'
 import { NetworkThread, type ScanUsers, type ThreadHost } from './network-thread.ts'
+import { LOADED_THREAD_COUNT, type Move, Placement, threadForNew } from './placement.ts'
 import { Shortcuts } from './shortcuts.ts'
 
 /** With fewer cores, the event loop and the store's threads need them all. */
 const AUTO_CORES_MIN = 4
+const AUTO_COUNT_MIN = 2
 const AUTO_COUNT_MAX = 8
-/** A thread takes 10 to 20 MiB, so all of them stay below a tenth of the memory. */
-const AUTO_BYTES_PER_THREAD = 256 * MIB
-const AUTO_BYTES_MIN = 2 * AUTO_BYTES_PER_THREAD
-/** Sockets stay in their thread, and may get busy later. So their number starts threads too. */
-const AUTO_SHARED_COUNT = 16
-/** Beyond this utilization, a thread gets a new socket only if no other can start. */
-const BUSY_SHARE = 0.5
-/** A hop to a thread and back adds latency, and a few clients do not fill the event loop. */
-const AUTO_LOCAL_COUNT = 8
-/** The event loop serves new clients for this long after a thread has failed to start. */
+/** Sockets that move at a time, and the pause before the next ones. */
+const MOVING_COUNT_MAX = 16
+const MOVE_PAUSE_MS = 1
+/** Threads count as loaded from this share of a core. */
+const LOADED_SHARE = 0.1
+/** No thread starts for this long after one has failed to. */
 const START_PAUSE_MS = 60_000
 const SECOND_MS = 1000
 const EVENT_LOOP = 'event-loop'
 
 export interface ThreadPlan {
   readonly count: number
-  /** Connections that stay on the event loop. */
-  readonly localCount: number
-  /** Each of N threads takes N times so many sockets before the next starts, unless it is busy. */
-  readonly sharedCount: number
+  /** Otherwise, all threads run, and serve all sockets. */
+  readonly followsLoad: boolean
 }
 
-export function threadPlanOf(
-  setting: BrokerConfig['networkThreads'],
-  cores: number,
-  memoryBytes: number,
-): ThreadPlan {
-  if (setting !== 'auto') return { count: setting, localCount: 0, sharedCount: 0 }
-  const isSmall = cores < AUTO_CORES_MIN || memoryBytes < AUTO_BYTES_MIN
-  const room = Math.min(cores / 2, memoryBytes / AUTO_BYTES_PER_THREAD, AUTO_COUNT_MAX)
-  const count = isSmall ? 0 : Math.floor(room)
-  return { count, localCount: AUTO_LOCAL_COUNT, sharedCount: AUTO_SHARED_COUNT }
+/** @param spareCount see {@link spareThreadsMax} */
+export function autoThreadCount(cores: number, spareCount: number): number {
+  if (cores < AUTO_CORES_MIN || spareCount < AUTO_COUNT_MIN) return 0
+  return Math.min(Math.floor(cores / 2), spareCount, AUTO_COUNT_MAX)
 }
 
 export interface ThreadsParts {
@@ -59,59 +49,65 @@ export interface ThreadsParts {
   readonly logger: Logger
   /** A shard has one core for itself. @default false */
   readonly isShard?: boolean
-  /** Called when a thread starts: the event loop is busy, and the host has cores to spare. */
-  readonly onStart?: () => void
+  /** `possible` is for gRPC, which has a certificate of its own. @default 'none' */
+  readonly tls?: 'configured' | 'possible' | 'none'
+  /** Learns each second whether the threads have work. */
+  readonly onMeasured?: (areLoaded: boolean) => void
 }
 
-/** The place of a thread. It starts for its first socket, also after an exit. */
+/** The place of a thread, and of its successor after an exit. */
 interface Slot {
   readonly name: string
   thread: NetworkThread | undefined
   /** Of all its threads so far. */
   busyMs: number
   exitCount: number
-  /** In the last second. */
-  isBusy: boolean
 }
 
 export class NetworkThreads implements SocketMover, Capability, ThreadHost {
   readonly transport: Transport
   scanUsers: ScanUsers | undefined
+  readonly #parts: ThreadsParts
   readonly #slots: readonly Slot[]
-  readonly #logger: Logger
-  readonly #onStart: (() => void) | undefined
-  readonly #sharedCount: number
-  #localRoom: number
-  /** Ids are never reused, so a late command cannot reach another client. */
-  #lastId = 0
+  /** Undefined with a fixed number of threads. */
+  readonly #placement: Placement | undefined
+  readonly #plainSockets = new Set<MovableSocket>()
+  /** It never falls: a thread does not stop. */
+  #wantedCount = 0
+  #moveTimer: NodeJS.Timeout | undefined
   #pausedUntilMs = 0
   #isClosed = false
   #loop = performance.eventLoopUtilization()
   #busiest = { name: EVENT_LOOP, utilization: 0 }
 
   static of(setting: BrokerConfig['networkThreads'], parts: ThreadsParts): NetworkThreads {
-    if (fileAccess() !== 'portable') {
-      const cores = setting === 'auto' && parts.isShard !== true ? usableCores() : 1
-      return new NetworkThreads(threadPlanOf(setting, cores, cores > 1 ? usableMemory() : 0), parts)
+    const isPortable = fileAccess() === 'portable'
+    if (setting === 'auto') {
+      const cores = isPortable || parts.isShard === true ? 1 : usableCores()
+      const count = autoThreadCount(cores, spareThreadsMax())
+      return new NetworkThreads({ count, followsLoad: true }, parts)
     }
-    if (setting !== 'auto' && setting > 0) {
+    if (isPortable && setting > 0) {
       parts.logger.warn(`networkThreads=${setting} has no effect in the portable mode`)
     }
-    return new NetworkThreads({ count: 0, localCount: 0, sharedCount: 0 }, parts)
+    return new NetworkThreads({ count: isPortable ? 0 : setting, followsLoad: false }, parts)
   }
 
-  constructor(
-    { count, localCount, sharedCount }: ThreadPlan,
-    { transport, logger, onStart }: ThreadsParts,
-  ) {
-    this.transport = transport
+  /** Starts the threads that the first clients may need: a TLS session cannot move later. */
+  constructor({ count, followsLoad }: ThreadPlan, parts: ThreadsParts) {
+    this.transport = parts.transport
+    this.#parts = parts
     this.#slots = Array.from({ length: count }, (_, index) => {
-      return { name: `network-${index}`, thread: undefined, busyMs: 0, exitCount: 0, isBusy: false }
+      return { name: `network-${index}`, thread: undefined, busyMs: 0, exitCount: 0 }
     })
-    this.#localRoom = localCount
-    this.#sharedCount = sharedCount
-    this.#logger = logger
-    this.#onStart = onStart
+    this.#placement = followsLoad ? new Placement() : undefined
+    const forTls = { configured: LOADED_THREAD_COUNT, possible: 1, none: 0 }[parts.tls ?? 'none']
+    this.#want(followsLoad ? forTls : count)
+  }
+
+  /** Resolves when each thread that is starting takes sockets, or has failed. */
+  async whenStarted(): Promise<void> {
+    await Promise.all(this.#slots.map(async ({ thread }) => thread?.loaded))
   }
 
   useScans(users: Omit<ScanUsers, 'shortcuts'>): void {
@@ -119,35 +115,45 @@ export class NetworkThreads implements SocketMover, Capability, ThreadHost {
     this.scanUsers = { ...users, shortcuts: new Shortcuts(users.scanner) }
   }
 
-  move(socket: Socket, firstBytes: Buffer, rules?: HandshakeRules): MovedSocket | undefined {
+  move(accepted: Socket, firstBytes: Buffer, rules?: HandshakeRules): MovedSocket | undefined {
     if (this.#slots.length === 0 || this.#isClosed) return undefined
-    if (this.#localRoom > 0) {
-      this.#localRoom -= 1
-      socket.once('close', () => {
-        this.#localRoom += 1
-      })
-      return undefined
+    const isEncrypted = rules !== undefined
+    const thread = isEncrypted || this.#placement === undefined ? this.#threadForNew() : undefined
+    if (isEncrypted && thread === undefined) return undefined
+    const socket = new MovableSocket(accepted, isEncrypted, this.transport.receiveBuffer)
+    if (thread === undefined) socket.stay()
+    else thread.adopt(socket, rules && { firstBytes, rules })
+    if (isEncrypted) {
+      this.#want(this.#placement?.threadCount(this.#running) ?? 0)
+    } else {
+      socket.push(Buffer.from(firstBytes))
+      this.#plainSockets.add(socket.once('close', () => this.#plainSockets.delete(socket)))
     }
-    const slot = this.#nextSlot()
-    if (slot === undefined) return undefined
-    slot.thread ??= this.#start(slot)
-    this.#lastId += 1
-    return slot.thread?.adopt(this.#lastId, socket, firstBytes, rules)
+    return socket
   }
 
   everySecond(): void {
     const before = this.#loop
     this.#loop = performance.eventLoopUtilization()
     const { active, idle } = performance.eventLoopUtilization(this.#loop, before)
-    let busiest = { name: EVENT_LOOP, busyMs: active }
+    const roundMs = Math.max(1, active + idle)
+    this.#busiest = { name: EVENT_LOOP, utilization: active / roundMs }
+    if (this.#slots.length === 0) return
+    let threadsShare = 0
     for (const slot of this.#slots) {
-      const busyMs = slot.thread?.takeBusyMs() ?? 0
-      slot.busyMs += busyMs
-      slot.isBusy = busyMs > BUSY_SHARE * (active + idle)
-      if (busyMs > busiest.busyMs) busiest = { name: slot.name, busyMs }
+      const utilization = slot.thread?.measure(roundMs) ?? 0
+      slot.busyMs += utilization * roundMs
+      threadsShare += utilization
+      if (utilization > this.#busiest.utilization) this.#busiest = { name: slot.name, utilization }
     }
-    const utilization = Math.min(1, busiest.busyMs / Math.max(1, active + idle))
-    this.#busiest = { name: busiest.name, utilization }
+    for (const socket of this.#plainSockets) {
+      socket.countShortcuts()
+      socket.traffic.endRound(roundMs / SECOND_MS)
+    }
+    this.#parts.onMeasured?.(threadsShare >= LOADED_SHARE)
+    this.#placement?.measure(active / roundMs, this.#plainSockets)
+    this.#want(this.#placement?.threadCount(this.#running) ?? 0)
+    this.#place()
   }
 
   runtimeRows(): RuntimeRows {
@@ -163,7 +169,7 @@ export class NetworkThreads implements SocketMover, Capability, ThreadHost {
       if (!writer.row(NETWORK_THREADS)) return
       writer.label(slot.name)
       writer.value(slot.busyMs / SECOND_MS)
-      writer.value(socketCountOf(slot))
+      writer.value(slot.thread?.socketCount ?? 0)
       writer.value(slot.exitCount)
     }
   }
@@ -171,44 +177,75 @@ export class NetworkThreads implements SocketMover, Capability, ThreadHost {
   /** Call it after the ports have closed, and before the store does. */
   async close(): Promise<void> {
     this.#isClosed = true
+    clearTimeout(this.#moveTimer)
     await Promise.all(this.#slots.map(async ({ thread }) => thread?.close()))
   }
 
-  /** That of the thread with the fewest sockets, or a free one if that thread has enough work. */
-  #nextSlot(): Slot | undefined {
-    const running = this.#slots.filter(({ thread }) => thread !== undefined)
-    const [least] = running.sort((one, other) => socketCountOf(one) - socketCountOf(other))
-    const countMax = Math.max(1, running.length * this.#sharedCount)
-    const hasRoom = least !== undefined && !least.isBusy && socketCountOf(least) < countMax
-    if (hasRoom || performance.now() < this.#pausedUntilMs) return least
-    return this.#slots.find(({ thread }) => thread === undefined) ?? least
+  /** Only these get sockets, so no client waits for a start. */
+  get #running(): NetworkThread[] {
+    return this.#slots.flatMap(({ thread }) => (thread?.hasStarted === true ? thread : []))
   }
 
-  #start(slot: Slot): NetworkThread | undefined {
+  #threadForNew(): NetworkThread | undefined {
+    const isFixed = this.#placement === undefined
+    return threadForNew(this.#running, (one) => (isFixed ? one.socketCount : one.sessionCount))
+  }
+
+  /** It waits for threads that are starting, which would otherwise get no sockets. */
+  #place(): void {
+    if (this.#isClosed || this.#slots.some(({ thread }) => thread?.hasStarted === false)) return
+    const sockets = this.#plainSockets
+    const threads = this.#running
+    const ofFixed = () =>
+      [...sockets]
+        .filter(({ thread }) => thread === undefined)
+        .map((socket, at) => [socket, threads[at % threads.length]] as const)
+    clearTimeout(this.#moveTimer)
+    this.#moveSome(this.#placement?.moves(sockets, threads) ?? ofFixed(), [])
+  }
+
+  /** What cannot move now is left to the next round. */
+  #moveSome(moves: Move<MovableSocket, NetworkThread>[], begun: readonly MovableSocket[]): void {
+    const moving = begun.filter(({ isMoving }) => isMoving)
+    for (const [socket, thread] of moves.splice(0, MOVING_COUNT_MAX - moving.length)) {
+      if (thread === undefined) socket.recall()
+      else if (socket.mayEnter && !thread.hasExited) thread.adopt(socket)
+      moving.push(socket)
+    }
+    if (moves.length === 0) return
+    this.#moveTimer = setTimeout(() => this.#moveSome(moves, moving), MOVE_PAUSE_MS)
+  }
+
+  #want(count: number): void {
+    this.#wantedCount = Math.max(this.#wantedCount, count)
+    for (const slot of this.#slots.slice(0, this.#wantedCount)) {
+      if (this.#isClosed || performance.now() < this.#pausedUntilMs) return
+      if (slot.thread === undefined) this.#start(slot)
+    }
+  }
+
+  #start(slot: Slot): void {
     try {
-      this.#onStart?.()
-      return new NetworkThread(slot.name, this, (reason) => this.#onExit(slot, reason))
+      slot.thread = new NetworkThread(slot.name, this, (reason) => this.#onExit(slot, reason))
+      void slot.thread.loaded.then(() => this.#place())
     } catch (error) {
       this.#onExit(slot, describeError(error))
-      return undefined
     }
   }
 
   #onExit(slot: Slot, reason: string): void {
+    const { logger } = this.#parts
     const { name, thread } = slot
     slot.thread = undefined
     if (this.#isClosed) return
     slot.exitCount += 1
     if (thread?.hasStarted === true) {
       const consequence = `its ${thread.socketCount} clients have to reconnect`
-      this.#logger.error(`the thread ${name} has exited, and ${consequence}: ${reason}`)
+      logger.error(`the thread ${name} has exited, and ${consequence}: ${reason}`)
+      this.#start(slot)
       return
     }
     this.#pausedUntilMs = performance.now() + START_PAUSE_MS
-    this.#logger.error(`the thread ${name} cannot start, so others serve its clients: ${reason}`)
+    logger.error(`the thread ${name} cannot start, so others serve its clients: ${reason}`)
   }
-}
-
-function socketCountOf({ thread }: Slot): number {
-  return thread?.socketCount ?? 0
 }

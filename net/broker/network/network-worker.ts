@@ -43,16 +43,20 @@ class NetworkWorker implements SocketServer {
       else this.#adopt(message)
     })
     listenTo(setup.commandPipe, () => setImmediate(this.#execute))
+    this.report(this.record.as(Report.STARTED, 0))
   }
 
   /** The reports of one turn are one batch. The event loop never waits, so this thread may. */
   report(record: ChannelRecord<Report>): void {
+    const { kind } = record
     if (!this.#reports.write(record)) {
       const startMs = performance.now()
       do this.#reports.awaitRoom()
       while (!this.#reports.write(record))
       this.report(record.as(Report.WAITED, 0, performance.now() - startMs))
     }
+    // If this thread died first, nobody would close that descriptor.
+    if (kind === Report.RETURNED) this.#reports.publish()
     if (this.#isPublishing) return
     this.#isPublishing = true
     setImmediate(this.#publish)

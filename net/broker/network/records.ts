@@ -32,6 +32,10 @@ export const Command = Object.freeze({
   EXPECT_FRAMES: 7,
   /** Send the payload, which responds to a `SEND` of `count` bytes. Those are consumed. */
   RESPOND: 8,
+  /** Return a second descriptor. */
+  RECALL: 9,
+  /** Close the thread's descriptor when all output is written. None follows. */
+  RELEASE: 10,
 } as const)
 export type Command = (typeof Command)[keyof typeof Command]
 
@@ -61,6 +65,10 @@ export const Report = Object.freeze({
   WAITED: 7,
   /** Like `RECEIVED`, for one send that expects a response, from a peer that reads those. */
   SEND: 8,
+  /** `count` is a descriptor for the event loop, or -1 if none is free. */
+  RETURNED: 9,
+  /** The thread's first report. */
+  STARTED: 10,
 } as const)
 export type Report = (typeof Report)[keyof typeof Report]
 

@@ -1,11 +1,12 @@
-/** A socket in a network thread. Its other half, on the event loop, is a `ThreadSocket`. */
+/** A socket in a network thread. Its other half, on the event loop, is a `MovableSocket`. */
 import type { Socket } from 'node:net'
 import { describeError } from '../../../engine/base/errors.ts'
 import { GIB } from '../../../engine/base/units.ts'
-import { memoryAt } from '../../../engine/file/posix.ts'
+import { duplicate, memoryAt } from '../../../engine/file/posix.ts'
 import { sendRanges } from '../../../engine/file/send-ranges.ts'
 import { COPIED_PART_BYTES_MAX, ConnectionOutput } from '../../remoting/connection-output.ts'
 import type { SharedOutput } from '../../remoting/shared-output.ts'
+import { descriptorOf } from '../../remoting/socket-handle.ts'
 import type { ChannelRecord } from './channel.ts'
 import type { FrameScans } from './frame-scans.ts'
 import { Command, INPUT_WINDOW_BYTES, Report, UNCONFIRMED_BYTES_MAX } from './records.ts'
@@ -33,6 +34,7 @@ export class ServedSocket {
   /** All output so far, and the sizes of it at which the event loop wants a confirmation. */
   #outputBytes = 0
   readonly #confirmations: number[] = []
+  #isReleased = false
   #failure = ''
 
   /** @param socket is plain. It also closes when an encrypted one on top of it does */
@@ -107,6 +109,11 @@ export class ServedSocket {
         this.flush()
         this.#socket.end().once('finish', () => this.#report(Report.CONFIRMED))
         return
+      case Command.RECALL:
+        return this.#report(Report.RETURNED, this.#secondDescriptor())
+      case Command.RELEASE:
+        this.#isReleased = true
+        return this.#confirm()
       case Command.CLOSE:
         this.flush()
         this.#socket.destroy()
@@ -142,6 +149,17 @@ export class ServedSocket {
     while (confirmations.length > 0 && confirmations[0]! <= sentBytes) {
       confirmations.shift()
       this.#report(Report.CONFIRMED)
+    }
+    if (this.#isReleased && sentBytes === this.#outputBytes) this.#socket.destroy()
+  }
+
+  /** @returns -1 for a closed socket, or at the limit of open files: it then stays here */
+  #secondDescriptor(): number {
+    try {
+      return this.#socket.destroyed ? -1 : duplicate(descriptorOf(this.#socket))
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code === 'EMFILE') return -1
+      throw error
     }
   }
 

@@ -27,6 +27,8 @@ const ROW_ID = 0
 const ROW_WAITING_BYTES = 8
 const ROW_HOST_BYTES = 12
 const ROW_HOST = 16
+/** Sends since the last {@link Shortcuts.takeCount}. */
+const ROW_SEND_COUNT = 36
 const ROW_BYTES = 40
 /** Waiting sends count against the thread's window. They must not fill it. */
 const WAITING_BYTES_MAX = INPUT_WINDOW_BYTES / 4
@@ -49,6 +51,7 @@ export class Shortcuts {
     const { bytes, view } = this.#memory
     const row = this.#rowOf(id)
     if (view.getInt32(row + ROW_WAITING_BYTES, true) > 0) return
+    if (!this.#hasRow(id)) view.setInt32(row + ROW_SEND_COUNT, 0, true)
     view.setFloat64(row + ROW_ID, id, true)
     view.setInt32(row + ROW_HOST_BYTES, bornHost.length, true)
     copyBytes(bornHost, 0, bornHost.length, bytes, row + ROW_HOST)
@@ -56,6 +59,15 @@ export class Shortcuts {
 
   close(id: number): void {
     if (this.#hasRow(id)) this.#memory.view.setInt32(this.#rowOf(id) + ROW_HOST_BYTES, 0, true)
+  }
+
+  /** The number of a socket's sends since the last call. */
+  takeCount(id: number): number {
+    if (!this.#hasRow(id)) return 0
+    const { view } = this.#memory
+    const count = view.getInt32(this.#rowOf(id) + ROW_SEND_COUNT, true)
+    view.setInt32(this.#rowOf(id) + ROW_SEND_COUNT, 0, true)
+    return count
   }
 
   /** Calls `then` when the sends of a socket have their responses. @returns false without any */
@@ -111,6 +123,7 @@ export class Shortcuts {
     this.#scanner.offerScans(send.at, send.end, batchAt + end)
     if (!intake.take(send)) return false
     this.#addWaiting(id, count)
+    view.setInt32(row + ROW_SEND_COUNT, view.getInt32(row + ROW_SEND_COUNT, true) + 1, true)
     return true
   }
 

@@ -17,6 +17,8 @@ import {
   ChannelWriter,
   createChannel,
 } from '../../../../net/broker/network/channel.ts'
+import type { MovableSocket } from '../../../../net/broker/network/movable-socket.ts'
+import { NetworkThreads } from '../../../../net/broker/network/network-threads.ts'
 import { type Command, Report } from '../../../../net/broker/network/records.ts'
 import { ROW_COUNT, Shortcuts } from '../../../../net/broker/network/shortcuts.ts'
 import type { BrokerOptions } from '../../../../net/broker/options/broker-config.ts'
@@ -222,6 +224,23 @@ describe.skipIf(fileAccess() === 'portable')('a send by the shortcut', () => {
     broker.store.flush()
     await Promise.all([closed, peer.whenClosed()])
     expect(peer.commands.map(({ code }) => code)).toEqual([SUCCESS])
+  })
+
+  test('counts as traffic, and gets its response before its socket returns', async () => {
+    const moves = vi.spyOn(NetworkThreads.prototype, 'move')
+    const { broker, join, store } = await start({ store: SYNC })
+    const peer = await join()
+    const socket = moves.mock.results.at(-1)!.value as MovableSocket
+    broker.store.isFlushStuck = true
+    await store(peer)
+    const { readCount } = socket.traffic
+    socket.countShortcuts()
+    expect(socket.traffic.readCount - readCount).toBe(takenCount())
+    socket.recall()
+    for (let count = 0; count < 3; count += 1) await store(peer)
+    broker.store.flush()
+    expect((await peer.receive(4)).map(({ code }) => code)).toEqual(Array(4).fill(SUCCESS))
+    await until(() => socket.thread === undefined)
   })
 
   test('keeps its connection from being idle', async () => {

@@ -37,6 +37,8 @@ test('a consumer gets every acknowledged message while threads die', async () =>
     })
     const acknowledged: string[] = []
     for (let exit = 0; exit < EXIT_COUNT; exit++) {
+      // Until its successor has started, the event loop serves the clients of a thread.
+      await until(() => (adopt.mock.contexts as NetworkThread[]).some((one) => one.socketCount > 0))
       const sends = Array.from({ length: 300 }, async (_, index) => {
         const body = `${exit} ${index} `.repeat(1 + index)
         await producer.send({ topic: TOPICS[index % TOPICS.length]!, body })

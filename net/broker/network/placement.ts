@@ -1,0 +1,150 @@
+/**
+ * Decides from the measured load where each socket is served, and how many threads run. A thread
+ * takes the system calls and the TLS off the event loop, for a hop in each direction and a copy.
+ *
+ *     encrypted                                       a thread, for good: a session cannot move
+ *     plain, short exchanges, among many busy ones    a thread
+ *     plain, long exchanges                           the event loop: a thread would only add work
+ *     plain, while few are busy                       the event loop: a hop would only add latency
+ */
+import { KIB } from '../../../engine/base/units.ts'
+
+/** So many threads keep an event loop busy: TLS and sockets are three quarters of the work. */
+export const LOADED_THREAD_COUNT = 3
+/** Idle sessions may get busy later, so their number starts threads too. */
+const SESSIONS_PER_THREAD = 80
+/** The share of a thread that a session is expected to need. */
+const SESSION_SHARE = 0.02
+/** The share of a thread for one short exchange per second. */
+const READ_SHARE = 1e-5
+const THREAD_BUSY_SHARE = 0.6
+const UNEVEN_SHARE = 0.3
+
+/** Plain sockets move out when all three are reached. */
+const LOOP_BUSY_SHARE = 0.25
+const BUSY_READ_RATE = 2000
+const BUSY_CLIENT_COUNT = 6
+/** They return after so many rounds with less than half of those reads or clients. */
+const CALM_ROUNDS = 5
+/** A read and its responses. A socket moves out below this, and returns above twice as much. */
+const SHORT_EXCHANGE_BYTES = 4 * KIB
+
+/** Of one socket. */
+export class Traffic {
+  /** Since the last round. The bytes are those of both directions. */
+  readCount = 0
+  byteCount = 0
+  /** In the last round, per second. */
+  readRate = 0
+  /** An average over the recent rounds with any reads. */
+  exchangeBytes = 0
+
+  endRound(seconds: number): void {
+    this.readRate = this.readCount / seconds
+    if (this.readCount === 0) return
+    const bytes = this.byteCount / this.readCount
+    this.exchangeBytes = (bytes + (this.exchangeBytes || bytes)) / 2
+    this.readCount = 0
+    this.byteCount = 0
+  }
+}
+
+export interface ThreadLoad {
+  /** Of the last round, from 0 to 1. */
+  readonly busyShare: number
+  /** Its encrypted sockets. */
+  readonly sessionCount: number
+}
+
+export interface PlainSocket {
+  readonly traffic: Traffic
+  /** Undefined on the event loop. */
+  readonly thread: object | undefined
+}
+
+/** Without a thread, the socket returns to the event loop. */
+export type Move<Socket, Thread> = readonly [Socket, Thread | undefined]
+
+export class Placement {
+  /** Whether many plain clients were busy in the last round, and had been too much for the loop. */
+  #isCrowded = false
+  #calmCount = CALM_ROUNDS
+
+  /** Whether plain sockets belong in threads. */
+  get isSpread(): boolean {
+    return this.#calmCount < CALM_ROUNDS
+  }
+
+  /** Takes the figures of a round. */
+  measure(loopShare: number, sockets: Iterable<PlainSocket>): void {
+    let readRate = 0
+    let squares = 0
+    for (const socket of sockets) {
+      if (!hasShortExchanges(socket)) continue
+      readRate += socket.traffic.readRate
+      squares += socket.traffic.readRate ** 2
+    }
+    // One busy client among a hundred quiet ones counts as little more than one.
+    const clientCount = squares === 0 ? 0 : readRate ** 2 / squares
+    const level = Math.min(readRate / BUSY_READ_RATE, clientCount / BUSY_CLIENT_COUNT)
+    this.#isCrowded = this.isSpread ? level >= 1 / 2 : level >= 1 && loopShare >= LOOP_BUSY_SHARE
+    this.#calmCount = this.#isCrowded ? 0 : this.#calmCount + 1
+  }
+
+  /** How many threads should run. */
+  threadCount(threads: readonly ThreadLoad[]): number {
+    const sessionCount = threads.reduce((sum, one) => sum + one.sessionCount, 0)
+    if (sessionCount === 0 && !this.isSpread) return 0
+    const busyCount = threads.filter(({ busyShare }) => busyShare > THREAD_BUSY_SHARE).length
+    const forSessions = Math.ceil(sessionCount / SESSIONS_PER_THREAD)
+    return Math.max(LOADED_THREAD_COUNT, forSessions, busyCount + 1)
+  }
+
+  /** A socket gets from one thread to another by way of a round on the event loop. */
+  moves<Socket extends PlainSocket, Thread extends ThreadLoad>(
+    sockets: Iterable<Socket>,
+    threads: readonly Thread[],
+  ): Move<Socket, Thread>[] {
+    const moves: Move<Socket, Thread>[] = []
+    const shares = new Map(threads.map((thread) => [thread, thread.busyShare]))
+    const busiest = leastOf(threads, ({ busyShare }) => -busyShare)
+    const busiestShare = busiest?.busyShare ?? 0
+    const gap = busiestShare - Math.min(...shares.values())
+    let excess = busiestShare > THREAD_BUSY_SHARE && gap > UNEVEN_SHARE ? gap / 2 : 0
+    for (const socket of sockets) {
+      const share = socket.traffic.readRate * READ_SHARE
+      const isShort = hasShortExchanges(socket)
+      if (socket.thread === undefined) {
+        const isDue = this.#isCrowded && isShort && share > 0
+        const thread = isDue ? leastOf(threads, (one) => shares.get(one)!) : undefined
+        if (thread === undefined) continue
+        shares.set(thread, shares.get(thread)! + share)
+        moves.push([socket, thread])
+      } else if (!this.isSpread || !isShort) {
+        moves.push([socket, undefined])
+      } else if (socket.thread === busiest && share > 0 && share <= excess) {
+        excess -= share
+        moves.push([socket, undefined])
+      }
+    }
+    return moves
+  }
+}
+
+/** For a socket whose load is not known yet. @param countOf those that will stay in a thread */
+export function threadForNew<Thread extends ThreadLoad>(
+  threads: readonly Thread[],
+  countOf: (thread: Thread) => number,
+): Thread | undefined {
+  return leastOf(threads, (one) => one.busyShare + countOf(one) * SESSION_SHARE)
+}
+
+function hasShortExchanges({ thread, traffic }: PlainSocket): boolean {
+  return traffic.exchangeBytes <= (thread === undefined ? 1 : 2) * SHORT_EXCHANGE_BYTES
+}
+
+function leastOf<Item>(items: readonly Item[], costOf: (item: Item) => number): Item | undefined {
+  let least: Item | undefined
+  for (const item of items) if (least === undefined || costOf(item) < costOf(least)) least = item
+  return least
+}
