@@ -22,6 +22,13 @@ const UNSAVED_COUNT_MAX = 1_000_000
 const UNDO_FIELDS = 5
 const STRUCTURE = { checkCrc: false }
 
+export interface StreamWatcher {
+  /** A stream is about to be released. A replay does not call it. It must not append or `find`. */
+  onRelease?(id: number): void
+  /** The streams follow the log again, and nothing was appended to them yet. */
+  onReady?(): void
+}
+
 export class LiveStreams extends StreamIndex {
   readonly log: CommitLog
   /** Whether the streams follow the log. Until then, nothing may be asked or appended. */
@@ -30,6 +37,7 @@ export class LiveStreams extends StreamIndex {
   onWritten: ((id: number) => void) | undefined
   /** The snapshot that is being written. */
   snapshot: TableSnapshot | undefined
+  readonly watchers = new Set<StreamWatcher>()
   readonly #view = createRecordView()
   #undo = new Float64Array(64 * UNDO_FIELDS)
   #undoEnd = 0
@@ -53,6 +61,11 @@ export class LiveStreams extends StreamIndex {
     if (this.#unitFailure === undefined || units.unsavedCount < UNSAVED_COUNT_MAX) return undefined
     if (this.#undoEnd === 0) this.saveUnits()
     return this.#unitFailure
+  }
+
+  /** Whether the table reflects a removal that the written log lacks. Only a replay undoes it. */
+  get hasLostRemoval(): boolean {
+    return this.table.removalOffset >= this.endOffset
   }
 
   /** Includes the staged events. */
@@ -86,12 +99,13 @@ export class LiveStreams extends StreamIndex {
     return writePropertiesTail(offset, target, this.table.copyName(id, target, at + head.length))
   }
 
-  /** The log's last append had the properties of this event. Saves reading them again. */
+  /** The library's last append had the properties of this event. Saves reading them again. */
   noteAppended(id: number, offset: number): void {
     const { lastPhysicalOffset, lastRecordBytes } = this.log
     if (!this.isReady || lastPhysicalOffset < this.#seenOffset) return
     this.#seeStaged(lastPhysicalOffset)
     assert(offset === this.table.next(id), "an appended event has its stream's next offset")
+    this.table.storedMs.set(id, 0)
     this.addEvent(id, offset, lastPhysicalOffset, lastRecordBytes)
     this.#seenOffset = lastPhysicalOffset + lastRecordBytes
   }
@@ -107,19 +121,27 @@ export class LiveStreams extends StreamIndex {
     this.#lastRecordEnd = writtenOffset
     this.saveUnits()
     for (let at = 0; at < undoEnd && this.onWritten; at += UNDO_FIELDS) {
-      this.onWritten(this.#undo[at]!)
+      const id = this.#undo[at]!
+      if (!this.table.isReleased(id)) this.onWritten(id)
     }
   }
 
-  /** Takes back the staged events, because their write has failed. */
+  /**
+   * Takes back the staged events, because their write has failed. After a staged removal the
+   * streams are no longer ready.
+   */
   noteTakenBack(): void {
+    if (this.hasLostRemoval) this.isReady = false
     const undo = this.#undo
     for (let at = this.#undoEnd - UNDO_FIELDS; at >= 0; at -= UNDO_FIELDS) {
       const [id = 0, next = 0, first = 0, head = 0, milestone = 0] = undo.subarray(at)
+      this.units.dropLast()
+      // The stream was released since, and its row is free or another's.
+      if (this.table.next(id) <= next) continue
       // Retention may have moved the oldest offset meanwhile.
       const oldest = Math.min(next, Math.max(first, this.table.first(id)))
       this.table.write(id, { next, first: oldest, head, milestone })
-      this.units.dropLast()
+      for (const offsets of this.table.topicOf(id).groups.at(id)) offsets.limit(id, next)
     }
     this.#undoEnd = 0
     this.#seenOffset = this.endOffset
@@ -131,6 +153,7 @@ export class LiveStreams extends StreamIndex {
     this.#seenOffset = this.endOffset
     this.#lastRecordEnd = this.endOffset
     this.isReady = true
+    for (const watcher of this.watchers) watcher.onReady?.()
   }
 
   /** Stops following the log, and forgets what is staged. */
@@ -150,6 +173,14 @@ export class LiveStreams extends StreamIndex {
       if (this.#unitFailure === undefined) this.place.logger.warn(`${failure.message} for now`)
       this.#unitFailure = failure
     }
+  }
+
+  protected override release(id: number, physicalOffset: number): void {
+    if (this.isReady) {
+      this.snapshot?.preserve(id, this.table.read(id, createStreamState()))
+      for (const watcher of this.watchers) watcher.onRelease?.(id)
+    }
+    super.release(id, physicalOffset)
   }
 
   protected override beforeEvent(id: number, state: StreamState): void {

@@ -16,6 +16,7 @@
  *
  * Little-endian. A deletion appends the streams that it concerns. When the file has doubled, it is
  * replaced. The file and the saved table are two copies: a start restores either from the other.
+ * Lite topics have no entry: one without events is as good as released.
  */
 import { join } from 'node:path'
 import { assert } from '../base/assert.ts'
@@ -187,7 +188,7 @@ function* writeEnds(
   const count = changed?.length ?? table.count
   for (let id = 0; id < count; id += 1) {
     if (id % (16 * STEP_COUNT) === 0) yield
-    if (changed?.[id] === 0 || table.first(id) === 0) continue
+    if (changed?.[id] === 0 || table.first(id) === 0 || table.isLite(id)) continue
     const topic = table.topicOf(id)
     const topicBytes = topic === latest ? 0 : block.write(topic.name, at + TOPIC_AT)
     latest = topic

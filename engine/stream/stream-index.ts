@@ -5,6 +5,10 @@
  *     the stream's next     enters                                   enters
  *     used already          enters at the next offset; reported      ignored
  *     after a gap           enters, and the gap stays; reported      ignored
+ *
+ * A stream that begins with a broker's `__LITE_TOPIC` record is a lite topic, until the library
+ * appends to it. RocketMQ releases those without a record in the journal. So such a record begins
+ * a new stream if it has offset 0 in a lite topic, or is out of sequence in an empty stream.
  */
 import { dirname, join } from 'node:path'
 import process from 'node:process'
@@ -13,11 +17,21 @@ import { StoreError, systemErrorCode } from '../base/errors.ts'
 import { type Logger, silentLogger } from '../base/logger.ts'
 import { alignUp, HIGH_WORD } from '../base/units.ts'
 import type { FileSystem } from '../file/file-system.ts'
+import { PropertyName } from '../format/message-const.ts'
+import { PropertyFinder } from '../format/properties-codec.ts'
 import type { RecordView } from '../format/record-decoder.ts'
 import type { LogLocation } from '../log/log-scanner.ts'
 import { isOfLibrary } from '../log/torn-commit.ts'
 import { ChainWalk, isMilestone, skipLinkOf } from './stream-chain.ts'
-import { ESCAPED_NAME_BYTES_MAX, RecordStreams, unescapedName, writeName } from './stream-names.ts'
+import { isJournalRecord, journalEntryOf } from './stream-journal.ts'
+import {
+  ESCAPED_NAME_BYTES_MAX,
+  fullName,
+  LIGHT_TOPIC,
+  RecordStreams,
+  unescapedName,
+  writeName,
+} from './stream-names.ts'
 import { STEP_COUNT, type Steps } from './stream-steps.ts'
 import {
   createStreamState,
@@ -67,6 +81,7 @@ export class StreamIndex {
   readonly #reported = new Set<number>()
   readonly #name = Buffer.alloc(ESCAPED_NAME_BYTES_MAX)
   readonly #named = new RecordStreams()
+  readonly #liteTopic = new PropertyFinder([PropertyName.LITE_TOPIC])
   readonly #state = createStreamState()
   readonly #unit = createUnit()
 
@@ -81,6 +96,38 @@ export class StreamIndex {
     return this.table.count
   }
 
+  /** Number of streams. */
+  get liveCount(): number {
+    return this.table.liveCount
+  }
+
+  countOf(topic: string): number {
+    return this.table.findTopic(topic)?.count ?? 0
+  }
+
+  /** The streams of a topic in a range of ids. */
+  idsOf(topic: string, fromId: number, toId: number): number[] {
+    const { table } = this
+    const wanted = table.findTopic(topic)
+    const ids: number[] = []
+    for (let id = fromId; id < Math.min(toId, table.count); id += 1) {
+      if (table.topicOf(id) === wanted && !table.isReleased(id)) ids.push(id)
+    }
+    return ids
+  }
+
+  /** The store time of a lite topic's newest event; 0 for any other stream. */
+  lastStoredMs(id: number): number {
+    return this.table.storedMs.get(id)
+  }
+
+  /** Whether a unit belongs to a stream that was released. Its id may be another's by now. */
+  isReleasedUnit(number: number): boolean {
+    const { table, units } = this
+    if (table.removalOffset < 0) return false
+    return units.physicalOffsetOf(number) < table.bornOffsets.get(units.idOf(number))
+  }
+
   /** Whether a topic with streams was deleted, and the table still has them. */
   get hasDeletedTopic(): boolean {
     return this.table.topics.some((topic) => this.#isDeleted(topic))
@@ -91,6 +138,15 @@ export class StreamIndex {
     const known = this.table.findTopic(topic)
     if (known === undefined) return -1
     return this.table.find(known, this.#name, 0, writeName(name, this.#name))
+  }
+
+  /** Like {@link find}, for a name as records have it. It sees no staged records. */
+  findEscaped(topic: StreamTopic, name: string): number {
+    return this.table.find(topic, this.#name, 0, this.#name.write(name))
+  }
+
+  escapedNameOf(id: number): string {
+    return this.#name.toString('utf8', 0, this.table.copyName(id, this.#name, 0))
   }
 
   /** Like {@link find}, but adds a missing stream. @throws {StoreError} `STORE_STREAM_LIMIT` */
@@ -107,7 +163,12 @@ export class StreamIndex {
   }
 
   nameOf(id: number): string {
-    return unescapedName(this.#name.toString('utf8', 0, this.table.copyName(id, this.#name, 0)))
+    return unescapedName(this.escapedNameOf(id))
+  }
+
+  /** The name of a stream as a light queue. */
+  keyOf(id: number): string {
+    return fullName(this.topicOf(id), this.escapedNameOf(id))
   }
 
   /** Offset of a stream's next event; 0 for the id -1. */
@@ -133,11 +194,19 @@ export class StreamIndex {
   /** Adds the next record of the log to the streams that it names. */
   addRecord(bytes: Buffer, view: RecordView): void {
     const named = this.#named
+    const { physicalOffset } = view
+    if (isJournalRecord(bytes, view)) this.#applyJournal(bytes, view)
     if (!named.open(bytes, view)) return
     while (named.next(bytes)) {
-      const id = this.#idOfNamed(bytes, view.physicalOffset)
+      let id = this.#idOfNamed(bytes, physicalOffset)
+      if (id >= 0 && this.#beginsAgain(id, bytes, view)) {
+        this.release(id, physicalOffset)
+        id = this.#idOfNamed(bytes, physicalOffset)
+      }
       const offset = id < 0 ? -1 : this.#admit(id, named.offset, bytes, view)
-      if (offset >= 0) this.addEvent(id, offset, view.physicalOffset, view.totalBytes)
+      if (offset < 0) continue
+      this.#noteLite(id, bytes, view)
+      this.addEvent(id, offset, physicalOffset, view.totalBytes)
     }
   }
 
@@ -156,6 +225,7 @@ export class StreamIndex {
       if (this.firstUnit % STEP_COUNT === 0) yield
       const id = units.idOf(this.firstUnit)
       if (id >= table.count) throw units.corrupt(this.firstUnit)
+      if (this.isReleasedUnit(this.firstUnit)) continue
       table.read(id, state)
       if (units.read(this.firstUnit, id, state.first, unit).physicalOffset >= offset) break
       state.first += 1
@@ -169,12 +239,15 @@ export class StreamIndex {
   /** Drops the events from a physical offset on. @throws as {@link UnitLog.read} */
   *dropFrom(offset: number): Steps {
     const { table, units } = this
+    assert(table.removalOffset < offset, 'only a replay undoes a removal')
+    const shortened = new Set<StreamTopic>()
     const state = createStreamState()
     const unit = createUnit()
     for (let last = units.end - 1; last >= this.firstUnit; last -= 1) {
       if (last % STEP_COUNT === 0) yield
       const id = units.idOf(last)
       if (id >= table.count) throw units.corrupt(last)
+      if (this.isReleasedUnit(last)) break
       table.read(id, state)
       if (units.read(last, id, state.next - 1, unit).physicalOffset < offset) break
       state.next -= 1
@@ -184,7 +257,9 @@ export class StreamIndex {
       }
       table.write(id, state)
       units.dropLast()
+      shortened.add(table.topicOf(id))
     }
+    for (const topic of shortened) yield* this.#limitOffsets(topic)
     units.files.close()
     this.endOffset = Math.min(this.endOffset, offset)
   }
@@ -202,8 +277,8 @@ export class StreamIndex {
   }
 
   /**
-   * Empties all streams, for a new pass over the log. Their ids stay. Those of deleted topics begin
-   * at 0 again.
+   * Empties all streams, for a new pass over the log. Those of deleted topics begin at 0 again.
+   * Lite topics are released; the others keep their ids.
    * @param at where the others begin: at their oldest event, or after their newest
    */
   *rewind(at: 'first' | 'next'): Steps {
@@ -211,12 +286,18 @@ export class StreamIndex {
     const deleted = new Set(table.topics.filter((topic) => this.#isDeleted(topic)))
     const state = createStreamState()
     for (let id = 0; id < table.count; id += 1) {
-      if (id % (16 * STEP_COUNT) === 0) yield
+      if (id % STEP_COUNT === 0) yield
+      if (table.isLite(id)) table.release(id)
+      if (table.isReleased(id)) continue
       state.first = deleted.has(table.topicOf(id)) ? 0 : table[at](id)
       state.next = state.first
       table.write(id, state)
+      table.bornOffsets.set(id, 0)
     }
+    table.removalOffset = -1
     for (const topic of table.topics) {
+      if (deleted.has(topic)) for (const { group } of topic.groups) topic.groups.remove(group)
+      yield* this.#limitOffsets(topic)
       // A cut of the log may also have moved a deletion back.
       const offset = this.place.deletedOffsetOf(topic.name)
       if (deleted.has(topic) || offset < topic.deletedOffset) topic.deletedOffset = offset
@@ -237,6 +318,10 @@ export class StreamIndex {
     const state = this.table.read(id, this.#state)
     assert(offset === state.next || state.head === 0, 'the offsets of a stream are consecutive')
     this.beforeEvent(id, state)
+    const { bornOffsets } = this.table
+    // The stream's first event may have been taken back.
+    if (state.head === 0 && bornOffsets.get(id) > physicalOffset)
+      bornOffsets.set(id, physicalOffset)
     if (offset !== state.next) {
       state.first = offset
       state.next = offset
@@ -255,6 +340,79 @@ export class StreamIndex {
 
   /** Is told the state of a stream that is about to get an event. */
   protected beforeEvent(_id: number, _state: StreamState): void {}
+
+  /** Removes a stream, because of the record at a physical offset. */
+  protected release(id: number, physicalOffset: number): void {
+    this.table.removalOffset = physicalOffset
+    this.table.release(id)
+    this.#reported.delete(id)
+  }
+
+  #applyJournal(bytes: Buffer, view: RecordView): void {
+    const { table } = this
+    const { physicalOffset } = view
+    const entry = journalEntryOf(bytes, view)
+    if (entry === undefined) {
+      const record = `the journal of light queues is corrupt at physical offset ${physicalOffset}`
+      return this.place.logger.error(`${record}: some messages may be delivered again`)
+    }
+    if (entry.kind === 'remove-group') {
+      table.removalOffset = physicalOffset
+      for (const topic of table.topics) {
+        const sinceOffset = topic.groups.get(entry.group)?.sinceOffset ?? entry.beforeOffset
+        if (sinceOffset < entry.beforeOffset) topic.groups.remove(entry.group)
+      }
+      return
+    }
+    const topic = table.findTopic(entry.topic)
+    if (topic === undefined || physicalOffset < topic.deletedOffset) return
+    entry.names.forEach((name, at) => {
+      const id = this.findEscaped(topic, name)
+      if (id < 0) return
+      if (entry.kind === 'release') return this.release(id, physicalOffset)
+      const offset = Math.min(entry.offsets[at] ?? 0, table.next(id))
+      topic.groups.open(entry.group, physicalOffset).commit(id, offset)
+    })
+  }
+
+  /** Moves the offsets of groups back to the ends of their streams. */
+  *#limitOffsets({ groups }: StreamTopic): Steps {
+    let count = 0
+    for (const offsets of groups) {
+      for (const id of offsets.ids()) {
+        offsets.limit(id, this.table.next(id))
+        count += 1
+        if (count % STEP_COUNT === 0) yield
+      }
+    }
+  }
+
+  /** Whether the writer of the current record had released its stream. */
+  #beginsAgain(id: number, bytes: Buffer, view: RecordView): boolean {
+    const { table } = this
+    const { offset } = this.#named
+    const next = table.next(id)
+    if (offset === next || next === 0) return false
+    // A record may name a stream twice.
+    const isOlder = table.isLite(id) && table.bornOffsets.get(id) < view.physicalOffset
+    const isOver = table.first(id) === next || (offset === 0 && isOlder)
+    return isOver && this.#isLiteRecord(id, bytes, view)
+  }
+
+  /** Call it before a stream gets the event of a record. */
+  #noteLite(id: number, buffer: Buffer, view: RecordView): void {
+    const { table } = this
+    if (table.next(id) === 0 && this.#isLiteRecord(id, buffer, view)) {
+      table.bornOffsets.set(id, view.physicalOffset)
+    } else if (!table.isLite(id)) return
+    table.storedMs.set(id, isOfLibrary({ buffer, view }) ? 0 : Math.max(1, view.storeTimestampMs))
+  }
+
+  #isLiteRecord(id: number, buffer: Buffer, view: RecordView): boolean {
+    this.#liteTopic.scan(buffer, view.propertiesStart, view.propertiesEnd)
+    if (!this.#liteTopic.has(0) || this.topicOf(id) === LIGHT_TOPIC) return false
+    return !isOfLibrary({ buffer, view })
+  }
 
   /** Applies the table at the top. @returns the offset that the record gets; -1 for none */
   #admit(id: number, offset: number, buffer: Buffer, view: RecordView): number {

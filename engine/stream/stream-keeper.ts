@@ -10,7 +10,7 @@ import { EndsReserve } from './ends-reserve.ts'
 import type { LiveStreams } from './live-streams.ts'
 import { type LogBounds, StreamRecovery, tablePath } from './stream-recovery.ts'
 import type { Steps } from './stream-steps.ts'
-import { renewTable, type TableMark, TableSnapshot } from './table-file.ts'
+import { markColumns, renewTable, type TableMark, TableSnapshot } from './table-file.ts'
 import { CorruptStreamFile, UNIT_BYTES } from './unit-files.ts'
 
 /**
@@ -73,7 +73,7 @@ export class StreamKeeper {
       this.#task = 'replay'
       try {
         if (task === 'load') yield* this.#load()
-        else if (task === 'rebuild' || streams.endOffset < startOffset) {
+        else if (task === 'rebuild' || streams.hasLostRemoval || streams.endOffset < startOffset) {
           this.#saved = undefined
           yield* recovery.rewind(startOffset)
           yield* streams.units.files.deleteBefore(Number.POSITIVE_INFINITY)
@@ -94,10 +94,11 @@ export class StreamKeeper {
 
   /** Makes the next {@link prepare} drop the events that the log has lost at its end. */
   cut(offset: number): void {
-    const { isReady } = this.#streams
+    const { isReady, table } = this.#streams
     this.invalidate()
     this.#cutOffset = offset
-    if (isReady && this.#recovery.ends.isCurrent) this.#task = 'cut'
+    const isUndoable = isReady && table.removalOffset < offset
+    if (isUndoable && this.#recovery.ends.isCurrent) this.#task = 'cut'
   }
 
   /** Saves table and units, unless they are saved, and deletes the files of dropped units. */
@@ -129,14 +130,17 @@ export class StreamKeeper {
     units.saveAll()
     const snapshot = new TableSnapshot(table, mark)
     streams.snapshot = snapshot
+    table.pinNames()
     try {
       yield* replaceBlockFile(place, tablePath(place.work), function* (file) {
+        if (table.hasColumns) markColumns(place.files, tablePath(place.work))
         yield* snapshot.writeTo(file)
         yield* units.files.sync(Math.max(firstUnit, saved?.unitEnd ?? 0), mark.unitEnd)
         yield { kind: 'flush-log', offset: endOffset }
       })
     } finally {
       streams.snapshot = undefined
+      table.unpinNames()
     }
     this.#saved = mark
     yield* units.files.deleteBefore(firstUnit)

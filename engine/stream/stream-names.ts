@@ -68,6 +68,11 @@ export function unescapedName(name: string): string {
   )
 }
 
+/** The name of a stream as a light queue. */
+export function fullName(topic: string, name: string): string {
+  return topic === LIGHT_TOPIC ? LIGHT_PREFIX + name : lightNameOf(topic, name)
+}
+
 /** The bytes of the properties before the name. */
 export function propertiesHead(topic: string): Buffer {
   return Buffer.from(KEYS + NAME_VALUE_CHARACTER + keyPrefix(topic))

@@ -12,10 +12,16 @@
  *
  * Little-endian. Rows and names are in pages that never move, and the hash table has 256 parts that
  * grow one by one, so growth never pauses the event loop.
+ *
+ * What only a broker's streams have is in sparse columns. A released row keeps the space of its
+ * name, and is reused for the next name of that length.
  */
+import { assert } from '../base/assert.ts'
 import { dataViewOf } from '../base/data-view.ts'
 import { StoreError } from '../base/errors.ts'
 import { HIGH_WORD, KIB } from '../base/units.ts'
+import { TopicGroups } from './group-offsets.ts'
+import { SparseColumn } from './sparse-column.ts'
 import { propertiesHead } from './stream-names.ts'
 
 export const ROW_BYTES = 36
@@ -34,6 +40,7 @@ export const NAME_PAGE_BYTES = 256 * KIB
 const PART_BITS = 8
 const STREAM_COUNT_MAX = 50_000_000
 const TOPIC_COUNT_MAX = 2 ** (32 - LENGTH_BITS)
+const RELEASED = Number.POSITIVE_INFINITY
 
 /** A topic that has streams. */
 export interface StreamTopic {
@@ -43,6 +50,9 @@ export interface StreamTopic {
   readonly head: Buffer
   /** The table has no event of the topic from before this physical offset, where it was deleted. */
   deletedOffset: number
+  /** Number of its streams. */
+  count: number
+  readonly groups: TopicGroups
 }
 
 /** The part of a row that changes. */
@@ -64,6 +74,18 @@ export class StreamTable {
   readonly namePages: Buffer[] = []
   /** Position after the last name. */
   nameEnd = 0
+  /** Physical offset of the last record that released a stream or removed a group; -1 for none. */
+  removalOffset = -1
+  readonly #columns = { bytes: 0 }
+  /** Units before this physical offset belong to an earlier stream in the same row. */
+  readonly bornOffsets = new SparseColumn(this.#columns)
+  /** The store time of the newest event. Only lite topics have one. */
+  readonly storedMs = new SparseColumn(this.#columns)
+  /** Released rows, by the length of their names. */
+  readonly #reusable = new Map<number, number[]>()
+  /** Rows that were released during a snapshot, which still needs their names. */
+  #pinned: number[] | undefined
+  #liveCount = 0
   readonly #topicsByName = new Map<string, StreamTopic>()
   readonly #rows: DataView[] = []
   /** Pairs of a hash and an id plus 1, with linear probing. */
@@ -86,9 +108,18 @@ export class StreamTable {
     return this.#count
   }
 
-  /** The size of rows and names. */
+  /** Number of rows that are not released. */
+  get liveCount(): number {
+    return this.#liveCount
+  }
+
+  /** The size of rows, names and columns. */
   get sizeBytes(): number {
-    return this.#count * ROW_BYTES + this.nameEnd
+    return this.#count * ROW_BYTES + this.nameEnd + this.#columns.bytes
+  }
+
+  get hasColumns(): boolean {
+    return this.#columns.bytes > 0
   }
 
   findTopic(name: string): StreamTopic | undefined {
@@ -98,7 +129,9 @@ export class StreamTable {
   /** @throws {StoreError} `STORE_STREAM_LIMIT` */
   addTopic(name: string, deletedOffset: number): StreamTopic {
     if (this.topics.length === TOPIC_COUNT_MAX) throw limit(`${TOPIC_COUNT_MAX} topics of streams`)
-    const topic = { number: this.topics.length, name, head: propertiesHead(name), deletedOffset }
+    const number = this.topics.length
+    const groups = new TopicGroups(this.#columns)
+    const topic = { number, name, head: propertiesHead(name), deletedOffset, count: 0, groups }
     this.topics.push(topic)
     this.#topicsByName.set(name, topic)
     return topic
@@ -114,15 +147,51 @@ export class StreamTable {
     const hash = this.#hash(topic.number, bytes, start, end)
     const found = this.#find(hash, topic, bytes, start, end)
     if (found >= 0) return found
-    const id = this.#count
-    if (id >= this.#countMax) throw limit(`${this.#countMax} streams`)
-    const nameAt = this.#addName(bytes, start, end)
-    if (id === this.rowPages.length * PAGE_ROWS) this.addRowPage()
+    const id = this.#reuseRow(end - start) ?? this.#addRow(end - start)
+    const page = this.namePage(id)
+    const shift = this.nameStart(id) - start
+    for (let at = start; at < end; at += 1) page[at + shift] = bytes[at]!
     const rows = this.#rows[id >>> PAGE_BITS]!
-    rows.setUint32(rowAt(id) + NAME_AT, nameAt, true)
     rows.setUint32(rowAt(id) + TOPIC_AT, (topic.number << LENGTH_BITS) | (end - start), true)
-    this.#enter(hash)
+    this.#enter(id, hash)
     return id
+  }
+
+  /** Removes a stream and its offsets. Its units stay, see {@link bornOffsets}. */
+  release(id: number): void {
+    assert(!this.isReleased(id), 'a stream is released once')
+    const hash = this.#hashOf(id)
+    const part = hash >>> (32 - PART_BITS)
+    remove(this.#parts[part]!, hash, id + 1)
+    this.#partCounts[part]! -= 1
+    const topic = this.topicOf(id)
+    topic.count -= 1
+    this.#liveCount -= 1
+    for (const offsets of topic.groups.at(id)) offsets.set(id, 0)
+    this.write(id, createStreamState())
+    this.storedMs.set(id, 0)
+    this.bornOffsets.set(id, RELEASED)
+    if (this.#pinned === undefined) this.#offerRow(id)
+    else this.#pinned.push(id)
+  }
+
+  isReleased(id: number): boolean {
+    return this.bornOffsets.get(id) === RELEASED
+  }
+
+  /** Whether a stream is a broker's lite topic, which may expire. */
+  isLite(id: number): boolean {
+    return this.storedMs.get(id) > 0
+  }
+
+  /** Keeps the names of the present streams in their pages, until {@link unpinNames}. */
+  pinNames(): void {
+    this.#pinned ??= []
+  }
+
+  unpinNames(): void {
+    for (const id of this.#pinned ?? []) this.#offerRow(id)
+    this.#pinned = undefined
   }
 
   addRowPage(): Buffer {
@@ -132,13 +201,12 @@ export class StreamTable {
     return page
   }
 
-  /** Adds the next rows, which were loaded into the pages with their names. */
+  /** Adds the next rows, which were loaded into the pages with their names and columns. */
   adoptRows(count: number): void {
-    for (const end = this.#count + count; this.#count < end; ) {
+    for (const end = this.#count + count; this.#count < end; this.#count += 1) {
       const id = this.#count
-      const start = this.nameStart(id)
-      const topic = this.#word(id, TOPIC_AT) >>> LENGTH_BITS
-      this.#enter(this.#hash(topic, this.namePage(id), start, start + this.nameBytes(id)))
+      if (this.isReleased(id)) this.#offerRow(id)
+      else this.#enter(id, this.#hashOf(id))
     }
   }
 
@@ -230,8 +298,14 @@ export class StreamTable {
     return hash ^ (hash >>> 16)
   }
 
-  /** Makes the next row a stream. */
-  #enter(hash: number): void {
+  #hashOf(id: number): number {
+    const start = this.nameStart(id)
+    const topic = this.#word(id, TOPIC_AT) >>> LENGTH_BITS
+    return this.#hash(topic, this.namePage(id), start, start + this.nameBytes(id))
+  }
+
+  /** Makes a row a stream. */
+  #enter(id: number, hash: number): void {
     const part = hash >>> (32 - PART_BITS)
     const partCount = this.#partCounts[part]! + 1
     let slots = this.#parts[part]!
@@ -240,24 +314,38 @@ export class StreamTable {
       this.#parts[part] = slots
     }
     this.#partCounts[part] = partCount
-    this.#count += 1
-    place(slots, hash, this.#count)
+    this.#liveCount += 1
+    this.topicOf(id).count += 1
+    place(slots, hash, id + 1)
   }
 
-  /** @returns its position */
-  #addName(bytes: Buffer, start: number, end: number): number {
+  #offerRow(id: number): void {
+    const ids = this.#reusable.get(this.nameBytes(id))
+    if (ids === undefined) this.#reusable.set(this.nameBytes(id), [id])
+    else ids.push(id)
+  }
+
+  #reuseRow(nameBytes: number): number | undefined {
+    const id = this.#reusable.get(nameBytes)?.pop()
+    if (id !== undefined) this.bornOffsets.set(id, Math.max(0, this.removalOffset))
+    return id
+  }
+
+  /** Adds a row with space for its name. @returns its id */
+  #addRow(nameBytes: number): number {
+    const id = this.#count
+    if (id >= this.#countMax) throw limit(`${this.#countMax} streams`)
     const pagesEnd = this.namePages.length * NAME_PAGE_BYTES
-    if (this.nameEnd + end - start > pagesEnd) {
+    if (this.nameEnd + nameBytes > pagesEnd) {
       if (pagesEnd >= HIGH_WORD) throw limit('4 GiB of names of streams')
       this.namePages.push(Buffer.alloc(NAME_PAGE_BYTES))
       this.nameEnd = pagesEnd
     }
-    const position = this.nameEnd
-    const page = this.namePages.at(-1)!
-    const shift = (position % NAME_PAGE_BYTES) - start
-    for (let at = start; at < end; at += 1) page[at + shift] = bytes[at]!
-    this.nameEnd += end - start
-    return position
+    if (id === this.rowPages.length * PAGE_ROWS) this.addRowPage()
+    this.#rows[id >>> PAGE_BITS]!.setUint32(rowAt(id) + NAME_AT, this.nameEnd, true)
+    this.nameEnd += nameBytes
+    this.#count += 1
+    return id
   }
 }
 
@@ -288,4 +376,18 @@ function place(slots: Int32Array, hash: number, value: number): void {
   while (slots[at + 1] !== 0) at = (at + 2) & mask
   slots[at] = hash
   slots[at + 1] = value
+}
+
+/** Later entries of the same run move up, so that the table needs no tombstones. */
+function remove(slots: Int32Array, hash: number, value: number): void {
+  const mask = slots.length - 1
+  let hole = (hash << 1) & mask
+  while (slots[hole + 1] !== value) hole = (hole + 2) & mask
+  for (let at = (hole + 2) & mask; slots[at + 1] !== 0; at = (at + 2) & mask) {
+    const probed = (at - (slots[at]! << 1)) & mask
+    if (probed < ((at - hole) & mask)) continue
+    slots.copyWithin(hole, at, at + 2)
+    hole = at
+  }
+  slots[hole + 1] = 0
 }

@@ -1,7 +1,7 @@
 /**
  * A snapshot of the table of streams, in blocks with checksums:
  *
- *     root/agena/streams/table    header (JSON) | pages of rows | pages of names | generation
+ *     root/agena/streams/table    header (JSON) | pages of rows | of names | columns | generation
  *
  * It gets its name only when the log and the units that it refers to are durable. Only the
  * generation is ever overwritten.
@@ -9,6 +9,7 @@
 import { dataViewOf } from '../base/data-view.ts'
 import { type FileSystem, openIfExists } from '../file/file-system.ts'
 import { BLOCK_HEAD_BYTES, BlockFile } from './checked-blocks.ts'
+import { type ColumnPages, type SparseColumn, writePages } from './sparse-column.ts'
 import type { Steps } from './stream-steps.ts'
 import {
   NAME_PAGE_BYTES,
@@ -19,6 +20,10 @@ import {
 } from './stream-table.ts'
 
 const VERSION = 2
+/** For a table with columns. Releases that know none then rebuild the streams. */
+const COLUMNS_VERSION = 3
+/** Added to the path for an empty file, which says that a table had columns. */
+const COLUMNS_SUFFIX = '-has-columns'
 /** The same format, from a release whose replay could skip events. */
 const SUSPECT_VERSION = 1
 const GENERATION_BYTES = 8
@@ -44,6 +49,15 @@ interface Header extends TableMark {
   readonly count: number
   readonly nameEnd: number
   readonly topics: readonly (readonly [name: string, deletedOffset: number])[]
+  /** Releases that know no columns leave out both. */
+  readonly columnCount?: number
+  readonly removalOffset?: number
+}
+
+/** Precedes the pages of a column, as JSON. */
+interface ColumnHeader {
+  readonly name: 'bornOffsets' | 'storedMs' | [topic: number, group: string, sinceOffset: number]
+  readonly pageCount: number
 }
 
 /** The table as it was at one moment. Appends continue while it is written. */
@@ -52,19 +66,26 @@ export class TableSnapshot {
   readonly #header: Header
   /** The former states of changed streams, for each page that is still to be written. */
   readonly #former: (Map<number, StreamState> | undefined)[]
+  readonly #columns: (readonly [ColumnHeader['name'], ColumnPages])[]
 
   constructor(table: StreamTable, mark: TableMark) {
-    const { count, nameEnd } = table
+    const { count, nameEnd, removalOffset, hasColumns } = table
     const topics = table.topics.map(({ name, deletedOffset }) => [name, deletedOffset] as const)
     this.#table = table
-    this.#header = { version: VERSION, ...mark, count, nameEnd, topics }
+    this.#columns = hasColumns
+      ? Array.from(columnsOf(table), ([name, one]) => [name, one.freeze()])
+      : []
+    const version = hasColumns ? COLUMNS_VERSION : VERSION
+    const columnCount = this.#columns.length
+    this.#header = { version, ...mark, count, nameEnd, topics, columnCount, removalOffset }
     this.#former = Array.from({ length: Math.ceil(count / PAGE_ROWS) }, () => new Map())
   }
 
-  /** Call it before a stream gets an event. */
+  /** Call it before a stream gets an event or is released. */
   preserve(id: number, state: StreamState): void {
     if (id >= this.#header.count || state.head >= this.#header.unitEnd) return
-    this.#former[Math.floor(id / PAGE_ROWS)]?.set(id, { ...state })
+    const former = this.#former[Math.floor(id / PAGE_ROWS)]
+    if (former?.has(id) === false) former.set(id, { ...state })
   }
 
   *writeTo(file: BlockFile): Steps {
@@ -85,8 +106,26 @@ export class TableSnapshot {
       file.write(table.namePages[page]!.subarray(0, nameEnd - page * NAME_PAGE_BYTES))
       yield
     }
+    for (const [name, pages] of this.#columns) {
+      const header: ColumnHeader = { name, pageCount: pages.size }
+      file.write(Buffer.from(JSON.stringify(header)))
+      yield* writePages(file, pages)
+    }
     writeGeneration(file, this.#header.generation)
   }
+}
+
+function* columnsOf(table: StreamTable): Generator<[ColumnHeader['name'], SparseColumn]> {
+  yield ['bornOffsets', table.bornOffsets]
+  yield ['storedMs', table.storedMs]
+  for (const { number, groups } of table.topics) {
+    for (const offsets of groups) yield [[number, offsets.group, offsets.sinceOffset], offsets]
+  }
+}
+
+/** After a rollback, the next upgrade then ignores the table that the earlier release has built. */
+export function markColumns(files: FileSystem, path: string): void {
+  files.close(files.open(path + COLUMNS_SUFFIX, 'create'))
 }
 
 /**
@@ -131,16 +170,17 @@ export function* loadTable(files: FileSystem, path: string): Steps<SavedTable | 
   const fd = openIfExists(files, path, 'read')
   if (fd === undefined) return undefined
   try {
-    return yield* readTable(new BlockFile(files, fd))
+    return yield* readTable(new BlockFile(files, fd), files.exists(path + COLUMNS_SUFFIX))
   } finally {
     files.close(fd)
   }
 }
 
-function* readTable(file: BlockFile): Steps<SavedTable | undefined> {
+function* readTable(file: BlockFile, hadColumns: boolean): Steps<SavedTable | undefined> {
   const header = JSON.parse(file.read()?.toString() ?? '{}') as Header
   const isSuspect = header.version === SUSPECT_VERSION
-  if (header.version !== VERSION && !isSuspect) return undefined
+  if (![SUSPECT_VERSION, VERSION, COLUMNS_VERSION].includes(header.version)) return undefined
+  if (hadColumns && header.columnCount === undefined) return undefined
   const { count, nameEnd, topics } = header
   const table = new StreamTable(count)
   for (const [name, deletedOffset] of topics) table.addTopic(name, deletedOffset)
@@ -156,9 +196,23 @@ function* readTable(file: BlockFile): Steps<SavedTable | undefined> {
     yield
   }
   table.nameEnd = nameEnd
+  table.removalOffset = header.removalOffset ?? -1
+  for (let left = header.columnCount ?? 0; left > 0; left -= 1) {
+    if (!(yield* readColumn(file, table))) return undefined
+  }
   while (table.count < count) {
     table.adoptRows(Math.min(PAGE_ROWS, count - table.count))
     yield
   }
   return { table, mark: { ...header, generation: readGeneration(file) }, isSuspect }
+}
+
+/** @returns false when it is corrupt */
+function* readColumn(file: BlockFile, table: StreamTable): Steps<boolean> {
+  const header = file.read()
+  if (header === undefined) return false
+  const { name, pageCount } = JSON.parse(header.toString()) as ColumnHeader
+  if (typeof name === 'string') return yield* table[name].load(file, pageCount)
+  const [topic, group, sinceOffset] = name
+  return yield* table.topics[topic]!.groups.open(group, sinceOffset).load(file, pageCount)
 }

@@ -115,6 +115,11 @@ export class UnitLog {
     return this.files.view.getUint32(at + ID_AT, true)
   }
 
+  /** The record of a unit. Nothing is checked yet. */
+  physicalOffsetOf(number: number): number {
+    return this.#physicalOffsetAt(this.#find(number))
+  }
+
   /** Reads the unit of an event. @throws {CorruptStreamFile} when it is any other */
   read(number: number, id: number, offset: number, unit: Unit): Unit {
     return this.#decode(this.#find(number), number, id, offset, unit)
@@ -133,14 +138,19 @@ export class UnitLog {
     if (!isIntact || view.getUint32(at + ID_AT, true) !== id) throw this.corrupt(number)
     const previous = view.getUint32(at + PREVIOUS_AT, true)
     const skip = view.getUint32(at + SKIP_AT, true)
-    const rest = view.getUint16(at + HIGH_AT, true) * HIGH_WORD + view.getUint32(at + LOW_AT, true)
-    const turns = rest < this.baseOffset ? Math.ceil((this.baseOffset - rest) / OFFSET_MODULUS) : 0
     unit.id = id
-    unit.physicalOffset = rest + turns * OFFSET_MODULUS
+    unit.physicalOffset = this.#physicalOffsetAt(at)
     unit.recordBytes = view.getUint32(at + SIZE_AT, true)
     unit.previous = previous === 0 ? 0 : number - previous
     unit.skip = skip === 0 ? 0 : number - skip
     return unit
+  }
+
+  #physicalOffsetAt(at: number): number {
+    const { view } = this.files
+    const rest = view.getUint16(at + HIGH_AT, true) * HIGH_WORD + view.getUint32(at + LOW_AT, true)
+    const turns = rest < this.baseOffset ? Math.ceil((this.baseOffset - rest) / OFFSET_MODULUS) : 0
+    return rest + turns * OFFSET_MODULUS
   }
 
   corrupt(number: number): CorruptStreamFile {

@@ -10,7 +10,7 @@
 import { StoreError } from '../../engine/base/errors.ts'
 import { performance, setTimeout } from '../../engine/base/real-timers.ts'
 import type { ColdRange } from '../../engine/file/cold-range.ts'
-import { LIGHT_PREFIX, lightNameOf, liteTopicOf } from '../../engine/format/light-names.ts'
+import { LIGHT_PREFIX, liteTopicOf } from '../../engine/format/light-names.ts'
 import {
   createRecordView,
   type RecordView,
@@ -23,6 +23,7 @@ import type { ListedQueue } from '../../engine/read/resident-reader.ts'
 import type { ChainWalk } from '../../engine/stream/stream-chain.ts'
 import {
   ESCAPED_NAME_BYTES_MAX,
+  fullName,
   LIGHT_TOPIC,
   RecordStreams,
 } from '../../engine/stream/stream-names.ts'
@@ -76,7 +77,7 @@ export class LightQueues implements LightSource {
   /** The number of names, for the quota. */
   get count(): number {
     this.#seeStaged()
-    return this.streams.count
+    return this.streams.liveCount
   }
 
   /** The physical offset up to which consumers may get messages. */
@@ -112,9 +113,7 @@ export class LightQueues implements LightSource {
   }
 
   nameOf(id: number): string {
-    const { streams } = this
-    const length = streams.table.copyName(id, this.#name, 0)
-    return fullName(streams.topicOf(id), this.#name.toString('utf8', 0, length))
+    return this.streams.keyOf(id)
   }
 
   /** @throws as {@link idOf} */
@@ -261,8 +260,4 @@ export class LightQueues implements LightSource {
     if (view.physicalOffset < deletions.untilOffsetOf(topic)) return true
     return reads.expiry?.hasExpired(topic, view.storeTimestampMs) === true
   }
-}
-
-function fullName(topic: string, name: string): string {
-  return topic === LIGHT_TOPIC ? LIGHT_PREFIX + name : lightNameOf(topic, name)
 }

@@ -140,6 +140,12 @@ export class StoreStreams extends LiveStreams {
     this.#threads.askReput({ kind: 'sync' })
   }
 
+  override noteTakenBack(): void {
+    const { isReady } = this
+    super.noteTakenBack()
+    if (this.isReady !== isReady) this.#prepareSoon()
+  }
+
   /** Drops the events before a physical offset. Await it before their segment leaves the log. */
   async trim(offset: number): Promise<void> {
     await this.#run(this.#keeper.trim(offset))

@@ -1,8 +1,10 @@
 import { silentLogger } from '../../../engine/base/logger.ts'
 import type { FileSystem } from '../../../engine/file/file-system.ts'
+import { LIGHT_JOURNAL_TOPIC, lightNameOf } from '../../../engine/format/light-names.ts'
 import { DeletedTopics } from '../../../engine/queue/deleted-topics.ts'
 import { loadIdentity } from '../../../engine/store/store-identity.ts'
 import { LiveStreams } from '../../../engine/stream/live-streams.ts'
+import type { JournalEntry } from '../../../engine/stream/stream-journal.ts'
 import { StreamKeeper } from '../../../engine/stream/stream-keeper.ts'
 import { STREAM_PROPERTIES_BYTES_MAX } from '../../../engine/stream/stream-names.ts'
 import type { DiskCall, Steps } from '../../../engine/stream/stream-steps.ts'
@@ -56,6 +58,21 @@ export class SteppedStreams {
     return streams.log.lastPhysicalOffset
   }
 
+  /** Stages a broker's message for a lite topic. @returns its physical offset */
+  stageLite(topic: string, name: string, givenOffset?: number): number {
+    const { streams } = this
+    const offset = givenOffset ?? streams.nextOffset(streams.find(topic, name))
+    const properties =
+      `__LITE_TOPIC\u0001${name}\u0002INNER_MULTI_DISPATCH\u0001${lightNameOf(topic, name)}\u0002` +
+      `INNER_MULTI_QUEUE_OFFSET\u0001${offset}\u0002`
+    this.stepped.stage({ topic, properties })
+    return streams.log.lastPhysicalOffset
+  }
+
+  stageJournal(entry: JournalEntry): void {
+    this.stepped.stage({ topic: LIGHT_JOURNAL_TOPIC, body: JSON.stringify(entry) })
+  }
+
   /** The physical offsets of the first events of a range. */
   places(topic: string, name: string, from = 0, to = Number.POSITIVE_INFINITY): number[] {
     const walk = this.streams.walk(this.streams.find(topic, name), from, to, false)
@@ -100,6 +117,14 @@ export class SteppedStreams {
     else if (call.kind === 'rename') files.rename(call.from, call.to)
     else files.unlink(call.path)
   }
+}
+
+export function deletableEnd(stepped: SteppedStore): number | undefined {
+  stepped.store.log.commitStaged()
+  stepped.reput()
+  stepped.flush()
+  stepped.syncQueues()
+  return stepped.oldestEnd()
 }
 
 /** The same disk, whose calls throw an error with the code that `fails` returns. */

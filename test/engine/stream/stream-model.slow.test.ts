@@ -13,7 +13,7 @@ import { FAILED_SEEDS } from '../../helpers/failed-seeds.ts'
 import { firstSeed } from '../../helpers/rotation.ts'
 import { SeededRandom } from '../../helpers/seeded-random.ts'
 import { SteppedStore } from '../../helpers/stepped-store.ts'
-import { failing, ROOT, SIZES, SteppedStreams, WORK } from './stepped-streams.ts'
+import { deletableEnd, failing, ROOT, SIZES, SteppedStreams, WORK } from './stepped-streams.ts'
 
 const HISTORY_COUNT = isLong ? 100 : 6
 const ACTION_COUNT = 250
@@ -270,14 +270,6 @@ class History {
       }
     }
   }
-}
-
-function deletableEnd(stepped: SteppedStore): number | undefined {
-  stepped.store.log.commitStaged()
-  stepped.reput()
-  stepped.flush()
-  stepped.syncQueues()
-  return stepped.oldestEnd()
 }
 
 describe('streams', () => {
