@@ -132,7 +132,7 @@ export function openContext(
   const topics = new TopicConfigs(directory, config, logger, names)
   const mayCreateGroup = () => config.autoCreateSubscriptionGroup
   const groups = new SubscriptionGroups(directory, mayCreateGroup, logger, names, config.enableLmq)
-  const offsets = new ConsumerOffsets(directory, logger, store.layout.work)
+  const offsets = new ConsumerOffsets(directory, logger, store.layout.work, store)
   const filters = new ConsumerFilters(directory, logger)
   const clients = openClients({ config, groups, filters, logger }, onSubscriptionChange)
   const stats = new BrokerStats({

@@ -35,11 +35,13 @@ import { laggingReplica } from './failover/lost-tail.ts'
 import { makeNewTopics } from './failover/new-topics.ts'
 import { GrpcEndpoint } from './grpc/grpc-endpoint.ts'
 import { rateLimitRoutes } from './limits/rate-limit-routes.ts'
+import { LiteExpiry } from './lite/lite-expiry.ts'
 import { lockRoutes } from './lock/lock-routes.ts'
 import { QueueLocks } from './lock/queue-locks.ts'
 import { Metrics } from './metrics/metrics.ts'
 import { declareNeededMessages, WaitingMessagesHold } from './needed-messages.ts'
 import { ConsumerPositions } from './offsets/consumer-positions.ts'
+import { LightJournal } from './offsets/light-journal.ts'
 import { offsetRoutes } from './offsets/offset-routes.ts'
 import { ReplicatedOffsets } from './offsets/replicated-offsets.ts'
 import { ReusedOffsets } from './offsets/reused-offsets.ts'
@@ -344,8 +346,21 @@ export class BrokerParts implements Closable {
       new ReceiveRoutes({ ...context, pops }),
       ackRoutes({ ...context, pops }),
       { routes: replyRoutes({ ...context, admission }) },
+      ...this.#keepLightQueues(),
       leadTier({ ...context, timer, role, saveTables: () => this.save() }),
     ])
+  }
+
+  #keepLightQueues(): readonly Capability[] {
+    const context = this.#context
+    const streams = context.store.light?.streams
+    if (streams === undefined) return []
+    const journal = new LightJournal(context, streams)
+    const { clock } = context.store.log
+    return [
+      journal,
+      new LiteExpiry({ ...context, streams, journal, clock, subscribersOf: () => [] }),
+    ]
   }
 
   #take(role: Role, own: readonly Capability[]): void {

@@ -4,6 +4,7 @@ import { optional, required } from './header-table.ts'
 import type { ShapeOf } from './json-shape.ts'
 import {
   int64,
+  list,
   numberMap,
   object,
   optional as optionalMember,
@@ -30,6 +31,18 @@ export const UpdateConsumerOffsetRequestHeader = {
   commitOffset: required('int64'),
 } as const
 
+/** Agena's own: the offsets in light queues that the commit log does not have yet. */
+export const LightOffsetTable = object({
+  /** They do not apply to a lite topic that began at this physical offset or later. */
+  logOffset: optionalMember(int64),
+  /** Group to the physical offset before which its offsets in the log are void. */
+  removedGroups: textMap(int64),
+  /** `name@group`, in the order of `offsets`. */
+  keys: list(text),
+  offsets: list(int64),
+})
+export type LightOffsetTable = ShapeOf<typeof LightOffsetTable>
+
 /** The body of code 43's response, and `config/consumerOffset.json`
  *  (Java: ConsumerOffsetSerializeWrapper). */
 export const ConsumerOffsetTable = object({
@@ -40,5 +53,8 @@ export const ConsumerOffsetTable = object({
   popTable: optionalMember(textMap(numberMap(text))),
   /** Agena's own, by `topic@group@client`: the progress of the members of broadcasting groups. */
   memberTable: optionalMember(textMap(numberMap(text))),
+  lightTable: optionalMember(LightOffsetTable),
+  /** RocketMQ's, with `enableLmq`: `topic@group` to offset, for groups that begin with `%LMQ%`. */
+  lmqOffsetTable: optionalMember(textMap(int64)),
 })
 export type ConsumerOffsetTable = ShapeOf<typeof ConsumerOffsetTable>

@@ -1,4 +1,5 @@
 /** The names of RocketMQ's own topics (TopicValidator, MixAll, KeyBuilder). */
+import { LIGHT_JOURNAL_TOPIC } from '../../engine/format/light-names.ts'
 
 export const AUTO_CREATE_TOPIC = 'TBW102'
 export const SCHEDULE_TOPIC = 'SCHEDULE_TOPIC_XXXX'
@@ -42,6 +43,7 @@ const NOT_FOR_SENDERS: ReadonlySet<string> = new Set([
   SCHEDULE_TOPIC,
   // Java allows it for the sake of other brokers, see `net/broker/send/rolled-send.ts`.
   TIMER_TOPIC,
+  LIGHT_JOURNAL_TOPIC,
   TRANSACTION_HALF_TOPIC,
   TRANSACTION_OP_TOPIC,
   TRANSACTION_CHECK_TOPIC,

@@ -1,4 +1,5 @@
 import type { Logger } from '../../../engine/base/logger.ts'
+import { LIGHT_JOURNAL_TOPIC } from '../../../engine/format/light-names.ts'
 import type { CopiedTopic } from '../../../workers/store/log-copier.ts'
 import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { DEAD_LETTER_PREFIX, RETRY_PREFIX } from '../../protocol/system-topics.ts'
@@ -23,6 +24,7 @@ export function makeNewTopics(
 ): void {
   const { topics, deletions, store, config, logger } = parts
   for (const { topic, queueCount } of copied) {
+    if (topic === LIGHT_JOURNAL_TOPIC) continue
     if (topics.find(topic) !== undefined || deletions.offsetOf(topic) > 0) continue
     const isOfGroup = topic.startsWith(RETRY_PREFIX) || topic.startsWith(DEAD_LETTER_PREFIX)
     const count = isOfGroup ? queueCount : Math.max(queueCount, config.defaultTopicQueueNums)

@@ -1,11 +1,13 @@
 /**
  * The offsets that consumer groups have committed, in `config/consumerOffset.json`
- * (ConsumerOffsetManager).
+ * (ConsumerOffsetManager). Those in light queues are in `light-offsets.ts`: the calls for one queue
+ * cover them, but lists and the events `onUse` and `onRemoved` do not.
  */
 
 import { join } from 'node:path'
 import type { Logger } from '../../../engine/base/logger.ts'
-import { ConsumerOffsetTable } from '../../protocol/consumer-offset.ts'
+import { isLightName } from '../../../engine/format/light-names.ts'
+import { ConsumerOffsetTable, LightOffsetTable } from '../../protocol/consumer-offset.ts'
 import { DataVersion } from '../../protocol/data-version.ts'
 import { decodeBody, encodeBody } from '../../protocol/json-shape.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
@@ -20,14 +22,15 @@ import {
 } from '../base/table.ts'
 import { TableJournal } from '../base/table-journal.ts'
 import { TableVersion } from '../base/table-version.ts'
+import { allLightOffsets, LightOffsets, type LightStore } from './light-offsets.ts'
 import { OffsetResets } from './offset-resets.ts'
-import { OffsetTable, SEPARATOR, topicAndGroup } from './offset-table.ts'
+import { OFFSET_UNKNOWN, OffsetTable, SEPARATOR, topicAndGroup } from './offset-table.ts'
 import { type PopProgress, PopTable } from './pop-table.ts'
 
-export { topicAndGroup }
+export { OFFSET_UNKNOWN, topicAndGroup }
 
-/** The answer for a queue that a group has never committed. */
-export const OFFSET_UNKNOWN = -1
+/** Code 43 lists so many offsets of light queues. It is one frame, made in one step. */
+const LISTED_LIGHT_COUNT_MAX = 10_000
 
 /** The offset in a queue that a consumer pulls from or commits. */
 export interface ConsumerPosition {
@@ -63,13 +66,18 @@ export class ConsumerOffsets implements ReplicatedTable {
   readonly popped = new PopTable()
   /** The queues of the members of broadcasting groups, by `topic@group@client`. */
   readonly members = new PopTable()
+  /** @internal */
+  readonly light: LightOffsets
   /** Called for each commit that changes an offset. */
   onCommit: ((key: string, queueId: number, offset: number) => void) | undefined
   /** Called before a consumer or an operator sets an offset, also to the value that it has. */
   onUse: ((key: string) => void) | undefined
   onRemoved: ((key: string) => void) | undefined
+  /** Called after anything but POP has moved an offset in a light queue. */
+  onLightMove: ((group: string, name: string) => void) | undefined
   readonly #file: ConfigFile<ConsumerOffsetTable>
   readonly #logger: Logger
+  readonly #store: LightStore | undefined
   readonly #table = new OffsetTable()
   /** `topic@group` → queue id → offset. */
   readonly #offsets = this.#table.entries
@@ -81,28 +89,29 @@ export class ConsumerOffsets implements ReplicatedTable {
    * @param workDirectory the folder where resets are saved; undefined keeps them in memory
    * @throws {ConfigFileError} `BROKER_TABLE_UNREADABLE`
    */
-  constructor(configDirectory: string, logger: Logger, workDirectory?: string) {
+  constructor(configDirectory: string, logger: Logger, workDirectory?: string, store?: LightStore) {
     this.#file = new ConfigFile({
       path: join(configDirectory, 'consumerOffset.json'),
       shape: ConsumerOffsetTable,
-      content: () => this.encode(),
+      content: () => this.#encode(),
       logger,
     })
     this.#logger = logger
+    this.#store = store
     const saved = this.#file.load()
-    this.#replace(saved?.offsetTable ?? new Map(), undefined)
-    this.popped.adopt(saved?.popTable, undefined)
-    this.members.adopt(saved?.memberTable, undefined)
-    this.#version.restore(saved?.dataVersion)
     const resetsPath =
       workDirectory === undefined ? undefined : join(workDirectory, 'offset-resets.json')
     this.resets = new OffsetResets(resetsPath, logger)
+    const onChange = (key: string) => this.#noteChange(key)
+    this.light = new LightOffsets({ store, popped: this.popped, resets: this.resets, onChange })
+    if (saved !== undefined) this.#replace(saved, undefined)
   }
 
   /** The next offset for the group, or {@link OFFSET_UNKNOWN}. */
   get(group: string, topic: string, queueId: number): number {
     const reset = this.resets.get(group, topic, queueId)
     if (reset !== undefined) return reset.offset
+    if (this.light.has(topic) && queueId === 0) return this.light.get(topic + SEPARATOR + group)
     return this.#offsets.get(topic + SEPARATOR + group)?.get(queueId) ?? OFFSET_UNKNOWN
   }
 
@@ -126,6 +135,11 @@ export class ConsumerOffsets implements ReplicatedTable {
     clientAddress: string,
   ): void {
     if (this.isReset(group, topic, queueId)) return
+    if (this.light.has(topic)) {
+      if (queueId !== 0 || !this.light.commit(key, offset)) return
+      this.#noteCommit(key, queueId, offset)
+      return this.onLightMove?.(group, topic)
+    }
     this.onUse?.(key)
     const queues = this.#table.open(key)
     const before = queues.get(queueId)
@@ -137,14 +151,12 @@ export class ConsumerOffsets implements ReplicatedTable {
       )
     }
     queues.set(queueId, offset)
-    this.popped.discard(key, queueId)
-    this.#noteChange(key)
-    this.onCommit?.(key, queueId, offset)
+    this.#noteCommit(key, queueId, offset)
   }
 
   /** Notes a change in a queue that is attached to {@link popped}. */
   commitPopped({ key, queueId, committedOffset }: PopProgress): void {
-    this.#table.open(key).set(queueId, committedOffset)
+    this.#set(key, queueId, committedOffset)
     this.popped.encoded.note(key)
     this.#noteChange(key)
   }
@@ -165,11 +177,12 @@ export class ConsumerOffsets implements ReplicatedTable {
    * one of them pulls from there, see {@link pendingReset} (assignResetOffset).
    */
   reset(group: string, topic: string, queueId: number, offset: number): void {
-    this.onUse?.(topic + SEPARATOR + group)
+    if (!this.light.has(topic)) this.onUse?.(topic + SEPARATOR + group)
     this.resets.set(group, topic, queueId, { offset })
-    this.#table.open(topic + SEPARATOR + group).set(queueId, offset)
+    this.#set(topic + SEPARATOR + group, queueId, offset)
     this.popped.discard(topic + SEPARATOR + group, queueId)
     this.#noteChange(topic + SEPARATOR + group)
+    if (this.light.has(topic)) this.onLightMove?.(group, topic)
   }
 
   /**
@@ -208,12 +221,13 @@ export class ConsumerOffsets implements ReplicatedTable {
 
   /** Copies the offsets of one group to another in all queues of a topic (cloneOffset). */
   clone(sourceGroup: string, targetGroup: string, topic: string): void {
-    const queues = this.#offsets.get(topic + SEPARATOR + sourceGroup)
+    const queues = this.committedIn(topic + SEPARATOR + sourceGroup)
     if (queues === undefined) return
-    this.onUse?.(topic + SEPARATOR + targetGroup)
+    if (!this.light.has(topic)) this.onUse?.(topic + SEPARATOR + targetGroup)
     for (const queueId of queues.keys()) this.resets.remove(targetGroup, topic, queueId)
-    this.#table.set(topic + SEPARATOR + targetGroup, new Map(queues))
+    this.#setAll(topic + SEPARATOR + targetGroup, new Map(queues))
     this.#noteDecision(topic + SEPARATOR + targetGroup)
+    if (this.light.has(topic)) this.onLightMove?.(targetGroup, topic)
   }
 
   /** All committed offsets. {@link topicAndGroup} reads the keys. */
@@ -223,31 +237,31 @@ export class ConsumerOffsets implements ReplicatedTable {
 
   /** The committed offset of each queue. */
   queuesOf(group: string, topic: string): ReadonlyMap<number, number> {
-    return this.#offsets.get(topic + SEPARATOR + group) ?? new Map<number, number>()
+    return this.committedIn(topic + SEPARATOR + group) ?? new Map<number, number>()
   }
 
   /** The same by `topic@group`; undefined without any. */
   committedIn(key: string): ReadonlyMap<number, number> | undefined {
-    return this.#offsets.get(key)
+    if (!this.light.has(key)) return this.#offsets.get(key)
+    const offset = this.light.get(key)
+    return offset === OFFSET_UNKNOWN ? undefined : new Map([[0, offset]])
   }
 
   snapshot(keys: TableKeys): Buffer {
-    if (keys === undefined) return this.encode()
+    if (keys === undefined) return this.#encode()
     this.#noteVersion()
     return encodeBody(ConsumerOffsetTable, {
       dataVersion: this.#version.value,
       offsetTable: entriesOf(this.#offsets, keys),
       popTable: this.popped.encode(keys),
       memberTable: this.members.encode(keys),
+      lightTable: this.light.snapshot(keys),
+      lmqOffsetTable: undefined,
     })
   }
 
   adopt(snapshot: Buffer, keys: TableKeys): void {
-    const adopted = decodeBody(ConsumerOffsetTable, snapshot)
-    this.#replace(adopted.offsetTable, keys)
-    this.popped.adopt(adopted.popTable, keys)
-    this.members.adopt(adopted.memberTable, keys)
-    this.#version.restore(adopted.dataVersion)
+    this.#replace(decodeBody(ConsumerOffsetTable, snapshot), keys)
     this.#file.noteChange()
   }
 
@@ -258,10 +272,10 @@ export class ConsumerOffsets implements ReplicatedTable {
   /** Takes over the offsets of another broker that are larger than those here. */
   advance({ offsetTable }: Pick<ConsumerOffsetTable, 'offsetTable'>): void {
     for (const [key, queues] of offsetTable) {
-      const own = this.#table.open(key)
+      const own = this.committedIn(key)
       for (const [queueId, offset] of queues) {
-        if (offset <= (own.get(queueId) ?? OFFSET_UNKNOWN)) continue
-        own.set(queueId, offset)
+        if (offset <= (own?.get(queueId) ?? OFFSET_UNKNOWN)) continue
+        this.#set(key, queueId, offset)
         this.popped.discard(key, queueId)
         this.#noteChange(key)
       }
@@ -275,12 +289,14 @@ export class ConsumerOffsets implements ReplicatedTable {
 
   /** Groups that have committed offsets for the topic. */
   groupsOf(topic: string): string[] {
+    if (this.light.has(topic)) return this.light.groupsOf(topic)
     return this.#table.index.ofTopic(topic).map((key) => topicAndGroup(key)[1])
   }
 
   /** Removes the offsets of a topic, and keeps its resets. */
   removeOffsetsOf(topic: string): void {
     this.#remove(this.#table.index.ofTopic(topic))
+    if (this.light.removeParent(topic)) this.resets.journal.note(topic)
   }
 
   removeTopic(topic: string): void {
@@ -290,6 +306,7 @@ export class ConsumerOffsets implements ReplicatedTable {
 
   removeGroup(group: string): void {
     this.#remove(this.#table.index.ofGroup(group))
+    if (this.light.removeGroup(group)) this.#noteDecision(SEPARATOR + group)
     this.resets.removeReader(group)
   }
 
@@ -334,7 +351,23 @@ export class ConsumerOffsets implements ReplicatedTable {
    * version is newer.
    */
   encode(): Buffer {
+    const streams = this.#store?.light?.streams
+    if (streams?.isReady !== true) return this.#encode()
+    const table = decodeBody(ConsumerOffsetTable, this.#encode())
+    const lmqOffsetTable = new Map<string, number>()
+    let left = LISTED_LIGHT_COUNT_MAX
+    for (const [key, offset] of allLightOffsets(streams, table.lightTable)) {
+      if (isLightName(topicAndGroup(key)[1])) lmqOffsetTable.set(key, offset)
+      else table.offsetTable.set(key, new Map([[0, offset]]))
+      left -= 1
+      if (left === 0) break
+    }
+    return encodeBody(ConsumerOffsetTable, { ...table, lmqOffsetTable })
+  }
+
+  #encode(): Buffer {
     this.#noteVersion()
+    const light = this.light.snapshot(undefined)
     const version = encodeBody(DataVersion, this.#version.value)
     const member = (name: keyof ConsumerOffsetTable, pieces: Buffer[] | undefined): Buffer[] =>
       pieces === undefined ? [] : [Buffer.from(`,"${name}":`), ...pieces]
@@ -343,13 +376,30 @@ export class ConsumerOffsets implements ReplicatedTable {
       ...member('offsetTable', this.#table.encoded.pieces() ?? [Buffer.from('{}')]),
       ...member('popTable', this.popped.encoded.pieces()),
       ...member('memberTable', this.members.encoded.pieces()),
+      ...member('lightTable', light && [encodeBody(LightOffsetTable, light)]),
       Buffer.from('}'),
     ])
   }
 
+  #set(key: string, queueId: number, offset: number): void {
+    if (!this.light.has(key)) this.#table.open(key).set(queueId, offset)
+    else if (queueId === 0) this.light.set(key, offset)
+  }
+
+  #setAll(key: string, queues: Map<number, number>): void {
+    if (!this.light.has(key)) this.#table.set(key, queues)
+    else for (const [queueId, offset] of queues) this.#set(key, queueId, offset)
+  }
+
+  #noteCommit(key: string, queueId: number, offset: number): void {
+    this.popped.discard(key, queueId)
+    this.#noteChange(key)
+    this.onCommit?.(key, queueId, offset)
+  }
+
   #noteChange(key: string): void {
     this.#isChanged = true
-    this.#table.encoded.note(key)
+    if (!this.light.has(key)) this.#table.encoded.note(key)
     this.journal.note(key)
   }
 
@@ -377,11 +427,17 @@ export class ConsumerOffsets implements ReplicatedTable {
     }
   }
 
-  #replace(offsetTable: ConsumerOffsetTable['offsetTable'], keys: TableKeys): void {
+  #replace(table: ConsumerOffsetTable, keys: TableKeys): void {
+    const { offsetTable, lmqOffsetTable = [] } = table
     for (const key of keys ?? [...this.#offsets.keys()]) {
       if (!offsetTable.has(key)) this.#table.delete(key)
     }
-    for (const [key, queues] of offsetTable) this.#table.set(key, queues)
+    this.light.adopt(table.lightTable, keys)
+    for (const [key, queues] of offsetTable) this.#setAll(key, queues)
+    for (const [key, offset] of lmqOffsetTable) this.#set(key, 0, offset)
+    this.popped.adopt(table.popTable, keys)
+    this.members.adopt(table.memberTable, keys)
+    this.#version.restore(table.dataVersion)
   }
 }
 

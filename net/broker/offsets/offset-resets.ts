@@ -56,6 +56,11 @@ export class OffsetResets {
     this.#topics = withoutLimits(this.#file?.load() ?? new Map())
   }
 
+  /** Topic → reader → queue id → reset. */
+  get topics(): ReadonlyMap<string, ReadonlyMap<string, ReadonlyMap<number, OffsetReset>>> {
+    return this.#topics
+  }
+
   /** Whether there are resets for a topic. For most pulls this is the only check. */
   concerns(topic: string): boolean {
     return this.#topics.size > 0 && this.#topics.has(topic)

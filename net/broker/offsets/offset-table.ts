@@ -1,9 +1,13 @@
 /** Committed offsets by `topic@group` and queue id, which can be listed by topic and by group. */
+import { isLightName, LIGHT_PREFIX } from '../../../engine/format/light-names.ts'
 import { int64, numberMap } from '../../protocol/json-shape.ts'
 import { EncodedEntries } from '../base/encoded-entries.ts'
 
-/** Separates topic and group in the table's keys. Neither name may contain it. */
+/** Separates topic and group in the table's keys. Only `%LMQ%` names may contain it. */
 export const SEPARATOR = '@'
+
+/** The answer for a queue that a group has never committed. */
+export const OFFSET_UNKNOWN = -1
 
 const QueueOffsets = numberMap(int64)
 
@@ -67,6 +71,9 @@ export class KeyIndex {
 
 /** The names in a key of the table. */
 export function topicAndGroup(key: string): readonly [topic: string, group: string] {
+  const groupAt = key.indexOf(SEPARATOR + LIGHT_PREFIX)
+  const at = groupAt < 0 && isLightName(key) ? key.lastIndexOf(SEPARATOR) : groupAt
+  if (at >= 0) return [key.slice(0, at), key.slice(at + SEPARATOR.length)]
   const [topic = '', group = ''] = key.split(SEPARATOR)
   return [topic, group]
 }

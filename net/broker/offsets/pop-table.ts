@@ -48,6 +48,16 @@ export class PopTable {
     return typeof entry === 'string' ? undefined : entry
   }
 
+  get keys(): Iterable<string> {
+    return this.#entries.keys()
+  }
+
+  /** Whether a queue has popped messages that are not acknowledged. */
+  isInFlight(key: string, queueId: number): boolean {
+    const entry = this.#entries.get(key)?.get(queueId)
+    return typeof entry === 'string' || (entry?.inFlightCount ?? 0) > 0
+  }
+
   /** The entries that were loaded or adopted. */
   saved(): (readonly [key: string, queueId: number, text: string])[] {
     return [...this.#entries].flatMap(([key, queues]) =>

@@ -43,6 +43,7 @@ export class ReplicatedOffsets implements Capability {
     const { offsets, deletions } = this.#parts
     // Their removal is progress, which may not have arrived with the deletion.
     for (const topic of deletions.unfinished) offsets.removeOffsetsOf(topic)
+    offsets.light.lead()
   }
 }
 

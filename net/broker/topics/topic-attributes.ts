@@ -13,6 +13,8 @@ import { BrokerError } from '../base/broker-error.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 
 const NONE = -1n
+const LITE_EXPIRATION = 'lite.topic.expiration'
+const MINUTE_MS = 60_000
 const LITE_EXPIRATION_MINUTES_MAX = 43_200n
 /** How the queues of a topic store batches (CQType). */
 const QUEUE_TYPE = 'queue.type'
@@ -46,7 +48,7 @@ export const TOPIC_ATTRIBUTES: AttributeRules = new Map([
   [MESSAGE_TYPE, wordAttribute(MESSAGE_TYPES)],
   [GROUP_ROUTING, wordAttribute(['client', 'server'])],
   [RESERVE_TIME, RESERVE_TIME_RULE],
-  ['lite.topic.expiration', numberAttribute(NONE, LITE_EXPIRATION_MINUTES_MAX)],
+  [LITE_EXPIRATION, numberAttribute(NONE, LITE_EXPIRATION_MINUTES_MAX)],
 ])
 
 /** Values of features that this broker does not have. Java refuses them by default, too. */
@@ -89,6 +91,12 @@ export function isFifoTopic({ attributes }: Pick<TopicConfig, 'attributes'>): bo
 /** Whether a topic is the parent of lite topics. */
 export function isLiteTopic({ attributes }: Pick<TopicConfig, 'attributes'>): boolean {
   return attributes.get(MESSAGE_TYPE) === 'LITE'
+}
+
+/** The time after its last message at which a lite topic expires; infinite for never. */
+export function liteExpirationMs(parent: Pick<TopicConfig, 'attributes'> | undefined): number {
+  const minutes = Number(parent?.attributes.get(LITE_EXPIRATION))
+  return minutes > 0 ? minutes * MINUTE_MS : Number.POSITIVE_INFINITY
 }
 
 /** The attributes of a topic for messages of all types. */
