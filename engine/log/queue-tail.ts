@@ -26,6 +26,9 @@ export class QueueTail {
   /** The newest records; undefined until a consumer follows the queue. */
   recent: RecentRecords | undefined
 
+  /** @internal Set while its topic is retired, see {@link QueueTails.retire}. */
+  onUse: (() => void) | undefined
+
   constructor(topic: string, queueId: number, nextQueueOffset: number) {
     this.topic = topic
     this.queueId = queueId
@@ -39,6 +42,7 @@ export class QueueTail {
 
   set nextQueueOffset(offset: number) {
     this.#nextQueueOffset = offset
+    this.onUse?.()
     if (this.#mirror !== undefined) this.#mirror.nextOffset = offset
   }
 
@@ -67,13 +71,20 @@ export class QueueTail {
   }
 }
 
+/** By queue id. */
+type Queues = (QueueTail | undefined)[]
+
 /** The tails of all queues. A missing one is loaded once from its consume queue. */
 export class QueueTails {
-  readonly #tails = new Map<string, (QueueTail | undefined)[]>()
+  readonly #tails = new Map<string, Queues>()
+  readonly #retired = new Map<string, WeakRef<Queues>>()
+  readonly #collected = new FinalizationRegistry((topic: string) => {
+    if (this.#retired.get(topic)?.deref() === undefined) this.#retired.delete(topic)
+  })
   readonly #loadNextQueueOffset: (topic: string, queueId: number) => number
   /** Messages of one topic often follow each other, so the last topic is cached. */
   #latestTopic: string | undefined
-  #latestQueues: (QueueTail | undefined)[] | undefined
+  #latestQueues: Queues | undefined
 
   constructor(loadNextQueueOffset: (topic: string, queueId: number) => number) {
     this.#loadNextQueueOffset = loadNextQueueOffset
@@ -91,7 +102,7 @@ export class QueueTails {
   known(topic: string, queueId: number): QueueTail | undefined {
     if (topic !== this.#latestTopic || this.#latestQueues === undefined) {
       this.#latestTopic = topic
-      this.#latestQueues = this.#tails.get(topic)
+      this.#latestQueues = this.#tails.get(topic) ?? this.#retired.get(topic)?.deref()
     }
     return this.#latestQueues?.[queueId]
   }
@@ -107,7 +118,8 @@ export class QueueTails {
 
   /** The tails that are in memory. */
   all(): QueueTail[] {
-    return [...this.#tails.values()].flatMap((queues) => Object.values(queues) as QueueTail[])
+    const retired = Array.from(this.#retired.values(), (queues) => queues.deref() ?? [])
+    return [...this.#tails.values(), ...retired].flatMap(tailsOf)
   }
 
   /** The known queues of a topic and their next offsets. */
@@ -116,12 +128,31 @@ export class QueueTails {
     return new Map(known.map((tail) => [tail, tail.nextQueueOffset]))
   }
 
-  #queuesOf(topic: string): (QueueTail | undefined)[] {
-    let queues = this.#tails.get(topic)
-    if (queues === undefined) {
-      queues = []
-      this.#tails.set(topic, queues)
-    }
+  /**
+   * @internal Lets go of the empty tails of a deleted topic. A producer may still hold one, so they
+   * remain the topic's tails until they are collected, and the next message takes them back.
+   */
+  retire(topic: string): void {
+    const queues = this.#tails.get(topic)
+    if (queues === undefined || tailsOf(queues).some((one) => one.nextQueueOffset > 0)) return
+    this.#tails.delete(topic)
+    this.#retired.set(topic, new WeakRef(queues))
+    this.#collected.register(queues, topic, queues)
+    for (const tail of tailsOf(queues)) tail.onUse = () => this.#keep(topic, queues)
+  }
+
+  #queuesOf(topic: string): Queues {
+    return this.#tails.get(topic) ?? this.#keep(topic, this.#retired.get(topic)?.deref() ?? [])
+  }
+
+  #keep(topic: string, queues: Queues): Queues {
+    if (this.#retired.delete(topic)) this.#collected.unregister(queues)
+    this.#tails.set(topic, queues)
+    for (const tail of tailsOf(queues)) tail.onUse = undefined
     return queues
   }
+}
+
+function tailsOf(queues: Queues): QueueTail[] {
+  return Object.values(queues) as QueueTail[]
 }

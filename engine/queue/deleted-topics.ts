@@ -51,7 +51,7 @@ export class DeletedTopics {
 
   /** All records at or after this physical offset are valid. */
   get endOffset(): number {
-    return Math.max(0, ...this.#untilOffsets.values())
+    return [...this.#untilOffsets.values()].reduce((last, one) => Math.max(last, one), 0)
   }
 
   /** Topics that were deleted at a later physical offset. */

@@ -141,7 +141,7 @@ export class UnitWriter implements PageOwner {
   /** Call this before the queue's files are deleted. */
   retract(): void {
     this.closePage()
-    this.#tools.counts.publish(this.#countSlot, 0)
+    this.#tools.counts.release(this.#countSlot)
   }
 
   /** Writes the staged units. */

@@ -59,7 +59,9 @@ export class ChangedQueues {
       }
       try {
         const firstOffset = this.#read(queueOf(key), logStartOffset, visit)
-        this.#seen.set(key, { version, firstOffset })
+        // The counts will name an empty queue again if it is written.
+        if (version === undefined && !Number.isFinite(firstOffset)) this.#seen.delete(key)
+        else this.#seen.set(key, { version, firstOffset })
       } catch (error) {
         // Reput is deleting the topic, or the files are corrupt. Neither may stop retention.
         const code = systemErrorCode(error)

@@ -124,6 +124,7 @@ export class TopicDeletions {
       // `ThreadedStore.follow`.
       tail.recent = undefined
     }
+    store.tails.retire(topic)
     done.resolve()
     this.#parts.onDeleted()
   }

@@ -82,3 +82,22 @@ test('a queue that is deleted and written again reuses its entry', () => {
   expect(counts.open(queue, 9)).toBe(counts.open(queue, 0))
   expect(counts.watch(queue, () => 5)()).toBe(0)
 })
+
+test('queues that come and go share entries, and no reader gets the count of another', () => {
+  const reader = new BuiltCounts()
+  const writer = new BuiltCounts(reader.buffer)
+  const watches: (() => number)[] = []
+  const versions = new Set<bigint | undefined>()
+  for (let at = 0; at < 10_000; at += 1) {
+    const queue = { topic: `Job-${at}`, queueId: 0 }
+    const slot = writer.open(queue, at)
+    watches.push(reader.watch(queue, () => -1))
+    watches[at]!()
+    versions.add(reader.versionOf(`0/Job-${at}`))
+    if (at % 100 > 0) writer.release(slot)
+  }
+  expect(watches.map((count) => count())).toEqual(watches.map((_, at) => (at % 100 > 0 ? 0 : at)))
+  expect(versions.size).toBe(10_000)
+  expect([...reader.keys()].length).toBeLessThan(1200)
+  expect(reader.buffer.byteLength).toBeLessThan(40_000)
+})
