@@ -42,7 +42,7 @@ export interface MovedSocket extends ClientSocket {
   /** For a write of this moment; -1 unless the event loop serves it. */
   readonly descriptor: number
   /** Its writer adds the output. */
-  readonly traffic: { byteCount: number }
+  readonly traffic: { outputBytes: number }
   /** Gives all input to `handler`, while the stream is not paused. */
   readInto(handler: InputHandler): void
   /** Lets its thread scan the input as frames of remoting. */

@@ -211,7 +211,7 @@ export class ConnectionOutput implements Flushable, Reservation {
       return
     }
     const moved = this.#moved
-    if (moved !== undefined) moved.traffic.byteCount += bytes
+    if (moved !== undefined) moved.traffic.outputBytes += bytes
     const isWritable = (moved?.takesOutput ?? this.#socket.writable) && !this.#released
     const isLocal = isWritable && moved?.takesPieces !== true
     const taken = isLocal && isNext ? this.#offer(first) : 0

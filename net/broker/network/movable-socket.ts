@@ -373,7 +373,7 @@ export class MovableSocket extends Duplex implements MovedSocket {
   /** Counts a read. @returns undefined if it has to go through the stream */
   #handlerOf(readBytes: number): InputHandler | undefined {
     this.traffic.readCount += 1
-    this.traffic.byteCount += readBytes
+    this.traffic.inputBytes += readBytes
     this.#isDirect ||= this.#handler !== undefined && !this.isPaused() && this.readableLength === 0
     return this.#isDirect ? this.#handler : undefined
   }

@@ -2,10 +2,11 @@
  * Decides from the measured load where each socket is served, and how many threads run. A thread
  * takes the system calls and the TLS off the event loop, for a hop in each direction and a copy.
  *
- *     encrypted                                       a thread, for good: a session cannot move
- *     plain, short exchanges, among many busy ones    a thread
- *     plain, long exchanges                           the event loop: a thread would only add work
- *     plain, while few are busy                       the event loop: a hop would only add latency
+ *     encrypted                            a thread, for good: a session cannot move
+ *     plain, while few clients are busy    the event loop: a hop would only add latency
+ *     plain, short exchanges               a thread, once the event loop is busy
+ *     plain, pipelined sends               a thread, once the event loop is the limit
+ *     plain, bulk pulls or large sends     the event loop: a thread adds more work than it saves
  */
 import { KIB } from '../../../engine/base/units.ts'
 
@@ -15,8 +16,9 @@ export const LOADED_THREAD_COUNT = 3
 const SESSIONS_PER_THREAD = 80
 /** The share of a thread that a session is expected to need. */
 const SESSION_SHARE = 0.02
-/** The share of a thread for one short exchange per second. */
-const READ_SHARE = 1e-5
+/** A thread's time for a read with its write, and for each byte. */
+const READ_SECONDS = 1e-5
+const BYTE_SECONDS = 2e-9
 const THREAD_BUSY_SHARE = 0.6
 const UNEVEN_SHARE = 0.3
 
@@ -26,26 +28,40 @@ const BUSY_READ_RATE = 2000
 const BUSY_CLIENT_COUNT = 6
 /** They return after so many rounds with less than half of those reads or clients. */
 const CALM_ROUNDS = 5
-/** A read and its responses. A socket moves out below this, and returns above twice as much. */
+const LOOP_FULL_SHARE = 0.9
+/**
+ * A read with its responses, and a read that a thread still scans. A socket moves out below such a
+ * size, and returns above twice as much.
+ */
 const SHORT_EXCHANGE_BYTES = 4 * KIB
+const PIPELINED_BYTES = 16 * KIB
 
 /** Of one socket. */
 export class Traffic {
-  /** Since the last round. The bytes are those of both directions. */
+  /** Since the last round with a read. */
   readCount = 0
-  byteCount = 0
+  inputBytes = 0
+  outputBytes = 0
   /** In the last round, per second. */
   readRate = 0
-  /** An average over the recent rounds with any reads. */
-  exchangeBytes = 0
+  /** Averages over the recent rounds. */
+  inputPerRead = 0
+  outputPerRead = 0
+
+  /** An estimate of the part of a thread that it needs. */
+  get share(): number {
+    return this.readRate * (READ_SECONDS + (this.inputPerRead + this.outputPerRead) * BYTE_SECONDS)
+  }
 
   endRound(seconds: number): void {
-    this.readRate = this.readCount / seconds
-    if (this.readCount === 0) return
-    const bytes = this.byteCount / this.readCount
-    this.exchangeBytes = (bytes + (this.exchangeBytes || bytes)) / 2
+    const { readCount } = this
+    this.readRate = readCount / seconds
+    if (readCount === 0) return
+    this.inputPerRead = blend(this.inputBytes / readCount, this.inputPerRead)
+    this.outputPerRead = blend(this.outputBytes / readCount, this.outputPerRead)
     this.readCount = 0
-    this.byteCount = 0
+    this.inputBytes = 0
+    this.outputBytes = 0
   }
 }
 
@@ -68,6 +84,8 @@ export type Move<Socket, Thread> = readonly [Socket, Thread | undefined]
 export class Placement {
   /** Whether many plain clients were busy in the last round, and had been too much for the loop. */
   #isCrowded = false
+  /** Whether the event loop has been the limit since the last calm time. */
+  #wasFull = false
   #calmCount = CALM_ROUNDS
 
   /** Whether plain sockets belong in threads. */
@@ -77,10 +95,11 @@ export class Placement {
 
   /** Takes the figures of a round. */
   measure(loopShare: number, sockets: Iterable<PlainSocket>): void {
+    this.#wasFull = loopShare >= LOOP_FULL_SHARE || (this.#wasFull && this.isSpread)
     let readRate = 0
     let squares = 0
     for (const socket of sockets) {
-      if (!hasShortExchanges(socket)) continue
+      if (!this.#gains(socket)) continue
       readRate += socket.traffic.readRate
       squares += socket.traffic.readRate ** 2
     }
@@ -112,15 +131,15 @@ export class Placement {
     const gap = busiestShare - Math.min(...shares.values())
     let excess = busiestShare > THREAD_BUSY_SHARE && gap > UNEVEN_SHARE ? gap / 2 : 0
     for (const socket of sockets) {
-      const share = socket.traffic.readRate * READ_SHARE
-      const isShort = hasShortExchanges(socket)
+      const { share } = socket.traffic
+      const gains = this.#gains(socket)
       if (socket.thread === undefined) {
-        const isDue = this.#isCrowded && isShort && share > 0
+        const isDue = this.#isCrowded && gains && share > 0
         const thread = isDue ? leastOf(threads, (one) => shares.get(one)!) : undefined
         if (thread === undefined) continue
         shares.set(thread, shares.get(thread)! + share)
         moves.push([socket, thread])
-      } else if (!this.isSpread || !isShort) {
+      } else if (!this.isSpread || !gains) {
         moves.push([socket, undefined])
       } else if (socket.thread === busiest && share > 0 && share <= excess) {
         excess -= share
@@ -128,6 +147,15 @@ export class Placement {
       }
     }
     return moves
+  }
+
+  /** Whether a thread is worth its cost for a socket. */
+  #gains({ thread, traffic }: PlainSocket): boolean {
+    const { inputPerRead, outputPerRead } = traffic
+    const factor = thread === undefined ? 1 : 2
+    if (inputPerRead + outputPerRead <= factor * SHORT_EXCHANGE_BYTES) return true
+    const isSending = outputPerRead <= factor * inputPerRead
+    return this.#wasFull && isSending && inputPerRead <= factor * PIPELINED_BYTES
   }
 }
 
@@ -139,8 +167,9 @@ export function threadForNew<Thread extends ThreadLoad>(
   return leastOf(threads, (one) => one.busyShare + countOf(one) * SESSION_SHARE)
 }
 
-function hasShortExchanges({ thread, traffic }: PlainSocket): boolean {
-  return traffic.exchangeBytes <= (thread === undefined ? 1 : 2) * SHORT_EXCHANGE_BYTES
+/** An average rises at once, and falls slowly: in doubt, a socket stays on the event loop. */
+function blend(latest: number, average: number): number {
+  return Math.max(latest, (latest + average) / 2)
 }
 
 function leastOf<Item>(items: readonly Item[], costOf: (item: Item) => number): Item | undefined {

@@ -1,13 +1,22 @@
 import { expect, test } from 'vitest'
 import { Placement, Traffic, threadForNew } from '../../../../net/broker/network/placement.ts'
 
+/** The bytes of a read, and of its responses. */
+const SHORT = [1300, 200] as const
+const PULL = [300, 12_000] as const
 const threadOf = (busyShare = 0, sessionCount = 0) => ({ busyShare, sessionCount })
 
-function socketsOf(count: number, readCount: number, exchangeBytes = 1500, thread?: object) {
+function socketsOf(
+  count: number,
+  readCount: number,
+  [input, output]: readonly [number, number] = SHORT,
+  thread?: object,
+) {
   return Array.from({ length: count }, () => {
     const traffic = Object.assign(new Traffic(), {
       readCount,
-      byteCount: readCount * exchangeBytes,
+      inputBytes: readCount * input,
+      outputBytes: readCount * output,
     })
     traffic.endRound(1)
     return { traffic, thread }
@@ -26,7 +35,10 @@ test.each([
   ['many clients and a quiet event loop', 0.1, socketsOf(256, 20), 0],
   ['light clients and other work', 1, socketsOf(200, 1), 0],
   ['a busy pair among light clients', 1, [...socketsOf(2, 9000), ...socketsOf(200, 2)], 0],
-  ['bulk transfers', 1, socketsOf(32, 1000, 40_000), 0],
+  ['bulk pulls', 1, socketsOf(32, 1000, PULL), 0],
+  ['large sends', 1, socketsOf(32, 1000, [200_000, 40]), 0],
+  ['pipelined sends', 0.7, socketsOf(16, 1000, [8000, 3000]), 0],
+  ['pipelined sends', 0.95, socketsOf(16, 1000, [8000, 3000]), 16],
 ])('with %s, and the loop at %d', (_, loopShare, sockets, movedCount) => {
   const placement = new Placement()
   const threads = [threadOf(), threadOf()]
@@ -40,7 +52,7 @@ test.each([
 test('sockets stay out while the threads relieve the loop, and return after a calm time', () => {
   const [placement, thread] = [crowded(), threadOf(0.3)]
   const counts = [100, 100, 1, 1, 1, 1, 1].map((rate) => {
-    const sockets = socketsOf(100, rate, 1500, thread)
+    const sockets = socketsOf(100, rate, SHORT, thread)
     placement.measure(0.05, sockets)
     return placement.moves(sockets, [thread]).length
   })
@@ -49,17 +61,17 @@ test('sockets stay out while the threads relieve the loop, and return after a ca
 
 test('a socket that begins a bulk transfer returns at once', () => {
   const thread = threadOf()
-  const sockets = socketsOf(1, 100, 40_000, thread)
+  const sockets = socketsOf(1, 100, PULL, thread)
   expect(crowded().moves(sockets, [thread])).toEqual([[sockets[0], undefined]])
 })
 
 test('a busy thread gets company, and gives up half of its lead', () => {
   const threads = [threadOf(0.81), threadOf(0.7), threadOf(0.7)]
-  const sockets = socketsOf(80, 1000, 1500, threads[0])
+  const sockets = socketsOf(80, 1000, SHORT, threads[0])
   expect([crowded().threadCount(threads), crowded().moves(sockets, threads)]).toEqual([4, []])
   threads.push(threadOf())
   expect(crowded().threadCount(threads)).toBe(4)
-  expect(crowded().moves(sockets, threads)).toHaveLength(40)
+  expect(crowded().moves(sockets, threads)).toHaveLength(31)
 })
 
 test('sessions start threads by their number, and avoid a busy one', () => {
