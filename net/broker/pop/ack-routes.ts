@@ -1,4 +1,5 @@
 /** ACK_MESSAGE (200051), CHANGE_MESSAGE_INVISIBLETIME (200053), BATCH_ACK_MESSAGE (200151). */
+import { lightNameOf } from '../../../engine/format/light-names.ts'
 import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { decodeHeader, encodeHeaderFields, type HeaderOf } from '../../protocol/header-table.ts'
 import { decodeBody } from '../../protocol/json-shape.ts'
@@ -25,7 +26,7 @@ import type { PopHandle, PopOperations } from './pop-operations.ts'
 const BATCH_OFFSETS_MAX = 100_000
 
 export interface AckRouteParts {
-  readonly store: Pick<ThreadedStore, 'reads' | 'maxQueueOffset'>
+  readonly store: Pick<ThreadedStore, 'reads' | 'maxQueueOffset' | 'isLight'>
   readonly topics: TopicConfigs
   readonly pops: PopOperations
 }
@@ -33,7 +34,7 @@ export interface AckRouteParts {
 type AckHeader = Pick<
   HeaderOf<typeof AckMessageRequestHeader>,
   'consumerGroup' | 'topic' | 'queueId' | 'offset'
->
+> & { readonly liteTopic?: string | undefined }
 
 export function ackRoutes(parts: AckRouteParts): Capability {
   let scanner: AckScanner | undefined
@@ -102,7 +103,8 @@ function changeInvisibleTime(parts: AckRouteParts, request: RemotingCommand): Re
 }
 
 function handleOf(header: AckHeader, popTimeMs: number): PopHandle {
-  const { consumerGroup: group, topic: storedTopic, queueId, offset: queueOffset } = header
+  const { consumerGroup: group, liteTopic, queueId, offset: queueOffset } = header
+  const storedTopic = liteTopic ? lightNameOf(header.topic, liteTopic) : header.topic
   const popped = poppedTopicOf(storedTopic, group)
   const retryKind = popped === undefined ? RetryKind.NONE : retryKindOf(storedTopic)
   return { group, topic: popped ?? storedTopic, retryKind, queueId, queueOffset, popTimeMs }
@@ -111,6 +113,8 @@ function handleOf(header: AckHeader, popTimeMs: number): PopHandle {
 /** @throws {BrokerError} TOPIC_NOT_EXIST, MESSAGE_ILLEGAL or NO_MESSAGE, as RocketMQ */
 function checkPosition({ store, topics }: AckRouteParts, header: AckHeader): void {
   const { topic, queueId, offset } = header
+  // The name may have expired since.
+  if (header.liteTopic || store.isLight(topic)) return
   if (!topics.existing(topic).hasQueue(queueId)) {
     const remark = `topic ${topic} has no queue ${queueId}`
     throw new BrokerError(ResponseCode.MESSAGE_ILLEGAL, remark)

@@ -74,6 +74,10 @@ function hasMessagesIn(
     return !queue.isLocked(attemptId, queues.clock())
   }
   const queueOffset = queues.nextOffsetOf(source)
+  if (store.isLight(storedTopic)) {
+    const isDue = queue?.firstDue(queues.clock()) !== undefined
+    return isDue || queueOffset < store.maxQueueOffset(storedTopic, queueId)
+  }
   const tail = store.tail(storedTopic, queueId)
   store.follow(tail)
   if (queueOffset >= tail.nextQueueOffset) return false

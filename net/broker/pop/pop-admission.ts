@@ -1,5 +1,7 @@
 /** Checks requests for messages, and finds the queues that they select (PopMessageProcessor). */
+
 import type { MessageFilter } from '../../../engine/read/message-filter.ts'
+import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { ALL_QUEUES, POP_MESSAGE_COUNT_MAX } from '../../protocol/pop/pop-headers.ts'
 import { RetryKind, storedTopicOf } from '../../protocol/pop/retry-topics.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
@@ -28,6 +30,7 @@ const PERCENT = 100
 const RETRY_KINDS = [RetryKind.V1, RetryKind.V2]
 
 export interface PopAdmissionParts extends ConsumableParts {
+  readonly store: Pick<ThreadedStore, 'isLight' | 'maxQueueOffset'>
   readonly deletions: Pick<TopicDeletions, 'isPending'>
   readonly durability: Pick<Durability, 'isDeposed'>
 }
@@ -62,9 +65,13 @@ export class PopAdmission {
       return []
     }
     const { group, topic } = this.#check(selection)
-    const { enablePropertyFilter } = this.#parts.config
-    const asked = selection.filter
-    const filter = asked && this.#filters.get(asked.type, asked.expression, enablePropertyFilter)
+    const filter = this.#filterOf(selection)
+    const { store } = this.#parts
+    if (store.isLight(selection.topic)) {
+      // A name without messages gets no offset: clients can make up any number of them.
+      const isUnused = store.maxQueueOffset(selection.topic, 0) === 0
+      return isUnused ? [] : [lightSourceOf(selection.group, selection.topic, filter)]
+    }
     const member = this.#broadcasts.enter(selection)
     const own = this.#sourcesOf(selection, RetryKind.NONE, topic, filter, member)
     const retries = (member === undefined ? RETRY_KINDS : []).flatMap((kind) => {
@@ -76,6 +83,17 @@ export class PopAdmission {
     const isByPriority = selection.isOrderly !== true && readsByPriority(topic, group)
     if (isByPriority) return this.#byPriority(topic, own.map(ranked), retries.map(ranked))
     return joined(rotated(own), rotated(retries), this.#parts.config.popFromRetryProbability)
+  }
+
+  /** Like {@link admit}, for the lite topics of a parent. @returns the filter of all of them */
+  admitLite(selection: PopSelection): MessageFilter | undefined {
+    this.#check(selection)
+    return this.#filterOf(selection)
+  }
+
+  #filterOf({ filter }: PopSelection): MessageFilter | undefined {
+    const { enablePropertyFilter } = this.#parts.config
+    return filter && this.#filters.get(filter.type, filter.expression, enablePropertyFilter)
   }
 
   /** A request for one queue also reads all retry queues, which nobody is assigned to. */
@@ -106,7 +124,7 @@ export class PopAdmission {
 
   #isAwaited({ awaitsTopic, topic }: PopSelection): boolean {
     if (awaitsTopic !== true || topic.startsWith(RETRY_PREFIX)) return false
-    return this.#parts.topics.find(topic) === undefined
+    return this.#parts.topics.find(topic) === undefined && !this.#parts.store.isLight(topic)
   }
 
   #check(selection: PopSelection): { group: SubscriptionGroupConfig; topic: Topic } {
@@ -140,6 +158,12 @@ export class PopAdmission {
     const isGuarded = this.#parts.config.accessControl !== 'off'
     return isGuarded || isSharedRetryName(this.#parts, group, topic) ? undefined : found
   }
+}
+
+/** A light queue is a topic with one queue, and without retry topics. */
+export function lightSourceOf(group: string, topic: string, filter?: MessageFilter): Source {
+  const retryKind = RetryKind.NONE
+  return { group, member: undefined, topic, retryKind, queueId: 0, storedTopic: topic, filter }
 }
 
 /** @throws {BrokerError} INVALID_PARAMETER */

@@ -1,4 +1,5 @@
 /** One pass of a request over its queues. It takes the messages that can be read right now. */
+
 import { toError } from '../../../engine/base/realms.ts'
 import { createRecordView, readRecord } from '../../../engine/format/record-decoder.ts'
 import type { MessageFilter } from '../../../engine/read/message-filter.ts'
@@ -24,11 +25,19 @@ import {
 } from './attempts.ts'
 import type { Delivery } from './deliveries.ts'
 import { withoutExpired } from './expired-retries.ts'
-import type { Source } from './pop-admission.ts'
-import type { PoppedMessage, PopRequest, PopResult } from './pop-operations.ts'
+import { lightSourceOf, type Source } from './pop-admission.ts'
+import type {
+  LightAttempt,
+  LightOutcome,
+  PoppedMessage,
+  PopRequest,
+  PopResult,
+  ReadyQueues,
+} from './pop-operations.ts'
 import type { PopQueue } from './pop-queue.ts'
 import type { PopQueues } from './pop-queues.ts'
 import type { QueueRead, QueueReader } from './queue-reader.ts'
+import type { Redelivery } from './redelivery.ts'
 import type { Suspects } from './suspects.ts'
 
 /** Reads of one queue that find no matching message, before other requests get their turn. */
@@ -37,6 +46,8 @@ const SKIPPING_READS_MAX = 8
 const IN_FLIGHT_COUNT_GRANTED = 1_000
 /** The same for the queue of a broadcasting member, of which there are many more. */
 const MEMBER_COUNT_GRANTED = 32
+/** Queues with messages in flight, beyond which a group with many light queues locks no more. */
+const ACTIVE_QUEUES_MAX = 50_000
 const STRUCTURE_ONLY = { checkCrc: false }
 const NO_DELIVERIES: readonly Delivery[] = []
 const DELIVERED_ONCE: History = { attempts: 1, abandonedCount: 0 }
@@ -52,9 +63,17 @@ export interface PopAttemptParts {
   readonly queues: PopQueues
   readonly reader: QueueReader
   readonly suspects: Suspects
+  readonly redelivery: Pick<Redelivery, 'giveUp'>
 }
 
-export class PopAttempt implements PopResult {
+interface LiteSources {
+  readonly ready: ReadyQueues
+  readonly filter: MessageFilter | undefined
+}
+
+export class PopAttempt implements PopResult, LightAttempt {
+  /** Of a request for lite topics. */
+  readonly ready: ReadyQueues | undefined
   readonly popTimeMs: number
   readonly messages: PoppedMessage[] = []
   remainingCount = 0
@@ -75,47 +94,63 @@ export class PopAttempt implements PopResult {
   /** Kept from the first skip on: a waiting request may pass many messages. */
   #ownQueues: ReadonlyMap<number, PopQueue> | undefined
   #pullOffsets: number[] | undefined
+  #failure: Error | undefined
 
   /** @throws the error of a queue, unless another queue had messages */
   constructor(
     parts: PopAttemptParts,
     request: PopRequest,
-    sources: readonly Source[],
+    sources: readonly Source[] | LiteSources,
     allowance: Allowance | undefined,
   ) {
     this.#parts = parts
     this.#request = request
-    this.#filter = sources.find(({ retryKind }) => retryKind === RetryKind.NONE)?.filter
+    const isLite = 'ready' in sources
+    this.#filter = (
+      isLite ? sources : sources.find(({ retryKind }) => retryKind === RetryKind.NONE)
+    )?.filter
     this.popTimeMs = parts.queues.clock()
     const { messageCountMax } = request
     const { bytesMax } = parts.store.reads.limits.inMemory
     const bytesAllowed = Math.min(bytesMax, allowance?.bytesMax ?? bytesMax)
     this.#messageCountMax = Math.min(messageCountMax, allowance?.messageCountMax ?? messageCountMax)
     this.#bytesLeft = bytesAllowed
-    const isCongested = sources[0]?.member !== undefined && request.isCongested?.() === true
+    const isCongested =
+      !isLite && sources[0]?.member !== undefined && request.isCongested?.() === true
     this.#isClosed = isCongested || allowance?.blocker !== undefined
-    let failure: Error | undefined
-    for (const source of request.isOrderly === true ? this.#repeatsFirst(sources) : sources) {
-      // Every queue is opened, so that a new group starts in all of them now.
-      const startAt = source.retryKind === RetryKind.NONE ? request.startAt : 'first'
-      const queue = parts.queues.open(source, startAt)
-      const isShared = source.member === undefined
-      parts.groupTopics.noteUse(isShared ? queue.key : offsetKeyOf(source.topic, source.group))
-      const tail = parts.store.tail(source.storedTopic, source.queueId)
-      try {
-        if (this.#hasRoom) {
-          this.#popQueue(queue, source, tail.nextQueueOffset)
-          if (source.isRanked) this.#keepRank(queue, tail.nextQueueOffset)
-        }
-      } catch (error) {
-        failure ??= toError(error)
+    this.ready = isLite ? sources.ready : undefined
+    if (isLite) {
+      parts.groupTopics.noteUse(offsetKeyOf(request.topic, request.group))
+      if (sources.ready.offer(request, this)) this.isReading = true
+    } else {
+      for (const source of request.isOrderly === true ? this.#repeatsFirst(sources) : sources) {
+        if (parts.store.isLight(source.topic)) this.popLight(source.topic)
+        else this.#popSource(source)
       }
-      this.remainingCount += tail.nextQueueOffset - queue.nextOffset
-      if (queue.nextOffset === tail.nextQueueOffset) parts.store.follow(tail)
     }
     if (this.messages.length > 0) {
       allowance?.charge(this.messages.length, bytesAllowed - this.#bytesLeft)
-    } else if (failure !== undefined) throw failure
+    } else if (this.#failure !== undefined) throw this.#failure
+  }
+
+  popLight(name: string): LightOutcome {
+    const { queues, reader, store } = this.#parts
+    const source = lightSourceOf(this.#request.group, name, this.#filter)
+    const { length } = this.messages
+    try {
+      const endOffset = store.maxQueueOffset(name, 0)
+      if (endOffset === 0) return 'empty'
+      const queue = queues.open(source, 'first')
+      if (this.hasRoom) this.#popQueue(queue, source, endOffset)
+      this.remainingCount += endOffset - queue.nextOffset
+      if (this.messages.length > length) return 'popped'
+      if (reader.isLoading(queue)) return 'loading'
+      const hasMore = queue.readOffset < endOffset && !queue.isLocked(undefined, this.popTimeMs)
+      return hasMore && length > 0 ? 'deferred' : 'empty'
+    } catch (error) {
+      this.#failure ??= toError(error)
+      return 'failed'
+    }
   }
 
   /** After a pass without messages: moves the group past new ones that do not match. */
@@ -136,10 +171,30 @@ export class PopAttempt implements PopResult {
     return true
   }
 
-  get #hasRoom(): boolean {
+  get hasRoom(): boolean {
     const { length } = this.messages
     if (this.#isClosed) return false
     return length === 0 || (length < this.#messageCountMax && this.#bytesLeft > 0)
+  }
+
+  #popSource(source: Source): void {
+    const { groupTopics, queues, store } = this.#parts
+    // Every queue is opened, so that a new group starts in all of them now.
+    const startAt = source.retryKind === RetryKind.NONE ? this.#request.startAt : 'first'
+    const queue = queues.open(source, startAt)
+    const isShared = source.member === undefined
+    groupTopics.noteUse(isShared ? queue.key : offsetKeyOf(source.topic, source.group))
+    const tail = store.tail(source.storedTopic, source.queueId)
+    try {
+      if (this.hasRoom) {
+        this.#popQueue(queue, source, tail.nextQueueOffset)
+        if (source.isRanked) this.#keepRank(queue, tail.nextQueueOffset)
+      }
+    } catch (error) {
+      this.#failure ??= toError(error)
+    }
+    this.remainingCount += tail.nextQueueOffset - queue.nextOffset
+    if (queue.nextOffset === tail.nextQueueOffset) store.follow(tail)
   }
 
   /**
@@ -161,7 +216,7 @@ export class PopAttempt implements PopResult {
   #popQueue(queue: PopQueue, source: Source, endOffset: number): void {
     const isOrderly = this.#request.isOrderly === true
     queue.isAwaited ||= isOrderly
-    if (queue.member !== undefined && !queue.isOrderly && !this.#popDue(queue)) return
+    if (!queue.isCopiedWhenDue && !queue.isOrderly && !this.#popDue(queue)) return
     if (isOrderly && queue.isLocked(this.#request.attemptId, this.popTimeMs)) return
     queue.isOrderly = isOrderly
     for (let readCount = 0; queue.readOffset < endOffset; readCount += 1) {
@@ -175,12 +230,16 @@ export class PopAttempt implements PopResult {
   }
 
   /**
-   * Delivers the messages of a member again that are due. It has no retry topic.
+   * Delivers the due messages of a member or a light queue again. These have no retry topic.
    * @returns true when none is left, and the response has room for more
    */
   #popDue(queue: PopQueue): boolean {
     for (let due = queue.firstDue(this.popTimeMs); due; due = queue.firstDue(this.popTimeMs)) {
-      const read = this.#hasRoom ? this.#read(queue, due.queueOffset, 1) : undefined
+      if (queue.isLight && historyAfter(due).attempts > this.#retryCountMax) {
+        this.#parts.redelivery.giveUp(queue, due)
+        continue
+      }
+      const read = this.hasRoom ? this.#read(queue, due.queueOffset, 1) : undefined
       if (read === undefined) return false
       if (read.records.length === 0 || read.nextOffset !== due.queueOffset + 1) {
         // Retention has just deleted it.
@@ -191,10 +250,10 @@ export class PopAttempt implements PopResult {
       this.#deliverAll(queue, read, [due], popped)
       if (popped[0] === undefined) return false
       queue.redeliver(due, popped[0])
-      this.#parts.stats.sentBack(queue.group, queue.topic, read.totalBytes)
-      this.#parts.stats.pulled(queue.group, queue.topic, 1, read.totalBytes)
+      this.#parts.stats.sentBack(queue.group, queue.countedTopic, read.totalBytes)
+      this.#parts.stats.pulled(queue.group, queue.countedTopic, 1, read.totalBytes)
     }
-    return this.#hasRoom
+    return this.hasRoom
   }
 
   /** @returns true when it only skipped messages that have expired or do not match */
@@ -220,10 +279,12 @@ export class PopAttempt implements PopResult {
       const { length } = read.expiredOffsets.filter((offset) => offset < nextOffset)
       retention.noteExpiredRetries({ group, topic, queueId }, length)
     }
-    stats.pulledTo(queue.group, queue.storedTopic, queue.queueId, queue.nextOffset)
+    if (!queue.isLight)
+      stats.pulledTo(queue.group, queue.storedTopic, queue.queueId, queue.nextOffset)
     if (popped.length === 0) return true
-    stats.pulled(queue.group, queue.storedTopic, popped.length, bytesBefore - this.#bytesLeft)
-    if (!queue.isOrderly) stats.pops.countCheckpoint(queue.group, queue.topic)
+    stats.pulled(queue.group, queue.countedTopic, popped.length, bytesBefore - this.#bytesLeft)
+    if (!queue.isOrderly)
+      stats.pops.countCheckpoint(queue.group, queue.isLight ? queue.countedTopic : queue.topic)
     return false
   }
 
@@ -239,6 +300,8 @@ export class PopAttempt implements PopResult {
     if (read === undefined) this.isReading = true
     // A read returns its first record whatever its size.
     else if (this.messages.length === 0 || read.totalBytes <= this.#bytesLeft) return read
+    // Thousands of other lite topics would be read in vain.
+    else this.#isClosed ||= queue.isLight
     return undefined
   }
 
@@ -255,13 +318,15 @@ export class PopAttempt implements PopResult {
   ): number {
     const { group, member, topic, retryKind, queueId } = queue
     const { popTimeMs } = this
+    const light = queue.isLight ? this.#parts.store.light : undefined
     for (const record of records) {
       readRecord(record, 0, record.length, view, STRUCTURE_ONLY)
-      const { queueOffset } = view
+      const queueOffset = light?.offsetIn(topic, record, view) ?? view.queueOffset
       const share = this.#request.shareOf?.(record) ?? 0
       this.#isClosed = share > this.#shareLeft && this.messages.length > 0
       if (this.#isClosed) return queueOffset
-      const delivery = this.#deliveryOf(queueOffset, this.#historyOf(queue, record, before))
+      const history = this.#historyOf(queue, queueOffset, record, before)
+      const delivery = this.#deliveryOf(queueOffset, history)
       // Outside of its retry topic, a record counts the attempts of others, as a dead letter does.
       const isForeign = retryKind === RetryKind.NONE && view.reconsumeTimes !== 0
       const reconsumeTimes = (isForeign ? 0 : view.reconsumeTimes) + delivery.attempts
@@ -299,11 +364,16 @@ export class PopAttempt implements PopResult {
   }
 
   /** Of the record in `view`. */
-  #historyOf(queue: PopQueue, record: Buffer, before: readonly Delivery[]): History {
-    if (before.length === 0 || view.queueOffset >= queue.nextOffset) {
+  #historyOf(
+    queue: PopQueue,
+    offset: number,
+    record: Buffer,
+    before: readonly Delivery[],
+  ): History {
+    if (before.length === 0 || offset >= queue.nextOffset) {
       return queue.retryKind === RetryKind.NONE ? NO_HISTORY : historyOfRetry(record, view)
     }
-    const last = before.find(({ queueOffset }) => queueOffset === view.queueOffset)
+    const last = before.find(({ queueOffset }) => queueOffset === offset)
     if (last !== undefined) return this.#historyAfter(queue, last, last === before[0])
     // It was acknowledged, but follows one that was not.
     return this.#request.limitsAttempts === true ? NO_HISTORY : DELIVERED_ONCE
@@ -338,10 +408,14 @@ export class PopAttempt implements PopResult {
    * letter.
    */
   #isLastAttempt(reconsumeTimes: number): boolean {
-    const { group, isOrderly, limitsAttempts, prefetcher } = this.#request
+    return this.#request.prefetcher === undefined && reconsumeTimes === this.#retryCountMax
+  }
+
+  get #retryCountMax(): number {
+    const { group, isOrderly, limitsAttempts } = this.#request
     const isLimited = isOrderly === true ? limitsAttempts : this.#parts.config.popDeadLetterEnable
-    if (isLimited !== true || prefetcher !== undefined) return false
-    return reconsumeTimes === this.#parts.groups.get(group)?.retryMaxTimes
+    const config = isLimited === true ? this.#parts.groups.get(group) : undefined
+    return config?.retryMaxTimes ?? Number.POSITIVE_INFINITY
   }
 
   #admits(queue: PopQueue, delivery: Delivery): boolean {
@@ -354,8 +428,14 @@ export class PopAttempt implements PopResult {
   }
 
   #checkInFlight(queue: PopQueue): void {
-    const countMax = this.#parts.config.popInFlightMessagesMax
-    if (this.#parts.queues.inFlightCount < countMax) return
+    const { config, queues } = this.#parts
+    const isCrowded = queue.isLight && queues.active.size >= ACTIVE_QUEUES_MAX
+    if (isCrowded && queues.topicCountOf(queue.group) > IN_FLIGHT_COUNT_GRANTED) {
+      const remark = `${ACTIVE_QUEUES_MAX} queues have messages in flight: acknowledge them`
+      throw new BrokerError(ResponseCode.FLOW_CONTROL, remark)
+    }
+    const countMax = config.popInFlightMessagesMax
+    if (queues.inFlightCount < countMax) return
     const grantedCount = queue.member === undefined ? IN_FLIGHT_COUNT_GRANTED : MEMBER_COUNT_GRANTED
     if (queue.inFlightCount < Math.min(grantedCount, countMax)) return
     const remark =

@@ -6,7 +6,7 @@
  */
 import type { RetryKind } from '../../protocol/pop/retry-topics.ts'
 import type { Peer } from '../../remoting/peer.ts'
-import type { Poll } from '../polling/poll.ts'
+import type { Line, Poll } from '../polling/poll.ts'
 
 export interface PopOperations {
   /**
@@ -121,7 +121,30 @@ export interface PopRequest extends PopSelection {
    * would exceed 1 in total stay in their queue, except for the first. @default 0 for all
    */
   readonly shareOf?: ((record: Buffer) => number) | undefined
+  /** Makes an orderly request read its client's lite topics, instead of their parent's queues. */
+  readonly lite?: { readyFor(request: PopRequest): ReadyQueues } | undefined
 }
+
+/** The lite topics that may have messages for a client. */
+export interface ReadyQueues {
+  /** Its requests wait under this queue id. No queue has it, so no write wakes them directly. */
+  readonly lineId: number
+  /** Where they have waited last. */
+  line: Line | undefined
+  /** Offers the names while the attempt has room. @returns whether others follow in a moment */
+  offer(request: PopRequest, attempt: LightAttempt): boolean
+}
+
+export interface LightAttempt {
+  readonly hasRoom: boolean
+  popLight(name: string): LightOutcome
+}
+
+/**
+ * After `popped` and `empty`, `PopService.onLightReadable` or a write announces the queue's next
+ * messages. Otherwise it has some that wait for the disk, for the next response, or for a retry.
+ */
+export type LightOutcome = 'popped' | 'empty' | 'loading' | 'deferred' | 'failed'
 
 export interface PopResult {
   /** In ms since 1970. The messages are invisible from then on. */
@@ -148,7 +171,7 @@ export interface PopHandle {
   readonly group: string
   /** The client id, in a broadcasting group. */
   readonly member?: string | undefined
-  /** The topic of the request, also for retries. */
+  /** The topic of the request, also for retries. For a lite topic, `%LMQ%$parent$name`. */
   readonly topic: string
   readonly retryKind: RetryKind
   /** Position in the topic or, for a retry, in its retry topic. */

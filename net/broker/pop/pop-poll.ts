@@ -5,7 +5,7 @@ import type { Tenant } from '../limits/rate-limits.ts'
 import type { LongPolls } from '../polling/long-polls.ts'
 import type { NewMessages } from '../polling/new-messages.ts'
 import { deadlineAfter, FILTER_CHARACTER_BYTES, Poll } from '../polling/poll.ts'
-import type { PopSelection, Receiver } from './pop-operations.ts'
+import type { PopSelection, ReadyQueues, Receiver } from './pop-operations.ts'
 
 /** A request that may not wait still waits this long for a read, or for a rate limit. */
 const READ_WAIT_MS = 1_000
@@ -19,6 +19,8 @@ export interface Search<Request, Result> {
   look(request: Request, allowance: Allowance | undefined): Result
   /** Who the request is in a broadcasting group. That changes with the group's attribute. */
   memberOf(request: Request): string | undefined
+  /** The lite topics for which it waits. */
+  readyOf(result: Result): ReadyQueues | undefined
   isFound(result: Result): boolean
   /** After finding nothing: whether later requests for its queues would find nothing either. */
   isDrained(result: Result): boolean
@@ -33,7 +35,7 @@ export class PopPoll<Request extends PopSelection, Result> extends Poll {
   declare readonly isPop: true
   declare readonly group: string
   declare readonly topic: string
-  declare readonly queueId: number
+  declare queueId: number
   declare readonly heapBytes: number
   declare private readonly polls: LongPolls
   declare private readonly search: Search<Request, Result>
@@ -73,12 +75,17 @@ export class PopPoll<Request extends PopSelection, Result> extends Poll {
       this.latest = result
       const isPending = blocker !== undefined || search.isReading(result)
       if (!search.isFound(result) && (isPending || performance.now() < this.endMs)) {
-        const member = search.memberOf(this.request)
-        const hasMoved = member !== this.member && this.polls.remove(this)
+        const ready = search.readyOf(result)
+        const member = ready ? undefined : search.memberOf(this.request)
+        const queueId = ready?.lineId ?? this.queueId
+        const isOtherLine = member !== this.member || queueId !== this.queueId
+        const hasMoved = isOtherLine && this.polls.remove(this)
+        this.queueId = queueId
         this.member = member
         const leftMs = hasMoved ? this.endMs - performance.now() : this.request.waitMs
         const waitMs = Math.max(leftMs, isPending ? READ_WAIT_MS : 0)
         if (this.line === undefined) this.polls.park(this, deadlineAfter(waitMs))
+        if (ready) ready.line = this.line
         if (this.isCongested()) this.polls.lines.wake(this.line!)
         if (blocker !== undefined) this.awaitTurn(blocker)
         return blocker !== undefined || !search.isDrained(result)

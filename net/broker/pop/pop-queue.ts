@@ -4,6 +4,7 @@
  *     acknowledged or skipped │ in flight, with gaps │ not popped yet
  *                             ▲ committed offset     ▲ nextOffset
  */
+import { countedNameOf } from '../../../engine/format/light-names.ts'
 import { type RetryKind, storedTopicOf } from '../../protocol/pop/retry-topics.ts'
 import { offsetKeyOf } from '../offsets/consumer-offsets.ts'
 import type { PopProgress } from '../offsets/pop-table.ts'
@@ -33,11 +34,17 @@ export class PopQueue implements PopProgress, QueueName {
   readonly queueId: number
   readonly storedTopic: string
   readonly key: string
+  /** Whether it is a light queue, such as a lite topic. */
+  readonly isLight: boolean
+  /** The topic in statistics. There are too many light queues to count each. */
+  readonly countedTopic: string
   readonly outcomes = new Outcomes()
   /** No message in flight needs attention before this time. */
   checkMs = 0
   /** An orderly request has waited for the messages that other requests have in flight. */
   isAwaited = false
+  /** It has changed since `PopQueues.closeIdle` has looked at it. */
+  isUsed = true
   readonly #owner: QueueOwner
   readonly #deliveries: Deliveries
   #nextOffset: number
@@ -48,7 +55,7 @@ export class PopQueue implements PopProgress, QueueName {
   #attemptLastMs = 0
   #encoded: string | undefined
 
-  constructor(name: QueueName, progress: QueueProgress, owner: QueueOwner) {
+  constructor(name: QueueName, progress: QueueProgress, owner: QueueOwner, isLight = false) {
     this.group = name.group
     this.member = name.member
     this.topic = name.topic
@@ -56,6 +63,8 @@ export class PopQueue implements PopProgress, QueueName {
     this.queueId = name.queueId
     this.storedTopic = storedTopicOf(name.topic, name.group, name.retryKind)
     this.key = offsetKeyOf(this.storedTopic, readerNameOf(name))
+    this.isLight = isLight
+    this.countedTopic = isLight ? countedNameOf(name.topic) : this.storedTopic
     this.#owner = owner
     this.#deliveries = progress.deliveries
     this.#nextOffset = progress.nextOffset
@@ -78,7 +87,7 @@ export class PopQueue implements PopProgress, QueueName {
 
   /** Whether requests may wait for the last delivery to end. */
   get isLocking(): boolean {
-    return this.#isOrderly || this.isAwaited
+    return this.#isOrderly || this.isAwaited || this.isLight
   }
 
   get inFlightCount(): number {
@@ -91,7 +100,7 @@ export class PopQueue implements PopProgress, QueueName {
 
   /** Whether due messages go to a retry topic. All other queues redeliver in place. */
   get isCopiedWhenDue(): boolean {
-    return !this.#isOrderly && this.member === undefined
+    return !this.#isOrderly && this.member === undefined && !this.isLight
   }
 
   /** Whether messages are delivered strictly in order. The latest request decides. */

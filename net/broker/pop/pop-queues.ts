@@ -29,16 +29,24 @@ import { decodeProgress, type QueueProgress } from './progress-format.ts'
 
 /** A smaller change of the time of day against monotonic time may be an error of measurement. */
 const STEP_MS_MIN = 500
+/** At open light queues. Those of a busy broker stay open for tens of seconds. */
+const LOOKS_PER_SECOND = 500
+/** Beyond so many idle light queues, each new one closes others. A queue takes two looks. */
+const IDLE_COUNT_MAX = 16_000
+const LOOKS_PER_QUEUE = 4
 
 export interface PopQueuesParts {
   readonly clock: Clock
-  readonly store: FirstMessageStore & Pick<ThreadedStore, 'maxQueueOffset' | 'tail'>
+  readonly store: FirstMessageStore &
+    Pick<ThreadedStore, 'maxQueueOffset' | 'tail' | 'light' | 'isLight'>
   readonly offsets: ConsumerOffsets
   readonly groupTopics: Pick<GroupTopics, 'startOf'>
   readonly topics: Pick<TopicConfigs, 'find'>
   readonly logger: Logger
   /** Called when {@link PopQueues.active} is no longer empty. */
   readonly onActive: () => void
+  /** Called when deliveries have ended because their messages have expired. */
+  readonly onUnlocked: (queue: PopQueue) => void
 }
 
 export type MemberQueueName = QueueName & { readonly member: string }
@@ -53,6 +61,9 @@ export class PopQueues implements QueueOwner {
   readonly #parts: PopQueuesParts
   /** By reader, stored topic and queue id. */
   readonly #queues = new Map<string, Map<string, Map<number, PopQueue>>>()
+  /** The open light queues, in the order in which {@link closeIdle} looks at them. */
+  readonly #light = new Set<PopQueue>()
+  #closing: Iterator<PopQueue, undefined> | undefined
   #isChanged = false
   /** The time of day less monotonic time, as of the last step. */
   #originMs: number | undefined
@@ -90,7 +101,11 @@ export class PopQueues implements QueueOwner {
         offsets.popped.discard(key, queueId)
         continue
       }
-      const endOffset = store.maxQueueOffset(storedTopic, queueId)
+      // A promotion does not wait for a rebuild of the light queues.
+      const isEndKnown = !store.isLight(storedTopic) || store.light!.isReady
+      const endOffset = isEndKnown
+        ? store.maxQueueOffset(storedTopic, queueId)
+        : Number.MAX_SAFE_INTEGER
       const progress = this.#decode(text, { startOffset, endOffset })
       if (progress === undefined) {
         const consequence = `messages from offset ${startOffset} on are delivered again`
@@ -153,6 +168,14 @@ export class PopQueues implements QueueOwner {
     this.#add(name, progressAt(offset))
   }
 
+  /** The same for a group. That ends a pending reset. */
+  moveGroup(name: QueueName, offset: number): void {
+    const { popped, resets } = this.#parts.offsets
+    popped.discard(offsetKeyOf(name.topic, name.group), name.queueId)
+    resets.remove(name.group, name.topic, name.queueId)
+    this.#add(name, progressAt(offset))
+  }
+
   /** Finds a queue, or starts to pop it at the group's offset. That ends a pending reset. */
   open(name: QueueName, startAt: PopRequest['startAt']): PopQueue {
     const known = this.find(name)
@@ -163,7 +186,7 @@ export class PopQueues implements QueueOwner {
       const first = this.#parts.store.minQueueOffset(name.topic, queueId)
       return this.#add(name, progressAt(Math.max(0, first)))
     }
-    if (startAt === 'last') this.#startNewGroup(name)
+    if (startAt === 'last' && !this.#parts.store.isLight(name.topic)) this.#startNewGroup(name)
     const offset = this.nextOffsetOf(name)
     this.#parts.offsets.resets.remove(
       group,
@@ -195,11 +218,32 @@ export class PopQueues implements QueueOwner {
     let isDone = true
     for (const queue of this.active) {
       const { storedTopic, queueId } = queue
-      const search = store.reads.findMinOffset(store.readableQueue(storedTopic, queueId))
-      if (search instanceof Promise) isDone = false
+      const isLoading = queue.isLight
+        ? store.light?.isReady !== true
+        : store.reads.findMinOffset(store.readableQueue(storedTopic, queueId)) instanceof Promise
+      if (isLoading) isDone = false
       else queue.dropBefore(store.minQueueOffset(storedTopic, queueId))
+      if (queue.isLocking && queue.inFlightCount === 0) this.#parts.onUnlocked(queue)
     }
     return isDone
+  }
+
+  /**
+   * Looks at the next light queues, and closes those that were idle since the last look, as the
+   * clock algorithm of a cache does. Their offsets stay.
+   */
+  closeIdle(countMax: number = LOOKS_PER_SECOND): void {
+    for (let count = Math.min(countMax, this.#light.size); count > 0; count -= 1) {
+      const queue =
+        this.#closing?.next().value ?? (this.#closing = this.#light.values()).next().value!
+      if (queue.isUsed || queue.inFlightCount > 0) queue.isUsed = false
+      else this.#parts.offsets.popped.discard(queue.key, queue.queueId)
+    }
+  }
+
+  /** The number of topics in which a group has open queues. */
+  topicCountOf(group: string): number {
+    return this.#queues.get(group)?.size ?? 0
   }
 
   /** Saves the offsets if something was popped or acknowledged since the last call. */
@@ -211,6 +255,7 @@ export class PopQueues implements QueueOwner {
 
   onChange(queue: PopQueue, addedCount: number): void {
     this.#isChanged = true
+    queue.isUsed = true
     if (queue.member === undefined) this.#parts.offsets.commitPopped(queue)
     else {
       this.#parts.offsets.commitMember(queue)
@@ -224,6 +269,7 @@ export class PopQueues implements QueueOwner {
   onDiscard(queue: PopQueue): void {
     this.inFlightCount -= queue.inFlightCount
     this.active.delete(queue)
+    this.#light.delete(queue)
     if (queue.member !== undefined) this.changedGroups.add(queue.group)
     const reader = readerNameOf(queue)
     const topics = this.#queues.get(reader)
@@ -265,7 +311,11 @@ export class PopQueues implements QueueOwner {
   }
 
   #add(name: QueueName, progress: QueueProgress): PopQueue {
-    const queue = new PopQueue(name, progress, this)
+    const queue = new PopQueue(name, progress, this, this.#parts.store.isLight(name.topic))
+    if (queue.isLight) {
+      if (this.#light.size - this.active.size > IDLE_COUNT_MAX) this.closeIdle(LOOKS_PER_QUEUE)
+      this.#light.add(queue)
+    }
     const { members, popped } = this.#parts.offsets
     const reader = readerNameOf(queue)
     const topics = this.#queues.get(reader) ?? new Map<string, Map<number, PopQueue>>()

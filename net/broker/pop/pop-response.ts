@@ -1,9 +1,11 @@
-/** The response to POP_MESSAGE. */
+/** The response to POP_MESSAGE and POP_LITE_MESSAGE. */
+
 import { PropertyName } from '../../../engine/format/message-const.ts'
 import { decodeProperties, encodeProperties } from '../../../engine/format/properties-codec.ts'
 import { createRecordView, readRecord } from '../../../engine/format/record-decoder.ts'
 import { encodeRecord, recordBytes } from '../../../engine/format/record-encoder.ts'
 import { encodeHeaderFields } from '../../protocol/header-table.ts'
+import { PopLiteMessageResponseHeader } from '../../protocol/lite-topic.ts'
 import { encodeExtraInfo, ORDERLY_REVIVE_QUEUE_ID } from '../../protocol/pop/extra-info.ts'
 import { encodeOffsetInfo, type PoppedQueue } from '../../protocol/pop/offset-info.ts'
 import { PopMessageResponseHeader } from '../../protocol/pop/pop-headers.ts'
@@ -20,11 +22,21 @@ interface QueueOfResponse extends PoppedQueue {
 
 /** Header and body. Clients read the header also when there are no messages. */
 export function popResponse(
-  { invisibleMs, isOrderly = false }: PopRequest,
+  { invisibleMs, isOrderly = false, lite }: PopRequest,
   { popTimeMs, messages, remainingCount }: PopResult,
   brokerName: string,
 ): CommandParts {
   const reviveQueueId = isOrderly ? ORDERLY_REVIVE_QUEUE_ID : 0
+  const remark = messages.length > 0 ? 'FOUND' : 'NO_MESSAGE_IN_QUEUE'
+  if (lite !== undefined) {
+    const extFields = encodeHeaderFields(PopLiteMessageResponseHeader, {
+      popTime: popTimeMs,
+      invisibleTime: invisibleMs,
+      reviveQid: reviveQueueId,
+      orderCountInfo: messages.map(({ reconsumeTimes }) => reconsumeTimes).join(';'),
+    })
+    return { remark, extFields, body: joined(messages.map(({ record }) => record)) }
+  }
   const queues: QueueOfResponse[] = []
   const records = messages.map((message) => {
     const { startOffset } = addToQueue(queues, message, isOrderly)
@@ -40,7 +52,6 @@ export function popResponse(
     restNum: remainingCount,
     ...encodeOffsetInfo(queues),
   })
-  const remark = messages.length > 0 ? 'FOUND' : 'NO_MESSAGE_IN_QUEUE'
   return { remark, extFields, body: joined(records) }
 }
 

@@ -1,4 +1,5 @@
 /** POP consumption on a master. `docs/pop.md` describes it for users. */
+import { countedNameOf } from '../../../engine/format/light-names.ts'
 import { ALL_QUEUES } from '../../protocol/pop/pop-headers.ts'
 import { RetryKind, storedTopicOf } from '../../protocol/pop/retry-topics.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
@@ -21,6 +22,7 @@ import { hasMessages, type PeekResult, peek } from './peek.ts'
 import {
   checkInvisibleTime,
   checkMessageCount,
+  lightSourceOf,
   PopAdmission,
   type PopAdmissionParts,
   type Source,
@@ -48,6 +50,7 @@ import { Suspects } from './suspects.ts'
 const PROLONGED_MS = 60_000
 
 export interface PopServiceParts extends PopAdmissionParts, Omit<RetryCopierParts, 'queues'> {
+  readonly store: RetryCopierParts['store']
   readonly clients: ClientRegistry
   readonly config: BrokerConfig
   readonly durability: Durability
@@ -59,6 +62,11 @@ export interface PopServiceParts extends PopAdmissionParts, Omit<RetryCopierPart
 }
 
 export class PopService implements PopOperations, Capability {
+  /**
+   * Called when a light queue may have messages for a group, or for any, without a write.
+   * @param isRead a read has ended. Its failure reaches only the pops that look at once.
+   */
+  onLightReadable: ((name: string, group: string | undefined, isRead: boolean) => void) | undefined
   readonly #parts: PopAttemptParts
   readonly #admission: PopAdmission
   readonly #orderWarnings: OrderWarnings
@@ -73,15 +81,27 @@ export class PopService implements PopOperations, Capability {
   #isClosed = false
   readonly #popping: Search<PopRequest, PopAttempt> = {
     code: RequestCode.POP_MESSAGE,
-    allowanceOf: (tenant) => this.#limits.toConsume(tenant),
+    allowanceOf: (tenant) => {
+      const isLight = this.#parts.store.isLight(tenant.topic)
+      return this.#limits.toConsume(
+        isLight ? { ...tenant, topic: countedNameOf(tenant.topic) } : tenant,
+      )
+    },
     look: (request, allowance) => {
       checkMessageCount(request.messageCountMax)
       checkInvisibleTime(request.invisibleMs)
+      if (request.lite !== undefined) {
+        if (this.#isClosed) throw closing()
+        const filter = this.#admission.admitLite(request)
+        const ready = request.lite.readyFor(request)
+        return new PopAttempt(this.#parts, request, { ready, filter }, allowance)
+      }
       const sources = this.#admit(request)
       if (request.isOrderly !== true) this.#orderWarnings.noteUnordered(request)
       return new PopAttempt(this.#parts, request, sources, allowance)
     },
     memberOf: (request) => this.#broadcasts.memberOf(request),
+    readyOf: ({ ready }) => ready,
     isFound: ({ messages }) => messages.length > 0,
     isDrained: ({ isHeldBack }) => !isHeldBack,
     isReading: ({ isReading }) => isReading,
@@ -92,6 +112,7 @@ export class PopService implements PopOperations, Capability {
     allowanceOf: () => undefined,
     look: (selection) => hasMessages(this.#parts, selection, this.#admit(selection)),
     memberOf: (selection) => this.#broadcasts.memberOf(selection),
+    readyOf: () => undefined,
     isFound: (hasAny) => hasAny === true,
     isDrained: () => false,
     isReading: (hasAny) => hasAny === undefined,
@@ -104,11 +125,14 @@ export class PopService implements PopOperations, Capability {
       ...parts,
       clock: store.log.clock,
       onActive: () => this.#redelivery.start(),
+      onUnlocked: (queue) => this.#wake(queue),
     })
-    const reader = new QueueReader(store, (storedTopic, name) => polls.wakePops(storedTopic, name))
+    const reader = new QueueReader(store, (storedTopic, name) => {
+      polls.wakePops(storedTopic, name)
+      if (store.isLight(storedTopic)) this.onLightReadable?.(storedTopic, name, true)
+    })
     const copier = new RetryCopier({ ...parts, queues })
     const suspects = new Suspects(queues.clock, (queue) => this.#wake(queue))
-    this.#parts = { config, groups, groupTopics, retention, store, stats, queues, reader, suspects }
     this.#orderWarnings = new OrderWarnings(parts)
     this.#polls = polls
     this.#limits = parts.limits
@@ -119,6 +143,8 @@ export class PopService implements PopOperations, Capability {
       clock: queues.clock,
       onUnlocked: (queue) => this.#wake(queue),
     })
+    const shared = { config, groups, groupTopics, retention, store, stats }
+    this.#parts = { queues, reader, suspects, redelivery: this.#redelivery, ...shared }
     this.#reviveLog = new ReviveLog({ ...parts, copier })
     queues.restore()
     this.#broadcasts = new Broadcasts({ ...parts, queues })
@@ -139,14 +165,17 @@ export class PopService implements PopOperations, Capability {
     if (queue?.end(handle) !== true) return false
     queue.outcomes.noteAck(handle)
     if (queue.isOrderly) this.#prolongPrefetched(queue)
-    this.#parts.stats.pops.countAck(queue.group, queue.storedTopic)
+    this.#parts.stats.pops.countAck(queue.group, queue.countedTopic)
     this.#parts.suspects.noteOutcome(queue)
     if (queue.isLocking && queue.inFlightCount === 0) this.#wake(queue)
     return true
   }
 
   isSettled(handle: PopHandle): boolean {
-    return this.#parts.queues.find(handle)?.isSettled(handle) === true
+    const { queues, store } = this.#parts
+    const queue = queues.find(handle)
+    if (queue !== undefined) return queue.isSettled(handle)
+    return store.isLight(handle.topic) && handle.queueOffset < queues.nextOffsetOf(handle)
   }
 
   changeInvisibleTime(handle: PopHandle, change: InvisibleTimeChange): number | undefined {
@@ -158,8 +187,8 @@ export class PopService implements PopOperations, Capability {
     this.#broadcasts.touch(handle)
     if (!queue.isOrderly) {
       // RocketMQ stores a new checkpoint, and acknowledges the old one.
-      this.#parts.stats.pops.countCheckpoint(queue.group, queue.storedTopic)
-      this.#parts.stats.pops.countAck(queue.group, queue.storedTopic)
+      this.#parts.stats.pops.countCheckpoint(queue.group, queue.countedTopic)
+      this.#parts.stats.pops.countAck(queue.group, queue.countedTopic)
     }
     return dueMs
   }
@@ -176,13 +205,47 @@ export class PopService implements PopOperations, Capability {
     const queues = Object.values(RetryKind)
       .flatMap((kind) => [...this.#parts.queues.of(reader, storedTopicOf(topic, group, kind))])
       .filter(({ inFlightCount }) => inFlightCount > 0)
+    const lite = this.activeLightQueues(group).filter(({ countedTopic }) => countedTopic === topic)
+    queues.push(...lite.slice(0, countMax))
     const ranked = queues.flatMap((queue) => {
-      const name = { ...reader, topic, retryKind: queue.retryKind, queueId: queue.queueId }
+      const name = {
+        ...reader,
+        topic: queue.topic,
+        retryKind: queue.retryKind,
+        queueId: queue.queueId,
+      }
       return queue
         .oldest(Math.ceil(countMax / queues.length))
         .map(({ queueOffset, popTimeMs }, rank) => ({ ...name, queueOffset, popTimeMs, rank }))
     })
     return ranked.sort((left, right) => left.rank - right.rank)
+  }
+
+  /** The light queues with messages in flight: those of one group, or all. */
+  activeLightQueues(group?: string): PopQueue[] {
+    const { active } = this.#parts.queues
+    return [...active].filter((queue) => queue.isLight && queue.group === (group ?? queue.group))
+  }
+
+  /** Whether an orderly pop would find messages in a light queue, once they are confirmed. */
+  isLightReady(group: string, name: string): boolean {
+    const { queues, store } = this.#parts
+    const source = lightSourceOf(group, name)
+    const queue = queues.find(source)
+    if (queue !== undefined && queue.inFlightCount > 0) {
+      return !queue.isOrderly || !queue.isLocked(undefined, queues.clock())
+    }
+    return (queue?.nextOffset ?? queues.nextOffsetOf(source)) < store.maxQueueOffset(name, 0)
+  }
+
+  /** Ends the deliveries of a group in a light queue, and makes it continue at the nearest offset. */
+  moveLight(group: string, name: string, offset: number): void {
+    const { queues, store } = this.#parts
+    const endOffset = store.maxQueueOffset(name, 0)
+    if (endOffset === 0) return
+    const nearest = Math.max(store.minQueueOffset(name, 0), Math.min(offset, endOffset))
+    queues.moveGroup(lightSourceOf(group, name), nearest)
+    this.onLightReadable?.(name, group, false)
   }
 
   /** Waits like {@link pop}, but only tells whether that may find messages. */
@@ -220,6 +283,7 @@ export class PopService implements PopOperations, Capability {
     if (state !== this.#expiredState && queues.dropExpired()) this.#expiredState = state
     suspects.release()
     this.#broadcasts.everySecond()
+    queues.closeIdle()
     queues.saveChanges()
     this.#reviveLog.check()
   }
@@ -249,6 +313,7 @@ export class PopService implements PopOperations, Capability {
 
   #wake(queue: PopQueue): void {
     this.#polls.wakePops(queue.topic, readerNameOf(queue))
+    if (queue.isLight) this.onLightReadable?.(queue.topic, queue.group, false)
   }
 
   #admit(selection: PopSelection): Source[] {

@@ -127,7 +127,7 @@ abstract class Responder<Request extends PopSelection> {
   }
 }
 
-class PopResponder extends Responder<PopRequest> implements Receiver<PopResult> {
+export class PopResponder extends Responder<PopRequest> implements Receiver<PopResult> {
   resolve(result: PopResult): void {
     const isFound = result.messages.length > 0
     if (!isFound) this.parts.stats.missed()

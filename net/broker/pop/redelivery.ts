@@ -1,6 +1,6 @@
 /**
  * Acts when invisible times end: it copies messages to their retry topics, and reports the
- * queues of orderly groups and broadcasting members that can deliver again.
+ * queues that redeliver in place: orderly ones, light ones, and those of broadcasting members.
  *
  * A message stays in flight until its copy is flushed and safe from elections. So a crash in
  * between repeats the copy, and never loses the message.
@@ -85,6 +85,13 @@ export class Redelivery {
     await this.#settle()
     assertDurable(written?.late)
     return true
+  }
+
+  /** Like {@link deadLetter}, for a message past its last attempt. After a failure, it is due again. */
+  giveUp(queue: PopQueue, delivery: Delivery): void {
+    this.deadLetter(queue, delivery).catch((error: unknown) => {
+      this.#postpone({ queue, delivery }, error)
+    })
   }
 
   async close(): Promise<void> {
@@ -180,7 +187,7 @@ export class Redelivery {
   #postpone({ queue, delivery }: Move, error: unknown): void {
     queue.cancelMove(delivery, this.#parts.clock() + FAILURE_PAUSE_MS)
     if (error instanceof NotBuiltError) return
-    const what = `redelivery from ${queue.storedTopic} to group ${queue.group} failed`
+    const what = `redelivery from ${queue.countedTopic} to group ${queue.group} failed`
     this.#log.error(what, `${what}, and is tried again: ${describeError(error)}`)
   }
 

@@ -164,7 +164,8 @@ export class RetryCopier {
     this.#log.warn(line, line)
     properties.delete(ABANDONED_PROPERTY)
     properties.delete(ORIGIN_TIME_PROPERTY)
-    setProperties(source, encodeProperties(addOrigin(properties, message, queue.topic)))
+    const origin = store.isLight(queue.topic) ? message.topic : queue.topic
+    setProperties(source, encodeProperties(addOrigin(properties, message, origin)))
     setQueue(source, topic.nameBytes, 0)
     shrinkToFit(source, store.log, ADDED_PROPERTIES)
     return { source, topic, queueId: 0 }

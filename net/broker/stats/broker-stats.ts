@@ -103,7 +103,7 @@ export class BrokerStats implements Capability {
 
   /** The counters of POP, which exist from their first use on. */
   get pops(): PopStats {
-    this.#pops ??= new PopStats()
+    this.#pops ??= new PopStats(this.#nameOf)
     return this.#pops
   }
 

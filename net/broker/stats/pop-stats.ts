@@ -15,6 +15,13 @@ export class PopStats {
   /** By group, then by topic. */
   readonly #groups = new Map<string, Map<string, PopCounts>>()
 
+  readonly #nameOf: (group: string) => string
+
+  /** @param nameOf the name under which a group is counted */
+  constructor(nameOf: (group: string) => string) {
+    this.#nameOf = nameOf
+  }
+
   // As in RocketMQ, totals count no operations, so their mean is always 0.
 
   countAck(group: string, topic: string): void {
@@ -56,6 +63,8 @@ export class PopStats {
   #countsOf(group: string, topic: string): PopCounts {
     const known = this.#groups.get(group)?.get(topic)
     if (known !== undefined) return known
+    const counted = this.#nameOf(group)
+    if (counted !== group) return this.#countsOf(counted, topic)
     const counts = new PopCounts()
     const topics = this.#groups.get(group) ?? new Map<string, PopCounts>()
     this.#groups.set(group, topics.set(topic, counts))
