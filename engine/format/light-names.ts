@@ -10,7 +10,7 @@ export const LIGHT_PREFIX = '%LMQ%'
 /** Agena's own: holds the offsets of groups in light queues, and the releases of names. */
 export const LIGHT_JOURNAL_TOPIC = 'rmq_sys_agena_light'
 const LITE_PREFIX = `${LIGHT_PREFIX}$`
-const LITE_TOPIC_LENGTH_MAX = 64
+export const LITE_TOPIC_LENGTH_MAX = 64
 const LITE_TOPIC = /^[\w-]+$/
 const LIGHT_NAME_BYTES_MAX = 1024
 /** Separators of names, of properties and of RocketMQ's folders. */

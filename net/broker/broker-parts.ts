@@ -35,7 +35,11 @@ import { laggingReplica } from './failover/lost-tail.ts'
 import { makeNewTopics } from './failover/new-topics.ts'
 import { GrpcEndpoint } from './grpc/grpc-endpoint.ts'
 import { rateLimitRoutes } from './limits/rate-limit-routes.ts'
+import { type LiteAdminParts, liteAdminRoutes } from './lite/lite-admin-routes.ts'
+import { LiteConsumers } from './lite/lite-consumers.ts'
 import { LiteExpiry } from './lite/lite-expiry.ts'
+import { LiteLags } from './lite/lite-lags.ts'
+import { liteRoutes } from './lite/lite-routes.ts'
 import { lockRoutes } from './lock/lock-routes.ts'
 import { QueueLocks } from './lock/queue-locks.ts'
 import { Metrics } from './metrics/metrics.ts'
@@ -118,6 +122,7 @@ export class BrokerParts implements Closable {
   /** Only a master has them. */
   #transactions: Transactions | undefined
   #sends: SendOperation | undefined
+  #lite: LiteConsumers | undefined
   /** What a slave has read of the transactions. */
   #decidedHalves: DecidedHalves | undefined
   readonly #shared: readonly Capability[]
@@ -135,8 +140,13 @@ export class BrokerParts implements Closable {
     this.#context = context
     this.topics = topics
     this.access = context.access
+    const { light } = context.store
+    const consuming = { lite: () => this.#lite, pops: () => this.pops }
+    const liteParts = light && { ...context, ...consuming, light }
+    const liteAdmin = liteParts && { ...liteParts, liteLags: new LiteLags(liteParts) }
     this.metrics = new Metrics({
       ...context,
+      liteLags: liteAdmin?.liteLags,
       writeOthers: (writer) => this.#all.writeMetrics(writer),
     })
     this.health = new BrokerHealth({
@@ -148,7 +158,7 @@ export class BrokerParts implements Closable {
       ...context,
       isLeading: () => this.master !== undefined,
       healthChecks: () => this.health.checks,
-      pops: () => this.pops,
+      ...consuming,
       sends: () => this.#sends,
       transactions: () => this.#transactions,
       recall: (request, peer) => recallMessage({ ...context, timer: this.#timer }, request, peer),
@@ -162,7 +172,7 @@ export class BrokerParts implements Closable {
     this.#timer = new TimerService(context)
     const hasReplicas = () => context.sharing !== undefined || this.#role.isReplicated
     this.#accessControl = new AccessControl({ ...context, isReplicated: hasReplicas })
-    this.#shared = this.#openShared(context)
+    this.#shared = this.#openShared(context, liteAdmin)
     this.#all = new Capabilities(this.#shared)
     this.#tables = this.#all.tables.filter(isReplicated)
     decisions.watch(this.#tables)
@@ -215,7 +225,10 @@ export class BrokerParts implements Closable {
   }
 
   /** The capabilities of all roles. They own the replicated tables. */
-  #openShared(context: BrokerContext): readonly Capability[] {
+  #openShared(
+    context: BrokerContext,
+    liteAdmin: LiteAdminParts | undefined,
+  ): readonly Capability[] {
     const { topics, deletions, filters, clients, stats, member, sharing } = context
     const isShard = sharing !== undefined
     const reused = new ReusedOffsets(context)
@@ -261,7 +274,14 @@ export class BrokerParts implements Closable {
       { routes: configRoutes(context) },
       stats,
       { routes: statsRoutes(stats), runtimeRows: () => statsRows(stats) },
-      { routes: adminRoutes({ ...context, runtimeRows: () => this.#all.runtimeRows() }) },
+      {
+        routes: adminRoutes({
+          ...context,
+          liteLags: liteAdmin?.liteLags,
+          runtimeRows: () => this.#all.runtimeRows(),
+        }),
+      },
+      { routes: liteAdminRoutes(liteAdmin) },
       { routes: engineRoutes(context) },
       reportTier(context.store),
       this.health,
@@ -315,6 +335,9 @@ export class BrokerParts implements Closable {
     keepPositions(context.store, context.logger)
     const pops = new PopService({ ...context, polls: this.#polls })
     this.pops = pops
+    const { light } = context.store
+    const lite = light && new LiteConsumers({ ...context, light, pops })
+    this.#lite = lite
     const schedule = new ScheduleService({ ...context, delays: this.#delays })
     const transactions = new Transactions({ ...context, known: this.#decidedHalves?.known })
     this.#transactions = transactions
@@ -345,6 +368,8 @@ export class BrokerParts implements Closable {
       pops,
       new ReceiveRoutes({ ...context, pops }),
       ackRoutes({ ...context, pops }),
+      lite ?? {},
+      { routes: liteRoutes({ ...context, lite, pops }) },
       { routes: replyRoutes({ ...context, admission }) },
       ...this.#keepLightQueues(),
       leadTier({ ...context, timer, role, saveTables: () => this.save() }),
@@ -359,7 +384,13 @@ export class BrokerParts implements Closable {
     const { clock } = context.store.log
     return [
       journal,
-      new LiteExpiry({ ...context, streams, journal, clock, subscribersOf: () => [] }),
+      new LiteExpiry({
+        ...context,
+        streams,
+        journal,
+        clock,
+        subscribersOf: (parent, name) => this.#lite!.groupsOf(parent, name),
+      }),
     ]
   }
 

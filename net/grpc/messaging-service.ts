@@ -1,4 +1,5 @@
 /** `apache.rocketmq.v2.MessagingService`: a row for each method. */
+
 import type { Socket } from 'node:net'
 import { describeError } from '../../engine/base/errors.ts'
 import { LimitedLogger } from '../../engine/base/limited-logger.ts'
@@ -7,6 +8,7 @@ import { clearInterval, performance, setInterval } from '../../engine/base/real-
 import { isPromise } from '../../engine/base/realms.ts'
 import { BrokerEndpoints } from './calls/broker-endpoints.ts'
 import type { CallContext, ServiceParts } from './calls/call-context.ts'
+import { syncLiteSubscription } from './calls/lite-subscriptions.ts'
 import { heartbeat, notifyClientTermination, telemetry } from './calls/membership.ts'
 import {
   ackMessage,
@@ -29,7 +31,7 @@ import { SpreadClients } from './forwarding/spread-clients.ts'
 import { HealthService } from './health-service.ts'
 import type { Operations } from './operations.ts'
 import { resolveNames } from './protocol/namespaces.ts'
-import { Code, liteUnsupported, StatusError } from './protocol/status.ts'
+import { Code, StatusError } from './protocol/status.ts'
 import type { ServiceSettings } from './service-settings.ts'
 import { type Call, GrpcStatus } from './transport/call.ts'
 import { GrpcServer } from './transport/grpc-server.ts'
@@ -57,7 +59,7 @@ const HANDLERS: ReadonlyMap<string, Handler> = new Map<string, Handler>([
   ['AckMessage', ackMessage],
   ['ChangeInvisibleDuration', changeInvisibleDuration],
   ['ForwardMessageToDeadLetterQueue', forwardToDeadLetterQueue],
-  ['SyncLiteSubscription', () => Promise.reject(liteUnsupported())],
+  ['SyncLiteSubscription', syncLiteSubscription],
 ])
 
 /** Reads a frequent request in place. @returns undefined to leave it to protobufjs */

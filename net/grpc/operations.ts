@@ -1,5 +1,7 @@
 /** What the service asks of its broker. An operation that fails throws or rejects. */
+
 import type { Socket } from 'node:net'
+import type { LiteSubscriptionChange } from '../protocol/lite-topic.ts'
 import type { ClientSocket, SocketMover } from '../remoting/client-socket.ts'
 import type { Peer } from '../remoting/peer.ts'
 import type { MessageTypeName } from './protocol/messages.ts'
@@ -33,6 +35,14 @@ export interface Operations {
   announce(caller: Caller, request: Membership): void
   /** Checks that the caller may act as a member of the group. */
   checkMember(caller: Caller, group: string): void
+  /** @param onEvicted is called when another client of an exclusive group has taken a name */
+  subscribeLite(
+    caller: Caller,
+    change: LiteSubscriptionChange,
+    onEvicted: (liteTopic: string) => void,
+  ): Promise<void>
+  /** Ends the lite subscriptions of a client that has passed {@link checkMember}. */
+  leaveLite(group: string, clientId: string): void
   /** Throws when the whole request is rejected. Otherwise `listener` gets each result. */
   send(caller: Caller, request: SendRequest, listener: SendListener): void
   endTransaction(caller: Caller, request: TransactionEnd): Promise<void>
@@ -153,7 +163,7 @@ export interface Route {
   /** Those that have the topic and serve gRPC, in the order of their names. Not all are absent. */
   readonly brokers: readonly BrokerQueues[]
   readonly messageTypes: readonly MessageTypeName[]
-  /** Whether the group consumes in order. */
+  /** Whether the group consumes each of these queues in order. */
   readonly isFifo: boolean
   /** Whether this broker's certificate covers its `brokerIP1`. It stands for those of all. */
   readonly isHostCertified: boolean
@@ -203,12 +213,16 @@ export interface Membership {
   readonly group: string | undefined
   /** Whether the client calls a listener. Otherwise, the application receives by itself. */
   readonly isPush: boolean
+  /** Whether it consumes lite topics. */
+  readonly isLite: boolean
   readonly subscriptions: readonly (Filter & { readonly topic: string })[]
   /** When the client sent its subscriptions. Until then, its group keeps those that it has. */
   readonly subscribedMs: number | undefined
 }
 
 export interface GroupSettings {
+  /** For a lite consumer: the most names to which it may subscribe. */
+  readonly liteQuota?: number | undefined
   readonly isBroadcast?: boolean
   readonly isFifo: boolean
   readonly attemptsMax: number

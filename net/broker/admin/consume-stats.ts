@@ -7,6 +7,7 @@ import {
   type OffsetWrapper,
 } from '../../protocol/topic-stats.ts'
 import type { ClientRegistry } from '../clients/client-registry.ts'
+import type { LiteLags } from '../lite/lite-lags.ts'
 import { type ConsumerOffsets, offsetKeyOf, topicAndGroup } from '../offsets/consumer-offsets.ts'
 import type { GroupTopics } from '../offsets/group-topics.ts'
 import type { PopProgress } from '../offsets/pop-table.ts'
@@ -30,6 +31,7 @@ export interface ConsumeStatsParts {
   readonly clients: ClientRegistry
   readonly stats: BrokerStats
   readonly retention: Pick<Retention, 'lossOf'>
+  readonly liteLags?: LiteLags | undefined
 }
 
 const TOPIC_SEPARATOR = ';'
@@ -101,8 +103,9 @@ async function topicProgress(
   const { stats } = parts
   const { brokerName } = parts.config
   const offsetTable: ConsumeStats['offsetTable'] = []
-  for (let queueId = 0; queueId < queueCount; queueId += 1) {
-    const offset = await queueProgress(parts, group, topic, queueId)
+  const isLite = parts.liteLags?.concerns(group, topic) === true
+  for (let queueId = 0; queueId < (isLite ? 1 : queueCount); queueId += 1) {
+    const offset = await (isLite ? liteProgress : queueProgress)(parts, group, topic, queueId)
     offsetTable.push([{ brokerName, queueId, topic }, offset])
   }
   return { consumeTps: stats.groupGetTps(group, topic), offsetTable }
@@ -164,6 +167,25 @@ async function queueProgress(
     pullOffset: popped
       ? Math.max(minOffset, popped.nextOffset)
       : Math.max(consumerOffset, stats.pullOffset(group, topic, queueId)),
+  }
+}
+
+/** The sums over a group's lite topics, as if they were one queue. */
+async function liteProgress(
+  { liteLags, retention }: ConsumeStatsParts,
+  group: string,
+  topic: string,
+  queueId: number,
+): Promise<OffsetWrapper> {
+  const { endOffset, inFlightCount, lagCount, oldestMs } = await liteLags!.recent(group)
+  const consumerOffset = endOffset - lagCount
+  return {
+    brokerOffset: endOffset,
+    consumerOffset,
+    lastTimestamp: Number.isFinite(oldestMs) ? oldestMs : 0,
+    loss: retention.lossOf({ group, topic, queueId }),
+    pop: undefined,
+    pullOffset: consumerOffset + inFlightCount,
   }
 }
 

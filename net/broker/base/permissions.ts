@@ -2,6 +2,7 @@
  * What each request needs when access is controlled. A route for a code that is missing here does
  * not compile.
  */
+
 import { liteTopicOf } from '../../../engine/format/light-names.ts'
 import {
   type ConsumerData,
@@ -9,6 +10,7 @@ import {
   type SubscriptionData,
 } from '../../protocol/heartbeat.ts'
 import { decodeBody } from '../../protocol/json-shape.ts'
+import { LiteSubscriptionBody } from '../../protocol/lite-topic.ts'
 import { LockBatchRequestBody } from '../../protocol/lock.ts'
 import { TopicList } from '../../protocol/name-server-topic.ts'
 import { BatchAckRequestBody } from '../../protocol/pop/batch-ack.ts'
@@ -95,6 +97,8 @@ const PERMISSIONS = {
   [RequestCode.PULL_MESSAGE]: consume,
   [RequestCode.LITE_PULL_MESSAGE]: consume,
   [RequestCode.POP_MESSAGE]: consume,
+  [RequestCode.POP_LITE_MESSAGE]: consume,
+  [RequestCode.LITE_SUBSCRIPTION_CTL]: liteSubscriptionNeeds,
   [RequestCode.ACK_MESSAGE]: consume,
   [RequestCode.BATCH_ACK_MESSAGE]: batchAckNeeds,
   [RequestCode.CHANGE_MESSAGE_INVISIBLETIME]: consume,
@@ -170,6 +174,16 @@ const PERMISSIONS = {
   [RequestCode.CLONE_GROUP_OFFSET]: both(onGroup('destGroup', ['Update']), changeTopicIfNamed),
   // `AccessGuard.checkRecord` checks the message's own topic, too.
   [RequestCode.RESUME_CHECK_HALF_MESSAGE]: onTopic('topic', ['Update']),
+
+  [RequestCode.GET_BROKER_LITE_INFO]: seeCluster,
+  [RequestCode.GET_PARENT_TOPIC_INFO]: seeTopic,
+  [RequestCode.GET_LITE_TOPIC_INFO]: onTopic('parentTopic', ['Get']),
+  [RequestCode.GET_LITE_CLIENT_INFO]: both(
+    onTopic('parentTopic', ['Get']),
+    onGroup('group', ['Get']),
+  ),
+  [RequestCode.GET_LITE_GROUP_INFO]: onGroup('group', ['Get']),
+  [RequestCode.TRIGGER_LITE_DISPATCH]: onGroup('group', ['Update']),
 
   // Their headers name no resource.
   [RequestCode.UPDATE_AND_CREATE_TOPIC_LIST]: changeCluster,
@@ -383,6 +397,12 @@ function batchAckNeeds({ body }: Pick<RemotingCommand, 'body'>): readonly Need[]
   if (body.length === 0) return []
   const { acks } = decodeBody(BatchAckRequestBody, body)
   return acks.flatMap(({ c: group, t: topic }) => needsToConsume(group, [topic]))
+}
+
+function liteSubscriptionNeeds({ body }: Pick<RemotingCommand, 'body'>): readonly Need[] {
+  if (body.length === 0) return []
+  const { subscriptionSet } = decodeBody(LiteSubscriptionBody, body)
+  return subscriptionSet.flatMap(({ group, topic }) => needsToConsume(group, [topic]))
 }
 
 function lockNeeds({ body }: Pick<RemotingCommand, 'body'>): readonly Need[] {

@@ -10,11 +10,13 @@ import type { AccessGuard } from '../access/access-guard.ts'
 import type { Durability } from '../base/durability.ts'
 import type { ClientRegistry } from '../clients/client-registry.ts'
 import type { RateLimits } from '../limits/rate-limits.ts'
+import type { LiteConsumers } from '../lite/lite-consumers.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import type { PopOperations } from '../pop/pop-operations.ts'
 import type { ElectedGroup } from '../replication/elected-group.ts'
 import type { SendOperation } from '../send/send-operation.ts'
 import type { Sharing } from '../sharing/sharing.ts'
+import { boundTopicOf } from '../subscriptions/group-attributes.ts'
 import type { SubscriptionGroups } from '../subscriptions/subscription-groups.ts'
 import type { RecallRequest } from '../timer/recall.ts'
 import type { TopicConfigs } from '../topics/topic-configs.ts'
@@ -43,9 +45,15 @@ export interface GatewayParts {
   readonly isLeading: () => boolean
   readonly healthChecks: () => readonly HealthCheck[]
   readonly pops: () => PopOperations | undefined
+  readonly lite: () => LiteConsumers | undefined
   readonly sends: () => SendOperation | undefined
   readonly transactions: () => Pick<Transactions, 'end' | 'whenEnded'> | undefined
   /** Only for a master. @returns the id of the message */
   readonly recall: (request: RecallRequest, peer: Peer) => Promise<string>
   readonly onConnectionClosed: (connection: Peer) => void
+}
+
+/** Whether the consumers of a group get lite topics. Without `enableLmq`, no group is bound. */
+export function isLiteGroup({ config, groups }: GatewayParts, group: string): boolean {
+  return config.enableLmq && boundTopicOf(groups.get(group)) !== undefined
 }

@@ -10,7 +10,7 @@ import { BrokerError } from '../base/broker-error.ts'
 import { statusOf } from './failures.ts'
 import type { GatewayParts } from './gateway-parts.ts'
 import { GrpcCaller } from './grpc-caller.ts'
-import { announce, checkMember, join } from './grpc-members.ts'
+import { announce, checkMember, join, subscribeLite } from './grpc-members.ts'
 import { GrpcNamespaces } from './grpc-namespaces.ts'
 import { recall } from './grpc-recalls.ts'
 import { GrpcReceives } from './grpc-receives.ts'
@@ -78,6 +78,8 @@ function operationsOf(
     join: async (caller: GrpcCaller, membership) => join(parts, caller, membership),
     announce: announce.bind(undefined, parts),
     checkMember,
+    subscribeLite: subscribeLite.bind(undefined, parts),
+    leaveLite: (group, clientId) => parts.lite()?.leave(group, clientId),
     send: sends.send.bind(sends),
     recall: recall.bind(undefined, parts),
     endTransaction: endTransaction.bind(undefined, parts),

@@ -17,6 +17,7 @@ const CODES: ReadonlyMap<string, number> = new Map([
   ['EndTransaction', RequestCode.END_TRANSACTION],
   ['RecallMessage', RequestCode.RECALL_MESSAGE],
   ['ReceiveMessage', RequestCode.POP_MESSAGE],
+  ['SyncLiteSubscription', RequestCode.LITE_SUBSCRIPTION_CTL],
   ['AckMessage', RequestCode.ACK_MESSAGE],
   ['ChangeInvisibleDuration', RequestCode.CHANGE_MESSAGE_INVISIBLETIME],
   ['ForwardMessageToDeadLetterQueue', RequestCode.CONSUMER_SEND_MSG_BACK],

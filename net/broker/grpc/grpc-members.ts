@@ -1,14 +1,18 @@
 /** Registers gRPC clients like all others, so that admin tools and transaction checks find them. */
+
 import { performance } from '../../../engine/base/real-timers.ts'
 import { javaHash } from '../../../engine/format/java-hash.ts'
+import { flawOfLiteTopic } from '../../../engine/format/light-names.ts'
 import { SECOND_MS } from '../../../engine/format/timer-format.ts'
 import type { GroupSettings, Membership } from '../../grpc/operations.ts'
 import { transactionIdOf } from '../../grpc/protocol/broker-names.ts'
+import { Code, liteUnsupported, StatusError } from '../../grpc/protocol/status.ts'
 import {
   type ConsumerData,
   EXPRESSION_TYPE_SQL92,
   EXPRESSION_TYPE_TAG,
 } from '../../protocol/heartbeat.ts'
+import type { LiteSubscriptionChange } from '../../protocol/lite-topic.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import type { GroupRetryPolicy } from '../../protocol/subscription-group.ts'
 import { REMOTING_VERSION } from '../../remoting/remoting-command.ts'
@@ -18,10 +22,11 @@ import { needsToConsume } from '../base/permissions.ts'
 import type { ClientChannel } from '../clients/client-channel.ts'
 import { joinGroups } from '../clients/join-groups.ts'
 import { tagsIn } from '../filter/filter-expression.ts'
-import { isBroadcastGroup } from '../subscriptions/group-attributes.ts'
+import { checkBinding } from '../lite/lite-consumers.ts'
+import { isBroadcastGroup, liteRulesOf } from '../subscriptions/group-attributes.ts'
 import { consumeDirectly } from './direct-consumption.ts'
-import { checkGroup, checkTopic } from './failures.ts'
-import type { GatewayParts } from './gateway-parts.ts'
+import { checkGroup, checkTopic, notLeading } from './failures.ts'
+import { type GatewayParts, isLiteGroup } from './gateway-parts.ts'
 import type { GrpcCaller } from './grpc-caller.ts'
 
 /** The defaults of Java's CustomizedRetryPolicy and ExponentialRetryPolicy. */
@@ -39,6 +44,7 @@ export function join(
 ): GroupSettings | undefined {
   const { clientId, group, language, producedTopics } = membership
   const topics = admit(caller, membership)
+  if (group !== undefined) checkKind(parts, membership, group)
   const { connection } = caller
   const channel: ClientChannel = {
     remoting: undefined,
@@ -59,11 +65,12 @@ export function join(
     withoutSub: membership.subscribedMs === undefined,
   })
   if (group === undefined) return undefined
-  parts.pops()?.join(group, topics, clientId)
+  if (!membership.isLite) parts.pops()?.join(group, topics, clientId)
   const config = parts.groups.existing(group)
   const { consumeMessageOrderly, groupRetryPolicy, retryMaxTimes } = config
   return {
-    isBroadcast: isBroadcastGroup(config),
+    liteQuota: membership.isLite ? liteRulesOf(config).quota : undefined,
+    isBroadcast: !membership.isLite && isBroadcastGroup(config),
     isFifo: consumeMessageOrderly,
     attemptsMax: Math.min(Math.max(0, retryMaxTimes) + 1, INT32_MAX),
     backoffMs: backoffOf(groupRetryPolicy),
@@ -73,6 +80,40 @@ export function join(
 export function announce(parts: GatewayParts, caller: GrpcCaller, membership: Membership): void {
   const { clientId, group = '' } = membership
   parts.pops()?.join(group, admit(caller, membership), clientId, true)
+}
+
+export async function subscribeLite(
+  parts: GatewayParts,
+  caller: GrpcCaller,
+  change: LiteSubscriptionChange,
+  onEvicted: (liteTopic: string) => void,
+): Promise<void> {
+  const { group, topic } = change
+  if (!parts.config.enableLmq) throw liteUnsupported()
+  checkTopic(topic)
+  checkGroup(group)
+  caller.authorize(RequestCode.LITE_SUBSCRIPTION_CTL, needsToConsume(group, [topic]))
+  for (const liteTopic of change.liteTopicSet) {
+    const flaw = flawOfLiteTopic(liteTopic)
+    if (flaw !== undefined) throw new StatusError(Code.ILLEGAL_LITE_TOPIC, flaw)
+  }
+  const lite = parts.lite()
+  if (lite === undefined) throw notLeading()
+  await lite.change(change, onEvicted)
+}
+
+/** A consumer of the wrong kind for its group would wait without an error. */
+function checkKind(parts: GatewayParts, membership: Membership, group: string): void {
+  if (membership.isLite) {
+    if (!parts.config.enableLmq) throw liteUnsupported()
+    for (const { topic } of membership.subscriptions) {
+      // Topic and group may exist only on the brokers to which this one forwards.
+      if (parts.topics.find(topic) !== undefined) checkBinding(parts, group, topic)
+    }
+  } else if (isLiteGroup(parts, group) && membership.subscribedMs !== undefined) {
+    const message = `group ${group} has the attribute lite.bind.topic: use a lite consumer`
+    throw new StatusError(Code.ILLEGAL_CONSUMER_GROUP, message)
+  }
 }
 
 /** @returns the topics that the client consumes */

@@ -3,8 +3,10 @@
 import { describeError } from '../../../engine/base/errors.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import { nextTurn, performance } from '../../../engine/base/real-timers.ts'
+import { writeInt64 } from '../../../engine/format/big-endian.ts'
 import { PropertyName } from '../../../engine/format/message-const.ts'
 import { findProperty } from '../../../engine/format/properties-codec.ts'
+import { QUEUE_OFFSET_AT } from '../../../engine/format/record-offsets.ts'
 import { decodeMessage } from '../../../engine/format/stored-message.ts'
 import { shareOfResponse, viewOf } from '../../grpc/delivery/content.ts'
 import type {
@@ -32,7 +34,7 @@ import type {
 } from '../pop/pop-operations.ts'
 import { readerNameOf } from '../subscriptions/reader-name.ts'
 import { checkGroup, checkTopic, notLeading, topicNotFound } from './failures.ts'
-import type { GatewayParts } from './gateway-parts.ts'
+import { type GatewayParts, isLiteGroup } from './gateway-parts.ts'
 import type { GrpcCaller } from './grpc-caller.ts'
 import { decodeReceiptHandle, encodeReceiptHandle } from './receipt-handle.ts'
 
@@ -74,13 +76,17 @@ export class GrpcReceives {
       throw topicNotFound(topic)
     }
     const wanted = await this.#take(caller, request, wait, pops, groupConfig)
+    for (const { handle, record } of wanted) {
+      // A subscription to a lite topic can start at this offset.
+      if (handle.topic !== topic) writeInt64(record, QUEUE_OFFSET_AT, handle.queueOffset)
+    }
     const deliveries = wanted.map(({ handle, record, reconsumeTimes }) => ({
       record,
       topic,
-      receiptHandle: encodeReceiptHandle(handle, config.brokerName),
+      receiptHandle: encodeReceiptHandle(handle, topic, config.brokerName),
       attempt: reconsumeTimes + 1,
     }))
-    const isRepeatable = groupConfig.consumeMessageOrderly && attemptId !== undefined
+    const isRepeatable = attemptId !== undefined && this.#isOrderly(group)
     const reader = readerNameOf(wanted[0]?.handle ?? request)
     return { deliveries, reader, isRepeatable, retryCountMax: groupConfig.retryMaxTimes }
   }
@@ -110,7 +116,7 @@ export class GrpcReceives {
       const storedTopic = storedTopicOf(topic, group, retryKind)
       const read = await store.read(storedTopic, queueId, { queueOffset, messageCountMax: 1 })
       if (read.messageCount > 0 && messageIdOf(read.records) === message.messageId) {
-        return encodeReceiptHandle(handle, config.brokerName)
+        return encodeReceiptHandle(handle, message.topic, config.brokerName)
       }
       await nextTurn()
     }
@@ -133,10 +139,15 @@ export class GrpcReceives {
    * are being consumed. One that lacked an acknowledgement would keep the queue locked.
    */
   whenReplicated(group: string): Promise<void> | undefined {
-    const { durability, groups, member, isLeading } = this.#parts
+    const { durability, member, isLeading } = this.#parts
     if (member === undefined || !isLeading()) return undefined
-    if (groups.get(group)?.consumeMessageOrderly !== true) return undefined
+    if (!this.#isOrderly(group)) return undefined
     return durability.whenProgressCopied().then(assertDurable)
+  }
+
+  #isOrderly(group: string): boolean {
+    const parts = this.#parts
+    return parts.groups.get(group)?.consumeMessageOrderly === true || isLiteGroup(parts, group)
   }
 
   /** @returns undefined on a slave without elections: the master delivers the messages again */
@@ -168,10 +179,11 @@ export class GrpcReceives {
     const { isSql, expression } = request.filter
     const tags = isSql ? [] : tagsIn(expression)
     const { connection } = caller
+    const lite = isLiteGroup(this.#parts, request.group) ? this.#parts.lite() : undefined
     const untilMs = performance.now() + request.waitMs
     while (!wait.isCancelled) {
       const waitMs = Math.max(0, Math.ceil(untilMs - performance.now()))
-      const asked = popRequestOf(request, groupConfig.consumeMessageOrderly, waitMs)
+      const asked = popRequestOf(request, this.#isOrderly(request.group), waitMs, lite)
       const { messages } = await new Promise<PopResult>((resolve, reject) => {
         wait.pending = pops.pop(asked, { connection, resolve, reject })
       })
@@ -194,7 +206,7 @@ export class GrpcReceives {
     pops: PopOperations,
     messages: readonly PoppedMessage[],
     tags: readonly string[],
-    { consumeMessageOrderly: isOrderly, groupName, retryMaxTimes }: SubscriptionGroupConfig,
+    { groupName, retryMaxTimes }: SubscriptionGroupConfig,
   ): Promise<PoppedMessage[]> {
     const wanted: PoppedMessage[] = []
     const deadLetters: Promise<unknown>[] = []
@@ -209,9 +221,14 @@ export class GrpcReceives {
     await Promise.all(deadLetters)
     if (failures.length === 0) return wanted
     const { error } = failures[0]!
-    const isBlocked = ({ queueId, retryKind }: PopHandle) =>
-      failures.some(({ handle }) => handle.queueId === queueId && handle.retryKind === retryKind)
-    const others = isOrderly ? wanted.filter(({ handle }) => !isBlocked(handle)) : wanted
+    const isBlocked = ({ topic, queueId, retryKind }: PopHandle) =>
+      failures.some(
+        ({ handle }) =>
+          handle.topic === topic && handle.queueId === queueId && handle.retryKind === retryKind,
+      )
+    const others = this.#isOrderly(groupName)
+      ? wanted.filter(({ handle }) => !isBlocked(handle))
+      : wanted
     if (others.length === 0) throw error
     const what = `a dead letter of group ${groupName} stays in its queue`
     this.#log.warn(what, `${what}: ${describeError(error)}`)
@@ -225,7 +242,12 @@ export class GrpcReceives {
 }
 
 /** Lists the fields: V8 makes and reads an object with two spreads several times slower. */
-function popRequestOf(request: ReceiveRequest, isOrderly: boolean, waitMs: number): PopRequest {
+function popRequestOf(
+  request: ReceiveRequest,
+  isOrderly: boolean,
+  waitMs: number,
+  lite: PopRequest['lite'],
+): PopRequest {
   const { isSql, expression } = request.filter
   return {
     group: request.group,
@@ -244,6 +266,7 @@ function popRequestOf(request: ReceiveRequest, isOrderly: boolean, waitMs: numbe
     prefetcher: request.prefetcher,
     limitsAttempts: true,
     shareOf: shareOfResponse,
+    lite,
   }
 }
 

@@ -23,7 +23,7 @@ import { needsToConsume } from '../base/permissions.ts'
 import { isReadablePermission, isWritablePermission } from '../topics/permission.ts'
 import { GROUP_ROUTING } from '../topics/topic-attributes.ts'
 import { checkGroup, checkTopic, topicNotFound } from './failures.ts'
-import type { GatewayParts } from './gateway-parts.ts'
+import { type GatewayParts, isLiteGroup } from './gateway-parts.ts'
 import type { GrpcCaller } from './grpc-caller.ts'
 import type { GrpcNamespaces } from './grpc-namespaces.ts'
 import type { GrpcReplicas } from './grpc-replicas.ts'
@@ -126,7 +126,10 @@ export class GrpcRoutes {
       isHostCertified: tls.server?.files.covers(config.brokerIP1) === true,
       brokers: needsOwnAddresses ? brokers : live,
       messageTypes: acceptedTypesOf(layout),
-      isFifo: group !== undefined && groups.get(group)?.consumeMessageOrderly === true,
+      isFifo:
+        group !== undefined &&
+        groups.get(group)?.consumeMessageOrderly === true &&
+        !isLiteGroup(this.#parts, group),
       needsOwnAddresses,
       forwardsAddresses: getsTickets(this.#parts),
       isDeniedIfForwarded: isDeniedIfForwarded(this.#parts, caller, request, brokers),

@@ -1,3 +1,5 @@
+import { describeError } from '../../../engine/base/errors.ts'
+import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { systemClock } from '../../../engine/base/real-timers.ts'
 import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
@@ -5,6 +7,7 @@ import { DEAD_LETTERS, PROGRESS, QUEUES } from '../../metrics/series.ts'
 import type { SnapshotWriter } from '../../metrics/snapshot-writer.ts'
 import { deadLetterTopicOf, groupOfRetryTopic } from '../../protocol/system-topics.ts'
 import type { ClientRegistry } from '../clients/client-registry.ts'
+import type { GroupLag, LiteLags } from '../lite/lite-lags.ts'
 import { type ConsumerOffsets, OFFSET_UNKNOWN, topicAndGroup } from '../offsets/consumer-offsets.ts'
 import type { GroupTopics } from '../offsets/group-topics.ts'
 import type { BrokerStats } from '../stats/broker-stats.ts'
@@ -20,6 +23,7 @@ export interface ProgressRowsParts {
   readonly groupTopics: Pick<GroupTopics, 'pairs' | 'neededOffset'>
   readonly clients: ClientRegistry
   readonly stats: BrokerStats
+  readonly liteLags?: LiteLags | undefined
   readonly logger: Logger
 }
 
@@ -40,6 +44,7 @@ interface GroupProgress {
   readonly isRetry: string
   readonly isSystem: string
   readonly queues: Map<number, QueueProgress>
+  lite?: GroupLag
 }
 
 const NOT_READ = -1
@@ -48,16 +53,18 @@ const NOT_READ = -1
 export class ProgressRows {
   readonly #parts: ProgressRowsParts
   readonly #ages: OldestWaiting
+  readonly #log: LimitedLogger
   /** By `topic@group`, as in the table of offsets. */
   #progress = new Map<string, GroupProgress>()
 
   constructor(parts: ProgressRowsParts) {
     this.#parts = parts
+    this.#log = new LimitedLogger(parts.logger)
     this.#ages = new OldestWaiting(parts.store, parts.logger)
   }
 
   *write(writer: SnapshotWriter): Generator<void> {
-    const { clients, groupTopics, topics, groups } = this.#parts
+    const { clients, groupTopics, topics, groups, liteLags } = this.#parts
     const before = this.#progress
     const present = new Map<string, GroupProgress>()
     const consuming = new Set<string>()
@@ -69,7 +76,9 @@ export class ProgressRows {
       consuming.add(progress.group)
       if (clients.consumerGroup(progress.group)?.hasLeftTopic(progress.topic) === true) continue
       present.set(key, progress)
-      this.#writeGroup(writer, progress, found.queueCount)
+      if (liteLags?.concerns(progress.group, progress.topic))
+        this.#writeLite(writer, progress, liteLags)
+      else this.#writeGroup(writer, progress, found.queueCount)
       yield
     }
     void this.#ages.read()
@@ -134,16 +143,20 @@ export class ProgressRows {
       writer.value(queueLag)
       writer.value(committedOffset)
     }
-    if (!writer.row(PROGRESS)) return
-    writer.label(group)
-    writer.label(topic)
-    writer.label(progress.isRetry)
-    writer.label(progress.isSystem)
-    writer.value(lag)
-    writer.value(lag - ready)
-    writer.value(ready)
-    writer.value(lag === 0 ? 0 : ageOf(lagSinceMs))
-    writer.value(ready === 0 ? 0 : ageOf(readySinceMs))
+    writeProgress(writer, progress, { lag, ready, lagSinceMs, readySinceMs })
+  }
+
+  /** Writes the last known sums over the group's lite topics, and asks for the next. */
+  #writeLite(writer: SnapshotWriter, progress: GroupProgress, lags: LiteLags): void {
+    lags.recent(progress.group).then(
+      (lag) => (progress.lite = lag),
+      (error) =>
+        this.#log.warn('lite', `the lag in lite topics is not known: ${describeError(error)}`),
+    )
+    if (progress.lite === undefined) return
+    const { inFlightCount, lagCount: lag, oldestMs } = progress.lite
+    const ready = lag - inFlightCount
+    writeProgress(writer, progress, { lag, ready, lagSinceMs: oldestMs, readySinceMs: oldestMs })
   }
 
   /** Time of the message at an offset; infinite until it was read. */
@@ -169,6 +182,28 @@ export class ProgressRows {
       yield
     }
   }
+}
+
+function writeProgress(
+  writer: SnapshotWriter,
+  progress: GroupProgress,
+  {
+    lag,
+    ready,
+    lagSinceMs,
+    readySinceMs,
+  }: Record<'lag' | 'ready' | 'lagSinceMs' | 'readySinceMs', number>,
+): void {
+  if (!writer.row(PROGRESS)) return
+  writer.label(progress.group)
+  writer.label(progress.topic)
+  writer.label(progress.isRetry)
+  writer.label(progress.isSystem)
+  writer.value(lag)
+  writer.value(lag - ready)
+  writer.value(ready)
+  writer.value(lag === 0 ? 0 : ageOf(lagSinceMs))
+  writer.value(ready === 0 ? 0 : ageOf(readySinceMs))
 }
 
 function openQueue({ topic, queues }: GroupProgress, queueId: number): QueueProgress {

@@ -252,6 +252,11 @@ export const BROKER_ROWS = {
   enableLmqQuota: live(flag, true),
   /** Most lite topics and light queues of this broker together. RocketMQ's default is 20,000. */
   lightQueueCountMax: live(wholeNumber(0), 2_000_000, 'maxLmqConsumeQueueNum'),
+  /** Most subscriptions to lite topics. Each name of each client counts. */
+  liteSubscriptionCountMax: live(wholeNumber(0), 100_000, 'maxLiteSubscriptionCount'),
+  /** A client loses its lite subscriptions unless it repeats them within this time, in
+   *  milliseconds. */
+  liteSubscriptionTimeoutMs: live(milliseconds, 180_000, 'liteSubscriptionCheckTimeoutMills'),
 
   // ## Unconsumed messages
   /** Keeps every segment that has messages which a consumer group has not committed. When the disk

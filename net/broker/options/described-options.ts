@@ -212,6 +212,12 @@ export interface DescribedBrokerOptions extends Options {
   /** Most lite topics and light queues of this broker together. RocketMQ's default is 20,000.
    *  @default 2000000 */
   readonly lightQueueCountMax?: Options['lightQueueCountMax']
+  /** Most subscriptions to lite topics. Each name of each client counts.
+   *  @default 100000 */
+  readonly liteSubscriptionCountMax?: Options['liteSubscriptionCountMax']
+  /** A client loses its lite subscriptions unless it repeats them within this time, in milliseconds.
+   *  @default 180000 */
+  readonly liteSubscriptionTimeoutMs?: Options['liteSubscriptionTimeoutMs']
   /** Keeps every segment that has messages which a consumer group has not committed. When the disk fills, sends are rejected instead. A topic's `reserve.time` still applies.
    *  @default false */
   readonly keepUnconsumedMessages?: Options['keepUnconsumedMessages']

@@ -1,12 +1,12 @@
 /** Telemetry, Heartbeat and NotifyClientTermination. */
 import { performance } from '../../../engine/base/real-timers.ts'
 import { reject } from '../admission.ts'
-import { membershipOf } from '../clients/client-settings.ts'
+import { kindOf, membershipOf } from '../clients/client-settings.ts'
 import { languageIn, traitsOf } from '../clients/client-traits.ts'
 import { TelemetryStream } from '../clients/telemetry-stream.ts'
 import { noteOf } from '../forwarding/link.ts'
 import type { Verification } from '../operations.ts'
-import { ClientType, nameOf, type Resource, type Settings } from '../protocol/messages.ts'
+import { nameOf, type Resource, type Settings } from '../protocol/messages.ts'
 import { resolveSettings } from '../protocol/namespaces.ts'
 import { Code, OK, StatusError } from '../protocol/status.ts'
 import { pacer } from '../transport/pacer.ts'
@@ -110,7 +110,7 @@ async function joinWithoutStream(
     language: languageIn(call.language),
     producedTopics: [],
     group,
-    isPush: clientType === ClientType.PUSH_CONSUMER,
+    ...kindOf(clientType),
     subscriptions: [],
     subscribedMs: undefined,
   })
@@ -122,6 +122,7 @@ export async function notifyClientTermination(
   { group }: { readonly group: Resource | null },
 ): Promise<object> {
   broker.checkMember(context.caller, nameOf(group))
+  broker.leaveLite(nameOf(group), context.clientId)
   clients.remove(context)
   // A broker that misses it keeps the client's messages hidden for 30 s, and counts them as failed.
   await spread.notifyAll(context, { group }, { group })

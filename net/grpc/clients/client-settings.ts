@@ -1,8 +1,10 @@
 /** The settings that a client sends on its telemetry stream, and those that it gets back. */
+
 import { systemClock } from '../../../engine/base/real-timers.ts'
+import { LITE_TOPIC_LENGTH_MAX } from '../../../engine/format/light-names.ts'
 import type { GroupSettings, Membership } from '../operations.ts'
 import { ClientType, filterOf, nameOf, type Settings, timeOf } from '../protocol/messages.ts'
-import { Code, liteUnsupported, StatusError } from '../protocol/status.ts'
+import { Code, StatusError } from '../protocol/status.ts'
 
 /** Names of Java's LanguageCode, by the values of `Language`. */
 const LANGUAGES = [
@@ -32,13 +34,17 @@ export function isNodeClient(settings: Settings): boolean {
   return languageOf(settings) === 'NODE_JS'
 }
 
+export function kindOf(clientType: number): Pick<Membership, 'isPush' | 'isLite'> {
+  const { LITE_PUSH_CONSUMER, LITE_SIMPLE_CONSUMER, PUSH_CONSUMER } = ClientType
+  return {
+    isPush: clientType === PUSH_CONSUMER || clientType === LITE_PUSH_CONSUMER,
+    isLite: clientType === LITE_PUSH_CONSUMER || clientType === LITE_SIMPLE_CONSUMER,
+  }
+}
+
 /** @throws {StatusError} for a type of client that is not supported */
 export function membershipOf(clientId: string, settings: Settings): Membership {
   const { clientType, publishing, subscription } = settings
-  const { LITE_PUSH_CONSUMER, LITE_SIMPLE_CONSUMER } = ClientType
-  if (clientType === LITE_PUSH_CONSUMER || clientType === LITE_SIMPLE_CONSUMER) {
-    throw liteUnsupported()
-  }
   if (publishing === null && subscription === null) {
     const message = 'the settings are neither those of a producer nor those of a consumer'
     throw new StatusError(Code.UNRECOGNIZED_CLIENT_TYPE, message)
@@ -48,7 +54,7 @@ export function membershipOf(clientId: string, settings: Settings): Membership {
     language: languageOf(settings),
     producedTopics: publishing?.topics.map(nameOf) ?? [],
     group: subscription === null ? undefined : nameOf(subscription.group),
-    isPush: clientType === ClientType.PUSH_CONSUMER,
+    ...kindOf(clientType),
     subscriptions: (subscription?.subscriptions ?? []).map(({ topic, expression }) => ({
       topic: nameOf(topic),
       ...filterOf(expression),
@@ -73,6 +79,8 @@ export function settingsFor(
     fifo: group.isFifo,
     receiveBatchSize: RECEIVE_COUNT_MAX,
     longPollingTimeout: timeOf(LONG_POLLING_MS),
+    liteSubscriptionQuota: group.liteQuota,
+    maxLiteTopicSize: group.liteQuota === undefined ? undefined : LITE_TOPIC_LENGTH_MAX,
   }
   const backoffPolicy = { maxAttempts: group.attemptsMax, ...backoffFor(own, group.backoffMs) }
   return { ...shared, subscription, backoffPolicy }

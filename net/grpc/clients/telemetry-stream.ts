@@ -150,6 +150,11 @@ export class TelemetryStream {
     this.#repetition = setTimeout(() => this.repeatSettings(), SETTINGS_DELAY_MS).unref()
   }
 
+  /** Another client has taken one of its lite topics. */
+  notifyUnsubscribed(liteTopic: string): void {
+    this.#send({ notifyUnsubscribeLiteCommand: { liteTopic } })
+  }
+
   /** The stream stays open, since clients would open another one. */
   unregister(): void {
     this.#registration = undefined

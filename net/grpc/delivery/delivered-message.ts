@@ -35,6 +35,7 @@ export function deliveredMessageOf(delivery: Delivery, checksum: string): object
     queueId: Math.max(stored.queueId, 0),
     queueOffset: Math.max(stored.queueOffset, 0),
     messageGroup: properties.get(PropertyName.SHARDING_KEY),
+    liteTopic: properties.get(PropertyName.LITE_TOPIC),
     traceContext: properties.get(PropertyName.TRACE_CONTEXT),
     deadLetterQueue: origin === undefined ? undefined : { topic: origin, messageId },
     priority: priority === (priority & INT32_MAX) ? priority : undefined,

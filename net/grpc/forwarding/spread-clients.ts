@@ -35,7 +35,7 @@ import {
 } from './links.ts'
 
 /** A broker that is down must not make these calls miss their deadline of 3 s. */
-const TIMEOUT_MS = 1500
+export const TIMEOUT_MS = 1500
 /** Clients choose the names. */
 const BROKER_COUNT_MAX = 256
 

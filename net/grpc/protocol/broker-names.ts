@@ -1,7 +1,7 @@
 /** The broker names in the texts that clients only hand back. Such names contain no blanks. */
 
 /** See `broker/grpc/receipt-handle.ts`. */
-export const RECEIPT_NUMBERS = /^[012] \d{1,9} \d{1,15} \d{1,15} /
+export const RECEIPT_NUMBERS = /^[0-3] \d{1,9} \d{1,15} \d{1,15} /
 const RECEIPT_NAME_INDEX = 4
 
 /** Empty for a text that is no receipt handle. */

@@ -31,6 +31,7 @@ export const Code = {
   MESSAGE_BODY_EMPTY: 41302,
   TOO_MANY_REQUESTS: 42900,
   LITE_TOPIC_QUOTA_EXCEEDED: 42901,
+  LITE_SUBSCRIPTION_QUOTA_EXCEEDED: 42902,
   MESSAGE_PROPERTIES_TOO_LARGE: 43101,
   INTERNAL_SERVER_ERROR: 50001,
   HA_NOT_AVAILABLE: 50002,
@@ -68,5 +69,5 @@ export function overallStatus(entries: readonly { readonly status: Status }[]): 
 }
 
 export function liteUnsupported(): StatusError {
-  return new StatusError(Code.UNSUPPORTED, 'this broker does not support lite topics')
+  return new StatusError(Code.UNSUPPORTED, 'lite topics need the broker setting enableLmq=true')
 }

@@ -141,10 +141,10 @@ test('a simple consumer with an illegal group starts, and its calls get the reas
   expect(await client.ask('Heartbeat', {})).toMatchObject(rejected)
 })
 
-test('lite subscriptions are unsupported', async () => {
+test('lite subscriptions need their setting', async () => {
   using client = connect()
   expect((await client.ask('SyncLiteSubscription', {})).status).toEqual({
     code: 'UNSUPPORTED',
-    message: 'this broker does not support lite topics',
+    message: 'lite topics need the broker setting enableLmq=true',
   })
 })

@@ -25,7 +25,6 @@ import { flag, optional, required, subcommand } from '../subcommand.ts'
 import { addressOf, TARGET_NAMES, TARGET_OPTIONS, targetsOf } from '../targets.ts'
 import { BROKER, CLUSTER, GROUP, integer, TEXT, TOPIC } from '../value-kinds.ts'
 
-const javaFeature = 'lite topics'
 const PARENT = required('p', 'parentTopic', 'the parent topic', TOPIC)
 const GROUP_OPTION = required('g', 'group', 'the consumer group', GROUP)
 const LAG_COUNT_DEFAULT = 20
@@ -55,7 +54,6 @@ export const liteTopicCommands = [
       withDetails: flag('d', 'showDetail', 'with topics and groups'),
     },
     oneOf: TARGET_NAMES,
-    javaFeature,
     ask: async (admin, { withDetails: _, ...target }, context) => {
       const brokers = await targetsOf(admin, target, context, 'masters')
       return Promise.all(
@@ -93,7 +91,6 @@ export const liteTopicCommands = [
     name: 'getParentTopicInfo',
     about: 'Shows the lite topics and groups of a parent topic.',
     options: { parent: PARENT },
-    javaFeature,
     ask: (admin, { parent }) =>
       askBrokersOf(admin, parent, {
         code: RequestCode.GET_PARENT_TOPIC_INFO,
@@ -117,7 +114,6 @@ export const liteTopicCommands = [
       liteTopic: required('l', 'liteTopic', 'the lite topic', TEXT),
       withClients: flag('s', 'showClientId', 'with client ids'),
     },
-    javaFeature,
     ask: (admin, { liteTopic, parent }) =>
       askBrokersOf(admin, parent, {
         code: RequestCode.GET_LITE_TOPIC_INFO,
@@ -154,7 +150,6 @@ export const liteTopicCommands = [
       clientId: required('c', 'clientId', 'the client', TEXT),
       withTopics: flag('s', 'showDetail', 'with the names of the lite topics'),
     },
-    javaFeature,
     ask: (admin, { clientId, group, parent }) =>
       askBrokersOf(admin, parent, {
         code: RequestCode.GET_LITE_CLIENT_INFO,
@@ -183,7 +178,6 @@ export const liteTopicCommands = [
       liteTopic: optional('l', 'liteTopic', 'only this lite topic', TEXT),
       count: optional('k', 'topK', 'lite topics of each broker, default 20', integer(1)),
     },
-    javaFeature,
     ask: (admin, { count = LAG_COUNT_DEFAULT, group, liteTopic, parent }) =>
       askBrokersOf(admin, parent, {
         code: RequestCode.GET_LITE_GROUP_INFO,
@@ -216,7 +210,6 @@ export const liteTopicCommands = [
       clientId: optional('c', 'clientId', 'only this client', TEXT),
       broker: optional('b', 'brokerName', 'only this broker', BROKER),
     },
-    javaFeature,
     ask: async (admin, { broker, clientId, group, parent }) => {
       const extFields = encodeHeaderFields(TriggerLiteDispatchHeader, { group, clientId })
       const brokers = (await brokersOf(admin, parent)).filter(({ brokerName }) => {

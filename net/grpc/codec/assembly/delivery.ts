@@ -97,6 +97,7 @@ function writeProducersFields(to: usize): usize {
   to = writeKeys(writeProperty(to, tags.TAG, layout.FIELD_TAG))
   to = writeNumber(to, tags.MESSAGE_TYPE, typeOfMessage())
   to = writeProperty(to, tags.MESSAGE_GROUP, layout.FIELD_GROUP)
+  to = writeProperty(to, tags.LITE_TOPIC, layout.FIELD_LITE_TOPIC)
   to = writeProperty(to, tags.TRACE_CONTEXT, layout.FIELD_TRACE)
   if (has(layout.FIELD_DELIVERY_TIME)) {
     const deliveryMs = numberOf(layout.FIELD_DELIVERY_TIME)

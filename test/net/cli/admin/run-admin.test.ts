@@ -132,18 +132,25 @@ test.each(
     remappingStaticTopic: '-b a -t Orders',
     exportMetadataInRocksDB: '-p store -t topics',
     exportPopRecord: '-b BROKER',
-    getBrokerLiteInfo: '-b BROKER',
-    getParentTopicInfo: '-p Orders',
-    getLiteTopicInfo: '-p Orders -l a',
-    getLiteClientInfo: '-p Orders -g readers -c a',
-    getLiteGroupInfo: '-p Orders -g readers',
-    triggerLiteDispatch: '-p Orders -g readers',
   }
   const error = await run(`${name} ${lines[name]}`).then(
     () => undefined,
     (reason: unknown) => reason,
   )
   expect(complaints + String(error)).toMatch(/Apache RocketMQ|reads no RocksDB/)
+})
+
+test.each(
+  Object.entries({
+    getBrokerLiteInfo: '-b BROKER',
+    getParentTopicInfo: '-p Orders',
+    getLiteTopicInfo: '-p Orders -l a',
+    getLiteClientInfo: '-p Orders -g readers -c a',
+    getLiteGroupInfo: '-p Orders -g readers',
+    triggerLiteDispatch: '-p Orders -g readers',
+  }),
+)('%s names the setting that it needs', async (name, options) => {
+  await expect(run(`${name} ${options}`)).rejects.toThrow('enableLmq=true')
 })
 
 test.each([

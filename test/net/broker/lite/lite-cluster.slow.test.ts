@@ -1,0 +1,175 @@
+/**
+ * Goal: lite consumption holds across failovers, brokers, permissions and many names.
+ * Method: brokers in this process, and raw gRPC calls.
+ */
+import { expect, test } from 'vitest'
+import { WILDCARD_NAMES_MAX } from '../../../../net/broker/lite/ready-set.ts'
+import { RequestCode } from '../../../../net/protocol/request-code.ts'
+import { ResponseCode } from '../../../../net/protocol/response-code.ts'
+import { freePort } from '../../../../scripts/java/free-ports.ts'
+import { BrokerGroup } from '../../../helpers/broker-group.ts'
+import type { Fields } from '../../../helpers/request-of.ts'
+import { RunningStandalone, sendFields } from '../../../helpers/running-standalone.ts'
+import { SecuredBroker } from '../../../helpers/secured-broker.ts'
+import { createTopic } from '../../grpc/broker-setup.ts'
+import { bodiesOf } from '../../grpc/grpc-client.ts'
+import { createLiteGroup, EXCLUSIVE, LiteMember, WILDCARD } from './lite-member.ts'
+
+const OPTIONS = { timeout: 90_000 }
+const SOON = { timeout: 20_000 }
+const topic = 'Chats'
+const namesUpTo = (length: number) => Array.from({ length }, (_, at) => `chat-${at}`)
+
+async function prepare(replicas: BrokerGroup): Promise<() => LiteMember> {
+  const master = {
+    ask: (code: number, fields: Fields = {}, body?: Buffer) =>
+      replicas.ask(replicas.master, code, fields, body),
+  }
+  await createTopic(master, 'LITE', { topic })
+  const group = await createLiteGroup(master, topic)
+  return () => new LiteMember(`127.0.0.1:${replicas.broker().grpcPort}`, group, topic)
+}
+
+test('offsets, starts and locks outlast a failover', OPTIONS, async () => {
+  await using replicas = await BrokerGroup.start(['enableLmq=true'])
+  const connect = await prepare(replicas)
+  const before = await connect().subscribe('ann')
+  await before.send('bo:0', 'bo:1', 'ann:0', 'ann:1', 'ann:2')
+  await before.consume(1)
+  const [held] = await before.receive(1)
+  await before.sync('PARTIAL_ADD', ['bo'], { offset: 1 })
+  await replicas.failOver()
+  const after = connect()
+  await after.sync('COMPLETE_ADD', ['ann', 'bo'])
+  expect(await after.consume(1)).toEqual(['bo:1'])
+  expect(bodiesOf([await after.wokenBy(() => after.ack(held))])).toEqual(['ann:2'])
+})
+
+test('a message is delivered only when the replicas have confirmed it', OPTIONS, async () => {
+  await using replicas = await BrokerGroup.start(['enableLmq=true'])
+  const member = (await prepare(replicas))()
+  await member.send('bo:0')
+  const slave = replicas.slaves[0]!
+  const { store } = replicas.broker()
+  // Without a controller, the slave stays in the in-sync set.
+  await replicas.stopController()
+  await replicas.kill(slave)
+  const sent = member.client.send(topic, 'ann:0', { liteTopic: 'ann' })
+  await expect.poll(() => store.maxQueueOffset('%LMQ%$Chats$ann', 0)).toBe(1)
+  await member.subscribe('ann')
+  await replicas.restartController()
+  expect(bodiesOf([await member.wokenBy(() => replicas.startBroker(slave))])).toEqual(['ann:0'])
+  await sent
+})
+
+test('a subscription at one address reaches all brokers, and evicts there', OPTIONS, async () => {
+  await using a = await RunningStandalone.start({ enableLmq: true, brokerName: 'a' })
+  const namesrvAddresses = [a.server.nameServerAddress]
+  await using b = await RunningStandalone.start({
+    enableLmq: true,
+    brokerName: 'b',
+    namesrvAddresses,
+  })
+  await b.server.broker.configure({ namesrvAddresses })
+  for (const broker of [a, b]) {
+    await createTopic(broker, 'LITE', { topic })
+    await createLiteGroup(broker, topic, EXCLUSIVE, { groupName: 'G' })
+  }
+  const [one, other] = [a, b].map(
+    ({ server }) => new LiteMember(server.grpcAddress, 'G', topic),
+  ) as [LiteMember, LiteMember]
+  for (const { client } of [one, other]) {
+    await expect.poll(async () => (await client.route(topic)).messageQueues, SOON).toHaveLength(8)
+  }
+  const drainBoth = (member: LiteMember) =>
+    Promise.all(
+      ['a', 'b'].map((name) =>
+        member.drain({ messageQueue: { topic: { name: topic }, broker: { name } } }),
+      ),
+    )
+  const names = namesUpTo(10)
+  await (await one.subscribe(...names)).send(...names)
+  const shares = await drainBoth(one)
+  expect(shares.flat().sort()).toEqual(names)
+  expect(shares).not.toContainEqual([])
+  expect(await other.sync('PARTIAL_ADD', names, { offset: 0 })).toBe('OK')
+  expect(await drainBoth(one)).toEqual([[], []])
+  expect(await drainBoth(other)).toEqual(shares)
+  await b.server.broker.close()
+  expect(await one.sync('PARTIAL_ADD', ['later'])).toBe('OK')
+})
+
+test('a subscription needs Sub on the parent and on the group', async () => {
+  await using broker = await SecuredBroker.start({ enableLmq: true })
+  const root = {
+    ask: (code: number, fields?: Fields, body?: Buffer) =>
+      broker.root.ask(code, fields, body?.toString()),
+  }
+  await createTopic(root, 'LITE', { topic })
+  const group = await createLiteGroup(root, topic)
+  const both = [`Allow Sub Topic:${topic}`, `Allow Sub Group:${group}`]
+  for (const [at, policies] of [both, both.slice(1), both.slice(0, 1)].entries()) {
+    const user = await broker.user(`user${at}`, ...policies)
+    const options = { credentials: user.credentials, tls: { rejectUnauthorized: false } }
+    const member = new LiteMember(broker.running.server.grpcAddress, group, topic, options)
+    const subscriptionSet = [{ action: 'COMPLETE_ADD', clientId: 'c', group, topic }]
+    const pop = {
+      clientId: 'c',
+      consumerGroup: group,
+      topic,
+      maxMsgNum: 1,
+      invisibleTime: 1,
+      pollTime: 0,
+    }
+    const { NO_PERMISSION, POLLING_TIMEOUT } = ResponseCode
+    expect([
+      await member.sync('PARTIAL_ADD', ['ann']),
+      (await user.ask(RequestCode.LITE_SUBSCRIPTION_CTL, {}, { subscriptionSet })).code,
+      (await user.ask(RequestCode.POP_LITE_MESSAGE, pop)).code,
+    ]).toEqual(
+      policies === both
+        ? ['OK', 0, POLLING_TIMEOUT]
+        : ['UNAUTHORIZED', NO_PERMISSION, NO_PERMISSION],
+    )
+  }
+})
+
+test(
+  'a wildcard group gets more names than its set holds, and metrics name none',
+  OPTIONS,
+  async () => {
+    const port = await freePort()
+    await using broker = await RunningStandalone.start({
+      enableLmq: true,
+      metricsExporterType: 'PROM',
+      metricsPromExporterPort: port,
+    })
+    await createTopic(broker, 'LITE', { topic })
+    const group = await createLiteGroup(broker, topic, WILDCARD)
+    const member = new LiteMember(broker.server.grpcAddress, group, topic)
+    expect(await member.take()).toEqual([])
+    const names = namesUpTo(WILDCARD_NAMES_MAX + 2000)
+    const send = (name: string) =>
+      broker.ask(
+        RequestCode.SEND_MESSAGE_V2,
+        sendFields(topic, { i: `__LITE_TOPIC\x01${name}\x02` }),
+        Buffer.from(name),
+      )
+    for (let at = 0; at < names.length; at += 500)
+      await Promise.all(names.slice(at, at + 500).map(send))
+    const scrape = async () => (await fetch(`http://127.0.0.1:${port}/metrics`)).text()
+    const lag = async () =>
+      Number(/^rocketmq_consumer_lag_messages\{.*topic="Chats".* (\d+)/m.exec(await scrape())?.[1])
+    await expect.poll(lag, SOON).toBe(names.length)
+    const bodies: string[] = []
+    while (bodies.length < names.length) {
+      const messages = await member.receive(Math.min(32, names.length - bodies.length))
+      const entries = messages.map(({ systemProperties: { receiptHandle } }) => ({ receiptHandle }))
+      await member.client.settle('AckMessage', group, messages[0], { entries })
+      bodies.push(...bodiesOf(messages))
+    }
+    expect(bodies.sort()).toEqual(names.sort())
+    await expect.poll(lag, SOON).toBe(0)
+    expect(await scrape()).not.toContain('chat-')
+  },
+)
