@@ -54,3 +54,17 @@ test.skipIf(obstacleOf('Python'))('the Python example processes its jobs', OPTIO
   const output = await runPython([program, server.grpcAddress!], home.path, RUN_TIMEOUT_MS)
   expect(output.trimEnd().split('\n').sort()).toEqual(shownBy(start!))
 })
+
+test.skipIf(obstacleOf('Python'))('the Python example follows a lite topic', OPTIONS, async () => {
+  const commands = exampleCommands('Lite topics')
+  using home = temporaryFolder('lite-example')
+  await using server = await startStandalone({ temporary: true, broker: { enableLmq: true } })
+  const env = { NAMESRV_ADDR: server.nameServerAddress }
+  for (const command of commands.slice(0, -1)) {
+    const words = command.replace('npx --no-install agena ', '').split(' ')
+    expect(await runAgena(words, { env })).toMatchObject({ exitCode: 0 })
+  }
+  const program = join(EXAMPLES, 'python/chats.py')
+  const output = await runPython([program, server.grpcAddress!], home.path, RUN_TIMEOUT_MS)
+  expect(output.trim().split('\n')).toEqual(shownBy(commands.at(-1)!))
+})

@@ -1,8 +1,10 @@
 """Sends to two chats, and follows one of them. Usage: chats.py [HOST:PORT]"""
 
 import sys
+import threading
 
-from rocketmq import ClientConfiguration, Credentials, LiteSimpleConsumer, Message, Producer
+from rocketmq import (ClientConfiguration, ConsumeResult, Credentials, LitePushConsumer, Message,
+                      MessageListener, Producer)
 
 PARENT = "Chats"
 LINES = [("ann", "hello"), ("bo", "anybody there?"), ("ann", "how are you?"), ("ann", "bye")]
@@ -22,18 +24,25 @@ def send_lines(configuration):
         producer.shutdown()
 
 
+class Printer(MessageListener):
+    def __init__(self):
+        self.ended = threading.Event()
+
+    def consume(self, message):
+        # The chat's later messages wait until this one has succeeded.
+        print(f"{message.lite_topic}: {message.body.decode()}")
+        if message.body == b"bye":
+            self.ended.set()
+        return ConsumeResult.SUCCESS
+
+
 def follow(configuration, chat):
-    consumer = LiteSimpleConsumer(PARENT, configuration, "gateways")
+    printer = Printer()
+    consumer = LitePushConsumer(configuration, "gateways", PARENT, printer)
     consumer.startup()
     try:
         consumer.subscribe_lite(chat)
-        text = None
-        while text != "bye":
-            # The chat's later messages wait until these are acknowledged.
-            for message in consumer.receive(max_message_num=16, invisible_duration=30):
-                text = message.body.decode()
-                print(f"{message.lite_topic}: {text}")
-                consumer.ack(message)
+        printer.ended.wait()
     finally:
         consumer.shutdown()
 

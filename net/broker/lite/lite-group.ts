@@ -34,7 +34,7 @@ export interface Subscriber {
   readonly clientId: string
   readonly ready: ReadySet
   readonly names: Set<string>
-  /** It was evicted from these, and may not know it. The client for Node.js ignores the notice. */
+  /** It was evicted from these, and may not know it. Node.js and Python ignore the notice. */
   readonly lost: Set<string>
   /** When it has added or removed names within {@link CROSSING_MS}. The oldest comes first. */
   readonly changes: Map<string, number>

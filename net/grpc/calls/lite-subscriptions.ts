@@ -2,7 +2,9 @@
  * SyncLiteSubscription. Clients send it to one address, and any broker of the parent topic may have
  * a name. So each of them gets the call.
  */
+
 import { LITE_ACTIONS, type OffsetOption } from '../../protocol/lite-topic.ts'
+import { traitsOf } from '../clients/client-traits.ts'
 import type { Clients, Origin } from '../clients/clients.ts'
 import type { OfGroup } from '../delivery/requests.ts'
 import { noteOf } from '../forwarding/link.ts'
@@ -17,7 +19,7 @@ type OffsetField = keyof typeof OFFSET_TYPES
 
 interface SyncRequest extends OfGroup {
   readonly action: number
-  readonly liteTopicSet: string[]
+  liteTopicSet: string[]
   readonly offsetOption: (Record<OffsetField, number> & { offsetType?: OffsetField }) | null
 }
 
@@ -29,6 +31,7 @@ export async function syncLiteSubscription(
   context: CallContext,
   request: SyncRequest,
 ): Promise<object> {
+  if (isSplit(context, request)) request.liteTopicSet = [request.liteTopicSet.join('')]
   const own = await subscribeHere(parts, context, request)
   const isRejection = ({ code }: Status) => code !== Code.OK && !ABSTENTIONS.includes(code)
   if (isRejection(own) || noteOf(context.call) !== undefined) return { status: own }
@@ -74,6 +77,12 @@ async function subscribeElsewhere(
     .filter(({ isAbsent, name }) => !isAbsent && (name !== cluster.ownName || !cluster.isLeading()))
     .map(({ name }) => links.ask(name, call, request, { timeoutMs: TIMEOUT_MS }))
   return (await Promise.all(asked)).flatMap((response) => response?.status ?? [])
+}
+
+function isSplit({ call }: CallContext, { action, liteTopicSet }: SyncRequest): boolean {
+  if (LITE_ACTIONS[action] !== 'PARTIAL_ADD' || liteTopicSet.length < 2) return false
+  const { splitsLiteTopic } = traitsOf(call.language, call.clientVersion)
+  return splitsLiteTopic && liteTopicSet.every(({ length }) => length === 1)
 }
 
 /** It outlasts the call, and keeps nothing of it. */

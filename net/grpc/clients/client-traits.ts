@@ -16,6 +16,8 @@ export interface ClientTraits {
   readonly knowsPriorities: boolean | undefined
   /** It goes on without a broken telemetry stream: Go's for five minutes, Python's for good. */
   readonly worksWithoutStream: boolean
+  /** It adds one lite topic at a time, and may send each character as a name. */
+  readonly splitsLiteTopic: boolean
 }
 
 const UNKNOWN: ClientTraits = {
@@ -27,6 +29,7 @@ const UNKNOWN: ClientTraits = {
   heedsPermissions: false,
   knowsPriorities: undefined,
   worksWithoutStream: false,
+  splitsLiteTopic: false,
 }
 
 /** The client for Node.js names this as its language. */
@@ -45,6 +48,7 @@ const ROWS: readonly (readonly [language: string, since: string, Partial<ClientT
   ['DOTNET', '0.0.0', { knowsPriorities: false }],
   ['DOTNET', '5.2.1', { knowsPriorities: true }],
   ['PYTHON', ANY, { lists: 'ipv4', heedsPermissions: true, worksWithoutStream: true }],
+  ['PYTHON', ANY, { splitsLiteTopic: true }],
   ['PYTHON', '5.1.2', { knowsPriorities: true }],
   [NODE, ANY, { keepsFirstRoute: true }],
   [NODE, '1.0.0', { lists: 'ipv4', needsTargetPrefix: true }],

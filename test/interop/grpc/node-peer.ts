@@ -16,6 +16,7 @@ interface MessageView {
   readonly tag?: string
   readonly keys: readonly string[]
   readonly properties: ReadonlyMap<string, string>
+  readonly liteTopic?: string
   readonly messageGroup?: string
   readonly deliveryTimestamp?: Date
   readonly deliveryAttempt: number
@@ -31,6 +32,7 @@ interface Transaction {
 interface Client {
   startup(): Promise<void>
   shutdown(): Promise<void>
+  subscribeLite(liteTopic: string): Promise<void>
   beginTransaction(): Transaction
   send(message: object, transaction?: Transaction): Promise<Omit<Receipt, 'transaction'>>
   recallMessage(topic: string, recallHandle: string): Promise<unknown>
@@ -45,6 +47,7 @@ interface ClientPackage {
   readonly Producer: ClientClass
   readonly SimpleConsumer: ClientClass
   readonly PushConsumer: ClientClass
+  readonly LitePushConsumerImpl: ClientClass
   readonly FilterExpression: new (expression: string, type: number) => object
   readonly ConsumeResult: Readonly<Record<string, unknown>>
 }
@@ -100,12 +103,17 @@ const tools: {
     await consumer.changeInvisibleDuration(message, invisibleMs)
     return message.receiptHandle
   },
-  startPushConsumer: (request) => {
+  startPushConsumer: async (request) => {
     const consume = async (message: MessageView) => {
       return rocketmq.ConsumeResult[await call(request.client, message)]
     }
     const options = { ...subscribed(request), messageListener: { consume } }
-    return start(rocketmq.PushConsumer, request, options)
+    if (request.liteTopics === undefined) return start(rocketmq.PushConsumer, request, options)
+    await start(rocketmq.LitePushConsumerImpl, request, {
+      ...options,
+      bindTopic: request.topics[0],
+    })
+    for (const name of request.liteTopics) await clients.get(request.client)!.subscribeLite(name)
   },
   return: (request) => calls[request.call]!(request.result),
   close: (_request, client) => shutDown(client),
@@ -149,6 +157,7 @@ function outgoing(message: Outgoing): object {
   const { topic, body, tag, keys, properties, messageGroup, deliverAtMs, priority } = message
   return {
     ...{ topic, tag, keys, messageGroup, priority },
+    liteTopic: message.liteTopic,
     body: Buffer.from(body),
     properties: properties && new Map(Object.entries(properties)),
     deliveryTimestamp: deliverAtMs && new Date(deliverAtMs),
@@ -164,6 +173,7 @@ function incoming(message: MessageView): Incoming {
     tag: message.tag || null,
     keys: message.keys,
     properties: Object.fromEntries(message.properties),
+    liteTopic: message.liteTopic || null,
     messageGroup: message.messageGroup || null,
     deliverAtMs: message.deliveryTimestamp?.getTime() ?? null,
     attempt: message.deliveryAttempt,

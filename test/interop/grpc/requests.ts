@@ -22,6 +22,7 @@ export interface Outgoing {
   readonly tag?: string
   readonly keys?: readonly string[]
   readonly properties?: Readonly<Record<string, string>>
+  readonly liteTopic?: string
   readonly messageGroup?: string
   /** In ms since 1970. */
   readonly deliverAtMs?: number
@@ -44,6 +45,7 @@ export interface Incoming {
   readonly tag: string | null
   readonly keys: readonly string[]
   readonly properties: Readonly<Record<string, string>>
+  readonly liteTopic: string | null
   readonly messageGroup: string | null
   readonly deliverAtMs: number | null
   readonly attempt: number
@@ -56,6 +58,8 @@ export interface Subscription {
   /** Tags, as `*` or `a || b`, or an SQL92 condition. */
   readonly expression: string
   readonly isSql: boolean
+  /** Makes it a lite consumer of the first topic. */
+  readonly liteTopics?: readonly string[] | undefined
 }
 
 export type ConsumeResult = 'SUCCESS' | 'FAILURE'

@@ -81,6 +81,8 @@ export const control: ServerKind = {
 const BROKER_SETTINGS = {
   // A segment must hold the largest message.
   mappedFileSizeCommitLog: String(16 * 1024 * 1024),
+  enableLmq: 'true',
+  enableMultiDispatch: 'true',
   recallMessageEnable: 'true',
   transactionTimeOut: '1000',
   transactionCheckInterval: '1000',

@@ -18,7 +18,7 @@ const REQUEST_TIMEOUT_MS = 30_000
 /** The shortest that Apache's proxy keeps to. */
 const AWAIT_MS = 5_000
 
-type MessageType = 'NORMAL' | 'FIFO' | 'DELAY' | 'TRANSACTION' | 'PRIORITY'
+type MessageType = 'NORMAL' | 'FIFO' | 'DELAY' | 'TRANSACTION' | 'PRIORITY' | 'LITE'
 
 export interface StageParts {
   /** Start of the names of the scenario's topics and groups, and name of its user. */
@@ -199,7 +199,7 @@ export class Stage implements AsyncDisposable {
   async #subscription(topic: string, settings: ConsumerSettings) {
     const { connection = this.connection, expression = '*', isSql = false } = settings
     const { topics = [topic], group = await this.group() } = settings
-    return { ...connection, group, topics, expression, isSql }
+    return { ...connection, group, topics, expression, isSql, liteTopics: settings.liteTopics }
   }
 
   async #start(

@@ -1,5 +1,6 @@
 """Runs Apache's Python client for the requests of requests.ts. Ends with its standard input."""
 
+import functools
 import itertools
 import json
 import os
@@ -8,8 +9,9 @@ import threading
 import traceback
 from concurrent.futures import Future
 
-from rocketmq import (ClientConfiguration, ConsumeResult, Credentials, FilterExpression, Message,
-                      MessageListener, Producer, PushConsumer, SimpleConsumer, TransactionChecker)
+from rocketmq import (ClientConfiguration, ConsumeResult, Credentials, FilterExpression,
+                      LitePushConsumer, LiteSimpleConsumer, Message, MessageListener, Producer,
+                      PushConsumer, SimpleConsumer, TransactionChecker)
 from rocketmq.grpc_protocol import FilterType, TransactionResolution
 
 RESOLUTIONS = {
@@ -81,6 +83,8 @@ def outgoing(request):
         message.keys = key
     for name, value in request.get("properties", {}).items():
         message.add_property(name, value)
+    if "liteTopic" in request:
+        message.lite_topic = request["liteTopic"]
     if "messageGroup" in request:
         message.message_group = request["messageGroup"]
     if "deliverAtMs" in request:
@@ -99,6 +103,7 @@ def incoming(message):
         "tag": message.tag or None,
         "keys": list(message.keys),
         "properties": dict(message.properties),
+        "liteTopic": message.lite_topic or None,
         "messageGroup": message.message_group,
         "deliverAtMs": message.delivery_timestamp or None,
         "attempt": message.delivery_attempt,
@@ -110,6 +115,10 @@ def start(request, kind, *arguments):
     client = kind(configuration(request), *arguments, tls_enable=request.get("tls", False))
     client.startup()
     clients[request["client"]] = client
+    for name in request.get("liteTopics", []):
+        # The simple consumer's start does not wait for its quota.
+        client._init_settings_event.wait()
+        client.subscribe_lite(name)
 
 
 def send(producer, request):
@@ -134,6 +143,9 @@ def run(request):
         (transaction.commit if request["resolution"] == "COMMIT" else transaction.rollback)()
     elif name == "recall":
         client.recall_message(request["topic"], request["recallHandle"])
+    elif name == "startSimpleConsumer" and "liteTopics" in request:
+        kind = functools.partial(LiteSimpleConsumer, request["topics"][0])
+        start(request, kind, request["group"], seconds(request, "awaitMs"))
     elif name == "startSimpleConsumer":
         wait = seconds(request, "awaitMs")
         start(request, SimpleConsumer, request["group"], subscriptions(request), wait)
@@ -148,6 +160,8 @@ def run(request):
         message = kept[request["delivery"]]
         client.change_invisible_duration(message, seconds(request, "invisibleMs"))
         return message.receipt_handle
+    elif name == "startPushConsumer" and "liteTopics" in request:
+        start(request, LitePushConsumer, request["group"], request["topics"][0], Callback(request))
     elif name == "startPushConsumer":
         start(request, PushConsumer, request["group"], Callback(request), subscriptions(request))
     elif name == "return":

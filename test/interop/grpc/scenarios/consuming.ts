@@ -10,7 +10,7 @@ import { bodiesOf, collectInto, type Scenario, withoutProxy } from './scenario.t
 
 const BACKOFF_MS = 1_000
 /** Three attempts. Behind Apache's proxy, Node ignores a back-off that is a list. */
-const SHORT_RETRIES = {
+export const SHORT_RETRIES = {
   retryMaxTimes: 2,
   groupRetryPolicy: {
     type: 'CUSTOMIZED',

@@ -12,6 +12,7 @@ import {
   retriesBetweenProtocols,
   slowListener,
 } from './consuming.ts'
+import { litePush, liteSimple } from './lite-topics.ts'
 import {
   betweenProtocols,
   contents,
@@ -29,6 +30,8 @@ import { transactions } from './transactions.ts'
 export const quickScenarios: readonly Scenario[] = [
   deadLetter,
   fifo,
+  litePush,
+  liteSimple,
   broadcast,
   mappedPort,
   threeTopics,
@@ -56,7 +59,13 @@ export const longScenarios: readonly Scenario[] = [
 ]
 
 /** The short form for Apache's proxy. */
-export const popScenarios: readonly Scenario[] = [deadLetter, fifo, acknowledgments, redelivery]
+export const popScenarios: readonly Scenario[] = [
+  deadLetter,
+  fifo,
+  litePush,
+  acknowledgments,
+  redelivery,
+]
 
 /** The short form for nginx and HAProxy. */
 export const balancedScenarios: readonly Scenario[] = [fifo, transactions, largestBody, redelivery]

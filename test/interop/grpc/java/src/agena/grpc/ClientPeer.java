@@ -27,6 +27,8 @@ import org.apache.rocketmq.client.apis.StaticSessionCredentialsProvider;
 import org.apache.rocketmq.client.apis.consumer.ConsumeResult;
 import org.apache.rocketmq.client.apis.consumer.FilterExpression;
 import org.apache.rocketmq.client.apis.consumer.FilterExpressionType;
+import org.apache.rocketmq.client.apis.consumer.LitePushConsumer;
+import org.apache.rocketmq.client.apis.consumer.LiteSimpleConsumer;
 import org.apache.rocketmq.client.apis.consumer.SimpleConsumer;
 import org.apache.rocketmq.client.apis.message.Message;
 import org.apache.rocketmq.client.apis.message.MessageBuilder;
@@ -46,6 +48,7 @@ public final class ClientPeer {
     /** Deliveries, open transactions and pending calls, by their number. */
     private final Map<Integer, Object> kept = new ConcurrentHashMap<>();
     private final AtomicInteger lastNumber = new AtomicInteger();
+    private volatile boolean hasLiteConsumer;
 
     public static void main(String[] args) throws Exception {
         ClientPeer peer = new ClientPeer();
@@ -71,6 +74,10 @@ public final class ClientPeer {
     private Object run(JsonObject request) throws Exception {
         String name = text(request, "client");
         Closeable client = clients.get(name);
+        if (request.has("liteTopics")) {
+            hasLiteConsumer = true;
+            return new Lite().start(request, name);
+        }
         switch (text(request, "do")) {
             case "startProducer" -> clients.put(name, provider.newProducerBuilder()
                 .setClientConfiguration(configuration(request))
@@ -114,14 +121,51 @@ public final class ClientPeer {
                 .setClientConfiguration(configuration(request))
                 .setConsumerGroup(text(request, "group"))
                 .setSubscriptionExpressions(subscriptions(request))
-                .setMessageListener(message ->
-                    call(name, message).equals("SUCCESS") ? ConsumeResult.SUCCESS : ConsumeResult.FAILURE)
+                .setMessageListener(message -> consume(name, message))
                 .build());
             case "return" -> this.<CompletableFuture<String>>find(request, "call").complete(text(request, "result"));
             case "close" -> clients.remove(name).close();
             default -> throw new IllegalArgumentException("no such request: " + text(request, "do"));
         }
         return null;
+    }
+
+    /** Starts lite consumers. The oldest client lacks their classes, and never loads this one. */
+    private final class Lite {
+        Object start(JsonObject request, String name) throws Exception {
+            switch (text(request, "do")) {
+                case "startPushConsumer" -> {
+                    LitePushConsumer consumer = provider.newLitePushConsumerBuilder()
+                        .setClientConfiguration(configuration(request))
+                        .setConsumerGroup(text(request, "group"))
+                        .bindTopic(texts(request, "topics")[0])
+                        .setMessageListener(message -> consume(name, message))
+                        .build();
+                    clients.put(name, consumer);
+                    for (String liteTopic : texts(request, "liteTopics")) {
+                        consumer.subscribeLite(liteTopic);
+                    }
+                }
+                case "startSimpleConsumer" -> {
+                    LiteSimpleConsumer consumer = provider.newLiteSimpleConsumerBuilder()
+                        .setClientConfiguration(configuration(request))
+                        .setConsumerGroup(text(request, "group"))
+                        .bindTopic(texts(request, "topics")[0])
+                        .setAwaitDuration(duration(request, "awaitMs"))
+                        .build();
+                    clients.put(name, consumer);
+                    for (String liteTopic : texts(request, "liteTopics")) {
+                        consumer.subscribeLite(liteTopic);
+                    }
+                }
+                default -> throw new IllegalArgumentException("no such request: " + text(request, "do"));
+            }
+            return null;
+        }
+    }
+
+    private ConsumeResult consume(String client, MessageView message) {
+        return call(client, message).equals("SUCCESS") ? ConsumeResult.SUCCESS : ConsumeResult.FAILURE;
     }
 
     private Object send(Producer producer, JsonObject request) throws Exception {
@@ -149,6 +193,9 @@ public final class ClientPeer {
                 message.addProperty(property.getKey(), property.getValue().getAsString());
             }
         }
+        if (request.has("liteTopic")) {
+            message.setLiteTopic(text(request, "liteTopic"));
+        }
         if (request.has("messageGroup")) {
             message.setMessageGroup(text(request, "messageGroup"));
         }
@@ -170,6 +217,7 @@ public final class ClientPeer {
             "tag", message.getTag().orElse(null),
             "keys", message.getKeys(),
             "properties", message.getProperties(),
+            "liteTopic", hasLiteConsumer ? message.getLiteTopic().orElse(null) : null,
             "messageGroup", message.getMessageGroup().orElse(null),
             "deliverAtMs", message.getDeliveryTimestamp().orElse(null),
             "attempt", message.getDeliveryAttempt(),
