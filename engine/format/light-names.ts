@@ -51,6 +51,11 @@ export function feedsLightQueues(topic: string): boolean {
   return !TOPIC_OF_COPIES.test(topic)
 }
 
+/** RocketMQ also dispatches half messages, so its consumers get those that are rolled back. */
+export function hasHalfMessages(topic: string): boolean {
+  return topic === 'RMQ_SYS_TRANS_HALF_TOPIC' || topic === 'TRANS_CHECK_MAX_TIME_TOPIC'
+}
+
 /** Describes what is wrong with the name of a lite topic; undefined when it is valid. */
 export function flawOfLiteTopic(name: string): string | undefined {
   if (name.length > LITE_TOPIC_LENGTH_MAX) {

@@ -10,7 +10,12 @@
  * A key without a topic, such as `%LMQ%alarms`, names a stream of {@link LIGHT_TOPIC}. It is not
  * escaped, and counts in a record of any topic that feeds light queues.
  */
-import { feedsLightQueues, LIGHT_PREFIX, lightNameOf } from '../format/light-names.ts'
+import {
+  feedsLightQueues,
+  hasHalfMessages,
+  LIGHT_PREFIX,
+  lightNameOf,
+} from '../format/light-names.ts'
 import { PropertyName } from '../format/message-const.ts'
 import {
   NAME_VALUE_CHARACTER,
@@ -176,8 +181,13 @@ export class RecordStreams {
     if (!this.#feedsLightQueues || !startsWith(bytes, keyStart, LIGHT_KEY)) return nameEnd
     this.topic = LIGHT_TOPIC
     const start = keyStart + LIGHT_KEY.length
-    const hasTopic = bytes[start] === DOLLAR && bytes.subarray(start + 1, nameEnd).includes(DOLLAR)
-    return hasTopic ? nameEnd : start
+    if (bytes[start] !== DOLLAR) return start
+    const topicEnd = bytes.subarray(0, nameEnd).indexOf(DOLLAR, start + 1)
+    if (topicEnd < 0) return start
+    if (!hasHalfMessages(this.#recordTopic)) return nameEnd
+    // It has taken an offset in RocketMQ, and the stream would end at that gap.
+    this.topic = bytes.toString('utf8', start + 1, topicEnd)
+    return topicEnd + 1
   }
 }
 

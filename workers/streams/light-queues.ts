@@ -194,6 +194,7 @@ export class LightQueues implements LightSource {
         continue
       }
       for (const id of writes.shift()!.ids) {
+        if (this.streams.table.isReleased(id)) continue
         const name = this.nameOf(id)
         for (const listener of this.#listeners) listener.onReadable?.(name, id)
       }

@@ -8,7 +8,12 @@
  * So a delayed or transactional message gets its offsets when it is due or committed. The store's
  * streams read both properties from the staged record, as those of a slave do.
  */
-import { feedsLightQueues, isLightName, lightNameOf } from '../../../engine/format/light-names.ts'
+import {
+  feedsLightQueues,
+  hasHalfMessages,
+  isLightName,
+  lightNameOf,
+} from '../../../engine/format/light-names.ts'
 import { PropertyName } from '../../../engine/format/message-const.ts'
 import {
   decodeProperties,
@@ -24,7 +29,6 @@ import type { QueueTail } from '../../../engine/log/queue-tail.ts'
 import { copyBytes } from '../../../engine/simd/copy-bytes.ts'
 import { OFFSET_DIGITS_MAX } from '../../../engine/stream/stream-names.ts'
 import type { LightQueues } from '../../../workers/streams/light-queues.ts'
-import { TRANSACTION_CHECK_TOPIC, TRANSACTION_HALF_TOPIC } from '../../protocol/system-topics.ts'
 import { UTF8_BYTES_MAX } from '../../remoting/header-binary.ts'
 import { setProperties } from './message-source.ts'
 
@@ -44,15 +48,13 @@ export interface Appender {
 }
 
 /**
- * Gives a client's message its accepted form, without the offsets of an earlier send. Its
- * properties are valid until the next message.
+ * Gives a client's message its accepted form. Its properties are valid until the next message.
  * @returns the light queues that it will enter. Nothing is checked yet.
  */
 export function nameLightQueues(source: RecordSource, topic: string): readonly string[] {
   finder.scan(source.properties, source.propertiesStart, source.propertiesEnd)
   const sent = textOf(source, NAMES)
   const liteTopic = textOf(source, LITE)
-  if (finder.has(OFFSETS)) removeProperties(source, [INNER_MULTI_QUEUE_OFFSET])
   if ((liteTopic ?? sent) === undefined || !feedsLightQueues(topic)) return NO_NAMES
   const names =
     liteTopic === undefined
@@ -93,15 +95,22 @@ export function appendDispatched(
   return outcome
 }
 
-/** RocketMQ also dispatches half messages, so its consumers get those that are rolled back. */
 function isDispatched(topic: string): boolean {
-  const isHalf = topic === TRANSACTION_HALF_TOPIC || topic === TRANSACTION_CHECK_TOPIC
-  return !isHalf && feedsLightQueues(topic)
+  return feedsLightQueues(topic) && !hasHalfMessages(topic)
 }
 
 function textOf({ properties }: RecordSource, index: number): string | undefined {
   if (!finder.has(index)) return undefined
   return properties.toString('utf8', finder.startOf(index), finder.endOf(index))
+}
+
+/**
+ * Every broker removes the offsets that a client's message has from an earlier send. They would
+ * count in a later rebuild of the streams. `SendProperties` does this for single messages.
+ */
+export function dropLightOffsets(source: RecordSource): void {
+  finder.scan(source.properties, source.propertiesStart, source.propertiesEnd)
+  if (finder.has(OFFSETS)) removeProperties(source, [INNER_MULTI_QUEUE_OFFSET])
 }
 
 export function removeProperties(source: RecordSource, names: readonly string[]): void {

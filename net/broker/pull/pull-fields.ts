@@ -4,6 +4,7 @@
  */
 import { assert } from '../../../engine/base/assert.ts'
 import { MIB } from '../../../engine/base/units.ts'
+import { lightNameOf } from '../../../engine/format/light-names.ts'
 import type { Call } from '../../../engine/simd/linear-memory.ts'
 import { NameTable, textsIn } from '../../../engine/simd/name-table.ts'
 import { OVERRUN_BYTES } from '../../../engine/simd/overrun.ts'
@@ -114,7 +115,8 @@ export class PullScanner {
 /** @throws {ProtocolError} for a header field that is missing or malformed */
 export function pullFieldsOf(request: RemotingCommand): PullFields {
   const header = decodeHeader(PullMessageRequestHeader, request.extFields)
-  const { consumerGroup, topic, expressionType = '', subscription = '' } = header
+  const { consumerGroup, liteTopic, expressionType = '', subscription = '' } = header
+  const topic = liteTopic ? lightNameOf(header.topic, liteTopic) : header.topic
   return {
     names: namesOf(consumerGroup, topic, expressionType, subscription),
     code: request.code,

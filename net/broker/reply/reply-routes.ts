@@ -14,7 +14,7 @@ import type { Connection } from '../../remoting/connection.ts'
 import { createResponse, type RemotingCommand } from '../../remoting/remoting-command.ts'
 import type { AccessGuard } from '../access/access-guard.ts'
 import { connectionState, currentSigner, type Sender } from '../base/connection-state.ts'
-import { LIGHT_PROPERTIES, removeProperties } from '../base/light-dispatch.ts'
+import { dropLightOffsets, LIGHT_PROPERTIES, removeProperties } from '../base/light-dispatch.ts'
 import { setProperties, setQueue } from '../base/message-source.ts'
 import type { MessageWriter, WrittenMessage } from '../base/message-writer.ts'
 import { needToSend } from '../base/permissions.ts'
@@ -111,6 +111,7 @@ async function store(
   try {
     // Only sends are checked for the permissions and the quota of light queues.
     if (config.enableLmq) removeProperties(source, LIGHT_PROPERTIES)
+    else dropLightOffsets(source)
     const written = await writer.put(source, () => target.tail(queueId))
     target.stats.count(1, written.bytes)
     return written

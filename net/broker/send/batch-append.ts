@@ -12,6 +12,7 @@ import { appendWholeBatch } from '../../../engine/log/whole-batch.ts'
 import {
   type Appender,
   appendDispatched,
+  dropLightOffsets,
   nameLightQueues,
   offsetsBytesMax,
 } from '../base/light-dispatch.ts'
@@ -57,6 +58,7 @@ export function appendBatch(store: Appender, source: RecordSource, tail: QueueTa
   const physicalOffsets: number[] = []
   for (let at = start; at < end; at += view.totalBytes) {
     take(source, at, end)
+    dropLightOffsets(source)
     if (light !== undefined) nameLightQueues(source, tail.topic)
     const appended = appendDispatched(store, source, tail)
     // There is room for the whole batch: see measure().
@@ -110,6 +112,7 @@ function measure(
   let offsetsBytes = 0
   for (let at = start; at < end; at += view.totalBytes) {
     take(source, at, end)
+    dropLightOffsets(source)
     if (light !== undefined) offsetsBytes += offsetsBytesMax(nameLightQueues(source, topic).length)
     const outcome = log.admit(source)
     if (outcome !== AppendOutcome.APPENDED) return outcome

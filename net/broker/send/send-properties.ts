@@ -29,6 +29,7 @@ export const REMOVED_NAMES: readonly string[] = [
   PropertyName.TRACE_SWITCH,
   PropertyName.CLUSTER,
   PropertyName.POP_CK,
+  PropertyName.INNER_MULTI_QUEUE_OFFSET,
 ]
 
 /** The names that the broker looks for. The constants below are indexes of this list. */

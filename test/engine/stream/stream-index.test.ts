@@ -110,6 +110,7 @@ describe('a record of another writer', () => {
     ['an old offset', 'T', '%LMQ%$T$a', '0', 1],
     ['a later offset', 'T', '%LMQ%$T$a', '2', 1],
     ['another topic', '%RETRY%g', '%LMQ%$T$a', '1', 1],
+    ["RocketMQ's half topic", 'RMQ_SYS_TRANS_HALF_TOPIC', '%LMQ%$T$a', '1', 2],
     ['fewer offsets than keys', 'T', '%LMQ%$T$a,%LMQ%$T$b', '1', 1],
     ['an offset that is no number', 'T', '%LMQ%$T$a', '1x', 1],
   ])('with %s', (_, topic, keys, offsets, nextOffset) => {

@@ -72,6 +72,22 @@ test('requests with too many messages, or too many bytes of properties, are decl
   expect([scan(32, 'v'.repeat(16_000)), scan(33, 'v'.repeat(16_000))]).toEqual([32, undefined])
 })
 
+test('the scanner takes exactly the lite topics that the reference accepts', () => {
+  const names = [
+    ...Array.from({ length: 256 }, (_, code) => `a${String.fromCharCode(code)}`),
+    'x'.repeat(64),
+    'x'.repeat(65),
+  ]
+  for (const liteTopic of names) {
+    const systemProperties = { messageId: '01', bornHost: 'host', liteTopic }
+    const messages = [{ topic: { name: 'Chats' }, systemProperties, body: Buffer.from('x') }]
+    const bytes = Buffer.from(method.resolvedRequestType!.encode({ messages }).finish())
+    const scanned = scanSend(bytes, 0, bytes.length, parts, '')
+    if (scanned === undefined) expect(() => referenceOf(bytes, '')).toThrow('lite topic')
+    else deepStrictEqual({ ...copyOfRequest(scanned), isScanned: false }, referenceOf(bytes, ''))
+  }
+})
+
 function check(random: SeededRandom): 'usual' | 'odd' | 'declined' {
   const requests = new RandomSendRequests(random)
   const bytes = requests.next()
