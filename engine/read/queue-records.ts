@@ -12,6 +12,8 @@ export interface QueueRecords {
   maxOffset: number
   messageCount: number
   totalBytes: number
+  /** Messages of a light queue that were skipped, see `ListedQueue.hides`. */
+  hiddenCount: number
   /** Adjacent records share a span. */
   readonly spans: LogSpan[]
   /** Whether the records are so old that a replica should serve them. */
@@ -26,6 +28,7 @@ export function createQueueRecords(): QueueRecords {
     maxOffset: 0,
     messageCount: 0,
     totalBytes: 0,
+    hiddenCount: 0,
     spans: [],
     isFarBehind: false,
   }

@@ -362,7 +362,7 @@ export class ResidentReader {
     } else {
       const flaw = physicalOffset < this.#trustedOffset ? this.#flawOf(queue, span) : undefined
       if (flaw !== undefined) return flaw
-      if (queue === undefined && this.#isSkipped(filter, span)) return undefined
+      if (queue === undefined && this.#isSkipped(filter, span, result)) return undefined
       if (queue && filter && !this.#matches(queue.topic, filter, span)) return undefined
       append(result.spans, span)
     }
@@ -452,9 +452,11 @@ export class ResidentReader {
   }
 
   /** For a record of a listed queue, whose unit tells nothing of it. */
-  #isSkipped(filter: MessageFilter | undefined, span: LogSpan): boolean {
+  #isSkipped(filter: MessageFilter | undefined, span: LogSpan, result: QueueRecords): boolean {
     const { hides, name } = this.#listed.queue
-    const isSkipped = hides?.(span) || (filter !== undefined && !this.#matches(name, filter, span))
+    const isHidden = hides?.(span) === true
+    if (isHidden) result.hiddenCount += 1
+    const isSkipped = isHidden || (filter !== undefined && !this.#matches(name, filter, span))
     this.#hasExamined ||= isSkipped
     return isSkipped
   }
@@ -525,6 +527,7 @@ function begin(
   result.maxOffset = maxOffset
   result.messageCount = 0
   result.totalBytes = 0
+  result.hiddenCount = 0
   // Setting the length would free the array's memory.
   while (result.spans.length > 0) result.spans.pop()
   result.isFarBehind = false

@@ -28,6 +28,7 @@ const OWNERS = {
   streams: { needs: ['spare'] },
   'unsupported topics': { needs: LAST_COPY },
   groups: { needs: LAST_COPY },
+  'groups of light queues': { needs: ['local', 'only'] },
   'waiting messages': { needs: LAST_COPY },
   listeners: { needs: ANY_COPY },
   timers: { needs: ANY_COPY, wayOut: MOVED_BY_MASTER },
@@ -59,7 +60,7 @@ export interface Holder {
   holds(segment: SegmentRange): boolean | string
   /** Called after each check of the disk, before any question. */
   onChecked?(decision: RetentionDecision): void
-  /** The last copy of the segment goes right after this call. */
+  /** The copy that it was asked about goes right after this call. */
   onDeleting?(cause: DeletionCause): void
 }
 
@@ -113,8 +114,10 @@ export class Holds {
     for (const { holder } of this.#entries) holder.onChecked?.(decision)
   }
 
-  noteDeleting(cause: DeletionCause): void {
-    for (const { holder } of this.#entries) holder.onDeleting?.(cause)
+  noteDeleting(cause: DeletionCause, copy: SegmentCopy): void {
+    for (const { owner, holder } of this.#entries) {
+      if (rowOf(owner).needs.includes(copy)) holder.onDeleting?.(cause)
+    }
   }
 
   #ask(segment: SegmentRange, copy: SegmentCopy): Hold | undefined {

@@ -218,15 +218,17 @@ export class RetentionLoop {
     holds.noteChecked(decision)
     const { deletion } = decision
     const isDue = deletion !== undefined && oldest !== undefined
-    const hold = isDue ? holds.find(oldest, tier ? localCopy : 'only') : undefined
+    const copy = tier ? localCopy : 'only'
+    const hold = isDue ? holds.find(oldest, copy) : undefined
     this.#reportShortage(decision.shortage && this.explain(decision.shortage))
     this.#endTrims()
     if (this.#expiring !== undefined) this.#release(this.#expiring)
     else if (hold !== undefined) {
       if (hold.reason === undefined) this.#checkIn(waitMs)
     } else if (isDue) {
-      const cause = isAskedFor && deletion === 'age' ? 'command' : deletion
-      if (tier === undefined) holds.noteDeleting(cause)
+      const reason = untiered.deletion ?? deletion
+      const cause = isAskedFor && reason === 'age' ? 'command' : reason
+      holds.noteDeleting(cause, copy)
       this.#takeOut(deletion)
     } else if (isOldestFree && !isBuilt && (decision.isTight || isAskedFor || isTrimmed)) {
       this.#askForSync(oldest?.endOffset ?? 0)

@@ -488,7 +488,7 @@ export class Tier implements Holder, StoreTier {
       if (verdict === 'wait') await sleep(POLL_MS)
       else {
         await this.#uploader.call('dropBefore', oldest.endOffset)
-        await this.#adopt(() => store.holds.noteDeleting(verdict))
+        await this.#adopt(() => store.holds.noteDeleting(verdict, 'tier'))
         const why = verdict === 'trim' ? 'the log is trimmed' : 'it has expired'
         this.#logger.info(`deleting the segment at ${oldest.startOffset} from the tier: ${why}`)
         this.#rounds.wake()

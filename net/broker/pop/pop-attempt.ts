@@ -59,7 +59,7 @@ export interface PopAttemptParts {
   readonly groups: Pick<SubscriptionGroups, 'get'>
   readonly groupTopics: Pick<GroupTopics, 'noteUse'>
   readonly stats: BrokerStats
-  readonly retention: Pick<Retention, 'noteExpiredRetries'>
+  readonly retention: Pick<Retention, 'noteExpiredRetries' | 'noteHidden'>
   readonly queues: PopQueues
   readonly reader: QueueReader
   readonly suspects: Suspects
@@ -274,6 +274,7 @@ export class PopAttempt implements PopResult, LightAttempt {
     if (before.length > 0) this.#replace(queue, before, popped, nextOffset)
     else queue.advance(nextOffset, popped, queue.isOrderly ? attemptId : undefined)
     const { retention, stats } = this.#parts
+    if (read.hiddenCount > 0) retention.noteHidden(queue.group, queue.storedTopic, read.hiddenCount)
     if (read.expiredOffsets !== undefined) {
       const { group, storedTopic: topic, queueId } = queue
       const { length } = read.expiredOffsets.filter((offset) => offset < nextOffset)

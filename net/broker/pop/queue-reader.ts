@@ -26,6 +26,8 @@ export interface QueueRead {
   readonly records: readonly Buffer[]
   readonly totalBytes: number
   readonly nextOffset: number
+  /** See `QueueRecords`. */
+  readonly hiddenCount: number
 }
 
 export class QueueReader {
@@ -61,9 +63,9 @@ export class QueueReader {
       void this.#reportAfter(queue, reader, result)
       return undefined
     }
-    const { nextBeginOffset: nextOffset, totalBytes } = result
+    const { nextBeginOffset: nextOffset, totalBytes, hiddenCount } = result
     if (nextOffset > request.queueOffset) {
-      return { records: recordsIn(copyOf(result.spans)), totalBytes, nextOffset }
+      return { records: recordsIn(copyOf(result.spans)), totalBytes, nextOffset, hiddenCount }
     }
     // Ask for the event after the read: so no unit built in between is missed.
     if (this.#store.wantReput(reputOffset)) addReader(this.#unbuilt, queue)

@@ -57,7 +57,7 @@ export interface PullParts {
   readonly admission: PullAdmission
   readonly positions: Pick<ConsumerPositions, 'accept' | 'isReset' | 'placeOf' | 'noteDelivered'>
   readonly stats: BrokerStats
-  readonly retention: Pick<Retention, 'noteMissed'>
+  readonly retention: Pick<Retention, 'noteHidden' | 'noteMissed'>
   readonly advice: ReaderAdvice
   readonly polls: LongPolls
   readonly limits: Pick<RateLimits, 'toConsume'>
@@ -219,6 +219,7 @@ export class PullHandler implements PullServer, StoreListener, Capability {
         return
       }
       if (result.status === GetStatus.NO_MATCHED_MESSAGE) {
+        this.#noteHidden(pull, result)
         pull.offset = result.nextBeginOffset
         if (pull.offset < result.maxOffset) continue
       }
@@ -311,6 +312,7 @@ export class PullHandler implements PullServer, StoreListener, Capability {
     const isThere = pull.offset < result.maxOffset
     if (isThere && result.status === GetStatus.OFFSET_OVERFLOW_ONE) this.#checkBuilding()
     if (pull.offset < result.minOffset) this.#parts.retention.noteMissed(pull, result.minOffset)
+    this.#noteHidden(pull, result)
     if (pull.offset > pull.askedOffset && result.status !== GetStatus.FOUND) {
       result.status = GetStatus.NO_MATCHED_MESSAGE
     }
@@ -331,6 +333,10 @@ export class PullHandler implements PullServer, StoreListener, Capability {
     } else {
       this.#parts.stats.missed()
     }
+  }
+
+  #noteHidden({ group, topic }: Pull, { hiddenCount }: QueueRecords): void {
+    if (hiddenCount > 0) this.#parts.retention.noteHidden(group, topic, hiddenCount)
   }
 
   /** @throws {StoreError} when messages are written that will never be built and delivered */

@@ -12,6 +12,8 @@ import {
 } from '../offsets/consumer-offsets.ts'
 import type { GroupTopics } from '../offsets/group-topics.ts'
 import type { BrokerStats } from '../stats/broker-stats.ts'
+import { boundTopicOf } from '../subscriptions/group-attributes.ts'
+import type { SubscriptionGroups } from '../subscriptions/subscription-groups.ts'
 import type { TopicConfigs } from '../topics/topic-configs.ts'
 import type { GroupQueue } from './lost-messages.ts'
 
@@ -30,6 +32,7 @@ export interface Backlog extends GroupQueue {
 export interface BacklogsParts {
   readonly store: ThreadedStore
   readonly topics: Pick<TopicConfigs, 'find'>
+  readonly groups: Pick<SubscriptionGroups, 'get'>
   readonly groupTopics: GroupTopics
   readonly offsets: ConsumerOffsets
   readonly clients: Pick<ClientRegistry, 'consumerGroup'>
@@ -141,7 +144,10 @@ export class Backlogs {
   }
 
   #queueCount(group: string, topic: string): number {
-    const { groupTopics, topics } = this.#parts
+    const { groups, groupTopics, offsets, store, topics } = this.#parts
+    // A lite group reads the light queues of its topic instead, see light-backlogs.ts.
+    const isLite = store.light !== undefined && boundTopicOf(groups.get(group)) === topic
+    if (isLite && offsets.committedIn(offsetKeyOf(topic, group)) === undefined) return 0
     return groupTopics.concerns(group, topic) ? (topics.find(topic)?.config.readQueueNums ?? 0) : 0
   }
 }

@@ -13,6 +13,7 @@ import { type ConsumerOffsets, offsetKeyOf, topicAndGroup } from '../offsets/con
 import type { GroupTopics } from '../offsets/group-topics.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import type { Backlog, Backlogs } from './backlogs.ts'
+import type { LightBacklog, LightBacklogs } from './light-backlogs.ts'
 import type { GroupQueue } from './lost-messages.ts'
 import type { TopicLifetimes } from './topic-lifetimes.ts'
 
@@ -30,6 +31,7 @@ export interface LossForecastParts {
   readonly offsets: ConsumerOffsets
   readonly groupTopics: Pick<GroupTopics, 'journal'>
   readonly backlogs: Backlogs
+  readonly light: LightBacklogs | undefined
   readonly lifetimes: TopicLifetimes
   readonly logger: Logger
 }
@@ -83,8 +85,13 @@ export class LossForecast {
     if (startMs < this.#nextMs) return
     this.#nextMs = Number.POSITIVE_INFINITY
     try {
-      const inLog = await this.#backlogsBefore(await this.#endangeredOffset(isTight))
-      this.#publish(inLog, await this.#parts.lifetimes.endangered(LAST_SHARE))
+      const { lifetimes, light, store } = this.#parts
+      const onDisk = light || !store.tier ? await this.#endangeredOffset(isTight) : 0
+      const inLight = (await light?.before(onDisk)) ?? []
+      const inLog = await this.#backlogsBefore(
+        (await store.tier?.endangeredOffset(LAST_SHARE)) ?? onDisk,
+      )
+      this.#publish([...inLog, ...inLight], await lifetimes.endangered(LAST_SHARE))
     } catch (error) {
       if (this.#parts.store.status !== 'open') return
       this.#log.error('', `cannot look for unconsumed messages: ${describeError(error)}`)
@@ -93,10 +100,8 @@ export class LossForecast {
     this.#nextMs = startMs + Math.min(Math.max(gapMs, GAP_MS_MIN), GAP_MS_MAX)
   }
 
-  /** The end of the segments that are deleted next; 0 when none is near that. */
+  /** The end of the local segments that are deleted next; 0 when none is near that. */
   async #endangeredOffset(isTight: boolean): Promise<number> {
-    const tier = this.#parts.store.tier
-    if (tier !== undefined) return tier.endangeredOffset(LAST_SHARE)
     const { config, log } = this.#parts.store
     const { segments } = log
     if (!config.expire || segments.count < 2) return 0
@@ -134,7 +139,7 @@ export class LossForecast {
     return search.found
   }
 
-  #publish(inLog: readonly Backlog[], inTopics: readonly Backlog[]): void {
+  #publish(inLog: readonly (Backlog | LightBacklog)[], inTopics: readonly Backlog[]): void {
     const { config } = this.#parts
     const before = this.#counts
     this.#counts = this.#count([...inLog, ...inTopics])
@@ -149,10 +154,10 @@ export class LossForecast {
     }
   }
 
-  #count(backlogs: readonly Backlog[]): Counts {
+  #count(backlogs: readonly (Backlog | LightBacklog)[]): Counts {
     const counts: Counts = new Map()
     for (const backlog of backlogs) {
-      const count = this.#parts.backlogs.count(backlog)
+      const count = 'count' in backlog ? backlog.count : this.#parts.backlogs.count(backlog)
       if (count <= countIn(counts, backlog)) continue
       const key = offsetKeyOf(backlog.topic, backlog.group)
       counts.set(key, (counts.get(key) ?? new Map<number, number>()).set(backlog.queueId, count))

@@ -5,6 +5,7 @@
  */
 import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
+import { countedNameOf, LIGHT_PREFIX } from '../../../engine/format/light-names.ts'
 import type { RetentionDecision } from '../../../engine/store/retention.ts'
 import type { DeletionCause, Holder, SegmentRange } from '../../../workers/retention/holds.ts'
 import { LAST_LOSSES, LOSS_RISKS, LOSSES } from '../../metrics/series.ts'
@@ -17,6 +18,7 @@ import type { BrokerConfig } from '../options/broker-options.ts'
 import type { SubscriptionGroups } from '../subscriptions/subscription-groups.ts'
 import type { TopicConfigs } from '../topics/topic-configs.ts'
 import { type Backlog, Backlogs, type BacklogsParts } from './backlogs.ts'
+import { LightBacklogs, LightGuard } from './light-backlogs.ts'
 import { LossForecast } from './loss-forecast.ts'
 import { type GroupQueue, type LossReason, LostMessages } from './lost-messages.ts'
 import { SegmentGuard } from './segment-guard.ts'
@@ -65,19 +67,29 @@ export class Retention implements Capability, Holder {
         this.#count({ group, topic, queueId, endOffset }, fromOffset, 'topic')
       }
     })
-    this.#forecast = new LossForecast({ ...parts, backlogs, lifetimes: this.#lifetimes })
+    const light = store.light && new LightBacklogs(parts)
+    this.#forecast = new LossForecast({ ...parts, backlogs, light, lifetimes: this.#lifetimes })
     groups.onChange((names) => {
       const deleted = new Set([...names].filter((name) => groups.get(name) === undefined))
       if (deleted.size > 0 && this.#isMaster) this.#losses.removeWhere((_, one) => deleted.has(one))
     })
     store.holds.add('groups', this)
+    if (light === undefined) return
+    const guard = new LightGuard(parts, (backlog, cause) => {
+      this.#countLight(backlog, backlog.count, backlog.isExpired ? 'topic' : REASONS[cause])
+    })
+    store.holds.add('groups of light queues', guard)
   }
 
   /** Counts what the last master has not saved, or this broker has deleted as its slave. */
   onPromotion(): void {
     const { groups, topics } = this.#parts
     this.#isMaster = true
-    this.#losses.removeWhere((topic, group) => !topics.find(topic) || !groups.get(group))
+    this.#losses.removeWhere(
+      (topic, group) =>
+        (topic !== LIGHT_PREFIX && !topics.find(topic)) ||
+        (group !== LIGHT_PREFIX && !groups.get(group)),
+    )
     this.#catchingUp = this.#catchUp()
     this.#lifetimes.restart()
   }
@@ -134,6 +146,14 @@ export class Retention implements Capability, Holder {
     this.#losses.add(queue, count, 'topic')
   }
 
+  /** A consumer of a light queue has passed messages whose topic no longer has them. */
+  noteHidden(group: string, name: string, count: number): void {
+    const { groups, groupTopics } = this.#parts
+    if (!groupTopics.concerns(group, name) && !groups.isLight(group)) return
+    const counted = { group: countedNameOf(group), topic: countedNameOf(name), queueId: 0 }
+    this.#countLight(counted, count, 'topic')
+  }
+
   /** For admin tools; undefined when nothing is lost or at risk. */
   lossOf(queue: GroupQueue): OffsetWrapper['loss'] {
     const lost = this.#losses.of(queue)
@@ -141,7 +161,9 @@ export class Retention implements Capability, Holder {
     if (lost === undefined && atRiskCount === 0) return undefined
     const { groupTopics, store } = this.#parts
     const { group, topic, queueId } = queue
-    const needed = groupTopics.neededOffset(group, topic, queueId)
+    const needed = this.#backlogs.isRead(queue)
+      ? groupTopics.neededOffset(group, topic, queueId)
+      : OFFSET_UNKNOWN
     return {
       atRiskCount,
       isOvertaken: lost && needed >= 0 && needed < store.minQueueOffset(topic, queueId),
@@ -181,6 +203,12 @@ export class Retention implements Capability, Holder {
     if (!this.#isMaster) return
     const start = Math.max(fromOffset, this.#losses.countedOffsetOf(backlog))
     this.#losses.add(backlog, this.#backlogs.count(backlog, start), reason, backlog.endOffset)
+  }
+
+  /** The offsets of light queues are not those of the queue under which they count. */
+  #countLight(queue: GroupQueue, count: number, reason: LossReason): void {
+    const losses = this.#losses
+    if (this.#isMaster) losses.add(queue, count, reason, losses.of(queue)?.countedOffset ?? 0)
   }
 
   async #catchUp(): Promise<void> {

@@ -9,6 +9,7 @@ import { performance } from '../../../engine/base/real-timers.ts'
 import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import type { Backlog, Backlogs } from './backlogs.ts'
+import type { GroupQueue } from './lost-messages.ts'
 
 /** Offsets may go back, so a search that has allowed a deletion is repeated after this time. */
 const VALID_MS = 1_000
@@ -52,15 +53,11 @@ export class SegmentGuard {
     if (holders.length > 0) {
       search.found = holders
       search.usedMs = Number.NEGATIVE_INFINITY
-      return this.#keep(
-        `unconsumed messages of ${namesOf(holders)} hold the oldest segment ` +
-          '(keepUnconsumedMessages): consume them, reset the offsets, ' +
-          'or delete the subscription or the group',
-      )
+      return this.#keep(describeHolders(holders))
     }
     if (performance.now() - search.usedMs > VALID_MS) return this.#start(endOffset)
     if (isKeeping && search.failure !== undefined) {
-      return this.#keep(`the oldest segment is kept (keepUnconsumedMessages): ${search.failure}`)
+      return this.#keep(describeUnknownHolders(search.failure))
     }
     return false
   }
@@ -100,7 +97,19 @@ export class SegmentGuard {
   }
 }
 
-function namesOf(holders: readonly Backlog[]): string {
+export function describeHolders(
+  holders: readonly GroupQueue[],
+  remedy = 'consume them, reset the offsets, or delete the subscription or the group',
+): string {
+  const fact = `unconsumed messages of ${namesOf(holders)} hold the oldest segment`
+  return `${fact} (keepUnconsumedMessages): ${remedy}`
+}
+
+export function describeUnknownHolders(failure: string): string {
+  return `the oldest segment is kept (keepUnconsumedMessages): ${failure}`
+}
+
+function namesOf(holders: readonly GroupQueue[]): string {
   const names = [...new Set(holders.map(({ group, topic }) => `group ${group} in ${topic}`))]
   const more = names.length > NAMED_COUNT_MAX ? ` and ${names.length - NAMED_COUNT_MAX} more` : ''
   return names.slice(0, NAMED_COUNT_MAX).join(', ') + more

@@ -162,7 +162,7 @@ class Interleaving {
       polls: this.#polls,
       scanner: undefined,
       limits: { toConsume: () => undefined },
-      retention: { noteMissed: () => undefined },
+      retention: { noteHidden: () => undefined, noteMissed: () => undefined },
       positions: {
         isReset: () => false,
         placeOf: () => undefined,
