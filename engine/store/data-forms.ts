@@ -8,6 +8,7 @@ import { StoreError } from '../base/errors.ts'
 import { type FileSystem, readWholeFile } from '../file/file-system.ts'
 import { listTopics } from '../file/folder-entries.ts'
 import { storeLayout } from '../file/store-layout.ts'
+import { isLightName } from '../format/light-names.ts'
 import { loadDurableMark } from './durable-mark.ts'
 import { loadLibrarySettings } from './library-settings.ts'
 import { findOtherTimerPrecision } from './timer-precision.ts'
@@ -30,7 +31,8 @@ const ROCKSDB_MARK = 'CURRENT'
 /** Files with data in a RocksDB folder: tables, and the log of recent changes. */
 const ROCKSDB_DATA = /\.(sst|log)$/
 
-const LIGHT_QUEUE_PREFIX = '%LMQ%'
+/** Where RocketMQ has the offsets of all groups with `enableLmq`. */
+export const LIGHT_OFFSETS_FILE = 'config/lmqConsumerOffset.json'
 
 const EXPORT_TABLES =
   'export them with "mqadmin rocksDBConfigToJson" into topics.json, subscriptionGroup.json and ' +
@@ -133,21 +135,6 @@ const TAKEOVER_FORMS: readonly DataForm[] = [
     find: findRocksDb('consumequeue_rocksdb'),
   },
   {
-    data: 'the offsets of all consumer groups',
-    setting: 'enableLmq=true',
-    solution:
-      'rename it to consumerOffset.json if RocketMQ last ran with this setting, ' +
-      'otherwise move it away',
-    find: findPath('config/lmqConsumerOffset.json'),
-  },
-  {
-    data: 'a light message queue',
-    setting: 'enableLmq=true',
-    solution:
-      'let RocketMQ serve it until they are all consumed, then move the %LMQ%* folders away',
-    find: findLightQueue,
-  },
-  {
     data: 'the queue mappings of static topics',
     setting: 'mqadmin updateStaticTopic',
     solution: 'let RocketMQ serve it until they are consumed, then move the file away',
@@ -169,11 +156,51 @@ const TAKEOVER_FORMS: readonly DataForm[] = [
   },
 ]
 
-const OTHER_FORMS: readonly DataForm[] = [...ROCKSDB_AND_TIERED_FORMS, ...TAKEOVER_FORMS]
+const TAKE_OVER = 'a broker with this setting takes it over. Otherwise'
+
+/** Checked like those above, except by a broker with `enableLmq`. */
+const LIGHT_FORMS: readonly DataForm[] = [
+  {
+    data: 'the offsets of all consumer groups',
+    setting: 'enableLmq=true',
+    solution: `${TAKE_OVER} rename it to consumerOffset.json, or move it away if it is outdated`,
+    find: findPath(LIGHT_OFFSETS_FILE),
+  },
+  {
+    data: 'a light message queue',
+    setting: 'enableLmq=true',
+    solution: `${TAKE_OVER} move the %LMQ%* folders away when they are all consumed`,
+    find: (files, root) =>
+      listLightQueues(files, root).map((name) => join('consumequeue', name))[0],
+  },
+]
+
+export interface FormOptions {
+  /** @default false */
+  readonly takesLightQueues?: boolean
+}
+
+const OTHER_FORMS: readonly DataForm[] = [
+  ...ROCKSDB_AND_TIERED_FORMS,
+  ...TAKEOVER_FORMS,
+  ...LIGHT_FORMS,
+]
 const DATA_FORMS: readonly DataForm[] = [...LOG_FORMS, ...OTHER_FORMS]
 
 /** One sentence for each kind of data in the store that cannot be read. */
-export function describeForeignData(files: FileSystem, root: string, forms = DATA_FORMS): string[] {
+export function describeForeignData(
+  files: FileSystem,
+  root: string,
+  options: FormOptions = {},
+): string[] {
+  return describe(files, root, formsFor(options))
+}
+
+function formsFor({ takesLightQueues = false }: FormOptions): readonly DataForm[] {
+  return DATA_FORMS.filter((form) => !takesLightQueues || !LIGHT_FORMS.includes(form))
+}
+
+function describe(files: FileSystem, root: string, forms: readonly DataForm[]): string[] {
   return forms.flatMap(({ data, setting, solution, find }) => {
     const path = find(files, root)
     if (path === undefined) return []
@@ -187,9 +214,9 @@ export function describeForeignData(files: FileSystem, root: string, forms = DAT
  * Refuses a store with data that Agena cannot read.
  * @throws {StoreError} `STORE_FORM_UNSUPPORTED` with the path, RocketMQ's setting and the solution
  */
-export function checkDataForms(files: FileSystem, root: string): void {
+export function checkDataForms(files: FileSystem, root: string, options: FormOptions = {}): void {
   const wasOpened = loadDurableMark(files, storeLayout(root)) !== undefined
-  reject(files, root, wasOpened ? [...LOG_FORMS, ...ROCKSDB_AND_TIERED_FORMS] : DATA_FORMS)
+  reject(files, root, wasOpened ? [...LOG_FORMS, ...ROCKSDB_AND_TIERED_FORMS] : formsFor(options))
 }
 
 /** Rejects a store whose log Agena could read only in part. @throws as {@link checkDataForms} */
@@ -211,7 +238,7 @@ export function listDLedgerFolders(files: FileSystem, root: string): string[] {
 }
 
 function reject(files: FileSystem, root: string, forms: readonly DataForm[]): void {
-  const found = describeForeignData(files, root, forms)
+  const found = describe(files, root, forms)
   if (found.length === 0) return
   throw new StoreError('STORE_FORM_UNSUPPORTED', `${found.join('. ')}. Nothing was changed`)
 }
@@ -220,14 +247,16 @@ function findTopic(folder: string): DataForm['find'] {
   return (files, root) => listTopics(files, join(root, folder)).map((name) => join(folder, name))[0]
 }
 
-/** A topic may have the same prefix. It is in the table of topics, or a program's own. */
-function findLightQueue(files: FileSystem, root: string): string | undefined {
+/** A topic may have the prefix of light queues. It is in the table of topics, or a program's own. */
+export function listLightQueues(files: FileSystem, root: string): string[] {
   const { consumeQueue, config } = storeLayout(root)
-  const names = files.list(consumeQueue).filter((name) => name.startsWith(LIGHT_QUEUE_PREFIX))
-  if (names.length === 0 || loadLibrarySettings(files, root) !== undefined) return undefined
-  const table = readWholeFile(files, join(config, 'topics.json'))
-  const name = names.find((one) => table?.includes(JSON.stringify(one)) !== true)
-  return name === undefined ? undefined : join('consumequeue', name)
+  const names = files.list(consumeQueue).filter(isLightName)
+  if (names.length === 0) return names
+  const isOfLibrary = loadLibrarySettings(files, root) !== undefined
+  if (isOfLibrary && !files.exists(join(root, LIGHT_OFFSETS_FILE))) return []
+  const table = readWholeFile(files, join(config, 'topics.json'))?.toString() ?? ''
+  const topics = new Set(table.split('"').filter(isLightName))
+  return names.filter((name) => !topics.has(name))
 }
 
 function findText(path: string, text: string): DataForm['find'] {

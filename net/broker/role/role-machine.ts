@@ -31,6 +31,7 @@ import { isDiskFailure, withStoreCode } from '../../../engine/file/system-failur
 import { checkDataForms } from '../../../engine/store/data-forms.ts'
 import { assertReadable } from '../../../engine/store/found-store.ts'
 import type { ClosedStore } from '../../../engine/store/replaced-log.ts'
+import { takeOverLightQueues } from '../../../workers/streams/light-takeover.ts'
 import { type GroupView, isMaster } from '../../controller/replica-rules.ts'
 import { GroupMember, type MemberLog } from '../failover/group-member.ts'
 import type { BrokerConfig, BrokerOptions } from '../options/broker-options.ts'
@@ -108,6 +109,7 @@ export class RoleMachine<T extends Instance> {
     const { files } = this.#closedStore
     // Some files of the store are read before it opens.
     assertReadable(files, storeDirectory)
+    if (this.#config.enableLmq) await takeOverLightQueues(this.#closedStore)
     // These two also write some, and a controller may elect a member that has joined.
     if (enableControllerMode || slaveOf !== '') checkDataForms(files, storeDirectory)
     if (enableControllerMode) await this.#join()

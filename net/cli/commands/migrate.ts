@@ -27,12 +27,21 @@ Examples:
   agena migrate users ~/store --to /opt/rocketmq/conf     before RocketMQ 4 starts
 `
 
+const LIGHT_QUEUES_HELP = `
+Run it after a graceful stop of Agena, before RocketMQ starts with enableLmq=true. The other
+direction needs no command: a broker with that setting takes the files over when it starts.
+
+Examples:
+  agena migrate light-queues ~/store
+`
+
 /** `agena migrate`. */
 export function migrateCommand(): Command {
   return new Command('migrate')
     .description('Prepare a move from RocketMQ, or back to it.')
     .addCommand(checkCommand())
     .addCommand(usersCommand())
+    .addCommand(lightQueuesCommand())
 }
 
 function checkCommand(): Command {
@@ -50,6 +59,17 @@ function checkCommand(): Command {
     .action(async (options: CheckArguments) => {
       const { runCheck } = await import('../migrate/check.ts')
       await runCheck(options)
+    })
+}
+
+function lightQueuesCommand(): Command {
+  return new Command('light-queues')
+    .description('Write lite topics, light queues and offsets as RocketMQ reads them.')
+    .argument('<dir>', 'the store')
+    .addHelpText('after', LIGHT_QUEUES_HELP)
+    .action(async (directory: string) => {
+      const { exportLightQueues } = await import('../migrate/light-queues.ts')
+      await exportLightQueues(directory)
     })
 }
 

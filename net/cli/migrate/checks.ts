@@ -12,7 +12,11 @@ import { AccessTables } from '../../broker/access/access-tables.ts'
 import { type BrokerConfig, settingsOf } from '../../broker/options/broker-config.ts'
 import { AUTO, SETTINGS } from '../../broker/options/settings-table.ts'
 import { isWritablePermission } from '../../broker/topics/permission.ts'
-import { missingFeatureOf, wantsWholeBatches } from '../../broker/topics/topic-attributes.ts'
+import {
+  isLiteTopic,
+  missingFeatureOf,
+  wantsWholeBatches,
+} from '../../broker/topics/topic-attributes.ts'
 import { REPEATED_MAX } from '../../broker/transaction/transaction-ends.ts'
 import { NO_TLS } from '../../client/instance/client-tls.ts'
 import { JAVA_KEYS } from '../../settings/java-keys.ts'
@@ -52,6 +56,7 @@ export const FORWARD: Checks = {
   store: unreadableData,
   users: uncopiedUsers,
   topics: unsupportedTopics,
+  'light queues': lightQueuesOfJava,
   'waiting messages': (facts) => waitingMessages(facts, change, 'Agena continues them'),
   'name servers': nameServers,
 }
@@ -60,6 +65,7 @@ export const BACK_TO_5: Checks = {
   settings: settingsForJava,
   features: lostFeatures,
   users: usersFor5,
+  'light queues': lightQueuesForJava,
   'waiting messages': (facts) => waitingMessages(facts, change, 'RocketMQ continues them'),
 }
 
@@ -67,6 +73,7 @@ export const BACK_TO_4: Checks = {
   settings: settingsForJava,
   features: lostFeatures,
   users: usersFor4,
+  'light queues': lightQueuesForJava,
   store: storeFor4,
   'waiting messages': waitingFor4,
 }
@@ -92,7 +99,9 @@ const IDENTITY_KEYS = [
   'mappedFileSizeCommitLog',
   'mappedFileSizeConsumeQueue',
   'flushDiskType',
+  'enableLmq',
 ]
+const QUOTA_KEYS = ['enableLmqQuota', 'maxLmqConsumeQueueNum']
 const LOCAL_PROVIDERS = {
   [USERS_KEY]: 'authentication.provider.LocalAuthenticationMetadataProvider',
   authorizationMetadataProvider: 'authorization.provider.LocalAuthorizationMetadataProvider',
@@ -119,6 +128,7 @@ async function* changedDefaults({ file, config, root, broker }: Facts): Findings
   for (const [key, own] of settingsOf(config)) {
     const theirs = broker?.settings.get(key) || own
     const isElected = config.enableControllerMode && ['brokerId', 'brokerRole'].includes(key)
+    if (QUOTA_KEYS.includes(key) && !config.enableLmq) continue
     if (file.has(key) || theirs === own || isElected || key === 'storePathRootDir') continue
     const level = IDENTITY_KEYS.includes(key) ? blocker : change
     yield level('DEFAULT_DIFFERS', `${key} becomes "${own}": to keep it, set ${key}=${theirs}`)
@@ -162,7 +172,7 @@ function isTrue(value: string | undefined): boolean {
 
 async function* unreadableData({ config, root }: Facts): Findings {
   const files = nodeFileSystem()
-  const foreign = describeForeignData(files, root)
+  const foreign = describeForeignData(files, root, { takesLightQueues: config.enableLmq })
   const problems = foreign.filter((text) => !text.includes(USERS_KEY))
   if (problems.length < foreign.length) yield moveUsersAway(root)
   if (problems.length === 0)
@@ -196,12 +206,31 @@ async function* uncopiedUsers({ file, config, root, broker }: Facts): Findings {
   )
 }
 
-async function* unsupportedTopics({ broker }: Facts): Findings {
+async function* unsupportedTopics({ config, broker }: Facts): Findings {
   for (const [name, topic] of (await broker?.admin.topics.configs(broker.address)) ?? []) {
-    const why = missingFeatureOf(topic, { enableLmq: true })
+    const why = missingFeatureOf(topic, config)
     if (why === undefined) continue
-    yield blocker('TOPIC_UNSUPPORTED', `topic ${name}: ${why}: keep it on a broker of RocketMQ`)
+    const remedy = isLiteTopic(topic) ? 'set it' : 'keep it on a broker of RocketMQ'
+    yield blocker('TOPIC_UNSUPPORTED', `topic ${name}: ${why}: ${remedy}`)
   }
+}
+
+async function* lightQueuesOfJava({ config }: Facts): Findings {
+  if (!config.enableLmq) return
+  const popped = 'let consumers that pop light queues finish their messages and retries'
+  yield step('LIGHT_QUEUES', `before the stop, ${popped}; those of lite topics need not`)
+  const expired = 'expired lite topics return unconsumed while the log has their messages'
+  yield change('LIGHT_QUEUES', `the first start reads the whole log, and ${expired}`)
+}
+
+async function* lightQueuesForJava({ file, config, root, broker }: Facts): Findings {
+  if (!config.enableLmq && !isTrue(broker?.settings.get('enableLmq'))) return
+  if (!isTrue(file.get('enableMultiDispatch'))) {
+    yield blocker('SETTING_MISSING', 'RocketMQ needs enableMultiDispatch=true in the file')
+  }
+  const risk = 'or RocketMQ lacks all light queues, and the offsets of all groups'
+  const command = `agena migrate light-queues ${root}`
+  yield step('LIGHT_QUEUES', `after a graceful stop, run "${command}", ${risk}`)
 }
 
 async function* waitingMessages(
@@ -326,8 +355,11 @@ async function* storeFor4({ config, root, broker }: Facts): Findings {
     if (pathExists(path)) yield step('LOG_SUBFOLDER', `after the stop, move ${path} out of the log`)
   }
   for (const [name, topic] of (await broker?.admin.topics.configs(broker.address)) ?? []) {
-    if (!wantsWholeBatches(topic) && name.length <= TOPIC_LENGTH_MAX_4) continue
     const remedy = 'go back to RocketMQ 5, or retire this broker'
+    if (isLiteTopic(topic)) {
+      yield blocker('TOPIC_UNSUPPORTED', `RocketMQ 4 lacks the lite topics of ${name}: ${remedy}`)
+    }
+    if (!wantsWholeBatches(topic) && name.length <= TOPIC_LENGTH_MAX_4) continue
     yield blocker('TOPIC_UNSUPPORTED', `RocketMQ 4 cannot read the records of ${name}: ${remedy}`)
   }
 }

@@ -1,11 +1,14 @@
 /** A running broker of either product, asked only with requests that change nothing. */
 
+import { countedNameOf, isLightName } from '../../../engine/format/light-names.ts'
+import { topicAndGroup } from '../../broker/offsets/offset-table.ts'
 import { TRANSACTION_GROUP } from '../../broker/transaction/transaction-progress.ts'
 import { isRefusal } from '../../client/admin/admin-calls.ts'
 import type { AdminClient } from '../../client/admin/index.ts'
 import { ConsumerOffsetTable } from '../../protocol/consumer-offset.ts'
 import { DelayOffsetTable } from '../../protocol/delay-offset.ts'
 import { decodeBody, type JsonShape } from '../../protocol/json-shape.ts'
+import { BrokerLiteInfo, LiteGroupInfo } from '../../protocol/lite-topic.ts'
 import { CHECKPOINT_TAG, REVIVE_GROUP } from '../../protocol/pop/revive-records.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
@@ -94,11 +97,50 @@ export class ServedBroker {
       if (readers.length === 0) lags.set(topic, await this.#countAfter(topic, new Map()))
       for (const [key, read] of readers) lags.set(key, await this.#countAfter(topic, read))
     }
+    for await (const [topic, group, count] of this.#lightLags()) {
+      lags.delete(topic)
+      lags.set(`${topic}@${group}`, (lags.get(`${topic}@${group}`) ?? 0) + count)
+    }
     return new Map([...lags].filter(([, count]) => count > 0))
   }
 
+  /** Under the names of `countedNameOf`. The broker adds up the lag of a lite group itself. */
+  async *#lightLags(): AsyncGenerator<[topic: string, group: string, count: number]> {
+    if (this.settings.get('enableLmq') !== 'true') return
+    const liteGroups = await this.#liteGroups()
+    for (const [parent, groups] of liteGroups) {
+      for (const group of groups) {
+        const fields = { group, topK: '1' }
+        const info = await this.#body(RequestCode.GET_LITE_GROUP_INFO, LiteGroupInfo, fields)
+        yield [parent, group, Math.max(0, info.totalLagCount)]
+      }
+    }
+    for (const [key, read] of await this.#offsets()) {
+      const [name, group] = topicAndGroup(key)
+      const topic = countedNameOf(name)
+      if (!isLightName(name) || liteGroups.get(topic)?.includes(group)) continue
+      yield [topic, countedNameOf(group), await this.#countAfter(name, read)]
+    }
+  }
+
+  /** By parent topic. */
+  async #liteGroups(): Promise<BrokerLiteInfo['groupMeta']> {
+    try {
+      return (await this.#body(RequestCode.GET_BROKER_LITE_INFO, BrokerLiteInfo)).groupMeta
+    } catch (error) {
+      // Light queues are older than lite topics.
+      if (isRefusal(error, ResponseCode.REQUEST_CODE_NOT_SUPPORTED)) return new Map()
+      throw error
+    }
+  }
+
   async #offsets(): Promise<ReadonlyMap<string, Offsets>> {
-    return (await this.#body(RequestCode.GET_ALL_CONSUMER_OFFSET, ConsumerOffsetTable)).offsetTable
+    const { offsetTable, lmqOffsetTable = [] } = await this.#body(
+      RequestCode.GET_ALL_CONSUMER_OFFSET,
+      ConsumerOffsetTable,
+    )
+    for (const [key, offset] of lmqOffsetTable) offsetTable.set(key, new Map([[0, offset]]))
+    return offsetTable
   }
 
   /**

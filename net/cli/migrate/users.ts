@@ -141,7 +141,7 @@ async function copyIn(layout: StoreLayout, place: Place): Promise<string[]> {
 }
 
 /** Otherwise only root could read what root has written, and not the broker's user. */
-async function giveTo({ uid, gid }: Stats, paths: readonly string[]): Promise<void> {
+export async function giveTo({ uid, gid }: Stats, paths: readonly string[]): Promise<void> {
   if (process.getuid?.() !== 0) return
   for (const path of paths.filter(pathExists)) await lchown(path, uid, gid)
 }
