@@ -34,9 +34,18 @@ const CHECKS = [
 
 export type JournalEntry = Checked<(typeof CHECKS)[number]>
 
-export function isJournalRecord(bytes: Buffer, { topicStart, topicEnd }: RecordView): boolean {
-  if (topicEnd - topicStart !== JOURNAL_TOPIC_BYTES.length) return false
-  return JOURNAL_TOPIC_BYTES.every((byte, at) => byte === bytes[topicStart + at])
+/**
+ * RocketMQ and earlier releases let clients send to the topic. A broker's own record differs from
+ * theirs: it has no properties, and was born at its store host.
+ */
+export function isJournalRecord(bytes: Buffer, view: RecordView): boolean {
+  const { topicStart, topicEnd, bornHostStart, bornHostEnd } = view
+  return (
+    view.propertiesEnd === view.propertiesStart &&
+    topicEnd - topicStart === JOURNAL_TOPIC_BYTES.length &&
+    JOURNAL_TOPIC_BYTES.compare(bytes, topicStart, topicEnd) === 0 &&
+    bytes.compare(bytes, bornHostStart, bornHostEnd, view.storeHostStart, view.storeHostEnd) === 0
+  )
 }
 
 /** Undefined for a corrupt record. */

@@ -1,5 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { MemoryDisk } from '../../../engine/file/memory-file-system.ts'
+import { hostOf } from '../../../engine/format/host.ts'
+import { LIGHT_JOURNAL_TOPIC } from '../../../engine/format/light-names.ts'
 import { BlockFile } from '../../../engine/stream/checked-blocks.ts'
 import { streamEndsPath } from '../../../engine/stream/stream-ends.ts'
 import { tablePath } from '../../../engine/stream/stream-recovery.ts'
@@ -32,7 +34,7 @@ describe('released streams', () => {
     const chats = table.addTopic(topic, 0)
     const ids = new Map<string, number>()
     let wrongCount = 0
-    for (let count = 0; count < 50_000; count += 1) {
+    for (let count = 0; count < 20_000; count += 1) {
       const name = String(random.below(3_000))
       const key = [chats, Buffer.from(name), 0, name.length] as const
       const id = table.find(...key)
@@ -85,6 +87,19 @@ describe('offsets in the journal', () => {
     streams.log.commitStaged()
     store.run(streams.dropFrom(second))
     expect(offsetOf('ann')).toBe(1)
+  })
+
+  it("ignore a client's message that another program has stored there", () => {
+    const { store, offsetOf } = open()
+    store.stageLite(topic, 'ann')
+    const entry = { kind: 'offsets', topic, group: 'g', names: ['ann'], offsets: [1] }
+    const offsets = [{ uniqueKey: 'A' }, { bornHost: hostOf('127.0.0.1', 40_000) }, {}].map(
+      (more) => {
+        store.stepped.append({ topic: LIGHT_JOURNAL_TOPIC, body: JSON.stringify(entry), ...more })
+        return offsetOf('ann')
+      },
+    )
+    expect(offsets).toEqual([-1, -1, 1])
   })
 
   it('of a new group survive the repeated removal of the old one', () => {

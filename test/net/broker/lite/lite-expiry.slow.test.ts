@@ -5,7 +5,7 @@
 import { copyFileSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, test } from 'vitest'
-import { LIGHT_JOURNAL_TOPIC, lightNameOf } from '../../../../engine/format/light-names.ts'
+import { lightNameOf } from '../../../../engine/format/light-names.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { ResponseCode } from '../../../../net/protocol/response-code.ts'
 import { backUpStore } from '../../../../workers/backup/backup.ts'
@@ -145,16 +145,6 @@ describe.concurrent('offsets in lite topics', { timeout: 120_000 }, () => {
     await chats.send('ann', 4)
     for (const group of ['readers', 'others'])
       expect(await chats.range('ann', group)).toEqual([0, 4])
-  })
-
-  test('cannot be written by a producer', async ({ expect }) => {
-    await using chats = await Chats.open()
-    const sent = chats.demand(
-      RequestCode.SEND_MESSAGE_V2,
-      sendFields(LIGHT_JOURNAL_TOPIC),
-      Buffer.from('{}'),
-    )
-    await expect(sent).rejects.toThrow(`${ResponseCode.NO_PERMISSION}: `)
   })
 })
 
