@@ -12,8 +12,6 @@ import { HOST_V4_BYTES } from '../format/record-format.ts'
 import type { LogLocation, LogScanner } from './log-scanner.ts'
 import { verifySegment } from './log-verify.ts'
 
-const NO_HOST = Buffer.alloc(HOST_V4_BYTES)
-
 /** End of the commit that the scanner's record is a part of; 0 for none. */
 export function commitEndOf({ buffer, view }: Pick<LogScanner, 'buffer' | 'view'>): number {
   return isOfLibrary({ buffer, view }) ? view.preparedTransactionOffset : 0
@@ -21,7 +19,9 @@ export function commitEndOf({ buffer, view }: Pick<LogScanner, 'buffer' | 'view'
 
 /** The library has no network address. */
 export function isOfLibrary({ buffer, view }: Pick<LogScanner, 'buffer' | 'view'>): boolean {
-  return NO_HOST.compare(buffer, view.storeHostStart, view.storeHostEnd) === 0
+  const { storeHostStart, storeHostEnd } = view
+  for (let at = storeHostStart; at < storeHostEnd; at += 1) if (buffer[at] !== 0) return false
+  return storeHostEnd - storeHostStart === HOST_V4_BYTES
 }
 
 /**

@@ -17,8 +17,6 @@ import { StoreError, systemErrorCode } from '../base/errors.ts'
 import { type Logger, silentLogger } from '../base/logger.ts'
 import { alignUp, HIGH_WORD } from '../base/units.ts'
 import type { FileSystem } from '../file/file-system.ts'
-import { PropertyName } from '../format/message-const.ts'
-import { PropertyFinder } from '../format/properties-codec.ts'
 import type { RecordView } from '../format/record-decoder.ts'
 import type { LogLocation } from '../log/log-scanner.ts'
 import { isOfLibrary } from '../log/torn-commit.ts'
@@ -27,7 +25,6 @@ import { isJournalRecord, journalEntryOf } from './stream-journal.ts'
 import {
   ESCAPED_NAME_BYTES_MAX,
   fullName,
-  LIGHT_TOPIC,
   RecordStreams,
   unescapedName,
   writeName,
@@ -81,7 +78,6 @@ export class StreamIndex {
   readonly #reported = new Set<number>()
   readonly #name = Buffer.alloc(ESCAPED_NAME_BYTES_MAX)
   readonly #named = new RecordStreams()
-  readonly #liteTopic = new PropertyFinder([PropertyName.LITE_TOPIC])
   readonly #state = createStreamState()
   readonly #unit = createUnit()
 
@@ -396,22 +392,17 @@ export class StreamIndex {
     // A record may name a stream twice.
     const isOlder = table.isLite(id) && table.bornOffsets.get(id) < view.physicalOffset
     const isOver = table.first(id) === next || (offset === 0 && isOlder)
-    return isOver && this.#isLiteRecord(id, bytes, view)
+    return isOver && this.#named.isLite && !isOfLibrary({ buffer: bytes, view })
   }
 
   /** Call it before a stream gets the event of a record. */
   #noteLite(id: number, buffer: Buffer, view: RecordView): void {
     const { table } = this
-    if (table.next(id) === 0 && this.#isLiteRecord(id, buffer, view)) {
+    if (isOfLibrary({ buffer, view })) return table.storedMs.set(id, 0)
+    if (table.next(id) === 0 && this.#named.isLite) {
       table.bornOffsets.set(id, view.physicalOffset)
     } else if (!table.isLite(id)) return
-    table.storedMs.set(id, isOfLibrary({ buffer, view }) ? 0 : Math.max(1, view.storeTimestampMs))
-  }
-
-  #isLiteRecord(id: number, buffer: Buffer, view: RecordView): boolean {
-    this.#liteTopic.scan(buffer, view.propertiesStart, view.propertiesEnd)
-    if (!this.#liteTopic.has(0) || this.topicOf(id) === LIGHT_TOPIC) return false
-    return !isOfLibrary({ buffer, view })
+    table.storedMs.set(id, Math.max(1, view.storeTimestampMs))
   }
 
   /** Applies the table at the top. @returns the offset that the record gets; -1 for none */

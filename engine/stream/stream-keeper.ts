@@ -18,6 +18,8 @@ import { CorruptStreamFile, UNIT_BYTES } from './unit-files.ts'
  * bounds both the replay after a kill and the share of the table in all writes.
  */
 const LOG_BYTES_PER_TABLE_BYTE = 3
+/** For a broker's table, whose clients wait for its start. */
+const LOG_BYTES_PER_BROKER_TABLE_BYTE = 1
 const LOG_BYTES_MIN = 32 * MIB
 
 export class StreamKeeper {
@@ -56,7 +58,8 @@ export class StreamKeeper {
     const { table, endOffset, firstUnit, unitsPerFile, isReady } = this.#streams
     const saved = this.#saved
     if (!isReady || saved === undefined || this.#areEndsOwed) return isReady
-    const logBytes = Math.max(LOG_BYTES_MIN, LOG_BYTES_PER_TABLE_BYTE * table.sizeBytes)
+    const ratio = table.hasColumns ? LOG_BYTES_PER_BROKER_TABLE_BYTE : LOG_BYTES_PER_TABLE_BYTE
+    const logBytes = Math.max(LOG_BYTES_MIN, ratio * table.sizeBytes)
     // Files of dropped units are deleted only when the saved table does not need them.
     const droppedCount = firstUnit - saved.firstUnit
     const isFreeing = droppedCount >= unitsPerFile && droppedCount * UNIT_BYTES >= table.sizeBytes

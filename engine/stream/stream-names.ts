@@ -121,7 +121,7 @@ export class RecordStreams {
   nameStart = 0
   nameEnd = 0
   offset = 0
-  readonly #finder = new PropertyFinder([KEYS, OFFSETS])
+  readonly #finder = new PropertyFinder([KEYS, OFFSETS, PropertyName.LITE_TOPIC])
   readonly #topics = new RepeatedText((bytes, start, end) => bytes.toString('utf8', start, end))
   #recordTopic = ''
   /** Of the record's own keys. Brokers do not escape a `%` in the topic. */
@@ -129,6 +129,11 @@ export class RecordStreams {
   #feedsLightQueues = false
   #keyAt = 0
   #offsetAt = 0
+
+  /** Whether the record was sent to the current stream as a lite topic. */
+  get isLite(): boolean {
+    return this.#finder.has(2) && this.topic !== LIGHT_TOPIC
+  }
 
   /** Begins with a record. @returns false when it names none; otherwise call {@link next} */
   open(bytes: Buffer, view: RecordView): boolean {
