@@ -14,6 +14,7 @@ export type { AllocateStrategy, Division } from './allocation/strategy.ts'
 export type { ConsumerOptions, MessageModel } from './consumer/consumer-options.ts'
 export { LitePullConsumer, type SeekTarget } from './consumer/lite-pull-consumer.ts'
 export type { LitePullConsumerOptions, PollOptions } from './consumer/lite-pull-options.ts'
+export type { LiteOptions } from './consumer/pop-options.ts'
 export { PushConsumer } from './consumer/push-consumer.ts'
 export type {
   ConsumeContext,
@@ -85,6 +86,7 @@ export type {
   SendStatus,
 } from './message/message.ts'
 export type { MessageQueue } from './message/message-queue.ts'
+export type { LiteStart } from './pop/lite-subscription.ts'
 export { Producer } from './producer/producer.ts'
 export type { ProducerOptions } from './producer/producer-options.ts'
 export { createReply, type ReplyMessage, type RequestOptions } from './producer/request-reply.ts'

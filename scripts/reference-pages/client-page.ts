@@ -62,6 +62,7 @@ const SECTIONS: Readonly<Record<string, readonly string[]>> = {
     'SeekTarget',
   ],
   'Simple consumers': ['SimpleConsumer', 'SimpleConsumerOptions', 'ReceiveOptions'],
+  'Lite topics': ['LiteOptions', 'LiteStart'],
   'Messages and results': [
     'Message',
     'SendableMessage',

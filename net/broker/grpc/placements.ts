@@ -11,13 +11,13 @@
 import { performance } from '../../../engine/base/real-timers.ts'
 import type { BrokerQueues, SendPlacement, SendSummary } from '../../grpc/operations.ts'
 import { Code, StatusError } from '../../grpc/protocol/status.ts'
+import { jumpHash } from '../../protocol/jump-hash.ts'
 import type { TopicConfig } from '../../protocol/topic-config.ts'
 import { settledBefore } from '../../remoting/settled-before.ts'
 import { isWritablePermission } from '../topics/permission.ts'
 import { routesGroups } from '../topics/topic-attributes.ts'
 import type { GatewayParts } from './gateway-parts.ts'
 import type { GrpcRoutes, Layout } from './grpc-routes.ts'
-import { jumpHash } from './jump-hash.ts'
 
 /** A layout is renewed in the background after this time. Sends wait for one of twice the age. */
 const VALID_MS = 1000

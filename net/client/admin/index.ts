@@ -61,4 +61,11 @@ export type { OffsetAdmin, OffsetReset, ResetQueue } from './offsets.ts'
 export type { ProducerAdmin } from './producers.ts'
 export type { RateLimitAdmin } from './rate-limits.ts'
 export type { StoredMessage } from './stored-message.ts'
-export type { QueueStatus, TopicAdmin, TopicSettings, TopicStatus } from './topics.ts'
+export type {
+  LiteStatus,
+  LiteTopicLag,
+  QueueStatus,
+  TopicAdmin,
+  TopicSettings,
+  TopicStatus,
+} from './topics.ts'

@@ -1,4 +1,11 @@
+import { liteTopicOf } from '../../../engine/format/light-names.ts'
 import { GroupList, QueryTopicConsumeByWhoRequestHeader } from '../../protocol/connections.ts'
+import {
+  GetLiteGroupInfoHeader,
+  GetParentTopicInfoHeader,
+  LiteGroupInfo,
+  ParentTopicInfo,
+} from '../../protocol/lite-topic.ts'
 import { compareQueues } from '../../protocol/message-queue.ts'
 import {
   DeleteTopicFromNamesrvRequestHeader,
@@ -41,6 +48,25 @@ export interface TopicStatus {
   /** Messages per second. */
   readonly putTps: number
 }
+
+/** The unconsumed messages of one group in one lite topic. */
+export interface LiteTopicLag {
+  readonly liteTopic: string
+  readonly group: string
+  readonly brokerName: string
+  readonly lagCount: number
+  /** Store time of the oldest of them in ms since 1970; 0 when the broker does not tell. */
+  readonly oldestTimestampMs: number
+}
+
+/** The lite topics of a parent on all its brokers. */
+export interface LiteStatus {
+  readonly liteTopicCount: number
+  /** The 100 largest lags, in descending order. */
+  readonly lags: readonly LiteTopicLag[]
+}
+
+const LITE_LAG_COUNT = 100
 
 /** Settings of a topic to create or change. */
 export interface TopicSettings extends Omit<TopicConfig, 'attributes'> {
@@ -106,6 +132,40 @@ export class TopicAdmin {
     )
     const putTps = tables.reduce((sum, { topicPutTps }) => sum + topicPutTps, 0)
     return { queues: queues.sort(compareQueues), putTps }
+  }
+
+  /**
+   * The lite topics under a topic of the type LITE.
+   * @param group whose lags to list. @default all groups that are bound to the topic
+   */
+  async liteStatus(topic: string, group?: string): Promise<LiteStatus> {
+    const extFields = requestFields(GetParentTopicInfoHeader, { topic })
+    const code = RequestCode.GET_PARENT_TOPIC_INFO
+    let liteTopicCount = 0
+    const lists = await inParallel(await brokersOfTopic(this.#calls, topic), async (broker) => {
+      const parent = await this.#calls.brokerBody(broker, code, ParentTopicInfo, { extFields })
+      liteTopicCount += parent.liteTopicCount
+      const groups = parent.groups.filter((name) => name === (group ?? name))
+      return inParallel(groups, (name) => this.#liteLags(broker, name))
+    })
+    const lags = lists.flat(2).sort((left, right) => right.lagCount - left.lagCount)
+    return { liteTopicCount, lags: lags.slice(0, LITE_LAG_COUNT) }
+  }
+
+  async #liteLags(
+    broker: BrokerTarget & { readonly brokerName: string },
+    group: string,
+  ): Promise<LiteTopicLag[]> {
+    const extFields = requestFields(GetLiteGroupInfoHeader, { group, topK: LITE_LAG_COUNT })
+    const code = RequestCode.GET_LITE_GROUP_INFO
+    const info = await this.#calls.brokerBody(broker, code, LiteGroupInfo, { extFields })
+    return info.lagCountTopK.map(({ earliestUnconsumedTimestamp, lagCount, liteTopic }) => ({
+      liteTopic: liteTopicOf(liteTopic)?.liteTopic ?? liteTopic,
+      group,
+      brokerName: broker.brokerName,
+      lagCount,
+      oldestTimestampMs: Math.max(0, earliestUnconsumedTimestamp),
+    }))
   }
 
   /** The settings of all topics of a broker, by name. */

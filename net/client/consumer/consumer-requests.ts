@@ -12,6 +12,7 @@ import {
 } from '../../protocol/consumer-status.ts'
 import { decodeHeader } from '../../protocol/header-table.ts'
 import { decodeBody, encodeBody } from '../../protocol/json-shape.ts'
+import { NotifyUnsubscribeLiteHeader } from '../../protocol/lite-topic.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { ResetOffsetBody, ResetOffsetRequestHeader } from '../../protocol/reset-offset.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
@@ -29,6 +30,8 @@ import {
 export interface RequestedConsumer extends ConsumerState {
   /** Called when a broker says that the members of the group have changed. */
   membersChanged(connection: Connection): void
+  /** Called when a broker says that another member has taken a lite topic. */
+  evicted(liteTopic: string): void
 }
 
 /** Options of {@link ConsumerRequests}. */
@@ -52,6 +55,7 @@ export class ConsumerRequests {
     [RequestCode.GET_CONSUMER_STATUS_FROM_CLIENT, (request) => this.#offsets(request)],
     [RequestCode.GET_CONSUMER_RUNNING_INFO, (request) => this.#runningInfo(request)],
     [RequestCode.CONSUME_MESSAGE_DIRECTLY, (request) => this.#consumeDirectly(request)],
+    [RequestCode.NOTIFY_UNSUBSCRIBE_LITE, (request) => this.#evict(request)],
   ])
 
   constructor(consumer: RequestedConsumer, options: ConsumerRequestsOptions) {
@@ -72,6 +76,12 @@ export class ConsumerRequests {
   #rebalance(request: RemotingCommand, connection: Connection): undefined {
     if (request.extFields.get('consumerGroup') !== this.#group) return
     this.#consumer.membersChanged(connection)
+  }
+
+  /** A one-way request. */
+  #evict({ extFields }: RemotingCommand): undefined {
+    const { consumerGroup, liteTopic } = decodeHeader(NotifyUnsubscribeLiteHeader, extFields)
+    if (consumerGroup === this.#group) this.#consumer.evicted(liteTopic)
   }
 
   async #resetOffsets(request: RemotingCommand): Promise<RemotingCommand> {

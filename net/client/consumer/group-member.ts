@@ -18,8 +18,10 @@ import { PeriodicTask } from '../instance/periodic-task.ts'
 import { QueueOffsets } from '../instance/queue-offsets.ts'
 import { retryWhileAway } from '../instance/retry-while-away.ts'
 import { settledWithin } from '../instance/settled-within.ts'
+import { ClientError } from '../message/client-error.ts'
 import type { MessageQueue } from '../message/message-queue.ts'
-import { unwrapMessage, unwrapQueue } from '../message/namespace.ts'
+import { unwrapMessage, unwrapQueue, wrapNamespace } from '../message/namespace.ts'
+import { LiteSubscription } from '../pop/lite-subscription.ts'
 import { AssignedQueues } from './assigned-queues.ts'
 import { ConsumeStats } from './consume-stats.ts'
 import type { ConsumerConfig } from './consumer-options.ts'
@@ -30,6 +32,7 @@ import {
 } from './consumer-requests.ts'
 import { LocalOffsetStore } from './local-offset-store.ts'
 import type { OffsetStore } from './offset-store.ts'
+import type { LiteConfig } from './pop-options.ts'
 import { PullClient, type PullOptions } from './pull-client.ts'
 import type { PullCounts } from './pull-size.ts'
 import type { QueueBuffer } from './queue-buffer.ts'
@@ -56,6 +59,7 @@ export interface GroupMemberOptions extends ConsumerRequestsOptions {
 
 /** Options for popping. */
 export interface PopOptions {
+  readonly lite: LiteConfig
   readonly isPopped: (topic: string) => boolean
   /** Called with all brokers that have readable queues of a popped topic. */
   readonly assign: (topic: string, brokerNames: ReadonlySet<string>) => void
@@ -98,6 +102,8 @@ export class GroupMember extends Lifecycle implements RequestedConsumer {
   readonly stats = new ConsumeStats(() => performance.now())
   /** Undefined unless queues are consumed in order. */
   readonly locks: QueueLocks | undefined
+  /** Undefined without a `parentTopic`. */
+  readonly lite: LiteSubscription | undefined
   readonly #options: GroupMemberOptions
   readonly #rebalancer: Rebalancer
   readonly #persistTask: PeriodicTask
@@ -119,7 +125,7 @@ export class GroupMember extends Lifecycle implements RequestedConsumer {
         abandonsRequests: true,
         consumers: () => [this.#consumerData()],
         onRouteChange: (topic) => this.#routeChanged(topic),
-        onMasterLost: (brokerName) => this.locks?.doubt(brokerName),
+        onMasterLost: (brokerName) => this.#doubt(brokerName),
         onNewMaster: (brokerName) => this.#continueAt(brokerName),
         onLeft: () => settledWithin(options.pop ? [options.pop.ended()] : [], LAST_POPS_MS),
         handlerOf: (code) => requests.handlerOf(code),
@@ -128,6 +134,7 @@ export class GroupMember extends Lifecycle implements RequestedConsumer {
     this.store = openStore(this.instance, config, (queue) => this.locks?.isHeld(queue) ?? true)
     this.offsets = new QueueOffsets(this.instance)
     this.locks = options.order === undefined ? undefined : this.#openLocks(options.order)
+    this.lite = this.#openLite(options)
     const filters = new FilterHooks(config.filterHooks, config.logger)
     this.queues = new AssignedQueues({
       store: this.store,
@@ -190,6 +197,17 @@ export class GroupMember extends Lifecycle implements RequestedConsumer {
     this.#rebalancer.trigger()
   }
 
+  /** @throws {ClientError} `CLIENT_SUBSCRIPTION_INVALID` without a `parentTopic` */
+  requireLite(): LiteSubscription {
+    if (this.lite !== undefined) return this.lite
+    throw new ClientError('CLIENT_SUBSCRIPTION_INVALID', 'lite topics need the option parentTopic')
+  }
+
+  evicted(liteTopic: string): void {
+    if (this.lite?.evict(liteTopic) !== true) return
+    this.instance.events.emit('onEvicted', this.#options.pop!.lite.onEvicted, liteTopic)
+  }
+
   membersChanged(connection: Connection): void {
     // A new master says so too, since it has no locks yet.
     const address = this.instance.brokers.addressOf(connection)
@@ -206,6 +224,7 @@ export class GroupMember extends Lifecycle implements RequestedConsumer {
     const added = [...filters].map(([topic, filter]) =>
       subscriptionOf(topic, filter, this.#nextVersion()),
     )
+    for (const subscription of added) this.#checkLite(subscription)
     await retryWhileAway(this.#options.config.startTimeoutMs, async () => {
       for (const subscription of added) {
         await this.instance.routes.refresh(subscription.topic)
@@ -234,7 +253,7 @@ export class GroupMember extends Lifecycle implements RequestedConsumer {
   /** Pulls no more messages. Those that were pulled can still be consumed. */
   async stopPulling(): Promise<void> {
     this.queues.stop()
-    await this.#rebalancer.stop()
+    await Promise.all([this.#rebalancer.stop(), this.lite?.close()])
   }
 
   protected override async drain(): Promise<void> {
@@ -248,6 +267,7 @@ export class GroupMember extends Lifecycle implements RequestedConsumer {
 
   protected override async abort(reason: Error): Promise<void> {
     this.queues.close()
+    this.lite?.stop()
     await this.instance.destroy(reason)
     await Promise.all([this.#rebalancer.stop(), this.#persistTask.stop(), this.locks?.stop()])
   }
@@ -292,8 +312,28 @@ export class GroupMember extends Lifecycle implements RequestedConsumer {
 
   /** Locks queues again, and commits: a new master has no locks, and perhaps older offsets. */
   #continueAt(brokerName: string): void {
-    this.locks?.doubt(brokerName)
+    this.#doubt(brokerName)
     this.#persistTask.trigger()
+  }
+
+  /** A master keeps locks and lite subscriptions only in memory. */
+  #doubt(brokerName: string): void {
+    this.locks?.doubt(brokerName)
+    this.lite?.doubt(brokerName)
+  }
+
+  #openLite({ config, pop }: GroupMemberOptions): LiteSubscription | undefined {
+    const topic = wrapNamespace(config.namespace, pop?.lite.parentTopic ?? '')
+    if (topic === '') return undefined
+    return new LiteSubscription({ instance: this.instance, group: config.group, topic })
+  }
+
+  /** The pops of lite topics name no other topic, and no filter. */
+  #checkLite({ subString, topic }: SubscriptionData): void {
+    if (this.lite === undefined || !this.#options.pop!.isPopped(topic)) return
+    if (topic === this.lite.topic && subString === '*') return
+    const why = 'a consumer with a parentTopic takes no other topic or filter: use subscribeLite'
+    throw new ClientError('CLIENT_SUBSCRIPTION_INVALID', why)
   }
 
   #routeChanged(topic: string): void {
@@ -321,7 +361,9 @@ export class GroupMember extends Lifecycle implements RequestedConsumer {
   async #assign(topic: string, queues: readonly MessageQueue[]): Promise<boolean> {
     const { pop } = this.#options
     if (pop?.isPopped(topic) !== true) return this.queues.assignTopic(topic, queues)
-    pop.assign(topic, new Set(queues.map(({ brokerName }) => brokerName)))
+    const brokerNames = new Set(queues.map(({ brokerName }) => brokerName))
+    if (topic === this.lite?.topic) this.lite.assign(brokerNames)
+    pop.assign(topic, brokerNames)
     return true
   }
 }

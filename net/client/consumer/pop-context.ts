@@ -17,6 +17,7 @@ export function popContextOf(member: GroupMember, config: PopConfig, retryMs: nu
     instance,
     group,
     isOrderly: config.consumeMode === 'orderly',
+    lite: member.lite,
     isFromFirst: config.consumeFrom === 'first',
     requests: new Acknowledger(instance, { group, retryMs }),
     stats: member.stats,

@@ -1,9 +1,29 @@
 /** Options that both consumers that pop have. */
 
-import { invalidOption, requireInteger } from '../instance/option-merge.ts'
+import { type Filled, invalidOption, requireInteger } from '../instance/option-merge.ts'
 import type { ConsumerConfig } from './consumer-options.ts'
 
-export interface PopConfig extends ConsumerConfig {
+/** Options of a consumer of lite topics. */
+export interface LiteOptions {
+  /** Consumes lite topics of this topic, each in order, instead of `subscriptions`. The group must
+   *  be bound to it by its attribute `lite.bind.topic`. @default none */
+  readonly parentTopic?: string | undefined
+  /** Lite topics to consume. `subscribeLite` adds more later. A wildcard group gets all of them,
+   *  and names none. @default none */
+  readonly liteTopics?: readonly string[] | undefined
+  /** Called when another member of an exclusive group has taken a lite topic. @default none */
+  readonly onEvicted?: ((liteTopic: string) => void) | undefined
+}
+
+export type LiteConfig = Filled<LiteOptions>
+
+export const LITE_DEFAULTS = Object.freeze({
+  parentTopic: '',
+  liteTopics: [],
+  onEvicted: () => {},
+}) satisfies LiteConfig
+
+export interface PopConfig extends ConsumerConfig, LiteConfig {
   readonly consumeMode: 'concurrently' | 'orderly'
   readonly invisibleMs: number
 }
@@ -24,4 +44,25 @@ export function checkPopConfig(config: PopConfig): void {
   if (typeof consumeFrom !== 'string') {
     throw invalidOption('consumeFrom', consumeFrom, "'first' or 'last' for a consumer that pops")
   }
+}
+
+/**
+ * Adds the options that a `parentTopic` implies.
+ * @throws {ClientError} `CLIENT_OPTION_INVALID` when the given ones contradict them
+ */
+export function withLiteTopics<C extends PopConfig>(config: C, given: object): C {
+  const { liteTopics, parentTopic, subscriptions } = config
+  if (parentTopic === '' && liteTopics.length === 0) return config
+  if (typeof parentTopic !== 'string' || parentTopic === '') {
+    throw invalidOption('parentTopic', parentTopic, 'the topic of the lite topics')
+  }
+  if (Object.keys(subscriptions).length > 0) {
+    throw invalidOption('subscriptions', subscriptions, 'none with a parentTopic')
+  }
+  const implied = { consumeMode: 'orderly', requestMode: 'pop', consumeFrom: 'first' }
+  for (const [name, wanted] of Object.entries(implied)) {
+    const value: unknown = Reflect.get(given, name) ?? wanted
+    if (value !== wanted) throw invalidOption(name, value, `'${wanted}' with a parentTopic`)
+  }
+  return Object.freeze({ ...config, ...implied, subscriptions: { [parentTopic]: '*' } })
 }

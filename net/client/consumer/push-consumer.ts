@@ -5,6 +5,7 @@ import type { ConsumerStats } from '../instance/client-stats.ts'
 import type { MessageQueue } from '../message/message-queue.ts'
 import { unwrapNamespace, unwrapQueue, wrapNamespace } from '../message/namespace.ts'
 import { checkTopic, retryTopicOf } from '../message/resource-name.ts'
+import type { LiteStart } from '../pop/lite-subscription.ts'
 import { warnUnknownOptions } from '../producer/unknown-fields.ts'
 import { consumeDirectly } from './consume-directly.ts'
 import { queueLimitsOf } from './consumer-options.ts'
@@ -144,6 +145,7 @@ export class PushConsumer extends BackgroundLifecycle {
     try {
       await consumer.#member.store.load()
       await consumer.#member.subscribe(filters)
+      await consumer.#member.lite?.begin(config.liteTopics)
     } catch (error) {
       await consumer.close()
       throw error
@@ -181,6 +183,29 @@ export class PushConsumer extends BackgroundLifecycle {
    *  except with retries from the group's retry queue. Calls in progress go on. */
   unsubscribe(topic: string): Promise<void> {
     return this.#member.unsubscribe(wrapNamespace(this.#config.namespace, topic))
+  }
+
+  /** The lite topics that this consumer subscribes to. */
+  get liteTopics(): readonly string[] {
+    return this.#member.lite?.names ?? []
+  }
+
+  /**
+   * Subscribes to more lite topics of the `parentTopic`. They need not exist yet. `from` moves the
+   * whole group in those that are new to this consumer; otherwise it continues at its offset.
+   * @throws {ClientError} `CLIENT_SUBSCRIPTION_INVALID`, `CLIENT_OPTION_INVALID`, and as any
+   *   request, for example over a quota. Then it has subscribed to none of them
+   */
+  async subscribeLite(liteTopics: string | readonly string[], from?: LiteStart): Promise<void> {
+    await this.#member.requireLite().add(liteTopics, from)
+  }
+
+  /**
+   * Unsubscribes from lite topics. No further call of the listener starts for them.
+   * @throws {ClientError} `CLIENT_SUBSCRIPTION_INVALID`, and as any request
+   */
+  async unsubscribeLite(liteTopics: string | readonly string[]): Promise<void> {
+    await this.#member.requireLite().remove(liteTopics)
   }
 
   /** Starts no more pulls and calls of the listener until {@link resume}. Calls in progress go on,
@@ -267,6 +292,7 @@ export class PushConsumer extends BackgroundLifecycle {
 
   #popOptions(): PopOptions {
     return {
+      lite: this.#config,
       isPopped: (topic) => this.#isPopped(topic),
       assign: (topic, brokerNames) => this.#popping?.assign(topic, brokerNames),
       ended: async () => this.#popping?.popsEnded(),

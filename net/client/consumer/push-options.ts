@@ -17,7 +17,7 @@ import {
   TOTAL_BYTES_DEFAULT,
   UNLIMITED,
 } from './consumer-options.ts'
-import { checkPopConfig } from './pop-options.ts'
+import { checkPopConfig, LITE_DEFAULTS, type LiteOptions, withLiteTopics } from './pop-options.ts'
 
 /**
  * Result of a listener. `'success'`: the messages count as consumed. `'later'`: they are delivered
@@ -77,7 +77,7 @@ export type MessageListener = (
 ) => Promise<ConsumeResult>
 
 /** Options of a {@link PushConsumer}. */
-export interface PushConsumerOptions extends ConsumerOptions {
+export interface PushConsumerOptions extends ConsumerOptions, LiteOptions {
   /** Listener that is called for every message. */
   readonly onMessage: MessageListener
   /** Order in which the listener gets messages. @default concurrently */
@@ -134,6 +134,7 @@ export type PushConsumerConfig = Filled<PushConsumerOptions>
 
 export const PUSH_CONSUMER_DEFAULTS = Object.freeze({
   ...CONSUMER_DEFAULTS,
+  ...LITE_DEFAULTS,
   consumeMode: 'concurrently',
   requestMode: 'pull',
   invisibleMs: 30_000,
@@ -195,7 +196,7 @@ export function reconsumeTimesMaxOf(config: PushConsumerConfig): number {
 /** @throws {ClientError} `CLIENT_OPTION_INVALID` */
 export function parsePushConsumerOptions(options: PushConsumerOptions): PushConsumerConfig {
   const defaults = consumerDefaultsFor(options, PUSH_CONSUMER_DEFAULTS)
-  const config = inNamespace(parseClientOptions(options, defaults))
+  const config = withLiteTopics(inNamespace(parseClientOptions(options, defaults)), options)
   checkConsumerConfig(config)
   requirePositive(config, [
     'consumeConcurrency',

@@ -61,6 +61,7 @@ export class PushPopping {
     this.#consumption = consumption
     this.#limits = limits
     this.#context = popContextOf(member, config, config.invisibleMs)
+    if (member.lite !== undefined) member.lite.onRemoved = () => this.#revokeUnwanted()
     this.#renewalTask = new PeriodicTask({
       name: 'renewal of popped messages',
       intervalMs: config.invisibleMs / RENEWAL_CHECKS,
@@ -197,6 +198,12 @@ export class PushPopping {
   #batchOf(queue: MessageQueue): PoppedBatch | undefined {
     const key = queueKey(queue)
     return [...this.#batches].find((batch) => queueKey(batch.queue) === key)
+  }
+
+  #revokeUnwanted(): void {
+    for (const batch of this.#batches) {
+      if (this.#member.lite?.wants(batch.queue.liteTopic) === false) void this.#revoke(batch)
+    }
   }
 
   /** No other member may get the messages of an orderly call in progress. */

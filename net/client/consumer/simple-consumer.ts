@@ -10,6 +10,7 @@ import { ClientError } from '../message/client-error.ts'
 import type { ReceivedMessage } from '../message/message.ts'
 import { queueKey } from '../message/message-queue.ts'
 import { unwrapMessage, wrapNamespace } from '../message/namespace.ts'
+import type { LiteStart } from '../pop/lite-subscription.ts'
 import type { PoppedMessage } from '../pop/pop-source.ts'
 import type { Receipt } from '../pop/receipt.ts'
 import { Receiver } from '../pop/receiver.ts'
@@ -69,6 +70,7 @@ export class SimpleConsumer extends BackgroundLifecycle implements AsyncIterable
         producerGroups: [],
         properties: new Map([['popInvisibleTime', String(config.invisibleMs)]]),
         pop: {
+          lite: config,
           isPopped: () => true,
           assign: (topic, brokerNames) => this.#receiver.assign(topic, brokerNames),
           ended: () => this.#receiving.ended(),
@@ -91,6 +93,7 @@ export class SimpleConsumer extends BackgroundLifecycle implements AsyncIterable
     const consumer = new SimpleConsumer(config)
     try {
       await consumer.#subscribe(Object.entries(config.subscriptions))
+      await consumer.hold.during(async () => consumer.#member.lite?.begin(config.liteTopics))
     } catch (error) {
       await consumer.close()
       throw error
@@ -122,6 +125,29 @@ export class SimpleConsumer extends BackgroundLifecycle implements AsyncIterable
   async unsubscribe(topic: string): Promise<void> {
     const inner = wrapNamespace(this.#config.namespace, topic)
     await this.hold.during(() => this.#member.unsubscribe(inner))
+  }
+
+  /** The lite topics that this consumer subscribes to. */
+  get liteTopics(): readonly string[] {
+    return this.#member.lite?.names ?? []
+  }
+
+  /**
+   * Subscribes to more lite topics of the `parentTopic`. They need not exist yet. `from` moves the
+   * whole group in those that are new to this consumer; otherwise it continues at its offset.
+   * @throws {ClientError} `CLIENT_SUBSCRIPTION_INVALID`, `CLIENT_OPTION_INVALID`, and as any
+   *   request, for example over a quota. Then it has subscribed to none of them
+   */
+  async subscribeLite(liteTopics: string | readonly string[], from?: LiteStart): Promise<void> {
+    await this.hold.during(() => this.#member.requireLite().add(liteTopics, from))
+  }
+
+  /**
+   * Unsubscribes from lite topics. Their received messages can still be acknowledged.
+   * @throws {ClientError} `CLIENT_SUBSCRIPTION_INVALID`, and as any request
+   */
+  async unsubscribeLite(liteTopics: string | readonly string[]): Promise<void> {
+    await this.hold.during(() => this.#member.requireLite().remove(liteTopics))
   }
 
   /**

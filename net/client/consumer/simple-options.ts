@@ -7,12 +7,18 @@ import {
   checkConsumerConfig,
   consumerDefaultsFor,
 } from './consumer-options.ts'
-import { checkPopConfig, type PopConfig } from './pop-options.ts'
+import {
+  checkPopConfig,
+  LITE_DEFAULTS,
+  type LiteOptions,
+  type PopConfig,
+  withLiteTopics,
+} from './pop-options.ts'
 import { CONSUME_MODES, type ConsumeMode } from './push-options.ts'
 import type { Filter } from './subscription.ts'
 
 /** Options of a {@link SimpleConsumer}. */
-export interface SimpleConsumerOptions extends ClientOptions {
+export interface SimpleConsumerOptions extends ClientOptions, LiteOptions {
   /** Name of the consumers that share the messages, at most 120 characters. */
   readonly group: string
   /** Topics to consume, each with a filter. `subscribe` adds more later. @default none */
@@ -54,6 +60,7 @@ export const RECEIVE_TIMEOUT_MS = 5_000
 
 export const SIMPLE_CONSUMER_DEFAULTS = Object.freeze({
   ...CONSUMER_DEFAULTS,
+  ...LITE_DEFAULTS,
   consumeMode: 'concurrently',
   invisibleMs: 30_000,
 }) satisfies Partial<PopConfig>
@@ -61,9 +68,8 @@ export const SIMPLE_CONSUMER_DEFAULTS = Object.freeze({
 /** @throws {ClientError} `CLIENT_OPTION_INVALID` */
 export function parseSimpleConsumerOptions(options: SimpleConsumerOptions): PopConfig {
   const defaults = consumerDefaultsFor(options, SIMPLE_CONSUMER_DEFAULTS)
-  const config = inNamespace(
-    parseClientOptions<SimpleOptionsInFull, typeof defaults>(options, defaults),
-  )
+  const parsed = parseClientOptions<SimpleOptionsInFull, typeof defaults>(options, defaults)
+  const config = withLiteTopics(inNamespace(parsed), options)
   checkConsumerConfig(config)
   checkPopConfig(config)
   if (!CONSUME_MODES.has(config.consumeMode)) throw invalidOption('consumeMode', config.consumeMode)

@@ -8,10 +8,12 @@ export interface MessageQueue {
   readonly brokerName: string
   /** Number of the queue on that broker, from 0. */
   readonly queueId: number
+  /** Only in the messages of a consumer with a `parentTopic`: each lite topic is a queue. */
+  readonly liteTopic?: string | undefined
 }
 
 /** Text that is equal for equal queues only. */
 export function queueKey(queue: MessageQueue): string {
-  // A topic holds no slash and a queue id is a number, so the three parts can be told apart.
-  return `${queue.topic}/${queue.brokerName}/${queue.queueId}`
+  // The first and the last part hold no slash, so the three can be told apart.
+  return `${queue.topic}/${queue.brokerName}/${queue.liteTopic ?? queue.queueId}`
 }

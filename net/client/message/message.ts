@@ -29,6 +29,9 @@ export interface Message {
   /** Number of the queue that the broker puts the message into, from 0; a number too high means the
    *  topic's last queue. Has no effect together with a delay or a sharding key. @default none */
   readonly priority?: number | undefined
+  /** Lite topic under `topic`, which has the type LITE: at most 64 characters of `a-z A-Z 0-9 _ -`.
+   *  It chooses the queue, and cannot be used in a batch. @default none */
+  readonly liteTopic?: string | undefined
 }
 
 /**
@@ -115,6 +118,8 @@ export interface BatchSendResult {
 export interface ReceivedMessage {
   /** Topic that it was sent to, also when it is delivered again from the group's retry topic. */
   readonly topic: string
+  /** Its lite topic, for a consumer with a `parentTopic`. `queueOffset` then counts in that. */
+  readonly liteTopic?: string | undefined
   /** Queue that it was pulled from; one of the retry topic when it is delivered again. */
   readonly queue: MessageQueue
   /** Offset in that queue, in messages. */

@@ -19,7 +19,7 @@ import { readAnswer } from '../instance/remote-failure.ts'
 import { retryWhileAway } from '../instance/retry-while-away.ts'
 import { ClientError } from '../message/client-error.ts'
 import { askMaster, type BrokerTopic } from './master-calls.ts'
-import type { InvisibleChange, ReceiptRequests } from './receipt.ts'
+import type { InvisibleChange, PopHandle, ReceiptRequests } from './receipt.ts'
 
 /** Options of an {@link Acknowledger}. */
 export interface AcknowledgerOptions {
@@ -56,10 +56,11 @@ export class Acknowledger implements ReceiptRequests {
   }
 
   /** @throws {ClientError} as any request */
-  ack(topic: string, info: ExtraInfo): Promise<void> {
+  ack(topic: string, info: PopHandle): Promise<void> {
     const { brokerName, queueOffset, startOffset } = info
     const fits = queueOffset >= startOffset && queueOffset < startOffset + BATCH_SPAN_MAX
-    if (!fits || this.#withoutBatches.has(brokerName)) return this.#ackOne(topic, info)
+    const isSingle = info.liteTopic !== undefined || this.#withoutBatches.has(brokerName)
+    if (!fits || isSingle) return this.#ackOne(topic, info)
     const key = `${topic}/${brokerName}`
     const batch = this.#batches.get(key) ?? this.#openBatch(key, { topic, brokerName })
     if (batch.infos.push(info) === BATCH_COUNT_MAX) this.#batches.delete(key)
@@ -67,7 +68,7 @@ export class Acknowledger implements ReceiptRequests {
   }
 
   /** @throws {ClientError} as any request */
-  async change(topic: string, info: ExtraInfo, change: InvisibleChange): Promise<ExtraInfo> {
+  async change(topic: string, info: PopHandle, change: InvisibleChange): Promise<PopHandle> {
     const { brokerName, queueOffset } = info
     const fields = {
       ...this.#fieldsOf(topic, info),
@@ -113,14 +114,14 @@ export class Acknowledger implements ReceiptRequests {
     }
   }
 
-  async #ackOne(topic: string, info: ExtraInfo): Promise<void> {
+  async #ackOne(topic: string, info: PopHandle): Promise<void> {
     await this.#ask({ topic, brokerName: info.brokerName }, () => {
       const extFields = encodeHeaderFields(AckMessageRequestHeader, this.#fieldsOf(topic, info))
       return createRequest(RequestCode.ACK_MESSAGE, { extFields })
     })
   }
 
-  #fieldsOf(topic: string, info: ExtraInfo): HeaderInput<typeof AckMessageRequestHeader> {
+  #fieldsOf(topic: string, info: PopHandle): HeaderInput<typeof AckMessageRequestHeader> {
     const { group } = this.#options
     return {
       consumerGroup: group,
@@ -128,6 +129,7 @@ export class Acknowledger implements ReceiptRequests {
       queueId: info.queueId,
       offset: info.queueOffset,
       extraInfo: encodeExtraInfo(info),
+      liteTopic: info.liteTopic,
       bname: info.brokerName,
     }
   }

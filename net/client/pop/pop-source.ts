@@ -1,7 +1,9 @@
 import { randomUUID } from 'node:crypto'
 import { AgenaError } from '../../../engine/base/errors.ts'
+import { sleep } from '../../../engine/base/real-timers.ts'
 import { encodeHeaderFields, type HeaderInput } from '../../protocol/header-table.ts'
 import type { SubscriptionData } from '../../protocol/heartbeat.ts'
+import { PopLiteMessageRequestHeader } from '../../protocol/lite-topic.ts'
 import {
   ALL_QUEUES,
   INIT_MODE,
@@ -17,8 +19,9 @@ import { retryPauseMs } from '../instance/retry-while-away.ts'
 import { lacksPackage } from '../message/external-package.ts'
 import { queueKey } from '../message/message-queue.ts'
 import type { PulledMessage } from '../message/pulled-messages.ts'
+import type { LiteSubscription } from './lite-subscription.ts'
 import { askMaster, type BrokerTopic } from './master-calls.ts'
-import { decodePopped } from './popped-records.ts'
+import { decodeLitePopped, decodePopped } from './popped-records.ts'
 import { Receipt, type ReceiptRequests } from './receipt.ts'
 
 /** What all sources of one consumer share. */
@@ -26,6 +29,8 @@ export interface PopContext {
   readonly instance: ClientInstance
   readonly group: string
   readonly isOrderly: boolean
+  /** Given when the consumer pops lite topics. */
+  readonly lite?: LiteSubscription | undefined
   /** Whether a new group starts at the first message of a queue. */
   readonly isFromFirst: boolean
   readonly requests: ReceiptRequests
@@ -62,6 +67,8 @@ export interface PopResult {
 const NOTHING: PopResult = Object.freeze({ messages: [], hasMore: false })
 /** Lets the broker count the wait from the arrival of a request, whatever our clock says. */
 const BORN_ON_ARRIVAL = 0
+/** Lite topics have no notifications, so a consumer that cannot wait in a pop asks this often. */
+const LITE_WATCH_MS = 100
 
 /** Pops from all queues of one topic on one broker. */
 export class PopSource implements BrokerTopic {
@@ -83,24 +90,17 @@ export class PopSource implements BrokerTopic {
     return this.#context.popWith(this.topic, (subscription) => this.#pop(request, subscription))
   }
 
-  async #pop(
-    { countMax, invisibleMs, waitMs }: PopRequest,
-    subscription: SubscriptionData,
-  ): Promise<PopResult> {
-    const { instance, isFromFirst, isOrderly } = this.#context
+  async #pop(asked: PopRequest, subscription: SubscriptionData): Promise<PopResult> {
+    const { instance, isOrderly, lite } = this.#context
+    if (lite !== undefined) await lite.ensureAt(this.brokerName)
     const attemptId = isOrderly ? (this.#lostAttemptId ?? randomUUID()) : undefined
     this.#lostAttemptId = undefined
-    const extFields = encodeHeaderFields(PopMessageRequestHeader, {
-      ...this.#fieldsOf(subscription, waitMs),
-      maxMsgNums: countMax,
-      invisibleTime: invisibleMs,
-      initMode: isFromFirst ? INIT_MODE.FIRST : INIT_MODE.LAST,
-      attemptId,
-    })
+    const request = this.#requestOf(asked, subscription, attemptId)
+    const { waitMs } = asked
     try {
-      const request = createRequest(RequestCode.POP_MESSAGE, { extFields })
       const response = await askMaster(instance, this, request, waitMs).catch((error: unknown) => {
         this.#lostAttemptId ??= attemptId
+        lite?.doubt(this.brokerName)
         throw error
       })
       const isFound = response.code === ResponseCode.SUCCESS
@@ -117,7 +117,11 @@ export class PopSource implements BrokerTopic {
    * @throws {ClientError} as any request
    */
   async waitForMessage(waitMs: number): Promise<void> {
-    const { instance, subscriptionTo } = this.#context
+    const { instance, lite, subscriptionTo } = this.#context
+    if (lite !== undefined) {
+      await lite.ensureAt(this.brokerName)
+      return sleep(Math.min(waitMs, LITE_WATCH_MS), undefined, { ref: false })
+    }
     const fields = this.#fieldsOf(subscriptionTo(this.topic), waitMs)
     const extFields = encodeHeaderFields(NotificationRequestHeader, fields)
     await askMaster(instance, this, createRequest(RequestCode.NOTIFICATION, { extFields }), waitMs)
@@ -151,6 +155,28 @@ export class PopSource implements BrokerTopic {
     }
   }
 
+  #requestOf(
+    { countMax, invisibleMs, waitMs }: PopRequest,
+    subscription: SubscriptionData,
+    attemptId: string | undefined,
+  ): RemotingCommand {
+    const { instance, isFromFirst, lite } = this.#context
+    const fields = {
+      ...this.#fieldsOf(subscription, waitMs),
+      invisibleTime: invisibleMs,
+      attemptId,
+    }
+    if (lite !== undefined) {
+      const header = { ...fields, clientId: instance.clientId, maxMsgNum: countMax }
+      const extFields = encodeHeaderFields(PopLiteMessageRequestHeader, header)
+      return createRequest(RequestCode.POP_LITE_MESSAGE, { extFields })
+    }
+    const initMode = isFromFirst ? INIT_MODE.FIRST : INIT_MODE.LAST
+    const header = { ...fields, maxMsgNums: countMax, initMode }
+    const extFields = encodeHeaderFields(PopMessageRequestHeader, header)
+    return createRequest(RequestCode.POP_MESSAGE, { extFields })
+  }
+
   #fieldsOf(
     subscription: SubscriptionData,
     waitMs: number,
@@ -169,12 +195,14 @@ export class PopSource implements BrokerTopic {
   }
 
   async #resultOf(response: RemotingCommand, subscription: SubscriptionData): Promise<PopResult> {
-    const { group, isWanted, requests } = this.#context
-    const { records, restCount } = await decodePopped(response, this, group)
+    const { group, isWanted, lite, requests } = this.#context
+    const decode = lite === undefined ? decodePopped : decodeLitePopped
+    const { records, restCount } = await decode(response, this, group)
     const messages: PoppedMessage[] = []
     for (const { info, pulled } of records) {
       const receipt = new Receipt(requests, this.topic, info)
-      if (isWanted(pulled, subscription)) messages.push({ pulled, receipt })
+      if (lite?.wants(info.liteTopic) === false) void this.release([{ pulled, receipt }])
+      else if (isWanted(pulled, subscription)) messages.push({ pulled, receipt })
       else void this.settle('ack', receipt.ack())
     }
     return { messages: await this.#readable(messages), hasMore: restCount > 0 }

@@ -1,8 +1,10 @@
 /** Decodes the response to a pop. RocketMQ: `MQClientAPIImpl.processPopResponse`. */
 
+import { lightNameOf } from '../../../engine/format/light-names.ts'
 import { PropertyName } from '../../../engine/format/message-const.ts'
 import { decodeHeader } from '../../protocol/header-table.ts'
-import { decodeExtraInfo, type ExtraInfo } from '../../protocol/pop/extra-info.ts'
+import { PopLiteMessageResponseHeader } from '../../protocol/lite-topic.ts'
+import { decodeExtraInfo } from '../../protocol/pop/extra-info.ts'
 import { decodeOffsetInfo } from '../../protocol/pop/offset-info.ts'
 import { PopMessageResponseHeader } from '../../protocol/pop/pop-headers.ts'
 import { RetryKind, retryKindOf, storedTopicOf } from '../../protocol/pop/retry-topics.ts'
@@ -11,10 +13,11 @@ import { ClientError } from '../message/client-error.ts'
 import type { ReceivedMessage } from '../message/message.ts'
 import { decodeRecords, type PulledMessage } from '../message/pulled-messages.ts'
 import type { BrokerTopic } from './master-calls.ts'
+import type { PopHandle } from './receipt.ts'
 
 export interface PoppedRecord {
   readonly pulled: PulledMessage
-  readonly info: ExtraInfo
+  readonly info: PopHandle
 }
 
 export interface PoppedRecords {
@@ -66,6 +69,51 @@ export async function decodePopped(
     }
   })
   return { records, restCount: header.restNum }
+}
+
+/** The same for lite topics, whose records have their names and offsets. */
+export async function decodeLitePopped(
+  response: RemotingCommand,
+  { brokerName, topic }: BrokerTopic,
+): Promise<PoppedRecords> {
+  const header = decodeHeader(PopLiteMessageResponseHeader, response.extFields)
+  // RocketMQ may put the queue and the offset before a count.
+  const counts = header.orderCountInfo?.split(';').map((one) => Number(one.split(' ').at(-1)))
+  const prefix = lightNameOf(topic, '')
+  const all = await decodeRecords(response.body, brokerName)
+  const records = all.map(({ memoryBytes, compressionFlags, failure, message }, index) => {
+    const listIn = (name: string) => message.properties.get(name)?.split(',') ?? []
+    const keys = listIn(PropertyName.INNER_MULTI_DISPATCH)
+    const at = keys.findIndex((key) => key.startsWith(prefix))
+    const queueOffset = Number(listIn(PropertyName.INNER_MULTI_QUEUE_OFFSET)[at])
+    if (!Number.isSafeInteger(queueOffset)) {
+      const why = `broker ${brokerName} sent a message that is in no lite topic of ${topic}`
+      throw new ClientError('CLIENT_RESPONSE_INVALID', why)
+    }
+    const liteTopic = keys[at]!.slice(prefix.length)
+    const place = { brokerName, queueId: 0, liteTopic }
+    const reconsumeTimes = counts?.[index] || message.reconsumeTimes
+    const received = {
+      ...message,
+      liteTopic,
+      queue: { topic, ...place },
+      queueOffset,
+      reconsumeTimes,
+    }
+    return {
+      pulled: { memoryBytes, compressionFlags, failure, message: received, queueOffset },
+      info: {
+        ...place,
+        startOffset: queueOffset,
+        popTimeMs: header.popTime,
+        invisibleMs: header.invisibleTime,
+        reviveQueueId: header.reviveQid,
+        retryKind: RetryKind.NONE,
+        queueOffset,
+      },
+    }
+  })
+  return { records, restCount: 0 }
 }
 
 /**

@@ -3,11 +3,16 @@ import type { ExtraInfo } from '../../protocol/pop/extra-info.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { ClientError } from '../message/client-error.ts'
 
+/** Identifies one delivery of a message. */
+export interface PopHandle extends ExtraInfo {
+  readonly liteTopic?: string
+}
+
 /** Requests about popped messages, which a {@link Receipt} makes. */
 export interface ReceiptRequests {
-  ack(topic: string, info: ExtraInfo): Promise<void>
+  ack(topic: string, info: PopHandle): Promise<void>
   /** Resolves with the next handle of the message. */
-  change(topic: string, info: ExtraInfo, change: InvisibleChange): Promise<ExtraInfo>
+  change(topic: string, info: PopHandle, change: InvisibleChange): Promise<PopHandle>
 }
 
 export interface InvisibleChange {
@@ -25,14 +30,14 @@ export class Receipt {
   readonly #requests: ReceiptRequests
   /** The topic that was popped, also for a retry. */
   readonly #topic: string
-  #info: ExtraInfo
+  #info: PopHandle
   /** By `performance.now()`. Counted from the response, so the broker's time ends a bit earlier. */
   #visibleAtMs: number
   #isAcked = false
   /** Resolves when the last request has ended; undefined without one in progress. */
   #turn: Promise<void> | undefined
 
-  constructor(requests: ReceiptRequests, topic: string, info: ExtraInfo) {
+  constructor(requests: ReceiptRequests, topic: string, info: PopHandle) {
     this.#requests = requests
     this.#topic = topic
     this.#info = info
@@ -101,8 +106,8 @@ export class Receipt {
   }
 
   #expired(state: string, cause?: unknown): ClientError {
-    const { brokerName, queueId, queueOffset } = this.#info
-    const place = `${this.#topic} ${brokerName}:${queueId} at ${queueOffset}`
+    const { brokerName, liteTopic, queueId, queueOffset } = this.#info
+    const place = `${this.#topic} ${brokerName}:${liteTopic ?? queueId} at ${queueOffset}`
     return new ClientError('CLIENT_RECEIPT_EXPIRED', `the message of ${place} ${state}`, { cause })
   }
 }

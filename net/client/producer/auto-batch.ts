@@ -37,6 +37,7 @@ export class AutoBatch {
   accepts(message: Message, { selector, shardingKey, timeoutMs }: SendOptions): boolean {
     const { autoBatchTotalBytes, compressFromBytes } = this.#pipeline.config
     if (selector !== undefined || shardingKey !== undefined || timeoutMs !== undefined) return false
+    if (message.liteTopic !== undefined) return false
     if (isDelayed(message) || isRetryTopic(message.topic)) return false
     return this.#pendingBytes < autoBatchTotalBytes && message.body.length < compressFromBytes
   }

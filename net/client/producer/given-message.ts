@@ -4,6 +4,7 @@
  */
 
 import { types } from 'node:util'
+import { flawOfLiteTopic } from '../../../engine/format/light-names.ts'
 import { PropertyName, RESERVED_PROPERTY_NAMES } from '../../../engine/format/message-const.ts'
 import { checkedQueue, checkedTimeoutMs } from '../instance/arguments.ts'
 import { describeGiven, entriesOf, isFlag, itemsOf } from '../instance/given-values.ts'
@@ -43,7 +44,7 @@ export function toMessage(given: SendableMessage): Message {
   return { ...message, properties: Object.fromEntries(byName) }
 }
 
-function checkKinds({ body, topic, waitForStore }: SendableMessage): void {
+function checkKinds({ body, liteTopic, topic, waitForStore }: SendableMessage): void {
   if (typeof topic !== 'string')
     throw illegalMessage(`the topic is ${describeGiven(topic)}, not text`)
   if (typeof body !== 'string' && !types.isUint8Array(body)) {
@@ -52,6 +53,12 @@ function checkKinds({ body, topic, waitForStore }: SendableMessage): void {
   if (!isFlag(waitForStore ?? true)) {
     throw illegalMessage(`waitForStore is ${describeGiven(waitForStore)}, neither true nor false`)
   }
+  if (liteTopic === undefined) return
+  if (typeof liteTopic !== 'string') {
+    throw illegalMessage(`the lite topic is ${describeGiven(liteTopic)}, not text`)
+  }
+  const flaw = flawOfLiteTopic(liteTopic)
+  if (flaw !== undefined) throw illegalMessage(flaw)
 }
 
 function listOfKeys(keys: unknown): readonly string[] {

@@ -172,6 +172,7 @@ function batchProperties(entries: readonly BatchEntry[]): Map<string, string> {
 function checkBatch(first: Message, messages: readonly Message[]): void {
   for (const message of messages) {
     if (isDelayed(message)) throw illegalMessage('a batch cannot be delayed')
+    if (message.liteTopic !== undefined) throw illegalMessage('a batch cannot go to a lite topic')
     if (isRetryTopic(message.topic)) throw illegalMessage('a batch cannot go to a retry topic')
     if (message.topic !== first.topic)
       throw illegalMessage('the messages of a batch have different topics')

@@ -39,7 +39,7 @@ const USUAL_VALUE = new RegExp(`^[^\\s\0${PROPERTY_CHARACTER}][^\0${PROPERTY_CHA
 /** All properties of `message`, encoded as in properties-codec.ts. No name occurs twice. */
 export function propertiesOf(message: Message, send: SendProperties): string {
   const { messageId, namespace, shardingKey } = send
-  const { priority, properties, waitForStore } = message
+  const { liteTopic, priority, properties, waitForStore } = message
   const keys = keysOf(message)
   const tags = tagsOf(message)
   const wait = waitForStore === undefined ? 'true' : String(waitForStore ?? true)
@@ -49,6 +49,7 @@ export function propertiesOf(message: Message, send: SendProperties): string {
   if (tags !== '') text += entryAfter(TAGS, tags)
   if (isDelayed(message)) text += entryOf(...deliveryProperty(message))
   if (priority !== undefined) text += priorityEntry(priority)
+  if (liteTopic !== undefined) text += entryOf(PropertyName.LITE_TOPIC, liteTopic)
   // This name is not reserved, and the application's own property wins.
   if (shardingKey !== undefined && properties?.[PropertyName.SHARDING_KEY] === undefined) {
     text += entryOf(PropertyName.SHARDING_KEY, shardingKey)

@@ -2,6 +2,7 @@
 
 import { assert } from '../../../engine/base/assert.ts'
 import { javaHash } from '../../../engine/format/java-hash.ts'
+import { jumpHash } from '../../protocol/jump-hash.ts'
 import { AsyncScope } from '../instance/async-scope.ts'
 import { ClientError } from '../message/client-error.ts'
 import type { Message, QueueSelector, SendOptions } from '../message/message.ts'
@@ -86,7 +87,13 @@ export function choiceOf(
   { queue, selector, shardingKey }: SendOptions,
   namespace: string,
 ): QueueChoice | undefined {
-  if (queue === undefined && selector === undefined && shardingKey === undefined) return undefined
+  const { liteTopic } = message
+  if (queue === undefined && selector === undefined && shardingKey === undefined) {
+    // The choice of RocketMQ's proxy, so that all producers keep a name on one broker.
+    if (liteTopic === undefined) return undefined
+    return (queues) => queues[jumpHash(javaHash(liteTopic), queues.length)]!
+  }
+  if (liteTopic !== undefined) throw invalidChoice('a lite topic chooses its own queue')
   if ([queue, selector, shardingKey].filter((given) => given !== undefined).length > 1) {
     throw invalidChoice('only one of queue, selector and shardingKey can be given')
   }

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { jumpHash } from '../../../net/broker/grpc/jump-hash.ts'
+import { jumpHash } from '../../../net/protocol/jump-hash.ts'
 
 test("buckets are those of Guava's Hashing.consistentHash", () => {
   const keys = [0, 1, -1, 2_147_483_647, -2_147_483_648, 99_162_322, -1_207_110_586]
