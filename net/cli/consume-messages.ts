@@ -1,6 +1,8 @@
 import process from 'node:process'
 import { describeError } from '../../engine/base/errors.ts'
 import { sleep } from '../../engine/base/real-timers.ts'
+import { PropertyName } from '../../engine/format/message-const.ts'
+import { AdminClient } from '../client/admin/index.ts'
 import {
   ClientError,
   type ClientErrorCode,
@@ -8,9 +10,10 @@ import {
   LitePullConsumer,
   type Logger,
   type ReceivedMessage,
+  SimpleConsumer,
 } from '../client/index.ts'
 import { clusterOptions } from './cluster-options.ts'
-import { printMessage } from './print-message.ts'
+import { printLine, printMessage, printRow } from './print-message.ts'
 import { STOP_SIGNALS } from './stop-signals.ts'
 import { WaitNotice } from './wait-notice.ts'
 
@@ -21,6 +24,8 @@ export interface ConsumeArguments {
   readonly group?: string
   readonly from: ConsumeFrom
   readonly tags: string
+  readonly liteTopic?: readonly string[]
+  readonly liteLag?: boolean
   readonly count?: number
   readonly wait?: boolean
   readonly json?: boolean
@@ -28,6 +33,7 @@ export interface ConsumeArguments {
 
 /** Group of a command without `-g`, which never stores an offset. */
 const BROWSING_GROUP = 'agena_cli_looker'
+const ALL = '*'
 const POLL_COUNT_MAX = 32
 const POLL_MS = 1000
 const RETRY_MS = 1000
@@ -46,16 +52,31 @@ export async function consumeMessages(options: ConsumeArguments): Promise<void> 
   if (consumer === undefined) return
   const countMax = options.count ?? Number.POSITIVE_INFINITY
   let printedCount = 0
+  const isPulling = consumer instanceof LitePullConsumer
   while (!stop.signal.aborted && printedCount < countMax) {
     const most = Math.min(POLL_COUNT_MAX, countMax - printedCount)
-    const messages = await consumer.poll({ timeoutMs: POLL_MS, countMax: most })
-    const wanted = options.group === undefined ? messages.filter(tagFilter(options.tags)) : messages
+    const asked = { timeoutMs: POLL_MS, countMax: most }
+    const messages = await (isPulling ? consumer.poll(asked) : consumer.receive(asked))
+    const wanted = options.group === undefined ? messages.filter(filterOf(options)) : messages
     for (const message of wanted) await printMessage(message, options.json === true)
     printedCount += wanted.length
-    notice.afterPoll(consumer, wanted.length)
+    if (isPulling) notice.afterPoll(consumer, wanted.length)
+    else await consumer.ack(messages)
   }
   // The messages of the last poll were printed too, so they count as consumed.
-  if (options.group !== undefined) await consumer.commit()
+  if (isPulling && options.group !== undefined) await consumer.commit()
+}
+
+/** Prints a row for each lite topic and group with a large lag. */
+export async function printLiteLags(options: ConsumeArguments): Promise<void> {
+  await using admin = new AdminClient(clusterOptions(options.namesrv))
+  const { lags, liteTopicCount } = await admin.topics.liteStatus(options.topic, options.group)
+  const rows = lags.length === 0 ? 'none has a lag' : 'name, group and lag of the largest lags'
+  process.stderr.write(`lite topics in ${options.topic}: ${liteTopicCount}; ${rows}\n`)
+  for (const lag of lags) {
+    if (options.json === true) await printLine(JSON.stringify(lag))
+    else await printRow([lag.liteTopic, lag.group, lag.lagCount])
+  }
 }
 
 /** Undefined when a signal arrives first. */
@@ -63,7 +84,7 @@ async function startWhenPossible(
   options: ConsumeArguments,
   notice: WaitNotice,
   signal: AbortSignal,
-): Promise<LitePullConsumer | undefined> {
+): Promise<LitePullConsumer | SimpleConsumer | undefined> {
   while (!signal.aborted) {
     try {
       return await startConsumer(options, notice.logger)
@@ -80,9 +101,24 @@ async function startWhenPossible(
   return undefined
 }
 
-async function startConsumer(options: ConsumeArguments, logger: Logger): Promise<LitePullConsumer> {
+async function startConsumer(
+  options: ConsumeArguments,
+  logger: Logger,
+): Promise<LitePullConsumer | SimpleConsumer> {
   const { topic, group, from, tags } = options
   const cluster = clusterOptions(options.namesrv)
+  if (group !== undefined && options.liteTopic !== undefined) {
+    const liteTopics = options.liteTopic.filter((name) => name !== ALL)
+    const onEvicted = (name: string) => logger.warn(`another member of ${group} has taken ${name}`)
+    return SimpleConsumer.start({
+      ...cluster,
+      group,
+      parentTopic: topic,
+      liteTopics,
+      onEvicted,
+      logger,
+    })
+  }
   if (group !== undefined) {
     const subscriptions = { [topic]: tags }
     return LitePullConsumer.start({ ...cluster, group, subscriptions, consumeFrom: from, logger })
@@ -104,9 +140,14 @@ async function startConsumer(options: ConsumeArguments, logger: Logger): Promise
   return consumer
 }
 
+function filterOf({ liteTopic, tags }: ConsumeArguments): (message: ReceivedMessage) => boolean {
+  if (liteTopic === undefined || liteTopic.includes(ALL)) return tagFilter(tags)
+  return ({ properties }) => liteTopic.includes(properties.get(PropertyName.LITE_TOPIC) ?? '')
+}
+
 /** Returns whether a message has one of the tags in `a || b`; `*` matches all. */
 function tagFilter(expression: string): (message: ReceivedMessage) => boolean {
   const tags = new Set(expression.split('||').map((tag) => tag.trim()))
-  if (tags.has('*')) return () => true
+  if (tags.has(ALL)) return () => true
   return (message) => message.tags !== undefined && tags.has(message.tags)
 }

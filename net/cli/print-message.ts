@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import process from 'node:process'
 import { printableLine, printableLines } from '../../engine/base/printable.ts'
 import { readText } from '../../engine/base/readable-text.ts'
+import { PropertyName } from '../../engine/format/message-const.ts'
 import type { ReceivedMessage } from '../client/index.ts'
 import { messageMembers } from './message-json.ts'
 
@@ -45,6 +46,7 @@ export function receivedMembers(message: ReceivedMessage, more: object = {}): ob
     ...messageMembers({ ...message, queueId }),
     ...more,
     brokerName,
+    liteTopic: message.properties.get(PropertyName.LITE_TOPIC),
     keys,
     ...(isUtf8(body)
       ? { bodyEncoding: 'utf8', body: body.toString('utf8') }

@@ -27,6 +27,7 @@ export interface ProduceArguments {
   readonly delay?: number
   readonly delayLevel?: number
   readonly shardingKey?: string
+  readonly liteTopic?: string
   readonly count?: number
   readonly file?: readonly string[]
   readonly inFlight: number
@@ -95,7 +96,8 @@ class Sending {
   async run(bodies: AsyncGenerator<Outgoing, void, undefined>): Promise<boolean> {
     for (const signal of STOP_SIGNALS) process.once(signal, () => this.#interrupt())
     // The order in a queue is certain only if each send waits for the previous one.
-    const inFlight = this.#options.shardingKey === undefined ? this.#options.inFlight : 1
+    const { liteTopic, shardingKey } = this.#options
+    const inFlight = (shardingKey ?? liteTopic) === undefined ? this.#options.inFlight : 1
     while (!this.#isInterrupted && this.#tally.firstFailure === undefined) {
       const next = await this.#next(bodies)
       if (next === undefined) break
@@ -160,9 +162,10 @@ async function* wholeFiles(paths: readonly string[]): AsyncGenerator<Outgoing, v
 }
 
 function messageOf(options: ProduceArguments, body: Buffer | string): Message {
-  const { topic, tags, keys, property, at, delay, delayLevel } = options
+  const { topic, liteTopic, tags, keys, property, at, delay, delayLevel } = options
   return {
     topic,
+    liteTopic,
     body,
     tags,
     keys: keys?.split(','),

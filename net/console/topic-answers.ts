@@ -34,3 +34,19 @@ export interface TopicQueueRow {
   /** Store time of the last message; 0 without one. */
   readonly lastMessageMs: number
 }
+
+/** The lite topics of a parent. */
+export interface LiteTopics {
+  readonly liteTopicCount: number
+  /** The largest ones, in descending order. */
+  readonly lags: readonly LiteLagRow[]
+}
+
+export interface LiteLagRow {
+  readonly liteTopic: string
+  readonly group: string
+  readonly brokerName: string
+  readonly lagCount: number
+  /** Store time of the oldest unconsumed message; 0 if unknown. */
+  readonly oldestTimestampMs: number
+}

@@ -21,6 +21,8 @@ import { REDIS_MISSING, RedisServer } from '../helpers/redis-server.ts'
 import { rotating } from '../helpers/rotation.ts'
 import { RunningStandalone, SMALL_STORE } from '../helpers/running-standalone.ts'
 import { type TemporaryFolder, temporaryFolder } from '../helpers/temporary-folder.ts'
+import { createLiteGroup } from '../net/broker/lite/lite-member.ts'
+import { createTopic } from '../net/grpc/broker-setup.ts'
 import { ADDRESS, linkPackages, RUNNER, writeCompiled } from './snippet-programs.ts'
 import { blocksIn, type Snippet, snippetsIn } from './snippets.ts'
 
@@ -77,7 +79,7 @@ describe('TypeScript in the manual', () => {
     skip(missing !== '', missing)
     expect(snippet.shown, 'a comment "// → text" shows the output').not.toEqual([])
     const isClient = snippet.code.includes(ADDRESS)
-    await using broker = isClient ? await RunningStandalone.start({ store: STORE }) : undefined
+    await using broker = isClient ? await brokerFor(snippet) : undefined
     await using database = await databaseFor(snippet.code)
     const code = snippet.code.replaceAll(ADDRESS, broker?.server.nameServerAddress ?? '')
     const path = pathOf(snippet, underTsx.has(snippet) ? 'mts' : 'mjs')
@@ -109,6 +111,16 @@ describe('JavaScript in the manual', () => {
     expect(printed).toEqual({ stdout: `${first!.shown.join('\n')}\n`, stderr: '' })
   })
 })
+
+/** With what the snippet's page has created before it. */
+async function brokerFor({ code }: Snippet): Promise<RunningStandalone> {
+  const enableLmq = code.includes('liteTopic')
+  const broker = await RunningStandalone.start({ store: STORE, enableLmq })
+  if (!enableLmq) return broker
+  await createTopic(broker, 'LITE', { topic: 'Chats' })
+  await createLiteGroup(broker, 'Chats', {}, { groupName: 'gateways' })
+  return broker
+}
 
 /** Matches a line in which `…` stands for any text. */
 function linePattern(text: string): unknown {

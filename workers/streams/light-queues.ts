@@ -144,7 +144,7 @@ export class LightQueues implements LightSource {
   /** @returns 0 unless the message is readable */
   async storeTimeAt(name: string, offset: number): Promise<number> {
     const { reads } = this.#store
-    return await reads.run((missing) => {
+    return reads.run((missing) => {
       const listed = this.list(name, offset, 1, missing)
       if (listed === undefined || listed.count === 0) return 0
       const span = reads.spanIn(missing, listed.physicalOffsets[0]!, listed.sizes[0])

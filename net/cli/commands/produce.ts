@@ -18,6 +18,7 @@ Examples:
   agena produce -t Greetings --file - < letter.txt    the whole input as one message
   agena produce -t Greetings --count 1000         "message 1" to "message 1000"
   agena produce -t Greetings --sharding-key 17    all to one queue, in order
+  agena produce -t Chats --lite-topic ann         to a lite topic of Chats
   agena produce -t Greetings --json               prints where each message is stored
 `
 
@@ -47,6 +48,11 @@ export function produceCommand(): Command {
     )
     .option('--delay-level <n>', "or a level of the broker's messageDelayLevel", integerArgument(1))
     .option('--sharding-key <key>', 'send all to the queue of this key, in order')
+    .addOption(
+      new Option('--lite-topic <name>', 'send all to this lite topic, in order').conflicts(
+        'shardingKey',
+      ),
+    )
     .option('--count <n>', 'send this number of test messages instead', integerArgument(1))
     .addOption(
       new Option('--file <path...>', 'send each file as one message instead').conflicts('count'),

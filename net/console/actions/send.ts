@@ -13,6 +13,7 @@ async function send(workspace: Workspace, input: Input): Promise<SentMessage> {
   const message = {
     topic,
     body: input.text('body'),
+    liteTopic: input.optionalText('liteTopic'),
     tags: input.optionalText('tags'),
     keys: input.optionalText('keys')?.trim().split(/\s+/),
   }

@@ -5,6 +5,7 @@ const TYPES = [
   'fifo',
   'delay',
   'transaction',
+  'lite',
   'mixed',
   'priority',
   'unspecified',

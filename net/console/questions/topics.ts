@@ -8,7 +8,7 @@ import { PERMISSION } from '../../protocol/topic-route.ts'
 import type { Questions } from '../api.ts'
 import { notFound } from '../refusals.ts'
 import { t } from '../text/translate.ts'
-import type { TopicDetail, TopicRow } from '../topic-answers.ts'
+import type { LiteTopics, TopicDetail, TopicRow } from '../topic-answers.ts'
 import { byTimeBehind, type ClusterWatch } from '../watch/cluster-watch.ts'
 import { isOfGroup, isSystemTopic } from '../watch/system-names.ts'
 import type { Workspace } from '../workspace.ts'
@@ -19,6 +19,7 @@ const TYPE_DEFAULT = 'NORMAL'
 export const topicQuestions: Questions = {
   '/api/topics': ({ admin, watch }) => topicRows(admin, watch),
   '/api/topics/*': (workspace, { rest }) => topicDetail(workspace, rest),
+  '/api/lite-topics/*': ({ admin }, { rest }): Promise<LiteTopics> => admin.topics.liteStatus(rest),
 }
 
 /** One request a broker brings all topics. */

@@ -14,7 +14,13 @@ export function SendScreen() {
     const data = new FormData(form)
     const word = (name: string): string | undefined => formText(data, name).trim() || undefined
     const body = formText(data, 'body')
-    void run({ topic: word('topic'), tags: word('tags'), keys: word('keys'), body })
+    void run({
+      topic: word('topic'),
+      liteTopic: word('liteTopic'),
+      tags: word('tags'),
+      keys: word('keys'),
+      body,
+    })
   }
   return (
     <>
@@ -39,6 +45,10 @@ export function SendScreen() {
         <label>
           {t('Keys, separated by spaces')}
           <input type="text" name="keys" spellcheck={false} />
+        </label>
+        <label>
+          {t('Lite topic')}
+          <input type="text" name="liteTopic" spellcheck={false} />
         </label>
         <label class="whole">
           {t('Body')}

@@ -1,6 +1,6 @@
 import { counted, shortDuration, wholeNumber } from '../../text/duration.ts'
 import { t } from '../../text/translate.ts'
-import type { TopicDetail, TopicQueueRow } from '../../topic-answers.ts'
+import type { LiteTopics, TopicDetail, TopicQueueRow } from '../../topic-answers.ts'
 import { replaceQuery, useAddress } from '../address.ts'
 import { clock, count, rate } from '../format.ts'
 import { Bar } from '../parts/bar.tsx'
@@ -22,6 +22,12 @@ const QUEUE_COLUMNS: readonly Column[] = [
   { text: t('Min offset'), isNumber: true, isWide: true },
   { text: t('Max offset'), isNumber: true, isWide: true },
   { text: t('Last message'), isNumber: true },
+]
+const LITE_COLUMNS: readonly Column[] = [
+  { text: t('Lite topic') },
+  { text: t('Consumer group') },
+  { text: t('Lag (messages)'), isNumber: true },
+  { text: t('Oldest message'), isNumber: true, isWide: true },
 ]
 
 /** One topic: its groups, its newest messages, its queues. */
@@ -66,6 +72,7 @@ export function TopicScreen({ name }: { readonly name: string }) {
           </tbody>
         </table>
       )}
+      {type === 'LITE' && <LiteLags parent={name} />}
       <h2>{t('Queues')}</h2>
       <Queues queues={queues} />
       <QueueCount topic={value} refresh={refresh} />
@@ -78,6 +85,41 @@ export function TopicScreen({ name }: { readonly name: string }) {
         loss={t('{messages} and all its scheduled messages will be deleted.', { messages })}
         to="/topics"
       />
+    </>
+  )
+}
+
+function LiteLags({ parent }: { readonly parent: string }) {
+  const path = `/api/lite-topics/${encodeURIComponent(parent)}`
+  const { error, value } = useAnswer<LiteTopics>(path, REFRESH_MS)
+  if (value === undefined) return error ? <Failure error={error} /> : null
+  const total = { count: wholeNumber(value.liteTopicCount) }
+  const hasLag = value.lags.length > 0
+  return (
+    <>
+      <h2>{t('Lite topics')}</h2>
+      <p class="faint">
+        {hasLag
+          ? t('{count} in all. These have the largest lag.', total)
+          : t('{count} in all. None has a lag.', total)}
+      </p>
+      {hasLag && (
+        <table class="list">
+          <Head columns={LITE_COLUMNS} />
+          <tbody>
+            {value.lags.map(({ brokerName, group, lagCount, liteTopic, oldestTimestampMs }) => (
+              <tr key={`${brokerName} ${group} ${liteTopic}`}>
+                <th scope="row">{liteTopic}</th>
+                <td>{group}</td>
+                <td class="number">{count(lagCount)}</td>
+                <td class="number wide">
+                  {oldestTimestampMs > 0 ? clock(oldestTimestampMs, true) : '–'}
+                </td>
+              </tr>
+            ))}
+          </tbody>
+        </table>
+      )}
     </>
   )
 }

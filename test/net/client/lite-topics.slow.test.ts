@@ -1,0 +1,79 @@
+/** Goal: the client, the commands and the console handle the lite topics of several brokers. */
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { SimpleConsumer, type SimpleConsumerOptions } from '../../../net/client/index.ts'
+import type { LiteTopics } from '../../../net/console/topic-answers.ts'
+import { BrokerPair } from '../../helpers/broker-pair.ts'
+import { RunningStandalone } from '../../helpers/running-standalone.ts'
+import { LiveView } from '../console/live-view.ts'
+import { consume, type LitePlace, openChats, SOON, testLiteClients } from './lite-scenarios.ts'
+
+let running: RunningStandalone
+let other: BrokerPair
+let place: LitePlace
+
+beforeAll(async () => {
+  running = await RunningStandalone.start({ enableLmq: true })
+  const { brokerAddress, nameServerAddress: nameServer } = running.server
+  other = new BrokerPair(nameServer, ['enableLmq=true'])
+  await other.startMaster()
+  place = { nameServer, brokers: [brokerAddress, other.masterAddress] }
+}, SOON.timeout)
+
+afterAll(async () => {
+  await other[Symbol.asyncDispose]()
+  await running[Symbol.asyncDispose]()
+})
+
+testLiteClients(() => place)
+
+test('bad names and options are rejected with their codes', async () => {
+  await using chats = await openChats(place, ',+lite.sub.client.quota=1')
+  const { options, producer, topic } = chats
+  await using consumer = await SimpleConsumer.start(options)
+  const message = { topic, body: 'x', liteTopic: 'ann' }
+  const start = (more: Partial<SimpleConsumerOptions>) =>
+    SimpleConsumer.start({ ...options, ...more })
+  const calls = {
+    CLIENT_MESSAGE_ILLEGAL: [() => chats.send('a b'), () => producer.sendBatch([message])],
+    CLIENT_OPTION_INVALID: [
+      () => producer.send(message, { shardingKey: 'k' }),
+      () => start({ consumeMode: 'concurrently' }),
+      () => start({ subscriptions: { Other: '*' } }),
+      () => start({ parentTopic: undefined, liteTopics: ['ann'] }),
+      () => consumer.subscribeLite('ann', { tail: -1 }),
+    ],
+    CLIENT_SUBSCRIPTION_INVALID: [
+      () => consumer.subscribeLite('a$b'),
+      () => consumer.subscribe('Other'),
+    ],
+    CLIENT_REQUEST_REFUSED: [
+      () => start({ group: 'unbound' }),
+      () => consumer.subscribeLite(['ann', 'bo']),
+    ],
+  }
+  for (const [code, list] of Object.entries(calls)) {
+    for (const call of list) await expect(call()).rejects.toMatchObject({ code })
+  }
+  expect(consumer.liteTopics).toEqual([])
+})
+
+test('the console lists the lags of all brokers', SOON, async () => {
+  await using chats = await openChats(place, ',+lite.sub.wildcard=true')
+  await chats.send(...'abcdefgh'.split(''), 'c')
+  await using view = await LiveView.open(place.nameServer, 2_000)
+  const { lags, liteTopicCount } = await view.get<LiteTopics>(`/api/lite-topics/${chats.topic}`)
+  expect([liteTopicCount, lags.length]).toEqual([8, 8])
+  expect(new Set(lags.map(({ brokerName }) => brokerName)).size).toBe(2)
+  expect(lags[0]).toMatchObject({ liteTopic: 'c', group: chats.group, lagCount: 2 })
+})
+
+test('a consumer subscribes again before its first pop after a restart', SOON, async () => {
+  await using chats = await openChats({ ...place, brokers: [other.masterAddress] })
+  await using consumer = await SimpleConsumer.start({ ...chats.options, liteTopics: ['ann'] })
+  await chats.send('ann:0')
+  await consume(consumer, 1)
+  await other.stop('master')
+  await other.startMaster()
+  await chats.send('ann:1')
+  expect(await consumer.receive({ timeoutMs: 15_000 })).toMatchObject([{ queueOffset: 1 }])
+})
