@@ -14,6 +14,7 @@ const REQUEST_BYTES_MAX: ReadonlyMap<string, number> = new Map([
   ['Telemetry', Number.POSITIVE_INFINITY],
   ['AckMessage', 4 * MIB],
   ['ReceiveMessage', MIB],
+  ['SyncLiteSubscription', MIB],
 ])
 const OTHER_REQUEST_BYTES_MAX = 64 * KIB
 const NO_ROOM: Status = {

@@ -22,7 +22,12 @@ import type { ConsumerOffsets } from '../offsets/consumer-offsets.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import type { PopRequest, ReadyQueues } from '../pop/pop-operations.ts'
 import type { PopService } from '../pop/pop-service.ts'
-import { boundTopicOf, isWildcardGroup, liteRulesOf } from '../subscriptions/group-attributes.ts'
+import {
+  boundTopicOf,
+  isWildcardGroup,
+  LITE_QUOTA_MAX,
+  liteRulesOf,
+} from '../subscriptions/group-attributes.ts'
 import type { SubscriptionGroups } from '../subscriptions/subscription-groups.ts'
 import type { Topic } from '../topics/topic.ts'
 import { isLiteTopic } from '../topics/topic-attributes.ts'
@@ -60,7 +65,7 @@ export class LiteConsumers implements Capability {
       groups.onChange((names) => this.#onGroupsChange(names)),
       light.listen({
         onReadable: (name, id) => {
-          for (const group of this.groupsUnder(light.streams.topicOf(id))) group.announce(name)
+          for (const group of this.groupsUnder(light.streams.topicOf(id))) group.offer(name)
         },
         onReset: () => {
           for (const group of this.#groups.values()) group.announceAll()
@@ -258,6 +263,8 @@ function namesOf({ action, liteTopicSet, topic }: LiteSubscriptionChange): Set<s
   if (!LITE_ACTIONS.some((one) => one === action)) {
     throw invalid(`the action is none of ${LITE_ACTIONS.join(', ')}`)
   }
+  if (liteTopicSet.length > LITE_QUOTA_MAX)
+    throw overQuota(`a request has at most ${LITE_QUOTA_MAX} lite topics`)
   const names = new Set<string>()
   for (const liteTopic of liteTopicSet) {
     const flaw = flawOfLiteTopic(liteTopic)

@@ -138,21 +138,22 @@ export class LiteGroup {
     for (const name of names) this.#link(client, name)
   }
 
-  /** Puts a name into the sets of its subscribers, if it is ready. */
-  announce(name: string, wakesNow = false): void {
-    const { wildcard } = this
-    const subscribers = wildcard ? NOBODY : this.subscribersOf(name)
+  /** Puts a name into the sets of its subscribers. */
+  offer(name: string): void {
+    if (this.wildcard) return this.wildcard.add(name)
+    const subscribers = this.subscribersOf(name)
     const { length } = subscribers
-    if (!wildcard && length === 0) return
-    if (this.#isReady(name)) {
-      wildcard?.add(name)
-      // The first one that is woken gets the messages.
-      const first = Math.floor(Math.random() * length)
-      for (let at = 0; at < length; at += 1) subscribers[(first + at) % length]!.ready.add(name)
-    }
+    // The first one that is woken gets the messages.
+    const first = Math.floor(Math.random() * length)
+    for (let at = 0; at < length; at += 1) subscribers[(first + at) % length]!.ready.add(name)
+  }
+
+  /** Offers a name if it is ready. Most acknowledgements leave it without messages. */
+  announce(name: string, wakesNow: boolean): void {
+    if (this.#isReady(name)) this.offer(name)
     if (!wakesNow) return
-    wildcard?.wake()
-    for (const { ready } of subscribers) ready.wake()
+    this.wildcard?.wake()
+    for (const { ready } of this.subscribersOf(name)) ready.wake()
   }
 
   /** Lets the next pops look at all names. */

@@ -13,7 +13,8 @@ const INT64_MAX = 2n ** 63n - 1n
 const PRIORITY_FACTOR_MAX = 100n
 const LITE_EVENT_COUNT_MIN = 10n
 const LITE_QUOTA_DEFAULT = 2000
-const INT32_MAX = 0x7fff_ffff
+/** A client repeats all its names in one request, which is handled in one step. */
+export const LITE_QUOTA_MAX = 10_000
 const BROADCAST = 'broadcast'
 const LITE_PARENT = 'lite.bind.topic'
 const LITE_MODEL = 'lite.sub.model'
@@ -66,6 +67,6 @@ export function liteRulesOf({ attributes }: SubscriptionGroupConfig): LiteRules 
     isExclusive: attributes.get(LITE_MODEL) === 'Exclusive',
     resetsAtEviction: attributes.get(LITE_RESET_AT_EVICTION)?.toLowerCase() === 'true',
     resetsAtRemoval: attributes.get(LITE_RESET_AT_REMOVAL)?.toLowerCase() === 'true',
-    quota: quota < 0 ? INT32_MAX : Math.min(quota, INT32_MAX),
+    quota: quota < 0 ? LITE_QUOTA_MAX : Math.min(quota, LITE_QUOTA_MAX),
   }
 }

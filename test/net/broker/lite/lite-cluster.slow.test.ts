@@ -46,18 +46,16 @@ test('offsets, starts and locks outlast a failover', OPTIONS, async () => {
 })
 
 test('a message is delivered only when the replicas have confirmed it', OPTIONS, async () => {
-  await using replicas = await BrokerGroup.start(['enableLmq=true'])
+  await using replicas = await BrokerGroup.start(['enableLmq=true'], { names: ['one', 'two'] })
   const member = (await prepare(replicas))()
   await member.send('bo:0')
   const slave = replicas.slaves[0]!
   const { store } = replicas.broker()
-  // Without a controller, the slave stays in the in-sync set.
-  await replicas.stopController()
+  // The in-sync set may not shrink.
   await replicas.kill(slave)
   const sent = member.client.send(topic, 'ann:0', { liteTopic: 'ann' })
   await expect.poll(() => store.maxQueueOffset('%LMQ%$Chats$ann', 0)).toBe(1)
   await member.subscribe('ann')
-  await replicas.restartController()
   expect(bodiesOf([await member.wokenBy(() => replicas.startBroker(slave))])).toEqual(['ann:0'])
   await sent
 })

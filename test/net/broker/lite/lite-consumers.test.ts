@@ -248,12 +248,21 @@ test('an invalid subscription, or one beyond a quota, adds no name', async () =>
   await broker.server.broker.configure({ liteSubscriptionCountMax: 1 })
   expect(await one.sync('PARTIAL_ADD', ['bo'])).toBe(OVER_QUOTA)
   expect(await one.sync('COMPLETE_ADD', ['ann'])).toBe('OK')
-  await broker.server.broker.configure({ liteSubscriptionCountMax: 1000 })
+  await broker.server.broker.configure({ liteSubscriptionCountMax: 100_000 })
   expect(await one.drain()).toEqual([])
   expect(await connect(newName()).sync('PARTIAL_ADD', ['bo'])).toBe('CONSUMER_GROUP_NOT_FOUND')
   expect(await connect(await createGroup(broker, {})).sync('PARTIAL_ADD', ['bo'])).toBe(
     'BAD_REQUEST',
   )
+})
+
+test('a client can repeat a full quota of the longest names', async () => {
+  const { one } = await prepare({ '+lite.sub.client.quota': '-1' })
+  const names = Array.from({ length: 10_000 }, (_, at) => String(at).padEnd(64, 'x'))
+  await one.send(names.at(-1)!)
+  expect(await one.sync('COMPLETE_ADD', names)).toBe('OK')
+  expect(await one.drain()).toEqual(names.slice(-1))
+  expect(await one.sync('PARTIAL_ADD', ['more'])).toBe('LITE_SUBSCRIPTION_QUOTA_EXCEEDED')
 })
 
 test('a lite consumer gets its quota and one assignment, and needs a bound group', async () => {
