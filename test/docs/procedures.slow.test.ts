@@ -30,6 +30,7 @@ const NOT_RUN = {
   'deployment.md: Docker Compose': 'needs Docker; interop/compose runs the commands of the file',
   'kubernetes.md: Install': 'needs Kubernetes; deploy/pods runs the commands of the chart',
   'kubernetes.md: Rejected upgrades': 'needs Kubernetes',
+  'migration.md: Lite topics and light queues': 'interop/light-store-exchange runs it',
   'migration.md: RocksDB': "has only commands of RocketMQ's distribution",
   ...Object.fromEntries(
     WITH_ROCKETMQ.map((heading) => [`migration.md: ${heading}`, 'interop/migration runs it']),

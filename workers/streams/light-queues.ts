@@ -221,7 +221,9 @@ export class LightQueues implements LightSource {
   #retryFailedRebuild(): void {
     const { failure } = this.streams
     if (failure === undefined || this.#store.status !== 'open') return
-    const retry = () => this.streams.failure === failure && this.streams.settled()
+    const retry = (): void => {
+      if (this.streams.failure === failure) void this.streams.settled()
+    }
     setTimeout(retry, REBUILD_AGAIN_MS).unref()
   }
 

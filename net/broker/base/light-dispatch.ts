@@ -18,9 +18,10 @@ import { PropertyName } from '../../../engine/format/message-const.ts'
 import {
   decodeProperties,
   encodeProperties,
+  NAME_VALUE_CHARACTER,
+  PROPERTY_CHARACTER,
   PROPERTY_SEPARATOR,
   PropertyFinder,
-  propertyToString,
 } from '../../../engine/format/properties-codec.ts'
 import type { RecordSource } from '../../../engine/format/record-encoder.ts'
 import { AppendOutcome } from '../../../engine/log/append-outcome.ts'
@@ -121,7 +122,7 @@ export function removeProperties(source: RecordSource, names: readonly string[])
 
 function addProperty(source: RecordSource, name: string, value: string): void {
   const { properties, propertiesStart, propertiesEnd } = source
-  const entry = propertyToString(name, value)
+  const entry = name + NAME_VALUE_CHARACTER + value + PROPERTY_CHARACTER
   let end = propertiesEnd - propertiesStart
   const bytesMax = end + 1 + entry.length * UTF8_BYTES_MAX
   if (extended.length < bytesMax) extended = Buffer.allocUnsafeSlow(2 * bytesMax)

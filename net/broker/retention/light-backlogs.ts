@@ -26,8 +26,8 @@ import type { GroupQueue } from './lost-messages.ts'
 import { describeHolders, describeUnknownHolders } from './segment-guard.ts'
 
 /** Units, and streams, between which requests have their turn. */
-const SLICE_UNITS = 16_384
-const SLICE_STREAMS = 2_048
+const SLICE_UNITS = 4_096
+const SLICE_STREAMS = 1_024
 /** Groups go on consuming, so the search for a segment is repeated after this time. */
 const VALID_MS = 1_000
 const REMEDY = 'consume them, or delete the group with its offsets'
