@@ -247,7 +247,7 @@ function findTopic(folder: string): DataForm['find'] {
   return (files, root) => listTopics(files, join(root, folder)).map((name) => join(folder, name))[0]
 }
 
-/** A topic may have the prefix of light queues. It is in the table of topics, or a program's own. */
+/** A topic may have the same prefix. It is in the table of topics, or a program's own. */
 export function listLightQueues(files: FileSystem, root: string): string[] {
   const { consumeQueue, config } = storeLayout(root)
   const names = files.list(consumeQueue).filter(isLightName)

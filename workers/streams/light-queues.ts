@@ -28,13 +28,26 @@ import {
   RecordStreams,
 } from '../../engine/stream/stream-names.ts'
 import { CorruptStreamFile } from '../../engine/stream/unit-files.ts'
-import type { LightSource } from '../read/store-reader.ts'
-import type { ThreadedStore } from '../store/threaded-store.ts'
+import type { LightSource, StoreReader } from '../read/store-reader.ts'
+import type { StoreListener } from '../threads/store-listener.ts'
 import type { StoreStreams } from './store-streams.ts'
 
 /** The pause after a failure to rebuild the streams. */
 const REBUILD_AGAIN_MS = 5_000
 const STRUCTURE = { checkCrc: false }
+
+/** The parts of a threaded store that its light queues use. */
+interface Store {
+  readonly status: string
+  readonly log: { readonly writtenOffset: number }
+  readonly reputOffset: number
+  readonly reads: StoreReader
+  readonly building: { readonly isLimited: boolean }
+  readonly deletions: { untilOffsetOf(topic: string): number }
+  useStreams(): StoreStreams
+  listen(listener: StoreListener): unknown
+  wantReput(seenOffset: number): boolean
+}
 
 export interface LightListener {
   /** A light queue has new messages that can be read. Never called within an append. */
@@ -51,7 +64,7 @@ interface Write {
 
 export class LightQueues implements LightSource {
   readonly streams: StoreStreams
-  readonly #store: ThreadedStore
+  readonly #store: Store
   readonly #listeners = new Set<LightListener>()
   /** In the order of the log. */
   readonly #unannounced: Write[] = []
@@ -61,7 +74,7 @@ export class LightQueues implements LightSource {
   readonly #view = createRecordView()
   readonly #topics = new RepeatedText((bytes, start, end) => bytes.toString('utf8', start, end))
 
-  constructor(store: ThreadedStore) {
+  constructor(store: Store) {
     this.#store = store
     this.streams = store.useStreams()
     this.streams.onWritten = (id) => this.#noteWritten(id)
@@ -132,10 +145,11 @@ export class LightQueues implements LightSource {
    */
   offsetIn(name: string, bytes: Buffer, view: RecordView): number {
     const named = this.#named
-    const isNamed = named.open(bytes, view)
-    while (isNamed && named.next(bytes)) {
-      const own = bytes.toString('utf8', named.nameStart, named.nameEnd)
-      if (fullName(named.topic, own) === name) return named.offset
+    if (named.open(bytes, view)) {
+      while (named.next(bytes)) {
+        const own = bytes.toString('utf8', named.nameStart, named.nameEnd)
+        if (fullName(named.topic, own) === name) return named.offset
+      }
     }
     const place = this.#store.reads.describe(view.physicalOffset)
     throw new StoreError('STORE_RECORD_CORRUPT', `the record at ${place} does not name ${name}`)

@@ -88,9 +88,7 @@ export class LossForecast {
       const { lifetimes, light, store } = this.#parts
       const onDisk = light || !store.tier ? await this.#endangeredOffset(isTight) : 0
       const inLight = (await light?.before(onDisk)) ?? []
-      const inLog = await this.#backlogsBefore(
-        (await store.tier?.endangeredOffset(LAST_SHARE)) ?? onDisk,
-      )
+      const inLog = await this.#backlogsBefore(store.tier?.endangeredOffset(LAST_SHARE) ?? onDisk)
       this.#publish([...inLog, ...inLight], await lifetimes.endangered(LAST_SHARE))
     } catch (error) {
       if (this.#parts.store.status !== 'open') return

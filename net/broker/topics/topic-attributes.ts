@@ -112,7 +112,7 @@ export function routesGroups({ attributes }: Pick<TopicConfig, 'attributes'>): b
   return attributes.get(GROUP_ROUTING) === 'server'
 }
 
-/** Turns {@link routesGroups} on for a topic that begins to accept ordered messages: it has none. */
+/** Turns {@link routesGroups} on for a topic that begins to take ordered messages: it has none. */
 export function withGroupRouting(
   attributes: ReadonlyMap<string, string>,
   before?: ReadonlyMap<string, string>,

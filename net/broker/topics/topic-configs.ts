@@ -174,7 +174,7 @@ export class TopicConfigs implements Capability {
   }
 
   /**
-   * Like {@link find}, for consumers. To them, a light queue is a topic with one queue that needs no
+   * Like {@link find}, for consumers. A light queue is a topic with one queue that needs no
    * creation. That of a lite topic needs its parent, and has the parent's permission.
    */
   findForReading(name: string): Topic | undefined {
@@ -218,7 +218,7 @@ export class TopicConfigs implements Capability {
   /** Reserves that folder. @throws {BrokerError} INVALID_PARAMETER with the reason */
   claim(topic: string): void {
     if (this.#isLight(topic)) {
-      const remark = `${topic} cannot be a topic: ${LIGHT_PREFIX} names are light queues (enableLmq)`
+      const remark = `${topic} is no topic: ${LIGHT_PREFIX} names are light queues (enableLmq)`
       throw new BrokerError(ResponseCode.INVALID_PARAMETER, remark)
     }
     claimTopics(this.#names, [topic])

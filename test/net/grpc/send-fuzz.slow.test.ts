@@ -5,7 +5,7 @@
  *
  * `AGENA_FUZZ_MINUTES=60 npm run test:slow -- send-fuzz` goes on with further seeds.
  */
-import { deepStrictEqual, ok } from 'node:assert'
+import { deepStrictEqual, ok, throws } from 'node:assert'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { createRecordSource } from '../../../engine/format/record-encoder.ts'
 import { SendProperties } from '../../../net/broker/send/send-properties.ts'
@@ -78,14 +78,16 @@ test('the scanner takes exactly the lite topics that the reference accepts', () 
     'x'.repeat(64),
     'x'.repeat(65),
   ]
-  for (const liteTopic of names) {
+  const accepted = names.filter((liteTopic) => {
     const systemProperties = { messageId: '01', bornHost: 'host', liteTopic }
     const messages = [{ topic: { name: 'Chats' }, systemProperties, body: Buffer.from('x') }]
     const bytes = Buffer.from(method.resolvedRequestType!.encode({ messages }).finish())
     const scanned = scanSend(bytes, 0, bytes.length, parts, '')
-    if (scanned === undefined) expect(() => referenceOf(bytes, '')).toThrow('lite topic')
+    if (scanned === undefined) throws(() => referenceOf(bytes, ''), /lite topic/)
     else deepStrictEqual({ ...copyOfRequest(scanned), isScanned: false }, referenceOf(bytes, ''))
-  }
+    return scanned !== undefined
+  })
+  expect(accepted).toHaveLength(2 * 26 + 10 + '_-'.length + 1)
 })
 
 function check(random: SeededRandom): 'usual' | 'odd' | 'declined' {

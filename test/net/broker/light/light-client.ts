@@ -1,5 +1,4 @@
 /** Sends to light queues and reads them, with raw requests to a broker of either product. */
-import { expect } from 'vitest'
 import { encodeBatch } from '../../../../engine/format/batch-format.ts'
 import { propertiesToString } from '../../../../engine/format/properties-codec.ts'
 import { messagesIn } from '../../../../engine/format/stored-message.ts'
@@ -47,18 +46,18 @@ export class LightClient extends Subscription {
 
   /** One pull. Each message as `OFFSET:BODY`, with the offset that its properties give. */
   async read(name: string, more: Fields = {}): Promise<string[]> {
-    const { body, extFields, remark } = await this.pull(name, more)
-    expect(extFields.has('nextBeginOffset'), remark).toBe(true)
-    return [...messagesIn(body)].map(({ body, properties }) => {
+    const { body: records, extFields, remark } = await this.pull(name, more)
+    if (!extFields.has('nextBeginOffset')) throw new Error(remark)
+    return [...messagesIn(records)].map(({ body, properties }) => {
       const index = properties.get('INNER_MULTI_DISPATCH')!.split(',').indexOf(name)
-      return `${properties.get('INNER_MULTI_QUEUE_OFFSET')!.split(',')[index]}:${body}`
+      return `${properties.get('INNER_MULTI_QUEUE_OFFSET')!.split(',')[index]}:${body.toString()}`
     })
   }
 
   /** Its minimum and maximum offset. */
-  async range(name: string): Promise<number[]> {
+  range(name: string): Promise<number[]> {
     const codes = [RequestCode.GET_MIN_OFFSET, RequestCode.GET_MAX_OFFSET]
-    return await Promise.all(codes.map((code) => this.offset(code, name)))
+    return Promise.all(codes.map((code) => this.offset(code, name)))
   }
 
   async commit(topic: string, commitOffset: number, consumerGroup = this.group): Promise<void> {

@@ -1,6 +1,6 @@
 /**
- * Goal: every way into the log gives a message the next offsets of its light queues, a rejected send
- * stores nothing, and a light queue reads like a topic with one queue.
+ * Goal: every way into the log gives a message the next offsets of its light queues, a rejected
+ * send stores nothing, and a light queue reads like a topic with one queue.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { messagesIn } from '../../../../engine/format/stored-message.ts'
