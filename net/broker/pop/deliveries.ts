@@ -25,6 +25,8 @@ const ABANDONED = 16
 const ATTEMPT = 64
 
 const BLOCK_ROWS = 64
+/** V8 keeps up to 64 bytes in its heap, which is much cheaper. Many lite topics need no more. */
+const FIRST_ROWS = 2
 const ROWS_MIN = 16
 /** An empty array of up to this many rows is kept for the next messages. */
 const IDLE_ROWS_MAX = 1024
@@ -224,7 +226,10 @@ export class Deliveries {
   #rebuild(): void {
     const old = this.#rows
     const oldEnd = this.#end * ROW_LENGTH
-    const rowCount = Math.max(ROWS_MIN, Math.ceil(this.count * GROWTH))
+    const rowCount = Math.max(
+      old.length === 0 ? FIRST_ROWS : ROWS_MIN,
+      Math.ceil(this.count * GROWTH),
+    )
     this.#rows = new Float64Array(rowCount * ROW_LENGTH)
     this.#blockDueMs = new Float64Array(Math.ceil(rowCount / BLOCK_ROWS)).fill(NEVER)
     let row = 0

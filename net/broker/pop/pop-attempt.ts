@@ -313,16 +313,17 @@ export class PopAttempt implements PopResult, LightAttempt {
    */
   #deliverAll(
     queue: PopQueue,
-    { records, nextOffset }: QueueRead,
+    read: QueueRead,
     before: readonly Delivery[],
     popped: Delivery[],
   ): number {
     const { group, member, topic, retryKind, queueId } = queue
     const { popTimeMs } = this
-    const light = queue.isLight ? this.#parts.store.light : undefined
-    for (const record of records) {
+    for (const record of read.records) {
       readRecord(record, 0, record.length, view, STRUCTURE_ONLY)
-      const queueOffset = light?.offsetIn(topic, record, view) ?? view.queueOffset
+      const queueOffset = queue.isLight
+        ? this.#lightOffsetOf(topic, read, popped.length)
+        : view.queueOffset
       const share = this.#request.shareOf?.(record) ?? 0
       this.#isClosed = share > this.#shareLeft && this.messages.length > 0
       if (this.#isClosed) return queueOffset
@@ -349,7 +350,17 @@ export class PopAttempt implements PopResult, LightAttempt {
       const isOnTrial = queue.isOrderly && delivery.abandonedCount === ABANDONED_COUNT_MAX
       if (isAlone || isOnTrial) return queueOffset + 1
     }
-    return nextOffset
+    return read.nextOffset
+  }
+
+  /** Of the record in `view`. Its properties are read only if the read has skipped messages. */
+  #lightOffsetOf(
+    name: string,
+    { records, startOffset, nextOffset }: QueueRead,
+    at: number,
+  ): number {
+    if (records.length === nextOffset - startOffset) return startOffset + at
+    return this.#parts.store.light!.offsetIn(name, records[at]!, view)
   }
 
   /** The messages that a redelivery does not reach stay visible, and keep their history. */

@@ -32,7 +32,7 @@ const STEP_MS_MIN = 500
 /** At open light queues. Those of a busy broker stay open for tens of seconds. */
 const LOOKS_PER_SECOND = 500
 /** Beyond so many idle light queues, each new one closes others. A queue takes two looks. */
-const IDLE_COUNT_MAX = 16_000
+const IDLE_COUNT_MAX = 12_000
 const LOOKS_PER_QUEUE = 4
 
 export interface PopQueuesParts {
@@ -241,6 +241,19 @@ export class PopQueues implements QueueOwner {
     }
   }
 
+  /**
+   * Closes an idle light queue at once if there is no room for it. So a pass over a million names
+   * leaves short-lived garbage, and displaces no busy name.
+   */
+  closeIfSpare({ isLight, key, queueId }: PopQueue): void {
+    if (isLight && this.#idleCount >= IDLE_COUNT_MAX)
+      this.#parts.offsets.popped.discard(key, queueId)
+  }
+
+  get #idleCount(): number {
+    return this.#light.size - this.active.size
+  }
+
   /** The number of topics in which a group has open queues. */
   topicCountOf(group: string): number {
     return this.#queues.get(group)?.size ?? 0
@@ -313,7 +326,7 @@ export class PopQueues implements QueueOwner {
   #add(name: QueueName, progress: QueueProgress): PopQueue {
     const queue = new PopQueue(name, progress, this, this.#parts.store.isLight(name.topic))
     if (queue.isLight) {
-      if (this.#light.size - this.active.size > IDLE_COUNT_MAX) this.closeIdle(LOOKS_PER_QUEUE)
+      if (this.#idleCount > IDLE_COUNT_MAX) this.closeIdle(LOOKS_PER_QUEUE)
       this.#light.add(queue)
     }
     const { members, popped } = this.#parts.offsets

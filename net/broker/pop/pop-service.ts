@@ -168,6 +168,8 @@ export class PopService implements PopOperations, Capability {
     this.#parts.stats.pops.countAck(queue.group, queue.countedTopic)
     this.#parts.suspects.noteOutcome(queue)
     if (queue.isLocking && queue.inFlightCount === 0) this.#wake(queue)
+    // A pop that was woken may have taken the next messages.
+    if (queue.inFlightCount === 0) this.#parts.queues.closeIfSpare(queue)
     return true
   }
 

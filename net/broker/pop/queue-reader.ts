@@ -25,6 +25,7 @@ type Readers = Map<string, Set<string>>
 export interface QueueRead {
   readonly records: readonly Buffer[]
   readonly totalBytes: number
+  readonly startOffset: number
   readonly nextOffset: number
   /** See `QueueRecords`. */
   readonly hiddenCount: number
@@ -65,7 +66,8 @@ export class QueueReader {
     }
     const { nextBeginOffset: nextOffset, totalBytes, hiddenCount } = result
     if (nextOffset > request.queueOffset) {
-      return { records: recordsIn(copyOf(result.spans)), totalBytes, nextOffset, hiddenCount }
+      const records = recordsIn(copyOf(result.spans))
+      return { records, totalBytes, startOffset: request.queueOffset, nextOffset, hiddenCount }
     }
     // Ask for the event after the read: so no unit built in between is missed.
     if (this.#store.wantReput(reputOffset)) addReader(this.#unbuilt, queue)

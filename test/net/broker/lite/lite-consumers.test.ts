@@ -60,6 +60,14 @@ test('a consumer gets its own names from their first message, with their offsets
   expect(await (await one.subscribe('bo')).drain()).toEqual(['bo:1'])
 })
 
+test('a filter skips messages, and the others keep their offsets', async () => {
+  const { one, topic } = await prepare()
+  await (await one.subscribe('ann')).send('ann:0')
+  await one.client.send(topic, 'ann:1', { liteTopic: 'ann', tag: 'urgent' })
+  const messages = await one.take({ filterExpression: { type: 'TAG', expression: 'urgent' } })
+  expect(messages).toMatchObject([{ systemProperties: { queueOffset: 1 } }])
+})
+
 test('a message in flight holds up only its own name, for all members', async () => {
   const { one, other } = await prepare()
   await one.send('ann:0')
