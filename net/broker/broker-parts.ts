@@ -225,10 +225,7 @@ export class BrokerParts implements Closable {
   }
 
   /** The capabilities of all roles. They own the replicated tables. */
-  #openShared(
-    context: BrokerContext,
-    liteAdmin: LiteAdminParts | undefined,
-  ): readonly Capability[] {
+  #openShared(context: BrokerContext, lite: LiteAdminParts | undefined): readonly Capability[] {
     const { topics, deletions, filters, clients, stats, member, sharing } = context
     const isShard = sharing !== undefined
     const reused = new ReusedOffsets(context)
@@ -277,11 +274,11 @@ export class BrokerParts implements Closable {
       {
         routes: adminRoutes({
           ...context,
-          liteLags: liteAdmin?.liteLags,
+          liteLags: lite?.liteLags,
           runtimeRows: () => this.#all.runtimeRows(),
         }),
       },
-      { routes: liteAdminRoutes(liteAdmin) },
+      { routes: liteAdminRoutes(lite) },
       { routes: engineRoutes(context) },
       reportTier(context.store),
       this.health,

@@ -256,7 +256,7 @@ export function knownGroup(groups: SubscriptionGroups, group: string): Subscript
 
 export function liteDisabled(): BrokerError {
   const remark = 'lite topics need the broker setting enableLmq=true'
-  return new BrokerError(ResponseCode.REQUEST_CODE_NOT_SUPPORTED, remark)
+  return new BrokerError(ResponseCode.ILLEGAL_OPERATION, remark)
 }
 
 function namesOf({ action, liteTopicSet, topic }: LiteSubscriptionChange): Set<string> {

@@ -1,5 +1,6 @@
 /** A lite consumer that makes raw gRPC calls, and the topic and group that it needs. */
-import { expect, onTestFinished } from 'vitest'
+import { deepEqual, equal, match } from 'node:assert/strict'
+import { onTestFinished } from 'vitest'
 import { createGroup } from '../../grpc/broker-setup.ts'
 import {
   bodiesOf,
@@ -43,7 +44,7 @@ export class LiteMember extends Member {
   async send(...bodies: readonly string[]): Promise<void> {
     for (const body of bodies) {
       const { status } = await this.client.send(this.topic, body, { liteTopic: body.split(':')[0] })
-      expect(status).toMatchObject({ code: 'OK' })
+      equal(status.code, 'OK', status.message)
     }
   }
 
@@ -59,7 +60,7 @@ export class LiteMember extends Member {
   }
 
   async subscribe(...names: readonly string[]): Promise<this> {
-    expect(await this.sync('PARTIAL_ADD', names)).toBe('OK')
+    equal(await this.sync('PARTIAL_ADD', names), 'OK')
     return this
   }
 
@@ -70,20 +71,20 @@ export class LiteMember extends Member {
       ...more,
     })
     const [{ status }, ...rest] = await responsesOf(call)
-    expect(status.code, status.message).toMatch(/^(OK|MESSAGE_NOT_FOUND)$/)
+    match(status.code, /^(OK|MESSAGE_NOT_FOUND)$/, status.message)
     return rest.flatMap(({ message }) => message ?? [])
   }
 
   /** Takes and acknowledges what is ready. @returns the bodies */
   async drain(more?: object): Promise<string[]> {
     const messages = await this.take(more)
-    for (const message of messages) expect(await this.ack(message)).toBe('OK')
+    for (const message of messages) equal(await this.ack(message), 'OK')
     return bodiesOf(messages)
   }
 
   /** The message for which `cause` wakes a waiting receive. */
   async wokenBy(cause: () => Promise<unknown>): Promise<Decoded> {
-    expect(await this.take()).toEqual([])
+    deepEqual(bodiesOf(await this.take()), [])
     const [[message]] = await Promise.all([this.receive(1), this.client.roundTrip().then(cause)])
     return message
   }
