@@ -68,8 +68,8 @@ export class LiteLags {
   recent(group: string): Promise<GroupLag> {
     const { light, lite, offsets, store } = this.#parts
     const { log, reads } = store
-    const subscribed = lite()?.totals.subscriptionCount
-    const state = `${reads.startOffset} ${log.writtenOffset} ${offsets.journal.version} ${subscribed}`
+    const count = lite()?.totals.subscriptionCount
+    const state = [reads.startOffset, log.writtenOffset, offsets.journal.version, count].join()
     const known = this.#recent.get(group)
     const nowMs = performance.now()
     if (known && (known.state === state || nowMs < known.untilMs)) return known.lag

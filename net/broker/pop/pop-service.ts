@@ -240,7 +240,7 @@ export class PopService implements PopOperations, Capability {
     return (queue?.nextOffset ?? queues.nextOffsetOf(source)) < store.maxQueueOffset(name, 0)
   }
 
-  /** Ends the deliveries of a group in a light queue, and makes it continue at the nearest offset. */
+  /** Ends the deliveries of a group in a light queue, and moves it to the nearest offset. */
   moveLight(group: string, name: string, offset: number): void {
     const { queues, store } = this.#parts
     const endOffset = store.maxQueueOffset(name, 0)

@@ -87,7 +87,7 @@ export class Redelivery {
     return true
   }
 
-  /** Like {@link deadLetter}, for a message past its last attempt. After a failure, it is due again. */
+  /** Like {@link deadLetter}, after the last attempt. If it fails, the message is due again. */
   giveUp(queue: PopQueue, delivery: Delivery): void {
     this.deadLetter(queue, delivery).catch((error: unknown) => {
       this.#postpone({ queue, delivery }, error)

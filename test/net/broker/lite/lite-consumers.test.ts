@@ -112,7 +112,7 @@ test('a subscription wakes a receive, also after the earlier ones have lapsed', 
   expect(bodiesOf([await one.wokenBy(() => one.sync('COMPLETE_ADD', ['ann']))])).toEqual(['ann:1'])
 })
 
-test('a wildcard group gets the earlier names of its parent only, and subscribes to none', async () => {
+test('a wildcard group gets the earlier names of its parent, and adds none', async () => {
   const { one } = await prepare(WILDCARD)
   await (await prepare()).one.send('foreign:0')
   await one.send('ann:0', 'bo:0')
@@ -220,7 +220,7 @@ test('after its retries, a message becomes a dead letter of the parent', async (
   })
 })
 
-test('a name that was idle keeps its offset, and its acknowledgements can be repeated', async () => {
+test('an idle name keeps its offset, and accepts a repeated acknowledgement', async () => {
   const { one } = await prepare()
   await (await one.subscribe('ann')).send('ann:0')
   const [first] = await one.take()
