@@ -69,6 +69,11 @@ export class LightOffsets implements StreamWatcher {
     return this.#removedGroups
   }
 
+  /** False while the streams are rebuilt. */
+  get isReady(): boolean {
+    return this.#parts.store?.light?.isReady === true
+  }
+
   /** Whether a topic, or a key that begins with it, is a light queue. */
   has(topic: string): boolean {
     return this.#parts.store?.light !== undefined && isLightName(topic)
@@ -154,7 +159,7 @@ export class LightOffsets implements StreamWatcher {
 
   /** The stream of a recent offset, which may have begun since; -1 for none. */
   idOf(recent: RecentOffset): number {
-    if (recent.id >= 0 || this.#parts.store?.light?.isReady !== true) return recent.id
+    if (recent.id >= 0 || !this.isReady) return recent.id
     recent.id = this.#queues.idOf(recent.name)
     const groups = this.#recentById.get(recent.id) ?? new Map<string, RecentOffset>()
     if (recent.id >= 0) this.#recentById.set(recent.id, groups.set(recent.group, recent))

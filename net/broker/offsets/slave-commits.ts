@@ -89,6 +89,8 @@ export class SlaveCommits implements Capability {
   #isAhead({ key, queueId, offset }: Commit): boolean {
     const { offsets } = this.#parts
     const [topic, group] = topicAndGroup(key)
+    // Its consumer commits again.
+    if (offsets.light.has(topic) && !offsets.light.isReady) return false
     return offset > offsets.get(group, topic, queueId) && !offsets.isReset(group, topic, queueId)
   }
 

@@ -63,6 +63,21 @@ describe('released streams', () => {
     expect(disk.sizeBytes(disk.open(streamEndsPath(WORK), 'read'))).toBeLessThan(200)
   })
 
+  it('are rebuilt by a cut before their release, but not by one after it', () => {
+    const { store, streams } = open()
+    const before = store.stageLite(topic, 'ann')
+    store.stageJournal({ kind: 'release', topic, names: ['ann'] })
+    const after = store.stageLite(topic, 'ann')
+    streams.log.commitStaged()
+    const rebuilds = [after, before].map((offset) => {
+      const { units } = streams
+      store.keeper.cut(offset)
+      expect(store.prepare().places(topic, 'ann')).toEqual([after])
+      return streams.units !== units
+    })
+    expect(rebuilds).toEqual([false, true])
+  })
+
   it('are in a snapshot that began before their release', () => {
     const { disk, store, streams, commit } = open()
     const first = store.stageLite(topic, 'ann')
