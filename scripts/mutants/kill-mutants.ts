@@ -121,7 +121,7 @@ export const KILL_MUTANTS: readonly Mutant[] = [
   mutant(
     'offset-table-not-loaded',
     'net/broker/offsets/consumer-offsets.ts',
-    'saved?.offsetTable ?? new Map()',
-    'new Map()',
+    'this.#replace(saved, undefined)',
+    'this.#replace({ ...saved, offsetTable: new Map() }, undefined)',
   ),
 ]

@@ -8,7 +8,8 @@ import { TIME_EXAMPLES, timeOf } from '../time-argument.ts'
 const EXAMPLES = `
 With -g, the members of the group share the messages, and the broker stores the group's offsets;
 --from then applies only to queues without an offset. Without -g, the command gets every message
-from that place on, and no offset is stored. In a lite topic, a new group starts at the first message.
+from that place on, and no offset is stored.
+In a lite topic, a new group starts at the first message.
 
 Examples:
   agena consume -t Greetings                            only new messages
