@@ -133,7 +133,7 @@ export class MovableSocket extends Duplex implements MovedSocket {
     const options = { onread, allowHalfOpen: true, pauseOnCreate: true }
     const local =
       this.#handle === undefined
-        ? new Socket({ ...options, fd: this.#returnedFd })
+        ? new Socket({ ...options, fd: this.#returnedFd } as SocketConstructorOpts)
         : attachHandle(this.#handle, options)
     this.thread = undefined
     this.#handle = undefined
