@@ -117,6 +117,25 @@ test(
 )
 
 test(
+  'a lite topic is created, consumed, inspected and given an expiration',
+  procedure(
+    {
+      places: ['Send and consume', "Agena's client", 'Lag', 'Expiry'].map(
+        (heading) => `lite-topics.md: ${heading}`,
+      ),
+    },
+    async (host, setup, messages, lag, expiry) => {
+      await host.serve('agena standalone --set enableLmq=true')
+      await host.run(setup)
+      expect(await host.run(messages)).toBe('hello')
+      expect(await host.run(lag)).toMatch(/\s0\s+1\s/)
+      await host.run(expiry)
+      expect(await host.run('agena admin getParentTopicInfo -p Chats')).toContain('1440')
+    },
+  ),
+)
+
+test(
   'the console and admin commands show and change a cluster',
   procedure(
     {
