@@ -29,7 +29,7 @@ const KEY_LENGTH_AT = HEAD_BYTES
 const KEY_AT = KEY_LENGTH_AT + I16_BYTES
 const HEAD = 0
 const DELETED = 0
-/** Every thread reads all entries again after a sweep, so it waits until half of them are unused. */
+/** Every thread reads all entries again after a sweep, so it waits until half are unused. */
 const SWEPT_COUNT_MIN = 1024
 /** Address space, not memory. It is enough for millions of queues. */
 const TABLE_BYTES_MAX = 256 * MIB

@@ -10,7 +10,7 @@
  * the stream, and input in the kernel.
  */
 import { closeSync } from 'node:fs'
-import { Socket, type SocketConstructorOpts } from 'node:net'
+import { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
 import {
   clearTimeout,
@@ -94,7 +94,7 @@ export class MovableSocket extends Duplex implements MovedSocket {
   #isClosed = false
   #onClosed: (() => void) | undefined
 
-  /** Takes the connection of `socket`, which is destroyed. {@link enter} or {@link stay} follows. */
+  /** Takes the connection of `socket`, and destroys it. {@link enter} or {@link stay} follows. */
   constructor(socket: Socket, isEncrypted: boolean, receiveBuffer: Buffer) {
     super({ allowHalfOpen: false })
     this.remoteAddress = socket.remoteAddress
@@ -133,7 +133,7 @@ export class MovableSocket extends Duplex implements MovedSocket {
     const options = { onread, allowHalfOpen: true, pauseOnCreate: true }
     const local =
       this.#handle === undefined
-        ? new Socket({ ...options, fd: this.#returnedFd } as SocketConstructorOpts)
+        ? new Socket({ ...options, fd: this.#returnedFd })
         : attachHandle(this.#handle, options)
     this.thread = undefined
     this.#handle = undefined
