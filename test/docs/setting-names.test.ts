@@ -18,7 +18,13 @@ const OTHER_NAMES = {
   ],
   chart: ['etcd.image', 'image.repository', 'mode'],
   placeholders: ['endpointHost', 'external', 'key', 'listener', 'mq.example.com'],
-  groups: ['retryMaxTimes'],
+  groups: [
+    'lite.sub.model',
+    'lite.sub.reset.offset.exclusive',
+    'lite.sub.reset.offset.unsubscribe',
+    'lite.sub.wildcard',
+    'retryMaxTimes',
+  ],
   clients: ['acks', 'clientRebalance'],
   topics: ['cleanup.policy', 'message.group.routing', 'message.type', 'queue.type'],
 }
