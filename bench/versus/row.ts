@@ -5,7 +5,7 @@ import type { SideShape } from './sides/side.ts'
 
 /**
  * A server, or Agena once more: with `--mix fixed`, without the row's feature or its index, or with
- * a fixed number of network threads.
+ * a setting of `networkThreads`.
  */
 export type Contender =
   | ServerName
@@ -14,13 +14,14 @@ export type Contender =
   | 'Agena, index off'
   | 'Agena, no threads'
   | 'Agena, 2 threads'
+  | 'Agena, auto'
   | BacklogControl
 
 /** The same backlog from the page cache, shorter, not at all, or without a broker. */
 type BacklogControl = 'Agena, in memory' | 'Agena, a tenth' | 'Agena, no catch-up' | 'bare reads'
 
 export const BROKERS: readonly Contender[] = ['Agena', 'RocketMQ']
-export const BY_THREADS = ['Agena, no threads', 'Agena, 2 threads'] as const
+export const BY_THREADS = ['Agena, no threads', 'Agena, auto'] as const
 
 /** Titles of the tables. Each has rows with the same durability or kind of work. */
 export const levels = {
@@ -147,7 +148,7 @@ export interface RowDescription {
 /** Row of the comparison. */
 export interface Row
   extends RowDescription,
-    Pick<SideShape, 'protection' | 'copies' | 'hasMetrics' | 'yieldsToLoad'> {
+    Pick<SideShape, 'protection' | 'copies' | 'hasMetrics'> {
   readonly work: Work
   readonly contenders: readonly Contender[]
   /** The shortest run that has this row. */

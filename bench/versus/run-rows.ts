@@ -63,7 +63,7 @@ export async function* runRows(
 
 /** The server of a contender. Controls with another load run on the broker that they control. */
 export function planOf(
-  { level, protection, copies, hasMetrics, yieldsToLoad, store, work }: Row,
+  { level, protection, copies, hasMetrics, store, work }: Row,
   contender: Contender,
 ): ServerPlan {
   if (contender === 'Redis' || contender === 'Kafka') return { name: contender }
@@ -76,12 +76,12 @@ export function planOf(
     ...(contender === 'Agena, index off' && { isIndexed: false }),
     ...(contender === 'Agena, no threads' && { networkThreads: 0 }),
     ...(contender === 'Agena, 2 threads' && { networkThreads: 2 }),
+    ...(contender === 'Agena, auto' && { networkThreads: 'auto' }),
     ...(work.kind === 'grpc' && { hasGrpc: true }),
     ...(work.kind === 'backlog' && { backlogDisk: work.disk, hasGrpc: work.use === 'grpc' }),
     ...(protection && { protection }),
     ...(copies && { copies }),
     ...(hasMetrics === true && { hasMetrics }),
-    ...(yieldsToLoad === true && { yieldsToLoad }),
   }
 }
 

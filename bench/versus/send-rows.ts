@@ -96,22 +96,56 @@ const productionRow = sendRow(
 
 const GRPC_PRODUCERS = { ...AWAITING, connections: 200, isEncrypted: true }
 
-/** Loads of many connections, without network threads and with two. */
+const WITH_FIXED = { contenders: [...BY_THREADS, 'Agena, 2 threads'] } as const
+const PLAIN_AND_TLS = [
+  ['', '', {}],
+  ['-tls', ', TLS', { protection: 'tls' }],
+] as const
+
+/** Without network threads, and as on a large host. Bulk transfers are also forced into threads. */
 export const threadRows: readonly Row[] = [
-  ...[productionRow, producersRow].flatMap((row) => [
-    { ...row, id: `${row.id}-first`, title: `${row.title}, generator first`, yieldsToLoad: true },
-    row,
-  ]),
+  { ...productionRow, title: 'production' },
+  { ...producersRow, title: '256 producers', contenders: BROKERS },
+  sendRow('pipelined', '16 × 16 sends of 128 B', USUAL_SEND, [], WITH_FIXED),
+  createRow(
+    'pulls',
+    'pulls of 32 × 128 B',
+    { kind: 'bench', words: ['consume', '--topic=Pulled', '--pull=32', '--connections=16'] },
+    {
+      ...WITH_FIXED,
+      level: 'read',
+      batch: 32,
+      fill: { words: [...sendWords(USUAL_SEND), '--topic=Pulled'], messageCount: 500_000 },
+    },
+  ),
+  sendRow(
+    'large',
+    '16 sends of 1 MiB',
+    { ...AWAITING, bodyBytes: KIB * KIB, connections: 16 },
+    [],
+    {
+      ...WITH_FIXED,
+      store: 'large',
+    },
+  ),
   createRow(
     'grpc',
-    'gRPC send from 200 producers, TLS',
+    '200 gRPC producers, TLS',
     { kind: 'grpc', call: 'send', ...GRPC_PRODUCERS },
     { size: sizeText(KIB), inFlight: '200' },
   ),
+  ...PLAIN_AND_TLS.flatMap(([id, title, protection]) => {
+    const own = { ...protection, store: 'light' }
+    const shapeOf = (connections: number) => ({ ...AWAITING, connections, rate: 500 })
+    return [
+      sendRow(`light${id}`, `200 light producers${title}`, shapeOf(200), [], own),
+      sendRow(`pair${id}`, `one producer and reader${title}`, shapeOf(1), [], own),
+    ]
+  }),
 ].map((row) => ({
   ...row,
   id: `threads-${row.id}`,
-  contenders: BY_THREADS,
+  contenders: row.contenders === BROKERS ? BY_THREADS : row.contenders,
   run: 'thorough',
   warmUpShare: 1,
 }))

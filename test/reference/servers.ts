@@ -13,7 +13,7 @@ import { ServerProcess } from '../crash/cluster/servers/server-process.ts'
 
 const PORT = 10_911
 const HEALTH_PORT = 5_558
-const LARGE_HOST = new URL('./large-host.js', import.meta.url)
+const LARGE_HOST = new URL('../../bench/large-host.js', import.meta.url)
 /** The unit of the times in /proc/PID/stat. */
 const TICK_US = 10_000
 

@@ -46,7 +46,7 @@ export interface SoakReport {
 }
 
 const PROBE = new URL('./process-probe.js', import.meta.url)
-const LARGE_HOST = new URL('../reference/large-host.js', import.meta.url)
+const LARGE_HOST = new URL('../../bench/large-host.js', import.meta.url)
 const SETTINGS = [
   DELAY_SETTING,
   ...RETENTION_SETTINGS,

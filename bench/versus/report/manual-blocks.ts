@@ -5,8 +5,9 @@ import { pageRatio } from '../../page-ratio.ts'
 import { backlogRows } from '../backlog/backlog-rows.ts'
 import { type MetricName, metricOf } from '../metrics.ts'
 import { figureOf, type RowOutcome, valuesOf } from '../outcome.ts'
-import { BY_THREADS, type Contender } from '../row.ts'
+import { BY_THREADS, type Contender, type Row } from '../row.ts'
 import { SWEEP } from '../rows.ts'
+import { threadRows } from '../send-rows.ts'
 import { formatMachine } from './machine.ts'
 import { chineseRunLine, methodText, runLine } from './method-text.ts'
 import { ownOutcomes, type Results } from './results-file.ts'
@@ -100,13 +101,6 @@ const MAIN_LOADS: Labels = {
   'grpc-send': 'gRPC send 128 B',
   'grpc-receive': 'gRPC receive and ack',
 }
-const THREAD_LOADS: Labels = {
-  'threads-production-first': 'production, generator first',
-  'threads-producers-256-first': '256 producers, generator first',
-  'threads-production': 'production',
-  'threads-producers-256': '256 producers',
-  'threads-grpc': '200 gRPC producers, TLS',
-}
 const LARGE: Labels = { 'large-16k': '16 KiB', 'large-128k': '128 KiB', 'large-1024k': '1 MiB' }
 /** The rows of the READMEs. */
 const HEADLINES = [
@@ -185,19 +179,30 @@ export function manualBlocks(results: Results): Blocks {
 /** The tables of the rows `threads` and `large`, which have a run of their own. */
 export function networkBlocks(results: Results): Blocks {
   const figures = new Figures(results)
-  const lines = Object.entries(THREAD_LOADS).flatMap(([id, label]) =>
-    BY_THREADS.map((side, index): Line => {
-      const of = (...names: MetricName[]): string => figures.of(id, side, ...names)
-      const loopUs = figureOf(figures.row(id), side, 'loopCpuUs')?.median
-      const ceiling = loopUs === undefined ? '' : `${Math.round(1000 / loopUs)} k/s`
-      const loop = [of('loopCpuUs'), index === 0 ? '' : loopShareOf(figures.row(id))]
-      const cpu = [of('cpuUs'), ...loop, of('busiestNetworkCpuUs', 'idlestNetworkCpuUs')]
-      return [id, index === 0 ? label : 'with two threads', of('ratePerSecond'), ...cpu, ceiling]
-    }),
-  )
-  const cpuHead = ['all threads', 'event loop', 'of that without', 'network threads']
+  const isPaced = ({ work }: Row) => work.kind === 'send' && work.shape.rate !== undefined
+  const loaded = threadRows
+    .filter((row) => !isPaced(row))
+    .flatMap(({ contenders, id, title }) =>
+      contenders.map((side, index): Line => {
+        const cells = (['cpuUs', 'loopCpuUs'] as const).flatMap((name) => [
+          figures.of(id, side, name),
+          index === 0 ? '' : shareOf(figures.row(id), side, name),
+        ])
+        const label = index === 0 ? title : side.replace('Agena,', 'with')
+        return [id, label, figures.of(id, side, 'ratePerSecond'), ...cells]
+      }),
+    )
+  const light = threadRows.filter(isPaced).map(({ id, title }): Line => {
+    const cells = BY_THREADS.map((side) => figures.of(id, side, 'p50Us', 'rssAnonBytes'))
+    return [id, title, ...cells, shareOf(figures.row(id), 'Agena, auto', 'p50Us')]
+  })
+  const cpuHead = ['all threads', 'of that without', 'event loop', 'of that without']
   return {
-    threads: figures.table(['1 KiB', 'throughput', ...cpuHead, 'calculated ceiling'], lines),
+    threads: figures.table(['load', 'throughput', ...cpuHead], loaded),
+    'threads, light': figures.table(
+      ['p50, memory', 'no threads', 'auto', 'p50 of that without'],
+      light,
+    ),
     large: againstRocketMq(figures, '16 producers', LARGE),
   }
 }
@@ -250,10 +255,9 @@ export function backlogBlocks(results: Results): Blocks {
   }
 }
 
-/** The event loop's time with threads as a share of that without, and its range over the rounds. */
-function loopShareOf(row: RowOutcome | undefined): string {
-  const [without, withThreads] = BY_THREADS.map((side) => valuesOf(row, side, 'loopCpuUs'))
-  const share = pageRatio(withThreads!, without!)
+/** A figure with threads as a share of that without, and its range over the rounds. */
+function shareOf(row: RowOutcome | undefined, side: Contender, name: MetricName): string {
+  const share = pageRatio(valuesOf(row, side, name), valuesOf(row, 'Agena, no threads', name))
   if (share === undefined) return ''
   return `${share.median.toFixed(2)} (${share.min.toFixed(2)}-${share.max.toFixed(2)})`
 }

@@ -4,8 +4,7 @@ import { AgenaProgram } from '../../agena-program.ts'
 import { groupOf } from './paused-processes.ts'
 import { brokerSettings, type Side, type SideOptions } from './side.ts'
 
-/** An option of Node. Threads inherit the priority. */
-const LOWEST_PRIORITY = '--import=data:text/javascript,(await import("node:os")).setPriority(19)'
+const LARGE_HOST = `--import=${new URL('../../large-host.js', import.meta.url).href}`
 
 /** Starts a name server and a broker of Agena, each in a process of its own. */
 export async function startAgena(options: SideOptions, ownSettings: object = {}): Promise<Side> {
@@ -29,7 +28,7 @@ export async function startAgena(options: SideOptions, ownSettings: object = {})
   // Slaves need a fixed port beside the one for clients.
   const port = options.copies === undefined ? 0 : await freeBrokerPort()
   const place = ['-n', nameServer, '--data', dataDirectory, '--broker-port', String(port)]
-  const nodeOptions = options.yieldsToLoad === true ? [LOWEST_PRIORITY] : []
+  const nodeOptions = networkThreads === 'auto' ? [LARGE_HOST] : []
   const startMs = performance.now()
   const broker = await AgenaProgram.start(
     ['broker', ...place, ...setWords(all)],
@@ -42,7 +41,6 @@ export async function startAgena(options: SideOptions, ownSettings: object = {})
     await AgenaProgram.start(
       [...slave, '--broker-port', '0', ...setWords(protection?.settings)],
       scratch,
-      nodeOptions,
     ),
   ]
   return {

@@ -42,13 +42,8 @@ export interface SideShape {
   readonly copies?: 'async' | 'sync'
   /** Only for Agena. @default false */
   readonly hasMetrics?: boolean
-  /** Only for Agena. @default the broker's */
-  readonly networkThreads?: number
-  /**
-   * Only for Agena: the brokers have the lowest priority. Otherwise their threads interrupt a load
-   * generator on the same cores after single requests, and it becomes the limit. @default false
-   */
-  readonly yieldsToLoad?: boolean
+  /** Only for Agena, which takes `auto` as on 16 cores. @default the broker's */
+  readonly networkThreads?: number | 'auto'
   /** @default none */
   readonly protection?: ProtectionName
 }
