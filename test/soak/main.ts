@@ -1,7 +1,8 @@
 /**
- * Runs the soak test for ten minutes or for MINUTES: `npm run test:soak -- [MINUTES]`. Prints the
- * numbers of messages and the figures of both processes. Ends with exit code 1 when a message is
- * missing, or when a figure grows or is too high. `AGENA_SEED` repeats the random choices of a run.
+ * Runs the soak test, by default for ten minutes: `npm run test:soak -- [MINUTES [SENDS_PER_S]]`.
+ * Prints the numbers of messages and the figures of both processes. Ends with exit code 1 when a
+ * message is missing, or when a figure grows or is too high. `AGENA_SEED` repeats the random
+ * choices of a run.
  */
 import process from 'node:process'
 import { MIB } from '../../engine/base/units.ts'
@@ -16,7 +17,7 @@ const MINUTE_MS = 60_000
 const SAMPLE_COUNT = 120
 const COLUMNS = 15
 
-const [minutes = String(MINUTES)] = process.argv.slice(2)
+const [minutes = String(MINUTES), sendsPerSecond] = process.argv.slice(2)
 const random = new SeededRandom()
 console.log(`${minutes} minutes, AGENA_SEED=${random.seed}`)
 using folder = temporaryFolder('soak')
@@ -26,6 +27,7 @@ console.log(['', ...FIGURE_NAMES].map((name) => name.padStart(COLUMNS)).join('')
 const report = await runSoak({
   durationMs,
   sampleEveryMs: durationMs / SAMPLE_COUNT,
+  sendsPerSecond: sendsPerSecond === undefined ? undefined : Number(sendsPerSecond),
   random,
   folder: folder.path,
   onSample: ({ atMs, broker, clients }) => {

@@ -3,6 +3,7 @@
  * and leave, consumes them and fails for some. A second group polls them, and a third one gets the
  * dead letters.
  */
+import { SECOND_MS } from '../../engine/format/timer-format.ts'
 import {
   LitePullConsumer,
   type Message,
@@ -18,7 +19,6 @@ const STEADY = 'steady'
 const POLLED = 'polled'
 const RETRIES_MAX = 2
 const MEMBERS_MAX = 3
-const SEND_EVERY_MS = 20
 const SENDS_A_STEP = 5
 const CHURN_MS_MIN = 1_000
 const CHURN_MS_MORE = 3_000
@@ -54,7 +54,7 @@ export class MixedTraffic implements SoakLoad {
   }
 
   async start(): Promise<void> {
-    const { broker, random } = this.#place
+    const { broker, random, sendsPerSecond } = this.#place
     const nameServers = [broker.nameServer]
     this.#producer = await Producer.start({
       ...PATIENCE,
@@ -87,7 +87,7 @@ export class MixedTraffic implements SoakLoad {
     )
     this.#sending = new Repeated(
       () => this.#send(),
-      () => SEND_EVERY_MS,
+      () => (SENDS_A_STEP * SECOND_MS) / sendsPerSecond,
     )
     this.#churning = new Repeated(
       () => this.#churn(),

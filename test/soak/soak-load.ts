@@ -9,6 +9,8 @@ export interface SoakPlace {
   readonly random: SeededRandom
   /** Folder for files of clients. */
   readonly folder: string
+  /** Of the mixed traffic, which takes most of the CPU time. The churn has its own pace. */
+  readonly sendsPerSecond: number
 }
 
 /** Load on the broker. */

@@ -16,7 +16,7 @@ import {
   RETENTION_SETTINGS,
   VisitedTopics,
 } from './side-loads.ts'
-import type { SoakLoad } from './soak-load.ts'
+import type { SoakLoad, SoakPlace } from './soak-load.ts'
 
 export type Counts = Readonly<Record<string, number>>
 
@@ -25,6 +25,8 @@ export interface SoakOptions {
   /** Ends the load before its duration. @default never */
   readonly isEnough?: (counts: Counts) => boolean
   readonly sampleEveryMs: number
+  /** See {@link SoakPlace}. @default 250 */
+  readonly sendsPerSecond?: number | undefined
   readonly random: SeededRandom
   readonly folder: string
   readonly onSample?: (sample: BothFigures) => void
@@ -55,6 +57,7 @@ const SETTINGS = [
   'maxHashSlotNum=5000',
   'maxIndexNum=20000',
 ]
+const SENDS_PER_SECOND = 250
 const DRAIN_MS_MAX = 60_000
 const POLL_MS = 10
 const PROBE_MS_MAX = 30_000
@@ -64,7 +67,7 @@ const PROBE_MS_MAX = 30_000
  * broker and of this process, which has the clients.
  */
 export async function runSoak(options: SoakOptions): Promise<SoakReport> {
-  const { folder, random } = options
+  const { folder, random, sendsPerSecond = SENDS_PER_SECOND } = options
   const probePath = join(folder, 'probe.jsonl')
   const data = join(folder, 'data')
   const env = {
@@ -76,7 +79,7 @@ export async function runSoak(options: SoakOptions): Promise<SoakReport> {
   const tls = [`tls.server.certPath=${certPath}`, `tls.server.keyPath=${keyPath}`]
   const broker = await KilledBroker.start(data, [...SETTINGS, ...tls], { env })
   try {
-    const place = { broker, random, folder }
+    const place: SoakPlace = { broker, random, folder, sendsPerSecond }
     const mixed = new MixedTraffic(place)
     const visited = new VisitedTopics(place)
     const churn = new ChurningClients(place, readFileSync(issuer.caPath))
