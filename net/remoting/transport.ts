@@ -26,7 +26,7 @@ export interface InputSource {
 
 export class Transport {
   readonly output = new SharedOutput()
-  /** Each tick reads all of them. */
+  /** Each tick reads all of them. One that is idle may leave, and return when it has input. */
   readonly sources = new Set<InputSource>()
   /** The sockets of the event loop read into it. It is the start of the batch's buffer. */
   readonly receiveBuffer: Buffer

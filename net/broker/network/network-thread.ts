@@ -88,7 +88,7 @@ export class NetworkThread implements SocketThread, InputSource, ThreadLoad {
       const [commandPipe, reportPipe] = [this.#openPipe(), this.#openPipe()]
       const setup: ThreadSetup = { name, ...channels, commandPipe, reportPipe }
       const options = { ...storeThreadOptions(name), workerData: setup }
-      this.#listener = listenTo(reportPipe, host.transport.schedule)
+      this.#listener = listenTo(reportPipe, this.#onWake)
       this.#commands = new ChannelWriter(setup.commands, () => {
         if (!this.hasExited) wake(commandPipe)
       })
@@ -103,7 +103,6 @@ export class NetworkThread implements SocketThread, InputSource, ThreadLoad {
       this.#release()
       throw error
     }
-    host.transport.sources.add(this)
   }
 
   get socketCount(): number {
@@ -167,7 +166,10 @@ export class NetworkThread implements SocketThread, InputSource, ThreadLoad {
 
   endTick(): boolean {
     this.#publish()
-    return !this.#reports.sleep()
+    if (!this.#reports.sleep()) return true
+    // Ticks need not look at a thread without sockets: its next report wakes the event loop.
+    if (this.#sockets.size === 0) this.#host.transport.sources.delete(this)
+    return false
   }
 
   /** To terminate a thread that is loading its code can abort the process. */
@@ -218,6 +220,12 @@ export class NetworkThread implements SocketThread, InputSource, ThreadLoad {
     this.#postedKeys = keys
     this.#postedKeyCount = keys.length
     this.#worker.postMessage(update)
+  }
+
+  readonly #onWake = (): void => {
+    const { transport } = this.#host
+    if (!this.hasExited) transport.sources.add(this)
+    transport.schedule()
   }
 
   readonly #publish = (): void => {
