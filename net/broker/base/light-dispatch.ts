@@ -96,7 +96,12 @@ export function appendDispatched(
   return outcome
 }
 
-function isDispatched(topic: string): boolean {
+/** What {@link nameLightQueues} and {@link appendDispatched} add to a message of a lite topic. */
+export function dispatchText(name: string, offset: number): string {
+  return entryOf(INNER_MULTI_DISPATCH, name) + entryOf(INNER_MULTI_QUEUE_OFFSET, String(offset))
+}
+
+export function isDispatched(topic: string): boolean {
   return feedsLightQueues(topic) && !hasHalfMessages(topic)
 }
 
@@ -122,7 +127,7 @@ export function removeProperties(source: RecordSource, names: readonly string[])
 
 function addProperty(source: RecordSource, name: string, value: string): void {
   const { properties, propertiesStart, propertiesEnd } = source
-  const entry = name + NAME_VALUE_CHARACTER + value + PROPERTY_CHARACTER
+  const entry = entryOf(name, value)
   let end = propertiesEnd - propertiesStart
   const bytesMax = end + 1 + entry.length * UTF8_BYTES_MAX
   if (extended.length < bytesMax) extended = Buffer.allocUnsafeSlow(2 * bytesMax)
@@ -131,4 +136,8 @@ function addProperty(source: RecordSource, name: string, value: string): void {
   source.properties = extended
   source.propertiesStart = 0
   source.propertiesEnd = end + extended.write(entry, end)
+}
+
+function entryOf(name: string, value: string): string {
+  return name + NAME_VALUE_CHARACTER + value + PROPERTY_CHARACTER
 }

@@ -2,6 +2,7 @@
 import {
   flawOfLightName,
   flawOfLiteTopic,
+  lightNameOf,
   liteTopicOf,
 } from '../../../engine/format/light-names.ts'
 import { type RecordSource, recordBytes } from '../../../engine/format/record-encoder.ts'
@@ -14,7 +15,7 @@ import { ResponseCode } from '../../protocol/response-code.ts'
 import type { Peer } from '../../remoting/peer.ts'
 import type { AccessGuard } from '../access/access-guard.ts'
 import { BrokerError } from '../base/broker-error.ts'
-import { nameLightQueues, offsetsBytesMax } from '../base/light-dispatch.ts'
+import { isDispatched, nameLightQueues, offsetsBytesMax } from '../base/light-dispatch.ts'
 import { needToSend } from '../base/permissions.ts'
 import { outcomeError } from '../base/store-failure.ts'
 import { GROWTH_BYTES, newRecordBytesMax } from '../base/stored-again.ts'
@@ -57,8 +58,25 @@ export class LightAdmission {
     }
     const failure = streams.isReady ? streams.obstacle : streams.failure
     if (failure !== undefined) throw failure
-    if (streams.isReady) this.#checkQuota(names)
-    return streams.isReady
+    if (!streams.isReady) return false
+    const excess = this.#beyondQuota(names, 0)
+    if (excess === undefined) return true
+    const { lightQueueCountMax } = this.#parts.config
+    const quota = `${lightQueueCountMax} light queues and lite topics (maxLmqConsumeQueueNum)`
+    throw new BrokerError(ResponseCode.LMQ_QUOTA_EXCEEDED, `${excess} would exceed ${quota}`)
+  }
+
+  /**
+   * The light queue of a lite topic, for a message of usual size. Undefined unless {@link admit}
+   * would accept it at once.
+   * @param unseenCount so many names may be added by records that the log does not have yet
+   */
+  acceptedName(topic: string, liteTopic: string, unseenCount: number): string | undefined {
+    const { streams } = this.#light
+    if (!streams.isReady || streams.obstacle !== undefined) return undefined
+    if (!isDispatched(topic) || flawOfLiteTopic(liteTopic) !== undefined) return undefined
+    const name = lightNameOf(topic, liteTopic)
+    return this.#beyondQuota([name], unseenCount) === undefined ? name : undefined
   }
 
   #namesOfBatch({ form, source }: Send, topic: string): readonly string[] {
@@ -83,14 +101,14 @@ export class LightAdmission {
     throw outcomeError(AppendOutcome.SEGMENT_TOO_SMALL, store)
   }
 
-  #checkQuota(names: readonly string[]): void {
+  /** @returns a new name for which there is no room */
+  #beyondQuota(names: readonly string[], unseenCount: number): string | undefined {
     const { enableLmqQuota, lightQueueCountMax } = this.#parts.config
-    const light = this.#light
-    if (!enableLmqQuota || light.count + names.length <= lightQueueCountMax) return
-    const added = names.filter((name) => light.idOf(name) < 0)
-    if (added.length === 0 || light.count + added.length <= lightQueueCountMax) return
-    const quota = `${lightQueueCountMax} light queues and lite topics (maxLmqConsumeQueueNum)`
-    throw new BrokerError(ResponseCode.LMQ_QUOTA_EXCEEDED, `${added.at(-1)} would exceed ${quota}`)
+    if (!enableLmqQuota) return undefined
+    const roomCount = lightQueueCountMax - this.#light.count - unseenCount
+    if (names.length <= roomCount) return undefined
+    const added = names.filter((name) => this.#light.idOf(name) < 0)
+    return added.length <= roomCount ? undefined : added.at(-1)
   }
 }
 

@@ -58,6 +58,8 @@ export class SendOperation {
   readonly admission: SendAdmission
   readonly waits: SendWaits
   readonly throttle: SendThrottle
+  /** Undefined without `enableLmq`. */
+  readonly light: LightAdmission | undefined
   /** Stored sends since the start, see {@link Send.isScanned}. A batch is one. */
   scannedCount = 0
   decodedCount = 0
@@ -65,7 +67,6 @@ export class SendOperation {
   readonly stamp: string
   readonly #parts: SendOperationParts
   readonly #stampBytes: Buffer
-  readonly #light: LightAdmission | undefined
   #stamped: Buffer | undefined
 
   constructor(parts: SendOperationParts) {
@@ -74,7 +75,7 @@ export class SendOperation {
     this.throttle = parts.throttle
     this.stamp = stampOf(parts.config)
     this.#parts = parts
-    this.#light = parts.store.light && new LightAdmission(parts, parts.store.light)
+    this.light = parts.store.light && new LightAdmission(parts, parts.store.light)
     this.#stampBytes = Buffer.from(this.stamp)
   }
 
@@ -116,7 +117,7 @@ export class SendOperation {
     source.sysFlag |= target.sysFlag
     source.bornHost = bornHost
     source.storeHost = storeHost
-    if (this.#light?.admit(send, target.name, peer) === false) return 'streams'
+    if (this.light?.admit(send, target.name, peer) === false) return 'streams'
     const isSingle = send.form === 'single'
     const place =
       (isSingle ? this.#redirect(send, target) : undefined) ?? target.place(send.queueId)

@@ -115,11 +115,12 @@ export const PROPERTY_STAMP = 11
 export const PROPERTY_REDIRECTED = 12
 /** Any that only the slow path handles. */
 export const PROPERTY_UNUSUAL = 13
+export const PROPERTY_LITE_TOPIC = 14
 
 /** Longer unique keys and constant texts are left to the slow path. */
 export const KEY_BYTES_MAX = 256
 export const CONSTANTS_BYTES_MAX = 2048
-/** Upper bound of what hooks add to a record, and of a response with one message id. */
+/** Upper bound of what hooks or a lite topic add to a record, and of a response with one id. */
 export const ADDED_BYTES_MAX = 1024
 export const RESPONSE_BYTES_MAX = 6144
 /** Room for the host of a connection. */

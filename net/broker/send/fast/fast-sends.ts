@@ -34,6 +34,7 @@ import type { SendAdmission } from '../send-admission.ts'
 import { CODE } from './fast-code.ts'
 import { fastFramesEnd } from './fast-frames.ts'
 import { FastLimits } from './fast-limits.ts'
+import { FastLite, type FastLiteParts } from './fast-lite.ts'
 import * as Fast from './fast-memory.ts'
 import { FastQueues } from './fast-queues.ts'
 import { fastTexts, PROPERTY_NAMES } from './fast-texts.ts'
@@ -49,7 +50,7 @@ export interface FastHooks {
   readonly takeEnd: (end: ScannedEnd, connection: Connection) => boolean
 }
 
-export interface FastSendsParts {
+export interface FastSendsParts extends FastLiteParts {
   readonly config: BrokerConfig
   readonly log: CommitLog
   /** The broker's address as records store it. */
@@ -75,6 +76,7 @@ export class FastSends {
   readonly #code: Readonly<Record<'beginCall' | 'endCall' | 'place' | 'takeRequests', Call>>
   readonly #queues: FastQueues
   readonly #limits: FastLimits
+  readonly #lite: FastLite
   readonly #room: StagingRoom = { start: 0, end: 0, physicalOffset: 0, storeTimestampMs: 0 }
   readonly #put: FastPut
   /** Of the call in progress. */
@@ -96,6 +98,7 @@ export class FastSends {
     this.#state = new DataView(memory.view.buffer, this.#stateAt, Fast.STATE_BYTES)
     this.#queues = new FastQueues(memory, this.#stateAt)
     this.#limits = new FastLimits(memory, this.#stateAt)
+    this.#lite = new FastLite(parts, memory)
     this.#put = {
       queueId: 0,
       queueOffset: 0,
@@ -114,6 +117,8 @@ export class FastSends {
       scanRequest: scanner.scanRequest,
       checkRequests: frameGuard?.checkRequests ?? (() => 0),
       endTransaction: end.reader(() => hooks.takeEnd(end, this.#connection!)),
+      writeLiteProperties: this.#lite.writeLiteProperties,
+      commitLite: this.#lite.commitLite,
     }
     this.#code = memory.load(CODE, { others })
     const isGuarded = Number(frameGuard !== undefined)
@@ -157,6 +162,7 @@ export class FastSends {
     log.renewTimestamp()
     if (!log.findRoom(this.#room)) return false
     frameGuard?.begin()
+    this.#lite.beginCall()
     this.#setArguments(mayWait)
     this.#code.beginCall()
     return true

@@ -11,7 +11,6 @@ import {
 } from '../../../protocol/system-topics.ts'
 import { encodeFrame } from '../../../remoting/command-codec.ts'
 import { createResponse, type SerializeType } from '../../../remoting/remoting-command.ts'
-import { LIGHT_PROPERTIES } from '../../base/light-dispatch.ts'
 import { MOVED_FROM } from '../../timer/timed-record.ts'
 import { type PropertyStamp, REMOVED_NAMES, stampOf } from '../send-properties.ts'
 import { sendResponseFields } from '../send-response.ts'
@@ -42,7 +41,9 @@ export const PROPERTY_NAMES: ReadonlyMap<string, number> = new Map([
   [PropertyName.TIMER_ROLL_TIMES, Fast.PROPERTY_REDIRECTED],
   [MOVED_FROM, Fast.PROPERTY_REDIRECTED],
   [PropertyName.INNER_NUM, Fast.PROPERTY_UNUSUAL],
-  ...LIGHT_PROPERTIES.map((name): [string, number] => [name, Fast.PROPERTY_UNUSUAL]),
+  [PropertyName.INNER_MULTI_DISPATCH, Fast.PROPERTY_UNUSUAL],
+  [PropertyName.INNER_MULTI_QUEUE_OFFSET, Fast.PROPERTY_UNUSUAL],
+  [PropertyName.LITE_TOPIC, Fast.PROPERTY_LITE_TOPIC],
 ])
 
 /** Stands for each value of a response. */

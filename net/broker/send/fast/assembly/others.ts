@@ -1,4 +1,4 @@
-/** Imported from `RequestScanner`, `FrameGuard` and `FastSends`. */
+/** Imported from `RequestScanner`, `FrameGuard`, `FastLite` and `FastSends`. */
 
 export declare function scanRequest(at: usize, end: usize, request: usize): bool
 
@@ -21,3 +21,15 @@ export declare function endTransaction(
   user: usize,
   userLength: usize,
 ): bool
+
+/** @returns the end of the properties that it has added at `to`; 0 for the slow path */
+export declare function writeLiteProperties(
+  to: usize,
+  topic: usize,
+  topicLength: usize,
+  name: usize,
+  nameLength: usize,
+): usize
+
+/** The message that got the last of those properties is stored. */
+export declare function commitLite(): void

@@ -32,6 +32,7 @@ import {
   CALL_RECORD_LIMIT,
   HOOK_DELAY,
   HOOK_NONE,
+  PROPERTY_LITE_TOPIC,
   PROPERTY_UNUSUAL,
   STOP_FULL,
   TEXT_HOOK_TOPICS,
@@ -39,7 +40,8 @@ import {
 } from '../fast-memory.ts'
 import { endProperty, hook, writeHookProperties } from './hooks.ts'
 import { isLimited, pay } from './limits.ts'
-import { hasAny, scanProperties } from './properties.ts'
+import { commitLite, writeLiteProperties } from './others.ts'
+import { has, hasAny, lengthOf, scanProperties, startOf } from './properties.ts'
 import { commitQueue, firstOffset, note } from './queues.ts'
 import { addMessageId } from './response.ts'
 import {
@@ -53,10 +55,14 @@ import {
 } from './send.ts'
 import { state, stop, textAt, textLength, writeText } from './state.ts'
 
+const NOT_IN_BATCH = (1 << PROPERTY_UNUSUAL) | (1 << PROPERTY_LITE_TOPIC)
+
 /** Stores a single message, whose body is `[body, end)`. @param bodyCrc may be unknown */
 export function storeMessage(body: usize, end: usize, bodyCrc: i32): bool {
   const record = load<usize>(state, CALL_RECORD_AT)
-  const addedBytes = textLength(TEXT_STAMP) + (hook === HOOK_NONE ? 1 : ADDED_BYTES_MAX)
+  const isLite = has(PROPERTY_LITE_TOPIC)
+  if (isLite && hook !== HOOK_NONE) return false
+  const addedBytes = textLength(TEXT_STAMP) + (hook === HOOK_NONE && !isLite ? 1 : ADDED_BYTES_MAX)
   if (!hasRoom(record, end - body + propertiesLength + addedBytes)) return stop(STOP_FULL)
   const topicText = TEXT_HOOK_TOPICS + min(hook, HOOK_DELAY)
   const start =
@@ -68,9 +74,17 @@ export function storeMessage(body: usize, end: usize, bodyCrc: i32): bool {
   if (load<u8>(to - 1) !== PROPERTY_SEPARATOR) to = endProperty(to)
   to = inline.always(writeText(to, TEXT_STAMP))
   if (hook !== HOOK_NONE) to = writeHookProperties(start, to)
+  else if (isLite) {
+    const name = startOf(PROPERTY_LITE_TOPIC)
+    to = writeLiteProperties(to, topicAt, topicLength, name, lengthOf(PROPERTY_LITE_TOPIC))
+    if (to === 0) return false
+  }
   const storedQueueId = hook === HOOK_NONE ? queueId : max(0, hook - HOOK_DELAY)
   if (!finishRecord(record, start, to, end - body, storedQueueId, firstOffset)) return false
-  return note(record, to, firstOffset) ? commit(1, to) : stop(STOP_FULL)
+  if (!note(record, to, firstOffset)) return stop(STOP_FULL)
+  if (!commit(1, to)) return false
+  if (isLite) commitLite()
+  return true
 }
 
 /** Stores all messages in `[at, end)`, see batch-format.ts, or none. */
@@ -92,7 +106,7 @@ export function storeBatch(at: usize, end: usize): bool {
     write32(record + BODY_CRC_AT, crc(at + BATCH_BODY_AT, bodyEnd))
     const to = copyExactly(start, bodyEnd + I16_BYTES, length)
     scanProperties(start, to, true)
-    if (hasAny(HOOKED | (1 << PROPERTY_UNUSUAL))) return false
+    if (hasAny(HOOKED | NOT_IN_BATCH)) return false
     setFlag(read32(at + BATCH_FLAG_AT))
     if (!finishRecord(record, start, to, bodyBytes, queueId, firstOffset + count)) return false
     if (!note(record, to, firstOffset + count)) return stop(STOP_FULL)

@@ -55,6 +55,7 @@ import {
   PROPERTY_DELAY_MS,
   PROPERTY_DELAY_SECONDS,
   PROPERTY_DELIVER_MS,
+  PROPERTY_LITE_TOPIC,
   PROPERTY_PRIORITY,
   PROPERTY_SHARDING_KEY,
   PROPERTY_STAMP,
@@ -193,7 +194,7 @@ function readProperties(request: usize, names: i32): bool {
     if (count === STAMP_COUNT_MAX || has(PROPERTY_UNUSUAL)) return false
     removeStamp()
   }
-  if (has(PROPERTY_UNUSUAL)) return false
+  if (has(PROPERTY_UNUSUAL) || (isBatch && has(PROPERTY_LITE_TOPIC))) return false
   asksToWait =
     !has(PROPERTY_WAIT) ||
     lengthOf(PROPERTY_WAIT) !== 5 ||

@@ -6,6 +6,7 @@
 import { afterEach, expect, it, vi } from 'vitest'
 import { encodeBatch } from '../../../../../engine/format/batch-format.ts'
 import { FastSends } from '../../../../../net/broker/send/fast/fast-sends.ts'
+import { SendAppender } from '../../../../../net/broker/send/send-appender.ts'
 import { RequestCode } from '../../../../../net/protocol/request-code.ts'
 import { ResponseCode } from '../../../../../net/protocol/response-code.ts'
 import { isLinux } from '../../../../helpers/host-abilities.ts'
@@ -19,6 +20,13 @@ import { piecesOf, RawSender, storedIn } from '../raw-sends.ts'
 const TOPICS = ['Orders', 'Payments-of-the-whole-day', 'T']
 const ROUND_COUNT = 2
 const FRAME_COUNT = 400
+const ODD_LITE_PROPERTIES = [
+  'INNER_MULTI_DISPATCH\\u0001%LMQ%other\\u0002',
+  'INNER_MULTI_QUEUE_OFFSET\\u00017\\u0002',
+  '__LITE_TOPIC\\u0001second\\u0002',
+  'MSG_REGION\\u0001elsewhere\\u0002',
+  'DELAY\\u000118\\u0002',
+]
 
 afterEach(() => vi.restoreAllMocks())
 
@@ -76,6 +84,32 @@ it.each(['async', 'sync'] as const)(
     expect(takenCount).toBeGreaterThan(ROUND_COUNT * 10)
   },
 )
+
+it('messages of lite topics get the same offsets and rejections in bursts', async () => {
+  const settings = { enableLmq: true, enableLmqQuota: true, lightQueueCountMax: 50 }
+  const options = { ...settings, store: { segmentBytes: 64 * 1024 * 1024 } }
+  await using quick = await RunningStandalone.start(options)
+  vi.spyOn(FastSends, 'open').mockReturnValueOnce(undefined)
+  await using plain = await RunningStandalone.start(options)
+  const random = new SeededRandom()
+  const why = `seed ${random.seed}`
+  const frames = Array.from({ length: 2 * FRAME_COUNT }, (_, opaque) => {
+    const usual = `chat-${random.below(1 + random.below(25))}`
+    const name = random.below(20) > 0 ? usual : random.pick(['', 'a,b', '\u00fc', 'n'.repeat(65)])
+    const more = random.below(20) > 0 ? '' : random.pick(ODD_LITE_PROPERTIES)
+    const properties = `__LITE_TOPIC\\u0001${name}\\u0002${more}${propertiesOf(random, opaque)}`
+    return javaSendFrame({ opaque, properties }, random.pick(TOPICS))
+  })
+  const pieces = piecesOf(frames, random)
+  const decoded = vi.spyOn(SendAppender.prototype, 'append')
+  const answers = await answersTo(quick, pieces, frames.length)
+  expect(decoded.mock.calls.length, why).toBeLessThan(frames.length / 2)
+  expect(answers, why).toEqual(await answersTo(plain, pieces, frames.length))
+  expect(storedIn(quick), why).toEqual(storedIn(plain))
+  expect(new Set([...answers.values()].map(({ code }) => code)), why).toEqual(
+    new Set([ResponseCode.SUCCESS, ResponseCode.MESSAGE_ILLEGAL, ResponseCode.LMQ_QUOTA_EXCEEDED]),
+  )
+})
 
 /** A flush of `/dev/full` would fail, and make the store read-only. */
 const NO_FLUSH = { store: { flushIntervalMs: 3_600_000 } }
