@@ -219,6 +219,12 @@ export const STORE_FILES = {
     content: 'unconsumed messages that retention took, by group and topic',
     withNewLog: 'kept',
   },
+  'agena/lite-evictions.json': {
+    ...TABLE,
+    kind: 'progress',
+    content: 'the lite topics from which clients of exclusive groups were evicted',
+    withNewLog: 'kept',
+  },
   'agena/timer-progress.json': {
     ...TABLE,
     kind: 'progress',

@@ -35,6 +35,7 @@ import { laggingReplica } from './failover/lost-tail.ts'
 import { makeNewTopics } from './failover/new-topics.ts'
 import { GrpcEndpoint } from './grpc/grpc-endpoint.ts'
 import { rateLimitRoutes } from './limits/rate-limit-routes.ts'
+import { Evictions } from './lite/evictions.ts'
 import { type LiteAdminParts, liteAdminRoutes } from './lite/lite-admin-routes.ts'
 import { LiteConsumers } from './lite/lite-consumers.ts'
 import { LiteExpiry } from './lite/lite-expiry.ts'
@@ -118,6 +119,7 @@ export class BrokerParts implements Closable {
   readonly #tick: Tick
   readonly #accessControl: AccessControl
   readonly #delays: DelayTables
+  readonly #evictions: Evictions | undefined
   readonly #timer: TimerService
   /** Only a master has them. */
   #transactions: Transactions | undefined
@@ -168,6 +170,7 @@ export class BrokerParts implements Closable {
     this.#tick = new Tick(context.transport ?? new Transport(), context.store, this.#polls)
     context.clients.onFiltersEnd = this.#polls.endPops.bind(this.#polls)
     this.#delays = new DelayTables(context)
+    this.#evictions = light && new Evictions(context.store.layout.work, context.logger)
     context.store.holds.add('waiting messages', new WaitingMessagesHold(context, this.#delays))
     this.#timer = new TimerService(context)
     const hasReplicas = () => context.sharing !== undefined || this.#role.isReplicated
@@ -278,7 +281,7 @@ export class BrokerParts implements Closable {
           runtimeRows: () => this.#all.runtimeRows(),
         }),
       },
-      { routes: liteAdminRoutes(lite) },
+      { routes: liteAdminRoutes(lite), tables: this.#evictions ? [this.#evictions] : [] },
       { routes: engineRoutes(context) },
       reportTier(context.store),
       this.health,
@@ -333,7 +336,8 @@ export class BrokerParts implements Closable {
     const pops = new PopService({ ...context, polls: this.#polls })
     this.pops = pops
     const { light } = context.store
-    const lite = light && new LiteConsumers({ ...context, light, pops })
+    const evictions = this.#evictions
+    const lite = light && evictions && new LiteConsumers({ ...context, evictions, light, pops })
     this.#lite = lite
     const schedule = new ScheduleService({ ...context, delays: this.#delays })
     const transactions = new Transactions({ ...context, known: this.#decidedHalves?.known })

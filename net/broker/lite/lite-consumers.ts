@@ -32,6 +32,7 @@ import type { SubscriptionGroups } from '../subscriptions/subscription-groups.ts
 import type { Topic } from '../topics/topic.ts'
 import { isLiteTopic } from '../topics/topic-attributes.ts'
 import type { TopicConfigs } from '../topics/topic-configs.ts'
+import type { Evictions } from './evictions.ts'
 import { LiteGroup, type LiteGroupParts, type Subscriber } from './lite-group.ts'
 
 const CLIENT_ID_LENGTH_MAX = 256
@@ -43,6 +44,7 @@ export interface LiteConsumersParts {
   readonly topics: TopicConfigs
   readonly groups: SubscriptionGroups
   readonly offsets: ConsumerOffsets
+  readonly evictions: Evictions
   readonly durability: Pick<Durability, 'whenProgressCopied'>
   /** Set if a controller elects the master. */
   readonly member?: object | undefined
@@ -55,6 +57,10 @@ export class LiteConsumers implements Capability {
   readonly #groups = new Map<string, LiteGroup>()
   readonly #byParent = new Map<string, Set<LiteGroup>>()
   readonly #unlisten: readonly (() => void)[]
+  /** By `performance.now()`. Undefined once the clients of earlier masters have had their time. */
+  #openedMs: number | undefined = performance.now()
+  /** The changes of the evictions whose save has begun. */
+  #savedCount = 0
 
   constructor(parts: LiteConsumersParts) {
     const { groups, light, offsets, pops } = parts
@@ -107,7 +113,7 @@ export class LiteConsumers implements Capability {
    *   ILLEGAL_OPERATION for a name in a wildcard group
    */
   async change(change: LiteSubscriptionChange, onEvicted: Subscriber['onEvicted']): Promise<void> {
-    const { durability, light, member } = this.#parts
+    const { durability, evictions, light, member } = this.#parts
     const { action, offsetOption } = change
     if (action === 'COMPLETE_REMOVE') return this.leave(change.group, change.clientId)
     const { quota } = liteRulesOf(checkBinding(this.#parts, change.group, change.topic))
@@ -118,9 +124,12 @@ export class LiteConsumers implements Capability {
       for (const name of names) offsets.set(name, await startOf(light, name, offsetOption))
     }
     while (!light.isReady) await light.streams.whenReady()
+    const { count } = evictions.journal
     this.#apply(change, names, offsets, onEvicted)
-    // The client repeats its names after a failover, but not their start.
-    if (offsets.size > 0 && member) assertDurable(await durability.whenProgressCopied())
+    // The client repeats its names after a failover, but not their start, or whom it has evicted.
+    const mayHaveEvicted = action === 'PARTIAL_ADD' && evictions.journal.count > count
+    if (member === undefined || (offsets.size === 0 && !mayHaveEvicted)) return
+    assertDurable(await durability.whenProgressCopied())
   }
 
   leave(groupName: string, clientId: string): void {
@@ -130,10 +139,15 @@ export class LiteConsumers implements Capability {
   }
 
   everySecond(nowMs: number): void {
+    const { config, evictions } = this.#parts
+    const timeoutMs = config.liteSubscriptionTimeoutMs
     for (const group of this.#groups.values()) {
-      group.expire(nowMs, this.#parts.config.liteSubscriptionTimeoutMs)
+      group.expire(nowMs, timeoutMs)
       if (group.clients.size === 0) this.#drop(group)
     }
+    if (nowMs - (this.#openedMs ?? nowMs) > timeoutMs) this.#forgetAbsentClients()
+    if (evictions.journal.count > this.#savedCount) void evictions.save()
+    this.#savedCount = evictions.journal.count
   }
 
   close(): void {
@@ -208,12 +222,19 @@ export class LiteConsumers implements Capability {
   #open(config: SubscriptionGroupConfig, parent: string): LiteGroup {
     const known = this.#groups.get(config.groupName)
     if (known !== undefined) return known
-    const { light, offsets, pops } = this.#parts
-    const parts = { light, offsets, pops, totals: this.totals }
+    const parts = { ...this.#parts, totals: this.totals }
     const group = new LiteGroup(parts, config.groupName, parent, isWildcardGroup(config))
     this.#groups.set(group.name, group)
     this.#byParent.set(parent, (this.#byParent.get(parent) ?? new Set()).add(group))
     return group
+  }
+
+  #forgetAbsentClients(): void {
+    const { evictions } = this.#parts
+    const clients = [...this.#groups.values()].flatMap((group) => [...group.clients.values()])
+    const present = new Set(clients.map(({ key }) => key))
+    for (const key of evictions.clientKeys) if (!present.has(key)) evictions.removeClient(key)
+    this.#openedMs = undefined
   }
 
   #drop(group: LiteGroup): void {

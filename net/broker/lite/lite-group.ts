@@ -12,6 +12,7 @@ import type { LightQueues } from '../../../workers/streams/light-queues.ts'
 import type { ConsumerOffsets } from '../offsets/consumer-offsets.ts'
 import type { PopService } from '../pop/pop-service.ts'
 import type { LiteRules } from '../subscriptions/group-attributes.ts'
+import { clientKeyOf, type Evictions } from './evictions.ts'
 import { ReadySet, WildcardSet } from './ready-set.ts'
 
 /**
@@ -24,6 +25,7 @@ const NOBODY: readonly Subscriber[] = []
 export interface LiteGroupParts {
   readonly light: LightQueues
   readonly offsets: ConsumerOffsets
+  readonly evictions: Evictions
   readonly pops: Pick<PopService, 'isLightReady' | 'moveLight'>
   /** Of all groups. */
   readonly totals: { clientCount: number; subscriptionCount: number }
@@ -32,10 +34,10 @@ export interface LiteGroupParts {
 /** Times are by `performance.now()`. */
 export interface Subscriber {
   readonly clientId: string
+  /** In {@link Evictions}. */
+  readonly key: string
   readonly ready: ReadySet
   readonly names: Set<string>
-  /** It was evicted from these, and may not know it. Node.js and Python ignore the notice. */
-  readonly lost: Set<string>
   /** When it has added or removed names within {@link CROSSING_MS}. The oldest comes first. */
   readonly changes: Map<string, number>
   syncedMs: number
@@ -75,9 +77,9 @@ export class LiteGroup {
   enter(clientId: string): Subscriber {
     const client: Subscriber = {
       clientId,
+      key: clientKeyOf(this.name, clientId),
       ready: this.wildcard ?? new ReadySet(this.#parts.light),
       names: new Set(),
-      lost: new Set(),
       changes: new Map(),
       syncedMs: performance.now(),
       poppedMs: undefined,
@@ -92,6 +94,7 @@ export class LiteGroup {
   leave(client: Subscriber): void {
     for (const name of client.names) this.#unlink(client, name)
     this.clients.delete(client.clientId)
+    this.#parts.evictions.removeClient(client.key)
     this.#parts.totals.clientCount -= 1
     client.ready.forgetClient(client.clientId)
     client.ready.wakeSoon()
@@ -105,8 +108,7 @@ export class LiteGroup {
     if (start !== undefined) this.#parts.pops.moveLight(this.name, name, start)
     for (const other of evicted) {
       this.#unlink(other, name)
-      const { lost } = other
-      if (lost.add(name).size > rules.quota) lost.delete(lost.values().next().value!)
+      this.#parts.evictions.add(other.key, name, rules.quota)
       other.onEvicted?.(liteTopicOf(name)!.liteTopic)
     }
     noteChange(client, name)
@@ -122,12 +124,14 @@ export class LiteGroup {
 
   /** @returns the names that the client lacks and may have, for {@link restore} */
   keepOnly(client: Subscriber, names: ReadonlySet<string>, rules: LiteRules): string[] {
-    const { changes, lost } = client
+    const { evictions } = this.#parts
+    const { changes, key } = client
     for (const name of client.names) {
       if (!names.has(name) && !changes.has(name)) this.#unlink(client, name)
     }
-    if (!rules.isExclusive) lost.clear()
-    for (const name of lost) if (!names.has(name) && !changes.has(name)) lost.delete(name)
+    if (!rules.isExclusive) evictions.removeClient(key)
+    const lost = evictions.of(key)
+    for (const name of lost) if (!names.has(name) && !changes.has(name)) evictions.remove(key, name)
     return [...names].filter((name) => {
       if (client.names.has(name) || changes.has(name) || lost.has(name)) return false
       return !rules.isExclusive || !this.#byName.has(name)
@@ -183,7 +187,7 @@ export class LiteGroup {
 
   #link(client: Subscriber, name: string): void {
     client.names.add(name)
-    client.lost.delete(name)
+    this.#parts.evictions.remove(client.key, name)
     this.#byName.set(name, this.subscribersOf(name).concat(client))
     this.#parts.totals.subscriptionCount += 1
     if (this.#isReady(name)) client.ready.add(name)

@@ -2,6 +2,8 @@
  * Goal: lite consumption holds across failovers, brokers, permissions and many names.
  * Method: brokers in this process, and raw gRPC calls.
  */
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { WILDCARD_NAMES_MAX } from '../../../../net/broker/lite/ready-set.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
@@ -13,6 +15,7 @@ import { RunningStandalone, sendFields } from '../../../helpers/running-standalo
 import { SecuredBroker } from '../../../helpers/secured-broker.ts'
 import { createTopic } from '../../grpc/broker-setup.ts'
 import { bodiesOf } from '../../grpc/grpc-client.ts'
+import { PopBroker } from '../pop/pop-broker.ts'
 import { createLiteGroup, EXCLUSIVE, LiteMember, WILDCARD } from './lite-member.ts'
 
 const OPTIONS = { timeout: 90_000 }
@@ -20,14 +23,17 @@ const SOON = { timeout: 20_000 }
 const topic = 'Chats'
 const namesUpTo = (length: number) => Array.from({ length }, (_, at) => `chat-${at}`)
 
-async function prepare(replicas: BrokerGroup): Promise<() => LiteMember> {
+async function prepare(replicas: BrokerGroup, attributes?: object) {
   const master = {
     ask: (code: number, fields: Fields = {}, body?: Buffer) =>
       replicas.ask(replicas.master, code, fields, body),
   }
   await createTopic(master, 'LITE', { topic })
-  const group = await createLiteGroup(master, topic)
-  return () => new LiteMember(`127.0.0.1:${replicas.broker().grpcPort}`, group, topic)
+  const group = await createLiteGroup(master, topic, attributes)
+  return (clientId?: string) => {
+    const address = `127.0.0.1:${replicas.broker().grpcPort}`
+    return new LiteMember(address, group, topic, clientId === undefined ? {} : { clientId })
+  }
 }
 
 test('offsets, starts and locks outlast a failover', OPTIONS, async () => {
@@ -43,6 +49,43 @@ test('offsets, starts and locks outlast a failover', OPTIONS, async () => {
   await after.sync('COMPLETE_ADD', ['ann', 'bo'])
   expect(await after.consume(1)).toEqual(['bo:1'])
   expect(bodiesOf([await after.wokenBy(() => after.ack(held))])).toEqual(['ann:2'])
+})
+
+test('an eviction outlasts a failover', OPTIONS, async () => {
+  await using replicas = await BrokerGroup.start(['enableLmq=true'])
+  const connect = await prepare(replicas, EXCLUSIVE)
+  await connect('old').subscribe('ann', 'bo')
+  await connect('new').subscribe('ann')
+  await replicas.failOver()
+  const [evicted, successor] = [connect('old'), connect('new')]
+  await evicted.sync('COMPLETE_ADD', ['ann', 'bo'])
+  await successor.sync('COMPLETE_ADD', ['ann'])
+  await successor.send('ann:0', 'bo:0')
+  expect([await evicted.consume(1), await successor.consume(1)]).toEqual([['bo:0'], ['ann:0']])
+})
+
+test('an eviction outlasts a restart, until its client has lapsed', OPTIONS, async () => {
+  const settings = { enableLmq: true, liteSubscriptionTimeoutMs: 3000 }
+  await using running = await PopBroker.start(settings)
+  const asked = {
+    ask: (code: number, fields: Fields = {}, body?: Buffer) => running.ask(code, fields, body),
+  }
+  await createTopic(asked, 'LITE', { topic })
+  const group = await createLiteGroup(asked, topic, EXCLUSIVE)
+  const change = (action: string, clientId: string) => {
+    const subscriptionSet = [{ action, clientId, group, topic, liteTopicSet: ['ann'] }]
+    const body = Buffer.from(JSON.stringify({ subscriptionSet }))
+    return running.ask(RequestCode.LITE_SUBSCRIPTION_CTL, {}, body)
+  }
+  for (const clientId of ['gone', 'old', 'new']) await change('PARTIAL_ADD', clientId)
+  await running.broker.close()
+  await running.open()
+  await change('COMPLETE_ADD', 'old')
+  const fields = { parentTopic: topic, group, clientId: 'old', maxCount: 10 }
+  const { body } = await running.ask(RequestCode.GET_LITE_CLIENT_INFO, fields)
+  expect(JSON.parse(String(body))).toMatchObject({ liteTopicCount: 0 })
+  const path = join(running.broker.store.layout.work, 'lite-evictions.json')
+  await expect.poll(() => JSON.parse(readFileSync(path, 'utf8')), SOON).toEqual({})
 })
 
 test('a message is delivered only when the replicas have confirmed it', OPTIONS, async () => {
