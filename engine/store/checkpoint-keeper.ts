@@ -76,6 +76,17 @@ export class CheckpointKeeper {
     this.save()
   }
 
+  /** Whether synced files are left out of the checkpoint, because the log was not flushed yet. */
+  get isWaitingForLog(): boolean {
+    return this.#synced !== undefined
+  }
+
+  /** Includes those files, if the log is flushed by now. */
+  catchUp(): void {
+    if (this.#synced !== undefined && this.#synced.untilOffset <= this.#log.flushedOffset)
+      this.save()
+  }
+
   /** Keeps the old time until this process has flushed a message. */
   save(): void {
     const { flushedTimestampMs } = this.#log

@@ -34,8 +34,8 @@ import { isFailedSync, outlastFaults } from './outlast-faults.ts'
 import { syncFilesInPool } from './pool-syncs.ts'
 import { shortageOf } from './retry-when-full.ts'
 
-/** Time between two attempts while the disk is full, or no descriptor is free. */
-const ROOM_WAIT_MS = 500
+/** Time between two attempts while the disk is full, no descriptor is free, or the log lags. */
+const SYNC_AGAIN_MS = 500
 
 /** Descriptions for error messages, to follow "cannot" and precede "the store". */
 const TASKS: Readonly<Record<Chore['kind'], string>> = {
@@ -82,7 +82,7 @@ export class Housekeeping {
   /** False at the start, because another program may have deleted segments. */
   #areEndsSaved = false
   #hasEndsWarning = false
-  #roomTimer: NodeJS.Timeout | undefined
+  #syncTimer: NodeJS.Timeout | undefined
   /** The flushes since a stop has begun. */
   #lastSyncs: Promise<void> | undefined
   #hasEnded = false
@@ -141,7 +141,7 @@ export class Housekeeping {
 
   end(): void {
     this.#hasEnded = true
-    clearTimeout(this.#roomTimer)
+    clearTimeout(this.#syncTimer)
     this.#setup.fromReput.close()
     this.#port.close()
   }
@@ -201,19 +201,19 @@ export class Housekeeping {
    * later its files are flushed again and the checkpoint is written.
    */
   #syncAll(): void {
-    for (;;) {
-      const [built] = this.#unsynced
-      if (built === undefined) return
-      try {
+    const unsynced = this.#unsynced
+    try {
+      for (let [built] = unsynced; built !== undefined; [built] = unsynced) {
         this.#keeper.syncBuilt(built)
-      } catch (error) {
-        if (shortageOf(error) === undefined) throw error
-        this.#waitForRoom(error)
-        return
+        if (built.isThorough) this.#builtOffset = Math.max(this.#builtOffset, built.untilOffset)
+        unsynced.shift()
       }
+      this.#keeper.catchUp()
       this.#isWaitingForRoom = false
-      if (built.isThorough) this.#builtOffset = Math.max(this.#builtOffset, built.untilOffset)
-      this.#unsynced.shift()
+      if (this.#keeper.isWaitingForLog) this.#syncLater()
+    } catch (error) {
+      if (shortageOf(error) === undefined) throw error
+      this.#waitForRoom(error)
     }
   }
 
@@ -223,11 +223,13 @@ export class Housekeeping {
       this.#post({ kind: 'warning', message })
     }
     this.#isWaitingForRoom = true
-    clearTimeout(this.#roomTimer)
-    this.#roomTimer = setTimeout(
-      () => this.#guarded(() => this.#syncAll(), 'flush the queues of'),
-      ROOM_WAIT_MS,
-    )
+    this.#syncLater()
+  }
+
+  #syncLater(): void {
+    clearTimeout(this.#syncTimer)
+    const sync = () => this.#guarded(() => this.#syncAll(), TASKS['sync-queues'])
+    this.#syncTimer = setTimeout(sync, SYNC_AGAIN_MS)
   }
 
   /**

@@ -1,13 +1,15 @@
 /**
  * The store with its threads: deleted and recreated topics, failed look-ups, and threads that die.
  */
-import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { StoreError } from '../../../engine/base/errors.ts'
+import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
 import { createRecordSource } from '../../../engine/format/record-encoder.ts'
 import { messagesIn } from '../../../engine/format/stored-message.ts'
 import { AppendOutcome } from '../../../engine/log/append-outcome.ts'
+import { loadCheckpoint } from '../../../engine/store/store-checkpoint.ts'
 import { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { SharedState } from '../../../workers/threads/shared-state.ts'
 import { temporaryFolder } from '../../helpers/temporary-folder.ts'
@@ -38,6 +40,21 @@ async function bodies(store: ThreadedStore, topic: string): Promise<string[]> {
   const found = await store.read(topic, 0, { queueOffset, messageCountMax: 32 })
   return [...messagesIn(found.records)].map(({ body }) => body.toString())
 }
+
+it('moves the checkpoint when the log is flushed after the queues', async () => {
+  using folder = temporaryFolder('checkpoint')
+  const soon = { queueFlushIntervalMs: 10, queueFlushThoroughIntervalMs: 10 }
+  const options = { ...OPTIONS, ...soon, flushIntervalMs: 3_600_000 }
+  await using store = await ThreadedStore.open(folder.path, options)
+  append(store, 'First', 'at offset 0')
+  append(store, 'Second', 'named by the checkpoint')
+  const inventory = join(store.layout.work, 'queue-files.json')
+  await until(() => existsSync(inventory) && readFileSync(inventory, 'utf8').includes('Second'))
+  const savedOffset = () => loadCheckpoint(nodeFileSystem(), store.layout).consumeQueueOffset
+  expect(savedOffset()).toBe(0)
+  await store.progress.whenFlushed(store.log.writtenOffset)
+  await expect.poll(savedOffset).toBe(store.log.lastPhysicalOffset)
+})
 
 describe('a topic that is deleted', () => {
   it('starts at offset 0 when it is used again', async () => {
