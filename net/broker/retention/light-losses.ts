@@ -93,8 +93,8 @@ export class LightLosses {
     }
     const countedOffset = this.#countedOffset
     if (countedOffset === this.#securedOffset) return
-    // After a failure of either, releases go on: the quota of names must not depend on a slave.
-    await Promise.all([this.#losses.save(), durability.whenProgressCopied()])
-    this.#securedOffset = countedOffset
+    // Releases go on without a copy: the quota of names must not depend on a slave.
+    const [isSaved] = await Promise.all([this.#losses.save(), durability.whenProgressCopied()])
+    if (isSaved) this.#securedOffset = countedOffset
   }
 }

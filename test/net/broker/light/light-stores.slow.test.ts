@@ -1,11 +1,12 @@
 /** Goal: light queues keep their messages and offsets through all that happens to a store. */
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { expect, test, vi } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { nodeFileSystem } from '../../../../engine/file/node-file-system.ts'
 import { propertiesToString } from '../../../../engine/format/properties-codec.ts'
 import { loadCheckpoint } from '../../../../engine/store/store-checkpoint.ts'
 import { CorruptStreamFile } from '../../../../engine/stream/unit-files.ts'
+import { LostMessages } from '../../../../net/broker/retention/lost-messages.ts'
 import { SendWaits } from '../../../../net/broker/send/send-waits.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { ResponseCode } from '../../../../net/protocol/response-code.ts'
@@ -68,7 +69,7 @@ test('delayed and scheduled messages enter when they are due, and are found by t
 
 test('100,000 messages of lite topics cause a checkpoint, however small they are', async () => {
   const sizes = { segmentBytes: 64 << 20, consumeQueueFileBytes: 6_000_000, index: false }
-  const store = { ...sizes, flush: 'sync', queueFlushThoroughIntervalMs: HOUR_MS } as const
+  const store = { ...sizes, queueFlushThoroughIntervalMs: HOUR_MS }
   await using running = await PopBroker.start({ enableLmq: true, store })
   const chats = await lightClient(running, LITE_PARENT)
   const batch = Array.from({ length: 1000 }, (_, at) => lite(`chat-${at}`))
@@ -280,6 +281,24 @@ test('a start counts the losses whose counts were not saved, once', async () => 
   await running.open()
   await running.broker.close()
   expect(readFileSync(path, 'utf8')).toContain('"counts":{"unknown":2}')
+})
+
+test('an emptied name stays until the count of its losses is saved', async () => {
+  await using running = await PopBroker.start({ enableLmq: true, store: STORE })
+  const chats = await lightClient(running, LITE_PARENT)
+  await chats.saveGroup({ attributes: { '+lite.bind.topic': chats.topic } })
+  await chats.send(['a', 'b'], lite('ann'))
+  await chats.commit(chats.liteName('ann'), 1)
+  await fillSegment(running)
+  const save = vi.spyOn(LostMessages.prototype, 'save').mockResolvedValue(false)
+  onTestFinished(() => save.mockRestore())
+  running.nowMs += 5 * HOUR_MS
+  await until(() => storeOf(running).reads.startOffset > 0)
+  save.mockClear()
+  await until(() => save.mock.calls.length >= 3)
+  expect(await chats.range(chats.liteName('ann'))).toEqual([2, 2])
+  save.mockRestore()
+  await until(() => storeOf(running).light!.count === 0)
 })
 
 test.each([false, true])(
