@@ -4,9 +4,16 @@ import { HeaderReader } from '../../remoting/header-reader.ts'
 import { NameTable } from '../name-table.ts'
 import { RequestCode } from '../request-code.ts'
 
-const NAMES = new NameTable(['consumerGroup', 'topic', 'queueId', 'offset', 'extraInfo'])
-const [GROUP, TOPIC, QUEUE_ID, OFFSET, EXTRA_INFO] = [0, 1, 2, 3, 4]
-const ALL_SEEN = (1 << (EXTRA_INFO + 1)) - 1
+const NAMES = new NameTable([
+  'consumerGroup',
+  'topic',
+  'queueId',
+  'offset',
+  'extraInfo',
+  'liteTopic',
+])
+const [GROUP, TOPIC, QUEUE_ID, OFFSET, EXTRA_INFO, LITE_TOPIC] = [0, 1, 2, 3, 4, 5]
+const REQUIRED = (1 << (EXTRA_INFO + 1)) - 1
 /** A receipt that `decodeExtraInfo` accepts, up to its offset. It captures the pop time. */
 const RECEIPT_HEAD = /^\d+ (\d{1,15}) \d+ \d{1,9} [012] [^ ]+ \d{1,9} $/
 const [DIGIT_0, DIGIT_9] = [0x30, 0x39]
@@ -18,6 +25,8 @@ export class AckScanner {
   topic = ''
   queueId = 0
   offset = 0
+  /** Empty without one. */
+  liteTopic = ''
   /** Of `extraInfo`. */
   popTimeMs = 0
   readonly #header = new HeaderReader()
@@ -33,9 +42,10 @@ export class AckScanner {
     const { buffer } = frame
     const { fields } = header
     let seen = 0
+    this.liteTopic = ''
     for (let index = 0; index < fields.count; index += 1) {
       const field = NAMES.indexOf(buffer, fields.nameStart(index), fields.nameEnd(index))
-      if (field > EXTRA_INFO) continue
+      if (field > LITE_TOPIC) continue
       seen |= 1 << field
       if (field === QUEUE_ID) this.queueId = fields.int32(index)
       else if (field === OFFSET) this.offset = fields.integer(index)
@@ -44,12 +54,14 @@ export class AckScanner {
       else return false
     }
     this.opaque = header.opaque
-    return seen === ALL_SEEN && !Number.isNaN(this.queueId + this.offset + this.popTimeMs)
+    const isComplete = (seen & REQUIRED) === REQUIRED
+    return isComplete && !Number.isNaN(this.queueId + this.offset + this.popTimeMs)
   }
 
   #take(field: number, buffer: Buffer, start: number, end: number): void {
     if (field === GROUP) this.consumerGroup = textOf(buffer, start, end, this.consumerGroup)
     else if (field === TOPIC) this.topic = textOf(buffer, start, end, this.topic)
+    else if (field === LITE_TOPIC) this.liteTopic = buffer.toString('latin1', start, end)
     else this.#takeReceipt(buffer, start, end)
   }
 

@@ -63,6 +63,13 @@ describe('the scanner of acks', () => {
     expect(scanner).toMatchObject({ ...usual, topic, opaque: 9, popTimeMs: 1_797_611_230_616 })
   })
 
+  test('reads the lite topic of each request', () => {
+    const named = [{ liteTopic: 'ann' }, {}, { liteTopic: 'bo' }].map((more) => {
+      return scans({ ...usual, extraInfo, ...more }) && scanner.liteTopic
+    })
+    expect(named).toEqual(['ann', '', 'bo'])
+  })
+
   test('reads each receipt, whatever it shares with the one before', () => {
     const ends = [
       '5 6 1 0 b 3 7',
