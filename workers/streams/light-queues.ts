@@ -68,8 +68,14 @@ export class LightQueues implements LightSource {
   readonly #listeners = new Set<LightListener>()
   /** In the order of the log. */
   readonly #unannounced: Write[] = []
-  /** Longer than any name, so that a truncated one matches none. */
-  readonly #name = Buffer.alloc(ESCAPED_NAME_BYTES_MAX + 4)
+  /** The parts of the name that was asked for last: a request asks several times. */
+  readonly #key = {
+    name: '',
+    topic: undefined as string | undefined,
+    /** Longer than any name, so that a truncated one matches none. */
+    bytes: Buffer.alloc(ESCAPED_NAME_BYTES_MAX + 4),
+    length: 0,
+  }
   readonly #named = new RecordStreams()
   readonly #view = createRecordView()
   readonly #topics = new RepeatedText((bytes, start, end) => bytes.toString('utf8', start, end))
@@ -118,11 +124,10 @@ export class LightQueues implements LightSource {
     const { streams } = this
     this.assertReady()
     this.#seeStaged()
-    const lite = liteTopicOf(name)
-    const topic = streams.table.findTopic(lite?.parent ?? LIGHT_TOPIC)
-    if (topic === undefined || lite?.parent === LIGHT_TOPIC) return -1
-    const length = this.#name.write(lite?.liteTopic ?? name.slice(LIGHT_PREFIX.length))
-    return streams.table.find(topic, this.#name, 0, length)
+    const key = this.#key
+    if (name !== key.name) this.#split(name)
+    const topic = key.topic === undefined ? undefined : streams.table.findTopic(key.topic)
+    return topic === undefined ? -1 : streams.table.find(topic, key.bytes, 0, key.length)
   }
 
   nameOf(id: number): string {
@@ -231,6 +236,14 @@ export class LightQueues implements LightSource {
         for (const listener of this.#listeners) listener.onReadable?.(name, id)
       }
     }
+  }
+
+  #split(name: string): void {
+    const key = this.#key
+    const lite = liteTopicOf(name)
+    key.name = name
+    key.topic = lite?.parent === LIGHT_TOPIC ? undefined : (lite?.parent ?? LIGHT_TOPIC)
+    key.length = key.bytes.write(lite?.liteTopic ?? name.slice(LIGHT_PREFIX.length))
   }
 
   /** Adds the streams of staged records to the table. */
