@@ -6,17 +6,19 @@ import { join, resolve } from 'node:path'
 import process from 'node:process'
 import { parseArgs } from 'node:util'
 import { packageRoot } from '../scripts/package-root.ts'
-import { measureDisabled, measureGrpc, measureRemoting } from './lite/cpu-rows.ts'
+import { measureDisabled, measureGrpc, measureRemoting, measureRocketMq } from './lite/cpu-rows.ts'
 import { liteTable, type Results, saveResults } from './lite/results.ts'
 import type { Plan } from './lite/rounds.ts'
-import { measureExpiry, measureMillion } from './lite/scale-rows.ts'
+import { measureExpiry, measureFailover, measureMillion } from './lite/scale-rows.ts'
 import { numberOf } from './versus/command-line.ts'
 import { rowsNamed } from './versus/rows.ts'
 
 const ROWS = [
+  { id: 'rocketmq', measure: measureRocketMq },
   { id: 'remoting', measure: measureRemoting },
   { id: 'grpc', measure: measureGrpc },
   { id: 'million', measure: measureMillion },
+  { id: 'failover', measure: measureFailover },
   { id: 'expiry', measure: measureExpiry },
   { id: 'disabled', measure: measureDisabled },
 ] as const
@@ -30,6 +32,7 @@ const FULL = {
   expiringNameCount: 10_000_000,
   idleMs: 20_000,
   killCount: 3,
+  javaWarmupMs: 48_000,
 }
 /** Shows that the rows work. Its figures mean nothing. */
 const QUICK: typeof FULL = {
@@ -41,6 +44,7 @@ const QUICK: typeof FULL = {
   expiringNameCount: 2000,
   idleMs: 200,
   killCount: 1,
+  javaWarmupMs: 600,
 }
 
 const [text, flag] = [{ type: 'string' }, { type: 'boolean' }] as const
@@ -51,6 +55,9 @@ const { values: flags } = parseArgs({
     expiring: text,
     release: text,
     data: text,
+    'java-warmup': text,
+    'java-heap': text,
+    'java-store': text,
     quick: flag,
     keep: flag,
   },
@@ -67,6 +74,9 @@ const plan: Plan = {
   dataFolder: flags.data ?? scratch,
   roundCount: numberOf('rounds', flags.rounds, sizes.roundCount),
   expiringNameCount: numberOf('expiring', flags.expiring, sizes.expiringNameCount),
+  javaWarmupMs: numberOf('java-warmup', flags['java-warmup'], sizes.javaWarmupMs),
+  javaHeap: flags['java-heap'] ?? '2g',
+  javaStore: flags['java-store'] ?? 'defaultRocksDB',
   release: flags.release && resolve(flags.release),
 }
 const rows: Results = {}

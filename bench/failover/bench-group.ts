@@ -14,7 +14,8 @@ import {
 } from '../../scripts/replicas/replica-group.ts'
 import { AgenaProgram } from '../agena-program.ts'
 
-const NAMES = ['broker-0', 'broker-1', 'broker-2']
+export const FIRST_MEMBER = 'broker-0'
+const NAMES = [FIRST_MEMBER, 'broker-1', 'broker-2']
 /** A member that was killed may have to check a long log. */
 const wait = waitUpTo(1_800_000)
 /** Queues and index lag by less than this while only probes are sent. */
@@ -57,7 +58,10 @@ export class BenchGroup extends ReplicaGroup {
     const all = ['minInSyncReplicas=2', ...settings]
     const options = { control, ...names, folder, wait, settings: all }
     const group = new BenchGroup(options, nameServer, isNew)
-    await Promise.all(NAMES.map((name) => group.startMember(name)))
+    // A new group elects its first member, which may have been given a store.
+    const early = isNew ? [FIRST_MEMBER] : []
+    for (const name of early) await group.startMember(name)
+    await Promise.all(NAMES.slice(early.length).map((name) => group.startMember(name)))
     return group
   }
 

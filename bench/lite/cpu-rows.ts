@@ -1,13 +1,26 @@
-/** The rows that compare CPU time per message: with a FIFO topic, and with another build. */
+/** The rows that compare CPU time per message: with a FIFO topic, RocketMQ, and another build. */
 import { join } from 'node:path'
 import { freePort } from '../../scripts/java/free-ports.ts'
+import { startJava } from '../versus/sides/java.ts'
+import { threadsMsOf, warmUpUntilSteady } from '../versus/steady-warm-up.ts'
 import { type Channel, FIFO, LITE } from './calls.ts'
 import { openGrpcCalls } from './grpc-calls.ts'
 import { LiteBroker, openTraffic } from './lite-broker.ts'
 import { createChannel } from './remoting-calls.ts'
 import type { Figures } from './results.ts'
-import { interleave, note, type Plan } from './rounds.ts'
+import { type Contender, interleave, note, type Plan } from './rounds.ts'
 import { namesOf, Traffic } from './traffic.ts'
+
+const JAVA_SETTINGS = {
+  enableLmq: true,
+  enableMultiDispatch: true,
+  // By default, it rejects sends that have waited for 200 ms, as they do before it is warm.
+  brokerFastFailureEnable: false,
+  // By default, a consumer with more than 100 ready names gets the others 10 s later.
+  maxClientEventCount: 2000,
+}
+const WARM_UP_STEP_COUNT = 5000
+const WARM_UP_WINDOWS = 6
 
 export async function measureRemoting(plan: Plan): Promise<Figures> {
   const names = namesOf(plan.fewNameCount)
@@ -17,6 +30,27 @@ export async function measureRemoting(plan: Plan): Promise<Figures> {
   const { pid } = broker
   const contenders = { lite: { pid, names, traffic: lite }, fifo: { pid, names, traffic: fifo } }
   return await interleave(contenders, plan)
+}
+
+export async function measureRocketMq(plan: Plan): Promise<Figures> {
+  const names = namesOf(plan.fewNameCount)
+  await using broker = await LiteBroker.start(plan.scratch)
+  await using own = await openTraffic(broker, LITE)
+  const lite = { pid: broker.pid, names, traffic: own }
+  const scratch = join(plan.scratch, 'rocketmq')
+  const side = await startJava(
+    { scratch, dataDirectory: join(scratch, 'store'), flush: 'async' },
+    plan.javaHeap,
+    { ...JAVA_SETTINGS, storeType: plan.javaStore },
+  )
+  await using _side = { [Symbol.asyncDispose]: () => side.kill() }
+  await using traffic = await openTraffic({ address: side.broker }, LITE)
+  const java = { pid: side.brokerPid, names, traffic, processes: side }
+  const warmUp = await warmUpJava(java, plan.javaWarmupMs)
+  const compiledMs = threadsMsOf(java.pid, 'compilers')
+  const figures = { ...warmUp, ...(await interleave({ lite, java }, plan)) }
+  note(figures, 'javaCompilingMs', threadsMsOf(java.pid, 'compilers') - compiledMs)
+  return figures
 }
 
 export async function measureGrpc(plan: Plan): Promise<Figures> {
@@ -52,4 +86,22 @@ export async function measureDisabled(plan: Plan): Promise<Figures> {
   note(figures, 'ownMib', own.memoryMib())
   note(figures, 'releaseMib', release.memoryMib())
   return { ...figures, ...started }
+}
+
+async function warmUpJava({ names, pid, traffic }: Contender, firstMs: number): Promise<Figures> {
+  const run = async (durationMs: number) => {
+    const startMs = performance.now()
+    let count = 0
+    await traffic.use(names)
+    for (; performance.now() - startMs < durationMs; count += WARM_UP_STEP_COUNT) {
+      await traffic.run(WARM_UP_STEP_COUNT)
+    }
+    return { ratePerSecond: (1000 * count) / (performance.now() - startMs) }
+  }
+  const times = { firstMs, windowMs: firstMs / WARM_UP_WINDOWS }
+  const warmUp = await warmUpUntilSteady(run, () => threadsMsOf(pid, 'compilers'), times)
+  const figures: Figures = {}
+  note(figures, 'javaWarmUpMs', warmUp.warmUpMs!)
+  note(figures, 'javaIsSteady', Number(warmUp.isSteady))
+  return figures
 }

@@ -19,6 +19,8 @@ import {
 const SystemProperties = service.lookupType('SystemProperties')
 const longPollingTimeout = { seconds: POLL_MS / 1000 }
 const ID_DIGITS = 12
+/** The benchmark's HTTP/2 client sends a request as one frame. */
+const NAMES_PER_FRAME = 500
 
 export async function openGrpcCalls(endpoint: string, channel: Channel): Promise<Calls> {
   const { isLite } = channel
@@ -37,9 +39,13 @@ export async function openGrpcCalls(endpoint: string, channel: Channel): Promise
   return {
     send: (producer, name, queueId) =>
       call(producers[producer]!, 'SendMessage', nextSend(name, queueId)),
-    subscribe(consumer, liteTopicSet) {
-      const request = { action: LITE_ACTIONS.indexOf('COMPLETE_ADD'), topic, group, liteTopicSet }
-      return call(consumers[consumer]!, 'SyncLiteSubscription', request)
+    // Its load keeps its names, so adding them is enough.
+    async subscribe(consumer, names) {
+      for (let at = 0; at < names.length; at += NAMES_PER_FRAME) {
+        const liteTopicSet = names.slice(at, at + NAMES_PER_FRAME)
+        const request = { action: LITE_ACTIONS.indexOf('PARTIAL_ADD'), topic, group, liteTopicSet }
+        await call(consumers[consumer]!, 'SyncLiteSubscription', request)
+      }
     },
     async consume(consumer) {
       const connection = consumers[consumer]!

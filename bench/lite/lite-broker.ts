@@ -121,7 +121,7 @@ export class LiteBroker implements AsyncDisposable {
 }
 
 /** The copy is on the disk before anything is measured. */
-function copyStore(source: string, target: string): void {
+export function copyStore(source: string, target: string): void {
   mkdirSync(target, { recursive: true })
   execFileSync('cp', ['-aT', '--sparse=always', source, target])
   execFileSync('sync', ['-f', target])

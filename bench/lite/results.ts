@@ -30,6 +30,9 @@ type Line = readonly [
 ]
 
 const LINES = {
+  rocketmq: (figures: Figures): Line[] => [
+    compared(figures, 'few names: CPU per message', ['liteUs', 'javaUs'], 'RocketMQ', 1 / 3),
+  ],
   remoting: (figures: Figures): Line[] => [
     compared(figures, 'few names: CPU per message', ['liteUs', 'fifoUs'], 'FIFO topic', 1.5),
   ],
@@ -44,6 +47,9 @@ const LINES = {
     idle(figures, 'CPU', 'IdleMsPerSecond', 'ms/s'),
     idle(figures, 'writes', 'IdleKibPerSecond', 'KiB/s'),
     limited('many names: start after a kill', figures['startMs']!, 5000),
+  ],
+  failover: (figures: Figures): Line[] => [
+    limited('many names: pause of sends in a failover', figures['pauseMs']!, 2000),
   ],
   expiry: (figures: Figures): Line[] => [
     halves(figures, 'memory', 'memoryMib', ' MiB'),

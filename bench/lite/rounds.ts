@@ -2,6 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { ProcessMeter } from '../../net/cli/load/broker-process.ts'
 import { TAIL_MS } from '../../net/cli/load/catch-up.ts'
+import type { ProcessGroup } from '../versus/sides/paused-processes.ts'
 import type { Figures } from './results.ts'
 import type { Traffic } from './traffic.ts'
 
@@ -20,14 +21,20 @@ export interface Plan {
   /** The time for which a broker is watched while it is idle, and the wait before that. */
   readonly idleMs: number
   readonly killCount: number
+  readonly javaWarmupMs: number
+  readonly javaHeap: string
+  /** RocketMQ's `storeType`. */
+  readonly javaStore: string
   /** The folder of another build. */
   readonly release: string | undefined
 }
 
-interface Contender {
+export interface Contender {
   readonly pid: number
   readonly traffic: Traffic
   readonly names: readonly string[]
+  /** They are paused while the others are measured. */
+  readonly processes?: ProcessGroup
 }
 
 /** Offsets are saved once a second, so a measurement waits for the last save. */
@@ -40,8 +47,10 @@ export async function interleave(
   { messageCount, roundCount }: Plan,
 ): Promise<Figures> {
   const figures: Figures = {}
+  for (const { processes } of Object.values(contenders)) processes?.pause()
   for (let round = -1; round < roundCount; round += 1) {
-    for (const [name, { names, pid, traffic }] of Object.entries(contenders)) {
+    for (const [name, { names, pid, processes, traffic }] of Object.entries(contenders)) {
+      processes?.resume()
       // Subscriptions lapse unless they are repeated.
       await traffic.use(names)
       const meter = new ProcessMeter([pid])
@@ -50,11 +59,13 @@ export async function interleave(
       const rate = (1000 * messageCount) / (performance.now() - startMs)
       await sleep(SETTLE_MS)
       const cpuUs = meter.usedUs() / messageCount
+      processes?.pause()
       if (round < 0) continue
       note(figures, `${name}Us`, cpuUs)
       note(figures, `${name}Rate`, rate)
     }
   }
+  for (const { processes } of Object.values(contenders)) processes?.resume()
   return figures
 }
 

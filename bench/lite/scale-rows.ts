@@ -1,11 +1,18 @@
-/** The rows with many names: under load, idle, after a kill, and while they expire. */
+/** The rows with many names: under load, idle, after a kill or failover, while they expire. */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { KIB, MIB } from '../../engine/base/units.ts'
 import { ProcessMeter } from '../../net/cli/load/broker-process.ts'
+import { Producer } from '../../net/client/index.ts'
+import { decodeBody } from '../../net/protocol/json-shape.ts'
+import { BrokerLiteInfo } from '../../net/protocol/lite-topic.ts'
+import { RequestCode } from '../../net/protocol/request-code.ts'
+import { RemotingClient } from '../../net/remoting/remoting-client.ts'
+import { createRequest } from '../../net/remoting/remoting-command.ts'
+import { BenchGroup, FIRST_MEMBER } from '../failover/bench-group.ts'
 import { LITE } from './calls.ts'
-import { LiteBroker, openTraffic } from './lite-broker.ts'
+import { copyStore, LiteBroker, openTraffic } from './lite-broker.ts'
 import { RemotingCalls } from './remoting-calls.ts'
 import type { Figures } from './results.ts'
 import { interleave, note, type Plan } from './rounds.ts'
@@ -13,6 +20,7 @@ import { namesOf, sendAll } from './traffic.ts'
 
 /** So many more names make the broker save its table of names once. */
 const ADDED_SHARE = 1 / 8
+const TIMEOUT_MS = 60_000
 const SAMPLE_COUNT = 10
 /** Segments are deleted as soon as they are complete and consumed, so that the log levels off. */
 const SHORT_RETENTION = {
@@ -95,6 +103,38 @@ async function watchIdle(figures: Figures, name: string, broker: LiteBroker, dur
   const seconds = durationMs / 1000
   note(figures, `${name}IdleMsPerSecond`, meter.usedUs() / 1000 / seconds)
   note(figures, `${name}IdleKibPerSecond`, (broker.writtenBytes() - startBytes) / KIB / seconds)
+}
+
+/** The time until the master of a group of three is replaced, and a send is acknowledged. */
+export async function measureFailover(plan: Plan): Promise<Figures> {
+  const figures: Figures = {}
+  const folder = join(plan.scratch, 'group')
+  const store = await filledStore(plan)
+  // The first member to start becomes the master, and the others copy its log.
+  copyStore(store, join(folder, FIRST_MEMBER, 'store'))
+  await using group = await BenchGroup.start(['enableLmq=true'], folder)
+  const retrying = { group: 'probes', sendTimeoutMs: TIMEOUT_MS, retryCountMax: 1000 }
+  await using producer = await Producer.start({ ...group.clientOptions, ...retrying })
+  const message = { topic: LITE.topic, liteTopic: namesOf(1)[0]!, body: 'probe' }
+  for (let count = 1; count <= plan.killCount; count += 1) {
+    const master = await group.whenSteady()
+    await producer.send(message)
+    await checkNameCount(master.address, plan.manyNameCount)
+    const startMs = performance.now()
+    await group.kill(master.name)
+    while ((await producer.send(message)).status !== 'SEND_OK');
+    note(figures, 'pauseMs', performance.now() - startMs)
+    if (count < plan.killCount) await group.startMember(master.name)
+  }
+  return figures
+}
+
+async function checkNameCount(broker: string, count: number): Promise<void> {
+  await using client = new RemotingClient()
+  const request = createRequest(RequestCode.GET_BROKER_LITE_INFO)
+  const { body } = await client.invoke(broker, request, TIMEOUT_MS)
+  const { currentLmqNum } = decodeBody(BrokerLiteInfo, body)
+  if (currentLmqNum < count) throw new Error(`the master has only ${currentLmqNum} names`)
 }
 
 /** Each name gets one message, which is consumed. It is released when retention deletes that. */

@@ -63,7 +63,11 @@ async function findToolchain(): Promise<JavaToolchain> {
 }
 
 /** Starts a name server and a broker of Apache RocketMQ, each in a process of its own. */
-export async function startJava(options: SideOptions, heap: string): Promise<Side> {
+export async function startJava(
+  options: SideOptions,
+  heap: string,
+  ownSettings: object = {},
+): Promise<Side> {
   await mkdir(options.scratch, { recursive: true })
   const port = await freePort()
   const nameServer = `127.0.0.1:${port}`
@@ -73,6 +77,7 @@ export async function startJava(options: SideOptions, heap: string): Promise<Sid
   const writeConfig = (name: string, root: string, own: object): Promise<string> =>
     writeProperties(join(options.scratch, `${name}.conf`), {
       ...brokerSettings(options),
+      ...ownSettings,
       ...options.protection?.javaSettings,
       namesrvAddr: nameServer,
       storePathRootDir: root,
