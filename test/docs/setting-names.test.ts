@@ -13,6 +13,7 @@ const OTHER_NAMES = {
     'allAckInSyncStateSet',
     'configManagerVersion',
     'enablePopMessageThreshold',
+    'maxClientEventCount',
     'storeType',
     'transientStorePoolEnable',
   ],
