@@ -232,12 +232,15 @@ export class PopService implements PopOperations, Capability {
   /** Whether an orderly pop would find messages in a light queue, once they are confirmed. */
   isLightReady(group: string, name: string): boolean {
     const { queues, store } = this.#parts
+    const endOffset = store.maxQueueOffset(name, 0)
+    // A client may subscribe to thousands of names before their first message.
+    if (endOffset === 0) return false
     const source = lightSourceOf(group, name)
     const queue = queues.find(source)
     if (queue !== undefined && queue.inFlightCount > 0) {
       return !queue.isOrderly || !queue.isLocked(undefined, queues.clock())
     }
-    return (queue?.nextOffset ?? queues.nextOffsetOf(source)) < store.maxQueueOffset(name, 0)
+    return (queue?.nextOffset ?? queues.nextOffsetOf(source)) < endOffset
   }
 
   /** Ends the deliveries of a group in a light queue, and moves it to the nearest offset. */
