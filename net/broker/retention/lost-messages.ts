@@ -5,23 +5,12 @@
  * Each count is stored with the queue offset up to which it has counted. So a range may be reported
  * any number of times, as it is after a restart or by the next master, and still counts once.
  */
-import { join } from 'node:path'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { performance } from '../../../engine/base/real-timers.ts'
 import { LIGHT_PREFIX } from '../../../engine/format/light-names.ts'
 import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
-import {
-  decodeBody,
-  encodeBody,
-  int64,
-  numberMap,
-  object,
-  textMap,
-} from '../../protocol/json-shape.ts'
-import { ConfigFile } from '../base/config-file.ts'
-import { EncodedEntries } from '../base/encoded-entries.ts'
-import { entriesOf, type ReplicatedTable, replaceEntries, type TableKeys } from '../base/table.ts'
-import { TableJournal } from '../base/table-journal.ts'
+import { int64, numberMap, object, textMap } from '../../protocol/json-shape.ts'
+import { ProgressMap } from '../base/progress-map.ts'
 import { offsetKeyOf, topicAndGroup } from '../offsets/consumer-offsets.ts'
 
 /** Time between two lines about one group and topic. */
@@ -67,20 +56,9 @@ const LossEntry = object<Losses>({
   counts: textMap(int64),
   queues: numberMap(object<QueueLoss>({ count: int64, countedOffset: int64, lastMs: int64 })),
 })
-/** By `topic@group`. */
-const LossTable = textMap(LossEntry)
 
-export class LostMessages implements ReplicatedTable {
-  readonly kind = 'progress'
-  readonly name = 'lost-messages'
-  readonly journal = new TableJournal()
+export class LostMessages extends ProgressMap<Losses> {
   readonly #store: ThreadedStore
-  readonly #file: ConfigFile<Map<string, Losses>>
-  readonly #losses: Map<string, Losses>
-  readonly #encoded = new EncodedEntries((key) => {
-    const losses = this.#losses.get(key)
-    return losses && JSON.stringify(LossEntry.write(losses))
-  })
   readonly #logger: Logger
   /** When each entry was last logged, by `performance.now()`. */
   readonly #reportedMs = new Map<string, number>()
@@ -89,18 +67,14 @@ export class LostMessages implements ReplicatedTable {
 
   /** @throws {ConfigFileError} `BROKER_TABLE_UNREADABLE` */
   constructor(store: ThreadedStore, logger: Logger) {
-    const path = join(store.layout.work, 'lost-messages.json')
-    const content = () => Buffer.concat(this.#encoded.pieces() ?? [Buffer.from('{}')])
+    super(store.layout.work, 'lost-messages', LossEntry, logger)
     this.#store = store
-    this.#file = new ConfigFile({ path, shape: LossTable, content, isOptional: true, logger })
-    this.#losses = this.#file.load() ?? new Map()
-    for (const key of this.#losses.keys()) this.#encoded.note(key)
     this.#logger = logger
   }
 
   /** By `topic@group`. */
   get entries(): Iterable<readonly [string, Losses]> {
-    return this.#losses
+    return this.byKey
   }
 
   /** The physical offset up to which the losses in light queues are counted. */
@@ -110,15 +84,15 @@ export class LostMessages implements ReplicatedTable {
 
   set lightOffset(countedOffset: number) {
     const key = offsetKeyOf(LIGHT_MARK.topic, LIGHT_MARK.group)
-    const losses: Losses = this.#losses.get(key) ?? { counts: new Map(), queues: new Map() }
+    const losses: Losses = this.byKey.get(key) ?? { counts: new Map(), queues: new Map() }
     losses.queues.set(LIGHT_MARK.queueId, { count: 0, countedOffset, lastMs: 0 })
-    this.#losses.set(key, losses)
-    this.#noteChange(key)
+    this.byKey.set(key, losses)
+    this.noteChange(key)
   }
 
   of({ group, topic, queueId }: GroupQueue): QueueLoss | undefined {
-    if (this.#losses.size === 0) return undefined
-    return this.#losses.get(offsetKeyOf(topic, group))?.queues.get(queueId)
+    if (this.byKey.size === 0) return undefined
+    return this.byKey.get(offsetKeyOf(topic, group))?.queues.get(queueId)
   }
 
   /** The first offset that may still be counted. */
@@ -132,15 +106,15 @@ export class LostMessages implements ReplicatedTable {
   add(queue: GroupQueue, count: number, reason: LossReason, countedOffset?: number): void {
     if (count <= 0) return
     const key = offsetKeyOf(queue.topic, queue.group)
-    const losses: Losses = this.#losses.get(key) ?? { counts: new Map(), queues: new Map() }
+    const losses: Losses = this.byKey.get(key) ?? { counts: new Map(), queues: new Map() }
     losses.counts.set(reason, (losses.counts.get(reason) ?? 0) + count)
     losses.queues.set(queue.queueId, {
       count: (this.of(queue)?.count ?? 0) + count,
       countedOffset: countedOffset ?? this.countedOffsetOf(queue),
       lastMs: this.#store.log.clock(),
     })
-    this.#losses.set(key, losses)
-    this.#noteChange(key)
+    this.byKey.set(key, losses)
+    this.noteChange(key)
     this.#unreported.set(key, { count: (this.#unreported.get(key)?.count ?? 0) + count, reason })
   }
 
@@ -153,7 +127,7 @@ export class LostMessages implements ReplicatedTable {
       this.#reportedMs.set(key, nowMs)
       this.#unreported.delete(key)
       const [topic, group] = topicAndGroup(key)
-      const counts = [...(this.#losses.get(key)?.counts.values() ?? [])]
+      const counts = [...(this.byKey.get(key)?.counts.values() ?? [])]
       const total = counts.reduce((sum, one) => sum + one, 0)
       const loss = `group ${group} has lost ${count} unconsumed messages of ${topic}`
       this.#logger.warn(`${loss} (${total} in total): ${REASONS[reason]}`)
@@ -163,32 +137,12 @@ export class LostMessages implements ReplicatedTable {
   }
 
   removeWhere(matches: (topic: string, group: string) => boolean): void {
-    for (const key of this.#losses.keys()) {
+    for (const key of this.byKey.keys()) {
       if (!matches(...topicAndGroup(key))) continue
-      this.#losses.delete(key)
+      this.byKey.delete(key)
       this.#unreported.delete(key)
       this.#reportedMs.delete(key)
-      this.#noteChange(key)
+      this.noteChange(key)
     }
-  }
-
-  snapshot(keys: TableKeys): Buffer {
-    return encodeBody(LossTable, entriesOf(this.#losses, keys))
-  }
-
-  adopt(snapshot: Buffer, keys: TableKeys): void {
-    const adopted = decodeBody(LossTable, snapshot)
-    for (const key of [...(keys ?? this.#losses.keys()), ...adopted.keys()]) this.#noteChange(key)
-    replaceEntries(this.#losses, adopted, keys)
-  }
-
-  save(): Promise<boolean> {
-    return this.#file.save()
-  }
-
-  #noteChange(key: string): void {
-    this.#encoded.note(key)
-    this.#file.noteChange()
-    this.journal.note(key)
   }
 }
