@@ -107,6 +107,15 @@ describe.skipIf(fileAccess() === 'portable')('network threads', () => {
     expect(adopters.map(({ socketCount }) => socketCount)).toEqual([2, 2, 2, 2])
   })
 
+  test('cost a tick nothing while they have no sockets', async () => {
+    const { join } = await serve(2, 'auto')
+    const peer = await join()
+    const readBatch = vi.spyOn(NetworkThread.prototype, 'readBatch')
+    peer.send(createRequest(ECHO))
+    await peer.receive(1)
+    expect(readBatch).not.toHaveBeenCalled()
+  })
+
   test('get the clients that connect first and become busy later, and give them back', async () => {
     const { threads, adopters, join } = await serve(2, 'auto')
     const peers = await Promise.all(Array.from({ length: 40 }, join))
