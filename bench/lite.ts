@@ -6,7 +6,13 @@ import { join, resolve } from 'node:path'
 import process from 'node:process'
 import { parseArgs } from 'node:util'
 import { packageRoot } from '../scripts/package-root.ts'
-import { measureDisabled, measureGrpc, measureRemoting, measureRocketMq } from './lite/cpu-rows.ts'
+import {
+  measureBusyNames,
+  measureDisabled,
+  measureGrpc,
+  measureRemoting,
+  measureRocketMq,
+} from './lite/cpu-rows.ts'
 import { liteTable, type Results, saveResults } from './lite/results.ts'
 import type { Plan } from './lite/rounds.ts'
 import { measureExpiry, measureFailover, measureMillion } from './lite/scale-rows.ts'
@@ -17,6 +23,7 @@ const ROWS = [
   { id: 'rocketmq', measure: measureRocketMq },
   { id: 'remoting', measure: measureRemoting },
   { id: 'grpc', measure: measureGrpc },
+  { id: 'busy', measure: measureBusyNames },
   { id: 'million', measure: measureMillion },
   { id: 'failover', measure: measureFailover },
   { id: 'expiry', measure: measureExpiry },

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { freePort } from '../../scripts/java/free-ports.ts'
 import { startJava } from '../versus/sides/java.ts'
 import { threadsMsOf, warmUpUntilSteady } from '../versus/steady-warm-up.ts'
-import { type Channel, FIFO, LITE } from './calls.ts'
+import { type Channel, CONSUMER_COUNT, FIFO, LITE } from './calls.ts'
 import { openGrpcCalls } from './grpc-calls.ts'
 import { LiteBroker, openTraffic } from './lite-broker.ts'
 import { createChannel } from './remoting-calls.ts'
@@ -30,6 +30,11 @@ export async function measureRemoting(plan: Plan): Promise<Figures> {
   const { pid } = broker
   const contenders = { lite: { pid, names, traffic: lite }, fifo: { pid, names, traffic: fifo } }
   return await interleave(contenders, plan)
+}
+
+/** One name for each consumer: a response has 32 messages of one queue, as in the FIFO topic. */
+export function measureBusyNames(plan: Plan): Promise<Figures> {
+  return measureRemoting({ ...plan, fewNameCount: CONSUMER_COUNT })
 }
 
 export async function measureRocketMq(plan: Plan): Promise<Figures> {

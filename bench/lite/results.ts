@@ -39,6 +39,9 @@ const LINES = {
   grpc: (figures: Figures): Line[] => [
     compared(figures, 'few names, gRPC: CPU per message', ['liteUs', 'fifoUs'], 'FIFO topic', 1.5),
   ],
+  busy: (figures: Figures): Line[] => [
+    compared(figures, 'eight busy names: CPU per message', ['liteUs', 'fifoUs'], 'FIFO topic'),
+  ],
   million: (figures: Figures): Line[] => [
     compared(figures, 'many names: CPU per message', ['manyUs', 'fewUs'], 'few names', 1.2),
     addedMemory(figures, 300),
@@ -107,13 +110,16 @@ function compared(
   title: string,
   [own, other]: readonly [string, string],
   control: string,
-  ratioMax: number,
+  ratioMax?: number,
 ): Line {
   const [values, others] = [figures[own]!, figures[other]!]
   const unit = own.endsWith('Us') ? 'µs' : 'MiB'
   const text = (samples: number[]) => `${medianOf(samples).toFixed(0)} ${unit}`
   const ratio = pageRatio(values, others)!
-  const target = verdict(`≤ ${Number(ratioMax.toFixed(2))} ×`, ratio.median <= ratioMax)
+  const target =
+    ratioMax === undefined
+      ? ''
+      : verdict(`≤ ${Number(ratioMax.toFixed(2))} ×`, ratio.median <= ratioMax)
   return [title, text(values), `${control}: ${text(others)}`, spreadText(ratio, 2, '×'), target]
 }
 

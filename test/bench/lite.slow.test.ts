@@ -9,7 +9,9 @@ import { hasProc } from '../helpers/host-abilities.ts'
 const ROWS = [
   ['remoting', 'few names: CPU per message'],
   ['grpc', 'few names, gRPC: CPU per message'],
+  ['busy', 'eight busy names: CPU per message'],
   ['million', 'many names: start after a kill'],
+  ['failover', 'many names: pause of sends in a failover'],
   ['expiry', 'expiry of 2,000 names: memory'],
   ['disabled', 'no `enableLmq`: CPU per message'],
 ]
