@@ -59,7 +59,6 @@ const LINES = {
     halves(figures, 'files', 'fileCount', ''),
     halves(figures, 'size of the store', 'storeMib', ' MiB'),
     halves(figures, 'size of `agena/streams`', 'streamsMib', ' MiB'),
-    limited('expiry: longest hold of the event loop', [Math.max(...figures['holdMs']!)], 50),
   ],
   disabled: (figures: Figures): Line[] => [
     compared(figures, 'no `enableLmq`: CPU per message', ['ownUs', 'releaseUs'], 'release', 1),

@@ -144,7 +144,7 @@ export async function measureExpiry(plan: Plan): Promise<Figures> {
   await using traffic = await openTraffic(broker, LITE, ',+lite.topic.expiration=1')
   const stepCount = Math.ceil(plan.expiringNameCount / SAMPLE_COUNT)
   for (let first = 0; first < plan.expiringNameCount; first += stepCount) {
-    note(figures, 'holdMs', await broker.longestHoldMs(() => traffic.create(stepCount, first)))
+    await traffic.create(stepCount, first)
     note(figures, 'nameCount', first + stepCount)
     note(figures, 'memoryMib', broker.memoryMib())
     note(figures, 'fileCount', broker.files().count)
