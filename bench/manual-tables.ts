@@ -30,10 +30,12 @@ const PAGES = [
 const COUNTED_ROWS = ['send-1', 'send-256', 'pull-256', 'waiting-pull-1', 'replicated-send-1']
 
 const counted = Object.entries(readCostBaseline().rows).filter(([id]) => COUNTED_ROWS.includes(id))
+const runOf = (name: string) => readResults(join(packageRoot, `bench/results/${name}.json`))
+const backlogs = runOf('backlogs')
 const blocks = {
-  ...manualBlocks(readResults(join(packageRoot, 'bench/results/versus.json'))),
-  ...networkBlocks(readResults(join(packageRoot, 'bench/results/network.json'))),
-  ...backlogBlocks(readResults(join(packageRoot, 'bench/results/backlogs.json'))),
+  ...manualBlocks(runOf('versus'), backlogs),
+  ...networkBlocks(runOf('network')),
+  ...backlogBlocks(backlogs),
   library: libraryTable(JSON.parse(readFileSync(join(packageRoot, LIBRARY_RESULTS), 'utf8'))),
   tier: tierTable(JSON.parse(readFileSync(join(packageRoot, TIER_RESULTS), 'utf8')).rows),
   reference: referenceTable(JSON.parse(readFileSync(join(packageRoot, REFERENCE_RESULTS), 'utf8'))),

@@ -9,9 +9,7 @@ import { redisVersion } from '../sides/single-process.ts'
 type Latencies = Pick<HostLimits, 'roundTripUs' | 'restedSyncUs'>
 
 /** The host of a comparison, with its limits and the versions of the contenders. */
-export interface Machine
-  extends Omit<Host, 'fileSystem' | 'agena'>,
-    Omit<HostLimits, keyof Latencies> {
+export interface Machine extends Omit<Host, 'fileSystem'>, Omit<HostLimits, keyof Latencies> {
   readonly java: string
   /** Undefined in older results, and for a Redis that is not installed. */
   readonly redis?: string | undefined
@@ -39,13 +37,14 @@ export async function describeMachine(directory: string): Promise<Machine> {
 
 /** Formats a machine, one line for each part. */
 export function formatMachine(machine: Machine): string {
-  const { cores, processor, memoryGib, kernel, node, java, limits } = machine
+  const { agena, cores, processor, memoryGib, kernel, node, java, limits } = machine
   const megabytes = (machine.writeBytesPerSecond / 10 ** 6).toFixed(0)
   const sync = `${machine.syncP50Us.toFixed(0)} µs (p99 ${machine.syncP99Us.toFixed(0)} µs)`
   const trip = `round trip between two Node processes ${limits?.roundTripUs.toFixed(0)} µs`
   const rested = limits?.restedSyncUs.toFixed(0)
   return [
-    `${cores} cores (${processor}), ${memoryGib} GiB, Linux ${kernel}, Node ${node}, Java ${java}`,
+    `Agena ${agena}, Node ${node}, Java ${java}`,
+    `${cores} cores (${processor}), ${memoryGib} GiB, Linux ${kernel}`,
     `disk: 4 KiB and fdatasync ${sync}, ${megabytes} MB/s written sequentially`,
     ...(limits === undefined ? [] : [`${trip}, fdatasync after a pause ${rested} µs`]),
   ].join('\n')

@@ -10,7 +10,7 @@ import { SWEEP } from '../rows.ts'
 import { threadRows } from '../send-rows.ts'
 import { formatMachine } from './machine.ts'
 import { chineseRunLine, methodText, runLine } from './method-text.ts'
-import { ownOutcomes, type Results } from './results-file.ts'
+import { ownOutcomes, type Results, withRowsOf } from './results-file.ts'
 import { ratioText } from './table.ts'
 import { latencyCurves } from './versus-report.ts'
 
@@ -121,6 +121,16 @@ const HEADLINES = [
   },
   { id: 'send-128-1-async', en: 'send 128 B, one at a time', zh: '逐条发送 128 B' },
   { id: 'pull-128', en: 'pull 128 B, 32 per request', zh: '拉取 128 B：每次请求 32 条' },
+  {
+    id: 'backlog-slow-2',
+    en: 'backlog on a 1 ms disk: 2 % of the log',
+    zh: '延迟 1 ms 的磁盘上的积压：占日志的 2 %',
+  },
+  {
+    id: 'backlog-slow-topics',
+    en: 'backlog on a 1 ms disk: 250 topics at once',
+    zh: '延迟 1 ms 的磁盘上的积压：同时读取 250 个主题',
+  },
 ] as const
 const DRAIN: Labels = { 'client-consume-128-1': 'draining a backlog with the client of' }
 const LATENCY_TITLE = 'p50, p99, CPU per message'
@@ -134,8 +144,10 @@ const MINIMAL = ['Agena', 'minimal server'] as const
 const PICTURE = 'bench/results/versus.svg'
 const PICTURE_TEXT = 'End-to-end latency against throughput, for Agena and RocketMQ'
 
-export function manualBlocks(results: Results): Blocks {
+/** @param backlogs the run of {@link backlogBlocks}, for the READMEs */
+export function manualBlocks(results: Results, backlogs: Results): Blocks {
   const figures = new Figures(results)
+  const withBacklogs = new Figures(withRowsOf(results, backlogs))
   const singles = { 'send-128-256-async': '128 B', 'send-1k-256-async': '1 KiB' }
   const batches = {
     'batch-128-async': '32 of 128 B',
@@ -149,8 +161,8 @@ export function manualBlocks(results: Results): Blocks {
   const long = `1 KiB, 40,000/s for ${2 * seconds} s`
   const latency = ['p50Us', 'p99Us', 'cpuUs'] as const
   return {
-    headline: `${headline(figures, 'en')}\n\n${runLine(results)}`,
-    'headline in Chinese': `${headline(figures, 'zh')}\n\n${chineseRunLine(results)}`,
+    headline: `${headline(withBacklogs, 'en')}\n\n${runLine(results)}`,
+    'headline in Chinese': `${headline(withBacklogs, 'zh')}\n\n${chineseRunLine(results)}`,
     run: `${runLine(results)}\n\n\`\`\`text\n${formatMachine(results.machine)}\n\`\`\``,
     method: methodText(results),
     sizing: againstRocketMq(figures, 'load', SIZING),

@@ -20,7 +20,7 @@ export interface Results {
 /**
  * The results with which a run begins. Those of the manual keep the rows of the run before, with
  * their origin, until they are measured again.
- * @throws {Error} when a run would be continued on another host or with another method
+ * @throws {Error} when a run would be continued with another host, release or method
  */
 export function beginResults(
   machine: Machine,
@@ -46,6 +46,13 @@ export function withOutcome(results: Results, outcome: RowOutcome): Results {
   return { ...results, date: new Date().toISOString(), outcomes: [...others, outcome] }
 }
 
+/** Adds the rows of another run, with their origin unless it had the same release and host. */
+export function withRowsOf(results: Results, other: Results): Results {
+  const origin = conditionsOf(other) === conditionsOf(results) ? {} : { origin: originOf(other) }
+  const rows = other.outcomes.map((one) => ({ ...origin, ...one }))
+  return { ...results, outcomes: [...results.outcomes, ...rows] }
+}
+
 /** The rows that this run has measured. */
 export function ownOutcomes({ outcomes }: Results): readonly RowOutcome[] {
   return outcomes.filter(({ origin }) => origin === undefined)
@@ -54,12 +61,13 @@ export function ownOutcomes({ outcomes }: Results): readonly RowOutcome[] {
 function conditionsOf({ machine, options }: Omit<Results, 'outcomes'>): string {
   const { rounds, holdMs, javaHeap } = options
   const flags = `--rounds ${rounds} --hold ${holdMs} --java-heap ${javaHeap}`
-  return `${machine.cores} cores (${machine.processor}), ${flags}`
+  return `${machine.cores} cores (${machine.processor}), Agena ${machine.agena}, ${flags}`
 }
 
 function originOf({ date, machine, options }: Results): string {
   const host = `${machine.cores} cores (${machine.processor})`
-  return `${date.split('T')[0]}, on ${host}, RocketMQ with a heap of ${options.javaHeap}`
+  const day = date.split('T')[0]
+  return `Agena ${machine.agena}, ${day}, on ${host}, RocketMQ with a heap of ${options.javaHeap}`
 }
 
 export function writeResults(path: string, results: Results): void {

@@ -33,7 +33,7 @@ function resultsOf(outcomes: Results['outcomes']): Results {
 }
 
 function blocksOf(outcomes: Results['outcomes']): Readonly<Record<string, string>> {
-  return manualBlocks(resultsOf(outcomes))
+  return manualBlocks(resultsOf(outcomes), resultsOf([]))
 }
 
 test('a table has the medians and ratios of the rows that were measured', () => {
@@ -43,7 +43,7 @@ test('a table has the medians and ratios of the rows that were measured', () => 
       '9.1 × (8.0-10) | 11 × (10-12) |',
   ])
   expect(blocks['kafka']).toBe('Not measured in this run.')
-  expect(blocks['headline']).toContain('Measured on 2027-01-02 with the realistic mix')
+  expect(blocks['headline']).toContain(`Agena ${SAMPLE_MACHINE.agena}, measured on 2027-01-02`)
 })
 
 test('a ratio follows from the cells, also where most rounds say the opposite', () => {
@@ -84,8 +84,8 @@ test('a row of an earlier run is marked until it is measured again', () => {
   const results = withOutcome(begin('versus'), sends)
   expect(results.outcomes.map(({ row }) => row.id)).toEqual(['pull-1k', sends.row.id])
   expect(ownOutcomes(results)).toEqual([sends])
-  const blocks = manualBlocks(results)
-  expect(blocks['sizing']).toMatch(/memory ¹ .*\n¹ Another run: 2027-01-02, on 2 cores \(Any\)/s)
+  const blocks = manualBlocks(results, resultsOf([]))
+  expect(blocks['sizing']).toMatch(/memory ¹ .*\n¹ Another run: .*2027-01-02, on 2 cores \(Any\)/s)
   expect(blocks['sends']).not.toContain('¹')
   expect(begin('rows').outcomes).toEqual([])
   expect(begin('versus', true, SAMPLE_MACHINE)).toBe(before)
@@ -122,6 +122,14 @@ test('the manual has the row with the most memory, whichever it is', () => {
 
 test.each(['headline', 'headline in Chinese'])('the %s has the measured figures', (name) => {
   expect(blocksOf([sends])[name]).toMatch(/256 .*\| 250 k\/s, 4.50 µs +\| 28 k\/s, 50.0 µs/)
+})
+
+test('the headline has the backlog, and marks it if another release was measured', () => {
+  const backlogs = resultsOf([outcomeOf('backlog-slow-2', { Agena: [{ ratePerSecond: 24_000 }] })])
+  const headlineWith = (other: Results) => manualBlocks(resultsOf([sends]), other)['headline']
+  expect(headlineWith(backlogs)).toMatch(/2 % of the log +\| 24 k\/s/)
+  const earlier = { ...backlogs, machine: { ...SAMPLE_MACHINE, agena: '0.0.1' } }
+  expect(headlineWith(earlier)).toMatch(/of the log ¹ .*\n¹ Another run: Agena 0.0.1/s)
 })
 
 test('the method is that of the results', () => {

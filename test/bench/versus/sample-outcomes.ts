@@ -7,6 +7,7 @@ export const SAMPLE_MACHINE = {
   processor: 'Any',
   memoryGib: 24,
   kernel: '6.18',
+  agena: '1.2.3',
   node: '20',
   java: '17',
   syncP50Us: 78.2,
