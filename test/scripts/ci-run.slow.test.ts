@@ -9,7 +9,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { packageRoot } from '../../scripts/package-root.ts'
 
-const TOOLS = ['bash', 'cat', 'dirname', 'mkdir', 'mktemp', 'nice', 'rm', 'tee', 'timeout']
+const TOOLS = ['bash', 'cat', 'chmod', 'dirname', 'mkdir', 'mktemp', 'nice', 'rm', 'tee', 'timeout']
 
 /** Behaviour of the fake npm for a lane. */
 interface Act {
@@ -18,16 +18,16 @@ interface Act {
   readonly exitCode?: number
 }
 
-/** Reports version 24, and marks the programs that it runs. */
-const NODE_24 = `#!/bin/sh
-[ "$1" = --version ] && echo v24.0.0 || PLACE=@24 exec ${process.execPath} "$@"`
+/** Reports the version that replaces VERSION, and marks the programs that it runs with it. */
+const OTHER_NODE = `#!/bin/sh
+[ "$1" = --version ] && echo vVERSION.0 || PLACE=@VERSION exec ${process.execPath} "$@"`
 
 const AS_NEWCOMER = '#!/bin/sh\nPLACE=@newcomer "$@"'
 
 /**
  * The fake npm looks up the act of the script and writes its report to `--outputFile.json`. It runs
  * on the first Node in PATH, like the real one; on Node 24 the acts are called `SCRIPT@24`, and
- * for a single file `SCRIPT FILE`.
+ * for a single file `SCRIPT FILE`. An act without a version serves all versions.
  */
 const NPM = `
 const { mkdirSync, writeFileSync } = require('node:fs')
@@ -36,12 +36,13 @@ const script = words.find((word) => !word.startsWith('-') && word !== 'run')
 const file = words.filter((word) => word.endsWith('.test.js') && !word.startsWith('-'))
 const second = words.some((word) => word.startsWith('--also-node=')) ? ['with a second Node'] : []
 const usual = words.filter((word) => word === '--usual')
-const name = [script + (process.env.PLACE ?? ''), ...file, ...second, ...usual].join(' ')
-const act = JSON.parse(process.env.ACTS)[name] ?? { print: '1 passed, 0 failed' }
+const actAt = (place) => JSON.parse(process.env.ACTS)[[script + place, ...file, ...second, ...usual].join(' ')]
+const act = actAt(process.env.PLACE ?? '') ?? actAt('') ?? { print: '1 passed, 0 failed' }
 if (script === 'install' && !act.exitCode) {
-  const bin = words[2] + '/node_modules/' + words.at(-1).split('@')[0] + '/bin'
+  const [name, version] = words.at(-1).split('@')
+  const bin = words[2] + '/node_modules/' + name + '/bin'
   mkdirSync(bin, { recursive: true })
-  writeFileSync(bin + '/node', ${JSON.stringify(NODE_24)}, { mode: 0o755 })
+  writeFileSync(bin + '/node', ${JSON.stringify(OTHER_NODE)}.replaceAll('VERSION', version), { mode: 0o755 })
 }
 const place = words.find((word) => word.startsWith('--outputFile.json='))?.split('=')[1]
 if (act.report) writeFileSync(place, JSON.stringify(act.report))
@@ -237,6 +238,27 @@ test('runs the tests of the runtime and the package check on Node 24 too', () =>
   expect(code).toBe(1)
 })
 
+test("starts processes with the image's Node, and with the oldest one in --full", async () => {
+  const read = (path: string) => readFile(join(packageRoot, path), 'utf8')
+  const image = /^FROM node:(\d+)/m.exec(await read('deploy/Dockerfile'))![1]
+  const oldest = JSON.parse(await read('package.json')).engines.node.replace('>=', '')
+  const acts = {
+    [`test:slow@${image}`]: { report: report([24, 0, 0]), exitCode: 124 },
+    [`test:slow@${oldest}.0`]: { report: report([20, 0, 0]), exitCode: 124 },
+  }
+  const counts = [['slow'], ['--failed'], ['--full', 'slow'], ['--failed']].map((words) => {
+    return Number.parseInt(runLanes(acts, ...words).lines.at(-1)!, 10)
+  })
+  expect(counts).toEqual([24, 24, 20, 20])
+})
+
+test('runs a suite with the installed Node when its own is not available, and says so', () => {
+  const acts = { install: { exitCode: 1 }, 'test:slow': { report: report([9, 0, 0]) } }
+  const { lines } = runLanes(acts, 'slow')
+  expect(lines[0]).toBe('slow on Node 24: CANNOT RUN, npm cannot install that version')
+  expect(lines.at(-1)).toBe('9 passed, 1 failed, 0 skipped')
+})
+
 test('says why the reference deployment cannot run', () => {
   const { code, lines } = runLanes(
     { 'test:reference': { print: 'no etcd', exitCode: 1 } },
@@ -247,7 +269,7 @@ test('says why the reference deployment cannot run', () => {
 
 test('names Node 24 as skipped when it cannot be installed', () => {
   const { code, lines } = runLanes({ install: { exitCode: 1 } }, '--full', '--allow-skips')
-  expect(lines).toContainEqual(expect.stringMatching(/^node24: SKIPPED, npm cannot install node-/))
+  expect(lines).toContainEqual(expect.stringMatching(/^node24: SKIPPED, npm cannot install Node/))
   expect(code).toBe(0)
 })
 
