@@ -59,7 +59,7 @@ describe('the tables', () => {
 test('says below which times no broker gets on the machine, unless the results are older', () => {
   const machine = SAMPLE_MACHINE
   const limits = { roundTripUs: 39.4, restedSyncUs: 194.8 }
-  expect(formatMachine(machine).split('\n')).toHaveLength(2)
+  expect(formatMachine(machine).split('\n')).toHaveLength(3)
   expect(formatMachine({ ...machine, limits })).toContain(
     'round trip between two Node processes 39 µs, fdatasync after a pause 195 µs',
   )
