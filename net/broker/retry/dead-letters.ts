@@ -105,7 +105,8 @@ export interface RetryRules {
  *
  * Java's client counts the failed attempt before it sends, so only more than the maximum is too
  * often. A group that consumes in order, as its locks show, retries locally, and only sends
- * messages that have no retries left.
+ * messages that have no retries left. Those name their attempts or their maximum, unlike a dead
+ * letter that an operator resends.
  * @throws {BrokerError} SUBSCRIPTION_GROUP_NOT_EXIST
  */
 export function isDeadLetter(
@@ -116,5 +117,7 @@ export function isDeadLetter(
 ): boolean {
   const { retryMaxTimes } = groups.existing(group)
   const retriesMax = maxReconsumeTimes === UNSET ? retryMaxTimes : maxReconsumeTimes
-  return reconsumeTimes > retriesMax || locks.isHeld(group, performance.now())
+  if (reconsumeTimes > retriesMax) return true
+  const isFromConsumer = reconsumeTimes > 0 || maxReconsumeTimes !== UNSET
+  return isFromConsumer && locks.isHeld(group, performance.now())
 }

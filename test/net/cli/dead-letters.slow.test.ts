@@ -129,6 +129,27 @@ test('resend to the topic is for all its groups; an unknown id is an error', asy
   expect(unknown.stderr).toContain('no dead letter')
 })
 
+test('resend reaches an orderly group while it holds its locks', async () => {
+  const received: string[] = []
+  await using _consumer = await PushConsumer.start({
+    nameServers: [running.server.nameServerAddress],
+    group: 'orderly',
+    consumeMode: 'orderly',
+    consumeFrom: 'first',
+    reconsumeTimesMax: 0,
+    subscriptions: { Orders: '*' },
+    onMessage: async ([message]) => {
+      received.push(message!.properties.get('RETRY_TOPIC') ?? 'first delivery')
+      return received.length === 1 ? 'later' : 'success'
+    },
+  })
+  const { store } = running.server.broker
+  await vi.waitUntil(() => store.maxQueueOffset('%DLQ%orderly', 0) === 1, WAIT)
+  await callAgena(['dlq', 'resend', 'orderly', ...names, '--all'])
+  expect(store.maxQueueOffset('%DLQ%orderly', 0)).toBe(1)
+  await expect.poll(() => received, WAIT).toContain('Orders')
+})
+
 test('resend reaches a popping group without a route for its retries', async () => {
   await using closed = await RunningStandalone.start({ autoCreateTopicEnable: false })
   const reader = new Subscription((code, fields, body) => closed.ask(code, fields, body))

@@ -282,5 +282,7 @@ describe('a retry that a client sends itself', () => {
     expect((await running.ask(LOCK_BATCH_MQ, {}, lock)).code).toBe(0)
     const stored = await sendRetry({ j: 1 })
     expect(stored).toMatchObject({ topic: deadLetterTopic, reconsumeTimes: 1 })
+    expect(await sendRetry({ j: 0, l: 0 })).toMatchObject({ topic: deadLetterTopic })
+    expect(await sendRetry({ j: 0 })).toMatchObject({ topic: SCHEDULE })
   })
 })
