@@ -13,6 +13,7 @@ import {
   SimpleConsumer,
 } from '../client/index.ts'
 import { clusterOptions } from './cluster-options.ts'
+import { warnOfMissingMasters } from './missing-masters.ts'
 import { printLine, printMessage, printRow } from './print-message.ts'
 import { STOP_SIGNALS } from './stop-signals.ts'
 import { WaitNotice } from './wait-notice.ts'
@@ -62,6 +63,7 @@ export async function consumeMessages(options: ConsumeArguments): Promise<void> 
     printedCount += wanted.length
     if (isPulling) notice.afterPoll(consumer, wanted.length)
     else await consumer.ack(messages)
+    if (!isPulling && printedCount === 0) notice.ofLiteTopics(options.liteTopic!.includes(ALL))
   }
   // The messages of the last poll were printed too, so they count as consumed.
   if (isPulling && options.group !== undefined) await consumer.commit()
@@ -70,6 +72,7 @@ export async function consumeMessages(options: ConsumeArguments): Promise<void> 
 /** Prints a row for each lite topic and group with a large lag. */
 export async function printLiteLags(options: ConsumeArguments): Promise<void> {
   await using admin = new AdminClient(clusterOptions(options.namesrv))
+  await warnOfMissingMasters(admin)
   const { lags, liteTopicCount } = await admin.topics.liteStatus(options.topic, options.group)
   const rows = lags.length === 0 ? 'none has a lag' : 'name, group and lag of the largest lags'
   process.stderr.write(`lite topics in ${options.topic}: ${liteTopicCount}; ${rows}\n`)

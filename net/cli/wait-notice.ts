@@ -52,6 +52,11 @@ export class WaitNotice {
     } else this.#say(`a route to ${topic}: ${describeError(error)}`)
   }
 
+  /** Only a wildcard group gets all lite topics, and a consumer cannot tell whether it is in one. */
+  ofLiteTopics(isAll: boolean): void {
+    this.#say(this.#messages() + (isAll ? ", if it has lite.sub.wildcard: '*' needs that" : ''))
+  }
+
   /**
    * Call it after each poll, with the number of its messages.
    * @throws {ClientError} `CLIENT_REQUEST_REFUSED` when access control has rejected the consumer

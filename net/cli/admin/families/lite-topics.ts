@@ -20,6 +20,7 @@ import {
   TriggerLiteDispatchHeader,
 } from '../../../protocol/lite-topic.ts'
 import { RequestCode } from '../../../protocol/request-code.ts'
+import { warnOfMissingMasters } from '../../missing-masters.ts'
 import { format, localTimeMs } from '../java-format.ts'
 import { flag, optional, required, subcommand } from '../subcommand.ts'
 import { addressOf, TARGET_NAMES, TARGET_OPTIONS, targetsOf } from '../targets.ts'
@@ -251,6 +252,7 @@ async function askBrokersOf<H extends HeaderTable, T>(
 }
 
 async function brokersOf(admin: AdminClient, topic: string): Promise<readonly BrokerAddress[]> {
+  await warnOfMissingMasters(admin)
   const { brokerDatas } = await admin.topics.route(topic)
   return brokerDatas.flatMap(({ brokerAddrs, brokerName }) => {
     const address = brokerAddrs.get(0) ?? [...brokerAddrs.values()][0]

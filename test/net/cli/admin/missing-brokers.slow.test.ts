@@ -131,6 +131,15 @@ test.for(['topicStatus -t Ordered', 'consumerProgress'])('%s warns of it', async
   expect(exitCode).toBe(0)
 })
 
+test.for([
+  'consume -t Ordered --lite-lag',
+  'admin getLiteGroupInfo -p Ordered -g G',
+  'admin getLiteTopicInfo -p Ordered -l ann',
+])('agena %s warns of it before it asks', async (line) => {
+  const { stderr } = await callAgena([...line.split(' '), '-n', up.server.nameServerAddress])
+  expect(stderr).toMatch(/^warning: .*not reached: down\./)
+})
+
 test('so does a change in the console', async () => {
   await expect(changeMasters(client, async () => undefined)).rejects.toThrow('not reached: down.')
 })
