@@ -2,6 +2,7 @@
  * Sets a group's offsets: INVOKE_BROKER_TO_RESET_OFFSET (222), CLONE_GROUP_OFFSET (314), and
  * QUERY_CORRECTION_OFFSET (308), with which tools find the offsets to set (AdminBrokerProcessor).
  */
+import { lightNameOf } from '../../../engine/format/light-names.ts'
 import { decodeHeader } from '../../protocol/header-table.ts'
 import { encodeBody } from '../../protocol/json-shape.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
@@ -15,7 +16,9 @@ import {
 } from '../../protocol/reset-offset.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { createResponse, type RemotingCommand } from '../../remoting/remoting-command.ts'
+import { BrokerError } from '../base/broker-error.ts'
 import type { Capability } from '../base/capability.ts'
+import { boundTopicOf } from '../subscriptions/group-attributes.ts'
 import { resetInBroker } from './broker-reset.ts'
 import { resetInClients } from './client-reset.ts'
 import type { ResetParts } from './reset-parts.ts'
@@ -36,6 +39,13 @@ export function resetRoutes(parts: ResetParts): Capability {
 
 async function resetOffsets(parts: ResetParts, request: RemotingCommand): Promise<RemotingCommand> {
   const asked = decodeHeader(ResetOffsetRequestHeader, request.extFields)
+  const { group, topic } = asked
+  // The queues of a parent would move, and its lite topics would stay where they are.
+  if (parts.store.light !== undefined && boundTopicOf(parts.groups.get(group)) === topic) {
+    const advice = `reset each with -t '${lightNameOf(topic, 'NAME')}' -c ${topic}`
+    const remark = `group ${group} has an offset for each lite topic of ${topic}: ${advice}`
+    throw new BrokerError(ResponseCode.ILLEGAL_OPERATION, remark)
+  }
   const offsetTable = parts.config.useServerSideResetOffset
     ? await resetInBroker(parts, asked)
     : await resetInClients(parts, asked, request.language === LANGUAGE_C)

@@ -1,6 +1,7 @@
 /** Says what to do about a failed request. */
 
 import { describeError } from '../../../engine/base/errors.ts'
+import { LIGHT_PREFIX } from '../../../engine/format/light-names.ts'
 import { ClientError, type ClientErrorCode } from '../../client/admin/index.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { credentialsAdvice } from '../cluster-options.ts'
@@ -28,8 +29,14 @@ export function withAdvice(error: unknown, { javaFeature }: Subcommand): unknown
       ? `only brokers of Apache RocketMQ have ${javaFeature}`
       : (credentialsAdvice(describeError(error)) ??
         tlsAdvice(error) ??
+        lightAdvice(error) ??
         BY_RESPONSE.get(responseCode ?? 0) ??
         BY_CODE[code])
   if (advice === undefined) return error
   return new ClientError(code, `${describeError(error)}: ${advice}`, { responseCode })
+}
+
+function lightAdvice({ code, message }: ClientError): string | undefined {
+  if (code !== 'CLIENT_TOPIC_NOT_FOUND' || !message.includes(LIGHT_PREFIX)) return undefined
+  return 'a light queue has no route, so name its parent, or a topic that feeds it, with -c'
 }

@@ -168,9 +168,10 @@ export class LiteSubscription {
     return removed
   }
 
-  /** Never rejects. */
+  /** Never rejects. A broker that rejects the group has none of its names. */
   #withdraw(action: Action, names: readonly string[]): Promise<void> {
     return this.#tellAll(action, names).catch((error: unknown) => {
+      if (error instanceof ClientError && error.code === 'CLIENT_REQUEST_REFUSED') return
       this.#options.instance.log.failed('lite', 'unsubscribing from lite topics failed', error)
     })
   }
@@ -217,9 +218,14 @@ function checkedNames(given: unknown): readonly string[] {
 function offsetOptionOf(from: LiteStart): OffsetOption {
   if (from === 'first') return { type: 'POLICY', value: OFFSET_POLICY.MIN }
   if (from === 'last') return { type: 'POLICY', value: OFFSET_POLICY.MAX }
-  const { offset, tail = -1 } = Object(from) as { offset?: number; tail?: number }
-  const counted = { type: offset === undefined ? 'TAIL_N' : 'OFFSET', value: offset ?? tail }
-  const option = types.isDate(from) ? { type: 'TIMESTAMP', value: from.getTime() } : counted
-  if (Number.isSafeInteger(option.value) && option.value >= 0) return option
+  const { offset, tail } = Object(from) as { offset?: number; tail?: number }
+  if (types.isDate(from)) return counted('TIMESTAMP', 'from.getTime()', from.getTime())
+  if (offset !== undefined) return counted('OFFSET', 'from.offset', offset)
+  if (tail !== undefined) return counted('TAIL_N', 'from.tail', tail)
   throw invalidOption('from', from, "'first', 'last', a Date, { offset } or { tail }")
+}
+
+function counted(type: string, name: string, value: number): OffsetOption {
+  if (Number.isSafeInteger(value) && value >= 0) return { type, value }
+  throw invalidOption(name, value, 'an integer from 0 on')
 }

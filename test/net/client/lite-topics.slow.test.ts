@@ -57,6 +57,31 @@ test('bad names and options are rejected with their codes', async () => {
   expect(consumer.liteTopics).toEqual([])
 })
 
+test('a reset names one lite topic, and errors say how', SOON, async () => {
+  await using chats = await openChats(place)
+  const { agena, group, topic } = chats
+  await using consumer = await SimpleConsumer.start({ ...chats.options, liteTopics: ['ann'] })
+  await chats.send('ann:0')
+  await consume(consumer, 1)
+  const reset = (words: string) => agena(`admin resetOffsetByTime -g ${group} -s 0 ${words}`)
+  await expect(reset(`-t ${topic}`)).rejects.toThrow(`-t '%LMQ%$${topic}$NAME' -c ${topic}`)
+  await expect(reset(`-t %LMQ%$${topic}$ann`)).rejects.toThrow('name its parent')
+  await reset(`-t %LMQ%$${topic}$ann -c ${topic}`)
+  expect(await consume(consumer, 1)).toEqual(['ann:0'])
+})
+
+test('a rejected subscription is reported once, with its cause', async () => {
+  await using chats = await openChats(place)
+  const lines: string[] = []
+  const note = (line: string) => void lines.push(line)
+  const logger = { info: () => undefined, warn: note, error: note }
+  const options = { ...chats.options, liteTopics: ['ann'], logger }
+  await expect(SimpleConsumer.start({ ...options, group: 'unbound' })).rejects.toThrow('lite.bind')
+  expect(lines).toEqual([])
+  await using consumer = await SimpleConsumer.start(options)
+  await expect(consumer.subscribeLite('bo', { offset: -1 })).rejects.toThrow('offset cannot be -1')
+})
+
 test('the console lists the lags of all brokers', SOON, async () => {
   await using chats = await openChats(place, ',+lite.sub.wildcard=true')
   await chats.send(...'abcdefgh'.split(''), 'c')
