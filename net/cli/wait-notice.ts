@@ -52,7 +52,7 @@ export class WaitNotice {
     } else this.#say(`a route to ${topic}: ${describeError(error)}`)
   }
 
-  /** Only a wildcard group gets all lite topics, and a consumer cannot tell whether it is in one. */
+  /** Only a wildcard group gets all lite topics, and a consumer cannot tell its kind. */
   ofLiteTopics(isAll: boolean): void {
     this.#say(this.#messages() + (isAll ? ", if it has lite.sub.wildcard: '*' needs that" : ''))
   }

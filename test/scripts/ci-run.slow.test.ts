@@ -36,13 +36,15 @@ const script = words.find((word) => !word.startsWith('-') && word !== 'run')
 const file = words.filter((word) => word.endsWith('.test.js') && !word.startsWith('-'))
 const second = words.some((word) => word.startsWith('--also-node=')) ? ['with a second Node'] : []
 const usual = words.filter((word) => word === '--usual')
-const actAt = (place) => JSON.parse(process.env.ACTS)[[script + place, ...file, ...second, ...usual].join(' ')]
+const acts = JSON.parse(process.env.ACTS)
+const actAt = (place) => acts[[script + place, ...file, ...second, ...usual].join(' ')]
 const act = actAt(process.env.PLACE ?? '') ?? actAt('') ?? { print: '1 passed, 0 failed' }
 if (script === 'install' && !act.exitCode) {
   const [name, version] = words.at(-1).split('@')
   const bin = words[2] + '/node_modules/' + name + '/bin'
   mkdirSync(bin, { recursive: true })
-  writeFileSync(bin + '/node', ${JSON.stringify(OTHER_NODE)}.replaceAll('VERSION', version), { mode: 0o755 })
+  const program = ${JSON.stringify(OTHER_NODE)}.replaceAll('VERSION', version)
+  writeFileSync(bin + '/node', program, { mode: 0o755 })
 }
 const place = words.find((word) => word.startsWith('--outputFile.json='))?.split('=')[1]
 if (act.report) writeFileSync(place, JSON.stringify(act.report))

@@ -16,7 +16,8 @@ More than ${machine.cores} cores were not measured.`
 }
 
 export function chineseRunLine({ date, machine, options }: Results): string {
-  return `Agena ${machine.agena}，测于 ${date.split('T')[0]}，使用贴近真实业务的消息组合；${machine.cores} 个核心同时运行压测程序。\
+  return `Agena ${machine.agena}，测于 ${date.split('T')[0]}，使用贴近真实业务的消息组合；\
+${machine.cores} 个核心同时运行压测程序。\
 对比对象为 RocketMQ 5.5.0（堆内存 ${options.javaHeap}）。未测量超过 ${machine.cores} 个核心的情况。`
 }
 
