@@ -10,7 +10,7 @@ import { PATIENCE, Repeated, type SoakLoad, type SoakPlace } from './soak-load.t
 const NEWS = 'News'
 const READERS = ['reader-a', 'reader-b']
 const NEWS_EVERY_MS = 50
-/** So the resets of 10,000 deleted topics fill their table in the first third of two hours. */
+/** Memory cannot level off before the resets of 10,000 deleted topics have filled their table. */
 const VISIT_EVERY_MS = 100
 const VISITS_A_TOPIC = 5
 const QUEUE_COUNT = 2

@@ -1,7 +1,16 @@
 import type { WorkerOptions } from 'node:worker_threads'
+import { usableMemory } from '../../engine/base/host.ts'
+import { GIB } from '../../engine/base/units.ts'
 
 /** These threads allocate little, so a small young generation is enough. */
 const YOUNG_GENERATION_MIB = 4
+/**
+ * With a limit of 2 GiB or more, V8 lets a heap grow to four times its live objects before it
+ * collects, which takes these threads hours. With a smaller limit, that is at most twice.
+ */
+const OLD_GENERATION_MIB = 2000
+/** On a smaller host, V8's own limit is below that. */
+const LARGE_HOST_BYTES = 4 * GIB
 const IS_COMPILED = import.meta.url.endsWith('.js')
 
 /**
@@ -14,10 +23,12 @@ export function threadScript(name: string): URL {
 
 /** Options of the threads that flush, build and keep house. */
 export function storeThreadOptions(name: string): WorkerOptions {
+  const isLarge = usableMemory() >= LARGE_HOST_BYTES
+  const old = isLarge ? { maxOldGenerationSizeMb: OLD_GENERATION_MIB } : {}
   return {
     name,
     // For scripts that are preloaded into every thread: Node 20 does not tell a thread its name.
     workerData: name,
-    resourceLimits: { maxYoungGenerationSizeMb: YOUNG_GENERATION_MIB },
+    resourceLimits: { maxYoungGenerationSizeMb: YOUNG_GENERATION_MIB, ...old },
   }
 }
