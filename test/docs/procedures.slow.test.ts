@@ -120,15 +120,17 @@ test(
   'a lite topic is created, consumed, inspected and given an expiration',
   procedure(
     {
-      places: ['Send and consume', "Agena's client", 'Lag', 'Expiry'].map(
+      places: ['Send and consume', "Agena's client", 'Lag', 'Start offsets', 'Expiry'].map(
         (heading) => `lite-topics.md: ${heading}`,
       ),
     },
-    async (host, setup, messages, lag, expiry) => {
+    async (host, setup, messages, lag, reset, expiry) => {
       await host.serve('agena standalone --set enableLmq=true')
       await host.run(setup)
       expect(await host.run(messages)).toBe('hello')
       expect(await host.run(lag)).toMatch(/\s0\s+1\s/)
+      await host.run(reset)
+      expect(await host.run(lag)).toContain('Total Lag Count: 1')
       await host.run(expiry)
       expect(await host.run('agena admin getParentTopicInfo -p Chats')).toContain('1440')
     },
