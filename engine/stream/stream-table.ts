@@ -42,6 +42,8 @@ const STREAM_COUNT_MAX = 50_000_000
 const TOPIC_COUNT_MAX = 2 ** (32 - LENGTH_BITS)
 const RELEASED = Number.POSITIVE_INFINITY
 
+let lastVersion = 0
+
 /** A topic that has streams. */
 export interface StreamTopic {
   readonly number: number
@@ -76,6 +78,8 @@ export class StreamTable {
   nameEnd = 0
   /** Physical offset of the last record that released a stream or removed a group; -1 for none. */
   removalOffset = -1
+  /** A name keeps its id while this stays the same. No two tables share a version. */
+  version: number = ++lastVersion
   readonly #columns = { bytes: 0 }
   /** Units before this physical offset belong to an earlier stream in the same row. */
   readonly bornOffsets = new SparseColumn(this.#columns)
@@ -160,6 +164,7 @@ export class StreamTable {
   /** Removes a stream and its offsets. Its units stay, see {@link bornOffsets}. */
   release(id: number): void {
     assert(!this.isReleased(id), 'a stream is released once')
+    this.version = ++lastVersion
     const hash = this.#hashOf(id)
     const part = hash >>> (32 - PART_BITS)
     remove(this.#parts[part]!, hash, id + 1)

@@ -56,6 +56,14 @@ export interface LightListener {
   onReset?(): void
 }
 
+/** Remembers the stream of a name, so that its next use needs no search. */
+export interface KnownStream {
+  readonly storedTopic: string
+  streamId: number
+  /** See `StreamTable.version`; 0 for none. */
+  tableVersion: number
+}
+
 /** The streams that one write of the log has added to. */
 interface Write {
   readonly endOffset: number
@@ -68,14 +76,10 @@ export class LightQueues implements LightSource {
   readonly #listeners = new Set<LightListener>()
   /** In the order of the log. */
   readonly #unannounced: Write[] = []
-  /** The parts of the name that was asked for last: a request asks several times. */
-  readonly #key = {
-    name: '',
-    topic: undefined as string | undefined,
-    /** Longer than any name, so that a truncated one matches none. */
-    bytes: Buffer.alloc(ESCAPED_NAME_BYTES_MAX + 4),
-    length: 0,
-  }
+  /** The name that was asked for last: a request asks several times. */
+  readonly #last = { storedTopic: '', streamId: -1, tableVersion: 0 }
+  /** Longer than any name, so that a truncated one matches none. */
+  readonly #nameBytes = Buffer.alloc(ESCAPED_NAME_BYTES_MAX + 4)
   readonly #named = new RecordStreams()
   readonly #view = createRecordView()
   readonly #topics = new RepeatedText((bytes, start, end) => bytes.toString('utf8', start, end))
@@ -121,13 +125,19 @@ export class LightQueues implements LightSource {
 
   /** The stream of a light queue; -1 for none. @throws as {@link assertReady} */
   idOf(name: string): number {
-    const { streams } = this
-    this.assertReady()
-    this.#seeStaged()
-    const key = this.#key
-    if (name !== key.name) this.#split(name)
-    const topic = key.topic === undefined ? undefined : streams.table.findTopic(key.topic)
-    return topic === undefined ? -1 : streams.table.find(topic, key.bytes, 0, key.length)
+    const last = this.#last
+    if (name !== last.storedTopic) last.tableVersion = 0
+    last.storedTopic = name
+    return this.#idOfKnown(last)
+  }
+
+  /** Like {@link maxOffset}, for those who ask about the same name again and again. */
+  maxOffsetOf(known: KnownStream): number {
+    const last = this.#last
+    last.streamId = this.#idOfKnown(known)
+    last.storedTopic = known.storedTopic
+    last.tableVersion = known.tableVersion
+    return this.streams.nextOffset(last.streamId)
   }
 
   nameOf(id: number): string {
@@ -238,12 +248,25 @@ export class LightQueues implements LightSource {
     }
   }
 
-  #split(name: string): void {
-    const key = this.#key
+  #idOfKnown(known: KnownStream): number {
+    this.assertReady()
+    this.#seeStaged()
+    const { version } = this.streams.table
+    if (known.streamId < 0 || known.tableVersion !== version) {
+      known.streamId = this.#find(known.storedTopic)
+      known.tableVersion = version
+    }
+    return known.streamId
+  }
+
+  #find(name: string): number {
+    const { table } = this.streams
     const lite = liteTopicOf(name)
-    key.name = name
-    key.topic = lite?.parent === LIGHT_TOPIC ? undefined : (lite?.parent ?? LIGHT_TOPIC)
-    key.length = key.bytes.write(lite?.liteTopic ?? name.slice(LIGHT_PREFIX.length))
+    const topic = table.findTopic(lite?.parent ?? LIGHT_TOPIC)
+    if (topic === undefined || lite?.parent === LIGHT_TOPIC) return -1
+    const bytes = this.#nameBytes
+    const length = bytes.write(lite?.liteTopic ?? name.slice(LIGHT_PREFIX.length))
+    return table.find(topic, bytes, 0, length)
   }
 
   /** Adds the streams of staged records to the table. */

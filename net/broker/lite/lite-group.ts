@@ -152,7 +152,7 @@ export class LiteGroup {
     for (let at = 0; at < length; at += 1) subscribers[(first + at) % length]!.ready.add(name)
   }
 
-  /** Offers a name if it is ready. Most acknowledgements leave it without messages. */
+  /** Offers a name if it is ready. */
   announce(name: string, wakesNow: boolean): void {
     if (this.#isReady(name)) this.offer(name)
     if (!wakesNow) return

@@ -138,9 +138,9 @@ export class PopAttempt implements PopResult, LightAttempt {
     const source = lightSourceOf(this.#request.group, name, this.#filter)
     const { length } = this.messages
     try {
-      const endOffset = store.maxQueueOffset(name, 0)
-      if (endOffset === 0) return 'empty'
-      const queue = queues.open(source, 'first')
+      const queue = queues.openLight(source)
+      if (queue === undefined) return 'empty'
+      const endOffset = store.light!.maxOffsetOf(queue)
       if (this.hasRoom) this.#popQueue(queue, source, endOffset)
       this.remainingCount += endOffset - queue.nextOffset
       if (this.messages.length > length) return 'popped'

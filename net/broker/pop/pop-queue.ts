@@ -5,6 +5,7 @@
  *                             ▲ committed offset     ▲ nextOffset
  */
 import { countedNameOf } from '../../../engine/format/light-names.ts'
+import type { KnownStream } from '../../../workers/streams/light-queues.ts'
 import { type RetryKind, storedTopicOf } from '../../protocol/pop/retry-topics.ts'
 import { offsetKeyOf } from '../offsets/consumer-offsets.ts'
 import type { PopProgress } from '../offsets/pop-table.ts'
@@ -26,7 +27,7 @@ export interface QueueOwner {
   onDiscard(queue: PopQueue): void
 }
 
-export class PopQueue implements PopProgress, QueueName {
+export class PopQueue implements PopProgress, QueueName, KnownStream {
   readonly group: string
   readonly member: string | undefined
   readonly topic: string
@@ -45,6 +46,8 @@ export class PopQueue implements PopProgress, QueueName {
   isAwaited = false
   /** It has changed since `PopQueues.closeIdle` has looked at it. */
   isUsed = true
+  streamId = -1
+  tableVersion = 0
   readonly #owner: QueueOwner
   readonly #deliveries: Deliveries
   #nextOffset: number

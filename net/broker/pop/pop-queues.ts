@@ -196,6 +196,16 @@ export class PopQueues implements QueueOwner {
     return this.#add(name, progressAt(offset))
   }
 
+  /**
+   * The same for a light queue. Undefined while it has had no message.
+   * @throws {StoreError} `STORE_NOT_READY` while the streams are rebuilt
+   */
+  openLight(name: QueueName): PopQueue | undefined {
+    const known = this.find(name)
+    if (known !== undefined) return known
+    return this.#parts.store.light!.maxOffset(name.topic) > 0 ? this.open(name, 'first') : undefined
+  }
+
   /** Where a group continues in a queue. Without an offset, that is the first message. */
   nextOffsetOf(name: QueueName): number {
     const known = this.find(name)

@@ -167,7 +167,7 @@ export class PopService implements PopOperations, Capability {
     if (queue.isOrderly) this.#prolongPrefetched(queue)
     this.#parts.stats.pops.countAck(queue.group, queue.countedTopic)
     this.#parts.suspects.noteOutcome(queue)
-    if (queue.isLocking && queue.inFlightCount === 0) this.#wake(queue)
+    if (queue.isLocking && queue.inFlightCount === 0 && this.#mayHaveMore(queue)) this.#wake(queue)
     // A pop that was woken may have taken the next messages.
     if (queue.inFlightCount === 0) this.#parts.queues.closeIfSpare(queue)
     return true
@@ -314,6 +314,12 @@ export class PopService implements PopOperations, Capability {
     for (const delivery of queue.oldest(queue.inFlightCount)) {
       if (isWithConsumer(delivery)) queue.hide(delivery, nowMs + PROLONGED_MS, change)
     }
+  }
+
+  /** Most acknowledgements leave a light queue without messages. Its next write wakes the pops. */
+  #mayHaveMore(queue: PopQueue): boolean {
+    const { light } = this.#parts.store
+    return !queue.isLight || !light!.isReady || queue.nextOffset < light!.maxOffsetOf(queue)
   }
 
   #wake(queue: PopQueue): void {
