@@ -96,9 +96,12 @@ export function appendDispatched(
   return outcome
 }
 
-/** What {@link nameLightQueues} and {@link appendDispatched} add to a message of a lite topic. */
-export function dispatchText(name: string, offset: number): string {
-  return entryOf(INNER_MULTI_DISPATCH, name) + entryOf(INNER_MULTI_QUEUE_OFFSET, String(offset))
+/**
+ * How the properties begin that {@link nameLightQueues} and {@link appendDispatched} add to a
+ * message of a lite topic. Its name follows, and then `writePropertiesTail`.
+ */
+export function dispatchHeadOf(parent: string): Buffer {
+  return Buffer.from(INNER_MULTI_DISPATCH + NAME_VALUE_CHARACTER + lightNameOf(parent, ''))
 }
 
 export function isDispatched(topic: string): boolean {
@@ -127,7 +130,7 @@ export function removeProperties(source: RecordSource, names: readonly string[])
 
 function addProperty(source: RecordSource, name: string, value: string): void {
   const { properties, propertiesStart, propertiesEnd } = source
-  const entry = entryOf(name, value)
+  const entry = name + NAME_VALUE_CHARACTER + value + PROPERTY_CHARACTER
   let end = propertiesEnd - propertiesStart
   const bytesMax = end + 1 + entry.length * UTF8_BYTES_MAX
   if (extended.length < bytesMax) extended = Buffer.allocUnsafeSlow(2 * bytesMax)
@@ -136,8 +139,4 @@ function addProperty(source: RecordSource, name: string, value: string): void {
   source.properties = extended
   source.propertiesStart = 0
   source.propertiesEnd = end + extended.write(entry, end)
-}
-
-function entryOf(name: string, value: string): string {
-  return name + NAME_VALUE_CHARACTER + value + PROPERTY_CHARACTER
 }

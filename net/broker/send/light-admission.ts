@@ -2,7 +2,6 @@
 import {
   flawOfLightName,
   flawOfLiteTopic,
-  lightNameOf,
   liteTopicOf,
 } from '../../../engine/format/light-names.ts'
 import { type RecordSource, recordBytes } from '../../../engine/format/record-encoder.ts'
@@ -59,7 +58,7 @@ export class LightAdmission {
     const failure = streams.isReady ? streams.obstacle : streams.failure
     if (failure !== undefined) throw failure
     if (!streams.isReady) return false
-    const excess = this.#beyondQuota(names, 0)
+    const excess = this.#beyondQuota(names)
     if (excess === undefined) return true
     const { lightQueueCountMax } = this.#parts.config
     const quota = `${lightQueueCountMax} light queues and lite topics (maxLmqConsumeQueueNum)`
@@ -67,16 +66,16 @@ export class LightAdmission {
   }
 
   /**
-   * The light queue of a lite topic, for a message of usual size. Undefined unless {@link admit}
-   * would accept it at once.
+   * The stream of a lite topic, or -1 for a new one. Undefined unless {@link admit} would accept a
+   * message of usual size at once.
    * @param unseenCount so many names may be added by records that the log does not have yet
    */
-  acceptedName(topic: string, liteTopic: string, unseenCount: number): string | undefined {
+  acceptedStream(topic: string, liteTopic: string, unseenCount: number): number | undefined {
     const { streams } = this.#light
     if (!streams.isReady || streams.obstacle !== undefined) return undefined
     if (!isDispatched(topic) || flawOfLiteTopic(liteTopic) !== undefined) return undefined
-    const name = lightNameOf(topic, liteTopic)
-    return this.#beyondQuota([name], unseenCount) === undefined ? name : undefined
+    const id = streams.find(topic, liteTopic)
+    return id >= 0 || this.#roomCount > unseenCount ? id : undefined
   }
 
   #namesOfBatch({ form, source }: Send, topic: string): readonly string[] {
@@ -101,11 +100,15 @@ export class LightAdmission {
     throw outcomeError(AppendOutcome.SEGMENT_TOO_SMALL, store)
   }
 
-  /** @returns a new name for which there is no room */
-  #beyondQuota(names: readonly string[], unseenCount: number): string | undefined {
+  /** For new names. */
+  get #roomCount(): number {
     const { enableLmqQuota, lightQueueCountMax } = this.#parts.config
-    if (!enableLmqQuota) return undefined
-    const roomCount = lightQueueCountMax - this.#light.count - unseenCount
+    return enableLmqQuota ? lightQueueCountMax - this.#light.count : Number.POSITIVE_INFINITY
+  }
+
+  /** @returns a new name for which there is no room */
+  #beyondQuota(names: readonly string[]): string | undefined {
+    const roomCount = this.#roomCount
     if (names.length <= roomCount) return undefined
     const added = names.filter((name) => this.#light.idOf(name) < 0)
     return added.length <= roomCount ? undefined : added.at(-1)

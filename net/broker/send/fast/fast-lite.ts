@@ -2,10 +2,12 @@
  * Gives the fast path's messages of lite topics their names and offsets. The streams see a call's
  * records only at its end, so this counts them until then.
  */
+import { lightNameOf } from '../../../../engine/format/light-names.ts'
 import { RepeatedText } from '../../../../engine/format/repeated-text.ts'
 import type { LinearMemory } from '../../../../engine/simd/linear-memory.ts'
+import { writePropertiesTail } from '../../../../engine/stream/stream-names.ts'
 import type { LightQueues } from '../../../../workers/streams/light-queues.ts'
-import { dispatchText } from '../../base/light-dispatch.ts'
+import { dispatchHeadOf } from '../../base/light-dispatch.ts'
 import type { LightAdmission } from '../light-admission.ts'
 
 /** Without `enableLmq`, both are undefined. */
@@ -18,10 +20,12 @@ export class FastLite {
   readonly #parts: FastLiteParts
   readonly #bytes: Buffer
   readonly #topics = new RepeatedText((bytes, start, end) => bytes.toString('utf8', start, end))
-  /** Of the light queues that got messages in this call. */
-  readonly #nextOffsets = new Map<string, number>()
+  /** Of the lite topics that got messages in this call, by their streams, or by name if new. */
+  readonly #nextOffsets = new Map<number | string, number>()
+  #parent = ''
+  #head = dispatchHeadOf('')
   /** Of the message that is being stored. */
-  #name = ''
+  #key: number | string = ''
   #offset = 0
 
   constructor(parts: FastLiteParts, memory: LinearMemory) {
@@ -45,14 +49,19 @@ export class FastLite {
     const bytes = this.#bytes
     const topic = this.#topics.read(bytes, topicAt, topicAt + topicLength)
     const liteTopic = bytes.toString('latin1', nameAt, nameAt + nameLength)
-    const name = operation.light?.acceptedName(topic, liteTopic, this.#nextOffsets.size)
-    if (name === undefined) return 0
-    this.#name = name
-    this.#offset = this.#nextOffsets.get(name) ?? store.light!.maxOffset(name)
-    return to + bytes.write(dispatchText(name, this.#offset), to)
+    const id = operation.light?.acceptedStream(topic, liteTopic, this.#nextOffsets.size)
+    if (id === undefined) return 0
+    this.#key = id < 0 ? lightNameOf(topic, liteTopic) : id
+    this.#offset = this.#nextOffsets.get(this.#key) ?? store.light!.streams.nextOffset(id)
+    if (topic !== this.#parent) this.#head = dispatchHeadOf(topic)
+    this.#parent = topic
+    const nameTo = to + this.#head.length
+    bytes.set(this.#head, to)
+    bytes.copyWithin(nameTo, nameAt, nameAt + nameLength)
+    return writePropertiesTail(this.#offset, bytes, nameTo + nameLength)
   }
 
   readonly commitLite = (): void => {
-    this.#nextOffsets.set(this.#name, this.#offset + 1)
+    this.#nextOffsets.set(this.#key, this.#offset + 1)
   }
 }
