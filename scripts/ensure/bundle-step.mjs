@@ -143,6 +143,7 @@ function optionsOf(dist, { folder, entries }, bundleByModule) {
     platform: 'node',
     plugins: [
       compiledModules(dir, bundleByModule),
+      oneByteText(),
       ...(folder === EXPORTS_FOLDER ? [plainBuiltins()] : []),
     ],
     ...(folder === COMMAND_LINE_FOLDER && { preserveEntrySignatures: 'allow-extension' }),
@@ -157,6 +158,20 @@ function optionsOf(dist, { folder, entries }, bundleByModule) {
       codeSplitting: { groups: chunksOf(dist, folder) },
       sourcemap: true,
       sourcemapExcludeSources: true,
+    },
+  }
+}
+
+/** V8 keeps the source of each file, at twice the size if any character is beyond Latin-1. */
+function oneByteText() {
+  const escaped = (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`
+  // Every line keeps its place, so the source map stays valid.
+  return {
+    name: 'one-byte-text',
+    generateBundle(_, files) {
+      for (const file of Object.values(files)) {
+        if (file.type === 'chunk') file.code = file.code.replace(/[\u0100-\uffff]/g, escaped)
+      }
     },
   }
 }

@@ -32,3 +32,11 @@ test.each(['command-line', 'run-health', 'probes'])('%s loads no code of a store
   expect(code.match(STORE_CODE)).toBeNull()
   expect(code.length).toBeLessThan(256 * KIB)
 })
+
+test('the code of a broker takes one byte per character', () => {
+  expect(
+    loadedBy('standalone')
+      .join()
+      .match(/[\u0100-\uffff].*/g),
+  ).toBeNull()
+})
