@@ -74,8 +74,17 @@ export async function measureGrpc(plan: Plan): Promise<Figures> {
   return await interleave(contenders, plan)
 }
 
-/** A FIFO topic on brokers without `enableLmq`. */
+/** A FIFO topic on brokers without `enableLmq`. Each round starts them anew, for their memory. */
 export async function measureDisabled(plan: Plan): Promise<Figures> {
+  const figures: Figures = {}
+  for (let round = 0; round < plan.roundCount; round += 1) {
+    const measured = Object.entries(await compareWithRelease({ ...plan, roundCount: 1 }))
+    for (const [name, samples] of measured) figures[name] = [...(figures[name] ?? []), ...samples]
+  }
+  return figures
+}
+
+async function compareWithRelease(plan: Plan): Promise<Figures> {
   const mainPath = join(plan.release!, 'dist/net/cli/main.js')
   await using own = await LiteBroker.start(plan.scratch, { settings: {} })
   await using release = await LiteBroker.start(plan.scratch, { settings: {}, mainPath })
