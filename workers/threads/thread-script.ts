@@ -4,10 +4,7 @@ import { GIB } from '../../engine/base/units.ts'
 
 /** These threads allocate little, so a small young generation is enough. */
 const YOUNG_GENERATION_MIB = 4
-/**
- * With a limit of 2 GiB or more, V8 lets a heap grow to four times its live objects before it
- * collects, which takes these threads hours. With a smaller limit, that is at most twice.
- */
+/** With a limit of 2 GiB or more, V8 lets more garbage pile up between its collections. */
 const OLD_GENERATION_MIB = 2000
 /** On a smaller host, V8's own limit is below that. */
 const LARGE_HOST_BYTES = 4 * GIB
