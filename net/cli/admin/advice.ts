@@ -1,12 +1,12 @@
 /** Says what to do about a failed request. */
 
 import { describeError } from '../../../engine/base/errors.ts'
-import { LIGHT_PREFIX } from '../../../engine/format/light-names.ts'
+import { isLightName } from '../../../engine/format/light-names.ts'
 import { ClientError, type ClientErrorCode } from '../../client/admin/index.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { credentialsAdvice } from '../cluster-options.ts'
 import { tlsAdvice } from '../given-tls.ts'
-import type { Subcommand } from './subcommand.ts'
+import type { OptionTable, OptionValues, Subcommand } from './subcommand.ts'
 
 const BY_CODE: Readonly<Partial<Record<ClientErrorCode, string>>> = {
   CLIENT_NAME_SERVER_UNREACHABLE: 'name one that runs with -n, or in NAMESRV_ADDR',
@@ -20,7 +20,11 @@ const BY_RESPONSE: ReadonlyMap<number, string> = new Map([
 ])
 
 /** The error with advice at its end, if there is any. */
-export function withAdvice(error: unknown, { javaFeature }: Subcommand): unknown {
+export function withAdvice(
+  error: unknown,
+  { javaFeature, options }: Subcommand,
+  given: OptionValues<OptionTable>,
+): unknown {
   if (!(error instanceof ClientError)) return error
   const { code, responseCode } = error
   const isUnsupported = responseCode === ResponseCode.REQUEST_CODE_NOT_SUPPORTED
@@ -29,14 +33,19 @@ export function withAdvice(error: unknown, { javaFeature }: Subcommand): unknown
       ? `only brokers of Apache RocketMQ have ${javaFeature}`
       : (credentialsAdvice(describeError(error)) ??
         tlsAdvice(error) ??
-        lightAdvice(error) ??
+        (code === 'CLIENT_TOPIC_NOT_FOUND' ? lightAdvice(options, given) : undefined) ??
         BY_RESPONSE.get(responseCode ?? 0) ??
         BY_CODE[code])
   if (advice === undefined) return error
   return new ClientError(code, `${describeError(error)}: ${advice}`, { responseCode })
 }
 
-function lightAdvice({ code, message }: ClientError): string | undefined {
-  if (code !== 'CLIENT_TOPIC_NOT_FOUND' || !message.includes(LIGHT_PREFIX)) return undefined
-  return 'a light queue has no route, so name its parent, or a topic that feeds it, with -c'
+function lightAdvice(
+  { place: option }: OptionTable,
+  { place, topic }: OptionValues<OptionTable>,
+): string | undefined {
+  if (typeof topic !== 'string' || !isLightName(topic) || place !== undefined) return undefined
+  if (option === undefined) return 'a light queue has no route, which this command needs'
+  const advice = `name its parent, or a topic that feeds it, with -${option.short}`
+  return `a light queue has no route, so ${advice}`
 }

@@ -65,7 +65,7 @@ async function execute(
     hasFailed: () => reported.size > 0,
     report: (error) => {
       process.exitCode = EXIT_FAILURE
-      const advised = withAdvice(error, subcommand)
+      const advised = withAdvice(error, subcommand, options)
       const line = failureLine(advised)
       // Many topics may fail for the same reason.
       if (!reported.has(line)) reportFailure(advised)
@@ -83,7 +83,7 @@ async function execute(
     else await show(await answer)
   } catch (error) {
     if (error instanceof UsageError) throw usageFailure(subcommand, error.message)
-    throw withAdvice(error, subcommand)
+    throw withAdvice(error, subcommand, options)
   }
 }
 
