@@ -63,6 +63,8 @@ export class LiteSubscription {
   #brokerNames: ReadonlySet<string> = new Set()
   /** A member of a wildcard group never has any, and gets all. */
   #hasHadNames = false
+  /** The response code with which the last change has failed. Its caller has reported that. */
+  #rejectedCode: number | undefined
   #isClosed = false
 
   constructor(options: LiteSubscriptionOptions) {
@@ -168,10 +170,11 @@ export class LiteSubscription {
     return removed
   }
 
-  /** Never rejects. A broker that rejects the group has none of its names. */
+  /** Logs its failure, unless that repeats the last one. */
   #withdraw(action: Action, names: readonly string[]): Promise<void> {
+    const knownCode = this.#rejectedCode
     return this.#tellAll(action, names).catch((error: unknown) => {
-      if (error instanceof ClientError && error.code === 'CLIENT_REQUEST_REFUSED') return
+      if (knownCode !== undefined && this.#rejectedCode === knownCode) return
       this.#options.instance.log.failed('lite', 'unsubscribing from lite topics failed', error)
     })
   }
@@ -179,9 +182,12 @@ export class LiteSubscription {
   /** A broker that is away gets the set later, but would miss a start. */
   async #tellAll(action: Action, names: readonly string[], start?: OffsetOption): Promise<void> {
     const calls = [...this.#brokerNames].map((broker) => this.#tell(broker, action, names, start))
+    this.#rejectedCode = undefined
     for (const result of await Promise.allSettled(calls)) {
       if (result.status === 'fulfilled') continue
-      if (start !== undefined || !isServerAway(result.reason)) throw result.reason
+      if (start === undefined && isServerAway(result.reason)) continue
+      if (result.reason instanceof ClientError) this.#rejectedCode = result.reason.responseCode
+      throw result.reason
     }
   }
 

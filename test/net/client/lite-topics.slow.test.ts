@@ -2,8 +2,11 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { SimpleConsumer, type SimpleConsumerOptions } from '../../../net/client/index.ts'
 import type { LiteTopics } from '../../../net/console/topic-answers.ts'
+import { RequestCode } from '../../../net/protocol/request-code.ts'
+import { AgenaProcess } from '../../helpers/agena-process.ts'
 import { BrokerPair } from '../../helpers/broker-pair.ts'
 import { RunningStandalone } from '../../helpers/running-standalone.ts'
+import { SecuredBroker } from '../../helpers/secured-broker.ts'
 import { LiveView } from '../console/live-view.ts'
 import { consume, type LitePlace, openChats, SOON, testLiteClients } from './lite-scenarios.ts'
 
@@ -101,4 +104,44 @@ test('a consumer subscribes again before its first pop after a restart', SOON, a
   await other.startMaster()
   await chats.send('ann:1')
   expect(await consumer.receive({ timeoutMs: 15_000 })).toMatchObject([{ queueOffset: 1 }])
+})
+
+test('commands say how to name a light queue, each with its own option', SOON, async () => {
+  await using chats = await openChats(place)
+  const name = `%LMQ%$${chats.topic}$ann`
+  const advice = { topicStatus: 'with -c', printMsg: 'with -l', topicRoute: 'this command needs' }
+  for (const [command, words] of Object.entries(advice)) {
+    await expect(chats.agena(`admin ${command} -t ${name}`)).rejects.toThrow(words)
+  }
+})
+
+test('a consumer of all names says that it needs a wildcard group', SOON, async () => {
+  await using chats = await openChats(place)
+  const words = `consume -n ${place.nameServer} -t ${chats.topic} -g ${chats.group} --lite-topic *`
+  await using consumer = new AgenaProcess(words.split(' '))
+  await expect.poll(() => consumer.stderr, SOON).toContain('if it has lite.sub.wildcard')
+})
+
+test('a consumer reports that it may no longer end its subscription', SOON, async () => {
+  await using secured = await SecuredBroker.start({ enableLmq: true })
+  const { root, running } = secured
+  const queues = { readQueueNums: 1, writeQueueNums: 1, perm: 6, attributes: '+message.type=LITE' }
+  const topic = { topic: 'Chats', defaultTopic: 'TBW102', topicFilterType: 'SINGLE_TAG' }
+  await root.demand(RequestCode.UPDATE_AND_CREATE_TOPIC, { ...topic, ...queues, order: false })
+  const group = { groupName: 'gateways', attributes: { '+lite.bind.topic': 'Chats' } }
+  await root.demand(RequestCode.UPDATE_AND_CREATE_SUBSCRIPTIONGROUP, {}, group)
+  const { credentials } = await secured.user('ann', 'Allow Sub Topic:Chats', 'Allow Sub Group:*')
+  const lines: string[] = []
+  const note = (line: string) => void lines.push(line)
+  const consumer = await SimpleConsumer.start({
+    nameServers: [running.server.nameServerAddress],
+    group: 'gateways',
+    parentTopic: 'Chats',
+    liteTopics: ['ann'],
+    credentials,
+    logger: { info: () => undefined, warn: note, error: note },
+  })
+  await root.grant('ann', 'Deny Sub Group:gateways')
+  await consumer.close()
+  expect(lines.join()).toContain('unsubscribing from lite topics failed')
 })
