@@ -124,7 +124,7 @@ test('a consumer of all names says that it needs a wildcard group', SOON, async 
 
 test('a consumer reports that it may no longer end its subscription', SOON, async () => {
   await using secured = await SecuredBroker.start({ enableLmq: true })
-  const { root, running } = secured
+  const { root } = secured
   const queues = { readQueueNums: 1, writeQueueNums: 1, perm: 6, attributes: '+message.type=LITE' }
   const topic = { topic: 'Chats', defaultTopic: 'TBW102', topicFilterType: 'SINGLE_TAG' }
   await root.demand(RequestCode.UPDATE_AND_CREATE_TOPIC, { ...topic, ...queues, order: false })
@@ -134,7 +134,7 @@ test('a consumer reports that it may no longer end its subscription', SOON, asyn
   const lines: string[] = []
   const note = (line: string) => void lines.push(line)
   const consumer = await SimpleConsumer.start({
-    nameServers: [running.server.nameServerAddress],
+    nameServers: [secured.running.server.nameServerAddress],
     group: 'gateways',
     parentTopic: 'Chats',
     liteTopics: ['ann'],

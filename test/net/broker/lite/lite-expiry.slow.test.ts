@@ -170,6 +170,21 @@ describe.concurrent('a lite topic', { timeout: 120_000 }, () => {
     expect(chats.names()).toEqual(['more', 'never', 'young'])
   })
 
+  test('that has expired is not mistaken for the next name in its row', async ({ expect }) => {
+    await using chats = await Chats.open()
+    const light = (chats.master.store as ThreadedStore).light!
+    const ann = { storedTopic: lightNameOf(topic, 'ann'), streamId: -1, tableVersion: 0 }
+    await chats.send('ann', 2)
+    await chats.commit('ann', 2)
+    expect(light.maxOffsetOf(ann)).toBe(2)
+    chats.skip(EXPIRATION_MS)
+    await chats.released('ann')
+    await chats.send('bob', 3)
+    expect(light.idOf(lightNameOf(topic, 'bob'))).toBe(ann.streamId)
+    await chats.send('ann', 1)
+    expect(light.maxOffsetOf(ann)).toBe(1)
+  })
+
   test('is released when retention has emptied it', async ({ expect }) => {
     await using chats = await Chats.open('fileReservedTime=0', 'cleanResourceInterval=100')
     await chats.send('ann', 1)
