@@ -31,7 +31,10 @@ type Flags = Parameters<typeof flagsOf>[0]
 
 export interface Broker extends Side, AsyncDisposable {}
 
-export async function startBroker({ folder }: TierRun, settings: Flags = {}): Promise<Broker> {
+export async function startBroker(
+  { folder }: Pick<TierRun, 'folder'>,
+  settings: Flags = {},
+): Promise<Broker> {
   const scratch = mkdtempSync(join(folder, 'broker-'))
   const place = { scratch, dataDirectory: join(scratch, 'store') }
   const side = await startAgena({ ...place, flush: 'async', segmentBytes: SEGMENT_BYTES }, settings)
