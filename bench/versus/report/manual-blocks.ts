@@ -326,7 +326,7 @@ class Figures {
   }
 
   /** Leaves out the rows and columns without figures, and marks the rows of earlier runs. */
-  table(head: readonly string[], lines: readonly Line[]): string {
+  table(head: readonly string[], lines: readonly Line[], footnoteLead = 'Another run'): string {
     const measured = lines.filter(([, , ...cells]) => cells.some((cell) => cell !== ''))
     if (measured.length === 0) return 'Not measured in this run.'
     const origins = [...new Set(measured.flatMap(([id]) => this.row(id)?.origin ?? []))]
@@ -336,7 +336,7 @@ class Figures {
     })
     const usedOf = (cells: readonly string[]): string[] =>
       cells.filter((_, at) => rows.some((row) => row[at] !== ''))
-    const footnotes = origins.map((text, at) => `${FOOTNOTE_MARKS[at]} Another run: ${text}.`)
+    const footnotes = origins.map((text, at) => `${FOOTNOTE_MARKS[at]} ${footnoteLead}: ${text}.`)
     // The formatter aligns every cell of these pages.
     const table = markdownTable(usedOf(head), rows.map(usedOf), Number.POSITIVE_INFINITY)
     return [table, ...footnotes].join('\n\n')
@@ -348,10 +348,15 @@ function linesOf(labels: Labels, cellsOf: (id: string) => readonly string[]): Li
 }
 
 function headline(figures: Figures, language: 'en' | 'zh'): string {
-  const [title, memory, start] = {
-    en: ['throughput, CPU per message', 'memory during pipelined sends', 'startup time'],
-    zh: ['吞吐量、每条消息的 CPU 时间', '流水线发送时的内存', '启动时间'],
-  }[language] as [string, string, string]
+  const [title, memory, start, footnoteLead] = {
+    en: [
+      'throughput, CPU per message',
+      'memory during pipelined sends',
+      'startup time',
+      'Another run',
+    ],
+    zh: ['吞吐量、每条消息的 CPU 时间', '流水线发送时的内存', '启动时间', '另一次测量'],
+  }[language] as [string, string, string, string]
   return figures.table(
     [title, 'Agena', 'Apache RocketMQ'],
     [
@@ -361,6 +366,7 @@ function headline(figures: Figures, language: 'en' | 'zh'): string {
       memoryLine(figures, 'send-128-256-async', memory),
       ['start-empty', start, ...figures.ofBoth('start-empty', 'readyMs')],
     ],
+    footnoteLead,
   )
 }
 
