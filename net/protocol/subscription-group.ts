@@ -106,3 +106,6 @@ export const DeletedGroups = object({ groupNameList: list(text), cleanOffset: bo
 
 /** Java: GetSubscriptionGroupConfigRequestHeader. */
 export const GetSubscriptionGroupConfigRequestHeader = { group: required('string') } as const
+
+/** The attribute that binds a group to the parent of its lite topics. */
+export const LITE_PARENT_ATTRIBUTE = 'lite.bind.topic'

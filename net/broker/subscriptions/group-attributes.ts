@@ -1,5 +1,7 @@
 /** The attributes that a group may have (SubscriptionGroupAttributes), and Agena's `broadcast`. */
+
 import type { SubscriptionGroupConfig } from '../../protocol/subscription-group.ts'
+import { LITE_PARENT_ATTRIBUTE } from '../../protocol/subscription-group.ts'
 import {
   type AttributeRules,
   flagAttribute,
@@ -16,7 +18,6 @@ const LITE_QUOTA_DEFAULT = 2000
 /** A client repeats all its names in one request, which is handled in one step. */
 export const LITE_QUOTA_MAX = 10_000
 const BROADCAST = 'broadcast'
-const LITE_PARENT = 'lite.bind.topic'
 const LITE_MODEL = 'lite.sub.model'
 const LITE_RESET_AT_EVICTION = 'lite.sub.reset.offset.exclusive'
 const LITE_RESET_AT_REMOVAL = 'lite.sub.reset.offset.unsubscribe'
@@ -26,7 +27,7 @@ const LITE_WILDCARD = 'lite.sub.wildcard'
 export const GROUP_ATTRIBUTES: AttributeRules = new Map([
   [BROADCAST, flagAttribute],
   ['priority.factor', numberAttribute(0n, PRIORITY_FACTOR_MAX)],
-  [LITE_PARENT, textAttribute],
+  [LITE_PARENT_ATTRIBUTE, textAttribute],
   [LITE_MODEL, wordAttribute(['Shared', 'Exclusive'])],
   [LITE_RESET_AT_EVICTION, flagAttribute],
   [LITE_RESET_AT_REMOVAL, flagAttribute],
@@ -42,7 +43,7 @@ export function isBroadcastGroup({ attributes }: SubscriptionGroupConfig): boole
 
 /** The parent topic whose lite topics a group consumes, on a broker with `enableLmq`. */
 export function boundTopicOf(group: SubscriptionGroupConfig | undefined): string | undefined {
-  return group?.attributes.get(LITE_PARENT)
+  return group?.attributes.get(LITE_PARENT_ATTRIBUTE)
 }
 
 /** Whether a group consumes all lite topics of its parent. As in RocketMQ, any value counts. */

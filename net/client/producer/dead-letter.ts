@@ -1,10 +1,23 @@
 /** Sends messages again that a group failed to consume. */
+
 import { PropertyName } from '../../../engine/format/message-const.ts'
 import { propertiesToString } from '../../../engine/format/properties-codec.ts'
+import { decodeBody } from '../../protocol/json-shape.ts'
+import { RequestCode } from '../../protocol/request-code.ts'
+import {
+  GetSubscriptionGroupConfigRequestHeader,
+  LITE_PARENT_ATTRIBUTE,
+  SubscriptionGroupConfig,
+} from '../../protocol/subscription-group.ts'
+import { createRequest } from '../../remoting/remoting-command.ts'
 import { ClientInstance } from '../instance/client-instance.ts'
 import type { ClientOptions } from '../instance/client-options.ts'
+import { readAnswer } from '../instance/remote-failure.ts'
+import { requestFields } from '../instance/request-content.ts'
+import { ClientError } from '../message/client-error.ts'
 import type { ReceivedMessage, SendResult } from '../message/message.ts'
 import { retryTopicOf } from '../message/resource-name.ts'
+import { askMaster } from '../pop/master-calls.ts'
 import { parseProducerOptions } from './producer-options.ts'
 import { SendPipeline } from './send-pipeline.ts'
 
@@ -45,9 +58,10 @@ export class DeadLetterSender implements AsyncDisposable {
   /**
    * Sends a dead letter of `group` to this group again, with all attempts left.
    * @param toOrigin to its original topic instead, for all groups there
-   * @throws {ClientError} as any send
+   * @throws {ClientError} `CLIENT_OPTION_INVALID` for a group of lite consumers, and as any send
    */
   async send(message: ReceivedMessage, group: string, toOrigin: boolean): Promise<SendResult> {
+    if (!toOrigin) await this.#checkReadsRetries(message, group)
     const topic = toOrigin ? originOf(message).originTopic : retryTopicOf(group)
     const again = outgoing(message, topic)
     if (toOrigin || !wasPoppedBy(message, group))
@@ -62,6 +76,19 @@ export class DeadLetterSender implements AsyncDisposable {
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.#instance.close()
+  }
+
+  /** Other groups of the parent get the messages of lite topics too, and do read their retries. */
+  async #checkReadsRetries({ properties, queue }: ReceivedMessage, group: string): Promise<void> {
+    if (!properties.has(PropertyName.LITE_TOPIC)) return
+    const extFields = requestFields(GetSubscriptionGroupConfigRequestHeader, { group })
+    const request = createRequest(RequestCode.GET_SUBSCRIPTIONGROUP_CONFIG, { extFields })
+    const { body } = await askMaster(this.#instance, queue, request)
+    const config = readAnswer(queue.brokerName, () => decodeBody(SubscriptionGroupConfig, body))
+    if (!config.attributes?.get(LITE_PARENT_ATTRIBUTE)) return
+    const why = `group ${group} consumes lite topics, and reads no retries`
+    const advice = 'send it to its original topic (--to-topic), where all groups get it again'
+    throw new ClientError('CLIENT_OPTION_INVALID', `${why}: ${advice}`)
   }
 }
 
