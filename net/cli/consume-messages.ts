@@ -16,7 +16,7 @@ import { clusterOptions } from './cluster-options.ts'
 import { warnOfMissingMasters } from './missing-masters.ts'
 import { printLine, printMessage, printRow } from './print-message.ts'
 import { STOP_SIGNALS } from './stop-signals.ts'
-import { WaitNotice } from './wait-notice.ts'
+import { lightAdvice, WaitNotice } from './wait-notice.ts'
 
 /** Options of `agena consume`. */
 export interface ConsumeArguments {
@@ -94,7 +94,9 @@ async function startWhenPossible(
     } catch (error) {
       if (!(error instanceof ClientError && TEMPORARY_ERRORS.includes(error.code))) throw error
       if (options.wait !== true) {
-        throw new ClientError(error.code, `${describeError(error)} (--wait waits for it)`)
+        const isMissing = error.code === 'CLIENT_TOPIC_NOT_FOUND'
+        const advice = (isMissing && lightAdvice(options.topic)) || '--wait waits for it'
+        throw new ClientError(error.code, `${describeError(error)} (${advice})`)
       }
       notice.ofError(error)
       // It rejects only when it is aborted, which ends the loop.

@@ -1,6 +1,7 @@
 import process from 'node:process'
 import { describeError } from '../../engine/base/errors.ts'
 import { printableLine } from '../../engine/base/printable.ts'
+import { isLightName } from '../../engine/format/light-names.ts'
 import {
   ClientError,
   type ConsumeFrom,
@@ -20,6 +21,12 @@ interface Awaited {
 const QUIET_POLLS = 2
 /** The reason is checked again after this number of further polls. */
 const QUIET_POLLS_MORE = 10
+
+/** For a topic that was not found. */
+export function lightAdvice(topic: string): string | undefined {
+  if (!isLightName(topic)) return undefined
+  return `a light queue has no route; agena admin printMsg -t '${topic}' -l TOPIC reads it`
+}
 
 /** Tells the user on standard error what a consumer waits for, whenever that changes. */
 export class WaitNotice {
@@ -46,7 +53,7 @@ export class WaitNotice {
     const { namesrv, topic } = this.#awaited
     const code = error instanceof ClientError ? error.code : undefined
     if (code === 'CLIENT_TOPIC_NOT_FOUND') {
-      this.#say(`the topic ${topic}: its first message creates it`)
+      this.#say(`the topic ${topic}: ${lightAdvice(topic) ?? 'its first message creates it'}`)
     } else if (code === 'CLIENT_NAME_SERVER_UNREACHABLE') {
       this.#say(`a name server: none responds at ${namesrv}`)
     } else this.#say(`a route to ${topic}: ${describeError(error)}`)

@@ -209,7 +209,7 @@ export class MessageAdmin {
     requireOptions(options)
     const { place, tags = ALL } = options
     checkedText('tags', tags)
-    if (place !== undefined) await this.#instance.routes.refresh(checkedText('place', place))
+    if (place !== undefined) await this.findBrokers(place)
     let page = await this.#pull(queue, { offset, countMax, tags })
     if (page.status !== 'FOUND') return page
     const messages = [...page.messages]
@@ -224,6 +224,11 @@ export class MessageAdmin {
       bytes += bodyBytesOf(page.messages)
     }
     return { ...page, messages }
+  }
+
+  /** @internal Lets later calls reach a topic's brokers, also about topics without a route. */
+  async findBrokers(place: string): Promise<void> {
+    await this.#instance.routes.refresh(checkedText('place', place))
   }
 
   async #pull(queue: MessageQueue, wanted: PullRange): Promise<QueuePage> {

@@ -108,6 +108,10 @@ function testDeliveries(place: () => LitePlace): void {
     await expect.poll(() => seen, SOON).toEqual(['bo:0', 'ann:0', 'ann:0', 'ann:1'])
     const words = `consume -t %DLQ%${chats.group} --from first --count 1 --wait`
     expect(await chats.agena(words)).toBe('ann:0\n')
+    const resend = `dlq resend ${chats.group} --all`
+    await expect(chats.agena(resend)).rejects.toThrow('--to-topic')
+    await chats.agena(`${resend} --to-topic`)
+    await expect.poll(() => seen.slice(4), SOON).toEqual(['ann:0', 'ann:0'])
   })
 }
 
@@ -146,5 +150,19 @@ function testGroupsAndCommands(place: () => LitePlace): void {
     const printed = JSON.parse(await agena(`${words} -g ${group} --count 1 --json`))
     expect(printed).toMatchObject({ liteTopic: 'ann', body: 'a' })
     expect(await agena(`consume -t ${topic} --lite-lag`)).toBe(`ann ${group} 2\n`)
+  })
+
+  test('the admin commands read a light queue', OPTIONS, async () => {
+    await using chats = await openChats(place())
+    const { agena, producer, topic } = chats
+    const { queue } = await producer.send({ topic, liteTopic: 'ann', body: 'ann:0' })
+    await chats.send('bo:0', 'ann:1')
+    const name = `%LMQ%$${topic}$ann`
+    const bodies = async () =>
+      (await agena(`admin printMsg -t ${name} -l ${topic}`)).match(/\w+:\d$/gm)
+    await expect.poll(bodies, SOON).toEqual(['ann:0', 'ann:1'])
+    const at = `-t ${name} -b ${queue.brokerName} -i 0 -o 1 -r ${topic}`
+    expect(await agena(`admin queryMsgByOffset ${at} -f UTF-8`)).toMatch(/Message Body: +ann:1/)
+    await expect(agena(`consume -t ${name}`)).rejects.toThrow('printMsg')
   })
 }

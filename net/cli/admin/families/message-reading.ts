@@ -1,4 +1,5 @@
 /** Subcommands that read queues from one place to another. */
+import { isLightName } from '../../../../engine/format/light-names.ts'
 import type { AdminClient, MessageQueue, QueuePage } from '../../../client/admin/index.ts'
 import { format } from '../java-format.ts'
 import { messageLine, withJson } from '../message-text.ts'
@@ -136,9 +137,11 @@ async function queuesOf(
   place: string = topic,
 ): Promise<readonly MessageQueue[]> {
   const { queueDatas } = await admin.topics.route(place)
-  return queueDatas.flatMap(({ brokerName, readQueueNums }) =>
-    Array.from({ length: readQueueNums }, (_, queueId) => ({ topic, brokerName, queueId })),
-  )
+  if (place !== topic) await admin.messages.findBrokers(place)
+  return queueDatas.flatMap(({ brokerName, readQueueNums }) => {
+    const length = place !== topic && isLightName(topic) ? 1 : readQueueNums
+    return Array.from({ length }, (_, queueId) => ({ topic, brokerName, queueId }))
+  })
 }
 
 async function rangeOf(

@@ -1,3 +1,4 @@
+import { isLightName } from '../../../../engine/format/light-names.ts'
 import type { AdminClient, StoredMessage } from '../../../client/admin/index.ts'
 import type { SendResult } from '../../../client/index.ts'
 import {
@@ -139,7 +140,12 @@ export const messageCommands = [
       const page = await admin.messages.read({ ...queue, topic }, offset, 1, { place })
       const { maxOffset, messages, minOffset } = page
       const ends = { minOffset, maxOffset }
-      if (messages[0] !== undefined) return inspected(admin, messages[0], context, { ends })
+      let [message] = messages
+      // Its consumers are found by its place in its own topic.
+      if (message !== undefined && isLightName(topic)) {
+        message = await admin.messages.byId(message.topic, message.offsetMessageId)
+      }
+      if (message !== undefined) return inspected(admin, message, context, { ends })
       const range = maxOffset > minOffset ? `from ${minOffset} to ${maxOffset - 1}` : 'none'
       throw new NotFoundError(`the queue has no message at offset ${offset}: it has ${range}`)
     },
