@@ -55,7 +55,7 @@ const TOLERANCES: Readonly<Record<FigureName, Tolerance>> = {
   mappings: { part: 0.05, plus: 32 },
   fileMappings: { part: 0, plus: 3 },
   timers: { part: 0, plus: 5 },
-  // Only those of the event loop, which a third of them leave in each rush. See `descriptors`.
+  // Only those of the event loop, so the number varies as they move. `descriptors` has all.
   sockets: { part: 0.25, plus: 3 },
 }
 export const FIGURE_NAMES = Object.keys(TOLERANCES) as FigureName[]
