@@ -2,22 +2,21 @@
 
 import { PropertyName } from '../../../engine/format/message-const.ts'
 import { propertiesToString } from '../../../engine/format/properties-codec.ts'
-import { decodeBody } from '../../protocol/json-shape.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import {
   GetSubscriptionGroupConfigRequestHeader,
   LITE_PARENT_ATTRIBUTE,
   SubscriptionGroupConfig,
 } from '../../protocol/subscription-group.ts'
-import { createRequest } from '../../remoting/remoting-command.ts'
+import { MASTER_ID } from '../../protocol/topic-route.ts'
+import { AdminCalls } from '../admin/admin-calls.ts'
+import { brokerFor } from '../instance/broker-choice.ts'
 import { ClientInstance } from '../instance/client-instance.ts'
 import type { ClientOptions } from '../instance/client-options.ts'
-import { readAnswer } from '../instance/remote-failure.ts'
 import { requestFields } from '../instance/request-content.ts'
 import { ClientError } from '../message/client-error.ts'
 import type { ReceivedMessage, SendResult } from '../message/message.ts'
 import { retryTopicOf } from '../message/resource-name.ts'
-import { askMaster } from '../pop/master-calls.ts'
 import { parseProducerOptions } from './producer-options.ts'
 import { SendPipeline } from './send-pipeline.ts'
 
@@ -82,9 +81,10 @@ export class DeadLetterSender implements AsyncDisposable {
   async #checkReadsRetries({ properties, queue }: ReceivedMessage, group: string): Promise<void> {
     if (!properties.has(PropertyName.LITE_TOPIC)) return
     const extFields = requestFields(GetSubscriptionGroupConfigRequestHeader, { group })
-    const request = createRequest(RequestCode.GET_SUBSCRIPTIONGROUP_CONFIG, { extFields })
-    const { body } = await askMaster(this.#instance, queue, request)
-    const config = readAnswer(queue.brokerName, () => decodeBody(SubscriptionGroupConfig, body))
+    const { address } = await brokerFor(this.#instance.routes, queue, MASTER_ID)
+    const code = RequestCode.GET_SUBSCRIPTIONGROUP_CONFIG
+    const calls = new AdminCalls(this.#instance)
+    const config = await calls.brokerBody(address, code, SubscriptionGroupConfig, { extFields })
     if (!config.attributes?.get(LITE_PARENT_ATTRIBUTE)) return
     const why = `group ${group} consumes lite topics, and reads no retries`
     const advice = 'send it to its original topic (--to-topic), where all groups get it again'
