@@ -1,10 +1,11 @@
 /**
  * A master's writes to the journal of the streams (`engine/stream/stream-journal.ts`). It moves
- * recent offsets there, so that `consumerOffset.json` has only those of about the last second.
+ * recent offsets there, so that `consumerOffset.json` has only those of the last seconds.
  */
 import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { nextTurn } from '../../../engine/base/real-timers.ts'
+import { MIB } from '../../../engine/base/units.ts'
 import { LIGHT_JOURNAL_TOPIC } from '../../../engine/format/light-names.ts'
 import { createRecordSource } from '../../../engine/format/record-encoder.ts'
 import { AppendOutcome } from '../../../engine/log/append-outcome.ts'
@@ -22,6 +23,15 @@ import type { RecentOffset } from './light-offsets.ts'
 const SLICE_COUNT = 1024
 /** So many new offsets do not wait for the next second. */
 const ADDED_COUNT_MAX = 8192
+/**
+ * An offset is moved when its consumer pauses, since a move costs more than several saves. So a
+ * conversation writes one offset to the log, instead of one for each message.
+ */
+const PAUSE_SECONDS = 3
+/** What such offsets may add to a save. Further ones are moved without a pause. */
+const BUSY_BYTES_MAX = MIB
+/** An offset in a save, apart from its key. */
+const ENTRY_BYTES = 16
 
 export interface LightJournalParts {
   readonly store: ThreadedStore
@@ -62,8 +72,9 @@ export class LightJournal implements Capability {
   }
 
   everySecond(): void {
-    const { recent, removedGroups } = this.#parts.offsets.light
-    if (recent.size + removedGroups.size > 0) void this.moveOffsets()
+    const { light } = this.#parts.offsets
+    light.countSecond()
+    if (light.recent.size + light.removedGroups.size > 0) void this.moveOffsets()
   }
 
   /** Offsets that cannot be moved now stay recent, and are moved by a later call. */
@@ -109,7 +120,13 @@ export class LightJournal implements Capability {
   }
 
   async #writeRecent(): Promise<void> {
-    const keys = [...this.#parts.offsets.light.recent.keys()]
+    const keys: string[] = []
+    let busyBytes = 0
+    for (const { key, idleSeconds } of this.#parts.offsets.light.recent.values()) {
+      const isKept = idleSeconds < PAUSE_SECONDS && busyBytes < BUSY_BYTES_MAX
+      if (isKept) busyBytes += key.length + ENTRY_BYTES
+      else keys.push(key)
+    }
     for (let at = 0; at <= keys.length && this.canWrite; at += SLICE_COUNT) {
       if (!this.#writeSlice(keys.slice(at, at + SLICE_COUNT))) return
       await nextTurn()

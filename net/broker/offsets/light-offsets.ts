@@ -38,6 +38,8 @@ export interface RecentOffset {
   offset: number
   /** Of the queue's stream; -1 while none is known. */
   id: number
+  /** Calls of {@link LightOffsets.countSecond} since it was set. */
+  idleSeconds: number
 }
 
 export class LightOffsets implements StreamWatcher {
@@ -137,11 +139,12 @@ export class LightOffsets implements StreamWatcher {
     let recent = this.#recent.get(key)
     if (recent === undefined) {
       const [name, group] = topicAndGroup(key)
-      recent = { key, name, group, offset, id: -1 }
+      recent = { key, name, group, offset, id: -1, idleSeconds: 0 }
       this.#recent.set(key, recent)
       this.onAdded?.()
     }
     recent.offset = Math.max(0, offset)
+    recent.idleSeconds = 0
     this.idOf(recent)
   }
 
@@ -166,6 +169,10 @@ export class LightOffsets implements StreamWatcher {
     const groups = this.#recentById.get(recent.id) ?? new Map<string, RecentOffset>()
     if (recent.id >= 0) this.#recentById.set(recent.id, groups.set(recent.group, recent))
     return recent.id
+  }
+
+  countSecond(): void {
+    for (const recent of this.#recent.values()) recent.idleSeconds += 1
   }
 
   /** The journal has this offset for good. */
