@@ -1,5 +1,6 @@
 /** Sends messages again that a group failed to consume. */
 
+import { performance } from '../../../engine/base/real-timers.ts'
 import { PropertyName } from '../../../engine/format/message-const.ts'
 import { propertiesToString } from '../../../engine/format/properties-codec.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
@@ -28,6 +29,8 @@ export interface Origin {
 
 const GROUP = 'agena_cli_undertaker'
 const SEND_TIMEOUT_MS = 10_000
+/** A group's settings count for so long, so that a series of dead letters asks for them once. */
+const CHECKED_MS = 10_000
 /** Properties of the last delivery, which a new one must not have. */
 const DELIVERY_PROPERTIES = [
   PropertyName.DELAY_TIME_LEVEL,
@@ -46,6 +49,8 @@ export function originOf({ messageId, properties, topic }: ReceivedMessage): Ori
 export class DeadLetterSender implements AsyncDisposable {
   readonly #instance: ClientInstance
   readonly #pipeline: SendPipeline
+  /** The last group that was found to read its retries. */
+  #checked = { group: '', untilMs: 0 }
 
   /** @throws {ClientError} `CLIENT_OPTION_INVALID` */
   constructor(options: ClientOptions) {
@@ -80,12 +85,16 @@ export class DeadLetterSender implements AsyncDisposable {
   /** Other groups of the parent get the messages of lite topics too, and do read their retries. */
   async #checkReadsRetries({ properties, queue }: ReceivedMessage, group: string): Promise<void> {
     if (!properties.has(PropertyName.LITE_TOPIC)) return
+    if (group === this.#checked.group && performance.now() < this.#checked.untilMs) return
     const extFields = requestFields(GetSubscriptionGroupConfigRequestHeader, { group })
     const { address } = await brokerFor(this.#instance.routes, queue, MASTER_ID)
     const code = RequestCode.GET_SUBSCRIPTIONGROUP_CONFIG
     const calls = new AdminCalls(this.#instance)
     const config = await calls.brokerBody(address, code, SubscriptionGroupConfig, { extFields })
-    if (!config.attributes?.get(LITE_PARENT_ATTRIBUTE)) return
+    if (!config.attributes?.get(LITE_PARENT_ATTRIBUTE)) {
+      this.#checked = { group, untilMs: performance.now() + CHECKED_MS }
+      return
+    }
     const why = `group ${group} consumes lite topics, and reads no retries`
     const advice = 'send it to its original topic (--to-topic), where all groups get it again'
     throw new ClientError('CLIENT_OPTION_INVALID', `${why}: ${advice}`)
