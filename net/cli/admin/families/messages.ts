@@ -143,7 +143,11 @@ export const messageCommands = [
       let [message] = messages
       // Its consumers are found by its place in its own topic.
       if (message !== undefined && isLightName(topic)) {
-        message = await admin.messages.byId(message.topic, message.offsetMessageId)
+        const { offsetMessageId: id, topic: own } = message
+        message = await admin.messages.byId(own, id)
+        if (message === undefined) {
+          throw new NotFoundError(`offset ${offset} has message ${id}, which ${own} no longer has`)
+        }
       }
       if (message !== undefined) return inspected(admin, message, context, { ends })
       const range = maxOffset > minOffset ? `from ${minOffset} to ${maxOffset - 1}` : 'none'
