@@ -98,7 +98,8 @@ export function appendDispatched(
 
 /**
  * How the properties begin that {@link nameLightQueues} and {@link appendDispatched} add to a
- * message of a lite topic. Its name follows, and then `writePropertiesTail`.
+ * message of a lite topic. Its name follows, and then `writePropertiesTail`. Unlike the library's
+ * `propertiesHead`, it does not escape a `%` in the topic.
  */
 export function dispatchHeadOf(parent: string): Buffer {
   return Buffer.from(INNER_MULTI_DISPATCH + NAME_VALUE_CHARACTER + lightNameOf(parent, ''))
