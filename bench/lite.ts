@@ -5,6 +5,8 @@ import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import process from 'node:process'
 import { parseArgs } from 'node:util'
+import { PAUSE_SECONDS } from '../net/broker/offsets/light-journal.ts'
+import { TAIL_MS } from '../net/cli/load/catch-up.ts'
 import { packageRoot } from '../scripts/package-root.ts'
 import {
   measureBusyNames,
@@ -33,6 +35,8 @@ const ROWS = [
 const FULL = {
   roundCount: 3,
   messageCount: 15_000,
+  measuredCount: 60_000,
+  settleMs: (PAUSE_SECONDS + 1) * 1000 + TAIL_MS,
   fewNameCount: 10_000,
   manyNameCount: 1_000_000,
   activeNameCount: 1000,
@@ -45,6 +49,8 @@ const FULL = {
 const QUICK: typeof FULL = {
   roundCount: 1,
   messageCount: 500,
+  measuredCount: 500,
+  settleMs: TAIL_MS,
   fewNameCount: 100,
   manyNameCount: 2000,
   activeNameCount: 16,

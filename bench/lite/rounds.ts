@@ -1,7 +1,6 @@
 /** Interleaved measurements of the CPU time that brokers take per message. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { ProcessMeter } from '../../net/cli/load/broker-process.ts'
-import { TAIL_MS } from '../../net/cli/load/catch-up.ts'
 import type { ProcessGroup } from '../versus/sides/paused-processes.ts'
 import type { Figures } from './results.ts'
 import type { Traffic } from './traffic.ts'
@@ -12,8 +11,12 @@ export interface Plan {
   /** Has the store with many names. */
   readonly dataFolder: string
   readonly roundCount: number
-  /** Of one measurement. */
+  /** Of a warm-up, and of other short loads. */
   readonly messageCount: number
+  /** Of one measurement of CPU time. */
+  readonly measuredCount: number
+  /** It goes on for so long after the load, until the last offsets are in the log. */
+  readonly settleMs: number
   readonly fewNameCount: number
   readonly manyNameCount: number
   readonly activeNameCount: number
@@ -37,14 +40,10 @@ export interface Contender {
   readonly processes?: ProcessGroup
 }
 
-/** Offsets are saved once a second, so a measurement waits for the last save. */
-const SETTLE_MS = 1000 + TAIL_MS
-const WARM_UP_ROUNDS = 2
-
 /** @returns for each round, the CPU time per message as `nameUs`, and msg/s as `nameRate` */
 export async function interleave(
   contenders: Readonly<Record<string, Contender>>,
-  { messageCount, roundCount }: Plan,
+  { measuredCount, messageCount, roundCount, settleMs }: Plan,
 ): Promise<Figures> {
   const figures: Figures = {}
   for (const { processes } of Object.values(contenders)) processes?.pause()
@@ -55,10 +54,10 @@ export async function interleave(
       await traffic.use(names)
       const meter = new ProcessMeter([pid])
       const startMs = performance.now()
-      await traffic.run(round < 0 ? WARM_UP_ROUNDS * messageCount : messageCount)
-      const rate = (1000 * messageCount) / (performance.now() - startMs)
-      await sleep(SETTLE_MS)
-      const cpuUs = meter.usedUs() / messageCount
+      await traffic.run(round < 0 ? 2 * messageCount : measuredCount)
+      const rate = (1000 * measuredCount) / (performance.now() - startMs)
+      await sleep(settleMs)
+      const cpuUs = meter.usedUs() / measuredCount
       processes?.pause()
       if (round < 0) continue
       note(figures, `${name}Us`, cpuUs)

@@ -27,7 +27,7 @@ const ADDED_COUNT_MAX = 8192
  * An offset is moved when its consumer pauses, since a move costs more than several saves. So a
  * conversation writes one offset to the log, instead of one for each message.
  */
-const PAUSE_SECONDS = 3
+export const PAUSE_SECONDS = 3
 /** What such offsets may add to a save. Further ones are moved without a pause. */
 const BUSY_BYTES_MAX = MIB
 /** An offset in a save, apart from its key. */
