@@ -67,7 +67,7 @@ export class Ledger {
     const count = (matches: (entry: Entry) => unknown) => sent.filter(matches).length
     const overtakers = this.#overtakers()
     const delaysMs = sent
-      .filter((one) => one.fate === 'prompt' && !one.stream.isReadLater && isComplete(one))
+      .filter((one) => hasDelay(one) && isComplete(one))
       .map(({ sentMs, consumedMs }) => consumedMs[0]! - sentMs)
     return {
       sent: sent.length,
@@ -107,6 +107,11 @@ export class Ledger {
       })
     return gapsMs.length === 0 ? undefined : Math.round(Math.max(...gapsMs))
   }
+}
+
+/** Whether it should reach its listener at once, so that the time until then is a delay. */
+export function hasDelay({ fate, stream }: Entry): boolean {
+  return fate === 'prompt' && !stream.isReadLater
 }
 
 function isIn({ fromMs, toMs }: Period, ms: number): boolean {

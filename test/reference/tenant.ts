@@ -5,9 +5,10 @@ import { SeededRandom } from '../helpers/seeded-random.ts'
 import type { Outgoing, Resolution } from '../interop/grpc/requests.ts'
 import { type Client, credentialsOf, type Group, type Send } from './clients.ts'
 import type { Deployment } from './deployment.ts'
-import { type Entry, type Fate, Ledger, type Stream } from './ledger.ts'
+import { type Entry, type Fate, hasDelay, Ledger, type Stream } from './ledger.ts'
 import type { Broker } from './servers.ts'
 
+const TRACED_DELAY_MS = 3_000
 /** Far above the traffic. */
 const RATE_LIMIT = 50_000
 const FILLER = new SeededRandom().bytes(8 * KIB).toString('base64')
@@ -140,8 +141,15 @@ export abstract class Tenant {
     await Promise.all(Array.from({ length: 16 }, sender))
   }
 
-  protected readonly listener = (body: string): boolean =>
-    this.ledger.deliver(this.#entryOf(body), performance.now())
+  protected readonly listener = (body: string): boolean => {
+    const [entry, nowMs] = [this.#entryOf(body), performance.now()]
+    const delayMs = Math.round(nowMs - entry.sentMs)
+    if (hasDelay(entry) && entry.consumedMs.length === 0 && delayMs > TRACED_DELAY_MS) {
+      const late = `${entry.id} (${entry.stream.name}) after ${delayMs} ms`
+      this.deployment.site.findings.trace(`${this.name} gets ${late}`)
+    }
+    return this.ledger.deliver(entry, nowMs)
+  }
 
   #entryOf(body: string): Entry {
     const entry = this.ledger.entries[Number.parseInt(body, 10)]
