@@ -23,6 +23,7 @@ import {
   type RowResult,
   saveResults,
 } from './forwarding/results.ts'
+import { originNow } from './run-origin.ts'
 import { numberOf } from './versus/command-line.ts'
 import {
   createGroup,
@@ -43,7 +44,7 @@ interface Load {
   readonly messageCount: number
 }
 
-interface Row extends Load, Omit<RowResult, 'rounds'> {
+interface Row extends Load, Pick<RowResult, 'title' | 'ratioMax'> {
   readonly id: string
   readonly bodyBytes: number
   /** The messages of a receive, each with an ack of its own. Without it, the row sends. */
@@ -100,7 +101,7 @@ async function measure(row: Row): Promise<RowResult> {
     const [firstUs, secondUs] = await run(first.fact('broker'), await calls(), row)
     rounds.push({ directUs, firstUs, secondUs })
   }
-  return { title, ratioMax, rounds: rounds.slice(WARM_UP_ROUNDS) }
+  return { ...originNow(scratch), title, ratioMax, rounds: rounds.slice(WARM_UP_ROUNDS) }
 }
 
 const text = { type: 'string' } as const

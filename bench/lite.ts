@@ -18,6 +18,7 @@ import {
 import { liteTable, type Results, saveResults } from './lite/results.ts'
 import type { Plan } from './lite/rounds.ts'
 import { measureExpiry, measureFailover, measureMillion } from './lite/scale-rows.ts'
+import { originNow } from './run-origin.ts'
 import { numberOf } from './versus/command-line.ts'
 import { rowsNamed } from './versus/rows.ts'
 
@@ -94,10 +95,9 @@ const plan: Plan = {
 }
 const rows: Results = {}
 for (const { id, measure } of chosen) {
-  const date = new Date().toISOString()
   const figures = await measure(plan)
   rows[id] = {
-    date,
+    ...originNow(plan.dataFolder),
     plan: { ...plan, scratch: undefined, dataFolder: undefined, release: undefined },
     figures,
   }

@@ -37,7 +37,7 @@ const blocks = {
   ...networkBlocks(runOf('network')),
   ...backlogBlocks(backlogs),
   library: libraryTable(JSON.parse(readFileSync(join(packageRoot, LIBRARY_RESULTS), 'utf8'))),
-  tier: tierTable(JSON.parse(readFileSync(join(packageRoot, TIER_RESULTS), 'utf8')).rows),
+  tier: tierTable(JSON.parse(readFileSync(join(packageRoot, TIER_RESULTS), 'utf8'))),
   reference: referenceTable(JSON.parse(readFileSync(join(packageRoot, REFERENCE_RESULTS), 'utf8'))),
   forwarding: forwardingTable(readForwardingResults()),
   lite: liteBlock(readLiteResults()),

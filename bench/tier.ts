@@ -8,6 +8,7 @@ import { parseArgs } from 'node:util'
 import { KIB } from '../engine/base/units.ts'
 import { packageRoot } from '../scripts/package-root.ts'
 import { startS3Server } from '../scripts/s3/s3-server.ts'
+import { originNow } from './run-origin.ts'
 import { measureReplays } from './tier/replays.ts'
 import { type Pairs, TIER_RESULTS, tierTable } from './tier/results.ts'
 import { measureSends } from './tier/sends.ts'
@@ -40,9 +41,9 @@ for (const { id, title, measure } of chosen) {
   const note: TierRun['note'] = (name, ...pair) => (rows[`${title}: ${name}`] ??= []).push(pair)
   await measure({ server, folder, roundCount, isQuick, note })
 }
-console.log(tierTable(rows))
+const results = { ...originNow(data), rows }
+console.log(tierTable(results))
 if (Object.keys(flags).length === 0) {
-  const results = { date: new Date().toISOString(), rows }
   writeFileSync(join(packageRoot, TIER_RESULTS), `${JSON.stringify(results, null, 2)}\n`)
   execFileSync(process.execPath, [join(packageRoot, 'dist/bench/manual-tables.js')])
 }

@@ -5,6 +5,7 @@ import { medianOf } from '../../net/cli/bench/statistics.ts'
 import { markdownTable } from '../../scripts/markdown-table.ts'
 import { packageRoot } from '../../scripts/package-root.ts'
 import { pageRatio } from '../page-ratio.ts'
+import { type Origin, originLines } from '../run-origin.ts'
 import { ratioText } from '../versus/report/table.ts'
 
 const PATH = join(packageRoot, 'bench/results/forwarding.json')
@@ -16,7 +17,7 @@ export interface Round {
   readonly secondUs: number
 }
 
-export interface RowResult {
+export interface RowResult extends Origin {
   readonly title: string
   /** The target for both brokers together, as a multiple of a direct call. */
   readonly ratioMax?: number | undefined
@@ -33,7 +34,7 @@ export function readForwardingResults(): Results {
 /** Replaces the saved results of these rows. */
 export function saveResults(measured: Results): void {
   const rows = { ...readForwardingResults(), ...measured }
-  writeFileSync(PATH, `${JSON.stringify({ date: new Date().toISOString(), rows }, null, 2)}\n`)
+  writeFileSync(PATH, `${JSON.stringify({ rows }, null, 2)}\n`)
 }
 
 export function forwardingTable(rows: Results): string {
@@ -48,5 +49,5 @@ export function forwardingTable(rows: Results): string {
     return [title, `${text('directUs')} µs`, forwarded, ratioText(ratio), target || '']
   })
   const head = ['CPU per message', 'direct', 'forwarded: first + second broker', 'ratio', 'target']
-  return markdownTable(head, lines)
+  return `${markdownTable(head, lines)}\n\n${originLines(rows)}`
 }

@@ -5,14 +5,14 @@ import { medianOf, type Spread, spreadOf } from '../../net/cli/bench/statistics.
 import { markdownTable } from '../../scripts/markdown-table.ts'
 import { packageRoot } from '../../scripts/package-root.ts'
 import { pageRatio } from '../page-ratio.ts'
+import { type Origin, originLines } from '../run-origin.ts'
 
 const PATH = join(packageRoot, 'bench/results/lite.json')
 
 /** The samples of each figure, whose name ends with its unit. */
 export type Figures = Record<string, number[]>
 
-export interface RowResult {
-  readonly date: string
+export interface RowResult extends Origin {
   /** The sizes and options of the run. */
   readonly plan: object
   readonly figures: Figures
@@ -97,11 +97,11 @@ export function liteTable(rows: Results): string {
   return markdownTable(['figure', 'value', 'compared with', 'result', 'target'], lines)
 }
 
-/** The table, and the rows that it lacks. */
+/** The table, its origin, and the rows that it lacks. */
 export function liteBlock(rows: Results): string {
   const missing = Object.keys(LINES).filter((id) => !(id in rows))
   const note = `These rows have no published figures: \`${missing.join('`, `')}\`.`
-  return missing.length === 0 ? liteTable(rows) : `${liteTable(rows)}\n\n${note}`
+  return [liteTable(rows), originLines(rows), ...(missing.length > 0 ? [note] : [])].join('\n\n')
 }
 
 function compared(

@@ -2,6 +2,7 @@
 import { type Spread, spreadOf } from '../../net/cli/bench/statistics.ts'
 import { markdownTable } from '../../scripts/markdown-table.ts'
 import { pageRatio } from '../page-ratio.ts'
+import { type Origin, originLine } from '../run-origin.ts'
 
 /** The last run, from the package's root. */
 export const TIER_RESULTS = 'bench/results/tier.json'
@@ -9,13 +10,14 @@ export const TIER_RESULTS = 'bench/results/tier.json'
 /** By `figure; control`, the two values of each round. */
 export type Pairs = Record<string, (readonly [value: number, control: number])[]>
 
-export function tierTable(rows: Pairs): string {
+export function tierTable({ rows, ...origin }: Origin & { readonly rows: Pairs }): string {
   const lines = Object.entries(rows).map(([name, pairs]) => {
     const [values, controls] = [pairs.map(([one]) => one), pairs.map(([, one]) => one)]
     const spreads = [spreadOf(values), spreadOf(controls), pageRatio(values, controls)]
     return [...name.split('; '), ...spreads.map((spread) => spreadText(spread!))]
   })
-  return markdownTable(['figure', 'compared with', 'value', 'control', 'ratio'], lines)
+  const head = ['figure', 'compared with', 'value', 'control', 'ratio']
+  return `${markdownTable(head, lines)}\n\n${originLine(origin)}`
 }
 
 function spreadText({ median, min, max }: Spread): string {

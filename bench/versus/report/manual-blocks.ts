@@ -2,6 +2,7 @@
 
 import { markdownTable } from '../../../scripts/markdown-table.ts'
 import { pageRatio } from '../../page-ratio.ts'
+import { originLine } from '../../run-origin.ts'
 import { backlogRows } from '../backlog/backlog-rows.ts'
 import { type MetricName, metricOf } from '../metrics.ts'
 import { figureOf, type RowOutcome, valuesOf } from '../outcome.ts'
@@ -208,14 +209,15 @@ export function networkBlocks(results: Results): Blocks {
     const cells = BY_THREADS.map((side) => figures.of(id, side, 'p50Us', 'rssAnonBytes'))
     return [id, title, ...cells, shareOf(figures.row(id), 'Agena, auto', 'p50Us')]
   })
+  const origin = originLine({ date: results.date, host: results.machine })
   const cpuHead = ['all threads', 'of that without', 'event loop', 'of that without']
   return {
-    threads: figures.table(['load', 'throughput', ...cpuHead], loaded),
+    threads: `${figures.table(['load', 'throughput', ...cpuHead], loaded)}\n\n${origin}`,
     'threads, light': figures.table(
       ['p50, memory', 'no threads', 'auto', 'p50 of that without'],
       light,
     ),
-    large: againstRocketMq(figures, '16 producers', LARGE),
+    large: `${againstRocketMq(figures, '16 producers', LARGE)}\n\n${origin}`,
   }
 }
 

@@ -10,14 +10,14 @@ export function runLine({ date, machine, options, outcomes }: Results): string {
     .filter(([name]) => measured.some((contender) => contender.name === name))
     .map(([name, version]) => `, ${name} ${version}`)
   return `Agena ${machine.agena}, measured on ${date.split('T')[0]} with the realistic mix, on \
-${machine.cores} cores that also ran the load generator,
-against RocketMQ 5.5.0 with a heap of ${options.javaHeap}${versions.join('')}. \
+${machine.cores} cores (${machine.processor})
+that also ran the load generator, against RocketMQ 5.5.0 with a heap of ${options.javaHeap}${versions.join('')}.
 More than ${machine.cores} cores were not measured.`
 }
 
 export function chineseRunLine({ date, machine, options }: Results): string {
   return `Agena ${machine.agena}，测于 ${date.split('T')[0]}，使用贴近真实业务的消息组合；\
-${machine.cores} 个核心同时运行压测程序。\
+${machine.cores} 个核心（${machine.processor}）同时运行压测程序。\
 对比对象为 RocketMQ 5.5.0（堆内存 ${options.javaHeap}）。未测量超过 ${machine.cores} 个核心的情况。`
 }
 

@@ -46,11 +46,12 @@ export function withOutcome(results: Results, outcome: RowOutcome): Results {
   return { ...results, date: new Date().toISOString(), outcomes: [...others, outcome] }
 }
 
-/** Adds the rows of another run, with their origin unless it had the same release and host. */
+/** Adds or replaces the rows of another run, with their origin unless release and host are equal. */
 export function withRowsOf(results: Results, other: Results): Results {
   const origin = conditionsOf(other) === conditionsOf(results) ? {} : { origin: originOf(other) }
   const rows = other.outcomes.map((one) => ({ ...origin, ...one }))
-  return { ...results, outcomes: [...results.outcomes, ...rows] }
+  const kept = results.outcomes.filter(({ row }) => !rows.some((one) => one.row.id === row.id))
+  return { ...results, outcomes: [...kept, ...rows] }
 }
 
 /** The rows that this run has measured. */

@@ -132,6 +132,12 @@ test('the headline has the backlog, and marks it if another release was measured
   expect(headlineWith(earlier)).toMatch(/of the log ¹ .*\n¹ Another run: Agena 0.0.1/s)
 })
 
+test('the headline has the figure of the page of backlogs, if both runs have the row', () => {
+  const at = (ratePerSecond: number) => outcomeOf('backlog-slow-2', { Agena: [{ ratePerSecond }] })
+  const { headline } = manualBlocks(resultsOf([sends, at(20_000)]), resultsOf([at(24_000)]))
+  expect(headline).toMatch(/2 % of the log +\| 24 k\/s/)
+})
+
 test('the method is that of the results', () => {
   const java = [{ warmUpMs: 35_000, isSteady: false, collectingPercent: 3.2 }]
   const { method } = blocksOf([sends, outcomeOf('pull-1k', { RocketMQ: java })])
