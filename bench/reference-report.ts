@@ -137,7 +137,8 @@ export function referenceTable({ events, host, commit, release }: KeptResult): s
   const shown = events.slice(1).filter(({ name }) => !name.startsWith('peak-'))
   const machine = `${host.cores} cores (${host.processor}) and Node.js ${host.node}`
   const rows = table('client', ({ clients }) => clients, NOTICED, shown)
-  return `One run of Agena ${host.agena} (commit ${commit}), with a rollback to ${release}, on ${machine}:\n\n${rows}`
+  const build = `Agena ${host.agena} (commit ${commit})`
+  return `One run of ${build}, with a rollback to ${release}, on ${machine}:\n\n${rows}`
 }
 
 function table<Figures>(

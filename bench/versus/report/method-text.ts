@@ -11,7 +11,8 @@ export function runLine({ date, machine, options, outcomes }: Results): string {
     .map(([name, version]) => `, ${name} ${version}`)
   return `Agena ${machine.agena}, measured on ${date.split('T')[0]} with the realistic mix, on \
 ${machine.cores} cores (${machine.processor})
-that also ran the load generator, against RocketMQ 5.5.0 with a heap of ${options.javaHeap}${versions.join('')}.
+that also ran the load generator, \
+against RocketMQ 5.5.0 with a heap of ${options.javaHeap}${versions.join('')}.
 More than ${machine.cores} cores were not measured.`
 }
 

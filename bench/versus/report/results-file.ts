@@ -46,7 +46,7 @@ export function withOutcome(results: Results, outcome: RowOutcome): Results {
   return { ...results, date: new Date().toISOString(), outcomes: [...others, outcome] }
 }
 
-/** Adds or replaces the rows of another run, with their origin unless release and host are equal. */
+/** Prefers the rows of another run, with their origin unless it had the same release and host. */
 export function withRowsOf(results: Results, other: Results): Results {
   const origin = conditionsOf(other) === conditionsOf(results) ? {} : { origin: originOf(other) }
   const rows = other.outcomes.map((one) => ({ ...origin, ...one }))
