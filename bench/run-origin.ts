@@ -12,10 +12,14 @@ export function originNow(directory: string): Origin {
   return { date: new Date().toISOString(), host: describeHost(directory) }
 }
 
-/** The sentence that stands with a table in the manual. */
-export function originLine({ date, host }: Origin): string {
+export function originText({ date, host }: Origin): string {
   const machine = `${host.cores} cores (${host.processor}) with Node ${host.node}`
-  return `Agena ${host.agena}, measured on ${date.split('T')[0]} on ${machine}.`
+  return `Agena ${host.agena}, measured on ${date.split('T')[0]} on ${machine}`
+}
+
+/** The sentence that stands with a table in the manual. */
+export function originLine(origin: Origin): string {
+  return `${originText(origin)}.`
 }
 
 /** For rows that are saved one by one: those with another origin than the first are named. */

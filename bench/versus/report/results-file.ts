@@ -1,5 +1,6 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
+import { originText } from '../../run-origin.ts'
 import type { VersusOptions } from '../options.ts'
 import type { RowOutcome } from '../outcome.ts'
 import type { Machine } from './machine.ts'
@@ -66,9 +67,7 @@ function conditionsOf({ machine, options }: Omit<Results, 'outcomes'>): string {
 }
 
 function originOf({ date, machine, options }: Results): string {
-  const host = `${machine.cores} cores (${machine.processor})`
-  const day = date.split('T')[0]
-  return `Agena ${machine.agena}, ${day}, on ${host}, RocketMQ with a heap of ${options.javaHeap}`
+  return `${originText({ date, host: machine })}, RocketMQ with a heap of ${options.javaHeap}`
 }
 
 export function writeResults(path: string, results: Results): void {

@@ -85,7 +85,7 @@ test('a row of an earlier run is marked until it is measured again', () => {
   expect(results.outcomes.map(({ row }) => row.id)).toEqual(['pull-1k', sends.row.id])
   expect(ownOutcomes(results)).toEqual([sends])
   const blocks = manualBlocks(results, resultsOf([]))
-  expect(blocks['sizing']).toMatch(/memory ¹ .*\n¹ Another run: .*2027-01-02, on 2 cores \(Any\)/s)
+  expect(blocks['sizing']).toMatch(/memory ¹ .*\n¹ Another run: .*2027-01-02 on 2 cores \(Any\)/s)
   expect(blocks['sends']).not.toContain('¹')
   expect(begin('rows').outcomes).toEqual([])
   expect(begin('versus', true, SAMPLE_MACHINE)).toBe(before)
