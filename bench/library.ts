@@ -20,6 +20,7 @@ import {
   ROWS,
   type Samples,
 } from './library/rows.ts'
+import { originNow } from './run-origin.ts'
 import { numberOf } from './versus/command-line.ts'
 import { rowsNamed } from './versus/rows.ts'
 
@@ -104,7 +105,7 @@ try {
 } finally {
   rmSync(folder, { recursive: true })
 }
-const results = { date: new Date().toISOString(), rows }
+const results = { ...originNow(data), rows }
 console.log(libraryTable(results))
 if (Object.keys(flags).length === 0) {
   writeFileSync(join(packageRoot, LIBRARY_RESULTS), `${JSON.stringify(results, null, 2)}\n`)

@@ -2,6 +2,7 @@
 import { medianOf } from '../../net/cli/bench/statistics.ts'
 import { markdownTable } from '../../scripts/markdown-table.ts'
 import { pageRatio } from '../page-ratio.ts'
+import { type Origin, originLine } from '../run-origin.ts'
 import { ratioText } from '../versus/report/table.ts'
 
 /** The last run, from the package's root. */
@@ -47,12 +48,11 @@ export type Figures = Readonly<Record<string, number>>
 /** The figures of all rounds, by row and contender. */
 export type Samples = Record<string, Partial<Record<Contender, Figures[]>>>
 
-export interface LibraryResults {
-  readonly date: string
+export interface LibraryResults extends Origin {
   readonly rows: Samples
 }
 
-export function libraryTable({ rows }: LibraryResults): string {
+export function libraryTable({ rows, ...origin }: LibraryResults): string {
   const rates: string[][] = []
   const others: string[][] = []
   for (const [name, samples] of Object.entries(rows)) {
@@ -87,7 +87,7 @@ export function libraryTable({ rows }: LibraryResults): string {
     markdownTable(['load', ...CONTENDERS, 'throughput', 'per CPU second'], rates),
     markdownTable(['figure', ...CONTENDERS.slice(0, -1)], others),
   ]
-  return tables.join('\n\n')
+  return [...tables, originLine(origin)].join('\n\n')
 }
 
 function rateText(median: (figure: string) => number): string {
