@@ -204,5 +204,5 @@ function messageOf(error: Error): string {
 /** The same error with its file or line in front. Errors of other kinds are returned unchanged. */
 export function failureAt(place: string, error: unknown): unknown {
   if (!(error instanceof AgenaError)) return error
-  return new AgenaError(error.code, `${place}: ${describeError(error)}`)
+  return new AgenaError(error.code, `${place}: ${describeError(error)}`, { cause: error })
 }

@@ -96,7 +96,7 @@ async function startWhenPossible(
       if (options.wait !== true) {
         const isMissing = error.code === 'CLIENT_TOPIC_NOT_FOUND'
         const advice = (isMissing && lightAdvice(options.topic)) || '--wait waits for it'
-        throw new ClientError(error.code, `${describeError(error)} (${advice})`)
+        throw new ClientError(error.code, `${describeError(error)} (${advice})`, { cause: error })
       }
       notice.ofError(error)
       // It rejects only when it is aborted, which ends the loop.

@@ -3,6 +3,7 @@ import { inspect } from 'node:util'
 import { AgenaError, describeError, systemErrorCode } from '../../engine/base/errors.ts'
 import { isLogJson, stderrLogger } from '../../engine/base/logger.ts'
 import { printableLine } from '../../engine/base/printable.ts'
+import { tlsAdvice } from './given-tls.ts'
 
 /** Remedies by the system's message: of a shard's failure, only the text reaches this process. */
 const LISTEN_ADVICE = Object.entries({
@@ -25,7 +26,10 @@ export function reportFailure(error: unknown): void {
 export function failureLine(error: unknown): string {
   const text = printableLine(describeError(error).replace(/\s*\n\s*/g, ' '))
   if (error instanceof AgenaError) {
-    const advice = LISTEN_ADVICE.find(([cause]) => text.includes(cause))?.[1]
+    const advice =
+      error.code === 'CLIENT_NAME_SERVER_UNREACHABLE'
+        ? tlsAdvice(error)
+        : LISTEN_ADVICE.find(([cause]) => text.includes(cause))?.[1]
     return `${text}${advice === undefined ? '' : `; ${advice}`} (${error.code})`
   }
   // The message of a system error contains its code.

@@ -133,6 +133,23 @@ test.each([
   expect(await callAgena(words, { env })).toMatchObject({ exitCode: 0 })
 })
 
+test('produce and consume name the variable that a handshake lacks', async () => {
+  const own = { serverCertPath: file('broker.pem'), serverKeyPath: file('broker.key') }
+  const mutual = { serverTrustCertPath: file('ca.pem'), serverClientAuth: 'require' } as const
+  const { address } = await serve({ ...own, ...mutual })
+  const trust = { AGENA_TLS_CA: file('ca.pem') }
+  const mistakes = [
+    ['produce', trust, 'set AGENA_TLS_SERVER_NAME'],
+    ['produce', { ...trust, AGENA_TLS_SERVER_NAME: 'broker' }, 'set AGENA_TLS_CERT'],
+    ['consume', trust, 'set AGENA_TLS_SERVER_NAME'],
+  ] as const
+  for (const [command, env, advice] of mistakes) {
+    const words = [command, '-t', 'Orders', '-n', address]
+    const { stderr } = await callAgena(words, { env, input: 'order\n' })
+    expect(stderr).toContain(advice)
+  }
+})
+
 test('commands and clients name an unusable file instead of blaming the server', async () => {
   const { address } = await serve({
     serverCertPath: file('rsa.pem'),
