@@ -5,7 +5,6 @@ import { PushConsumer } from 'agena'
 import type { Order } from './shop.mts'
 
 const prices = new Map(process.argv.slice(2).map((word) => word.split('=') as [string, string]))
-const stopped = Promise.race([once(process, 'SIGINT'), once(process, 'SIGTERM')])
 await mkdir('invoices', { recursive: true })
 
 /** Idempotent: a second delivery of an order writes the same file again. */
@@ -30,5 +29,5 @@ const consumer = await PushConsumer.start({
   },
 })
 
-await stopped
+await Promise.race([once(process, 'SIGINT'), once(process, 'SIGTERM')])
 await consumer.close()
