@@ -137,8 +137,9 @@ function limited(title: string, samples: number[], msMax: number): Line {
 }
 
 function idle(figures: Figures, title: string, name: string, unit: string): Line {
-  const text = (side: string) => `${figures[side + name]![0]!.toFixed(1)} ${unit}`
-  return [`many names, idle: ${title}`, text('many'), `few names: ${text('few')}`, '', 'no growth']
+  const [many, few] = ['many', 'few'].map((side) => figures[side + name]![0]!.toFixed(1))
+  const target = verdict('no growth', Number(many) <= Number(few))
+  return [`many names, idle: ${title}`, `${many} ${unit}`, `few names: ${few} ${unit}`, '', target]
 }
 
 /** Compares the highest samples of both halves of a run. */

@@ -133,7 +133,7 @@ const HEADLINES = [
     zh: '延迟 1 ms 的磁盘上的积压：同时读取 250 个主题',
   },
 ] as const
-const DRAIN: Labels = { 'client-consume-128-1': 'draining a backlog with the client of' }
+const DRAIN: Labels = { 'client-consume-128-1': 'each with its own client' }
 const LATENCY_TITLE = 'p50, p99, CPU per message'
 const SUSTAINED_ID = 'sustained-1k-40k'
 const POLL_ID = 'long-poll-10k'
@@ -169,7 +169,7 @@ export function manualBlocks(results: Results, backlogs: Results): Blocks {
     sizing: againstRocketMq(figures, 'load', SIZING),
     sends: againstRocketMq(figures, 'async flush', SENDS),
     'minimal sends': sideBySide(figures, 'sends', { 'producers-256': '256 producers' }, MINIMAL),
-    storms: sideBySide(figures, 'last first acknowledgement', STORMS, SIDES, ['lastFirstUs']),
+    storms: sideBySide(figures, 'until all have a response', STORMS, SIDES, ['lastFirstUs']),
     groups: sideBySide(figures, 'CPU per delivery', GROUPS, ['Agena', 'Redis'], ['deliveryCpuUs']),
     idle: sideBySide(figures, 'wake-ups per second', IDLE, ['Agena'], ['wakeUpsPerSecond']),
     redis: sideBySide(figures, 'single sends', singles, ['Agena', 'Agena, fixed mix', 'Redis']),
@@ -210,11 +210,11 @@ export function networkBlocks(results: Results): Blocks {
     return [id, title, ...cells, shareOf(figures.row(id), 'Agena, auto', 'p50Us')]
   })
   const origin = originLine({ date: results.date, host: results.machine })
-  const cpuHead = ['all threads', 'of that without', 'event loop', 'of that without']
+  const cpuHead = ['all threads', 'ratio to no threads', 'event loop', 'ratio to no threads']
   return {
     threads: `${figures.table(['load', 'throughput', ...cpuHead], loaded)}\n\n${origin}`,
     'threads, light': figures.table(
-      ['p50, memory', 'no threads', 'auto', 'p50 of that without'],
+      ['p50, memory', 'no threads', 'auto', 'ratio of the p50'],
       light,
     ),
     large: `${againstRocketMq(figures, '16 producers', LARGE)}\n\n${origin}`,
